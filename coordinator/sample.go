@@ -30,7 +30,7 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 }
 
 // slowTransform is the size from which the other trainers decode a transform during the sample, and not after it.
-const slowTransform = 4 << 20
+const slowTransform = 1 << 20
 
 // sampleResults are the responses to the units of startSampling.
 type sampleResults struct {

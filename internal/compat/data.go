@@ -48,5 +48,7 @@ const (
 	BooleanDigits  DataBehavior = 5 // false and true match 0 and 1
 	CodeNames      DataBehavior = 5 // integer columns named like codes, such as zip, are categorical
 	BasicISOTimes  DataBehavior = 5 // datetimes may have the basic format of ISO 8601
+	MixedColumns   DataBehavior = 5 // the first pass of a fit also counts the numbers among categories
+	BinaryVectors  DataBehavior = 5 // the data hash of a table with vectors takes numbers by their bits
 	FeatureRanges  DataBehavior = 5 // the range of each numeric feature is stored
 )

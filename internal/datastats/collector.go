@@ -293,7 +293,7 @@ func skippedBy(s feature.Spec, m *plan.Manifest) (all []coltype.Decision) {
 func (f *Collector) Summary() feature.Summary { return f.allRows().Summary() }
 
 // Readings returns the inferred column types, and whether the statistics are valid under them. If not, the rows need a
-// second pass with these types in Manifest.Read.
+// second pass with these types in Manifest.Read. No parts may be added afterwards.
 func (f *Collector) Readings() (read map[string]string, fits bool) {
 	all := f.total().Readings()
 	if all == nil {
@@ -303,12 +303,12 @@ func (f *Collector) Readings() (read map[string]string, fits bool) {
 	for name, r := range all {
 		read[name] = string(r)
 	}
-	return read, f.total().Fits(all) && (f.others == nil || f.others.Fits(all))
+	return read, f.total().Settle(all) && (f.others == nil || f.others.Settle(all))
 }
 
 // Fits reports whether the statistics are valid under the column types of another dataset.
 func (f *Collector) Fits(read map[string]string) bool {
-	return read == nil || f.total().Fits(readings(read))
+	return read == nil || f.total().Settle(readings(read))
 }
 
 // badRows counts the rows that were skipped.

@@ -42,7 +42,10 @@ func (l *List) Key(id int) []byte {
 // Append adds a copy of a string. For a Dictionary it must be a new key, and is not hashed until a key is
 // looked up. So a Dictionary that is decoded only to be merged into another never builds its table.
 func (l *List) Append(key []byte) {
-	l.arena, l.ends = append(Grow(l.arena, len(key)), key...), Grow(l.ends, 1)
+	if len(l.ends) == cap(l.ends) || cap(l.arena)-len(l.arena) < len(key) { // storing a slice costs a write barrier
+		l.arena, l.ends = Grow(l.arena, len(key)), Grow(l.ends, 1)
+	}
+	l.arena = append(l.arena, key...)
 	l.ends = append(l.ends, uint64(len(l.arena)))
 }
 

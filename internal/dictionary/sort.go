@@ -29,6 +29,15 @@ func (d *Dictionary) Sorted() []uint32 {
 	return ids
 }
 
+// SortedStrings returns the keys in bytewise order, as List.Strings does.
+func (d *Dictionary) SortedStrings() []string {
+	sorted := NewList(d.Len(), d.Bytes())
+	for _, id := range d.Sorted() {
+		sorted.Append(d.Key(int(id)))
+	}
+	return sorted.Strings()
+}
+
 // sort sorts entries whose keys agree in the first depth bytes. The lower half of an entry is an id,
 // and the upper half is scratch space.
 func (d *Dictionary) sort(entries []uint64, depth int, sorter *radix.Sorter) {

@@ -19,6 +19,8 @@ const (
 	oldAutoCategories = 100_000
 	// AutoMinCount is the min_count of a column whose type is inferred.
 	AutoMinCount = 2
+	// A column that begins with more than numericRun numbers seems to be numeric.
+	numericRun = 128
 )
 
 func newAutoDictionary(rules compat.DataRules) categoryCounts {
@@ -38,6 +40,9 @@ type inferredColumnStats struct {
 	nonNumeric bool // some cell is not a number
 	values     categoryCounts
 	times      datetimePartCounts
+	// numbers counts the numbers as categories while the type is undecided, since codes such as 84432565 occur among
+	// those such as fed01255. It is full once the column seems to be numeric, and nil if it is not needed.
+	numbers *categoryCounts
 
 	described *coltype.CategoryStats // caches categoryStats; nil after values has changed
 }
@@ -62,9 +67,9 @@ func (f *Fit) checkAuto(in *batchParser) {
 	}
 }
 
-// add counts the cells of a column, as categories too if categories is set. While the type is undecided, numbers are
-// not counted as categories: that would take most of the time, and few numeric columns turn out to be categorical.
-// These need a second pass (see Fit.Fits).
+// add counts the cells of a column, as categories too if categories is set. Those of a column that seems to be
+// numeric are not counted as categories: that would take most of the time, and few such columns turn out to be
+// categorical. These need a second pass (see Fit.Settle).
 func (a *inferredColumnStats) add(in *batchParser, column int, categories bool) {
 	if a.reading.IsTime() {
 		a.times.add(in, column)
@@ -86,10 +91,31 @@ func (a *inferredColumnStats) add(in *batchParser, column int, categories bool) 
 	switch {
 	case !categories || a.reading.IsNumber():
 	case a.reading == cell.AsCategory || !in.binding.Rules.Has(compat.TypeInference):
-		a.values.addColumn(in, column, false)
+		a.values.addColumn(in, column, allCells)
 	case others > 0:
-		a.values.addColumn(in, column, true)
+		a.values.addColumn(in, column, exceptNumbers)
 	}
+	a.dropIfNumeric()
+	if a.numbers != nil && len(counts.values) > 0 {
+		a.numbers.addColumn(in, column, onlyNumbers)
+	}
+}
+
+func (a *inferredColumnStats) dropIfNumeric() {
+	if a.numbers != nil && !a.nonNumeric && a.moments.Present > numericRun {
+		a.numbers.forget()
+	}
+}
+
+// adoptNumbers makes the numbers categories.
+func (a *inferredColumnStats) adoptNumbers() {
+	a.values.merge(a.numbers)
+	if a.values.full {
+		a.described = nil
+	} else if a.described != nil {
+		a.numbers.describe(a.described)
+	}
+	a.numbers = new(categoryCounts)
 }
 
 // finishAuto adds the features of the columns whose type is inferred. A column without values gives none.
@@ -160,12 +186,19 @@ func (a *inferredColumnStats) merge(b *inferredColumnStats) {
 	a.described = nil
 	a.values.merge(&b.values)
 	a.times.merge(&b.times)
+	a.dropIfNumeric()
+	if a.numbers != nil {
+		a.numbers.merge(b.numbers)
+	}
 }
 
 func (a *inferredColumnStats) code(c *stats.Codec) {
 	a.moments.Code(c)
 	a.nonNumeric = c.Flag(a.nonNumeric)
 	a.values.code(c)
+	if a.numbers != nil {
+		a.numbers.code(c)
+	}
 	if a.reading.IsTime() {
 		a.times.code(c)
 	}
@@ -175,10 +208,14 @@ func (a *inferredColumnStats) code(c *stats.Codec) {
 func (a *inferredColumnStats) categoryStats() coltype.CategoryStats {
 	if a.described == nil {
 		a.described = new(coltype.CategoryStats)
-		for id, rows := range a.values.counts {
-			name := a.values.names.Key(id)
-			a.described.Add(name, int64(len(name)), rows)
-		}
+		a.values.describe(a.described)
 	}
 	return *a.described
+}
+
+func (d *categoryCounts) describe(dst *coltype.CategoryStats) {
+	for id, rows := range d.counts {
+		name := d.names.Key(id)
+		dst.Add(name, int64(len(name)), rows)
+	}
 }

@@ -50,12 +50,24 @@ func (d *categoryCounts) admit(name []byte) bool {
 		d.forget()
 		return false
 	}
-	d.counts = append(dictionary.Grow(d.counts, 1), 0)
+	if len(d.counts) == cap(d.counts) {
+		d.counts = dictionary.Grow(d.counts, 1)
+	}
+	d.counts = append(d.counts, 0)
 	return true
 }
 
-// addColumn counts the cells of a column in the good rows, except for numbers if those are to be skipped.
-func (d *categoryCounts) addColumn(in *batchParser, column int, skipNumbers bool) {
+// cellFilter selects the cells of a column that are counted.
+type cellFilter uint8
+
+const (
+	allCells cellFilter = iota
+	onlyNumbers
+	exceptNumbers
+)
+
+// addColumn counts the cells of a column in the good rows.
+func (d *categoryCounts) addColumn(in *batchParser, column int, filter cellFilter) {
 	if d.full {
 		return
 	}
@@ -63,7 +75,7 @@ func (d *categoryCounts) addColumn(in *batchParser, column int, skipNumbers bool
 	if rows == nil {
 		cells, rows = in.frequenciesOf(column)
 	}
-	ids := d.idsOf(cells, column, rows, skipNumbers)
+	ids := d.idsOf(cells, column, rows, filter)
 	if d.full {
 		return
 	}
@@ -87,17 +99,20 @@ func (d *categoryCounts) addColumn(in *batchParser, column int, skipNumbers bool
 
 // idsOf sets in.ids to the ids of the cells that addColumn counts, and to -1 for the others. It stops
 // when d is full.
-func (d *categoryCounts) idsOf(in *batchParser, column int, rows frequencies, skipNumbers bool) []int {
+func (d *categoryCounts) idsOf(in *batchParser, column int, rows frequencies, filter cellFilter) []int {
 	var n *numericCells
-	if skipNumbers {
+	if filter != allCells {
 		n = in.number(column)
 	}
-	in.prefetch(&d.names, column)
+	if filter != onlyNumbers { // which are few
+		in.prefetch(&d.names, column)
+	}
 	in.ids = resized(in.ids, in.b.Rows)
 	ids, first, verbatim := in.ids, in.repeats(column), in.verbatim(column)
 	for row, bad := range in.bad {
 		switch {
-		case bad || rows.of(row) == 0 || n != nil && n.states[row] == present && !cell.TooLarge(n.values[row]):
+		case bad || rows.of(row) == 0,
+			n != nil && (n.states[row] == present && !cell.TooLarge(n.values[row])) == (filter == exceptNumbers):
 			ids[row] = -1
 		case verbatim != nil && !verbatim.IsMissing(row):
 			ids[row] = d.id(verbatim.Cell(row))

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/murmur3"
 
 	"parley/internal/cell"
+	"parley/internal/dictionary"
 	"parley/internal/param"
 	"parley/internal/stats"
 )
@@ -29,9 +30,14 @@ func (p *Plan) fingerprint() uint64 {
 	return murmur3.Sum64(text)
 }
 
+// FitHeader returns the beginning of a marshaled Fit, which identifies its format and p.
+func (p *Plan) FitHeader() []byte {
+	return binary.LittleEndian.AppendUint64([]byte(fitMagic), p.fingerprint())
+}
+
 // MarshalBinary writes f. Equal Fits have equal bytes.
 func (f *Fit) MarshalBinary() ([]byte, error) {
-	c := stats.NewEncoder(binary.LittleEndian.AppendUint64([]byte(fitMagic), f.plan.fingerprint()))
+	c := stats.NewEncoder(f.plan.FitHeader())
 	f.code(c)
 	if f.terms != nil {
 		terms, err := f.terms.MarshalBinary()
@@ -162,6 +168,7 @@ func (d *categoryCounts) code(c *stats.Codec) {
 		d.decodeEntries(c, n)
 		return
 	}
+	c.Reserve(d.names.Bytes() + 4*n)
 	for _, id := range d.names.Sorted() {
 		c.Bytes(d.names.Key(int(id)))
 		c.Count(d.counts[id])
@@ -171,6 +178,7 @@ func (d *categoryCounts) code(c *stats.Codec) {
 
 func (d *categoryCounts) decodeEntries(c *stats.Codec, n int) {
 	d.counts = make([]int64, 0, min(n, d.limit))
+	d.names.List = dictionary.NewList(cap(d.counts), 8*cap(d.counts))
 	for id := range n {
 		name := c.Bytes(nil)
 		ascending := id == 0 || string(name) > string(d.names.Key(id-1))

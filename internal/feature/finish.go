@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/compat"
+	"parley/internal/dictionary"
 	"parley/internal/param"
 )
 
@@ -144,30 +145,34 @@ func (f *Fit) finishCategories(t *Transform, i int) error {
 
 // choose gives a column to each category that occurs at least minCount times.
 func (b *fittedFeature) choose(d *categoryCounts, parts int, minCount int64) {
-	var kept [][]string
+	var kept dictionary.Dictionary // often a small part of d, so it is sorted by itself
 	var frequent []byte
 	most := int64(0)
-	for _, i := range d.names.Sorted() {
-		if n := d.counts[i]; n >= minCount && n > most {
-			frequent, most = d.names.Key(int(i)), n
-			b.frequent = len(b.Values) + 1
-		}
-		switch {
-		case d.counts[i] < minCount:
+	for id, n := range d.counts {
+		if n < minCount {
 			b.Other = true
-		case parts == 1: // they are in order already
-			b.Values = append(b.Values, string(d.names.Key(int(i))))
-		default:
-			kept = append(kept, cutName(d.names.Key(int(i)), parts))
+			continue
+		}
+		name := d.names.Key(id)
+		kept.Append(name)
+		if n > most || n == most && string(name) < string(frequent) {
+			frequent, most = name, n
 		}
 	}
-	slices.SortFunc(kept, slices.Compare)
-	if len(kept) > 0 {
-		at, _ := slices.BinarySearchFunc(kept, cutName(frequent, parts), slices.Compare)
-		b.frequent = at + 1
+	if parts == 1 {
+		b.Values = kept.SortedStrings()
+		at, _ := slices.BinarySearch(b.Values, string(frequent))
+		b.frequent = min(at+1, len(b.Values))
+		return
 	}
-	for _, names := range kept {
-		b.Values = append(b.Values, names...)
+	combinations := make([][]string, kept.Len())
+	for id := range combinations {
+		combinations[id] = cutName(kept.Key(id), parts)
+	}
+	slices.SortFunc(combinations, slices.Compare)
+	if len(combinations) > 0 {
+		at, _ := slices.BinarySearchFunc(combinations, cutName(frequent, parts), slices.Compare)
+		b.Values, b.frequent = slices.Concat(combinations...), at+1
 	}
 }
 

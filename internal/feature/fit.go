@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"parley/internal/batch"
+	"parley/internal/cell"
 	"parley/internal/coltype"
 	"parley/internal/compat"
 	"parley/internal/stats"
@@ -60,7 +61,8 @@ type Fit struct {
 	largestColumn int64 // the largest column of sparse rows, or -1
 	largestValue  largestValueStats
 
-	weightless int64 // good rows of weight 0
+	weightless int64                   // good rows of weight 0
+	settled    map[string]cell.Reading // see Settle
 }
 
 // featureStats holds the statistics of one feature: moments, quantiles or category counts.
@@ -103,6 +105,9 @@ func (p *Plan) NewFit() *Fit {
 	}
 	for i := range f.auto {
 		f.auto[i].values, f.auto[i].reading = newAutoDictionary(p.config.Rules), p.config.Read[p.config.Auto[i]]
+		if p.config.Rules.Has(compat.MixedColumns) && p.config.HashBits == 0 && f.auto[i].reading == cell.Undecided {
+			f.auto[i].numbers = new(newAutoDictionary(p.config.Rules))
+		}
 	}
 	for i := range f.columns {
 		f.columns[i].least, f.columns[i].most = math.Inf(1), math.Inf(-1)
@@ -212,7 +217,7 @@ func (f *Fit) addCategories(in *batchParser, i int) {
 	}
 	respelled := f.binding.Rules.Has(compat.BooleanDigits) && (f.binding.Features[i].Slope != "" || f.binding.HashBits > 0) // by partValue
 	if len(parts) == 1 && parts[0].Time == "" && parts[0].Bins == nil && !respelled {
-		d.addColumn(in, f.binding.parts[i][0], false)
+		d.addColumn(in, f.binding.parts[i][0], allCells)
 		return
 	}
 	var key []byte

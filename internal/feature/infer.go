@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"cmp"
 	"math"
 
 	"parley/internal/cell"
@@ -88,7 +89,7 @@ func (in *batchParser) profileTimes(p *coltype.Profile, column int) {
 
 // reading returns the type and notation of a column: those of the Spec, or else the inferred ones.
 func (f *Fit) reading(name string) cell.Reading {
-	if r := f.plan.config.Read[name]; r != cell.Undecided {
+	if r := cmp.Or(f.plan.config.Read[name], f.settled[name]); r != cell.Undecided {
 		return r
 	}
 	i := f.plan.index.Of(name)
@@ -139,9 +140,10 @@ func (f *Fit) Readings() map[string]cell.Reading {
 	return out
 }
 
-// Fits reports whether the statistics are valid under the given readings. If not, they include rows that are bad under
-// these, or lack counts, and the rows need a second pass with the readings in Spec.Read.
-func (f *Fit) Fits(readings map[string]cell.Reading) bool {
+// Settle completes the statistics for the given readings, after which no rows may be added. It is false if they include
+// rows that are bad under these, or lack counts: then the rows need a second pass with the readings in Spec.Read.
+func (f *Fit) Settle(readings map[string]cell.Reading) bool {
+	var mixed []*inferredColumnStats // categorical columns with numbers
 	for i, name := range f.plan.names {
 		r := readings[name]
 		if r == f.binding.readings[i] || f.profileModes[i] == notProfiled {
@@ -149,11 +151,19 @@ func (f *Fit) Fits(readings map[string]cell.Reading) bool {
 		}
 		auto := f.plan.auto.Has(name)
 		if auto && r == cell.AsCategory && f.profiles[i].Numbers > 0 && f.binding.HashBits == 0 {
-			return false // its numbers were not counted as categories
+			a := &f.auto[f.plan.auto.Of(name)]
+			if a.numbers == nil || a.numbers.full {
+				return false
+			}
+			mixed = append(mixed, a)
 		}
 		if p := &f.profiles[i]; r.HasFormat() || r == cell.AsTime || r == cell.AsNumber && (auto && p.Others > 0 || i == f.binding.label && p.NonNumeric() > 0) {
 			return false
 		}
+	}
+	for _, a := range mixed {
+		f.settled = readings // types are inferred from the categories without numbers
+		a.adoptNumbers()
 	}
 	return true
 }

@@ -31,3 +31,37 @@ func TestRulesOfBefore(t *testing.T) {
 	s.Read = d.fit(t, s).Readings()
 	same(t, d.transform(t, s).Names(), []string{"x", "x missing", "code=02", "code=2"})
 }
+
+// TestNumbersAmongCategories: one pass gives the result of two, unless some part of the column seems to be numeric.
+func TestNumbersAmongCategories(t *testing.T) {
+	for _, numbersFirst := range []int{0, 100, 300} {
+		d := &data{columns: []string{"hex", "x", "y"}}
+		for i := range 1200 {
+			code := fmt.Sprintf("%x", i*i%251)
+			if i < numbersFirst {
+				code = fmt.Sprint(i % 7)
+			}
+			d.rows = append(d.rows, []string{code, fmt.Sprint(i % 13), fmt.Sprint(i % 2)})
+		}
+		s := Spec{Rules: Rules, Label: &job.Label{Column: "y"}, Holdout: 0.2}
+		p := d.plan(t, s)
+		once := p.NewFit()
+		for first := 0; first < len(d.rows); first += 200 {
+			part := p.NewFit()
+			part.Add(d.batch(p.Want(), d.all()[first:first+200]), BatchOrigin{Row: int64(first)})
+			part, err := p.DecodeFit(fitBytes(t, part))
+			if err != nil || once.Merge(part) != nil {
+				t.Fatal(err)
+			}
+		}
+		s.Read = once.Readings()
+		same(t, once.Settle(s.Read), numbersFirst <= numericRun)
+		if !once.Settle(s.Read) {
+			continue
+		}
+		twice := d.fit(t, s)
+		same(t, once.Decisions(), twice.Decisions())
+		same(t, once.auto[0].categoryStats(), twice.auto[0].categoryStats())
+		same(t, once.auto[0].values.frequencies("", 500, 9), twice.auto[0].values.frequencies("", 500, 9))
+	}
+}

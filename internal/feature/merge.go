@@ -1,6 +1,9 @@
 package feature
 
-import "parley/internal/param"
+import (
+	"parley/internal/linalg/parallel"
+	"parley/internal/param"
+)
 
 // Merge adds the statistics of g, which must have an equal Plan and must not be used afterwards.
 func (f *Fit) Merge(g *Fit) error {
@@ -20,9 +23,7 @@ func (f *Fit) Merge(g *Fit) error {
 	for i := range f.features {
 		f.features[i].merge(&g.features[i], f.binding.Features[i].Parts, f.binding.withBins(i))
 	}
-	for i := range f.auto {
-		f.auto[i].merge(&g.auto[i])
-	}
+	parallel.Do(len(f.auto), int(g.rows), func(i int) { f.auto[i].merge(&g.auto[i]) })
 	for i := range f.profiles {
 		f.profiles[i].Merge(&g.profiles[i])
 	}
@@ -60,6 +61,7 @@ func (f *featureStats) merge(g *featureStats, parts []categorySource, bins bool)
 // Union returns a new Fit of the rows of f and g, which stay as they are.
 func (f *Fit) Union(g *Fit) (*Fit, error) {
 	all := f.plan.NewFit()
+	all.settled = f.settled
 	for _, part := range []*Fit{f, g} {
 		encoded, err := part.MarshalBinary()
 		if err != nil {

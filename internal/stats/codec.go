@@ -11,6 +11,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"parley/internal/dictionary"
 )
 
 // Codec encodes or decodes statistics, so that one method describes a type's binary form in both directions:
@@ -35,6 +37,9 @@ func (c *Codec) Decoding() bool { return c.decoding }
 
 // Encoded returns the output of an encoder.
 func (c *Codec) Encoded() []byte { return c.data }
+
+// Reserve makes room for n more bytes in the output of an encoder.
+func (c *Codec) Reserve(n int) { c.data = dictionary.Grow(c.data, n) }
 
 // Failed reports whether a decoder has met invalid data.
 func (c *Codec) Failed() bool { return c.failed }
@@ -67,6 +72,10 @@ func (c *Codec) Uvarint(v uint64) uint64 {
 // Count codes a non-negative integer below 2^62.
 func (c *Codec) Count(n int64) int64 {
 	if !c.decoding {
+		if uint64(n) < 0x80 { // appending in place needs no write barrier
+			c.data = append(c.data, byte(n))
+			return n
+		}
 		c.data = binary.AppendUvarint(c.data, uint64(n))
 		return n
 	}
@@ -143,7 +152,8 @@ func (c *Codec) Bounded(x, limit float64) float64 {
 // Bytes codes a length and that many bytes. A decoder returns a slice of its data.
 func (c *Codec) Bytes(b []byte) []byte {
 	if !c.decoding {
-		c.data = append(binary.AppendUvarint(c.data, uint64(len(b))), b...)
+		c.Count(int64(len(b)))
+		c.data = append(c.data, b...)
 		return b
 	}
 	n := c.Count(0)
