@@ -57,8 +57,9 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	l.shardsPerBlock = l.shardsOfBlock(text, blockBytes)
 }
 
-// generation invalidates disk caches. Raise it when the same data and settings give different rows.
-const generation = 5
+// generation invalidates disk caches. Raise it when the same data and settings give different rows, blocks
+// or statistics.
+const generation = 6
 
 // blockKey hashes everything that the parsed rows depend on.
 func (l *Loader) blockKey() string {

@@ -36,9 +36,9 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 		return nil, noColumnsToFilter(f.path)
 	}
 	if c.Schema().Sparse {
-		return d.convertToText(ctx, f.path, f.size, func(w io.Writer) (unpackedInfo, error) { return d.unpackSparse(ctx, c, f.path, w) })
+		return d.openSparse(ctx, c, id, f)
 	}
-	s, err := d.openFiltered(ctx, c, &d.listing.files[id.File], f.size)
+	s, err := d.openFiltered(ctx, c, id, f.size)
 	if err == nil && id.Part > 0 { // the first split has counted the header
 		s.table.scan.Bytes -= int64(len(csv.Header(s.header.Names, ',')))
 	}
@@ -46,7 +46,8 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 }
 
 // openTable decodes the needed columns of a table. size is that of its file.
-func (d *decoder) openTable(ctx context.Context, c columnSource, path string, size int64) (*openSplit, error) {
+func (d *decoder) openTable(ctx context.Context, c columnSource, id plan.SplitID, size int64) (*openSplit, error) {
+	path := d.listing.files[id.File].path
 	if d.source.ShowTypes {
 		c.ShowTypes()
 	}
@@ -60,15 +61,31 @@ func (d *decoder) openTable(ctx context.Context, c columnSource, path string, si
 		return d.convertToText(ctx, path, size, func(w io.Writer) (unpackedInfo, error) { return u, writeCSV(ctx, c, names, want, w) })
 	}
 	s := &openSplit{header: &fileHeader{Names: names, Cells: len(want), Unpacked: u}}
-	s.data, err = d.spooler.spool(path, size, func(w *bufio.Writer) (err error) {
-		s.table, err = decodeTable(ctx, c, s.header, want, w)
-		return err
-	})
+	t := &tableWriter{header: s.header}
+	t.lines.binary = d.source.Spec.Rules.Has(compat.BinaryVectors) &&
+		slices.ContainsFunc(want, func(i int) bool { return c.Schema().Fields[i].Vector })
+	s.data, err = d.convertOnce(conversion{id: id, size: size, index: &t.tableIndex,
+		settings: []any{s.header, want, d.source.ShowTypes, t.lines.binary},
+		write:    func(w *bufio.Writer) error { return t.decode(ctx, c, want, w) }})
 	if err != nil {
 		return nil, err
 	}
-	s.table.openSplit = s
+	s.table, s.filtered = t.split(s), t.Filter
 	return s, nil
+}
+
+// openSparse converts the sparse rows of a file to libsvm text.
+func (d *decoder) openSparse(ctx context.Context, c *columnar.File, id plan.SplitID, f *textFile) (*openSplit, error) {
+	var u unpackedInfo
+	write := func(w *bufio.Writer) (err error) {
+		u, err = d.unpackSparse(ctx, c, f.path, w)
+		return err
+	}
+	text, err := d.convertOnce(conversion{id: id, size: f.size, index: &u, settings: d.source.labelBits(), write: write})
+	if err != nil {
+		return nil, err
+	}
+	return d.openText(ctx, text, u, 0)
 }
 
 // columnSource reads the columns of an Arrow or Parquet file, or of a data file of a table.

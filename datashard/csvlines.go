@@ -3,6 +3,7 @@ package datashard
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"parley/datashard/format/csv"
@@ -15,6 +16,7 @@ type csvLines struct {
 	lines     [][]byte
 	formatted table.Column
 	legacy    bool // numbers are written by table.AppendLegacyNumber
+	binary    bool // numbers are written as their 8 bytes
 }
 
 // of returns one line per row, padded with empty cells. The lines are valid until the next call.
@@ -61,6 +63,8 @@ func (w *csvLines) format(c *table.Column) csvCells {
 		starts = append(starts, uint32(len(text)))
 		if c.Kind == table.Text && !c.IsMissing(row) {
 			text = csv.AppendCell(text, c.Cell(row), ',', false)
+		} else if w.binary && c.Kind == table.Number && !c.IsMissing(row) {
+			text = binary.LittleEndian.AppendUint64(text, math.Float64bits(c.Numbers[row]))
 		} else if w.legacy && c.Kind == table.Number && !c.IsMissing(row) {
 			text = table.AppendLegacyNumber(text, c.Numbers[row])
 		} else {

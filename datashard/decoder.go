@@ -2,8 +2,10 @@ package datashard
 
 import (
 	"context"
+	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"parley/datashard/format/bow"
 	"parley/internal/datafile"
@@ -17,6 +19,9 @@ type decoder struct {
 	source  *Source
 	listing *Listing
 	spooler *spooler
+
+	cachedSplits atomic.Int64
+	cacheFailed  atomic.Bool // further splits are decoded without the cache
 
 	// These describe a separate label file (Source.Labels).
 	number  func(dst, label []byte) ([]byte, string) // see numberLabel
@@ -41,7 +46,7 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 			return nil, err
 		}
 		defer rows.Close() // read only
-		return d.openTable(ctx, rows, p.path, rows.Size())
+		return d.openTable(ctx, rows, id, rows.Size())
 	}
 	f, err := d.openPlain(ctx, p)
 	if err != nil {
@@ -63,7 +68,12 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 		return nil, err
 	}
 	if d.listing.stored.columnar != nil {
-		return d.openColumnar(ctx, f, id)
+		s, err := d.openColumnar(ctx, f, id)
+		if errors.Is(err, errNotCached) {
+			d.cacheFailed.Store(true)
+			return d.openColumnar(ctx, f, id)
+		}
+		return s, err
 	}
 	return d.convertToText(ctx, f.path, f.size, func(w io.Writer) (unpackedInfo, error) { return d.listing.stored.unpack(ctx, d, f, w) })
 }

@@ -65,7 +65,12 @@ func (st *SplitStore) extent(ctx context.Context, split plan.Split, from, to int
 	if s == nil || s.digest != split.Digest {
 		return nil, param.Errorf(param.Corrupt, "%s: the file has changed since it was scanned, or differs between nodes: give all nodes the same files, do not modify them while a job reads them, and restart the job", st.listing.files[split.File].path)
 	}
-	return st.readExtent(s, r, buffer)
+	e, err = st.readExtent(s, r, buffer)
+	if err != nil && s.data.cached {
+		st.dropDamaged(split.SplitID, s)
+		return st.extent(ctx, split, from, to, buffer)
+	}
+	return e, err
 }
 
 // readExtent reads the segments that hold the requested rows, and checks that they are what was scanned.

@@ -17,12 +17,13 @@ import (
 
 // textFile gives random access to the bytes of one data file, which are either in mem or read through at.
 type textFile struct {
-	path  string // or URL, as messages name it
-	size  int64
-	mem   []byte
-	at    io.ReaderAt
-	end   io.Closer // nil where nothing is to be closed
-	begin int64     // the offset of the first row, after a byte order mark and a header
+	path   string // or URL, as messages name it
+	size   int64
+	mem    []byte
+	at     io.ReaderAt
+	end    io.Closer // nil where nothing is to be closed
+	begin  int64     // the offset of the first row, after a byte order mark and a header
+	cached bool      // at is a file of the cache
 }
 
 func (f *textFile) close() error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"parley/internal/batch"
 	"parley/internal/datastats"
@@ -16,6 +17,7 @@ import (
 type Fitter struct {
 	rows *Loader
 	plan *feature.Plan
+	key  string // the hash of all that the statistics depend on; empty if they are not cached
 }
 
 // Fitter returns a fitter for the manifest of a scan. The errors are those of Scanner.Loader.
@@ -28,7 +30,37 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", sc.source.Path, err)
 	}
-	return &Fitter{rows: rows, plan: p}, nil
+	f := &Fitter{rows: rows, plan: p}
+	if rows.options.Blocks != nil && sc.listing.stored.columnar != nil && plan.Units(len(m.Shards)) <= maxCachedUnits {
+		anywhere := *m
+		anywhere.Splits = nil // which name their holders
+		f.key, err = keyOf([]any{rows.key, sc.source, &anywhere, p.FitHeader()})
+	}
+	return f, err
+}
+
+// maxCachedUnits bounds the entries that the statistics of a dataset add to the cache.
+const maxCachedUnits = 1024
+
+// FitEncoded is Fit with encoded statistics. Those of Parquet and Arrow files are cached, unless the unit has bad rows.
+func (f *Fitter) FitEncoded(ctx context.Context, unit plan.Unit, limit int64) (encoded []byte, bad []plan.BadRow, err error) {
+	var keep func([]byte)
+	if f.key != "" {
+		key, _ := keyOf([]any{f.key, unit.Number, limit}) // these types always marshal
+		encoded, keep = f.rows.options.Blocks.Recall(key, time.Time{})
+	}
+	if encoded != nil {
+		return encoded, nil, nil
+	}
+	part, err := f.Fit(ctx, unit, limit)
+	if err != nil {
+		return nil, nil, err
+	}
+	encoded, err = part.Encode()
+	if err == nil && keep != nil && len(part.Bad) == 0 {
+		keep(encoded)
+	}
+	return encoded, part.Bad, err
 }
 
 // Fit returns the feature and label statistics of one unit, and describes up to limit of its bad rows.

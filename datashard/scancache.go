@@ -3,6 +3,7 @@ package datashard
 import (
 	"context"
 	"encoding/json"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -24,7 +25,7 @@ func (sc *Scanner) scanOnce(ctx context.Context, id plan.SplitID) (*unitScan, er
 		return u, nil
 	}
 	u, err := sc.scanSplit(ctx, id)
-	if err != nil || keep == nil {
+	if err != nil || keep == nil || !sc.listing.files[id.File].isUnchanged() {
 		return u, err
 	}
 	if text, err := json.Marshal(u); err == nil {
@@ -36,15 +37,23 @@ func (sc *Scanner) scanOnce(ctx context.Context, id plan.SplitID) (*unitScan, er
 // Many tiny files are scanned faster than their results are cached.
 const fewFiles, tinyBytes = 16, 256 << 10
 
+// isCacheable reports whether what is made of a file may be cached under its stamp.
+func (l *Listing) isCacheable(f *fileLocation) bool {
+	return l.options.Blocks != nil && f.stamp != (FileStamp{}) && (len(l.files) <= fewFiles || f.stored >= tinyBytes)
+}
+
+// isUnchanged reports whether a path still leads to the version of the file that was listed.
+func (f *fileLocation) isUnchanged() bool {
+	info, err := os.Stat(f.path)
+	return err == nil && StampOf(info) == f.stamp
+}
+
 // recall returns the cached scan of a split, as BlockCache.Recall does. Only local files without a
 // separate file of labels or words have one.
 func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte)) {
 	f := &sc.listing.files[id.File]
-	if len(sc.listing.files) > fewFiles && f.stored < tinyBytes {
-		return nil, nil
-	}
 	path, err := filepath.Abs(f.path)
-	if sc.listing.options.Blocks == nil || err != nil || f.stamp == (FileStamp{}) || sc.source.Labels != "" || sc.source.Vocab != "" {
+	if err != nil || !sc.listing.isCacheable(f) || sc.source.Labels != "" || sc.source.Vocab != "" {
 		return nil, nil
 	}
 	source, err := sc.sourceKey()

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"sync/atomic"
 	"syscall"
@@ -48,6 +49,7 @@ type spool struct {
 	full  bool // beyond the limit
 	pages pagedBytes
 	disk  *spilledText
+	out   io.Writer // disk, or a file of the cache; nil while the bytes are in memory
 }
 
 // spoolError is a failure of the temporary file, as opposed to invalid data.
@@ -88,18 +90,18 @@ func (s *spool) Write(p []byte) (int, error) {
 	if s.full {
 		return 0, s.errTooLarge()
 	}
-	if s.disk == nil && (s.size == 0 && s.shared.exceeded.Load() || !s.pages.reserve(s.size, len(p), s.shared)) {
+	if s.out == nil && (s.size == 0 && s.shared.exceeded.Load() || !s.pages.reserve(s.size, len(p), s.shared)) {
 		if err := s.toDisk(); err != nil {
 			return 0, &spoolError{path: s.path, err: err}
 		}
 	}
 	s.size += int64(len(p))
 	s.shared.progress()
-	if s.disk == nil {
+	if s.out == nil {
 		s.pages.append(s.size-int64(len(p)), p)
 		return len(p), nil
 	}
-	n, err := s.disk.Write(p)
+	n, err := s.out.Write(p)
 	if err != nil {
 		err = &spoolError{path: s.path, err: err}
 	}
@@ -112,6 +114,7 @@ func (s *spool) toDisk() (err error) {
 	if s.disk, err = s.shared.spill.add(s.shared.tempDir); err != nil {
 		return err
 	}
+	s.out = s.disk
 	for _, page := range s.pages {
 		if _, err := s.disk.Write(page); err != nil {
 			return err
@@ -152,17 +155,22 @@ func (s *spool) discard() {
 // spool collects the output of write. path and size are those of the input file.
 func (p *spooler) spool(path string, size int64, write func(w *bufio.Writer) error) (*textFile, error) {
 	s := p.newSpool(path, size)
+	if err := s.fill(write); err != nil {
+		s.discard()
+		return nil, err
+	}
+	return s.finish(), nil
+}
+
+// fill appends the output of write.
+func (s *spool) fill(write func(w *bufio.Writer) error) error {
 	w := bufio.NewWriterSize(s, 128<<10)
 	err := write(w)
 	if err == nil {
 		err = w.Flush()
 	}
 	if s.full {
-		err = s.errTooLarge()
+		return s.errTooLarge()
 	}
-	if err != nil {
-		s.discard()
-		return nil, err
-	}
-	return s.finish(), nil
+	return err
 }

@@ -17,54 +17,74 @@ import (
 // as a sequence of blocks (table.Batch.AppendBlock). A shard is read as the whole blocks that it overlaps.
 const blockRows = 512
 
-// tableWriter stores, hashes and indexes the batches of a split.
-type tableWriter struct {
-	to    io.Writer
-	size  int64 // written so far
-	split *decodedSplit
-	hash  rowsHash
-	lines csvLines
-	block []byte
+// tableIndex describes the blocks of a split.
+type tableIndex struct {
+	Blocks []blockInfo
+	Bytes  int64  // of the rows as csv
+	Hash   uint64 // the sum of a rowsHash
+	Filter filterCounts
 }
 
-// decodeTable reads the columns want of all rows. They are the first ones of the header.
-func decodeTable(ctx context.Context, c columnSource, h *fileHeader, want []int, to io.Writer) (*decodedSplit, error) {
-	w := &tableWriter{to: to, split: &decodedSplit{scan: splitScan{header: h}}}
-	w.split.scan.Bytes = int64(len(csv.Header(h.Names, ',')))
+type blockInfo struct {
+	Rows, Bytes int64
+	CRC         uint32
+}
+
+// split returns the split whose data are the blocks.
+func (x *tableIndex) split(s *openSplit) *decodedSplit {
+	var marks []rowMark
+	var rows, size int64
+	for _, b := range x.Blocks {
+		marks = append(marks, rowMark{row: rows, offset: size, line: rows + 1, crc: b.CRC})
+		rows, size = rows+b.Rows, size+b.Bytes
+	}
+	scan := splitScan{header: s.header, Rows: rows, Lines: rows, Hash: x.Hash}
+	scan.Bytes = int64(len(csv.Header(s.header.Names, ','))) + x.Bytes
+	return &decodedSplit{openSplit: s, scan: scan, marks: append(marks, rowMark{row: rows, offset: size})}
+}
+
+// tableWriter stores, hashes and indexes the batches of a split.
+type tableWriter struct {
+	tableIndex
+	header *fileHeader
+	hash   rowsHash
+	lines  csvLines
+	block  []byte
+}
+
+// decode reads the columns want of all rows. They are the first ones of the header.
+func (w *tableWriter) decode(ctx context.Context, c columnSource, want []int, to io.Writer) error {
 	c.KeepCodes(blockRows)
 	var b table.Batch
 	for ctx.Err() == nil {
 		err := c.NextTable(&b, want)
 		if errors.Is(err, io.EOF) {
-			s := w.split
-			s.marks = append(s.marks, rowMark{row: s.scan.Rows, offset: w.size})
-			s.scan.Lines = s.scan.Rows
-			s.scan.Hash = w.hash.sum
-			return s, nil
+			w.Hash = w.hash.sum
+			if t, ok := c.(*filteredTable); ok {
+				w.Filter = t.filter.filterCounts
+			}
+			return nil
 		}
 		if err == nil {
-			err = w.add(&b)
+			err = w.add(&b, to)
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return nil, context.Cause(ctx)
+	return context.Cause(ctx)
 }
 
 // add appends a batch as a block. Its rows are hashed as csv, so that a table has the data hash of the
 // csv file that it was made of.
-func (w *tableWriter) add(b *table.Batch) error {
-	s := w.split
-	for _, line := range w.lines.of(b, len(s.scan.header.Names)-len(b.Columns)) {
+func (w *tableWriter) add(b *table.Batch, to io.Writer) error {
+	for _, line := range w.lines.of(b, len(w.header.Names)-len(b.Columns)) {
 		w.hash.add(xxh3.Hash(line))
-		s.scan.Bytes += int64(len(line))
+		w.Bytes += int64(len(line))
 	}
 	w.block = b.AppendBlock(w.block[:0], 0, b.Rows)
-	s.marks = append(s.marks, rowMark{row: s.scan.Rows, offset: w.size, line: s.scan.Rows + 1, crc: crc32.Checksum(w.block, castagnoli)})
-	s.scan.Rows += int64(b.Rows)
-	w.size += int64(len(w.block))
-	_, err := w.to.Write(w.block)
+	w.Blocks = append(w.Blocks, blockInfo{int64(b.Rows), int64(len(w.block)), crc32.Checksum(w.block, castagnoli)})
+	_, err := to.Write(w.block)
 	return err
 }
 

@@ -131,20 +131,16 @@ type filteredTable struct {
 }
 
 // openFiltered is openTable for the rows of a file that match.
-func (d *decoder) openFiltered(ctx context.Context, c *columnar.File, file *fileLocation, size int64) (*openSplit, error) {
+func (d *decoder) openFiltered(ctx context.Context, c *columnar.File, id plan.SplitID, size int64) (*openSplit, error) {
 	if d.listing.where == nil {
-		return d.openTable(ctx, c, file.path, size)
+		return d.openTable(ctx, c, id, size)
 	}
 	var names []string
 	for _, f := range c.Schema().Fields {
 		names = append(names, f.Name)
 	}
-	filter := d.newRowFilter(file, names)
-	s, err := d.openTable(ctx, &filteredTable{File: c, filter: filter, path: file.path}, file.path, size)
-	if err == nil {
-		s.filtered = filter.filterCounts
-	}
-	return s, err
+	file := &d.listing.files[id.File]
+	return d.openTable(ctx, &filteredTable{File: c, filter: d.newRowFilter(file, names), path: file.path}, id, size)
 }
 
 func (t *filteredTable) NextTable(dst *table.Batch, want []int) error {

@@ -29,12 +29,7 @@ func writeFile(path string, id shardIdentity, rows *batch.CSR) error {
 
 // createAtomically creates a file that becomes visible only after write has written all of it.
 func createAtomically(path string, write func(*os.File) error) error {
-	dir, name := filepath.Split(path)
-	var temp *os.File
-	err := retry(dir, func() (err error) {
-		temp, err = os.CreateTemp(dir, "."+name+"-*"+temporary)
-		return err
-	})
+	temp, err := createTemp(path)
 	if err != nil {
 		return err
 	}
@@ -46,6 +41,16 @@ func createAtomically(path string, write func(*os.File) error) error {
 		_ = os.Remove(temp.Name()) // the error that counts is the first one
 	}
 	return err
+}
+
+// createTemp creates the temporary file for a path.
+func createTemp(path string) (temp *os.File, err error) {
+	dir, name := filepath.Split(path)
+	err = retry(dir, func() (err error) {
+		temp, err = os.CreateTemp(dir, "."+name+"-*"+temporary)
+		return err
+	})
+	return temp, err
 }
 
 // retry makes the directory that a file is created in, when it is needed. It gives

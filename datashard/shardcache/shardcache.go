@@ -61,8 +61,8 @@ type Cache struct {
 
 // Stats counts what a Cache did since it was opened; Bytes is of the directory.
 type Stats struct {
-	Hits     int64 // shards that Get found
-	Misses   int64 // shards that it did not find
+	Hits     int64 // shards and decoded splits that were found
+	Misses   int64 // those that were not
 	Written  int64 // shards that Put wrote
 	Declined int64 // shards that Put did not write, for lack of room
 	Damaged  int64 // files that were removed because they were not what was written

@@ -249,12 +249,8 @@ func (w *jobData) fitUnits(j *job.Job, m *parleyv1.Fit) error {
 		case u.Set == plan.SetTest:
 			data = test
 		}
-		part, err := data.Fit(ctx, plan.Unit{Number: u.Number}, limit)
-		if err != nil {
-			return nil, nil, fmt.Errorf("data.%s: %w", u.Set, err)
-		}
-		result, err := part.Encode()
-		return result, part.Bad, err
+		result, bad, err := data.FitEncoded(ctx, plan.Unit{Number: u.Number}, limit)
+		return result, bad, wrap("data."+string(u.Set), err)
 	})
 }
 

@@ -1,0 +1,103 @@
+package datashard
+
+import (
+	"bufio"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"time"
+
+	"parley/internal/plan"
+)
+
+// fileCache is a BlockCache that also keeps decoded splits: see shardcache.Cache.File.
+type fileCache interface {
+	File(key string, changed time.Time, need int64, write func(io.Writer) error) (f *os.File, size int64, err error)
+}
+
+const (
+	// maxCachedSplits bounds the file descriptors of a dataset.
+	maxCachedSplits = 512
+	// cachedPerStored is about how many bytes of decoded and parsed rows a byte of Parquet gives.
+	cachedPerStored = 8
+	// indexSizeBytes end a cached split, and hold the size of the index before them.
+	indexSizeBytes = 4
+)
+
+// errNotCached says that a split has to be decoded again, without the cache.
+var errNotCached = errors.New("datashard: the split could not be cached")
+
+// conversion is the decoding of a split of a columnar file.
+type conversion struct {
+	id       plan.SplitID
+	size     int64 // of the file
+	settings any   // what the result depends on, besides the split and the row filter
+	index    any   // points to what write finds besides the data
+	write    func(*bufio.Writer) error
+}
+
+// convertOnce returns the data of a conversion and sets its index, from the cache if possible.
+func (d *decoder) convertOnce(c conversion) (*textFile, error) {
+	l, p := d.listing, &d.listing.files[c.id.File]
+	cache, ok := l.options.Blocks.(fileCache)
+	if !ok || !l.isCacheable(p) || d.cacheFailed.Load() || d.cachedSplits.Add(1) > maxCachedSplits {
+		return d.spooler.spool(p.path, c.size, c.write)
+	}
+	key, _ := keyOf([]any{generation, p.path, p.stamp, c.id.Part, c.id.Parts, c.settings,
+		l.rules(), d.source.Where, l.keyNames, p.values}) // these types always marshal
+	need := cachedPerStored * l.storedBytes()
+	if l.options.Trainers != nil {
+		need /= int64(max(1, l.options.Trainers()))
+	}
+	f, size, err := cache.File(key, time.Unix(0, p.stamp.Changed), need, func(w io.Writer) error { return d.writeCached(w, c) })
+	if err != nil { // a fault of the data shows again
+		return nil, errNotCached
+	}
+	if f == nil {
+		return d.spooler.spool(p.path, c.size, c.write)
+	}
+	data := &textFile{path: p.path, size: size, at: f, end: f, cached: true}
+	if err := data.cutIndex(c.index); err != nil {
+		return nil, errors.Join(errNotCached, f.Close())
+	}
+	return data, nil
+}
+
+// writeCached writes the data of a conversion, and then its index.
+func (d *decoder) writeCached(w io.Writer, c conversion) error {
+	p := &d.listing.files[c.id.File]
+	s := d.spooler.newSpool(p.path, c.size)
+	s.out = w
+	if err := s.fill(c.write); err != nil {
+		return err
+	}
+	index, err := json.Marshal(c.index)
+	if err != nil || !p.isUnchanged() {
+		return errNotCached
+	}
+	_, err = w.Write(binary.LittleEndian.AppendUint32(index, uint32(len(index))))
+	return err
+}
+
+// cutIndex decodes and removes the index of writeCached.
+func (f *textFile) cutIndex(index any) error {
+	var size uint32
+	if err := binary.Read(io.NewSectionReader(f.at, f.size-indexSizeBytes, indexSizeBytes), binary.LittleEndian, &size); err != nil {
+		return err
+	}
+	f.size -= indexSizeBytes + int64(size)
+	return json.NewDecoder(io.NewSectionReader(f.at, f.size, int64(size))).Decode(index)
+}
+
+// dropDamaged forgets a split whose file in the cache has become unreadable, so that it is decoded again.
+func (st *SplitStore) dropDamaged(id plan.SplitID, s *decodedSplit) {
+	st.decoder.cacheFailed.Store(true)
+	_ = s.data.close() // other readers fail too, and come here
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if state := st.splits[id]; state != nil && state.decoded.Load() == s {
+		delete(st.splits, id)
+	}
+}
