@@ -70,8 +70,8 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	return news
 }
 
-// SavedPlan returns the plan that describes the saved model. That is Plan, unless the search of a
-// network has chosen the linear model: linear then says that this is what the servers have.
+// SavedPlan returns the plan that describes the saved model. That is Plan, unless the search of the
+// kind has chosen the linear model: linear then says that this is what the servers have.
 func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 	t, ok := m.flow.(*trainingWorkflow)
 	if !ok || t.trials.open == nil || m.job.Model.Kind == t.trials.open.Job.Model.Kind {

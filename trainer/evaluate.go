@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
@@ -114,7 +115,7 @@ func (h *Host) measuredRows(set plan.Set, rows *batch.CSR) func(i int) bool {
 // measure adds the rows of a set for which keep holds to a summary. Test rows of a class that the
 // model does not have count as errors.
 func (h *Host) measure(set plan.Set, rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
-	model, p := h.config.Model, h.config.Plan
+	model, p := cmp.Or(h.config.Evaluator, h.config.Model), h.config.Plan
 	// The weights of training rows include those of their classes.
 	into.ByCount = p.Train.Counted && (set == plan.SetTest || set == plan.SetHoldout || p.Job.Model.ClassWeight == "")
 	if set != plan.SetTest || !h.unseen {

@@ -24,6 +24,8 @@ type Config struct {
 	Held   *plan.Manifest
 	Model  Model
 	Pulled int // floats per parameter of what workers pull
+	// Evaluator, if not nil, computes the metrics in place of Model.
+	Evaluator Model
 	// OwnState turns what a worker has pulled into the state that Model learns from, and returns its floats per
 	// parameter. It is nil if they are the same.
 	OwnState func(pulled []float32) ([]float32, int)

@@ -36,7 +36,10 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 	if h, ok := hooks.(Describer); ok {
 		h.Describe(m, p)
 	}
-	return artifact.ModelDescription{Model: m, Scaling: p.Scaling, Linear: linear, Sparsely: p.SparseSave()}
+	if linear {
+		return artifact.ModelDescription{Model: m, Scaling: p.Scaling, Linear: true}
+	}
+	return artifact.ModelDescription{Model: m, Scaling: p.Scaling, Sparsely: p.SparseSave()}
 }
 
 // ModelFiles returns the other files of a model by name: the feature transform and the vocabulary.

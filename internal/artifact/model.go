@@ -70,7 +70,7 @@ func (m *Model) format() int {
 type ModelDescription struct {
 	*Model
 	Scaling *scaling.Scaling `json:"scaling,omitempty"`
-	// Linear says that the servers have a linear model, of which the network is made by its FromLinear hook.
+	// Linear says that the servers have a linear model, of which the saved one is made by its FromLinear hook.
 	Linear bool `json:"linear,omitempty"`
 	// Sparsely is nil unless the model may be saved in the sparse format.
 	Sparsely *plan.SparseSave `json:"sparsely,omitempty"`

@@ -37,6 +37,18 @@ type Searcher interface {
 	SavedAs(p *plan.Plan, linear *job.Job) *job.Job
 }
 
+// MaxEmbeddedKeys bounds a model that is made of its Baseline, since it is in one node's memory while it is saved.
+const MaxEmbeddedKeys = 1 << 26
+
+// Baseline returns the default job of the linear kind on the rows of another kind's plan, without those
+// of a validation fold if there is one.
+func Baseline(p *plan.Plan, v *job.TrialFold) (*job.Job, []Decision) {
+	j, m := *p.Job, &p.Job.Model
+	j.Model = job.Model{Kind: LinearKind(m.Loss), LinearOptions: m.LinearOptions, ClassWeight: m.ClassWeight, Threshold: m.Threshold}
+	j.Search, j.Open, j.Run.Validation = nil, &job.AutoSettings{Rules: job.OpenRules, L2: true}, v
+	return Of(nil, p.For(&j))
+}
+
 // SearchStep is how far the search of a job has come (job.Search).
 type SearchStep struct {
 	// Job is what to train next. With Run.Validation it is a trial, whose score is the summed loss of

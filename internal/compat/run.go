@@ -27,6 +27,7 @@ const (
 	NMFUpdates      RunBehavior = 3 // nmf stores its Hessian, by which a warm start remembers the earlier documents
 	DampedTextSteps RunBehavior = 3 // adagrad damps the steps of softmax on text too
 	PilotFit        RunBehavior = 3 // a fit on a sample chooses the penalty of adagrad
+	FactorTrials    RunBehavior = 3 // trials of adagrad decide whether a large fm needs stagewise
 	WeightsAsCounts RunBehavior = 3 // sample weights may be frequency weights
 	EvenPairLevels  RunBehavior = 3 // the pairs of an additive model are centered with equal weights for all categories
 )

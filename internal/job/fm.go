@@ -24,6 +24,10 @@ type ResolvedFM struct {
 	Outputs int `json:"outputs,omitempty" jsonschema:"-"`
 	// Unpaired are the columns whose factors stagewise does not train.
 	Unpaired []uint32 `json:"unpaired,omitempty" jsonschema:"-"`
+	// Adaptive says that adagrad adapts to the rows whatever the loss: see Model.Adapts.
+	Adaptive bool `json:"adaptive,omitempty" jsonschema:"-"`
+	// Clip is set in a linear job that is saved as an fm whose predictions have these bounds.
+	Clip []float32 `json:"clip,omitempty" jsonschema:"-"`
 }
 
 // regularizationKeys are the regularization and stopping keys, which gibbs and stagewise reject

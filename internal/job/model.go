@@ -72,13 +72,13 @@ func (m *Model) About() *kind.Kind { return kind.Of(m.Kind) }
 func (m *Model) RowLoss() objective.Loss {
 	loss := m.About().Loss(m.Loss)
 	if m.ExpectedLabel {
-		loss.Metrics = slices.Concat(loss.Metrics, m.About().Loss("squared").Metrics)
+		loss.Metrics = slices.Concat(loss.Metrics, objective.Of("squared").Metrics)
 	}
 	return loss
 }
 
 // Adapts reports whether adagrad scales its steps by the frequency and magnitude of each feature.
-func (m *Model) Adapts() bool { return m.About().IsAdaptive(m.Loss) }
+func (m *Model) Adapts() bool { return m.Adaptive || m.About().IsAdaptive(m.Loss) }
 
 // Layout returns where the model has its parameters, given the sizes that follow from the data.
 func (m *Model) Layout(columns int64, classes int, layers []int) *kind.Layout {

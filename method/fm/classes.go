@@ -70,6 +70,10 @@ func (m *Model) learnClasses(b *batch.Block, i int, state []float32, n int, s *s
 			}
 		}
 	}
+	if scheduled, ok := m.step.(scheduledStepper); ok {
+		scheduled.StepRowsIn(b.Round)(state, n, s.keys, s.values, one)
+		return loss
+	}
 	if m.step != nil {
 		m.step.Step(state, n, s.keys, s.values, 1)
 		return loss

@@ -16,6 +16,8 @@ const (
 	// A factorization machine goes over all rows hundreds of times, unless they are more than
 	// mostSampled, or at least largeRows with more than mostPairWork operations in a pass.
 	mostSampled, largeRows, mostPairWork = 10_000_000, 1_000_000, 2e9
+	// largeBatch is the batch of adagrad on many rows.
+	largeBatch = 8192
 	// maxBatchKeys bounds the parameters of a wide model's batch, of which a trainer has several copies.
 	maxBatchKeys = 1 << 21
 	// Ratings have two categories with manyValues each, in rows of at most fewValues nonzeros.
@@ -143,11 +145,18 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	case j.Model.RowLoss().IsLeastSquares() && j.Model.Init == "" && areRatings(j, p.Train):
 		j.Optimizer = job.Optimizer{Kind: "gibbs", Rate: 1}
 		j.Run.Epochs = j.Method().Epochs
+	case needsTrials(j, p, x):
+		j.Search = &job.Search{Baseline: true}
+		return j, nil
 	default:
-		j = stagewise(j, p)
-		return j, []choice.Decision{choice.Decide("optimizer.kind", j.Optimizer.Kind, "it fits a linear model, and adds pairwise interactions if they lower the validation loss")}
+		return defaultStagewise(j, p)
 	}
 	return j, []choice.Decision{choice.Decide("optimizer.kind", j.Optimizer.Kind, "it chooses the regularization and the number of epochs automatically")}
+}
+
+func defaultStagewise(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
+	const why = "it fits a linear model, and adds pairwise interactions if they lower the validation loss"
+	return stagewise(j, p), []choice.Decision{choice.Decide("optimizer.kind", "stagewise", why)}
 }
 
 // stagewise gives its runs of newton the settings that a linear model of the same data has.
@@ -171,7 +180,7 @@ func fewPasses(j *job.Job, p *plan.Plan, why string) (*job.Job, []choice.Decisio
 	j.Optimizer = job.Optimizer{Kind: "adagrad", Rate: 0.1}
 	all := []choice.Decision{choice.Decide("optimizer.kind", j.Optimizer.Kind, why)}
 	if j.Model.Adapts() {
-		j.Optimizer.Rate, j.Run.Epochs, j.Run.Batch = job.AdaptiveRate, 1, 8192
+		j.Optimizer.Rate, j.Run.Epochs, j.Run.Batch = job.AdaptiveRate, 1, largeBatch
 		for p.Wide() && j.Run.Batch > 256 && int64(j.Run.Batch)*p.RowValues()*int64(p.Width) > maxBatchKeys {
 			j.Run.Batch /= 2
 		}

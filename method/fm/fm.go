@@ -51,6 +51,11 @@ type AdaptiveStepper interface {
 		typical float64) (step func(i int, sums []float32, gradient float32))
 }
 
+// scheduledStepper is a Stepper whose learning rate depends on the round.
+type scheduledStepper interface {
+	StepRowsIn(round int64) func(state []float32, n int, index []uint32, values, gradients []float32)
+}
+
 // initialSquaredGradient is what adagrad assumes for a new column. It is the maximum of the logistic loss,
 // so that rare columns take small steps.
 const initialSquaredGradient = 1
@@ -101,6 +106,10 @@ func New(s Settings, rule Stepper) (*Model, error) {
 	case len(s.Clip) != 0 && len(s.Clip) != 2:
 		return nil, param.Errorf(param.Invalid, "predictions of model fm with the %s loss cannot be clipped to %v", s.Loss.Name, s.Clip)
 	}
+	return newUnchecked(s, rule), nil
+}
+
+func newUnchecked(s Settings, rule Stepper) *Model {
 	if len(s.Clip) == 0 {
 		s.Clip = nil
 	}
@@ -117,7 +126,7 @@ func New(s Settings, rule Stepper) (*Model, error) {
 		return &scratch{sums: make([]float32, m.width-1), squares: make([]float32, m.width-1),
 			margins: make([]float64, m.outputs), gradients: make([]float64, m.outputs), hessians: make([]float64, m.outputs)}
 	}
-	return m, nil
+	return m
 }
 
 // Learn implements trainer.Learner. With local steps it takes one for each row, and contributes the change of the

@@ -29,6 +29,14 @@ func ForPlan(p *plan.Plan, rule Rule) (trainer.Model, error) {
 	return model, err
 }
 
+// Evaluator returns the model that computes the metrics of a plan, or nil if that is the one that it trains.
+func Evaluator(p *plan.Plan) trainer.Model {
+	if p.Job.Model.Clip == nil {
+		return nil
+	}
+	return fm.TwinEvaluator(p)
+}
+
 // Open returns the model that predicts with the parameters of a saved one, which job j has trained.
 func Open(stored *artifact.Model, j *job.Job) (_ trainer.Model, err error) {
 	if stored.Kind != j.Model.Kind {

@@ -15,27 +15,18 @@ import (
 // validation rows, or has at most clearShare of its loss: a few dozen rows never reach that ratio.
 const clearRatio, clearShare = 10, 0.5
 
-// baseline returns the default job of the linear kind on the rows of a network's plan, without those
-// of a validation fold if there is one.
-func baseline(network *plan.Plan, v *job.TrialFold) (*job.Job, []choice.Decision) {
-	j, m := *network.Job, &network.Job.Model
-	j.Model = job.Model{Kind: choice.LinearKind(m.Loss), LinearOptions: m.LinearOptions, ClassWeight: m.ClassWeight, Threshold: m.Threshold}
-	j.Search, j.Open, j.Run.Validation = nil, &job.AutoSettings{Rules: job.OpenRules, L2: true}, v
-	return choice.Of(nil, network.For(&j))
-}
-
 // againstBaseline tries the linear model, and returns its job if the best network is not clearly better.
 // On large data that is worth its passes only with the exact Hessian.
 func (s *networkSearch) againstBaseline(p *plan.Plan, best candidate) (*job.Job, []choice.Decision) {
-	if !s.open.Baseline || s.keys > mostBaselineKeys || choice.LinearKind(p.Job.Model.Loss) == "" {
+	if !s.open.Baseline || s.keys > choice.MaxEmbeddedKeys || choice.LinearKind(p.Job.Model.Loss) == "" {
 		return nil, nil
 	}
-	j, decisions := baseline(p, nil)
+	j, decisions := choice.Baseline(p, nil)
 	if s.rows > mostPenalizedRows && (j.Run.Solver == nil || !j.Run.Solver.Exact) {
 		return nil, nil
 	}
 	loss := s.score("a linear model", func(v *job.TrialFold) *job.Job {
-		trial, _ := baseline(p, v)
+		trial, _ := choice.Baseline(p, v)
 		return trial
 	})
 	if math.IsInf(loss, 1) || best.loss <= clearShare*loss || s.likelihoodRatio(choice.NewProblem(p), best.loss, loss) >= clearRatio {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/scaling"
@@ -60,7 +61,7 @@ func TestLinearBaseline(t *testing.T) {
 func TestAsNetworkHasTwoUnitsForEachClass(t *testing.T) {
 	m := labelled(0, slices.Repeat([]int64{100}, 40)...)
 	p := plan.New(shaped(t, m), m)
-	linear, _ := baseline(p, nil)
+	linear, _ := choice.Baseline(p, nil)
 	if j := (Hooks{}).SavedAs(p, linear); j.Validate() != nil || !slices.Equal(j.Model.Layers, []int{7, 80, 40}) {
 		t.Errorf("the layers are %v: %v", j.Model.Layers, j.Validate())
 	}

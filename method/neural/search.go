@@ -60,8 +60,6 @@ const (
 	// With a penalty every parameter takes part in every round, which bounds their number. More than
 	// mostPenalizedRows need no other regularization than few epochs.
 	mostPenalizedKeys, mostPenalizedRows = 1 << 23, kind.FewNetworkRows
-	// A network that is made of a linear model is in one node's memory while it is saved.
-	mostBaselineKeys = 1 << 26
 	// firstSteps is how many updates a penalized model gets at first, and mostSteps how many any may
 	// get by doubling its epochs.
 	firstSteps, mostSteps = 300, 8000

@@ -164,13 +164,12 @@ func (g *parameterWriter) read(ctx context.Context) error {
 		return err
 	}
 	if g.described.Linear {
-		layers := plan.Layers(g.described.Sizes().Layers)
-		outputs := layers[layers.Count()]
-		if len(all) != (layers[0]+1)*outputs {
+		outputs := scaling.ShapeOf(g.layout, nil, false).Outputs
+		if len(all) != int(g.layout.Columns+1)*outputs {
 			return g.sizeMismatch(len(all))
 		}
 		g.norm.Add(all[:len(all)-outputs]) // the penalty is that of the linear model
-		all = method.HooksOf(g.job).(linearEmbedder).FromLinear(g.job, layers, all)
+		all = method.HooksOf(g.job).(linearEmbedder).FromLinear(g.job, g.described.Sizes().Layers, all)
 	}
 	if uint64(len(all)) != g.layout.Keys() {
 		return g.sizeMismatch(len(all))

@@ -15,6 +15,7 @@ import (
 	"parley/internal/rpc"
 	"parley/internal/wire"
 	"parley/method"
+	"parley/method/models"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psclient"
 	"parley/trainer"
@@ -150,6 +151,7 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	if config.Model, err = modelOf(config.Plan, method.Rule(training)); err != nil {
 		return err
 	}
+	config.Evaluator = models.Evaluator(config.Plan)
 	encoding, err := wire.ParseEncoding(j.Run.Wire)
 	if err != nil {
 		return err

@@ -1,0 +1,38 @@
+package fm
+
+import (
+	"parley/internal/choice"
+	"parley/internal/job"
+	"parley/internal/plan"
+)
+
+// linearTwin returns the linear job that is trained in place of an fm whose factors do not help.
+func linearTwin(p *plan.Plan, v *job.TrialFold) (*job.Job, []choice.Decision) {
+	j, decisions := choice.Baseline(p, v)
+	j.Model.ExpectedLabel, j.Model.Clip = p.Job.Model.ExpectedLabel, Clip(&p.Job.Model, p.Train)
+	return j, decisions
+}
+
+// TwinEvaluator returns the model that evaluates a linear twin as the saved fm predicts: with clipped predictions or
+// expected labels. Its rank is 0, so its keys are those of the linear model.
+func TwinEvaluator(p *plan.Plan) *Model {
+	m, labels := &p.Job.Model, p.Train.LabelValues()
+	return newUnchecked(Settings{Loss: m.Objective(labels), Labels: labels, Clip: m.Clip}, nil)
+}
+
+// SavedAs implements choice.Searcher.
+func (Hooks) SavedAs(p *plan.Plan, linear *job.Job) *job.Job {
+	j := *p.Job
+	j.Search, j.Data, j.Model.L2 = nil, linear.Data, linear.Model.L2
+	return &j
+}
+
+// FromLinear returns the parameters of an fm with the weights and biases of a linear model, and factors of 0.
+func (Hooks) FromLinear(j *job.Job, _ plan.Layers, linear []float32) []float32 {
+	width, weights := j.Model.FactorWidth()
+	keys := make([]float32, len(linear)/weights*width)
+	for i, w := range linear {
+		keys[i/weights*width+i%weights] = w
+	}
+	return keys
+}
