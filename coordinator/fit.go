@@ -91,12 +91,16 @@ func newFitting(j *job.Job, train, test *plan.Manifest) (f *featureFit, err erro
 	return f, nil
 }
 
-// again returns a second pass if the first has shown that columns must be parsed as other types, or nil. The training
-// data decides the types of both datasets.
+// again returns another pass if this one has shown that columns must be parsed as other types, or has only surveyed
+// the text. Otherwise it returns nil. The training data decides the types of both datasets.
 func (f *featureFit) again(j *job.Job) (*featureFit, error) {
 	read, fits := f.train.Readings()
 	if fits && (f.test == nil || f.test.Fits(read)) || f.trainScan.Read != nil {
-		return nil, nil
+		next, err := f.train.AfterSurvey(f.trainScan)
+		if next == nil || err != nil {
+			return nil, err
+		}
+		return newFitting(j, next, f.testScan)
 	}
 	train := *f.trainScan
 	train.Read = read

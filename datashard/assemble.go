@@ -24,6 +24,9 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 	if err := sc.adopt(ctx, headers, sc.listing.fieldsOf(all.Fields)); err != nil {
 		return nil, err
 	}
+	if skipped := sc.schema.documentWarnings(); m.Rows+m.Filtered == 0 && skipped != nil {
+		return nil, noDocuments(sc.source.Path, skipped)
+	}
 	if err := sc.source.checkRows(m); err != nil {
 		return nil, err
 	}

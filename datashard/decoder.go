@@ -40,6 +40,9 @@ func newDecoder(ctx context.Context, l *Listing) (d *decoder, err error) {
 // openSplit opens the file of a split. It decompresses and converts it if necessary.
 func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, error) {
 	p := d.listing.files[id.File]
+	if p.documents != nil {
+		return d.openDocuments(ctx, id)
+	}
 	if p.part != nil {
 		rows, err := d.listing.lake.Open(ctx, d.listing.lake.folder, p.part)
 		if err != nil {

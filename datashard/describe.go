@@ -46,11 +46,19 @@ func (sc *Scanner) Findings(ctx context.Context, like *plan.Manifest) (*plan.Man
 		return m, nil, err
 	}
 	findings, err := sc.fitAll(ctx, m)
-	if err != nil || m.Read != nil {
+	if err != nil {
 		return m, findings, err
 	}
-	if read, fits := findings.Readings(); !fits {
+	if read, fits := findings.Readings(); !fits && m.Read == nil {
 		m.Read = read
+		findings, err = sc.fitAll(ctx, m)
+	}
+	for like == nil && err == nil {
+		var next *plan.Manifest
+		if next, err = findings.AfterSurvey(m); next == nil {
+			break
+		}
+		m = next
 		findings, err = sc.fitAll(ctx, m)
 	}
 	return m, findings, err

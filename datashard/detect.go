@@ -13,6 +13,9 @@ import (
 // FormatOf detects the format of the data at a path: from the file names, else from the first file's content, else from
 // the path. The fallback is libsvm. The errors are those of Open.
 func FormatOf(ctx context.Context, path string, options Options) (string, error) {
+	if options.holdsDocuments(path) {
+		return job.Documents, nil
+	}
 	found, folder, err := locate(ctx, path, &options)
 	if err != nil {
 		return "", err
@@ -29,10 +32,16 @@ func closeLocations(found []fileLocation) {
 		if p.object != nil {
 			_ = p.object.Close() // read only
 		}
+		for _, d := range p.documents {
+			closeLocations([]fileLocation{d.fileLocation})
+		}
 	}
 }
 
 func formatOf(ctx context.Context, path string, found []fileLocation, options *Options) (string, error) {
+	if isURL.MatchString(path) && len(found) > 1 && areDocuments(ctx, found, options) {
+		return job.Documents, nil
+	}
 	for _, p := range found {
 		if format := job.FormatOf(p.path); format != "" {
 			return format, nil
@@ -43,6 +52,23 @@ func formatOf(ctx context.Context, path string, found []fileLocation, options *O
 		return "", err
 	}
 	return cmp.Or(datafile.Guess(head), job.FormatOf(path), "libsvm"), nil
+}
+
+// holdsDocuments is job.HoldsDocuments for a path that may be read.
+func (o *Options) holdsDocuments(path string) bool {
+	return o.Permit.Read(path) == nil && job.HoldsDocuments(path)
+}
+
+// areDocuments is job.AreDocuments for remote objects.
+func areDocuments(ctx context.Context, found []fileLocation, options *Options) bool {
+	names := make([]string, len(found))
+	for i, p := range found {
+		names[i] = p.path
+	}
+	return job.AreDocuments(names, func(i int) []byte {
+		head, _ := headOf(ctx, found[i], options) // the scan reports the error
+		return head
+	})
 }
 
 // headOf returns the first decompressed bytes of a file. Decompression errors are left for the scan to report.

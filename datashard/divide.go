@@ -27,7 +27,7 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	parts := slices.Repeat([]int{1}, len(l.files))
 	var large []int
 	for i, f := range l.files {
-		if f.stored > max(size, total/dividedShare) && !l.source.Legacy {
+		if f.stored > max(size, total/dividedShare) && !l.source.Legacy && f.documents == nil {
 			large = append(large, i)
 		}
 	}

@@ -40,6 +40,8 @@ var formats = map[string]*formatSpec{
 	"idx":     {name: "idx", sparse: true, rows: libsvmRows, unpack: unpackIdx},
 	"arrow":   {name: "arrow", columnar: columnar.OpenArrow},
 	"parquet": {name: "parquet", columnar: columnar.OpenParquet},
+
+	"documents": {name: "documents"}, // see documents.go
 }
 
 // typedFormat is that of the decoded rows of Parquet and Arrow tables: see typed.go.

@@ -39,6 +39,7 @@ type fileHeader struct {
 	SharedIDs bool              `json:",omitempty"` // its libffm fields share feature ids
 	Colons    bool              `json:",omitempty"` // it has "::" between its cells
 	Unpacked  unpackedInfo      `json:",omitzero"`
+	Notes     fileNotes         `json:",omitempty"` // of a group of documents
 	// Fields are those in the beginning of a jsonl file. They are kept only where the scan does not find all.
 	Fields []string `json:",omitempty"`
 

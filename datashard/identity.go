@@ -16,7 +16,7 @@ func Stamp(ctx context.Context, source Source) (stamp string, changed time.Time)
 	defer closeLocations(l.files)
 	source.Fitted = nil
 	parts, last := []any{generation, source}, int64(0)
-	for _, f := range l.files {
+	for _, f := range l.storedFiles() {
 		if f.stamp == (FileStamp{}) || l.lake != nil || source.Vocab != "" || source.Labels != "" {
 			return "", changed
 		}

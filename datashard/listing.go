@@ -24,7 +24,7 @@ type Listing struct {
 	sizes    sizeLimits
 	stored   *formatSpec // the format of the files, before decoding
 	files    []fileLocation
-	unlisted []param.Warning    // about skipped subdirectories
+	unlisted []param.Warning    // about skipped subdirectories and files
 	keyNames []string           // the selected partition keys
 	lake     *lakeTable         // nil unless the source is a Delta or Iceberg table
 	where    *condition.Untyped // Source.Where for plain files, or nil; a table filters its own rows
@@ -44,6 +44,9 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 	if err != nil {
 		return nil, err
 	}
+	if source.Format == job.Documents || source.Format == "" && options.holdsDocuments(source.Path) {
+		return l, l.listDocuments(ctx)
+	}
 	found, folder, err := locate(ctx, source.Path, &l.options)
 	if err != nil {
 		return nil, err
@@ -56,6 +59,11 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 	if err := l.prepare(ctx, folder); err != nil {
 		closeLocations(l.files)
 		return nil, err
+	}
+	if l.source.Format == job.Documents { // as detected below a URL
+		closeLocations(l.files)
+		l.files = nil
+		return l, l.listDocuments(ctx)
 	}
 	return l, nil
 }

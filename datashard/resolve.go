@@ -29,6 +29,7 @@ type fileLocation struct {
 	stored             int64    // its size; 0 if that is not known
 	stamp              FileStamp
 	part               *lake.DataFile // of a table; nil for all other files
+	documents          []document     // if this is a group of them, and not a file
 }
 
 var isURL = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*://`)
@@ -123,16 +124,21 @@ func locationsOf(root string, names []string) ([]fileLocation, error) {
 	slices.Sort(names)
 	var all []fileLocation
 	for _, name := range names {
-		p := fileLocation{path: name}
-		if info, err := os.Stat(name); err == nil {
-			p.empty, p.stored, p.stamp = info.Size() == 0, info.Size(), StampOf(info)
-		}
+		p := localFile(name)
 		if root != "" {
 			p.keys, p.values = hiveKeys(strings.TrimPrefix(name, root))
 		}
 		all = append(all, p)
 	}
 	return sameKeys(all)
+}
+
+func localFile(name string) fileLocation {
+	p := fileLocation{path: name}
+	if info, err := os.Stat(name); err == nil {
+		p.empty, p.stored, p.stamp = info.Size() == 0, info.Size(), StampOf(info)
+	}
+	return p
 }
 
 // noValue marks a null partition value. No directory name can contain this byte.

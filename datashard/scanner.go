@@ -76,6 +76,11 @@ func (sc *Scanner) Splits() *SplitStore { return sc.splits }
 // Schema returns the columns of a scanner from Open. For other scanners use Loader.Schema.
 func (sc *Scanner) Schema() *Schema { return sc.schema }
 
+// Warnings says which files a scanner from Open has skipped, or may have misread.
+func (sc *Scanner) Warnings() []param.Warning {
+	return slices.Concat(sc.listing.TableWarnings(), sc.schema.documentWarnings())
+}
+
 func (sc *Scanner) openAll(ctx context.Context) error {
 	listing, err := sc.listing.Divide(ctx)
 	if err != nil {

@@ -103,7 +103,7 @@ func (s *Schema) hashed() int64 {
 
 // warnings reports data in the files that is ignored or merged.
 func (s *Schema) warnings() (all []param.Warning) {
-	all = append(all, s.listing.unlisted...)
+	all = slices.Concat(s.listing.unlisted, s.documentWarnings())
 	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.SharedIDs }) {
 		all = append(all, param.Warning{Code: "shared_feature_ids",
 			Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
 	"parley/datashard/lake"
@@ -122,16 +121,16 @@ func (f *rowFilter) pass(b *table.Batch, read []table.Column) (passed []int, row
 	return f.passed, 0, nil
 }
 
-// filteredTable is an Arrow or Parquet file without the rows that do not match.
+// filteredTable is a source of typed rows without the rows that do not match.
 type filteredTable struct {
-	*columnar.File
+	columnSource
 	filter *rowFilter
 	path   string
 	read   table.Batch
 }
 
 // openFiltered is openTable for the rows of a file that match.
-func (d *decoder) openFiltered(ctx context.Context, c *columnar.File, id plan.SplitID, size int64) (*openSplit, error) {
+func (d *decoder) openFiltered(ctx context.Context, c columnSource, id plan.SplitID, size int64) (*openSplit, error) {
 	if d.listing.where == nil {
 		return d.openTable(ctx, c, id, size)
 	}
@@ -140,12 +139,12 @@ func (d *decoder) openFiltered(ctx context.Context, c *columnar.File, id plan.Sp
 		names = append(names, f.Name)
 	}
 	file := &d.listing.files[id.File]
-	return d.openTable(ctx, &filteredTable{File: c, filter: d.newRowFilter(file, names), path: file.path}, id, size)
+	return d.openTable(ctx, &filteredTable{columnSource: c, filter: d.newRowFilter(file, names), path: file.path}, id, size)
 }
 
 func (t *filteredTable) NextTable(dst *table.Batch, want []int) error {
 	for fields := slices.Concat(want, t.filter.want); ; {
-		if err := t.File.NextTable(&t.read, fields); err != nil {
+		if err := t.columnSource.NextTable(&t.read, fields); err != nil {
 			return err
 		}
 		passed, _, err := t.filter.pass(&t.read, t.read.Columns[len(want):])

@@ -205,6 +205,9 @@ func (c *dataCheck) findings(ctx context.Context, d *datashard.Scanner, set plan
 		}
 		err = found.Add(part)
 	}
+	if err == nil && like == nil {
+		_, err = found.AfterSurvey(m) // m is that of the last pass, so none follows
+	}
 	return m, found, err
 }
 

@@ -166,7 +166,7 @@ func convertData(ctx context.Context, o convertOptions, from, to string) error {
 		return err
 	}
 	defer set.Close()
-	printWarnings(set.Listing().TableWarnings())
+	printWarnings(set.Warnings())
 	var result *convert.Result
 	if err := out.write("", func(w io.Writer) (err error) {
 		result, err = convert.Run(ctx, set, target, w,
@@ -213,7 +213,11 @@ func (o convertOptions) source(path string) (s datashard.Source, labels objectiv
 	}
 	s.Path, s.Unlabeled = path, o.unlabeled
 	o.tableSelection.applyTo(&s)
-	s.Format = cmp.Or(o.format, job.FormatAt(path), s.Format)
+	detected := job.FormatAt(path)
+	if (s.Format == "" || s.Format == job.Documents) && job.HoldsDocuments(path) {
+		detected = job.Documents
+	}
+	s.Format = cmp.Or(o.format, detected, s.Format)
 	if o.bits != 0 && s.Format != "vw" {
 		return s, labels, usageErrorf("--bits applies only to vw data")
 	}

@@ -70,7 +70,7 @@ func (o *convertOptions) splitFiles(ctx context.Context, from, to string) error 
 		return err
 	}
 	defer d.Close()
-	printWarnings(d.Listing().TableWarnings())
+	printWarnings(d.Warnings())
 	f, err := o.createDirectory(ctx, remote, to)
 	if err != nil {
 		return err

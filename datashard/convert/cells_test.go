@@ -105,7 +105,7 @@ func TestSameRows(t *testing.T) {
 	source := datashard.Source{Path: put(t, "s.csv", text.String())}
 	for name, spec := range map[string]feature.Spec{
 		"auto":  {Label: &job.Label{Column: "y"}},
-		"text":  {Label: &job.Label{Column: "y"}, Text: &job.Text{Field: job.ColumnNames{"note"}, Weight: "count", IDF: "smooth", NGrams: []int{1, 1}, Stop: "none", MinDF: 1, MaxDF: 1}},
+		"text":  {Label: &job.Label{Column: "y"}, Text: &job.Text{Field: job.ColumnNames{"note"}, Weight: "count", IDF: "smooth", NGrams: []int{1, 1}, Stop: job.StopWords{Language: "none"}, MinDF: 1, MaxDF: 1}},
 		"named": {Label: &job.Label{Column: "y", Map: map[string]float64{"yes": 1, "*": 0}}, Hash: &job.Hash{Bits: 8}},
 	} {
 		spec.Rules = feature.Rules

@@ -28,6 +28,9 @@ type Type struct {
 }
 
 const (
+	pdf     = "a PDF document"
+	webPage = "a web page"
+
 	byPandas = "convert it to csv or Parquet, for example with pandas"
 	unpack   = "decompress it, or recompress it as .gz, .zst or .bz2"
 )
@@ -76,13 +79,13 @@ var types = []Type{
 		matches: starts("<stata_dta>", "\x71\x01\x01\x00", "\x71\x02\x01\x00", "\x72\x01\x01\x00", "\x72\x02\x01\x00", "\x73\x01\x01\x00", "\x73\x02\x01\x00")},
 	{Name: "an SPSS file", advice: byPandas, matches: letters("$FL2", "$FL3")},
 	{Name: "a SAS file", advice: byPandas, matches: starts(strings.Repeat("\x00", 12) + "\xC2\xEA\x81\x60")},
-	{Name: "a PDF document", advice: "export its table as csv", matches: starts("%PDF-")},
+	{Name: pdf, advice: "export its table as csv, or its text with pdftotext", matches: starts("%PDF-")},
 	{Name: "an xz file", advice: unpack, matches: starts("\xFD7zXZ\x00")},
 	{Name: "an lz4 file", advice: unpack, matches: starts("\x04\x22\x4D\x18")},
 	{Name: "a 7z archive", advice: unpack, matches: starts("7z\xBC\xAF\x27\x1C")},
 	{Name: "a RAR archive", advice: unpack, matches: starts("Rar!\x1A\x07")},
 	{Name: "a tar archive", advice: "extract it", matches: func(head []byte) bool { return len(head) >= 262 && string(head[257:262]) == "ustar" }},
-	{Name: "a web page", advice: "open it in a browser: it may be a login page, or link to the data", matches: func(head []byte) bool {
+	{Name: webPage, advice: "open it in a browser: it may be a login page, or link to the data", matches: func(head []byte) bool {
 		text := bytes.ToLower(bytes.TrimLeft(head, "\xEF\xBB\xBF \t\r\n"))
 		return bytes.HasPrefix(text, []byte("<!doctype html")) || bytes.HasPrefix(text, []byte("<html")) || bytes.HasPrefix(text, []byte("<table"))
 	}},
@@ -119,7 +122,7 @@ func Guess(head []byte) string {
 
 // Head returns the first bytes of a regular local file, after gzip decompression. It returns nil on errors.
 func Head(path string) []byte {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+	if !isRegular(path) {
 		return nil
 	}
 	f, err := os.Open(path)
@@ -177,7 +180,7 @@ func isPair(word []byte) bool {
 // Check returns an error if a file of type t, which may be nil, cannot be read as format.
 func (t *Type) Check(path, format string) error {
 	switch {
-	case t == nil || t.Format != "" && t.Format == format || t.advice != "" && format == "text" && t.Name == "a web page":
+	case t == nil || t.Format != "" && t.Format == format || t.advice != "" && format == "text" && t.Name == webPage:
 		return nil
 	case t.Format != "":
 		return param.Errorf(param.Invalid, "%s: is %s, not %s: use the format %s", path, t.Name, format, t.Format)

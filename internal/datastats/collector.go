@@ -22,6 +22,7 @@ import (
 	"parley/internal/drift"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/lexicon"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/table"
@@ -69,6 +70,9 @@ func Compile(s feature.Spec, names []string, sparse, hashed bool) (*feature.Plan
 	if sparse {
 		return feature.Compile(s, nil, true)
 	}
+	if s.Lexicon == nil {
+		s.Lexicon = lexicon.Initial(s.Text)
+	}
 	if name := UsualLabel(s, names); name != "" {
 		s.Label = &job.Label{Column: name}
 	}
@@ -99,6 +103,11 @@ func UsualLabel(s feature.Spec, names []string) string {
 
 // CompileFor is Compile for the dataset of a manifest, with the column types that this has.
 func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
+	if m.Lexicon != nil {
+		if err := json.Unmarshal(m.Lexicon, &s.Lexicon); err != nil {
+			return nil, param.Errorf(param.Corrupt, "the lexicon of the manifest: %w", err)
+		}
+	}
 	if m.Sparse {
 		s.Words, s.ZeroBased = m.Names, m.ZeroBased
 	}
@@ -184,6 +193,8 @@ type Collector struct {
 	aside []coltype.Decision // about columns that were not read
 	made  *feature.Transform // by Train; nil before, and for bare rows
 
+	languages []string // as in plan.Manifest
+
 	// Under data.split, fit is only of the training rows.
 	folds         *plan.Folds
 	others, whole *feature.Fit // see allRows
@@ -198,7 +209,7 @@ func New(set plan.Set, s feature.Spec, m *plan.Manifest) (*Collector, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Collector{set: set, spec: s, plan: p, limit: Limit(s), aside: skippedBy(s, m)}
+	f := &Collector{set: set, spec: s, plan: p, limit: Limit(s), aside: skippedBy(s, m), languages: m.Languages}
 	if m.Folds != nil {
 		folds := *m.Folds
 		f.folds, folds.Counts = &folds, make([]byte, len(m.Shards)*plan.FoldCountBytes)
@@ -328,6 +339,7 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	}
 	final := *m
 	f.complete(&final, &summary)
+	final.Lexicon, final.Languages = nil, f.languages
 	final.Read, _ = f.Readings()
 	final.Warnings = slices.Concat(final.Warnings, f.total().MissingCodes())
 	if final.Decisions, err = encode(f.Decisions()); err != nil {

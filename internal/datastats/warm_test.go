@@ -38,7 +38,7 @@ func TestWarmStartKeepsRows(t *testing.T) {
 		year += fmt.Sprintf("%s,%d,%s,%d/%d/%d,%s\n", []string{"a", "b", "c"}[i%3], i*i, []string{"1", "2", "x", "y", "z", "w"}[i%6], 1+i%28, 1+i%12, 2020+i/30, []string{"red fox", "red hen", "old owl"}[i%3])
 	}
 	const week = "extra,text,day,code,n,label\n1,red cat,1/2/2022,1.0,5,c\n2,red cat,2/2/2022,3,,c\n4,cat,3/2/2022,3,6,b\n"
-	text := &job.Text{Field: job.ColumnNames{"text"}, MinDF: 1, MaxDF: 1, Stop: "none", Weight: "tfidf", IDF: "smooth"}
+	text := &job.Text{Field: job.ColumnNames{"text"}, MinDF: 1, MaxDF: 1, Stop: job.StopWords{Language: "none"}, Weight: "tfidf", IDF: "smooth"}
 	listed := []job.Feature{{Numeric: "n", Bins: 4}, {Category: "code"}, {Cross: []string{"n", "code"}}}
 	for name, c := range map[string]struct {
 		first, then []job.Feature

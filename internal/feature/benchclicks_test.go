@@ -137,6 +137,6 @@ func BenchmarkVocabulary(b *testing.B) {
 		}
 		blocks = append(blocks, d.batch([]int{0}, d.all()))
 	}
-	s := Spec{Rules: Rules, Text: &job.Text{Field: job.ColumnNames{"text"}, MinDF: 1, MaxDF: 1, Stop: "none", NGrams: []int{1, 1}, Weight: "tfidf", IDF: "smooth"}}
+	s := Spec{Rules: Rules, Text: &job.Text{Field: job.ColumnNames{"text"}, MinDF: 1, MaxDF: 1, Stop: job.StopWords{Language: "none"}, NGrams: []int{1, 1}, Weight: "tfidf", IDF: "smooth"}}
 	b.Run(fmt.Sprint("terms=", terms), func(b *testing.B) { benchmarkSteps(b, s, []string{"text"}, blocks) })
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/compat"
 	"parley/internal/display"
 	"parley/internal/job"
 	"parley/internal/linalg"
@@ -177,12 +178,16 @@ func (c *planCompiler) text(sparse bool) {
 		return
 	}
 	o := text.Options{
-		Lowercase: t.Lowercase, Stop: t.Stop, NGramMin: 1, NGramMax: 1, MinDF: t.MinDF, MaxDF: t.MaxDF, MaxTerms: t.MaxTerms,
-		LimitsFrom: t.LimitsFrom, WordsOnly: t.WordsOnly,
+		Lowercase: t.Lowercase, Stop: t.Stop.Language, NGramMin: 1, NGramMax: 1, MinDF: t.MinDF, MaxDF: t.MaxDF, MaxTerms: t.MaxTerms,
+		LimitsFrom: t.LimitsFrom, AutoLimits: t.AutoLimits, WordsOnly: t.WordsOnly,
 		Weight: t.Weight, IDF: t.IDF, Sublinear: t.Sublinear, Normalize: t.Weight == "tfidf",
 	}
 	if !sparse { // bags of words are already tokenized
 		o.Analyzer = t.Analyzer
+		o.JoinHyphens = t.Analyzer != "" && c.spec.Rules.Has(compat.SoftHyphens)
+	}
+	if c.spec.Lexicon != nil {
+		o.Stop, o.Lexicon = "none", c.spec.Lexicon
 	}
 	if len(t.NGrams) == 2 {
 		o.NGramMin, o.NGramMax = t.NGrams[0], t.NGrams[1]

@@ -43,10 +43,10 @@ func TestCompileNamesTheKeyOfAFault(t *testing.T) {
 		{"unknown label", Spec{Label: &job.Label{Column: "Delay"}}, `data.label.column: no column "Delay"; did you mean delay?`},
 		{"above and map", Spec{Label: &job.Label{Column: "delay", Above: &above, Map: map[string]float64{"*": 1}}}, `data.label: above and map are mutually exclusive`},
 		{"large label", Spec{Label: &job.Label{Column: "delay", Map: map[string]float64{"x": 1e300}}}, `data.label.map.x: 1e+300 is beyond the range`},
-		{"two labels", Spec{Label: label, Text: &job.Text{Field: job.ColumnNames{"origin"}, Label: "date", MaxDF: 1, Stop: "none", Weight: "count", IDF: "smooth"}}, `data.text.label: is "date", but data.label.column is "delay"`},
+		{"two labels", Spec{Label: label, Text: &job.Text{Field: job.ColumnNames{"origin"}, Label: "date", MaxDF: 1, Stop: job.StopWords{Language: "none"}, Weight: "count", IDF: "smooth"}}, `data.text.label: is "date", but data.label.column is "delay"`},
 		{"unknown weight", Spec{Weight: &job.Column{Column: "w"}}, `data.weight.column: no column "w"`},
 		{"unknown exposure", Spec{Exposure: &job.Column{Column: "w"}}, `data.exposure.column: no column "w"`},
-		{"unknown text", Spec{Text: &job.Text{MaxDF: 1, Stop: "none", Weight: "count", IDF: "smooth"}}, `data.text.field: no column "text"`},
+		{"unknown text", Spec{Text: &job.Text{MaxDF: 1, Stop: job.StopWords{Language: "none"}, Weight: "count", IDF: "smooth"}}, `data.text.field: no column "text"`},
 		{"scale of columns", Spec{Scale: 2}, `data.scale: is only for sparse formats`},
 		{"no bits", Spec{Hash: &job.Hash{}}, `data.hash.bits: must be between 1 and 32, not 0`},
 		{"unknown unique", Spec{Quality: &job.Quality{Unique: "id"}}, `data.quality.unique: no column "id"`},
@@ -103,8 +103,8 @@ func TestWantedColumnsAreThoseThatAreUsed(t *testing.T) {
 
 func TestNeedsFit(t *testing.T) {
 	above := 15.0
-	count := &job.Text{Field: job.ColumnNames{"origin"}, MaxDF: 1, MinDF: 1, Stop: "none", Weight: "count", IDF: "smooth"}
-	tfidf := &job.Text{Field: job.ColumnNames{"origin"}, MaxDF: 1, MinDF: 1, Stop: "none", Weight: "tfidf", IDF: "smooth"}
+	count := &job.Text{Field: job.ColumnNames{"origin"}, MaxDF: 1, MinDF: 1, Stop: job.StopWords{Language: "none"}, Weight: "count", IDF: "smooth"}
+	tfidf := &job.Text{Field: job.ColumnNames{"origin"}, MaxDF: 1, MinDF: 1, Stop: job.StopWords{Language: "none"}, Weight: "tfidf", IDF: "smooth"}
 	hash := &job.Hash{Bits: 10}
 	tests := []struct {
 		name   string

@@ -48,3 +48,13 @@ func (f *Fit) addDocuments(in *batchParser) {
 		}
 	}
 }
+
+// Terms returns the counts of the terms, or nil without data.text.
+func (f *Fit) Terms() *text.Counter { return f.terms }
+
+// continueLexicon makes a warm start tokenize as the earlier model does.
+func (p *Plan) continueLexicon() {
+	if w := p.warm.WarmStartModel; p.terms != nil && w != nil && w.Transform != nil && w.Transform.terms != nil {
+		p.terms.Lexicon = w.Transform.terms.Lexicon()
+	}
+}

@@ -45,6 +45,8 @@ type Spec struct {
 	Scale            float64  // 0 is 1
 	Missing          []string // cells that mark a missing value
 	Quality          *job.Quality
+	// Lexicon has the stop words, stems and phrases of Text, as far as they are known. It may be nil.
+	Lexicon *text.Lexicon `json:"-"`
 	// Rules is data.rules.
 	Rules compat.DataRules
 	// Read has the column types and notations that data.read or an earlier pass has set.
@@ -125,6 +127,7 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 		c.readings()
 	}
 	c.warmStart()
+	c.plan.continueLexicon()
 	if err := c.err(); err != nil {
 		return nil, err
 	}

@@ -25,7 +25,7 @@ func specs() map[string]Spec {
 		{Cross: []string{"n", "c", "when.year"}},
 	}
 	label := &job.Label{Column: "y"}
-	text := &job.Text{Field: job.ColumnNames{"doc"}, MinDF: 1, MaxDF: 1, Stop: "none", Weight: "tfidf", IDF: "smooth", NGrams: []int{1, 2}, Lowercase: true}
+	text := &job.Text{Field: job.ColumnNames{"doc"}, MinDF: 1, MaxDF: 1, Stop: job.StopWords{Language: "none"}, Weight: "tfidf", IDF: "smooth", NGrams: []int{1, 2}, Lowercase: true}
 	return map[string]Spec{
 		"features":   {Features: features, Label: label},
 		"hashed":     {Features: features, Label: label, Hash: &job.Hash{Bits: 4}},

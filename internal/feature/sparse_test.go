@@ -108,7 +108,7 @@ func TestSparseLabelsAreChecked(t *testing.T) {
 }
 
 func TestBagOfWordsIsWeighed(t *testing.T) {
-	s := Spec{Text: &job.Text{MinDF: 1, MaxDF: 1, Stop: "none", Weight: "tfidf", IDF: "plain", Normalize: new(bool)}, Hash: &job.Hash{Bits: 20}}
+	s := Spec{Text: &job.Text{MinDF: 1, MaxDF: 1, Stop: job.StopWords{Language: "none"}, Weight: "tfidf", IDF: "plain", Normalize: new(bool)}, Hash: &job.Hash{Bits: 20}}
 	p := sparsePlan(t, s)
 	rows := csr([]float32{0, 0}, map[uint32]float32{3: 2, 5: 1}, map[uint32]float32{5: 3})
 	f := p.NewFit()
@@ -124,7 +124,7 @@ func TestBagOfWordsIsWeighed(t *testing.T) {
 
 func TestSparseFitsMergeInAnyOrder(t *testing.T) {
 	r := rand.New(rand.NewPCG(8, 8))
-	p := sparsePlan(t, Spec{Text: &job.Text{MinDF: 1, MaxDF: 1, Stop: "none", Weight: "tfidf", IDF: "smooth"}})
+	p := sparsePlan(t, Spec{Text: &job.Text{MinDF: 1, MaxDF: 1, Stop: job.StopWords{Language: "none"}, Weight: "tfidf", IDF: "smooth"}})
 	whole, parts := p.NewFit(), []*Fit{p.NewFit(), p.NewFit(), p.NewFit()}
 	for i := range 60 {
 		c := csr([]float32{float32(r.IntN(90))}, map[uint32]float32{r.Uint32N(50): 1, 50 + r.Uint32N(50): 2})

@@ -78,7 +78,7 @@ func TestDocumentsReachTheJob(t *testing.T) {
 	want := Data{
 		Train: Source{Path: "a.jsonl", Format: "jsonl"},
 		Text: &Text{
-			Field: ColumnNames{"body"}, Analyzer: "word", Label: "stars", MinDF: 2, MaxDF: 0.5, MaxTerms: 100, Stop: "english", NGrams: []int{1, 2},
+			Field: ColumnNames{"body"}, Analyzer: "word", Label: "stars", MinDF: 2, MaxDF: 0.5, MaxTerms: 100, Stop: StopWords{Language: "english"}, NGrams: []int{1, 2},
 			Weight: "tfidf", IDF: "plain", Sublinear: true, Normalize: &normalize,
 		},
 		Label:        &Label{Column: "stars", Map: map[string]float64{"1": 0, "normal.": 1, "*": -1.5}},
@@ -91,7 +91,7 @@ func TestDocumentsReachTheJob(t *testing.T) {
 
 func TestDefaultsOfData(t *testing.T) {
 	text := func(field ...string) *Text {
-		return &Text{Field: field, Analyzer: "word", MinDF: 1, MaxDF: 1, Stop: "none", Lowercase: true, NGrams: []int{1, 1}, Weight: "tfidf", IDF: "smooth"}
+		return &Text{Field: field, Analyzer: "word", MinDF: 1, MaxDF: 1, Stop: StopWords{Language: "none"}, Lowercase: true, NGrams: []int{1, 1}, Weight: "tfidf", IDF: "smooth"}
 	}
 	source := func(path, format string) Source { return Source{Path: path, Format: format} }
 	for _, c := range []struct {
@@ -217,13 +217,13 @@ func TestOverridesOfData(t *testing.T) {
 		{[]string{"data.train.select=[a, b]"}, func(d *Data) { d.Train.Select = []string{"a", "b"} }},
 		{[]string{"data.text.ngrams=[1,2]", "data.hash=null"}, func(d *Data) {
 			d.Hash = nil
-			d.Text = &Text{Field: ColumnNames{"text"}, Analyzer: "word", MinDF: 1, MaxDF: 1, Stop: "none", Lowercase: true, NGrams: []int{1, 2}, Weight: "tfidf", IDF: "smooth"}
+			d.Text = &Text{Field: ColumnNames{"text"}, Analyzer: "word", MinDF: 1, MaxDF: 1, Stop: StopWords{Language: "none"}, Lowercase: true, NGrams: []int{1, 2}, Weight: "tfidf", IDF: "smooth"}
 		}},
 		{[]string{"data.text=[a, b]", "data.text.analyzer=char"}, func(d *Data) {
-			d.Text = &Text{Field: ColumnNames{"a", "b"}, Analyzer: "char", MinDF: 1, MaxDF: 1, Stop: "none", Lowercase: true, NGrams: []int{1, 3}, Weight: "tfidf", IDF: "smooth"}
+			d.Text = &Text{Field: ColumnNames{"a", "b"}, Analyzer: "char", MinDF: 1, MaxDF: 1, Stop: StopWords{Language: "none"}, Lowercase: true, NGrams: []int{1, 3}, Weight: "tfidf", IDF: "smooth"}
 		}},
 		{[]string{"data.text.field=12"}, func(d *Data) {
-			d.Text = &Text{Field: ColumnNames{"12"}, Analyzer: "word", MinDF: 1, MaxDF: 1, Stop: "none", Lowercase: true, NGrams: []int{1, 1}, Weight: "tfidf", IDF: "smooth"}
+			d.Text = &Text{Field: ColumnNames{"12"}, Analyzer: "word", MinDF: 1, MaxDF: 1, Stop: StopWords{Language: "none"}, Lowercase: true, NGrams: []int{1, 1}, Weight: "tfidf", IDF: "smooth"}
 		}},
 		{[]string{"data.cache=on", "data.exposure=null"}, func(d *Data) { d.Cache = "on" }},
 	}

@@ -21,6 +21,7 @@ func (d *decoder) applyDefaults(j *Job) {
 	if options, ok := j.Model.options().(defaulter); ok {
 		options.applyDefaults(d, j)
 	}
+	d.defaultVocabulary(j)
 	d.defaultRun(j)
 	d.defaultStream(j)
 }
@@ -38,6 +39,9 @@ func (d *decoder) defaultData(j *Job) {
 		test.Format = train.RowFormat()
 		if own := d.formatAt(test); own != "" && own != d.formatAt(train) {
 			test.Format = own
+		}
+		if train.Format == Documents {
+			test.Format = cmp.Or(d.guess(test), Documents)
 		}
 	}
 	if test != nil && len(test.Columns) == 0 && test.Format == train.Format {
@@ -158,7 +162,7 @@ func defaultStage(output string) string { return strings.TrimRight(output, "/") 
 
 // defaultText applies the defaults of data.text that depend on the format and the analyzer.
 func (d *decoder) defaultText(data *Data) {
-	if data.Train.Format == "text" && !d.given("data.text") {
+	if (data.Train.Format == "text" || data.Train.Format == Documents) && !d.given("data.text") {
 		data.Text = newWithDefaults[Text]()
 	}
 	if data.Text != nil && !slices.Contains(columnFormats, data.Train.RowFormat()) && !d.given("data.text.field") {

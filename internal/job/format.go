@@ -11,10 +11,13 @@ import (
 	"parley/internal/datafile"
 )
 
+// Documents is the format in which each file is one row.
+const Documents = "documents"
+
 // Formats by what their rows are made of.
 var (
-	columnFormats    = []string{"csv", "tsv", "jsonl", "arrow", "parquet"} // named cells
-	numberFormats    = []string{"libsvm", "uci-bow", "idx"}                // numbered values
+	columnFormats    = []string{"csv", "tsv", "jsonl", "arrow", "parquet", Documents} // named cells
+	numberFormats    = []string{"libsvm", "uci-bow", "idx"}                           // numbered values
 	textFormats      = slices.Concat(columnFormats, []string{"text", "uci-bow"})
 	hashFormats      = slices.Concat(columnFormats, []string{"libsvm", "vw", "text", "uci-bow"})
 	labelFileFormats = []string{"uci-bow", "idx"} // labels in a file of their own
@@ -57,8 +60,13 @@ func FormatOf(name string) string {
 // the path itself, in that order. It only opens local files, and returns "" if the format is unknown.
 func FormatAt(path string) string { return formatAt(path, datafile.FormatOf) }
 
-// GuessAt is like FormatAt, but also takes text that looks like a table for csv.
-func GuessAt(path string) string { return formatAt(path, datafile.Guess) }
+// GuessAt is like FormatAt, but also takes text that looks like a table for csv, and files of prose for documents.
+func GuessAt(path string) string {
+	if HoldsDocuments(path) {
+		return Documents
+	}
+	return formatAt(path, datafile.Guess)
+}
 
 func formatAt(path string, formatOf func(head []byte) string) string {
 	if table, _ := datafile.MetadataFile(path); table != "" || IsStore(path) {
@@ -70,19 +78,10 @@ func formatAt(path string, formatOf func(head []byte) string) string {
 	if scheme.MatchString(path) {
 		return FormatOf(path)
 	}
-	files := []string{path}
 	if datafile.TableIn(path) != "" {
 		return "parquet"
 	}
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		files, _ = datafile.List(path) // the reader reports the error later
-		if len(files) == 0 {
-			tree, _ := datafile.Walk(path, nil)
-			files = tree.Nested
-		}
-	} else if err != nil {
-		files, _ = filepath.Glob(path)
-	}
+	files := filesAt(path)
 	for _, file := range files {
 		if format := FormatOf(file); format != "" {
 			return format
@@ -94,6 +93,43 @@ func formatAt(path string, formatOf func(head []byte) string) string {
 		}
 	}
 	return FormatOf(path)
+}
+
+// filesAt returns the local files from which the format of a path is inferred.
+func filesAt(path string) []string {
+	files := []string{path}
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		files, _ = datafile.List(path) // the reader reports the error later
+		if len(files) == 0 {
+			tree, _ := datafile.Walk(path, nil)
+			files = tree.Nested
+		}
+	} else if err != nil {
+		files, _ = filepath.Glob(path)
+	}
+	return files
+}
+
+// HoldsDocuments reports whether a local directory or glob consists mostly of prose.
+func HoldsDocuments(path string) bool {
+	files := filesAt(path)
+	return !slices.Contains(files, path) && AreDocuments(files, func(i int) []byte { return datafile.Head(files[i]) })
+}
+
+// AreDocuments reports whether most of a sample of files are prose. head returns the first bytes of one.
+func AreDocuments(files []string, head func(i int) []byte) bool {
+	const sample = 15
+	votes := 0
+	for i := 0; i < len(files); i += ceilDiv(len(files), sample) {
+		if FormatOf(files[i]) != "" {
+			votes--
+		} else if h := head(i); datafile.IsProse(h) {
+			votes++
+		} else if datafile.Guess(h) != "" || len(h) > 0 && !slices.Contains(h, 0) { // empty files and images do not count
+			votes--
+		}
+	}
+	return votes > 0
 }
 
 // formatRule lists the formats that a key applies to.
@@ -116,6 +152,7 @@ var (
 	textKeyFormats = []formatRule{
 		{"field", columnFormats}, {"label", columnFormats}, {"max_terms", tokenFormats},
 		{"stop", tokenFormats}, {"lowercase", tokenFormats}, {"analyzer", tokenFormats}, {"ngrams", tokenFormats},
+		{"numbers", tokenFormats}, {"stem", tokenFormats}, {"phrases", tokenFormats},
 	}
 )
 

@@ -57,12 +57,21 @@ func Load(path string, overrides []string, detect ...func(url string) string) (*
 			*p.path = resolvePath(folder, *p.path)
 		}
 	}
+	if t := j.Data.Text; t != nil && t.Stop.File != "" {
+		if fault := t.Stop.readFile(folder); fault != "" {
+			return nil, Faults{{Where: printable(path), Key: stopFileKey, Text: fault}}.invalid()
+		}
+	}
 	return j, nil
 }
 
 // Parse is like Load for the text of a job file, but does not resolve paths. name is the file name in messages.
 func Parse(name string, text []byte, overrides []string) (*Job, error) {
-	return parse(name, defaultName(name), text, overrides)
+	j, err := parse(name, defaultName(name), text, overrides)
+	if err == nil && j.Data.Text != nil && j.Data.Text.Stop.File != "" {
+		return nil, Faults{{Where: name, Key: stopFileKey, Text: "is read only by the command line; list its words in data.text.stop.words"}}.invalid()
+	}
+	return j, err
 }
 
 func parse(file, name string, text []byte, overrides []string, detect ...func(url string) string) (*Job, error) {

@@ -96,5 +96,6 @@ func isDerived(path string, value *yamlNode) bool {
 	if path == "run.solver" { // solver: lbfgs is scikit-learn's parameter, and gets a suggestion
 		return value.shape == mapping
 	}
-	return slices.Contains([]string{"auto_workers", "auto_topics", "data.text.limits_from", "run.rules", "model.raw_penalty", "optimizer.damping"}, path)
+	return slices.Contains([]string{"auto_workers", "auto_topics", "data.text.limits_from", "data.text.auto_limits",
+		"run.rules", "model.raw_penalty", "optimizer.damping"}, path)
 }

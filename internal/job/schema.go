@@ -47,6 +47,8 @@ func Schema() []byte {
 		anyOf(p, []*jsonschema.Schema{one, {Type: "array", Items: one, MinItems: length("1")}})
 		p.MinLength = nil
 	}
+	stop := property(property(data, "text"), "stop")
+	stop.AnyOf = append(stop.AnyOf, property(stop, "words"))
 	threshold := property(property(s, "model"), "threshold")
 	anyOf(threshold, []*jsonschema.Schema{{Type: threshold.Type}, {Type: "number"}, {Const: "f1"}})
 	classWeight := property(property(s, "model"), "class_weight")

@@ -85,7 +85,7 @@ var dataValues = []string{
 	"hash: {bits: 1}", "hash: {}", "hash: {bits: 33}", "hash: 3",
 	"text: {}", "text: [a, b]", "text: a", "text: []", "text: {field: [a, b]}", "text: {field: []}", "text: {field: [a, '']}", "text: {field: 1}", "text: {analyzer: char}", "text: {analyzer: x}",
 	"text: {ngrams: [1, 2]}", "text: {ngrams: [1]}", "text: {ngrams: [1, 9]}", "text: {ngrams: []}", "text: {ngrams: [1, a]}", "text: {ngrams: 1}",
-	"text: {normalize: true}", "text: {normalize: 1}", "text: {min_df: -1}", "text: {max_df: 0}", "text: {stop: french}", "text: {field: ''}", "text: {max_terms: 1.5}",
+	"text: {normalize: true}", "text: {normalize: 1}", "text: {min_df: -1}", "text: {max_df: 0}", "text: {stop: french}", "text: {stop: elvish}", "text: {stop: [a, b]}", "text: {field: ''}", "text: {max_terms: 1.5}",
 	"label: {column: a}", "label: {column: ''}", "label: {column: a, above: 0}", "label: {column: a, above: x}",
 	"label: {column: a, map: {b: 1}}", "label: {column: a, map: {b: x}}", "label: {column: a, map: [1]}",
 	"weight: {column: a}", "weight: a", "weight: {}", "weight: {column: 3}", "scale: 0",

@@ -13,6 +13,7 @@ var shortForms = map[reflect.Type]string{
 	reflect.TypeFor[Column]():    "column",
 	reflect.TypeFor[Weight]():    "column",
 	reflect.TypeFor[Text]():      "field",
+	reflect.TypeFor[StopWords](): "language",
 	reflect.TypeFor[Hash]():      "bits",
 	reflect.TypeFor[Model]():     "kind",
 	reflect.TypeFor[Optimizer](): "kind",
@@ -21,6 +22,11 @@ var shortForms = map[reflect.Type]string{
 // expandShortForm turns n into a mapping if it is the short form of type t. t is nil for an unknown key.
 func (n *yamlNode) expandShortForm(t reflect.Type) {
 	if t == nil || n.shape == mapping || n.isNull() {
+		return
+	}
+	if t == reflect.TypeFor[StopWords]() && n.shape == list { // these words and no others
+		words, none := *n, yamlNode{at: n.at, tag: "!!str", text: "none"}
+		*n = yamlNode{at: n.at, shape: mapping, entries: []mappingEntry{{"language", n.at, &none}, {"words", n.at, &words}}}
 		return
 	}
 	key, ok := shortForms[derefType(t)]
@@ -42,7 +48,7 @@ func wantsText(path, value string) bool {
 	isMap := strings.HasPrefix(strings.TrimSpace(value), "{") || strings.Contains(value+" ", ": ") || strings.Contains(value, ":\n")
 	for t != nil && derefType(t).Kind() == reflect.Struct && !isMap {
 		key, ok := shortForms[derefType(t)]
-		if !ok {
+		if !ok || t == reflect.TypeFor[StopWords]() {
 			return false
 		}
 		t = typeOfKey(t, key)

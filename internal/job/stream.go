@@ -151,7 +151,7 @@ func (c *checker) streamSource(s *Source) {
 	switch {
 	case isStaged(s.Path) || s.Catalog != "":
 		c.fault("run.until", "needs a Kafka topic, a Kinesis stream, a Delta table or a directory as data.train, not a database, a catalog or a command; remove it")
-	case slices.Contains(labelFileFormats, s.Format):
+	case slices.Contains(labelFileFormats, s.Format) || s.Format == Documents:
 		c.fault("data.train.format", "%s cannot be read as a stream; convert the data with parley data convert, or remove run.until", s.Format)
 	}
 }

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"maps"
 	"math"
 	"slices"
 )
@@ -12,11 +13,16 @@ type Text struct {
 	MinDF float64     `json:"min_df" jsonschema:"minimum=0,default=1" jsonschema_description:"Minimum document frequency of a term: a count, or a fraction if below 1."`
 	MaxDF float64     `json:"max_df" jsonschema:"exclusiveMinimum=0,default=1" jsonschema_description:"Maximum document frequency of a term: a fraction up to 1, a count above 1."`
 	// LimitsFrom is the number of documents from which MinDF and MaxDF apply, if they are defaults of the model kind.
-	LimitsFrom int    `json:"limits_from,omitempty" jsonschema:"-"`
-	MaxTerms   int    `json:"max_terms,omitempty" jsonschema:"minimum=0,default=0" jsonschema_description:"Maximum vocabulary size; the most frequent terms are kept. 0 is unlimited."`
-	WordsOnly  bool   `json:"words_only,omitempty" jsonschema_description:"Whether single characters, and terms with punctuation or symbols, are left out of the vocabulary; true by default only for lda."`
-	Stop       string `json:"stop" jsonschema:"enum=none,enum=english,default=none" jsonschema_description:"Stop word list."`
-	Lowercase  bool   `json:"lowercase" jsonschema:"default=true" jsonschema_description:"Whether text is converted to lower case."`
+	LimitsFrom int `json:"limits_from,omitempty" jsonschema:"-"`
+	// AutoLimits says that MinDF and MaxDF are defaults that adapt to the documents: see text.Options.
+	AutoLimits bool      `json:"auto_limits,omitempty" jsonschema:"-"`
+	MaxTerms   int       `json:"max_terms,omitempty" jsonschema:"minimum=0,default=0" jsonschema_description:"Maximum vocabulary size; the most frequent terms are kept. 0 is unlimited."`
+	WordsOnly  bool      `json:"words_only,omitempty" jsonschema_description:"Whether single characters, and terms with punctuation or symbols, are left out of the vocabulary; true by default only for topic models."`
+	Stop       StopWords `json:"stop" jsonschema_description:"Stop words: a language, auto, a list of words, or a mapping that combines them."`
+	Numbers    *bool     `json:"numbers,omitempty" jsonschema_description:"Whether words that consist of digits are kept; true by default."`
+	Stem       bool      `json:"stem,omitempty" jsonschema:"default=false" jsonschema_description:"Whether words with the same stem are one term, which is named by its most frequent form."`
+	Phrases    bool      `json:"phrases,omitempty" jsonschema:"default=false" jsonschema_description:"Whether collocations of two words, such as new york, replace their parts."`
+	Lowercase  bool      `json:"lowercase" jsonschema:"default=true" jsonschema_description:"Whether text is converted to lower case."`
 	// Analyzer is empty in jobs that began before this key existed. They use scikit-learn's word pattern for all scripts.
 	Analyzer string `json:"analyzer,omitempty" jsonschema:"enum=word,enum=char,default=word" jsonschema_description:"Whether terms are word or character n-grams."`
 	NGrams   []int  `json:"ngrams" jsonschema:"minItems=2,maxItems=2,minimum=1,maximum=8,default=1 1" jsonschema_description:"Minimum and maximum n-gram length; [1, 3] by default for analyzer char."`
@@ -27,6 +33,9 @@ type Text struct {
 	Normalize *bool  `json:"normalize,omitempty" jsonschema_description:"Whether documents are scaled to unit L2 norm; true by default only for tfidf."`
 }
 
+// DropsNumbers reports whether data.text.numbers is false.
+func (t *Text) DropsNumbers() bool { return t.Numbers != nil && !*t.Numbers }
+
 // text checks the constraints of data.text that tags cannot express.
 func (c *checker) text(d *Data) {
 	const path = "data.text"
@@ -35,9 +44,7 @@ func (c *checker) text(d *Data) {
 		c.fault(path+".field", "is required; add it")
 	}
 	c.distinct(path+".field", t.Field)
-	if t.Analyzer == "char" && t.Stop == "english" {
-		c.fault(path+".stop", "does nothing for analyzer char, only for word; remove it")
-	}
+	c.wordKeys(t)
 	if n := t.NGrams; len(n) == 2 && n[0] > n[1] && !c.itemsAreBad(path+".ngrams", 2) {
 		c.fault(path+".ngrams", "must be the minimum and the maximum number of words, such as [1, 2], not [%d, %d]", n[0], n[1])
 	}
@@ -53,6 +60,19 @@ func (c *checker) text(d *Data) {
 	}
 	if t.MaxTerms != 0 && d.Hash != nil {
 		c.fault(path+".max_terms", "cannot be used together with data.hash, which already limits the number of features; keep one of them")
+	}
+}
+
+// wordKeys checks the keys that apply to words.
+func (c *checker) wordKeys(t *Text) {
+	used := map[string]bool{"stop": !t.Stop.Is("none"), "numbers": t.DropsNumbers(), "stem": t.Stem, "phrases": t.Phrases}
+	for _, key := range slices.Sorted(maps.Keys(used)) {
+		if used[key] && t.Analyzer == "char" {
+			c.fault(join("data.text", key), "does nothing for analyzer char, only for word; remove it")
+		}
+	}
+	if s := t.Stop; s.Keep != nil && s.Language == "none" && s.Words == nil && s.File == "" {
+		c.fault("data.text.stop.keep", "does nothing without stop words; add data.text.stop.language")
 	}
 }
 

@@ -109,6 +109,10 @@ type Manifest struct {
 	Counted    bool       `json:",omitempty"`
 	WhyCounted string     `json:",omitempty"`
 	Expansion  *Expansion `json:",omitempty"`
+	// Lexicon is the text.Lexicon that earlier passes of the fit have found. In a final manifest the transform has it.
+	Lexicon json.RawMessage `json:",omitempty"`
+	// Languages are those that were detected in the text, the main one first.
+	Languages []string `json:",omitempty"`
 }
 
 // WarmStartInfo is what a warm start keeps of the initial model, besides its columns and classes.

@@ -1,6 +1,9 @@
 package text
 
-import "unicode/utf8"
+import (
+	"bytes"
+	"unicode/utf8"
+)
 
 // characters emits the character n-grams of a normalized text.
 func (s *tokenizer) characters(text []byte) {
@@ -33,14 +36,25 @@ func (s *tokenizer) tokens(text []byte) {
 	classes, keepAll := classes(), s.normal.scripts
 	for i, seen := 0, 1; i < len(text); seen++ {
 		class, end, points := nextToken(classes, text, i)
+		isWord := class == classLetter && (points > 1 || keepAll)
+		if !isWord && class != classSpace && text[i] != '-' {
+			s.release()
+		}
 		switch {
 		case longestGram[class] > 0:
 			s.buf, s.starts = s.buf[:0], s.starts[:0] // no run of words goes across it
-			s.emit(text[i:end])
-		case class == classLetter && (points > 1 || keepAll):
+			if n := s.lexicon.unspacedStop(text[i:]); n > 0 {
+				end, seen = i+n, 0 // nor an n-gram across a stop word
+			} else {
+				s.emitGram(text[i:end])
+			}
+		case isWord && s.lexicon.NoNumbers && isNumber(text[i:end]):
+			s.release()
+			seen = 0
+		case isWord:
 			s.addWord(text[i:end])
 		case class == classSymbol && keepAll && s.least == 1:
-			s.emit(text[i:end])
+			s.emitGram(text[i:end])
 		}
 		if keepAll {
 			copy(last[1:], last[:])
@@ -49,6 +63,14 @@ func (s *tokenizer) tokens(text []byte) {
 		}
 		i = end
 	}
+	s.release()
+}
+
+// emitGram emits a term that is not made of words.
+func (s *tokenizer) emitGram(gram []byte) {
+	if s.lexicon == noLexicon || s.lexicon.Pending != PairSurvey && !s.drops(bytes.TrimSpace(gram)) {
+		s.emit(gram)
+	}
 }
 
 // grams emits the n-grams of two or more tokens that end the text.
@@ -56,17 +78,30 @@ func (s *tokenizer) grams(text []byte, last []token) {
 	longest := 0
 	for i, t := range last {
 		if longest = max(longest, longestGram[t.class]); 0 < i && i < longest {
-			s.emit(text[t.start:])
+			s.emitGram(text[t.start:])
 		}
 	}
 }
 
 func (s *tokenizer) addWord(word []byte) {
-	if s.stop == nil || s.stop.Find(word) < 0 {
-		start := len(s.buf)
-		s.buf = append(s.buf, word...)
-		s.terms(start)
+	if s.drops(word) {
+		s.release()
+		return
 	}
+	if s.lexicon.Stemmer != "" {
+		word = s.form(word)
+	}
+	if s.lexicon.joins() {
+		s.join(word)
+	} else {
+		s.appendWord(word)
+	}
+}
+
+func (s *tokenizer) appendWord(word []byte) {
+	start := len(s.buf)
+	s.buf = append(s.buf, word...)
+	s.terms(start)
 }
 
 // nextToken returns the class of the token at text[i], its end, and its length in code points.

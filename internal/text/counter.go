@@ -64,6 +64,9 @@ func NewCounter(o Options) (*Counter, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
+	if o.Lexicon.pending() != "" {
+		o.NGramMin, o.NGramMax, o.HashBits = 1, 1, 0
+	}
 	return &Counter{options: o, terms: new(dictionary.Dictionary)}, nil
 }
 
@@ -156,7 +159,7 @@ func hash(term []byte, bits int) (column uint32, sign int32) {
 // error is Invalid.
 func (c *Counter) Merge(d *Counter) error {
 	switch {
-	case c.options != d.options:
+	case c.options.withoutLexicon() != d.options.withoutLexicon():
 		return param.Errorf(param.Invalid, "term counts with different options: %+v, not %+v", d.options, c.options)
 	case c.source == nothing:
 		c.source = d.source

@@ -20,7 +20,7 @@ const mostDocuments = 1 << 48
 // MarshalBinary returns c in a form that depends only on what was counted, not
 // on its order.
 func (c *Counter) MarshalBinary() ([]byte, error) {
-	options, err := json.Marshal(c.options)
+	options, err := json.Marshal(c.options.withoutLexicon())
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func (c *Counter) MarshalBinary() ([]byte, error) {
 	return b, nil
 }
 
-// UnmarshalBinary overwrites c, options too, with what MarshalBinary wrote. The
+// UnmarshalBinary overwrites c, except its lexicon, with what MarshalBinary wrote. The
 // error is Corrupt; c is then as it was. It keeps none of data.
 func (c *Counter) UnmarshalBinary(data []byte) error {
 	r := countsReader{rest: data}
@@ -51,6 +51,7 @@ func (c *Counter) UnmarshalBinary(data []byte) error {
 	if r.fault != "" {
 		return param.Errorf(param.Corrupt, "term counts: byte %d of %d: %s", len(data)-len(r.rest), len(data), r.fault)
 	}
+	d.options.Lexicon = c.options.Lexicon
 	*c = *d
 	return nil
 }

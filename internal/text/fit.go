@@ -17,6 +17,9 @@ func (c *Counter) Finish() (*Vectorizer, error) {
 	if c.documents == 0 {
 		return nil, param.Errorf(param.Invalid, "no documents: text features need at least one to build a vocabulary")
 	}
+	if c.Lexicon().pending() != "" {
+		panic("text: Finish after a survey")
+	}
 	all := c.merged()
 	f, err := c.selection(all)
 	if err != nil {
@@ -56,17 +59,52 @@ type termFilter func(term []byte, count termCount) bool
 
 // termSelection describes the terms that min_df and max_df admit.
 type termSelection struct {
-	low, high   float64 // numbers of documents
-	kept, bytes int
-	wordsOnly   bool
+	low, high    float64 // numbers of documents
+	kept, bytes  int
+	wordsOnly    bool
+	rare, common int // terms below low and above high
+
+	// These are set with Options.AutoLimits.
+	documents float64
+	long      bool // the documents are so long that each may mention every subject
 }
 
 func (f *termSelection) admits(term []byte, count termCount) bool {
-	return f.low <= float64(count.documents) && float64(count.documents) <= f.high && (!f.wordsOnly || isWordLike(term))
+	df := float64(count.documents)
+	return f.low <= df && (df <= f.high || f.isSubject(count)) && (!f.wordsOnly || IsWordLike(term))
 }
 
-// isWordLike reports whether a term, without the prefix of its field, has several characters that all belong to words.
-func isWordLike(term []byte) bool {
+// longDocument is the mean number of terms from which documents are long.
+const longDocument = 500
+
+// isSubject reports whether a frequent term is concentrated in some documents, or is repeated within long ones.
+// If a term is spread evenly over documents of exponentially distributed lengths, its counts are geometric, and their
+// mean equals the odds that a document has it. The mean of a subject is well above that.
+func (f *termSelection) isSubject(count termCount) bool {
+	if f.documents == 0 {
+		return false
+	}
+	const burstiness = 1.5
+	df, total := float64(count.documents), float64(count.total)
+	return total/f.documents > burstiness*df/(f.documents-df) || f.long && total > 2*df
+}
+
+// tally counts the terms that are kept, too rare and too common.
+func (f *termSelection) tally(all sortedRun) {
+	for term, count := range all.each {
+		switch df := float64(count.documents); {
+		case f.admits(term, count):
+			f.kept, f.bytes = f.kept+1, f.bytes+len(term)
+		case df < f.low:
+			f.rare++
+		case df > f.high:
+			f.common++
+		}
+	}
+}
+
+// IsWordLike reports whether a term, without the prefix of its field, has several characters that all belong to words.
+func IsWordLike(term []byte) bool {
 	term = term[bytes.IndexByte(term, ':')+1:]
 	table, characters := classes(), 0
 	for _, r := range string(bytes.TrimSpace(term)) {
@@ -91,17 +129,22 @@ func (c *Counter) selection(all sortedRun) (*termSelection, error) {
 	if all.terms == 0 {
 		return nil, param.Errorf(param.Invalid, "no term in %v documents: a word has at least two letters or digits, and stop words are left out", documents)
 	}
-	f, rare := &termSelection{low: low, high: high, wordsOnly: o.WordsOnly}, 0
-	for term, count := range all.each {
-		if f.admits(term, count) {
-			f.kept, f.bytes = f.kept+1, f.bytes+len(term)
-		} else if float64(count.documents) < low {
-			rare++
+	f := &termSelection{low: low, high: high, wordsOnly: o.WordsOnly}
+	if o.AutoLimits {
+		total := uint64(0)
+		for _, count := range all.each {
+			total += count.total
 		}
+		f.documents, f.long = documents, total >= longDocument*c.documents
+	}
+	f.tally(all)
+	if o.AutoLimits && f.kept <= f.common {
+		f = &termSelection{high: documents, wordsOnly: o.WordsOnly}
+		f.tally(all)
 	}
 	if f.kept == 0 {
 		return nil, param.Errorf(param.Invalid, "none of %d terms is left: min_df %v removed the %d in fewer than %v of %v documents, max_df %v the %d in more than %v: lower min_df or raise max_df",
-			all.terms, o.MinDF, rare, low, documents, o.MaxDF, all.terms-rare, high)
+			all.terms, o.MinDF, f.rare, low, documents, o.MaxDF, all.terms-f.rare, high)
 	}
 	return f, nil
 }

@@ -1,6 +1,7 @@
 package text
 
 import (
+	"bytes"
 	"encoding/binary"
 	"unicode/utf8"
 
@@ -12,6 +13,7 @@ import (
 type normalizer struct {
 	folded, composed []byte
 	scripts          bool // the last text has characters of classIdeograph or above
+	joinHyphens      bool // see Options
 }
 
 // of returns doc in NFC, without invisible characters, with single spaces for white space and
@@ -49,6 +51,8 @@ func (n *normalizer) fold(doc []byte) {
 			}
 		case size == 1:
 			out = append(out, doc[0])
+		case c == '\u00ad' && n.joinHyphens:
+			size += lineBreak(doc[size:])
 		case class == classInvisible:
 		case firstVariant <= c && c <= lastVariant && norm.NFKD.Properties(doc).Decomposition() != nil:
 			plain := norm.NFKD.Properties(doc).Decomposition()
@@ -60,6 +64,16 @@ func (n *normalizer) fold(doc []byte) {
 		doc, highest = doc[size:], max(highest, class)
 	}
 	n.folded, n.scripts = out, highest >= classIdeograph
+}
+
+// lineBreak returns the length of the white space that text begins with, or 0 if no line ends in it.
+func lineBreak(text []byte) int {
+	const lineEnds = "\n\r\f\u0085\u2028"
+	n := len(text) - len(bytes.TrimLeft(text, " \t"+lineEnds))
+	if !bytes.ContainsAny(text[:n], lineEnds) {
+		return 0
+	}
+	return n
 }
 
 // appendLower appends text, which is UTF-8, in lower case.

@@ -30,7 +30,10 @@ whereas whereby wherein whereupon wherever whether which while whither who whoev
 with within without would yet you your yours yourself yourselves
 `
 
-// english is built on first use.
-var english = sync.OnceValue(func() *dictionary.Dictionary {
-	return dictionary.Of(strings.Fields(englishWords))
+// EnglishStopWords returns the words of stop: english.
+func EnglishStopWords() []string { return strings.Fields(englishWords) }
+
+// englishStop is built on first use.
+var englishStop = sync.OnceValue(func() *dictionary.Dictionary {
+	return dictionary.Of(EnglishStopWords())
 })

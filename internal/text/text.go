@@ -19,7 +19,7 @@ import (
 // Options say how documents become rows. The fields are those of job.Text.
 type Options struct {
 	Lowercase bool    // fold letters before words are cut
-	Stop      string  // words that are left out: "none" or "english"
+	Stop      string  // words that are left out: "none" or "english"; no effect with a Lexicon
 	NGramMin  int     // least number of words or characters in a term, from 1
 	NGramMax  int     // largest number, up to 8
 	MinDF     float64 // documents a term must be in: a fraction below 1, else a count
@@ -37,6 +37,12 @@ type Options struct {
 	WordsOnly bool `json:",omitempty"`
 	// LimitsFrom is the number of documents below which MinDF and MaxDF are ignored.
 	LimitsFrom int `json:",omitempty"`
+	// AutoLimits exempts the subjects of documents from MaxDF, and ignores limits that leave too few terms.
+	AutoLimits bool `json:",omitempty"`
+	// JoinHyphens joins the parts of a word that a soft hyphen breaks at the end of a line.
+	JoinHyphens bool `json:",omitempty"`
+	// Lexicon is nil if Stop is all that happens to words.
+	Lexicon *Lexicon `json:",omitempty"`
 }
 
 // Field is one text of a document that has several, such as its title. Its terms begin with
@@ -54,7 +60,9 @@ const (
 // check returns what is wrong with the options. Sublinear has no effect on
 // binary weights, nor IDF on others than tfidf; both may be set.
 func (o Options) check() error {
-	switch {
+	switch l := o.Lexicon; {
+	case l != nil && (len(l.Stems) != len(l.Forms) || l.Stemmer != "" && !HasStemmer(l.Stemmer)):
+		return param.Errorf(param.Invalid, "the stemmer %q is unknown, or its forms are incomplete", l.Stemmer)
 	case o.Analyzer != "" && o.Analyzer != "word" && o.Analyzer != "char":
 		return param.Errorf(param.Invalid, "unknown analyzer %q: use word or char", o.Analyzer)
 	case o.Stop != "none" && o.Stop != "english":
@@ -80,7 +88,9 @@ func (o Options) check() error {
 // NeedsFit reports whether documents must be counted before they can be
 // encoded. Hashed counts and hashed binary weights need none, unless terms are
 // left out by how often they occur.
-func (o Options) NeedsFit() bool { return o.HashBits == 0 || o.CountsNeedFit() }
+func (o Options) NeedsFit() bool {
+	return o.HashBits == 0 || o.CountsNeedFit() || o.Lexicon.pending() != ""
+}
 
 // CountsNeedFit is NeedsFit for bags of words, which need no dictionary.
 func (o Options) CountsNeedFit() bool {
@@ -89,3 +99,9 @@ func (o Options) CountsNeedFit() bool {
 
 // keepsRare reports that a term is kept however rare it is.
 func (o Options) keepsRare() bool { return (o.MinDF == 0 || o.MinDF == 1) && o.MaxTerms == 0 }
+
+// withoutLexicon returns the options that are sent and compared with counts. A lexicon is too large for that.
+func (o Options) withoutLexicon() Options {
+	o.Lexicon = nil
+	return o
+}

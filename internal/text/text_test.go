@@ -259,7 +259,7 @@ func TestManyTerms(t *testing.T) {
 func TestIsWordLike(t *testing.T) {
 	for term, want := range map[string]bool{"足球": true, "new york": true, "title:足球": true, "हिन्दी": true, "x_1": true,
 		"球": false, "赛,": false, " 球": false, "<": false, "title:球": false, "说:他": false} {
-		if isWordLike([]byte(term)) != want {
+		if IsWordLike([]byte(term)) != want {
 			t.Errorf("%q: want %t", term, want)
 		}
 	}

@@ -1,6 +1,7 @@
 package text
 
 import (
+	"cmp"
 	"unicode/utf8"
 
 	"parley/internal/dictionary"
@@ -24,6 +25,12 @@ type tokenizer struct {
 	document []byte
 	analyzer string
 	normal   normalizer
+
+	lexicon       *Lexicon          // never nil
+	foldStop      bool              // stop words match in any case, although the text keeps its own
+	forms         map[string][]byte // see form
+	held          []byte            // see join
+	lowered, pair []byte            // scratch space
 
 	// While a field with a prefix is scanned, emit is prefixed, which hands on to emitTerm.
 	prefixed, emitTerm func(term []byte)
@@ -55,6 +62,8 @@ func foldTable(lower bool) *[256]byte {
 	return t
 }
 
+var noLexicon = new(Lexicon)
+
 // newScanner returns a scanner that gives each term to emit, which must not keep
 // it.
 func newScanner(o Options, emit func(term []byte)) *tokenizer {
@@ -67,15 +76,20 @@ func newScanner(o Options, emit func(term []byte)) *tokenizer {
 	if o.Lowercase {
 		s.fold = foldCase
 	}
-	if o.Stop == "english" {
-		s.stop = english()
+	s.normal.joinHyphens = o.JoinHyphens
+	s.lexicon = cmp.Or(o.Lexicon, noLexicon)
+	s.lexicon.index()
+	if len(s.lexicon.Stop) > 0 {
+		s.stop, s.foldStop = s.lexicon.stop, !o.Lowercase
+	} else if o.Lexicon == nil && o.Stop == "english" {
+		s.stop = englishStop()
 	}
 	return s
 }
 
 // field emits the terms of a field, each behind its prefix.
 func (s *tokenizer) field(f Field) {
-	if f.Prefix == "" {
+	if f.Prefix == "" || s.lexicon.Pending != "" { // all fields share the lexicon
 		s.scan(f.Text)
 		return
 	}
@@ -95,7 +109,7 @@ func (s *tokenizer) scan(doc []byte) {
 	switch {
 	case s.analyzer == "char":
 		s.characters(s.normal.of(doc, s.lower))
-	case s.analyzer == "word" && !isPlain(doc):
+	case s.analyzer == "word" && (s.lexicon.Stemmer != "" || s.lexicon.joins() || !isPlain(doc)):
 		s.tokens(s.normal.of(doc, s.lower))
 	default:
 		s.words(doc)
@@ -113,7 +127,7 @@ func (s *tokenizer) words(doc []byte) {
 		start := len(s.buf)
 		next, points := s.word(doc, i)
 		i = next
-		if points < 2 || s.stop != nil && s.stop.Find(s.buf[start:]) >= 0 {
+		if points < 2 || (s.stop != nil || s.lexicon.NoNumbers) && s.drops(s.buf[start:]) {
 			s.buf = s.buf[:start]
 			continue
 		}

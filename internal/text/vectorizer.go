@@ -70,6 +70,9 @@ func (v *Vectorizer) Terms() []string { return v.terms.Strings() }
 // Vocabulary is Terms without a copy. The caller must not change it.
 func (v *Vectorizer) Vocabulary() *dictionary.List { return &v.terms }
 
+// Lexicon returns the lexicon of v, or nil.
+func (v *Vectorizer) Lexicon() *Lexicon { return v.options.Lexicon }
+
 // TakesDocuments reports whether encoders of v support Append. Check it for a Vectorizer of unknown origin.
 func (v *Vectorizer) TakesDocuments() bool { return v.source != bags }
 

@@ -85,8 +85,8 @@ func adopt(m *artifact.Model, j *job.Job) error {
 	if is.Hash == nil && (j.IsStream() || earlier.IsStream()) { // streams hash by default, so neither job need say it
 		is.Hash = was.Hash
 	}
-	if was.Text != nil && is.Text != nil && was.Text.Analyzer == "" && is.Text.Analyzer == "word" {
-		is.Text.Analyzer = "" // tokenize as the model did
+	if was.Text != nil && is.Text != nil {
+		continueText(was.Text, is.Text)
 	}
 	for _, x := range []struct {
 		key  string
@@ -106,6 +106,16 @@ func adopt(m *artifact.Model, j *job.Job) error {
 	return checkFeatures(name, was.Features, is.Features)
 }
 
+// continueText makes a job tokenize as the model did, where their settings may differ by their defaults alone.
+func continueText(was, is *job.Text) {
+	if was.Analyzer == "" && is.Analyzer == "word" {
+		is.Analyzer = ""
+	}
+	if is.Stop.Is("auto") || was.Stop.Is("auto") && is.Stop.Is("none", "english") {
+		is.Stop = was.Stop
+	}
+}
+
 // tokenization returns the settings that define terms and their weights. It omits those that only select terms,
 // which the model's vocabulary overrides.
 func tokenization(t *job.Text) job.Text {
@@ -114,6 +124,7 @@ func tokenization(t *job.Text) job.Text {
 	}
 	u := *t
 	u.Label, u.MinDF, u.MaxDF, u.MaxTerms, u.LimitsFrom, u.WordsOnly = "", 0, 0, 0, 0, false
+	u.AutoLimits, u.Numbers = false, new(!t.DropsNumbers())
 	if len(u.Field) < 2 { // the terms of a single column do not carry its name
 		u.Field = nil
 	}

@@ -48,7 +48,7 @@ func (r Reader) Open(ctx context.Context, m *artifact.Model, in Input) (*Dataset
 	if err != nil {
 		return nil, err
 	}
-	for _, w := range scanner.Listing().TableWarnings() {
+	for _, w := range scanner.Warnings() {
 		r.Warn(w.Message)
 	}
 	d := &Dataset{Model: m, input: in, scanner: scanner}

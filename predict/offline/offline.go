@@ -11,6 +11,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -128,6 +129,11 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	s.Path, s.Vocab, s.Where, s.Unlabeled, s.Keep = in.Path, in.Vocab, in.Where, !in.Labeled, in.Keep
 	s.Version, s.AsOf = job.TableVersion(in.Version), in.AsOf
 	known := cmp.Or(in.Format, job.FormatAt(in.Path)) // which does not list the objects below a URL
+	if in.Format == "" && !in.HasColumns && takesDocuments(m) && job.HoldsDocuments(in.Path) {
+		known = job.Documents
+	} else if s.Format == job.Documents && strings.Contains(in.Path, "://") {
+		s.Format = "" // detected from the objects
+	}
 	s.Format, s.FormatByName = cmp.Or(known, s.Format), known == ""
 	if in.Vocab != "" && s.Format != "uci-bow" {
 		return s, param.Errorf(param.Invalid, "--vocab applies only to uci-bow data, but %s is %s", in.Path, s.Format)
@@ -139,6 +145,12 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 		s.Columns = in.Columns
 	}
 	return s, in.addLabels(&s, m)
+}
+
+// takesDocuments reports whether a model reads files of prose as documents, and not as lines in its own format.
+func takesDocuments(m *artifact.Model) bool {
+	j, err := m.MadeBy()
+	return err == nil && j.Data.Text != nil && slices.Contains(j.Data.Text.Field, "text") && j.Data.Train.Columns == nil
 }
 
 // addLabels makes a source for evaluation read its labels as the training data did.

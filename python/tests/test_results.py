@@ -107,7 +107,7 @@ def test_lsi_of_documents():
         "mice run",
     ]
     theirs = TruncatedSVD(2, algorithm="arpack", random_state=0).fit_transform(
-        TfidfVectorizer().fit_transform(documents)
+        TfidfVectorizer(stop_words="english").fit_transform(documents)
     )
     assert_allclose(abs(LSI().fit_transform(documents)), abs(theirs), atol=1e-5)
     assert_allclose(abs(LSI(text="body").fit_transform(pd.DataFrame({"body": documents}))), abs(theirs), atol=1e-5)

@@ -101,7 +101,7 @@ func randomSpec(r *rand.Rand) feature.Spec {
 		Weight:  pick(r, nil, nil, &job.Column{Column: "w"}),
 		Missing: pick(r, nil, nil, []string{"-999", "-999.9", "1125", "NaN", "1e300", "0", "1970-01-01T00:00:00Z"}),
 		Quality: pick(r, nil, nil, &job.Quality{Unique: "a", Range: map[string][]float64{"b": {0, 1e9}}}),
-		Text:    pick(r, nil, nil, nil, &job.Text{Field: job.ColumnNames{"c"}, MinDF: 1, MaxDF: 1, Stop: "none", NGrams: []int{1, 1}, Weight: "count", IDF: "smooth"}),
+		Text:    pick(r, nil, nil, nil, &job.Text{Field: job.ColumnNames{"c"}, MinDF: 1, MaxDF: 1, Stop: job.StopWords{Language: "none"}, NGrams: []int{1, 1}, Weight: "count", IDF: "smooth"}),
 	}
 	for _, name := range typedNames {
 		if r.IntN(8) == 0 && s.Rules.Has(compat.TypeInference) {

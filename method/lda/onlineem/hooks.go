@@ -2,7 +2,6 @@ package onlineem
 
 import (
 	"fmt"
-	"strings"
 
 	"parley/internal/choice"
 	"parley/internal/job"
@@ -32,13 +31,12 @@ const (
 )
 
 // Defaults sets the batch size of lda, and reports its defaults.
-func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
+func (h Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	auto, m, workers := j.AutoTopics, &j.Model, int64(j.Run.Workers)
 	if auto == nil {
 		return j, nil
 	}
-	j.AutoTopics = nil
-	chosen := textDefaults(auto.Text, j.Data.Text, p.TrainRows)
+	j, chosen := h.Hooks.Defaults(j, p)
 	if auto.Batch {
 		shard := plan.ShardRows(p.Train.Rows)
 		shards := (int64(len(p.Train.Shards)) + workers - 1) / workers
@@ -60,24 +58,4 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 			fmt.Sprintf("at most; early stopping ends training when a pass lowers the held-out perplexity by less than %g%%", 100*m.Tolerance)))
 	}
 	return j, chosen
-}
-
-// textDefaults gives the reasons for the defaults of some keys below data.text.
-func textDefaults(keys []string, t *job.Text, rows int64) (chosen []choice.Decision) {
-	for _, key := range keys {
-		if strings.HasSuffix(key, "_df") && rows < int64(t.LimitsFrom) {
-			continue
-		}
-		d := map[string]choice.Decision{
-			"weight":     {Value: t.Weight, Why: "lda models term counts"},
-			"stop":       {Value: t.Stop, Why: "stop words would lead every topic"},
-			"words_only": {Value: t.WordsOnly, Why: "single characters and punctuation make topics hard to read"},
-			"min_df":     {Value: t.MinDF, Why: "a term of one document says nothing about topics"},
-			"max_df":     {Value: t.MaxDF, Why: "terms of most documents would lead every topic"},
-			"max_terms":  {Value: t.MaxTerms, Why: "bounds the size of the model"},
-		}[key]
-		d.Key = "data.text." + key
-		chosen = append(chosen, d)
-	}
-	return chosen
 }

@@ -117,7 +117,7 @@ func TestRefusals(t *testing.T) {
 		spec          feature.Spec
 		dialect, want string
 	}{
-		{feature.Spec{Text: &job.Text{Field: []string{"a"}, Stop: "none", Weight: "count", IDF: "smooth", MinDF: 1, MaxDF: 1}}, "", "the text features of a"},
+		{feature.Spec{Text: &job.Text{Field: []string{"a"}, Stop: job.StopWords{Language: "none"}, Weight: "count", IDF: "smooth", MinDF: 1, MaxDF: 1}}, "", "the text features of a"},
 		{feature.Spec{Features: categories("a", "A")}, "duckdb", `cannot tell the columns "a" and "A" apart`},
 		{feature.Spec{Features: categories(long+"1", long+"2")}, "postgres", "only 63 bytes"},
 		{feature.Spec{Features: categories("a")}, "oracle", "choose one of duckdb, postgres"},

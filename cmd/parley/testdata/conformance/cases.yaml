@@ -361,6 +361,11 @@ variants:
       model: {kind: softmax, l2: 1e-3}
       optimizer: {kind: newton}
       run: {tolerance: 1e-3}
+  nmf-lexicon:
+    command: transform
+    job:
+      data: {train: documents.csv, text: {stop: {language: auto, words: [Regards]}, numbers: false, stem: true, phrases: true}}
+      model: {kind: nmf, topics: 3, passes: 8}
   lda-priors:
     command: transform
     job:

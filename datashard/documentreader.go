@@ -1,0 +1,176 @@
+package datashard
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"io"
+	"path"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"parley/datashard/format/columnar"
+	"parley/internal/datafile"
+	"parley/internal/panics"
+	"parley/internal/plan"
+	"parley/internal/table"
+)
+
+const (
+	maxDocumentBytes = 64 << 20
+	// documentBatch is how many files are read at once, which hides the latency of an object store.
+	documentBatch = 16
+	windows1252   = "Windows-1252"
+)
+
+// documentReader is the columnSource of a group of documents.
+type documentReader struct {
+	ctx     context.Context
+	options *Options
+	left    []document
+	notes   fileNotes
+}
+
+func (d *decoder) openDocuments(ctx context.Context, id plan.SplitID) (*openSplit, error) {
+	group := &d.listing.files[id.File]
+	r := &documentReader{ctx: ctx, options: &d.listing.options, left: group.documents, notes: fileNotes{}}
+	s, err := d.openFiltered(ctx, r, id, group.stored)
+	if err == nil {
+		s.header.Notes = r.notes
+	}
+	return s, err
+}
+
+func (*documentReader) ShowTypes()    {}
+func (*documentReader) KeepCodes(int) {}
+
+func (*documentReader) Schema() (s columnar.Schema) {
+	for _, name := range []string{"path", "folder", "text"} {
+		s.Fields = append(s.Fields, columnar.Field{Name: name, Kind: table.Text, Type: "string"})
+	}
+	return s
+}
+
+func (r *documentReader) NextTable(dst *table.Batch, want []int) error {
+	*dst = table.Batch{Columns: make([]table.Column, len(want))}
+	for dst.Rows == 0 {
+		if len(r.left) == 0 {
+			return io.EOF
+		}
+		files := r.left[:min(len(r.left), documentBatch)]
+		r.left = r.left[len(files):]
+		contents, reading := make([][]byte, len(files)), panics.NewGroup()
+		for i := range files {
+			reading.Go(func() (err error) {
+				contents[i], err = r.read(files[i].fileLocation)
+				return err
+			})
+		}
+		if err := reading.Wait(); err != nil {
+			return err
+		}
+		r.options.Progress()
+		for i := range files {
+			r.addRow(dst, want, files[i].name, contents[i])
+		}
+	}
+	return nil
+}
+
+func (r *documentReader) addRow(dst *table.Batch, want []int, name string, content []byte) {
+	text, note := documentText(content)
+	if note != "" {
+		r.notes.add(name, note)
+	}
+	if text == nil {
+		return
+	}
+	folder, _ := path.Split(name)
+	cells := [][]byte{[]byte(name), bytes.TrimSuffix([]byte(folder), []byte("/")), text}
+	for i, column := range want {
+		if len(cells[column]) == 0 {
+			dst.Columns[i].AddMissing()
+		} else {
+			dst.Columns[i].AddText(cells[column])
+		}
+	}
+	dst.Rows++
+}
+
+// read returns the decompressed content of a file, up to one byte more than a document may have.
+func (r *documentReader) read(p fileLocation) ([]byte, error) {
+	f := &textFile{path: p.path}
+	if p.object == nil {
+		if err := f.openLocal(r.options); err != nil {
+			return nil, err
+		}
+		defer f.close() // read only
+	}
+	stored, end := f.stream(r.ctx, p)
+	defer end()
+	content := bytes.NewBuffer(make([]byte, 0, min(p.stored, maxDocumentBytes)+bytes.MinRead))
+	if _, err := content.ReadFrom(io.LimitReader(stored, maxDocumentBytes+1)); err != nil {
+		return nil, openError(p.path, err)
+	}
+	text := content.Bytes()
+	codec := codecInside(text[:min(len(text), datafile.HeadBytes)])
+	if codec == nil || len(text) > maxDocumentBytes {
+		return text, nil
+	}
+	plain, release, err := codec.open(content)
+	defer release()
+	if err == nil {
+		text, err = io.ReadAll(io.LimitReader(plain, maxDocumentBytes+1))
+	}
+	if err != nil {
+		return nil, codec.explain(p.path, err)
+	}
+	return text, nil
+}
+
+// documentText returns the content of a file in UTF-8, or nil if it is not text. note is a key of fileNotes, or empty.
+func documentText(content []byte) (text []byte, note string) {
+	if len(content) > maxDocumentBytes {
+		return nil, "larger than 64 MiB"
+	}
+	if order := utf16ByteOrder(content); order != nil {
+		var converted bytes.Buffer // writing to it cannot fail
+		w := bufio.NewWriter(&converted)
+		_ = fromUTF16(w, bufio.NewReader(bytes.NewReader(content)), order)
+		_ = w.Flush()
+		content = converted.Bytes()
+	}
+	content = bytes.TrimPrefix(content, byteOrderMark)
+	switch {
+	case len(bytes.TrimSpace(content)) == 0:
+		return nil, "empty"
+	case bytes.HasPrefix(content, []byte("%PDF-")):
+		return nil, "PDF documents (extract their text first, for example with pdftotext)"
+	case bytes.IndexByte(content, 0) >= 0:
+		return nil, "binary"
+	case utf8.Valid(content):
+		return content, ""
+	}
+	return guessEncoding(content)
+}
+
+// guessEncoding is documentText for content that is not valid UTF-8.
+func guessEncoding(content []byte) (text []byte, note string) {
+	valid, invalid := 0, 0 // characters beyond ASCII
+	for _, c := range string(content) {
+		if c == utf8.RuneError {
+			invalid++
+		} else if c >= utf8.RuneSelf {
+			valid++
+		}
+	}
+	switch {
+	case valid > 2*invalid: // damaged UTF-8
+		return bytes.ToValidUTF8(content, []byte("\uFFFD")), ""
+	case 4*invalid > len(content): // western languages have fewer accents
+		return nil, "in an unknown encoding (convert them to UTF-8, for example with iconv)"
+	}
+	text, _ = charmap.Windows1252.NewDecoder().Bytes(content) // it maps every byte
+	return text, windows1252
+}

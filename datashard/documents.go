@@ -1,0 +1,146 @@
+package datashard
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"parley/internal/datafile"
+	"parley/internal/job"
+	"parley/internal/param"
+)
+
+// In the format documents a file is a row. Consecutive files form a group, which the rest of the package treats as
+// one file of typed rows, so that manifests stay small. A group ends at either of these limits.
+const groupFiles, groupBytes = 2048, 4 << 20
+
+// document is a file with its slash-separated path below the root of the dataset.
+type document struct {
+	fileLocation
+	name string
+}
+
+// listDocuments sets the files of the listing to the groups of the source's documents.
+func (l *Listing) listDocuments(ctx context.Context) error {
+	found, root, err := l.findDocuments(ctx)
+	if err != nil {
+		return err
+	}
+	if len(found) == 0 {
+		return noDocuments(l.source.Path, l.unlisted)
+	}
+	slices.SortFunc(found, func(a, b fileLocation) int { return strings.Compare(a.path, b.path) })
+	for len(found) > 0 {
+		group := fileLocation{path: found[0].path}
+		for ; len(found) > 0 && len(group.documents) < groupFiles && group.stored < groupBytes; found = found[1:] {
+			name := strings.ToValidUTF8(strings.TrimPrefix(filepath.ToSlash(found[0].path), root), "\uFFFD")
+			group.documents = append(group.documents, document{found[0], name})
+			group.stored += found[0].stored
+		}
+		if n := len(group.documents); n > 1 {
+			group.path = fmt.Sprintf("%s and the next %d files", strings.ToValidUTF8(group.path, "\uFFFD"), n-1)
+		}
+		l.files = append(l.files, group)
+	}
+	l.source.Format, l.source.FormatByName = job.Documents, false
+	return l.prepare(ctx, nil)
+}
+
+// findDocuments returns the files of the source, and the prefix of their paths that is not part of their names.
+func (l *Listing) findDocuments(ctx context.Context) (found []fileLocation, root string, err error) {
+	path := l.source.Path
+	if isURL.MatchString(path) {
+		objects, err := l.options.list(ctx, path)
+		for _, o := range objects {
+			found = append(found, locationOf(o, path))
+		}
+		return found, fixedDirectory(path), err
+	}
+	if err := l.options.Permit.Read(path); err != nil {
+		return nil, "", err
+	}
+	path = filepath.Clean(path)
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		found, err = resolve(ctx, path, &l.options)
+		return found, fixedDirectory(filepath.ToSlash(path)), err
+	}
+	notes := fileNotes{}
+	names, err := datafile.Documents(path, notes.add)
+	if err != nil {
+		return nil, "", param.Errorf(param.Invalid, "%s: cannot be listed: %w", path, err)
+	}
+	for _, name := range names {
+		found = append(found, localFile(name))
+	}
+	l.unlisted = notes.warnings()
+	return found, filepath.ToSlash(path) + "/", nil
+}
+
+// storedFiles returns the files of the listing, with their documents in place of groups.
+func (l *Listing) storedFiles() (all []fileLocation) {
+	if l.source.Format != job.Documents {
+		return l.files
+	}
+	for _, group := range l.files {
+		for _, d := range group.documents {
+			all = append(all, d.fileLocation)
+		}
+	}
+	return all
+}
+
+// fixedDirectory returns the directories of a path before its first wildcard, with a trailing slash.
+func fixedDirectory(path string) string {
+	path = path[:strings.IndexAny(path+"*", "*?[")]
+	return path[:strings.LastIndexByte(path, '/')+1]
+}
+
+func noDocuments(path string, skipped []param.Warning) error {
+	text := path + ": has no text documents: give a directory of text files"
+	for _, w := range skipped {
+		text += "\n" + w.Message
+	}
+	return param.Errorf(param.Invalid, "%s", text)
+}
+
+// fileNotes counts the files that were skipped, by the reason, and those that were read as windows1252.
+type fileNotes map[string]fileCount
+
+type fileCount struct {
+	Files int
+	First []string // the names of the first few
+}
+
+func (n fileNotes) add(name, reason string) { n.merge(fileNotes{reason: {1, []string{name}}}) }
+
+func (n fileNotes) merge(other fileNotes) {
+	const named = 10
+	for reason, c := range other {
+		first := append(n[reason].First, c.First...)
+		n[reason] = fileCount{n[reason].Files + c.Files, first[:min(len(first), named)]}
+	}
+}
+
+func (n fileNotes) warnings() (all []param.Warning) {
+	for _, reason := range slices.Sorted(maps.Keys(n)) {
+		code, format := "skipped_files", "files that are %s are not read: %d, such as %s"
+		if reason == windows1252 {
+			code, format = "assumed_encoding", "files that are not UTF-8 are read as %s: %d, such as %s"
+		}
+		all = append(all, param.Warningf(code, format, reason, n[reason].Files, strings.Join(n[reason].First, ", ")))
+	}
+	return all
+}
+
+// documentWarnings names the documents that are not text, or whose encoding was guessed.
+func (s *Schema) documentWarnings() []param.Warning {
+	notes := fileNotes{}
+	for _, l := range s.distinct {
+		notes.merge(l.Notes)
+	}
+	return notes.warnings()
+}

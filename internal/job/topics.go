@@ -1,0 +1,48 @@
+package job
+
+import (
+	"cmp"
+
+	"parley/internal/kind"
+)
+
+// defaultVocabulary gives a topic model of raw text a pruned vocabulary, and lists the keys that it sets in AutoTopics.
+func (d *decoder) defaultVocabulary(j *Job) {
+	t, k := j.Data.Text, j.Model.About()
+	if t == nil || !k.HasTopics() || j.Data.Hash != nil || j.Data.Train.Format != "text" && len(t.Field) == 0 {
+		return
+	}
+	var keys []string
+	if t.Analyzer == "word" && !d.given("data.text.stop.language") {
+		t.Stop.Language, keys = auto, append(keys, "stop")
+		if j.IsStream() { // whose checkpoints from earlier releases continue only with equal settings
+			t.Stop.Language = "english"
+		}
+	}
+	// A job of lsi or nmf that selects its own terms gets those of scikit-learn's vectorizers.
+	selects := d.givenAny("data.text.stop", "data.text.words_only", "data.text.min_df", "data.text.max_df", "data.text.max_terms")
+	if k.Values == kind.TermCounts || !selects && t.Analyzer == "word" {
+		keys = append(keys, d.defaultLimits(t, !j.IsStream())...)
+	} else if !d.given("data.text.stop") {
+		t.Stop.Language, keys = "none", nil
+	}
+	if keys != nil && !j.IsStream() {
+		j.AutoTopics = cmp.Or(j.AutoTopics, new(AutoTopics))
+		j.AutoTopics.Text = append(j.AutoTopics.Text, keys...)
+	}
+}
+
+// defaultLimits limits the vocabulary of a topic model, and returns the keys that it sets.
+func (d *decoder) defaultLimits(t *Text, adapt bool) (keys []string) {
+	if t.Analyzer == "word" && !d.given("data.text.words_only") {
+		t.WordsOnly, keys = true, append(keys, "words_only")
+	}
+	if !d.givenAny("data.text.min_df", "data.text.max_df") {
+		t.MinDF, t.MaxDF, t.LimitsFrom, t.AutoLimits = 2, 0.5, 100, adapt
+		keys = append(keys, "min_df", "max_df")
+	}
+	if !d.given("data.text.max_terms") {
+		t.MaxTerms, keys = 100_000, append(keys, "max_terms")
+	}
+	return keys
+}

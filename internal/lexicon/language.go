@@ -1,0 +1,157 @@
+package lexicon
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/blevesearch/bleve/v2/analysis/lang/ar"
+	"github.com/blevesearch/bleve/v2/analysis/lang/cs"
+	"github.com/blevesearch/bleve/v2/analysis/lang/da"
+	"github.com/blevesearch/bleve/v2/analysis/lang/de"
+	"github.com/blevesearch/bleve/v2/analysis/lang/es"
+	"github.com/blevesearch/bleve/v2/analysis/lang/fi"
+	"github.com/blevesearch/bleve/v2/analysis/lang/fr"
+	"github.com/blevesearch/bleve/v2/analysis/lang/hu"
+	"github.com/blevesearch/bleve/v2/analysis/lang/id"
+	"github.com/blevesearch/bleve/v2/analysis/lang/it"
+	"github.com/blevesearch/bleve/v2/analysis/lang/nl"
+	"github.com/blevesearch/bleve/v2/analysis/lang/no"
+	"github.com/blevesearch/bleve/v2/analysis/lang/pt"
+	"github.com/blevesearch/bleve/v2/analysis/lang/ro"
+	"github.com/blevesearch/bleve/v2/analysis/lang/ru"
+	"github.com/blevesearch/bleve/v2/analysis/lang/sv"
+	"github.com/blevesearch/bleve/v2/analysis/lang/tr"
+	"github.com/zoomio/stopwords"
+
+	"parley/internal/text"
+)
+
+// stopLists has the core stop words of each language, by which it is detected.
+var stopLists = sync.OnceValue(func() map[string][]string {
+	return map[string][]string{
+		"arabic":     parseList(ar.ArabicStopWords),
+		"chinese":    parseList([]byte(stopwords.StopWordsZh)),
+		"czech":      parseList(cs.CzechStopWords),
+		"danish":     parseList(da.DanishStopWords),
+		"dutch":      parseList(nl.DutchStopWords),
+		"english":    text.EnglishStopWords(),
+		"finnish":    parseList(fi.FinnishStopWords),
+		"french":     parseList(fr.FrenchStopWords),
+		"german":     parseList(de.GermanStopWords),
+		"hindi":      parseList([]byte(stopwords.StopWordsHi)),
+		"hungarian":  parseList(hu.HungarianStopWords),
+		"indonesian": parseList(id.IndonesianStopWords),
+		"italian":    parseList(it.ItalianStopWords),
+		"japanese":   parseList([]byte(stopwords.StopWordsJa)),
+		"korean":     parseList([]byte(stopwords.StopWordsKo)),
+		"norwegian":  parseList(no.NorwegianStopWords),
+		"portuguese": parseList(pt.PortugueseStopWords),
+		"romanian":   parseList(ro.RomanianStopWords),
+		"russian":    parseList(ru.RussianStopWords),
+		"spanish":    parseList(es.SpanishStopWords),
+		"swedish":    parseList(sv.SwedishStopWords),
+		"turkish":    parseList(tr.TurkishStopWords),
+	}
+})
+
+func parseList(list []byte) []string {
+	comments := regexp.MustCompile(`[|#].*`)
+	return text.Words(strings.Fields(comments.ReplaceAllString(string(list), "")))
+}
+
+// longLists add adverbs, numerals and general verbs, which the core lists lack, and which would lead topics too.
+var longLists = map[string]string{
+	"english": stopwords.StopWordsEn, "french": stopwords.StopWordsFr, "german": stopwords.StopWordsDe,
+	"russian": stopwords.StopWordsRu + russianPronouns, "spanish": stopwords.StopWordsEs, "chinese": chineseAuxiliaries,
+}
+
+// These fill gaps in the lists: inflected pronouns, and negations and modal verbs.
+const (
+	russianPronouns = `
+которое которую которым котором которому которыми своё своя своем своём своему своим своими одна одно одну одни одном
+одним самая самое самые самых такого таким таких такую каждого каждом каждой какие какое всякий либо должна должны`
+	chineseAuxiliaries = `没有 不能 不会 不可 不要 不必 不用 可能 能够 应该 必须 已经`
+)
+
+// subjects are the words of longLists that a document may be about. They are kept.
+const subjects = `
+act auth cause causes date effect ending fix home id index information invention kg km line mg million ml mug new old
+page pages research results right run section shed stop tip value words world zero
+droite essai état force mine parole pièce retour sein valeur voie
+dasein ei gott mann mensch menschen mittel ordnung recht rechte suche uhr wissen
+acuerdo embargo empleo pais poder sal trabajar trabajo valor
+белый вечер взгляд вода война вопрос глаз голова голос город дверь деньги дом дорога друг душа жена женщина жизнь
+жить земля имя книга комната лицо любить люди мать машина мир мира москва народ нога ночь окно отец писать плечо пол
+путь работа работать ребенок россия рука русский свет сила слово советский стол страна товарищ улица утро человек
+`
+
+// stopWords returns all stop words of some languages.
+func stopWords(languages ...string) (words []string) {
+	kept := strings.Fields(subjects)
+	for _, language := range languages {
+		more := slices.DeleteFunc(parseList([]byte(longLists[language])), func(w string) bool { return slices.Contains(kept, w) })
+		words = slices.Concat(words, stopLists()[language], more)
+	}
+	return words
+}
+
+// A language is detected if its stop words are leastShare of all words. Its chanceWords most frequent ones do not
+// count, since they may be words of another language.
+const leastShare, chanceWords = 0.01, 3
+
+// detect returns the languages of the counted documents, the main one first. A word counts for only one of them.
+func detect(counts *text.Counter) (languages []string) {
+	totals, all := stopTotals(counts)
+	for {
+		best, most := "", uint64(leastShare*float64(all))
+		for _, language := range slices.Sorted(maps.Keys(stopLists())) {
+			if n := evidence(stopLists()[language], totals); n > most {
+				best, most = language, n
+			}
+		}
+		if best == "" {
+			return languages
+		}
+		if best != "chinese" || !slices.Contains(languages, "japanese") { // which has the same characters
+			languages = append(languages, best)
+		}
+		for _, word := range stopWords(best) {
+			delete(totals, word)
+		}
+	}
+}
+
+// stopTotals returns how often the stop words of all languages occur, and the number of words.
+func stopTotals(counts *text.Counter) (totals map[string]uint64, all uint64) {
+	totals = map[string]uint64{}
+	for _, list := range stopLists() {
+		for _, word := range list {
+			if len(word) > 2 { // shorter ones are often codes
+				totals[word] = 0
+			}
+		}
+	}
+	for term, n := range counts.Totals {
+		if _, listed := totals[string(term)]; listed {
+			totals[string(term)] = n
+		}
+		if text.IsWordLike(term) {
+			all += n
+		}
+	}
+	return totals, all
+}
+
+func evidence(list []string, totals map[string]uint64) (sum uint64) {
+	found := map[string]uint64{}
+	for _, word := range list {
+		found[word] = totals[word]
+	}
+	for _, n := range slices.Sorted(maps.Values(found))[:len(found)-chanceWords] {
+		sum += n
+	}
+	return sum
+}

@@ -1,0 +1,149 @@
+package text
+
+import (
+	"bytes"
+	"strings"
+	"sync"
+	"unicode"
+	"unicode/utf8"
+
+	"parley/internal/dictionary"
+)
+
+// Survey is a preliminary pass over the documents, whose counts complete a Lexicon.
+type Survey string
+
+// The surveys, in their order.
+const (
+	WordSurvey Survey = "words" // counts single words, for the language and the forms of stems
+	PairSurvey Survey = "pairs" // counts words and adjacent pairs of them, for the phrases
+)
+
+// Lexicon says which words are dropped, stemmed and joined. Package lexicon builds it. A model stores it whole, and
+// so does not depend on the word lists of the program that applies it. It must not change after its first use.
+type Lexicon struct {
+	Pending   Survey   `json:",omitempty"` // empty if the lexicon is complete
+	Languages []string `json:",omitempty"` // that were detected, the main one first
+	Stop      []string `json:",omitempty"` // as Words returns them
+	NoNumbers bool     `json:",omitempty"`
+	Stemmer   string   `json:",omitempty"` // a language
+	// A word with the stem Stems[i] becomes Forms[i]. Other words become their stems.
+	Stems, Forms []string `json:",omitempty"`
+	Phrases      []string `json:",omitempty"` // two words with a space between them
+
+	once                 sync.Once
+	stop, stems, phrases *dictionary.Dictionary
+	// unspaced has the length in bytes of the longest stop word that is cut out of text, by its first character.
+	unspaced map[rune]int
+}
+
+// particles are the Chinese stop words of one character that are rarely part of a longer word. Others, such as 中 in
+// 中国, are dropped only as terms of their own.
+const particles = "的了是这那吗呢吧"
+
+func (l *Lexicon) index() {
+	l.once.Do(func() {
+		l.stop, l.stems, l.phrases = dictionary.Of(l.Stop), dictionary.Of(l.Stems), dictionary.Of(l.Phrases)
+		l.unspaced = map[rune]int{}
+		for _, word := range l.Stop {
+			if Unspaced([]byte(word)) > 1 || strings.Contains(particles, word) {
+				first, _ := utf8.DecodeRuneInString(word)
+				l.unspaced[first] = max(l.unspaced[first], len(word))
+			}
+		}
+	})
+}
+
+func (l *Lexicon) pending() Survey {
+	if l == nil {
+		return ""
+	}
+	return l.Pending
+}
+
+func (l *Lexicon) joins() bool { return len(l.Phrases) > 0 || l.Pending == PairSurvey }
+
+// Words normalizes the entries of a word list, and splits them where documents are split: Don't gives don and t.
+func Words(entries []string) (words []string) {
+	var n normalizer
+	table := classes()
+	separates := func(c rune) bool { return table.of(c) == classSymbol || table.of(c) == classSpace }
+	for _, entry := range entries {
+		words = append(words, strings.FieldsFunc(string(n.of([]byte(entry), true)), separates)...)
+	}
+	return words
+}
+
+// drops reports whether a word or a character n-gram is left out.
+func (s *tokenizer) drops(word []byte) bool {
+	if s.lexicon.NoNumbers && isNumber(word) {
+		return true
+	}
+	if s.foldStop {
+		s.lowered = appendLower(s.lowered[:0], word)
+		word = s.lowered
+	}
+	return s.stop != nil && s.stop.Find(word) >= 0
+}
+
+func isNumber(word []byte) bool { return len(bytes.TrimLeftFunc(word, unicode.IsDigit)) == 0 }
+
+// unspacedStop returns the length of the longest stop word without word boundaries that text begins with, or 0.
+func (l *Lexicon) unspacedStop(text []byte) int {
+	first, _ := utf8.DecodeRune(text)
+	for n := min(l.unspaced[first], len(text)); n > 0; n-- {
+		if l.stop.Find(text[:n]) >= 0 && (n > utf8.RuneLen(first) || strings.ContainsRune(particles, first)) {
+			return n
+		}
+	}
+	return 0
+}
+
+// join holds a word back until the next one shows whether they are a phrase. As in gensim, the leftmost pair wins.
+func (s *tokenizer) join(word []byte) {
+	if len(s.held) > 0 {
+		s.pair = append(append(append(s.pair[:0], s.held...), ' '), word...)
+		if s.lexicon.Pending == PairSurvey {
+			s.emit(s.pair)
+		} else if s.lexicon.phrases.Find(s.pair) >= 0 {
+			s.held, word = append(s.held[:0], s.pair...), nil
+		}
+		s.release()
+	}
+	s.held = append(s.held, word...)
+}
+
+// release passes on the word that is held back, where no phrase can continue.
+func (s *tokenizer) release() {
+	if len(s.held) > 0 {
+		s.appendWord(s.held)
+		s.held = s.held[:0]
+	}
+}
+
+// Lexicon returns the lexicon by which c counts, or nil.
+func (c *Counter) Lexicon() *Lexicon { return c.options.Lexicon }
+
+// Totals yields the terms in bytewise order, and how often they occur. A term is valid until the next one.
+func (c *Counter) Totals(yield func(term []byte, total uint64) bool) {
+	c.merged().each(func(term []byte, count termCount) bool { return yield(term, count.total) })
+}
+
+// Adopt turns the counts of a WordSurvey into those under a complete lexicon, if removing its stop words is all that
+// this takes. That saves a pass. The documents must have one field, and the features be single words, not hashed.
+func (c *Counter) Adopt(l *Lexicon) bool {
+	l.index()
+	if c.Lexicon().pending() != WordSurvey || l.Pending != "" || l.Stemmer != "" || len(l.unspaced) > 0 {
+		return false
+	}
+	c.options.Lexicon = l
+	all, s := c.merged(), newScanner(c.options, nil)
+	kept := newRunWriter(len(all.data))
+	for term, count := range all.each {
+		if !s.drops(bytes.TrimSpace(term)) {
+			kept.add(term, count)
+		}
+	}
+	c.runs = []sortedRun{kept.sortedRun}
+	return true
+}
