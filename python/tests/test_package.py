@@ -3,6 +3,7 @@
 import importlib.metadata
 import json
 import runpy
+import subprocess
 
 import parley
 
@@ -26,3 +27,10 @@ def test_topics(pytestconfig):
     found = runpy.run_path(str(pytestconfig.rootpath / "examples/topics.py"))
     assert set(found["subjects"][found["nearest"]]) == {"space"}
     assert found["accuracy"] > 0.95
+
+
+def test_folder(pytestconfig, binary, monkeypatch, tmp_path):
+    monkeypatch.setenv("PATH", str(binary.parent), prepend=":")
+    lines = subprocess.check_output([pytestconfig.rootpath / "examples/folder.sh"], text=True).splitlines()
+    assert all(float(line.split("\t")[1]) > 0.5 for line in lines[-5:])
+    assert "checkpoint" in (tmp_path / "runs/folder/topics.html").read_text()
