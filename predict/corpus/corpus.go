@@ -63,7 +63,7 @@ func (c *Corpus) open(ctx context.Context) (err error) {
 	if c.data != nil {
 		return nil
 	}
-	if c.data, err = c.Reader.Open(ctx, c.Model.Stored, c.Input); err != nil {
+	if c.data, err = c.Reader.Open(ctx, c.Model.Stored, c.Input.WithPaths(c.Model.Stored)); err != nil {
 		return err
 	}
 	key := c.key(c.data.Data().ContentKey())
@@ -71,6 +71,9 @@ func (c *Corpus) open(ctx context.Context) (err error) {
 		return param.Errorf(param.Retryable, "%s: has changed during the search: try again", c.Input.Path)
 	}
 	c.rowsKey = key
+	if stamp, _ := c.Input.Stamp(ctx, c.Model.Stored); c.key(stamp) != c.filesKey {
+		c.filesKey = "" // a link may have been pointed to other files, and could be pointed back
+	}
 	c.Cache.Store(c.filesKey, "key", []byte(key))
 	return nil
 }

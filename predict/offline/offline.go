@@ -111,6 +111,14 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 	return datashard.Source{Format: j.Data.Train.RowFormat(), Columns: j.Data.Train.Columns, Spec: feature.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
 }
 
+// WithPaths returns the input with the column path kept, if it has the format documents and keeps no others.
+func (in Input) WithPaths(m *artifact.Model) Input {
+	if source, err := in.source(m); err == nil && source.Format == job.Documents && len(in.Keep) == 0 {
+		in.Keep = []string{"path"}
+	}
+	return in
+}
+
 // Stamp is datashard.Stamp for the input as a model reads it.
 func (in Input) Stamp(ctx context.Context, m *artifact.Model) (stamp string, changed time.Time) {
 	source, err := in.source(m)
