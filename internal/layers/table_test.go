@@ -35,7 +35,7 @@ var order = [][]string{
 	{"internal/job"},
 	{"internal/scaling"},
 	{"internal/leakage", "internal/outlier"},
-	{"internal/linalg/gemm", "internal/linalg/topicmath", "internal/permit", "internal/plan", "internal/text", "internal/duplex"},
+	{"internal/linalg/gemm", "internal/linalg/gram", "internal/linalg/topicmath", "internal/permit", "internal/plan", "internal/text", "internal/duplex"},
 	{"internal/coltype", "internal/lexicon"},
 	{"internal/feature", "internal/rpc"},
 	{"internal/drift"},

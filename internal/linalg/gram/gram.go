@@ -1,0 +1,172 @@
+// Package gram sums the Hessian of a linear model over its rows, which is a weighted Gram matrix.
+//
+// Rows with few of the columns are added one by one. The others are collected into dense blocks for matrix products.
+// All arithmetic is in float64: sums in float32 would lose the small eigenvalues of nearly collinear columns.
+package gram
+
+import "parley/internal/linalg"
+
+const (
+	// blockRows is the length of a dense block. A power of two would put a row's values into the same cache sets.
+	blockRows = 56
+	// linalg.AddMul is fastest for multiples of tileRows by tileColumns, and needs multiples of lanes columns.
+	tileRows, tileColumns, lanes = 12, 16, 8
+)
+
+// Sum is the sum of (x·xᵀ) ⊗ C over rows. x has a row's values and then 1 for the bias, and C is the Hessian of its loss
+// with respect to its outputs. A Sum is not safe for concurrent use.
+type Sum struct {
+	hessian          []float64
+	columns, outputs int // the bias is the last column
+	width            int // of the upper triangle of C, with padding
+	// With one output, packed has the sum of the dense rows, in strips of tileColumns columns. Otherwise it has the
+	// triangle of C for each pair of columns i ≤ j.
+	packed []float64
+
+	rows  int       // in the block
+	block []float64 // column-major
+	right []float64 // the block's other factor: the strips of C·x with one output, otherwise C
+
+	index   []uint32
+	values  []float32
+	scratch []float64
+}
+
+// New returns a Sum that fills the upper triangle of hessian, a zero matrix of keys rows. The parameter of
+// column j and output k is j·outputs + k.
+func New(hessian []float64, keys, outputs int) *Sum {
+	d := keys / outputs
+	s := &Sum{hessian: hessian, columns: d, outputs: outputs, width: roundUp(outputs*(outputs+1)/2, lanes)}
+	s.block = make([]float64, roundUp(d, tileRows)*blockRows)
+	if outputs == 1 {
+		s.right = make([]float64, roundUp(d, tileColumns)*blockRows)
+		return s
+	}
+	s.packed, s.right = make([]float64, d*(d+1)/2*s.width), make([]float64, blockRows*s.width)
+	s.scratch = make([]float64, max(s.width, 4*tileRows*blockRows))
+	return s
+}
+
+func roundUp(n, unit int) int { return (n + unit - 1) / unit * unit }
+
+// Add adds a row with ascending columns. curvatures is the upper triangle of C, row by row.
+func (s *Sum) Add(index []uint32, values []float32, curvatures ...float64) {
+	s.index, s.values = append(append(s.index[:0], index...), uint32(s.columns-1)), append(append(s.values[:0], values...), 1)
+	switch n := len(s.index); {
+	case s.outputs == 1 && 3*n < s.columns+2*tileColumns:
+		linalg.ScatterOuter(s.hessian, s.columns, s.index, s.values, curvatures[0])
+	case s.outputs > 1 && 2*n < s.columns:
+		scaled := s.scratch[:s.width]
+		for at, i := range s.index {
+			clear(scaled)
+			linalg.AddScaled(scaled[:len(curvatures)], curvatures, float64(s.values[at]))
+			linalg.ScatterRows(s.pair(int(i), 0), s.index[at:], s.values[at:], scaled)
+		}
+	default:
+		s.addDense(curvatures)
+	}
+}
+
+// pair returns packed from the columns i and j on.
+func (s *Sum) pair(i, j int) []float64 { return s.packed[(i*s.columns-i*(i+1)/2+j)*s.width:] }
+
+func (s *Sum) addDense(curvatures []float64) {
+	block, values := s.block[s.rows:], s.values[:len(s.index)]
+	for at, j := range s.index {
+		block[j*blockRows] = float64(values[at])
+	}
+	if s.outputs == 1 {
+		right, c := s.right[s.rows*tileColumns:], curvatures[0]
+		for at, j := range s.index {
+			right[j/tileColumns*tileColumns*blockRows+j%tileColumns] = c * float64(values[at])
+		}
+	} else {
+		copy(s.right[s.rows*s.width:], curvatures)
+	}
+	s.rows++
+	if s.rows == blockRows {
+		s.multiply()
+	}
+}
+
+// multiply adds the block to packed, and empties it.
+func (s *Sum) multiply() {
+	if s.outputs == 1 {
+		s.multiplyStrips()
+	} else {
+		s.multiplyPairs()
+	}
+	clear(s.block)
+	s.rows = 0
+}
+
+func (s *Sum) multiplyStrips() {
+	height := roundUp(s.columns, tileRows)
+	if s.packed == nil {
+		s.packed = make([]float64, height*roundUp(s.columns, tileColumns))
+	}
+	for j := 0; j < s.columns; j += tileColumns {
+		strip := s.packed[j*height:][:min(height, j+tileColumns)*tileColumns]
+		linalg.AddMul(strip, s.block, blockRows, s.rows, s.right[j*blockRows:][:s.rows*tileColumns], tileColumns)
+	}
+	clear(s.right)
+}
+
+// multiplyPairs multiplies the products of all pairs of columns by C, as many at a time as scratch holds.
+func (s *Sum) multiplyPairs() {
+	rest, pairs := s.packed, 0
+	for i := range s.columns {
+		for j := i; j < s.columns; j++ {
+			setProducts(s.scratch[pairs*blockRows:], s.block[i*blockRows:], s.block[j*blockRows:])
+			pairs++
+			if (pairs+1)*blockRows > len(s.scratch) || pairs*s.width == len(rest) {
+				linalg.AddMul(rest[:pairs*s.width], s.scratch, blockRows, s.rows, s.right[:s.rows*s.width], s.width)
+				rest, pairs = rest[pairs*s.width:], 0
+			}
+		}
+	}
+}
+
+// setProducts multiplies two columns of a block element by element.
+func setProducts(dst, x, y []float64) {
+	dst, x, y = dst[:blockRows], x[:blockRows], y[:blockRows]
+	for r := 0; r < blockRows-3; r += 4 {
+		dst[r], dst[r+1], dst[r+2], dst[r+3] = x[r]*y[r], x[r+1]*y[r+1], x[r+2]*y[r+2], x[r+3]*y[r+3]
+	}
+}
+
+// Finish completes the Hessian. It is the last call.
+func (s *Sum) Finish() {
+	if s.rows > 0 {
+		s.multiply()
+	}
+	if s.packed == nil {
+		return
+	}
+	d, height := s.columns, roundUp(s.columns, tileRows)
+	for i := range d {
+		for j := i; j < d; j++ {
+			if s.outputs == 1 {
+				s.hessian[i*d+j] += s.packed[(j/tileColumns*height+i)*tileColumns+j%tileColumns]
+			} else {
+				s.unpack(s.hessian[(i*d*s.outputs+j)*s.outputs:], s.pair(i, j))
+			}
+		}
+	}
+}
+
+// unpack sets the symmetric block of two columns to a triangle.
+func (s *Sum) unpack(block, triangle []float64) {
+	keys := s.columns * s.outputs
+	for k := range s.outputs {
+		for l := k; l < s.outputs; l++ {
+			block[k*keys+l], block[l*keys+k] = triangle[0], triangle[0]
+			triangle = triangle[1:]
+		}
+	}
+}
+
+// MeanSquare returns that of a row's nonzero values and the 1 of its bias.
+func MeanSquare(values []float32) float64 {
+	return (linalg.SumSquares(values) + 1) / float64(len(values)+1)
+}
