@@ -50,15 +50,19 @@ func (t *optimizerSolver) Sums(round param.Round) SumLayout {
 		return SumLayout{Scalars: t.terms}
 	}
 	task := t.Task()
-	return SumLayout{PerKey: task.Pushed(t.span), Scalars: 2, AllKeys: task == param.Hessian || task.KeysPerWeight() > 0}
+	exact := task == param.Hessian || task.Folds() > 0 || task.KeysPerWeight() > 0
+	return SumLayout{PerKey: task.Pushed(t.span), Scalars: 2 + 4*task.Folds(), AllKeys: exact}
 }
 
 func (t *optimizerSolver) Step(round param.Round, sums, words []float32) {
 	scalars := linalg.FromWords(nil, words) // loss and weight, or the totals
-	if round%2 == 0 {
-		t.Gather(sums, scalars[0], scalars[1])
-	} else {
+	switch {
+	case round%2 == 1:
 		t.Move(scalars)
+	case t.Task().Folds() > 0:
+		t.FullBatchOptimizer.(*optim.FoldSearch).GatherFolds(sums, scalars)
+	default:
+		t.Gather(sums, scalars[0], scalars[1])
 	}
 }
 

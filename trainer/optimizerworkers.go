@@ -25,6 +25,7 @@ type optimizerWorkers struct {
 	state      []float32         // of the keys, slot-major
 	task       param.FullBatchTask
 	part       int                 // the fold that the task holds out or validates on
+	damping    float64             // of the Hessian
 	loss       float64             // of all rows at the last trial point
 	totals     []float64           // over all keys
 	sums       BufferPool[float64] // of zeros
@@ -66,6 +67,7 @@ func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 	}
 	var stage int
 	p.part, stage = param.SplitStage(p.part)
+	stage, p.damping = param.SplitDamping(stage)
 	p.smooth(stage)
 	p.totals = sum.Total()
 	p.addOffsets()
@@ -117,7 +119,9 @@ func (p *optimizerWorkers) selection() *columnSelection {
 }
 
 func (p *optimizerWorkers) Contribute(a Assignment) (*Contribution, error) {
-	switch {
+	switch solver := p.host.config.Plan.Job.Run.Solver; {
+	case p.gathers && solver != nil && solver.Damped:
+		return p.hessianPass(a)
 	case p.gathers:
 		return p.learn(a)
 	case a.Worker() == 0: // all workers know the totals, so only one pushes them
@@ -141,7 +145,7 @@ func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
 		cut = selection.partition
 	}
 	sums := p.sums.Get(cut.keys() * p.task.Pushed(d))
-	c := &Contribution{Scalars: 2, partition: cut}
+	c := &Contribution{partition: cut}
 	var loss, weight float64
 	own := p.rows.of(a.Worker())
 	if p.task != param.Product {
@@ -167,8 +171,9 @@ func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
 }
 
 // finish rounds the sums of a pass into a contribution. If they overflow, it reports OverflowLoss, on which the
-// optimizer backtracks.
-func (p *optimizerWorkers) finish(w param.Worker, c *Contribution, sums []float64, loss, weight float64) (*Contribution, error) {
+// optimizer backtracks. more has further pairs of a loss and a weight.
+func (p *optimizerWorkers) finish(w param.Worker, c *Contribution, sums []float64, loss, weight float64,
+	more ...float64) (*Contribution, error) {
 	d, selection := len(p.state)/p.host.config.Pulled, p.selection()
 	if p.task == param.Hessian {
 		mirror(sums[d:], d)
@@ -181,20 +186,24 @@ func (p *optimizerWorkers) finish(w param.Worker, c *Contribution, sums []float6
 	if p.task == param.Product { // report the known loss of the accepted point
 		loss = p.loss * float64(c.Rows) / float64(max(1, p.host.config.Plan.TrainRows))
 	}
+	scalars := append([]float64{loss, weight}, more...)
+	c.Scalars = len(scalars)
 	overflows := !p.roundSums(c, sums) || !(math.Abs(loss) < OverflowLoss)
 	if overflows && selection != nil { // the Gibbs sampler cannot backtrack
 		return nil, p.host.diverged(w, param.Round(2*p.number), "")
 	}
-	if overflows {
-		loss = OverflowLoss
+	for i := 0; i < len(scalars); i += 2 {
+		if overflows || !(math.Abs(scalars[i]) < OverflowLoss) {
+			scalars[i] = OverflowLoss
+		}
 	}
 	for i, part := range c.Parts {
 		if overflows {
 			clear(part)
 		}
-		c.Parts[i] = linalg.AppendWords(part, []float64{loss, weight})
+		c.Parts[i] = linalg.AppendWords(part, scalars)
 	}
-	c.Loss = min(OverflowLoss, p.host.config.Plan.Scaling.RawLoss(loss))
+	c.Loss = min(OverflowLoss, p.host.config.Plan.Scaling.RawLoss(scalars[0]))
 	return c, nil
 }
 

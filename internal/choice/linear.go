@@ -125,6 +125,9 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	}
 	fullBatch := j.Method().FullBatch() // other keys of the job have selected such an optimizer, with its defaults
 	solver := x.solver(float64(p.Keys), open.L2)
+	if solver.Exact && j.Has(compat.DampedNewton) {
+		x.damp(solver, float64(p.Keys), open.L2)
+	}
 	if why := TooWideForFullBatch(p); why != "" && !open.Given {
 		if fullBatch {
 			j.Optimizer, j.Run.Tolerance, j.Run.Epochs = job.Optimizer{Kind: "adagrad"}, 0, 5
@@ -205,6 +208,21 @@ func (x *Problem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param
 	return ""
 }
 
+// damp completes the settings of a linear kind with the exact Hessian, or gives that up if the Hessians of all folds
+// would not fit into a message.
+func (x *Problem) damp(s *param.NewtonSettings, keys float64, searches bool) {
+	if searches && !x.asymptotic() && float64(x.searchFolds(true))*keys*keys > 2*maxExactKeys*maxExactKeys {
+		s.Exact, s.Thorough = false, x.keys <= thoroughKeys
+		return
+	}
+	s.Damped = true
+	if x.loss.Margins { // the null model has hardly any curvature of its own
+		s.Barrier = s.NullLoss
+	} else if x.shares != nil {
+		s.Barrier = 0.05 * s.NullLoss
+	}
+}
+
 // solver returns how newton works on a model with so many keys. searches says that the penalty is open.
 func (x *Problem) solver(keys float64, searches bool) *param.NewtonSettings {
 	passes := 30.0 // of conjugate gradients that one Hessian is worth
@@ -247,10 +265,19 @@ func (x *Problem) searchPenalty(j *job.Job) {
 	}
 	first, usual := x.penaltyRange(j)
 	j.Model.L2, s.Levels, s.MinLevels = first, min(param.MaxLevels, levels(first, min(1e-4*unit, 1e-8*s.NullLoss))), levels(first, usual)
-	j.Run.Parts = 1
-	if x.PassWork() <= smallPassWork || x.informative() < 1000 && x.PassWork() <= 5e7 {
-		j.Run.Parts = x.folds.Validating()
+	j.Run.Parts = x.searchFolds(s.Damped)
+}
+
+// searchFolds returns how many folds validate a penalty: all where that is cheap, or where one would be too noisy.
+func (x *Problem) searchFolds(damped bool) int {
+	work := x.PassWork()
+	if damped && x.informative() >= 10*x.keys {
+		work = max(work, x.exactWork(x.keys)/16)
 	}
+	if work <= smallPassWork || x.informative() < 1000 && work <= 5e7 {
+		return x.folds.Validating()
+	}
+	return 1
 }
 
 // penaltyUnit returns the L2 strength of a standard normal prior on standardized weights.

@@ -40,6 +40,8 @@ func TestLinear(t *testing.T) {
 		{10_000, 5000, 10, 10, "", "exact, criterion"},
 		{10_000_000, 1000, 10, 10, "", "exact, criterion"},
 		{100_000, 10, 10, 10, "", "exact, 5 folds"},
+		{1_000_000, 500, 1200, 10, "", "exact, 5 folds"},
+		{1_000_000, 500, 1400, 10, "", "iterative, 5 folds"},
 		{600_000, 30_000, 309, 9, "model.l2=5e-6", "exact, l2 5e-06"},
 		{600_000, 30_000, 309, 9, "run.tolerance=1e-6", "exact, l2 0"},
 		{100_000, 50_000, 1500, 1500, "", "path, 1 folds"},

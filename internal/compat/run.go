@@ -26,6 +26,7 @@ const (
 	QuasiNewton     RunBehavior = 3 // the quasi-Newton method replaces automatic conjugate gradients, and one epoch on large data
 	NMFUpdates      RunBehavior = 3 // nmf stores its Hessian, by which a warm start remembers the earlier documents
 	DampedTextSteps RunBehavior = 3 // adagrad damps the steps of softmax on text too
+	DampedNewton    RunBehavior = 3 // newton damps the exact Hessian, and fits all folds in the same passes
 	PilotFit        RunBehavior = 3 // a fit on a sample chooses the penalty of adagrad
 	FactorTrials    RunBehavior = 3 // trials of adagrad decide whether a large fm needs stagewise
 	WeightsAsCounts RunBehavior = 3 // sample weights may be frequency weights

@@ -41,6 +41,11 @@ func (logistic) HessianFromGradient(gradient float64, _ float32) float64 {
 	return bernoulliVariance(math.Abs(gradient))
 }
 
+func (logistic) Barrier(margin float64, _ float32) float64 { return logitBarrier(margin) }
+
+// logitBarrier falls like HessianBound. With the squared margin more steps fail on rare classes.
+func logitBarrier(margin float64) float64 { return 1 / (1 + math.Abs(margin)) }
+
 func bernoulliVariance(p float64) float64 { return float64(p * (1 - p)) }
 
 // HessianBound follows Jaakkola and Jordan, "Bayesian parameter estimation via variational methods" (2000).
@@ -146,4 +151,9 @@ func (h smoothedHinge) Hessian(margin float64, label float32) float64 {
 func (h smoothedHinge) Derivatives(margin float64, label float32) (loss, gradient, hessian float64) {
 	loss, gradient = h.Gradient(margin, label)
 	return loss, gradient, h.Hessian(margin, label)
+}
+
+func (h smoothedHinge) Barrier(margin float64, label float32) float64 {
+	_, z := h.signed(margin, label)
+	return 1 / (float64((z-1)*(z-1)) + hingeSmoothing*hingeSmoothing)
 }

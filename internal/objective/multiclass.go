@@ -10,6 +10,9 @@ import (
 type Multiclass interface {
 	// Gradient replaces the margins by the gradient, and returns the loss.
 	Gradient(margins []float64, y int) float64
+	// Derivatives returns the loss, and sets the gradient and the upper triangle of the Hessian, row by row, with a
+	// damping as in Barrier. Only the Hessian is multiplied by the weight. It overwrites the margins.
+	Derivatives(gradient, hessian, margins []float64, y int, weight, damping float64) float64
 	// HessianDiagonal replaces the gradient by the diagonal of the Hessian.
 	HessianDiagonal(gradient []float64, y int)
 	// PrepareHessian replaces the margins p by what HessianProduct needs.
@@ -46,6 +49,36 @@ func (m *multinomial) Gradient(margins []float64, y int) float64 {
 	linalg.Exclude(margins, m.absent)
 	loss := CrossEntropy(margins, y)
 	margins[y]--
+	return loss
+}
+
+// negligible is a probability or curvature that counts as 0 in a Hessian. That keeps absent classes out of it,
+// and avoids slow subnormal products.
+const negligible = 1e-25
+
+// Derivatives has the Hessian diag(q) − q·qᵀ/Σq, where q are the probabilities plus the barriers of their logarithms.
+func (m *multinomial) Derivatives(gradient, hessian, margins []float64, y int, weight, damping float64) float64 {
+	linalg.Exclude(margins, m.absent)
+	logSum := linalg.Softmax(gradient, margins)
+	loss, q, sum := logSum-margins[y], margins, 0.0
+	for k, p := range gradient {
+		q[k] = p + float64(damping*logitBarrier(logSum-margins[k]))
+		if q[k] < negligible {
+			q[k] = 0
+		}
+		sum += q[k]
+	}
+	weight /= sum
+	for k, x := range q {
+		others, scale := q[k:], -weight*x
+		row := hessian[:len(others)]
+		for l, other := range others {
+			row[l] = scale * other
+		}
+		row[0] = scale * (x - sum)
+		hessian = hessian[len(row):]
+	}
+	gradient[y]--
 	return loss
 }
 
@@ -101,6 +134,22 @@ func (a *oneVsRest) Gradient(margins []float64, y int) (loss float64) {
 		w := a.weight(k, y)
 		loss += float64(w * l)
 		margins[k] = float64(w * gradient)
+	}
+	return loss
+}
+
+func (a *oneVsRest) Derivatives(gradient, hessian, margins []float64, y int, weight, damping float64) (loss float64) {
+	linalg.Exclude(margins, a.absent)
+	clear(hessian)
+	for k, margin := range margins {
+		l, g, h := linalg.LogisticDerivatives(margin, k == y)
+		w := a.weight(k, y)
+		loss += float64(w * l)
+		gradient[k] = w * g
+		if h += float64(damping * logitBarrier(margin)); h >= negligible {
+			hessian[0] = weight * w * h
+		}
+		hessian = hessian[len(margins)-k:]
 	}
 	return loss
 }

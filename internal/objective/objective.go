@@ -100,6 +100,14 @@ func (o *Objective) Smoothed(s Smoothing) Function {
 	return o.Function
 }
 
+// Barrier is a Function that is nearly linear on both sides of a corner. A row that is far from the corner has no part in
+// the Hessian, so a Newton step may throw it far across. Damping adds a curvature that falls only as a power of the
+// distance, like the barrier of an interior point method. It changes the steps, not the optimum.
+type Barrier interface {
+	// Barrier returns what a damping of 1 adds to the Hessian of a row.
+	Barrier(margin float64, label float32) float64
+}
+
 // Clipped returns the objective with the results of Gradient limited to ±bound, or o itself for the bound 0.
 func (o *Objective) Clipped(bound float64) *Objective {
 	if bound == 0 {

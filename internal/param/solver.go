@@ -5,6 +5,10 @@ package param
 type NewtonSettings struct {
 	// Exact says that workers send the whole Hessian, so one range has all parameters.
 	Exact bool `json:"exact,omitempty"`
+	// Damped says that the exact Hessian is that of a trainer.DampedHessian, and that all folds of a cross-validation
+	// share their passes. Barrier is the damping of the first pass, and 0 for a loss that is not an objective.Barrier.
+	Damped  bool    `json:"damped,omitempty"`
+	Barrier float64 `json:"barrier,omitempty"`
 	// Thorough says that there are few parameters, so that nearly collinear features are worth
 	// resolving: conjugate gradients and the search for a penalty do not end on a plateau.
 	Thorough bool `json:"thorough,omitempty"`

@@ -1,5 +1,7 @@
 package param
 
+import "math"
+
 // FullBatchTask is what a full-batch optimizer on the servers asks all workers to sum over their rows in
 // one round.
 type FullBatchTask int
@@ -12,7 +14,7 @@ const (
 	Hessian                             // the gradient at slot 0, and the columns of the Hessian there
 	Over                                // nothing: the method has ended
 	ValidationLoss                      // the loss at slot 0 on the held-out fold
-	blocks                              // and the tasks above it: see Blocks and WeightHessian
+	blocks                              // and the tasks above it: see Blocks, FoldHessians and WeightHessian
 )
 
 // Blocks returns the task of a block method with width parameters per column: the gradient at slot 0, and each column's
@@ -28,7 +30,7 @@ const NoPlace = ^uint32(0)
 
 // Block returns the parameters of a column if the task is one of Blocks, else 0.
 func (t FullBatchTask) Block() int {
-	if t > weightHessians {
+	if t > foldHessians {
 		return 0
 	}
 	return int(max(0, t-blocks))
@@ -46,6 +48,25 @@ func WeightHessian(keysPerWeight int) FullBatchTask {
 
 // KeysPerWeight is the inverse of WeightHessian, and 0 for other tasks.
 func (t FullBatchTask) KeysPerWeight() int { return int(max(0, t-weightHessians)) }
+
+// foldHessians is above all tasks of Blocks, and below those of WeightHessian.
+const foldHessians = weightHessians - Parts
+
+// FoldSlot is the first slot of the folds' models in FoldHessians. They are changes of slot 0.
+const FoldSlot = 2
+
+// FoldHessians returns the task that has a model for each of the first folds. For each, workers push what Hessian asks for
+// of the other folds' rows, and the gradient of the fold's own. Four more scalars for each model are the loss and the
+// sample weight of these two sets of rows.
+func FoldHessians(folds int) FullBatchTask { return foldHessians + FullBatchTask(folds) }
+
+// Folds is the inverse of FoldHessians, and 0 for other tasks.
+func (t FullBatchTask) Folds() int {
+	if t > weightHessians {
+		return 0
+	}
+	return int(max(0, t-foldHessians))
+}
 
 // Parts is the number of validation folds.
 const Parts = 5
@@ -75,6 +96,17 @@ func WithStage(part, stage int) int { return part | stage<<partBits }
 // SplitStage is the inverse of WithStage.
 func SplitStage(both int) (part, stage int) { return both & (1<<partBits - 1), both >> partBits }
 
+// WithDamping returns a stage together with the leading bits of a damping (NewtonSettings.Damped).
+func WithDamping(stage int, damping float64) int {
+	return WithStage(stage, int(math.Float32bits(float32(damping))>>20))
+}
+
+// SplitDamping is the inverse of WithDamping.
+func SplitDamping(both int) (stage int, damping float64) {
+	stage, bits := SplitStage(both)
+	return stage, float64(math.Float32frombits(uint32(bits) << 20))
+}
+
 // TaskIn is the inverse of In.
 func TaskIn(word int) (t FullBatchTask, part int) {
 	return FullBatchTask(word % mostTasks), word / mostTasks
@@ -87,6 +119,9 @@ func (t FullBatchTask) Pushed(keys int) int {
 	}
 	if each := t.KeysPerWeight(); each > 0 {
 		return 1 + keys/each/each
+	}
+	if folds := t.Folds(); folds > 0 {
+		return folds * (2 + keys)
 	}
 	switch t {
 	case Diagonal:

@@ -3,6 +3,7 @@ package linear
 import (
 	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/linalg/gram"
 	"parley/internal/metric"
 	"parley/internal/objective"
 )
@@ -25,7 +26,7 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 	if diagonal == nil && rowHessians == nil {
 		return m.accumulate(rows, keep, weights, gradient, nil)
 	}
-	return m.accumulate(rows, keep, weights, gradient, func(i int, columns []uint32, values []float32, h float64) {
+	return m.accumulate(rows, keep, weights, gradient, func(i int, columns []uint32, values []float32, _, h float64) {
 		if rowHessians != nil {
 			rowHessians[i] = h
 		}
@@ -37,9 +38,9 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 	})
 }
 
-// accumulate is Accumulate that calls visit, unless it is nil, with each row and its weighted Hessian.
+// accumulate is Accumulate that calls visit, unless it is nil, with each row, its margin and its weighted Hessian.
 func (m *Model) accumulate(rows *batch.CSR, keep func(i int) bool, weights []float32, gradient []float64,
-	visit func(i int, columns []uint32, values []float32, h float64)) (n int64, loss float64) {
+	visit func(i int, columns []uint32, values []float32, margin, h float64)) (n int64, loss float64) {
 	d := len(weights) - 1
 	for i, label := range rows.Labels {
 		if !keep(i) {
@@ -58,7 +59,7 @@ func (m *Model) accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 		linalg.ScatterAxpy(gradient, rows.Columns[lo:hi], rows.Values[lo:hi], g)
 		gradient[d] += g
 		if visit != nil {
-			visit(i, rows.Columns[lo:hi], rows.Values[lo:hi], float64(h*weight))
+			visit(i, rows.Columns[lo:hi], rows.Values[lo:hi], margin, float64(h*weight))
 		}
 	}
 	return n, loss
@@ -91,11 +92,22 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []fl
 	return n
 }
 
-// Hessian is Accumulate with the Hessian in place of its diagonal, column by column, from
-// the diagonal on.
+// DampedHessian implements trainer.DampedHessian.
+func (m *Model) DampedHessian(rows *batch.CSR, keep func(i int) bool, point []float32, damping float64, gradient []float64,
+	hessian *gram.Sum) (n int64, loss float64) {
+	corner, damps := m.smooth.(objective.Barrier)
+	return m.accumulate(rows, keep, point, gradient, func(i int, columns []uint32, values []float32, margin, h float64) {
+		if damps && damping > 0 {
+			h += float64(damping * gram.MeanSquare(values) * corner.Barrier(margin, rows.Labels[i]) * batch.Weight(rows.Weights, i))
+		}
+		hessian.Add(columns, values, h)
+	})
+}
+
+// Hessian implements trainer.ExactHessian, for jobs from before compat.DampedNewton.
 func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32, gradient, hessian []float64) (n int64, loss float64) {
 	d := len(point) - 1
-	return m.accumulate(rows, keep, point, gradient, func(_ int, columns []uint32, values []float32, h float64) {
+	return m.accumulate(rows, keep, point, gradient, func(_ int, columns []uint32, values []float32, _, h float64) {
 		linalg.ScatterOuter(hessian, d+1, columns, values, h)
 		for j, column := range columns {
 			hessian[int(column)*(d+1)+d] += float64(h * float64(values[j]))

@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/linalg/gram"
 )
 
 // RowHessianSize implements trainer.HessianMultiplier.
@@ -39,8 +40,42 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []fl
 	return n
 }
 
-// Hessian is Accumulate with the Hessian in place of its diagonal, column by column, from
-// the diagonal on.
+// DampedHessian implements trainer.DampedHessian.
+func (m *Model) DampedHessian(rows *batch.CSR, keep func(i int) bool, point []float32, damping float64, gradient []float64,
+	hessian *gram.Sum) (n int64, loss float64) {
+	classes := len(m.labels)
+	d, width := len(point)/classes-1, (classes+3)&^3 // the vector kernels take four classes at a time
+	weights, sums := make([]float32, (d+1)*width), make([]float64, (d+1)*width)
+	for j := range d + 1 {
+		copy(weights[j*width:], point[j*classes:][:classes])
+	}
+	margins, g, h := make([]float64, width), make([]float64, width), make([]float64, classes*(classes+1)/2)
+	biases := linalg.Doubles(weights[d*width:])
+	for i, label := range rows.Labels {
+		if !keep(i) {
+			continue
+		}
+		n++
+		copy(margins, biases)
+		index, values, _ := rows.Known(i, d)
+		linalg.AddRows(margins, index, values, weights)
+		weight := batch.Weight(rows.Weights, i)
+		l := m.loss.Derivatives(g[:classes], h, margins[:classes], m.class(label), weight, damping*gram.MeanSquare(values))
+		loss += float64(weight * l)
+		for k := range g {
+			g[k] = float64(g[k] * weight)
+			sums[d*width+k] += g[k]
+		}
+		linalg.ScatterRows(sums, index, values, g)
+		hessian.Add(index, values, h...)
+	}
+	for j := range d + 1 {
+		linalg.AddScaled(gradient[j*classes:][:classes], sums[j*width:][:classes], 1)
+	}
+	return n, loss
+}
+
+// Hessian implements trainer.ExactHessian, for jobs from before compat.DampedNewton.
 func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32, gradient, hessian []float64) (n int64, loss float64) {
 	n, loss = m.Accumulate(rows, keep, point, gradient, nil, nil)
 	classes := len(m.labels)

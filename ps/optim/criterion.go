@@ -18,12 +18,18 @@ const (
 	maxSelections = 3
 	// The quadratic model is good enough where a step predicts less than this share of the gain.
 	nearlyQuadratic = 1e-3
+	// Damped steps stay where it holds, so they may predict this share of the gain, up to a share of the objective.
+	dampedGain, dampedObjective = 0.01, 0.05
 )
 
 // shouldSelectPenalty reports whether it is time to choose a penalty.
 func (g *glmNewton) shouldSelectPenalty(decrease float64) bool {
-	value := g.objective
-	return g.Criterion && g.selections < maxSelections && decrease <= nearlyQuadratic*max(g.initial-value, g.noise(value))
+	gain := max(g.initial-g.objective, g.noise(g.objective))
+	small := nearlyQuadratic * gain
+	if g.Barrier > 0 {
+		small = max(small, min(dampedGain*gain, dampedObjective*g.objective))
+	}
+	return g.Criterion && g.selections < maxSelections && decrease <= small
 }
 
 // selectPenalty sets the penalty that the criterion prefers, and reports whether it has changed.

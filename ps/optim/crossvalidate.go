@@ -41,7 +41,7 @@ func (g *glmNewton) recordFoldLoss() {
 	path := g.path[:level+1]
 	path[level] = g.loss / max(weight, math.SmallestNonzeroFloat64)
 	g.restart()
-	late := 3*g.passes > 2*g.maxPasses // the rest is for the final model
+	late := g.late()
 	if !late && g.tryWeakerPenalty(path) {
 		g.level--
 		return
@@ -63,6 +63,9 @@ func (g *glmNewton) recordFoldLoss() {
 		g.begun = false
 	}
 }
+
+// late reports whether the remaining passes are needed for the final model.
+func (g *glmNewton) late() bool { return 3*g.passes > 2*g.maxPasses }
 
 // tryWeakerPenalty reports whether a weaker penalty is worth trying after a path of losses.
 func (g *glmNewton) tryWeakerPenalty(path []float64) bool {

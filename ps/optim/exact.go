@@ -16,7 +16,7 @@ func (g *glmNewton) gatherExact(sums []float32, loss, weight float64) {
 	g.loss, g.weight = loss, max(weight, math.SmallestNonzeroFloat64)
 	scale := 1 / g.weight
 	g.meanGradient(g.slot(slotProduct), sums, scale, nil, 0)
-	g.meanGradient(g.State[slotExact*g.Keys:], sums[g.Keys:], scale, nil, 0)
+	g.meanGradient(g.State[slotExact*g.Keys:][:g.Keys*g.Keys], sums[g.Keys:], scale, nil, 0)
 	linalg.Round(g.slot(slotResidual), g.penalizedGradient(g.Penalty()))
 }
 
@@ -39,7 +39,7 @@ func (g *glmNewton) fromPrior() []float64 {
 // hessian returns the Hessian of the loss, with its diagonal raised by a relative margin.
 func (g *glmNewton) hessian(margin float64) []float64 {
 	n := g.Keys
-	h := linalg.Doubles(g.State[slotExact*n:])
+	h := linalg.Doubles(g.State[slotExact*n:][:n*n])
 	for i := range n {
 		h[i*n+i] *= 1 + margin
 	}
@@ -49,8 +49,10 @@ func (g *glmNewton) hessian(margin float64) []float64 {
 // stepExactly takes an exact Newton step from the point that was just accepted.
 func (g *glmNewton) stepExactly(totals []float64) {
 	decrease := g.solve(g.Penalty())
-	near := g.converged(decrease, totals[termBiases])
-	if g.shouldSelectPenalty(decrease) {
+	// Where the damping dominates the Hessian, the decrease that is left may be as large as the geometric mean.
+	left := max(decrease, math.Sqrt(decrease*g.damping))
+	near := g.converged(left, totals[termBiases])
+	if g.shouldSelectPenalty(left) {
 		changed := g.selectPenalty(totals)
 		if changed {
 			decrease = g.solve(g.Penalty())
@@ -58,11 +60,32 @@ func (g *glmNewton) stepExactly(totals []float64) {
 		}
 	}
 	g.predicted = -decrease
+	g.lowerDamping()
 	if near {
 		g.end()
 		return
 	}
 	g.startLineSearch()
+}
+
+// The damping (objective.Barrier) follows dampingShare of the predicted decrease, as the barrier of an interior point
+// method follows the duality gap. A failed step multiplies it by dampingRise. Others multiply it by dampingFall at the
+// least, unless the decrease has fallen so far that the convergence is quadratic.
+const dampingShare, dampingRise, dampingFall = 0.05, 3, 0.3
+
+func (g *glmNewton) targetDamping() float64 { return dampingShare * min(g.NullLoss, -g.predicted) }
+
+func (g *glmNewton) raiseDamping() {
+	if g.Barrier > 0 {
+		g.damping = min(g.NullLoss, dampingRise*max(g.damping, g.targetDamping()))
+	}
+}
+
+func (g *glmNewton) lowerDamping() {
+	if g.Barrier > 0 {
+		harmless := min(dampingFall*g.threshold(), 0.01/g.Rows) // all rows together get a fraction of one row's curvature
+		g.damping = max(min(dampingFall*g.damping, dampingRise*-g.predicted), g.targetDamping(), harmless)
+	}
 }
 
 // solve sets slotStep to the Newton step, and returns the decrease that it predicts.

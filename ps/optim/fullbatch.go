@@ -124,6 +124,8 @@ func (f FullBatch) New() FullBatchOptimizer {
 		return newGibbs(s)
 	case s.Kind == "stagewise":
 		return newStagewise(s, f.n)
+	case s.Solver != nil && s.Solver.Damped && s.Parts > 0:
+		return newFoldSearch(s, f.n)
 	case s.Solver != nil:
 		return newGLMNewton(s, f.n)
 	}

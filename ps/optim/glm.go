@@ -10,7 +10,7 @@ import (
 
 // glmNewton is Newton's method for the linear kinds. It solves for a step with the exact Hessian
 // (exact.go) or by the conjugate gradients of newton, and can choose its own L2 penalty, by
-// cross-validation (crossvalidate.go) or by an information criterion (criterion.go).
+// cross-validation (crossvalidate.go, or FoldSearch) or by an information criterion (criterion.go).
 //
 // It stops in units of the loss: when the decrease that a step predicts, half the squared Newton
 // decrement (Boyd, Vandenberghe, "Convex Optimization", 9.5.1), is below tolerance² of what the
@@ -32,6 +32,7 @@ type glmState struct {
 	firstResidual  float64 // r·z at the start of the conjugate gradients
 	selections     int     // how often the criterion has chosen a penalty
 	smoothingStage int     // of the pinball loss (quantile.go)
+	damping        float64 // of the next Hessian (exact.go)
 
 	// The cross-validation.
 	foldsDone     int
@@ -47,6 +48,7 @@ func newGLMNewton(s Settings, keys int) *glmNewton {
 	if g.Exact {
 		g.hessianKeys = keys
 	}
+	g.damping = g.Barrier
 	return g
 }
 
@@ -60,10 +62,15 @@ func (g *glmNewton) Memory() record.Fields {
 	if g.Smoothing > 0 {
 		fields = append(fields, &g.smoothingStage)
 	}
+	if g.Damped {
+		fields = append(fields, &g.damping)
+	}
 	return fields
 }
 
-func (g *glmNewton) Part() int { return param.WithStage(g.fold(), g.smoothingStage) }
+func (g *glmNewton) Part() int {
+	return param.WithStage(g.fold(), param.WithDamping(g.smoothingStage, g.damping))
+}
 
 // The slots after those of newton.
 const (
@@ -162,6 +169,7 @@ func (g *glmNewton) evaluateTrial(totals []float64) {
 	objective := g.loss/g.weight + float64(g.Penalty()/2*totals[termDistance])
 	best, first := g.objective, g.iterations == 0
 	if !g.accepts(objective, g.linearChange(), totals[termGradient]) {
+		g.raiseDamping()
 		g.backtrack(objective)
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"gonum.org/v1/gonum/floats"
 	"gonum.org/v1/gonum/mat"
 
 	"parley/internal/linalg"
@@ -58,6 +59,20 @@ func (p *leastSquares) sums(task param.FullBatchTask, part int, at []float64) (s
 	return sums, loss, weight
 }
 
+// foldSums does what workers do for param.FoldHessians.
+func (p *leastSquares) foldSums(folds int, state []float32) (sums []float32, scalars []float64) {
+	n := len(p.x[0])
+	for k := range folds {
+		at := linalg.Doubles(state[:n])
+		linalg.AddScaled(at, linalg.Doubles(state[(param.FoldSlot+k)*n:][:n]), 1)
+		for _, task := range []param.FullBatchTask{param.Hessian, param.ValidationLoss} {
+			own, loss, weight := p.sums(task, k+1, at)
+			sums, scalars = append(sums, linalg.Singles(own)...), append(scalars, loss, weight)
+		}
+	}
+	return sums, append(scalars[:2:2], scalars...)
+}
+
 // train runs glmNewton on one range, from some weights or zeros.
 func (p *leastSquares) train(t *testing.T, s Settings, start []float32) (weights []float64, l2 float64, passes int) {
 	t.Helper()
@@ -76,8 +91,18 @@ func (p *leastSquares) train(t *testing.T, s Settings, start []float32) (weights
 		if passes == s.Passes {
 			t.Fatal("it does not end")
 		}
-		sums, loss, weight := p.sums(o.Task(), o.Part(), linalg.Doubles(state[:n]))
-		o.Gather(linalg.Singles(sums), loss, weight)
+		if folds := o.Task().Folds(); folds > 0 {
+			o.(*FoldSearch).GatherFolds(p.foldSums(folds, state))
+		} else {
+			sums, loss, weight := p.sums(o.Task(), o.Part(), linalg.Doubles(state[:n]))
+			o.Gather(linalg.Singles(sums), loss, weight)
+		}
+		memory := o.Memory().Append(nil) // the range moves in the middle of each step
+		o = program.New()
+		o.Begin(Vectors{State: state, Keys: n, Penalized: n - 1})
+		if err := o.Memory().Decode(memory); err != nil {
+			t.Fatal(err)
+		}
 		o.Sum(terms, 0, n)
 		o.Move(terms)
 	}
@@ -117,6 +142,7 @@ func TestGLMPenalty(t *testing.T) {
 	for name, s := range map[string]Settings{
 		"criterion":             {L2: 1.0 / rows, Solver: &param.NewtonSettings{Exact: true, Thorough: true, Criterion: true}},
 		"folds":                 {L2: 10, Parts: 5, Solver: &param.NewtonSettings{Exact: true, Thorough: true, Levels: 12}},
+		"shared passes":         {L2: 10, Parts: 5, Solver: &param.NewtonSettings{Exact: true, Damped: true, Thorough: true, Levels: 12}},
 		"one fold, iteratively": {L2: 10, Parts: 1, Solver: &param.NewtonSettings{Thorough: true, Levels: 12}},
 	} {
 		s.Tolerance = 1e-2
@@ -127,6 +153,23 @@ func TestGLMPenalty(t *testing.T) {
 		}
 		if weights, l2, _ = regression(rows, columns, 1, 0).train(t, s, nil); l2 < 0.3 || math.Abs(weights[columns]-0.3) > 0.02 {
 			t.Errorf("%s: noise gets the l2 %g and the bias %g", name, l2, weights[columns])
+		}
+	}
+}
+
+// TestFoldSearch compares with the search that fits each fold and level to its end, also around a prior.
+func TestFoldSearch(t *testing.T) {
+	p := regression(40, 20, 1, 0.2)
+	for _, prior := range [][]float32{nil, {-0.3, 0.1, 0.1}} {
+		for _, folds := range []int{1, param.Parts} {
+			s := Settings{L2: 100, Parts: folds, Tolerance: 1e-3,
+				Solver: &param.NewtonSettings{Exact: true, Thorough: true, Levels: 10, MinLevels: 4, Prior: prior != nil}}
+			want, wantL2, _ := p.train(t, s, prior)
+			s.Solver.Damped = true
+			got, l2, passes := p.train(t, s, prior)
+			if passes > 12 || math.Abs(l2/wantL2-1) > 0.05 || !floats.EqualApprox(got, want, 2e-3) {
+				t.Errorf("%d folds, prior %v: l2 %g after %d passes, want %g\n%v\n%v", folds, prior, l2, passes, wantL2, got, want)
+			}
 		}
 	}
 }

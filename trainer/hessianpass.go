@@ -1,0 +1,95 @@
+package trainer
+
+import (
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/linalg"
+	"parley/internal/linalg/gram"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// DampedHessian is a linear model that supports param.NewtonSettings.Damped.
+type DampedHessian interface {
+	GradientAccumulator
+	// DampedHessian is Accumulate with the Hessian, to which each row adds the damping times its objective.Barrier
+	// and its gram.MeanSquare: a step moves the margins of rows with large values most.
+	DampedHessian(rows *batch.CSR, keep func(i int) bool, point []float32, damping float64, gradient []float64,
+		hessian *gram.Sum) (n int64, loss float64)
+}
+
+// hessianSums are a worker's sums for one point.
+type hessianSums struct {
+	loss, weight               float64
+	heldOutLoss, heldOutWeight float64
+	point                      []float32
+	gradient, hessian, heldOut []float64 // heldOut is the gradient of the fold's own rows
+	gram                       *gram.Sum
+}
+
+// hessianPass is learn for the tasks Hessian and FoldHessians of a DampedHessian.
+func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
+	d := p.partition.keys()
+	sums, models := p.sums.Get(d*p.task.Pushed(d)), make([]hessianSums, max(1, p.task.Folds()))
+	for k := range models {
+		m, own := &models[k], sums[k*d*(d+2):]
+		m.point, m.gradient, m.hessian = slices.Clone(p.state[:d]), own[:d], own[d:][:d*d]
+		m.gram = gram.New(m.hessian, d, p.host.config.Plan.Width)
+		if p.task.Folds() > 0 {
+			linalg.AddTo(m.point, p.state[(param.FoldSlot+k)*d:][:d])
+			m.heldOut = own[d+d*d:][:d]
+		}
+	}
+	c, own := &Contribution{partition: p.partition}, p.rows.of(a.Worker())
+	for i := range own.shards {
+		data, err := own.load(a, i)
+		if err != nil {
+			return nil, err
+		}
+		a.Compute(func() { c.Rows += p.addHessians(models, data) })
+	}
+	var losses []float64
+	for _, m := range models {
+		m.gram.Finish()
+		if m.heldOut != nil {
+			mirror(m.hessian, d)
+			if !(linalg.Dot(m.heldOut, m.heldOut) < maxGradientNorm) { // the penalty is bad, but the step may be good
+				clear(m.heldOut)
+				m.heldOutLoss = OverflowLoss
+			}
+			losses = append(losses, m.loss, m.weight, m.heldOutLoss, m.heldOutWeight)
+		}
+	}
+	return p.finish(a.Worker(), c, sums, models[0].loss, models[0].weight, losses...)
+}
+
+// addHessians adds a shard to the sums of all models, and returns the number of its training rows.
+func (p *optimizerWorkers) addHessians(models []hessianSums, data *batch.CSR) (rows int64) {
+	model, trains := p.host.config.Model.(DampedHessian), p.host.rowFilter(plan.SetTrain, data)
+	folds := make([]int8, data.Rows()) // -1 outside of the training set
+	for i := range folds {
+		if !trains(i) {
+			folds[i] = -1
+			continue
+		}
+		rows++
+		if p.task.Folds() > 0 {
+			folds[i] = int8(p.host.config.Plan.Part(data, i))
+		}
+	}
+	for k := range models {
+		m, fold := &models[k], int8(k+1)
+		keep := func(i int) bool { return folds[i] >= 0 && folds[i] != fold }
+		n, loss := model.DampedHessian(data, keep, m.point, p.damping, m.gradient, m.gram)
+		m.loss += loss
+		m.weight += weightOf(data.Weights, n, keep)
+		if m.heldOut != nil {
+			keep = func(i int) bool { return folds[i] == fold }
+			n, loss = model.Accumulate(data, keep, m.point, m.heldOut, nil, nil)
+			m.heldOutLoss += loss
+			m.heldOutWeight += weightOf(data.Weights, n, keep)
+		}
+	}
+	return rows
+}
