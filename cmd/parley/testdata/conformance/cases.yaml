@@ -95,7 +95,7 @@ full:
   logistic-cross-validated:
     link: logit
     job:
-      data: {<<: *narrow, label: sold}
+      data: {<<: *table, label: sold}
       model: {kind: logistic}
   linear-gam:
     reports:
