@@ -43,6 +43,9 @@ func isRegular(path string) bool {
 // rowsStart matches a first line that is a vw row, or the header of a table of documents.
 var rowsStart = regexp.MustCompile(`^([-+0-9.]+ ([^ \n]* ){0,2}[^ \n]*\||\|\w|\x{FEFF}?(.*[,;\t|])?"?text"?[,;\t|\r\n])`)
 
+// number matches the labels and features of libsvm.
+var number = regexp.MustCompile(`^[-+.]?[0-9][-+.,:0-9eE]*$`)
+
 // IsProse reports whether the first bytes of a file are those of a document, and not of rows of data.
 func IsProse(head []byte) bool {
 	if t := TypeOf(head); t != nil {
@@ -54,16 +57,17 @@ func IsProse(head []byte) bool {
 	if bytes.IndexByte(head, 0) >= 0 || Guess(head) != "" || rowsStart.Match(head) {
 		return false
 	}
-	letters, digits := 0, 0
+	isLetter := func(c rune) bool { return unicode.IsLetter(c) || c == unicode.ReplacementChar }
+	words, numbers := 0, 0
 	for line := range bytes.Lines(head) {
 		line, _, _ = bytes.Cut(line, []byte("#")) // libsvm has comments
-		for _, c := range string(line) {
-			if unicode.IsDigit(c) || c == ':' {
-				digits++
-			} else if unicode.IsLetter(c) || c == unicode.ReplacementChar {
-				letters++
+		for field := range bytes.FieldsSeq(line) {
+			if number.Match(field) {
+				numbers++
+			} else if bytes.ContainsFunc(field, isLetter) {
+				words++
 			}
 		}
 	}
-	return letters > digits
+	return words > numbers
 }
