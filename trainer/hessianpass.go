@@ -35,19 +35,15 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 	for k := range models {
 		m, own := &models[k], sums[k*d*(d+2):]
 		m.point, m.gradient, m.hessian = slices.Clone(p.state[:d]), own[:d], own[d:][:d*d]
-		m.gram = gram.New(m.hessian, d, p.host.config.Plan.Width)
+		m.gram = gram.New(m.hessian, d, p.Plan.Width)
 		if p.task.Folds() > 0 {
 			linalg.AddTo(m.point, p.state[(param.FoldSlot+k)*d:][:d])
 			m.heldOut = own[d+d*d:][:d]
 		}
 	}
-	c, own := &Contribution{partition: p.partition}, p.rows.of(a.Worker())
-	for i := range own.shards {
-		data, err := own.load(a, i)
-		if err != nil {
-			return nil, err
-		}
-		a.Compute(func() { c.Rows += p.addHessians(models, data) })
+	c := new(Contribution)
+	if err := p.EachShard(a, func(rows *batch.CSR) { c.Rows += p.addHessians(models, rows) }); err != nil {
+		return nil, err
 	}
 	var losses []float64
 	for _, m := range models {
@@ -66,7 +62,7 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 
 // addHessians adds a shard to the sums of all models, and returns the number of its training rows.
 func (p *optimizerWorkers) addHessians(models []hessianSums, data *batch.CSR) (rows int64) {
-	model, trains := p.host.config.Model.(DampedHessian), p.host.rowFilter(plan.SetTrain, data)
+	model, trains := p.Model.(DampedHessian), p.host.rowFilter(plan.SetTrain, data)
 	folds := make([]int8, data.Rows()) // -1 outside of the training set
 	for i := range folds {
 		if !trains(i) {
@@ -75,7 +71,7 @@ func (p *optimizerWorkers) addHessians(models []hessianSums, data *batch.CSR) (r
 		}
 		rows++
 		if p.task.Folds() > 0 {
-			folds[i] = int8(p.host.config.Plan.Part(data, i))
+			folds[i] = int8(p.Plan.Part(data, i))
 		}
 	}
 	for k := range models {

@@ -13,10 +13,9 @@ import (
 // a pass over the rows at the current trial point, and the second carries the sum of all ranges' terms back
 // to each range.
 type optimizerWorkers struct {
+	*SparseWorkers
 	host       *Host
-	terms      int // see NewOptimizerWorkers
-	rows       *hostRowCache
-	all, none  *ColumnPartition
+	terms      int              // see NewOptimizerWorkers
 	partition  *ColumnPartition // of the round
 	gathers    bool
 	groups     lazyColumnGroups
@@ -24,28 +23,24 @@ type optimizerWorkers struct {
 	number     int               // of the pair of rounds
 	state      []float32         // of the keys, slot-major
 	task       param.FullBatchTask
-	part       int                 // the fold that the task holds out or validates on
-	damping    float64             // of the Hessian
-	loss       float64             // of all rows at the last trial point
-	totals     []float64           // over all keys
-	sums       BufferPool[float64] // of zeros
-	parts      BufferPool[float32]
+	part       int       // the fold that the task holds out or validates on
+	damping    float64   // of the Hessian
+	loss       float64   // of all rows at the last trial point
+	totals     []float64 // over all keys
 }
 
 // NewOptimizerWorkers returns the worker half of an optim.FullBatchOptimizer with the given number of terms.
 func NewOptimizerWorkers(h *Host, terms int) FullBatch {
-	return &optimizerWorkers{host: h, terms: terms, rows: newHostRowCache(h, false), none: h.ranges.None()}
+	return &optimizerWorkers{SparseWorkers: NewSparseWorkers(h, false), host: h, terms: terms}
 }
 
 func (p *optimizerWorkers) Keys(round param.Round) *ColumnPartition {
 	p.gathers = round%2 == 0
-	p.partition = p.none
 	p.number = int(round / 2)
-	if p.gathers {
-		if all, changed := p.rows.partition(); changed {
-			p.all, p.selections = all, nil
-		}
-		p.partition = p.all
+	before := p.all
+	p.partition = p.Partition(p.gathers)
+	if p.all != before {
+		p.selections = nil
 	}
 	return p.partition
 }
@@ -71,7 +66,7 @@ func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 	p.smooth(stage)
 	p.totals = sum.Total()
 	p.addOffsets()
-	if plan := p.host.config.Plan; p.gathers && p.task.Block() > 0 && p.selections == nil {
+	if plan := p.Plan; p.gathers && p.task.Block() > 0 && p.selections == nil {
 		p.selections = p.groups.found.selections(p.host.ranges, p.rows.columns, uint32(plan.Train.Columns), plan.Width)
 	}
 	return p.task == param.Over, nil
@@ -82,8 +77,8 @@ const fixedStage = 3
 
 // smooth rounds the corner of the pinball loss as a stage asks for.
 func (p *optimizerWorkers) smooth(stage int) {
-	plan := p.host.config.Plan
-	if model, ok := p.host.config.Model.(Smoother); ok && plan.Scaling != nil && plan.Scaling.Smoothing > 0 {
+	plan := p.Plan
+	if model, ok := p.Model.(Smoother); ok && plan.Scaling != nil && plan.Scaling.Smoothing > 0 {
 		if plan.Job.Run.Solver == nil {
 			stage = fixedStage
 		}
@@ -98,11 +93,11 @@ func (p *optimizerWorkers) addOffsets() {
 	if p.task == param.Product {
 		point = p.state[d:]
 	}
-	p.host.config.Plan.Scaling.AddOffsets(point)
+	p.Plan.Scaling.AddOffsets(point)
 }
 
 func (p *optimizerWorkers) Prepare(a Assignment) error {
-	if _, ok := p.host.config.Model.(BlockAccumulator); ok {
+	if _, ok := p.Model.(BlockAccumulator); ok {
 		if err := p.groups.find(a.Context(), p.host); err != nil {
 			return err
 		}
@@ -119,24 +114,14 @@ func (p *optimizerWorkers) selection() *columnSelection {
 }
 
 func (p *optimizerWorkers) Contribute(a Assignment) (*Contribution, error) {
-	switch solver := p.host.config.Plan.Job.Run.Solver; {
+	switch solver := p.Plan.Job.Run.Solver; {
 	case p.gathers && solver != nil && solver.Damped:
 		return p.hessianPass(a)
 	case p.gathers:
 		return p.learn(a)
-	case a.Worker() == 0: // all workers know the totals, so only one pushes them
-		return &Contribution{Parts: p.partition.parts(nil, nil, p.totals), Scalars: len(p.totals)}, nil
 	}
-	return &Contribution{Parts: p.partition.parts(nil, nil, nil)}, nil
+	return p.Relay(a, p.totals), nil
 }
-
-const (
-	// OverflowLoss is reported as the loss at a point where the sums overflow, so that the solver rejects the
-	// point. It is small enough to be summed over all workers.
-	OverflowLoss = math.MaxFloat64 / (1 << 20)
-	// maxGradientNorm bounds a range's part of a gradient for the same reason.
-	maxGradientNorm = math.MaxFloat32 / (1 << 20)
-)
 
 // learn is a pass over a worker's rows for the current task.
 func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
@@ -184,11 +169,10 @@ func (p *optimizerWorkers) finish(w param.Worker, c *Contribution, sums []float6
 		weight = float64(c.Rows)
 	}
 	if p.task == param.Product { // report the known loss of the accepted point
-		loss = p.loss * float64(c.Rows) / float64(max(1, p.host.config.Plan.TrainRows))
+		loss = p.loss * float64(c.Rows) / float64(max(1, p.Plan.TrainRows))
 	}
 	scalars := append([]float64{loss, weight}, more...)
-	c.Scalars = len(scalars)
-	overflows := !p.roundSums(c, sums) || !(math.Abs(loss) < OverflowLoss)
+	overflows := !p.Round(c, sums, loss)
 	if overflows && selection != nil { // the Gibbs sampler cannot backtrack
 		return nil, p.host.diverged(w, param.Round(2*p.number), "")
 	}
@@ -197,27 +181,8 @@ func (p *optimizerWorkers) finish(w param.Worker, c *Contribution, sums []float6
 			scalars[i] = OverflowLoss
 		}
 	}
-	for i, part := range c.Parts {
-		if overflows {
-			clear(part)
-		}
-		c.Parts[i] = linalg.AppendWords(part, scalars)
-	}
-	c.Loss = min(OverflowLoss, p.host.config.Plan.Scaling.RawLoss(scalars[0]))
+	c.Append(linalg.AppendWords(nil, scalars), nil)
 	return c, nil
-}
-
-// roundSums makes the parts of a contribution from the sums, and reports whether float32s can hold them.
-func (p *optimizerWorkers) roundSums(c *Contribution, sums []float64) (holds bool) {
-	defer p.sums.Put(sums) // roundedPart has cleared it
-	c.Pool = &p.parts
-	holds = true
-	for i := range c.partition.offsets {
-		part := c.partition.roundedPart(i, sums, p.parts.Get)
-		holds = holds && linalg.SumSquares(part) < maxGradientNorm*maxGradientNorm
-		c.Parts = append(c.Parts, part)
-	}
-	return holds
 }
 
 // rowFilter returns which rows of a data shard the task is for.
@@ -228,7 +193,7 @@ func (p *optimizerWorkers) rowFilter(rows *batch.CSR) func(i int) bool {
 	}
 	its := p.task == param.ValidationLoss
 	return func(i int) bool {
-		return all(i) && (p.host.config.Plan.Part(rows, i) == p.part) == its
+		return all(i) && (p.Plan.Part(rows, i) == p.part) == its
 	}
 }
 
@@ -253,7 +218,7 @@ func mirror(matrix []float64, n int) {
 // accumulate computes the task for one shard, and adds it to the sums. d is the number of pulled keys.
 func (p *optimizerWorkers) accumulate(data *batch.CSR, keep func(i int) bool, own *workerRowCache, shard int,
 	sums []float64, d int) (rows int64, loss float64) {
-	model := p.host.config.Model
+	model := p.Model
 	if selection := p.selection(); selection != nil {
 		rows, loss = model.(BlockAccumulator).AccumulateBlocks(data, keep, p.state[:d], selection.places, sums)
 		if p.number == 0 {

@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -71,16 +72,21 @@ func (w *SparseWorkers) Relay(a Assignment, totals []float64) *Contribution {
 // Sums returns n zeros for the slot-major sums of a pass.
 func (w *SparseWorkers) Sums(n int) []float64 { return w.sums.Get(n) }
 
-// Round turns the Sums of a pass into a contribution, and returns the loss that the ranges should get. If anything
-// overflows, the contribution has zeros and the loss is OverflowLoss.
-func (w *SparseWorkers) Round(sums []float64, loss float64) (*Contribution, float64) {
-	return w.round(w.all, sums, loss)
-}
+const (
+	// OverflowLoss is reported as the loss at a point where the sums overflow, so that the solver rejects the
+	// point. It is small enough to be summed over all workers.
+	OverflowLoss = math.MaxFloat64 / (1 << 20)
+	// maxGradientNorm bounds a range's part of a gradient for the same reason.
+	maxGradientNorm = math.MaxFloat32 / (1 << 20)
+)
 
-func (w *SparseWorkers) round(keys *ColumnPartition, sums []float64, loss float64) (*Contribution, float64) {
+// Round sets the parts and the loss of a contribution from the Sums of a pass, and reports whether these are small
+// enough. Otherwise the parts are zeros, and the ranges should get OverflowLoss.
+func (w *SparseWorkers) Round(c *Contribution, sums []float64, loss float64) (finite bool) {
 	defer w.sums.Put(sums) // roundedPart has cleared it
-	c := &Contribution{Pool: &w.parts, partition: keys}
-	finite := math.Abs(loss) < OverflowLoss
+	keys := cmp.Or(c.partition, w.all)
+	c.Pool = &w.parts
+	finite = math.Abs(loss) < OverflowLoss
 	for i := range keys.offsets {
 		part := keys.roundedPart(i, sums, w.parts.Get)
 		finite = finite && linalg.SumSquares(part) < maxGradientNorm*maxGradientNorm
@@ -93,5 +99,5 @@ func (w *SparseWorkers) round(keys *ColumnPartition, sums []float64, loss float6
 		}
 	}
 	c.Loss = min(OverflowLoss, w.Plan.Scaling.RawLoss(loss))
-	return c, loss
+	return finite
 }

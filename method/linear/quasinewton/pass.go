@@ -133,6 +133,9 @@ func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
 			first[int(column)*m.Outputs] += weighted
 			second[int(column)*m.Outputs] += float64(weighted * x)
 		}
+		if len(m.Head) == 0 {
+			continue
+		}
 		const stream = 0x6772616d // keeps the sample independent of the folds
 		if draw := float64(linalg.Mix(stream^linalg.Mix(uint64(rows.FirstRow)+uint64(i)))>>11) / (1 << 53); curvature > draw*threshold {
 			p.sampler.add(index, values, max(curvature, threshold))
@@ -149,12 +152,13 @@ func (p *pass) complete() {
 // contribution rounds the sums. If they overflow it reports trainer.OverflowLoss, on which the ranges backtrack.
 func (p *pass) contribution() *trainer.Contribution {
 	p.complete()
-	c, loss := p.Round(p.sums, p.loss)
-	p.loss = loss
+	c := &trainer.Contribution{Rows: p.rows}
+	if !p.Round(c, p.sums, p.loss) {
+		p.loss = trainer.OverflowLoss
+	}
 	if !(math.Abs(p.validationLoss) < trainer.OverflowLoss) {
 		p.validationLoss = trainer.OverflowLoss
 	}
-	c.Rows = p.rows
 	c.Append(p.fields().Append(nil), p.sampler.gram)
 	return c
 }

@@ -99,8 +99,11 @@ func (p *path) endSearch(pass *passSums) action {
 
 // bestStrength returns the strongest penalty that the folds cannot tell from the best one, refined by a parabola.
 func (p *path) bestStrength() float64 {
+	if p.weight == 0 { // no row validates
+		return p.Strengths[p.Usual]
+	}
 	totals := slices.Clone(p.totals)
-	nat := float64(p.noise(slices.Min(totals)/max(p.weight, math.SmallestNonzeroFloat32)) * p.weight)
+	nat := float64(p.noise(slices.Min(totals)/p.weight) * p.weight)
 	for level := range totals {
 		totals[level] += float64(weakCost * nat * float64(max(0, level-p.Usual)))
 	}

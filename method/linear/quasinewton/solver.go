@@ -60,7 +60,8 @@ func (s *solver) Progress(int64) optim.Progress { return s.shown }
 // task refreshes the preconditioner for new rows and after a rejected step, and otherwise at growing intervals.
 func (s *solver) task() task {
 	t := s.path.task
-	t.refresh = s.stepLength == 0 || s.backtracks > 0 && s.age > 0 || s.age >= min(8, 2+s.path.passes/3)
+	stale := s.backtracks > 0 && s.age > 0 || s.age >= min(8, 2+s.path.passes/3)
+	t.refresh = s.stepLength == 0 || stale && s.Dispersion != 0 // the squared loss has a constant curvature
 	return t
 }
 
