@@ -29,6 +29,7 @@ const (
 	DampedNewton    RunBehavior = 3 // newton damps the exact Hessian, and fits all folds in the same passes
 	PilotFit        RunBehavior = 3 // a fit on a sample chooses the penalty of adagrad
 	FactorTrials    RunBehavior = 3 // trials of adagrad decide whether a large fm needs stagewise
+	NestedFolds     RunBehavior = 3 // a linear trial under data.split validates its penalty on rows that it trains on
 	WeightsAsCounts RunBehavior = 3 // sample weights may be frequency weights
 	EvenPairLevels  RunBehavior = 3 // the pairs of an additive model are centered with equal weights for all categories
 )

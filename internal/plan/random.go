@@ -2,6 +2,7 @@ package plan
 
 import (
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/linalg"
 	"parley/internal/param"
 )
@@ -83,12 +84,17 @@ func HeldOut(row int64, fraction float64, fold int) bool {
 	return place >= float64(fold)*fraction && place < float64(fold+1)*fraction
 }
 
-// Part returns the cross-validation fold, from 1 to param.Parts, of row i of a shard.
+// Part returns the cross-validation fold, from 1 to param.Parts, of row i of a shard. A trial does not train
+// on one fold of data.split, so the later ones move up.
 func (p *Plan) Part(rows *batch.CSR, i int) int {
-	if p.Train.HasFolds() {
-		return int(rows.Folds[i])
+	if !p.Train.HasFolds() {
+		return randomPart(p.Job.Run.Seed, rows.FirstRow+int64(i))
 	}
-	return randomPart(p.Job.Run.Seed, rows.FirstRow+int64(i))
+	fold := int(rows.Folds[i])
+	if trial := p.trialFold(); 0 < trial && trial < fold && p.Job.Has(compat.NestedFolds) {
+		return fold - 1
+	}
+	return fold
 }
 
 func randomPart(seed uint64, row int64) int {

@@ -120,9 +120,6 @@ func (s *factorSearch) adagradSuffices(without, with float64) bool {
 	if hasTrend || s.plan.Job.Model.RowLoss().Labels != objective.TwoClasses {
 		return false
 	}
-	if s.plan.Train.HasFolds() { // the linear model would validate its penalty on the trial's own fold
-		return false
-	}
 	twin, _ := linearTwin(s.plan, &job.TrialFold{Folds: param.Parts})
 	linear := s.score("a linear model", twin)
 	return 1-with/linear > noticeable && without/linear-1 < nearLinear
