@@ -21,7 +21,8 @@ func TestWorkersFollowTheData(t *testing.T) {
 	}{
 		{32_561, 14, nil, 4, false},
 		{32_561, 14, []string{"optimizer.kind=ftrl"}, 8, false},
-		{1_400_000, 8, nil, 4, false},
+		{1_400_000, 8, nil, 8, true},
+		{1_400_000, 8, []string{"run.epochs=2"}, 4, false},
 		{2_000_000, 39, nil, 8, true},
 		{2_000_000, 39, []string{"run.epochs=2"}, 8, true},
 		{2_000_000, 39, []string{"optimizer.kind=lbfgs"}, 8, true},

@@ -56,6 +56,9 @@ func Of(hooks kind.Hooks, p *plan.Plan) (*job.Job, []Decision) {
 	workers := chooseWorkers(&j, p)
 	j.Open, j.AutoWorkers = nil, false
 	complete, method := chooseMethod(hooks, &j, p)
+	if workers == nil && p.Job.AutoWorkers && complete.FollowsPath() {
+		workers = pathWorkers(complete, NewProblem(p))
+	}
 	return complete, append(method, workers...)
 }
 

@@ -41,10 +41,22 @@ func chooseWorkers(j *job.Job, p *plan.Plan) []Decision {
 	if s := p.Train.Statistics; s != nil {
 		nonzeros = s.Nonzeros
 	}
-	n := workersFor(p.TrainRows, nonzeros)
+	return raiseWorkers(j, workersFor(p.TrainRows, nonzeros), p.TrainRows)
+}
+
+// pathWorkers gives the quasi-Newton method firstWorkers on smaller data, since it learns the same with any number. A
+// worker only costs a sweep over the columns, which must stay small beside its rows.
+func pathWorkers(j *job.Job, x *Problem) []Decision {
+	if x.TrainRows*(x.Nonzeros+rowValues) < max(firstSize/4, 4*firstWorkers*float64(x.Used)) || x.TrainRows < firstWorkers*minWorkerRows {
+		return nil
+	}
+	return raiseWorkers(j, firstWorkers, int64(x.TrainRows))
+}
+
+func raiseWorkers(j *job.Job, n int, rows int64) []Decision {
 	if n <= j.Run.Workers {
 		return nil
 	}
 	j.Run.Workers = n
-	return []Decision{{"run.workers", n, fmt.Sprintf("%d rows can keep up to %d trainers busy", p.TrainRows, n)}}
+	return []Decision{{"run.workers", n, fmt.Sprintf("%d rows can keep up to %d trainers busy", rows, n)}}
 }

@@ -93,7 +93,7 @@ func (g *parameterWriter) penalized() bool { return (g.l1 != 0 || g.l2 != 0) && 
 
 // factored returns the parameters from a column on, times their penalty factors.
 func (g *parameterWriter) factored(column uint32, values []float32) []float32 {
-	if g.job.Stagewise() {
+	if g.job.Method().SelfTuning {
 		values = withoutLatentFactors(&g.job.Model, values)
 	}
 	if g.factors == nil {
