@@ -18,6 +18,9 @@ func (x *Problem) followPath(j *job.Job, p *plan.Plan) {
 	if x.keys > 1<<17 { // the history would take longer than the rows
 		s.History = 4
 	}
+	if j.Run.Parts == 1 && x.informative() < 3000 && x.PassWork() <= 2*smallPassWork { // one fold would be noisy
+		j.Run.Parts = x.folds.Validating()
+	}
 	solver := j.Run.Solver
 	switch {
 	case j.Model.PenalizeBias || solver.Mean == 0:

@@ -179,7 +179,7 @@ func (c *planCompiler) text(sparse bool) {
 	}
 	o := text.Options{
 		Lowercase: t.Lowercase, Stop: t.Stop.Language, NGramMin: 1, NGramMax: 1, MinDF: t.MinDF, MaxDF: t.MaxDF, MaxTerms: t.MaxTerms,
-		LimitsFrom: t.LimitsFrom, AutoLimits: t.AutoLimits, WordsOnly: t.WordsOnly,
+		LimitsFrom: t.LimitsFrom, AutoLimits: t.AutoLimits, MinTerms: t.MinTerms, WordsOnly: t.WordsOnly,
 		Weight: t.Weight, IDF: t.IDF, Sublinear: t.Sublinear, Normalize: t.Weight == "tfidf",
 	}
 	if !sparse { // bags of words are already tokenized

@@ -119,6 +119,9 @@ func HoldsDocuments(path string) bool {
 // AreDocuments reports whether most of a sample of files are prose. head returns the first bytes of one.
 func AreDocuments(files []string, head func(i int) []byte) bool {
 	const sample = 15
+	if len(files) == 1 && datafile.TypeOf(head(0)) != nil { // such as a login page in place of a download
+		return false
+	}
 	votes := 0
 	for i := 0; i < len(files); i += ceilDiv(len(files), sample) {
 		if FormatOf(files[i]) != "" {

@@ -97,5 +97,5 @@ func isDerived(path string, value *yamlNode) bool {
 		return value.shape == mapping
 	}
 	return slices.Contains([]string{"auto_workers", "auto_topics", "data.text.limits_from", "data.text.auto_limits",
-		"run.rules", "model.raw_penalty", "optimizer.damping"}, path)
+		"data.text.min_terms", "run.rules", "model.raw_penalty", "optimizer.damping"}, path)
 }

@@ -16,6 +16,7 @@ type Text struct {
 	LimitsFrom int `json:"limits_from,omitempty" jsonschema:"-"`
 	// AutoLimits says that MinDF and MaxDF are defaults that adapt to the documents: see text.Options.
 	AutoLimits bool      `json:"auto_limits,omitempty" jsonschema:"-"`
+	MinTerms   int       `json:"min_terms,omitempty" jsonschema:"-"`
 	MaxTerms   int       `json:"max_terms,omitempty" jsonschema:"minimum=0,default=0" jsonschema_description:"Maximum vocabulary size; the most frequent terms are kept. 0 is unlimited."`
 	WordsOnly  bool      `json:"words_only,omitempty" jsonschema_description:"Whether single characters, and terms with punctuation or symbols, are left out of the vocabulary; true by default only for topic models."`
 	Stop       StopWords `json:"stop" jsonschema_description:"Stop words: a language, auto, a list of words, or a mapping that combines them."`

@@ -26,6 +26,9 @@ func (d *decoder) defaultVocabulary(j *Job) {
 	} else if !d.given("data.text.stop") {
 		t.Stop.Language, keys = "none", nil
 	}
+	if t.AutoLimits {
+		t.MinTerms = j.Model.Topics
+	}
 	if keys != nil && !j.IsStream() {
 		j.AutoTopics = cmp.Or(j.AutoTopics, new(AutoTopics))
 		j.AutoTopics.Text = append(j.AutoTopics.Text, keys...)

@@ -138,7 +138,7 @@ func (c *Counter) selection(all sortedRun) (*termSelection, error) {
 		f.documents, f.long = documents, total >= longDocument*c.documents
 	}
 	f.tally(all)
-	if o.AutoLimits && f.kept <= f.common {
+	if o.AutoLimits && (f.kept <= f.common || f.kept < o.MinTerms) {
 		f = &termSelection{high: documents, wordsOnly: o.WordsOnly}
 		f.tally(all)
 	}

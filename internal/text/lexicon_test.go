@@ -56,3 +56,17 @@ func TestAutoLimitsKeepSubjects(t *testing.T) {
 		}
 	}
 }
+
+func TestAutoLimitsLeaveATermForEachTopic(t *testing.T) {
+	o := analyzing("word", 1, 1)
+	o.MinDF, o.AutoLimits = 2, true
+	for least, want := range map[int]int{1: 1, 2: 3} {
+		o.MinTerms = least
+		c, _ := NewCounter(o)
+		c.Add([]byte("rocket orbit"))
+		c.Add([]byte("rocket moon"))
+		if v, err := c.Finish(); err != nil || len(v.Terms()) != want {
+			t.Errorf("%d topics should have %d terms: %v", least, want, err)
+		}
+	}
+}

@@ -39,6 +39,7 @@ type Options struct {
 	LimitsFrom int `json:",omitempty"`
 	// AutoLimits exempts the subjects of documents from MaxDF, and ignores limits that leave too few terms.
 	AutoLimits bool `json:",omitempty"`
+	MinTerms   int  `json:",omitempty"` // fewer are too few for AutoLimits
 	// JoinHyphens joins the parts of a word that a soft hyphen breaks at the end of a line.
 	JoinHyphens bool `json:",omitempty"`
 	// Lexicon is nil if Stop is all that happens to words.

@@ -124,7 +124,7 @@ func tokenization(t *job.Text) job.Text {
 	}
 	u := *t
 	u.Label, u.MinDF, u.MaxDF, u.MaxTerms, u.LimitsFrom, u.WordsOnly = "", 0, 0, 0, 0, false
-	u.AutoLimits, u.Numbers = false, new(!t.DropsNumbers())
+	u.AutoLimits, u.MinTerms, u.Numbers = false, 0, new(!t.DropsNumbers())
 	if len(u.Field) < 2 { // the terms of a single column do not carry its name
 		u.Field = nil
 	}

@@ -13,7 +13,7 @@ const (
 	// The validation loss has clearly risen if by clearRise of the null model's loss. A thorough search goes on up to
 	// steepRise, since nearly collinear features may have a signal that only a much weaker penalty lets through.
 	clearRise, steepRise = 0.01, 0.25
-	// A level that promises less than this share of the gain is not tried.
+	// A level that promises less than this share of the gain, and of the loss, is not tried.
 	littleGain = 0.001
 	// Levels whose total losses differ by less than tieNats are equally good. Each one beyond the usual ones has to gain
 	// weakCost, since the loss of a category without events falls for ever.
@@ -43,7 +43,7 @@ func (p *path) search(pass *passSums) action {
 		p.enter(0)
 		return startOver
 	}
-	return p.endSearch(pass)
+	return p.endSearch()
 }
 
 // underfits reports whether the level is clearly too strong: much of what the training rows have gained shows in the
@@ -80,14 +80,16 @@ func (p *path) triesWeaker() bool {
 	if before := p.losses[max(0, p.level-2)] - p.losses[p.level-1]; 0 < gain && gain < before {
 		gain *= gain / before // that of the next level
 	}
-	return gain > littleGain*min(p.losses[0]-p.validation+rise, p.scale(p.validation))
+	whole := min(p.losses[0]-p.validation+rise, p.scale(p.validation))
+	if p.Deviance == 0 {
+		whole = min(whole, p.validation)
+	}
+	return gain > littleGain*whole
 }
 
-// endSearch starts the final fit. A fold was trained on a share of the rows, and the prior's precision, strength times
-// rows, carries over.
-func (p *path) endSearch(pass *passSums) action {
-	share := pass.weight / (pass.weight + pass.validationWeight)
-	p.chosen, p.fold = share*p.bestStrength(), 0
+// endSearch starts the final fit.
+func (p *path) endSearch() action {
+	p.chosen, p.fold = p.bestStrength(), 0
 	// A model that nearly interpolates its rows is a bad start for more rows, and so is one that predicts worse than the prior.
 	if interpolates := p.Deviance == 0 && p.validation > 3*p.objective; interpolates || !(p.validation <= p.losses[0]) {
 		p.enter(1)
