@@ -26,7 +26,6 @@ type serveOptions struct {
 	memberOptions
 	models           []string
 	shadows, corpora []string
-	data             dataOptions
 	require, rows    []string
 	watch            time.Duration
 	limits           serve.Limits

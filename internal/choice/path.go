@@ -29,7 +29,14 @@ func (x *Problem) followPath(j *job.Job, p *plan.Plan) {
 	default:
 		s.Means = []float64{solver.Mean}
 	}
+	if !x.loss.Labels.AreClasses() {
+		s.MaxExcess = 50 * x.typicalLoss(solver)
+	}
+	if x.loss.Labels == objective.Counts && x.Deviance > 0 { // Pearson's estimate explodes on rows with a tiny mean
+		solver.Dispersion = min(solver.Dispersion, s.MaxExcess)
+	}
 	x.setStrengths(s, j)
+	s.LogLink = x.loss.Labels == objective.Counts
 	s.BoundSteps = !x.documents(j) && !x.loss.IsLeastSquares()
 	// Terms are hardly correlated, and with L1 each class would need a matrix for its own nonzero weights.
 	if !x.documents(j) && (j.Model.L1 == 0 || s.Outputs == 1) {
@@ -38,33 +45,47 @@ func (x *Problem) followPath(j *job.Job, p *plan.Plan) {
 	solver.Path = s
 }
 
+// typicalLoss returns that of a row of a regression under the null model. Of counts it is that of a row with an event.
+func (x *Problem) typicalLoss(s *param.NewtonSettings) float64 {
+	if x.loss.Labels == objective.Counts {
+		return x.Deviance * float64(x.Rows) / float64(max(1, x.Events))
+	}
+	return s.NullLoss
+}
+
 // setStrengths sets the regularization path. It has powers of ten, and half of them where the best strength usually is.
 func (x *Problem) setStrengths(s *param.PathSettings, j *job.Job) {
 	solver := j.Run.Solver
 	unit := penaltyUnit(solver)
 	first, usual := x.penaltyRange(j)
 	s.Damping = 1e-7 * usual
-	if j.Run.Parts == 0 { // the path only leads to the job's own penalty
-		s.Damping = 1e-3 * usual
-		for strength := 100 * usual; j.Model.Init == "" && strength > 2*max(j.Model.L2, s.Damping); strength /= 10 {
-			s.Strengths = append(s.Strengths, strength)
+	strength, last := 100*usual, min(1e-6*unit, 1e-8*solver.NullLoss)/2
+	switch {
+	case j.Run.Parts > 0:
+		for strength < min(first, 1e5*unit)/2 {
+			strength *= 10
 		}
+		s.Strengths = []float64{100 * strength}           // it stands for the prior itself
+		if x.documents(j) && x.loss.Labels.AreClasses() { // they are separated by then, and would only get overconfident
+			last = 1e-3 * unit / 2
+		}
+	case j.Model.Init != "":
 		return
+	default: // the path only leads to the job's own penalty
+		if x.loss.Labels != objective.Counts { // whose dispersion may fall far below that of the null model
+			s.Damping = 1e-3 * usual
+		}
+		last = 2 * max(j.Model.L2, s.Damping)
 	}
-	strength := 100 * usual
-	for strength < min(first, 1e5*unit)/2 {
-		strength *= 10
-	}
-	s.Strengths, s.Strong, s.Usual = []float64{100 * strength}, 1, 1 // it stands for the prior itself
-	for strength > min(1e-6*unit, 1e-8*solver.NullLoss)/2 && len(s.Strengths) < 2*param.MaxLevels {
-		s.Strengths = append(s.Strengths, strength)
+	for strength > last && len(s.Strengths) < 2*param.MaxLevels {
 		if strength > 2*usual {
-			s.Usual++
+			s.Usual = len(s.Strengths) + 1
 		}
 		if strength > 20*usual {
-			s.Strong++
+			s.Strong = len(s.Strengths) + 1
 		}
-		if strength > 20*usual || strength < usual/500 {
+		s.Strengths = append(s.Strengths, strength)
+		if strength > 20*usual || strength < usual/500 || j.Run.Parts == 0 && !x.documents(j) {
 			strength /= 10
 		} else {
 			strength /= math.Sqrt(10)

@@ -52,7 +52,7 @@ type PathSettings struct {
 	// History is the number of steps that L-BFGS remembers.
 	History int `json:"history"`
 	// Strengths are the levels of the regularization path, descending. Those up to the index Strong rarely overfit, and a
-	// search goes up to the index Usual unless the loss clearly rises.
+	// search goes at least to the index Usual.
 	Strengths []float64 `json:"strengths,omitempty"`
 	Strong    int       `json:"strong,omitempty"`
 	Usual     int       `json:"usual,omitempty"`
@@ -60,9 +60,12 @@ type PathSettings struct {
 	Damping float64 `json:"damping"`
 	// BoundSteps says that the curvature changes much when a weight changes by a few units.
 	BoundSteps bool `json:"bound_steps,omitempty"`
+	LogLink    bool `json:"log_link,omitempty"`
 	// Head has the columns whose correlations precondition the steps, ascending. These are measured on SampleRate of the rows.
 	Head       []uint32 `json:"head,omitempty"`
 	SampleRate float64  `json:"sample_rate,omitempty"`
+	// MaxExcess bounds by how much the loss of a validation row exceeds that of the null model, unless it is 0.
+	MaxExcess float64 `json:"max_excess,omitempty"`
 	// Means is NewtonSettings.Mean for each output, or empty.
 	Means []float64 `json:"means,omitempty"`
 }

@@ -45,11 +45,7 @@ func (p *pass) add(rows *batch.CSR) {
 	trained := p.selectRows(rows)
 	p.setMargins(rows, columns)
 	p.model.DeriveAll(p.losses, p.gradients, p.hessians, p.labels)
-	for at, i := range p.validating {
-		weight := batch.Weight(rows.Weights, i)
-		p.validationLoss += float64(weight * p.losses[len(trained)+at])
-		p.validationWeight += weight
-	}
+	p.validate(rows, len(trained))
 	for at, i := range trained {
 		weight, gradient := batch.Weight(rows.Weights, i), p.gradients[at*outputs:][:outputs]
 		p.loss += float64(weight * p.losses[at])
@@ -69,6 +65,29 @@ func (p *pass) add(rows *batch.CSR) {
 	}
 	if p.task.refresh {
 		p.measure(rows, trained, columns)
+	}
+}
+
+// validate sums the losses of the validation rows, which are selected from a position on. In a regression, a row counts
+// at most PathSettings.MaxExcess more than under the null model: one outlier would otherwise choose the penalty alone.
+func (p *pass) validate(rows *batch.CSR, from int) {
+	limit, null := p.method.MaxExcess, make([]float64, len(p.validating))
+	if limit > 0 {
+		margins, bias := p.gradients[from:], []float32{0}
+		p.Plan.Scaling.AddOffsets(bias)
+		for at, i := range p.validating {
+			margins[at] = linalg.WithExposure(float64(bias[0]), rows.Exposure, i)
+		}
+		p.model.DeriveAll(null, margins, p.hessians[from:], p.labels[from:])
+	}
+	for at, i := range p.validating {
+		weight, loss := batch.Weight(rows.Weights, i), p.losses[from+at]
+		if most := null[at] + limit; limit > 0 && !(loss <= most) {
+			p.clipped += float64(weight * (loss - most))
+			loss = most
+		}
+		p.validationLoss += float64(weight * loss)
+		p.validationWeight += weight
 	}
 }
 
@@ -123,10 +142,15 @@ func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
 		curvatures[at] = batch.Weight(rows.Weights, i) * meanOf(p.hessians[at*m.Outputs:][:m.Outputs])
 	}
 	first := p.sums[len(p.weights):]
-	second, threshold := first[m.secondMoment(len(p.weights)):], meanOf(curvatures)/m.SampleRate
+	second, mean := first[m.secondMoment(len(p.weights)):], meanOf(curvatures)
+	threshold := mean / m.SampleRate
 	for at, i := range trained {
 		index, values, _ := rows.Known(i, columns)
 		curvature := curvatures[at]
+		if m.LogLink { // a row with extreme values must damp the steps before its mean explodes
+			const extremeSquares = 3000
+			curvature = max(curvature, mean*(linalg.SumSquares(values)-float64(len(values)))/extremeSquares)
+		}
 		for j, column := range index {
 			x := float64(values[j])
 			weighted := float64(curvature * x)

@@ -142,8 +142,9 @@ func (p *path) recentDecrease() (sum float64) {
 
 // calibrated reports whether the mean predictions are the mean labels.
 func (p *path) calibrated(pass *passSums) bool {
+	most := mostBias * max(1, min(8, float64(len(p.Means))/8)) // the largest of many errors is larger
 	for k, mean := range p.Means {
-		bound := max(leastBias*mean, min(mostBias*mean, errorShare*math.Sqrt(mean*p.noise(p.objective))))
+		bound := max(leastBias*mean, min(most*mean, errorShare*math.Sqrt(mean*p.noise(p.objective))))
 		if math.Abs(pass.biasGradient[k]) > bound*pass.weight {
 			return false
 		}

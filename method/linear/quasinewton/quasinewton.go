@@ -104,6 +104,7 @@ type passSums struct {
 	loss, weight                     float64 // of the training rows
 	squaredGradients                 float64 // of their first output
 	validationLoss, validationWeight float64
+	clipped                          float64   // what validationLoss lacks: see pass.validate
 	biasGradient, biasCurvature      []float64 // for each output
 	trial                            [trialTerms]float64
 }
@@ -113,7 +114,7 @@ func newPassSums(outputs int) *passSums {
 }
 
 func (p *passSums) fields() record.Fields {
-	return record.Fields{&p.loss, &p.weight, &p.squaredGradients, &p.validationLoss, &p.validationWeight,
+	return record.Fields{&p.loss, &p.weight, &p.squaredGradients, &p.validationLoss, &p.validationWeight, &p.clipped,
 		p.biasGradient, p.biasCurvature, p.trial[:]}
 }
 

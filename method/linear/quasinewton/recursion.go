@@ -130,7 +130,7 @@ func (s *solver) secondLoop(totals []float64) {
 		}
 		weights[i] = r.alpha[i] - r.overCurvature(product, i)
 	}
-	s.stepLength = r.scale // which the direction is divided by
+	s.stepLength = s.reach * r.scale // the direction is divided by the scale
 	s.each(func(b block) {
 		work := b.slot(slotWork)
 		for i, weight := range weights {

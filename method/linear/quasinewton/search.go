@@ -10,9 +10,9 @@ import (
 const (
 	// A level has settled when a step changes the losses by less than this share of what the level has changed.
 	settledShare, maxLevelSteps = 0.25, 12
-	// The validation loss has clearly risen if by clearRise of the null model's loss. A thorough search goes on up to
-	// steepRise, since nearly collinear features may have a signal that only a much weaker penalty lets through.
-	clearRise, steepRise = 0.01, 0.25
+	// A thorough search goes on until the loss has risen by steepRise of the null model's, since nearly collinear features
+	// may have a signal that only a much weaker penalty lets through.
+	steepRise = 0.25
 	// A level that promises less than this share of the gain, and of the loss, is not tried.
 	littleGain = 0.001
 	// Levels whose total losses differ by less than tieNats are equally good. Each one beyond the usual ones has to gain
@@ -43,7 +43,7 @@ func (p *path) search(pass *passSums) action {
 		p.enter(0)
 		return startOver
 	}
-	return p.endSearch()
+	return p.endSearch(pass)
 }
 
 // underfits reports whether the level is clearly too strong: much of what the training rows have gained shows in the
@@ -65,33 +65,44 @@ func (p *path) settled(change float64) bool {
 
 // triesWeaker reports whether the next level is worth its passes.
 func (p *path) triesWeaker() bool {
-	rise := p.validation - slices.Min(p.losses[:p.level+1])
 	switch {
 	case p.level+1 == len(p.Strengths):
 		return false
-	case p.level <= slices.Index(p.totals, slices.Min(p.totals)): // other folds went further
+	case p.level < p.Usual || p.level <= lowest(p.totals): // other folds may have gone further
 		return true
-	case p.Thorough:
-		return rise <= steepRise*p.NullLoss
-	case p.level < p.Usual:
-		return rise <= clearRise*p.NullLoss
+	case p.Deviance > 0 && p.Rows*p.strength() > 100*p.dispersion: // Usual assumes the dispersion of the null model
+		return true
+	}
+	least := slices.Min(p.losses[1 : p.level+1])
+	if p.Thorough {
+		return p.validation-least <= steepRise*p.NullLoss
 	}
 	gain := p.losses[p.level-1] - p.validation
 	if before := p.losses[max(0, p.level-2)] - p.losses[p.level-1]; 0 < gain && gain < before {
 		gain *= gain / before // that of the next level
 	}
-	whole := min(p.losses[0]-p.validation+rise, p.scale(p.validation))
+	whole := min(max(p.losses[0], p.losses[1])-least, p.scale(p.validation))
 	if p.Deviance == 0 {
 		whole = min(whole, p.validation)
 	}
 	return gain > littleGain*whole
 }
 
+// lowest returns the level with the least loss. Level 0 is the prior, whose biases have seen the validation rows, so it
+// only competes where level 1 is the best of the others.
+func lowest(losses []float64) int {
+	if best := 1 + slices.Index(losses[1:], slices.Min(losses[1:])); best > 1 || losses[1] < losses[0] {
+		return best
+	}
+	return 0
+}
+
 // endSearch starts the final fit.
-func (p *path) endSearch() action {
+func (p *path) endSearch(pass *passSums) action {
 	p.chosen, p.fold = p.bestStrength(), 0
 	// A model that nearly interpolates its rows is a bad start for more rows, and so is one that predicts worse than the prior.
-	if interpolates := p.Deviance == 0 && p.validation > 3*p.objective; interpolates || !(p.validation <= p.losses[0]) {
+	interpolates := p.Deviance == 0 && p.validation > 3*p.objective
+	if interpolates || !(p.validation+pass.clipped/pass.validationWeight <= p.losses[0]) {
 		p.enter(1)
 		return startOver
 	}
@@ -109,10 +120,12 @@ func (p *path) bestStrength() float64 {
 	for level := range totals {
 		totals[level] += float64(weakCost * nat * float64(max(0, level-p.Usual)))
 	}
-	good := slices.Min(totals) + float64(tieNats*nat)
-	best := max(0, slices.IndexFunc(totals, func(total float64) bool { return total <= good }))
+	best := lowest(totals)
+	for good := totals[best] + float64(tieNats*nat); best > 0 && totals[best-1] <= good && totals[best-1] >= totals[best]; {
+		best--
+	}
 	strength := p.Strengths[best]
-	if best == 0 || best+1 == len(totals) || p.totals[best+1] == p.totals[best] {
+	if best == 0 || best+1 == len(totals) || p.totals[best+1] == p.totals[best] || totals[best-1] <= totals[best] {
 		return strength
 	}
 	// The slopes halfway to the two neighbours, on a logarithmic scale, are interpolated to 0.

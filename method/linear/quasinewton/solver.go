@@ -25,7 +25,8 @@ type solver struct {
 	age        int       // accepted points since the preconditioner was refreshed
 	stepLength float64   // of the trial point along the direction; 0 if it is the accepted point
 	backtracks int
-	recurses   bool // this epoch computes a new direction
+	reach      float64 // the share of the full step that is tried; it recovers gradually after a step that failed badly
+	recurses   bool    // this epoch computes a new direction
 
 	shown   optim.Progress // changes in the last round of an epoch, as a range expects
 	scratch trainer.BufferPool[float32]
@@ -33,7 +34,7 @@ type solver struct {
 
 func newSolver(m *Method, span param.Span) *solver {
 	s := &solver{Method: m, vectors: vectors{span: span, blockKeys: param.Key(m.BlockKeys())}, path: newPath(m),
-		recursion: newRecursion(m), curvature: make([]float64, m.Outputs)}
+		recursion: newRecursion(m), reach: 1, curvature: make([]float64, m.Outputs)}
 	if _, last := s.biases(); last {
 		s.head = newHeadSolver(len(m.Head), m.Outputs)
 	}
@@ -46,7 +47,8 @@ func (s *solver) biases() (b block, has bool) {
 }
 
 func (s *solver) Memory() record.Fields {
-	fields := record.Fields{s.path.fields(), s.recursion.fields(), &s.weight, s.curvature, &s.age, &s.stepLength, &s.backtracks, &s.recurses}
+	fields := record.Fields{s.path.fields(), s.recursion.fields(), &s.weight, s.curvature, &s.age, &s.stepLength, &s.backtracks,
+		&s.reach, &s.recurses}
 	if s.head != nil {
 		fields = append(fields, s.head.fields())
 	}
@@ -203,6 +205,7 @@ func (s *solver) backtrack(change, slope float64) {
 		factor = min(0.5, max(factor, -slope/(2*rise)))
 	}
 	s.stepLength *= factor
+	s.reach *= factor
 	s.backtracks++
 	if s.backtracks >= maxBacktracks || max(math.Abs(slope), change) <= s.path.roundingError() {
 		s.stepLength, s.recursion.pairs = 0, 0
@@ -239,6 +242,7 @@ func (s *solver) accept(sums []float32, pass *passSums) {
 	if next == startOver {
 		s.recursion.pairs = 0
 	}
+	s.reach = min(1, max(0.1, 4*s.reach))
 	s.recurses, s.stepLength, s.backtracks = next == takeStep, 0, 0
 }
 
