@@ -16,7 +16,9 @@ const (
 	slotGradient        // of the loss and the L2 penalty at that point
 	slotWork            // the vector of the two-loop recursion, and then the search direction
 	slotPrior           // what the L2 penalty pulls towards
-	slotMoments         // the mean and the variance of each column; the history follows
+	slotMean            // of the key's column, with rows weighted by the curvature of the key's output
+	slotVariance        // likewise
+	slotHistory         // from here on: the changes of the point and of the gradient in the last steps
 )
 
 // block is the stored keys of PathSettings.BlockColumns adjacent columns. It is a leaf of the sums over all keys, which

@@ -11,8 +11,9 @@ import (
 // headSolver applies the part of the preconditioner that couples the most frequent columns: the inverse of their block of
 // the Hessian, scaled to a unit diagonal. All outputs share it.
 type headSolver struct {
-	n    int
-	gram packedGram
+	n       int
+	damping float64 // that all columns have
+	gram    packedGram
 	// shares has the part of each diagonal element that is not the penalty, when the matrix was last factorized.
 	shares []float64
 	// solution has y·P·y, and then the solved vector for each output.
@@ -21,7 +22,11 @@ type headSolver struct {
 }
 
 func newHeadSolver(n, outputs int) *headSolver {
-	return &headSolver{n: n, gram: newPackedGram(n), shares: make([]float64, n), solution: make([]float64, 1+n*outputs)}
+	h := &headSolver{n: n, damping: jitter, gram: newPackedGram(n), shares: make([]float64, n), solution: make([]float64, 1+n*outputs)}
+	if outputs > 1 {
+		h.damping = classDamping
+	}
+	return h
 }
 
 func (h *headSolver) fields() record.Fields {
@@ -65,6 +70,8 @@ func similarShares(a, b float64) bool {
 const (
 	// jitter is added to the unit diagonal. It covers the rounding errors of the Gram matrix.
 	jitter = 1e-5
+	// classDamping replaces it where classes share the correlations, although each has its own.
+	classDamping = 0.05
 	// The correlations of a column shrink as if the sample had so many more rows with that column alone.
 	pseudoRows = 4
 	// Those of sparse columns also shrink by this multiple of the share of all values that are outside of the head. The
@@ -82,7 +89,7 @@ func (h *headSolver) factorize() {
 		square := row[i]
 		linalg.AddScaled(row, sums[:i+1], -sums[i]/total)
 		if square > 0 {
-			damping := jitter + pseudoRows/counts[i] + float64(tailDamping*tail*max(0, 1-counts[i]/counts[h.n]))
+			damping := h.damping + pseudoRows/counts[i] + float64(tailDamping*tail*max(0, 1-counts[i]/counts[h.n]))
 			scales[i] = math.Sqrt(h.shares[i] / (row[i] + float64(square*damping)))
 		}
 		for j := range i {

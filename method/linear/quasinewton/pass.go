@@ -1,7 +1,6 @@
 package quasinewton
 
 import (
-	"math"
 	"slices"
 
 	"parley/internal/batch"
@@ -15,20 +14,23 @@ import (
 type pass struct {
 	*workers
 	*passSums
-	sums    []float64 // the gradient, and then the moments
+	sums    []float64 // the gradient, and then the first and the second moments
 	sampler gramSampler
 	rows    int64
+	classes []float32
 
 	// The rows of the current shard that count: first those that are trained on, and then those that validate.
 	selected, validating []int
 	labels               []float32
 	losses               []float64
+	squares              []float32 // of the values of a row
 	gradients, hessians  []float64 // for each output
 }
 
 func (w *workers) newPass(worker param.Worker) *pass {
 	m := w.method
-	p := &pass{workers: w, passSums: newPassSums(m.Outputs), sums: w.Sums(len(w.weights) * m.pushed(w.task))}
+	p := &pass{workers: w, passSums: newPassSums(m.Outputs), sums: w.Sums(len(w.weights) * w.task.pushed())}
+	p.classes = w.Plan.Train.LabelValues()
 	if w.task.refresh {
 		p.sampler = gramSampler{gram: newPackedGram(len(m.Head)), n: len(m.Head), places: w.head}
 	}
@@ -50,11 +52,13 @@ func (p *pass) add(rows *batch.CSR) {
 		weight, gradient := batch.Weight(rows.Weights, i), p.gradients[at*outputs:][:outputs]
 		p.loss += float64(weight * p.losses[at])
 		p.weight += weight
+		p.trainedWeights[p.classOf(at)] += weight
 		p.squaredGradients += float64(weight * gradient[0] * gradient[0])
-		for k, hessian := range p.hessians[at*outputs:][:outputs] {
-			gradient[k] = float64(weight * gradient[k])
+		hessians := p.hessians[at*outputs:][:outputs]
+		for k := range gradient {
+			gradient[k], hessians[k] = float64(weight*gradient[k]), float64(weight*hessians[k])
 			p.biasGradient[k] += gradient[k]
-			p.biasCurvature[k] += float64(weight * hessian)
+			p.biasCurvature[k] += hessians[k]
 		}
 		index, values, _ := rows.Known(i, columns)
 		if outputs == 1 {
@@ -66,6 +70,14 @@ func (p *pass) add(rows *batch.CSR) {
 	if p.task.refresh {
 		p.measure(rows, trained, columns)
 	}
+}
+
+// classOf returns the output of a selected row's class, or 0 if there is only one output.
+func (p *pass) classOf(at int) (k int) {
+	if p.method.Outputs > 1 {
+		k, _ = slices.BinarySearch(p.classes, p.labels[at])
+	}
+	return k
 }
 
 // validate sums the losses of the validation rows, which are selected from a position on. In a regression, a row counts
@@ -86,7 +98,7 @@ func (p *pass) validate(rows *batch.CSR, from int) {
 			p.clipped += float64(weight * (loss - most))
 			loss = most
 		}
-		p.validationLoss += float64(weight * loss)
+		p.validationLosses[p.classOf(from+at)] += float64(weight * loss)
 		p.validationWeight += weight
 	}
 }
@@ -137,34 +149,42 @@ func (p *pass) setMargins(rows *batch.CSR, columns int) {
 // measure adds a shard to the statistics of the preconditioner. The Gram matrix samples rows in proportion to their
 // curvature, since a few may have most of it.
 func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
-	m, curvatures := p.method, make([]float64, len(trained))
-	for at, i := range trained {
-		curvatures[at] = batch.Weight(rows.Weights, i) * meanOf(p.hessians[at*m.Outputs:][:m.Outputs])
-	}
-	first := p.sums[len(p.weights):]
-	second, mean := first[m.secondMoment(len(p.weights)):], meanOf(curvatures)
-	threshold := mean / m.SampleRate
+	m := p.method
+	mean := meanOf(p.hessians[:len(trained)*m.Outputs])
 	for at, i := range trained {
 		index, values, _ := rows.Known(i, columns)
-		curvature := curvatures[at]
-		if m.LogLink { // a row with extreme values must damp the steps before its mean explodes
+		hessians := p.hessians[at*m.Outputs:][:m.Outputs]
+		if m.LogLink || m.Outputs > 1 { // a row with extreme values must damp the steps before its loss explodes
 			const extremeSquares = 3000
-			curvature = max(curvature, mean*(linalg.SumSquares(values)-float64(len(values)))/extremeSquares)
+			least := mean * (linalg.SumSquares(values) - float64(len(values))) / extremeSquares
+			for k := range hessians {
+				hessians[k] = max(hessians[k], least)
+			}
 		}
-		for j, column := range index {
-			x := float64(values[j])
-			weighted := float64(curvature * x)
-			first[int(column)*m.Outputs] += weighted
-			second[int(column)*m.Outputs] += float64(weighted * x)
-		}
+		p.addMoments(index, values, hessians)
 		if len(m.Head) == 0 {
 			continue
 		}
 		const stream = 0x6772616d // keeps the sample independent of the folds
-		if draw := float64(linalg.Mix(stream^linalg.Mix(uint64(rows.FirstRow)+uint64(i)))>>11) / (1 << 53); curvature > draw*threshold {
+		draw := float64(linalg.Mix(stream^linalg.Mix(uint64(rows.FirstRow)+uint64(i)))>>11) / (1 << 53)
+		if curvature, threshold := meanOf(hessians), mean/m.SampleRate; curvature > draw*threshold {
 			p.sampler.add(index, values, max(curvature, threshold))
 		}
 	}
+}
+
+// addMoments adds a row's values and their squares, times the curvature of each output.
+func (p *pass) addMoments(index []uint32, values []float32, hessians []float64) {
+	first, second := p.sums[len(p.weights):], p.sums[2*len(p.weights):]
+	if len(hessians) == 1 {
+		linalg.ScatterAxpy(first, index, values, hessians[0])
+		linalg.ScatterSquares(second, index, values, hessians[0])
+		return
+	}
+	p.squares = resized(p.squares, len(values))
+	linalg.Multiply(p.squares, values, values)
+	linalg.ScatterRows(first, index, values, hessians)
+	linalg.ScatterRows(second, index, p.squares, hessians)
 }
 
 // complete ends the sums after the last shard.
@@ -179,9 +199,6 @@ func (p *pass) contribution() *trainer.Contribution {
 	c := &trainer.Contribution{Rows: p.rows}
 	if !p.Round(c, p.sums, p.loss) {
 		p.loss = trainer.OverflowLoss
-	}
-	if !(math.Abs(p.validationLoss) < trainer.OverflowLoss) {
-		p.validationLoss = trainer.OverflowLoss
 	}
 	c.Append(p.fields().Append(nil), p.sampler.gram)
 	return c

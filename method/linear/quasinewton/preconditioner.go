@@ -9,7 +9,7 @@ import (
 
 // The preconditioner approximates the inverse Hessian of the model whose columns are all centered, which separates the
 // weights from the biases. Its diagonal is a column's variance times an output's mean curvature, plus the L2 strength.
-// The head columns also have their correlations (head.go). Rows are weighted by their curvature.
+// The head columns also have their correlations (head.go). Each output weights the rows by its own curvature.
 
 // meanOf returns the mean of some numbers.
 func meanOf(x []float64) (mean float64) {
@@ -19,61 +19,71 @@ func meanOf(x []float64) (mean float64) {
 	return mean / float64(len(x))
 }
 
-// moments returns the means and the variances of a block's columns, each at the column's first key.
-func (s *solver) moments(b block) (means, variances []float32) {
-	means = b.State[slotMoments*b.Keys+b.lo:]
-	return means, means[s.secondMoment(b.Keys):]
-}
-
 // refresh takes the weighted sums of each column's values and of their squares, and the words of the Gram matrix.
 func (s *solver) refresh(sums, gram []float32) {
-	const leastVariance = 1e-3 // of the mean square, for columns that are nearly constant
-	total, second := max(meanOf(s.curvature)*s.weight, math.SmallestNonzeroFloat32), s.secondMoment(s.Keys)
+	const leastVariance = 0.01 // of the squared mean, for columns that are nearly constant
+	scales := make([]float32, s.Outputs)
+	for k, curvature := range s.curvature {
+		scales[k] = float32(1 / max(curvature*s.weight, 1e-30))
+	}
 	s.each(func(b block) {
-		means, variances := s.moments(b)
-		for i := 0; i < b.hi-b.lo; i += s.Outputs {
-			mean, square := float64(sums[b.lo+i])/total, float64(sums[b.lo+i+second])/total
-			means[i], variances[i] = float32(mean), float32(max(square-float64(mean*mean), leastVariance*square))
+		means, variances := b.slot(slotMean), b.slot(slotVariance)
+		repeat(variances, scales)
+		linalg.Multiply(means, variances, sums[b.lo:b.hi])
+		linalg.Multiply(variances, variances, sums[s.Keys:][b.lo:b.hi])
+		for i, mean := range means {
+			variances[i] = max(0, variances[i]-float32((1-leastVariance)*mean*mean))
+		}
+		for at := 0; s.Outputs > 1 && at < len(means); at += s.Outputs {
+			s.pool(variances[at:][:s.Outputs])
 		}
 	})
 	if b, has := s.biases(); has {
-		means, variances := s.moments(b)
-		means[0], variances[0] = 0, 1
+		repeat(b.slot(slotVariance), []float32{1})
 		s.head.setGram(gram)
 	}
 	s.age = 0
 }
 
-// addOuter sets dst to x plus the outer product of a number for each column, which is at its first key, and one for each output.
-func addOuter(dst, x, columns []float32, outputs []float64, sign float32) {
-	row := linalg.Singles(outputs)
-	if len(row) == 1 {
-		linalg.Axpy(dst, x, columns[:len(x)], sign*row[0])
-		return
+// pool raises a column's variance in each class to their weighted mean. Rows that a class is sure about have no
+// curvature, until a step along the column changes that.
+func (s *solver) pool(variances []float32) {
+	var sum, total float64
+	for k, curvature := range s.curvature {
+		sum += float64(curvature * float64(variances[k]))
+		total += curvature
 	}
-	for at := 0; at < len(x); at += len(row) {
-		linalg.Axpy(dst[at:][:len(row)], x[at:][:len(row)], row, sign*columns[at])
+	least := float32(sum / max(total, 1e-30))
+	for k := range variances {
+		variances[k] = max(variances[k], least)
 	}
+}
+
+// repeat fills dst with copies of a pattern.
+func repeat(dst, pattern []float32) {
+	for n := copy(dst, pattern); n < len(dst); n *= 2 {
+		copy(dst[n:], dst[:n])
+	}
+}
+
+// addProducts sets dst to x plus a multiple of the products of a slot and a number for each output.
+func (s *solver) addProducts(dst, x, slot []float32, outputs []float64, scale float32) {
+	products := s.scratch.Get(len(x))
+	defer s.scratch.Put(products)
+	repeat(products, linalg.Singles(outputs))
+	linalg.Multiply(products, products, slot)
+	linalg.Axpy(dst, x, products, scale)
 }
 
 // setInverse sets dst to the inverse of the diagonal.
 func (s *solver) setInverse(dst []float32, b block) {
 	strength := max(s.path.strength(), s.Damping)
-	if len(b.Factors) == 0 {
-		dst[0] = float32(strength + s.l2)
-		for n := 1; n < len(dst); n *= 2 {
-			copy(dst[n:], dst[:n])
-		}
-	} else {
-		for i := range dst {
-			dst[i] = float32(strength + float64(s.l2*b.factor(i)*b.factor(i)))
-		}
+	repeat(dst, []float32{float32(strength + s.l2)})
+	for i := 0; i < len(dst) && len(b.Factors) > 0; i++ {
+		dst[i] = float32(strength + float64(s.l2*b.factor(i)*b.factor(i)))
 	}
-	for i := b.penalized().hi - b.lo; i < len(dst); i++ {
-		dst[i] = float32(s.Damping)
-	}
-	_, variances := s.moments(b)
-	addOuter(dst, dst, variances, s.curvature, 1)
+	repeat(dst[b.penalized().hi-b.lo:], []float32{float32(s.Damping)})
+	s.addProducts(dst, dst, b.slot(slotVariance), s.curvature, 1)
 	if s.BoundSteps { // the Newton step of a rare column with a large residual would overshoot
 		const maxStep = 3
 		for i, gradient := range b.slot(slotGradient) {
@@ -88,7 +98,7 @@ func (s *solver) setInverse(dst []float32, b block) {
 
 // center sets dst to the gradient x in centered coordinates, given its bias elements.
 func (s *solver) center(dst, x []float32, b block, biases []float64) {
-	addOuter(dst, x, b.slot(slotMoments), biases, -1)
+	s.addProducts(dst, x, b.slot(slotMean), biases, -1)
 }
 
 // precondition centers the recursion's vector, and divides it by the diagonal.
@@ -132,10 +142,10 @@ func (s *solver) shareHead(entries []float64) {
 	shares, vector, change := entries[:n], entries[n:], entries[n*(1+s.Outputs):]
 	s.eachHeadColumn(func(i int, b block) {
 		s.lastChange(inverse, centered, b)
-		_, variances := s.moments(b)
+		variances := b.slot(slotVariance)
 		for k, x := range b.slot(slotWork) {
 			if root := math.Sqrt(float64(inverse[k])); root > 0 {
-				shares[i] += float64(variances[0]) * s.curvature[k] * float64(inverse[k]) / float64(s.Outputs)
+				shares[i] += float64(variances[k]) * s.curvature[k] * float64(inverse[k]) / float64(s.Outputs)
 				vector[k*n+i], change[k*n+i] = float64(x)/root, float64(centered[k])*root
 			}
 		}

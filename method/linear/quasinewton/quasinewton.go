@@ -11,12 +11,14 @@ package quasinewton
 
 import (
 	"fmt"
+	"math"
 
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/record"
 	"parley/ps"
+	"parley/trainer"
 )
 
 // The rounds of an epoch.
@@ -49,7 +51,7 @@ func New(j *job.Job) *Method {
 }
 
 // Slots implements ps.Method.
-func (m *Method) Slots() int { return slotMoments + m.momentSlots() + 2*m.History }
+func (m *Method) Slots() int { return slotHistory + 2*m.History }
 
 // Pulled is 1: the trial point.
 func (m *Method) Pulled() int { return 1 }
@@ -70,17 +72,6 @@ func (m *Method) NewState(spec ps.Spec) ps.State {
 	return ps.NewSparseState(spec, newSolver(m, spec.Span), m.AllKeys)
 }
 
-// momentSlots returns how many slots the two moments of each column take.
-func (m *Method) momentSlots() int { return 1 + 1/m.Outputs }
-
-// secondMoment returns the distance from a column's first moment, which is at its first key, to the second one.
-func (m *Method) secondMoment(keys int) int {
-	if m.Outputs == 1 {
-		return keys
-	}
-	return 1
-}
-
 // task is what the ranges ask of the next pass.
 type task struct {
 	over    bool
@@ -92,30 +83,48 @@ type task struct {
 func (t *task) fields() record.Fields { return record.Fields{&t.over, &t.fold, &t.stage, &t.refresh} }
 
 // pushed returns the floats per key in the contribution of a pass.
-func (m *Method) pushed(t task) int {
+func (t task) pushed() int {
 	if t.refresh {
-		return 1 + m.momentSlots()
+		return 3
 	}
 	return 1
 }
 
 // passSums are the scalars of a pass, which every range gets.
 type passSums struct {
-	loss, weight                     float64 // of the training rows
-	squaredGradients                 float64 // of their first output
-	validationLoss, validationWeight float64
-	clipped                          float64   // what validationLoss lacks: see pass.validate
-	biasGradient, biasCurvature      []float64 // for each output
-	trial                            [trialTerms]float64
+	loss, weight     float64 // of the training rows
+	squaredGradients float64 // of their first output
+	validationWeight float64
+	clipped          float64 // what the validation losses lack: see pass.validate
+	trial            [trialTerms]float64
+
+	// For each output. With several, the last two are sums over the rows of that class.
+	biasGradient, biasCurvature      []float64
+	trainedWeights, validationLosses []float64
 }
 
-func newPassSums(outputs int) *passSums {
-	return &passSums{biasGradient: make([]float64, outputs), biasCurvature: make([]float64, outputs)}
+func newPassSums(n int) *passSums {
+	return &passSums{biasGradient: make([]float64, n), biasCurvature: make([]float64, n),
+		trainedWeights: make([]float64, n), validationLosses: make([]float64, n)}
 }
 
 func (p *passSums) fields() record.Fields {
-	return record.Fields{&p.loss, &p.weight, &p.squaredGradients, &p.validationLoss, &p.validationWeight, &p.clipped,
-		p.biasGradient, p.biasCurvature, p.trial[:]}
+	return record.Fields{&p.loss, &p.weight, &p.squaredGradients, &p.validationWeight, &p.clipped, p.trial[:],
+		p.biasGradient, p.biasCurvature, p.trainedWeights, p.validationLosses}
+}
+
+// validationLoss returns the mean loss of the validation rows. Classes that the other folds lack count as 0, since their
+// biases fall without limit.
+func (p *passSums) validationLoss() (loss float64) {
+	for k, weight := range p.trainedWeights {
+		if weight > 0 {
+			loss += p.validationLosses[k]
+		}
+	}
+	if !(math.Abs(loss) < trainer.OverflowLoss) {
+		loss = trainer.OverflowLoss
+	}
+	return loss / max(p.validationWeight, math.SmallestNonzeroFloat32)
 }
 
 // share is what a range attaches for a round.

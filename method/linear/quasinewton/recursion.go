@@ -44,7 +44,7 @@ func (s *solver) kept() int { return min(s.recursion.pairs, s.History) }
 
 // pair returns s_i and y_i.
 func (s *solver) pair(b block, i int) (step, change []float32) {
-	slot := slotMoments + s.momentSlots() + 2*((s.recursion.pairs-i)%s.History)
+	slot := slotHistory + 2*((s.recursion.pairs-i)%s.History)
 	return b.slot(slot), b.slot(slot + 1)
 }
 
@@ -97,7 +97,7 @@ func (s *solver) firstLoop(totals []float64) {
 
 // sumSecondLoop has the products of the preconditioned vector with each y_i, and for each output with the column means.
 func (s *solver) sumSecondLoop(b block, terms []float64) {
-	work, means := b.slot(slotWork), b.slot(slotMoments)
+	work, means := b.slot(slotWork), b.slot(slotMean)
 	for i := range s.kept() {
 		_, change := s.pair(b, i)
 		terms[i] = linalg.DotSingles(work, change)
@@ -108,9 +108,9 @@ func (s *solver) sumSecondLoop(b block, terms []float64) {
 		return
 	}
 	for at := 0; at < len(work); at += len(shifts) {
-		mean := float64(means[at])
+		means := means[at:][:len(shifts)]
 		for k, x := range work[at:][:len(shifts)] {
-			shifts[k] += float64(mean * float64(x))
+			shifts[k] += float64(float64(means[k]) * float64(x))
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 const (
 	// A level has settled when a step changes the losses by less than this share of what the level has changed.
 	settledShare, maxLevelSteps = 0.25, 12
+	// A fit lags behind the path if two steps gain half of the penalty, and this share of the objective.
+	lagShare = 0.01
 	// A thorough search goes on until the loss has risen by steepRise of the null model's, since nearly collinear features
 	// may have a signal that only a much weaker penalty lets through.
 	steepRise = 0.25
@@ -23,8 +25,8 @@ const (
 // search continues the search for the L2 strength.
 func (p *path) search(pass *passSums) action {
 	loss, before := pass.loss/pass.weight, p.validation
-	p.validation = pass.validationLoss / max(pass.validationWeight, math.SmallestNonzeroFloat32)
-	if p.level > 0 && !p.stuck() && !p.underfits(pass) && !p.settled(p.validation-before) {
+	p.validation = pass.validationLoss()
+	if p.level > 0 && !p.stuck() && !p.underfits(pass) && !p.settled(pass, p.validation-before) {
 		return takeStep
 	}
 	p.losses[p.level] = p.validation
@@ -46,20 +48,25 @@ func (p *path) search(pass *passSums) action {
 	return p.endSearch(pass)
 }
 
+// penalty returns the part of the objective that the level adds.
+func (p *path) penalty(pass *passSums) float64 { return p.strength() / 2 * pass.trial[termDistance] }
+
 // underfits reports whether the level is clearly too strong: much of what the training rows have gained shows in the
 // validation rows too. The last step must not have been catching up with the path, or a slow fit would pass the best level.
 func (p *path) underfits(pass *passSums) bool {
 	const generalizes, onPath = 0.4, 0.6 // following the path gains up to 0.47 of the penalty for half a power of ten
-	penalty := p.strength() / 2 * pass.trial[termDistance]
 	return p.steps > 0 && p.validationBefore-p.validation >= generalizes*math.Abs(p.lossBefore-pass.loss/pass.weight) &&
-		(p.level <= p.Strong || p.decreases[0] <= onPath*penalty)
+		(p.level <= p.Strong || p.decreases[0] <= onPath*p.penalty(pass))
 }
 
 // settled reports whether the validation loss of the level is known well enough. change is that of the last step.
-func (p *path) settled(change float64) bool {
+func (p *path) settled(pass *passSums, change float64) bool {
 	gain := p.validationBefore - p.validation
 	bound := max(settledShare*math.Abs(gain), roughShare*p.scale(p.validation))
 	overfits := gain < 0 && change > 0 && p.decreases[0] < p.decreases[1]
+	if recent := p.decreases[0] + p.decreases[1]; !overfits && p.Deviance == 0 && recent > max(p.penalty(pass)/2, lagShare*p.objective) {
+		return p.steps >= 4*maxLevelSteps // the loss is that of an unfinished fit, and says nothing about the level
+	}
 	return p.steps >= maxLevelSteps || p.steps >= 2 && (overfits || max(p.decreases[0], math.Abs(change)) <= bound)
 }
 

@@ -62,7 +62,8 @@ func (s *solver) Progress(int64) optim.Progress { return s.shown }
 // task refreshes the preconditioner for new rows and after a rejected step, and otherwise at growing intervals.
 func (s *solver) task() task {
 	t := s.path.task
-	stale := s.backtracks > 0 && s.age > 0 || s.age >= min(8, 2+s.path.passes/3)
+	volatile := s.backtracks > 0 || s.Outputs > 1 && s.BoundSteps // a few rows can have all the curvature of a class
+	stale := volatile && s.age > 0 || s.age >= min(8, 2+s.path.passes/3)
 	t.refresh = s.stepLength == 0 || stale && s.Dispersion != 0 // the squared loss has a constant curvature
 	return t
 }
@@ -89,7 +90,7 @@ func (s *solver) Sums(round param.Round) ps.SumLayout {
 		terms, entries := s.relayed(round)
 		return ps.SumLayout{Scalars: terms + entries}
 	}
-	layout := ps.SumLayout{PerKey: s.pushed(s.task()), Scalars: newPassSums(s.Outputs).fields().Len()}
+	layout := ps.SumLayout{PerKey: s.task().pushed(), Scalars: newPassSums(s.Outputs).fields().Len()}
 	if s.head != nil && s.task().refresh {
 		layout.Scalars += len(s.head.gram)
 	}
