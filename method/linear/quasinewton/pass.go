@@ -61,11 +61,7 @@ func (p *pass) add(rows *batch.CSR) {
 			p.biasCurvature[k] += hessians[k]
 		}
 		index, values, _ := rows.Known(i, columns)
-		if outputs == 1 {
-			linalg.ScatterAxpy(p.sums, index, values, gradient[0])
-		} else {
-			linalg.ScatterRows(p.sums, index, values, gradient)
-		}
+		scatter(p.sums, index, values, gradient)
 	}
 	if p.task.refresh {
 		p.measure(rows, trained, columns)
@@ -150,10 +146,12 @@ func (p *pass) setMargins(rows *batch.CSR, columns int) {
 // curvature, since a few may have most of it.
 func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
 	m := p.method
+	first, second := p.sums[len(p.weights):], p.sums[2*len(p.weights):]
 	mean := meanOf(p.hessians[:len(trained)*m.Outputs])
 	for at, i := range trained {
 		index, values, _ := rows.Known(i, columns)
 		hessians := p.hessians[at*m.Outputs:][:m.Outputs]
+		scatter(first, index, values, hessians)
 		if m.LogLink || m.Outputs > 1 { // a row with extreme values must damp the steps before its loss explodes
 			const extremeSquares = 3000
 			least := mean * (linalg.SumSquares(values) - float64(len(values))) / extremeSquares
@@ -161,7 +159,9 @@ func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
 				hessians[k] = max(hessians[k], least)
 			}
 		}
-		p.addMoments(index, values, hessians)
+		p.squares = resized(p.squares, len(values))
+		linalg.Multiply(p.squares, values, values)
+		scatter(second, index, p.squares, hessians)
 		if len(m.Head) == 0 {
 			continue
 		}
@@ -173,18 +173,13 @@ func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
 	}
 }
 
-// addMoments adds a row's values and their squares, times the curvature of each output.
-func (p *pass) addMoments(index []uint32, values []float32, hessians []float64) {
-	first, second := p.sums[len(p.weights):], p.sums[2*len(p.weights):]
-	if len(hessians) == 1 {
-		linalg.ScatterAxpy(first, index, values, hessians[0])
-		linalg.ScatterSquares(second, index, values, hessians[0])
-		return
+// scatter adds a row's values, times a factor for each output.
+func scatter(sums []float64, index []uint32, values []float32, factors []float64) {
+	if len(factors) == 1 {
+		linalg.ScatterAxpy(sums, index, values, factors[0])
+	} else {
+		linalg.ScatterRows(sums, index, values, factors)
 	}
-	p.squares = resized(p.squares, len(values))
-	linalg.Multiply(p.squares, values, values)
-	linalg.ScatterRows(first, index, values, hessians)
-	linalg.ScatterRows(second, index, p.squares, hessians)
 }
 
 // complete ends the sums after the last shard.

@@ -34,29 +34,12 @@ func (s *solver) refresh(sums, gram []float32) {
 		for i, mean := range means {
 			variances[i] = max(0, variances[i]-float32((1-leastVariance)*mean*mean))
 		}
-		for at := 0; s.Outputs > 1 && at < len(means); at += s.Outputs {
-			s.pool(variances[at:][:s.Outputs])
-		}
 	})
 	if b, has := s.biases(); has {
 		repeat(b.slot(slotVariance), []float32{1})
 		s.head.setGram(gram)
 	}
 	s.age = 0
-}
-
-// pool raises a column's variance in each class to their weighted mean. Rows that a class is sure about have no
-// curvature, until a step along the column changes that.
-func (s *solver) pool(variances []float32) {
-	var sum, total float64
-	for k, curvature := range s.curvature {
-		sum += float64(curvature * float64(variances[k]))
-		total += curvature
-	}
-	least := float32(sum / max(total, 1e-30))
-	for k := range variances {
-		variances[k] = max(variances[k], least)
-	}
 }
 
 // repeat fills dst with copies of a pattern.

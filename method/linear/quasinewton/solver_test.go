@@ -174,6 +174,21 @@ func TestConvergesInFewPasses(t *testing.T) {
 	}
 }
 
+func TestConvergesWithExtremeValuesAndRareClasses(t *testing.T) {
+	for _, kind := range []string{"softmax", "poisson"} {
+		rows := generate(4000, 3, 0.7)
+		for i := range 12 {
+			rows.Labels[i] = float32(3 + i/2)
+			rows.Values[int(rows.Offsets[20+i])+i] = 300
+		}
+		f := newFit(t, rows, "model.kind="+kind, "model.l2=1e-3")
+		weights, passes := f.run()
+		if gap := f.suboptimality(weights, 1e-3); !(gap < 0.01) {
+			t.Errorf("%s: %d passes leave up to %.2g of the objective", kind, passes, gap)
+		}
+	}
+}
+
 func TestSearchFindsThePriorOfTheWeights(t *testing.T) {
 	const n = 64_000
 	for _, deviation := range []float64{0, 0.25, 1.5} {
