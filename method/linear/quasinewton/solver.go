@@ -154,7 +154,7 @@ func (s *solver) sumTrial(b block, terms []float64) {
 	b = b.penalized()
 	if !s.Prior && s.l1 == 0 && len(b.Factors) == 0 {
 		terms[termDistance] = linalg.SumSquares(b.slot(slotTrial))
-		terms[termPenalty] = s.l2 / 2 * terms[termDistance]
+		terms[termPenalty] = float64(s.l2 / 2 * terms[termDistance])
 		return
 	}
 	point, prior := b.slot(slotPoint), b.slot(slotPrior)
