@@ -172,7 +172,7 @@ func TestServerKilled(t *testing.T) {
 func TestStopped(t *testing.T) {
 	path := dataset(t, 1500)
 	c := startCluster(t, rpc.NewInProcess(), all, "trainer")
-	o, _ := c.follow(jobOf(t, path, long), func() { c.stopAll() })
+	o, _ := c.follow(jobOf(t, path, "run.epochs=10000"), func() { c.stopAll() })
 	if !o.GetStopped() || !strings.Contains(o.GetFault().GetMessage(), "enough") {
 		t.Errorf("outcome %v", o)
 	}
