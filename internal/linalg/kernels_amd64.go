@@ -72,7 +72,7 @@ func axpyAVX2(dst *float32, y *float32, x *float32, n int, c *[1]float32)
 //go:noescape
 func invertAVX2(x *float32, n int)
 
-// dotSinglesAVX2 sets lanes to the 8 partial sums of DotSingles. The products are exact, so they may be fused.
+// dotSinglesAVX2 sets lanes to the 8 partial sums of DotSingles.
 //
 //go:noescape
 func dotSinglesAVX2(x *float32, y *float32, n int, lanes *[8]float64)

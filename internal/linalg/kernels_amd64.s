@@ -482,7 +482,7 @@ loop:
 	RET
 
 // func dotSinglesAVX2(x *float32, y *float32, n int, lanes *[8]float64)
-// Requires: AVX, AVX2, FMA3
+// Requires: AVX, AVX2
 TEXT ·dotSinglesAVX2(SB), NOSPLIT, $0-32
 	MOVQ         n+16(FP), CX
 	MOVQ         x+0(FP), DX
@@ -497,17 +497,19 @@ TEXT ·dotSinglesAVX2(SB), NOSPLIT, $0-32
 	XORQ         AX, AX
 
 loop:
-	VCVTPS2PD   (DX)(AX*4), Y2
-	VCVTPS2PD   (BX)(AX*4), Y3
-	VFMADD231PD Y2, Y3, Y0
-	VCVTPS2PD   16(DX)(AX*4), Y2
-	VCVTPS2PD   16(BX)(AX*4), Y3
-	VFMADD231PD Y2, Y3, Y1
-	ADDQ        $0x08, AX
-	CMPQ        AX, CX
-	JLT         loop
-	VMOVUPD     Y0, (SI)
-	VMOVUPD     Y1, 32(SI)
+	VCVTPS2PD (DX)(AX*4), Y2
+	VCVTPS2PD (BX)(AX*4), Y3
+	VMULPD    Y2, Y3, Y2
+	VADDPD    Y2, Y0, Y0
+	VCVTPS2PD 16(DX)(AX*4), Y2
+	VCVTPS2PD 16(BX)(AX*4), Y3
+	VMULPD    Y2, Y3, Y2
+	VADDPD    Y2, Y1, Y1
+	ADDQ      $0x08, AX
+	CMPQ      AX, CX
+	JLT       loop
+	VMOVUPD   Y0, (SI)
+	VMOVUPD   Y1, 32(SI)
 	VZEROUPPER
 	RET
 

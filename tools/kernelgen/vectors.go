@@ -159,7 +159,7 @@ func invert(ctx *build.Context) {
 
 func dotSingles(ctx *build.Context) {
 	k := begin(ctx, "dotSinglesAVX2", "func(x, y *float32, n int, lanes *[8]float64)",
-		"dotSinglesAVX2 sets lanes to the 8 partial sums of DotSingles. The products are exact, so they may be fused.")
+		"dotSinglesAVX2 sets lanes to the 8 partial sums of DotSingles.")
 	x, y, lanes := k.pointer("x"), k.pointer("y"), k.pointer("lanes")
 	sums := []reg.VecVirtual{k.all(0), k.all(0)}
 	k.loop(8, func() {
@@ -167,7 +167,8 @@ func dotSingles(ctx *build.Context) {
 			a, b := k.YMM(), k.YMM()
 			k.VCVTPS2PD(k.at(x, 4).Offset(16*half), a)
 			k.VCVTPS2PD(k.at(y, 4).Offset(16*half), b)
-			k.VFMADD231PD(a, b, sum)
+			k.VMULPD(a, b, a)
+			k.VADDPD(a, sum, sum)
 		}
 	}, func() {
 		k.VMOVUPD(sums[0], operand.Mem{Base: lanes})
