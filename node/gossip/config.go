@@ -34,8 +34,6 @@ type Config struct {
 	// node. The default is BindAddr or, if that means all interfaces, the first
 	// private address of this machine.
 	AdvertiseAddr string
-	// AdvertisePort is the port of AdvertiseAddr; the default is the bound port.
-	AdvertisePort int
 
 	// Meta is the node's metadata; Cluster.SetMeta changes it.
 	Meta Meta
@@ -49,10 +47,6 @@ type Config struct {
 	// seed. Default 5 s.
 	RejoinEvery time.Duration
 
-	// OnEvent is called with every change of membership, in order, from one
-	// goroutine of Run. It may block; events then wait. The first event is the
-	// node's own Joined. nil ignores them.
-	OnEvent func(Event)
 	// Logger also receives memberlist's log. The default discards.
 	Logger *slog.Logger
 }
@@ -64,9 +58,6 @@ func (c *Config) setDefaults() {
 	c.RejoinEvery = cmp.Or(c.RejoinEvery, 5*time.Second)
 	if c.Seeds == nil {
 		c.Seeds = func(context.Context) []string { return nil }
-	}
-	if c.OnEvent == nil {
-		c.OnEvent = func(Event) {}
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -82,10 +73,8 @@ func (c *Config) validate() error {
 	if len(c.Label) > memberlist.LabelMaxSize {
 		faults = append(faults, fmt.Errorf("the cluster label has %d bytes; the maximum is %d", len(c.Label), memberlist.LabelMaxSize))
 	}
-	for _, p := range []int{c.BindPort, c.AdvertisePort} {
-		if p < 0 || p > 65535 {
-			faults = append(faults, fmt.Errorf("invalid port %d", p))
-		}
+	if c.BindPort < 0 || c.BindPort > 65535 {
+		faults = append(faults, fmt.Errorf("invalid port %d", c.BindPort))
 	}
 	for _, k := range c.Keys {
 		if len(k) != keyBytes {

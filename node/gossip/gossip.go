@@ -1,5 +1,5 @@
 // Package gossip provides cluster membership and failure detection. Its main type is Cluster. Given a node
-// name, a cluster label, addresses and seed nodes, it yields the live Members and an ordered stream of Events.
+// name, a cluster label, addresses and seed nodes, it yields the live Members.
 // Package node creates one Cluster per agent. Only this package imports memberlist.
 //
 // Membership is only a hint: detecting a failure takes seconds, and in a network partition each side continues
@@ -87,7 +87,7 @@ func New(cfg Config) (*Cluster, error) {
 func (c *Cluster) Addr() string { return c.transport.advertised() }
 
 // Members returns the live members, this node included while it runs, sorted by
-// name. Their events have been delivered or are on the way. Callers must not change them.
+// name. Callers must not change them.
 func (c *Cluster) Members() []Member { return c.members.list() }
 
 // Settled reports whether the seeds have been contacted. Until then, the absence of other members means nothing.
@@ -104,7 +104,6 @@ func (c *Cluster) Run(ctx context.Context) error {
 	defer cancel()
 	var wg sync.WaitGroup
 	joining := make(chan struct{})
-	wg.Go(func() { c.members.deliver(c.cfg.OnEvent) })
 	wg.Go(func() { defer close(joining); c.rejoin(ctx, list) })
 	select {
 	case <-ctx.Done():
@@ -139,7 +138,7 @@ func (c *Cluster) start() (*memberlist.Memberlist, error) {
 		c.transport.closeAll()
 		return nil, fmt.Errorf("gossip: start gossip: %w", err)
 	}
-	c.transport.run() // only now, so that this node's own Joined comes first
+	c.transport.run() // only now, so that this node is the first of its members
 	c.setList(list)
 	return list, nil
 }

@@ -19,15 +19,11 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// testNode is a running member and what it has seen.
+// testNode is a running member.
 type testNode struct {
 	*Cluster
 	cancel context.CancelFunc
 	done   chan error
-
-	mu     sync.Mutex
-	events []Event
-	change chan struct{} // closed and replaced at each event
 }
 
 type option func(*Config)
@@ -38,9 +34,9 @@ func seeds(addrs ...string) option {
 
 func launch(t *testing.T, name string, opts ...option) *testNode {
 	t.Helper()
-	n := &testNode{done: make(chan error, 1), change: make(chan struct{})}
+	n := &testNode{done: make(chan error, 1)}
 	cfg := Config{
-		Name: name, Label: "test", RejoinEvery: 200 * time.Millisecond, OnEvent: n.note,
+		Name: name, Label: "test", RejoinEvery: 200 * time.Millisecond,
 		Meta: Meta{Roles: []string{"ps", "trainer"}, Bind: "127.0.0.1:1", Started: time.Now().UnixNano()},
 	}
 	for _, o := range opts {
@@ -57,14 +53,6 @@ func launch(t *testing.T, name string, opts ...option) *testNode {
 	return n
 }
 
-func (n *testNode) note(e Event) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.events = append(n.events, e)
-	close(n.change)
-	n.change = make(chan struct{})
-}
-
 // wait returns Run's error; it may be called again.
 func (n *testNode) wait(t *testing.T) error {
 	t.Helper()
@@ -78,30 +66,27 @@ func (n *testNode) wait(t *testing.T) error {
 	}
 }
 
-// until waits for a condition on the events and says how long it took.
-func (n *testNode) until(t *testing.T, what string, limit time.Duration, ok func([]Event) bool) time.Duration {
+// until waits for a condition and says how long it took.
+func (n *testNode) until(t *testing.T, what string, limit time.Duration, ok func() bool) time.Duration {
 	t.Helper()
-	start, deadline := time.Now(), time.After(limit)
-	for {
-		n.mu.Lock()
-		met, change := ok(n.events), n.change
-		n.mu.Unlock()
-		if met {
-			return time.Since(start)
+	start := time.Now()
+	for !ok() {
+		if time.Since(start) > limit {
+			t.Fatalf("not within %v: %s; members %v", limit, what, n.Members())
 		}
-		select {
-		case <-change:
-		case <-deadline:
-			t.Fatalf("not within %v: %s; events %v", limit, what, n.events)
-		}
+		time.Sleep(5 * time.Millisecond) // memberlist runs on real sockets and the wall clock
 	}
+	return time.Since(start)
 }
 
-func (n *testNode) untilSees(t *testing.T, k EventKind, name string) time.Duration {
+func (n *testNode) untilJoined(t *testing.T, name string) {
 	t.Helper()
-	return n.until(t, fmt.Sprintf("%v %s", k, name), 8*time.Second, func(es []Event) bool {
-		return slices.ContainsFunc(es, func(e Event) bool { return e.Kind == k && e.Member.Name == name })
-	})
+	n.until(t, name+" joined", 8*time.Second, func() bool { return slices.Contains(names(n.Cluster), name) })
+}
+
+func (n *testNode) untilLeft(t *testing.T, name string) {
+	t.Helper()
+	n.until(t, name+" left", 8*time.Second, func() bool { return !slices.Contains(names(n.Cluster), name) })
 }
 
 func names(c *Cluster) []string {
@@ -121,7 +106,7 @@ func five(t *testing.T, opts ...option) []*testNode {
 	}
 	for _, n := range ns {
 		for _, m := range ns {
-			n.untilSees(t, Joined, m.cfg.Name)
+			n.untilJoined(t, m.cfg.Name)
 		}
 	}
 	return ns
@@ -141,11 +126,6 @@ func TestFiveJoin(t *testing.T) {
 		if ms[3].Gossip != ns[3].Addr() {
 			t.Errorf("d gossips at %s, is said to at %s", ns[3].Addr(), ms[3].Gossip)
 		}
-		n.mu.Lock()
-		if first := n.events[0]; first.Kind != Joined || first.Member.Name != n.cfg.Name {
-			t.Errorf("first event is %v, not the own joined", first)
-		}
-		n.mu.Unlock()
 	}
 }
 
@@ -161,7 +141,7 @@ func TestDeathIsSeenByAll(t *testing.T) {
 		t.Errorf("Run of a killed member returned %v", err)
 	}
 	for _, i := range []int{0, 1, 3, 4} {
-		ns[i].untilSees(t, Left, "c")
+		ns[i].untilLeft(t, "c")
 	}
 	took := time.Since(died)
 	t.Logf("death known by all after %v", took)
@@ -186,7 +166,7 @@ func TestLeave(t *testing.T) {
 		t.Errorf("leaving took %v", took)
 	}
 	for _, n := range ns[1:] {
-		n.untilSees(t, Left, "a")
+		n.untilLeft(t, "a")
 	}
 	t.Logf("goodbye known by all after %v", time.Since(left))
 	if text := log.text(); strings.Contains(text, "Marking a as failed") {
@@ -210,7 +190,7 @@ func TestRestart(t *testing.T) {
 				t.Parallel()
 				a := launch(t, "a")
 				b := launch(t, "b", seeds(a.Addr()))
-				a.untilSees(t, Joined, "b")
+				a.untilJoined(t, "b")
 				stop(b, death)
 				_ = b.wait(t)
 				port := 0
@@ -219,13 +199,11 @@ func TestRestart(t *testing.T) {
 				}
 				again := launch(t, "b", seeds(a.Addr()), func(c *Config) { c.BindPort = port })
 				want := again.cfg.Meta.Started
-				took := a.until(t, "b back", 15*time.Second, func(es []Event) bool {
-					last := es[len(es)-1]
-					return last.Kind == Joined && last.Member.Started == want
+				took := a.until(t, "b back", 15*time.Second, func() bool {
+					return slices.ContainsFunc(a.Members(), func(m Member) bool { return m.Started == want })
 				})
 				t.Logf("back after %v", took)
-				again.untilSees(t, Joined, "a")
-				checkAlternate(t, a, "b")
+				again.untilJoined(t, "a")
 			})
 		}
 	}
@@ -236,23 +214,6 @@ func stop(n *testNode, death bool) {
 		n.Kill()
 	} else {
 		n.cancel()
-	}
-}
-
-// checkAlternate checks that a name's events are Joined, Left, Joined, …
-func checkAlternate(t *testing.T, n *testNode, name string) {
-	t.Helper()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	in := false
-	for _, e := range n.events {
-		if e.Member.Name != name || e.Kind == Updated {
-			continue
-		}
-		if in == (e.Kind == Joined) {
-			t.Errorf("out of order: %v", n.events)
-		}
-		in = e.Kind == Joined
 	}
 }
 
@@ -273,7 +234,7 @@ func TestHeal(t *testing.T) {
 	b := launch(t, "b", seeds(addr), func(c *Config) { c.Logger = log.logger() })
 	log.until(t, "no seed node responds")
 	launch(t, "a", func(c *Config) { c.BindPort = port })
-	b.untilSees(t, Joined, "a")
+	b.untilJoined(t, "a")
 }
 
 func TestOtherLabelNeverJoins(t *testing.T) {
@@ -281,11 +242,11 @@ func TestOtherLabelNeverJoins(t *testing.T) {
 	var log logLines
 	a := launch(t, "a", func(c *Config) { c.Logger = log.logger() })
 	b := launch(t, "b", seeds(a.Addr()), func(c *Config) { c.Label, c.RejoinEvery = "other", 20*time.Millisecond })
-	b.untilSees(t, Joined, "b")
+	b.untilJoined(t, "b")
 	log.until(t, "another cluster")
 	// Some twenty more attempts, and a member that does join meanwhile.
 	c := launch(t, "c", seeds(a.Addr()))
-	c.untilSees(t, Joined, "a")
+	c.untilJoined(t, "a")
 	time.Sleep(400 * time.Millisecond)
 	if diff := cmp.Diff([]string{"a", "c"}, names(a.Cluster)); diff != "" {
 		t.Error(diff)
@@ -310,7 +271,7 @@ func TestKey(t *testing.T) {
 	other := launch(t, "other", seeds(a.Addr()), key(2))
 	none := launch(t, "none", seeds(a.Addr()), func(c *Config) { c.RejoinEvery = 20 * time.Millisecond })
 	b := launch(t, "b", seeds(a.Addr()), key(1))
-	b.untilSees(t, Joined, "a")
+	b.untilJoined(t, "a")
 	time.Sleep(400 * time.Millisecond) // some twenty more attempts
 	for n, want := range map[*testNode][]string{a: {"a", "b"}, b: {"a", "b"}, other: {"other"}, none: {"none"}} {
 		if diff := cmp.Diff(want, names(n.Cluster)); diff != "" {
@@ -327,7 +288,7 @@ func TestKey(t *testing.T) {
 		}
 	}
 	c := launch(t, "c", seeds(a.Addr()), key(3))
-	c.untilSees(t, Joined, "a")
+	c.untilJoined(t, "a")
 	if _, err := New(Config{Name: "a", Keys: [][]byte{[]byte("short")}}); err == nil || !strings.Contains(err.Error(), "5 bytes") {
 		t.Errorf("a short key: %v", err)
 	}
@@ -337,7 +298,7 @@ func TestSetMeta(t *testing.T) {
 	t.Parallel()
 	a := launch(t, "a")
 	b := launch(t, "b", seeds(a.Addr()))
-	a.untilSees(t, Joined, "b")
+	a.untilJoined(t, "b")
 	m := b.cfg.Meta
 	m.Roles = []string{"trainer"}
 	for range 4 {
@@ -345,7 +306,7 @@ func TestSetMeta(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	a.untilSees(t, Updated, "b")
+	a.until(t, "b updated", 8*time.Second, func() bool { return slices.Equal(a.Members()[1].Roles, m.Roles) })
 	if diff := cmp.Diff(m, a.Members()[1].Meta); diff != "" {
 		t.Error(diff)
 	}

@@ -58,8 +58,8 @@ func TestWithoutKey(t *testing.T) {
 	keys := func(c *Config) { c.Keys = [][]byte{bytes.Repeat([]byte{1}, keyBytes)} }
 	a := launch(t, "a", keys)
 	b := launch(t, "b", seeds(a.Addr()), keys)
-	b.untilSees(t, Joined, "a")
-	a.untilSees(t, Joined, "b")
+	b.untilJoined(t, "a")
+	a.untilJoined(t, "b")
 	open := launch(t, "a")
 
 	ping := pack(0, "SeqNo", 7, "Node", "a")
@@ -87,5 +87,5 @@ func TestWithoutKey(t *testing.T) {
 		t.Error("a ping is not answered without keys: the messages of this test do nothing anywhere")
 	}
 	send(t, open.Addr(), alive)
-	open.untilSees(t, Joined, "ghost")
+	open.untilJoined(t, "ghost")
 }

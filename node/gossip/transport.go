@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -224,7 +223,6 @@ func (c *trackedConn) Close() error {
 // advertise finds the address under which the others reach this node, which is
 // bound to ip and port.
 func advertise(cfg *Config, ip netip.Addr, port int) (netip.AddrPort, error) {
-	port = cmp.Or(cfg.AdvertisePort, port)
 	var err error
 	switch {
 	case cfg.AdvertiseAddr != "":
