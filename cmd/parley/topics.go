@@ -46,11 +46,15 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 	return c
 }
 
+type topicsFlags struct {
+	asJSON bool
+	top    int
+	page   string
+	corpus predictRows
+}
+
 func topicsCommand() *cobra.Command {
-	var asJSON bool
-	var top int
-	var page string
-	corpus := predictRows{}
+	var f topicsFlags
 	c := &cobra.Command{
 		Use:   "topics MODEL",
 		Short: "List the topics of a model with their top terms",
@@ -72,52 +76,54 @@ cannot be read.`,
 		Args:              exactArgs("MODEL"),
 		ValidArgsFunction: completeArgs(directories),
 	}
-	c.Flags().IntVar(&top, "top", 10, "number of terms for each topic")
-	c.Flags().BoolVar(&asJSON, "json", false, "print a JSON array with an object for each topic")
-	c.Flags().StringVar(&corpus.Path, "corpus", "", "documents on which to measure topic coherence, and from which --html takes examples")
-	c.Flags().StringVar(&page, "html", "", "also write an interactive topic browser to this file")
-	rowFlags(c, &corpus)
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if top < 1 {
-			return usageErrorf("--top must be at least 1")
-		}
-		corpus.HasColumns = c.Flags().Changed("columns")
-		m, done, err := openModel(c.Context(), args[0])
-		if err != nil {
-			return err
-		}
-		defer done()
-		if err := explain.RequireTopics(m); err != nil {
-			return err
-		}
-		topics, err := explain.Topics(m, top)
-		if err != nil {
-			return err
-		}
-		analyze := func() error {
-			if page != "" {
-				return writeTopicPage(c.Context(), page, m, topics, corpus)
-			}
-			return measureCoherence(c.Context(), m, topics, corpus, func(*batch.CSR) {})
-		}
-		if corpus.Path != "" {
-			err = withInput(c, &corpus.Path, &corpus.store, analyze)
-		} else if page != "" {
-			err = analyze()
-		}
-		if err != nil {
-			return err
-		}
-		if asJSON {
-			return printJSON(os.Stdout, topics)
-		}
-		if width := terminalWidth(); width > 0 {
-			showTopics(os.Stdout, width, topics, corpus.Path != "")
-			return nil
-		}
-		return printTopics(os.Stdout, topics, corpus.Path != "")
-	}
+	c.Flags().IntVar(&f.top, "top", 10, "number of terms for each topic")
+	c.Flags().BoolVar(&f.asJSON, "json", false, "print a JSON array with an object for each topic")
+	c.Flags().StringVar(&f.corpus.Path, "corpus", "", "documents on which to measure topic coherence, and from which --html takes examples")
+	c.Flags().StringVar(&f.page, "html", "", "also write an interactive topic browser to this file")
+	rowFlags(c, &f.corpus)
+	c.RunE = func(c *cobra.Command, args []string) error { return f.run(c, args[0]) }
 	return c
+}
+
+func (f *topicsFlags) run(c *cobra.Command, path string) error {
+	if f.top < 1 {
+		return usageErrorf("--top must be at least 1")
+	}
+	f.corpus.HasColumns = c.Flags().Changed("columns")
+	m, done, err := openModel(c.Context(), path)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := explain.RequireTopics(m); err != nil {
+		return err
+	}
+	topics, err := explain.Topics(m, f.top)
+	if err != nil {
+		return err
+	}
+	analyze := func() error {
+		if f.page != "" {
+			return writeTopicPage(c.Context(), f.page, m, topics, f.corpus)
+		}
+		return measureCoherence(c.Context(), m, topics, f.corpus, func(*batch.CSR) {})
+	}
+	if f.corpus.Path != "" {
+		err = withInput(c, &f.corpus.Path, &f.corpus.store, analyze)
+	} else if f.page != "" {
+		err = analyze()
+	}
+	if err != nil {
+		return err
+	}
+	if f.asJSON {
+		return printJSON(os.Stdout, topics)
+	}
+	if width := terminalWidth(); width > 0 {
+		showTopics(os.Stdout, width, topics, f.corpus.Path != "")
+		return nil
+	}
+	return printTopics(os.Stdout, topics, f.corpus.Path != "")
 }
 
 // measureCoherence sets the coherence of the topics, and passes each shard of the corpus to visit.
