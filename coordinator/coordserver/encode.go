@@ -44,17 +44,6 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		if p := r.machine.Plan(); o.Probe.Find && p != nil {
 			fill = func() { p.Hash() } // the machine compares it with those of the checkpoints, under the lock
 		}
-	case o.Route != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Route{Route: &parleyv1.Route{Job: id, Ranges: o.Route.Servers, Floor: uint64(o.Route.Floor)}}
-	case o.Yield != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Yield{Yield: &parleyv1.Yield{Job: id, Spec: spec(), Range: uint32(o.Yield.Range), To: o.Yield.To}}
-	case o.Copy != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Copy{Copy: &parleyv1.CopyOrder{Job: id, Spec: spec(),
-			Range: uint32(o.Copy.Range), Ranges: uint32(len(r.machine.Plan().Ranges)), To: o.Copy.To,
-			View: uint32(o.Copy.View), Whole: o.Copy.Whole, Forget: o.Copy.Forget}}
-	case o.Promote != nil:
-		p := &parleyv1.Promote{Job: id, Copies: numbers[uint32](o.Promote.Copies), Terms: numbers[uint64](o.Promote.Terms)}
-		m.Body = &parleyv1.CoordinatorMessage_Promote{Promote: p}
 	case o.Snapshot != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{Job: id,
 			Name: nameOf(o.Snapshot.Checkpoint), Ranges: numbers[uint32](o.Ranges), Last: o.Snapshot.Last}}
@@ -62,16 +51,6 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		c := &parleyv1.Commit{Job: id, Name: nameOf(o.Commit.Checkpoint), Keep: uint32(r.job.Run.Checkpoint.Keep)}
 		manifest := r.checkpoint(o.Commit)
 		m.Body, fill = &parleyv1.CoordinatorMessage_Commit{Commit: c}, func() { c.Manifest = manifest() }
-	case o.Fence != nil:
-		f := &parleyv1.FenceOrder{Job: id, Ranges: numbers[uint32](o.Ranges)}
-		for _, x := range o.Fence {
-			f.Fences = append(f.Fences, &parleyv1.Fence{Worker: uint32(x.Worker), Term: uint64(x.Term)})
-		}
-		m.Body = &parleyv1.CoordinatorMessage_Fence{Fence: f}
-	case o.Assign != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Assign{Assign: &parleyv1.Assign{Job: id, Workers: mapped(o.Assign, encodeAssignment)}}
-	case o.Release != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Release{Release: &parleyv1.Release{Job: id, Workers: mapped(o.Release, encodeAssignment)}}
 	case o.Evaluate != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{Job: id, Units: mapped(o.Evaluate, encodeUnit)}}
 	case o.Poll:
@@ -84,8 +63,38 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		m.Body, fill = &parleyv1.CoordinatorMessage_Stream{Stream: s}, r.streamOrder(s, o.Stream)
 	case o.End != nil:
 		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{Job: id, Reason: o.End.Reason, Again: o.End.Again, DonePlan: o.End.DonePlan}}
+	default:
+		r.encodePlacement(m, o)
 	}
 	return m, fill
+}
+
+// encodePlacement is encode for the orders that move ranges and workers. They leave nothing to fill.
+func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinator.Order) {
+	id, spec := string(r.id), r.machine.Job().Canonical
+	switch {
+	case o.Route != nil:
+		m.Body = &parleyv1.CoordinatorMessage_Route{Route: &parleyv1.Route{Job: id, Ranges: o.Route.Servers, Floor: uint64(o.Route.Floor)}}
+	case o.Yield != nil:
+		m.Body = &parleyv1.CoordinatorMessage_Yield{Yield: &parleyv1.Yield{Job: id, Spec: spec(), Range: uint32(o.Yield.Range), To: o.Yield.To}}
+	case o.Copy != nil:
+		m.Body = &parleyv1.CoordinatorMessage_Copy{Copy: &parleyv1.CopyOrder{Job: id, Spec: spec(),
+			Range: uint32(o.Copy.Range), Ranges: uint32(len(r.machine.Plan().Ranges)), To: o.Copy.To,
+			View: uint32(o.Copy.View), Whole: o.Copy.Whole, Forget: o.Copy.Forget}}
+	case o.Promote != nil:
+		p := &parleyv1.Promote{Job: id, Copies: numbers[uint32](o.Promote.Copies), Terms: numbers[uint64](o.Promote.Terms)}
+		m.Body = &parleyv1.CoordinatorMessage_Promote{Promote: p}
+	case o.Fence != nil:
+		f := &parleyv1.FenceOrder{Job: id, Ranges: numbers[uint32](o.Ranges)}
+		for _, x := range o.Fence {
+			f.Fences = append(f.Fences, &parleyv1.Fence{Worker: uint32(x.Worker), Term: uint64(x.Term)})
+		}
+		m.Body = &parleyv1.CoordinatorMessage_Fence{Fence: f}
+	case o.Assign != nil:
+		m.Body = &parleyv1.CoordinatorMessage_Assign{Assign: &parleyv1.Assign{Job: id, Workers: mapped(o.Assign, encodeAssignment)}}
+	case o.Release != nil:
+		m.Body = &parleyv1.CoordinatorMessage_Release{Release: &parleyv1.Release{Job: id, Workers: mapped(o.Release, encodeAssignment)}}
+	}
 }
 
 // save sets the fields of an order to write the model. fill is as for encode.
