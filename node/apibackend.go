@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"parley/internal/clock"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/protocol"
@@ -80,12 +81,7 @@ func (r *apiBackend) waitForRetry(ctx context.Context, err error) bool {
 	if !r.canFailOver(err) {
 		return false
 	}
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(leaderPollInterval):
-		return true
-	}
+	return clock.Sleep(ctx, leaderPollInterval)
 }
 
 // callOnce cancels the call if the leader changes, since the old one may be stopped or partitioned.
@@ -309,10 +305,7 @@ func nextUpdate(ctx context.Context, c parleyv1.JobsClient, stream parleyv1.Jobs
 	if last.GetOutcome() == nil {
 		return stream.Recv()
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(watchIntervalMillis * time.Millisecond):
-	}
+	clock.Sleep(ctx, watchIntervalMillis*time.Millisecond)
 	reply, err := c.Status(ctx, &parleyv1.StatusRequest{Job: last.GetStatus().GetJob()})
 	if err != nil {
 		return nil, err

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"net"
 	"time"
+
+	"parley/internal/clock"
 )
 
 const (
@@ -32,10 +34,8 @@ func AwaitName(ctx context.Context, host string, lookup HostResolver, logger *sl
 			told = true
 			logger.Warn("waiting for the advertised host name to resolve", "name", host, "at_most", ownNameTimeout, "error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, ownNameInterval) {
 			return
-		case <-time.After(ownNameInterval):
 		}
 	}
 }

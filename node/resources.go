@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"time"
 
+	"parley/internal/clock"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -23,10 +24,8 @@ func (n *Node) measureResources(ctx context.Context) {
 	device := interfaceOf(n.listener.Addr())
 	before, at := measureUsage(device), time.Now()
 	for wait := resourceInterval / 8; ; wait = resourceInterval {
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, wait) {
 			return
-		case <-time.After(wait):
 		}
 		now := measureUsage(device)
 		r := now.ratesSince(before, time.Since(at))

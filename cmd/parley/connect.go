@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/clock"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/pki"
@@ -188,18 +189,8 @@ func connectWithin(ctx context.Context, address string, within time.Duration) (*
 		if !warned {
 			warnf("waiting up to %v for the cluster: %v", within, err)
 		}
-		if !sleep(ctx, connectRetryInterval) {
+		if !clock.Sleep(ctx, connectRetryInterval) {
 			return nil, ctx.Err()
 		}
-	}
-}
-
-// sleep waits for a duration. It returns false as soon as ctx is cancelled.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/clock"
 	"parley/internal/display"
 	"parley/internal/pki"
 	"parley/internal/rpc"
@@ -171,7 +172,7 @@ func awaitGroup(ctx context.Context, address, token string, size int) error {
 		if len(list) == size {
 			return nil
 		}
-		if !sleep(ctx, 50*time.Millisecond) {
+		if !clock.Sleep(ctx, 50*time.Millisecond) {
 			return cmp.Or(err, fmt.Errorf("it has %d members", len(list)))
 		}
 	}

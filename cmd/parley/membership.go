@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/clock"
 	"parley/internal/display"
 	"parley/internal/param"
 	"parley/internal/pki"
@@ -154,7 +155,7 @@ func (o *memberOptions) joinWithToken(ctx context.Context, t pki.Token, self pki
 		if !warned {
 			logger.Warn("waiting for a node to admit this one to the cluster", "join", o.join, "error", err)
 		}
-		if !sleep(ctx, joinRetryInterval) {
+		if !clock.Sleep(ctx, joinRetryInterval) {
 			return nil, ctx.Err()
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
+	"parley/internal/clock"
 	"parley/internal/display"
 	"parley/internal/job"
 	"parley/node/client"
@@ -125,7 +126,7 @@ func waitForEnd(ctx context.Context, cl *client.Client, id string) (j *parleyv1.
 		if hasEnded(j.GetPhase()) && !j.GetDelivering() {
 			return j, nil
 		}
-		if !sleep(ctx, pollInterval) {
+		if !clock.Sleep(ctx, pollInterval) {
 			return j, ctx.Err()
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"parley/coordinator"
 	"parley/coordinator/report"
 	"parley/internal/artifact"
+	"parley/internal/clock"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -64,9 +65,7 @@ func (s *Server) Watch(r *parleyv1.WatchRequest, stream grpc.ServerStreamingServ
 		if changed == nil {
 			continue
 		}
-		select {
-		case <-time.After(pace):
-		case <-stream.Context().Done():
+		if !clock.Sleep(stream.Context(), pace) {
 			return context.Cause(stream.Context())
 		}
 		select {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/clock"
 	"parley/internal/param"
 )
 
@@ -57,10 +58,7 @@ func (k *kinesis) Cut(ctx context.Context, from Position, until *Position, limit
 	})
 	err = k.collectLocked(&s, cuts)
 	if s.Empty() && s.Searching { // the caller may ask again at once, and other consumers need calls too
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
-		}
+		clock.Sleep(ctx, time.Second)
 	}
 	return s, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"parley/internal/clock"
 	"parley/internal/param"
 )
 
@@ -22,9 +23,7 @@ func retry(ctx context.Context, timeout time.Duration, try func(context.Context)
 		case last == nil || bounded.Err() == nil: // an interrupted try says less than the one before
 			last = err
 		}
-		select {
-		case <-time.After(pause):
-		case <-bounded.Done():
+		if !clock.Sleep(bounded, pause) {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}

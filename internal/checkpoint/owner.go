@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/clock"
 	"parley/internal/param"
 )
 
@@ -164,10 +165,8 @@ func listIdleStore(ctx context.Context, s Store, id param.JobID, owner Owner) (*
 			return nil, param.Errorf(param.Invalid, "job %s is still running with the same output, in another process or on a cluster: wait for it or stop it. If that process hangs, remove %s",
 				c.probes[i], displayName(s, probePrefix+string(c.probes[i])))
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, releasePoll) {
 			return nil, context.Cause(ctx)
-		case <-time.After(releasePoll):
 		}
 	}
 }

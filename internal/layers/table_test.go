@@ -24,7 +24,7 @@ var order = [][]string{
 	{"proto/parley/v1"},
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
-	{"internal/panics", "internal/samebits", "internal/compat"},
+	{"internal/panics", "internal/clock", "internal/samebits", "internal/compat"},
 	{"internal/param", "internal/basis", "internal/display", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/tune/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
 	{"internal/datafile", "internal/require", "internal/chart", "internal/segment", "internal/dictionary", "internal/protocol"},
 	{"internal/linalg", "internal/cell"},
@@ -80,7 +80,7 @@ var order = [][]string{
 
 // drivers own time, network and goroutines. All other packages are cores: they are
 // stepped or called, without sockets, clocks and chance.
-var drivers = below("internal/duplex", "internal/pki", "internal/permit", "internal/rpc", "internal/source", "internal/checkpoint", "internal/versions",
+var drivers = below("internal/clock", "internal/duplex", "internal/pki", "internal/permit", "internal/rpc", "internal/source", "internal/checkpoint", "internal/versions",
 	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/stream", "datashard/lake/catalog", "node", "serve", "cmd")
 
 // wired are the packages that may know gRPC and its messages.
@@ -105,6 +105,7 @@ var bans = []ban{
 	{"google.golang.org/grpc", not(wired), "gRPC belongs to drivers and to internal/rpc"},
 	{"google.golang.org/protobuf", not(messaged), "protobuf belongs to drivers and to internal/rpc"},
 	{"net", not(drivers), "a core is stepped: its driver owns the network"},
+	{"internal/clock", not(drivers), "a core is stepped: its driver owns the clock and passes the time in"},
 	{"os/signal", not(below("cmd")), "only the command line handles signals; everything else has a context"},
 	{"math/rand", but(not(drivers), below("sim", "internal/tune/search", "internal/eventqueue")), "chance comes from (seed, purpose, position), as in internal/plan"},
 	{"golang.org/x/sync/errgroup", below("ps", "trainer", "datashard", "predict", "method", "internal/artifact", "node/agent"),

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"parley/internal/clock"
 	"parley/internal/param"
 )
 
@@ -102,12 +103,10 @@ func (a *retryState) waitToRetry(ctx context.Context, err error) error {
 	if p.busy {
 		a.options.Waits(a.name+": "+p.err.Error(), pause)
 	}
-	select {
-	case <-time.After(pause):
-		return nil
-	case <-ctx.Done():
+	if !clock.Sleep(ctx, pause) {
 		return context.Cause(ctx)
 	}
+	return nil
 }
 
 // count counts a failure, and returns an error if it is one too many.

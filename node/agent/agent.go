@@ -18,6 +18,7 @@ import (
 
 	"parley/datashard"
 	"parley/internal/checkpoint"
+	"parley/internal/clock"
 	"parley/internal/job"
 	"parley/internal/panics"
 	"parley/internal/param"
@@ -207,7 +208,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		if param.KindOf(err) == param.Invalid {
 			again = refusedEvery
 		}
-		sleep(ctx, again)
+		clock.Sleep(ctx, again)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/internal/artifact"
+	"parley/internal/clock"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -35,7 +36,7 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 		saved, dir := &parleyv1.Saved{Job: string(w.id)}, filepath.Join(modelDir(w.agent.config.DataDir), string(w.id))
 		model, g, err := w.writeModel(ctx, m, dir)
 		for w.agent.isDiskFull(err) { // all that was learned is here: it is worth the wait
-			sleep(ctx, diskFullRetry)
+			clock.Sleep(ctx, diskFullRetry)
 			model, g, err = w.writeModel(ctx, m, dir)
 		}
 		if share := w.agent.config.Share; err == nil && share != nil {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"parley/internal/clock"
 )
 
 // Slow makes all that the node's trainer computes take so many times as long, for experiments with stragglers.
@@ -28,7 +30,7 @@ func (a *Agent) delay(ctx context.Context) func(compute func()) {
 	return func(compute func()) {
 		compute()
 		if _, err := os.Stat(a.throttleFile); err == nil {
-			sleep(ctx, 100*time.Millisecond)
+			clock.Sleep(ctx, 100*time.Millisecond)
 		}
 	}
 }
@@ -42,16 +44,6 @@ func slowdown(ctx context.Context, factor float64) func(compute func()) {
 		}
 		begin := time.Now()
 		compute()
-		sleep(ctx, time.Duration((factor-1)*float64(time.Since(begin))))
-	}
-}
-
-// sleep waits for a duration, and reports false if ctx has ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
+		clock.Sleep(ctx, time.Duration((factor-1)*float64(time.Since(begin))))
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"parley/datashard/feed"
 	"parley/internal/batch"
+	"parley/internal/clock"
 	"parley/internal/linalg"
 	"parley/internal/metric"
 	"parley/internal/outlier"
@@ -68,7 +69,7 @@ func (s *stepRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowBuffe
 		}
 		s.runner.data.decodeTicks.Add(1)
 		s.runner.streamReport(streamjob.Report{Waiting: true}, err)
-		if !sleep(ctx, sourceRetry) {
+		if !clock.Sleep(ctx, sourceRetry) {
 			return nil, context.Cause(ctx)
 		}
 	}

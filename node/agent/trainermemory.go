@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"parley/internal/clock"
 	"parley/internal/param"
 	"parley/ps/psserver"
 )
@@ -57,7 +58,7 @@ func (m *trainerMemory) watch() {
 	m.watching.Do(func() {
 		m.began.Store(time.Now().UnixNano())
 		m.group.Go(func() {
-			for wait := minWatchInterval; sleep(m.ctx, wait); {
+			for wait := minWatchInterval; clock.Sleep(m.ctx, wait); {
 				wait = m.check()
 			}
 		})

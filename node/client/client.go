@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/clock"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/protocol"
@@ -88,10 +89,7 @@ func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitReq
 		case !param.IsUnavailable(err) || time.Since(began) >= restartTimeout || ctx.Err() != nil:
 			return nil, fmt.Errorf("submit: %w", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(c.retryDelay()):
-		}
+		clock.Sleep(ctx, c.retryDelay())
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
 
+	"parley/internal/clock"
 	"parley/internal/param"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
@@ -43,10 +44,8 @@ func Connect(ctx context.Context, network rpc.Network, address string) (*Client,
 			}
 			return c, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, retryInterval) {
 			return nil, leaderless
-		case <-time.After(retryInterval):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/internal/artifact"
+	"parley/internal/clock"
 	"parley/internal/param"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
@@ -39,10 +40,8 @@ func (c *Client) Fetch(ctx context.Context, id, node, output string, force bool)
 		if param.KindOf(err) != param.Retryable || time.Since(began) >= restartTimeout {
 			return m, err
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, c.retryDelay()) {
 			return nil, err
-		case <-time.After(c.retryDelay()):
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"parley/internal/artifact"
+	"parley/internal/clock"
 	"parley/internal/param"
 	"parley/internal/protocol"
 	parleyv1 "parley/proto/parley/v1"
@@ -51,10 +52,7 @@ func (c *Client) Follow(ctx context.Context, id string, w Watcher) (*parleyv1.Ou
 			pause = c.retryDelay()
 		}
 		f.reportWaiting()
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		clock.Sleep(ctx, pause)
 		away += min(time.Since(began), maxAttemptTime)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"parley/internal/clock"
 	"parley/internal/param"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
@@ -105,10 +106,8 @@ func (g *leaderTracker) awaitLeadership(ctx context.Context, address string) (d 
 		if d.GetWaits() != "" {
 			g.setWaitReason(fmt.Sprintf("The coordinator at %s waits for %s", address, d.GetWaits()))
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, leaderPollInterval) {
 			return nil, ""
-		case <-time.After(leaderPollInterval):
 		}
 	}
 }
@@ -182,10 +181,8 @@ func (c *Client) callWithFailover(ctx context.Context, patience time.Duration, c
 		if !param.IsUnavailable(err) || !c.group.replicated() {
 			return err
 		}
-		select {
-		case <-within.Done():
+		if !clock.Sleep(within, retryInterval) {
 			return c.group.noLeaderError()
-		case <-time.After(retryInterval):
 		}
 		c.reconnect(within)
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"parley/internal/clock"
 )
 
 // aloneRetryInterval caps RejoinEvery for a node without peers, which may have started before them or their DNS records.
@@ -33,9 +35,7 @@ func (c *Cluster) rejoin(ctx context.Context, list *memberlist.Memberlist) {
 			c.cfg.Logger.Warn("no seed node responds; retrying: are they running, and in the same cluster?", "seeds", missing, "every", c.cfg.RejoinEvery, "error", err)
 		}
 		complained = alone
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, pause) {
 			return
 		}
 	}

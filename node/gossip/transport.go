@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"parley/internal/clock"
 )
 
 // maxPacket is the largest datagram that UDP carries.
@@ -131,10 +133,7 @@ func (t *transport) receive() {
 
 // pause keeps a failing socket (out of file descriptors, say) from spinning.
 func (t *transport) pause() {
-	select {
-	case <-time.After(50 * time.Millisecond):
-	case <-t.ctx.Done():
-	}
+	clock.Sleep(t.ctx, 50*time.Millisecond)
 }
 
 // closeAll closes everything; nothing is sent or received any more.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/clock"
 	"parley/internal/param"
 )
 
@@ -79,10 +80,8 @@ func (c *Client) LogWithRetries(ctx context.Context, r *Record) (Logged, error) 
 		if i == len(retryPauses) {
 			return logged, fmt.Errorf("%w (%d attempts)", err, i+1)
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, retryPauses[i]) {
 			return logged, context.Cause(ctx)
-		case <-time.After(retryPauses[i]):
 		}
 	}
 }

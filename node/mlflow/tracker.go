@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/internal/artifact"
+	"parley/internal/clock"
 	"parley/internal/param"
 	"parley/internal/report/comparison"
 	parleyv1 "parley/proto/parley/v1"
@@ -79,15 +80,13 @@ func (t *Tracker) Add(log JobLog) {
 func (t *Tracker) Run(ctx context.Context) {
 	var warned time.Time // zero while the server works
 	for pause := pollInterval; ; {
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, pause) {
 			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 			defer cancel()
 			if _, err := t.round(last); err != nil {
 				t.logger.Warn("some jobs are not logged to MLflow yet; the next coordinator with --mlflow will log them", "error", err)
 			}
 			return
-		case <-time.After(pause):
 		}
 		switch sent, err := t.round(ctx); {
 		case ctx.Err() != nil:

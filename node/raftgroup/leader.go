@@ -4,10 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"time"
 
 	"go.etcd.io/raft/v3"
 
+	"parley/internal/clock"
 	"parley/internal/param"
 )
 
@@ -108,10 +108,8 @@ type proposal struct {
 // unknown.
 func (c *Group) Propose(ctx context.Context, term uint64, data []byte) error {
 	for c.forming() {
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, tickInterval) {
 			return errNoQuorum
-		case <-time.After(tickInterval):
 		}
 	}
 	number, done, err := c.propose(term, data)

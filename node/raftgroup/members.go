@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"parley/internal/clock"
 	"parley/internal/param"
 )
 
@@ -203,10 +203,8 @@ func (c *Group) Remove(ctx context.Context, id ID) error {
 		if out, err := c.remove(id, since); out || err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, 2*tickInterval) {
 			return errNoQuorum
-		case <-time.After(2 * tickInterval):
 		}
 	}
 }

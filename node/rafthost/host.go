@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"parley/coordinator/coordserver"
+	"parley/internal/clock"
 	"parley/internal/rpc"
 	"parley/node/agent"
 	"parley/node/gossip"
@@ -207,20 +208,15 @@ func (h *Host) announceChanges(ctx context.Context) {
 		if (times == 0 || now.Leads > 0 && times < leaderAnnouncements) && h.config.Gossip.Announce(now) == nil {
 			times++
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(20 * time.Millisecond):
-		}
+		clock.Sleep(ctx, 20*time.Millisecond)
 	}
 }
 
 // logWaitReason logs why this coordinator takes no part, once, when that has been the same for a while.
 func (h *Host) logWaitReason(ctx context.Context) {
 	for before, said := "", ""; ; {
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, leaderlessFor/2) {
 			return
-		case <-time.After(leaderlessFor / 2):
 		}
 		now := h.WaitReason()
 		switch {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/coordinator/coordserver"
+	"parley/internal/clock"
 	"parley/internal/param"
 	"parley/node/client"
 	"parley/node/raftgroup"
@@ -24,10 +25,7 @@ const (
 func (h *Host) syncModels(ctx context.Context) {
 	pause, again := firstRetryDelay, time.Time{} // when it is tried again; zero: nothing is missing
 	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-time.After(modelSyncInterval):
-		}
+		clock.Sleep(ctx, modelSyncInterval)
 		if !h.jobEnded.Swap(false) && (again.IsZero() || time.Now().Before(again)) {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"parley/internal/clock"
 	"parley/internal/exchange"
 	"parley/internal/panics"
 	"parley/internal/param"
@@ -124,10 +125,7 @@ func (l *serverLink) run(ctx context.Context) {
 			pause = minReconnectDelay
 		}
 		l.client.config.Logger.Warn("stream to parameter server failed; retrying", "job", l.client.config.Job, "server", l.address, "error", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		clock.Sleep(ctx, pause)
 		pause = min(2*pause, maxReconnectDelay)
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
 
 	"google.golang.org/grpc/status"
 
+	"parley/internal/clock"
 	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/rpc"
@@ -168,9 +168,7 @@ func (r *rangeReader) readAll(ctx context.Context) error {
 			return err
 		}
 		last = err
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, pause) {
 			return param.Errorf(param.KindOf(err), "%w (%w)", err, context.Cause(ctx))
 		}
 	}

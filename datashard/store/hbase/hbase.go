@@ -21,6 +21,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
 	"parley/datashard/store/rest"
+	"parley/internal/clock"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -181,12 +182,10 @@ func (t *Table) chooseSnapshotTime(ctx context.Context) error {
 		return err
 	}
 	t.end = time.Now().Add(skew).UnixMilli()
-	select {
-	case <-ctx.Done():
+	if !clock.Sleep(ctx, 2*skew) {
 		return context.Cause(ctx)
-	case <-time.After(2 * skew):
-		return nil
 	}
+	return nil
 }
 
 // findColumns notes the wanted columns, or those of the first rows.

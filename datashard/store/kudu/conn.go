@@ -15,6 +15,7 @@ import (
 
 	"parley/datashard/store"
 	"parley/datashard/store/protobuf"
+	"parley/internal/clock"
 	"parley/internal/param"
 )
 
@@ -279,10 +280,8 @@ func (c *conn) call(ctx context.Context, m rpcMethod, request protobuf.Message, 
 		case refused.code != tooBusy || time.Now().Add(pause).After(end):
 			return a, buffer, fmt.Errorf("%s rejected %s: %s", c.server, m.name, refused.text)
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, pause) {
 			return a, buffer, context.Cause(ctx)
-		case <-time.After(pause):
 		}
 	}
 }
