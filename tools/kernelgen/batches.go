@@ -62,8 +62,7 @@ func copyRows(ctx *build.Context) {
 	k.ADDQ(operand.U8(spanSize), spans)
 	k.DECQ(k.count)
 	k.JNE(operand.LabelRef("row"))
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 // eachWord runs the body for 8 columns at a time, with each one's bitmap word, up to a column beyond the last.

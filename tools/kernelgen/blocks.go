@@ -20,9 +20,7 @@ func blocks(c *build.Context) {
 
 // rowMajor loads a pointer to a matrix and the bytes between its rows.
 func (k *kernel) rowMajor(name, stride string) (at, bytes reg.Register) {
-	at, bytes = k.pointer(name), k.pointer(stride)
-	k.SHLQ(operand.U8(2), bytes)
-	return at, bytes
+	return k.pointer(name), k.strides(stride, 4)
 }
 
 func (k *kernel) zeros(n int, of func() reg.VecVirtual) (acc []reg.VecVirtual) {
@@ -33,9 +31,6 @@ func (k *kernel) zeros(n int, of func() reg.VecVirtual) (acc []reg.VecVirtual) {
 	return acc
 }
 
-func (k *kernel) zmm() reg.VecVirtual { return k.ZMM() }
-func (k *kernel) ymm() reg.VecVirtual { return k.YMM() }
-
 func mulTransposedTile(c *build.Context) {
 	k := begin(c, "mulTransposedTileAVX512", "func(product, a, b *float32, m, width, n int)",
 		"mulTransposedTileAVX512 is MulTransposedSingles for 16 columns of a, whose rows have m, 16 of b, whose rows have width, and n rows.")
@@ -43,7 +38,7 @@ func mulTransposedTile(c *build.Context) {
 	m, width := k.pointer("m"), k.pointer("width")
 	k.SHLQ(operand.U8(2), m)
 	k.SHLQ(operand.U8(2), width)
-	acc := k.zeros(blockTile, k.zmm)
+	acc := k.zeros(blockTile, k.ZMM)
 	k.loop(1, func() {
 		row := k.ZMM()
 		k.VMOVUPS(operand.Mem{Base: b}, row)
@@ -69,7 +64,7 @@ func mulTransposedStrip(c *build.Context) {
 	m, width := k.pointer("m"), k.pointer("width")
 	k.SHLQ(operand.U8(2), m)
 	k.SHLQ(operand.U8(2), width)
-	acc := k.zeros(8, k.ymm)
+	acc := k.zeros(8, k.YMM)
 	k.loop(1, func() {
 		low, high := k.YMM(), k.YMM()
 		k.VMOVUPS(operand.Mem{Base: b}, low)
@@ -113,7 +108,7 @@ func addMulTile(c *build.Context) {
 		tile = append(tile, y)
 	}
 	k.loop(1, func() {
-		sum := k.zeros(1, k.zmm)[0]
+		sum := k.zeros(1, k.ZMM)[0]
 		for i := range tile {
 			y := k.ZMM()
 			k.VMULPS_BCST(operand.Mem{Base: a, Disp: 4 * i}, tile[i], y)
@@ -137,7 +132,7 @@ func addMulStrip(c *build.Context) {
 	k.LEAQ(operand.Mem{Base: a, Index: m, Scale: 2}, last)
 	k.ADDQ(m, last)
 	at := []operand.Mem{{Base: a}, {Base: a, Index: m, Scale: 1}, {Base: a, Index: m, Scale: 2}, {Base: last}}
-	acc := k.zeros(8, k.ymm)
+	acc := k.zeros(8, k.YMM)
 	k.loop(1, func() {
 		low, high := k.YMM(), k.YMM()
 		k.VMOVUPS(operand.Mem{Base: h}, low)

@@ -33,8 +33,7 @@ func folds(ctx *build.Context) {
 	for i, sum := range sums {
 		k.VMOVDQU64(sum, operand.Mem{Base: state, Disp: 64 * i})
 	}
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 // multiply is VPCLMULQDQ of 512 bits, which avo does not know.

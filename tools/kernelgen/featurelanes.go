@@ -50,8 +50,7 @@ func featureMarks(ctx *build.Context) {
 	k.VMOVDQU8_Z(operand.Mem{Base: text}, rest, bytes)
 	collect(k.apply(k.VPMOVZXBD, bytes), rest)
 	k.Store(k.index, k.ReturnIndex(0))
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 // laneParser is the state of the kernel that parses 8 features at a time, one in each 64-bit lane. A run of
@@ -119,8 +118,7 @@ func markedFeatures(ctx *build.Context) {
 	k.ADDQ(taken, k.index)
 	k.Label("end")
 	k.Store(k.index, k.ReturnIndex(0))
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 // require keeps the features for which an unsigned comparison holds.
@@ -279,6 +277,5 @@ func (k *kernel) scatterByRank(hashed, bits reg.Register, registers int) {
 	k.SHRQ(operand.U8(1), want)
 	k.SUBQ(total, want)
 	k.Store(want, k.ReturnIndex(0))
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }

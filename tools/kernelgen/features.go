@@ -56,8 +56,7 @@ func features(ctx *build.Context) {
 	k.SUBQ(k.pointer("text"), p.at)
 	k.Store(k.index, k.ReturnIndex(0))
 	k.Store(p.at, k.ReturnIndex(1))
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 // stop is where the kernel ends, before a feature that it does not take.

@@ -67,8 +67,7 @@ func writeTile(c *build.Context, vectors int, wide bool) {
 	t.LEAQ(operand.Mem{Base: a, Index: aRow, Scale: tileRows}, a)
 	t.DECQ(t.count)
 	t.JNZ(operand.LabelRef("tile"))
-	t.VZEROUPPER()
-	t.RET()
+	t.finish()
 }
 
 // byteStride loads a parameter that counts float32s, as bytes.

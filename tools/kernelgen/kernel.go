@@ -61,17 +61,35 @@ func (k *kernel) constants(n int) (y []reg.VecVirtual) {
 // loop runs the body for the indices 0, step, 2·step, … below n, and then what
 // ends the function but its return.
 func (k *kernel) loop(step int, body func(), end func()) {
-	k.XORQ(k.index, k.index)
-	k.Label("loop")
-	body()
-	k.ADDQ(operand.U8(uint8(step)), k.index)
-	k.CMPQ(k.index, k.count)
-	k.JLT(operand.LabelRef("loop"))
+	k.scan("loop", step, body)
 	if end != nil {
 		end()
 	}
+	k.finish()
+}
+
+// scan is a loop within a kernel, over n elements.
+func (k *kernel) scan(label string, step int, body func()) {
+	k.XORQ(k.index, k.index)
+	k.Label(label)
+	body()
+	k.ADDQ(operand.U8(uint8(step)), k.index)
+	k.CMPQ(k.index, k.count)
+	k.JLT(operand.LabelRef(label))
+}
+
+// finish returns from the function. It clears the upper lanes first, which would slow down SSE code.
+func (k *kernel) finish() {
 	k.VZEROUPPER()
 	k.RET()
+}
+
+// strides returns the bytes between rows of a matrix, from a parameter that counts
+// elements.
+func (k *kernel) strides(name string, size int) reg.Register {
+	r := k.pointer(name)
+	k.SHLQ(shift(size), r)
+	return r
 }
 
 // at addresses the current elements, of the given size, at a pointer.

@@ -68,8 +68,7 @@ func mulRows(c *build.Context, columns int, wide bool) {
 	k.JNZ(operand.LabelRef("row"))
 	k.Label("end")
 	k.Store(k.count, k.Return("left"))
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 // floatVectors are the registers and instructions for a fixed number of float32s.
@@ -202,8 +201,7 @@ func (m rowMove) write(c *build.Context) {
 	k.JLT(operand.LabelRef("row"))
 	k.Label("end")
 	k.Store(k.index, k.Return("taken"))
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 // ahead returns the index of a later element, or the current index near the end.

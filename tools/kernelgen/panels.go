@@ -68,14 +68,6 @@ func (p *panel) broadcast(m operand.Mem) reg.VecVirtual {
 	return y
 }
 
-// strides returns the bytes between rows of a matrix, from a parameter that counts
-// elements.
-func (p *panel) strides(name string, size int) reg.Register {
-	r := p.pointer(name)
-	p.SHLQ(shift(size), r)
-	return r
-}
-
 // mulTransposed is for some columns of the other matrix at a time.
 func mulTransposed(c *build.Context, columns int, single, wide bool) {
 	suffix, goType, size := element(single)
@@ -145,6 +137,22 @@ func (p *panel) bytes() int {
 		return 64
 	}
 	return 32
+}
+
+// loadDoubles loads n float64s at an address to as many registers as they fill.
+func (k *panel) loadDoubles(at reg.Register, n int) (y []reg.VecVirtual) {
+	for i := range 8 * n / k.bytes() {
+		y = append(y, k.register())
+		k.VMOVUPD(operand.Mem{Base: at, Disp: k.bytes() * i}, y[i])
+	}
+	return y
+}
+
+// storeDoubles stores registers one after the other at an address.
+func (k *panel) storeDoubles(at reg.Register, y []reg.VecVirtual) {
+	for i := range y {
+		k.VMOVUPD(y[i], operand.Mem{Base: at, Disp: k.bytes() * i})
+	}
 }
 
 // pair loads the float64s at an address to two registers.
@@ -231,11 +239,7 @@ func addRows(c *build.Context, columns int, wide bool) {
 	k.MOVL(operand.Mem{Base: offsets}, k.index.As32())
 	k.Label("row")
 	k.MOVL(operand.Mem{Base: offsets, Disp: 4}, last.As32())
-	var acc []reg.VecVirtual
-	for i := range 8 * columns / k.bytes() {
-		acc = append(acc, k.register())
-		k.VMOVUPD(operand.Mem{Base: sums, Disp: k.bytes() * i}, acc[i])
-	}
+	acc := k.loadDoubles(sums, columns)
 	k.CMPQ(k.index, last)
 	k.JGE(operand.LabelRef("end"))
 	k.Label("nonzero")
@@ -250,15 +254,12 @@ func addRows(c *build.Context, columns int, wide bool) {
 	k.CMPQ(k.index, last)
 	k.JLT(operand.LabelRef("nonzero"))
 	k.Label("end")
-	for i := range acc {
-		k.VMOVUPD(acc[i], operand.Mem{Base: sums, Disp: k.bytes() * i})
-	}
+	k.storeDoubles(sums, acc)
 	k.LEAQ(operand.Mem{Base: sums, Index: k.stride, Scale: 2}, sums)
 	k.ADDQ(operand.U8(4), offsets)
 	k.DECQ(k.count)
 	k.JNZ(operand.LabelRef("row"))
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 func scatterRows(c *build.Context, columns int, wide bool) {
@@ -266,11 +267,7 @@ func scatterRows(c *build.Context, columns int, wide bool) {
 	name := fmt.Sprintf("scatterRows%d%s", columns, registers)
 	k := beginRow(c, name, "sum, row *float64", 8, wide, fmt.Sprintf("%s is ScatterRows for %d columns of the sum and n nonzeros.", name, columns))
 	sum, from := k.pointer("sum"), k.pointer("row")
-	var y []reg.VecVirtual
-	for i := range 8 * columns / k.bytes() {
-		y = append(y, k.register())
-		k.VMOVUPD(operand.Mem{Base: from, Disp: k.bytes() * i}, y[i])
-	}
+	y := k.loadDoubles(from, columns)
 	k.loop(1, func() {
 		x, to := k.broadcast(k.at(k.values, 4)), k.here(sum)
 		for i := range y {
@@ -300,11 +297,7 @@ func turnRows(c *build.Context, wide bool) {
 	k := &panel{begin(c, name, "func(row, turns *float64, n int)", name+" is Turn for n/2 rotations, the first of which is of a row and the one above it."), false, wide}
 	row, turns := k.pointer("row"), k.pointer("turns")
 	above := -8 * turnedColumns
-	var lower []reg.VecVirtual
-	for i := range 8 * turnedColumns / k.bytes() {
-		lower = append(lower, k.register())
-		k.VMOVUPD(operand.Mem{Base: row, Disp: k.bytes() * i}, lower[i])
-	}
+	lower := k.loadDoubles(row, turnedColumns)
 	k.loop(2, func() {
 		cosine, sine := k.broadcast(k.at(turns, 8)), k.broadcast(k.at(turns, 8).Offset(8))
 		for i, y := range lower {
@@ -319,11 +312,7 @@ func turnRows(c *build.Context, wide bool) {
 			k.VSUBPD(y, x, y)
 		}
 		k.ADDQ(operand.I32(above), row)
-	}, func() {
-		for i, y := range lower {
-			k.VMOVUPD(y, operand.Mem{Base: row, Disp: k.bytes() * i})
-		}
-	})
+	}, func() { k.storeDoubles(row, lower) })
 }
 
 func reflectRows(c *build.Context, wide bool) {
@@ -355,11 +344,7 @@ func reflectRows(c *build.Context, wide bool) {
 			k.VADDPD(z, sum, sum)
 		}
 		k.ADDQ(operand.I32(8*turnedColumns), row)
-	}, func() {
-		for i, sum := range sums {
-			k.VMOVUPD(sum, operand.Mem{Base: to, Disp: k.bytes() * i})
-		}
-	})
+	}, func() { k.storeDoubles(to, sums) })
 }
 
 func reduceRow(c *build.Context, wide bool) {
@@ -385,11 +370,7 @@ func reduceRow(c *build.Context, wide bool) {
 			k.VMULPD(k.at(x, 8).Offset(k.bytes()*i), y, y)
 			k.VADDPD(y, sum, sum)
 		}
-	}, func() {
-		for i, sum := range sums {
-			k.VMOVUPD(sum, operand.Mem{Base: lanes, Disp: k.bytes() * i})
-		}
-	})
+	}, func() { k.storeDoubles(lanes, sums) })
 }
 
 // constant broadcasts a parameter, a float64.
@@ -434,20 +415,11 @@ func doubles(c *build.Context) {
 
 	k = begin(c, "dotAVX2", "func(x, y *float64, n int, lanes *[8]float64)", "dotAVX2 sets lanes to the 8 partial sums of Dot.")
 	x, second, lanes := k.pointer("x"), k.pointer("y"), k.pointer("lanes")
-	low, high := k.YMM(), k.YMM()
-	k.VXORPD(low, low, low)
-	k.VXORPD(high, high, high)
-	k.loop(8, func() {
-		a, b := k.YMM(), k.YMM()
+	k.partialSums(lanes, func(a, b reg.VecVirtual) {
 		k.VMOVUPD(k.at(x, 8), a)
 		k.VMOVUPD(k.at(x, 8).Offset(32), b)
 		k.VMULPD(k.at(second, 8), a, a)
 		k.VMULPD(k.at(second, 8).Offset(32), b, b)
-		k.VADDPD(a, low, low)
-		k.VADDPD(b, high, high)
-	}, func() {
-		k.VMOVUPD(low, operand.Mem{Base: lanes})
-		k.VMOVUPD(high, operand.Mem{Base: lanes, Disp: 32})
 	})
 }
 

@@ -15,37 +15,33 @@ func ranks(ctx *build.Context) {
 	k := begin(ctx, "ranksAVX2", "func(keys *[80]int32, ranks *[80]uint32, n int)",
 		"ranksAVX2 sets ranks to how many of the first n keys are less than each. What is in keys behind them does not matter.")
 	k.rankAll(k.pointer("keys"), k.pointer("ranks"))
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 // rankAll is the body of ranksAVX2.
 func (k *kernel) rankAll(keys, ranks reg.Register) {
 	var own, less [rankedRegisters]reg.VecVirtual
 	key, greater, other := k.YMM(), k.YMM(), k.GP64()
-	k.XORQ(k.index, k.index)
-	k.Label("loop")
-	for i := range own {
-		own[i], less[i] = k.YMM(), k.YMM()
-		k.VMOVDQU(k.at(keys, 4).Offset(32*i), own[i])
-		k.VPXOR(less[i], less[i], less[i])
-	}
-	k.XORQ(other, other)
-	k.Label("others")
-	k.VPBROADCASTD(operand.Mem{Base: keys, Index: other, Scale: 4}, key)
-	for i := range own {
-		k.VPCMPGTD(key, own[i], greater) // -1 where it is
-		k.VPSUBD(greater, less[i], less[i])
-	}
-	k.INCQ(other)
-	k.CMPQ(other, k.count)
-	k.JLT(operand.LabelRef("others"))
-	for i := range less {
-		k.VMOVDQU(less[i], k.at(ranks, 4).Offset(32*i))
-	}
-	k.ADDQ(operand.U8(8*rankedRegisters), k.index)
-	k.CMPQ(k.index, k.count)
-	k.JLT(operand.LabelRef("loop"))
+	k.scan("loop", 8*rankedRegisters, func() {
+		for i := range own {
+			own[i], less[i] = k.YMM(), k.YMM()
+			k.VMOVDQU(k.at(keys, 4).Offset(32*i), own[i])
+			k.VPXOR(less[i], less[i], less[i])
+		}
+		k.XORQ(other, other)
+		k.Label("others")
+		k.VPBROADCASTD(operand.Mem{Base: keys, Index: other, Scale: 4}, key)
+		for i := range own {
+			k.VPCMPGTD(key, own[i], greater) // -1 where it is
+			k.VPSUBD(greater, less[i], less[i])
+		}
+		k.INCQ(other)
+		k.CMPQ(other, k.count)
+		k.JLT(operand.LabelRef("others"))
+		for i := range less {
+			k.VMOVDQU(less[i], k.at(ranks, 4).Offset(32*i))
+		}
+	})
 }
 
 // hashedRowRanks writes the twin of hashedRowAVX512 for AVX2.
@@ -76,8 +72,7 @@ func hashedRowRanks(ctx *build.Context) {
 	k.CMPQ(k.index, k.count)
 	k.JLT(operand.LabelRef("scatter"))
 	k.Store(twice, k.ReturnIndex(0))
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 // hashIDs writes the columns of features. AVX2 multiplies only 32 bits by 32, so each product of libsvm.Hash is a sum
@@ -93,21 +88,18 @@ func (k *kernel) hashIDs(features, hashed reg.Register) {
 	half, shift, r := operand.U8(32), k.XMM(), k.pointer("shift")
 	k.SUBQ(half, r)
 	k.VMOVQ(r, shift)
-	k.XORQ(k.index, k.index)
-	k.Label("hash")
-	var upper [2]reg.VecVirtual // the upper half of each hash, in the lower half of a lane
-	for i := range upper {
-		id := k.YMM()
-		k.VMOVDQU(k.at(features, 8).Offset(32*i), id)
-		k.VPSRLQ(half, id, id)
-		h := op(k.VPADDQ, op(k.VPMULUDQ, firstLow, id), op(k.VPSLLQ, half, op(k.VPMULUDQ, firstHigh, id)))
-		k.VPXOR(op(k.VPSRLQ, operand.U8(33), h), h, h)
-		crossed := op(k.VPADDQ, op(k.VPMULUDQ, secondHigh, h), op(k.VPMULUDQ, secondLow, op(k.VPSRLQ, half, h)))
-		upper[i] = op(k.VPADDQ, crossed, op(k.VPSRLQ, half, op(k.VPMULUDQ, secondLow, h)))
-	}
-	k.VSHUFPS(operand.U8(0b10_00_10_00), upper[1], upper[0], upper[0])
-	k.VMOVDQU(op(k.VPSRLD, shift, op(k.VPERMQ, operand.U8(0b11_01_10_00), upper[0])), k.at(hashed, 4))
-	k.ADDQ(operand.U8(8), k.index)
-	k.CMPQ(k.index, k.count)
-	k.JLT(operand.LabelRef("hash"))
+	k.scan("hash", 8, func() {
+		var upper [2]reg.VecVirtual // the upper half of each hash, in the lower half of a lane
+		for i := range upper {
+			id := k.YMM()
+			k.VMOVDQU(k.at(features, 8).Offset(32*i), id)
+			k.VPSRLQ(half, id, id)
+			h := op(k.VPADDQ, op(k.VPMULUDQ, firstLow, id), op(k.VPSLLQ, half, op(k.VPMULUDQ, firstHigh, id)))
+			k.VPXOR(op(k.VPSRLQ, operand.U8(33), h), h, h)
+			crossed := op(k.VPADDQ, op(k.VPMULUDQ, secondHigh, h), op(k.VPMULUDQ, secondLow, op(k.VPSRLQ, half, h)))
+			upper[i] = op(k.VPADDQ, crossed, op(k.VPSRLQ, half, op(k.VPMULUDQ, secondLow, h)))
+		}
+		k.VSHUFPS(operand.U8(0b10_00_10_00), upper[1], upper[0], upper[0])
+		k.VMOVDQU(op(k.VPSRLD, shift, op(k.VPERMQ, operand.U8(0b11_01_10_00), upper[0])), k.at(hashed, 4))
+	})
 }

@@ -41,17 +41,13 @@ func (k *kernel) check(columns, limit reg.VecVirtual) {
 // checked runs the body for 8 nonzeros at a time.
 func (k *kernel) checked(index reg.Register, body func()) {
 	limit := k.limit()
-	k.XORQ(k.index, k.index)
-	k.Label("loop")
-	k.check(k.load(index), limit)
-	body()
-	k.ADDQ(operand.U8(8), k.index)
-	k.CMPQ(k.index, k.count)
-	k.JLT(operand.LabelRef("loop"))
+	k.scan("loop", 8, func() {
+		k.check(k.load(index), limit)
+		body()
+	})
 	k.Label("end")
 	k.Store(k.index, k.ReturnIndex(0))
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 // wholeRow is checked for any number of nonzeros. The body gets the address of 8 columns, and their
@@ -207,8 +203,7 @@ func scatterScaled(ctx *build.Context) {
 			}
 		}
 	})
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 // loadScaled loads 8 of linalg.ScaledWeight, and returns their fields.
@@ -265,9 +260,7 @@ func maxMagnitudes(ctx *build.Context) {
 func scatterMultiple(ctx *build.Context, name, of string, squares bool) {
 	k := begin(ctx, name, "func(dst *float64, index *uint32, values *float32, n int, last uint32, scale float64) (taken int)", name+" is "+of+".")
 	dst, index, values := k.pointer("dst"), k.pointer("index"), k.pointer("values")
-	x, scale := k.XMM(), k.YMM()
-	k.Load(k.Param("scale"), x)
-	k.VBROADCASTSD(x, scale)
+	scale := k.scalar("scale")
 	k.checked(index, func() {
 		here := k.at(values, 4)
 		for i := range 2 {

@@ -21,16 +21,6 @@ func topics(c *build.Context) {
 	sweep(c)
 }
 
-// scan is a loop within a kernel, over n floats.
-func (k *kernel) scan(label string, step int, body func()) {
-	k.XORQ(k.index, k.index)
-	k.Label(label)
-	body()
-	k.ADDQ(operand.U8(uint8(step)), k.index)
-	k.CMPQ(k.index, k.count)
-	k.JLT(operand.LabelRef(label))
-}
-
 // repeat runs the body as often as a parameter says, which is above 0, and returns.
 func (k *kernel) repeat(times string, body, end func()) {
 	left := k.pointer(times)
@@ -41,8 +31,7 @@ func (k *kernel) repeat(times string, body, end func()) {
 	if end != nil {
 		end()
 	}
-	k.VZEROUPPER()
-	k.RET()
+	k.finish()
 }
 
 // rowAt returns the address of the row of a table that starts[i] names.

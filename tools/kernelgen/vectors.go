@@ -44,11 +44,7 @@ func finite(ctx *build.Context) {
 		k.VPAND(k.at(x, 4), exponent, y)
 		k.VPADDD(carry, y, y)
 		k.VPOR(y, bad, bad)
-	}, func() {
-		r := k.GP32()
-		k.VMOVMSKPS(bad, r)
-		k.Store(r, k.Return("bad"))
-	})
+	}, func() { k.returnBad(bad) })
 }
 
 func isSum(ctx *build.Context) {
@@ -63,11 +59,7 @@ func isSum(ctx *build.Context) {
 		k.VPCMPEQD(v, sign, v)
 		k.VPOR(v, y, y)
 		k.VPOR(y, bad, bad)
-	}, func() {
-		r := k.GP32()
-		k.VMOVMSKPS(bad, r)
-		k.Store(r, k.Return("bad"))
-	})
+	}, func() { k.returnBad(bad) })
 }
 
 func beginSum(ctx *build.Context) {
@@ -84,11 +76,7 @@ func beginSum(ctx *build.Context) {
 		k.VPOR(y, bad, bad)
 		k.add(v, zero, v)
 		k.store(dst, v)
-	}, func() {
-		r := k.GP32()
-		k.VMOVMSKPS(bad, r)
-		k.Store(r, k.Return("bad"))
-	})
+	}, func() { k.returnBad(bad) })
 }
 
 func ascending(ctx *build.Context) {
@@ -107,32 +95,19 @@ func ascending(ctx *build.Context) {
 		k.VPOR(here, bad, bad)
 		k.VPSLLD(operand.U8(1), here, y)
 		k.VPOR(y, bad, bad)
-	}, func() {
-		r := k.GP32()
-		k.VMOVMSKPS(bad, r)
-		k.Store(r, k.Return("bad"))
-	})
+	}, func() { k.returnBad(bad) })
 }
 
 func sumSquares(ctx *build.Context) {
 	k := begin(ctx, "sumSquaresAVX2", "func(x *float32, n int, lanes *[8]float64)",
 		"sumSquaresAVX2 sets lanes to the 8 partial sums of SumSquares.")
 	x, lanes := k.pointer("x"), k.pointer("lanes")
-	low, high := k.YMM(), k.YMM()
-	k.VXORPD(low, low, low)
-	k.VXORPD(high, high, high)
-	k.loop(8, func() {
-		a, b := k.YMM(), k.YMM()
+	k.partialSums(lanes, func(a, b reg.VecVirtual) {
 		here := k.at(x, 4)
 		k.VCVTPS2PD(here, a)
 		k.VCVTPS2PD(here.Offset(16), b)
 		k.VMULPD(a, a, a)
 		k.VMULPD(b, b, b)
-		k.VADDPD(a, low, low)
-		k.VADDPD(b, high, high)
-	}, func() {
-		k.VMOVUPD(low, operand.Mem{Base: lanes})
-		k.VMOVUPD(high, operand.Mem{Base: lanes, Disp: 32})
 	})
 }
 
@@ -173,5 +148,28 @@ func dotSingles(ctx *build.Context) {
 	}, func() {
 		k.VMOVUPD(sums[0], operand.Mem{Base: lanes})
 		k.VMOVUPD(sums[1], operand.Mem{Base: lanes, Disp: 32})
+	})
+}
+
+// returnBad sets the result bad to the top bits of the lanes.
+func (k *kernel) returnBad(lanes reg.VecVirtual) {
+	r := k.GP32()
+	k.VMOVMSKPS(lanes, r)
+	k.Store(r, k.Return("bad"))
+}
+
+// partialSums is a loop that sums 8 float64 at a time, which terms puts into a and b, and stores the 8 sums at lanes.
+func (k *kernel) partialSums(lanes reg.Register, terms func(a, b reg.VecVirtual)) {
+	low, high := k.YMM(), k.YMM()
+	k.VXORPD(low, low, low)
+	k.VXORPD(high, high, high)
+	k.loop(8, func() {
+		a, b := k.YMM(), k.YMM()
+		terms(a, b)
+		k.VADDPD(a, low, low)
+		k.VADDPD(b, high, high)
+	}, func() {
+		k.VMOVUPD(low, operand.Mem{Base: lanes})
+		k.VMOVUPD(high, operand.Mem{Base: lanes, Disp: 32})
 	})
 }
