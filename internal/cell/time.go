@@ -58,11 +58,11 @@ const SecondsPerDay = 24 * 60 * 60
 const nanoseconds = 1_000_000_000
 
 // UnixNano returns the UTC datetime of a Unix time in nanoseconds, rounded down to seconds.
-func UnixNano(nanos int64) Time { return ofUnix(floorDiv(nanos, nanoseconds)) }
+func UnixNano(nanos int64) Time { return ofUnix(FloorDiv(nanos, nanoseconds)) }
 
 // ofUnix returns the UTC datetime of a Unix time in seconds.
 func ofUnix(seconds int64) Time {
-	days := floorDiv(seconds, SecondsPerDay)
+	days := FloorDiv(seconds, SecondsPerDay)
 	t := UnixDay(days)
 	rest := int(seconds - days*SecondsPerDay)
 	t.hour, t.minute, t.second = uint8(rest/3600), uint8(rest/60%60), uint8(rest%60)
@@ -75,7 +75,7 @@ func ofUnix(seconds int64) Time {
 func UnixDay(days int64) Time {
 	const cycle = 146097
 	z := days + 719468
-	era := floorDiv(z, cycle)
+	era := FloorDiv(z, cycle)
 	doe := z - era*cycle
 	yoe := (doe - doe/1460 + doe/36524 - doe/(cycle-1)) / 365
 	doy := doe - (365*yoe + yoe/4 - yoe/100)
@@ -94,15 +94,16 @@ func dayOf(year, month, day int64) int64 {
 		year--
 		month += 12
 	}
-	era := floorDiv(year, 400)
+	era := FloorDiv(year, 400)
 	yoe := year - era*400
 	doy := (153*(month-3)+2)/5 + day - 1
 	return era*146097 + yoe*365 + yoe/4 - yoe/100 + doy - 719468
 }
 
-func weekdayOf(days int64) uint8 { return uint8(days + 3 - floorDiv(days+3, 7)*7) } // 1970 began on a Thursday
+func weekdayOf(days int64) uint8 { return uint8(days + 3 - FloorDiv(days+3, 7)*7) } // 1970 began on a Thursday
 
-func floorDiv(a, b int64) int64 {
+// FloorDiv divides by a positive b and rounds down, as times before 1970 need.
+func FloorDiv(a, b int64) int64 {
 	q := a / b
 	if a%b < 0 {
 		q--

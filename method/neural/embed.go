@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 )
 
 // Embedding is the first layer of wide_deep (Cheng et al., "Wide & deep learning for
@@ -61,7 +62,7 @@ const embedRows, embedColumns = 64, 1024
 // sums, if not nil, become those of the rows' embeddings [rows, dim], with pairs.
 func (e *Embedding) Forward(x, wide, sums []float32, in *LayerInput, embeddings, bias []float32) {
 	table, units := linalg.Strided{Data: embeddings, Stride: e.wide + e.dim}, linalg.Strided{Data: x, Stride: e.Outputs()}
-	inParts(in.rows.rows(), embedRows, len(in.rows.values)*(1+e.dim/16), func(lo, hi int) {
+	parallel.Spans(in.rows.rows(), embedRows, len(in.rows.values)*(1+e.dim/16), func(lo, hi int) {
 		totals := wide[lo*e.wide : hi*e.wide]
 		ofField := make([]float32, len(totals))
 		clear(totals)
@@ -117,7 +118,7 @@ func (e *Embedding) Gradient(d, dx, dwide, sums []float32, in *LayerInput, scrat
 		gradients.Data = scratch[copy(scratch, d):]
 		e.pairGradients(gradients.Data, dx, dwide, sums)
 	}
-	inParts(transposed.rows(), embedColumns, len(transposed.values)*(1+e.dim/16), func(lo, hi int) {
+	parallel.Spans(transposed.rows(), embedColumns, len(transposed.values)*(1+e.dim/16), func(lo, hi int) {
 		linalg.MulRows(table.From(lo, 0), transposed.part(lo, hi), linalg.Strided{Data: dwide, Stride: e.wide}, e.wide)
 		for f, field := range e.fields {
 			switch first, end := max(lo, int(in.fields.columns[f])), min(hi, int(in.fields.columns[f+1])); {

@@ -31,18 +31,13 @@ func (s *csrMatrix) part(lo, hi int) linalg.SparseRows {
 	return linalg.SparseRows{N: hi - lo, Step: 1, Bounds: s.offsets[lo:], Index: s.index, Values: s.values}
 }
 
-// inParts calls part with consecutive chunks of n elements, in parallel if the work is worth it.
-func inParts(n, size, work int, part func(lo, hi int)) {
-	parallel.Do((n+size-1)/size, work, func(i int) { part(i*size, min(n, (i+1)*size)) })
-}
-
 // mul sets dst [rows, width] to the product with weights [columns, width]:
 //
 //	dst[r][j] = Σ value * weights[column][j]
 //
 // over the nonzeros of row r, one after the other, each product and sum rounded.
 func (s *csrMatrix) mul(dst []float32, weights []float32, width int) {
-	inParts(s.rows(), rowPart, len(s.values)*width/64, func(lo, hi int) {
+	parallel.Spans(s.rows(), rowPart, len(s.values)*width/64, func(lo, hi int) {
 		linalg.MulRows(linalg.Strided{Data: dst[lo*width:], Stride: width}, s.part(lo, hi), linalg.Strided{Data: weights, Stride: width}, width)
 	})
 }
@@ -198,7 +193,7 @@ const elements = 4096
 
 // each calls part with consecutive chunks of n elements, of which each takes
 // about so many operations.
-func each(n, operations int, part func(lo, hi int)) { inParts(n, elements, n*operations, part) }
+func each(n, operations int, part func(lo, hi int)) { parallel.Spans(n, elements, n*operations, part) }
 
 // Activate sets y to the activation of z.
 func (s *Settings) Activate(y, z []float32) {

@@ -29,7 +29,7 @@ func readTableSample(ctx context.Context, set *datashard.Loader, rows int64) (sa
 	})
 	s := &tableSample{set: set}
 	for _, piece := range pieces {
-		appendCells(&s.cells, piece, identityRows(piece.Rows))
+		appendCells(&s.cells, piece, table.FirstColumns(piece.Rows))
 	}
 	applier := set.NewApplier()
 	names := table.NewIndex(applier.Names())
@@ -37,14 +37,6 @@ func readTableSample(ctx context.Context, set *datashard.Loader, rows int64) (sa
 		s.inputs, s.at = append(s.inputs, in.Name), append(s.at, names.Of(in.Name))
 	}
 	return s, err
-}
-
-func identityRows(n int) []int {
-	rows := make([]int, n)
-	for i := range rows {
-		rows[i] = i
-	}
-	return rows
 }
 
 // appendCells copies some rows as text, which means the same to a model as a number or a time.

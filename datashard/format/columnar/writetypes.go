@@ -7,6 +7,7 @@ import (
 	"math/big"
 	"time"
 
+	"parley/internal/cell"
 	"parley/internal/table"
 )
 
@@ -34,14 +35,6 @@ const (
 	maxInt32Digits = 9  // of one of 32 bits
 	dayMicros      = dayNanos / 1000
 )
-
-func floorDiv(a, b int64) int64 {
-	q := a / b
-	if a%b < 0 {
-		q--
-	}
-	return q
-}
 
 // unscaledText returns a decimal as an integer of 10^-scale.
 func unscaledText(cell []byte, d *Type) (*big.Int, bool) {
@@ -135,7 +128,7 @@ func newWriteColumn(f *Field) *writeColumn {
 // integer is Type.Int for the cells that the field's writer is given.
 func (t *writeColumn) integer(c *table.Column, row int) (int64, bool) {
 	if t.timeDivisor != 0 {
-		return floorDiv(c.Times[row], t.timeDivisor), true
+		return cell.FloorDiv(c.Times[row], t.timeDivisor), true
 	}
 	return t.Int(c, row)
 }
