@@ -41,9 +41,6 @@ func newToken(k Kind, authority []byte) Token {
 	return t
 }
 
-// Kind returns the token's role.
-func (t Token) Kind() Kind { return t.kind }
-
 // Text returns the token with its secret: the kind, a dash and 64 characters.
 func (t Token) Text() string {
 	return string(t.kind) + "-" + base64.RawURLEncoding.EncodeToString(append(t.authority[:], t.secret[:]...))
