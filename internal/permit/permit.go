@@ -153,10 +153,12 @@ func below(path, folder string) bool {
 func resolve(path string) (string, error) {
 	at, err := filepath.Abs(path)
 	for rest := ""; err == nil; at, rest = filepath.Dir(at), filepath.Join(filepath.Base(at), rest) {
-		if real, err := filepath.EvalSymlinks(at); err == nil {
+		real, unresolved := filepath.EvalSymlinks(at)
+		if unresolved == nil {
 			return filepath.Join(real, rest), nil
 		}
-		if _, err := os.Lstat(at); err == nil { // a write would create the link's target
+		// A write would create the target of a broken link. Any other missing file has been created since.
+		if info, err := os.Lstat(at); err == nil && (info.Mode()&os.ModeSymlink != 0 || !os.IsNotExist(unresolved)) {
 			return "", param.Errorf(param.Invalid, "%s: %s is a broken symbolic link: correct or remove it", path, at)
 		}
 		if at == filepath.Dir(at) {

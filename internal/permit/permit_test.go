@@ -1,6 +1,7 @@
 package permit
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -135,5 +136,29 @@ func TestURLs(t *testing.T) {
 	}
 	if err := p.Also("s3://stage/1/").Read("s3://stage/1/rows"); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestFolderThatAppearsMeanwhileIsNoBrokenLink(t *testing.T) {
+	dir, done := filepath.Join(folder(t), "out"), make(chan struct{})
+	go func() {
+		defer close(done)
+		for range 1000 {
+			if err := cmp.Or(os.Mkdir(dir, 0o755), os.Remove(dir)); err != nil {
+				t.Error(err)
+			}
+		}
+	}()
+	var err error
+	for {
+		select {
+		case <-done:
+			if err != nil {
+				t.Error(err)
+			}
+			return
+		default:
+			err = cmp.Or(err, new(Policy).Write(filepath.Join(dir, "model")))
+		}
 	}
 }
