@@ -15,13 +15,12 @@ func (s *solver) pseudoGradient(b block, i int, weight, gradient float32) float3
 	return 0
 }
 
-// setPseudoGradient starts the two-loop recursion.
-func (s *solver) setPseudoGradient(b block) {
-	work := b.slot(slotWork)
-	copy(work, b.slot(slotGradient))
+// setPseudoGradient sets dst to that of the accepted point.
+func (s *solver) setPseudoGradient(dst []float32, b block) {
+	copy(dst, b.slot(slotGradient))
 	if s.l1 > 0 {
 		for i, weight := range b.penalized().slot(slotPoint) {
-			work[i] = s.pseudoGradient(b, i, weight, work[i])
+			dst[i] = s.pseudoGradient(b, i, weight, dst[i])
 		}
 	}
 }

@@ -22,7 +22,7 @@ type pass struct {
 	// The rows of the current shard that count: first those that are trained on, and then those that validate.
 	selected, validating []int
 	labels               []float32
-	losses               []float64
+	losses, nullLosses   []float64
 	squares              []float32 // of the values of a row
 	gradients, hessians  []float64 // for each output
 }
@@ -79,7 +79,8 @@ func (p *pass) classOf(at int) (k int) {
 // validate sums the losses of the validation rows, which are selected from a position on. In a regression, a row counts
 // at most PathSettings.MaxExcess more than under the null model: one outlier would otherwise choose the penalty alone.
 func (p *pass) validate(rows *batch.CSR, from int) {
-	limit, null := p.method.MaxExcess, make([]float64, len(p.validating))
+	p.nullLosses = resized(p.nullLosses, len(p.validating))
+	limit, null := p.method.MaxExcess, p.nullLosses
 	if limit > 0 {
 		margins, bias := p.gradients[from:], []float32{0}
 		p.Plan.Scaling.AddOffsets(bias)

@@ -23,6 +23,7 @@ type path struct {
 	objective  float64            // at the accepted point
 	dispersion float64            // estimated from its residuals
 	gain       float64            // its decrease since the fit began
+	decrement  float64            // the decrease that the last gradient promises, by the diagonal of the Hessian
 	steps      int                // since the objective last changed
 	decreases  [maxWindow]float64 // by the last of these steps, the latest first
 	validation float64            // the mean validation loss at the accepted point
@@ -41,7 +42,7 @@ func newPath(m *Method) *path {
 
 func (p *path) fields() record.Fields {
 	return record.Fields{p.task.fields(), &p.passes, &p.level, &p.chosen, &p.stalls, &p.objective, &p.gain, &p.steps, p.decreases[:],
-		&p.dispersion, &p.validation, &p.lossBefore, &p.validationBefore, p.losses, p.totals, &p.weight}
+		&p.decrement, &p.dispersion, &p.validation, &p.lossBefore, &p.validationBefore, p.losses, p.totals, &p.weight}
 }
 
 // strength returns the current L2 strength, in addition to the job's own.
@@ -93,7 +94,7 @@ func (p *path) advance(pass *passSums, stepped bool) action {
 
 func (p *path) enter(level int) { p.level, p.steps, p.stalls = level, 0, 0 }
 
-// stuck reports whether even a step without history has failed, which leaves only rounding errors.
+// stuck reports whether even a step without history has failed, as it does when only rounding errors are left.
 func (p *path) stuck() bool { return p.stalls >= 2 }
 
 const (
@@ -127,10 +128,19 @@ func (p *path) converge(pass *passSums) action {
 	case narrows:
 		p.stage++
 		p.enter(p.level)
+	case !p.stationary(): // if that stays so, the job ends with the warning that it has used all its epochs
+		return takeStep
 	default:
 		p.over = true
 	}
 	return reevaluate
+}
+
+// stationary reports whether the gradient is small, so that small steps mean convergence and not a stall. The bound is
+// loose, since correlated columns promise the same decrease many times.
+func (p *path) stationary() bool {
+	const share, roundingErrors = 0.05, 1e5
+	return p.decrement <= max(share*max(p.gain, p.noise(p.objective)), roundingErrors*p.roundingError())
 }
 
 func (p *path) recentDecrease() (sum float64) {

@@ -100,14 +100,20 @@ func (s *solver) lastChange(inverse, centered []float32, b block) {
 	s.center(centered, change, b, s.biasChange(0))
 }
 
-// sumChange has y·P·y of the last step, without the correlations of the head.
-func (s *solver) sumChange(b block, terms []float64) {
-	inverse, centered := s.scratch.Get(b.hi-b.lo), s.scratch.Get(b.hi-b.lo)
-	defer s.scratch.Put(inverse)
-	defer s.scratch.Put(centered)
-	s.lastChange(inverse, centered, b)
-	linalg.Multiply(inverse, inverse, centered)
-	terms[0] = linalg.DotSingles(inverse, centered)
+// sumNorms has y·P·y of the last step, and in the final fit g·P·g, without the correlations of the head.
+func (s *solver) sumNorms(b block, terms []float64) {
+	n := b.hi - b.lo
+	memory := s.scratch.Get(3 * n)
+	defer s.scratch.Put(memory)
+	inverse, x, scaled := memory[:n], memory[n:2*n], memory[2*n:]
+	s.lastChange(inverse, x, b)
+	linalg.Multiply(scaled, inverse, x)
+	terms[0] = linalg.DotSingles(scaled, x)
+	if s.path.fold == 0 {
+		s.setPseudoGradient(x, b)
+		linalg.Multiply(scaled, inverse, x)
+		terms[1] = linalg.DotSingles(scaled, x)
+	}
 }
 
 // eachHeadColumn visits the head columns that the range stores, with their index in the head.

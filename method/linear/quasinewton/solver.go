@@ -78,7 +78,7 @@ func (s *solver) relayed(round param.Round) (terms, entries int) {
 	case phase == roundFirstLoop:
 		return len(s.recursion.products), len(s.recursion.biases)
 	case phase == roundSolveHead:
-		return 1, len(s.Head) * (2*s.Outputs + 1)
+		return 2, len(s.Head) * (2*s.Outputs + 1)
 	case phase == roundApplyHead:
 		return 0, len(s.Head)*s.Outputs + 1
 	}
@@ -108,7 +108,7 @@ func (s *solver) Attachment(v param.Version) []float32 {
 		own.partialSums = s.sum(terms, s.sumFirstLoop)
 		s.shareBiases(own.entries)
 	case phase == roundSolveHead:
-		own.partialSums = s.sum(terms, s.sumChange)
+		own.partialSums = s.sum(terms, s.sumNorms)
 		s.shareHead(own.entries)
 	case phase == roundApplyHead && s.head != nil:
 		own.entries = s.head.solution
@@ -128,8 +128,11 @@ func (s *solver) Step(round param.Round, sums, scalars []float32) {
 	case !s.recurses:
 	case phase == roundFirstLoop:
 		s.firstLoop(totals)
-	case phase == roundSolveHead && s.head != nil:
-		s.head.solve(totals[0], totals[1:])
+	case phase == roundSolveHead:
+		s.path.decrement = totals[1] / 2
+		if s.head != nil {
+			s.head.solve(totals[0], totals[2:])
+		}
 	case phase == roundApplyHead:
 		s.applyHead(totals)
 	case phase == roundSecondLoop:
@@ -238,7 +241,7 @@ func (s *solver) accept(sums []float32, pass *passSums) {
 		}
 		copy(b.slot(slotPoint), b.slot(slotTrial))
 		s.changeStrength(b.penalized(), s.path.strength()-before)
-		s.setPseudoGradient(b)
+		s.setPseudoGradient(b.slot(slotWork), b) // which starts the two-loop recursion
 	})
 	if next == startOver {
 		s.recursion.pairs = 0

@@ -57,6 +57,7 @@ type fit struct {
 	t       *testing.T
 	rows    *batch.CSR
 	solvers []*solver
+	stall   bool // all steps are far too short
 	restore bool // each round has new solvers, with the memory of the earlier ones
 }
 
@@ -112,11 +113,18 @@ func (f *fit) run() (weights []float32, passes int) {
 		default:
 			f.pass(round)
 		}
+		for _, s := range f.solvers {
+			if f.stall && s.path.passes > 1 {
+				s.reach = 1e-12
+			}
+		}
 		if f.restore {
 			f.restoreSolvers()
 		}
 	}
-	f.t.Fatal("no convergence")
+	if !f.stall {
+		f.t.Fatal("no convergence")
+	}
 	return nil, 0
 }
 
@@ -186,6 +194,14 @@ func TestConvergesWithExtremeValuesAndRareClasses(t *testing.T) {
 		if gap := f.suboptimality(weights, 1e-3); !(gap < 0.01) {
 			t.Errorf("%s: %d passes leave up to %.2g of the objective", kind, passes, gap)
 		}
+	}
+}
+
+func TestStallIsNotConvergence(t *testing.T) {
+	f := newFit(t, generate(600, 2, 1), "model.l2=3e-4")
+	f.stall = true
+	if weights, passes := f.run(); weights != nil {
+		t.Errorf("it ends after %d passes, with up to %.2g of the objective left", passes, f.suboptimality(weights, 3e-4))
 	}
 }
 
