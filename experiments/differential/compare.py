@@ -15,7 +15,7 @@ from expected import Expected, cached, version
 from traits import Traits, draw
 
 PROBLEMS = 525
-QUICK = list(range(14))
+QUICK = [*range(14), 259]  # in 259 the best penalty follows a level of large gains
 
 EXPLAINED = 0.97  # of the deviance that the reference explains
 WORSE = 1.05  # times the deviance of the null model

@@ -27,8 +27,9 @@ const (
 )
 
 // The predicted validation loss of a level is good enough if its uncertainty is below trustedShare of its difference
-// from the best level so far, or below trustedNats.
-const trustedShare, trustedNats = 0.3, 0.1
+// from the best level so far, or below trustedNats. A new best level is also compared with the next ones, so its
+// uncertainty must be below bestShare of the whole gain.
+const trustedShare, trustedNats, bestShare = 0.3, 0.1, 0.03
 
 func newFoldSearch(s Settings, keys int) *FoldSearch {
 	search := &FoldSearch{glmNewton: newGLMNewton(s, keys)}
@@ -176,7 +177,8 @@ func (s *FoldSearch) recordLevel(visited bool) bool {
 	mean := loss / max(weight, math.SmallestNonzeroFloat64)
 	allowed := max(negligible, trustedNats*s.noise(mean)*weight)
 	if s.depth > 0 {
-		allowed = max(allowed, trustedShare*math.Abs(loss-slices.Min(s.heldOutLoss[:s.depth])))
+		excess := loss - slices.Min(s.heldOutLoss[:s.depth])
+		allowed = max(allowed, trustedShare*excess, min(-trustedShare*excess, bestShare*(float64(s.initial*weight)-loss)))
 	}
 	if converged := visited && decrease <= negligible; decrease+change > allowed && !converged && !s.late() {
 		return false
