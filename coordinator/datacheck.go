@@ -107,9 +107,9 @@ func checkSize(hooks kind.Hooks, p *plan.Plan) error {
 		}
 	}
 	switch m, columns := &p.Job.Model, p.Train.Columns; {
-	case m.About().Dense && p.Bias() > plan.MaxDenseKeys:
+	case m.About().Dense && p.Bias() > p.MaxTopicKeys():
 		return param.Errorf(param.Invalid, "%s: model.%ss %d of %d columns would be %d parameters, but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms)",
-			p.Train.Files[0].Path, m.About().Component, m.Topics, columns, p.Bias(), plan.MaxDenseKeys)
+			p.Train.Files[0].Path, m.About().Component, m.Topics, columns, p.Bias(), p.MaxTopicKeys())
 	case p.Wide() && m.L2 > 0 && !p.Job.Method().FullBatch() && p.Job.Optimizer.Kind != "ftrl" && p.Job.Run.Consistency != "bsp":
 		return param.Errorf(param.Invalid, "%s: with run.consistency %s, model.l2 changes all of the model's %d parameters in each round: use bsp, or remove model.l2",
 			p.Train.Files[0].Path, p.Job.Run.Consistency, p.Keys)

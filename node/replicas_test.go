@@ -67,6 +67,7 @@ func TestReplicasOfAllKinds(t *testing.T) {
 		"gibbs":   {"model={kind: fm, rank: 3}", "run.workers=4"},
 		"lbfgs":   {"optimizer={kind: lbfgs}", "run={epochs: 500, tolerance: 1e-9, workers: 7, ranges: 3}"},
 		"lsi":     {"model={kind: lsi, topics: 3}", "run={}"},
+		"lda":     {"model={kind: lda, topics: 5, passes: 25}", "run={}", "data.train.path=" + plantedCorpus(t, 900, 1)},
 		"ssp":     {"run.consistency=ssp", "run.staleness=3", "run.epochs=40"},
 		"asp":     {"run.consistency=asp", "run.epochs=40"},
 	} {

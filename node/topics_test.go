@@ -94,6 +94,23 @@ func TestRareTopicsAreFound(t *testing.T) {
 	if got := r.Metrics.Test["perplexity"]; got > 1.1*plantedTerms {
 		t.Errorf("perplexity %v, where the planted topics have %d", got, plantedTerms)
 	}
+	if moved := r.Bytes.Pushed + r.Bytes.Pulled; moved > 25e6 { // dense counts are over 300 MB
+		t.Errorf("%d bytes were moved", moved)
+	}
+}
+
+// TestTopicsAreMergedAndSplit starts from random topics, of which EM alone gives several to some subjects.
+func TestTopicsAreMergedAndSplit(t *testing.T) {
+	skipIfShort(t)
+	topicOf := func(g *rand.Rand) int { return int(3*math.Pow(23.0/3, g.Float64())) - 3 }
+	path := plantedDocuments(t, 2048, 30, 1, topicOf)
+	r := embedded(t, 1, 2, path, "model={kind: lda, topics: 20}", "run={ranges: 2}")
+	if got := r.Metrics.Train["perplexity"]; got > 1.02*plantedTerms {
+		t.Errorf("perplexity %v, where the planted topics have %d", got, plantedTerms)
+	}
+	if embedded(t, 3, 3, path, "model={kind: lda, topics: 20}", "run={ranges: 6}").ModelSHA256 != r.ModelSHA256 {
+		t.Error("other ranges give another model")
+	}
 }
 
 // TestLargeLDA has so many parameters that servers would apply an L2 penalty lazily. Its rule has none.

@@ -17,7 +17,7 @@ func (r *Range) Digest(offsets []uint32) uint32 {
 	var d runningChecksum
 	d.words(uint64(r.version), uint64(r.applied), uint64(r.total.Rows), math.Float64bits(r.total.Loss))
 	state := stateOf(r.parameters)
-	if _, sparse := state.(SparseState); state != nil && !sparse { // it need not be stored by column
+	if _, sparse := state.(growingState); state != nil && !sparse { // it need not be stored by column
 		d.floats(r.Snapshot().State)
 		return d.sum
 	}

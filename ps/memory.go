@@ -43,7 +43,7 @@ func (r *Range) Bytes() int64 {
 	case *asyncParameters:
 		grown = sparseBytes(t.rowStore)
 	case *fullBatchParameters:
-		if state, ok := t.state.(SparseState); ok {
+		if state, ok := t.state.(growingState); ok {
 			grown = state.Bytes()
 		}
 	}

@@ -16,7 +16,7 @@ type Method interface {
 
 // FullBatch is a Method that defines the state of a range and the content of its rounds itself.
 // The range does the rest: terms, duplicates, the sum over workers, checkpoints, moves and
-// replicas. Rounds are synchronous, and Spec.Width is 1. A FullBatch never changes.
+// replicas. Rounds are synchronous, and Spec.Width is 1 except for a PackedState. A FullBatch never changes.
 type FullBatch interface {
 	Method
 	// Check reports why the method cannot run on a range, such as bounds that are not aligned.
@@ -82,6 +82,26 @@ type SparseState interface {
 	ReadWeights(dst []float32, offsets []uint32)
 	SetKeys(offsets []uint32, w []float32)
 }
+
+// PackedState is a State whose columns have a variable length in pulls and contributions. They may have any
+// Spec.Width, and its workers may train on mini-batches (trainer.PackedLearner).
+type PackedState interface {
+	State
+	// Bytes is as for SparseState. Its snapshots list no columns, and have all state in Memory.
+	Bytes() int64
+	// Pack returns the whole response to a pull, in memory from allocate.
+	Pack(offsets []uint32, previous bool, allocate func(n int) []float32) []float32
+	// Join returns the sum of two contributions in new memory, which done releases.
+	Join(left, right *Push) (offsets []uint32, change []float32, done func())
+}
+
+// growingState is a SparseState or a PackedState.
+type growingState interface{ Bytes() int64 }
+
+// PackedMethod is embedded by a FullBatch whose ranges have a PackedState.
+type PackedMethod struct{}
+
+func (PackedMethod) packed() {}
 
 // ResultState is a State or Solver that computes more than parameters, such as their covariance.
 type ResultState interface {

@@ -92,6 +92,9 @@ func (r *Range) respond(p *Pull, ticket PullTicket) PullResponse {
 // of the previous version.
 func (r *Range) read(p *Pull) []float32 {
 	before := r.round != nil && p.Round < param.Round(r.version)
+	if state, ok := stateOf(r.parameters).(PackedState); ok {
+		return state.Pack(p.Offsets, before, p.allocate)
+	}
 	n := len(p.Offsets) * r.spec.Width * r.spec.Pulled()
 	var attachment [][]float32
 	if state := stateOf(r.parameters); state != nil {

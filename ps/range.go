@@ -84,10 +84,11 @@ func (s Spec) Validate() error {
 	if _, sparse := fullBatch.(interface{ sparse() }); s.Wide && (sparse || rule != nil && rule.Lazy() && !s.Dense) {
 		most = MaxWideKeys
 	}
+	_, packed := fullBatch.(interface{ packed() })
 	switch {
 	case s.Span.Lo >= s.Span.Hi || s.Span.Hi-s.Span.Lo > most:
 		return s.errorf(param.Invalid, "parameters %v: a range must have between 1 and %d", s.Span, most)
-	case s.Width < 1 || s.Width > 1 && (rule == nil || s.Span.Len()%s.Width != 0 || s.penalized()%s.Width != 0):
+	case s.Width < 1 || s.Width > 1 && (rule == nil && !packed || s.Span.Len()%s.Width != 0 || s.penalized()%s.Width != 0):
 		return s.errorf(param.Invalid, "parameters %v, %d of them regularized, do not fit the column width %d: columns must be whole, and a full-batch method needs width 1",
 			s.Span, s.penalized(), s.Width)
 	case s.Workers < 1 || s.Workers > MaxWorkers:

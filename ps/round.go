@@ -68,8 +68,12 @@ func (g *roundCollector) join(left, right *Push) *Push {
 	if len(left.Change) == 0 {
 		sum, other = right, left
 	}
-	if len(other.Change) > 0 {
-		state := stateOf(g.parameters)
+	state := stateOf(g.parameters)
+	if packed, ok := state.(PackedState); ok {
+		offsets, change, done := packed.Join(left, right)
+		sum.Release()
+		sum.Offsets, sum.Change, sum.Done = offsets, change, done
+	} else if len(other.Change) > 0 {
 		if !slices.Equal(sum.Offsets, other.Offsets) { // each trainer lists only the keys of its own rows
 			slots := len(state.Floats(sum)) / max(1, len(sum.Offsets))
 			if len(sum.Offsets) == 0 {

@@ -154,7 +154,7 @@ func (r *Range) ApplyDelta(s *Snapshot) error {
 }
 
 func (r *Range) loadState(state State, s *Snapshot) error {
-	if _, sparse := state.(SparseState); !sparse && s.Offsets != nil {
+	if _, sparse := state.(growingState); !sparse && s.Offsets != nil {
 		return s.mismatch(r.spec, "the state has only %d of the parameters", len(s.Offsets))
 	}
 	if err := state.Load(s); err != nil {

@@ -83,8 +83,8 @@ func (h *Host) maxBatchKeys() int64 {
 }
 
 // admitBatch checks the memory for a batch with so many parameters, and adapts the number of batches at a time to it.
-func (h *Host) admitBatch(keys int) error {
-	largest, err := h.memory.requireRound(h.batchBytes(int64(keys)), int64(keys), "the %d parameters of a batch", "lower run.batch")
+func (h *Host) admitBatch(bytes int64, keys int) error {
+	largest, err := h.memory.requireRound(bytes, int64(keys), "the %d parameters of a batch", "lower run.batch")
 	if err == nil && largest > 0 {
 		h.blocks.setLimit(h.blockLimit(largest))
 	}

@@ -69,7 +69,10 @@ func (s *minibatchLoop) awaitBlock(ctx context.Context) error {
 // round learns from a block, unless the parameters say that training has stopped.
 func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped bool, err error) {
 	columns := s.partitionOf(block)
-	if err := s.host.admitBatch(columns.keys()); err != nil {
+	if s.host.config.Pulled == 0 {
+		return s.packedRound(ctx, block, columns)
+	}
+	if err := s.host.admitBatch(s.host.batchBytes(int64(columns.keys())), columns.keys()); err != nil {
 		return false, err
 	}
 	state := s.host.states.Get(columns.keys() * s.host.config.Pulled)
@@ -104,6 +107,35 @@ func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped 
 	}
 	s.push(ctx, s.worker.Push(change, int64(block.Rows()), scaling.RawLoss(loss)))
 	return false, nil
+}
+
+// packedRound is round for a PackedLearner, whose responses are all attachment.
+func (s *minibatchLoop) packedRound(ctx context.Context, block *batch.Block, columns *ColumnPartition) (stopped bool, err error) {
+	if err := s.pull(ctx, columns); err != nil {
+		return false, err
+	}
+	model, words := s.host.config.Model.(PackedLearner), 0
+	for _, response := range s.worker.attachments {
+		words += len(response)
+	}
+	if err := s.host.admitBatch(model.PackedBytes(words), words); err != nil {
+		return false, err
+	}
+	var memory []float32
+	allocate := func(n int) []float32 {
+		memory = s.worker.buffers.Get(n)
+		return memory
+	}
+	var parts [][]float32
+	var loss float64
+	s.host.config.Slow(func() {
+		s.host.compute(func() { parts, loss, err = model.LearnPacked(block, columns.offsets, s.worker.attachments, allocate) })
+	})
+	s.run.ticks.Add(1)
+	if parts != nil {
+		s.push(ctx, s.worker.pushParts(parts, memory, int64(block.Rows()), loss))
+	}
+	return parts == nil, err
 }
 
 // clip limits the norm of the mean gradient to most, unless that is 0. It leaves a gradient with NaN or Inf unchanged.
@@ -170,7 +202,7 @@ func (s *minibatchLoop) await(ctx context.Context, until func() bool) error {
 // worker would wait forever. Under a full-batch method an attachment may follow the values.
 func (h *Host) checkPullLength(r *exchange.Reply) error {
 	more := len(r.Values) - len(r.Request.Offsets)*h.ranges.list[r.Request.Range].Width*h.config.Pulled
-	if more == 0 || more > 0 && h.config.Plan.Job.Method().FullBatch() {
+	if more == 0 || more > 0 && (h.config.Pulled == 0 || h.config.Plan.Job.Method().FullBatch()) {
 		return nil
 	}
 	return param.Errorf(param.Invalid, "range %d: a pull of %d columns with %d floats per parameter returned %d values",

@@ -41,6 +41,15 @@ type Learner interface {
 	Learn(b *batch.Block, state []float32) (change []float32, loss float64)
 }
 
+// PackedLearner replaces Learner for a method that encodes its own messages (ps.PackedState). Its Config.Pulled is 0.
+type PackedLearner interface {
+	// PackedBytes returns the memory that LearnPacked needs for responses of so many words.
+	PackedBytes(words int) int64
+	// LearnPacked gets the offsets of a block's columns and the response of each range. It returns a contribution for each
+	// in memory from allocate, which it calls once, or nil if training has stopped. The error is param.Invalid.
+	LearnPacked(b *batch.Block, offsets [][]uint32, pulled [][]float32, allocate func(n int) []float32) (parts [][]float32, loss float64, err error)
+}
+
 // BatchPreparer is a Learner that preprocesses a batch before its parameters arrive.
 type BatchPreparer interface {
 	// Prepare sets the block's Ready. Blocks are prepared by goroutines of their own.

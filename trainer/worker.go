@@ -107,12 +107,19 @@ func (w *Worker) DecodeAttachment(id param.RangeID, floats []float32, fields rec
 // Push ends the round with a slot-major contribution. It returns one push for each range, which may be empty.
 func (w *Worker) Push(change []float32, rows int64, loss float64) []*exchange.Request {
 	var memory []float32
+	if w.buffers != nil {
+		memory = w.buffers.Get(len(change))
+	}
+	return w.pushParts(w.partition.parts(memory, change, nil), memory, rows, loss)
+}
+
+// pushParts is Push for a contribution that is divided among the ranges, in memory from the worker's buffers.
+func (w *Worker) pushParts(parts [][]float32, memory []float32, rows int64, loss float64) []*exchange.Request {
 	var refs *exchange.Refs
 	if pool := w.buffers; pool != nil {
-		memory = pool.Get(len(change))
 		refs = exchange.NewRefs(len(w.pushes), func() { pool.Put(memory) })
 	}
-	for i, part := range w.partition.parts(memory, change, nil) {
+	for i, part := range parts {
 		w.pushes[i] = w.request(i, exchange.Request{Push: true, Offsets: w.partition.offsets[i], Change: part, Refs: refs, Rows: rows, Loss: loss})
 	}
 	w.round++

@@ -25,6 +25,7 @@ const (
 	PooledCurvature RunBehavior = 3 // lbfgs has one preconditioner for all classes
 	QuasiNewton     RunBehavior = 3 // the quasi-Newton method replaces automatic conjugate gradients, and one epoch on large data
 	NMFUpdates      RunBehavior = 3 // nmf stores its Hessian, by which a warm start remembers the earlier documents
+	SparseCounts    RunBehavior = 3 // lda stores and sends only the counts that matter, except on streams
 	DampedTextSteps RunBehavior = 3 // adagrad damps the steps of softmax on text too
 	DampedNewton    RunBehavior = 3 // newton damps the exact Hessian, and fits all folds in the same passes
 	PilotFit        RunBehavior = 3 // a fit on a sample chooses the penalty of adagrad

@@ -1,5 +1,10 @@
 package job
 
+import (
+	"parley/internal/compat"
+	"parley/internal/kind"
+)
+
 // LDAOptions holds the keys of lda.
 type LDAOptions struct {
 	// Alpha and Eta are 0 for auto.
@@ -9,10 +14,16 @@ type LDAOptions struct {
 
 // AutoTopics says which settings of a topic model have their defaults. Its Defaults hook reports them, and then clears it.
 type AutoTopics struct {
-	Batch  bool `json:"batch,omitempty"`
-	Passes bool `json:"passes,omitempty"`
+	Batch     bool `json:"batch,omitempty"`
+	Passes    bool `json:"passes,omitempty"`
+	Tolerance bool `json:"tolerance,omitempty"`
 	// Text lists the keys below data.text whose defaults are those of the model kind.
 	Text []string `json:"text,omitempty"`
+}
+
+// SparseCounts reports whether the parameters are counts that are stored and sent as topicmath.SparseRows.
+func (j *Job) SparseCounts() bool {
+	return j.Model.About().Values == kind.TermCounts && j.Has(compat.SparseCounts) && !j.IsStream()
 }
 
 // ldaTolerance is the default of model.tolerance for lda: the share by which a pass must lower the perplexity.
@@ -36,6 +47,6 @@ func (*LDAOptions) applyDefaults(d *decoder, j *Job) {
 	}
 	j.AutoTopics = auto
 	if auto.Passes && !d.given("model.tolerance") {
-		m.Tolerance = ldaTolerance
+		m.Tolerance, auto.Tolerance = ldaTolerance, true
 	}
 }

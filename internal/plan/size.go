@@ -35,6 +35,14 @@ func (p *Plan) maxDenseKeys() param.Key {
 	return MaxDenseKeys + 1 // and a bias
 }
 
+// MaxTopicKeys bounds the parameters of the terms of a topic model. With sparse counts only its file is dense.
+func (p *Plan) MaxTopicKeys() param.Key {
+	if p.Job.SparseCounts() {
+		return 4 * MaxDenseKeys
+	}
+	return MaxDenseKeys
+}
+
 // MaxKeys returns how many parameters the model may have.
 func (p *Plan) MaxKeys() param.Key {
 	if !p.Job.Has(compat.WideModels) {

@@ -39,7 +39,11 @@ func tokensOf(values []float32) (tokens float32) {
 func (s *step) learn(index []uint32, values []float32, weight float32) {
 	p, d := &s.training, &s.pruned
 	steps := s.selectTopics(index, values)
-	s.observed.Prefetch(s.expected, s.topics)
+	dense := len(index)
+	if s.sparse != nil {
+		dense = s.sparse.denseTerms
+	}
+	s.observed.Prefetch(s.expected, s.topics, dense)
 	d.prune(&s.observed, len(index), s.counts, p)
 	for i := range leastSweeps + 2*(mostDenseSteps-steps) {
 		topicmath.Assign(d.shares, d.counts, d.weights, d.table, values, d.prior)
@@ -50,7 +54,10 @@ func (s *step) learn(index []uint32, values []float32, weight float32) {
 	for j, k := range d.Topics {
 		s.totals[k] += float32(weight * d.counts[j])
 	}
-	d.Unpack(s.expected, d.shares, &s.observed, len(index), weight)
+	d.Unpack(s.expected, d.shares, &s.observed, dense, weight)
+	if s.sparse != nil {
+		s.sparse.addShares(d, weight)
+	}
 }
 
 // selectTopics estimates the counts of all topics. Each step discounts small counts, so that few topics stay. A model of
@@ -59,7 +66,7 @@ func (s *step) selectTopics(index []uint32, values []float32) (steps int) {
 	p, tokens := &s.training, tokensOf(values)
 	discount := max(1e-6, min(1, float32(s.topics)/discountTopics, tokens/discountTokens))
 	s.observed.Set(index, values, s.topics)
-	s.observed.Prefetch(p.rows, s.topics)
+	s.observed.Prefetch(p.rows, s.topics, len(index))
 	copy(s.theta, p.scale)
 	steps = max(1, int(min(mostDenseSteps, tokens/tokensPerStep)))
 	for i := range steps {

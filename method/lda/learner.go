@@ -19,8 +19,7 @@ type Learner struct {
 	perEpoch int64
 	// heldShare is the share of the documents that judge the priors and convergence.
 	heldShare float64
-	// buffers has one for each core. They are as large as the counts of a batch, and hold zeros.
-	buffers chan []float32
+	memories  chan *sparseBatch // one for each core; dense counts use only its expected
 }
 
 // judgingSteps is the number of EM steps for a held-out document.
@@ -36,9 +35,9 @@ const initialEta = 0.01
 func NewLearner(j *job.Job, rows, terms, perEpoch int64) *Learner {
 	const heldRows = 2000 // at most
 	l := &Learner{Model: New(j.Model.Topics), job: j, terms: terms, perEpoch: perEpoch, heldShare: min(1.0/32, heldRows/float64(rows)),
-		buffers: make(chan []float32, runtime.GOMAXPROCS(0))}
-	for range cap(l.buffers) {
-		l.buffers <- nil
+		memories: make(chan *sparseBatch, runtime.GOMAXPROCS(0))}
+	for range cap(l.memories) {
+		l.memories <- &sparseBatch{topics: l.topics}
 	}
 	return l
 }
@@ -70,55 +69,90 @@ type priors struct {
 type step struct {
 	*document
 	training, judging priors
-	expected          []float32 // the expected counts of each term
-	totals            []float32 // the expected tokens of each topic
+	sparse            *sparseBatch // nil for dense counts
+	expected          []float32    // the expected counts of each term with a dense row
+	totals            []float32    // the expected tokens of each topic
+	evidence          *evidence    // nil unless the round gathers it
+	overlaps          *overlaps    // of the documents; nil unless the worker reorganizes the topics
 	stats             [EtaExpected + 1]float64
 }
 
-// Learn replaces the state by the expected counts of a batch. The loss is the number of rows times the log of the
-// perplexity of the held-out documents so far in this pass.
+// Learn replaces dense counts by the expected counts of a batch.
 func (l *Learner) Learn(b *batch.Block, state []float32) (change []float32, loss float64) {
 	tail, n := TailOf(state, l.topics), len(state)-TailSize(l.topics)
-	buffer := <-l.buffers
-	if len(buffer) < len(state) {
-		buffer = make([]float32, len(state)+len(state)/8)
+	memory := <-l.memories
+	defer func() { l.memories <- memory }()
+	if l.startsAtRandom(tail) {
+		for i := range n / l.topics {
+			l.draw(state[i*l.topics:], b.Columns[i])
+		}
 	}
-	defer func() { l.buffers <- buffer }()
-	s := &step{document: l.scratch.Get().(*document), expected: buffer, totals: make([]float32, l.topics)}
+	s := l.newStep(state, tail)
 	defer l.scratch.Put(s.document)
-	l.begin(s, b, state)
+	s.expected = atLeast(&memory.expected, len(state))
+	l.learnBatch(s, b, tail)
+	for at := 0; at < n; at += cachedFloats {
+		part := s.expected[at:min(at+cachedFloats, n)]
+		copy(state[at:], part)
+		clear(part)
+	}
+	return state, s.finish(tail, b.Rows())
+}
+
+// atLeast returns a buffer of at least n numbers. A new one has zeros.
+func atLeast(buffer *[]float32, n int) []float32 {
+	if len(*buffer) < n {
+		*buffer = make([]float32, n+n/8)
+	}
+	return *buffer
+}
+
+// learnBatch sums the expected counts and the statistics of a batch.
+func (l *Learner) learnBatch(s *step, b *batch.Block, tail Tail) {
 	withholds := Withholds(l.job, b.Round/l.perEpoch, tail)
 	toSeed, candidates := l.toSeed(b, tail), []*candidate(nil)
 	for i := range b.Rows() {
 		lo, hi := b.Offsets[i], b.Offsets[i+1]-1 // without the bias
 		index, values := b.Index[lo:hi], b.Values[lo:hi]
 		weight, isHeld := batch.Weight(b.Weights, i), l.isHeld(b, index, values)
+		rows := index
+		if s.sparse != nil {
+			index, rows, values = s.sparse.expand(index, values)
+		}
 		if isHeld {
-			s.judge(index, values, weight)
+			s.judge(rows, values, weight)
 		}
 		if isHeld && withholds || weight == 0 {
 			continue
 		}
-		s.learn(index, values, float32(weight))
+		s.learn(rows, values, float32(weight))
+		if s.evidence != nil {
+			s.evidence.add(&s.pruned, values)
+		}
+		if s.overlaps != nil {
+			s.overlaps.add(s.pruned.Topics, s.pruned.counts)
+		}
 		if len(toSeed) > 0 {
 			candidates = append(candidates, s.candidateOf(index, values, float32(weight)))
 		}
 	}
 	s.seed(toSeed, candidates)
-	for at := 0; at < n; at += cachedFloats {
-		part := buffer[at:min(at+cachedFloats, n)]
-		copy(state[at:], part)
-		clear(part)
-	}
+}
+
+// finish replaces the tail by the contribution to it. The loss is the number of rows times the log of the perplexity of
+// the held-out documents so far in this pass.
+func (s *step) finish(tail Tail, rows int) (loss float64) {
 	before := *tail.Progress
-	clear(state[n:])
+	clear(tail.Alpha)
+	clear(tail.Progress[:])
+	*tail.Eta = 0
 	copy(tail.Totals, s.totals)
 	for i, x := range s.stats {
 		tail.Progress[i] = float32(x)
 	}
 	// The previous pass counts as one token, so that there is a value before the first held-out document.
 	loss = s.stats[HeldLoss] + float64(before[HeldLoss]) + float64(before[PreviousLoss])
-	return state, float64(b.Rows()) * loss / (s.stats[HeldTokens] + float64(before[HeldTokens]) + 1)
+	return float64(rows) * loss / (s.stats[HeldTokens] + float64(before[HeldTokens]) + 1)
 }
 
 // isHeld reports whether a document is held out. That depends only on its terms, so it is the same in each pass.
@@ -130,14 +164,11 @@ func (l *Learner) isHeld(b *batch.Block, index []uint32, values []float32) bool 
 	return float64(linalg.Mix(seed)>>11) < l.heldShare*(1<<53)
 }
 
-// begin sets the priors of a step.
-func (l *Learner) begin(s *step, b *batch.Block, state []float32) {
-	tail, m := TailOf(state, l.topics), &l.job.Model
-	if slices.Max(tail.Totals) == 0 {
-		l.draw(b, state)
-	}
+// newStep returns a step for a table of counts. Its document is from the model's scratch.
+func (l *Learner) newStep(counts []float32, tail Tail) *step {
+	s, m := &step{document: l.scratch.Get().(*document), totals: make([]float32, l.topics)}, &l.job.Model
 	with := func(alpha, eta float32) priors {
-		p := priors{table{rows: state, scale: make([]float32, l.topics), eta: eta}, slices.Repeat([]float32{alpha}, l.topics), float32(l.terms)}
+		p := priors{table{rows: counts, scale: make([]float32, l.topics), eta: eta}, slices.Repeat([]float32{alpha}, l.topics), float32(l.terms)}
 		for k, n := range tail.Totals {
 			if n > 0 { // an empty topic gets no tokens until it is seeded
 				p.scale[k] = 1 / (n + float32(p.terms*eta))
@@ -150,6 +181,7 @@ func (l *Learner) begin(s *step, b *batch.Block, state []float32) {
 	// The priors that predict best do not train best. A small alpha makes topics more distinct,
 	// and with a tiny eta a term could never enter a topic that lacks it.
 	s.training = with(cmp.Or(float32(m.Alpha), 1/float32(l.topics)), cmp.Or(float32(m.Eta), max(eta, initialEta)))
+	return s
 }
 
 // judge completes a held-out document. It adds the loss, and the terms of an EM step for the priors.

@@ -24,17 +24,22 @@ func SeedingRounds(j *job.Job, perEpoch int64) int64 {
 	return min(max(int64(j.Run.Epochs)*perEpoch/3, 1), max(2*perEpoch, 32), 128)
 }
 
-// draw sets the counts of the random topics, with the same numbers for all workers.
-func (l *Learner) draw(b *batch.Block, state []float32) {
-	seed, totals := linalg.Mix(l.job.Run.Seed), TailOf(state, l.topics).Totals[:RandomTopics(l.topics)]
-	for i := range (len(state) - TailSize(l.topics)) / l.topics {
-		first := seed + uint64(b.Columns[i])*uint64(l.topics)
-		for k := range totals {
-			state[i*l.topics+k] = 0.5 + float32(float32(linalg.Mix(first+uint64(k))>>40)*0x1p-24)
-		}
+// startsAtRandom reports whether there are no counts yet. It then sets the totals of the random topics.
+func (l *Learner) startsAtRandom(tail Tail) bool {
+	if slices.Max(tail.Totals) > 0 {
+		return false
 	}
-	for k := range totals {
-		totals[k] = float32(l.terms)
+	for k := range RandomTopics(l.topics) {
+		tail.Totals[k] = float32(l.terms)
+	}
+	return true
+}
+
+// draw sets a term's counts in the random topics, to the same numbers for all workers.
+func (l *Learner) draw(row []float32, column uint32) {
+	first := linalg.Mix(l.job.Run.Seed) + uint64(column)*uint64(l.topics)
+	for k := range RandomTopics(l.topics) {
+		row[k] = 0.5 + float32(float32(linalg.Mix(first+uint64(k))>>40)*0x1p-24)
 	}
 }
 
@@ -73,7 +78,7 @@ type candidate struct {
 
 // candidateOf describes the document that learn has just been called for.
 func (s *step) candidateOf(index []uint32, values []float32, weight float32) *candidate {
-	c := &candidate{index: index, values: values, tokens: tokensOf(values), weight: weight, novelty: math.Inf(1)}
+	c := &candidate{index: slices.Clone(index), values: slices.Clone(values), tokens: tokensOf(values), weight: weight, novelty: math.Inf(1)}
 	c.predicted = slices.Clone(s.pruned.weights)
 	linalg.Scale(c.predicted, c.tokens/(max(c.tokens-1, 0)+sum(s.pruned.prior)))
 	return c
@@ -112,7 +117,11 @@ func (s *step) seed(topics []int, candidates []*candidate) {
 		best.novelty = 0
 		for q, at := range best.index {
 			n := float32(best.weight * max(0, best.values[q]-best.predicted[q]))
-			s.expected[int(at)*s.topics+k] = n
+			if s.sparse != nil {
+				s.sparse.add(at, n, []uint32{uint32(k)}, []float32{1})
+			} else {
+				s.expected[int(at)*s.topics+k] = n
+			}
 			s.totals[k] += n
 			seeded[at] = max(seeded[at], best.values[q]/best.tokens)
 		}

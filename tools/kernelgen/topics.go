@@ -19,6 +19,7 @@ func topics(c *build.Context) {
 	pack(c)
 	unpack(c)
 	sweep(c)
+	roundCounts(c)
 }
 
 // repeat runs the body as often as a parameter says, which is above 0, and returns.
@@ -303,4 +304,47 @@ func sweep(c *build.Context) {
 		k.VMOVUPS(change, operand.Mem{Base: to})
 		k.VMOVUPS(largest, operand.Mem{Base: to, Disp: size})
 	})
+}
+
+func roundCounts(c *build.Context) {
+	const topicMask, noiseStep, lanesTable, topicsTable = 1<<11 - 1, 0x9e3779b9, 32, 32 + 256*8
+	k := begin(c, "roundAVX2", "func(entries, counts *float32, topics *uint32, n int, c *float32, tables *uint32) (kept int)",
+		"roundAVX2 is Rounding.round. It writes up to 8 numbers behind the entries.")
+	entries, counts, topics, tables, by := k.pointer("entries"), k.pointer("counts"), k.pointer("topics"), k.pointer("tables"), k.constants(4)
+	scale, least, noise, cleared := by[0], by[1], by[2], by[3]
+	one, mask, step, eight, past := k.all(math.Float32bits(1)), k.all(topicMask), k.all(8*noiseStep%(1<<32)), k.all(8), k.YMM()
+	k.VPADDD(operand.Mem{Base: tables}, noise, noise)
+	lanes, kept := k.YMM(), k.GP64()
+	k.VMOVDQU(operand.Mem{Base: tables, Disp: topicsTable}, lanes)
+	k.VMOVQ(k.count, past.AsX())
+	k.VPBROADCASTD(past.AsX(), past)
+	k.VPSUBD(past, lanes, past) // negative in the lanes before the end
+	k.XORQ(kept, kept)
+	k.loop(8, func() {
+		count, y, keeps := k.YMM(), k.YMM(), k.GP64()
+		k.VMASKMOVPS(k.at(counts, 4), past, count)
+		k.VPANDN(count, cleared, count)
+		k.mul(count, count, scale)
+		k.VPSRLD(operand.U8(9), noise, y)
+		k.VPOR(one, y, y)
+		k.sub(y, y, one)
+		k.mul(y, y, least)
+		k.VCMPPS(operand.U8(0x16), y, count, y) // not less or equal
+		k.VPAND(past, y, y)
+		k.VMOVMSKPS(y, keeps.As32())
+		k.VPMAXUD(least, count, count)
+		k.VPSRLD(operand.U8(21), noise, y)
+		k.VPADDD(y, count, count)
+		k.VPANDN(count, mask, count)
+		k.VMASKMOVPS(k.at(topics, 4), past, y)
+		k.VPAND(mask, y, y)
+		k.VPOR(y, count, count)
+		k.VPMOVZXBD(operand.Mem{Base: tables, Index: keeps, Scale: 8, Disp: lanesTable}, y)
+		k.VPERMPS(count, y, y)
+		k.VMOVUPS(y, operand.Mem{Base: entries, Index: kept, Scale: 4})
+		k.POPCNTQ(keeps, keeps)
+		k.ADDQ(keeps, kept)
+		k.VPADDD(step, noise, noise)
+		k.VPADDD(eight, past, past)
+	}, func() { k.Store(kept, k.ReturnIndex(0)) })
 }

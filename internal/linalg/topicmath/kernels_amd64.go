@@ -46,3 +46,8 @@ func unpackAVX2(packed *float32, table *float32, starts *uint32, windows *uint32
 //
 //go:noescape
 func sweepAVX2(x *float32, b *float32, gram *float32, inverse *float32, n int, rows int, largest *[2][8]float32)
+
+// roundAVX2 is Rounding.round. It writes up to 8 numbers behind the entries.
+//
+//go:noescape
+func roundAVX2(entries *float32, counts *float32, topics *uint32, n int, c *float32, tables *uint32) (kept int)

@@ -492,3 +492,68 @@ row:
 	VMOVUPS      Y2, 32(AX)
 	VZEROUPPER
 	RET
+
+// func roundAVX2(entries *float32, counts *float32, topics *uint32, n int, c *float32, tables *uint32) (kept int)
+// Requires: AVX, AVX2, POPCNT
+TEXT ·roundAVX2(SB), NOSPLIT, $0-56
+	MOVQ         n+24(FP), CX
+	MOVQ         entries+0(FP), DX
+	MOVQ         counts+8(FP), BX
+	MOVQ         topics+16(FP), SI
+	MOVQ         tables+40(FP), DI
+	MOVQ         c+32(FP), AX
+	VBROADCASTSS (AX), Y0
+	VBROADCASTSS 4(AX), Y1
+	VBROADCASTSS 8(AX), Y2
+	VBROADCASTSS 12(AX), Y3
+	MOVL         $0x3f800000, AX
+	VMOVD        AX, X4
+	VPBROADCASTD X4, Y4
+	MOVL         $0x000007ff, AX
+	VMOVD        AX, X5
+	VPBROADCASTD X5, Y5
+	MOVL         $0xf1bbcdc8, AX
+	VMOVD        AX, X6
+	VPBROADCASTD X6, Y6
+	MOVL         $0x00000008, AX
+	VMOVD        AX, X7
+	VPBROADCASTD X7, Y7
+	VPADDD       (DI), Y2, Y2
+	VMOVDQU      2080(DI), Y9
+	VMOVQ        CX, X8
+	VPBROADCASTD X8, Y8
+	VPSUBD       Y8, Y9, Y8
+	XORQ         R8, R8
+	XORQ         AX, AX
+
+loop:
+	VMASKMOVPS (BX)(AX*4), Y8, Y9
+	VPANDN     Y9, Y3, Y9
+	VMULPS     Y0, Y9, Y9
+	VPSRLD     $0x09, Y2, Y10
+	VPOR       Y4, Y10, Y10
+	VSUBPS     Y4, Y10, Y10
+	VMULPS     Y1, Y10, Y10
+	VCMPPS     $0x16, Y10, Y9, Y10
+	VPAND      Y8, Y10, Y10
+	VMOVMSKPS  Y10, R9
+	VPMAXUD    Y1, Y9, Y9
+	VPSRLD     $0x15, Y2, Y10
+	VPADDD     Y10, Y9, Y9
+	VPANDN     Y9, Y5, Y9
+	VMASKMOVPS (SI)(AX*4), Y8, Y10
+	VPAND      Y5, Y10, Y10
+	VPOR       Y10, Y9, Y9
+	VPMOVZXBD  32(DI)(R9*8), Y10
+	VPERMPS    Y9, Y10, Y10
+	VMOVUPS    Y10, (DX)(R8*4)
+	POPCNTQ    R9, R9
+	ADDQ       R9, R8
+	VPADDD     Y6, Y2, Y2
+	VPADDD     Y7, Y8, Y8
+	ADDQ       $0x08, AX
+	CMPQ       AX, CX
+	JLT        loop
+	MOVQ       R8, kept+48(FP)
+	VZEROUPPER
+	RET

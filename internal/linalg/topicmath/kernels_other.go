@@ -13,3 +13,4 @@ func assignAVX2(_, _, _, _, _, _ *float32, _, _ int)                            
 func packAVX2(_, _ *float32, _, _ *uint32, _, _, _ int, _ *float32)                              {}
 func unpackAVX2(_, _ *float32, _, _ *uint32, _ *float32, _, _, _ int, _ *float32)                {}
 func sweepAVX2(_, _, _, _ *float32, _, _ int, _ *[2][8]float32)                                  {}
+func roundAVX2(_, _ *float32, _ *uint32, _ int, _ *float32, _ *uint32) int                       { return 0 }

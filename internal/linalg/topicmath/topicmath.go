@@ -91,11 +91,11 @@ func (t *Terms) Gather(sums, table []float32) {
 	}
 }
 
-// Prefetch starts to load the rows of the terms, in a table of some width, into the cache. Of long rows
+// Prefetch starts to load the rows of the first terms, in a table of some width, into the cache. Of long rows
 // the processor loads the rest by itself.
-func (t *Terms) Prefetch(table []float32, width int) {
-	if wide && len(t.starts) > 0 {
-		prefetchAVX2(&table[0], &t.starts[0], min(width+15, 128), len(t.starts))
+func (t *Terms) Prefetch(table []float32, width, terms int) {
+	if wide && terms > 0 {
+		prefetchAVX2(&table[0], &t.starts[:terms][0], min(width+15, 128), terms)
 	}
 }
 

@@ -2,6 +2,7 @@ package onlineem
 
 import (
 	"fmt"
+	"math"
 
 	"parley/internal/choice"
 	"parley/internal/job"
@@ -28,6 +29,8 @@ const (
 	topicRounds        = 16
 	leastRoundRows     = 128
 	mostTopicBatchRows = 512
+	// Beyond so many documents, batches grow with the square root of the corpus, and the tolerance with the cost of a pass.
+	smallCorpus = 1 << 15
 )
 
 // Defaults sets the batch size of lda, and reports its defaults.
@@ -37,11 +40,19 @@ func (h Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) 
 		return j, nil
 	}
 	j, chosen := h.Hooks.Defaults(j, p)
+	growth := 1.0
+	if j.SparseCounts() {
+		growth = min(max(float64(p.TrainRows)/smallCorpus, 1), 64)
+	}
+	if auto.Tolerance {
+		m.Tolerance *= math.Round(min(growth, 20))
+	}
 	if auto.Batch {
+		most := int64(mostTopicBatchRows * math.Sqrt(growth))
 		shard := plan.ShardRows(p.Train.Rows)
 		shards := (int64(len(p.Train.Shards)) + workers - 1) / workers
 		rows := max(1, min(shards*shard, p.Train.Rows)*p.TrainRows/p.Train.Rows) // of the worker with the most
-		rounds := max(1, min(topicRounds, p.TrainRows/leastRoundRows), (rows+mostTopicBatchRows-1)/mostTopicBatchRows)
+		rounds := max(1, min(topicRounds, p.TrainRows/leastRoundRows), (rows+most-1)/most)
 		j.Run.Batch = int((rows + rounds - 1) / rounds)
 		chosen = append(chosen, choice.Decide("run.batch", j.Run.Batch,
 			fmt.Sprintf("a pass over %d rows updates the topics about %d times", p.TrainRows, rounds)))
@@ -55,7 +66,7 @@ func (h Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) 
 	}
 	if auto.Passes {
 		chosen = append(chosen, choice.Decide("model.passes", m.Passes,
-			fmt.Sprintf("at most; early stopping ends training when a pass lowers the held-out perplexity by less than %g%%", 100*m.Tolerance)))
+			fmt.Sprintf("at most; early stopping ends training when a pass lowers the held-out perplexity by less than %.3g%%", 100*m.Tolerance)))
 	}
 	return j, chosen
 }

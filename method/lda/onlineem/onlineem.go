@@ -6,6 +6,7 @@ package onlineem
 
 import (
 	"math"
+	"slices"
 
 	"parley/internal/job"
 	"parley/internal/linalg"
@@ -24,14 +25,27 @@ type Method struct {
 	Tail     param.Key // the first parameter after the last term
 }
 
-// Pulled is 1: the counts.
-func (Method) Pulled() int { return 1 }
+// Pulled is 1 for dense counts, and 0 for a trainer.PackedLearner.
+func (m Method) Pulled() int {
+	if m.Job.SparseCounts() {
+		return 0
+	}
+	return 1
+}
 
 // Worker returns nil, as for every mini-batch method.
 func (Method) Worker(*trainer.Host) trainer.FullBatch { return nil }
 
 // Server returns the update rule of a range.
-func (m Method) Server(span param.Span) ps.Method { return rule{method: m, tail: span.Lo >= m.Tail} }
+func (m Method) Server(span param.Span) ps.Method {
+	switch dense := (rule{method: m, tail: span.Lo >= m.Tail}); {
+	case !m.Job.SparseCounts():
+		return dense
+	case dense.tail:
+		return sparseTail{dense}
+	}
+	return sparseMethod{method: m}
+}
 
 // rule has a slot for the counts. With a warm start a second one has those of the earlier model, which
 // never decay.
@@ -78,6 +92,28 @@ func (r rule) Combine(dst, src, change []float32, _ []uint32, round optim.RoundI
 	if topics := m.Job.Model.Topics; r.tail {
 		m.advance(lda.TailOf(dst[:n], topics), lda.TailOf(before, topics), lda.TailOf(change, topics), round.Turn)
 	}
+}
+
+// sparseTail is the rule of the tail beside sparse counts. It inserts a second slot, for the evidence on which topics to merge and split.
+type sparseTail struct{ rule }
+
+func (r sparseTail) Slots() int { return r.rule.Slots() + 1 }
+func (sparseTail) Pulled() int  { return 2 }
+func (sparseTail) Pushed() int  { return 2 }
+
+// Combine implements optim.Rule.
+func (r sparseTail) Combine(dst, src, change []float32, _ []uint32, round optim.RoundInfo, _ int) {
+	m, n := r.method, len(change)/2
+	own := slices.Concat(src[:n], src[2*n:])
+	r.rule.Combine(own, own, change[:n], nil, round, 0)
+	copy(dst, own[:n])
+	copy(dst[2*n:], own[n:])
+	if _, reorganizes := lda.Schedule(m.Job, m.PerEpoch, round.Turn); !reorganizes {
+		linalg.Add(dst[n:2*n], src[n:2*n], change[n:])
+		return
+	}
+	clear(dst[n : 2*n])
+	lda.Moves(change[n+1:][:int(change[n])]).Apply(lda.TailOf(dst[:n], m.Job.Model.Topics).Totals, 0.5)
 }
 
 // rate returns the weight of a round in the moving average. High rates at first let topics reorganize, but

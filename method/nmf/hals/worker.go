@@ -100,7 +100,7 @@ func (p *pass) add(rows *batch.CSR, trains func(i int) bool) {
 		lane, weight := len(p.weights), batch.Weight(rows.Weights, i)
 		terms := &p.terms[lane]
 		terms.Set(index, values, k)
-		terms.Prefetch(p.h, k)
+		terms.Prefetch(p.h, k, len(index))
 		clear(p.w)
 		terms.Gather(p.w, p.h)
 		for j, x := range p.w[:k] {
@@ -127,7 +127,7 @@ func (p *pass) solve() {
 	p.rows = p.rows[:0]
 	clear(p.w)
 	for lane, weight := range p.weights {
-		p.terms[lane].Prefetch(p.table, k)
+		p.terms[lane].Prefetch(p.table, k, len(p.terms[lane].Counts))
 		root := float32(math.Sqrt(float64(weight)))
 		for j := range k {
 			x := p.x[j*topicmath.Lanes+lane]

@@ -1,0 +1,59 @@
+package topicmath
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+func TestRoundingHasTheSameBitsWithoutAVX2(t *testing.T) {
+	if !wide {
+		t.Skip("no AVX2")
+	}
+	defer func() { wide = true }()
+	for _, topics := range []int{0, 1, 7, 8, 9, 50, MaxTopics} {
+		var results [2]SparseRows
+		for i := range results {
+			wide = i == 0
+			rng, rows := rand.New(rand.NewPCG(uint64(topics), 1)), &results[i]
+			for _, least := range []float32{0, 1e-3, 0.3} {
+				rows.AppendDense(draw(rng, topics, topics), Rounding{Scale: 1.7, Least: least, Seed: rng.Uint32()})
+				rows.AppendRounded(rows.At(0), Rounding{Scale: 0.9, Least: least, Seed: rng.Uint32()})
+			}
+		}
+		if rest, ok := results[0].Skip(6, topics); !ok || len(rest) > 0 || !slices.Equal(results[0], results[1]) {
+			t.Errorf("%d topics: %v, but portably %v", topics, results[0], results[1])
+		}
+	}
+}
+
+func TestRoundingIsUnbiased(t *testing.T) {
+	const draws = 20_000
+	rng, counts := rand.New(rand.NewPCG(1, 2)), []float32{0, 0.002, 0.05, 1.0001, 0}
+	var means [5]float64
+	entries := 0
+	for range draws {
+		var rows SparseRows
+		rows.AppendDense(slices.Clone(counts), Rounding{Scale: 1, Least: 0.1, Seed: rng.Uint32()})
+		for _, entry := range rows.Next() {
+			k, n := SplitEntry(entry)
+			means[k] += float64(n) / draws
+			entries++
+		}
+	}
+	for k, tolerance := range []float64{0, 4e-4, 2e-3, 1e-5, 0} {
+		if math.Abs(means[k]-float64(counts[k])) > tolerance || entries > 1.6*draws {
+			t.Fatalf("%d entries with the means %v, for %v", entries, means, counts)
+		}
+	}
+}
+
+func TestSkipRejectsMalformedRows(t *testing.T) {
+	topic3 := math.Float32frombits(math.Float32bits(1) | 3)
+	for _, rows := range []SparseRows{{}, {-1}, {float32(math.NaN())}, {2, 1}, {4, 1, 1, 1, 1}, {1, topic3}} {
+		if _, ok := rows.Skip(1, 3); ok {
+			t.Errorf("%v is accepted", rows)
+		}
+	}
+}

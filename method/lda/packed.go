@@ -1,0 +1,73 @@
+package lda
+
+import (
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/linalg/topicmath"
+	"parley/internal/param"
+)
+
+// PackedBytes implements trainer.PackedLearner: an estimate for two tables and the copies of the messages.
+func (*Learner) PackedBytes(words int) int64 { return 4 * 8 * int64(words) }
+
+// LearnPacked implements trainer.PackedLearner. The last range is the tail, which is dense and has two slots.
+func (l *Learner) LearnPacked(b *batch.Block, offsets [][]uint32, pulled [][]float32, allocate func(int) []float32) ([][]float32, float64, error) {
+	last, size := len(pulled)-1, TailSize(l.topics)
+	if len(pulled[last]) != 2*size {
+		return nil, 0, param.Errorf(param.Invalid, "range %d: a pull of %d parameters returned %d", last, 2*size, len(pulled[last]))
+	}
+	if l.Stopped(pulled[last][:size]) {
+		return nil, 0, nil
+	}
+	tail, x := TailOf(pulled[last][:size], l.topics), <-l.memories
+	defer func() { l.memories <- x }()
+	x.counts = x.counts[:0]
+	terms := 0
+	for id, rows := range pulled[:last] {
+		if rest, ok := topicmath.SparseRows(rows).Skip(len(offsets[id]), l.topics); !ok || len(rest) > 0 {
+			return nil, 0, param.Errorf(param.Invalid, "range %d: the counts of %d terms are malformed", id, len(offsets[id]))
+		}
+		x.counts, terms = append(x.counts, rows...), terms+len(offsets[id])
+	}
+	if l.startsAtRandom(tail) {
+		l.drawSparse(x, b.Columns[:terms])
+	}
+	x.begin(b, terms)
+	s := l.newStep(x.table, tail)
+	defer l.scratch.Put(s.document)
+	s.sparse, s.expected = x, x.expected
+	moves := l.learnAndReorganize(s, b, tail, pulled[last][size:])
+	loss := s.finish(tail, b.Rows())
+	return x.contribution(offsets[:last], moves, pulled[last], allocate), loss, nil
+}
+
+// drawSparse replaces the counts by those of the random topics.
+func (l *Learner) drawSparse(x *sparseBatch, columns []uint32) {
+	x.counts = x.counts[:0]
+	row := make([]float32, RandomTopics(l.topics))
+	for _, column := range columns {
+		l.draw(row, column)
+		x.counts.AppendDense(row, topicmath.Rounding{Scale: 1})
+	}
+}
+
+// learnAndReorganize is learnBatch for sparse counts. It replaces the second slot of the tail by the batch's evidence,
+// or by the length of the moves and these.
+func (l *Learner) learnAndReorganize(s *step, b *batch.Block, tail Tail, slot []float32) (moves Moves) {
+	gathered := evidenceOf(slices.Clone(slot), l.topics)
+	clear(slot)
+	switch gathers, reorganizes := Schedule(l.job, l.perEpoch, b.Round); {
+	case gathers:
+		s.evidence = evidenceOf(slot, l.topics)
+	case reorganizes && b.Worker == 0 && b.Rows() > 0 && tail.Progress[Phase] == Converging:
+		s.overlaps = newOverlaps(l.topics)
+	}
+	l.learnBatch(s, b, tail)
+	if s.overlaps != nil {
+		terms := termOverlaps(s.sparse.counts, s.training.scale)
+		moves = chooseMoves(gathered.rate(tail.Totals, terms, s.overlaps, float64(tokensOf(b.Values))/float64(b.Rows())))
+		slot[0] = float32(copy(slot[1:], moves))
+	}
+	return moves
+}

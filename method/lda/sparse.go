@@ -1,0 +1,158 @@
+package lda
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/linalg"
+	"parley/internal/linalg/topicmath"
+)
+
+// leastShare is the part of a token to which smaller expected counts are rounded.
+const leastShare = 0.02
+
+// sparseBatch lets the dense kernels work on sparse counts. Frequent terms have a row in table for the whole batch. The
+// others are expanded behind these, for one document at a time.
+type sparseBatch struct {
+	topics          int
+	seed            uint64
+	terms           []batchTerm
+	counts          topicmath.SparseRows // as they were pulled
+	denseRows       uint32
+	table, expected []float32 // expected has zeros between batches
+	// The other expected counts have a row in added for each occurrence of a term. Those of a term are a linked list.
+	added       topicmath.SparseRows
+	occurrences []occurrence
+
+	// The current document, with the terms that have a dense row first.
+	index, rows []uint32
+	values      []float32
+	denseTerms  int
+	starts      []uint32 // of the other terms' counts
+}
+
+type batchTerm struct {
+	row    uint32  // in the table, or none
+	start  uint32  // of its row in counts
+	last   uint32  // of its occurrences, or none
+	tokens float32 // in the batch, with the documents' weights
+}
+
+type occurrence struct{ start, previous uint32 }
+
+const none = math.MaxUint32
+
+// begin locates the counts of a batch's terms, and fills the dense rows.
+func (x *sparseBatch) begin(b *batch.Block, terms int) {
+	x.terms = append(x.terms[:0], make([]batchTerm, terms+1)...) // and the bias
+	documents, longest := make([]uint32, terms+1), uint32(0)
+	for i := range b.Rows() {
+		lo, hi, weight := b.Offsets[i], b.Offsets[i+1], float32(batch.Weight(b.Weights, i))
+		longest = max(longest, hi-lo)
+		for j, term := range b.Index[lo:hi] {
+			documents[term]++
+			x.terms[term].tokens += float32(weight * b.Values[int(lo)+j])
+		}
+	}
+	x.terms, x.added, x.occurrences, x.starts = x.terms[:terms], x.added[:0], x.occurrences[:0], x.starts[:0]
+	x.seed, x.denseRows = b.Seed, 0
+	for i, rest := 0, x.counts; i < terms; i++ {
+		const rowCost = 24 // of an expansion, in entries
+		t := &x.terms[i]
+		t.row, t.start, t.last = none, uint32(len(x.counts)-len(rest)), none
+		if int(documents[i]-1)*(len(rest.Next())+rowCost) > x.topics {
+			t.row = x.denseRows
+			x.denseRows++
+		}
+	}
+	size := int(x.denseRows+longest+1)*x.topics + 8
+	clear(atLeast(&x.table, size)[:size])
+	atLeast(&x.expected, size)
+	for _, t := range x.terms {
+		if t.row != none {
+			topicmath.Expand(x.rowOf(x.table, t.row), x.counts.At(t.start))
+		}
+	}
+}
+
+func (x *sparseBatch) rowOf(table []float32, row uint32) []float32 {
+	return table[int(row)*x.topics:][:x.topics]
+}
+
+// expand makes a document the current one. It returns its terms in a new order, their rows in the table, and their counts.
+func (x *sparseBatch) expand(index []uint32, values []float32) (terms, rows []uint32, counts []float32) {
+	n, stale := len(index), x.table[int(x.denseRows)*x.topics:][:len(x.starts)*x.topics]
+	x.index, x.rows, x.values = slices.Grow(x.index[:0], n)[:n], slices.Grow(x.rows[:0], n)[:n], slices.Grow(x.values[:0], n)[:n]
+	x.denseTerms, x.starts = 0, x.starts[:0]
+	for j, term := range index {
+		at, row := x.denseTerms, x.terms[term].row
+		if row == none {
+			at, row = n-1-len(x.starts), x.denseRows+uint32(len(x.starts))
+			x.starts = append(x.starts, x.terms[term].start)
+		} else {
+			x.denseTerms++
+		}
+		x.index[at], x.rows[at], x.values[at] = term, row, values[j]
+	}
+	x.counts.Prefetch(x.starts)
+	clear(stale)
+	for i, start := range x.starts {
+		topicmath.Expand(x.rowOf(x.table, x.denseRows+uint32(i)), x.counts.At(start))
+	}
+	return x.index, x.rows, x.values
+}
+
+// rounding returns a new one for the expected counts of a term.
+func (x *sparseBatch) rounding(t *batchTerm, scale float32) topicmath.Rounding {
+	x.seed++
+	return topicmath.Rounding{Scale: scale, Least: leastShare * min(1, t.tokens), Seed: uint32(linalg.Mix(x.seed))}
+}
+
+// add divides so many tokens of a term among some topics.
+func (x *sparseBatch) add(term uint32, tokens float32, topics []uint32, shares []float32) {
+	t := &x.terms[term]
+	x.occurrences = append(x.occurrences, occurrence{uint32(len(x.added)), t.last})
+	t.last = uint32(len(x.occurrences) - 1)
+	x.added.AppendCounts(shares, topics, x.rounding(t, tokens))
+}
+
+// addShares adds the expected counts of the current document's terms without a dense row.
+func (x *sparseBatch) addShares(d *pruned, weight float32) {
+	for j := x.denseTerms; j < len(x.index); j++ {
+		x.add(x.index[j], weight*x.values[j], d.Topics, d.shares[j*topicmath.Padded(len(d.Topics)):])
+	}
+}
+
+// appendExpected appends the expected counts of a term to counts.
+func (x *sparseBatch) appendExpected(t *batchTerm) {
+	if t.row == none && t.last != none && x.occurrences[t.last].previous == none {
+		x.counts.Append(x.added.At(x.occurrences[t.last].start))
+		return
+	}
+	sum := x.rowOf(x.expected, min(t.row, x.denseRows))
+	for i := t.last; i != none; i = x.occurrences[i].previous {
+		topicmath.AddEntries(sum, x.added.At(x.occurrences[i].start), 1)
+	}
+	x.counts.AppendDense(sum, x.rounding(t, 1))
+}
+
+// contribution returns the expected counts of each range's terms with the moves, and then the tail.
+func (x *sparseBatch) contribution(offsets [][]uint32, moves Moves, tail []float32, allocate func(int) []float32) (parts [][]float32) {
+	x.counts = x.counts[:0]
+	terms, bounds := x.terms, []int{0}
+	for _, own := range offsets {
+		for i := range own {
+			x.appendExpected(&terms[i])
+		}
+		x.counts = append(x.counts, moves...)
+		terms, bounds = terms[len(own):], append(bounds, len(x.counts))
+	}
+	x.counts = append(x.counts, tail...)
+	memory := allocate(len(x.counts))
+	copy(memory, x.counts)
+	for i, end := range append(bounds[1:], len(memory)) {
+		parts = append(parts, memory[bounds[i]:end:end])
+	}
+	return parts
+}
