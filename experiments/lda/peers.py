@@ -5,6 +5,7 @@ run.py times the whole process, so each tool imports only what it needs.
 
 import gzip
 import itertools
+import os
 import sys
 import time
 from collections.abc import Callable
@@ -13,7 +14,7 @@ from typing import Any
 
 import numpy as np
 
-WORKERS = 2
+WORKERS = min(2, len(os.sched_getaffinity(0)))
 ALPHA_SUM, ETA = 5, 0.01
 
 Result = dict[str, Any]  # `topics`, `passes`, the `seconds` of training alone, and for NMF the documents' `vectors`

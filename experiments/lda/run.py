@@ -189,17 +189,12 @@ def planted(o: Options, docword: Path) -> None:
     test = source.draw(o.test_documents)[:, kept]
     print(f"{o.documents} documents, {len(kept)} terms, {corpus.write(docword, [train[:, kept]])} tokens")
     reference = score.perplexity(source.topics()[:, kept], test)
-    fit = fit_parley(o, job_of(docword, "lda", o.topics))
-    perplexity = score.perplexity(fit.topics, test)
-    header("topics", "passes", *COSTS, "perplexity", "of the planted topics", "difference")
-    row(
-        o.topics,
-        fit.passes,
-        *fit.costs(),
-        f"{perplexity:.1f}",
-        f"{reference:.1f}",
-        f"{perplexity / reference - 1:+.2%}",
-    )
+    header("tool", "passes", *COSTS, "perplexity", "of the planted topics", "difference")
+    job = job_of(docword, "lda", o.topics)
+    for tool in ["Parley", *o.tools]:
+        fit = fit_parley(o, job) if tool == "Parley" else fit_peer(o, tool, docword, o.topics, ITERATIONS[tool])
+        found = score.perplexity(fit.topics, test)
+        row(tool, fit.passes, *fit.costs(), f"{found:.1f}", f"{reference:.1f}", f"{found / reference - 1:+.2%}")
 
 
 def write_planted(o: Options, docword: Path, millions: float) -> int:
@@ -268,6 +263,7 @@ def parser() -> argparse.ArgumentParser:
     command(nmf, "NMF of tf-idf weights against scikit-learn", [50])
 
     add = command(planted, "perplexity against that of the planted topics", 200)
+    add("--tools", nargs="*", choices=list(ITERATIONS), default=[], help="other tools")
     add("--documents", type=int, default=100_000, help="training documents")
     add("--test-documents", type=int, default=5000, help="test documents")
     add("--min-df", type=int, default=0, help="keeps only the terms of at least so many training documents")

@@ -21,7 +21,11 @@ func SeedingRounds(j *job.Job, perEpoch int64) int64 {
 	if j.IsStream() { // which may end after a few
 		return 16
 	}
-	return min(max(int64(j.Run.Epochs)*perEpoch/3, 1), max(2*perEpoch, 32), 128)
+	most := int64(128)
+	if j.SparseCounts() { // topics are also split later, and large rounds need fewer
+		most = min(max(1<<18/int64(j.Run.Batch*j.Run.Workers), 32), most)
+	}
+	return min(max(int64(j.Run.Epochs)*perEpoch/3, 1), max(2*perEpoch, 32), most)
 }
 
 // startsAtRandom reports whether there are no counts yet. It then sets the totals of the random topics.

@@ -29,7 +29,7 @@ const (
 	topicRounds        = 16
 	leastRoundRows     = 128
 	mostTopicBatchRows = 512
-	// Beyond so many documents, batches grow with the square root of the corpus, and the tolerance with the cost of a pass.
+	// Beyond so many documents, rounds grow with the square root of the corpus, and the tolerance with the cost of a pass.
 	smallCorpus = 1 << 15
 )
 
@@ -42,13 +42,13 @@ func (h Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) 
 	j, chosen := h.Hooks.Defaults(j, p)
 	growth := 1.0
 	if j.SparseCounts() {
-		growth = min(max(float64(p.TrainRows)/smallCorpus, 1), 64)
+		growth = min(max(float64(p.TrainRows)/smallCorpus, 1), 256)
 	}
 	if auto.Tolerance {
 		m.Tolerance *= math.Round(min(growth, 20))
 	}
 	if auto.Batch {
-		most := int64(mostTopicBatchRows * math.Sqrt(growth))
+		most := max(mostTopicBatchRows, int64(smallCorpus/topicRounds*math.Sqrt(growth))/max(workers, 4))
 		shard := plan.ShardRows(p.Train.Rows)
 		shards := (int64(len(p.Train.Shards)) + workers - 1) / workers
 		rows := max(1, min(shards*shard, p.Train.Rows)*p.TrainRows/p.Train.Rows) // of the worker with the most
