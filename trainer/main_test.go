@@ -125,7 +125,9 @@ func (f *fakeServers) Send(ctx context.Context, requests []*exchange.Request, re
 	}
 }
 
-func (f *fakeServers) Weights(context.Context) ([]float32, error) { return f.weights, f.fail }
+func (f *fakeServers) Weights(context.Context, []float32) ([]float32, error) {
+	return f.weights, f.fail
+}
 
 func (f *fakeServers) Values(_ context.Context, offsets [][]uint32) (values []float32, err error) {
 	at := uint32(0)

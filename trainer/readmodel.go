@@ -29,10 +29,11 @@ func (h *Host) readModel(ctx context.Context, perShard bool) (e evaluationModel,
 	if perShard {
 		return e, h.observe(ctx, e.conversion)
 	}
-	if err := h.memory.require(2*4*int64(p.Keys), "the model that it evaluates", "make the model smaller"); err != nil { // in pieces, and as a whole
+	const keysInTransit = 1 << 24
+	if err := h.memory.require(4*int64(p.Keys+min(p.Keys, keysInTransit)), "the model that it evaluates", "make the model smaller"); err != nil {
 		return e, err
 	}
-	if e.weights, err = h.config.Servers.Weights(ctx); err != nil {
+	if e.weights, err = h.config.Servers.Weights(ctx, make([]float32, 0, p.Keys)); err != nil {
 		return e, fmt.Errorf("read the model: %w", err)
 	}
 	if param.Key(len(e.weights)) != p.Keys {

@@ -122,8 +122,8 @@ type ServerClient interface {
 	// Send sends requests at least once, and in order for each range. It calls reply from any goroutine until ctx ends.
 	// reply must not block for long.
 	Send(ctx context.Context, requests []*exchange.Request, reply func(exchange.Reply))
-	// Weights returns the weights of all keys at the end of training.
-	Weights(ctx context.Context) ([]float32, error)
+	// Weights appends the weights of all keys at the end of training.
+	Weights(ctx context.Context, dst []float32) ([]float32, error)
 	// Values returns the weights of some columns at the end of training, given by their
 	// offsets in each range, in the order of ranges.
 	Values(ctx context.Context, offsets [][]uint32) ([]float32, error)

@@ -146,12 +146,25 @@ func (g *parameterWriter) writeTensor(ctx context.Context, to *artifact.Writer, 
 			values = artifact.Gather(values[:0], columns, g.layout.Width, t.First, t.Width)
 		}
 		if t.Across { // all columns are here
-			rows := make([]float32, len(values))
-			linalg.Transpose(rows, values, len(values)/t.Width)
-			return to.Float32(rows)
+			return writeTransposed(to, values, t.Width)
 		}
 		return to.Float32(values)
 	})
+}
+
+// writeTransposed writes a row for each key of the columns. It transposes a cache line of each column at a time.
+func writeTransposed(to *artifact.Writer, columns []float32, width int) error {
+	const lineKeys = 16
+	n := len(columns) / width
+	some, rows := []float32(nil), make([]float32, n*min(lineKeys, width))
+	for first := 0; first < width; first += lineKeys {
+		some = artifact.Gather(some[:0], columns, width, first, min(lineKeys, width-first))
+		linalg.Transpose(rows[:len(some)], some, n)
+		if err := to.Float32(rows[:len(some)]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // read reads the tail, and the columns if all of them are needed at a time.
@@ -159,7 +172,7 @@ func (g *parameterWriter) read(ctx context.Context) error {
 	if !g.described.Linear && !slices.ContainsFunc(g.layout.Tensors, func(t kind.Tensor) bool { return t.Across }) {
 		return g.readTail(ctx)
 	}
-	all, err := g.client.Weights(ctx)
+	all, err := g.client.Weights(ctx, make([]float32, 0, g.layout.Keys()))
 	if err != nil {
 		return err
 	}

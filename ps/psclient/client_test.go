@@ -133,7 +133,7 @@ func TestDropped(t *testing.T) {
 		j.hosts[0].ranges.Drop("j", "enough")
 		short, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
 		defer cancel()
-		if _, err := c.Weights(short); param.KindOf(err) != param.NotOwner || !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := c.Weights(short, nil); param.KindOf(err) != param.NotOwner || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("weights: %v", err)
 		}
 		select {
@@ -215,7 +215,7 @@ func TestRangeStops(t *testing.T) {
 		j.hosts[0].stop()
 		short, cancel := context.WithTimeout(bounded(t), 100*time.Millisecond)
 		defer cancel()
-		if _, err := c.Weights(short); param.KindOf(err) != param.Retryable {
+		if _, err := c.Weights(short, nil); param.KindOf(err) != param.Retryable {
 			t.Errorf("from a server that is gone: %v", err)
 		}
 	})

@@ -255,7 +255,7 @@ func (j *testJob) train(t testing.TB, clients []*psclient.Client, rounds int, be
 		})
 	}
 	group.Wait()
-	weights, err := clients[0].Weights(ctx)
+	weights, err := clients[0].Weights(ctx, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

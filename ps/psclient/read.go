@@ -18,47 +18,13 @@ import (
 
 // Weights implements trainer.ServerClient. It waits for servers that are not there and
 // ranges that are on their way, until ctx ends.
-func (c *Client) Weights(ctx context.Context) ([]float32, error) {
-	pieces := make([][][]float32, len(c.config.Servers))
-	group, ctx := panics.WithContext(ctx)
-	for i := range pieces {
-		group.Go(func() error {
-			return c.Range(ctx, param.RangeID(i), func(piece []float32) error {
-				pieces[i] = append(pieces[i], piece)
-				return nil
-			})
-		})
-	}
-	if err := group.Wait(); err != nil {
-		return nil, err
-	}
-	return concatPieces(pieces), nil
-}
-
-// concatPieces returns the pieces of all ranges one behind the other. It takes a goroutine a range, since
-// most of the time goes into memory that is new.
-func concatPieces(pieces [][][]float32) []float32 {
-	total := 0
-	for _, all := range pieces {
-		for _, piece := range all {
-			total += len(piece)
-		}
-	}
-	dst, at := make([]float32, total), 0
-	var group panics.WaitGroup
-	for _, all := range pieces {
-		to := dst[at:]
-		group.Go(func() {
-			for _, piece := range all {
-				to = to[copy(to, piece):]
-			}
-		})
-		for _, piece := range all {
-			at += len(piece)
-		}
-	}
-	group.Wait()
-	return dst
+// It reads one range at a time: all of a large model at once can starve the heartbeats of client and server.
+func (c *Client) Weights(ctx context.Context, dst []float32) ([]float32, error) {
+	err := c.Ranges(ctx, 0, param.RangeID(len(c.config.Servers)), func(piece []float32) error {
+		dst = append(dst, piece...)
+		return nil
+	})
+	return dst, err
 }
 
 // Values implements trainer.ServerClient, and waits as Weights does.

@@ -82,7 +82,7 @@ func TestAdrift(t *testing.T) {
 			t.Errorf("got %v, %v", r.Values, r.Err)
 		}
 		j.hosts[0].stop() // nobody misses it
-		if w, err := c.Weights(ctx); err != nil || len(w) != 20 {
+		if w, err := c.Weights(ctx, nil); err != nil || len(w) != 20 {
 			t.Errorf("%d weights, %v", len(w), err)
 		}
 	})
@@ -104,7 +104,7 @@ func TestEncodings(t *testing.T) {
 			}
 			receive(t, ctx, ask(ctx, c, exchange.Request{Term: 1, Push: true, Offsets: offsets, Change: change}))
 			r := receive(t, ctx, ask(ctx, c, exchange.Request{Term: 1, Round: 1, Offsets: offsets}))
-			weights, err := c.Weights(ctx)
+			weights, err := c.Weights(ctx, nil)
 			if r.Err != nil || err != nil {
 				t.Fatal(r.Err, err)
 			}
