@@ -69,7 +69,8 @@ func TestVocabularyKeys(t *testing.T) {
 		"stop: {file: stop.txt, keep: [nicht]}": "12|katze|katzen|new|nicht|york",
 		"stop: german, numbers: false":          "katze|katzen|mond|new|york",
 		"stem: true, phrases: true":             "12|katzen|mond|new york",
-		"ngrams: [2, 2], max_terms: 1, stop: auto": "12 katzen",
+		"stem: true, phrases: true, stop: {language: german, words: [katze]}": "12|mond|new york",
+		"ngrams: [2, 2], max_terms: 1, stop: auto":                            "12 katzen",
 	} {
 		if _, got := fitFolder(t, map[string]string{"a.txt": text}, "data.text={"+keys+"}"); got != want {
 			t.Errorf("%s: got %s, want %s", keys, got, want)

@@ -39,7 +39,7 @@ func Initial(t *job.Text) *text.Lexicon {
 func Next(t *job.Text, counts *text.Counter) (*text.Lexicon, error) {
 	if was := counts.Lexicon(); was.Pending == text.PairSurvey {
 		l := withStopWords(t, was.Languages)
-		l.Stemmer, l.Stems, l.Forms = was.Stemmer, was.Stems, was.Forms
+		l.Stop, l.Stemmer, l.Stems, l.Forms = was.Stop, was.Stemmer, was.Stems, was.Forms
 		l.Pending, l.Phrases = "", phrases(counts)
 		return l, nil
 	}
@@ -58,6 +58,7 @@ func Next(t *job.Text, counts *text.Counter) (*text.Lexicon, error) {
 			"data.text.stem: there is no stemmer for %s: remove the key, or name another language in data.text.stop", language)
 	}
 	l.Stemmer = language
+	stopOtherForms(l, t, counts)
 	addForms(l, counts)
 	return l, nil
 }
@@ -80,6 +81,26 @@ func withStopWords(t *job.Text, detected []string) *text.Lexicon {
 		l.Pending = text.PairSurvey
 	}
 	return l
+}
+
+// stopOtherForms adds the words with the stem of one of the job's own stop words.
+func stopOtherForms(l *text.Lexicon, t *job.Text, counts *text.Counter) {
+	stems, keep := map[string]bool{}, text.Words(t.Stop.Keep)
+	for _, word := range text.Words(t.Stop.Words) {
+		if !slices.Contains(keep, word) {
+			stems[text.Stem(l.Stemmer, word)] = true
+		}
+	}
+	if len(stems) == 0 {
+		return
+	}
+	for term := range counts.Totals {
+		if word := strings.ToLower(string(term)); stems[text.Stem(l.Stemmer, word)] && !slices.Contains(keep, word) {
+			l.Stop = append(l.Stop, word)
+		}
+	}
+	slices.Sort(l.Stop)
+	l.Stop = slices.Compact(l.Stop)
 }
 
 // addForms lets the most frequent word of each stem stand for it.
