@@ -113,6 +113,26 @@ func TestTopicsAreMergedAndSplit(t *testing.T) {
 	}
 }
 
+func TestLDAOfWeightedDocuments(t *testing.T) {
+	g, texts, shares := rand.New(rand.NewPCG(1, 2)), "w,text\n", ""
+	for i := range 200 {
+		texts += "1e-6,"
+		for range 30 {
+			texts += fmt.Sprintf(" term%d", i%plantedTopics*plantedTerms+g.IntN(plantedTerms))
+		}
+		texts += "\n"
+		shares += fmt.Sprintf("0 %d:0.3 9:0.7\n", 1+i%4)
+	}
+	const model = "model={kind: lda, topics: 4, passes: 20}"
+	r := embedded(t, 1, 1, writeRows(t, texts), model, "run={}", "data.train.format=csv", "data.text=text", "data.weight=w")
+	if got := r.Metrics.Train["perplexity"]; got > 1.5*plantedTerms || len(r.Warnings) > 0 {
+		t.Errorf("small sample weights: perplexity %v, warnings %v", got, r.Warnings)
+	}
+	if r := embedded(t, 1, 1, writeRows(t, shares), model, "run={}"); len(r.Warnings) != 1 || r.Warnings[0].Code != "weighted_terms" {
+		t.Errorf("rows that sum to 1: warnings %v", r.Warnings)
+	}
+}
+
 // TestLargeLDA has so many parameters that servers would apply an L2 penalty lazily. Its rule has none.
 func TestLargeLDA(t *testing.T) {
 	path := writeRows(t, "0 1:3 2:1\n0 2:1 300000:5\n")

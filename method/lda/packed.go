@@ -33,13 +33,39 @@ func (l *Learner) LearnPacked(b *batch.Block, offsets [][]uint32, pulled [][]flo
 	if l.startsAtRandom(tail) {
 		l.drawSparse(x, b.Columns[:terms])
 	}
+	b = l.withRelativeWeights(b, (*[WeightSums]float32)(pulled[last][2*size-WeightSums:]))
 	x.begin(b, terms)
 	s := l.newStep(x.table, tail)
 	defer l.scratch.Put(s.document)
 	s.sparse, s.expected = x, x.expected
-	moves := l.learnAndReorganize(s, b, tail, pulled[last][size:])
+	moves := l.learnAndReorganize(s, b, tail, pulled[last][size:2*size-WeightSums])
 	loss := s.finish(tail, b.Rows())
 	return x.contribution(offsets[:last], moves, pulled[last], allocate), loss, nil
+}
+
+// WeightSums numbers end the second slot of the tail: the sample weights of the first pass, and how many were not 0.
+const WeightSums = 2
+
+// withRelativeWeights divides the sample weights by their mean, since the priors are in tokens. It replaces the sums by
+// the batch's contribution to them.
+func (l *Learner) withRelativeWeights(b *batch.Block, sums *[WeightSums]float32) *batch.Block {
+	var weight, rows float64
+	for i := range b.Rows() {
+		if w := batch.Weight(b.Weights, i); w > 0 && b.Round < l.perEpoch {
+			weight, rows = weight+w, rows+1
+		}
+	}
+	mean := (float64(sums[0]) + weight) / (float64(sums[1]) + rows)
+	sums[0], sums[1] = float32(weight), float32(rows)
+	if mean == 1 || !(mean > 0) {
+		return b
+	}
+	relative := *b
+	relative.Weights = make([]float32, b.Rows())
+	for i := range relative.Weights {
+		relative.Weights[i] = float32(batch.Weight(b.Weights, i) / mean)
+	}
+	return &relative
 }
 
 // drawSparse replaces the counts by those of the random topics.

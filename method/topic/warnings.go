@@ -1,6 +1,8 @@
 package topic
 
 import (
+	"math"
+
 	"parley/internal/kind"
 	"parley/internal/metric"
 	"parley/internal/param"
@@ -29,6 +31,17 @@ func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 	}
 	if t := r.Plan.Job.Data.Text; m.About().Values == kind.TermCounts && t != nil && (t.Weight == "tfidf" || t.Normalize != nil && *t.Normalize) {
 		warn("weighted_terms", "lda models term counts, and weighted or normalized terms give poor topics: remove data.text.weight and data.text.normalize, or use model.kind nmf")
+	} else if hasNormalizedRows(r.Plan, train) {
+		warn("weighted_terms", "lda models term counts, but a document's values sum to only %.2g on average, as for tf-idf or frequencies: train on counts, or use model.kind nmf",
+			2*train.Weight/float64(train.Rows))
 	}
 	return append(all, selfcheck.UnknownFeatures(r)...)
+}
+
+// hasNormalizedRows recognizes them by the predicted half of their tokens, which for counts is a whole number.
+func hasNormalizedRows(p *plan.Plan, train *metric.Summary) bool {
+	const leastRows, fewTokens = 20, 20
+	tokens := 2 * train.Weight / float64(train.Rows)
+	return train.Kind == metric.Completion && p.Job.Data.Weight == nil && train.Rows >= leastRows &&
+		(tokens == 1 || tokens < fewTokens && train.Weight != math.Floor(train.Weight))
 }

@@ -94,7 +94,8 @@ func (r rule) Combine(dst, src, change []float32, _ []uint32, round optim.RoundI
 	}
 }
 
-// sparseTail is the rule of the tail beside sparse counts. It inserts a second slot, for the evidence on which topics to merge and split.
+// sparseTail is the rule of the tail beside sparse counts. It inserts a second slot, which sums the evidence on which
+// topics to merge and split, and the sample weights.
 type sparseTail struct{ rule }
 
 func (r sparseTail) Slots() int { return r.rule.Slots() + 1 }
@@ -108,12 +109,11 @@ func (r sparseTail) Combine(dst, src, change []float32, _ []uint32, round optim.
 	r.rule.Combine(own, own, change[:n], nil, round, 0)
 	copy(dst, own[:n])
 	copy(dst[2*n:], own[n:])
-	if _, reorganizes := lda.Schedule(m.Job, m.PerEpoch, round.Turn); !reorganizes {
-		linalg.Add(dst[n:2*n], src[n:2*n], change[n:])
-		return
+	linalg.Add(dst[n:2*n], src[n:2*n], change[n:])
+	if _, reorganizes := lda.Schedule(m.Job, m.PerEpoch, round.Turn); reorganizes {
+		clear(dst[n : 2*n-lda.WeightSums])
+		lda.Moves(change[n+1:][:int(change[n])]).Apply(lda.TailOf(dst[:n], m.Job.Model.Topics).Totals, 0.5)
 	}
-	clear(dst[n : 2*n])
-	lda.Moves(change[n+1:][:int(change[n])]).Apply(lda.TailOf(dst[:n], m.Job.Model.Topics).Totals, 0.5)
 }
 
 // rate returns the weight of a round in the moving average. High rates at first let topics reorganize, but
