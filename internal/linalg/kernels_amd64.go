@@ -232,6 +232,16 @@ func addRows16AVX512(sums *float64, matrix *float32, offsets *uint32, index *uin
 //go:noescape
 func scatterRows16AVX512(sum *float64, row *float64, index *uint32, values *float32, stride int, n int)
 
+// gramRowAVX2 is AddGramRow for 16 columns and n nonzeros. It prefetches the n rows of the matrix that next names.
+//
+//go:noescape
+func gramRowAVX2(sum *float64, row *float64, matrix *float32, next *uint32, index *uint32, values *float32, stride int, n int)
+
+// gramRowAVX512 is AddGramRow for 16 columns and n nonzeros. It prefetches the n rows of the matrix that next names.
+//
+//go:noescape
+func gramRowAVX512(sum *float64, row *float64, matrix *float32, next *uint32, index *uint32, values *float32, stride int, n int)
+
 // gatherDotAVX2 is GatherDot, if it has taken all nonzeros.
 //
 //go:noescape

@@ -2176,11 +2176,11 @@ row:
 	JGE     end
 
 nonzero:
-	VBROADCASTSS (BX)(AX*4), X4
-	VCVTPS2PD    X4, Y4
 	MOVL         (DX)(AX*4), R11
 	IMULQ        R10, R11
 	ADDQ         DI, R11
+	VBROADCASTSS (BX)(AX*4), X4
+	VCVTPS2PD    X4, Y4
 	VCVTPS2PD    (R11), Y5
 	VMULPD       Y4, Y5, Y5
 	VADDPD       Y5, Y0, Y0
@@ -2226,11 +2226,11 @@ TEXT ·scatterRows16AVX2(SB), NOSPLIT, $0-48
 	XORQ    AX, AX
 
 loop:
-	VBROADCASTSS (BX)(AX*4), X4
-	VCVTPS2PD    X4, Y4
 	MOVL         (DX)(AX*4), R8
 	IMULQ        SI, R8
 	ADDQ         DI, R8
+	VBROADCASTSS (BX)(AX*4), X4
+	VCVTPS2PD    X4, Y4
 	VMULPD       Y4, Y0, Y5
 	VADDPD       (R8), Y5, Y5
 	VMOVUPD      Y5, (R8)
@@ -2269,11 +2269,11 @@ row:
 	JGE     end
 
 nonzero:
-	VBROADCASTSS (BX)(AX*4), X1
-	VCVTPS2PD    X1, Y1
 	MOVL         (DX)(AX*4), R11
 	IMULQ        R10, R11
 	ADDQ         DI, R11
+	VBROADCASTSS (BX)(AX*4), X1
+	VCVTPS2PD    X1, Y1
 	VCVTPS2PD    (R11), Y2
 	VMULPD       Y1, Y2, Y2
 	VADDPD       Y2, Y0, Y0
@@ -2304,11 +2304,11 @@ TEXT ·scatterRows4AVX2(SB), NOSPLIT, $0-48
 	XORQ    AX, AX
 
 loop:
-	VBROADCASTSS (BX)(AX*4), X1
-	VCVTPS2PD    X1, Y1
 	MOVL         (DX)(AX*4), R8
 	IMULQ        SI, R8
 	ADDQ         DI, R8
+	VBROADCASTSS (BX)(AX*4), X1
+	VCVTPS2PD    X1, Y1
 	VMULPD       Y1, Y0, Y1
 	VADDPD       (R8), Y1, Y1
 	VMOVUPD      Y1, (R8)
@@ -2339,10 +2339,10 @@ row:
 	JGE     end
 
 nonzero:
-	VCVTPS2PD.BCST (BX)(AX*4), Z2
 	MOVL           (DX)(AX*4), R11
 	IMULQ          R10, R11
 	ADDQ           DI, R11
+	VCVTPS2PD.BCST (BX)(AX*4), Z2
 	VCVTPS2PD      (R11), Z3
 	VMULPD         Z2, Z3, Z3
 	VADDPD         Z3, Z0, Z0
@@ -2378,16 +2378,154 @@ TEXT ·scatterRows16AVX512(SB), NOSPLIT, $0-48
 	XORQ    AX, AX
 
 loop:
-	VCVTPS2PD.BCST (BX)(AX*4), Z2
 	MOVL           (DX)(AX*4), R8
 	IMULQ          SI, R8
 	ADDQ           DI, R8
+	VCVTPS2PD.BCST (BX)(AX*4), Z2
 	VMULPD         Z2, Z0, Z3
 	VADDPD         (R8), Z3, Z3
 	VMOVUPD        Z3, (R8)
 	VMULPD         Z2, Z1, Z2
 	VADDPD         64(R8), Z2, Z2
 	VMOVUPD        Z2, 64(R8)
+	ADDQ           $0x01, AX
+	CMPQ           AX, CX
+	JLT            loop
+	VZEROUPPER
+	RET
+
+// func gramRowAVX2(sum *float64, row *float64, matrix *float32, next *uint32, index *uint32, values *float32, stride int, n int)
+// Requires: AVX, MMX+
+TEXT ·gramRowAVX2(SB), NOSPLIT, $0-64
+	MOVQ    n+56(FP), CX
+	MOVQ    index+32(FP), DX
+	MOVQ    values+40(FP), BX
+	MOVQ    stride+48(FP), SI
+	SHLQ    $0x02, SI
+	MOVQ    sum+0(FP), DI
+	MOVQ    row+8(FP), R8
+	MOVQ    matrix+16(FP), R9
+	MOVQ    next+24(FP), R10
+	VMOVUPD (R8), Y0
+	VMOVUPD 32(R8), Y1
+	VMOVUPD 64(R8), Y2
+	VMOVUPD 96(R8), Y3
+	XORQ    AX, AX
+
+gather:
+	MOVL         (DX)(AX*4), R11
+	IMULQ        SI, R11
+	PREFETCHT1   (DI)(R11*2)
+	PREFETCHT1   64(DI)(R11*2)
+	VBROADCASTSS (BX)(AX*4), X4
+	VCVTPS2PD    X4, Y4
+	VCVTPS2PD    (R9)(R11*1), Y5
+	VMULPD       Y4, Y5, Y5
+	VADDPD       Y5, Y0, Y0
+	VCVTPS2PD    16(R9)(R11*1), Y5
+	VMULPD       Y4, Y5, Y5
+	VADDPD       Y5, Y1, Y1
+	VCVTPS2PD    32(R9)(R11*1), Y5
+	VMULPD       Y4, Y5, Y5
+	VADDPD       Y5, Y2, Y2
+	VCVTPS2PD    48(R9)(R11*1), Y5
+	VMULPD       Y4, Y5, Y5
+	VADDPD       Y5, Y3, Y3
+	INCQ         AX
+	CMPQ         AX, CX
+	JLT          gather
+	VCVTPD2PSY   Y0, X0
+	VCVTPS2PD    X0, Y0
+	VMOVUPD      Y0, (R8)
+	VCVTPD2PSY   Y1, X1
+	VCVTPS2PD    X1, Y1
+	VMOVUPD      Y1, 32(R8)
+	VCVTPD2PSY   Y2, X2
+	VCVTPS2PD    X2, Y2
+	VMOVUPD      Y2, 64(R8)
+	VCVTPD2PSY   Y3, X3
+	VCVTPS2PD    X3, Y3
+	VMOVUPD      Y3, 96(R8)
+	XORQ         AX, AX
+
+loop:
+	MOVL         (R10)(AX*4), R8
+	IMULQ        SI, R8
+	PREFETCHT1   (R9)(R8*1)
+	MOVL         (DX)(AX*4), R8
+	IMULQ        SI, R8
+	VBROADCASTSS (BX)(AX*4), X4
+	VCVTPS2PD    X4, Y4
+	VMULPD       Y4, Y0, Y5
+	VADDPD       (DI)(R8*2), Y5, Y5
+	VMOVUPD      Y5, (DI)(R8*2)
+	VMULPD       Y4, Y1, Y5
+	VADDPD       32(DI)(R8*2), Y5, Y5
+	VMOVUPD      Y5, 32(DI)(R8*2)
+	VMULPD       Y4, Y2, Y5
+	VADDPD       64(DI)(R8*2), Y5, Y5
+	VMOVUPD      Y5, 64(DI)(R8*2)
+	VMULPD       Y4, Y3, Y4
+	VADDPD       96(DI)(R8*2), Y4, Y4
+	VMOVUPD      Y4, 96(DI)(R8*2)
+	ADDQ         $0x01, AX
+	CMPQ         AX, CX
+	JLT          loop
+	VZEROUPPER
+	RET
+
+// func gramRowAVX512(sum *float64, row *float64, matrix *float32, next *uint32, index *uint32, values *float32, stride int, n int)
+// Requires: AVX, AVX512F, MMX+
+TEXT ·gramRowAVX512(SB), NOSPLIT, $0-64
+	MOVQ    n+56(FP), CX
+	MOVQ    index+32(FP), DX
+	MOVQ    values+40(FP), BX
+	MOVQ    stride+48(FP), SI
+	SHLQ    $0x02, SI
+	MOVQ    sum+0(FP), DI
+	MOVQ    row+8(FP), R8
+	MOVQ    matrix+16(FP), R9
+	MOVQ    next+24(FP), R10
+	VMOVUPD (R8), Z0
+	VMOVUPD 64(R8), Z1
+	XORQ    AX, AX
+
+gather:
+	MOVL           (DX)(AX*4), R11
+	IMULQ          SI, R11
+	PREFETCHT1     (DI)(R11*2)
+	PREFETCHT1     64(DI)(R11*2)
+	VCVTPS2PD.BCST (BX)(AX*4), Z2
+	VCVTPS2PD      (R9)(R11*1), Z3
+	VMULPD         Z2, Z3, Z3
+	VADDPD         Z3, Z0, Z0
+	VCVTPS2PD      32(R9)(R11*1), Z3
+	VMULPD         Z2, Z3, Z3
+	VADDPD         Z3, Z1, Z1
+	INCQ           AX
+	CMPQ           AX, CX
+	JLT            gather
+	VCVTPD2PS      Z0, Y0
+	VCVTPS2PD      Y0, Z0
+	VMOVUPD        Z0, (R8)
+	VCVTPD2PS      Z1, Y1
+	VCVTPS2PD      Y1, Z1
+	VMOVUPD        Z1, 64(R8)
+	XORQ           AX, AX
+
+loop:
+	MOVL           (R10)(AX*4), R8
+	IMULQ          SI, R8
+	PREFETCHT1     (R9)(R8*1)
+	MOVL           (DX)(AX*4), R8
+	IMULQ          SI, R8
+	VCVTPS2PD.BCST (BX)(AX*4), Z2
+	VMULPD         Z2, Z0, Z3
+	VADDPD         (DI)(R8*2), Z3, Z3
+	VMOVUPD        Z3, (DI)(R8*2)
+	VMULPD         Z2, Z1, Z2
+	VADDPD         64(DI)(R8*2), Z2, Z2
+	VMOVUPD        Z2, 64(DI)(R8*2)
 	ADDQ           $0x01, AX
 	CMPQ           AX, CX
 	JLT            loop

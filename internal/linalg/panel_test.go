@@ -100,6 +100,29 @@ func TestRowsTwins(t *testing.T) {
 	}
 }
 
+func TestGramRow(t *testing.T) {
+	rng := rand.New(rand.NewPCG(3, 4))
+	offsets, index, values := []uint32{0, 1, 1, 5, 7}, []uint32{3, 0, 4, 8, 9, 4, 9}, Singles(drawMatrix(rng, 7))
+	rows := NewRows(offsets, index, values)
+	for _, width := range []int{3, 8, 16, 20, 48} {
+		matrix, sum := Singles(drawMatrix(rng, 10*width)), drawMatrix(rng, 10*width)
+		wantSum := slices.Clone(sum)
+		for i := range rows.Len() {
+			y, lo, hi := drawMatrix(rng, width), offsets[i], offsets[i+1]
+			wantY := slices.Clone(y)
+			rows.AddGramRow(sum, y, i, matrix)
+			portably(func() {
+				AddRows(wantY, index[lo:hi], values[lo:hi], matrix)
+				wantY = Doubles(Singles(wantY))
+				ScatterRows(wantSum, index[lo:hi], values[lo:hi], wantY)
+			})
+			if !slices.Equal(y, wantY) || !slices.Equal(sum, wantSum) {
+				t.Errorf("width %d, row %d: other bits than the portable kernels", width, i)
+			}
+		}
+	}
+}
+
 func BenchmarkPanels(b *testing.B) {
 	rng := rand.New(rand.NewPCG(5, 6))
 	const rows, m, n, stride = 256, 240, 16, 268
@@ -153,6 +176,27 @@ func BenchmarkRows(b *testing.B) {
 		}
 		b.ReportMetric(flops*float64(b.N)/b.Elapsed().Seconds()/1e9, "GFLOP/s")
 	})
+}
+
+// BenchmarkGramRow100k has Zipf's law over 100,000 columns, whose matrices exceed the cache of a core.
+func BenchmarkGramRow100k(b *testing.B) {
+	rng := rand.New(rand.NewPCG(7, 8))
+	const d, n, nonzeros = 100_000, 16, 1 << 21
+	offsets, index := []uint32{0}, make([]uint32, nonzeros)
+	for j := range index {
+		index[j] = uint32(10*math.Pow(d/10, rng.Float64())) * 7919 % d
+		if j%25 == 0 && rng.IntN(3) == 0 {
+			offsets = append(offsets, uint32(j))
+		}
+	}
+	rows := NewRows(offsets, index, Singles(drawMatrix(rng, nonzeros)))
+	matrix, sum := Singles(drawMatrix(rng, d*n)), make([]float64, d*n)
+	for b.Loop() {
+		for i := range rows.Len() {
+			rows.AddGramRow(sum, make([]float64, n), i, matrix)
+		}
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/nonzeros, "ns/nonzero")
 }
 
 // TestConversions: the kernels round as Go does, at every length.

@@ -159,6 +159,23 @@ func wideScatterRows(sum []float64, index []uint32, values []float32, row []floa
 	return done
 }
 
+// wideGramRow returns whether it has done all. index continues with the columns of the next rows.
+func wideGramRow(sum, y []float64, index []uint32, values, matrix []float32) bool {
+	n := len(values)
+	if !wide || n == 0 || len(y)%16 != 0 {
+		return false
+	}
+	next := &index[min(n, len(index)-n)]
+	for k := 0; k < len(y); k += 16 {
+		if wider {
+			gramRowAVX512(&sum[k], &y[k], &matrix[k], next, &index[0], &values[0], len(y), n)
+		} else {
+			gramRowAVX2(&sum[k], &y[k], &matrix[k], next, &index[0], &values[0], len(y), n)
+		}
+	}
+	return true
+}
+
 // The functions below return the number of leading elements that they have done.
 
 func wideAddScaled(dst, x []float64, scale float64) int {

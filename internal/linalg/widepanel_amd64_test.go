@@ -11,6 +11,7 @@ func TestNarrow(t *testing.T) {
 	defer func() { wider = true }()
 	TestPanels(t)
 	TestRowsTwins(t)
+	TestGramRow(t)
 	TestMulRows(t)
 	TestBlocks(t)
 }

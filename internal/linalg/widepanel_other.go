@@ -12,6 +12,8 @@ func wideAddRows([]float64, []uint32, []uint32, []float32, []float32, int) int {
 
 func wideScatterRows([]float64, []uint32, []float32, []float64) int { return 0 }
 
+func wideGramRow(sum, y []float64, index []uint32, values, matrix []float32) bool { return false }
+
 func wideAddScaled([]float64, []float64, float64) int { return 0 }
 
 func wideTurn([]float64, int, []float64) bool { return false }

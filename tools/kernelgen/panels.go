@@ -203,6 +203,8 @@ func sparseRows(c *build.Context) {
 	}
 	addRows(c, 16, true)
 	scatterRows(c, 16, true)
+	gramRow(c, false)
+	gramRow(c, true)
 }
 
 // row is a kernel over the nonzeros of a sparse row.
@@ -221,11 +223,39 @@ func beginRow(c *build.Context, name, params string, size int, wide bool, doc st
 
 // here returns the address of the current nonzero's row in a matrix.
 func (k *row) here(matrix reg.Register) reg.Register {
-	r := k.GP64()
-	k.MOVL(k.at(k.columns, 4), r.As32())
-	k.IMULQ(k.stride, r)
+	r := k.offset(k.columns)
 	k.ADDQ(matrix, r)
 	return r
+}
+
+// offset returns the bytes of a matrix before the row that the current element of index names.
+func (k *row) offset(index reg.Register) reg.Register {
+	r := k.GP64()
+	k.MOVL(k.at(index, 4), r.As32())
+	k.IMULQ(k.stride, r)
+	return r
+}
+
+// gather adds the current value times a row of float32s to registers.
+func (k *row) gather(acc []reg.VecVirtual, from operand.Mem) {
+	x := k.broadcast(k.at(k.values, 4))
+	for i := range acc {
+		y := k.register()
+		k.VCVTPS2PD(from.Offset(k.bytes()/2*i), y)
+		k.VMULPD(x, y, y)
+		k.VADDPD(y, acc[i], acc[i])
+	}
+}
+
+// scatter adds the current value times registers to a row of float64s.
+func (k *row) scatter(to operand.Mem, y []reg.VecVirtual) {
+	x := k.broadcast(k.at(k.values, 4))
+	for i := range y {
+		z, place := k.register(), to.Offset(k.bytes()*i)
+		k.VMULPD(x, y[i], z)
+		k.VADDPD(place, z, z)
+		k.VMOVUPD(z, place)
+	}
 }
 
 func addRows(c *build.Context, columns int, wide bool) {
@@ -243,13 +273,7 @@ func addRows(c *build.Context, columns int, wide bool) {
 	k.CMPQ(k.index, last)
 	k.JGE(operand.LabelRef("end"))
 	k.Label("nonzero")
-	x, from := k.broadcast(k.at(k.values, 4)), k.here(matrix)
-	for i := range acc {
-		y := k.register()
-		k.VCVTPS2PD(operand.Mem{Base: from, Disp: k.bytes() / 2 * i}, y)
-		k.VMULPD(x, y, y)
-		k.VADDPD(y, acc[i], acc[i])
-	}
+	k.gather(acc, operand.Mem{Base: k.here(matrix)})
 	k.INCQ(k.index)
 	k.CMPQ(k.index, last)
 	k.JLT(operand.LabelRef("nonzero"))
@@ -266,16 +290,39 @@ func scatterRows(c *build.Context, columns int, wide bool) {
 	registers, _ := path(wide)
 	name := fmt.Sprintf("scatterRows%d%s", columns, registers)
 	k := beginRow(c, name, "sum, row *float64", 8, wide, fmt.Sprintf("%s is ScatterRows for %d columns of the sum and n nonzeros.", name, columns))
-	sum, from := k.pointer("sum"), k.pointer("row")
-	y := k.loadDoubles(from, columns)
-	k.loop(1, func() {
-		x, to := k.broadcast(k.at(k.values, 4)), k.here(sum)
-		for i := range y {
-			z, place := k.register(), operand.Mem{Base: to, Disp: k.bytes() * i}
-			k.VMULPD(x, y[i], z)
-			k.VADDPD(place, z, z)
-			k.VMOVUPD(z, place)
+	sum, y := k.pointer("sum"), k.loadDoubles(k.pointer("row"), columns)
+	k.loop(1, func() { k.scatter(operand.Mem{Base: k.here(sum)}, y) }, nil)
+}
+
+// gramRow has a loop that gathers and one that scatters. Each prefetches what the other one needs next.
+func gramRow(c *build.Context, wide bool) {
+	registers, _ := path(wide)
+	name := "gramRow" + registers
+	k := beginRow(c, name, "sum, row *float64, matrix *float32, next *uint32", 4, wide,
+		name+" is AddGramRow for 16 columns and n nonzeros. It prefetches the n rows of the matrix that next names.")
+	sum, row, matrix, next := k.pointer("sum"), k.pointer("row"), k.pointer("matrix"), k.pointer("next")
+	y := k.loadDoubles(row, 16)
+	k.XORQ(k.index, k.index)
+	k.Label("gather")
+	at := k.offset(k.columns)
+	k.PREFETCHT1(operand.Mem{Base: sum, Index: at, Scale: 2})
+	k.PREFETCHT1(operand.Mem{Base: sum, Index: at, Scale: 2, Disp: 64})
+	k.gather(y, operand.Mem{Base: matrix, Index: at, Scale: 1})
+	k.INCQ(k.index)
+	k.CMPQ(k.index, k.count)
+	k.JLT(operand.LabelRef("gather"))
+	for i := range y {
+		single, round := k.XMM(), k.VCVTPD2PSY
+		if wide {
+			single, round = k.YMM(), k.VCVTPD2PS
 		}
+		round(y[i], single)
+		k.VCVTPS2PD(single, y[i])
+		k.VMOVUPD(y[i], operand.Mem{Base: row, Disp: k.bytes() * i})
+	}
+	k.loop(1, func() {
+		k.PREFETCHT1(operand.Mem{Base: matrix, Index: k.offset(next), Scale: 1})
+		k.scatter(operand.Mem{Base: sum, Index: k.offset(k.columns), Scale: 2}, y)
 	}, nil)
 }
 

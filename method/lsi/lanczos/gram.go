@@ -91,24 +91,23 @@ func (g *gramMultiplier) multiply(a trainer.Assignment, mean, panel []float32, n
 // scatter adds AᵀA·P of the shards that are not cached to sum.
 func (g *gramMultiplier) scatter(a trainer.Assignment, panel []float32, n int, sum []float64) (learned int64, err error) {
 	var spare batch.RowBuffer
-	var shard batch.CSR
-	var found []float32
-	var row []float64
+	y := make([]float64, n)
 	for _, id := range g.shards {
 		rows, err := a.Load(id, &spare)
 		if err != nil {
 			return 0, err
 		}
 		a.Compute(func() {
-			shard.Reset()
-			shard.Offsets = append(shard.Offsets, 0)
-			g.add(&shard, rows)
-			learned += int64(shard.Rows())
-			found = g.appendProduct(found[:0], linalg.NewRows(shard.Offsets, shard.Columns, shard.Values), panel, n)
-			for i := range shard.Rows() {
-				lo, hi := shard.Offsets[i], shard.Offsets[i+1]
-				row = linalg.AppendDoubles(row[:0], found[i*n:(i+1)*n])
-				linalg.ScatterRows(sum, shard.Columns[lo:hi], shard.Values[lo:hi], row)
+			matrix := linalg.NewRows(rows.Offsets, rows.Columns, rows.Values)
+			trains := g.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
+			for i := range rows.Rows() {
+				if trains(i) {
+					clear(y)
+					copy(y, g.center.shift)
+					matrix.AddGramRow(sum, y, i, panel)
+					linalg.AddScaled(g.center.total, y[:len(g.center.total)], -1)
+					learned++
+				}
 			}
 		})
 	}
