@@ -242,6 +242,11 @@ func gramRowAVX2(sum *float64, row *float64, matrix *float32, next *uint32, inde
 //go:noescape
 func gramRowAVX512(sum *float64, row *float64, matrix *float32, next *uint32, index *uint32, values *float32, stride int, n int)
 
+// prefetchRowsAVX2 is PrefetchRows for n rows.
+//
+//go:noescape
+func prefetchRowsAVX2(matrix *float32, index *uint32, stride int, n int)
+
 // gatherDotAVX2 is GatherDot, if it has taken all nonzeros.
 //
 //go:noescape

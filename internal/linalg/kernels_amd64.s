@@ -2532,6 +2532,34 @@ loop:
 	VZEROUPPER
 	RET
 
+// func prefetchRowsAVX2(matrix *float32, index *uint32, stride int, n int)
+// Requires: AVX, MMX+
+TEXT ·prefetchRowsAVX2(SB), NOSPLIT, $0-32
+	MOVQ n+24(FP), CX
+	MOVQ index+8(FP), DX
+	MOVQ stride+16(FP), BX
+	SHLQ $0x02, BX
+	MOVQ matrix+0(FP), SI
+	XORQ AX, AX
+
+loop:
+	MOVL  (DX)(AX*4), R8
+	IMULQ BX, R8
+	ADDQ  SI, R8
+	LEAQ  (R8)(BX*1), DI
+	ANDQ  $-64, R8
+
+line:
+	PREFETCHT1 (R8)
+	ADDQ       $0x40, R8
+	CMPQ       R8, DI
+	JCS        line
+	ADDQ       $0x01, AX
+	CMPQ       AX, CX
+	JLT        loop
+	VZEROUPPER
+	RET
+
 // func gatherDotAVX2(weights *float32, index *uint32, values *float32, n int, last uint32) (taken int, sum float64)
 // Requires: AVX, AVX2, SSE2
 TEXT ·gatherDotAVX2(SB), NOSPLIT, $32-56

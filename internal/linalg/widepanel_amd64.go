@@ -176,6 +176,14 @@ func wideGramRow(sum, y []float64, index []uint32, values, matrix []float32) boo
 	return true
 }
 
+// PrefetchRows brings some rows of a matrix into the processor's cache, unless it is small enough to be there.
+func PrefetchRows(matrix []float32, index []uint32, width int) {
+	const cached = 1 << 20
+	if wide && len(index) > 0 && len(matrix) > cached {
+		prefetchRowsAVX2(&matrix[0], &index[0], width, len(index))
+	}
+}
+
 // The functions below return the number of leading elements that they have done.
 
 func wideAddScaled(dst, x []float64, scale float64) int {

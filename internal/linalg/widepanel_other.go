@@ -14,6 +14,9 @@ func wideScatterRows([]float64, []uint32, []float32, []float64) int { return 0 }
 
 func wideGramRow(sum, y []float64, index []uint32, values, matrix []float32) bool { return false }
 
+// PrefetchRows does nothing on this processor.
+func PrefetchRows(matrix []float32, index []uint32, width int) {}
+
 func wideAddScaled([]float64, []float64, float64) int { return 0 }
 
 func wideTurn([]float64, int, []float64) bool { return false }

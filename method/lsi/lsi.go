@@ -120,6 +120,7 @@ func (m *Model) Transform(dst []float64, rows *batch.CSR, weights []float32) []f
 func (m *Model) transform(y []float64, rows *batch.CSR, i int, weights []float32, center []float64) (unknown int) {
 	index, values, unknown := rows.Known(i, len(weights)/m.stride-2)
 	clear(y)
+	linalg.PrefetchRows(weights, index, m.stride)
 	linalg.AddRows(y, index, values, weights)
 	for j, x := range center {
 		y[j] -= x

@@ -205,6 +205,7 @@ func sparseRows(c *build.Context) {
 	scatterRows(c, 16, true)
 	gramRow(c, false)
 	gramRow(c, true)
+	prefetchMatrixRows(c)
 }
 
 // row is a kernel over the nonzeros of a sparse row.
@@ -323,6 +324,23 @@ func gramRow(c *build.Context, wide bool) {
 	k.loop(1, func() {
 		k.PREFETCHT1(operand.Mem{Base: matrix, Index: k.offset(next), Scale: 1})
 		k.scatter(operand.Mem{Base: sum, Index: k.offset(k.columns), Scale: 2}, y)
+	}, nil)
+}
+
+func prefetchMatrixRows(c *build.Context) {
+	k := &row{panel: &panel{kernel: begin(c, "prefetchRowsAVX2", "func(matrix *float32, index *uint32, stride, n int)",
+		"prefetchRowsAVX2 is PrefetchRows for n rows.")}}
+	k.columns, k.stride = k.pointer("index"), k.strides("stride", 4)
+	matrix, end := k.pointer("matrix"), k.GP64()
+	k.loop(1, func() {
+		at := k.here(matrix)
+		k.LEAQ(operand.Mem{Base: at, Index: k.stride, Scale: 1}, end)
+		k.ANDQ(operand.I8(-64), at)
+		k.Label("line")
+		k.PREFETCHT1(operand.Mem{Base: at})
+		k.ADDQ(operand.U8(64), at)
+		k.CMPQ(at, end)
+		k.JCS(operand.LabelRef("line"))
 	}, nil)
 }
 

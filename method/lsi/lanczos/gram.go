@@ -27,6 +27,9 @@ type gramMultiplier struct {
 // cachedRowBytes is the memory of a host for cached rows. Their transpose takes as much again.
 const cachedRowBytes = 32 << 20
 
+// With more than maxCachedColumns, a panel exceeds the processor's cache. Scattering is then faster, since it prefetches.
+const maxCachedColumns = 1 << 16
+
 // newGramMultiplier reads and caches shards, up to most bytes.
 func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMultiplier, error) {
 	g := &gramMultiplier{plan: p, shards: p.Pass(a.Worker())}

@@ -22,8 +22,11 @@ func (t *rangeState) memory() record.Fields {
 
 func (t *rangeState) Save(s *ps.Snapshot) {
 	s.Offsets = nil
-	s.State = slices.Concat(t.earlier, t.mean, t.vectors, t.basis, t.work)
-	s.State = append(s.State, make([]float32, t.rows*t.method.stride()*t.method.Slots()-len(s.State))...)
+	s.State = make([]float32, t.rows*t.method.stride()*t.method.Slots())
+	rest := s.State
+	for _, matrix := range [][]float32{t.earlier, t.mean, t.vectors, t.basis, t.work} {
+		rest = rest[copy(rest[:len(matrix)], matrix):]
+	}
 	s.Memory = t.memory().Append(nil)
 }
 

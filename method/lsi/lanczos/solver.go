@@ -404,10 +404,11 @@ func (l *Lanczos) improves(epoch int, before, now []singularValue) bool {
 // singularValue is a singular value with the residual ‖Aᵀu - σv‖/σ₁ of its vectors.
 type singularValue struct{ Value, Residual float64 }
 
-// measured returns the triplets from the sums of x², x·w, w² and x³ over each column of X. turned marks the vectors
-// whose sign is to be flipped: those with a negative sum of cubes, so that the heaviest terms become positive.
-func (l *Lanczos) measured(totals []float64) (triplets []singularValue, turned []bool) {
+// measured returns the triplets from the sums of x², x·w, w² and x³ over each column of X. signs are the factors of
+// the vectors: -1 for those with a negative sum of cubes, so that the heaviest terms become positive.
+func (l *Lanczos) measured(totals []float64) (triplets []singularValue, signs []float32) {
 	k := l.Topics
+	signs = slices.Repeat([]float32{1}, k)
 	xx, xw, ww, cubes := totals[:k], totals[k:2*k], totals[2*k:3*k], totals[3*k:]
 	theta := func(i int) float64 { return max(xw[i]/xx[i], 0) }
 	first := math.Sqrt(theta(0))
@@ -416,7 +417,9 @@ func (l *Lanczos) measured(totals []float64) (triplets []singularValue, turned [
 		// ‖W - θx‖² of vectors of length 1
 		square := max(ww[i]/xx[i]-float64(theta(i)*theta(i)), 0)
 		triplets = append(triplets, singularValue{value, math.Sqrt(square) / float64(value*first)})
-		turned = append(turned, cubes[i] < 0)
+		if cubes[i] < 0 {
+			signs[i] = -1
+		}
 	}
-	return triplets, turned
+	return triplets, signs
 }

@@ -170,16 +170,14 @@ func (t *rangeState) measure() {
 		return
 	}
 	before := t.measured
-	var turned []bool
-	t.measured, turned = t.method.measured(t.pushed)
+	var signs []float32
+	t.measured, signs = t.method.measured(t.pushed)
 	if t.method.improves(int(t.version)/PhaseRounds, before, t.measured) {
 		t.m = t.method.Topics
 		return
 	}
-	for i := range t.vectors {
-		if turned[i%t.method.Topics] {
-			t.vectors[i] = -t.vectors[i]
-		}
+	for row := range slices.Chunk(t.vectors, t.method.Topics) {
+		linalg.Multiply(row, row, signs)
 	}
 }
 

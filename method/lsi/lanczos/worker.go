@@ -48,7 +48,11 @@ func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
 }
 
 func (p *hostWorkers) Prepare(a trainer.Assignment) error {
-	g, err := newGramMultiplier(p.Plan, a, cachedRowBytes/int64(p.Plan.Job.Run.Workers))
+	most := cachedRowBytes / int64(p.Plan.Job.Run.Workers)
+	if p.rows() > maxCachedColumns {
+		most = 0
+	}
+	g, err := newGramMultiplier(p.Plan, a, most)
 	p.grams.Store(a.Worker(), g)
 	return err
 }
