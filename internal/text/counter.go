@@ -35,6 +35,7 @@ type Counter struct {
 	counts    []termCount            // by number of the term
 	runs      []sortedRun            // further counts; each run is less than half as long as the one before
 	scanner   *tokenizer
+	queued    dictionary.List // terms of the current document that are not counted yet: see cachedTerms
 }
 
 type termCount struct {
@@ -51,10 +52,8 @@ const bagUnit = 1 << 16
 const mostTotal = math.MaxUint64 / 2
 
 func (c *termCount) note(document, n uint64) {
-	if c.last != document {
-		c.last = document
-		c.documents++
-	}
+	c.documents += min(c.last^document, 1) // a branch would be mispredicted, after waiting for memory
+	c.last = document
 	c.total = min(c.total+n, mostTotal)
 }
 
@@ -87,6 +86,7 @@ func (c *Counter) AddFields(doc []Field) {
 	for _, f := range doc {
 		c.scanner.field(f)
 	}
+	c.addQueued()
 }
 
 func (o Options) source() inputKind {
@@ -103,7 +103,8 @@ func (c *Counter) AddCounts(columns []uint32, values []float32) {
 	for i, column := range columns {
 		if v := float64(values[i]); v != 0 {
 			key := columnKey(column)
-			c.at(key[:]).note(c.documents, uint64(min(max(v, 0)*bagUnit, mostTotal)))
+			id := c.id(key[:])
+			c.counts[id].note(c.documents, uint64(min(max(v, 0)*bagUnit, mostTotal)))
 		}
 	}
 }
@@ -118,21 +119,43 @@ func (c *Counter) begin(s inputKind) {
 	c.documents++
 }
 
-func (c *Counter) addTerm(term []byte) { c.at(term).note(c.documents, 1) }
+func (c *Counter) addTerm(term []byte) {
+	if len(c.counts) <= cachedTerms {
+		id := c.id(term)
+		c.counts[id].note(c.documents, 1)
+		return
+	}
+	c.queued.Append(term)
+	if c.queued.Len() == queueLength {
+		c.addQueued()
+	}
+}
+
+func (c *Counter) addQueued() {
+	ids := make([]int, c.queued.Len(), queueLength)
+	c.terms.Prefetch(0, len(ids), c.queued.Key)
+	for i := range ids {
+		ids[i] = c.id(c.queued.Key(i))
+	}
+	for _, id := range ids {
+		c.counts[id].note(c.documents, 1)
+	}
+	c.queued.Reset()
+}
 
 func (c *Counter) addHash(term []byte) {
 	column, _ := hash(term, c.options.HashBits)
 	key := columnKey(column)
-	c.at(key[:]).note(c.documents, 1)
+	c.addTerm(key[:])
 }
 
-// at returns a pointer to a term's count, valid until the next insertion.
-func (c *Counter) at(term []byte) *termCount {
+// id returns the position of a term in counts, which grows if the term is new.
+func (c *Counter) id(term []byte) int {
 	id := c.terms.Add(term)
 	if id == len(c.counts) {
 		c.counts = append(dictionary.Grow(c.counts, 1), termCount{})
 	}
-	return &c.counts[id]
+	return id
 }
 
 // columnKey returns the bytes that a column is in a dictionary. Their order is

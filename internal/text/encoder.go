@@ -18,6 +18,7 @@ type Encoder struct {
 	queued  dictionary.List // terms that are not looked up yet
 	logs    [64]float64     // ln of small counts
 	row     []float64       // weights of the row
+	factors []float64       // of the columns of the row
 	entries []uint64        // of several fields: column<<32 | bits of the value
 	// Terms counts the terms of documents that were looked up in a vocabulary, and Dropped those that it lacks.
 	Terms, Dropped int64
@@ -53,7 +54,7 @@ func (e *Encoder) addTerm(term []byte) {
 
 // A vocabulary of more than cachedTerms does not fit the processor's cache, so up to queueLength terms are
 // looked up together, and their cache misses overlap.
-const cachedTerms, queueLength = 1 << 18, 64
+const cachedTerms, queueLength = 1 << 15, 64
 
 func (e *Encoder) queueTerm(term []byte) {
 	e.queued.Append(term)
@@ -120,8 +121,14 @@ func (e *Encoder) appendField(columns []uint32, values []float32, f Field) ([]ui
 		e.addQueued()
 	}
 	e.row = e.row[:0]
-	for _, touched := range e.counts.sorted() {
-		columns = e.add(columns, uint32(touched>>32), float64(e.counts.count(touched)))
+	sorted := e.counts.sorted()
+	factors := slices.Grow(e.factors[:0], len(sorted))[:len(sorted)]
+	for i, touched := range sorted { // apart from the weights, so that cache misses overlap
+		factors[i] = e.factor(uint32(touched >> 32))
+	}
+	e.factors = factors
+	for i, touched := range sorted {
+		columns = e.add(columns, uint32(touched>>32), float64(e.counts.count(touched)), factors[i])
 	}
 	return columns, e.finish(values)
 }
@@ -138,15 +145,15 @@ func (e *Encoder) Weigh(columns []uint32, values []float32) ([]uint32, []float32
 	kept := columns[:0]
 	for i, column := range columns {
 		if values[i] != 0 {
-			kept = e.add(kept, column, float64(values[i]))
+			kept = e.add(kept, column, float64(values[i]), e.factor(column))
 		}
 	}
 	return kept, e.finish(values[:0])
 }
 
 // add adds a column with a count to the row, unless it weighs nothing.
-func (e *Encoder) add(columns []uint32, column uint32, tf float64) []uint32 {
-	w := e.weight(tf, e.factor(column))
+func (e *Encoder) add(columns []uint32, column uint32, tf, factor float64) []uint32 {
+	w := e.weight(tf, factor)
 	if w == 0 {
 		return columns
 	}

@@ -265,13 +265,19 @@ func TestIsWordLike(t *testing.T) {
 	}
 }
 
-// A large vocabulary is looked up in groups of terms.
+// A large vocabulary is counted and looked up in groups of terms.
 func TestLargeVocabulary(t *testing.T) {
 	o := plainOptions()
 	o.Weight, o.Normalize = "count", false
 	c := counter(t, o)
 	for i := range cachedTerms + 1 {
 		c.Add(fmt.Appendf(nil, "t%06d", i))
+	}
+	for range 2 {
+		c.Add(slices.Repeat([]byte("word "), queueLength+1))
+	}
+	if got := c.counts[len(c.counts)-1]; got.documents != 2 || got.total != 2*(queueLength+1) {
+		t.Errorf("the count of a queued term is %+v", got)
 	}
 	v, err := c.Finish()
 	if err != nil {
@@ -281,7 +287,7 @@ func TestLargeVocabulary(t *testing.T) {
 	for _, n := range []int{1, queueLength, 3*queueLength + 5} {
 		doc, want := []byte("unknown"), []uint32(nil)
 		for i := range n {
-			doc, want = fmt.Appendf(doc, " t%06d t%06[1]d", 1000*i), append(want, uint32(1000*i))
+			doc, want = fmt.Appendf(doc, " t%06d t%06[1]d", 100*i), append(want, uint32(100*i))
 		}
 		if columns, values := e.Append(nil, nil, doc); !slices.Equal(columns, want) || !slices.Equal(values, slices.Repeat([]float32{2}, n)) {
 			t.Errorf("%d terms: %v %v", n, columns, values)

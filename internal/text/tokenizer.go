@@ -139,9 +139,9 @@ func (s *tokenizer) words(doc []byte) {
 // word appends the word at doc[i], which may be empty, to s.buf and returns
 // where it ends and its length in code points.
 func (s *tokenizer) word(doc []byte, i int) (next, points int) {
-	buf, start := s.buf, len(s.buf)
+	buf, start, fold := s.buf, len(s.buf), s.fold
 	for ; i < len(doc); i++ {
-		c := s.fold[doc[i]]
+		c := fold[doc[i]]
 		if c == between || c == high {
 			break
 		}
