@@ -49,6 +49,20 @@ func (f *fixture) fitAll(bad ...plan.BadRow) {
 	}
 }
 
+func TestMergedUnits(t *testing.T) {
+	f := atFitting(t)
+	held := map[param.NodeID][]plan.Unit{}
+	for _, u := range f.units.list {
+		held[u.node] = append(held[u.node], u.Unit)
+	}
+	f.Machine.Step(f.now, "t1", FitResponse{Unit: held["t1"][0], Merged: held["t1"][1:]})
+	if n := f.units.on("t1"); n > 0 || len(held["t1"]) < 2 {
+		t.Errorf("%d of %d units are left", n, len(held["t1"]))
+	}
+	f.Machine.Step(f.now, "t2", FitResponse{Unit: held["t2"][0], Merged: held["t1"][1:]}) // their rows would count twice
+	f.failed("which it does not hold")
+}
+
 // TestLastTrainerDiesFitting: the job goes on when another comes, and does not wait
 // for ever when none does.
 func TestLastTrainerDiesFitting(t *testing.T) {

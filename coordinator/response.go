@@ -61,10 +61,11 @@ type CommitCheckpointResponse struct {
 
 // FitResponse holds the statistics that a trainer collected from a work unit.
 type FitResponse struct {
-	Unit plan.Unit
-	Fit  []byte // of feature.Fit, or the result of a unit of a scan
-	Bad  []plan.BadRow
-	Err  error
+	Unit   plan.Unit
+	Merged []plan.Unit // further units that Fit and Bad include
+	Fit    []byte      // of feature.Fit, or the result of a unit of a scan
+	Bad    []plan.BadRow
+	Err    error
 }
 
 // WorkerEnded says that a trainer no longer runs a worker: it was released at the end of a

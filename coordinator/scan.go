@@ -140,6 +140,14 @@ func (f FitResponse) apply(m *Machine, from *member) {
 		return
 	}
 	m.units.finish(u)
+	for _, merged := range f.Merged {
+		other := m.units.held(merged, from.Node)
+		if other == nil || other.Set != u.Set { // a trainer loses the units of an order together
+			m.fail(m.errorAt(from.Node, param.Errorf(param.Invalid, "its statistics include unit %d, which it does not hold", merged.Number)))
+			return
+		}
+		m.units.finish(other)
+	}
 	if u.Set.IsScan() {
 		m.scan.keep(u.Unit, f.Fit)
 	} else {

@@ -17,7 +17,7 @@ func (l *Loader) shardsOfBlock(text, least int64) int {
 		return 1
 	}
 	if l.bypassCache {
-		least /= 4 // each shard takes reading its block
+		least /= 16 // each shard takes reading its block
 	}
 	m := l.manifest
 	n := 1
@@ -40,11 +40,7 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	for _, s := range l.manifest.Splits {
 		holders[s.Holder] = true
 	}
-	text := int64(0)
-	limit := l.options.CacheBytes
-	for _, f := range l.manifest.Files {
-		text += f.Bytes
-	}
+	text, limit := l.textBytes(), l.options.CacheBytes
 	if l.transform != nil { // a short cell takes more room as a nonzero
 		text = max(text, l.manifest.Rows*int64(l.transform.Features())*nonzeroBytes)
 	}
@@ -55,6 +51,13 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	}
 	l.cache = newShardCache(limit)
 	l.shardsPerBlock = l.shardsOfBlock(text, blockBytes)
+}
+
+func (l *Loader) textBytes() (n int64) {
+	for _, f := range l.manifest.Files {
+		n += f.Bytes
+	}
+	return n
 }
 
 // generation invalidates disk caches. Raise it when the same data and settings give different rows, blocks

@@ -42,17 +42,30 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 // maxCachedUnits bounds the entries that the statistics of a dataset add to the cache.
 const maxCachedUnits = 1024
 
-// FitEncoded is Fit with encoded statistics. Those of Parquet and Arrow files are cached, unless the unit has bad rows.
-func (f *Fitter) FitEncoded(ctx context.Context, unit plan.Unit, limit int64) (encoded []byte, bad []plan.BadRow, err error) {
+// MergedUnits returns how many units one call of FitEncoded may take. Their size is bounded, since dictionaries can be
+// as large as the data. The statistics of data.split describe a single unit.
+func (f *Fitter) MergedUnits() int {
+	const mostUnits, mostBytes = 16, 128 << 20
+	m := f.rows.manifest
+	if m.Folds != nil {
+		return 1
+	}
+	fitting := mostBytes * int64(plan.Units(len(m.Shards))) / max(1, f.rows.textBytes())
+	return int(min(max(1, fitting), mostUnits))
+}
+
+// FitEncoded returns the merged and encoded statistics of some units, and up to limit bad rows of each. Those of Parquet
+// and Arrow files are cached, unless there are bad rows.
+func (f *Fitter) FitEncoded(ctx context.Context, units []int, limit int64) (encoded []byte, bad []plan.BadRow, err error) {
 	var keep func([]byte)
 	if f.key != "" {
-		key, _ := keyOf([]any{f.key, unit.Number, limit}) // these types always marshal
+		key, _ := keyOf([]any{f.key, units, limit}) // these types always marshal
 		encoded, keep = f.rows.options.Blocks.Recall(key, time.Time{})
 	}
 	if encoded != nil {
 		return encoded, nil, nil
 	}
-	part, err := f.Fit(ctx, unit, limit)
+	part, err := f.fitMerged(ctx, units, limit)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -61,6 +74,24 @@ func (f *Fitter) FitEncoded(ctx context.Context, unit plan.Unit, limit int64) (e
 		keep(encoded)
 	}
 	return encoded, part.Bad, err
+}
+
+func (f *Fitter) fitMerged(ctx context.Context, units []int, limit int64) (sum *datastats.UnitStats, err error) {
+	for _, number := range units {
+		part, err := f.Fit(ctx, plan.Unit{Number: number}, limit)
+		if err != nil {
+			return nil, err
+		}
+		if sum == nil {
+			sum = part
+			continue
+		}
+		sum.Bad = append(sum.Bad, part.Bad...)
+		if err := sum.Fit.Merge(part.Fit); err != nil {
+			return nil, err
+		}
+	}
+	return sum, nil
 }
 
 // Fit returns the feature and label statistics of one unit, and describes up to limit of its bad rows.

@@ -69,7 +69,7 @@ func (c *cachedSales) check(name string, cached *Scanner, decodes bool) {
 		}
 		var units [][]byte
 		for n := range plan.Units(len(scan.Manifest.Shards)) {
-			encoded, _, err := fitter.FitEncoded(c.t.Context(), plan.Unit{Number: n}, 5)
+			encoded, _, err := fitter.FitEncoded(c.t.Context(), []int{n}, 5)
 			if err != nil {
 				c.t.Fatal(err)
 			}
@@ -82,6 +82,41 @@ func (c *cachedSales) check(name string, cached *Scanner, decodes bool) {
 	}
 	if c.decoded.Load() != decodes {
 		c.t.Errorf("%s: decoded: %v", name, !decodes)
+	}
+}
+
+// Merged units have the statistics of all their rows, even if the first unit is in the cache.
+func TestFitMergedUnits(t *testing.T) {
+	sc := newCachedSales(t, 1<<30).open(Source{Spec: salesSpec()})
+	scan, err := sc.Scan(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	fitter, err := sc.Fitter(t.Context(), scan.Manifest)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sum := func(groups ...[]int) []byte {
+		total := fitter.plan.NewFit()
+		for _, units := range groups {
+			encoded, _, fitErr := fitter.FitEncoded(t.Context(), units, 5)
+			part, err := fitter.plan.DecodeFit(encoded)
+			if err != nil || total.Merge(part) != nil {
+				t.Fatal(fitErr, err)
+			}
+		}
+		encoded, _ := total.MarshalBinary()
+		return encoded
+	}
+	if string(sum([]int{0}, []int{1})) != string(sum([]int{0, 1})) {
+		t.Error("merged units have other statistics")
+	}
+	if n := fitter.MergedUnits(); n < 2 {
+		t.Errorf("%d small units are merged", n)
+	}
+	fitter.rows.manifest.Folds = new(plan.Folds)
+	if n := fitter.MergedUnits(); n != 1 {
+		t.Errorf("%d units are merged under data.split", n)
 	}
 }
 

@@ -162,6 +162,7 @@ func decodeFitted(m *parleyv1.Fitted) (coordinator.FitResponse, error) {
 	if f.Err != nil {
 		return f, nil
 	}
+	f.Merged = mapped(m.GetMerged(), decodeUnit)
 	return f, rpc.Unpack(m.GetBad(), &f.Bad)
 }
 

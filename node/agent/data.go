@@ -238,31 +238,61 @@ func (w *jobData) fitUnits(j *job.Job, m *parleyv1.Fit) error {
 		return err
 	}
 	limit := datastats.Limit(datastats.SpecOf(&j.Data))
-	return w.eachUnit(m.GetUnits(), func(ctx context.Context, u plan.Unit) ([]byte, any, error) {
+	most := 1
+	if m.GetMerge() {
+		most = train.MergedUnits()
+	}
+	groups := groupUnits(m.GetUnits(), most, runtime.GOMAXPROCS(0))
+	return w.eachGroup(groups, func(ctx context.Context, set plan.Set, numbers []int) ([]byte, any, error) {
 		data := train
 		switch {
-		case u.Set == plan.SetSplit:
-			counts, err := train.CountKeys(ctx, plan.Unit{Number: u.Number})
+		case set == plan.SetSplit:
+			counts, err := train.CountKeys(ctx, plan.Unit{Number: numbers[0]})
 			return counts, nil, wrap("data.train", err)
-		case u.Set == plan.SetTest && test == nil:
-			return nil, nil, param.Errorf(param.Invalid, "there is no unit %d of test data", u.Number)
-		case u.Set == plan.SetTest:
+		case set == plan.SetTest && test == nil:
+			return nil, nil, param.Errorf(param.Invalid, "there is no unit %d of test data", numbers[0])
+		case set == plan.SetTest:
 			data = test
 		}
-		result, bad, err := data.FitEncoded(ctx, plan.Unit{Number: u.Number}, limit)
-		return result, bad, wrap("data."+string(u.Set), err)
+		result, bad, err := data.FitEncoded(ctx, numbers, limit)
+		return result, bad, wrap("data."+string(set), err)
 	})
+}
+
+// groupUnits groups up to most units of training data, whose dictionaries the trainer merges to relieve the coordinator.
+// Groups shrink towards the end, so that the cores finish together.
+func groupUnits(units []*parleyv1.Unit, most, cores int) (groups [][]*parleyv1.Unit) {
+	trains := func(i int) bool { return plan.Set(units[i].GetSet()) == plan.SetTrain }
+	for len(units) > 0 {
+		n := 1
+		for n < min(most, len(units)/cores) && trains(0) && trains(n) {
+			n++
+		}
+		groups, units = append(groups, units[:n]), units[n:]
+	}
+	return groups
 }
 
 // eachUnit calls do for units in parallel, up to the first error, and sends their results.
 func (w *jobData) eachUnit(units []*parleyv1.Unit, do func(context.Context, plan.Unit) (result []byte, bad any, err error)) error {
+	return w.eachGroup(groupUnits(units, 1, 1), func(ctx context.Context, set plan.Set, numbers []int) ([]byte, any, error) {
+		return do(ctx, plan.Unit{Set: set, Number: numbers[0]})
+	})
+}
+
+// eachGroup is eachUnit with one result for each group of units.
+func (w *jobData) eachGroup(groups [][]*parleyv1.Unit, do func(context.Context, plan.Set, []int) ([]byte, any, error)) error {
 	group, ctx := panics.WithContext(w.ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
-	for _, u := range units {
+	for _, units := range groups {
 		group.Go(func() error {
-			result, bad, err := do(ctx, plan.Unit{Set: plan.Set(u.GetSet()), Number: int(u.GetNumber())})
+			var numbers []int
+			for _, u := range units {
+				numbers = append(numbers, int(u.GetNumber()))
+			}
+			result, bad, err := do(ctx, plan.Set(units[0].GetSet()), numbers)
 			if err == nil {
-				w.fitted(&parleyv1.Fitted{Unit: u, Fit: result, Bad: rpc.Pack(bad)})
+				w.fitted(&parleyv1.Fitted{Unit: units[0], Merged: units[1:], Fit: result, Bad: rpc.Pack(bad)})
 			}
 			return err
 		})

@@ -1326,6 +1326,7 @@ type Fitted struct {
 	Fit           []byte                 `protobuf:"bytes,3,opt,name=fit,proto3" json:"fit,omitempty"` // of feature.Fit, or the result of a unit of a scan
 	Bad           []byte                 `protobuf:"bytes,4,opt,name=bad,proto3" json:"bad,omitempty"` // packed []plan.BadRow
 	Fault         *Fault                 `protobuf:"bytes,5,opt,name=fault,proto3" json:"fault,omitempty"`
+	Merged        []*Unit                `protobuf:"bytes,6,rep,name=merged,proto3" json:"merged,omitempty"` // further units of the same set that fit and bad include
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1391,6 +1392,13 @@ func (x *Fitted) GetBad() []byte {
 func (x *Fitted) GetFault() *Fault {
 	if x != nil {
 		return x.Fault
+	}
+	return nil
+}
+
+func (x *Fitted) GetMerged() []*Unit {
+	if x != nil {
+		return x.Merged
 	}
 	return nil
 }
@@ -3615,6 +3623,7 @@ type Fit struct {
 	Trainers      []string               `protobuf:"bytes,7,rep,name=trainers,proto3" json:"trainers,omitempty"` // addresses of the job's trainers, which get rows from each other
 	State         []byte                 `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`       // of a task: that of its last plan.Pass
 	Results       [][]byte               `protobuf:"bytes,9,rep,name=results,proto3" json:"results,omitempty"`   // of the units of that pass, for planning the next one
+	Merge         bool                   `protobuf:"varint,10,opt,name=merge,proto3" json:"merge,omitempty"`     // the trainer may use Fitted.merged
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3710,6 +3719,13 @@ func (x *Fit) GetResults() [][]byte {
 		return x.Results
 	}
 	return nil
+}
+
+func (x *Fit) GetMerge() bool {
+	if x != nil {
+		return x.Merge
+	}
+	return false
 }
 
 // Prepare gives a trainer what it needs to host workers of a job.
@@ -5449,13 +5465,14 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04test\x18\x03 \x01(\fR\x04test\x12&\n" +
 	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x10\n" +
 	"\x03fit\x18\x05 \x01(\bR\x03fit\x12\x16\n" +
-	"\x06listed\x18\x06 \x01(\bR\x06listed\"\x8b\x01\n" +
+	"\x06listed\x18\x06 \x01(\bR\x06listed\"\xb4\x01\n" +
 	"\x06Fitted\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12#\n" +
 	"\x04unit\x18\x02 \x01(\v2\x0f.parley.v1.UnitR\x04unit\x12\x10\n" +
 	"\x03fit\x18\x03 \x01(\fR\x03fit\x12\x10\n" +
 	"\x03bad\x18\x04 \x01(\fR\x03bad\x12&\n" +
-	"\x05fault\x18\x05 \x01(\v2\x10.parley.v1.FaultR\x05fault\"D\n" +
+	"\x05fault\x18\x05 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12'\n" +
+	"\x06merged\x18\x06 \x03(\v2\x0f.parley.v1.UnitR\x06merged\"D\n" +
 	"\bPrepared\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05fault\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05fault\"U\n" +
@@ -5627,7 +5644,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"SharedScan\x12\x18\n" +
 	"\alisting\x18\x01 \x01(\fR\alisting\x12\x18\n" +
-	"\aresults\x18\x02 \x03(\fR\aresults\"\xdc\x01\n" +
+	"\aresults\x18\x02 \x03(\fR\aresults\"\xf2\x01\n" +
 	"\x03Fit\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12\x14\n" +
@@ -5637,7 +5654,9 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04pass\x18\x06 \x01(\tR\x04pass\x12\x1a\n" +
 	"\btrainers\x18\a \x03(\tR\btrainers\x12\x14\n" +
 	"\x05state\x18\b \x01(\fR\x05state\x12\x18\n" +
-	"\aresults\x18\t \x03(\fR\aresults\"\xa1\x01\n" +
+	"\aresults\x18\t \x03(\fR\aresults\x12\x14\n" +
+	"\x05merge\x18\n" +
+	" \x01(\bR\x05merge\"\xa1\x01\n" +
 	"\aPrepare\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12\x14\n" +
@@ -5883,76 +5902,77 @@ var file_parley_v1_control_proto_depIdxs = []int32{
 	65, // 30: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
 	27, // 31: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
 	65, // 32: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
-	65, // 33: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	65, // 34: parley.v1.Created.fault:type_name -> parley.v1.Fault
-	15, // 35: parley.v1.Probed.found:type_name -> parley.v1.Found
-	65, // 36: parley.v1.Probed.fault:type_name -> parley.v1.Fault
-	16, // 37: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
-	65, // 38: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	65, // 39: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	65, // 40: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
-	16, // 41: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	62, // 42: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	65, // 43: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
-	16, // 44: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	65, // 45: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	65, // 46: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
-	25, // 47: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	65, // 48: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	65, // 49: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	64, // 50: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
-	27, // 51: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	29, // 52: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	65, // 53: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	63, // 54: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	65, // 55: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	33, // 56: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	34, // 57: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	35, // 58: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	38, // 59: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	39, // 60: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	49, // 61: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	50, // 62: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	52, // 63: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	53, // 64: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	54, // 65: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	56, // 66: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	55, // 67: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	37, // 68: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	40, // 69: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	41, // 70: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	42, // 71: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	45, // 72: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	46, // 73: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	47, // 74: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	57, // 75: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	58, // 76: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	43, // 77: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	44, // 78: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	2,  // 79: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	59, // 80: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
-	36, // 81: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	36, // 82: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	27, // 83: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	48, // 84: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	16, // 85: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	16, // 86: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	16, // 87: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	25, // 88: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	51, // 89: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	51, // 90: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	27, // 91: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	66, // 92: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	54, // 93: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
-	65, // 94: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
-	65, // 95: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
-	0,  // 96: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	32, // 97: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	97, // [97:98] is the sub-list for method output_type
-	96, // [96:97] is the sub-list for method input_type
-	96, // [96:96] is the sub-list for extension type_name
-	96, // [96:96] is the sub-list for extension extendee
-	0,  // [0:96] is the sub-list for field type_name
+	27, // 33: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
+	65, // 34: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	65, // 35: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	15, // 36: parley.v1.Probed.found:type_name -> parley.v1.Found
+	65, // 37: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	16, // 38: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
+	65, // 39: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	65, // 40: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	65, // 41: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	16, // 42: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
+	62, // 43: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	65, // 44: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	16, // 45: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
+	65, // 46: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	65, // 47: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	25, // 48: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
+	65, // 49: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	65, // 50: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	64, // 51: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	27, // 52: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
+	29, // 53: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
+	65, // 54: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	63, // 55: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
+	65, // 56: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	33, // 57: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	34, // 58: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	35, // 59: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	38, // 60: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	39, // 61: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	49, // 62: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	50, // 63: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	52, // 64: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	53, // 65: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	54, // 66: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	56, // 67: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	55, // 68: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	37, // 69: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	40, // 70: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	41, // 71: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	42, // 72: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	45, // 73: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	46, // 74: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	47, // 75: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	57, // 76: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	58, // 77: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	43, // 78: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	44, // 79: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	2,  // 80: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	59, // 81: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	36, // 82: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	36, // 83: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	27, // 84: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	48, // 85: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	16, // 86: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	16, // 87: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	16, // 88: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	25, // 89: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	51, // 90: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	51, // 91: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	27, // 92: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	66, // 93: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	54, // 94: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	65, // 95: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	65, // 96: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
+	0,  // 97: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	32, // 98: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	98, // [98:99] is the sub-list for method output_type
+	97, // [97:98] is the sub-list for method input_type
+	97, // [97:97] is the sub-list for extension type_name
+	97, // [97:97] is the sub-list for extension extendee
+	0,  // [0:97] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
