@@ -111,6 +111,10 @@ func TestFitMergedUnits(t *testing.T) {
 	if string(sum([]int{0}, []int{1})) != string(sum([]int{0, 1})) {
 		t.Error("merged units have other statistics")
 	}
+	if n := fitter.MergedUnits(); n != 1 {
+		t.Errorf("%d units without text are merged", n)
+	}
+	sc.source.Spec.Text = new(job.Text)
 	if n := fitter.MergedUnits(); n < 2 {
 		t.Errorf("%d small units are merged", n)
 	}
