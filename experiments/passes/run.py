@@ -5,7 +5,6 @@ import argparse
 import json
 import os
 import resource
-import socket
 import subprocess
 import sys
 import tempfile
@@ -20,7 +19,7 @@ import pandas as pd
 sys.path.insert(0, str(Path(__file__).parents[1] / "sharding"))
 
 import data
-from cluster import PHASES, Containers, Job, train_command
+from cluster import PHASES, GigabitContainers, Job, train_command
 
 Options = argparse.Namespace
 TEST_ROWS = 3 * data.PART_ROWS
@@ -114,19 +113,6 @@ def spark(o: Options, work: Path) -> None:
     for iterations in o.iterations:
         theirs = peer("spark", source["train"], source["test"], l2, iterations).output
         print(f"Spark {theirs}, ratio {ours.wall / theirs['seconds']:.3f}", flush=True)
-
-
-class GigabitContainers(Containers):
-    """Limits both directions of each node's link, which needs root."""
-
-    def start_node(self, role: str, directory: Path) -> int:
-        pid = super().start_node(role, directory)
-        inside = ["nsenter", "--target", str(pid), "--net"]
-        link = json.loads(subprocess.check_output([*inside, "ip", "-json", "link", "show", "eth0"]))[0]
-        limit = ["root", "tbf", "rate", "1gbit", "burst", "1mb", "latency", "100ms"]
-        for prefix, device in ((inside, "eth0"), ([], socket.if_indextoname(link["link_index"]))):
-            subprocess.run([*prefix, "tc", "qdisc", "add", "dev", device, *limit], check=True)
-        return pid
 
 
 def scaling(o: Options, work: Path) -> None:

@@ -61,12 +61,17 @@ class Node:
     role: str
     pid: int
 
+    def read(self, file: str) -> str:
+        """A file in /proc. As the first process of a container, Parley does its work in a child."""
+        children = [c for p in Path(f"/proc/{self.pid}/task").glob("*/children") for c in p.read_text().split()]
+        return Path(f"/proc/{children[0] if children else self.pid}/{file}").read_text()
+
     def counter(self, file: str, name: str) -> int:
-        return int(Path(f"/proc/{self.pid}/{file}").read_text().split(f"\n{name}:")[1].split()[0])
+        return int(self.read(file).split(f"\n{name}:")[1].split()[0])
 
     def cpu(self) -> float:
         """User and system seconds."""
-        fields = Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()
+        fields = self.read("stat").rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     def traffic(self) -> int:
@@ -218,3 +223,20 @@ class Containers(Cluster):
         self.callback(docker, "rm", "--force", container)
         docker("start", container)
         return int(docker("inspect", "--format", "{{.State.Pid}}", container))
+
+
+class GigabitContainers(Containers):
+    """Limits both directions of each node's link, which needs root."""
+
+    def megabits(self, role: str) -> float:
+        return 1000
+
+    def start_node(self, role: str, directory: Path) -> int:
+        pid = super().start_node(role, directory)
+        inside = ["nsenter", "--target", str(pid), "--net"]
+        link = json.loads(subprocess.check_output([*inside, "ip", "-json", "link", "show", "eth0"]))[0]
+        rate = round(self.megabits(role))
+        limit = ["root", "tbf", "rate", f"{rate}mbit", "burst", f"{rate}kb", "latency", "100ms"]
+        for prefix, device in ((inside, "eth0"), ([], socket.if_indextoname(link["link_index"]))):
+            subprocess.run([*prefix, "tc", "qdisc", "add", "dev", device, *limit], check=True)
+        return pid
