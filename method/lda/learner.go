@@ -117,13 +117,16 @@ func (l *Learner) learnBatch(s *step, b *batch.Block, tail Tail) {
 		weight, isHeld := batch.Weight(b.Weights, i), l.isHeld(b, index, values)
 		rows := index
 		if s.sparse != nil {
-			index, rows, values = s.sparse.expand(index, values)
+			rows = s.sparse.expand(index, values)
 		}
-		if isHeld {
+		if isHeld { // the order of the terms decides which tokens are predicted, so it must be the same in each pass
 			s.judge(rows, values, weight)
 		}
 		if isHeld && withholds || weight == 0 {
 			continue
+		}
+		if x := s.sparse; x != nil {
+			index, rows, values = x.index, x.rows, x.values
 		}
 		s.learn(rows, values, float32(weight))
 		if s.evidence != nil {

@@ -30,6 +30,7 @@ type sparseBatch struct {
 	values      []float32
 	denseTerms  int
 	starts      []uint32 // of the other terms' counts
+	givenRows   []uint32
 }
 
 type batchTerm struct {
@@ -80,11 +81,11 @@ func (x *sparseBatch) rowOf(table []float32, row uint32) []float32 {
 	return table[int(row)*x.topics:][:x.topics]
 }
 
-// expand makes a document the current one. It returns its terms in a new order, their rows in the table, and their counts.
-func (x *sparseBatch) expand(index []uint32, values []float32) (terms, rows []uint32, counts []float32) {
+// expand makes a document the current one. It returns the rows of its terms in the table, in their given order.
+func (x *sparseBatch) expand(index []uint32, values []float32) []uint32 {
 	n, stale := len(index), x.table[int(x.denseRows)*x.topics:][:len(x.starts)*x.topics]
 	x.index, x.rows, x.values = slices.Grow(x.index[:0], n)[:n], slices.Grow(x.rows[:0], n)[:n], slices.Grow(x.values[:0], n)[:n]
-	x.denseTerms, x.starts = 0, x.starts[:0]
+	x.denseTerms, x.starts, x.givenRows = 0, x.starts[:0], x.givenRows[:0]
 	for j, term := range index {
 		at, row := x.denseTerms, x.terms[term].row
 		if row == none {
@@ -94,13 +95,14 @@ func (x *sparseBatch) expand(index []uint32, values []float32) (terms, rows []ui
 			x.denseTerms++
 		}
 		x.index[at], x.rows[at], x.values[at] = term, row, values[j]
+		x.givenRows = append(x.givenRows, row)
 	}
 	x.counts.Prefetch(x.starts)
 	clear(stale)
 	for i, start := range x.starts {
 		topicmath.Expand(x.rowOf(x.table, x.denseRows+uint32(i)), x.counts.At(start))
 	}
-	return x.index, x.rows, x.values
+	return x.givenRows
 }
 
 // rounding returns a new one for the expected counts of a term.

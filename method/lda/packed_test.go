@@ -1,0 +1,61 @@
+package lda
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"parley/internal/batch"
+	"parley/internal/job"
+	"parley/internal/linalg/topicmath"
+)
+
+// zipfBlock returns documents with both frequent and rare terms.
+func zipfBlock(documents, terms int) *batch.Block {
+	rng, b := rand.New(rand.NewPCG(3, 4)), &batch.Block{Offsets: []uint32{0}, Labels: make([]float32, documents)}
+	ranks := rng.Perm(terms)
+	for term := range terms + 1 {
+		b.Columns = append(b.Columns, uint32(term))
+	}
+	for range documents {
+		for term := range terms + 1 {
+			if term == terms || rng.IntN(1+ranks[term]) < 4 {
+				b.Index, b.Values = append(b.Index, uint32(term)), append(b.Values, float32(1+rng.IntN(3)))
+			}
+		}
+		b.Offsets = append(b.Offsets, uint32(len(b.Index)))
+	}
+	return b
+}
+
+func TestSparseAndDenseCountsLearnTheSame(t *testing.T) {
+	const terms, topics = 300, 40
+	l := NewLearner(&job.Job{Model: job.Model{Topics: topics}, Run: job.Run{Epochs: 1, Batch: 60, Workers: 1}}, 60, terms, 1)
+	l.heldShare = 0.2
+	b, dense := zipfBlock(60, terms), counted(terms, topics)
+	copy(TailOf(dense, topics).Totals, slices.Repeat([]float32{3000}, topics))
+	var rows topicmath.SparseRows
+	for row := range slices.Chunk(dense[:terms*topics], topics) {
+		start := len(rows)
+		rows.AppendDense(row, topicmath.Rounding{Scale: 1, Least: 5})
+		topicmath.Expand(row, rows.At(uint32(start)))
+	}
+	pulled := [][]float32{rows, slices.Concat(dense[terms*topics:], make([]float32, TailSize(topics)))}
+	parts, loss, err := l.LearnPacked(b, [][]uint32{b.Columns[:terms], nil}, pulled, func(n int) []float32 { return make([]float32, n) })
+	want, wantLoss := l.Learn(b, dense)
+	if err != nil || loss != wantLoss || loss == 0 {
+		t.Fatalf("held-out loss %v, want %v: %v", loss, wantLoss, err)
+	}
+	rows = parts[0]
+	tokens, difference := float64(tokensOf(want[:terms*topics])), 0.0
+	for row := range slices.Chunk(want[:terms*topics], topics) {
+		topicmath.AddEntries(row, rows.Next(), -1)
+		for _, n := range row {
+			difference += math.Abs(float64(n))
+		}
+	}
+	if difference > 0.1*tokens { // the sweeps take the terms in another order
+		t.Errorf("the expected counts of %.0f tokens differ by %.0f", tokens, difference)
+	}
+}
