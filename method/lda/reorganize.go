@@ -12,8 +12,9 @@ import (
 // EM ends in local optima where one subject has two topics or a topic has none, while another topic has two subjects. So
 // worker 0 periodically merges redundant topics into others, and splits mixed topics into the freed ones.
 //
-// Both are recognized by the top terms of a topic, which occur too often to be overfitted.
-const topProbability = 0.002
+// Both are recognized by the top terms of a topic, which occur too often to be overfitted. A topic whose top terms
+// have less than leastTopShare of its tokens is too flat to be judged, and is left as it is.
+const topProbability, leastTopShare = 0.002, 0.05
 
 // So many reorganizations follow the seeding. All workers gather evidence in the last rounds before each.
 const reorganizations, reorganizeEvery, evidenceRounds = 4, 24, 16
@@ -122,10 +123,10 @@ func (m Moves) Apply(counts []float32, half float32) {
 type rating struct {
 	topic, nearest int
 	loss, gain     float64 // in tokens
-	relativeLoss   float64 // over the tokens of its top terms
+	relativeLoss   float64 // over its tokens
 }
 
-// rate rates the topics that have tokens. Two are near if they share either their terms or their documents.
+// rate rates the topics that have enough top terms. Two are near if they share either their terms or their documents.
 func (e *evidence) rate(totals []float32, terms, documents *overlaps, documentTokens float64) (all []rating) {
 	ratios := make([]float64, len(totals))
 	for k := range ratios {
@@ -133,18 +134,19 @@ func (e *evidence) rate(totals []float32, terms, documents *overlaps, documentTo
 	}
 	usual := max(1, slices.Sorted(slices.Values(ratios))[(len(ratios)-1)/2]) // real documents repeat their terms in any topic
 	for k, total := range totals {
+		if terms.total(k) < leastTopShare {
+			continue
+		}
 		r, least := rating{topic: k, nearest: slices.Index(totals, largest(totals))}, 1.0
 		for other := range totals {
 			if distance := terms.distance(k, other, 1e-6) * documents.distance(k, other, documentTokens); totals[other] > total && distance < least {
 				r.nearest, least = other, distance
 			}
 		}
-		cohesion := max(0, float64(e.cohesion[k]))
+		cohesion := max(0, float64(e.cohesion[k])) / terms.total(k) // extrapolated to all of its terms
 		r.loss, r.gain = least*cohesion, (min(2, ratios[k]/usual)-1)*cohesion
-		r.relativeLoss = r.loss / (float64(total) * max(terms.total(k), topProbability))
-		if total > 0 {
-			all = append(all, r)
-		}
+		r.relativeLoss = r.loss / float64(total)
+		all = append(all, r)
 	}
 	return all
 }
