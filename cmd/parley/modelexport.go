@@ -10,6 +10,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/plan"
 	"parley/predict/export"
+	"parley/predict/export/onnx"
 	"parley/predict/export/sql"
 )
 
@@ -24,7 +25,8 @@ func modelExportCommand() *cobra.Command {
 
   liblinear    a LIBLINEAR model file (logistic, hinge, softmax, linear)
   npz          NumPy arrays: all tensors, labels and column names
-  onnx         an ONNX graph (mlp, wide_deep)
+  onnx         an ONNX graph: of the raw columns, with all feature steps but text and hashing (linear
+               kinds, additive models, fm), or of the feature matrix (mlp, wide_deep)
   csv          one line per column, with its name or feature ID and its weights; the first line is the bias
   safetensors  only the tensors
   sql          a SELECT that adds a column prediction to a table, with all feature steps (linear,
@@ -113,9 +115,10 @@ func exportModel(ctx context.Context, model string, format export.Format, out st
 	if format.Name == "liblinear" && m.ZeroBased {
 		warnf("the feature IDs of the training data start at 0, but liblinear's start at 1: add 1 to the IDs in the data that you pass to liblinear")
 	}
-	if j, err := m.MadeBy(); err == nil && format.Name == "onnx" && j.Data.Exposure != nil {
+	s := m.Sizes()
+	if j, err := m.MadeBy(); err == nil && format.Name == "onnx" && j.Data.Exposure != nil && !onnx.HasFeatureSteps(m) {
 		warnf("the graph predicts the rate for the exposure 1: multiply its output by the column %s", j.Data.Exposure.Column)
-	} else if s := m.Sizes(); err == nil && format.Name != "onnx" && j.Data.Offset != nil && plan.Layers(s.Layers).LacksLinearPart(s.Factors) {
+	} else if err == nil && format.Name != "onnx" && j.Data.Offset != nil && plan.Layers(s.Layers).LacksLinearPart(s.Factors) {
 		warnf("the layers ignore data.offset: add the column %s to the output of the last one", j.Data.Offset.Column)
 	}
 	return f.commit()

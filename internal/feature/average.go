@@ -61,6 +61,9 @@ func newAverages(b *fittedFeature, f *featureSpec) *Averages {
 	return v
 }
 
+// Patterns returns the keys of Cells, sorted.
+func (v *Averages) Patterns() []string { return sortedKeys(v.Cells) }
+
 // Share returns the weight of each of a pattern's Cells in their mean. Combinations that the training data lacks count
 // too, with the effect 0.
 func (v *Averages) Share(pattern string) float32 {

@@ -3,6 +3,8 @@ package feature
 import (
 	"slices"
 
+	"golang.org/x/text/unicode/norm"
+
 	"parley/internal/cell"
 	"parley/internal/compat"
 )
@@ -35,6 +37,60 @@ func (f Fitted) IsBinned() bool { return f.Kind == binned }
 // Span returns the first of the model's columns that the feature has, and their number. The missing
 // indicator and the column of other categories come last.
 func (f Fitted) Span() (first, columns int) { return int(f.base), int(f.width(f.featureSpec)) }
+
+// NumericOf returns the numeric feature of a column that Numbers lists.
+func NumericOf(all []Fitted, column string) Fitted {
+	return all[slices.IndexFunc(all, func(f Fitted) bool { return f.IsNumeric() && !f.Trend && f.Column == column })]
+}
+
+// Logarithms applies those of the feature to a scaled number. The result is NaN or -Inf outside their domain.
+func (f Fitted) Logarithms(x float64) float64 {
+	for _, step := range f.Logs {
+		x = logarithm(step, x)
+	}
+	return x
+}
+
+// Spellings returns the usual ways to write a category, for code that can only look texts up. Category says whether
+// they mean the same to a feature.
+func Spellings(name string) []string {
+	canonical := string(cell.BooleanDigit(cell.AppendCanonical(nil, []byte(name))))
+	switch canonical {
+	case "":
+		return []string{name, norm.NFD.String(name)}
+	case "0":
+		return []string{name, "0", "0.0", "false", "False", "FALSE"}
+	case "1":
+		return []string{name, "1", "1.0", "true", "True", "TRUE"}
+	}
+	return []string{name, canonical, canonical + ".0"}
+}
+
+// Category returns what the text of a cell is to a part of an unhashed feature, spelled as Values would have it.
+func (f Fitted) Category(part int, text string, rules *CellRules) string {
+	x, isNumber := rules.Read[f.Parts[part].Column].Number([]byte(text))
+	if slices.Contains(rules.Markers, text) || isNumber && slices.Contains(rules.Codes, x) && !cell.IsPadded([]byte(text)) {
+		return missing
+	}
+	if rules.Version.Has(compat.UnicodeNFC) {
+		text = norm.NFC.String(text)
+	}
+	switch {
+	case f.isPlain():
+		at, ok := f.byCanonical[string(cell.AppendCanonical(nil, []byte(text)))]
+		if ok && f.index.Find([]byte(text)) < 0 {
+			return f.Values[at]
+		}
+	case rules.Version.Has(compat.LowerCaseBooleans):
+		text = string(cell.Normalize([]byte(text)))
+	case rules.Version.Has(compat.CanonicalCategories):
+		text = string(cell.TrimPointZero([]byte(text)))
+	}
+	if f.aliases != nil && f.aliases[part][text] {
+		return booleanAliases[text]
+	}
+	return text
+}
 
 // ByCanonical returns the positions in Values of booleans and numbers, which match in any spelling. Its
 // keys are true, false and numbers.
@@ -75,6 +131,11 @@ type CellRules struct {
 	Read               map[string]cell.Reading
 	Zones              map[string][]string
 	Units              []string // signs that a formatted number may have
+}
+
+// SparseSteps returns the factor of the values of sparse rows, and whether they are first weighted as counts of terms.
+func (t *Transform) SparseSteps() (scale float32, weighted bool) {
+	return float32(t.config.Scale), t.terms != nil
 }
 
 // HasLegacyNumbers reports whether t knows binary numbers by the text of table.AppendLegacyNumber.

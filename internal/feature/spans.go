@@ -98,10 +98,7 @@ func (s *Span) Raw(value float32) float64 {
 
 // Value is the inverse of Raw.
 func (s *Span) Value(raw float64) float32 {
-	x := float64(raw * s.spec.Scale)
-	for _, step := range s.spec.Logs {
-		x = logarithm(step, x)
-	}
+	x := Fitted{s.spec, s.fitted}.Logarithms(float64(raw * s.spec.Scale))
 	return float32(s.fitted.value(s.spec, x))
 }
 

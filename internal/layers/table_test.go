@@ -62,7 +62,7 @@ var order = [][]string{
 	{"method"},
 
 	// What has trained models answer.
-	{"predict/export/sql"},
+	{"predict/export/sql", "predict/export/onnx"},
 	{"predict", "predict/export"},
 	{"predict/offline", "model", "serve/decode"},
 	{"predict/evaluate", "predict/scoring"},

@@ -1,9 +1,9 @@
 // Package export writes trained models in formats that other tools load. Each format is one
-// function in its own file. parley model export calls Find, and then Write. docs/models.md says
+// function in its own file or package. parley model export calls Find, and then Write. docs/models.md says
 // what each format holds and how other tools read it.
 //
 // Models are streamed with internal/artifact, so memory depends only on the column names, except
-// for sql. The package has no state, and calls may be concurrent.
+// for sql and onnx. The package has no state, and calls may be concurrent.
 package export
 
 import (
@@ -12,6 +12,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/param"
+	"parley/predict/export/onnx"
 	"parley/predict/export/sql"
 )
 
@@ -24,7 +25,7 @@ type Format struct {
 var formats = []Format{
 	{"liblinear", liblinear},
 	{"npz", numpy},
-	{"onnx", onnx},
+	{"onnx", onnx.Write},
 	{"csv", table},
 	{"safetensors", safetensors},
 	SQL(sql.Options{}),

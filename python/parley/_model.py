@@ -284,6 +284,12 @@ class Model:
             options = ("--to=sql", f"--table={table}", f"--dialect={dialect}")
             return _command.run("model", "export", scratch, *options, scratch=scratch).decode()
 
+    def to_onnx(self) -> bytes:
+        """Return the content of an ONNX file, as `parley model export --to onnx` writes it."""
+        with self._on_disk() as scratch:
+            _command.run("model", "export", scratch, "--to=onnx", "--out", scratch / "model.onnx", scratch=scratch)
+            return (scratch / "model.onnx").read_bytes()
+
     def features(self, rows: Any) -> Any:
         """Return the features that the model computes from rows, as a SciPy CSR matrix."""
         with self._on_disk() as scratch:

@@ -39,7 +39,7 @@ func (q *query) effect(f feature.Fitted, all []feature.Fitted) func(weights []fl
 func (q *query) slope(f feature.Fitted, all []feature.Fitted) term {
 	var factors []term
 	for k, column := range f.Numbers() {
-		of := all[slices.IndexFunc(all, func(g feature.Fitted) bool { return g.IsNumeric() && !g.Trend && g.Column == column })]
+		of := feature.NumericOf(all, column)
 		value := q.value(of, q.prepared(of))
 		if f.Centers == nil {
 			return value
@@ -52,7 +52,7 @@ func (q *query) slope(f feature.Fitted, all []feature.Fitted) term {
 // withAverages returns the weights of a feature, followed by one for each pattern of unseen values.
 func withAverages(weights []float32, averages *feature.Averages) []float32 {
 	weights = slices.Clip(weights)
-	for _, pattern := range slices.Sorted(maps.Keys(averages.Cells)) {
+	for _, pattern := range averages.Patterns() {
 		sum := 0.0
 		for _, cell := range averages.Cells[pattern] {
 			sum += float64(weights[cell])
@@ -155,7 +155,7 @@ func (q *query) category(f feature.Fitted, all []feature.Fitted) term {
 		}
 		entries = append(entries, entry{strings.Join(values, feature.PartSeparator), len(entries) + 1})
 	}
-	for _, pattern := range slices.Sorted(maps.Keys(f.Averages().Cells)) {
+	for _, pattern := range f.Averages().Patterns() {
 		entries = append(entries, entry{pattern, len(entries) + 1})
 	}
 	if p := f.Parts[0]; len(f.Parts) == 1 && f.Slope == "" && p.Bins == nil && p.Time == "" {

@@ -80,21 +80,14 @@ func transformOf(m *artifact.Model) (*feature.Transform, error) {
 	if n := len(m.Labels); n > maxClasses {
 		return nil, param.Errorf(param.Invalid, "sql supports up to %d classes, but the model has %d: score with parley predict", maxClasses, n)
 	}
-	text, err := m.Read(artifact.TransformFile)
-	if err != nil {
+	t, err := m.Transform()
+	switch {
+	case err != nil:
 		return nil, err
-	}
-	t := new(feature.Transform)
-	if text != nil {
-		if err := t.UnmarshalJSON(text); err != nil {
-			return nil, fmt.Errorf("%s: %w", artifact.TransformFile, err)
-		}
-	}
-	switch rules := t.CellRules(); {
-	case text == nil || t.TakesSparse():
+	case t == nil || t.TakesSparse():
 		return nil, param.Errorf(param.Invalid, "sql needs a model of named columns, but this one was trained on sparse rows, such as libsvm: train it on csv, jsonl, Arrow or Parquet, or export it to csv")
-	case len(rules.Text) > 0:
-		return nil, param.Errorf(param.Invalid, "sql cannot compute the text features of %s (data.text): train without them, or score with parley predict", strings.Join(rules.Text, ", "))
+	case len(t.CellRules().Text) > 0:
+		return nil, param.Errorf(param.Invalid, "sql cannot compute the text features of %s (data.text): train without them, or score with parley predict", strings.Join(t.CellRules().Text, ", "))
 	case t.Columns() != m.Columns:
 		return nil, param.Errorf(param.Corrupt, "%s has %d columns, but the model has %d", artifact.TransformFile, t.Columns(), m.Columns)
 	}

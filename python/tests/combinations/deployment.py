@@ -8,6 +8,7 @@ from pathlib import Path
 import duckdb
 import numpy as np
 import onnxruntime
+import pandas as pd
 import scipy.sparse
 
 from .space import TIMEOUT
@@ -93,17 +94,35 @@ def check_sql(job):
         job.same_table(db.execute(query).df().sort_values("id"), "sql = predict", job.slack())
 
 
-def check_onnx(job):
-    job.run("model", "export", "out", "--to", "onnx", "--out", "model.onnx")
+def run_onnx(model, rows):
+    """Return the outputs of a graph by name, for a data frame or a matrix."""
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = 1
-    session = onnxruntime.InferenceSession(job.path("model.onnx"), options, ["CPUExecutionProvider"])
-    got = (
-        session.run(None, {"x": job.design(job.test_file).toarray().astype("f4")})[0]
-        .astype(float)
-        .reshape(job.predicted.shape)
-        - job.shift
-    )
+    session = onnxruntime.InferenceSession(model, options, ["CPUExecutionProvider"])
+
+    def tensor(of):
+        if isinstance(rows, np.ndarray):
+            return rows.astype("f4")
+        column = rows[of.name]
+        if of.type == "tensor(string)":
+            return column.astype("string").fillna("").to_numpy(object)[:, None]
+        if column.dtype.kind == "M":
+            column = (pd.to_datetime(column, utc=True) - pd.Timestamp(0, tz="UTC")).dt.total_seconds()
+        return column.to_numpy(float)[:, None]
+
+    values = session.run(None, {of.name: tensor(of) for of in session.get_inputs()})
+    return {of.name: value.squeeze() for of, value in zip(session.get_outputs(), values, strict=True)}
+
+
+def check_onnx(job):
+    job.run("model", "export", "out", "--to", "onnx", "--out", "model.onnx")
+    network = job.kind in ("mlp", "wide_deep")
+    rows = job.design(job.test_file).toarray() if network or job.form == "libsvm" else job.test
+    outputs = run_onnx(job.path("model.onnx"), rows)
+    got = next(iter(outputs.values())).astype(float) - job.shift
+    if not network:
+        got = job.numbers(outputs["class"]) if job.task == "hinge" else got
+        return same(got, job.predicted, "onnx = predict", 1e-5)
     same(
         got * job.test._exposure.values if job.has("exposure") else got,
         job.predicted,

@@ -40,7 +40,7 @@ REFUSALS = [
         r"|(l1|hash|until|init|class_weight|kind): cannot be used together with model.inference",
     ),
     ("meaningless", "tune of lsi", r"lsi has no validation metric"),
-    ("gap", "onnx of linear kinds, additive models and fm", r"onnx is for mlp and wide_deep"),
+    ("gap", "onnx with text or hashing", r"^\S*(text|hash|stream)\S* onnx: .*onnx cannot (compute the text|hash)"),
     ("gap", "sql with text", r"^\S*text\S* sql: .*sql cannot compute"),
     ("gap", "inference with gam or spline", r"model.inference: cannot be used together with"),
     ("gap", "inference for softmax and quantile", r"model.inference: does nothing"),

@@ -1,0 +1,238 @@
+package onnx
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"parley/internal/cell"
+	"parley/internal/compat"
+	"parley/internal/feature"
+	"parley/internal/param"
+)
+
+// featureGraph builds the nodes from the raw columns to the features. All values have the shape [rows, 1], and missing
+// numbers are NaN.
+type featureGraph struct {
+	*graph
+	all     []feature.Fitted
+	rules   feature.CellRules
+	types   map[string]inputType // by column
+	invalid []string             // conditions under which predict rejects a row
+}
+
+// inputType describes an input, in the words of its doc_string.
+type inputType string
+
+const (
+	numberInput   inputType = "a number"
+	timeInput     inputType = "a datetime in seconds since 1970"
+	categoryInput inputType = "a category"
+)
+
+// addFeatures adds the inputs and the features of a transform of named columns.
+func (g *featureGraph) addFeatures(t *feature.Transform) (slots []slot, err error) {
+	g.all, g.rules = t.Fitted(), t.CellRules()
+	if err := g.checkSupported(); err != nil {
+		return nil, err
+	}
+	if err := g.addInputs(t.Inputs()); err != nil {
+		return nil, err
+	}
+	for _, f := range g.all {
+		first, columns := f.Span()
+		s := slot{first: first, columns: columns, value: g.slope(f)}
+		switch {
+		case f.IsNumeric():
+			s.columns, s.value = 1, g.value(f)
+		case f.IsBinned(): // missing values have the position after the bins, which may be the indicator's
+			s.position = g.op("Where", g.isMissing(f), max(1, len(f.Edges)-1), g.bin(f))
+		case len(f.Parts) > 0:
+			s.averages = *f.Averages()
+			if s.position, err = g.category(f); err != nil {
+				return nil, err
+			}
+		}
+		slots = append(slots, s)
+		if f.IsNumeric() && f.Indicator {
+			slots = append(slots, slot{first: first + 1, columns: 1, value: g.cast(g.isMissing(f), doubleType)})
+		}
+	}
+	if name := g.rules.Offset; name != "" {
+		slots = append(slots, slot{first: int(t.Columns()) - 1, columns: 1, value: g.required(g.round(g.number(name)))})
+	}
+	return slots, nil
+}
+
+func (g *featureGraph) checkSupported() error {
+	if text := g.rules.Text; len(text) > 0 {
+		return param.Errorf(param.Invalid, "onnx cannot compute the text features of %s (data.text): train without them, or score with parley predict or parley serve", strings.Join(text, ", "))
+	}
+	if g.rules.HashBits == 0 {
+		return nil
+	}
+	var names []string
+	for _, f := range g.all {
+		names = append(names, f.Name())
+	}
+	return param.Errorf(param.Invalid, "onnx cannot hash the features %.400s: %s", strings.Join(names, ", "), withoutHashing)
+}
+
+const withoutHashing = "train without data.hash, which streams have by default, or score with parley predict or parley serve"
+
+// addInputs adds an input for each column that is used. One that is both a number and a category is a number.
+func (g *featureGraph) addInputs(inputs []feature.Input) error {
+	uses := map[string][]inputType{g.rules.Offset: {numberInput}, g.rules.Exposure: {numberInput}}
+	use := func(column string, as inputType, isTime bool) {
+		if isTime {
+			as = timeInput
+		}
+		uses[column] = append(uses[column], as)
+	}
+	for _, f := range g.all {
+		use(f.Column, numberInput, f.Trend || g.rules.Read[f.Column].IsTime())
+		for _, p := range f.Parts {
+			if p.Bins == nil {
+				use(p.Column, categoryInput, p.Time != "")
+			}
+		}
+	}
+	g.types = map[string]inputType{}
+	for _, in := range inputs {
+		all, dataType, clock := slices.Compact(uses[in.Name]), int64(doubleType), ""
+		switch {
+		case len(all) == 0: // only data.quality reads it
+			continue
+		case len(all) > 1 && slices.Contains(all, timeInput):
+			return param.Errorf(param.Invalid, "onnx cannot read the column %s both as a datetime and as a category or number: train with a copy of the column for one of them", in.Name)
+		case len(all) > 1:
+			all[0] = numberInput
+		case all[0] == categoryInput:
+			dataType = stringType
+		case all[0] == timeInput && len(g.rules.Zones[in.Name]) == 0:
+			clock = ", on the local clock"
+		}
+		g.types[in.Name] = all[0]
+		g.addInput(in.Name, dataType, 1, string(all[0])+clock)
+	}
+	return nil
+}
+
+// reject makes the outputs NaN where a condition is true.
+func (g *featureGraph) reject(condition string) {
+	if !slices.Contains(g.invalid, condition) {
+		g.invalid = append(g.invalid, condition)
+	}
+}
+
+// required returns x, and rejects the rows where it is NaN or beyond the range of float32.
+func (g *featureGraph) required(x string) string {
+	g.reject(g.op("Not", g.op("LessOrEqual", g.op("Abs", x), math.MaxFloat32)))
+	return x
+}
+
+// number returns a numeric input, with NaN for the codes of data.missing.
+func (g *featureGraph) number(column string) string {
+	x := column
+	for _, code := range cell.MissingNumbers(g.rules.Markers, feature.Rules) {
+		x = g.op("Where", g.op("Equal", x, code), math.NaN(), x)
+	}
+	return x
+}
+
+// scaled returns the number of a numeric or binned feature before its logarithms.
+func (g *featureGraph) scaled(f feature.Fitted) string {
+	x := g.number(f.Column)
+	if g.types[f.Column] == timeInput {
+		x = g.op("Div", g.localSeconds(f.Column), float64(cell.SecondsPerDay))
+	}
+	if f.Scale != 1 {
+		x = g.op("Mul", x, f.Scale)
+	}
+	if f.Refuse {
+		g.reject(g.op("IsNaN", x))
+	}
+	g.reject(g.op("Less", x, threshold(f, func(y float64) bool { return y >= -math.MaxFloat32 })))
+	g.reject(g.op("GreaterOrEqual", x, threshold(f, func(y float64) bool { return y > math.MaxFloat32 })))
+	return x
+}
+
+func (g *featureGraph) isMissing(f feature.Fitted) string { return g.op("IsNaN", g.scaled(f)) }
+
+// threshold returns the least scaled number whose logarithms reach some bound. The bound of outliers is exactly a
+// value of the data, so the comparison must not depend on the last bit of the runtime's logarithm.
+func threshold(f feature.Fitted, reaches func(y float64) bool) float64 {
+	number := func(rank int64) float64 { // ascends through all float64s
+		return math.Copysign(math.Float64frombits(uint64(max(rank, -rank))), float64(rank))
+	}
+	high := int64(math.Float64bits(math.Inf(1)))
+	for low := -high; low+1 < high; {
+		if middle := low + int64(uint64(high-low)/2); reaches(f.Logarithms(number(middle))) {
+			high = middle
+		} else {
+			low = middle
+		}
+	}
+	return number(high)
+}
+
+// value returns a numeric feature after logarithms, standardization and imputation.
+func (g *featureGraph) value(f feature.Fitted) string {
+	x, mean := g.scaled(f), f.Mean
+	for _, step := range f.Logs {
+		if step == "log" {
+			x = g.op("Log", x)
+		} else { // log1p, corrected for the rounding of 1 + x
+			sum := g.op("Add", x, 1.0)
+			lost := g.op("Sub", x, g.op("Sub", sum, 1.0))
+			x = g.op("Add", g.op("Log", sum), g.op("Div", lost, sum))
+		}
+	}
+	if f.Standardize {
+		if f.Limits != nil {
+			x = g.op("Clip", x, f.Limits[0], f.Limits[1])
+		}
+		x, mean = g.op("Div", g.op("Sub", x, f.Mean), f.Deviation), 0
+	}
+	if f.Constant {
+		x = g.nameOf(mean)
+	}
+	return g.required(g.round(g.op("Where", g.isImputed(f), mean, x)))
+}
+
+// isImputed returns whether a row's number is missing or an outlier.
+func (g *featureGraph) isImputed(f feature.Fitted) string {
+	if f.Far == 0 {
+		return g.isMissing(f)
+	}
+	x, center := g.scaled(f), 0.0
+	if g.rules.Version.Has(compat.OutliersFromMean) {
+		center = f.Mean
+	}
+	below := g.op("Less", x, threshold(f, func(y float64) bool { return y-center > -f.Far }))
+	above := g.op("GreaterOrEqual", x, threshold(f, func(y float64) bool { return y-center >= f.Far }))
+	return g.fold("Or", []string{g.isMissing(f), below, above})
+}
+
+// bin returns the bin of a binned feature, from 0. Such a feature has no logarithms.
+func (g *featureGraph) bin(f feature.Fitted) string {
+	var inner []float64
+	if len(f.Edges) > 2 {
+		inner = f.Edges[1 : len(f.Edges)-1]
+	}
+	return g.search(g.scaled(f), inner)
+}
+
+// slope returns the product of the numbers of a feature with slopes, and "" for other features.
+func (g *featureGraph) slope(f feature.Fitted) (product string) {
+	for k, column := range f.Numbers() {
+		x := g.value(feature.NumericOf(g.all, column))
+		if k > 0 {
+			x = g.op("Mul", g.op("Sub", x, f.Centers[k]), product)
+		} else if f.Centers != nil {
+			x = g.op("Div", g.op("Sub", x, f.Centers[0]), f.Deviation)
+		}
+		product = g.round(g.op("Clip", x, -math.MaxFloat32, math.MaxFloat32))
+	}
+	return product
+}
