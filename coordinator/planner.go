@@ -9,6 +9,7 @@ import (
 	"parley/internal/coltype"
 	"parley/internal/datastats"
 	"parley/internal/feature"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -127,7 +128,10 @@ const maxDecisionEvents = 20
 
 // emitDecisions logs how columns are transformed, and which are ignored.
 func (x *planner) emitDecisions(all []json.RawMessage) {
-	used, ignored := feature.Grouped(datastats.DecisionsOf(all))
+	used, ignored := feature.Folded(datastats.DecisionsOf(all))
+	if x.job.Data.Train.Format == job.Documents && len(x.job.Data.Features) == 0 {
+		ignored = nil // the reader adds the columns path and folder, so nobody misses them
+	}
 	for _, group := range [][]coltype.Decision{used, ignored} {
 		for _, d := range group[:min(len(group), maxDecisionEvents)] {
 			x.emit(Event{Kind: "decision", Message: d.String()})

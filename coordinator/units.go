@@ -109,6 +109,15 @@ func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) 
 
 func (us *workUnitSet) allDone() bool { return us.open == 0 && len(us.reading) == 0 }
 
+// finished returns the number of units that are done.
+func (us *workUnitSet) finished() int {
+	n := len(us.list) - us.open
+	for _, units := range us.reading {
+		n -= units
+	}
+	return n
+}
+
 // reopen has all units read once more, under new terms.
 func (us *workUnitSet) reopen() {
 	for _, u := range us.list {

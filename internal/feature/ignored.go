@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"parley/internal/cell"
 	"parley/internal/coltype"
@@ -212,4 +213,45 @@ func Grouped(decisions []coltype.Decision) (used, ignored []coltype.Decision) {
 		ignored[i].Column = listOf(names[d.Why])
 	}
 	return used, ignored
+}
+
+// Folded is Grouped for a job's events. More than three used columns with the same type and reason become one
+// decision too, which counts the cells of all.
+func Folded(decisions []coltype.Decision) (used, ignored []coltype.Decision) {
+	each, ignored := Grouped(decisions)
+	for i := range ignored {
+		if ignored[i].Why == whyBesideText {
+			ignored[i].Why = "only the text is used, unless data.features lists other columns"
+		}
+	}
+	general := func(d coltype.Decision) string {
+		return strings.NewReplacer("{"+d.Column+":", "{COLUMN:", ": "+d.Column+"}", ": COLUMN}", ": "+d.Column+",", ": COLUMN,").Replace(d.Why)
+	}
+	alike := map[string][]coltype.Decision{}
+	for _, d := range each {
+		key := string(d.As) + general(d)
+		alike[key] = append(alike[key], d)
+	}
+	for _, d := range each {
+		group := alike[string(d.As)+general(d)]
+		if len(group) <= 3 {
+			used = append(used, d)
+		} else if d.Column == group[0].Column {
+			used = append(used, summed(group, general(d)))
+		}
+	}
+	return used, ignored
+}
+
+func summed(group []coltype.Decision, why string) coltype.Decision {
+	names := fmt.Sprintf("%s, %s and %d more", group[0].Column, group[1].Column, len(group)-2)
+	sum := coltype.Decision{Column: names, As: group[0].As, Why: why}
+	for _, d := range group {
+		sum.Missing += d.Missing
+		sum.Rows += d.Rows
+		sum.Spelled = append(sum.Spelled, d.Spelled...)
+	}
+	slices.Sort(sum.Spelled)
+	sum.Spelled = slices.Compact(sum.Spelled)
+	return sum
 }

@@ -148,6 +148,9 @@ func Suggest(name string, columns []string) string {
 	if len(columns) == 0 {
 		return "the data has no named columns"
 	}
+	if len(columns) == 1 && strings.Contains(columns[0], "::") {
+		return `the only column is ` + columns[0] + `: the separator "::" needs the format csv, and as many cells in each line`
+	}
 	const longest = 64 // the edit distance takes quadratic time
 	best, least := "", max(1, min(3, len(name)/3))+1
 	for _, column := range columns {

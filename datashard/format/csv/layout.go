@@ -101,7 +101,7 @@ func (l Layout) headed(text []byte, begin int, cut bool) (Layout, error) {
 		return l, err
 	}
 	if rows.headless(names) {
-		return l, param.Errorf(param.Invalid, "the first line looks like data, not like a header: name the columns in the first line, or in columns (if these are the names, repeat them there)")
+		return l, param.Errorf(param.Invalid, "the first line looks like data, not like a header: name the columns in the first line, or with data.train.columns=[a,b,c] in a job and --columns elsewhere (if these are the names, repeat them there)")
 	}
 	l.Columns = len(names)
 	for i, name := range names {

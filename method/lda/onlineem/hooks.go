@@ -54,8 +54,12 @@ func (h Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) 
 		rows := max(1, min(shards*shard, p.Train.Rows)*p.TrainRows/p.Train.Rows) // of the worker with the most
 		rounds := max(1, min(topicRounds, p.TrainRows/leastRoundRows), (rows+most-1)/most)
 		j.Run.Batch = int((rows + rounds - 1) / rounds)
+		often := fmt.Sprintf("about %d times", rounds)
+		if rounds == 1 {
+			often = "once"
+		}
 		chosen = append(chosen, choice.Decide("run.batch", j.Run.Batch,
-			fmt.Sprintf("a pass over %d rows updates the topics about %d times", p.TrainRows, rounds)))
+			fmt.Sprintf("a pass over %d rows updates the topics %s", p.TrainRows, often)))
 	}
 	const learned = "learned from held-out documents during training"
 	if m.Alpha == 0 && j.Run.Stop == nil {
