@@ -12,6 +12,14 @@ import (
 	"parley/internal/job"
 )
 
+// completeTrain is completeOverrides for a command that also takes data.
+func completeTrain(c *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	if len(args) == 0 {
+		return anyFile(c, args, typed)
+	}
+	return completeOverrides(c, args, typed)
+}
+
 // completeOverrides completes a job file, then job keys and their enumerated values.
 func completeOverrides(c *cobra.Command, args []string, typed string) (found []cobra.Completion, _ cobra.ShellCompDirective) {
 	if len(args) == 0 {

@@ -205,7 +205,7 @@ func TestUsage(t *testing.T) {
 		{`unknown command "x": see parley train --help`, []string{"help", "train", "x"}},
 		{"expected SHELL (0 given) (see parley completion --help)", []string{"completion"}},
 		{`unknown shell "csh": choose one of bash, fish, powershell, zsh`, []string{"completion", "csh"}},
-		{"expected the path of a job file (see parley train --help)", []string{"train"}},
+		{"expected a data file with --label COLUMN, or a job file (see parley train --help)", []string{"train"}},
 		{"unknown flag: --fast (see parley train --help)", []string{"train", "job.yaml", "--fast"}},
 		{"expected MODEL and PATH (1 given) (see parley predict --help)", []string{"predict", "x"}},
 		{`unexpected argument "x": this command takes no arguments (see parley status --help)`, []string{"status", "x"}},

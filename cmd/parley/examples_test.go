@@ -97,6 +97,9 @@ func checkExample(t *testing.T, p *place, from string, words []string) string {
 	}
 	if args = c.Flags().Args(); err == nil && slices.Contains([]string{"parley train", "parley data check"}, c.CommandPath()) {
 		_, err = job.Load(p.path("job.yaml"), args[1:])
+		if c.Flags().Changed("label") || c.Flags().Changed("model") {
+			_, err = job.Given(args[1:])
+		}
 	}
 	if err != nil {
 		t.Errorf("%s: %q: %v", from, words, err)

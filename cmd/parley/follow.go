@@ -117,7 +117,7 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 		}
 		return nil
 	}
-	return printResult(os.Stdout, log.Job, report, resume) // log.Job names the staged files of a database source
+	return printResult(os.Stdout, log.Job, report, resume, o.jobFile) // log.Job names the staged files of a database source
 }
 
 // recoveryHint explains how to get the results of a completed job after writing its output failed.

@@ -73,5 +73,5 @@ func TestHomeInArguments(t *testing.T) {
 func TestTrainOnData(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	p.refused(exitUsage, "train.svm: is libsvm data, not a job file: parley data profile train.svm --job > job.yaml drafts one, and parley train job.yaml runs it", "train", "train.svm")
+	p.refused(exitUsage, "train.svm: is libsvm data, not a job file: parley data profile train.svm --job > job.yaml drafts one, and parley train job.yaml runs it", "data", "check", "train.svm")
 }

@@ -25,7 +25,7 @@ type progress struct {
 	embedded bool // the nodes are in this process, so joins are not reported
 	stream   bool // the job trains on a stream
 	width    int
-	drawn    bool
+	drawn    string    // the text of the last line, which is redrawn
 	epoch    time.Time // when the last epoch line was printed
 	rows     int64
 	at       time.Time
@@ -50,9 +50,9 @@ func (p *progress) line(format string, args ...any) {
 }
 
 func (p *progress) erase() {
-	if p.drawn {
+	if p.drawn != "" {
 		display.Fprintf(p.out, "\r\x1b[K")
-		p.drawn = false
+		p.drawn = ""
 	}
 }
 
@@ -87,6 +87,9 @@ func (p *progress) Event(e artifact.Event) {
 	case artifact.EventResume, artifact.EventQuarantine:
 		if p.stream {
 			p.line("%s", e.Message)
+		} else if len(e.Rows) > 0 {
+			first := e.Rows[0]
+			p.line("%s (see %s); the first is %s:%d: %s", e.Message, artifact.QuarantineFile, shortPath(first.File), first.Line, first.Reason)
 		}
 	case artifact.EventCheckpoint:
 		if e.Round == nil && !p.embedded { // checkpoints are disabled, which does not matter in one process
@@ -144,11 +147,23 @@ func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
 	if wait != "" {
 		text += fmt.Sprintf("  %s (%.0f s)", wait, s.GetSince())
 	}
-	if p.width > 1 && len(text) >= p.width {
-		text = text[:p.width-1]
+	p.show(text)
+}
+
+// show replaces the last line of a terminal.
+func (p *progress) show(text string) {
+	if p.width > 1 {
+		text = fitWidth(text, p.width-1)
 	}
-	display.Fprintf(p.out, "\r\x1b[K%s", text)
-	p.drawn = true
+	if p.live && text != p.drawn {
+		display.Fprintf(p.out, "\r\x1b[K%s", text)
+		p.drawn = text
+	}
+}
+
+// drafting shows how much of the data has been profiled for a draft.
+func (p *progress) drafting(share float64) {
+	p.show(progressBar(&parleyv1.JobStatus{Progress: &share}) + "drafting the job")
 }
 
 // progressBar returns a bar and a space, or "" if the job's progress is unknown.
@@ -180,7 +195,7 @@ func timeLeft(seconds float64) string {
 }
 
 // printResult prints the metrics, the location of the model, and suggested next commands.
-func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) error {
+func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jobFile string) error {
 	epochs := fmt.Sprintf("%d epochs", r.Epochs)
 	if resumed { // the time covers only the resumed epochs
 		epochs = fmt.Sprintf("on to epoch %d", r.Epochs)
@@ -207,8 +222,13 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 	if j.Method().LossIsResidual {
 		printAccuracy(out, j, r)
 	}
-	display.Fprintf(out, "\nmodel   %s  (SHA-256 %s)\nreport  %s\n\nnext: parley %s %s %s\n      parley %s %s\n", output+"/"+artifact.ModelDir, r.ModelSHA256,
-		output+"/"+artifact.ReportFile, use, quoted(output), quoted(shortPath(job.Shown(testPath(j)))), show, quoted(output))
+	display.Fprintf(out, "\nmodel   %s/%s  (SHA-256 %s)\n", output, artifact.ModelDir, r.ModelSHA256)
+	display.Fprintf(out, "report  %s/%s\n", output, artifact.ReportFile)
+	if jobFile != "" {
+		display.Fprintf(out, "job     %s\n", jobFile)
+	}
+	display.Fprintf(out, "\nnext: parley %s %s %s\n      parley %s %s\n",
+		use, quoted(output), quoted(shortPath(job.Shown(testPath(j)))), show, quoted(output))
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"runtime"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +17,7 @@ import (
 	"parley/datashard"
 	"parley/internal/checkpoint"
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/warmstart"
 	"parley/node"
 	"parley/node/client"
@@ -36,6 +38,8 @@ type trainOptions struct {
 	restart  bool // a stream job starts from scratch
 	chaos    []string
 	data     dataOptions
+	draft    draftFlags
+	jobFile  string // where a drafted job is saved
 }
 
 // addFlags adds the flags of all commands that run a job.
@@ -65,25 +69,38 @@ var needsJob = atLeastOneArg("the path of a job file")
 func trainCommand() *cobra.Command {
 	var o trainOptions
 	c := &cobra.Command{
-		Use:   "train JOB.yaml [key=value ...]",
+		Use:   "train {DATA | JOB.yaml} [key=value ...]",
 		Short: "Train a model, in this process or on a cluster",
-		Long: `Train runs the job described by a job file, and writes the model, a report and the job's events to
-its output directory. Without --cluster the job runs on a small cluster embedded in this process;
-the model is bit-identical either way. Arguments such as run.epochs=10 override keys of the job
-file.
+		Long: `Train trains a model, and writes it with a report and the job's events to an output directory.
+
+DATA is a file, a directory, a glob in quotes or a URL. Train profiles it, drafts a job that predicts
+the column --label, and measures the model on rows that it holds out. The output is runs/NAME, where
+NAME is the file's name without extensions. The commented job is saved there as job.yaml, which you
+can edit and train again.
+
+Arguments such as run.epochs=10 override keys of the job. Without --cluster the job runs in this
+process; the model is bit-identical either way.
 
 Exit codes: 0 success; 1 the job failed; 2 usage error, or an invalid job file or invalid data
 detected before training; 3 cluster unreachable; 130 interrupted, after writing a checkpoint from
 which parley resume continues.`,
-		Example: `  parley train experiments/a9a/job.yaml
+		Example: `  parley train customers.csv --label churned
+  parley train train.parquet --label price --model mlp data.test=test.parquet
+  parley train docs/ --model lda
+  parley train experiments/a9a/job.yaml
   parley train job.yaml run.epochs=1 output=/tmp/out --servers 3 --trainers 2
   parley train job.yaml --cluster 127.0.0.1:7700 --json
   parley train job.yaml --cluster 127.0.0.1:7700 --detach
   parley train job.yaml --cluster parley:7700 --connect-within 5m --once nightly-2026-11-28`,
-		Args:              needsJob,
-		ValidArgsFunction: completeOverrides,
+		Args:              atLeastOneArg("a data file with --label COLUMN, or a job file"),
+		ValidArgsFunction: completeTrain,
 	}
 	f := c.Flags()
+	kinds := kind.Names(kind.All)
+	f.StringVar(&o.draft.label, "label", "", "with DATA: the `column` to predict")
+	f.StringVar(&o.draft.model, "model", "", "with DATA: the `kind` of model: "+strings.Join(kinds, ", ")+
+		" (default: the linear kind that suits the label, which for a table is additive, as with --model gam)")
+	completeFlag(c, "model", oneOf(kinds...))
 	clusterFlags(c, &o.cluster, "", "run the job on the cluster of the agent at this address instead of in this process")
 	f.DurationVar(&o.within, "connect-within", 0, "with --cluster: how long to keep retrying an unreachable cluster, such as 5m (default: a few seconds)")
 	f.StringVar(&o.once, "once", "", "with --cluster: a `name` that makes the submission idempotent. Repeating the command with the same name follows the existing job, or resumes it if it failed or was stopped")
@@ -130,15 +147,23 @@ func train(ctx context.Context, o trainOptions, path string, overrides []string)
 			return err
 		}
 	}
+	if o.draft.isData(path, overrides) {
+		return trainOnData(ctx, o, path, overrides)
+	}
+	if o.draft != (draftFlags{}) {
+		return usageErrorf("%s is taken for a job file, but --label and --model are for data: use data.label=COLUMN and model.kind=KIND", path)
+	}
 	j, err := job.Load(path, overrides, formatDetector(ctx))
 	if err != nil {
 		return err
 	}
 	if o.dryRun {
-		return printJSON(os.Stdout, json.RawMessage(j.Public().Canonical()))
+		return printJob(j)
 	}
 	return launch(ctx, o, j, false)
 }
+
+func printJob(j *job.Job) error { return printJSON(os.Stdout, json.RawMessage(j.Public().Canonical())) }
 
 // launch runs a job, from the start or from its last checkpoint.
 func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error {

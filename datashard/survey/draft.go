@@ -1,8 +1,11 @@
 package survey
 
 import (
+	"cmp"
 	"fmt"
+	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -32,21 +35,48 @@ func (s *Survey) CanDraft() bool {
 }
 
 func (s *Survey) newDraft() (*jobDraft, error) {
+	d := &jobDraft{survey: s, given: new(job.Job), curves: true}
+	return d, d.prepare()
+}
+
+// prepare assigns the roles of the columns, and checks that a job can train on them.
+func (d *jobDraft) prepare() error {
+	s, name := d.survey, job.Shown(d.survey.Path)
+	option := "--"
+	if d.direct {
+		option = "data.train."
+	}
 	switch {
 	case s.BadRows == s.Rows:
-		return nil, param.Errorf(param.Invalid, "%s: all %d rows are bad (%s), so no job can train on them: is --format right?", s.Path, s.Rows, s.firstReason())
+		return param.Errorf(param.Invalid, "%s: all %d rows are bad (%s), so no job can train on them: is %sformat right?", name, s.Rows, s.firstReason(), option)
+	case !d.supervised():
 	case s.Label == nil && s.Sparse != nil:
-		return nil, param.Errorf(param.Invalid, "%s: the rows have no labels, so no job can train on them: give the label file with --labels", s.Path)
+		return param.Errorf(param.Invalid, "%s: the rows have no labels, so no job can train on them: give the label file with %slabels", name, option)
+	case d.direct && s.Sparse == nil && (s.Label == nil || s.Label.Why != givenLabel):
+		return param.Errorf(param.Invalid, "%s is data, so Parley needs to know what to predict: add %s", name, s.labelAdvice())
 	case s.Label == nil:
-		return nil, param.Errorf(param.Invalid, "%s: no column can be the label (numeric or categorical, with at least two distinct values), so no job can train on the data: add one", s.Path)
+		return param.Errorf(param.Invalid, "%s: no column can be the label (numeric or categorical, with at least two distinct values), so no job can train on the data: add one", name)
 	}
-	d := &jobDraft{survey: s}
 	d.assign()
-	if s.Sparse == nil && len(d.texts) == 0 && !d.hasFeature() {
-		return nil, param.Errorf(param.Invalid, "%s: no column other than the label %s can be a feature, so no job can train on the data: add some",
-			s.Path, quoted(s.Label.Column))
+	if !d.supervised() && s.Sparse == nil && len(d.texts) == 0 && d.given.Data.Features == nil {
+		return param.Errorf(param.Invalid, "%s has no column of text to find topics in: name one with data.text=COLUMN, or list numeric ones in data.features", name)
 	}
-	return d, nil
+	if d.supervised() && s.Sparse == nil && len(d.texts) == 0 && !d.hasFeature() {
+		return param.Errorf(param.Invalid, "%s: no column other than the label %s can be a feature, so no job can train on the data: add some",
+			name, quoted(s.Label.Column))
+	}
+	return d.checkBadRows()
+}
+
+func (s *Survey) labelAdvice() string {
+	advice := "--label COLUMN"
+	if s.Label != nil {
+		advice += ", probably --label " + scalar(s.Label.Column)
+	}
+	if slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Type == Text }) {
+		advice += ", or find topics with --model lda"
+	}
+	return advice
 }
 
 func (s *Survey) firstReason() string {
@@ -60,6 +90,9 @@ func (s *Survey) firstReason() string {
 // jobDraft is a job file that is being drafted.
 type jobDraft struct {
 	survey *Survey
+	given  *job.Job // the settings that the user has chosen already
+	direct bool     // the job is trained without being read first
+	curves bool     // the model of a table is additive
 	goal   learningTask
 	text   strings.Builder
 
@@ -76,21 +109,49 @@ func (d *jobDraft) line(format string, args ...any) {
 
 func (d *jobDraft) write() {
 	s := d.survey
-	d.line("# A starter job, drafted from %s rows of %s.", thousands(s.Rows), oneLine(path.Base(s.Path)))
-	d.line("# Train with: parley train job.yaml (docs/job.md explains all keys)")
-	name := nameOf(s.Path)
+	d.line("# A starter job, drafted from %s rows of %s.", thousands(s.Rows), oneLine(path.Base(job.Shown(s.Path))))
+	name, again := nameOf(s.Path), ""
+	if d.direct {
+		name, again = nameOf(Stem(s.Path)), " --force"
+	}
+	d.line("# Train with: parley train job.yaml%s (docs/job.md explains all keys)", again)
 	d.line("name: %s", scalar(name))
 	d.line("data:")
 	d.line("  # A relative path is resolved from the directory of this file.")
 	d.line("  train: %s", d.source())
-	if s.Rows >= 200 {
-		d.line("  holdout: 0.1   # fraction of the rows held out for validation; alternatively: test: {path: ...}")
+	if share := d.holdout(); share > 0 {
+		d.line("  holdout: %v   # fraction of the rows held out for validation; alternatively: test: {path: ...}", share)
 		d.split()
 	}
-	if bad := s.BadRows + d.unlabelled() + d.countMismatches(); bad > 0 {
+	if bad := d.badRows(); bad > 0 {
 		d.line("  # Bad and unlabeled rows are skipped; the job fails if there are more than this.")
 		d.line("  quality: {max_bad_rows: %d}", bad)
 	}
+	if d.supervised() {
+		d.inputKeys()
+		d.model()
+	} else {
+		d.unsupervised()
+	}
+	d.line("output: %s", scalar(cmp.Or(d.given.Output, "runs/"+name)))
+}
+
+// holdout returns the share of the rows that is held out.
+func (d *jobDraft) holdout() float64 {
+	switch rows := d.survey.Rows; {
+	case d.given.Data.Test != nil || !d.supervised():
+		return 0
+	case rows >= 200:
+		return 0.1
+	case d.direct && rows >= fewRows:
+		return 0.2
+	}
+	return d.given.Data.Holdout
+}
+
+// inputKeys writes the keys that make labels and features of the rows.
+func (d *jobDraft) inputKeys() {
+	s := d.survey
 	if s.Sparse == nil {
 		d.missing()
 		d.label()
@@ -107,13 +168,11 @@ func (d *jobDraft) write() {
 			d.line("  scale: %s   # scales the values, up to %s, to the range 0 to 1", plainNumber(1/most), plainNumber(most))
 		}
 	}
-	d.model()
-	d.line("output: runs/%s", name)
 }
 
 // split writes data.split, if a column dates the rows.
 func (d *jobDraft) split() {
-	if i := slices.IndexFunc(d.inputs, (*Column).datesRows); i >= 0 {
+	if i := slices.IndexFunc(d.inputs, (*Column).datesRows); i >= 0 && d.given.Data.Split == nil {
 		d.line("  # The latest rows are held out, as for a forecast. Remove split to hold out random rows instead.")
 		d.line("  # For a final model that learns from the latest rows too: parley train job.yaml --force data.holdout=null")
 		d.line("  split: {time: %s}", scalar(d.inputs[i].Name))
@@ -156,22 +215,18 @@ func (d *jobDraft) missing() {
 	}
 }
 
-// countMismatches returns the number of values that do not match their column's type.
-func (d *jobDraft) countMismatches() (n int64) {
+// badRows bounds the rows that training rejects: malformed and unlabeled ones, and those with a value of the wrong type.
+func (d *jobDraft) badRows() int64 {
+	n := d.survey.BadRows
+	if d.supervised() && d.survey.Sparse == nil { // sparse rows without a label are malformed
+		n += d.survey.Label.Values.Missing
+	}
 	for i := range d.survey.Columns {
 		if c := &d.survey.Columns[i]; c.Type != ID {
 			n += c.mismatches
 		}
 	}
 	return n
-}
-
-// unlabelled returns the number of rows without a label, which training rejects.
-func (d *jobDraft) unlabelled() int64 {
-	if d.survey.Sparse != nil {
-		return 0 // they are bad rows already
-	}
-	return d.survey.Label.Values.Missing
 }
 
 func (d *jobDraft) source() string {
@@ -218,7 +273,7 @@ func (d *jobDraft) label() {
 		option = ", " + d.goal.option
 	}
 	d.line("  label: {column: %s%s}   # %s", scalar(l.Column), option, d.goal.about)
-	if d.goal.kind == "softmax" {
+	if d.goal.kind == "softmax" && !l.Values.isNumeric() {
 		d.line("  # label: {column: %s, %s}   # with model.kind logistic: one class versus the rest", scalar(l.Column), oneOf(l.Values))
 	}
 	numeric := l.Values.isNumeric() && l.Values.Distinct > 2 && d.exposure == nil
@@ -239,7 +294,7 @@ func (d *jobDraft) model() {
 	if d.survey.Sparse != nil {
 		d.line("# The labels: %s.", g.about)
 	}
-	if d.survey.Sparse != nil || len(d.texts) > 0 {
+	if d.survey.Sparse != nil || len(d.texts) > 0 || !d.curves {
 		d.line("model: {kind: %s}   # %s; the optimizer is chosen from the data", g.kind, g.why)
 		return
 	}
@@ -249,11 +304,12 @@ func (d *jobDraft) model() {
 
 // learningTask is the model kind and the label options that are guessed for a dataset.
 type learningTask struct {
-	kind   string
-	why    string
-	option string  // a further key of data.label: its map
-	about  string  // a description of the label
-	above  float64 // for regression: a threshold that would make the label binary
+	kind    string
+	why     string
+	option  string  // a further key of data.label: its map
+	about   string  // a description of the label
+	above   float64 // for regression: a threshold that would make the label binary
+	inOrder bool    // the map only repeats the alphabetical order of two classes
 }
 
 // guessTask guesses the model kind from the label.
@@ -292,7 +348,8 @@ func (s *Survey) guessTask() learningTask {
 			other = c.Top[1]
 		}
 		return learningTask{kind: "logistic", why: "binary classification: the label has two values", about: balance(c),
-			option: fmt.Sprintf("map: {%s: 1, %s: 0}", quoted(positive.Text), quoted(other.Text))}
+			option:  fmt.Sprintf("map: {%s: 1, %s: 0}", quoted(positive.Text), quoted(other.Text)),
+			inOrder: !c.mixed && positive.Text > other.Text}
 	}
 	if !c.About && !c.mixed && c.Distinct <= param.FewLabels {
 		return learningTask{kind: "softmax", why: "multiclass classification: each value is a class", about: balance(c)}
@@ -319,6 +376,24 @@ func balance(c *Column) string {
 	return strings.Join(parts, ", ")
 }
 
+// Stem returns the name of a dataset without its extensions. A glob such as days/*.csv is named after its directory.
+func Stem(p string) string {
+	p = strings.TrimSuffix(job.Shown(p), "?***")
+	p, _ = filepath.Abs(p) // for . and ..
+	for ; p != filepath.Dir(p); p = filepath.Dir(p) {
+		stem := filepath.Base(p)
+		if info, err := os.Stat(p); err != nil {
+			stem = wildcards.ReplaceAllString(extensions.ReplaceAllString(stem, ""), "")
+		} else if !info.IsDir() {
+			stem = extensions.ReplaceAllString(stem, "")
+		}
+		if strings.Trim(stem, ".") != "" {
+			return stem
+		}
+	}
+	return "job"
+}
+
 // nameOf derives a job name from a path.
 func nameOf(p string) string {
 	if u, _, ok := strings.Cut(p, "?"); ok && strings.Contains(p, "://") {
@@ -339,9 +414,11 @@ func nameOf(p string) string {
 }
 
 var (
-	notName = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
-	plain   = regexp.MustCompile(`^[A-Za-z_/.][A-Za-z0-9_./-]*$`)
-	special = regexp.MustCompile(`^(?i:true|false|yes|no|on|off|y|n|null|~|\.nan|\.inf)$|^[.-]+$`)
+	extensions = regexp.MustCompile(`(?i)(\.[a-z]+)?(\.(gz|zst|bz2))?$`)
+	wildcards  = regexp.MustCompile(`[-_.=]*[*?[].*`)
+	notName    = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
+	plain      = regexp.MustCompile(`^[A-Za-z_/.][A-Za-z0-9_./-]*$`)
+	special    = regexp.MustCompile(`^(?i:true|false|yes|no|on|off|y|n|null|~|\.nan|\.inf)$|^[.-]+$`)
 )
 
 // scalar writes text as YAML, quoted where it could be taken for something else.

@@ -14,6 +14,10 @@ import (
 // features writes data.features and data.text. Excluded columns appear as comments, with the reason.
 func (d *jobDraft) features() {
 	d.documents()
+	if d.given.Data.Read != nil {
+		d.inferredFeatures()
+		return
+	}
 	if d.hasFeature() {
 		d.line("  features:")
 	} else if len(d.inputs) > 0 {
@@ -45,18 +49,20 @@ func (d *jobDraft) otherRole(c *Column) string {
 
 // documents writes data.text.
 func (d *jobDraft) documents() {
-	if len(d.texts) == 0 {
-		return
+	if len(d.texts) > 0 {
+		d.line("  text: {field: %s, min_df: %d, weight: tfidf}   # words become features", d.textField(), d.minDF())
 	}
+}
+
+func (d *jobDraft) textField() string {
 	names := make([]string, len(d.texts))
 	for i, c := range d.texts {
 		names[i] = scalar(c.Name)
 	}
-	field := names[0]
-	if len(names) > 1 {
-		field = "[" + strings.Join(names, ", ") + "]"
+	if len(names) == 1 {
+		return names[0]
 	}
-	d.line("  text: {field: %s, min_df: %d, weight: tfidf}   # words become features", field, d.minDF())
+	return "[" + strings.Join(names, ", ") + "]"
 }
 
 // minDF is how many documents must have a term. More than 2 costs accuracy unless there are very many.
@@ -76,7 +82,7 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", why
 	}
 	switch {
-	case c.decision != nil && c.decision.As == cell.AsIgnored && c.Type != Empty && c.Distinct > 1:
+	case c.isUnreadable():
 		return "", c.decision.Why
 	case c.Type == Empty:
 		return "", "it is missing in every row"
@@ -94,6 +100,11 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		note += "; " + c.describeNonNumeric() + ", so it is treated as categorical"
 	}
 	return fmt.Sprintf("{category: %s, min_count: %d}", scalar(c.Name), feature.AutoMinCount), note
+}
+
+// isUnreadable reports whether type inference ignores a column although it has several values.
+func (c *Column) isUnreadable() bool {
+	return c.decision != nil && c.decision.As == cell.AsIgnored && c.Type != Empty && c.Distinct > 1
 }
 
 // isID reports whether a column only identifies rows. One with many missing values is informative too.

@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/coltype"
 	"parley/internal/feature"
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -101,14 +102,14 @@ func (c *Column) isTrait() bool {
 // SetLabel makes a column the label, in place of the guess. The error is Invalid.
 func (s *Survey) SetLabel(name string) error {
 	if s.Sparse != nil {
-		return param.Errorf(param.Invalid, "%s: rows of format %s have no named columns: remove --label", s.Path, s.Format)
+		return param.Errorf(param.Invalid, "%s: rows of format %s have no named columns: remove --label", job.Shown(s.Path), s.Format)
 	}
 	var names []string
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		if c.Name == name && !c.canBeLabel() {
 			return param.Errorf(param.Invalid, "%s: column %s (%s, %s) cannot be the label: choose one with at least two distinct numbers, or with 2 to %d classes",
-				s.Path, quoted(name), c.Type, plural(c.Distinct, "distinct value"), maxClasses)
+				job.Shown(s.Path), quoted(name), c.Type, plural(c.Distinct, "distinct value"), maxClasses)
 		}
 		if c.Name == name {
 			s.Label = &Label{Column: name, Why: givenLabel, Values: c}
@@ -117,7 +118,11 @@ func (s *Survey) SetLabel(name string) error {
 		}
 		names = append(names, c.Name)
 	}
-	return param.Errorf(param.Invalid, "%s: --label: no column %s; %s", s.Path, quoted(name), feature.Suggest(name, names))
+	return unknownLabel(s.Path, name, names)
+}
+
+func unknownLabel(path, name string, names []string) error {
+	return param.Errorf(param.Invalid, "%s: --label: no column %s; %s", path, quoted(name), feature.Suggest(name, names))
 }
 
 const givenLabel = "set by --label"

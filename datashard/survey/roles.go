@@ -7,6 +7,7 @@ import (
 	"unicode"
 
 	"parley/internal/datastats"
+	"parley/internal/objective"
 )
 
 // The names of columns with a role, as plainName has them, and words in such names.
@@ -71,29 +72,44 @@ func (c *Column) isCount(exposed bool) bool {
 
 // assign gives each column one role: label, exposure, weight, text, or input of a feature.
 func (d *jobDraft) assign() {
-	s := d.survey
+	s, fields := d.survey, d.givenFields()
 	for i := range s.Columns {
 		switch c := &s.Columns[i]; {
-		case c == s.Label.Values:
-		case d.exposure == nil && c.namedExposure() && c.isFactor() && c.Numbers.Min > 0 && s.Label.Values.isCount(true):
-			d.exposure = c
-		case d.weight == nil && s.countsRows(c, s.Label.Values):
-			d.weight, d.counted = c, true
-		case d.weight == nil && c.namedWeight() && c.isFactor():
-			d.weight = c
-		case c.Type == Text && checkColumnName(c.Name) == "":
+		case d.isTaken(c.Name):
+		case d.supervised() && (c == s.Label.Values || d.assignFactor(c)):
+		case slices.Contains(fields, c.Name), fields == nil && c.Type == Text && checkColumnName(c.Name) == "":
 			d.texts = append(d.texts, c)
 		default:
 			d.inputs = append(d.inputs, c)
 		}
 	}
-	if len(d.texts) == 0 && !slices.ContainsFunc(d.inputs, func(c *Column) bool { return c.Type != ID && d.isFeature(c) }) { // short documents look like ids
+	informs := func(c *Column) bool { return c.Type != ID && d.isFeature(c) }
+	if len(d.texts) == 0 && (!d.supervised() || !slices.ContainsFunc(d.inputs, informs)) { // short documents look like ids
 		if i := slices.IndexFunc(d.inputs, func(c *Column) bool { return c.Type == ID && c.Texts.Words >= 2 && checkColumnName(c.Name) == "" }); i >= 0 {
 			d.texts = []*Column{d.inputs[i]}
 			d.inputs = slices.Delete(d.inputs, i, i+1)
 		}
 	}
 	slices.SortStableFunc(d.texts, func(a, b *Column) int { return cmp.Compare(b.Characters, a.Characters) })
+}
+
+// assignFactor makes a column the exposure or the weight if it looks like one, and reports whether it did.
+func (d *jobDraft) assignFactor(c *Column) bool {
+	label, k := d.survey.Label.Values, d.given.Model.About()
+	takesExposure := k.Name == "" || k.HasLoss(func(l objective.Loss) bool { return l.Labels == objective.Counts })
+	needsExposure := takesExposure && d.exposure == nil && d.given.Data.Exposure == nil && !d.mapsLabel()
+	needsWeight := d.weight == nil && d.given.Data.Weight == nil
+	switch {
+	case d.given.Data.Read[c.Name] != "":
+		return false
+	case needsExposure && c.namedExposure() && c.isFactor() && c.Numbers.Min > 0 && label.isCount(true):
+		d.exposure = c
+	case needsWeight && d.survey.countsRows(c, label):
+		d.weight, d.counted = c, true
+	case needsWeight && c.namedWeight() && c.isFactor():
+		d.weight = c
+	}
+	return c == d.exposure || c == d.weight
 }
 
 func (d *jobDraft) hasFeature() bool { return slices.ContainsFunc(d.inputs, d.isFeature) }

@@ -23,6 +23,7 @@ import (
 	"parley/datashard"
 	"parley/internal/cell"
 	"parley/internal/coltype"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/table"
@@ -83,7 +84,18 @@ const shownPlaces = 5
 // Profile surveys a dataset. source.Spec, Fitted and Unlabeled are not looked at. Bad
 // rows do not end it. The errors are those of datashard.Open and Scan, which name
 // the file: a missing one, one without rows, a corrupt one.
-func Profile(ctx context.Context, source datashard.Source, options datashard.Options) (s *Survey, err error) {
+func Profile(ctx context.Context, source datashard.Source, options datashard.Options) (*Survey, error) {
+	return Profiler{}.Profile(ctx, source, options)
+}
+
+// Profiler holds the optional settings of a profile.
+type Profiler struct {
+	Label    string              // the label column, as for SetLabel
+	Progress func(share float64) // is called as the rows of a table are read
+}
+
+// Profile is the function Profile with these settings.
+func (p Profiler) Profile(ctx context.Context, source datashard.Source, options datashard.Options) (s *Survey, err error) {
 	if source.Format == "" {
 		if source.Format, err = datashard.FormatOf(ctx, source.Path, options); err != nil {
 			return nil, err
@@ -110,12 +122,18 @@ func Profile(ctx context.Context, source datashard.Source, options datashard.Opt
 	if err != nil {
 		return nil, err
 	}
-	m := scan.Manifest
+	if names := d.Schema().Columns(); p.Label != "" && !d.Schema().Sparse() && !slices.Contains(names, p.Label) {
+		return nil, unknownLabel(job.Shown(source.Path), p.Label, names)
+	}
+	return p.profileRows(ctx, source, d, scan.Manifest)
+}
+
+func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *datashard.Scanner, m *plan.Manifest) (*Survey, error) {
 	rows, err := d.Loader(ctx, m, nil)
 	if err != nil {
 		return nil, err
 	}
-	s = &Survey{Path: source.Path, Format: source.Format, Files: len(m.Files), Rows: m.Rows, SHA256: m.SHA256, Table: m.Table, source: source,
+	s := &Survey{Path: source.Path, Format: source.Format, Files: len(m.Files), Rows: m.Rows, SHA256: m.SHA256, Table: m.Table, source: source,
 		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []coltype.Decision{}}
 	for _, f := range m.Files {
 		s.Bytes += f.Bytes
@@ -126,10 +144,13 @@ func Profile(ctx context.Context, source datashard.Source, options datashard.Opt
 		}
 		err = s.profileSparse(ctx, d, rows)
 	} else {
-		err = s.profileColumns(ctx, rows)
+		err = s.profileColumns(ctx, rows, p.Progress)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if p.Label != "" {
+		return s, s.SetLabel(p.Label)
 	}
 	s.guessLabel()
 	return s, nil
@@ -167,7 +188,7 @@ func open(ctx context.Context, source datashard.Source, options datashard.Option
 }
 
 // profileColumns reads the cells of all columns.
-func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader) error {
+func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, progress func(share float64)) error {
 	names, kinds := d.Schema().Columns(), d.Schema().Kinds()
 	want, columns, room := make([]int, len(names)), make([]*columnAccumulator, len(names)), newBudget()
 	for i, name := range names {
@@ -188,6 +209,9 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader) error 
 			c.addCells(&b.Columns[i], skip)
 		}
 		sampled.add(b, skip)
+		if progress != nil {
+			progress(float64(first) / float64(s.Rows))
+		}
 		return nil
 	})
 	if err != nil {

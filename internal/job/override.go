@@ -31,8 +31,7 @@ func (r *faultCollector) override(tree *yamlNode) {
 // overrideValue parses the value of an override. For a string key it is taken literally, such as *.svm or 2024.
 func (r *faultCollector) overrideValue(path, value string, at textPosition) *yamlNode {
 	literal := &yamlNode{at: at, tag: "!!str", text: value}
-	quoted := value[0] == '"' || value[0] == '\''
-	if value != "null" && value != "~" && !quoted && wantsText(path, value) {
+	if isLiteral(path, value) {
 		return literal
 	}
 	doc := r.document([]byte(value), at)
@@ -43,6 +42,11 @@ func (r *faultCollector) overrideValue(path, value string, at textPosition) *yam
 		return literal
 	}
 	return r.convert(doc, path, at.override)
+}
+
+// isLiteral reports whether the value of an override is a string as it stands: it is neither null nor quoted.
+func isLiteral(path, value string) bool {
+	return value != "null" && value != "~" && strings.IndexAny(value, `"'`) != 0 && wantsText(path, value)
 }
 
 // put sets the value at path to v, or removes it if v is null. It creates missing mappings, and can append to a list.

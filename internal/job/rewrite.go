@@ -28,7 +28,7 @@ func Rewrite(text []byte, overrides []string) ([]byte, error) {
 		path, value, _ := strings.Cut(text, "=")
 		at := textPosition{override: i + 1, line: 1}
 		literal := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value}
-		if !wantsText(path, value) {
+		if !isLiteral(path, value) {
 			if literal = r.document([]byte(value), at); literal == nil {
 				return nil, r.err()
 			}
@@ -39,13 +39,16 @@ func Rewrite(text []byte, overrides []string) ([]byte, error) {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 	}
-	return yaml.Dump(&doc)
+	return yaml.Dump(&doc, yaml.WithV4Defaults(), yaml.WithLineWidth(-1))
 }
 
 // setIn sets the value at a path below n, and creates missing mappings.
 func setIn(n *yaml.Node, steps []pathStep, value *yaml.Node) error {
 	for i, s := range steps {
 		if s.item {
+			if n.Kind == yaml.SequenceNode && s.index == len(n.Content) {
+				n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"})
+			}
 			if n.Kind != yaml.SequenceNode || s.index < 0 || s.index >= len(n.Content) {
 				return errors.New("the list has no such item")
 			}
@@ -63,18 +66,21 @@ func setIn(n *yaml.Node, steps []pathStep, value *yaml.Node) error {
 	return nil
 }
 
-// removeIn removes the key at a path below n, if it exists.
+// removeIn removes the key or item at a path below n, if it exists.
 func removeIn(n *yaml.Node, steps []pathStep) {
 	for i, s := range steps {
-		at := keyIn(n, s.key)
-		if s.item || at < 0 {
+		at, nodes := keyIn(n, s.key), 2
+		if s.item {
+			at, nodes = s.index, 1
+		}
+		if at < 0 || at >= len(n.Content) {
 			return
 		}
 		if i == len(steps)-1 {
-			n.Content = slices.Delete(n.Content, at, at+2)
+			n.Content = slices.Delete(n.Content, at, at+nodes)
 			return
 		}
-		n = n.Content[at+1]
+		n = n.Content[at+nodes-1]
 	}
 }
 
@@ -98,14 +104,16 @@ func entryOf(n *yaml.Node, key string) *yaml.Node {
 	return value
 }
 
-// expandShortFormIn turns a null or a short form into a mapping.
+// expandShortFormIn turns a null or a short form into a mapping, or a null into a list.
 func expandShortFormIn(n *yaml.Node, t reflect.Type) {
 	if n.Kind == yaml.MappingNode || n.Kind == yaml.SequenceNode {
 		return
 	}
 	out := yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Style: yaml.FlowStyle, HeadComment: n.HeadComment,
 		LineComment: n.LineComment, FootComment: n.FootComment}
-	if key, ok := shortForms[derefType(t)]; ok && n.Tag != "!!null" {
+	if t != nil && t.Kind() == reflect.Slice {
+		out.Kind, out.Tag = yaml.SequenceNode, "!!seq"
+	} else if key, ok := shortForms[derefType(t)]; ok && n.Tag != "!!null" {
 		value := yaml.Node{Kind: yaml.ScalarNode, Tag: n.Tag, Value: n.Value, Style: n.Style}
 		out.Content = append(out.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: key}, &value)
 	}

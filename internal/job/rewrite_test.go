@@ -45,3 +45,12 @@ output: '2024'
 		t.Errorf("%v: the rewritten job is another one (-overridden +rewritten)\n%s", err, diff)
 	}
 }
+
+func TestRewriteListsAndStrings(t *testing.T) {
+	got, err := Rewrite([]byte("name: a\ndata: {features: [{numeric: x}, {numeric: z}]}\n"),
+		[]string{"name=null", "data.features[0]=null", "data.features[1].category=c", "data.missing[0]=NA", `output="a b"`})
+	const want = "data: {features: [{numeric: z}, {category: c}], missing: [NA]}\noutput: \"a b\"\n"
+	if string(got) != want || err != nil {
+		t.Errorf("%v: got\n%swant\n%s", err, got, want)
+	}
+}

@@ -16,6 +16,9 @@ func enumFault(value string, allowed []string) string {
 	if value == "" {
 		return "must not be empty; use " + use
 	}
+	if strings.EqualFold(value, "gam") && slices.Equal(allowed, kind.Names(kind.All)) {
+		return "gam is an option of the linear kinds; use a kind such as logistic or linear, and set model.gam=true"
+	}
 	best, least := "", typoLimit(value)+1
 	for _, candidate := range allowed {
 		if d := distance(value, candidate); d < least {

@@ -1,0 +1,160 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/datashard"
+	"parley/datashard/survey"
+	"parley/internal/artifact"
+	"parley/internal/job"
+)
+
+// draftFlags are the flags with which parley train takes data in place of a job file.
+type draftFlags struct{ label, model string }
+
+// isData reports whether the argument of parley train names data. A valid job file is never data, whatever its name.
+func (f draftFlags) isData(path string, overrides []string) bool {
+	extension := strings.ToLower(filepath.Ext(path))
+	if extension == ".yaml" || extension == ".yml" {
+		return false
+	}
+	likely := f != draftFlags{} || job.FormatOf(path) != "" && extension != ".json" ||
+		slices.Contains([]string{".gz", ".zst", ".bz2", ".dat"}, extension)
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a pipe must not be read twice
+		return likely || err == nil && info.IsDir()
+	}
+	_, err := job.Load(path, overrides)
+	return likely && err != nil
+}
+
+// trainOnData drafts a job for a dataset, saves it in its output, and runs it.
+func trainOnData(ctx context.Context, o trainOptions, path string, overrides []string) error {
+	if o.draft.model == "gam" {
+		o.draft.model, overrides = "", append(overrides, "model.gam=true")
+	}
+	given, err := o.draft.given(path, overrides)
+	if err != nil {
+		return err
+	}
+	dir := given.Output
+	if strings.Contains(dir, "://") {
+		dir = filepath.Join("runs", survey.Stem(path))
+	}
+	if err := checkDraftable(path, dir); err != nil {
+		return err
+	}
+	if _, err := artifact.Open(given.Output); err == nil && !o.force && !o.dryRun {
+		return usageErrorf("%s already holds a finished model: replace it with --force, or keep it and add output=DIRECTORY", dir)
+	}
+	j, text, err := draftJob(ctx, given, overrides)
+	if err != nil {
+		return err
+	}
+	if o.dryRun {
+		return printJob(j)
+	}
+	o.jobFile = filepath.Join(dir, draftFile)
+	if _, err := artifact.Open(dir); err != nil {
+		if err := saveDraft(o.jobFile, text); err != nil {
+			return err
+		}
+		return launch(ctx, o, j, false)
+	}
+	err = launch(ctx, o, j, false)
+	if err != nil && codeOf(err) != exitInterrupted { // the earlier model stays, and so does its job
+		return err
+	}
+	return cmp.Or(saveDraft(o.jobFile, text), err)
+}
+
+// given returns the settings of the command line, with the data's format and the output.
+func (f draftFlags) given(path string, overrides []string) (*job.Job, error) {
+	for _, arg := range overrides {
+		if _, err := os.Stat(arg); err == nil && !strings.Contains(filepath.Base(arg), "=") {
+			return nil, usageErrorf("%s is a second dataset: give one directory or a glob in quotes, such as 'days/*.csv', or test on it with data.test=%s",
+				arg, quoted(arg))
+		}
+	}
+	flags := []string{"data.train.path=" + strconv.Quote(path)}
+	if f.model != "" {
+		flags = append(flags, "model.kind="+f.model)
+	}
+	j, err := job.Given(slices.Concat(flags, overrides))
+	if err != nil {
+		return nil, &rewordedError{err, strings.Replace(err.Error(), "override model.kind="+f.model+":", "--model:", 1)}
+	}
+	j.Data.Label = cmp.Or(j.Data.Label, new(job.Label))
+	j.Data.Label.Column = cmp.Or(j.Data.Label.Column, f.label)
+	if f.label != "" && j.Model.Kind != "" && !j.Model.About().Supervised() {
+		return nil, usageErrorf("%s does not learn from labels: remove --label", j.Model.Kind)
+	}
+	j.Data.Train.Format = cmp.Or(j.Data.Train.Format, job.GuessAt(j.Data.Train.Path))
+	j.Output, err = job.AtHome(cmp.Or(j.Output, filepath.Join("runs", cmp.Or(j.Name, survey.Stem(path)))))
+	return j, err
+}
+
+// checkDraftable rejects data that a saved job could not read again as it is now.
+func checkDraftable(path, output string) error {
+	_, command := job.Command(path)
+	info, err := os.Stat(path)
+	switch {
+	case command || job.IsStore(path) || job.IsBroker(path):
+		return usageErrorf("%s needs a job file, as all databases, streams and commands do: see docs/job.md", job.Shown(path))
+	case path == "-" || err == nil && !info.IsDir() && !info.Mode().IsRegular():
+		return usageErrorf("a pipe can be read only once, but a job reads its data several times: copy it to a file and use that")
+	}
+	if _, err := os.Stat(filepath.Join(path, draftFile)); err == nil {
+		return usageErrorf("%s is a directory with a job file: name the data in it, or run parley train %s",
+			path, quoted(filepath.Join(path, draftFile)))
+	}
+	data, _ := filepath.Abs(path) // without a working directory, loading the job fails
+	results, _ := filepath.Abs(output)
+	if below, _ := filepath.Rel(data, results); filepath.IsLocal(below) {
+		return usageErrorf("the results in %s would become part of the data: add output=DIRECTORY with one outside it", output)
+	}
+	return nil
+}
+
+// draftJob profiles the data, and returns the job and the text of its file.
+func draftJob(ctx context.Context, given *job.Job, overrides []string) (*job.Job, []byte, error) {
+	p := newProgress(os.Stderr)
+	s, err := profileFor(ctx, given, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	for curves := given.Model.Kind == ""; ; curves = false {
+		draft, notes, err := s.DraftFor(given, curves)
+		if err != nil {
+			return nil, nil, err
+		}
+		j, text, err := job.LoadDraft(draft, overrides, formatDetector(ctx))
+		if err == nil {
+			for _, note := range notes {
+				p.line("%s", note)
+			}
+		}
+		if err == nil || !curves { // otherwise an override such as model.l1 may need a plain linear model
+			return j, text, err
+		}
+	}
+}
+
+func profileFor(ctx context.Context, given *job.Job, p *progress) (*survey.Survey, error) {
+	defer debug.SetGCPercent(debug.SetGCPercent(profileGC))
+	defer p.erase()
+	remote := newRemote()
+	defer remote.Close()
+	t := &given.Data.Train
+	source := datashard.Source{Path: t.Path, Format: t.Format, Columns: t.Columns, Labels: t.Labels, Vocab: t.Vocab,
+		Version: t.Version, AsOf: t.AsOf, Where: t.Where, Select: t.Select}
+	profiler := survey.Profiler{Label: given.Data.Label.Column, Progress: p.drafting}
+	p.drafting(0)
+	return profiler.Profile(ctx, source, datashard.Options{Remote: remote, CacheBytes: 64 << 20})
+}

@@ -1,0 +1,157 @@
+package survey
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"parley/internal/job"
+	"parley/internal/objective"
+	"parley/internal/param"
+)
+
+// DraftFor is Draft for a job that is trained without being read first. It leaves room for the settings of job.Given,
+// which the caller applies to the text. curves makes the model of a table additive. The notes name the guesses that
+// the user must know about.
+func (s *Survey) DraftFor(given *job.Job, curves bool) (text []byte, notes []string, err error) {
+	d := &jobDraft{survey: s, given: given, direct: true, curves: curves}
+	if err := d.prepare(); err != nil {
+		return nil, nil, err
+	}
+	if d.supervised() {
+		d.choose()
+		d.followGiven()
+	}
+	d.write()
+	return []byte(d.text.String()), d.notes(), nil
+}
+
+func (d *jobDraft) supervised() bool {
+	return d.given.Model.Kind == "" || d.given.Model.About().Supervised()
+}
+
+func (d *jobDraft) mapsLabel() bool {
+	l := d.given.Data.Label
+	return l != nil && (l.Above != nil || l.Map != nil)
+}
+
+// givenFields returns the text columns, or nil if they are to be guessed.
+func (d *jobDraft) givenFields() []string {
+	if t := d.given.Data.Text; t != nil && t.Field != nil {
+		return t.Field
+	}
+	if d.direct && d.survey.Format == job.Documents {
+		return []string{"text"}
+	}
+	return nil
+}
+
+// isTaken reports whether the given settings keep a column from being a feature.
+func (d *jobDraft) isTaken(name string) bool {
+	data := &d.given.Data
+	return data.Weight != nil && data.Weight.Column == name ||
+		data.Exposure != nil && data.Exposure.Column == name ||
+		data.Offset != nil && data.Offset.Column == name ||
+		data.Split != nil && data.Split.Group == name
+}
+
+// followGiven adapts the guessed task to the given label options and model kind.
+func (d *jobDraft) followGiven() {
+	g, c, k := &d.goal, d.survey.Label.Values, d.given.Model.About()
+	switch {
+	case d.mapsLabel():
+		g.kind, g.why, g.option = "logistic", "binary classification", ""
+	case d.given.Data.Exposure != nil:
+		g.kind, g.why = "poisson", "the label has an exposure"
+	case c.Distinct > 2 && !c.isNumeric(), c.isClassCode() && d.exposure == nil:
+		g.kind, g.why, g.option = "softmax", "multiclass classification: each value is a class", ""
+	case g.inOrder && (k.Name == "" || k.HasLoss(func(l objective.Loss) bool { return l.Labels.AreClasses() })):
+		g.option = "" // so that the classes keep their names
+	}
+	if k.Name != "" {
+		g.kind, g.why = k.Name, "for "+k.For
+	}
+	if k.Method != "" { // the sample's linear model says nothing about such a kind
+		d.compressed = nil
+	}
+}
+
+// mayBeClassCode reports whether a label has a few different integers.
+func (c *Column) mayBeClassCode() bool {
+	return c.Type == Integer && 2 < c.Distinct && c.Distinct <= fewClasses
+}
+
+// isClassCode reports whether such a label is named like a class, or numbers classes of similar sizes from 0.
+func (c *Column) isClassCode() bool {
+	if !c.mayBeClassCode() || c.hasWord(countWords) {
+		return false
+	}
+	even := c.Numbers.Min == 0 && c.Numbers.Max == float64(c.Distinct-1) && 2*c.Top[0].Rows*c.Distinct <= 3*c.Values
+	return c.hasWord(strings.Fields("class label category type species")) || even && !c.hasWord(amountWords)
+}
+
+// inferredFeatures lists only the excluded columns, since data.read is for columns whose type is inferred.
+func (d *jobDraft) inferredFeatures() {
+	d.line("  features:   # all other columns are features")
+	d.line("    - {ignore: %s}", scalar(d.survey.Label.Column))
+	for _, c := range d.inputs {
+		if made, why := d.feature(c); made == "" && d.given.Data.Read[c.Name] == "" && checkColumnName(c.Name) == "" {
+			d.line("    - {ignore: %s}   # %s", scalar(c.Name), why)
+		}
+	}
+}
+
+// unsupervised writes the text columns and the model of a job without labels.
+func (d *jobDraft) unsupervised() {
+	if len(d.texts) > 0 {
+		d.line("  text: {field: %s}   # stop words, and very rare and very common terms, are left out", d.textField())
+	}
+	d.line("model: {kind: %s, topics: %d}   # more topics are more specific", d.given.Model.Kind, d.topics())
+}
+
+// topics is the rule of thumb for clusters, sqrt(rows / 2), up to the default of model.topics.
+func (d *jobDraft) topics() int64 {
+	s := d.survey
+	n := min(max(int64(math.Sqrt(float64(s.Rows)/2)), 2), 100)
+	if s.Sparse != nil {
+		return min(n, s.Sparse.Used)
+	}
+	return n
+}
+
+// checkBadRows rejects data with so many bad rows that they are more likely misread than dirty.
+func (d *jobDraft) checkBadRows() error {
+	s := d.survey
+	if !d.direct || d.given.Data.Quality != nil || s.BadRows <= max(1, s.Rows/20) {
+		return nil
+	}
+	return param.Errorf(param.Invalid, "%d of %d rows are bad (%s): correct them, or skip them with data.quality.max_bad_rows=%d",
+		s.BadRows, s.Rows, s.firstReason(), d.badRows())
+}
+
+func (d *jobDraft) notes() (notes []string) {
+	note := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
+	if !d.supervised() {
+		return nil
+	}
+	switch unsure := d.given.Model.Kind == "" && d.survey.Label.Values.mayBeClassCode() && d.exposure == nil; {
+	case unsure && d.goal.kind == "softmax":
+		note("The labels are taken for classes. If they are quantities, add --model linear.")
+	case unsure && d.goal.kind != "logistic":
+		note("The labels are taken for quantities. If they are classes, add --model softmax.")
+	}
+	if d.exposure != nil {
+		note("Column %s is taken for the exposure, so it is not a feature.", d.exposure.Name)
+	}
+	if d.weight != nil {
+		note("Column %s is taken for the weight of each row, so it is not a feature.", d.weight.Name)
+	}
+	if d.holdout() == 0 && d.given.Data.Test == nil {
+		note("There are too few rows to hold some out, so the metrics are too optimistic.")
+	}
+	if i := slices.IndexFunc(d.inputs, (*Column).isUnreadable); i >= 0 && d.given.Data.Read[d.inputs[i].Name] == "" {
+		note("Column %s is not a feature: %s", d.inputs[i].Name, d.inputs[i].decision.Why)
+	}
+	return notes
+}
