@@ -41,7 +41,7 @@ func (s *Score) UnmarshalText(text []byte) error {
 }
 
 // active reports whether evaluations are per-epoch validations rather than the final evaluation.
-func (j *earlyStopping) active() bool { return j.data.plan.Job.Run.Stop != nil && !j.over }
+func (j *earlyStopping) active() bool { return j.data.plan.Job.StopByEvaluation() != nil && !j.over }
 
 // target returns the round up to which the workers train now: the end of the next epoch to validate, or the
 // end of the run.
@@ -50,7 +50,7 @@ func (j *earlyStopping) target() param.Round {
 	switch {
 	case j.ended > 0:
 		return j.ended
-	case p.Job.Run.Stop == nil:
+	case p.Job.StopByEvaluation() == nil:
 		return p.Rounds
 	case j.over:
 		return p.PerEpoch * param.Round(j.best)

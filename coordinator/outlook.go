@@ -81,7 +81,7 @@ func (t *trainingWorkflow) work() (done, whole float64, limit bool) {
 	if s := t.ranges.status[0].lastStep(); s != nil && s.Done > 0 && s.Done*float64(t.job.Run.Epochs) >= float64(len(t.ranges.status[0].Tallies)) {
 		return s.Done, 1, false
 	}
-	at, end, stop := param.Round(t.ranges.version()), p.Rounds, t.job.Run.Stop
+	at, end, stop := param.Round(t.ranges.version()), p.Rounds, t.job.StopByEvaluation()
 	if t.job.Method().FullBatch() { // the rounds of an epoch differ much
 		at -= at % p.PerEpoch
 	}

@@ -58,7 +58,7 @@ func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 		train.Warnings = slices.Concat(train.Warnings, found.Warnings)
 		train.Expansion = found.Expansion
 		train.Baseline = nil
-		train.Additive = found.Additive
+		train.Additive, train.Prepared = found.Additive, found.Prepared
 		if len(sample.baseline) > 0 {
 			train.Baseline = sample.baseline
 		}

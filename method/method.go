@@ -16,6 +16,7 @@ import (
 	"parley/internal/plan"
 	"parley/method/fm"
 	"parley/method/gam"
+	"parley/method/gbdt/boost"
 	"parley/method/irls"
 	"parley/method/lda/onlineem"
 	"parley/method/linear"
@@ -61,6 +62,7 @@ var constructors = map[string]func(Settings) (Method, error){
 		return onlineem.Method{Job: s.Job, PerEpoch: int64(s.PerEpoch), Tail: s.Penalized}, nil
 	},
 	"quasi_newton": func(s Settings) (Method, error) { return quasinewton.New(s.Job), nil },
+	"boosting":     func(s Settings) (Method, error) { return boost.Method{Job: s.Job}, nil },
 	"hals":         func(s Settings) (Method, error) { return hals.Method{Job: s.Job, Tail: s.Penalized}, nil },
 }
 
@@ -74,6 +76,7 @@ var hooks = map[string]kind.Hooks{
 	"fm":        fm.Hooks{},
 	"mlp":       mlp.Hooks{},
 	"wide_deep": mlp.Hooks{},
+	"gbdt":      boost.Hooks{},
 	"lsi":       lanczos.Hooks{},
 	"lda":       onlineem.Hooks{},
 	"nmf":       hals.Hooks{},

@@ -1,7 +1,6 @@
 package trainer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"runtime"
@@ -42,7 +41,7 @@ const maxWholeModelKeys = 1 << 24
 func (h *Host) readsPerShard() bool {
 	p := h.config.Plan
 	_, finishes := h.config.Model.(Finisher)
-	return p.Keys > maxWholeModelKeys && !finishes && !p.Whole && (!p.Job.Method().FullBatch() || p.MaySaveSparse())
+	return p.Keys > maxWholeModelKeys && !finishes && h.config.Assemble == nil && !p.Whole && (!p.Job.Method().FullBatch() || p.MaySaveSparse())
 }
 
 // Small shards are collected up to readBatchNonzeros before their parameters are read, to save round trips.
@@ -50,17 +49,15 @@ const readBatchNonzeros = 1 << 16
 
 // evaluate computes the metrics of one unit, shard by shard in order.
 func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
-	manifest, shards, correction := h.config.Plan.Train, h.raw, float32(0)
-	switch u.Set {
-	case plan.SetTest:
-		manifest, shards, correction = h.config.Held, h.config.Test, plan.Correction(h.config.Plan.Job)
-	case plan.SetHoldout:
-		shards = h.held
+	manifest, shards := h.dataOf(u.Set)
+	var correction float32
+	if u.Set == plan.SetTest {
+		correction = plan.Correction(h.config.Plan.Job)
 	}
 	if manifest == nil || u.Number < 0 {
 		return nil, param.Errorf(param.Invalid, "invalid evaluation unit %d of the %s data", u.Number, u.Set)
 	}
-	sum := metric.NewSummary(manifest.Rows)
+	sum := h.NewSummary(u.Set)
 	var scores []metric.Histogram // of each data shard
 	var spare batch.RowBuffer
 	own, measured := new(batch.CSR), h.config.Plan.Measured(u, manifest)
@@ -86,11 +83,47 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 			plan.Correct(of, h.config.Plan.Layout, correction)
 			rows, keep, own = own, h.measuredRows(u.Set, own), new(batch.CSR)
 		}
-		h.measure(u.Set, rows, keep, of, sum)
+		h.measure(model, u.Set, rows, keep, of, sum)
 		scores, sum.Scores = append(scores, sum.Scores), metric.Histogram{}
 	}
 	sum.Scores = metric.Union(scores)
 	return sum, nil
+}
+
+// dataOf returns the data that has the rows of a set, in their own units.
+func (h *Host) dataOf(set plan.Set) (*plan.Manifest, ShardLoader) {
+	switch set {
+	case plan.SetTest:
+		return h.config.Held, h.config.Test
+	case plan.SetHoldout:
+		return h.config.Plan.Train, h.held
+	}
+	return h.config.Plan.Train, h.raw
+}
+
+// NewSummary returns an empty summary for rows of a set.
+func (h *Host) NewSummary(set plan.Set) *metric.Summary {
+	manifest, _ := h.dataOf(set)
+	sum, p := metric.NewSummary(manifest.Rows), h.config.Plan
+	// The weights of training rows include those of their classes.
+	sum.ByCount = p.Train.Counted && (set == plan.SetTest || set == plan.SetHoldout || p.Job.Model.ClassWeight == "")
+	return sum
+}
+
+// LoadSet returns a shard of a set's data in its own units, for a worker whose method validates by itself. The filter selects
+// the rows of the set, except for those of classes that the model lacks.
+func (h *Host) LoadSet(a Assignment, set plan.Set, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, func(i int) bool, error) {
+	_, shards := h.dataOf(set)
+	rows, err := a.(*activeWorker).loadFrom(shards, id, spare)
+	if err != nil {
+		return nil, nil, err
+	}
+	belongs := h.rowFilter(set, rows)
+	if set != plan.SetTest || !h.unseen {
+		return rows, belongs, nil
+	}
+	classes := h.config.Plan.Train.LabelValues()
+	return rows, func(i int) bool { return belongs(i) && slices.Contains(classes, rows.Labels[i]) }, nil
 }
 
 // rowFilter tells which rows of a data shard belong to a set.
@@ -114,10 +147,7 @@ func (h *Host) measuredRows(set plan.Set, rows *batch.CSR) func(i int) bool {
 
 // measure adds the rows of a set for which keep holds to a summary. Test rows of a class that the
 // model does not have count as errors.
-func (h *Host) measure(set plan.Set, rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
-	model, p := cmp.Or(h.config.Evaluator, h.config.Model), h.config.Plan
-	// The weights of training rows include those of their classes.
-	into.ByCount = p.Train.Counted && (set == plan.SetTest || set == plan.SetHoldout || p.Job.Model.ClassWeight == "")
+func (h *Host) measure(model Model, set plan.Set, rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
 	if set != plan.SetTest || !h.unseen {
 		model.Evaluate(rows, keep, weights, into)
 		return

@@ -3,6 +3,7 @@ package trainer
 import (
 	"context"
 	"runtime"
+	"slices"
 	"sync"
 
 	"parley/internal/exchange"
@@ -68,7 +69,7 @@ func (t *fullBatchDriver) work(ctx context.Context) {
 		present, ended := t.group.Present()
 		over, err := ended, error(nil)
 		if !ended {
-			t.host.compute(func() { over, err = t.method().Read(t.group.Front()) })
+			over, err = t.read(t.runs[present[0].ID])
 		}
 		switch {
 		case err != nil:
@@ -81,6 +82,17 @@ func (t *fullBatchDriver) work(ctx context.Context) {
 			t.contribute(ctx, present)
 		}
 	}
+}
+
+// read gives the method the responses to the pulls of the round's first worker.
+func (t *fullBatchDriver) read(first *activeWorker) (over bool, err error) {
+	if method, ok := t.method().(TeamContributor); ok {
+		if err := method.Resume(first); err != nil {
+			return false, err
+		}
+	}
+	t.host.compute(func() { over, err = t.method().Read(t.group.Front()) })
+	return over, err
 }
 
 // updateMembers adds the workers that join and removes those that leave. It returns false when none is left.
@@ -211,6 +223,45 @@ func (t *fullBatchDriver) handle(r exchange.Reply) (complete, changed bool) {
 // contribute computes the members' contributions on all cores, and pushes their sum. If one fails, the others repeat
 // the round without it.
 func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember) {
+	compute := t.computeMembers
+	if _, ok := t.method().(TeamContributor); ok {
+		compute = t.computeTeams
+	}
+	if !compute(present) {
+		return
+	}
+	t.host.send(ctx, t.group.Push(), t.replies)
+	for _, m := range present {
+		t.runs[m.ID].clock.rounds.Add(1)
+		t.runs[m.ID].clock.lap(pushing)
+	}
+}
+
+// computeTeams adds the contribution of each team to the group, and reports whether all have succeeded.
+func (t *fullBatchDriver) computeTeams(present []*GroupMember) bool {
+	for _, team := range t.group.Teams() {
+		runs := make([]Assignment, len(team))
+		for i, m := range team {
+			runs[i] = t.runs[m.ID]
+		}
+		x, err := t.method().(TeamContributor).ContributeTeam(runs)
+		for _, m := range present {
+			t.runs[m.ID].ticks.Add(1)
+			t.runs[m.ID].clock.lap(computing)
+		}
+		if err != nil {
+			if !slices.ContainsFunc(runs, func(a Assignment) bool { return a.Context().Err() != nil }) {
+				t.end(team[0], Outcome{Err: err})
+			}
+			return false
+		}
+		t.group.AddTeam(team, x)
+	}
+	return true
+}
+
+// computeMembers is computeTeams for each member by itself.
+func (t *fullBatchDriver) computeMembers(present []*GroupMember) bool {
 	var sum sync.Mutex
 	group := panics.NewGroup()
 	group.SetLimit(runtime.GOMAXPROCS(0))
@@ -241,11 +292,7 @@ func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 				t.end(m, Outcome{Err: failures[i]})
 			}
 		}
-		return
+		return false
 	}
-	t.host.send(ctx, t.group.Push(), t.replies)
-	for _, m := range present {
-		t.runs[m.ID].clock.rounds.Add(1)
-		t.runs[m.ID].clock.lap(pushing)
-	}
+	return true
 }

@@ -45,6 +45,7 @@ type Contribution struct {
 	Rows      int64
 	Loss      float64
 	Pool      *BufferPool[float32] // recycles the Parts that were added to others; may be nil
+	Refs      *exchange.Refs       // of a TeamContributor: one for each part, released when its range has it; may be nil
 	partition *ColumnPartition     // the keys of the parts; nil: those of the round
 	team      param.WorkerTeam
 	extra     int // further float64s at the end of the last part
@@ -194,6 +195,29 @@ func (c *FullBatchGroup) Add(m *GroupMember, x *Contribution) {
 	}
 }
 
+// Teams divides the members in the round into the largest teams.
+func (c *FullBatchGroup) Teams() (teams [][]*GroupMember) {
+	for rest := c.present; len(rest) > 0; {
+		size := 1
+		for n, m := range rest {
+			if m.alone || int(m.ID-rest[0].ID) != n {
+				break
+			}
+			if (param.WorkerTeam{First: rest[0].ID, Size: n + 1}).Valid(c.workers) {
+				size = n + 1
+			}
+		}
+		teams, rest = append(teams, rest[:size]), rest[size:]
+	}
+	return teams
+}
+
+// AddTeam takes the contribution of one of the Teams, in place of those of its members.
+func (c *FullBatchGroup) AddTeam(team []*GroupMember, x *Contribution) {
+	x.team = param.WorkerTeam{First: team[0].ID, Size: len(team)}
+	c.unmerged = append(c.unmerged, x)
+}
+
 // Push ends the round and returns the pushes to be sent: one of each team to each
 // range.
 func (c *FullBatchGroup) Push() (requests []*exchange.Request) {
@@ -202,7 +226,7 @@ func (c *FullBatchGroup) Push() (requests []*exchange.Request) {
 		team, cut := c.present[at:at+x.team.Size], cmp.Or(x.partition, c.front.partition)
 		for i, part := range x.Parts {
 			r := &exchange.Request{Push: true, Range: param.RangeID(i), Worker: team[0].ID, Term: team[0].Term, Round: team[0].Round,
-				Offsets: cut.offsets[i], Change: part, Rows: x.Rows, Loss: x.Loss}
+				Offsets: cut.offsets[i], Change: part, Refs: x.Refs, Rows: x.Rows, Loss: x.Loss}
 			for _, m := range team[1:] {
 				r.Others = append(r.Others, m.Term)
 			}
@@ -220,6 +244,9 @@ func (c *FullBatchGroup) Push() (requests []*exchange.Request) {
 
 // Pushed takes a range's acknowledgement.
 func (c *FullBatchGroup) Pushed(r *exchange.Request) {
+	if r.Refs != nil && slices.Contains(c.pushes, r) {
+		r.Refs.Release()
+	}
 	c.pushes = slices.DeleteFunc(c.pushes, func(p *exchange.Request) bool { return p == r })
 }
 

@@ -26,6 +26,10 @@ type Config struct {
 	Pulled int // floats per parameter of what workers pull
 	// Evaluator, if not nil, computes the metrics in place of Model.
 	Evaluator Model
+	// Assemble makes the tail of a Compiler from the result of the first range. It is nil for other models.
+	Assemble func(result []float32) ([]float32, error)
+	// TempDir is for caches that do not fit into memory.
+	TempDir string
 	// OwnState turns what a worker has pulled into the state that Model learns from, and returns its floats per
 	// parameter. It is nil if they are the same.
 	OwnState func(pulled []float32) ([]float32, int)
@@ -130,6 +134,9 @@ func (h *Host) Plan() *plan.Plan { return h.config.Plan }
 
 // Model returns the model of the host's job.
 func (h *Host) Model() Model { return h.config.Model }
+
+// Config returns the configuration of the host, which must not be changed.
+func (h *Host) Config() *Config { return &h.config }
 
 // Assign runs a worker from round start until round until, or the end of the run. It replaces an assignment of an older
 // term, and does nothing if there is one of the same or a newer term.

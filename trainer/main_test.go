@@ -129,6 +129,8 @@ func (f *fakeServers) Weights(context.Context, []float32) ([]float32, error) {
 	return f.weights, f.fail
 }
 
+func (f *fakeServers) Result(context.Context, param.RangeID) ([]float32, error) { return nil, nil }
+
 func (f *fakeServers) Values(_ context.Context, offsets [][]uint32) (values []float32, err error) {
 	at := uint32(0)
 	for i, some := range offsets {

@@ -25,6 +25,14 @@ type FullBatch interface {
 	Contribute(a Assignment) (*Contribution, error)
 }
 
+// TeamContributor is a FullBatch whose sums are exact in any order, so that it can divide the rows of several workers
+// among the cores as it likes. The host calls it in place of Contribute, for one param.WorkerTeam at a time.
+type TeamContributor interface {
+	// Resume precedes each Read, with the first worker of the round. Unlike Read it may wait for servers.
+	Resume(a Assignment) error
+	ContributeTeam(team []Assignment) (*Contribution, error)
+}
+
 // Assignment is a worker on this host, as a FullBatch sees it. Load and Compute show the
 // coordinator that the worker makes progress, and measure where its time goes.
 type Assignment interface {
@@ -42,7 +50,11 @@ func (r *activeWorker) Worker() param.Worker { return r.worker }
 func (r *activeWorker) Context() context.Context { return r.ctx }
 
 func (r *activeWorker) Load(id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
-	rows, err := r.host.config.Train.Load(r.ctx, id, spare)
+	return r.loadFrom(r.host.config.Train, id, spare)
+}
+
+func (r *activeWorker) loadFrom(shards ShardLoader, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
+	rows, err := shards.Load(r.ctx, id, spare)
 	if err != nil {
 		return nil, fmt.Errorf("load data shard %d: %w", id, err)
 	}

@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,6 +15,7 @@ import (
 
 // evaluationModel is the model as it would be saved, which is what evaluations measure.
 type evaluationModel struct {
+	Model
 	weights    []float32           // of all keys; nil if they are read as rows need them
 	corrected  func() []float32    // weights, corrected for data.negative_rate as those of the saved model are
 	conversion *scaling.Conversion // to the original units, for parameters that are read on demand; may be nil
@@ -23,27 +25,19 @@ type evaluationModel struct {
 // readModel returns the current model. With perShard it leaves the parameters to be read as rows need them.
 func (h *Host) readModel(ctx context.Context, perShard bool) (e evaluationModel, err error) {
 	p := h.config.Plan
+	e.Model = cmp.Or(h.config.Evaluator, h.config.Model)
 	if p.Scaling != nil {
 		e.conversion, e.centers = p.Scaling.ToRaw(), scaling.Centering(p.Scaling.Kept)
 	}
 	if perShard {
 		return e, h.observe(ctx, e.conversion)
 	}
-	const keysInTransit = 1 << 24
-	if err := h.memory.require(4*int64(p.Keys+min(p.Keys, keysInTransit)), "the model that it evaluates", "make the model smaller"); err != nil {
+	read := h.readWeights
+	if h.config.Assemble != nil {
+		read = h.assemble
+	}
+	if err := read(ctx, &e); err != nil {
 		return e, err
-	}
-	if e.weights, err = h.config.Servers.Weights(ctx, make([]float32, 0, p.Keys)); err != nil {
-		return e, fmt.Errorf("read the model: %w", err)
-	}
-	if param.Key(len(e.weights)) != p.Keys {
-		return e, param.Errorf(param.Invalid, "the model has %d parameters, not %d", len(e.weights), p.Keys)
-	}
-	if e.conversion != nil {
-		e.conversion.All(e.weights)
-	}
-	if f, ok := h.config.Model.(Finisher); ok {
-		f.Finish(e.weights)
 	}
 	e.corrected = sync.OnceValue(func() []float32 {
 		weights, correction := e.weights, plan.Correction(p.Job)
@@ -54,6 +48,41 @@ func (h *Host) readModel(ctx context.Context, perShard bool) (e evaluationModel,
 		return weights
 	})
 	return e, nil
+}
+
+// readWeights reads all parameters, and converts them to those of the saved model.
+func (h *Host) readWeights(ctx context.Context, e *evaluationModel) (err error) {
+	p := h.config.Plan
+	const keysInTransit = 1 << 24
+	if err := h.memory.require(4*int64(p.Keys+min(p.Keys, keysInTransit)), "the model that it evaluates", "make the model smaller"); err != nil {
+		return err
+	}
+	if e.weights, err = h.config.Servers.Weights(ctx, make([]float32, 0, p.Keys)); err != nil {
+		return fmt.Errorf("read the model: %w", err)
+	}
+	if param.Key(len(e.weights)) != p.Keys {
+		return param.Errorf(param.Invalid, "the model has %d parameters, not %d", len(e.weights), p.Keys)
+	}
+	if e.conversion != nil {
+		e.conversion.All(e.weights)
+	}
+	if f, ok := h.config.Model.(Finisher); ok {
+		f.Finish(e.weights)
+	}
+	return nil
+}
+
+// assemble reads a model of variable size.
+func (h *Host) assemble(ctx context.Context, e *evaluationModel) error {
+	result, err := h.config.Servers.Result(ctx, 0)
+	if err != nil {
+		return fmt.Errorf("read the model: %w", err)
+	}
+	if e.weights, err = h.config.Assemble(result); err != nil {
+		return err
+	}
+	e.Model, err = e.Model.(Compiler).Compile(e.weights)
+	return err
 }
 
 // observe gives a conversion the parameters that it needs, some columns at a time.

@@ -71,6 +71,12 @@ type Finisher interface {
 	Unfinish(columns, tail []float32, all int64)
 }
 
+// Compiler is a Model of kind.Kind.VariableSize, which decodes its parameters once.
+type Compiler interface {
+	// Compile returns the model that predicts with the tail of some parameters. The error is param.Corrupt.
+	Compile(tail []float32) (Model, error)
+}
+
 // NonFiniteLocator is a Learner that can say which part of a contribution has NaN or Inf.
 type NonFiniteLocator interface {
 	// Locate names a part of the model whose values in a contribution are not all
@@ -124,6 +130,8 @@ type ServerClient interface {
 	Send(ctx context.Context, requests []*exchange.Request, reply func(exchange.Reply))
 	// Weights appends the weights of all keys at the end of training.
 	Weights(ctx context.Context, dst []float32) ([]float32, error)
+	// Result returns what a range holds beside its weights (ps.ResultState).
+	Result(ctx context.Context, id param.RangeID) ([]float32, error)
 	// Values returns the weights of some columns at the end of training, given by their
 	// offsets in each range, in the order of ranges.
 	Values(ctx context.Context, offsets [][]uint32) ([]float32, error)

@@ -4,6 +4,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/plan"
 	"parley/internal/scaling"
 )
@@ -69,4 +70,16 @@ type Sample struct {
 	// MaxRows is the size that was asked for. Resample draws a sample of another size, whose rows keep their offsets.
 	MaxRows  int
 	Resample func(rows int) (*scaling.Sample, error)
+}
+
+// SuitsLoss reports whether the loss of the job is defined for the labels. The coordinator rejects other data.
+func (s *Sample) SuitsLoss() bool {
+	switch loss, classes := s.Job.Model.RowLoss(), len(s.Train.Labels); loss.Labels {
+	case objective.TwoClasses:
+		return classes == 2
+	case objective.Classes:
+		return classes >= 2
+	default:
+		return s.Train.Least == nil || loss.Accepts(s.Train.Least.Value)
+	}
 }

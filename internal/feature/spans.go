@@ -16,6 +16,8 @@ type Span struct {
 	First, End   uint32
 	// Numeric says that column First has a number. A second column marks those that are missing.
 	Numeric bool
+	// Product says that the only column has a product of numbers.
+	Product bool
 	// OneHot says that each category or bin of a single input has a column.
 	OneHot bool
 	// Order lists the columns of ordered categories, such as hours or bins, relative to First.
@@ -39,7 +41,7 @@ func (t *Transform) Spans() (spans []Span) {
 	for i := range t.fitted {
 		b, f := &t.fitted[i], &t.config.Features[i]
 		s := Span{Name: f.name(), Column: f.Column, First: b.base, End: b.base + uint32(b.width(f)), Numeric: f.Kind == numeric, Order: b.order(f),
-			OneHot: f.Kind == binned || len(f.Parts) == 1 && f.Slope == "", Spline: f.Spline, Trend: f.Trend,
+			OneHot: f.Kind == binned || len(f.Parts) == 1 && f.Slope == "", Product: f.isProduct(), Spline: f.Spline, Trend: f.Trend,
 			Time: f.Trend || t.config.Read[f.Column].IsTime(), spec: f, fitted: b}
 		s.Monotone = map[string]int{"increasing": 1, "decreasing": -1}[f.Monotone]
 		if f.Scale < 0 {

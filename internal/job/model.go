@@ -31,6 +31,7 @@ type Model struct {
 	// Threshold is nil for a probability of 0.5, or a margin of 0. It does not affect the parameters.
 	Threshold *Threshold `json:"threshold,omitempty" jsonschema_description:"Decision threshold of a binary classifier: a number, f1, {precision: P} or {recall: R}."`
 	AdditiveOptions
+	TreeOptions
 	L2 float64 `json:"l2" jsonschema:"minimum=0,default=0" jsonschema_description:"L2 regularization strength: l2/2 · ‖w‖² is added to the mean loss."`
 	L1 float64 `json:"l1,omitempty" jsonschema:"minimum=0" jsonschema_description:"L1 regularization strength: l1 · ‖w‖₁ is added to the mean loss, for optimizer.kind lbfgs and ftrl, and for nmf; 0 by default."`
 	// RawPenalty says that the job file gives L1 or L2, which then apply to the parameters for raw rows. A penalty
@@ -51,6 +52,7 @@ func (m *Model) options() any {
 		"fm":        &m.FMOptions,
 		"mlp":       &m.NetworkOptions,
 		"wide_deep": &m.NetworkOptions,
+		"gbdt":      &m.TreeOptions,
 		"lsi":       &m.LSIOptions,
 		"lda":       &m.LDAOptions,
 	}[m.Kind]

@@ -40,6 +40,8 @@ type ResolvedRun struct {
 	Parts int `json:"parts,omitempty" jsonschema:"-"`
 	// Validation makes the job a trial of a Search.
 	Validation *TrialFold `json:"validation,omitempty" jsonschema:"-"`
+	// Rounds replaces kind.Method.Rounds, for a method whose rounds follow from the job and the data.
+	Rounds int `json:"rounds,omitempty" jsonschema:"-"`
 	// Solver configures newton, from compat.RevisedSolvers on.
 	Solver *param.NewtonSettings `json:"solver,omitempty" jsonschema:"-"`
 	// Rules is the version of the training rules that the job began with, and resumes with.

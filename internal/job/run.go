@@ -83,6 +83,15 @@ type EarlyStopping struct {
 	MinDelta float64 `json:"min_delta" jsonschema:"minimum=0,default=0" jsonschema_description:"Minimum change of the metric that counts as an improvement."`
 }
 
+// StopByEvaluation returns run.stop if the model is evaluated for it after each epoch, and nil if the training method
+// validates by itself.
+func (j *Job) StopByEvaluation() *EarlyStopping {
+	if j.Method().Validates {
+		return nil
+	}
+	return j.Run.Stop
+}
+
 // HigherIsBetter reports whether the metric is maximized.
 func (s *EarlyStopping) HigherIsBetter() bool { return HigherIsBetter(s.Metric) }
 

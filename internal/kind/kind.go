@@ -65,6 +65,11 @@ type Kind struct {
 	EmptyVector string
 	// Dense says that the model is used as a whole, so it is never stored sparsely or mapped.
 	Dense bool
+	// VariableSize says that training decides the size of the tail (ModelSizes.Words), which is the whole model. The
+	// kind's Assemble hook makes it.
+	VariableSize bool
+	// Monotone says that the kind keeps monotone constraints itself, without becoming an additive model.
+	Monotone bool
 	// RandomInit says that a mini-batch method starts from random parameters, so that unused ones are not 0.
 	RandomInit bool
 	// OwnTail says that the parameters behind the last column have a range of their own, which every

@@ -35,6 +35,12 @@ var kinds = []Kind{
 		Batch:   128, // rows have few nonzeros, so a round needs more of them to be worth its messages
 		Streams: true, LegacyMaxKeys: math.MaxUint32, tensors: embeddedTensors}),
 
+	{Name: "gbdt", For: "boosted trees", Losses: withExplicitLosses("softmax", "logistic", "squared", "mse"), tensors: treeTensors,
+		Keys: map[string]string{"trees": Optional, "leaves": Optional, "depth": Optional, "min_rows": Optional, "bins": Optional,
+			"row_fraction": Optional, "column_fraction": Optional, "class_weight": Optional, "threshold": Optional},
+		Method: "boosting", TrainingKeys: []string{"model.l2", "optimizer.rate", "run.stop"}, Rates: map[string]float64{"adagrad": 0.1},
+		Dense: true, VariableSize: true, Monotone: true, MeasuredRows: 1 << 16},
+
 	{Name: "lsi", For: "topics", Component: "topic", Dense: true, Method: "lanczos", tensors: topicTensors,
 		Keys:    map[string]string{"topics": "100", "tolerance": "1e-6", "block": "16", "passes": "200", "center": Optional},
 		Workers: 4}, // few, since each sends a panel in every pass
@@ -90,6 +96,7 @@ var methods = []Method{
 		AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss"},
 
 	{Name: "additive", Optimizer: true, Rounds: 1, Tolerance: 1e-3, AlignKeys: 1 << 30, Loss: "training loss", LossMetric: "loss"}, // it has one range
+	{Name: "boosting", Rounds: 1, RawRows: true, Validates: true, Loss: "training loss", LossMetric: "loss"},                       // see job.ResolvedRun.Rounds
 	{Name: "lanczos", Rounds: 3, AlignColumns: 256, Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
 	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss", StreamBatch: BatchGrowth{Min: 32, Divisor: 128}},
 	{Name: "hals", Rounds: 1, AlignColumns: 64, Loss: "training loss", LossMetric: "loss"},

@@ -16,6 +16,10 @@ type Method struct {
 	Stochastic bool
 	// Unscaled says that the method solves in float64, so rows and labels are only centered. Scales would round them once more.
 	Unscaled bool
+	// RawRows says that the method does not depend on units, so rows and labels are not standardized at all.
+	RawRows bool
+	// Validates says that the method implements run.stop in its rounds.
+	Validates bool
 	// StreamBatch keeps the first batches of a stream small, for a method that learns only between rounds.
 	StreamBatch BatchGrowth
 

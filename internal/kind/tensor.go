@@ -10,10 +10,11 @@ type ModelSizes struct {
 	Columns    int64 // of the rows
 	Classes    int   // different labels of the rows
 	Factors    int   // numbers that a column has beside its weight: model.rank or model.dim
-	Outputs    int   // classes of a factorization machine with the softmax loss, else 0
+	Outputs    int   // classes of fm or gbdt with the softmax loss, else 0
 	Components int   // see Kind.Component
 	Centered   bool  // the components are those of centered rows
 	Effects    int   // of the curves and pairs of an additive model, for each output
+	Words      int   // of the encoded part of a model of Kind.VariableSize
 	Layers     []int // units from the inputs, which are the columns, to the outputs
 }
 
@@ -96,6 +97,13 @@ func factorTensors(s ModelSizes) []Tensor {
 	return []Tensor{columnWeights("weights", s.Columns), columnRows("factors", s.Columns, s.Factors), behind("bias", 1), behind("", s.Factors)}
 }
 
+// treeTensors are those of boosted trees. The keys of the columns hold nothing, and only let a job have several ranges.
+func treeTensors(s ModelSizes) []Tensor {
+	trees := behind("trees", s.Words)
+	trees.Format = 6
+	return []Tensor{columnWeights("", s.Columns), trees, behind("bias", max(1, s.Outputs))}
+}
+
 // topicTensors are those of lsi. Its tail has the keys of two columns.
 func topicTensors(s ModelSizes) []Tensor {
 	components := across("components", s.Components, s.Columns)
@@ -163,6 +171,10 @@ func (s *ModelSizes) Read(k *Kind, name string, shape []int64) {
 		s.Outputs, s.Factors = int(shape[1]), int(shape[2])
 	case len(shape) == 2 && k.Component != "" && name == k.tensors(*s)[0].Name:
 		s.Components = int(shape[0])
+	case len(shape) == 1 && k.VariableSize && name != "bias":
+		s.Words = int(shape[0])
+	case len(shape) == 1 && k.VariableSize && shape[0] > 1:
+		s.Outputs = int(shape[0])
 	case name == "mean":
 		s.Centered = true
 	case len(shape) == 1 && strings.HasPrefix(name, "layer"):

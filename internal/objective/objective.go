@@ -76,6 +76,17 @@ func DeriveAll(f Function, losses, margins, hessians []float64, labels []float32
 	switch f := f.(type) {
 	case logistic:
 		linalg.LogisticAll(losses, margins, hessians, labels, f.positive)
+	case squared:
+		for i, margin := range margins {
+			losses[i], margins[i] = f.Gradient(margin, labels[i])
+			hessians[i] = 1
+		}
+	case poisson:
+		linalg.ExpAll(hessians[:copy(hessians, margins)])
+		for i, margin := range margins {
+			mean, label := hessians[i], float64(labels[i])
+			losses[i], margins[i] = mean-float64(label*margin), mean-label
+		}
 	default:
 		for i, margin := range margins {
 			losses[i], margins[i], hessians[i] = f.Derivatives(margin, labels[i])

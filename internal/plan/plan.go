@@ -62,7 +62,9 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 	m := &j.Model
 	p.Layout = m.Layout(train.Columns, max(1, len(train.Labels)), p.Layers)
 	p.Width = p.Layout.Width
-	p.Scaling = scaling.New(j, train.Statistics, scaling.ShapeOf(p.Layout, train.Fields, m.FM), train.LabelRows())
+	if !j.Method().RawRows {
+		p.Scaling = scaling.New(j, train.Statistics, scaling.ShapeOf(p.Layout, train.Fields, m.FM), train.LabelRows())
+	}
 	p.Whole = p.Layers.whole(m)
 	p.Keys = param.Key(p.Layout.Keys())
 	p.Ranges = p.cutKeys()
@@ -164,7 +166,7 @@ func cut(n param.Key, ranges int, leaf uint64, like Range) []Range {
 // largest shards; a round in which no worker has rows left is an empty one.
 func (p *Plan) perEpoch() param.Round {
 	if method := p.Job.Method(); method.FullBatch() {
-		return param.Round(method.Rounds)
+		return param.Round(max(method.Rounds, p.Job.Run.Rounds))
 	}
 	batch := int64(p.Job.Run.Batch)
 	return param.Round(max(1, (p.mostRows()+batch-1)/batch))

@@ -124,6 +124,7 @@ type SampleStatistics struct {
 	Warnings   []param.Warning
 	Expansion  *Expansion      `json:",omitempty"`
 	Additive   *AdditiveSearch `json:",omitempty"`
+	Prepared   []byte          `json:",omitempty"`
 }
 
 // SampleOrder returns the data shards in the order in which they join a sample: at random, so that

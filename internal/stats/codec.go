@@ -182,3 +182,22 @@ func CodeMap[K cmp.Ordered, V any](c *Codec, m map[K]V, key func(K) K, value fun
 		m[k] = value(m[k])
 	}
 }
+
+// CodeInts codes several integers in place. Negative ones take ten bytes.
+func CodeInts[T ~int | ~int32 | ~int64 | ~uint16 | ~uint32 | ~uint64](c *Codec, values ...*T) {
+	for _, x := range values {
+		if v := c.Uvarint(uint64(*x)); c.decoding {
+			*x = T(v)
+		}
+	}
+}
+
+// CodeList codes a list in place, whose elements take at least a byte each.
+func CodeList[T any](c *Codec, list *[]T, element func(*T)) {
+	if n := c.Len(len(*list), 1); c.decoding && n > 0 {
+		*list = make([]T, n)
+	}
+	for i := range *list {
+		element(&(*list)[i])
+	}
+}

@@ -5,7 +5,6 @@ import (
 
 	"parley/internal/choice"
 	"parley/internal/job"
-	"parley/internal/objective"
 	"parley/internal/plan"
 )
 
@@ -15,9 +14,7 @@ type Hooks struct{}
 // Prepare chooses the terms, unless the labels do not suit the job, which the coordinator then rejects.
 func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleStatistics) (err error) {
 	j, train := *s.Job, *s.Train
-	switch loss, classes, least := j.Model.RowLoss(), len(train.Labels), train.Least; {
-	case loss.Labels == objective.TwoClasses && classes != 2, loss.Labels == objective.Classes && classes < 2,
-		least != nil && !loss.Accepts(least.Value):
+	if !s.SuitsLoss() {
 		return nil
 	}
 	j.Model.Basis = nil // a job that is resumed from its checkpoints alone has the basis, but not the starting point

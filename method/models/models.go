@@ -10,6 +10,7 @@ import (
 	"parley/internal/param"
 	"parley/method/fm"
 	"parley/method/gam/additive"
+	"parley/method/gbdt"
 	"parley/method/lda"
 	"parley/method/linear"
 	"parley/method/lsi"
@@ -57,14 +58,15 @@ type Rule interface {
 
 // Settings are the inputs of New. Each kind ignores those that it does not need.
 type Settings struct {
-	Model  job.Model
-	Layers []int         // units from the inputs to the outputs
-	Fields []batch.Field // of the columns, for embeddings
-	Labels []float32     // of the classes, ascending
-	Absent []int         // classes of an earlier model that no training row has
-	Shares []float64     // of the classes among the rows, where each is balanced against the rest
-	Clip   []float32     // the least and the greatest prediction, nil for no bounds
-	Offset bool          // the last column is data.offset
+	Model   job.Model
+	Columns int64
+	Layers  []int         // units from the inputs to the outputs
+	Fields  []batch.Field // of the columns, for embeddings
+	Labels  []float32     // of the classes, ascending
+	Absent  []int         // classes of an earlier model that no training row has
+	Shares  []float64     // of the classes among the rows, where each is balanced against the rest
+	Clip    []float32     // the least and the greatest prediction, nil for no bounds
+	Offset  bool          // the last column is data.offset
 	// MaxGradient clips the gradient of each row; 0 for no bound.
 	MaxGradient float64
 	// Rule is nil if the model takes no local steps.
@@ -84,6 +86,7 @@ var constructors = map[string]func(s *Settings) (trainer.Model, error){
 	"fm":        newFM,
 	"mlp":       newNetwork,
 	"wide_deep": newNetwork,
+	"gbdt":      newTrees,
 	"lsi":       func(s *Settings) (trainer.Model, error) { return lsi.New(s.Model.Topics, s.Model.Center) },
 	"lda":       func(s *Settings) (trainer.Model, error) { return lda.New(s.Model.Topics), nil },
 	"nmf":       func(s *Settings) (trainer.Model, error) { return nmf.New(s.Model.Topics, s.Model.L1, s.Model.L2), nil },
@@ -117,6 +120,10 @@ func newSoftmax(s *Settings) (trainer.Model, error) {
 func newFM(s *Settings) (trainer.Model, error) {
 	return fm.New(fm.Settings{Loss: s.Model.Objective(s.Labels).Clipped(s.MaxGradient),
 		Rank: s.Model.Rank, Labels: s.Labels, Absent: s.Absent, Clip: s.Clip}, s.Rule)
+}
+
+func newTrees(s *Settings) (trainer.Model, error) {
+	return &gbdt.Model{Loss: s.Model.Objective(s.Labels), Labels: s.Labels, Columns: s.Columns, Offset: s.Offset}, nil
 }
 
 func newNetwork(s *Settings) (trainer.Model, error) {

@@ -195,6 +195,22 @@ func (g *parameterWriter) read(ctx context.Context) error {
 	return nil
 }
 
+// assemble reads the tail of a model of variable size, and gives its tensors their shapes.
+func (g *parameterWriter) assemble(ctx context.Context, h assembler) error {
+	result, err := g.client.Result(ctx, 0)
+	if err != nil {
+		return err
+	}
+	if g.tail, err = h.Assemble(result); err != nil {
+		return err
+	}
+	sizes := g.described.Sizes()
+	sizes.Words = len(g.tail) - g.layout.Tail
+	g.layout = g.job.Model.About().Layout(sizes)
+	g.described.Tensors = artifact.TensorsOf(g.layout)
+	return nil
+}
+
 // readTail reads the last ranges, until it has the whole tail.
 func (g *parameterWriter) readTail(ctx context.Context) error {
 	size := g.layout.Tail

@@ -43,6 +43,10 @@ type (
 		// FromLinear returns parameters that compute a linear model, which the kind's search has preferred.
 		FromLinear(j *job.Job, layers plan.Layers, linear []float32) []float32
 	}
+	assembler interface {
+		// Assemble returns the tail of a model of variable size, from what the first range holds (ps.ResultState).
+		Assemble(result []float32) ([]float32, error)
+	}
 	finisher interface {
 		// Finish adds files to a model before it is written. result fetches what a range holds beside its parameters.
 		Finish(files map[string][]byte, j *job.Job, m artifact.ModelDescription, result func(param.RangeID) ([]float32, error)) error

@@ -151,7 +151,10 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	if config.Model, err = modelOf(config.Plan, method.Rule(training)); err != nil {
 		return err
 	}
-	config.Evaluator = models.Evaluator(config.Plan)
+	config.Evaluator, config.TempDir = models.Evaluator(config.Plan), w.agent.config.DataDir
+	if h, ok := method.HooksOf(j).(assembler); ok {
+		config.Assemble = h.Assemble
+	}
 	encoding, err := wire.ParseEncoding(j.Run.Wire)
 	if err != nil {
 		return err

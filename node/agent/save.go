@@ -91,6 +91,11 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 			return nil, nil, err
 		}
 	}
+	if h, ok := method.HooksOf(g.job).(assembler); ok {
+		if err := g.assemble(ctx, h); err != nil {
+			return nil, nil, err
+		}
+	}
 	if g.described.Sparsely != nil {
 		sparse := &sparseSaver{parameterWriter: *g, plan: g.described.Sparsely, order: m, dial: w.agent.dialer.data}
 		if saved, err := sparse.save(ctx, output, g.described.Model, files); !errors.Is(err, errMostlyStored) {

@@ -1,0 +1,84 @@
+package boost
+
+import (
+	"math"
+	"slices"
+
+	"parley/method/gbdt"
+)
+
+// Assemble replays the history in the result of the first range, and returns the trees and the biases of the model.
+func (Hooks) Assemble(result []float32) ([]float32, error) {
+	h, err := parseHistory(result)
+	if err != nil {
+		return nil, err
+	}
+	b, err := replay(h.log)
+	if err != nil {
+		return nil, err
+	}
+	forest, bias := &gbdt.Forest{Outputs: len(b.Bias)}, b.Bias
+	if prior := view[float32](slices.Clone(h.prior)); prior != nil {
+		words := len(prior) - len(bias)
+		if forest, err = gbdt.Decode(prior[:words]); err != nil {
+			return nil, err
+		}
+		bias = prior[words:]
+	}
+	if err := b.setFeatures(forest); err != nil {
+		return nil, err
+	}
+	for _, t := range b.kept() {
+		forest.Trees = append(forest.Trees, b.convert(t))
+	}
+	return append(forest.Words(), bias...), nil
+}
+
+// setFeatures gives a forest the features of the job, among which must be those that it has.
+func (s *setup) setFeatures(f *gbdt.Forest) error {
+	earlier, numbers := f.Features, map[gbdt.Feature]int32{}
+	f.Features = nil
+	for i, b := range s.Features {
+		f.Features, numbers[b.Feature] = append(f.Features, b.Feature), int32(i)
+	}
+	for _, t := range f.Trees {
+		for i := range t {
+			if t[i].Left == 0 {
+				continue
+			}
+			number, known := numbers[earlier[t[i].Feature]]
+			if !known {
+				return errMalformed
+			}
+			t[i].Feature = number
+		}
+	}
+	return nil
+}
+
+// convert returns a tree over the values of the features.
+func (s *setup) convert(t *tree) gbdt.Tree {
+	nodes := make(gbdt.Tree, len(t.values))
+	for i := range nodes {
+		nodes[i] = gbdt.Node{Value: t.values[i], Rows: t.counts[i]}
+	}
+	for i, x := range t.splits {
+		n, f := &nodes[x.node], &s.Features[x.feature]
+		*n = gbdt.Node{Left: int32(2*i + 1), Right: int32(2*i + 2), Feature: x.feature, Gain: float32(min(x.gain/s.GainUnit, math.MaxFloat32)), Rows: n.Rows}
+		switch {
+		case f.Numeric && int(x.below) > len(f.Edges):
+			n.Threshold = math.MaxFloat32
+		case f.Numeric:
+			n.Threshold, n.MissingLeft = f.Edges[x.below-1], x.defaultLeft
+		case x.defaultLeft: // the listed side of the saved split is the other one
+			n.Left, n.Right, n.Categories = n.Right, n.Left, slices.Clone(f.Categories[x.below:])
+		default:
+			n.Categories = slices.Clone(f.Categories[:x.below])
+		}
+		for _, bin := range x.bins {
+			n.Categories = append(n.Categories, f.Categories[bin])
+		}
+		slices.Sort(n.Categories)
+	}
+	return nodes
+}

@@ -1,0 +1,213 @@
+package boost
+
+import (
+	"encoding/json"
+	"math"
+	"slices"
+
+	"parley/internal/param"
+)
+
+// booster is the state machine of training. It takes the report on each round, and says what the next one computes.
+//
+// An iteration, which is an epoch, adds a tree for each fit and output. It has one or more steps, whose trees grow
+// together. A step takes setup.Rounds rounds: one for the roots, many for splits, and one that updates the margins and
+// totals the derivatives for the next step. The first step of a job begins with such a round too.
+type booster struct {
+	*setup
+	round    param.Round
+	entry    []byte // from which the round follows
+	phase    phase
+	requests []request
+
+	steps   [][]*tree // the complete ones
+	growers []*grower // of the current step
+	stopper stopper
+	done    bool
+}
+
+// replay returns the booster in the round of a log's last entry.
+func replay(log [][]byte) (*booster, error) {
+	b := &booster{setup: new(setup), phase: totaling}
+	if len(log) == 0 || json.Unmarshal(log[0], b.setup) != nil {
+		return nil, errMalformed
+	}
+	b.entry, b.stopper.stopRule = log[0], b.Stop
+	b.beginStep()
+	for _, entry := range log[1:] {
+		var r report
+		if err := decode(entry, r.code); err != nil {
+			return nil, err
+		}
+		if err := b.advance(&r, entry); err != nil {
+			return nil, err
+		}
+	}
+	return b, nil
+}
+
+// iterations returns the number of complete iterations.
+func (b *booster) iterations() int { return len(b.steps) / b.stepsPerIteration() }
+
+// beginsIteration reports whether the current step is the first of its iteration.
+func (b *booster) beginsIteration() bool { return len(b.steps)%b.stepsPerIteration() == 0 }
+
+func (b *booster) beginStep() {
+	b.growers = nil
+	first := len(b.steps) % b.stepsPerIteration() * b.Outputs
+	for fit := range b.Folds {
+		for output := first; output < min(first+b.Outputs, len(b.Bias)); output++ {
+			previous := &tree{fit: fit, output: output}
+			if b.iterations() > 0 {
+				previous = b.steps[len(b.steps)-b.stepsPerIteration()][len(b.growers)]
+			}
+			b.growers = append(b.growers, newGrower(b.setup, b.iterations(), previous))
+		}
+	}
+}
+
+// advance moves to the next round. entry is the encoding of the report on the current one.
+func (b *booster) advance(r *report, entry []byte) error {
+	if !b.expects(r) {
+		return errMalformed
+	}
+	b.round++
+	b.entry = entry
+	switch b.phase {
+	case totaling:
+		b.requestRoots(r.values)
+	case renewing:
+		values := r.values
+		for _, g := range b.growers {
+			values = g.renew(values)
+		}
+		b.finishStep()
+	default:
+		b.grow(r.candidates)
+	}
+	return nil
+}
+
+// expects reports whether a report answers the current round.
+func (b *booster) expects(r *report) bool {
+	nodes, values := 0, 0
+	for _, x := range b.requests {
+		nodes += len(x.nodes)
+	}
+	switch b.phase {
+	case totaling:
+		values = b.totals()
+	case renewing:
+		values = len(b.leaves())
+	}
+	return len(r.candidates) == nodes && len(r.values) == values
+}
+
+// The totals of a round are the validation loss, and then the absolute gradients and the Hessians of each tree.
+const totalLoss, firstTreeTotal = 0, 1
+
+func (b *booster) totals() int { return firstTreeTotal + 2*len(b.growers) }
+
+// leaves returns those of the growing trees.
+func (b *booster) leaves() (all []nodeID) {
+	for i, g := range b.growers {
+		for _, node := range g.leaves() {
+			all = append(all, nodeID{i, node})
+		}
+	}
+	return all
+}
+
+func (b *booster) requestRoots(totals []float64) {
+	if b.beginsIteration() && b.Stop.Patience > 0 {
+		b.done = b.stopper.record(totals[totalLoss])
+	}
+	b.phase = splitting
+	for i, g := range b.growers {
+		g.scale = newScale(b.Rows, totals[firstTreeTotal+2*i], totals[firstTreeTotal+2*i+1])
+		b.requests = append(b.requests, request{scale: g.scale, sample: g.sample, tree: i, nodes: []leaf{g.nodes[0].leaf}})
+	}
+}
+
+func (b *booster) grow(candidates []candidate) {
+	for _, r := range b.requests {
+		for _, l := range r.nodes {
+			b.growers[r.tree].propose(l.node, &candidates[0])
+			candidates = candidates[1:]
+		}
+	}
+	rounds := b.Rounds - int(b.round%param.Round(b.Rounds)) - b.renewalRounds()
+	b.phase, b.requests = idle, nil
+	for i, g := range b.growers {
+		for _, r := range g.grow(rounds) {
+			r.tree = i
+			b.phase, b.requests = splitting, append(b.requests, r)
+		}
+	}
+	switch {
+	case rounds > 1:
+	case b.renewalRounds() > 0:
+		b.phase, b.requests = renewing, nil
+	default:
+		b.finishStep()
+	}
+}
+
+func (b *booster) finishStep() {
+	var trees []*tree
+	for _, g := range b.growers {
+		g.finish()
+		trees = append(trees, g.tree)
+	}
+	b.steps = append(b.steps, trees)
+	b.phase, b.requests = totaling, nil
+	b.beginStep()
+}
+
+// kept returns the trees of the model, by iteration and output.
+func (b *booster) kept() []*tree {
+	steps := b.steps
+	if b.Stop.Patience > 0 {
+		steps = steps[:b.stopper.result()*b.stepsPerIteration()]
+	}
+	return slices.DeleteFunc(slices.Concat(steps...), func(t *tree) bool { return t.fit != 0 })
+}
+
+// stopRule says when validation ends the training. It does not if Patience is 0.
+type stopRule struct {
+	Patience int
+	MinDelta float64 // by which a score must be below the best one to replace it
+	// Tolerance is the share of the loss that Patience iterations must gain, and Significant the share of the first loss
+	// without which no trees are kept. Both are 0 for run.stop, which also keeps at least one iteration.
+	Tolerance, Significant float64
+}
+
+// stopper applies a stopRule to scores, of which lower ones are better.
+type stopper struct {
+	stopRule
+	scores   []float64 // by the number of iterations
+	best     int
+	progress int // the last iteration that has gained the tolerance
+}
+
+// record takes the next score, and reports whether training ends.
+func (s *stopper) record(score float64) bool {
+	const solved = 1e-3 // of the first loss: a loss may approach 0 forever
+	n := len(s.scores)
+	s.scores = append(s.scores, score)
+	if best := s.scores[s.best]; best-score > s.MinDelta || math.IsNaN(best) || n == 1 && s.Tolerance == 0 {
+		s.best = n
+		if s.Tolerance == 0 || s.scores[s.progress]-score > s.Tolerance*max(score, solved*s.scores[0]) {
+			s.progress = n
+		}
+	}
+	return n-s.progress >= s.Patience
+}
+
+// result returns the number of iterations to keep.
+func (s *stopper) result() int {
+	if s.Significant > 0 && s.scores[0]-s.scores[s.best] < s.Significant*s.scores[0] {
+		return 0
+	}
+	return s.best
+}

@@ -1,0 +1,156 @@
+package boost
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/job"
+	"parley/internal/linalg"
+	"parley/internal/objective"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/scaling"
+)
+
+// maxAutoTrees bounds the iterations of a job that validation stops.
+const maxAutoTrees = 5000
+
+// isAuto reports whether the job file leaves a key out.
+func isAuto(j *job.Job, key string) bool { return slices.Contains(j.Model.AutoKeys, key) }
+
+// givenOr returns the value of a key, or its default if the job file leaves it out.
+func givenOr[T any](j *job.Job, key string, given, auto T) T {
+	if isAuto(j, key) {
+		return auto
+	}
+	return given
+}
+
+// preset has the defaults for data of up to so many rows.
+type preset struct {
+	rows                              int64
+	leaves, minRows, bins, folds      int
+	rate, rowFraction, columnFraction float64
+}
+
+// Small data needs the variance reduction of small steps and sampling, and can afford it. Large data needs large trees.
+var presets = []preset{
+	{500, 8, 5, 63, 5, 0.05, 0.7, 0.6},
+	{3000, 16, 5, 63, 5, 0.05, 0.7, 0.6},
+	{20_000, 24, 10, 255, 3, 0.05, 0.8, 0.7},
+	{100_000, 48, 20, 255, 1, 0.06, 0.8, 0.8},
+	{500_000, 127, 20, 255, 1, 0.08, 1, 0.8},
+	{math.MaxInt64, 255, 20, 255, 1, 0.1, 1, 0.8},
+}
+
+// newSetup completes the keys of a plan's job. sample has some of its training rows.
+func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
+	const fewFeatures = 5 // without one of which a tree would lack too much
+	j, m := p.Job, &p.Job.Model
+	auto := presets[slices.IndexFunc(presets, func(x preset) bool { return p.TrainRows <= x.rows })]
+	if features <= fewFeatures {
+		auto.columnFraction = 1
+	}
+	if !isAuto(j, "model.trees") { // the usual defaults of other tools, whose number of trees it may be
+		auto.rate, auto.rowFraction, auto.columnFraction, auto.bins = 0.1, 1, 1, 255
+		auto.minRows = int(max(1, min(20, p.TrainRows/20)))
+	}
+	s := &setup{Rows: p.TrainRows, Seed: j.Run.Seed, Depth: m.Depth, Bias: nullMargins(p), WeightUnit: medianWeight(sample),
+		Trees:          givenOr(j, "model.trees", m.Trees, maxAutoTrees),
+		Leaves:         givenOr(j, "model.leaves", m.Leaves, auto.leaves),
+		Bins:           givenOr(j, "model.bins", m.Bins, auto.bins),
+		Rate:           givenOr(j, "optimizer.rate", j.Optimizer.Rate, auto.rate),
+		RowFraction:    givenOr(j, "model.row_fraction", m.RowFraction, auto.rowFraction),
+		ColumnFraction: givenOr(j, "model.column_fraction", m.ColumnFraction, auto.columnFraction)}
+	if m.Depth > 0 {
+		s.Leaves = min(s.Leaves, 1<<min(m.Depth, 30))
+	}
+	s.MinRows = int64(givenOr(j, "model.min_rows", m.MinRows, auto.minRows))
+	s.regularize(p)
+	s.validate(p, auto.folds)
+	return s
+}
+
+// nullMargins returns those of the model without trees.
+func nullMargins(p *plan.Plan) (bias []float32) {
+	plain := *p.Job
+	plain.Model.ClassWeight, plain.Model.Init, plain.Model.RawPenalty = "", "", false
+	null := scaling.New(&plain, p.Train.Statistics, scaling.Shape{}, p.Train.LabelRows())
+	logWeight := func(class int) float64 { return linalg.Log(max(1e-9, min(batch.Weight(p.ClassWeights(), class), 1e9))) }
+	if p.Job.Model.RowLoss().Labels != objective.Classes {
+		return []float32{float32(null.Intercept() + (logWeight(1) - logWeight(0)))}
+	}
+	for class, margin := range null.Offsets {
+		bias = append(bias, float32(margin+logWeight(class)))
+	}
+	return bias
+}
+
+// medianWeight returns the weight of a typical row. The mean may be that of a few.
+func medianWeight(rows *batch.CSR) float64 {
+	weights := slices.DeleteFunc(slices.Clone(rows.Weights), func(w float32) bool { return w == 0 })
+	if len(weights) == 0 {
+		return 1
+	}
+	slices.Sort(weights)
+	return float64(weights[len(weights)/2])
+}
+
+// regularize sets the limits on splits and leaves, so that the model does not depend on the unit of labels or weights.
+func (s *setup) regularize(p *plan.Plan) {
+	const maxStep = 1.5 // of a logarithm: Newton steps overshoot where a class or an event is rare
+	j, stats := p.Job, p.Train.Statistics
+	loss := j.Model.RowLoss()
+	hessian := 1.0 // of as many rows as carry one unit of information
+	s.MaxValue, s.GainUnit = maxStep/math.Sqrt(s.Rate), 1
+	switch {
+	case j.Model.Quantile > 0:
+		s.MaxValue, s.Spread = math.MaxFloat32, positive(stats.Spread)
+	case loss.Labels == objective.Numbers:
+		s.MaxValue, s.GainUnit = math.MaxFloat32, positive(stats.LabelDeviation*stats.LabelDeviation)
+	case loss.Labels == objective.Counts:
+		hessian = positive(stats.Curvature) * float64(stats.Rows) / float64(max(1, stats.Events))
+		if loss.Power == 1 {
+			hessian = positive(stats.LabelMean) * float64(stats.Rows) / float64(max(1, stats.Events))
+		}
+		s.GainUnit = hessian
+	}
+	s.L2 = givenOr(j, "model.l2", j.Model.L2/s.WeightUnit, hessian)
+	s.MinHessian, s.Smoothing = 1e-3*hessian, 10*hessian
+	s.CategoryRows, s.GroupRows = min(s.MinRows, 10), min(5*s.MinRows, s.Rows/50)
+}
+
+func positive(x float64) float64 {
+	if x > 0 {
+		return x
+	}
+	return 1
+}
+
+// validate chooses how the training ends.
+func (s *setup) validate(p *plan.Plan, folds int) {
+	const (
+		// From largeRows on, a model of all rows is hardly better than one without the validation rows, and would double the time.
+		largeRows, validationShare, maxValidationRows = 400_000, 0.05, 500_000
+		// Trees on pure noise rarely gain the loss of so many rows.
+		noiseRows = 6
+	)
+	s.Folds, s.FoldShare = []int{0}, 1
+	if stop := p.Job.Run.Stop; stop != nil {
+		s.Stop = stopRule{Patience: stop.Patience, MinDelta: stop.MinDelta}
+		return
+	}
+	if !isAuto(p.Job, "model.trees") {
+		return
+	}
+	folds = min(folds, p.Train.Folds.Validating(), max(1, 4096/s.Leaves))
+	for fold := range folds {
+		s.Folds = append(s.Folds, fold+1)
+	}
+	if s.Rows >= largeRows && p.Train.Folds == nil {
+		s.Folds, s.FoldShare = []int{1}, param.Parts*min(validationShare, maxValidationRows/float64(s.Rows))
+	}
+	rows := s.FoldShare * float64(s.Rows) * float64(folds) / param.Parts
+	s.Stop = stopRule{Patience: int(max(20, min(3/s.Rate, 500))), Tolerance: 1e-3, Significant: min(0.2, noiseRows/rows)}
+}

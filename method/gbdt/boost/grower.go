@@ -1,0 +1,162 @@
+package boost
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"parley/internal/linalg"
+)
+
+// tree is a tree over bins. Node 0 is its root, and split i has the children 2i+1 and 2i+2.
+type tree struct {
+	fit, output int
+	splits      []nodeSplit
+	// Once the tree is complete, by node: what a leaf adds to the margin, and the number of rows.
+	values []float32
+	counts []uint32
+}
+
+type nodeSplit struct {
+	node int
+	split
+}
+
+// leaves returns the nodes that are not split.
+func (t *tree) leaves() (nodes []int) {
+	inner := make([]bool, 2*len(t.splits)+1)
+	for i := range t.splits {
+		inner[t.splits[i].node] = true
+	}
+	for node, is := range inner {
+		if !is {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+// grower grows one tree.
+type grower struct {
+	*tree
+	scale
+	setup  *setup
+	seed   uint64
+	sample featureSample
+	nodes  []node
+	open   []int   // the leaves that can be split
+	usual  float64 // a gain that most splits of the previous tree had
+}
+
+type node struct {
+	leaf
+	sums  sums
+	depth int
+	value float64
+	best  candidate
+}
+
+// newGrower begins the tree of an iteration that follows previous, which is empty in the first.
+func newGrower(s *setup, iteration int, previous *tree) *grower {
+	g := &grower{tree: &tree{fit: previous.fit, output: previous.output}, setup: s}
+	g.seed = linalg.Mix(linalg.Mix(s.Seed) + uint64((iteration*len(s.Folds)+g.fit)*len(s.Bias)+g.output))
+	g.nodes = append(make([]node, 0, 2*s.Leaves), node{leaf: leaf{lo: -s.MaxValue, hi: s.MaxValue}})
+	g.sample = sampleFeatures(linalg.Mix(g.seed), len(s.Features), s.ColumnFraction)
+	if n := len(previous.splits); n == s.Leaves-1 {
+		gains := make([]float64, n)
+		for i := range gains {
+			gains[i] = previous.splits[i].gain
+		}
+		slices.Sort(gains)
+		g.usual = gains[n/5]
+	}
+	return g
+}
+
+func sampleFeatures(seed uint64, features int, fraction float64) featureSample {
+	s := featureSample{seed, math.MaxUint64}
+	if fraction < 1 {
+		hashes := make([]uint64, features)
+		for i := range hashes {
+			hashes[i] = s.hash(i)
+		}
+		slices.Sort(hashes)
+		s.cutoff = hashes[max(1, int(math.Round(fraction*float64(features))))-1]
+	}
+	return s
+}
+
+// propose records the best split of a leaf.
+func (g *grower) propose(id int, c *candidate) {
+	if c.gain > 0 {
+		g.nodes[id].best = *c
+		g.open = append(g.open, id)
+	}
+}
+
+// grow splits the best leaves, and returns the requests for their children. It can be called so many times, including
+// this one. Splitting one leaf at a time would give the best tree. To come close to it, each round leaves a part of the splits
+// to later ones, and weak splits wait while there is time.
+func (g *grower) grow(rounds int) (requests []request) {
+	slices.SortFunc(g.open, func(a, b int) int { return cmp.Or(cmp.Compare(g.nodes[b].best.gain, g.nodes[a].best.gain), a-b) })
+	left := g.setup.Leaves - 1 - len(g.splits)
+	n := min(len(g.open), (2*left+rounds)/(rounds+1), g.setup.Width)
+	needed := max(1, 8*left>>min(rounds, 30), left-(rounds-1)*g.setup.Width/2) // for the tree to get all its leaves
+	for n > needed && g.nodes[g.open[n-1]].best.gain < g.usual {
+		n--
+	}
+	for _, id := range g.open[:n] {
+		small, large := g.split(id)
+		if n < left && large.depth != g.setup.Depth && g.rows(large.sums) >= 2*g.setup.MinRows {
+			requests = append(requests, request{scale: g.scale, sample: g.sample, parent: id, nodes: []leaf{small.leaf, large.leaf}})
+		}
+	}
+	g.open = g.open[n:]
+	return requests
+}
+
+// split adds the children of a leaf, and returns the one with fewer rows first.
+func (g *grower) split(id int) (small, large *node) {
+	parent := g.nodes[id]
+	l2 := g.setup.L2
+	if f := &g.setup.Features[parent.best.feature]; !f.Ordered && len(f.Categories) > fewCategories {
+		l2 += g.setup.Smoothing
+	}
+	for _, side := range parent.best.sides {
+		value, _ := parent.fit(&g.scale, side, l2)
+		g.nodes = append(g.nodes, node{leaf: leaf{node: len(g.nodes)}, sums: side, depth: parent.depth + 1, value: value})
+	}
+	g.nodes[id].sums = parent.best.sides[0].plus(parent.best.sides[1])
+	g.splits = append(g.splits, nodeSplit{id, parent.best.split})
+	small, large = g.constrain(len(g.splits) - 1)
+	if g.rows(small.sums) > g.rows(large.sums) {
+		return large, small
+	}
+	return small, large
+}
+
+// constrain gives the children of a split their bounds, and moves their values into them. The two sides of a monotone
+// feature stay on their sides of the middle.
+func (g *grower) constrain(split int) (left, right *node) {
+	s := &g.splits[split]
+	parent, left, right := &g.nodes[s.node], &g.nodes[2*split+1], &g.nodes[2*split+2]
+	left.lo, left.hi, right.lo, right.hi = parent.lo, parent.hi, parent.lo, parent.hi
+	middle := max(parent.lo, min((left.value+right.value)/2, parent.hi))
+	switch g.setup.Features[s.feature].Monotone {
+	case 1:
+		left.hi, right.lo = middle, middle
+	case -1:
+		left.lo, right.hi = middle, middle
+	}
+	left.value, right.value = max(left.lo, min(left.value, left.hi)), max(right.lo, min(right.value, right.hi))
+	return left, right
+}
+
+// finish completes the tree.
+func (g *grower) finish() {
+	g.splits = slices.Clone(g.splits)
+	g.values, g.counts = make([]float32, len(g.nodes)), make([]uint32, len(g.nodes))
+	for i := range g.nodes {
+		g.values[i], g.counts[i] = float32(g.setup.Rate*g.nodes[i].value), uint32(max(1, g.rows(g.nodes[i].sums)))
+	}
+}

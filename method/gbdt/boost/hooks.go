@@ -1,0 +1,115 @@
+package boost
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"parley/internal/choice"
+	"parley/internal/job"
+	"parley/internal/objective"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// Hooks are the kind.Hooks of gbdt.
+type Hooks struct{}
+
+// maxFeatures bounds the features, since every row has a code for each.
+const maxFeatures = 10_000
+
+// Prepare makes the setup of a job, unless its labels do not suit it, which the coordinator then reports.
+func (Hooks) Prepare(_ context.Context, sample *choice.Sample, found *plan.SampleStatistics) (err error) {
+	train := *sample.Train
+	train.Statistics = found.Statistics
+	p := plan.New(sample.Job, &train)
+	if !sample.SuitsLoss() || p.TrainRows == 0 {
+		return nil
+	}
+	if train.Sparse && train.Columns > maxFeatures {
+		return param.Errorf(param.Invalid, "has %d features, but model.kind gbdt takes at most %d: use a linear model or fm for sparse data", train.Columns, maxFeatures)
+	}
+	spans := spansOf(sample)
+	if len(spans) == 0 {
+		return param.Errorf(param.Invalid, "has no features, which model.kind gbdt needs: list some in data.features")
+	}
+	s := newSetup(p, sample.Rows, len(spans))
+	var cut []float64
+	s.Features, cut = binFeatures(sample, spans, s.Bins)
+	for i, share := range cut {
+		if share > 0.01 {
+			found.Warnings = append(found.Warnings, param.Warningf("many_categories", "the trees tell only the %d most frequent categories of %s apart, "+
+				"and treat those of another %.0f%% of the rows as one: if these matter, add features that describe them, or use fm", maxBins-1, spans[i].Name, 100*share))
+		}
+	}
+	for !s.schedule() {
+		if len(s.Folds) <= 2 {
+			return param.Errorf(param.Invalid, "its %d features have %d bins, which is too many for model.kind gbdt: lower model.bins, or use fewer features", len(spans), s.layout().size())
+		}
+		s.Folds = s.Folds[:2]
+	}
+	found.Prepared, err = json.Marshal(s)
+	return err
+}
+
+// Shape infers the loss, and completes the job with the setup once there is one.
+func (Hooks) Shape(given *job.Job, train *plan.Manifest) (*job.Job, []choice.Decision) {
+	j := *given
+	var decisions []choice.Decision
+	if j.AutoLoss != "" {
+		decisions = append(decisions, choice.Loss(&j, train, hasMonotone(&j)))
+	}
+	if j.Model.RowLoss().Labels == objective.Classes {
+		j.Model.Outputs = len(train.Labels)
+	}
+	if s := setupOf(train); s != nil {
+		decisions = append(decisions, s.complete(&j)...)
+	}
+	return &j, decisions
+}
+
+func hasMonotone(j *job.Job) bool {
+	return slices.ContainsFunc(j.Data.Features, func(f job.Feature) bool { return f.Monotone != "" })
+}
+
+// complete sets the keys that a job has left out, and returns the reasons.
+func (s *setup) complete(j *job.Job) []choice.Decision {
+	const rangeBins = 1 << 18 // in the histograms of a tree, for which another range is worth its messages
+	m := &j.Model
+	m.Trees, m.Leaves, m.MinRows, m.Bins = s.Trees, s.Leaves, int(s.MinRows), s.Bins
+	m.RowFraction, m.ColumnFraction, j.Optimizer.Rate = s.RowFraction, s.ColumnFraction, s.Rate
+	m.L2 = givenOr(j, "model.l2", m.L2, s.L2*s.WeightUnit)
+	j.Run.Ranges = givenOr(j, "run.ranges", j.Run.Ranges, min(j.Run.Ranges, 1+s.layout().size()*s.Leaves/rangeBins))
+	j.Run.Epochs, j.Run.Rounds = s.Trees, s.Rounds*s.stepsPerIteration()
+	why := fmt.Sprintf("the default for %d rows", s.Rows)
+	return slices.DeleteFunc([]choice.Decision{
+		choice.Decide("model.trees", "auto", s.describeStop(j)),
+		choice.Decide("model.leaves", s.Leaves, why),
+		choice.Decide("optimizer.rate", s.Rate, why),
+	}, func(d choice.Decision) bool { return !isAuto(j, d.Key) })
+}
+
+func (s *setup) describeStop(j *job.Job) string {
+	switch {
+	case j.Run.Stop != nil:
+		return "run.stop chooses the number"
+	case s.Folds[0] != 0:
+		return fmt.Sprintf("%.2g%% of the training rows choose the number, and are not fitted; set it to fit all rows", 100*s.FoldShare/param.Parts)
+	}
+	return fmt.Sprintf("validation on %d of %d folds chooses the number, and the model is fitted to all training rows", len(s.Folds)-1, param.Parts)
+}
+
+// Check rejects data that trees cannot be trained on.
+func (Hooks) Check(p *plan.Plan) error {
+	switch {
+	case p.TrainRows > maxRows:
+		return fmt.Errorf("has %d training rows, but model.kind gbdt takes at most %d: select fewer with data.train.where", p.TrainRows, maxRows)
+	case p.Job.Model.Outputs > 0 && hasMonotone(p.Job):
+		return errors.New("the labels are several classes, for which data.features cannot be monotone: remove that option")
+	case p.Train.Statistics == nil && p.TrainRows > 0:
+		return errors.New("no training row has a positive weight: correct data.weight")
+	}
+	return nil
+}

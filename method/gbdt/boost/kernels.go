@@ -1,0 +1,55 @@
+package boost
+
+// wordColumns is the number of one-byte columns in a word of a row.
+const wordColumns = 8
+
+// quantize converts derivatives to fixed point.
+func quantize(dst []sums, rows []derivatives, q *quantizer) {
+	for i := wideQuantize(dst, rows, q); i < len(rows); i++ {
+		dst[i] = q.of(rows[i])
+	}
+}
+
+// gather sets dst[i] to src[rows[i]·stride].
+func gather(dst, src []uint64, rows []uint16, stride int) {
+	for i := wideGather(dst, src, rows, stride); i < len(rows); i++ {
+		dst[i] = src[int(rows[i])*stride]
+	}
+}
+
+// accumulate adds each value to a bin of up to wordColumns histograms, which begin at offsets. Byte j of its word selects
+// the bin of histogram j.
+func accumulate(histogram []sums, offsets []int, words []uint64, values []sums) {
+	for i := wideAccumulate(histogram, offsets, words, values); i < len(words); i++ {
+		word, value := words[i], values[i]
+		for _, offset := range offsets {
+			bin := &histogram[offset+int(uint8(word))]
+			*bin = bin.plus(value)
+			word >>= 8
+		}
+	}
+}
+
+// partition moves the rows whose codes have a 1 in goesLeft to the front, and returns their number. Both sides keep
+// their order. scratch is at least as long as rows.
+func partition[Code uint8 | uint16](rows, scratch []uint16, codes []Code, goesLeft []uint32) int {
+	done, left := 0, 0
+	if bytes, ok := any(codes).([]uint8); ok {
+		done, left = widePartition(rows, scratch, bytes, goesLeft)
+	}
+	right := done - left
+	for _, row := range rows[done:] {
+		side := int(goesLeft[codes[row]])
+		rows[left], scratch[right] = row, row
+		left, right = left+side, right+1-side
+	}
+	copy(rows[left:], scratch)
+	return left
+}
+
+// add sets dst to x + y.
+func add(dst, x, y []int64) {
+	for i := wideAdd(dst, x, y); i < len(dst); i++ {
+		dst[i] = x[i] + y[i]
+	}
+}

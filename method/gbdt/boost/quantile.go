@@ -1,0 +1,74 @@
+package boost
+
+import "math"
+
+// The quantile loss has no curvature, so its gradients only choose the splits. The value of a leaf is then the quantile of
+// its residuals (Friedman, "Greedy function approximation", 2001).
+
+// residualHistogram has the weights of residuals in fixed point. Each side of the bin of 0 has four bins for each
+// power of two from leastResidual on.
+type residualHistogram [2*residualBins + 1]int64
+
+const residualBins, leastResidual, residualShift = 256, 0x1p-24, 50
+
+func (h *residualHistogram) add(residual float64, weight int64) {
+	bin := int(math.Float64bits(math.Abs(residual))>>residualShift) - int(math.Float64bits(leastResidual)>>residualShift) + 1
+	bin = max(0, min(bin, residualBins))
+	if residual < 0 {
+		bin = -bin
+	}
+	h[residualBins+bin] += weight
+}
+
+// quantile interpolates within the bin that has the quantile q.
+func (h *residualHistogram) quantile(q float64) float64 {
+	var total, below int64
+	for _, w := range h {
+		total += w
+	}
+	target, bin := float64(q*float64(total)), 0
+	for ; bin < len(h)-1 && float64(below+h[bin]) < target; bin++ {
+		below += h[bin]
+	}
+	if total == 0 || bin == residualBins {
+		return 0
+	}
+	share, sign := (target-float64(below))/float64(h[bin]), 1.0
+	if bin < residualBins {
+		bin, share, sign = 2*residualBins-bin, 1-share, -1
+	}
+	edge := math.Float64bits(leastResidual) + uint64(bin-residualBins-1)<<residualShift
+	return sign * math.Float64frombits(edge+uint64(max(0, share)*(1<<residualShift)))
+}
+
+func quantiles(histograms []residualHistogram, q float64) (values []float64) {
+	for i := range histograms {
+		values = append(values, histograms[i].quantile(q))
+	}
+	return values
+}
+
+// renew sets the leaves to the leading quantiles, within the monotone constraints. It returns the other quantiles.
+func (g *grower) renew(quantiles []float64) []float64 {
+	for _, id := range g.leaves() {
+		g.nodes[id].value, quantiles = quantiles[0]*g.setup.Spread, quantiles[1:]
+	}
+	for i := len(g.splits) - 1; i >= 0; i-- {
+		left, right := &g.nodes[2*i+1], &g.nodes[2*i+2]
+		l, r := g.hessian(left.sums), g.hessian(right.sums)
+		g.nodes[g.splits[i].node].value = (float64(l*left.value) + float64(r*right.value)) / (l + r)
+	}
+	for i := range g.splits {
+		g.constrain(i)
+	}
+	return quantiles
+}
+
+// addResiduals adds the rows that a growing tree is fitted to, leaf by leaf.
+func (k *block) addResiduals(histogram *residualHistogram, slot int, g *grower, node int) {
+	t, margins := &k.trees[slot], k.marginsOf(g.tree)
+	q, perSpread := g.quantizer(), 1/g.setup.Spread
+	for _, row := range t.rows(node, inBag) {
+		histogram.add((float64(k.labels[row])-margins[row])*perSpread, int64(q.of(t.derivatives[row]).packed-1<<g.shift))
+	}
+}

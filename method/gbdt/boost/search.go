@@ -1,0 +1,212 @@
+package boost
+
+import (
+	"slices"
+
+	"parley/internal/linalg"
+	"parley/internal/stats"
+)
+
+// limits regularize the splits. Hessians are in the unit of the rows' derivatives.
+type limits struct {
+	L2, MinHessian float64
+	MinRows        int64
+	// A category needs CategoryRows in a node to be separated, and a side GroupRows. Smoothing shrinks the mean gradients
+	// by which categories are sorted, and is added to L2 for the gain of a set of them.
+	CategoryRows, GroupRows int64
+	Smoothing               float64
+}
+
+func (l *limits) code(c *stats.Codec) {
+	codeFloats(c, &l.L2, &l.MinHessian, &l.Smoothing)
+	stats.CodeInts(c, &l.MinRows, &l.CategoryRows, &l.GroupRows)
+}
+
+// featureSample is the features that a tree may split: those whose hash is at most cutoff.
+type featureSample struct{ seed, cutoff uint64 }
+
+func (s featureSample) hash(feature int) uint64 { return linalg.Mix(s.seed + uint64(feature)) }
+
+// fit returns the Newton step for some rows within the bounds of a leaf, and twice the decrease of their loss.
+func (l *leaf) fit(f *scale, s sums, l2 float64) (value, gain float64) {
+	g, h := f.gradient(s), f.hessian(s)+l2
+	value = -g / h
+	if value < l.lo {
+		value = l.lo
+	} else if value > l.hi {
+		value = l.hi
+	}
+	return value, float64(-value * (g + g + float64(h*value)))
+}
+
+// searcher finds the best split of a leaf.
+type searcher struct {
+	limits
+	scale
+	leaf
+	total sums
+
+	// Of the current feature:
+	monotone int
+	l2       float64
+	score    float64 // the gain of both sides, which the next split must exceed
+	left     sums    // of the split with that score
+
+	marginal [byteBins]sums
+	keys     []uint64
+}
+
+const (
+	// negligibleGain is the share of a node's own gain that rounding errors may add.
+	negligibleGain = 1e-9
+	// Up to fewCategories, each is tried against the rest. Otherwise at most maxSetSize are separated by one split.
+	fewCategories, maxSetSize = 4, 32
+)
+
+// search returns the best split in the histograms of some columns.
+func (s *searcher) search(columns []column, histogram []sums, sample featureSample) (best candidate) {
+	s.total = sums{}
+	for _, bin := range histogram[:columns[0].size()] {
+		s.total = s.total.plus(bin)
+	}
+	if s.rows(s.total) < 2*s.MinRows {
+		return best
+	}
+	_, own := s.fit(&s.scale, s.total, s.L2)
+	least := own + float64(negligibleGain*max(own, -own))
+	for _, c := range columns {
+		for _, d := range c.digits {
+			if sample.hash(d.feature) > sample.cutoff {
+				continue
+			}
+			s.monotone, s.l2, s.score = d.monotone, s.L2, least
+			x := candidate{split: s.searchFeature(d, s.binsOf(d, histogram[:c.size()]))}
+			x.feature, x.gain, x.sides = int32(d.feature), s.score-own, [2]sums{s.left, s.total.minus(s.left)}
+			if s.score > least && x.beats(&best) {
+				best = x
+			}
+		}
+		histogram = histogram[c.size():]
+	}
+	return best
+}
+
+// binsOf returns the histogram of a feature, given that of its column.
+func (s *searcher) binsOf(d digit, joint []sums) []sums {
+	if d.bins == len(joint) {
+		return joint
+	}
+	bins := s.marginal[:d.bins]
+	clear(bins)
+	for len(joint) > 0 {
+		for i, sum := range bins {
+			for _, x := range joint[:d.stride] {
+				sum = sum.plus(x)
+			}
+			bins[i], joint = sum, joint[d.stride:]
+		}
+	}
+	return bins
+}
+
+func (s *searcher) searchFeature(d digit, bins []sums) (best split) {
+	var rest sums
+	if d.hasDefault {
+		bins, rest = bins[:len(bins)-1], bins[len(bins)-1]
+	}
+	if !d.ordered {
+		return split{bins: s.searchCategories(bins)}
+	}
+	best.below = s.searchOrdered(bins, sums{})
+	if rest.packed == 0 { // new rows follow the majority
+		best.defaultLeft = d.hasDefault && 2*s.rows(s.left) > s.rows(s.total)
+	} else if below := s.searchOrdered(bins, rest); below > 0 {
+		best.below, best.defaultLeft = below, true
+	}
+	return best
+}
+
+// searchOrdered returns the number of leading bins that are best added to left, or 0 if none improves the score.
+func (s *searcher) searchOrdered(bins []sums, left sums) uint16 {
+	f, below := s.scale, 0
+	g, h := f.gradient(s.total), f.hessian(s.total)+s.l2+s.l2
+	for i, bin := range bins {
+		if bin.packed == 0 {
+			continue
+		}
+		left = left.plus(bin)
+		gl, hl := f.gradient(left), f.hessian(left)+s.l2
+		gr, hr := g-gl, h-hl
+		// Bounds only lower the score, so most splits are rejected without a division.
+		if float64(gl*gl*hr)+float64(gr*gr*hl) > s.score*hl*hr && s.improves(left, s.MinRows) {
+			below = i + 1
+		}
+	}
+	next := below
+	for below > 0 && next < len(bins) && bins[next].packed == 0 {
+		next++
+	}
+	if next == len(bins) { // the split separates the default bin
+		return uint16(next)
+	}
+	return uint16((below + next) / 2)
+}
+
+// improves reports whether a split is allowed and is the best of its feature so far, and then records it.
+func (s *searcher) improves(left sums, minRows int64) bool {
+	right := s.total.minus(left)
+	if s.rows(left) < minRows || s.rows(right) < minRows || s.hessian(left) < s.MinHessian || s.hessian(right) < s.MinHessian {
+		return false
+	}
+	leftValue, leftGain := s.fit(&s.scale, left, s.l2)
+	rightValue, rightGain := s.fit(&s.scale, right, s.l2)
+	if leftGain+rightGain <= s.score || float64(s.monotone)*(rightValue-leftValue) < 0 {
+		return false
+	}
+	s.score, s.left = leftGain+rightGain, left
+	return true
+}
+
+// searchCategories returns the best set of bins: one, or those with the lowest or the highest mean gradients (Fisher, "On
+// grouping for maximum homogeneity", 1958).
+func (s *searcher) searchCategories(bins []sums) (set []uint16) {
+	if len(bins) <= fewCategories {
+		for i, bin := range bins {
+			if s.improves(bin, s.MinRows) {
+				set = append(set[:0], uint16(i))
+			}
+		}
+		return set
+	}
+	s.keys = s.keys[:0]
+	for i, bin := range bins {
+		if s.rows(bin) >= s.CategoryRows {
+			mean := float32(s.gradient(bin) / (s.hessian(bin) + s.Smoothing))
+			s.keys = append(s.keys, uint64(sortKey(mean))<<16|uint64(i))
+		}
+	}
+	slices.Sort(s.keys)
+	s.l2 += s.Smoothing
+	for range 2 {
+		if n := s.searchPrefix(bins, s.keys[:min(maxSetSize, (len(s.keys)+1)/2)]); n > 0 {
+			set = make([]uint16, n)
+			for i := range set {
+				set[i] = uint16(s.keys[i])
+			}
+		}
+		slices.Reverse(s.keys)
+	}
+	return set
+}
+
+// searchPrefix is searchOrdered for the bins in the low bits of some keys.
+func (s *searcher) searchPrefix(bins []sums, keys []uint64) (n int) {
+	var left sums
+	for i, key := range keys {
+		left = left.plus(bins[uint16(key)])
+		if s.improves(left, max(s.MinRows, s.GroupRows)) {
+			n = i + 1
+		}
+	}
+	return n
+}

@@ -1,0 +1,90 @@
+package boost
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+
+	"parley/internal/param"
+	"parley/internal/stats"
+	"parley/ps"
+)
+
+// history is all that a booster follows from.
+type history struct {
+	prior []byte   // the tail of the parameters of model.init, or nothing
+	log   [][]byte // by round: the setup, and then the report of all ranges on the round before
+}
+
+func (h *history) code(c *stats.Codec) {
+	h.prior = c.Bytes(h.prior)
+	stats.CodeList(c, &h.log, func(entry *[]byte) { *entry = c.Bytes(*entry) })
+}
+
+// parseHistory reads the Result of the first range.
+func parseHistory(result []float32) (h history, err error) {
+	data, _, _ := cutSection(result)
+	err = decode(data, h.code)
+	return h, err
+}
+
+// Result implements ps.ResultState. The last entry of its log is the range's own report, which is that of all
+// ranges at the end of an epoch.
+func (s *server) Result() []float32 {
+	h := history{s.history.prior, append(slices.Clip(s.history.log), s.report)}
+	return appendSection(nil, encode(h.code))
+}
+
+// SetPrior implements ps.PriorState.
+func (s *server) SetPrior(tail []float32) {
+	if s.first {
+		s.history.prior = bytes.Clone(view[byte](tail))
+	}
+}
+
+func (s *server) code(c *stats.Codec) {
+	s.report = c.Bytes(s.report)
+	s.history.code(c)
+	ids := slices.SortedFunc(maps.Keys(s.histograms), func(a, b nodeID) int { return cmp.Or(a.tree-b.tree, a.node-b.node) })
+	stats.CodeList(c, &ids, func(id *nodeID) {
+		stats.CodeInts(c, &id.tree, &id.node)
+		if data := c.Bytes(view[byte](s.histograms[*id])); c.Decoding() {
+			s.histograms[*id] = s.allocate(len(data) / binBytes)
+			copy(view[byte](s.histograms[*id]), data)
+		}
+	})
+}
+
+// Save implements ps.State.
+func (s *server) Save(to *ps.Snapshot) {
+	to.Offsets, to.State, to.Memory = []uint32{}, []float32{}, appendSection(nil, encode(s.code))
+}
+
+// Load implements ps.State.
+func (s *server) Load(from *ps.Snapshot) error {
+	data, _, _ := cutSection(from.Memory)
+	s.allocated = int64(len(data))
+	return decode(bytes.Clone(data), s.code)
+}
+
+// Undo implements ps.State.
+func (s *server) Undo() []float32 { return appendSection(nil, s.previous) }
+
+// LoadUndo implements ps.State.
+func (s *server) LoadUndo(words []float32) (ok bool) {
+	s.previous, _, ok = cutSection(slices.Clone(words))
+	return ok
+}
+
+// Bytes implements ps.PackedState.
+func (s *server) Bytes() int64 { return s.allocated }
+
+// The keys of a range hold nothing, and contributions have no floats.
+
+func (s *server) Read(dst []float32, _ []uint32, _ bool)    { clear(dst) }
+func (s *server) Weights(dst []float32) []float32           { return append(dst, make([]float32, s.keys)...) }
+func (s *server) SetWeights([]float32)                      {}
+func (s *server) Attachment(param.Worker, bool) [][]float32 { return nil }
+func (s *server) Floats(*ps.Push) []float32                 { return nil }
+func (s *server) Close()                                    {}

@@ -1,0 +1,75 @@
+package boost
+
+import (
+	"os"
+
+	"golang.org/x/sys/cpu"
+)
+
+// wide says that the AVX2 kernels are used. It is set at start and by tests. Each function below does the work of its
+// portable twin for the leading elements, and returns their number.
+var wide = cpu.X86.HasAVX2 && cpu.X86.HasBMI2 && os.Getenv("PARLEY_KERNELS") != "portable"
+
+// leading returns how many of n elements a kernel takes, in steps of a power of two.
+func leading(n, step int) int {
+	if !wide {
+		return 0
+	}
+	return n &^ (step - 1)
+}
+
+func wideQuantize(dst []sums, rows []derivatives, q *quantizer) int {
+	n := leading(min(len(dst), len(rows)), 4)
+	if n > 0 {
+		quantizeAVX2(&dst[0].gradient, &rows[0].gradient, 2*n, &q.factors[0])
+	}
+	return n
+}
+
+func wideGather(dst, src []uint64, rows []uint16, stride int) int {
+	n := leading(min(len(dst), len(rows)), 4)
+	if n > 0 {
+		gatherAVX2(&dst[0], &src[0], &rows[0], n, stride)
+	}
+	return n
+}
+
+var accumulators = [wordColumns]func(histogram *int64, offsets *int, words *uint64, values *int64, n int){
+	accumulate1, accumulate2, accumulate3, accumulate4, accumulate5, accumulate6, accumulate7, accumulate8}
+
+func wideAccumulate(histogram []sums, offsets []int, words []uint64, values []sums) int {
+	n := leading(min(len(words), len(values)), 2)
+	if n > 0 {
+		accumulators[len(offsets)-1](&histogram[0].gradient, &offsets[0], &words[0], &values[0].gradient, 2*n)
+	}
+	return n
+}
+
+// partitionShuffles has the byte shuffles that move the rows of each side to the front, for each mask of eight rows.
+var partitionShuffles = func() (shuffles [256][2][16]byte) {
+	for mask := range shuffles {
+		var next [2]int
+		for i := range byte(16) {
+			side := mask >> (i / 2) & 1
+			shuffles[mask][side][next[side]] = i
+			next[side]++
+		}
+	}
+	return shuffles
+}()
+
+func widePartition(rows, scratch []uint16, codes []uint8, goesLeft []uint32) (done, left int) {
+	n := leading(min(len(rows), len(scratch)), 8)
+	if n == 0 {
+		return 0, 0
+	}
+	return n, partitionAVX2(&rows[0], &scratch[0], n, &codes[0], &goesLeft[0], &partitionShuffles[0][0][0])
+}
+
+func wideAdd(dst, x, y []int64) int {
+	n := leading(min(len(dst), len(x), len(y)), 4)
+	if n > 0 {
+		addAVX2(&dst[0], &x[0], &y[0], n)
+	}
+	return n
+}

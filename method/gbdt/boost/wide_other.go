@@ -1,0 +1,9 @@
+//go:build !amd64
+
+package boost
+
+func wideQuantize([]sums, []derivatives, *quantizer) int            { return 0 }
+func wideGather(_, _ []uint64, _ []uint16, _ int) int               { return 0 }
+func wideAccumulate([]sums, []int, []uint64, []sums) int            { return 0 }
+func widePartition(_, _ []uint16, _ []uint8, _ []uint32) (int, int) { return 0, 0 }
+func wideAdd(_, _, _ []int64) int                                   { return 0 }

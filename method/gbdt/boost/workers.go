@@ -1,0 +1,315 @@
+package boost
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+
+	"parley/internal/batch"
+	"parley/internal/exchange"
+	"parley/internal/metric"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/method/gbdt"
+	"parley/trainer"
+)
+
+// workers is the worker half of the method on one trainer. It implements trainer.FullBatch and trainer.TeamContributor.
+type workers struct {
+	trainer.DenseWorkers
+	host    *trainer.Host
+	buffers trainer.BufferPool[float32]
+	rows    sync.Map // *workerRows by trainer.Assignment
+
+	starting sync.Mutex // guards loader until it is set
+	loader   *loader
+	deriver  *deriver
+
+	booster *booster
+	routes  []routes // of the trees of one step
+}
+
+func newWorkers(h *trainer.Host) *workers {
+	model := h.Model().(*gbdt.Model)
+	return &workers{DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, host: h, deriver: newDeriver(model.Loss, model.Labels)}
+}
+
+// Prepare implements trainer.FullBatch.
+func (w *workers) Prepare(a trainer.Assignment) error {
+	if err := w.start(a.Context()); err != nil {
+		return err
+	}
+	own, err := w.loader.load(a)
+	if err == nil {
+		w.rows.Store(a, own)
+		context.AfterFunc(a.Context(), func() { w.rows.Delete(a) })
+	}
+	return err
+}
+
+// start makes the loader, unless it exists.
+func (w *workers) start(ctx context.Context) error {
+	w.starting.Lock()
+	defer w.starting.Unlock()
+	if w.loader != nil {
+		return nil
+	}
+	s := setupOf(w.Plan.Train)
+	l := &loader{host: w.host, setup: s, model: w.host.Model().(*gbdt.Model), bias: s.Bias}
+	l.encoder = newEncoder(s.layout(), s.Features, w.Plan.Train.Columns)
+	if w.Plan.Job.Model.Init != "" {
+		h, err := w.history(ctx)
+		if err != nil {
+			return err
+		}
+		l.bias = view[float32](slices.Clone(h.prior))
+		model, err := l.model.Compile(l.bias)
+		if err != nil {
+			return fmt.Errorf("model.init: %w", err)
+		}
+		l.model = model.(*gbdt.Model)
+	}
+	w.loader = l
+	return nil
+}
+
+func (w *workers) history(ctx context.Context) (history, error) {
+	result, err := w.host.Config().Servers.Result(ctx, 0)
+	if err != nil {
+		return history{}, fmt.Errorf("read the trees so far: %w", err)
+	}
+	return parseHistory(result)
+}
+
+// Resume implements trainer.TeamContributor. It replays the log unless the booster is in this round or the one before.
+func (w *workers) Resume(a trainer.Assignment) (err error) {
+	if b := w.booster; b != nil && (b.round == w.Round || b.round+1 == w.Round) {
+		return nil
+	}
+	log := [][]byte{w.Plan.Train.Prepared}
+	if w.Round > 0 {
+		h, err := w.history(a.Context())
+		if err != nil {
+			return err
+		}
+		if param.Round(len(h.log)) <= w.Round {
+			return param.Errorf(param.Stale, "the servers have gone back behind round %d", w.Round)
+		}
+		if !slices.Equal(h.log[0], log[0]) {
+			return param.Errorf(param.Invalid, "the trees so far were trained with other bins or settings: train the job from scratch")
+		}
+		log = h.log[:w.Round]
+	}
+	a.Compute(func() { w.booster, err = replay(log) })
+	return err
+}
+
+// Read implements trainer.FullBatch.
+func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
+	if w.booster.round == w.Round {
+		return w.booster.done, nil
+	}
+	reports := make([]report, len(w.Plan.Ranges))
+	for i := range reports {
+		data, _, _ := cutSection(front.Attachment(param.RangeID(i)))
+		if err := cmp.Or(decode(data, reports[i].code), reports[0].merge(&reports[i])); err != nil {
+			return false, fmt.Errorf("range %d: %w", i, err)
+		}
+	}
+	err = w.booster.advance(&reports[0], encode(reports[0].code))
+	return w.booster.done, err
+}
+
+// Contribute implements trainer.FullBatch.
+func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
+	return w.ContributeTeam([]trainer.Assignment{a})
+}
+
+// ContributeTeam implements trainer.TeamContributor.
+func (w *workers) ContributeTeam(team []trainer.Assignment) (c *trainer.Contribution, err error) {
+	members := make([]*workerRows, len(team))
+	var all workerRows
+	for i, a := range team {
+		if members[i], err = w.rowsOf(a); err != nil {
+			return nil, err
+		}
+		all.training, all.validation = append(all.training, members[i].training...), append(all.validation, members[i].validation...)
+		all.counted += members[i].counted
+	}
+	defer runtime.KeepAlive(members) // a block on disk is unmapped when it is unreachable
+	team[0].Compute(func() {
+		var summaries []byte
+		if err = w.catchUp(team[0].Context(), &all); err != nil {
+			return
+		}
+		if summaries, err = w.summaries(members); err == nil {
+			c = w.contribution(&all, summaries)
+		}
+	})
+	return c, err
+}
+
+// rowsOf returns the rows of a worker. They are read again if the booster has gone back behind their margins.
+func (w *workers) rowsOf(a trainer.Assignment) (*workerRows, error) {
+	value, ok := w.rows.Load(a)
+	if !ok {
+		return nil, context.Cause(a.Context())
+	}
+	own, ahead := value.(*workerRows), func(k *block) bool { return k.step > len(w.booster.steps) }
+	if !slices.ContainsFunc(own.training, ahead) && !slices.ContainsFunc(own.validation, ahead) {
+		return own, nil
+	}
+	if err := w.Prepare(a); err != nil {
+		return nil, err
+	}
+	return w.rowsOf(a)
+}
+
+// catchUp brings blocks to the state of the booster. That is one round's work, or all trees so far for a new worker.
+func (w *workers) catchUp(ctx context.Context, rows *workerRows) error {
+	b, blocks := w.booster, slices.Concat(rows.training, rows.validation)
+	step, work := len(b.steps), int(rows.counted)*len(b.growers)
+	for _, k := range blocks {
+		step = min(step, k.step)
+	}
+	for ; step < len(b.steps) && ctx.Err() == nil; step++ {
+		w.finishStep(blocks, step, work)
+	}
+	if ctx.Err() != nil || b.phase == idle {
+		return context.Cause(ctx)
+	}
+	w.routes = resized(w.routes, len(b.growers))
+	for i, g := range b.growers {
+		w.routes[i].update(w.loader.encoder.layout, g.tree)
+	}
+	errs := make([]error, len(rows.training))
+	inParallel(len(rows.training), work, func(i int, s *scratch) {
+		k := rows.training[i]
+		if !k.begun {
+			errs[i] = k.beginStep(b, w.deriver, s)
+		}
+		for j := range w.routes {
+			k.follow(&k.trees[j], &w.routes[j], s)
+		}
+	})
+	return cmp.Or(errs...)
+}
+
+// finishStep adds the trees of a complete step to the margins of the blocks that lack them.
+func (w *workers) finishStep(blocks []*block, step, work int) {
+	b := w.booster
+	w.routes = resized(w.routes, len(b.steps[step]))
+	leaves := make([][]int, len(w.routes))
+	for i, t := range b.steps[step] {
+		w.routes[i].update(w.loader.encoder.layout, t)
+		leaves[i] = t.leaves()
+	}
+	inParallel(len(blocks), work, func(i int, s *scratch) {
+		k := blocks[i]
+		if k.step != step {
+			return
+		}
+		if !k.begun && step == b.iterations()*b.stepsPerIteration() { // the later steps of the iteration need its normalizers
+			for fit := range k.logSums {
+				for _, shard := range k.shards {
+					w.deriver.normalize(k, fit, shard, s)
+				}
+			}
+		}
+		k.finishStep(w.routes, leaves, s)
+	})
+}
+
+// contribution returns what some rows, which have caught up, add to the round.
+func (w *workers) contribution(rows *workerRows, summaries []byte) *trainer.Contribution {
+	b := w.booster
+	c, integers := w.newContribution(summaries)
+	switch b.phase {
+	case splitting:
+		buildHistograms(integers, w.loader.encoder.layout, b.requests, rows.training)
+	case renewing:
+		leaves, histograms := b.leaves(), view[residualHistogram](integers[0])
+		inParallel(len(leaves), 4*int(rows.counted), func(i int, _ *scratch) {
+			for _, k := range rows.training {
+				k.addResiduals(&histograms[i], leaves[i].tree, b.growers[leaves[i].tree], leaves[i].node)
+			}
+		})
+	case totaling:
+		loss := 0.0
+		for _, k := range rows.training {
+			add(integers[0], integers[0], view[int64](k.totals))
+			loss += k.loss
+		}
+		if b.beginsIteration() && b.round > 0 { // the last round of an epoch
+			c.Rows, c.Loss = rows.counted, loss*b.WeightUnit/w.Plan.Train.Statistics.MeanWeight
+		}
+	}
+	return c
+}
+
+// newContribution returns the messages of the round, and their integers by range. These are 0 unless they are histograms.
+func (w *workers) newContribution(summaries []byte) (*trainer.Contribution, [][]int64) {
+	b, l, ranges := w.booster, w.loader.encoder.layout, len(w.Plan.Ranges)
+	c, integers, firsts := &trainer.Contribution{Parts: make([][]float32, ranges)}, make([][]int64, ranges), l.divide(ranges)
+	t := task{phase: b.phase, entry: b.entry, limits: b.limits, requests: b.requests}
+	for i := range ranges {
+		t.columns = l.columns[firsts[i]:firsts[i+1]]
+		n := 2 * len(b.requests) * (l.offsets[firsts[i+1]] - l.offsets[firsts[i]])
+		switch {
+		case i == 0 && b.phase == totaling:
+			n = b.totals() * exactWords
+		case i == 0 && b.phase == renewing:
+			n = len(b.leaves()) * len(residualHistogram{})
+		}
+		c.Parts[i], integers[i] = newContribution(encode(t.code), summaries, n, w.buffers.Get)
+		t.entry, summaries = nil, nil
+	}
+	if b.phase != splitting {
+		clear(integers[0])
+	}
+	c.Refs = exchange.NewRefs(ranges, func() {
+		for _, part := range c.Parts {
+			w.buffers.Put(part)
+		}
+	})
+	return c, integers
+}
+
+// summaries returns those of each worker's rows of run.stop, if the round ends an iteration.
+func (w *workers) summaries(members []*workerRows) ([]byte, error) {
+	j := w.Plan.Job
+	if j.Run.Stop == nil || w.booster.phase != totaling || !w.booster.beginsIteration() {
+		return nil, nil
+	}
+	texts, errs := make([][]byte, len(members)), make([]error, len(members))
+	inParallel(len(members), 10*int(w.Plan.TrainRows), func(i int, s *scratch) {
+		sum := w.host.NewSummary(stopSet(j))
+		for _, k := range members[i].validation {
+			w.observe(sum, k, s)
+		}
+		if j.Run.Stop.Metric != "auc" && j.Model.Threshold == nil && !j.Data.Downsampled() {
+			sum.Scores = metric.Histogram{}
+		}
+		texts[i], errs[i] = json.Marshal(sum)
+	})
+	return slices.Concat(texts...), cmp.Or(errs...)
+}
+
+func (w *workers) observe(into *metric.Summary, k *block, s *scratch) {
+	rows := &batch.CSR{Labels: k.labels[:k.rows], Weights: k.weights[:min(k.rows, len(k.weights))], Exposure: k.exposure[:min(k.rows, len(k.exposure))]}
+	outputs, correction := k.margins[0], 0.0
+	if stopSet(w.Plan.Job) == plan.SetTest {
+		correction = float64(plan.Correction(w.Plan.Job))
+	}
+	s.memory = resized(s.memory, k.rows*len(outputs))
+	for output, margins := range outputs {
+		for i, margin := range margins[:k.rows] {
+			s.memory[i*len(outputs)+output] = margin + correction
+		}
+	}
+	w.loader.model.Observe(into, rows, s.memory)
+}

@@ -1,0 +1,88 @@
+package gbdt
+
+import (
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/linalg"
+	"parley/internal/metric"
+	"parley/internal/objective"
+	"parley/trainer"
+)
+
+// Model predicts with a forest, which Compile gives it. Of the weights that its methods get it reads only the biases.
+type Model struct {
+	Loss    *objective.Objective
+	Labels  []float32 // of the classes, ascending
+	Columns int64
+	Offset  bool // the last column is data.offset
+	forest  *Forest
+}
+
+// Outputs returns the number of margins of a row.
+func (m *Model) Outputs() int {
+	if m.Loss.Function == nil {
+		return len(m.Labels)
+	}
+	return 1
+}
+
+// Compile implements trainer.Compiler.
+func (m *Model) Compile(tail []float32) (_ trainer.Model, err error) {
+	compiled := *m
+	compiled.forest, err = Decode(tail[:len(tail)-m.Outputs()])
+	return &compiled, err
+}
+
+// Margins returns the Outputs consecutive margins of each row, with its offset and exposure. Before Compile they are
+// those of a model without trees.
+func (m *Model) Margins(rows *batch.CSR, weights []float32) []float64 {
+	margins := make([]float64, 0, rows.Rows()*m.Outputs())
+	for i := range rows.Rows() {
+		offset := 0.0
+		if m.Offset {
+			offset = float64(rows.LastValue(i, uint32(m.Columns-1)))
+		}
+		if rows.Exposure != nil {
+			offset += linalg.Log(float64(rows.Exposure[i]))
+		}
+		for _, bias := range weights[len(weights)-m.Outputs():] {
+			margins = append(margins, float64(bias)+offset)
+		}
+	}
+	if m.forest != nil {
+		m.forest.AddMargins(margins, rows)
+	}
+	return margins
+}
+
+// Evaluate implements trainer.Model.
+func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
+	kept := batch.CSR{Offsets: []uint32{0}}
+	for i := range rows.Rows() {
+		if keep(i) {
+			columns, values, unknown := rows.Known(i, int(m.Columns))
+			kept.AddRow(rows, i, columns, values)
+			into.Unknown += int64(unknown)
+		}
+	}
+	m.Observe(into, &kept, m.Margins(&kept, weights))
+}
+
+// Observe adds rows to a summary. It does not read their features, and overwrites their margins.
+func (m *Model) Observe(into *metric.Summary, rows *batch.CSR, margins []float64) {
+	if m.Loss.Function != nil {
+		m.Loss.Observe(into, &objective.Scored{Margins: margins, Labels: rows.Labels, Weights: rows.Weights, Exposure: rows.Exposure})
+		return
+	}
+	var seen metric.MulticlassRows
+	for i, label := range rows.Labels {
+		row := margins[i*len(m.Labels):][:len(m.Labels)]
+		class, _ := slices.BinarySearch(m.Labels, label)
+		best := linalg.Largest(row)
+		loss := objective.CrossEntropy(row, class)
+		seen.Add(rows, i, class, best, loss, row)
+		seen.Logs = append(seen.Logs, loss)
+	}
+	into.AddClasses(seen)
+}

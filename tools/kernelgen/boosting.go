@@ -1,0 +1,118 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/mmcloughlin/avo/build"
+	"github.com/mmcloughlin/avo/operand"
+	"github.com/mmcloughlin/avo/reg"
+)
+
+// histograms writes the kernels that build the histograms of boosted trees.
+func histograms(c *build.Context) {
+	gatherWords(c)
+	quantizeDerivatives(c)
+	for columns := 1; columns <= 8; columns++ {
+		accumulateBins(c, columns)
+	}
+	k := begin(c, "addAVX2", "func(dst, x, y *int64, n int)", "addAVX2 sets dst to x + y.")
+	dst, x, y, sum := k.pointer("dst"), k.pointer("x"), k.pointer("y"), k.YMM()
+	k.loop(4, func() {
+		k.VMOVDQU(k.at(x, 8), sum)
+		k.VPADDQ(k.at(y, 8), sum, sum)
+		k.VMOVDQU(sum, k.at(dst, 8))
+	}, nil)
+}
+
+// gatherWords uses plain loads, which are faster than the gather instructions of most processors.
+func gatherWords(c *build.Context) {
+	k := begin(c, "gatherAVX2", "func(dst, src *uint64, rows *uint16, n, stride int)", "gatherAVX2 sets dst[i] to src[rows[i]·stride].")
+	dst, src, rows, stride := k.pointer("dst"), k.pointer("src"), k.pointer("rows"), k.pointer("stride")
+	k.loop(4, func() {
+		for i := range 4 {
+			x := k.GP64()
+			k.MOVWLZX(k.at(rows, 2).Offset(2*i), x.As32())
+			k.IMULQ(stride, x)
+			k.MOVQ(operand.Mem{Base: src, Index: x, Scale: 8}, x)
+			k.MOVQ(x, k.at(dst, 8).Offset(8*i))
+		}
+	}, nil)
+}
+
+func quantizeDerivatives(c *build.Context) {
+	k := begin(c, "quantizeAVX2", "func(dst *int64, src *float32, n int, c *float64)",
+		"quantizeAVX2 converts pairs of floats to integers, with the three pairs of constants of a quantizer.")
+	dst, src, array := k.pointer("dst"), k.pointer("src"), k.pointer("c")
+	factors, rounders, offsets := k.YMM(), k.YMM(), k.YMM()
+	for i, y := range []reg.VecVirtual{factors, rounders, offsets} {
+		k.VBROADCASTF128(operand.Mem{Base: array, Disp: 16 * i}, y)
+	}
+	k.loop(8, func() {
+		for half := range 2 {
+			y := k.YMM()
+			k.VCVTPS2PD(k.at(src, 4).Offset(16*half), y)
+			k.VMULPD(factors, y, y)
+			k.VADDPD(rounders, y, y)
+			k.VPADDQ(offsets, y, y)
+			k.VMOVDQU(y, k.at(dst, 8).Offset(32*half))
+		}
+	}, nil)
+}
+
+func accumulateBins(c *build.Context, columns int) {
+	name := fmt.Sprint("accumulate", columns)
+	k := begin(c, name, "func(histogram *int64, offsets *int, words *uint64, values *int64, n int)",
+		name+" adds n/2 pairs of values to the bins that the low bytes of their words select, in histograms at offsets.")
+	histogram, offsets := k.pointer("histogram"), k.pointer("offsets")
+	bases := make([]reg.GPVirtual, columns)
+	for j := range bases {
+		bases[j] = k.GP64()
+		k.MOVQ(operand.Mem{Base: offsets, Disp: 8 * j}, bases[j])
+		k.SHLQ(shift(16), bases[j])
+		k.ADDQ(histogram, bases[j])
+	}
+	words, values := k.pointer("words"), k.pointer("values")
+	k.loop(4, func() {
+		for row := range 2 {
+			value := k.XMM()
+			k.VMOVDQU(k.at(values, 8).Offset(16*row), value)
+			for j, base := range bases {
+				bin, sum := k.GP64(), k.XMM()
+				k.MOVBLZX(k.at(words, 4).Offset(8*row+j), bin.As32())
+				k.SHLL(shift(16), bin.As32())
+				k.ADDQ(base, bin) // an address without an index takes fewer micro-operations
+				k.VPADDQ(operand.Mem{Base: bin}, value, sum)
+				k.VMOVDQU(sum, operand.Mem{Base: bin})
+			}
+		}
+	}, nil)
+}
+
+// partitions writes the kernel that divides the rows of a tree's node.
+func partitions(c *build.Context) {
+	k := begin(c, "partitionAVX2", "func(rows, right *uint16, n int, codes *uint8, goesLeft *uint32, shuffles *byte) int",
+		"partitionAVX2 moves the rows whose codes go left to the front, and the others to right. It returns the number of the former.")
+	rows, right, codes, goesLeft, shuffles := k.pointer("rows"), k.pointer("right"), k.pointer("codes"), k.pointer("goesLeft"), k.pointer("shuffles")
+	left := k.GP64()
+	k.XORQ(left, left)
+	k.loop(8, func() {
+		mask, x, all, side := k.GP64(), k.GP64(), k.XMM(), k.XMM()
+		k.XORL(mask.As32(), mask.As32())
+		for i := 7; i >= 0; i-- {
+			k.MOVWLZX(k.at(rows, 2).Offset(2*i), x.As32())
+			k.MOVBLZX(operand.Mem{Base: codes, Index: x, Scale: 1}, x.As32())
+			k.ADDL(mask.As32(), mask.As32())
+			k.ORL(operand.Mem{Base: goesLeft, Index: x, Scale: 4}, mask.As32())
+		}
+		k.SHLL(shift(32), mask.As32())
+		k.VMOVDQU(k.at(rows, 2), all)
+		k.MOVQ(k.index, x)
+		k.SUBQ(left, x)
+		for s, to := range []operand.Mem{{Base: right, Index: x, Scale: 2}, {Base: rows, Index: left, Scale: 2}} {
+			k.VPSHUFB(operand.Mem{Base: shuffles, Index: mask, Scale: 1, Disp: 16 * s}, all, side)
+			k.VMOVDQU(side, to)
+		}
+		k.POPCNTQ(mask, mask)
+		k.ADDQ(mask, left)
+	}, func() { k.Store(left, k.ReturnIndex(0)) })
+}
