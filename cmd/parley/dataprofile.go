@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -165,7 +166,7 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 	case o.json:
 		return printJSON(w, s)
 	}
-	if err := s.Print(w); err != nil {
+	if err := s.Print(w, cmp.Or(terminalWidth(), survey.Width)); err != nil {
 		return err
 	}
 	if again && s.CanDraft() {

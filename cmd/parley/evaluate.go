@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -35,7 +36,7 @@ func evaluateCommand() *cobra.Command {
 	var f evaluateFlags
 	c := &cobra.Command{
 		Use:   "evaluate MODEL PATH",
-		Short: "Measure a model on labeled rows: metrics, segments, drift and importance",
+		Short: "Measure a model on labeled rows: metrics, segments and drift",
 		Long: `Evaluate reads labeled rows as in training, and prints the model's metrics, its confusion matrix,
 lift and calibration tables, and the drift of each input column from the training data. The metrics
 are those of report.json, plus pr_auc, mean_prediction and mean_label. Topic models need no labels.
@@ -140,6 +141,9 @@ func (f *evaluateFlags) evaluate(c *cobra.Command, path string) (result *evaluat
 		return nil, err
 	}
 	defer done()
+	if j, err := model.Stored.MadeBy(); err == nil && widthOf(os.Stderr) > 0 && shortPath(j.Data.Train.Path) == shortPath(filepath.Clean(f.rows.Path)) {
+		warnf("the model was trained on this data, so these metrics are too optimistic: for those of held-out rows, run parley model show %s", quoted(path))
+	}
 	if c.Flags().Changed("against") {
 		if f.Against, done, err = openScorer(c.Context(), f.against); err != nil {
 			return nil, fmt.Errorf("--against: %w", err)

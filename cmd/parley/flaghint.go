@@ -17,6 +17,9 @@ func jobKeyHint(c *cobra.Command, err error) string {
 	if !errors.As(err, &unknown) || unknown.GetSpecifiedShortnames() != "" || !strings.Contains(c.Use, "key=") {
 		return ""
 	}
+	if name := unknown.GetSpecifiedName(); (name == "target" || name == "y") && c.Flag("label") != nil {
+		return "; did you mean --label?"
+	}
 	hint := job.Suggest(unknown.GetSpecifiedName())
 	if hint == "" {
 		return ""

@@ -117,7 +117,13 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 		}
 		return nil
 	}
-	return printResult(os.Stdout, log.Job, report, resume, o.jobFile) // log.Job names the staged files of a database source
+	j := *log.Job // it names the staged files of a database source
+	if m, err := artifact.Open(to.Dir); err == nil {
+		if trained, err := m.MadeBy(); err == nil {
+			j.Model = trained.Model // with what was chosen from the data
+		}
+	}
+	return printResult(os.Stdout, &j, report, resume, o.jobFile)
 }
 
 // recoveryHint explains how to get the results of a completed job after writing its output failed.

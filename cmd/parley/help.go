@@ -1,7 +1,13 @@
 package main
 
 import (
+	"cmp"
+	"regexp"
+	"strings"
+
 	"github.com/spf13/cobra"
+
+	"parley/internal/display"
 )
 
 func helpCommand() *cobra.Command {
@@ -27,6 +33,31 @@ Exit codes: 0 success; 2 unknown command.`,
 		return about.Help()
 	}
 	return c
+}
+
+var (
+	// softBreak is a line break within a paragraph.
+	softBreak = regexp.MustCompile(`(?m)^(\S.*\n)+\S`)
+	// firstColumn is the name of a command or a flag, with the spaces up to its description.
+	firstColumn = regexp.MustCompile(`^ +\S.*?  +|^ *`)
+)
+
+// fittedHelp returns a help function that wraps the text of plain to the width of a terminal.
+func fittedHelp(plain func(*cobra.Command, []string)) func(*cobra.Command, []string) {
+	return func(c *cobra.Command, args []string) {
+		columns := min(terminalWidth(), 100)
+		if columns == 0 {
+			plain(c, args)
+			return
+		}
+		about := softBreak.ReplaceAllStringFunc(cmp.Or(c.Long, c.Short), strings.NewReplacer("\n", " ").Replace)
+		for line := range strings.Lines(about + "\n\n" + c.UsageString()) {
+			if !strings.Contains(c.Example+"\n", line) {
+				line = wrap(line, strings.Repeat(" ", len(firstColumn.FindString(line))), columns)
+			}
+			display.Printf("%s", display.Raw(line))
+		}
+	}
 }
 
 // completeCommands completes the next word of a command's name.

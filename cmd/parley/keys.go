@@ -11,7 +11,7 @@ import (
 )
 
 func keysCommand() *cobra.Command {
-	return commandGroup("keys", "Create and rotate a cluster's credentials (CA, gossip key and tokens)",
+	return commandGroup("keys", "Create and rotate a cluster's credentials",
 		"  parley keys create security", keysCreateCommand(), keysRotateCommand())
 }
 

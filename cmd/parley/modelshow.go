@@ -1,7 +1,11 @@
 package main
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -10,6 +14,8 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/display"
+	"parley/internal/job"
+	"parley/internal/objective"
 	"parley/internal/report/effects"
 	"parley/internal/report/explain"
 )
@@ -20,8 +26,8 @@ func modelShowCommand() *cobra.Command {
 	var page string
 	c := &cobra.Command{Use: "show MODEL", Short: "Show a model's kind, metrics and largest weights",
 		Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
-		Long: `Show prints the kind, tensor shapes, metrics and hashes of a model. For a linear model it also
-prints the largest weights (coefficients) with their feature names, or feature IDs if there are no
+		Long: `Show prints the kind and metrics of a model, and into a pipe its tensor shapes and hashes too.
+For a linear model it prints the largest weights (coefficients) with their feature names, or feature IDs if there are no
 names. Positive weights, which favor the class or a larger value, come first, then negative weights.
 For an additive model (model.gam) it ranks the features and pairs by importance instead. --html
 draws the effect of each feature and pair of a linear or additive model.
@@ -59,13 +65,13 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 		if asJSON {
 			return printJSON(os.Stdout, shown)
 		}
-		if err := printModel(m); err != nil || top == 0 {
+		if columns := terminalWidth(); columns > 0 {
+			return shown.printOverview(top, columns)
+		}
+		if err := printModel(m); err != nil {
 			return err
 		}
-		if m.IsAdditive() {
-			return printEffects(os.Stdout, shown.Effects[:min(len(shown.Effects), 2*top)])
-		}
-		return printHeaviest(os.Stdout, shown.Heaviest)
+		return shown.printTop(top)
 	}
 	return c
 }
@@ -75,6 +81,76 @@ type shownModel struct {
 	*artifact.Model
 	Heaviest []explain.OutputWeights `json:"heaviest,omitempty"` // of a linear model, in the order of its classes
 	Effects  []effects.Effect        `json:"effects,omitempty"`  // of an additive model, the most important first
+}
+
+// printOverview is for terminals. It begins with what the model is and how good it is.
+func (m shownModel) printOverview(top, columns int) error {
+	j, err := m.MadeBy()
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("This is %s, with %d features.", describeModel(j), m.Columns)
+	if m.TellsClasses() {
+		text += " Its classes are " + someNames(m.Classes()) + "."
+	} else if len(m.Labels) == 2 || len(m.LabelNames) == 2 {
+		text += " The positive class is " + m.Class(1, 2) + "."
+	}
+	if m.Threshold != nil {
+		text += fmt.Sprintf(" The threshold is %v.", *m.Threshold)
+	}
+	display.Printf("%s\n\n", display.Raw(wrap(display.Escape(text+describeHoldout(j)), "", columns)))
+	err = errors.Join(printMetrics(os.Stdout, &m.Metrics), m.printTop(top))
+	display.Printf("\nSHA-256 %s\nWritten by Parley %s. --json adds the job, the tensors and all hashes.\n", m.SHA256(), m.Parley)
+	return err
+}
+
+// describeModel returns a phrase such as "a binary classifier (logistic) that predicts churned".
+func describeModel(j *job.Job) string {
+	m, name := &j.Model, j.Model.Kind
+	if !m.About().Supervised() {
+		return fmt.Sprintf("a model of %d topics (%s)", m.Topics, name)
+	}
+	if m.Basis.Effects() != 0 {
+		name += ", additive"
+	}
+	nouns := map[objective.LabelType]string{objective.TwoClasses: "binary classifier", objective.Classes: "multiclass classifier"}
+	text := fmt.Sprintf("a %s (%s)", cmp.Or(nouns[m.RowLoss().Labels], "regression model"), name)
+	l := j.Data.Label
+	if l == nil || l.Column == "" {
+		return text
+	}
+	text += " that predicts " + l.Column
+	if l.Above != nil {
+		text += fmt.Sprintf(" > %v", *l.Above)
+	} else if len(l.Map) == 2 {
+		values := slices.Sorted(maps.Keys(l.Map))
+		text += fmt.Sprintf(" (%s is %v, %s is %v)", values[0], l.Map[values[0]], values[1], l.Map[values[1]])
+	}
+	return text
+}
+
+// describeHoldout returns a space and a sentence about the rows on which a model is measured, or "".
+func describeHoldout(j *job.Job) string {
+	switch d := &j.Data; {
+	case d.Test != nil || j.IsStream() || !j.Model.About().Supervised():
+		return ""
+	case d.Holdout == 0:
+		return " No rows were held out (data.holdout), so expect worse metrics on new rows."
+	case d.Split != nil && d.Fold == 0 && d.Split.Time != "":
+		return fmt.Sprintf(" The latest %.3g%% of the rows, by %s, were held out.", 100*d.Holdout, d.Split.Time)
+	}
+	return fmt.Sprintf(" %.3g%% of the data was held out to measure it.", 100*j.Data.Holdout)
+}
+
+// printTop prints the most important effects or the largest weights.
+func (m shownModel) printTop(top int) error {
+	if top == 0 {
+		return nil
+	}
+	if m.IsAdditive() {
+		return printEffects(os.Stdout, m.Effects[:min(len(m.Effects), 2*top)])
+	}
+	return printHeaviest(os.Stdout, m.Heaviest)
 }
 
 func printModel(m *artifact.Model) error {

@@ -39,7 +39,13 @@ func newNumberTable(out io.Writer, padding int) *tabwriter.Writer {
 }
 
 // warnf writes a warning to standard error.
-func warnf(format string, args ...any) { display.Fprintf(os.Stderr, "parley: "+format+"\n", args...) }
+func warnf(format string, args ...any) {
+	if columns := widthOf(os.Stderr); columns > 0 {
+		display.Fprintf(os.Stderr, "\r\x1b[K%s\n", prose("parley: ", fmt.Sprintf(format, args...), columns)) // over a progress bar
+		return
+	}
+	display.Fprintf(os.Stderr, "parley: "+format+"\n", args...)
+}
 
 func printWarning(text string) { warnf("%s", text) }
 

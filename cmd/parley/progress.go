@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -8,8 +9,6 @@ import (
 	"os"
 	"strings"
 	"time"
-
-	"golang.org/x/term"
 
 	"parley/internal/artifact"
 	"parley/internal/display"
@@ -36,16 +35,16 @@ type progress struct {
 }
 
 func newProgress(f *os.File) *progress {
-	p := &progress{out: f, live: term.IsTerminal(int(f.Fd())), loss: "progressive loss"}
-	if w, _, err := term.GetSize(int(f.Fd())); err == nil {
-		p.width = w
-	}
-	return p
+	return &progress{out: f, live: widthOf(f) > 0, width: widthOf(f), loss: "progressive loss"}
 }
 
 // line prints a line of its own.
 func (p *progress) line(format string, args ...any) {
 	p.erase()
+	if p.live {
+		display.Fprintln(p.out, prose("", display.Escape(fmt.Sprintf(format, args...)), p.width))
+		return
+	}
 	display.Fprintf(p.out, format+"\n", args...)
 }
 
@@ -70,7 +69,13 @@ func (p *progress) Event(e artifact.Event) {
 			p.line("%s", e.Message)
 		}
 	case artifact.EventProfile, artifact.EventDecision:
-		p.line("data: %s", e.Message)
+		if !p.live {
+			p.line("data: %s", e.Message)
+		} else if e.Kind == artifact.EventProfile {
+			p.line("The data has %s.", strings.Replace(e.Message, " columns", " features", 1))
+		} else if text := decisionSentence(e.Message); text != "" {
+			p.line("%s", text)
+		}
 	case artifact.EventEpoch:
 		for name, loss := range lossNames {
 			if _, ok := e.Metrics[name]; ok {
@@ -113,10 +118,7 @@ func (p *progress) Status(s *parleyv1.JobStatus) {
 		p.rate = float64(rows) / dt
 		p.rows, p.at = s.GetRows(), now
 	}
-	wait := ""
-	if s.GetSince() > longWait && s.GetOwner() != "" && s.GetPhase() != "done" {
-		wait = fmt.Sprintf("waits for %s: %s", s.GetOwner(), s.GetWhy())
-	}
+	wait := p.waitOf(s)
 	if p.live {
 		p.draw(s, wait)
 	} else if wait != "" && wait != p.waiting {
@@ -125,20 +127,44 @@ func (p *progress) Status(s *parleyv1.JobStatus) {
 	p.waiting = wait
 }
 
+// phaseNames explains the phases whose names are not obvious.
+var phaseNames = map[string]string{"waiting": "starting", "profiling": "reading the data", "fitting": "fitting the features"}
+
+func phaseOf(s *parleyv1.JobStatus) string { return cmp.Or(phaseNames[s.GetPhase()], s.GetPhase()) }
+
+// waitOf describes a long wait, or returns "". The nodes of a local job are not named, since users do not know them.
+func (p *progress) waitOf(s *parleyv1.JobStatus) string {
+	_, store, blocked := strings.Cut(s.GetWhy(), "waits for the store: ")
+	switch {
+	case s.GetSince() <= longWait || s.GetOwner() == "" || s.GetPhase() == "done":
+		return ""
+	case !p.embedded || s.GetOwner() == "cluster" || p.stream && !strings.HasPrefix(s.GetOwner(), "127."):
+		return fmt.Sprintf("waits for %s: %s", s.GetOwner(), s.GetWhy())
+	case blocked:
+		return "waits for the store: " + store
+	case p.live:
+		return ""
+	}
+	return phaseOf(s)
+}
+
 func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
-	text := s.GetPhase()
-	if s.GetRounds() > 0 {
-		text = fmt.Sprintf("%s%s  %s rows/s", progressBar(s), epochOf(s), formatCount(p.rate))
+	text := progressBar(s) + phaseOf(s)
+	if s.GetRounds() > 0 && s.GetPhase() == "training" {
+		text += "  " + epochOf(s)
 		if s.GetRows() > 0 && !math.IsNaN(s.GetLoss()) {
-			text += fmt.Sprintf("  %s %.4g", p.loss, s.GetLoss())
+			text += fmt.Sprintf("  %s %.4g", p.loss[strings.LastIndex(p.loss, " ")+1:], s.GetLoss())
 		}
-	} else {
-		text = progressBar(s) + text
+	}
+	if s.GetStage() != "" && p.left == "" && wait == "" {
+		text += "  " + s.GetStage()
+	} else if p.rate > 0 && s.GetPhase() == "training" && wait == "" {
+		text += "  " + formatCount(p.rate) + " rows/s"
 	}
 	if p.left != "" {
 		text += "  " + p.left
-	} else if s.GetStage() != "" && wait == "" {
-		text += "  " + s.GetStage()
+	} else if wait == "" && s.GetSince() > longWait {
+		text += fmt.Sprintf("  (%.0f s)", s.GetSince())
 	}
 	if x := new(artifact.Stream); s.GetRows() > 0 && json.Unmarshal(s.GetStream(), x) == nil {
 		text = fmt.Sprintf("%s rows  %s rows/s  %s %.4g  lag %s %s",
@@ -168,7 +194,7 @@ func (p *progress) drafting(share float64) {
 
 // progressBar returns a bar and a space, or "" if the job's progress is unknown.
 func progressBar(s *parleyv1.JobStatus) string {
-	const size = 24
+	const size = 12
 	share := s.GetProgress()
 	if s.Progress == nil {
 		if s.GetRounds() == 0 || s.GetMethod() != "" {
@@ -181,7 +207,7 @@ func progressBar(s *parleyv1.JobStatus) string {
 
 func epochOf(s *parleyv1.JobStatus) string {
 	if s.GetConverges() {
-		return fmt.Sprintf("epoch %d (limit %d)", s.GetEpoch(), s.GetEpochs())
+		return fmt.Sprintf("epoch %d", s.GetEpoch())
 	}
 	return fmt.Sprintf("epoch %d/%d", s.GetEpoch(), s.GetEpochs())
 }
@@ -196,20 +222,23 @@ func timeLeft(seconds float64) string {
 
 // printResult prints the metrics, the location of the model, and suggested next commands.
 func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jobFile string) error {
-	epochs := fmt.Sprintf("%d epochs", r.Epochs)
-	if resumed { // the time covers only the resumed epochs
-		epochs = fmt.Sprintf("on to epoch %d", r.Epochs)
+	columns, hashOn := terminalWidth(), "  "
+	if columns > 0 {
+		hashOn = "\n  "
+		text := fmt.Sprintf("Trained %s, on %d rows in %.1f s.%s", describeModel(j), r.Rows, r.Seconds.Total, describeHoldout(j))
+		display.Fprintf(out, "\n%s\n\n", display.Raw(wrap(display.Escape(text), "", columns)))
+	} else {
+		printThroughput(out, j, r, resumed)
 	}
-	if r.Stream != nil {
-		epochs = fmt.Sprintf("%d new rows", r.Stream.NewRows)
-	}
-	display.Fprintf(out, "%s: %s on %d rows, %d columns: %s in %.2f s (%s rows/s), %sB pushed, %sB pulled\n\n", r.Job, j.Model.Kind, r.Rows, r.Columns,
-		epochs, r.Seconds.Train, formatCount(r.RowsPerSecond), formatCount(float64(r.Bytes.Pushed)), formatCount(float64(r.Bytes.Pulled)))
 	if err := printMetrics(out, &r.Metrics); err != nil {
 		return err
 	}
 	for _, w := range r.Warnings {
-		display.Fprintf(out, "\nwarning (%s):\n%s\n", w.Code, w.Message)
+		text := display.Raw(display.Escape(w.Message))
+		if columns > 0 {
+			text = prose("  ", w.Message, columns)
+		}
+		display.Fprintf(out, "\nwarning (%s):\n%s\n", w.Code, text)
 	}
 	output := j.Output
 	if !strings.Contains(output, "://") {
@@ -222,7 +251,7 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jo
 	if j.Method().LossIsResidual {
 		printAccuracy(out, j, r)
 	}
-	display.Fprintf(out, "\nmodel   %s/%s  (SHA-256 %s)\n", output, artifact.ModelDir, r.ModelSHA256)
+	display.Fprintf(out, "\nmodel   %s/%s%s(SHA-256 %s)\n", output, artifact.ModelDir, display.Raw(hashOn), r.ModelSHA256)
 	display.Fprintf(out, "report  %s/%s\n", output, artifact.ReportFile)
 	if jobFile != "" {
 		display.Fprintf(out, "job     %s\n", jobFile)
@@ -230,6 +259,18 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jo
 	display.Fprintf(out, "\nnext: parley %s %s %s\n      parley %s %s\n",
 		use, quoted(output), quoted(shortPath(job.Shown(testPath(j)))), show, quoted(output))
 	return nil
+}
+
+func printThroughput(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) {
+	epochs := fmt.Sprintf("%d epochs", r.Epochs)
+	if resumed { // the time covers only the resumed epochs
+		epochs = fmt.Sprintf("on to epoch %d", r.Epochs)
+	}
+	if r.Stream != nil {
+		epochs = fmt.Sprintf("%d new rows", r.Stream.NewRows)
+	}
+	display.Fprintf(out, "%s: %s on %d rows, %d columns: %s in %.2f s (%s rows/s), %sB pushed, %sB pulled\n\n", r.Job, j.Model.Kind, r.Rows, r.Columns,
+		epochs, r.Seconds.Train, formatCount(r.RowsPerSecond), formatCount(float64(r.Bytes.Pushed)), formatCount(float64(r.Bytes.Pulled)))
 }
 
 // printAccuracy prints the largest residual of the singular triplets.

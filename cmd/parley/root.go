@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -15,17 +16,17 @@ func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "parley",
 		Short: "Train machine-learning models on data that is too large for one process",
-		Long: `Parley trains machine-learning models on data that is too large for one process. A job file
-describes the data and the model. The job runs in this process, or with --cluster on a cluster of
-agents. The trained model is bit-identical on any number of nodes.
+		Long: `Parley trains machine-learning models on data that is too large for one process. Give it a data
+file and the column to predict, or a job file. The job runs in this process, or with --cluster on a
+cluster of agents. The trained model is bit-identical on any number of nodes.
 
 Exit codes: 0 success; 1 the job or another operation failed; 2 usage error, or an invalid job file
 or invalid data detected before training; 3 cluster unreachable; 4 a model fails
 --require; 130 interrupted by Ctrl-C or SIGTERM.`,
-		Example: `  parley train experiments/a9a/job.yaml
-  parley train experiments/a9a/job.yaml run.epochs=1 --servers 3 --trainers 2
-  parley dev --nodes 3
-  parley train experiments/a9a/job.yaml --cluster 127.0.0.1:7700`,
+		Example: `  parley train customers.csv --label churned
+  parley model show runs/customers
+  parley predict runs/customers new.csv
+  parley train job.yaml run.epochs=1 --cluster 127.0.0.1:7700`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -47,14 +48,32 @@ or invalid data detected before training; 3 cluster unreachable; 4 a model fails
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return usageErrorf("%w%s (see %s --help)", err, jobKeyHint(c, err), c.CommandPath())
 	})
-	root.AddCommand(trainCommand(), resumeCommand(), tuneCommand(), agentCommand(), healthCommand(), statusCommand(),
-		coordinatorsCommand(), jobsCommand(), waitCommand(), backupCommand(), restoreCommand(), runsCommand(),
-		predictCommand(), evaluateCommand(), serveCommand(), transformCommand(), topicsCommand(), similarCommand(),
-		modelCommand(), benchCommand(), jobCommand(), dataCommand(), devCommand(), keysCommand(), tokenCommand(),
-		loginCommand(), logoutCommand(), completionCommand(), manCommand(), versionCommand())
+	addCommands(root)
 	defaultToNoArgs(root)
 	root.SetHelpCommand(helpCommand())
+	root.SetHelpFunc(fittedHelp(root.HelpFunc()))
 	return root
+}
+
+// The help lists commands in the order in which they are added.
+func init() { cobra.EnableCommandSorting = false }
+
+// addCommands adds all commands, grouped by task.
+func addCommands(root *cobra.Command) {
+	group := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+		for _, c := range commands {
+			c.GroupID = title
+		}
+		root.AddCommand(commands...)
+	}
+	group("Train a model", trainCommand(), dataCommand(), tuneCommand(), resumeCommand(), runsCommand())
+	group("Use a model", predictCommand(), evaluateCommand(), modelCommand(), serveCommand())
+	group("Use a topic model", topicsCommand(), transformCommand(), similarCommand())
+	group("Work with a cluster", devCommand(), statusCommand(), jobsCommand(), jobCommand(), waitCommand(), loginCommand(), logoutCommand())
+	group("Operate a cluster", agentCommand(), healthCommand(), coordinatorsCommand(), keysCommand(), tokenCommand(),
+		backupCommand(), restoreCommand())
+	root.AddCommand(benchCommand(), completionCommand(), manCommand(), versionCommand())
 }
 
 // defaultToNoArgs makes the commands that declare no positional arguments reject them, and complete none.
@@ -80,6 +99,13 @@ func commandGroup(use, short, example string, commands ...*cobra.Command) *cobra
 	return c
 }
 
+// commandSynonyms maps the verbs of other tools to commands.
+var commandSynonyms = map[string]string{
+	"score": "parley predict (a score for each row) or parley evaluate (metrics)",
+	"infer": "parley predict", "test": "parley evaluate", "fit": "parley train", "run": "parley train",
+	"inspect": "parley model show", "explain": "parley model show",
+}
+
 func unknownCommand(c *cobra.Command, name string) error {
 	hint := ""
 	c.SuggestionsMinimumDistance = 2
@@ -87,6 +113,15 @@ func unknownCommand(c *cobra.Command, name string) error {
 		if strings.HasPrefix(name, near[:1]) {
 			hint = "did you mean " + near + "? "
 		}
+	}
+	var elsewhere []string
+	for _, other := range userCommands(c.Root()) {
+		if other.Name() == name {
+			elsewhere = append(elsewhere, other.CommandPath())
+		}
+	}
+	if meant := cmp.Or(commandSynonyms[name], strings.Join(elsewhere, " or ")); meant != "" {
+		hint = "did you mean " + meant + "? "
 	}
 	return usageErrorf("unknown command %q: %ssee %s --help", name, hint, c.CommandPath())
 }

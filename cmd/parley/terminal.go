@@ -14,8 +14,10 @@ import (
 )
 
 // terminalWidth returns the columns of standard output, or 0 if it is not a terminal.
-func terminalWidth() int {
-	columns, _, err := term.GetSize(int(os.Stdout.Fd()))
+func terminalWidth() int { return widthOf(os.Stdout) }
+
+func widthOf(f *os.File) int {
+	columns, _, err := term.GetSize(int(f.Fd()))
 	if err != nil {
 		return 0
 	}

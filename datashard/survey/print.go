@@ -10,12 +10,12 @@ import (
 	"parley/internal/display"
 )
 
-// Width is the number of columns of a terminal that Print keeps to.
+// Width is the number of columns of a terminal that Print needs to show everything.
 const Width = 100
 
-// Print writes the survey for display, in lines of at most Width characters except
-// for paths and reasons.
-func (s *Survey) Print(w io.Writer) error {
+// Print writes the survey for display, in lines of at most Width characters except for paths and reasons. For a smaller
+// width it leaves out the histograms, and keeps to 80 characters.
+func (s *Survey) Print(w io.Writer, width int) error {
 	var b strings.Builder
 	display.Fprintf(&b, "%s\n%s\n", s.Path, s.headline())
 	if s.Table != nil {
@@ -28,11 +28,11 @@ func (s *Survey) Print(w io.Writer) error {
 	if s.BadRows < s.Rows {
 		if s.Sparse != nil {
 			s.Sparse.print(&b)
-			s.printDecisions(&b)
+			s.printDecisions(&b, width)
 		} else {
-			s.printColumns(&b)
+			s.printColumns(&b, width)
 		}
-		s.printLabel(&b)
+		s.printLabel(&b, width)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -86,14 +86,21 @@ const (
 	summaryWidth = 3*(numberWidth+2) + chartWidth
 )
 
-func (s *Survey) printColumns(b *strings.Builder) {
+func (s *Survey) printColumns(b *strings.Builder, width int) {
 	name, kinds := 6, 4
 	for i := range s.Columns {
 		name = max(name, min(20, utf8.RuneCountInString(s.Columns[i].Name)))
 		kinds = max(kinds, len(s.Columns[i].Type))
 	}
+	counts, narrow := 11, name+kinds+26+summaryWidth > width && width < Width
+	if narrow {
+		name, counts = min(name, 22-kinds), 9
+	}
 	row := func(cells ...string) {
-		line := fmt.Sprintf("%-*s  %-*s  %7s  %11s  %s", name, cells[0], kinds, cells[1], cells[2], cells[3], cells[4])
+		line := fmt.Sprintf("%-*s  %-*s  %7s  %*s  %s", name, cells[0], kinds, cells[1], cells[2], counts, cells[3], cells[4])
+		if narrow {
+			line = short(strings.TrimRight(strings.TrimSuffix(line, "histogram"), string(blocks)), max(width, 80))
+		}
 		display.Fprintln(b, strings.TrimRight(line, " "))
 	}
 	b.WriteByte('\n')
@@ -106,7 +113,7 @@ func (s *Survey) printColumns(b *strings.Builder) {
 		}
 		row(short(c.Name, name), string(c.Type), missing, distinct(c), c.summary())
 	}
-	s.printDecisions(b)
+	s.printDecisions(b, width)
 	for i := range s.Columns {
 		if c := &s.Columns[i]; c.NotNumbers > 0 {
 			display.Fprintf(b, "%s: %s: correct them, or list them in data.missing\n", short(c.Name, name), c.describeNonNumeric())
@@ -115,7 +122,7 @@ func (s *Survey) printColumns(b *strings.Builder) {
 }
 
 // printDecisions prints the decisions of type inference that the table does not show.
-func (s *Survey) printDecisions(b *strings.Builder) {
+func (s *Survey) printDecisions(b *strings.Builder, width int) {
 	for i := range s.Decisions {
 		d := &s.Decisions[i]
 		if d.Plain() {
@@ -123,7 +130,7 @@ func (s *Survey) printDecisions(b *strings.Builder) {
 		}
 		line := ""
 		for word := range strings.FieldsSeq(d.String()) {
-			if utf8.RuneCountInString(line)+utf8.RuneCountInString(word) > Width {
+			if utf8.RuneCountInString(line)+utf8.RuneCountInString(word) > width {
 				display.Fprintln(b, strings.TrimRight(line, " "))
 				line = "  "
 			}
@@ -215,7 +222,7 @@ func density(share float64) string { return number4(100*share) + "%" }
 // balanceLines is the number of classes that are listed.
 const balanceLines = 5
 
-func (s *Survey) printLabel(b *strings.Builder) {
+func (s *Survey) printLabel(b *strings.Builder, width int) {
 	if s.Label == nil {
 		none := "no column is eligible"
 		if s.Sparse != nil {
@@ -244,7 +251,7 @@ func (s *Survey) printLabel(b *strings.Builder) {
 	listed, rest := c.Top[:min(balanceLines, len(c.Top))], c.Values
 	for _, v := range listed {
 		rest -= v.Rows
-		line(short(v.Text, 20), v.Rows, " "+strings.Repeat("█", int(1+(40*v.Rows-1)/c.Top[0].Rows)))
+		line(short(v.Text, 20), v.Rows, " "+strings.Repeat("█", int(1+(int64(min(40, max(width-54, 1)))*v.Rows-1)/c.Top[0].Rows)))
 	}
 	if more := c.Distinct - int64(len(listed)); more > 0 {
 		line("and "+thousands(more)+" more", rest, "")
