@@ -123,7 +123,7 @@ func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 func (t *trainingWorkflow) stage() string {
 	switch {
 	case (t.phase == Scanning || t.phase == Fitting) && len(t.units.list) > 1 && !t.units.allDone():
-		return fmt.Sprintf("%d%% read", 100*t.units.finished()/len(t.units.list))
+		return fmt.Sprintf("%d of %d parts done", t.units.finished(), len(t.units.list))
 	case t.over() || t.data.plan == nil:
 		return ""
 	case t.inTrial():

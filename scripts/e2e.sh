@@ -135,7 +135,7 @@ lines=$(wc -l <"$work/predictions")
 [ "$lines" -eq 16281 ] || fail "$lines predictions, want 16281"
 
 hash=$(of model_sha256 "$work/five")
-grep -q "SHA-256 $hash" README.md || fail "README.md shows another model than $hash: paste the output of the first command anew"
+grep -q "SHA-256 $hash" README.md || fail "README.md shows another model than $hash: paste the output of its command anew"
 
 train one run.epochs=1
 logloss=$(tested logloss "$work/one")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"os"
@@ -166,7 +165,7 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 	case o.json:
 		return printJSON(w, s)
 	}
-	if err := s.Print(w, cmp.Or(terminalWidth(), survey.Width)); err != nil {
+	if err := s.Print(w, terminalWidth()); err != nil {
 		return err
 	}
 	if again && s.CanDraft() {

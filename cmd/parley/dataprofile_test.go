@@ -97,7 +97,7 @@ func TestProfileErrors(t *testing.T) {
 		{`header.csv: unknown format "xls": the formats are arrow, csv, documents, idx, jsonl, libsvm, parquet, text, tsv, uci-bow, vw`, []string{"header.csv", "--format", "xls"}},
 		{"--html nowhere/page.html: cannot write there: no such file or directory: choose another file", []string{"train.svm", "--html", "nowhere/page.html"}},
 		{"--html folder: is a directory: give a file name", []string{"train.svm", "--html", "folder"}},
-		{"train.svm: rows of format libsvm have no named columns: remove --label", []string{"train.svm", "--label", "y"}},
+		{"train.svm: rows of format libsvm have no named columns: remove --label, or set the format if this is a table", []string{"train.svm", "--label", "y"}},
 		{"--job and --json are mutually exclusive: both write to standard output", []string{"train.svm", "--job", "--json"}},
 		{"train.svm: column names apply only to csv and tsv files without a header, and this is libsvm: remove them, or give the format", []string{"train.svm", "--columns", "a,b"}},
 		{"bad.csv: all 1 rows are bad (the first: bad.csv:2: has 1 cell, the header has 2: correct the row), so no job can train on them: is --format right?", []string{"bad.csv", "--job", "--html", "page.html"}},

@@ -8,7 +8,7 @@ import (
 // The messages of coltype.Decision and choice.Decision.
 var (
 	columnDecision  = regexp.MustCompile(`^(.+?): (number|category|time|ignore)(, \d+ of \d+ missing[^:]*)?(?:: (.*))?$`)
-	settingDecision = regexp.MustCompile(`^((?:data|model|optimizer|run)\.\S+): ([^:]+): (.*)$`)
+	settingDecision = regexp.MustCompile(`^((?:data|model|optimizer|run)(?:\.\S+)?): ([^:]+): (.*)$`)
 	// routineSetting matches the keys whose automatic values do not change what a model means.
 	routineSetting = regexp.MustCompile(`^(optimizer\.|run\.|data\.text\.[^s]|model\.(l2|alpha|eta|passes)$)`)
 )
@@ -20,12 +20,14 @@ var typeNames = map[string]string{"number": "numeric", "category": "categorical"
 func decisionSentence(message string) string {
 	var text, why string
 	if m := columnDecision.FindStringSubmatch(message); m != nil {
-		text = "Column " + m[1] + " is "
-		if strings.Contains(m[1], ", ") {
-			text = "Columns " + m[1] + " are "
-		}
-		text += typeNames[m[2]] + m[3]
 		why = strings.NewReplacer(", so ignored", "", ", so it is ignored", "").Replace(m[4])
+		subject := "Column " + m[1] + " is "
+		if several := strings.Contains(m[1], ", "); several && strings.Contains(" "+why, " it") {
+			subject = "Each of the columns " + m[1] + " is "
+		} else if several {
+			subject = "Columns " + m[1] + " are "
+		}
+		text = subject + typeNames[m[2]] + m[3]
 	} else if m := settingDecision.FindStringSubmatch(message); m != nil && !routineSetting.MatchString(m[1]) {
 		text, why = "Using "+m[1]+"="+m[2], m[3]
 	} else if m != nil || strings.HasPrefix(message, "tried ") {

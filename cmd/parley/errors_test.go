@@ -197,6 +197,8 @@ func TestUsage(t *testing.T) {
 		want string
 		args []string
 	}{
+		{`unknown command "export": did you mean parley model export? see parley --help`, []string{"export", "out", "--to", "onnx"}},
+		{`unknown command "fit": did you mean parley train? see parley --help`, []string{"fit"}},
 		{`unknown command "trian": did you mean train? see parley --help`, []string{"trian"}},
 		{`unknown command "shwo": did you mean show? see parley model --help`, []string{"model", "shwo"}},
 		{"parley job requires a subcommand: see parley job --help", []string{"job"}},

@@ -141,9 +141,7 @@ func (f *evaluateFlags) evaluate(c *cobra.Command, path string) (result *evaluat
 		return nil, err
 	}
 	defer done()
-	if j, err := model.Stored.MadeBy(); err == nil && widthOf(os.Stderr) > 0 && shortPath(j.Data.Train.Path) == shortPath(filepath.Clean(f.rows.Path)) {
-		warnf("the model was trained on this data, so these metrics are too optimistic: for those of held-out rows, run parley model show %s", quoted(path))
-	}
+	warnTrainingData(model, path, f.rows.Path)
 	if c.Flags().Changed("against") {
 		if f.Against, done, err = openScorer(c.Context(), f.against); err != nil {
 			return nil, fmt.Errorf("--against: %w", err)
@@ -160,6 +158,16 @@ func (f *evaluateFlags) evaluate(c *cobra.Command, path string) (result *evaluat
 		})
 	})
 	return result, err
+}
+
+// warnTrainingData tells a person at a terminal if a model is measured on the file that it has learned from.
+func warnTrainingData(model *predict.Scorer, modelPath, dataPath string) {
+	j, err := model.Stored.MadeBy()
+	full, _ := filepath.Abs(dataPath)
+	if err == nil && widthOf(os.Stderr) > 0 && j.Data.Train.Path == full && j.Data.Train.Where == "" {
+		warnf("the model was trained on this data, so these metrics are too optimistic: for those of held-out rows, run parley model show %s",
+			quoted(modelPath))
+	}
 }
 
 func (f *evaluateFlags) evaluateOnCluster(ctx context.Context, path string, model *predict.Scorer) (*evaluate.Result, error) {

@@ -27,8 +27,8 @@ func modelShowCommand() *cobra.Command {
 	c := &cobra.Command{Use: "show MODEL", Short: "Show a model's kind, metrics and largest weights",
 		Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
 		Long: `Show prints the kind and metrics of a model, and into a pipe its tensor shapes and hashes too.
-For a linear model it prints the largest weights (coefficients) with their feature names, or feature IDs if there are no
-names. Positive weights, which favor the class or a larger value, come first, then negative weights.
+For a linear model it prints the largest weights (coefficients) with their feature names or IDs.
+Positive weights, which favor the class or a larger value, come first, then negative weights.
 For an additive model (model.gam) it ranks the features and pairs by importance instead. --html
 draws the effect of each feature and pair of a linear or additive model.
 MODEL is a job's output directory or its model subdirectory; either may be an s3:// URL.
@@ -65,13 +65,13 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 		if asJSON {
 			return printJSON(os.Stdout, shown)
 		}
-		if columns := terminalWidth(); columns > 0 {
-			return shown.printOverview(top, columns)
+		if j, err := m.MadeBy(); err == nil && terminalWidth() > 0 {
+			return shown.printOverview(os.Stdout, j, top, terminalWidth())
 		}
 		if err := printModel(m); err != nil {
 			return err
 		}
-		return shown.printTop(top)
+		return shown.printTop(os.Stdout, top)
 	}
 	return c
 }
@@ -84,11 +84,7 @@ type shownModel struct {
 }
 
 // printOverview is for terminals. It begins with what the model is and how good it is.
-func (m shownModel) printOverview(top, columns int) error {
-	j, err := m.MadeBy()
-	if err != nil {
-		return err
-	}
+func (m shownModel) printOverview(out io.Writer, j *job.Job, top, columns int) error {
 	text := fmt.Sprintf("This is %s, with %d features.", describeModel(j), m.Columns)
 	if m.TellsClasses() {
 		text += " Its classes are " + someNames(m.Classes()) + "."
@@ -98,9 +94,9 @@ func (m shownModel) printOverview(top, columns int) error {
 	if m.Threshold != nil {
 		text += fmt.Sprintf(" The threshold is %v.", *m.Threshold)
 	}
-	display.Printf("%s\n\n", display.Raw(wrap(display.Escape(text+describeHoldout(j)), "", columns)))
-	err = errors.Join(printMetrics(os.Stdout, &m.Metrics), m.printTop(top))
-	display.Printf("\nSHA-256 %s\nWritten by Parley %s. --json adds the job, the tensors and all hashes.\n", m.SHA256(), m.Parley)
+	display.Fprintf(out, "%s\n\n", display.Raw(wrap(display.Escape(text+describeHoldout(j)), "", columns)))
+	err := errors.Join(printMetrics(out, &m.Metrics), m.printTop(out, top))
+	display.Fprintf(out, "\nSHA-256 %s\nWritten by Parley %s. --json adds the job, the tensors and all hashes.\n", m.SHA256(), m.Parley)
 	return err
 }
 
@@ -136,21 +132,23 @@ func describeHoldout(j *job.Job) string {
 		return ""
 	case d.Holdout == 0:
 		return " No rows were held out (data.holdout), so expect worse metrics on new rows."
-	case d.Split != nil && d.Fold == 0 && d.Split.Time != "":
+	case d.Split == nil:
+		return fmt.Sprintf(" A random %.3g%% of the rows were held out to measure it.", 100*d.Holdout)
+	case d.Fold == 0 && d.Split.Time != "":
 		return fmt.Sprintf(" The latest %.3g%% of the rows, by %s, were held out.", 100*d.Holdout, d.Split.Time)
 	}
-	return fmt.Sprintf(" %.3g%% of the data was held out to measure it.", 100*j.Data.Holdout)
+	return fmt.Sprintf(" %.3g%% of the rows were held out, by %s.", 100*j.Data.Holdout, j.Data.Split.Column())
 }
 
 // printTop prints the most important effects or the largest weights.
-func (m shownModel) printTop(top int) error {
+func (m shownModel) printTop(out io.Writer, top int) error {
 	if top == 0 {
 		return nil
 	}
 	if m.IsAdditive() {
-		return printEffects(os.Stdout, m.Effects[:min(len(m.Effects), 2*top)])
+		return printEffects(out, m.Effects[:min(len(m.Effects), 2*top)])
 	}
-	return printHeaviest(os.Stdout, m.Heaviest)
+	return printHeaviest(out, m.Heaviest)
 }
 
 func printModel(m *artifact.Model) error {

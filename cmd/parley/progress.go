@@ -138,7 +138,7 @@ func (p *progress) waitOf(s *parleyv1.JobStatus) string {
 	switch {
 	case s.GetSince() <= longWait || s.GetOwner() == "" || s.GetPhase() == "done":
 		return ""
-	case !p.embedded || s.GetOwner() == "cluster" || p.stream && !strings.HasPrefix(s.GetOwner(), "127."):
+	case !p.embedded || s.GetOwner() == "cluster" || p.stream && !strings.Contains(s.GetWhy(), " round"):
 		return fmt.Sprintf("waits for %s: %s", s.GetOwner(), s.GetWhy())
 	case blocked:
 		return "waits for the store: " + store

@@ -19,7 +19,7 @@ var (
 	placePrefix = regexp.MustCompile(`^((?:override )?\S*[./=-]\S*): `)
 	// sentenceOpeners can begin a sentence. Other words may be names, which must keep their case.
 	sentenceOpeners = strings.Fields(`add check choose continue convert copy correct did download exclude for give if is it its job keep
-		list lower name omit pass raise remove rename replace run see set start the they this to train use write`)
+		list lower name neither omit pass raise remove rename replace run save see set start the they this to train use write`)
 	// plainEnd matches a text that ends with words, where a full stop cannot be taken for part of a path or a value.
 	plainEnd = regexp.MustCompile(`( [\w-]+|["')])$`)
 )
@@ -27,9 +27,9 @@ var (
 // sentences splits a message where a colon or a semicolon joins two clauses.
 func sentences(message string) (all []string) {
 	words, start := messageWord.FindAllString(message, -1), 0
-	for i := 3; i < len(words)-1; i++ {
-		before, opener := strings.TrimSpace(words[i-1]), strings.TrimSpace(words[i])
-		if i-start < 3 || !strings.ContainsAny(before[len(before)-1:], ":;?") || !slices.Contains(sentenceOpeners, opener) {
+	for i := 2; i < len(words)-1; i++ {
+		before, opener := strings.TrimRight(words[i-1], " "), strings.TrimSpace(words[i])
+		if i-start < 2 || !strings.ContainsAny(before[len(before)-1:], ":;?") || !slices.Contains(sentenceOpeners, opener) {
 			continue
 		}
 		all = append(all, strings.TrimRight(strings.Join(words[start:i], ""), ":; "))
@@ -50,13 +50,15 @@ func prose(prefix, message string, columns int) display.Raw {
 	for line := range strings.Lines(message) {
 		line = display.Escape(strings.TrimSpace(line))
 		if dir, err := os.Getwd(); err == nil {
-			line = strings.ReplaceAll(": "+line, ": "+dir+"/", ": ")[2:]
+			line = strings.NewReplacer(": "+dir+"/", ": ", " at "+dir+"/", " at ").Replace(": " + line)[2:]
 		}
 		var places []string
 		for m := placePrefix.FindStringSubmatch(line); m != nil; m = placePrefix.FindStringSubmatch(line) {
 			places, line = append(places, m[1]), line[len(m[0]):]
 		}
-		if places != nil {
+		if len(places) == 1 && (strings.HasPrefix(line, "is ") || strings.HasPrefix(line, "has ")) {
+			prefix += places[0] + " "
+		} else if places != nil {
 			prefix += strings.Join(places, ", ") + ": "
 		}
 		for _, sentence := range sentences(line) {
@@ -67,14 +69,15 @@ func prose(prefix, message string, columns int) display.Raw {
 	return display.Raw(strings.Join(lines, "\n"))
 }
 
-// wrap breaks a line between words, and indents the continuations. It keeps "parley" with the next words, if possible,
-// so that commands can be copied.
+// wrap breaks a line between words, and indents the continuations. A short command at the end stays whole, so that
+// it can be copied.
 func wrap(text, indent string, columns int) (wrapped string) {
+	const commandWords = 8
 	line, words := "", strings.SplitAfter(text, " ")
 	for i, word := range words {
 		next := strings.TrimSpace(word)
-		if rest := strings.Join(words[i:min(len(words), i+8)], ""); next == "parley" && len(words) <= i+8 {
-			next = rest
+		if next == "parley" && len(words)-i <= commandWords {
+			next = strings.Join(words[i:], "")
 		}
 		if textWidth(line+next) > columns && strings.TrimSpace(line) != "" {
 			wrapped += strings.TrimRight(line, " ") + "\n"

@@ -46,6 +46,9 @@ or invalid data detected before training; 3 cluster unreachable; 4 a model fails
 		},
 	}
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		if c.HasSubCommands() && c.Flags().NArg() > 0 { // the flag is one of the command that was meant
+			return unknownCommand(c, c.Flags().Arg(0))
+		}
 		return usageErrorf("%w%s (see %s --help)", err, jobKeyHint(c, err), c.CommandPath())
 	})
 	addCommands(root)

@@ -211,7 +211,7 @@ func checkShown(t testing.TB, s *Survey) {
 		}
 	}
 	b.Reset()
-	if err := s.Print(&b, Width); err != nil {
+	if err := s.Print(&b, 0); err != nil {
 		t.Fatal(err)
 	}
 	for i, line := range strings.Split(b.String(), "\n") {
@@ -244,7 +244,7 @@ func TestShown(t *testing.T) {
 func TestPrinted(t *testing.T) {
 	var b bytes.Buffer
 	s := take(t, "csv", "x,name,y\n1,ann,0\n2,bob,1\n4,ann,1\n5\n")
-	if err := s.Print(&b, Width); err != nil {
+	if err := s.Print(&b, 0); err != nil {
 		t.Fatal(err)
 	}
 	want := s.Path + `

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -8,14 +9,20 @@ import (
 	"unicode/utf8"
 
 	"parley/internal/display"
+	"parley/internal/feature"
 )
 
 // Width is the number of columns of a terminal that Print needs to show everything.
 const Width = 100
 
-// Print writes the survey for display, in lines of at most Width characters except for paths and reasons. For a smaller
-// width it leaves out the histograms, and keeps to 80 characters.
+// Print writes the survey for display, in lines of at most Width characters except for paths and reasons. width is that
+// of the terminal, or 0. A terminal gets one note for similar columns, and a narrow one no histograms.
 func (s *Survey) Print(w io.Writer, width int) error {
+	if width > 0 {
+		s = new(*s)
+		s.Decisions = slices.Concat(feature.Folded(s.Decisions))
+	}
+	width = cmp.Or(width, Width)
 	var b strings.Builder
 	display.Fprintf(&b, "%s\n%s\n", s.Path, s.headline())
 	if s.Table != nil {

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"parley/internal/artifact"
+	"parley/internal/cell"
+	"parley/internal/choice"
+	"parley/internal/coltype"
+	"parley/internal/feature"
+)
+
+func TestProse(t *testing.T) {
+	for message, want := range map[string]string{
+		`data.train: a.csv:3: no column "x: the y"; the columns are a, b`: "data.train, a.csv:3: no column \"x: the\n  y\".\n  The columns are a, b.",
+		"a.csv: has no label: set data.read={x: the y}":                   "a.csv has no label.\n  Set data.read={x: the y}",
+		"it was stopped: continue with parley resume runs/a --force":      "it was stopped.\n  Continue with\n  parley resume runs/a --force",
+		"odd cell \u00a0 in \x1b[2J: age is missing":                      "odd cell \u00a0 in \\x1b[2J: age is missing",
+	} {
+		if got := string(prose("", message, 40)); got != want {
+			t.Errorf("got\n%s\nwant\n%s", got, want)
+		}
+	}
+}
+
+func TestDecisionSentences(t *testing.T) {
+	var all []coltype.Decision
+	for _, name := range strings.Fields("a b c d") {
+		all = append(all, coltype.Decision{Column: name, As: cell.AsNumber, Missing: 1, Rows: 5, Why: coltype.WhyPlain},
+			coltype.Decision{Column: name + "2", As: cell.AsCategory, Why: "it is unique: exclude it with {ignore: " + name + "2}"})
+	}
+	folded, _ := feature.Folded(all)
+	got := []string{decisionSentence(choice.Decide("model.loss", "mse", "of numbers").String()),
+		decisionSentence(choice.Decide("run.batch", 8, "few rows").String())}
+	for _, d := range folded {
+		got = append(got, decisionSentence(d.String()))
+	}
+	want := []string{"Using model.loss=mse (of numbers).", "", "Columns a, b and 2 more are numeric, 4 of 20 missing.",
+		"Each of the columns a2, b2 and 2 more is categorical (it is unique). Exclude it with {ignore: COLUMN}"}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestModelOverview(t *testing.T) {
+	t.Parallel()
+	p := placeWithTable(t)
+	p.trainReport("rows.csv", "--label", "bought", "--model", "hinge")
+	m, err := artifact.Open(p.path("runs/rows"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	j, err := m.MadeBy()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	err = shownModel{Model: m}.printOverview(&out, j, 0, 80)
+	const want = "This is a binary classifier (hinge) that predicts bought, ...\n...positive class is yes. A random 20% ...\ntrain holdout"
+	if line := missingLine(out.String(), want); line != "" || err != nil {
+		t.Errorf("%v: no line %q in\n%s", err, line, &out)
+	}
+}
