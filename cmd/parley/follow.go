@@ -118,7 +118,7 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 		return nil
 	}
 	j := *log.Job // it names the staged files of a database source
-	if m, err := artifact.Open(to.Dir); err == nil {
+	if m, err := artifact.Open(to.Dir); err == nil && terminalWidth() > 0 {
 		if trained, err := m.MadeBy(); err == nil {
 			j.Model = trained.Model // with what was chosen from the data
 		}

@@ -94,7 +94,7 @@ func (c *Column) isClassCode() bool {
 // inferredFeatures lists only the excluded columns, since data.read is for columns whose type is inferred.
 func (d *jobDraft) inferredFeatures() {
 	d.line("  features:   # all other columns are features")
-	d.line("    - {ignore: %s}", scalar(d.survey.Label.Column))
+	d.line("    - {ignore: %s}   # the label", scalar(d.survey.Label.Column))
 	for _, c := range d.inputs {
 		if made, why := d.feature(c); made == "" && d.given.Data.Read[c.Name] == "" && checkColumnName(c.Name) == "" {
 			d.line("    - {ignore: %s}   # %s", scalar(c.Name), why)

@@ -71,7 +71,7 @@ var foreignKeys = []foreignKey{
 	{"output_dir output_model model_dir final_regressor out", "output", ""},
 
 	// The data.
-	{"target y label_column labelCol target_column", "data.label", ""},
+	{"label target y label_column labelCol target_column", "data.label", ""},
 	{"sample_weight weight_column weightCol", "data.weight", "it names the column with the sample weights"},
 	{"train_data training_data train_file dataset input", "data.train", ""},
 	{"valid validation valid_data validation_data test_data eval_set", "data.test", ""},

@@ -169,7 +169,7 @@ func nearestKey(k *kind.Kind, path, key string) string {
 
 // wordDistance is the edit distance of a key from a known one, or 1 if that is one of its words, as in batch_size.
 func wordDistance(key, known string) int {
-	if key != known && len(key) <= maxWord && slices.Contains(strings.FieldsFunc(key, func(r rune) bool { return r == '_' || r == '-' }), known) {
+	if len(key) <= maxWord && slices.Contains(strings.FieldsFunc(key, func(r rune) bool { return r == '_' || r == '-' }), known) {
 		return 1
 	}
 	return distance(key, known)
