@@ -1,54 +1,166 @@
 package gbdt
 
 import (
-	"encoding/binary"
 	"math"
 
 	"parley/internal/param"
 	"parley/internal/stats"
 )
 
-// Words returns the tensor trees of a model file.
+// wordBytes is the number of bytes in a word. They form an integer, which is exact as a float32, so that no tool that
+// copies or checks tensors meets a NaN.
+const wordBytes = 3
+
+// maxLeaves is the limit of model.leaves.
+const maxLeaves = 4096
+
+// Words returns the tensor trees of a model file. docs/formats/model.md describes it.
 func (f *Forest) Words() []float32 {
 	c := stats.NewEncoder(nil)
 	f.code(c)
-	data := append(c.Encoded(), 0, 0, 0)
-	words := make([]float32, len(data)/4)
+	data := append(c.Encoded(), 1, 0, 0) // the 1 marks the end
+	words := make([]float32, len(data)/wordBytes)
 	for i := range words {
-		words[i] = math.Float32frombits(binary.LittleEndian.Uint32(data[4*i:]))
+		b := data[wordBytes*i:]
+		words[i] = float32(int(b[0]) | int(b[1])<<8 | int(b[2])<<16)
 	}
 	return words
 }
 
-// Decode is the inverse of Words. The error is param.Corrupt.
+// Decode is the inverse of Words. It checks all that the types of this package promise. The error is param.Corrupt.
 func Decode(words []float32) (*Forest, error) {
-	var data []byte
-	for _, w := range words {
-		data = binary.LittleEndian.AppendUint32(data, math.Float32bits(w))
+	data := make([]byte, 0, wordBytes*len(words))
+	for i, word := range words {
+		n := int32(word) & (1<<(8*wordBytes) - 1)
+		if float32(n) != word {
+			return nil, damaged("word %d is %v", i, word)
+		}
+		data = append(data, byte(n), byte(n>>8), byte(n>>16))
 	}
-	f, c := new(Forest), stats.NewDecoder(data)
+	end := len(data) - 1
+	for end > len(data)-wordBytes && end > 0 && data[end] == 0 {
+		end--
+	}
+	f, c := new(Forest), stats.NewDecoder(data[:max(end, 0)])
 	f.code(c)
-	if c.Failed() {
-		return nil, param.Errorf(param.Corrupt, "the trees are damaged")
+	if !c.Complete() || data[end] != 1 {
+		return nil, damaged("they are truncated, or have a number out of range")
+	}
+	for i, t := range f.Trees {
+		if !t.isConnected() || !t.sumRows() {
+			return nil, damaged("the nodes of tree %d do not fit together", i)
+		}
 	}
 	return f, nil
 }
 
+func damaged(format string, values ...any) error {
+	return param.Errorf(param.Corrupt, "the trees are damaged: "+format, values...)
+}
+
 func (f *Forest) code(c *stats.Codec) {
-	stats.CodeInts(c, &f.Outputs)
+	codeInt(c, &f.Outputs, 1, math.MaxInt32)
+	var next int64
 	stats.CodeList(c, &f.Features, func(x *Feature) {
-		stats.CodeInts(c, &x.First, &x.End)
-		x.Numeric = c.Flag(x.Numeric)
+		codeInt(c, &x.First, next, math.MaxUint32)
+		codeInt(c, &x.End, int64(x.First)+1, math.MaxUint32)
+		codeFlag(c, &x.Numeric)
+		c.Require(!x.Numeric || x.End-x.First <= 2)
+		next = int64(x.End)
 	})
 	stats.CodeList(c, &f.Trees, func(t *Tree) {
-		stats.CodeList(c, (*[]Node)(t), func(n *Node) {
-			stats.CodeInts(c, &n.Left, &n.Right, &n.Feature)
-			stats.CodeInts(c, &n.Rows)
-			n.MissingLeft = c.Flag(n.MissingLeft)
-			stats.CodeList(c, &n.Categories, func(x *uint32) { stats.CodeInts(c, x) })
-			for _, x := range []*float32{&n.Threshold, &n.Gain, &n.Value} {
-				*x = float32(c.Float(float64(*x)))
-			}
-		})
+		size := len(*t)
+		codeInt(c, &size, 1, 2*maxLeaves-1)
+		if c.Decoding() {
+			*t = make(Tree, size)
+		}
+		for i := range *t {
+			f.codeNode(c, &(*t)[i], int64(size))
+		}
 	})
+	c.Require(f.Outputs > 0 && len(f.Trees)%f.Outputs == 0)
+}
+
+func (f *Forest) codeNode(c *stats.Codec, n *Node, nodes int64) {
+	codeInt(c, &n.Left, 0, nodes-1)
+	if n.IsLeaf() {
+		codeInt(c, &n.Rows, 1, math.MaxUint32)
+		codeFloat(c, &n.Value)
+		return
+	}
+	codeInt(c, &n.Right, 0, nodes-1)
+	codeInt(c, &n.Feature, 0, int64(len(f.Features))-1)
+	codeFloat(c, &n.Gain)
+	if c.Failed() {
+		return
+	}
+	feature := f.Features[n.Feature]
+	if feature.Numeric {
+		codeFloat(c, &n.Threshold)
+		codeFlag(c, &n.MissingLeft)
+		return
+	}
+	var next int64
+	stats.CodeList(c, &n.Categories, func(category *uint32) {
+		codeInt(c, category, next, int64(feature.End-feature.First)-1)
+		next = int64(*category) + 1
+	})
+}
+
+// codeInt codes an integer from least to most by its distance from least. A decoder that fails leaves it unchanged.
+func codeInt[T int | int32 | uint32](c *stats.Codec, x *T, least, most int64) {
+	n := least + c.Count(int64(*x)-least)
+	c.Require(n <= most)
+	if c.Decoding() && !c.Failed() {
+		*x = T(n)
+	}
+}
+
+func codeFloat(c *stats.Codec, x *float32) {
+	bits := math.Float32bits(*x)
+	codeInt(c, &bits, 0, math.MaxUint32)
+	if c.Decoding() {
+		*x = math.Float32frombits(bits)
+		c.Require(math.Abs(float64(*x)) <= math.MaxFloat32)
+	}
+}
+
+func codeFlag(c *stats.Codec, x *bool) {
+	flag := c.Flag(*x)
+	if c.Decoding() {
+		*x = flag
+	}
+}
+
+// isConnected reports whether each node but the root has one parent, which precedes it.
+func (t Tree) isConnected() bool {
+	reached := make([]bool, len(t))
+	reached[0] = true
+	for i := range t {
+		n := &t[i]
+		if !reached[i] {
+			return false
+		}
+		if n.IsLeaf() {
+			continue
+		}
+		if n.Left == n.Right || reached[n.Left] || reached[n.Right] {
+			return false
+		}
+		reached[n.Left], reached[n.Right] = true, true
+	}
+	return true
+}
+
+// sumRows sets the rows of the splits. It reports false if they overflow.
+func (t Tree) sumRows() bool {
+	for i := len(t) - 1; i >= 0; i-- {
+		if n := &t[i]; !n.IsLeaf() {
+			n.Rows = t[n.Left].Rows + t[n.Right].Rows
+			if n.Rows < t[n.Left].Rows {
+				return false
+			}
+		}
+	}
+	return true
 }

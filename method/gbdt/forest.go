@@ -2,15 +2,11 @@
 // Package boost trains it. Both types are immutable once built, and safe for concurrent use.
 package gbdt
 
-import (
-	"slices"
-
-	"parley/internal/batch"
-)
+import "slices"
 
 // Feature is an input of the trees: the columns of the rows from First up to End.
 //
-// A numeric feature has its value in column First. If it has a second column, a nonzero there marks the value as missing.
+// A numeric feature has its value in column First. If it has a second column, a 1 there marks the value as missing.
 // The category of another feature is the column, counted from First, in which the row has a 1. A row may have none.
 type Feature struct {
 	First, End uint32
@@ -32,8 +28,14 @@ type Node struct {
 	Rows       uint32  // that the node was fitted to; at least 1, and the sum over its children
 }
 
+// IsLeaf reports whether the node has no children.
+func (n *Node) IsLeaf() bool { return n.Left == 0 }
+
 // Tree lists the nodes of a tree, the root first.
 type Tree []Node
+
+// Leaves returns the number of leaves.
+func (t Tree) Leaves() int { return (len(t) + 1) / 2 }
 
 // Forest is an ensemble of trees. Tree i adds to the margin of output i mod Outputs.
 type Forest struct {
@@ -42,36 +44,43 @@ type Forest struct {
 	Trees    []Tree
 }
 
-// AddMargins adds the leaves of each row to its Outputs consecutive margins.
-func (f *Forest) AddMargins(margins []float64, rows *batch.CSR) {
-	for i := range rows.Rows() {
-		lo, hi := rows.Offsets[i], rows.Offsets[i+1]
-		for t, tree := range f.Trees {
-			n := &tree[0]
-			for n.Left != 0 {
-				if f.goesLeft(n, rows.Columns[lo:hi], rows.Values[lo:hi]) {
-					n = &tree[n.Left]
-				} else {
-					n = &tree[n.Right]
-				}
+// Splits iterates over the splits of all trees.
+func (f *Forest) Splits(yield func(*Node) bool) {
+	for _, t := range f.Trees {
+		for i := range t {
+			if !t[i].IsLeaf() && !yield(&t[i]) {
+				return
 			}
-			margins[i*f.Outputs+t%f.Outputs] += float64(n.Value)
 		}
 	}
 }
 
-func (f *Forest) goesLeft(n *Node, columns []uint32, values []float32) bool {
-	feature, x := f.Features[n.Feature], float32(0)
-	for i, _ := slices.BinarySearch(columns, feature.First); i < len(columns) && columns[i] < feature.End; i++ {
-		switch {
-		case !feature.Numeric && values[i] == 1:
-			_, listed := slices.BinarySearch(n.Categories, columns[i]-feature.First)
-			return listed
-		case feature.Numeric && columns[i] > feature.First && values[i] != 0:
-			return n.MissingLeft
-		case columns[i] == feature.First:
-			x = values[i]
-		}
+// Leaves returns the number of leaves of all trees.
+func (f *Forest) Leaves() (n int) {
+	for _, t := range f.Trees {
+		n += t.Leaves()
 	}
-	return feature.Numeric && x <= n.Threshold
+	return n
+}
+
+// Depth returns the greatest number of splits above a leaf.
+func (f *Forest) Depth() (depth int) {
+	for _, t := range f.Trees {
+		depths := make([]int, len(t))
+		for i := range t {
+			if n := &t[i]; !n.IsLeaf() {
+				depths[n.Left], depths[n.Right] = depths[i]+1, depths[i]+1
+			}
+		}
+		depth = max(depth, slices.Max(depths))
+	}
+	return depth
+}
+
+// columns returns the end of the last feature.
+func (f *Forest) columns() int64 {
+	if len(f.Features) == 0 {
+		return 0
+	}
+	return int64(f.Features[len(f.Features)-1].End)
 }

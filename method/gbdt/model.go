@@ -16,7 +16,7 @@ type Model struct {
 	Labels  []float32 // of the classes, ascending
 	Columns int64
 	Offset  bool // the last column is data.offset
-	forest  *Forest
+	scorer  *scorer
 }
 
 // Outputs returns the number of margins of a row.
@@ -27,10 +27,20 @@ func (m *Model) Outputs() int {
 	return 1
 }
 
-// Compile implements trainer.Compiler.
-func (m *Model) Compile(tail []float32) (_ trainer.Model, err error) {
+// Compile implements trainer.Compiler. The error is param.Corrupt.
+func (m *Model) Compile(tail []float32) (trainer.Model, error) {
+	words := max(0, len(tail)-m.Outputs())
+	f, err := Decode(tail[:words])
+	switch {
+	case err != nil:
+		return nil, err
+	case f.Outputs != m.Outputs() || f.columns() > m.Columns:
+		return nil, damaged("they have %d outputs and %d columns, but the model has %d and %d", f.Outputs, f.columns(), m.Outputs(), m.Columns)
+	case slices.ContainsFunc(tail[words:], func(bias float32) bool { return bias-bias != 0 }):
+		return nil, damaged("a bias is not finite")
+	}
 	compiled := *m
-	compiled.forest, err = Decode(tail[:len(tail)-m.Outputs()])
+	compiled.scorer, err = newScorer(f)
 	return &compiled, err
 }
 
@@ -50,10 +60,37 @@ func (m *Model) Margins(rows *batch.CSR, weights []float32) []float64 {
 			margins = append(margins, float64(bias)+offset)
 		}
 	}
-	if m.forest != nil {
-		m.forest.AddMargins(margins, rows)
+	if m.scorer != nil {
+		m.scorer.addMargins(margins, rows)
 	}
 	return margins
+}
+
+// Predict appends the probability, mean or quantile of each row to dst.
+func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []float32 {
+	for _, margin := range m.Margins(rows, weights) {
+		dst = append(dst, float32(m.Loss.Link.Inverse(margin)))
+	}
+	return dst
+}
+
+// PredictClasses appends the number of the most probable class of each row to dst.
+func (m *Model) PredictClasses(dst []int, rows *batch.CSR, weights []float32) []int {
+	for row := range slices.Chunk(m.Margins(rows, weights), m.Outputs()) {
+		dst = append(dst, linalg.Largest(row))
+	}
+	return dst
+}
+
+// Probabilities appends those of all classes for each row to dst.
+func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32) []float32 {
+	for row := range slices.Chunk(m.Margins(rows, weights), m.Outputs()) {
+		linalg.Softmax(row, row)
+		for _, p := range row {
+			dst = append(dst, float32(p))
+		}
+	}
+	return dst
 }
 
 // Evaluate implements trainer.Model.

@@ -6,6 +6,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/batch"
 	"parley/internal/job"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/method/fm"
@@ -45,12 +46,31 @@ func Open(stored *artifact.Model, j *job.Job) (_ trainer.Model, err error) {
 	if b := j.Model.Basis; stored.Sizes().Effects != b.Effects() || b.HasTerms() && (b.Check() != nil || int64(b.Columns) != stored.Columns) {
 		return nil, param.Errorf(param.Corrupt, "%s: the curves and pairs of the model's job do not match its tensors: copy the model again", stored.Dir())
 	}
-	s := Settings{Model: j.Model, Offset: j.Data.Offset != nil, Layers: stored.Sizes().Layers, Labels: stored.Labels, Clip: stored.Clip}
+	s := Settings{Model: j.Model, Offset: j.Data.Offset != nil, Columns: stored.Columns, Layers: stored.Sizes().Layers, Labels: stored.Labels, Clip: stored.Clip}
 	s.Model.Topics, s.Model.Center = stored.Sizes().Components, stored.Sizes().Centered
 	if j.Model.Dim > 0 {
 		if s.Fields, err = stored.Fields(); err != nil {
 			return nil, err
 		}
 	}
-	return New(s)
+	model, err := New(s)
+	if compiler, ok := model.(trainer.Compiler); ok {
+		return compile(compiler, stored, j)
+	}
+	return model, err
+}
+
+func compile(compiler trainer.Compiler, stored *artifact.Model, j *job.Job) (trainer.Model, error) {
+	if loss := j.Model.RowLoss(); loss.Name == "" || stored.TellsClasses() != (loss.Labels == objective.Classes) {
+		return nil, param.Errorf(param.Corrupt, "%s: the loss of the model's job does not match its tensors: copy the model again", stored.Dir())
+	}
+	keys, err := stored.Keys()
+	if err != nil {
+		return nil, err
+	}
+	model, err := compiler.Compile(keys[stored.Layout().TailKey():])
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w: copy the model again", stored.Dir(), err)
+	}
+	return model, nil
 }

@@ -1,0 +1,68 @@
+package gbdt
+
+import (
+	"math/bits"
+	"slices"
+	"sync"
+
+	"parley/internal/batch"
+)
+
+// scorer predicts with a forest. It builds each of its forms when that is first needed. All give the same bits.
+type scorer struct {
+	*Forest
+	encoder      *encoder
+	walker       func() *walker
+	blocks       func() *blockScorer
+	quadrature   func() []point
+	depth        int
+	minBlockRows int // from which a block is faster than its single rows
+}
+
+func newScorer(f *Forest) (*scorer, error) {
+	e, err := newEncoder(f)
+	if err != nil {
+		return nil, err
+	}
+	depth := f.Depth()
+	return &scorer{Forest: f, encoder: e, depth: depth, minBlockRows: minBlockRows(f, e),
+		walker:     sync.OnceValue(func() *walker { return newWalker(f, e) }),
+		blocks:     sync.OnceValue(func() *blockScorer { return newBlockScorer(f, e) }),
+		quadrature: sync.OnceValue(func() []point { return gaussLegendre((min(depth, len(f.Features)) + 1) / 2) }),
+	}, nil
+}
+
+// minBlockRows compares the costs of a block and of a single row, in cycles. BenchmarkMargins measures both.
+func minBlockRows(f *Forest, e *encoder) int {
+	const perCode, perTree, perSplit, perCategory, perLevel, withoutSIMD = 25, 300, 12, 3, 24, 3
+	block, row := 0, 1
+	for n := range f.Splits {
+		block += perSplit + perCategory*len(n.Categories)
+	}
+	if !wide {
+		block *= withoutSIMD
+	}
+	for _, t := range f.Trees {
+		row += perLevel * bits.Len(uint(len(t)))
+	}
+	return 2 + (block+perCode*e.codes()+perTree*len(f.Trees))/row
+}
+
+// addMargins adds the leaves of each row to its consecutive margins.
+func (s *scorer) addMargins(margins []float64, rows *batch.CSR) {
+	var codes []uint32
+	next := 0
+	for block := range slices.Chunk(margins, blockRows*s.Outputs) {
+		if len(block) >= s.minBlockRows*s.Outputs {
+			s.blocks().addMargins(block, rows, next)
+			next += blockRows
+			continue
+		}
+		for row := range slices.Chunk(block, s.Outputs) {
+			columns, values, _ := rows.Known(next, len(s.encoder.targets))
+			codes = s.encoder.encode(codes, columns, values)
+			s.walker().addMargins(row, codes)
+			next++
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package gbdt
+
+import "slices"
+
+// walker finds the leaves of a single row. It descends all trees together, a level at a time and without branches, so
+// that their cache misses overlap.
+type walker struct {
+	roots  []int32
+	steps  []step
+	values []float32 // of the leaves
+	// bitsets has those of the steps. It begins with a 1 for every code and a 0, whose ends serve all numeric splits.
+	bitsets []uint64
+}
+
+// step is a split. Its bitset has a 1 for each of the size codes from first on that goes left, and then a 0 for all others.
+type step struct {
+	feature, first, size uint32
+	next                 [2]int32 // right and left: the position of a step, or the complement of that of a value
+	bitset               uint     // the position of its first bit
+}
+
+// cursor is a node of a tree, as in step.next.
+type cursor struct{ tree, node int32 }
+
+func newWalker(f *Forest, e *encoder) *walker {
+	ones, leaves := e.codes()/64+1, f.Leaves()
+	w := &walker{steps: make([]step, 0, leaves), values: make([]float32, 0, leaves)}
+	w.bitsets = append(slices.Repeat([]uint64{1<<64 - 1}, ones), 0)
+	var add func(t Tree, n *Node) int32
+	add = func(t Tree, n *Node) int32 {
+		if n.IsLeaf() {
+			w.values = append(w.values, n.Value)
+			return ^int32(len(w.values) - 1)
+		}
+		s := step{feature: uint32(n.Feature), next: [2]int32{add(t, &t[n.Right]), add(t, &t[n.Left])}}
+		if x := f.Features[n.Feature]; x.Numeric {
+			s.first = e.first[n.Feature] + uint32(oneIf(!n.MissingLeft))
+			s.size = e.lastLeft(n) + 1 - s.first
+			s.bitset = uint(64*ones) - uint(s.size)
+		} else {
+			w.addBitset(&s, n.Categories, e.targets[x.First:])
+		}
+		w.steps = append(w.steps, s)
+		return int32(len(w.steps) - 1)
+	}
+	for _, t := range f.Trees {
+		w.roots = append(w.roots, add(t, &t[0]))
+	}
+	return w
+}
+
+func (w *walker) addBitset(s *step, categories []uint32, targets []target) {
+	if len(categories) > 0 {
+		s.first = targets[categories[0]].code
+		s.size = targets[categories[len(categories)-1]].code + 1 - s.first
+	}
+	s.bitset = 64 * uint(len(w.bitsets))
+	w.bitsets = append(w.bitsets, make([]uint64, s.size/64+1)...)
+	for _, category := range categories {
+		bit := s.bitset + uint(targets[category].code-s.first)
+		w.bitsets[bit/64] |= 1 << (bit % 64)
+	}
+}
+
+// side returns the index in s.next that a row takes.
+func (w *walker) side(s *step, codes []uint32) int {
+	excess := int64(codes[s.feature]-s.first) - int64(s.size)
+	bit := s.bitset + uint(s.size) + uint(excess&(excess>>63)) // min would branch, since a load depends on it
+	return int(w.bitsets[bit/64] >> (bit % 64) & 1)
+}
+
+// addMargins adds the leaves of a row to its margins, in the order of the trees.
+func (w *walker) addMargins(margins []float64, codes []uint32) {
+	const group = 128
+	var active [group]cursor
+	var nodes [group]int32
+	output := 0
+	for roots := range slices.Chunk(w.roots, group) {
+		var n uint
+		for i, root := range roots {
+			nodes[i], active[n] = root, cursor{int32(i), root}
+			n += oneIf(root >= 0)
+		}
+		for n > 0 {
+			level := active[:n]
+			n = 0
+			for _, c := range level {
+				s := &w.steps[c.node]
+				c.node = s.next[w.side(s, codes)]
+				nodes[c.tree], active[n] = c.node, c
+				n += oneIf(c.node >= 0)
+			}
+		}
+		for _, leaf := range nodes[:len(roots)] {
+			margins[output] += float64(w.values[^leaf])
+			if output++; output == len(margins) {
+				output = 0
+			}
+		}
+	}
+}

@@ -1,0 +1,25 @@
+package gbdt
+
+import (
+	"os"
+
+	"golang.org/x/sys/cpu"
+)
+
+// wide says that the AVX2 kernels are used. It is set at start and by tests. Each function below reports whether it has
+// done the work of its portable twin.
+var wide = cpu.X86.HasAVX2 && os.Getenv("PARLEY_KERNELS") != "portable"
+
+func wideRunSplits(sets, byCode []rowSet, program []uint32) bool {
+	if wide && len(program) > 0 {
+		runSplitsAVX2(&sets[0][0], &byCode[0][0], &program[0], len(program))
+	}
+	return wide
+}
+
+func wideAddLeaves(sums []float64, indexes *[8]rowSet, values []float64) bool {
+	if wide {
+		addLeavesAVX2(&sums[0], &indexes[0][0], &values[0], len(sums))
+	}
+	return wide
+}
