@@ -27,7 +27,7 @@ type Config struct {
 	// Evaluator, if not nil, computes the metrics in place of Model.
 	Evaluator Model
 	// Assemble makes the tail of a Compiler from the result of the first range. It is nil for other models.
-	Assemble func(result []float32) ([]float32, error)
+	Assemble func(result []float32) (tail []float32, measured []float64, err error)
 	// TempDir is for caches that do not fit into memory.
 	TempDir string
 	// OwnState turns what a worker has pulled into the state that Model learns from, and returns its floats per

@@ -78,7 +78,7 @@ func (h *Host) assemble(ctx context.Context, e *evaluationModel) error {
 	if err != nil {
 		return fmt.Errorf("read the model: %w", err)
 	}
-	if e.weights, err = h.config.Assemble(result); err != nil {
+	if e.weights, _, err = h.config.Assemble(result); err != nil {
 		return err
 	}
 	e.Model, err = e.Model.(Compiler).Compile(e.weights)

@@ -29,6 +29,7 @@ type Report struct {
 	Split           *plan.SplitSummary `json:"split,omitempty"`  // where data.split fell
 	Columns         int64              `json:"columns"`
 	Epochs          int                `json:"epochs"`
+	Trees           *int               `json:"trees,omitempty"` // the boosting iterations that a model of trees has
 	Rounds          uint64             `json:"rounds"`
 	Objective       float64            `json:"objective"`           // on the training data, with the penalty
 	Threshold       *float64           `json:"threshold,omitempty"` // as in model.json

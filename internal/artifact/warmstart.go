@@ -129,7 +129,7 @@ func (b *WarmStart) columns(values []float32, lo param.Key) error {
 	whole := make([]float32, (skipped+len(values)+width-1)/width*width)
 	copy(whole[skipped:], values)
 	for _, t := range b.layout.Tensors {
-		if t.Width == 0 {
+		if t.Width == 0 || t.Name == "" {
 			continue
 		}
 		if err := b.tensor(whole, first, &t); err != nil {

@@ -24,7 +24,7 @@ func Loss(j *job.Job, train *plan.Manifest, oneOutput bool) Decision {
 	case oneOutput && train.LabelNames() == nil && len(train.Labels) > 1:
 		loss, why = "mse", "the labels are numbers, and the model has one output"
 	}
-	j.SetNetworkLoss(loss)
+	j.SetAutoLoss(loss)
 	return Decide("model.loss", loss, why)
 }
 

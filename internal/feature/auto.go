@@ -129,6 +129,8 @@ func (f *Fit) finishAuto(t *Transform) error {
 		a, name := &f.auto[i], f.plan.config.Auto[i]
 		r := cell.AsCategory
 		switch {
+		case f.whyNotForTrees(name) != "":
+			r = cell.AsIgnored
 		case t.config.Rules.Has(compat.TypeInference):
 			r = f.reading(name)
 		case !a.nonNumeric && a.moments.Present == 0:
@@ -150,7 +152,7 @@ func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, 
 	case r == cell.AsIgnored:
 		return nil
 	case r.IsTime():
-		a.times.finish(t, name, p.spec.Stream)
+		a.times.finish(t, name, &p.spec)
 		return nil
 	case r.IsNumber():
 		b.Indicator = a.moments.Missing > 0
@@ -172,7 +174,7 @@ func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, 
 		return param.Errorf(param.Invalid, "data.features: column %s has more than %s: set data.hash, or leave it out with {ignore: %s}", name, bound, name)
 	default:
 		if t.config.HashBits == 0 {
-			b.choose(&a.values, 1, AutoMinCount)
+			b.choose(p.limited(&a.values), 1, AutoMinCount)
 		}
 		t.config.Features = append(t.config.Features, categorySpec(name, "", AutoMinCount))
 	}

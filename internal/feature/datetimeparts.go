@@ -51,9 +51,12 @@ func (c *datetimePartCounts) merge(d *datetimePartCounts) {
 }
 
 // finish adds a feature for each informative part.
-func (c *datetimePartCounts) finish(t *Transform, name string, stream bool) {
+func (c *datetimePartCounts) finish(t *Transform, name string, spec *Spec) {
 	parts := coltype.TimeFeatures(c.seconds.Min, c.seconds.Max, c.counts[0][0] < c.seconds.Count)
-	if stream && t.config.HashBits > 0 && !slices.Contains(parts, "weekday") { // its head is often shorter than a week
+	if spec.Trees && c.seconds.Min < c.seconds.Max && !slices.Contains(parts, coltype.TrendPart) {
+		parts = append(parts, coltype.TrendPart)
+	}
+	if spec.Stream && t.config.HashBits > 0 && !slices.Contains(parts, "weekday") { // its head is often shorter than a week
 		parts = append(parts, "weekday")
 	}
 	for _, part := range parts {

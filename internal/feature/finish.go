@@ -102,7 +102,10 @@ func (f *Fit) finishFeatures(t *Transform) error {
 			}
 		}
 	}
-	return f.finishAuto(t)
+	if err := f.finishAuto(t); err != nil || !f.plan.spec.Trees {
+		return err
+	}
+	return f.finishForTrees(t)
 }
 
 // finish fits a numeric or binned feature.
@@ -127,7 +130,7 @@ func (f *featureStats) finish(b *fittedFeature, spec *featureSpec, path string, 
 
 // finishCategories fits a categorical or crossed feature.
 func (f *Fit) finishCategories(t *Transform, i int) error {
-	d, spec, path := f.countsOf(t, i), &t.config.Features[i], f.plan.paths[i]
+	d, spec, path := f.plan.limited(f.countsOf(t, i)), &t.config.Features[i], f.plan.paths[i]
 	if d.full {
 		return param.Errorf(param.Invalid, "%s: %s has more than %d distinct values: set data.hash, or remove the feature", path, spec.name(), maxCategories)
 	}

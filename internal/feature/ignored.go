@@ -109,8 +109,8 @@ func (f *Fit) Revised(t *Transform) []coltype.Decision {
 		if b := notes[name]; b != nil {
 			b.revise(&d, numbers[name], &f.profiles[i], uses[name] == 1)
 		}
-		if tooMany[name] {
-			d.As, d.Why = cell.AsIgnored, whyTooMany(name)
+		if why := f.whyNotForTrees(name); why != "" || tooMany[name] {
+			d.As, d.Why = cell.AsIgnored, cmp.Or(why, whyTooMany(name))
 		}
 		if d.Why != coltype.WhyPlain || d.Missing > 0 {
 			all = append(all, d)
@@ -188,7 +188,7 @@ func whyTooMany(column string) string {
 // Dropped warns of each column that is ignored because it has too many categories.
 func (f *Fit) Dropped() (all []param.Warning) {
 	for _, name := range f.tooMany() {
-		all = append(all, param.Warning{Code: "too_many_categories", Message: "column " + name + " is ignored, since " + whyTooMany(name)})
+		all = append(all, param.Warning{Code: "too_many_categories", Message: "column " + name + " is ignored, since " + cmp.Or(f.whyNotForTrees(name), whyTooMany(name))})
 	}
 	return all
 }

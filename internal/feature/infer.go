@@ -7,6 +7,7 @@ import (
 	"parley/internal/cell"
 	"parley/internal/coltype"
 	"parley/internal/compat"
+	"parley/internal/stats"
 	"parley/internal/table"
 )
 
@@ -183,11 +184,15 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 		if r == cell.Undecided {
 			continue
 		}
-		if d := f.profiles[i].Decision(name, f.plan.spec.Kinds[name], r, names); d != nil {
+		profile := f.profiles[i]
+		if f.plan.spec.Trees { // outliers do no harm, and Revised tells of text
+			profile.Magnitudes, names.Words = stats.MagnitudeHistogram{}, 0
+		}
+		if d := profile.Decision(name, f.plan.spec.Kinds[name], r, names); d != nil {
 			d.Doubt = r == cell.AsNumber && f.profiles[i].Others > 0 && f.plan.auto.Has(name)
-			if times := &f.columns[i].times; r.IsTime() && f.plan.auto.Has(name) {
+			if times, auto := &f.columns[i].times, f.plan.auto.Has(name); r.IsTime() && auto && !f.plan.spec.Trees {
 				d.NoteRange(times.seconds.Min, times.seconds.Max)
-			} else if r == cell.AsTime {
+			} else if r == cell.AsTime && !auto {
 				d.Why = "its values are datetimes, converted to days since 1970"
 			}
 			all = append(all, *d)

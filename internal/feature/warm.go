@@ -57,6 +57,9 @@ func (c *planCompiler) warmStart() {
 		}
 		w.fitted = append(w.fitted, &e.Transform.fitted[k])
 	}
+	if c.spec.Trees && w.dropped != nil {
+		c.fault(initPath, "its trees need features that the data or the job lacks: %s: give the data these columns, and the job the same data.features", listOf(w.dropped))
+	}
 	c.takeColumns()
 	for i := range listed {
 		if _, ok := unused[listed[i].identity()]; ok {
@@ -156,6 +159,9 @@ func (c *planCompiler) takeColumns() {
 func (c *planCompiler) continued(path string, f featureSpec, was *featureSpec) featureSpec {
 	if f.Scale != was.Scale || f.Bins != was.Bins || !slices.Equal(f.Logs, was.Logs) {
 		c.fault(path, "the model of model.init has %s with a different scale, transform or bins: use the same in the job, or another model", f.name())
+	}
+	if f.Monotone != "" && f.Monotone != was.Monotone {
+		c.fault(path, "the model of model.init was trained without this monotone constraint of %s: remove it, or use another model", f.name())
 	}
 	f.Standardize = was.Standardize
 	return f

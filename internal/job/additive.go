@@ -32,7 +32,7 @@ func (j *Job) additiveKey() string {
 	switch {
 	case j.Model.GAM:
 		return "model.gam"
-	case i < 0 || j.Model.About().Monotone:
+	case i < 0 || j.Model.About().Trees:
 		return ""
 	case j.Data.Features[i].Spline != 0:
 		return join(itemOf("data.features", i), "spline")

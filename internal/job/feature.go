@@ -15,7 +15,7 @@ type Feature struct {
 	Scale     float64  `json:"scale,omitempty" jsonschema:"default=1" jsonschema_description:"Factor applied to a numeric feature."`
 	Bins      int      `json:"bins,omitempty" jsonschema:"minimum=2,maximum=65536" jsonschema_description:"Number of quantile bins."`
 	Spline    int      `json:"spline,omitempty" jsonschema:"minimum=2,maximum=200" jsonschema_description:"Number of knots of a piecewise linear curve, for linear models."`
-	Monotone  string   `json:"monotone,omitempty" jsonschema:"enum=increasing,enum=decreasing" jsonschema_description:"Gives the feature a curve that never falls (increasing) or never rises (decreasing), for linear models."`
+	Monotone  string   `json:"monotone,omitempty" jsonschema:"enum=increasing,enum=decreasing" jsonschema_description:"Gives the feature a curve that never falls (increasing) or never rises (decreasing), for linear models and gbdt."`
 	Missing   string   `json:"missing,omitempty" jsonschema:"enum=mean,enum=refuse,default=mean" jsonschema_description:"Missing values: mean imputes the mean and adds an indicator column; refuse makes the row a bad row."`
 	Category  string   `json:"category,omitempty" jsonschema:"minLength=1" jsonschema_description:"Categorical feature, one-hot encoded: a column, a pattern, or a list of either."`
 	MinCount  int64    `json:"min_count,omitempty" jsonschema:"minimum=1,default=1" jsonschema_description:"Minimum number of rows for a category to get its own column; rarer categories share one."`

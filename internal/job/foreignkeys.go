@@ -3,6 +3,8 @@ package job
 import (
 	"slices"
 	"strings"
+
+	"parley/internal/kind"
 )
 
 // foreignKey maps parameter names of other tools to a job key.
@@ -43,7 +45,6 @@ var foreignKeys = []foreignKey{
 	{"warm_start init_model initial_regressor", "model.init", "it takes the directory of the earlier model"},
 	{"num_class num_classes n_classes", "", "the number of classes is inferred from the labels, so remove it"},
 	{"fit_intercept", "", "the intercept is not optional, so remove it"},
-	{"n_estimators num_trees num_leaves max_depth max_bin min_data_in_leaf min_child_samples min_child_weight boosting boosting_type", "", "Parley has no tree models, so remove it"},
 
 	// The optimizer.
 	{"lr learning_rate learning_rate_init eta eta0 stepSize shrinkage_rate ftrl_alpha", "optimizer.rate", ""},
@@ -96,11 +97,46 @@ var foreignKeys = []foreignKey{
 
 const iterationNames = "max_iter n_iter num_iterations iterations num_boost_round num_round n_epochs num_epochs max_epochs passes"
 
-// foreignKeysNamed returns the rows of foreignKeys that have a name. Case, underscores and dashes are
+// foreignTreeKeys has the parameters of LightGBM, XGBoost and other tree learners.
+var foreignTreeKeys = []foreignKey{
+	{"n_estimators num_trees nrounds " + iterationNames, "model.trees", "leave it out to have validation choose it"},
+	{"num_leaves max_leaves max_leaf_nodes", "model.leaves", ""},
+	{"max_depth", "model.depth", "model.leaves limits a tree too"},
+	{"max_bin max_bins", "model.bins", ""},
+	{"min_data_in_leaf min_child_samples min_samples_leaf minInstancesPerNode", "model.min_rows", ""},
+	{"min_child_weight min_sum_hessian_in_leaf", "model.min_rows", "it counts rows, not Hessians"},
+	{"subsample bagging_fraction bagging_freq subsample_freq subsamplingRate", "model.row_fraction", "rows are drawn for each tree"},
+	{"feature_fraction colsample_bytree colsample_bylevel colsample_bynode", "model.column_fraction", "features are drawn for each tree"},
+	{"lambda reg_lambda lambda_l2 l2_regularization l2_leaf_reg", "model.l2", ""},
+	{"monotone_constraints monotonic_cst", "data.features", "write {numeric: COLUMN, monotone: increasing} in that list"},
+	{"init_score base_margin", "data.offset", "it names a column"},
+	{"tweedie_variance_power", "model.power", ""},
+	{"quantile_alpha", "model.quantile", ""},
+	{"reg_alpha lambda_l1 gamma min_split_gain min_split_loss min_gain_to_split", "", "trees are regularized by model.leaves, model.min_rows and model.l2, so remove it"},
+	{"boosting boosting_type booster tree_method grow_policy", "", "the trees of model.kind gbdt always grow leaf by leaf from histograms, so remove it"},
+}
+
+// foreignValues maps other tools' names of models and losses, after foldName, to those of Parley.
+var foreignValues = map[string]string{
+	"lightgbm": "gbdt", "lgbm": "gbdt", "xgboost": "gbdt", "xgb": "gbdt", "catboost": "gbdt", "gbm": "gbdt", "gbtree": "gbdt", "trees": "gbdt",
+	"binary": "logistic", "binary:logistic": "logistic", "multiclass": "softmax", "multi:softprob": "softmax", "multi:softmax": "softmax",
+	"count:poisson": "poisson", "reg:gamma": "gamma", "reg:tweedie": "tweedie", "reg:quantileerror": "quantile", "binarylogloss": "logloss",
+}
+
+// foreignKeysFor returns the rows that have a name, those of tree learners first if the kind is one.
+func foreignKeysFor(k *kind.Kind, name string) []foreignKey {
+	general, trees := foreignKeysNamed(foreignKeys, name), foreignKeysNamed(foreignTreeKeys, name)
+	if general == nil || k.Trees {
+		return append(trees, general...)
+	}
+	return general
+}
+
+// foreignKeysNamed returns the rows of a table that have a name. Case, underscores and dashes are
 // ignored, so that maxIter and --max-iter both match max_iter.
-func foreignKeysNamed(name string) (rows []foreignKey) {
+func foreignKeysNamed(table []foreignKey, name string) (rows []foreignKey) {
 	name = foldName(name)
-	for _, row := range foreignKeys {
+	for _, row := range table {
 		if slices.Contains(strings.Fields(foldName(row.names)), name) {
 			rows = append(rows, row)
 		}

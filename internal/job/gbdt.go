@@ -27,10 +27,15 @@ const treePatience = 50
 
 func (o *TreeOptions) applyDefaults(d *decoder, j *Job) {
 	o.AutoKeys = slices.DeleteFunc(slices.Clone(treeKeys), d.given)
-	d.defaultNetworkLoss(j)
+	d.defaultAutoLoss(j)
 	if j.Run.Stop != nil && !d.given("run.stop.patience") {
 		j.Run.Stop.Patience = treePatience
 	}
+}
+
+// FixedTrees reports whether the job file sets model.trees.
+func (o *TreeOptions) FixedTrees() bool {
+	return o.Trees > 0 && !slices.Contains(o.AutoKeys, "model.trees")
 }
 
 func (o *TreeOptions) check(c *checker, j *Job) {
@@ -40,10 +45,18 @@ func (o *TreeOptions) check(c *checker, j *Job) {
 	if j.Optimizer.Rate > 1 {
 		c.fault("optimizer.rate", "must be at most 1 for model.kind gbdt, not %v", j.Optimizer.Rate)
 	}
-	if j.Data.Text != nil {
-		c.fault("data.text", "is not for model.kind gbdt, which needs few dense features; remove it, or use a linear model")
+	if t := j.Model.Threshold; t != nil && t.Value == nil && j.Data.Test == nil && j.Data.Holdout == 0 {
+		c.fault("model.threshold", "cannot be chosen on the training rows, which trees fit much better than new rows; add data.holdout or data.test")
 	}
-	if j.Data.Hash != nil {
+	c.treeFeatures(j)
+}
+
+// treeFeatures rejects the features that trees cannot split.
+func (c *checker) treeFeatures(j *Job) {
+	if j.Data.Text != nil {
+		c.fault("data.text", "text features are not for model.kind gbdt, which needs few dense features; use a linear model, or a table without data.text")
+	}
+	if j.Data.Hash != nil && !c.isDefault("data.hash") {
 		c.fault("data.hash", "is not for model.kind gbdt, which splits categories without hashing; remove it")
 	}
 	if j.Data.Train.Format == "vw" {

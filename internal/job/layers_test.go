@@ -32,7 +32,7 @@ func TestLayersFaults(t *testing.T) {
 		{mlp, "optimizer.step_every=3", "does nothing without optimizer.schedule step"},
 		{mlp, "model.rank=3", "does nothing for model.kind mlp, only for fm"},
 		{minimal, "model.layers=[7, 3]", "does nothing for model.kind logistic, only for mlp"},
-		{minimal, "model.loss=mse", "does nothing for model.kind logistic, only for fm, mlp or wide_deep"},
+		{minimal, "model.loss=mse", "does nothing for model.kind logistic, only for fm, gbdt, mlp or wide_deep"},
 		{minimal, "optimizer.schedule=cosine", "does nothing for the default optimizer, whose learning rate is constant"},
 		{minimal, "optimizer.clip_norm=2", "whose updates are not plain gradient steps"},
 		{mlp, "optimizer.clip_norm=-1", "must be at least 0"},

@@ -15,7 +15,7 @@ import (
 type Model struct {
 	Kind string `json:"kind" jsonschema:"required,kinds"`
 	FMOptions
-	Loss string `json:"loss,omitempty" jsonschema:"losses" jsonschema_description:"Loss function; inferred from the labels by default. For fm: squared (regression), logistic (binary) or softmax (multiclass). For mlp and wide_deep: mse, logistic or softmax. All three also take poisson, gamma, tweedie and quantile (or pinball)."`
+	Loss string `json:"loss,omitempty" jsonschema:"losses" jsonschema_description:"Loss function; inferred from the labels by default. For fm: squared (regression), logistic (binary) or softmax (multiclass). For mlp, wide_deep and gbdt: mse, logistic or softmax. All also take poisson, gamma, tweedie and quantile (or pinball)."`
 	LinearOptions
 	ResolvedFM
 	// InitScale must be positive, since factors that start at 0 have no gradient.
@@ -32,7 +32,7 @@ type Model struct {
 	Threshold *Threshold `json:"threshold,omitempty" jsonschema_description:"Decision threshold of a binary classifier: a number, f1, {precision: P} or {recall: R}."`
 	AdditiveOptions
 	TreeOptions
-	L2 float64 `json:"l2" jsonschema:"minimum=0,default=0" jsonschema_description:"L2 regularization strength: l2/2 · ‖w‖² is added to the mean loss."`
+	L2 float64 `json:"l2" jsonschema:"minimum=0,default=0" jsonschema_description:"L2 regularization strength: l2/2 · ‖w‖² is added to the mean loss. For gbdt it is added to the sum of the Hessians in each leaf, as lambda_l2 of LightGBM."`
 	L1 float64 `json:"l1,omitempty" jsonschema:"minimum=0" jsonschema_description:"L1 regularization strength: l1 · ‖w‖₁ is added to the mean loss, for optimizer.kind lbfgs and ftrl, and for nmf; 0 by default."`
 	// RawPenalty says that the job file gives L1 or L2, which then apply to the parameters for raw rows. A penalty
 	// that is chosen from the data applies to standardized ones.

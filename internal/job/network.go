@@ -1,11 +1,6 @@
 package job
 
-import (
-	"slices"
-
-	"parley/internal/kind"
-	"parley/internal/objective"
-)
+import "parley/internal/objective"
 
 // NetworkOptions holds the keys of mlp and wide_deep. Streams of other kinds take MinCount and TTL too.
 type NetworkOptions struct {
@@ -22,12 +17,6 @@ type NetworkOptions struct {
 	WeightDecay float64 `json:"weight_decay,omitempty" jsonschema:"minimum=0,maximum=1e6" jsonschema_description:"Decoupled weight decay, as in AdamW, for mlp and wide_deep; 0 by default."`
 	Initial     string  `json:"initial,omitempty" jsonschema:"enum=he,enum=xavier" jsonschema_description:"Uniform weight initialization of mlp and wide_deep: he, ±√(6/in), or xavier, ±√(6/(in+out)); by default he for relu and gelu, xavier for tanh."`
 }
-
-// The values of Job.AutoLoss.
-const (
-	AnyLoss   = "any"     // the labels may be classes or numbers
-	ClassLoss = "classes" // other keys of the job say that they are classes
-)
 
 // stoppedEpochs is the default of run.epochs for networks with early stopping.
 const stoppedEpochs = 1000
@@ -48,7 +37,7 @@ func (o *NetworkOptions) applyDefaults(d *decoder, j *Job) {
 			o.Initial = "xavier"
 		}
 	}
-	d.defaultNetworkLoss(j)
+	d.defaultAutoLoss(j)
 	switch {
 	case j.IsStream() && j.Optimizer.Kind == "adam" && !d.given("optimizer.rate"):
 		j.Optimizer.Rate = streamNetworkRate
@@ -79,51 +68,6 @@ func (d *decoder) defaultNetworkEpochs(j *Job) {
 // networkKeys are the keys that specify a network, so that the linear baseline may not replace it.
 var networkKeys = []string{"model.layers", "model.hidden", "model.dim", "model.fm", "model.activation", "model.initial", "model.init_scale", "model.init",
 	"model.dropout", "model.l2", "model.weight_decay", "model.penalize_bias", "model.min_count", "model.ttl"}
-
-// defaultNetworkLoss leaves the loss to the labels, unless other keys say which it is. Several outputs
-// in model.layers are those of softmax.
-func (d *decoder) defaultNetworkLoss(j *Job) {
-	m := &j.Model
-	if n := len(m.Layers); d.namesLoss(j) || m.Dim == 0 && n > 0 && m.Layers[n-1] != 1 {
-		return
-	}
-	has := func(loss string) bool {
-		return d.given("run.stop.metric") && j.Run.Stop != nil && slices.Contains(kind.Of("mlp").Loss(loss).Metrics, j.Run.Stop.Metric)
-	}
-	switch {
-	case has("mse"):
-		m.Loss = "mse"
-	case has("softmax") || m.ClassWeight != "":
-		j.AutoLoss = ClassLoss
-	case has("logistic"):
-		m.Loss = "logistic"
-	default:
-		j.AutoLoss = AnyLoss
-	}
-}
-
-// SetNetworkLoss settles the loss of a network that has left it open, and with it the default metric
-// of run.stop.
-func (j *Job) SetNetworkLoss(loss string) {
-	j.Model.Loss = loss
-	if j.Run.Stop != nil && j.AutoLoss == AnyLoss {
-		stop := *j.Run.Stop
-		stop.Metric = j.Model.RowLoss().Metrics[0]
-		j.Run.Stop = &stop
-	}
-	j.AutoLoss = ""
-}
-
-// ContinueNetwork takes the loss and the hidden layers that a job leaves open from the model that it
-// continues: the new data may lack classes, or have so many columns that other layers would be chosen.
-func (j *Job) ContinueNetwork(earlier *Model) {
-	if j.AutoLoss == AnyLoss || j.AutoLoss == ClassLoss && earlier.RowLoss().Labels.AreClasses() {
-		j.SetNetworkLoss(earlier.Loss)
-	}
-	if m, n := &j.Model, len(earlier.Layers); m.Layers == nil && m.Hidden == nil && n > 2 {
-		m.Hidden = slices.Clone(earlier.Layers[1 : n-1])
-	}
-}
 
 func (o *NetworkOptions) check(c *checker, j *Job) {
 	if c.isBad("optimizer.kind") {

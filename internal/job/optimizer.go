@@ -11,7 +11,7 @@ import (
 // Optimizer says how the parameters are updated. The keys of other optimizers than Kind are 0 (see optimizerKeys).
 type Optimizer struct {
 	Kind string  `json:"kind" jsonschema:"enum=adagrad,enum=sgd,enum=momentum,enum=adam,enum=ftrl,enum=lbfgs,enum=newton,enum=gibbs,enum=stagewise,default=adagrad" jsonschema_description:"Optimization algorithm."`
-	Rate float64 `json:"rate" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Learning rate; the default is 0.7 for adagrad (0.5 for softmax, 0.1 for fm regression), 0.5 for ftrl, 0.05 for sgd, 0.1 for momentum and 0.03 for adam; for mlp and wide_deep 0.001 for adam, 0.01 for momentum and adagrad, 0.1 for sgd."`
+	Rate float64 `json:"rate" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Learning rate; the default is 0.7 for adagrad (0.5 for softmax, 0.1 for fm regression), 0.5 for ftrl, 0.05 for sgd, 0.1 for momentum and 0.03 for adam; for mlp and wide_deep 0.001 for adam, 0.01 for momentum and adagrad, 0.1 for sgd; for gbdt 0.1 with model.trees, and otherwise chosen from the data."`
 	// Damping is added to the denominator of adagrad for softmax, whose rate then decays to 0. Package choice sets it.
 	Damping    float64 `json:"damping,omitempty" jsonschema:"-"`
 	ClipNorm   float64 `json:"clip_norm,omitempty" jsonschema:"minimum=0,maximum=1e9" jsonschema_description:"Gradient clipping: maximum norm of a round's mean gradient, or of each worker's gradient where no server has all of it; none by default."`

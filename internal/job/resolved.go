@@ -13,7 +13,7 @@ import (
 type Resolved struct {
 	// Open says which training settings are chosen from the data. It is nil for none.
 	Open *AutoSettings `json:"open,omitempty" jsonschema:"-"`
-	// AutoLoss is AnyLoss or ClassLoss while model.loss of a network is a placeholder until the labels are known.
+	// AutoLoss is AnyLoss or ClassLoss while model.loss of a network or of trees is a placeholder until the labels are known.
 	AutoLoss string `json:"auto_loss,omitempty" jsonschema:"-"`
 	// AutoWorkers says that run.workers is the default for small data, and grows with larger data.
 	AutoWorkers bool        `json:"auto_workers,omitempty" jsonschema:"-"`

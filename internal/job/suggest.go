@@ -19,6 +19,9 @@ func enumFault(value string, allowed []string) string {
 	if strings.EqualFold(value, "gam") && slices.Equal(allowed, kind.Names(kind.All)) {
 		return "gam is an option of the linear kinds; use a kind such as logistic or linear, and set model.gam=true"
 	}
+	if meant := foreignValues[foldName(value)]; slices.Contains(allowed, meant) {
+		return fmt.Sprintf("unknown value %q; did you mean %s?", value, meant)
+	}
 	best, least := "", typoLimit(value)+1
 	for _, candidate := range allowed {
 		if d := distance(value, candidate); d < least {
@@ -53,7 +56,7 @@ func modelKindOf(tree *yamlNode) *kind.Kind {
 	return kind.Of(e.value.text)
 }
 
-// lossKeys are the keys that only apply to model kinds that minimize a loss.
+// lossKeys are the keys that apply to a kind with its own training method only if they are among its TrainingKeys.
 var lossKeys = []string{"optimizer", "model.l1", "model.l2", "model.penalize_bias", "run.epochs", "run.batch", "run.tolerance", "run.stop"}
 
 // applies reports whether the key at path applies to a model kind. All keys apply to an unknown kind.
@@ -62,6 +65,8 @@ func applies(k *kind.Kind, path string) bool {
 	switch key, inModel := strings.CutPrefix(path, "model."); {
 	case k.Name == "", slices.ContainsFunc(k.TrainingKeys, contains):
 		return true
+	case path == "optimizer":
+		return applies(k, "optimizer.rate")
 	case inModel && kind.With(key) != nil:
 		_, has := k.Key(key)
 		return has
@@ -72,7 +77,7 @@ func applies(k *kind.Kind, path string) bool {
 	case path == "run.tolerance" || path == "model.l1" || path == "model.gam" || path == "model.interactions":
 		return k.IsConvex()
 	}
-	return len(k.Losses) > 0 || !slices.ContainsFunc(lossKeys, contains)
+	return k.Method == "" || !slices.ContainsFunc(lossKeys, contains)
 }
 
 // unknownKey reports an entry that the mapping at path, of struct t, does not have. If the entry is a
@@ -114,7 +119,7 @@ func suggestKey(k *kind.Kind, path, key string) string {
 	if nested := join(path, key); strings.Contains(key, ".") && typeAt(nested) != nil {
 		return fmt.Sprintf("a file has no dotted keys, write %s below %s", lastOf(nested), parentOf(nested))
 	}
-	if rows := foreignKeysNamed(lastOf(key)); rows != nil {
+	if rows := foreignKeysFor(k, lastOf(key)); rows != nil {
 		row := rows[max(0, slices.IndexFunc(rows, func(row foreignKey) bool { return applies(k, row.key) }))]
 		if row.key == "" {
 			return row.note

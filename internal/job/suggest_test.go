@@ -44,7 +44,10 @@ func TestKeysOfOtherTools(t *testing.T) {
 		{"logistic", "random_state", "did you mean run.seed?"},
 		{"logistic", "solver", "did you mean optimizer.kind?"},
 		{"logistic", "target", "did you mean data.label?"},
-		{"logistic", "num_leaves", "Parley has no tree models"},
+		{"logistic", "num_leaves", "did you mean model.leaves? (it does not apply to model.kind logistic)"},
+		{"gbdt", "num_boost_round", "did you mean model.trees?"},
+		{"gbdt", "learning_rate", "did you mean optimizer.rate?"},
+		{"gbdt", "reg_alpha", "trees are regularized by model.leaves"},
 	} {
 		for _, section := range []string{"", "data.", "data.train.", "model.", "optimizer.", "run."} {
 			override := section + c.name + "=1"
@@ -67,7 +70,7 @@ func TestKeysOfOtherToolsInAFile(t *testing.T) {
 
 // Every row names a key that exists, and every name in it gets that row for some model kind.
 func TestForeignKeysAreReachable(t *testing.T) {
-	for _, row := range foreignKeys {
+	for _, row := range slices.Concat(foreignKeys, foreignTreeKeys) {
 		if row.key != "" && typeAt(row.key) == nil {
 			t.Errorf("%s: there is no key %s", row.names, row.key)
 		}

@@ -68,8 +68,11 @@ type Kind struct {
 	// VariableSize says that training decides the size of the tail (ModelSizes.Words), which is the whole model. The
 	// kind's Assemble hook makes it.
 	VariableSize bool
-	// Monotone says that the kind keeps monotone constraints itself, without becoming an additive model.
-	Monotone bool
+	// Trees says that the model splits its features, so that only the order of numbers matters (feature.Spec.Trees). It
+	// keeps monotone constraints itself, without becoming an additive model.
+	Trees bool
+	// Space has the arguments of parley tune for a command without any.
+	Space []string
 	// RandomInit says that a mini-batch method starts from random parameters, so that unused ones are not 0.
 	RandomInit bool
 	// OwnTail says that the parameters behind the last column have a range of their own, which every

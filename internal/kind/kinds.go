@@ -39,7 +39,8 @@ var kinds = []Kind{
 		Keys: map[string]string{"trees": Optional, "leaves": Optional, "depth": Optional, "min_rows": Optional, "bins": Optional,
 			"row_fraction": Optional, "column_fraction": Optional, "class_weight": Optional, "threshold": Optional},
 		Method: "boosting", TrainingKeys: []string{"model.l2", "optimizer.rate", "run.stop"}, Rates: map[string]float64{"adagrad": 0.1},
-		Dense: true, VariableSize: true, Monotone: true, MeasuredRows: 1 << 16},
+		Dense: true, VariableSize: true, Trees: true, MeasuredRows: 1 << 16,
+		Space: []string{"model.leaves=4..512", "model.min_rows=2..200", "model.l2=0.1..100", "model.column_fraction=0.3..1"}},
 
 	{Name: "lsi", For: "topics", Component: "topic", Dense: true, Method: "lanczos", tensors: topicTensors,
 		Keys:    map[string]string{"topics": "100", "tolerance": "1e-6", "block": "16", "passes": "200", "center": Optional},

@@ -60,7 +60,11 @@ func OfResult(r *Result) (all []param.Warning) {
 		return nil
 	}
 	if r.Plan.Job.Model.About().Supervised() {
-		for _, check := range []check{notConverged, constantLabel, downsampledTest, worseThanNull, miscalibrated, savedWorse} {
+		checks := []check{notConverged, constantLabel, downsampledTest, worseThanNull, miscalibrated, savedWorse}
+		if r.fewShards() {
+			checks = []check{downsampledTest, worseThanNull}
+		}
+		for _, check := range checks {
 			if w := check(r, train); w != nil {
 				all = append(all, *w)
 			}
@@ -71,6 +75,13 @@ func OfResult(r *Result) (all []param.Warning) {
 		all = append(all, h.Warnings(r)...)
 	}
 	return all
+}
+
+// fewShards reports whether the summary of the training rows is of so few shards that, if the rows are sorted, it says
+// little about the others.
+func (r *Result) fewShards() bool {
+	few := r.Plan.Job.Model.About().MeasuredRows
+	return few > 0 && r.Plan.TrainRows >= 2*few
 }
 
 func warning(code, format string, args ...any) *param.Warning {
@@ -147,7 +158,7 @@ func worseThanNull(r *Result, train *metric.Summary) *param.Warning {
 	}
 	for _, set := range []plan.Set{plan.SetTrain, plan.SetHoldout, plan.SetTest} {
 		s := r.Summaries[set]
-		if s == nil || set == plan.SetTest && (r.UnseenClasses || downsampledTest(r, train) != nil) {
+		if s == nil || set == plan.SetTrain && r.fewShards() || set == plan.SetTest && (r.UnseenClasses || downsampledTest(r, train) != nil) {
 			continue
 		}
 		null, ok := nullOf(r.Plan, set, s)
@@ -167,6 +178,8 @@ func worseThanNull(r *Result, train *metric.Summary) *param.Warning {
 // trainingAdvice says what may help a model that does not fit its own training rows.
 func trainingAdvice(j *job.Job) string {
 	switch {
+	case j.Model.About().Trees:
+		return "set a larger model.trees, or if the training loss has risen a lower optimizer.rate"
 	case j.Model.RawPenalty && j.Method().Optimizer:
 		return "lower model.l2 or model.l1, or leave them out"
 	case j.Method().Optimizer:
@@ -179,7 +192,9 @@ func trainingAdvice(j *job.Job) string {
 
 func overfitAdvice(j *job.Job) string {
 	switch {
-	case j.Method().SelfTuning:
+	case j.Model.FixedTrees():
+		return "compare them with parley data profile, or leave model.trees out, so that validation chooses it"
+	case j.Method().SelfTuning || j.Model.About().Trees:
 		return "compare them with parley data profile"
 	case j.Method().Optimizer:
 		return "compare them with parley data profile, or set a larger model.l2"
@@ -258,6 +273,9 @@ func wrongCoverage(r *Result, s *metric.Summary) *param.Warning {
 func savedWorse(r *Result, train *metric.Summary) *param.Warning {
 	null, ok := nullOf(r.Plan, plan.SetTrain, train)
 	if !ok || len(r.Losses) == 0 || !r.Plan.Job.Has(compat.Standardization) && r.Plan.Job.Data.Weight != nil { // whose logged losses are not means
+		return nil
+	}
+	if r.Plan.Job.Method().Validates { // the saved model is that of an earlier epoch
 		return nil
 	}
 	if r.Plan.Train.AbsentClasses() != nil { // the training loss has left them out

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/internal/job"
@@ -55,9 +56,12 @@ var errStream = errors.New("run.until: a stream has no validation rows to tune o
 // New validates the job, the metric and the search space. It trains nothing.
 func New(config Config) (*Tuner, error) {
 	t := &Tuner{config: config, metric: config.Metric, folds: config.Folds, fraction: defaultFraction}
-	err := t.parseArgs()
+	err := t.parseArgs(config.Args)
 	if err == nil {
 		t.job, err = t.load()
+	}
+	if err == nil && len(t.keys) == 0 {
+		err = t.defaultSpace()
 	}
 	if err == nil && t.job.IsStream() {
 		err = errStream
@@ -82,8 +86,8 @@ func New(config Config) (*Tuner, error) {
 }
 
 // parseArgs separates the search space from the fixed overrides.
-func (t *Tuner) parseArgs() error {
-	for _, text := range t.config.Args {
+func (t *Tuner) parseArgs(args []string) error {
+	for _, text := range args {
 		if !search.IsSpace(text) {
 			t.fixed = append(t.fixed, text)
 			continue
@@ -97,10 +101,20 @@ func (t *Tuner) parseArgs() error {
 		}
 		t.keys, t.dimensions = append(t.keys, d.Key), append(t.dimensions, d)
 	}
-	if len(t.keys) == 0 {
+	return nil
+}
+
+// defaultSpace tunes the usual keys of the job's kind, except those that an argument sets.
+func (t *Tuner) defaultSpace() error {
+	space := slices.Clone(t.job.Model.About().Space)
+	for _, text := range t.fixed {
+		key, _, _ := strings.Cut(text, "=")
+		space = slices.DeleteFunc(space, func(s string) bool { return strings.HasPrefix(s, strings.TrimSpace(key)+"=") })
+	}
+	if len(space) == 0 {
 		return errors.New("nothing to tune: give a job key with a range or a list of values, such as model.l2=1e-8..1e-2")
 	}
-	return nil
+	return t.parseArgs(space)
 }
 
 // load reads the job with the fixed overrides, followed by the given ones.

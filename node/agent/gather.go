@@ -28,6 +28,7 @@ type parameterWriter struct {
 	tail     []float32        // keys behind those of the columns
 	all      []float32        // those of the columns, where the file has a row across them; else nil
 	finisher trainer.Finisher // nil for most kinds
+	measured []float64        // by the Assemble hook
 
 	correction float32 // of the output bias: see plan.Correction
 
@@ -201,7 +202,7 @@ func (g *parameterWriter) assemble(ctx context.Context, h assembler) error {
 	if err != nil {
 		return err
 	}
-	if g.tail, err = h.Assemble(result); err != nil {
+	if g.tail, g.measured, err = h.Assemble(result); err != nil {
 		return err
 	}
 	sizes := g.described.Sizes()

@@ -45,7 +45,8 @@ type (
 	}
 	assembler interface {
 		// Assemble returns the tail of a model of variable size, from what the first range holds (ps.ResultState).
-		Assemble(result []float32) ([]float32, error)
+		// measured is as that of Measure.
+		Assemble(result []float32) (tail []float32, measured []float64, err error)
 	}
 	finisher interface {
 		// Finish adds files to a model before it is written. result fetches what a range holds beside its parameters.

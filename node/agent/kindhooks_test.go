@@ -26,6 +26,7 @@ type allHooks interface {
 	converter
 	linearEmbedder
 	report.Describer
+	assembler
 	finisher
 	measurer
 	report.Reporter

@@ -76,6 +76,10 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 				"take the logarithm, or use data.exposure for a duration or a size", least, greatest, greatest-least)
 		}
 	}
+	trees := j.Model.About().Trees
+	if trees {
+		sample.Numbers = nil // which need no scales
+	}
 	if err := w.requireForSample(sample); err != nil {
 		return found, err
 	}
@@ -87,8 +91,10 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 	if s == nil {
 		return found, nil
 	}
-	s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == objective.Classes)
-	if j.Has(compat.QuasiNewton) && !j.IsStream() {
+	if !trees {
+		s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == objective.Classes)
+	}
+	if j.Has(compat.QuasiNewton) && !j.IsStream() && !trees {
 		s.Frequent = sample.Frequent()
 	}
 	s.Optimum = selfcheck.Optimum(shaped, sample, s)

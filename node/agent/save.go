@@ -56,7 +56,7 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 // summarize completes the response about a model that was written.
 func (g *parameterWriter) summarize(saved *parleyv1.Saved, model *artifact.Model) (err error) {
 	saved.Sha256 = model.SHA256()
-	saved.Penalty = g.penalty()
+	saved.Penalty, saved.Measured = g.penalty(), g.measured
 	saved.Bytes, err = model.Bytes()
 	if h, ok := method.HooksOf(g.job).(measurer); ok && err == nil {
 		saved.Measured, saved.Terms, err = h.Measure(model)

@@ -8,52 +8,23 @@ import (
 )
 
 // Assemble replays the history in the result of the first range, and returns the trees and the biases of the model.
-func (Hooks) Assemble(result []float32) ([]float32, error) {
+func (Hooks) Assemble(result []float32) (tail []float32, measured []float64, err error) {
 	h, err := parseHistory(result)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	b, err := replay(h.log)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	forest, bias := &gbdt.Forest{Outputs: len(b.Bias)}, b.Bias
-	if prior := view[float32](slices.Clone(h.prior)); prior != nil {
-		words := len(prior) - len(bias)
-		if forest, err = gbdt.Decode(prior[:words]); err != nil {
-			return nil, err
-		}
-		bias = prior[words:]
-	}
-	if err := b.setFeatures(forest); err != nil {
-		return nil, err
+	forest, bias, err := b.initial(h.prior)
+	if err != nil {
+		return nil, nil, err
 	}
 	for _, t := range b.kept() {
 		forest.Trees = append(forest.Trees, b.convert(t))
 	}
-	return append(forest.Words(), bias...), nil
-}
-
-// setFeatures gives a forest the features of the job, among which must be those that it has.
-func (s *setup) setFeatures(f *gbdt.Forest) error {
-	earlier, numbers := f.Features, map[gbdt.Feature]int32{}
-	f.Features = nil
-	for i, b := range s.Features {
-		f.Features, numbers[b.Feature] = append(f.Features, b.Feature), int32(i)
-	}
-	for _, t := range f.Trees {
-		for i := range t {
-			if t[i].Left == 0 {
-				continue
-			}
-			number, known := numbers[earlier[t[i].Feature]]
-			if !known {
-				return errMalformed
-			}
-			t[i].Feature = number
-		}
-	}
-	return nil
+	return append(forest.Words(), bias...), b.measure(forest), nil
 }
 
 // convert returns a tree over the values of the features.

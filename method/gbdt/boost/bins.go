@@ -45,14 +45,16 @@ func spansOf(s *choice.Sample) []feature.Span {
 	return spans
 }
 
-// binFeatures chooses the bins of each feature. cut has the share of the rows whose categories were frequent enough,
-// but are beyond maxBins.
-func binFeatures(s *choice.Sample, spans []feature.Span, bins int) (features []binning, cut []float64) {
+// binFeatures chooses the bins of each feature.
+func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int64) []binning {
 	offsets, _, values := s.Rows.Transposed(int(s.Columns))
 	count := func(column uint32) int { return int(offsets[column+1] - offsets[column]) }
 	rows := weighing(s.Rows)
-	share := float64(s.Rows.Rows()) / float64(s.Train.Expanded().Rows)
-	features, cut = make([]binning, len(spans)), make([]float64, len(spans))
+	least := minCategoryRows
+	if int64(s.Rows.Rows()) < trainRows {
+		least = 0 // a sample of sorted rows lacks even frequent categories
+	}
+	features := make([]binning, len(spans))
 	parallel.Do(len(spans), 50*len(values), func(i int) {
 		span, b := &spans[i], &features[i]
 		b.Feature = gbdt.Feature{First: span.First, End: span.End, Numeric: span.Numeric || span.Product}
@@ -68,10 +70,10 @@ func binFeatures(s *choice.Sample, spans []feature.Span, bins int) (features []b
 		case span.Order != nil && len(span.Order) < maxBins:
 			b.Categories, b.Ordered = span.Order, true
 		default:
-			cut[i] = float64(b.chooseCategories(count, int(math.Ceil(minCategoryRows*min(1, share))))) / float64(max(1, rows))
+			b.chooseCategories(count, least)
 		}
 	})
-	return features, cut
+	return features
 }
 
 // weighing returns the number of rows whose weight is not 0.
@@ -88,20 +90,15 @@ func weighing(rows *batch.CSR) int {
 // minCategoryRows is the number of rows in the data from which a category gets a bin.
 const minCategoryRows = 3
 
-// chooseCategories gives the most frequent categories a bin each, and returns the rows of those that found no room.
-func (b *binning) chooseCategories(count func(column uint32) int, least int) (cut int) {
+// chooseCategories gives the most frequent categories a bin each.
+func (b *binning) chooseCategories(count func(column uint32) int, least int) {
 	for category := range b.End - b.First {
-		if b.End-b.First < byteBins || count(b.First+category) >= least { // a sample may lack some of the few
+		if b.End-b.First < byteBins || count(b.First+category) >= least {
 			b.Categories = append(b.Categories, category)
 		}
 	}
 	slices.SortStableFunc(b.Categories, func(x, y uint32) int { return cmp.Compare(count(b.First+y), count(b.First+x)) })
-	kept := min(len(b.Categories), maxBins-1)
-	for _, category := range b.Categories[kept:] {
-		cut += count(b.First + category)
-	}
-	b.Categories = b.Categories[:kept]
-	return cut
+	b.Categories = b.Categories[:min(len(b.Categories), maxBins-1)]
 }
 
 type valueCount struct {

@@ -36,13 +36,9 @@ func (Hooks) Prepare(_ context.Context, sample *choice.Sample, found *plan.Sampl
 		return param.Errorf(param.Invalid, "has no features, which model.kind gbdt needs: list some in data.features")
 	}
 	s := newSetup(p, sample.Rows, len(spans))
-	var cut []float64
-	s.Features, cut = binFeatures(sample, spans, s.Bins)
-	for i, share := range cut {
-		if share > 0.01 {
-			found.Warnings = append(found.Warnings, param.Warningf("many_categories", "the trees tell only the %d most frequent categories of %s apart, "+
-				"and treat those of another %.0f%% of the rows as one: if these matter, add features that describe them, or use fm", maxBins-1, spans[i].Name, 100*share))
-		}
+	s.Features = binFeatures(sample, spans, s.Bins, s.Rows)
+	if s.Warm, err = newWarmStart(sample, spans); err != nil {
+		return err
 	}
 	for !s.schedule() {
 		if len(s.Folds) <= 2 {
@@ -108,6 +104,9 @@ func (Hooks) Check(p *plan.Plan) error {
 		return fmt.Errorf("has %d training rows, but model.kind gbdt takes at most %d: select fewer with data.train.where", p.TrainRows, maxRows)
 	case p.Job.Model.Outputs > 0 && hasMonotone(p.Job):
 		return errors.New("the labels are several classes, for which data.features cannot be monotone: remove that option")
+	case p.Train.AbsentClasses() != nil:
+		return fmt.Errorf("no row has the class %s of model.init, so new trees would unlearn it: add rows of all classes",
+			p.Train.Labels[p.Train.AbsentClasses()[0]].Quoted())
 	case p.Train.Statistics == nil && p.TrainRows > 0:
 		return errors.New("no training row has a positive weight: correct data.weight")
 	}

@@ -13,6 +13,7 @@ type setup struct {
 	Bias     []float32 // the margins of the null model, by output
 	Rows     int64
 	Seed     uint64
+	Warm     *warmStart `json:",omitempty"`
 
 	Trees, Leaves, Depth, Bins        int
 	Rate, RowFraction, ColumnFraction float64

@@ -66,7 +66,11 @@ func (w *workers) start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		l.bias = view[float32](slices.Clone(h.prior))
+		forest, bias, err := s.initial(h.prior)
+		if err != nil {
+			return fmt.Errorf("model.init: %w", err)
+		}
+		l.bias = append(forest.Words(), bias...)
 		model, err := l.model.Compile(l.bias)
 		if err != nil {
 			return fmt.Errorf("model.init: %w", err)

@@ -1,0 +1,128 @@
+package feature
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"parley/internal/cell"
+	"parley/internal/coltype"
+	"parley/internal/param"
+)
+
+// This file has what differs under Spec.Trees.
+
+// maxTreeCategories bounds the categories of a feature, so that each can have a bin of a histogram.
+const maxTreeCategories = 4094
+
+// finishForTrees makes the features of t keep the order of their numbers, and give a row at most one category.
+func (f *Fit) finishForTrees(t *Transform) error {
+	moments := f.momentsByColumn()
+	for i := range t.fitted {
+		switch b, spec := &t.fitted[i], &t.config.Features[i]; {
+		case spec.Slope != "" && !spec.isProduct():
+			return param.Errorf(param.Invalid, "%s: %s would have a slope for each category, which trees cannot split: remove the cross", f.plan.paths[i], spec.name())
+		case spec.isCross():
+			b.Other = true // in place of Averages
+		case spec.Kind == numeric:
+			if inferred := i >= len(f.features); !spec.Trend && !f.plan.warm.continues(i) && (inferred || !spec.Standardize) {
+				spec.Standardize = b.fitFloat32()
+			}
+			b.Far = 0
+			b.cover(moments[spec.Column], t.config.Rules)
+		}
+	}
+	for _, name := range f.plan.config.Auto {
+		if why := f.whyNotForTrees(name); why != "" && len(t.fitted) == 0 {
+			return param.Errorf(param.Invalid, "data.features: no feature is left without column %s: %s", name, why)
+		}
+	}
+	return nil
+}
+
+// fitFloat32 reports whether float32 needs a feature to be centered, and sets its scale. Others are not, since
+// subtracting the mean of a heavy tail would make the small numbers equal.
+func (b *fittedFeature) fitFloat32() (center bool) {
+	const tiny = 1e-30
+	b.Deviation = 1
+	if b.Range == nil || b.Range[0] == b.Range[1] {
+		return false
+	}
+	width := b.Range[1] - b.Range[0]
+	if width < tiny && b.Far == 0 {
+		b.Deviation = width
+		return true
+	}
+	return width < narrow*math.Abs(b.Range[0])
+}
+
+// whyNotForTrees says why an inferred column is left out, or returns "".
+func (f *Fit) whyNotForTrees(name string) string {
+	column, auto := f.plan.index.Of(name), f.plan.auto.Of(name)
+	if !f.plan.spec.Trees || auto < 0 || f.reading(name) != cell.AsCategory {
+		return ""
+	}
+	switch n, values := f.categoryStatsOf(column, auto), f.profiles[column].Values(); {
+	case f.auto[auto].values.full:
+		return "it has too many distinct values for trees: to use it, train a linear model or fm with data.hash"
+	case coltype.IsText(n, values) && 2*n.Distinct > values:
+		return fmt.Sprintf("its values are text documents, which trees cannot split: to use them, train a linear model with data.text={field: %s}", name)
+	}
+	return ""
+}
+
+// limited returns the categories that may get a column: for trees the most frequent ones, and one without rows, which
+// stands for the others.
+func (p *Plan) limited(d *categoryCounts) *categoryCounts {
+	if !p.spec.Trees || len(d.counts) <= maxTreeCategories {
+		return d
+	}
+	ids := make([]int, len(d.counts))
+	for id := range ids {
+		ids[id] = id
+	}
+	slices.SortFunc(ids, func(a, b int) int {
+		if order := cmp.Compare(d.counts[b], d.counts[a]); order != 0 {
+			return order
+		}
+		return bytes.Compare(d.names.Key(a), d.names.Key(b))
+	})
+	top := newCategoryCounts(maxCategories)
+	for _, id := range ids[:maxTreeCategories] {
+		top.add(d.names.Key(id), d.counts[id])
+	}
+	top.add(d.names.Key(ids[maxTreeCategories]), 0)
+	return &top
+}
+
+// exceedsTrees reports whether over 1% of the rows have a recurring category that is beyond maxTreeCategories.
+func (d *categoryCounts) exceedsTrees(minCount int64) bool {
+	const recurring = 3
+	if d == nil || len(d.counts) <= maxTreeCategories {
+		return false
+	}
+	var cut, rows int64
+	for i, n := range slices.Sorted(slices.Values(d.counts)) {
+		rows += n
+		if i < len(d.counts)-maxTreeCategories && n >= max(recurring, minCount) {
+			cut += n
+		}
+	}
+	return 100*cut > rows
+}
+
+// NewCategories lists the columns of a span, relative to First, whose categories the feature lacked before a warm start.
+// other says that it counted them as (other), which is the last column of both spans.
+func (s *Span) NewCategories(before *Span) (added []uint32, other bool) {
+	if s.fitted.index == nil {
+		return nil, false
+	}
+	for id := range s.fitted.index.Len() {
+		if before.fitted.index.Find(s.fitted.index.Key(id)) < 0 {
+			added = append(added, uint32(id))
+		}
+	}
+	return added, before.fitted.Other
+}

@@ -1,0 +1,58 @@
+package job
+
+import (
+	"slices"
+
+	"parley/internal/objective"
+)
+
+// The values of Job.AutoLoss.
+const (
+	AnyLoss   = "any"     // the labels may be classes or numbers
+	ClassLoss = "classes" // other keys of the job say that they are classes
+)
+
+// defaultAutoLoss leaves the loss to the labels, unless other keys say which it is. Several outputs
+// in model.layers are those of softmax.
+func (d *decoder) defaultAutoLoss(j *Job) {
+	m := &j.Model
+	if n := len(m.Layers); d.namesLoss(j) || m.Dim == 0 && n > 0 && m.Layers[n-1] != 1 {
+		return
+	}
+	has := func(loss string) bool {
+		return d.given("run.stop.metric") && j.Run.Stop != nil && slices.Contains(objective.Of(loss).Metrics, j.Run.Stop.Metric)
+	}
+	switch {
+	case has("mse"):
+		m.Loss = "mse"
+	case has("logistic") && !has("softmax"):
+		m.Loss = "logistic"
+	case has("softmax") || m.ClassWeight != "":
+		j.AutoLoss = ClassLoss
+	default:
+		j.AutoLoss = AnyLoss
+	}
+}
+
+// SetAutoLoss settles the loss of a job that has left it open, and with it the default metric
+// of run.stop.
+func (j *Job) SetAutoLoss(loss string) {
+	j.Model.Loss = loss
+	if j.Run.Stop != nil && j.AutoLoss == AnyLoss {
+		stop := *j.Run.Stop
+		stop.Metric = j.Model.RowLoss().Metrics[0]
+		j.Run.Stop = &stop
+	}
+	j.AutoLoss = ""
+}
+
+// ContinueModel takes the loss and the hidden layers that a job leaves open from the model that it
+// continues: the new data may lack classes, or have so many columns that other layers would be chosen.
+func (j *Job) ContinueModel(earlier *Model) {
+	if j.AutoLoss == AnyLoss || j.AutoLoss == ClassLoss && earlier.RowLoss().Labels.AreClasses() {
+		j.SetAutoLoss(earlier.Loss)
+	}
+	if m, n := &j.Model, len(earlier.Layers); m.Layers == nil && m.Hidden == nil && n > 2 {
+		m.Hidden = slices.Clone(earlier.Layers[1 : n-1])
+	}
+}

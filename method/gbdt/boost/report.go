@@ -1,0 +1,51 @@
+package boost
+
+import (
+	"parley/internal/artifact"
+	"parley/internal/param"
+	"parley/internal/selfcheck"
+	"parley/method/gbdt"
+)
+
+// The figures that Assemble measures for Report and Warnings.
+const (
+	keptIterations = iota // including those of model.init
+	newSplits
+	figureCount
+)
+
+func (b *booster) measure(forest *gbdt.Forest) []float64 {
+	figures := make([]float64, figureCount)
+	figures[keptIterations] = float64(len(forest.Trees) / forest.Outputs)
+	for _, t := range b.kept() {
+		figures[newSplits] += float64(len(t.splits))
+	}
+	return figures
+}
+
+// Report adds the number of trees.
+func (Hooks) Report(r *artifact.Report, measured []float64, _ []byte) {
+	if len(measured) == figureCount {
+		r.Trees = new(int(measured[keptIterations]))
+	}
+}
+
+// Warnings tells of a model that has learned nothing, or could learn more.
+func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
+	j, model := r.Plan.Job, "a constant"
+	if j.Model.Init != "" {
+		model = "that of model.init"
+	}
+	switch none, auto := len(r.Measured) == figureCount && r.Measured[newSplits] == 0, isAuto(j, "model.trees"); {
+	case none && auto && j.Run.Stop == nil:
+		return []param.Warning{param.Warningf("no_trees", "no tree has clearly lowered the validation loss, so the model is %s: "+
+			"add rows or better features, or set model.trees to train without validation", model)}
+	case none:
+		return []param.Warning{param.Warningf("no_trees", "no tree has found a split, so the model is %s: "+
+			"check that features and labels vary, or lower model.min_rows from %d", model, j.Model.MinRows)}
+	case auto && r.Fixed:
+		return []param.Warning{param.Warningf("not_converged", "validation was still improving at the limit of %d trees: "+
+			"raise optimizer.rate from %g or model.leaves from %d, or set a larger model.trees", j.Model.Trees, j.Optimizer.Rate, j.Model.Leaves)}
+	}
+	return nil
+}

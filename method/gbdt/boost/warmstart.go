@@ -1,0 +1,123 @@
+package boost
+
+import (
+	"slices"
+
+	"parley/internal/artifact"
+	"parley/internal/choice"
+	"parley/internal/feature"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/method/gbdt"
+)
+
+// warmStart converts the trees of model.init to the columns of a job, so that they predict what they did.
+type warmStart struct {
+	Features   []continued // by feature of the earlier model
+	Correction float32     // that the saved model's bias will get: see plan.Correction
+}
+
+// continued says what a feature of the earlier model has become.
+type continued struct {
+	Feature int32
+	// Imputed is what the earlier model took a missing number for, if it had no indicator.
+	Imputed *float32 `json:",omitempty"`
+	// Added and Other are the results of feature.Span.NewCategories.
+	Added []uint32 `json:",omitempty"`
+	Other bool     `json:",omitempty"`
+}
+
+// Prior returns the tail of a model's parameters.
+func (Hooks) Prior(m *artifact.Model) ([]float32, error) {
+	file, err := m.Params()
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	layout := m.Layout()
+	tail := make([]float32, layout.Tail)
+	for _, t := range layout.Stored() {
+		if err := file.ReadFloat32(tail[t.First:][:t.Elements()], t.Name, 0); err != nil {
+			return nil, err
+		}
+	}
+	return tail, nil
+}
+
+// newWarmStart returns nil for a job without model.init. The features of an earlier table are the first spans.
+func newWarmStart(sample *choice.Sample, spans []feature.Span) (*warmStart, error) {
+	earlier, err := feature.UnpackEarlier(sample.Job.Data.Earlier)
+	if earlier == nil {
+		return nil, err
+	}
+	w, before := &warmStart{Correction: plan.Correction(sample.Job)}, earlier.Transform.Spans()
+	if earlier.Omitted || sample.Train.Sparse != (before == nil) {
+		return nil, param.Errorf(param.Invalid, "the trees of model.init are for another data format, or their dictionaries are too large to send with a job: remove model.init")
+	}
+	if sample.Train.Sparse {
+		place, _ := earlier.Place(sample.Train.Names, sample.Train.ZeroBased)
+		for column := range uint32(earlier.Columns) {
+			w.Features = append(w.Features, continued{Feature: int32(place(column))})
+		}
+	}
+	for i, was := range before {
+		c := continued{Feature: int32(i)}
+		c.Added, c.Other = spans[i].NewCategories(&was)
+		if was.Numeric && spans[i].End-spans[i].First > was.End-was.First {
+			c.Imputed = new(was.Imputed())
+		}
+		w.Features = append(w.Features, c)
+	}
+	return w, nil
+}
+
+// initial returns the model that the job adds its trees to. prior is that of its history.
+func (s *setup) initial(prior []byte) (forest *gbdt.Forest, bias []float32, err error) {
+	forest = &gbdt.Forest{Outputs: len(s.Bias)}
+	for _, b := range s.Features {
+		forest.Features = append(forest.Features, b.Feature)
+	}
+	if s.Warm == nil {
+		return forest, s.Bias, nil
+	}
+	tail := view[float32](slices.Clone(prior))
+	words := max(0, len(tail)-forest.Outputs)
+	earlier, err := gbdt.Decode(tail[:words])
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(earlier.Features) != len(s.Warm.Features) || earlier.Outputs != forest.Outputs {
+		return nil, nil, errMalformed
+	}
+	forest.Trees = earlier.Trees
+	for _, t := range forest.Trees {
+		for i := range t {
+			if n := &t[i]; n.Left != 0 {
+				s.Warm.Features[n.Feature].convert(n, earlier.Features[n.Feature])
+			}
+		}
+	}
+	tail[words] -= s.Warm.Correction
+	return forest, tail[words:], nil
+}
+
+// convert changes a split of the earlier feature.
+func (c *continued) convert(n *gbdt.Node, earlier gbdt.Feature) {
+	n.Feature = c.Feature
+	if c.Imputed != nil {
+		n.MissingLeft = *c.Imputed <= n.Threshold
+	}
+	var categories []uint32
+	if c.Other && slices.Contains(n.Categories, earlier.End-earlier.First-1) {
+		categories = slices.Clone(c.Added)
+	}
+	shift := uint32(0) // the added categories before the current one
+	for _, category := range n.Categories {
+		for int(shift) < len(c.Added) && c.Added[shift] <= category+shift {
+			shift++
+		}
+		categories = append(categories, category+shift)
+	}
+	slices.Sort(categories)
+	n.Categories = categories
+}
