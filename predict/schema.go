@@ -92,6 +92,9 @@ func (s *Schema) indexInputs() {
 	}
 }
 
+// Transform returns the feature transform, or nil if rows are taken as they are.
+func (s *Schema) Transform() *feature.Transform { return s.transform }
+
 // DescribeInput describes the model's input, for messages.
 func (s *Schema) DescribeInput() string {
 	switch {

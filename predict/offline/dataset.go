@@ -115,7 +115,7 @@ func (d *Dataset) Read(ctx context.Context, u Unit, each func(*Batch) error) (No
 			return notes, err
 		}
 		d.rejectUndefined(b)
-		if err := d.Merge(&notes, d.notesOf(b)); err != nil {
+		if err := d.Merge(&notes, NotesOf(d.Model, d.set.Transform(), b)); err != nil {
 			return notes, err
 		}
 		if err := each(b); err != nil {

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"parley/datashard"
+	"parley/internal/artifact"
+	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/table"
@@ -25,19 +27,20 @@ type Notes struct {
 	FirstSkipped string `json:",omitempty"`
 }
 
-func (d *Dataset) notesOf(b *Batch) Notes {
+// NotesOf returns the notes of a batch that the transform t of a model has made.
+func NotesOf(m *artifact.Model, t *feature.Transform, b *Batch) Notes {
 	n := Notes{Bad: int64(len(b.Bad)), Blank: b.Blank, FirstBlank: b.FirstBlank, Skipped: b.Skipped, FirstSkipped: b.FirstSkipped}
 	if n.Bad > 0 {
 		n.FirstBad = b.Bad[0]
 	}
 	rows := &b.Features
-	unseen := d.set.Transform().NewUnseen()
+	unseen := t.NewUnseen()
 	for row := range rows.Rows() {
 		if b.BadRow(row) != nil {
 			continue
 		}
 		unseen.Add(rows, row)
-		known, _, unknown := rows.Known(row, int(d.Model.Columns))
+		known, _, unknown := rows.Known(row, int(m.Columns))
 		if n.Unknown += int64(unknown); len(known) == 0 {
 			n.Empty++
 		}
@@ -97,10 +100,15 @@ func (d *Dataset) Warnings(n Notes) (lines []string) {
 		lines = append(lines, fmt.Sprintf("lines with only separators are not rows and have no line in the output: %d, the first at %s: "+
 			"if they are rows of missing values, add an id column, or write missing values as NA", n.Skipped, n.FirstSkipped))
 	}
+	return append(lines, n.ValueWarnings(d.Model, d.set.Transform())...)
+}
+
+// ValueWarnings returns the warnings about values that a model, with its transform t, has not been trained on.
+func (n Notes) ValueWarnings(m *artifact.Model, t *feature.Transform) (lines []string) {
 	if n.Unknown > 0 {
-		lines = append(lines, fmt.Sprintf("%d values in columns beyond the model's %d were ignored", n.Unknown, d.Model.Columns))
+		lines = append(lines, fmt.Sprintf("%d values in columns beyond the model's %d were ignored", n.Unknown, m.Columns))
 	}
-	unseen := d.set.Transform().NewUnseen()
+	unseen := t.NewUnseen()
 	copy(unseen.Counts, n.Unseen)
 	if counts := unseen.List(false); counts != "" {
 		lines = append(lines, "unseen categories, absent or too rare in the training data: "+counts)

@@ -1,6 +1,7 @@
 package scoring
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -8,32 +9,51 @@ import (
 
 	"parley/datashard/format/jsonl"
 	"parley/internal/display"
+	"parley/internal/feature"
 	"parley/internal/plan"
 	"parley/predict"
 	"parley/predict/offline"
 )
 
+// BatchLines returns the Lines and the warnings of [Write] for one batch without bad rows. t is the model's transform.
+func BatchLines(model *predict.Scorer, t *feature.Transform, b *offline.Batch, o Options) ([]byte, []string, error) {
+	o.Format = Lines
+	_, undefined := predict.CheckValues(model.Stored, &b.Features)
+	if err := cmp.Or(o.Check(model), undefined); err != nil {
+		return nil, nil, err
+	}
+	s := &scorer{Options: o, model: &predict.Model{Scorer: model}}
+	notes := offline.NotesOf(model.Stored, t, b)
+	lines, err := s.appendLines(nil, b)
+	return lines, s.warnOfEmpty(notes.ValueWarnings(model.Stored, t), notes.Empty, int64(b.Features.Rows())), err
+}
+
 // encodeLines scores the rows of a chunk as bare lines.
 func (s *scorer) encodeLines(ctx context.Context, u offline.Unit) (c *chunk, err error) {
-	// Labels rarely contain control characters, so check once instead of for every row.
-	unsafe := slices.ContainsFunc(s.model.Classes, func(label string) bool { return display.Escape(label) != label })
 	c = &chunk{data: make([]byte, 0, 12*u.Rows)}
-	var scores predict.Scores
-	c.Notes, err = s.data.Read(ctx, u, func(b *offline.Batch) error {
-		if err := s.score(&scores, b); err != nil {
-			return err
-		}
-		for row := range scores.Rows {
-			if bad := b.BadRow(row); bad != nil {
-				c.data = s.appendBadLine(c.data, *bad)
-			} else {
-				c.data = s.appendLine(c.data, &scores, row, unsafe)
-			}
-			c.data = append(c.data, '\n')
-		}
-		return nil
+	c.Notes, err = s.data.Read(ctx, u, func(b *offline.Batch) (err error) {
+		c.data, err = s.appendLines(c.data, b)
+		return err
 	})
 	return c, err
+}
+
+func (s *scorer) appendLines(dst []byte, b *offline.Batch) ([]byte, error) {
+	var scores predict.Scores
+	if err := s.score(&scores, b); err != nil {
+		return nil, err
+	}
+	// Labels rarely contain control characters, so check once instead of for every row.
+	unsafe := slices.ContainsFunc(s.model.Classes, func(label string) bool { return display.Escape(label) != label })
+	for row := range scores.Rows {
+		if bad := b.BadRow(row); bad != nil {
+			dst = s.appendBadLine(dst, *bad)
+		} else {
+			dst = s.appendLine(dst, &scores, row, unsafe)
+		}
+		dst = append(dst, '\n')
+	}
+	return dst, nil
 }
 
 func (s *scorer) appendLine(dst []byte, scores *predict.Scores, row int, unsafe bool) []byte {

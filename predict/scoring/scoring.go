@@ -192,15 +192,20 @@ func (s *scorer) score(dst *predict.Scores, b *offline.Batch) error {
 }
 
 func (s *scorer) result(n offline.Notes) *Result {
-	r := &Result{Rows: s.data.Rows, BadRows: n.Bad, Warnings: append([]string{}, s.data.Warnings(n)...)}
-	if s.Vectors && n.Empty > 0 {
-		vector := cmp.Or(s.model.Job.Model.About().EmptyVector, "0")
-		if s.model.Job.Model.Center {
-			vector = "that of a row of zeros"
-		}
-		r.Warnings = append(r.Warnings, fmt.Sprintf("%d of %d documents have no terms in the model's vocabulary: their vectors are %s", n.Empty, r.Rows, vector))
+	warnings := append([]string{}, s.data.Warnings(n)...)
+	return &Result{Rows: s.data.Rows, BadRows: n.Bad, Warnings: s.warnOfEmpty(warnings, n.Empty, s.data.Rows)}
+}
+
+// warnOfEmpty appends a warning if some of the rows are documents without known terms.
+func (s *scorer) warnOfEmpty(warnings []string, empty, rows int64) []string {
+	if !s.Vectors || empty == 0 {
+		return warnings
 	}
-	return r
+	vector := cmp.Or(s.model.Job.Model.About().EmptyVector, "0")
+	if s.model.Job.Model.Center {
+		vector = "that of a row of zeros"
+	}
+	return append(warnings, fmt.Sprintf("%d of %d documents have no terms in the model's vocabulary: their vectors are %s", empty, rows, vector))
 }
 
 // Write scores a dataset on all cores, and writes one file. create calls write with a new file, and keeps the file only if

@@ -1,0 +1,87 @@
+package datashard
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"parley/datashard/format/columnar"
+	"parley/internal/batch"
+	"parley/internal/feature"
+	"parley/internal/table"
+)
+
+// errNeedsLoader stands for the errors that a Loader explains.
+var errNeedsLoader = errors.New("the rows are not a single batch of valid rows of the model")
+
+// MemoryReader computes a model's features for a few unlabeled rows in memory. The features are those of a Loader,
+// whose listing and scan would take far longer than such rows. Only one goroutine at a time may use it.
+type MemoryReader struct {
+	Transform *feature.Transform // nil if rows are used unchanged
+
+	fields  []columnar.Field
+	applier *feature.Applier // bound to fields
+}
+
+// Read returns the features of an Arrow stream with one batch of so many rows. It fails if a row is bad.
+func (r *MemoryReader) Read(stream []byte, rows int) (*Batch, error) {
+	f, err := columnar.OpenArrow(bytes.NewReader(stream), int64(len(stream)), "the rows")
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() // read only
+	if err := r.bind(f.Schema()); err != nil {
+		return nil, err
+	}
+	b := new(Batch)
+	bad, err := r.apply(&b.Features, f)
+	if err == nil && (len(bad) > 0 || b.Features.Rows() != rows) {
+		err = errNeedsLoader
+	}
+	return b, err
+}
+
+// bind prepares the applier for a schema, unless the last rows had the same.
+func (r *MemoryReader) bind(schema columnar.Schema) error {
+	if schema.Sparse != (r.Transform == nil || r.Transform.TakesSparse()) || len(schema.Cells) > 0 {
+		return errNeedsLoader
+	}
+	if r.Transform == nil || r.applier != nil && slices.Equal(r.fields, schema.Fields) {
+		return nil
+	}
+	var names []string
+	kinds := map[string]string{}
+	if !schema.Sparse {
+		for _, f := range schema.Fields {
+			names = append(names, f.Name)
+			kinds[f.Name] = string(kindOf(f))
+		}
+	}
+	applier, err := r.Transform.BindUnlabeled(names)
+	if err != nil {
+		return err
+	}
+	applier.Typed(kinds)
+	r.fields, r.applier = schema.Fields, applier
+	return nil
+}
+
+// apply sets dst to the features of a file's first batch.
+func (r *MemoryReader) apply(dst *batch.CSR, f *columnar.File) (bad table.BadRows, err error) {
+	if f.Schema().Sparse {
+		if err = f.NextSparse(dst); err == nil && r.applier != nil {
+			r.applier.ApplySparse(dst, &bad)
+		}
+		return bad, err
+	}
+	var cells table.Batch
+	if err := f.NextTable(&cells, r.applier.Want()); err != nil {
+		return nil, err
+	}
+	for i, column := range r.applier.Want() {
+		cells.Columns[i].Zone = r.fields[column].Zone()
+	}
+	dst.Reset()
+	r.applier.Apply(dst, &cells)
+	return cells.Bad, nil
+}
