@@ -2,6 +2,7 @@
 """Compares the time of Classifier.fit on dense rows with that of `parley train` on the same rows as Parquet.
 
 It needs the package and pandas. All ways run in turn, and the command begins each time with an empty cache.
+With --one-row it measures the latency of predictions instead.
 """
 
 import argparse
@@ -13,6 +14,8 @@ import subprocess
 import sysconfig
 import tempfile
 import time
+import timeit
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -35,17 +38,30 @@ def command(folder: Path) -> None:
     )
 
 
+def one_row(X: np.ndarray, frame: pd.DataFrame, y: np.ndarray) -> None:
+    of_array, of_frame = parley.Classifier().fit(X, y), parley.Classifier().fit(frame, y)
+    forms = {"NumPy": (of_array, X[:1]), "pandas": (of_frame, frame[:1]), "dict": (of_frame, frame.iloc[0].to_dict())}
+    for form, (fitted, row) in forms.items():
+        for method in (fitted.predict, fitted.decision_function, fitted.model_.predict):
+            seconds = statistics.median(timeit.repeat(partial(method, row), number=1, repeat=300))
+            print(f"{form:8} {method.__qualname__:30} {1000 * seconds:.2f} ms")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rows", type=int, default=1_000_000)
     parser.add_argument("--columns", type=int, default=50)
     parser.add_argument("--turns", type=int, default=5)
+    parser.add_argument("--one-row", action="store_true")
     options = parser.parse_args()
 
     random = np.random.default_rng(0)
     X = random.normal(size=(options.rows, options.columns))
     y = (X @ random.normal(size=options.columns) + random.logistic(size=options.rows) > 0).astype(int)
     frame = pd.DataFrame(X).add_prefix("x")
+    if options.one_row:
+        one_row(X, frame, y)
+        return
     of_array, of_frame = parley.Classifier(), parley.Classifier()
 
     with tempfile.TemporaryDirectory() as name:

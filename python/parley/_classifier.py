@@ -12,11 +12,10 @@ from sklearn.utils.metaestimators import available_if
 from sklearn.utils.multiclass import check_classification_targets
 
 from ._errors import InputError, ParleyError
-from ._matrix import Matrix
+from ._kinds import CLASSIFIERS, check_kind
+from ._matrix import Matrix, numbers_of
 from ._supervised import Supervised
 
-LINEAR = ("logistic", "softmax", "hinge")
-KINDS = (*LINEAR, "fm", "mlp", "wide_deep")
 # Labels that the binary keeps verbatim and never parses as numbers.
 PLAIN_NAME = re.compile(r"(?!(nan|inf|infinity)$)[^\W\d]\S*( \S+)*", re.IGNORECASE)
 
@@ -25,12 +24,13 @@ PLAIN_NAME = re.compile(r"(?!(nan|inf|infinity)$)[^\W\d]\S*( \S+)*", re.IGNORECA
 class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
     """A binary or multiclass classifier.
 
-    `kind` is logistic, softmax, hinge, fm, mlp or wide_deep. logistic becomes softmax if `y` has more than
-    two classes. hinge is binary only. docs/python.md describes the other parameters.
+    `kind` is logistic, softmax, hinge, or one with any loss, such as fm or mlp. logistic becomes softmax if `y` has
+    more than two classes. hinge is binary only. docs/python.md describes the other parameters.
     """
 
     kind: str = "logistic"
     threshold: float | str | Mapping[str, float] | None = field(default=None, kw_only=True)
+    class_weight: str | Mapping[Any, float] | None = field(default=None, kw_only=True)
     negative_rate: float | None = field(default=None, kw_only=True)
 
     def fit(self, X: Any, y: Any = None, sample_weight: Any = None, *, weight: Any = None) -> "Classifier":
@@ -39,10 +39,10 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         `y` and `sample_weight` have one value per row, or name columns of X.
         `weight` is an alias of `sample_weight`.
         """
-        if self.kind not in KINDS:
-            raise InputError(f"kind must be one of {', '.join(KINDS)}, not {self.kind!r}")
+        check_kind(self.kind, CLASSIFIERS)
         keys, y = self._labelled(X, y, sample_weight, weight)
         keys |= {"model.threshold": self.threshold, "data.negative_rate": self.negative_rate}
+        keys["model.class_weight"] = self.class_weight
         if y is None:
             self._fit(keys, None, self.kind, self._loss(many=False))
             self.classes_: NDArray[Any] = self.model_.classes
@@ -53,6 +53,9 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
             raise InputError(f"y has {len(classes)} class, but a classifier needs at least two")
         if len(classes) > 2 and self.kind == "hinge":
             raise InputError("Only binary classification is supported. Use OneVsRestClassifier with kind hinge")
+        if self.class_weight == "balanced" and (weights := _sample_weights(keys)) is not None:
+            totals = np.bincount(codes, weights)  # as in scikit-learn, whereas a job would count rows
+            keys["model.class_weight"] = dict(zip(classes, totals.mean() / np.where(totals, totals, 1), strict=True))
         kind = "softmax" if self.kind == "logistic" and len(classes) > 2 else self.kind
         labels = _labels(classes, names=not isinstance(keys["data.train"], Matrix))
         self._fit(keys, labels[codes], kind, self._loss(many=len(classes) > 2), dict(zip(classes, labels, strict=True)))
@@ -64,7 +67,7 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
 
     def _loss(self, many: bool) -> str | None:
         """Return model.loss if the job needs it. Without it, integer labels may be taken for a regression target."""
-        if self.kind in LINEAR or (self.model or {}).get("loss") in ("logistic", "softmax"):
+        if self.kind in CLASSIFIERS or (self.model or {}).get("loss") in ("logistic", "softmax"):
             return None
         return "softmax" if many or self.kind == "mlp" else "logistic"
 
@@ -99,15 +102,14 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         Linear models return their margins. The others return log-odds, or log-probabilities if multiclass.
         """
         model, rows = self.model_, self._rows(X)
-        if model.kind == "hinge" and "effects" in model.arrays():
+        if model.kind == "hinge" and "effects" in model._arrays:
             # All of a row's contributions add up to its margin.
-            parts = model.predict_table(rows, explain=len(model.arrays()["weights"]))
+            parts = model.predict_table(rows, explain=len(model._arrays["weights"]))
             names = getattr(parts, "column_names", None) or parts.columns
             columns = [np.asarray(parts[name], dtype=float) for name in names if name.startswith("contribution")]
-            scores = np.nansum(columns, axis=0, dtype=float)[:, None] + model.arrays()["bias"]
-        elif model.kind in LINEAR and "effects" not in model.arrays():
-            arrays = model.arrays()
-            scores = model.features(rows) @ np.atleast_2d(arrays["weights"]).T.astype(float) + arrays["bias"]
+            scores = np.nansum(columns, axis=0, dtype=float)[:, None] + model._arrays["bias"]
+        elif model.kind in CLASSIFIERS and "effects" not in model._arrays:
+            scores = _margins(model.features(rows), np.atleast_2d(model._arrays["weights"])) + model._arrays["bias"]
         else:
             scores = np.log(np.maximum(model.predict_proba(rows), np.finfo(np.float32).tiny))
         if scores.shape[1] > 2:
@@ -128,6 +130,23 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         tags = super().__sklearn_tags__()
         tags.classifier_tags.multi_class = self.kind != "hinge"
         return tags
+
+
+def _sample_weights(keys: Mapping[str, Any]) -> Any:
+    """Return the weights of a job's rows in memory, or None."""
+    rows, name = keys["data.train"], keys.get("data.weight.column")
+    if isinstance(rows, Matrix):
+        return rows.weights
+    return None if name is None else numbers_of("weights", rows[name], len(rows))
+
+
+def _margins(features: Any, weights: NDArray[Any]) -> Any:
+    """Return features · weightsᵀ in float64. For few rows, only the weights that they need are converted."""
+    if features.nnz < weights.shape[1] // 10:
+        weights = weights[:, features.indices]
+        parts = (features.data, np.arange(features.nnz), features.indptr)
+        features = type(features)(parts, (features.shape[0], features.nnz))
+    return features @ weights.T.astype(float)
 
 
 def _labels(classes: NDArray[Any], names: bool) -> NDArray[Any]:

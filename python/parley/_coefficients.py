@@ -29,7 +29,7 @@ def coefficients(model: Model, columns: Sequence[str]) -> Coefficients:
         raise AttributeError("an additive model has curves instead of coefficients: see model_.effects()")
     if tensors != {"weights", "bias"}:
         raise AttributeError(f"a model of kind {model.kind} is not linear: see model_.arrays()")
-    arrays = model.arrays()
+    arrays = model._arrays
     weights, bias = np.atleast_2d(arrays["weights"]).astype(float), arrays["bias"].astype(float)
     names = arrays["names"].tolist() if "names" in arrays else None
     if not model.takes_tables:
@@ -39,8 +39,8 @@ def coefficients(model: Model, columns: Sequence[str]) -> Coefficients:
             "hashed features share their weights, so columns have no coefficients: see model_.arrays()"
         )
     factor, offset = _standardization(model._transform, names)
-    used = _used(model._transform["recipe"]) | set(model._texts)
-    if (column := model._transform["recipe"].get("offset")) and column not in used:
+    used = _used(model._inputs.recipe) | set(model._inputs.texts)
+    if (column := model._inputs.recipe.get("offset")) and column not in used:
         names[-1], used = column, used | {column}  # with the coefficient 1
     return _by_columns(Coefficients(weights * factor, bias + weights @ offset, names), columns, used)
 

@@ -4,22 +4,28 @@ import numbers
 import os
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, TypeVar
 
 import numpy as np
 import pyarrow as pa
+import scipy.sparse
 from sklearn.base import BaseEstimator
 from sklearn.utils import check_random_state
 from sklearn.utils.validation import check_is_fitted, validate_data
 
 from ._errors import InputError, warn
 from ._job import flatten, nest
-from ._matrix import Matrix, reject_masked
+from ._matrix import Matrix, plain_row, reject_masked
 from ._model import Model
 from ._scratch import StrPath
-from ._table import column_of, content_of, is_documents, is_table, table_of
+from ._table import column_of, content_of, content_of_type, is_dicts, is_documents, is_table, table_of, table_of_cells
+from ._text import text_columns
 from ._train import train
 
+Self = TypeVar("Self", bound="Estimator")
+
+# The parameters that are dicts of job keys.
+SECTIONS = ("data", "model", "optimizer", "run")
 # Remarks on a column that begin like this only repeat its type or the job, or lose no information.
 UNSURPRISING = (
     "all other cells are numbers",
@@ -48,8 +54,27 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
     @property
     def model_(self) -> Model:
         """The trained model."""
-        check_is_fitted(self)
+        if not self.__sklearn_is_fitted__():
+            check_is_fitted(self)
         return self.run_.model
+
+    def get_params(self, deep: bool = True) -> dict[str, Any]:
+        """Return the parameters. With `deep` they include the keys of the sections, such as `model__rank`."""
+        params: dict[str, Any] = super().get_params(deep)
+        sections = {name: params[name] for name in SECTIONS if deep and name in params}
+        return params | {key.replace(".", "__"): value for key, value in flatten(sections)}
+
+    def set_params(self: Self, **params: Any) -> Self:
+        """Set parameters, or single job keys: `model__rank=4` sets `model.rank`, and keeps the rest of `model`."""
+        sections = tuple(f"{name}__" for name in SECTIONS if hasattr(self, name))
+        super().set_params(**{name: value for name, value in params.items() if not name.startswith(sections)})
+        for name, value in params.items():
+            if name.startswith(sections):
+                section, *path = name.split("__")
+                before = getattr(self, section)
+                before = {"kind": before} if section == "optimizer" and isinstance(before, str) else before
+                setattr(self, section, _with_key(before, path, value))
+        return self
 
     def __sklearn_is_fitted__(self) -> bool:
         return hasattr(self, "run_")
@@ -64,11 +89,11 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
 
         `non_features` are the columns of a table that are not features.
         """
-        for name in ("run_", "classes_", "n_features_in_", "feature_names_in_"):
+        for name in ("run_", "classes_", "n_features_in_", "feature_names_in_", "_means", "_importances"):
             self.__dict__.pop(name, None)
         self._aside = set(non_features)
         self._contents: dict[str, str | None] = {}
-        keys: dict[str, Any] = {"data.text.field": self.text}
+        keys: dict[str, Any] = {"data.text.field": self.text if self.text is not None and len(self.text) else None}
         if isinstance(X, str | os.PathLike):
             return keys | {"data.train.path": X}
         if is_documents(X):
@@ -77,7 +102,7 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
                 raise InputError("text lists columns, but X is a list of documents: pass a table")
             return {"data.text.field": field, "data.train": pa.table({field: column_of(field, X)})}
         if as_matrix or not is_table(X):
-            if self.text is not None:
+            if keys["data.text.field"] is not None:
                 raise InputError("text names a text column, but X is numeric only")
             return keys | {"data.train": Matrix(self._matrix(X, reset=True))}
         table = table_of(X)
@@ -101,6 +126,16 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
             keys["run.checkpoint"] = "off"  # A temporary output cannot be resumed.
         return keys
 
+    def _detect_text(self, keys: dict[str, Any]) -> None:
+        """Use a table's columns of documents as text, unless the job says what its features are."""
+        chosen = ("data.text", "data.text.field", "data.features", "model.inference", "model.init")
+        if self.text is not None or not self._contents or any(keys.get(key) for key in chosen):
+            return
+        split = nest(keys)["data"].get("split")
+        taken = {*keys.get("data.read", ()), *(split.values() if isinstance(split, Mapping) else ())}
+        if found := text_columns(keys["data.train"], [name for name in self._contents if name not in taken]):
+            keys["data.text.field"] = found
+
     def _train(self, keys: Mapping[str, Any]) -> None:
         self.run_ = train(nest(keys), cluster=self.cluster, shared=self.shared, progress=bool(self.verbose))
         for decision in self.run_.report.get("decisions") or []:
@@ -109,30 +144,50 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
 
     def _rows(self, X: Any) -> Any:
         """Validate X against the training data, and return it in the form that the model expects."""
-        check_is_fitted(self)
         if isinstance(X, str | os.PathLike) or not hasattr(self, "n_features_in_"):
             return X
-        if not self.model_.takes_tables:
+        if is_dicts(X):
+            X = self._in_order(table_of(X))
+        if not self._contents:
             return self._matrix(X, reset=False)
-        if is_documents(X):
-            return X
         if is_table(X):
             table = table_of(X)
             self._features(table, reset=False)
+        elif is_documents(X):
+            return X
         else:
             reject_masked(X)
             kind = None if isinstance(X, np.ndarray) else object
-            cells = validate_data(self, X, reset=False, dtype=kind, ensure_all_finite=False)
-            table = pa.table({name: column_of(name, cells[:, i]) for i, name in enumerate(self._contents)})
-        for name, before in self._contents.items():
-            # 1 instead of True, or 2138 instead of "02138", would be an unseen category.
-            if before and (now := content_of(table[name])) and now != before:
-                raise InputError(f"column {name!r} has {now}, but it had {before} in fit: convert it")
+            plain = kind is None and plain_row(X, allow_nan=True) is not None
+            cells = validate_data(self, X, reset=False, skip_check_array=plain, dtype=kind, ensure_all_finite=False)
+            table = table_of_cells(list(self._contents), cells)
+        self._check_types(table)
         return table
 
-    def _matrix(self, X: Any, reset: bool) -> Any:
+    def _check_types(self, table: pa.Table) -> None:
+        """Reject changed types: 1 instead of True, or 2138 instead of "02138", would be an unseen category."""
+        for name, now in zip(table.schema.names, map(content_of_type, table.schema.types), strict=True):
+            before = self._contents.get(name) or now
+            # Pickles of earlier releases have the unit too, as in duration[s].
+            if now != before and content_of(table[name]) and not before.startswith("duration["):
+                raise InputError(f"column {name!r} has {now}, but it had {before} in fit: convert it")
+
+    def _in_order(self, table: pa.Table) -> pa.Table:
+        """Put the columns of dicts in the order of the training data. Unknown ones come last."""
+        if not hasattr(self, "feature_names_in_"):
+            raise InputError("X had no column names in fit: pass a matrix with the columns in training order")
+        if table.schema.names == self.feature_names_in_.tolist():
+            return table
+        position = {name: j for j, name in enumerate(self.feature_names_in_)}
+        return table.select(sorted(table.schema.names, key=lambda name: position.get(name, len(position))))
+
+    def _matrix(self, X: Any, reset: bool, allow_nan: bool = False) -> Any:
         reject_masked(X)
-        values = validate_data(self, table_of(X) if is_table(X) else X, reset=reset, accept_sparse="csr")
+        X = table_of(X) if is_table(X) else X
+        allow_nan = allow_nan and not scipy.sparse.issparse(X)
+        if reset or (values := self._plain_row(X, allow_nan)) is None:
+            finite = "allow-nan" if allow_nan else True
+            values = validate_data(self, X, reset=reset, accept_sparse="csr", ensure_all_finite=finite)
         # scikit-learn compares column names only if they are strings.
         numbered = [] if is_table(X) else list(getattr(X, "columns", []))
         if reset:
@@ -141,11 +196,30 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
             raise InputError("X must have the same columns as in fit, in the same order")
         return values
 
+    def _plain_row(self, X: Any, allow_nan: bool) -> Any:
+        """Return one row of a matrix if scikit-learn's slow validation would not object to it, or None."""
+        names = X.schema.names if isinstance(X, pa.Table) and len(X) == 1 else []
+        if names != list(getattr(self, "feature_names_in_", [])):
+            return None
+        row = plain_row([[column[0].as_py() for column in X.columns]] if names else X, allow_nan)
+        return row if row is not None and row.shape[1] == self.n_features_in_ else None
+
     def _features(self, table: pa.Table, reset: bool) -> list[str]:
         """Record or validate the names of the feature columns, and return them."""
-        names = [name for name in table.column_names if name not in self._aside]
-        validate_data(self, table.select(names), reset=reset, skip_check_array=True)
+        names = [name for name in table.schema.names if name not in self._aside]
+        if reset or names != list(self._contents):
+            validate_data(self, table.select(names), reset=reset, skip_check_array=True)
         return names
+
+
+def _with_key(section: Any, path: Sequence[str], value: Any) -> Any:
+    """Return a copy of nested dicts in which a key is set. Other estimators may share the original."""
+    if not path:
+        return value
+    if section is not None and not isinstance(section, Mapping):
+        raise InputError(f"cannot set {path[0]} within {section!r}: give that section as a dict")
+    section = section or {}
+    return {**section, path[0]: _with_key(section.get(path[0]), path[1:], value)}
 
 
 def _is_surprising(decision: Mapping[str, Any], keys: Mapping[str, Any]) -> bool:

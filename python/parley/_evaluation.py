@@ -2,9 +2,11 @@
 
 import json
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pyarrow as pa
 
 from . import _command
@@ -90,6 +92,33 @@ def listed(names: str | Sequence[str]) -> list[str]:
 def quoted(name: str) -> str:
     """Quote a value of a comma-separated flag."""
     return '"' + str(name).replace('"', '""') + '"'
+
+
+@dataclass(frozen=True)
+class Target:
+    """What an estimator knows about its `y`, and its model does not."""
+
+    #: Where a table may have it: under its own name, or as "label", which takes precedence.
+    columns: Sequence[str] = ()
+    #: The model's label for each class, unless these are the classes themselves.
+    labels: Mapping[Any, Any] | None = None
+
+    def labels_of(self, rows: Any, y: Any) -> Any:
+        """Return the model's labels for `y`, or else for the column of a table. It is None if there is neither."""
+        if y is None and isinstance(rows, pa.Table):
+            found = [name for name in rows.column_names if name in self.columns]
+            if len(found) > 1:
+                warn(f"the labels are taken from the column {self.columns[-1]!r}: pass y to use {self.columns[0]!r}")
+            y = rows[max(found, key=self.columns.index)] if found else None
+        if y is None or self.labels is None:
+            return y
+        classes = column_of("y", y).to_pylist()
+        unknown = set(classes) - self.labels.keys() - {None}
+        if not unknown:
+            return np.array([self.labels.get(name, np.nan) for name in classes])
+        if set(classes) <= set(self.labels.values()):  # They are the model's labels already.
+            return y
+        raise InputError(f"y has the class {unknown.pop()!r}, which it did not have in fit: drop these rows")
 
 
 def with_targets(table: pa.Table, recipe: Mapping[str, Any], y: Any, weights: Any) -> pa.Table:

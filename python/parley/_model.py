@@ -1,6 +1,7 @@
 """A trained model."""
 
 import contextlib
+import functools
 import hashlib
 import io
 import json
@@ -15,12 +16,14 @@ import scipy.sparse
 from numpy.typing import NDArray
 
 from . import _command
-from ._errors import InputError, ParleyError
-from ._evaluation import Evaluation, evaluation_of, listed, quoted, with_targets
+from ._errors import InputError, ParleyError, warn
+from ._evaluation import Evaluation, Target, evaluation_of, listed, quoted, with_targets
+from ._inputs import Inputs, Rows, source_of
 from ._matrix import Matrix, numbers_of
+from ._predictor import predictor
 from ._scoring import check_keep, frame_of, result_like
 from ._scratch import StrPath, scratch_directory
-from ._table import column_of, is_documents, is_table, table_of, write_table
+from ._table import collected
 
 
 class Model:
@@ -28,16 +31,28 @@ class Model:
 
     The files are read into memory, so the object can be pickled and outlives the directory.
 
-    Its methods take rows in the form of the training data. A model of named columns takes a pandas or Arrow
-    table, and matches columns by name. A model of numbered features takes a NumPy or SciPy matrix.
-    A text model also takes a list of documents. Every model takes a path or URL.
+    Its methods take rows in the form of the training data. A model of named columns takes a pandas, Polars or
+    Arrow table, or a dict for one row, and matches columns by name. A model of numbered features takes a NumPy or SciPy
+    matrix. A text model also takes a list of documents. Every model takes a path or URL.
     """
+
+    _target = Target()
 
     def __init__(self, path: StrPath) -> None:
         if "://" in os.fspath(path):
             raise InputError(f"{path}: Python opens only local models: copy it to a local directory")
         directory = Path(path).expanduser()
         _command.run("model", "verify", "--", directory)
+        self._read(directory)
+
+    @classmethod
+    def _just_trained(cls, output: StrPath) -> "Model":
+        """Load a model from our own temporary directory, without a process to verify it."""
+        model = cls.__new__(cls)
+        model._read(Path(output))
+        return model
+
+    def _read(self, directory: Path) -> None:
         if not (directory / "model.json").exists():
             directory /= "model"
         about = (directory / "model.json").read_bytes()
@@ -74,11 +89,12 @@ class Model:
     def _transform(self) -> dict[str, Any]:
         return dict(json.loads(self._files.get("transform.json", '{"sparse": true, "recipe": {}}')))
 
-    @property
-    def _texts(self) -> list[str]:
-        """The text columns."""
-        named = self._transform["recipe"].get("text", [])
-        return [named] if isinstance(named, str) else list(named)
+    @functools.cached_property
+    def _inputs(self) -> Inputs:
+        return Inputs(self.info, self._transform)
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {name: value for name, value in self.__dict__.copy().items() if name not in ("_inputs", "_arrays")}
 
     @property
     def _loss(self) -> str:
@@ -118,9 +134,10 @@ class Model:
     ) -> Any:
         """Return the table that `parley predict` writes with the flags of the same names, or `parley transform`.
 
-        A data frame gives a data frame with the same index, and an Arrow table gives an Arrow table. Other rows
+        A pandas frame gives one with the same index, and Polars and Arrow tables give their own type. Other rows
         give a data frame if pandas is installed. Bad rows have no prediction, and a reason in the column `error`.
         """
+        rows = collected(rows)
         keep, stored = list(listed(keep)), isinstance(rows, str | os.PathLike)
         flags = [f"--keep={quoted(name)}" for name in keep if stored]
         if not stored:  # Their columns need not pass through the command.
@@ -130,7 +147,7 @@ class Model:
         flags += ["--probabilities"] if probabilities else []
         command = "transform" if self.info["job"]["model"].get("topics") else "predict"
         with self._on_disk() as scratch:
-            source, _ = self._source(rows, scratch)
+            source = self._source(rows, scratch)
             out = scratch / "scores.arrow"
             _command.run(command, *flags, f"--out={out}", scratch, "--", source, scratch=scratch)
             with pa.OSFile(str(out)) as file:
@@ -176,22 +193,20 @@ class Model:
 
     def _labeled(self, rows: Any, y: Any, weights: Any, scratch: Path, unlabeled: bool) -> StrPath:
         """Return the path of rows with their labels and weights."""
-        if isinstance(rows, str | os.PathLike):
+        rows = self._inputs.convert(rows)
+        if not isinstance(rows, Rows):
             if y is not None or weights is not None:
                 raise InputError("a path has its own labels and weights: omit y and sample_weight")
-            return rows
-        path = scratch / "rows.arrow"
-        if self.takes_tables:
-            write_table(path, with_targets(self._table(rows), self._transform["recipe"], y, weights))
-            return path
-        matrix = self._matrix(rows)
+            return source_of(rows, scratch)
+        y = None if unlabeled else self._target.labels_of(rows.data, y)
+        if not isinstance(rows.data, Matrix):
+            rows.data = with_targets(rows.data, self._inputs.recipe, y, weights)
+            return source_of(rows, scratch)
         if y is None and not unlabeled and not self.info["job"]["model"].get("topics"):
             raise InputError("a matrix has no labels: pass them as y")
-        count = matrix.values.shape[0]
-        matrix.labels = None if y is None else numbers_of("labels", y, count)
-        matrix.weights = None if weights is None else numbers_of("sample weights", weights, count)
-        matrix.write(path, self.info["zero_based"])
-        return path
+        rows.data.labels = None if y is None else numbers_of("labels", y, len(rows))
+        rows.data.weights = None if weights is None else numbers_of("sample weights", weights, len(rows))
+        return source_of(rows, scratch)
 
     def transform(self, rows: Any) -> NDArray[np.float64]:
         """Return what `parley transform` prints, with the shape (rows, topics)."""
@@ -212,7 +227,7 @@ class Model:
             if terms is not None:
                 self._write_terms(terms, scratch / "model")
             if corpus is not None:
-                flags.append(f"--corpus={os.fspath(self._source(corpus, scratch)[0])}")
+                flags.append(f"--corpus={os.fspath(self._source(corpus, scratch))}")
             return list(json.loads(_command.run("topics", *flags, scratch, scratch=scratch)))
 
     def _write_terms(self, terms: Any, directory: Path) -> None:
@@ -242,7 +257,7 @@ class Model:
             raise InputError("the query must be a text: for rows of a matrix, compare the results of transform")
         flags = ["--json", f"--top={top}", *(f"--keep={quoted(name)}" for name in listed(keep))]
         with self._on_disk() as scratch:
-            source, _ = self._source(corpus, scratch)
+            source = self._source(corpus, scratch)
             (scratch / "query").write_text(query, encoding="utf-8")  # As an argument, it might name a file.
             found = _command.run("similar", *flags, "--", scratch, source, scratch / "query", scratch=scratch)
         return list(json.loads(found))
@@ -267,12 +282,18 @@ class Model:
         With `html`, also draw them into that file. A plain linear model is drawn too, but has no ranking.
         """
         flags = [] if html is None else [f"--html={Path(html).absolute()}"]
+        return list(self._show(*flags).get("effects", []))
+
+    def _show(self, *flags: str) -> Any:
         with self._on_disk() as scratch:
-            shown = json.loads(_command.run("model", "show", "--json", "--top=0", *flags, scratch, scratch=scratch))
-        return list(shown.get("effects", []))
+            return json.loads(_command.run("model", "show", "--json", "--top=0", *flags, scratch, scratch=scratch))
 
     def arrays(self) -> dict[str, NDArray[Any]]:
         """Return the tensors, and the `names` of columns if they have any, as `parley model export` does."""
+        return {name: array.copy() for name, array in self._arrays.items()}
+
+    @functools.cached_property
+    def _arrays(self) -> dict[str, NDArray[Any]]:
         with self._on_disk() as scratch:
             _command.run("model", "export", scratch, "--to=npz", "--out", scratch / "model.npz", scratch=scratch)
             with np.load(scratch / "model.npz") as arrays:
@@ -292,8 +313,12 @@ class Model:
 
     def features(self, rows: Any) -> Any:
         """Return the features that the model computes from rows, as a SciPy CSR matrix."""
+        rows = self._inputs.convert(rows)
+        if response := self._ask(rows, Features=True):
+            parts = tuple(response["Features"][part] or [] for part in ("Values", "Columns", "Offsets"))
+            return scipy.sparse.csr_matrix(parts, (len(rows), self.info["columns"]), np.float32)
         with self._on_disk() as scratch:
-            source, _ = self._source(rows, scratch)
+            source = source_of(rows, scratch)
             made = scratch / "rows.npz"
             _command.run("data", "convert", "--unlabeled", "--model", scratch, "--", source, made, scratch=scratch)
             return scipy.sparse.load_npz(made)
@@ -315,46 +340,33 @@ class Model:
 
     def _numbers(self, rows: Any, width: int, *command: str) -> NDArray[np.float64]:
         lines = self._lines(rows, *command)
+        if lines.count(b"\n") == 1:  # loadtxt is slow to start.
+            return np.array([list(map(float, lines.split()))])
         return np.loadtxt(io.BytesIO(lines), ndmin=2) if lines else np.empty((0, width))
 
-    def _lines(self, rows: Any, *command: str) -> bytes:
+    def _lines(self, rows: Any, command: str, *flags: str) -> bytes:
+        rows = self._inputs.convert(rows)
+        options = {"JSON": "--json" in flags, "Probabilities": "--probabilities" in flags}
+        if response := self._ask(rows, Vectors=command == "transform", **options):
+            for text in response["Warnings"] or []:
+                warn(text)
+            return str(response["Lines"]).encode()
+        if isinstance(rows, Rows) and len(rows) == 0:
+            return b""
         with self._on_disk() as scratch:
-            source, count = self._source(rows, scratch)
-            lines = b"" if count == 0 else _command.run(*command, scratch, "--", source, scratch=scratch)
-        if count is not None and (predicted := lines.count(b"\n")) != count:
-            raise ParleyError(f"parley {command[0]} returned {predicted} predictions for {count} rows")
+            lines = _command.run(command, *flags, scratch, "--", source_of(rows, scratch), scratch=scratch)
+        if isinstance(rows, Rows) and (predicted := lines.count(b"\n")) != len(rows):
+            raise ParleyError(f"parley {command} returned {predicted} predictions for {len(rows)} rows")
         return lines
 
-    def _source(self, rows: Any, scratch: Path) -> tuple[StrPath, int | None]:
-        """Return the path of rows, and their number if they are in memory."""
-        if isinstance(rows, str | os.PathLike):
-            return rows, None
-        path = scratch / "rows.arrow"
-        if self.takes_tables:
-            table = self._table(rows)
-            write_table(path, table)
-            return path, table.num_rows
-        matrix = self._matrix(rows)
-        matrix.write(path, self.info["zero_based"])
-        return path, matrix.values.shape[0]
+    def _ask(self, rows: Rows | StrPath, **options: bool) -> Any:
+        """Return the response of the child process, or None if the rows need the command."""
+        if isinstance(rows, Rows) and (stream := rows.small_stream()):
+            return predictor.ask(self, options, len(rows), stream)
+        return None
 
-    def _table(self, rows: Any) -> pa.Table:
-        if is_documents(rows) and len(texts := self._texts) == 1:
-            return pa.table({texts[0]: column_of(texts[0], rows)})
-        if not is_table(rows):
-            raise InputError("the model matches columns by name: pass a pandas or Arrow table, or a path")
-        return table_of(rows)
-
-    def _matrix(self, rows: Any) -> Matrix:
-        data = self.info["job"]["data"]
-        if data.get("hash") or data["train"]["format"] == "vw":
-            raise InputError("the model hashes feature names, which a matrix does not have: pass a path")
-        if is_table(rows):
-            raise InputError("the model's columns have no names: pass a matrix with the columns in training order")
-        matrix = Matrix.of(rows)
-        if (given := matrix.values.shape[1]) != self.info["columns"]:
-            raise InputError(f"the matrix has {given} columns, but the model has {self.info['columns']}")
-        return matrix
+    def _source(self, rows: Any, scratch: Path) -> StrPath:
+        return source_of(self._inputs.convert(rows), scratch)
 
     def __repr__(self) -> str:
         return f"<parley.Model {self.kind}: {self.info['columns']} columns, SHA-256 {self.sha256[:12]}>"

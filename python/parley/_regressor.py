@@ -7,16 +7,11 @@ import numpy as np
 from numpy.typing import NDArray
 from sklearn.base import RegressorMixin
 
-from ._errors import InputError
+from ._kinds import REGRESSORS, check_kind
 from ._matrix import numbers_of
 from ._supervised import Supervised
 
-# The kinds, each with its model.loss. Without it, the command would take the labels 0 and 1 for classes.
-LOSSES = dict.fromkeys(("linear", "poisson", "gamma", "tweedie", "quantile")) | {
-    "fm": "squared",
-    "mlp": "mse",
-    "wide_deep": "mse",
-}
+NETWORKS = ("mlp", "wide_deep")
 LOG_LINK = ("poisson", "gamma", "tweedie")
 
 
@@ -24,7 +19,7 @@ LOG_LINK = ("poisson", "gamma", "tweedie")
 class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
     """A regressor for continuous targets, counts, amounts or quantiles.
 
-    `kind` is linear, poisson, gamma, tweedie, quantile, fm, mlp or wide_deep.
+    `kind` is linear, poisson, gamma, tweedie, quantile, or one with any loss, such as fm or mlp.
     docs/python.md describes the other parameters.
     """
 
@@ -40,8 +35,7 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
         `y` and `sample_weight` have one value per row, or name columns of X.
         `weight` is an alias of `sample_weight`.
         """
-        if self.kind not in LOSSES:
-            raise InputError(f"kind must be one of {', '.join(LOSSES)}, not {self.kind!r}")
+        check_kind(self.kind, REGRESSORS)
         keys, y = self._labelled(X, y, sample_weight, weight)
         keys |= {"model.power": self.power, "model.quantile": self.quantile, "data.exposure": self.exposure}
         self._fit(keys, None if y is None else numbers_of("labels", y, len(y)), self.kind, self._loss)
@@ -51,11 +45,12 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
     def _loss(self) -> str | None:
         """The model.loss of the job, unless other parameters select one."""
         model = self.model or {}
-        if self.exposure or self.power or self.quantile or "exposure" in (self.data or {}):
+        if self.kind in REGRESSORS or self.exposure or self.power or self.quantile or "exposure" in (self.data or {}):
             return None
         if "power" in model or "quantile" in model or model.get("loss") in (*LOG_LINK, "quantile", "pinball"):
             return None
-        return LOSSES.get(self.kind)
+        # Without it, the command would take the labels 0 and 1 for classes.
+        return "mse" if self.kind in NETWORKS else "squared"
 
     def predict(self, X: Any) -> NDArray[np.float64]:
         """Return the predicted value for each row."""

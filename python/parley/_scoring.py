@@ -8,12 +8,12 @@ from typing import Any
 import pyarrow as pa
 
 from ._errors import InputError
-from ._table import is_frame, is_table
+from ._table import is_frame, is_polars, is_table, table_of
 
 
 def check_keep(rows: Any, keep: Sequence[str]) -> None:
     """Reject columns that rows in memory do not have."""
-    names = list(rows.columns if is_frame(rows) else pa.table(rows).column_names) if is_table(rows) else []
+    names = list(rows.columns if is_frame(rows) else table_of(rows).column_names) if is_table(rows) else []
     for name in keep:
         if name not in names:
             raise InputError(f"keep: the rows have no column {name!r}: the columns are {names}")
@@ -26,9 +26,12 @@ def result_like(rows: Any, keep: Sequence[str], scores: pa.Table) -> Any:
     if is_frame(rows):
         kept = rows[list(keep)].reset_index(drop=True)
         return kept.join(frame_of(scores)).set_axis(rows.index)
+    if is_polars(rows):
+        polars = sys.modules["polars"]
+        return polars.DataFrame([*(rows[name] for name in keep), *polars.from_arrow(scores)])
     if not is_table(rows):
         return frame_of(scores)
-    kept = pa.table(rows).select(list(keep))
+    kept = table_of(rows).select(list(keep))
     return pa.table(kept.columns + scores.columns, names=[*keep, *scores.column_names])
 
 

@@ -11,8 +11,10 @@ from sklearn.utils import assert_all_finite, check_consistent_length, column_or_
 from ._coefficients import Coefficients, coefficients
 from ._errors import InputError
 from ._estimator import Estimator
-from ._matrix import Matrix, numbers_of, reject_masked
-from ._table import column_of, with_column
+from ._evaluation import Target
+from ._importance import Importances
+from ._matrix import Matrix, column_names, numbers_of, reject_masked
+from ._table import collected, column_of, with_column
 
 
 @dataclass(repr=False, eq=False, kw_only=True)
@@ -44,6 +46,30 @@ class Supervised(Estimator):
             raise AttributeError("the features have no names: coefficient j is that of column j")
         return np.array(names, dtype=object)
 
+    @property
+    def feature_importances_(self) -> NDArray[np.float64]:
+        """The share of each column of X in what the model has learned. docs/python.md says how it is measured."""
+        model = self.model_
+        if not hasattr(self, "_importances"):
+            raise AttributeError("feature_importances_ needs X in memory: use model_.evaluate(path, importance=True)")
+        return self._importances.shares(model)
+
+    def __sklearn_tags__(self) -> Any:
+        tags = super().__sklearn_tags__()
+        tags.input_tags.allow_nan = True
+        return tags
+
+    def _matrix(self, X: Any, reset: bool, allow_nan: bool = True) -> Any:
+        """Validate a matrix. If the training matrix had no missing values, its means replace them, as in a table."""
+        values = super()._matrix(X, reset, allow_nan)
+        if not isinstance(values, np.ndarray):
+            return values
+        if reset:
+            self._means = values.mean(axis=0, dtype=float)
+        elif hasattr(self, "_means") and not self.model_.takes_tables and np.isnan(values.min()):
+            return np.where(np.isnan(values), self._means, values)
+        return values
+
     def _coefficients(self) -> Coefficients:
         return coefficients(self.model_, list(self._contents))
 
@@ -67,28 +93,60 @@ class Supervised(Estimator):
         for name in named.values():
             if isinstance(rows, Matrix) or name not in rows.column_names:
                 raise InputError(f"X has no column {name!r}")
+        self._y_name = y if isinstance(y, str) else getattr(y, "name", None)
         if isinstance(y, str):
             keys["data.train"], y = rows.drop_columns(y), rows[y].to_pylist()
-        reject_masked(y)
-        y = column_or_1d(y, warn=True)
-        if y.dtype == object and column_of("y", y).null_count:
-            raise InputError("y has missing values (None or NaN): drop these rows")
-        assert_all_finite(y, input_name="y")
+        y = _checked_labels(y)
         check_consistent_length(rows.values if isinstance(rows, Matrix) else rows, y)
+        if self._has_missing_values():
+            empty = np.isnan(rows.values).all(axis=0)  # A job accepts a constant feature, but not an empty one.
+            keys["data.train"] = Matrix(np.where(empty, 0, rows.values) if empty.any() else rows.values).table()
         if weight is not None and not isinstance(weight, str):
             weight = numbers_of("weights", weight, len(y))
             if (weight < 0).any() or not weight.any():
                 raise InputError("sample weights must be non-negative and not all zero")
+            if self._y_name == "weight" and not isinstance(keys["data.train"], Matrix):
+                keys["data.weight.column"] = "sample_weight"
             _attach(keys, "weight", weight)
         return keys, y
+
+    def _has_missing_values(self) -> bool:
+        """Report whether the training data is a matrix with NaN. It is trained as a table, which can hold them."""
+        return bool(np.isnan(getattr(self, "_means", 0)).any())
 
     def _fit(
         self, keys: dict[str, Any], labels: Any, kind: str, loss: str | None, classes: dict[Any, Any] | None = None
     ) -> None:
         """Train. `classes` maps those of y to the labels that the model gets."""
-        if labels is not None:
-            _attach(keys, "label", labels)
-        own = {
+        rows = keys.get("data.train")
+        columns = [name for name in getattr(rows, "column_names", []) if name != keys.get("data.weight.column")]
+        target = Target() if labels is None else self._attach_labels(keys, labels, classes or {})
+        keys = self._job(keys | self._own_keys(kind, loss), optimizer=self.optimizer)
+        if classes and isinstance(weights := keys.get("model.class_weight"), Mapping):
+            if unknown := [name for name in weights if name not in classes]:
+                raise InputError(f"class_weight: y has no class {unknown[0]!r}")
+            keys["model.class_weight"] = {str(classes[name]): weight for name, weight in weights.items()}
+        self._detect_text(keys)
+        self._list_features(keys)
+        self._train(keys)
+        self.model_._target = target
+        if rows is not None:
+            self._importances = Importances(keys["data.train"], columns)
+
+    def _attach_labels(self, keys: dict[str, Any], labels: Any, classes: Mapping[Any, Any]) -> Target:
+        """Add the labels to the rows of a job, under the name of y if the model can read such a column."""
+        recoded = any(name != label for name, label in classes.items())
+        names = [name for name in (self._y_name, "label") if isinstance(name, str) and name not in self._contents]
+        if self._contents and names and names[0].isidentifier() and not recoded:
+            keys.setdefault("data.label.column", names[0])
+        _attach(keys, "label", labels)
+        booleans = any(isinstance(name, bool | np.bool_) for name in classes)
+        return Target(
+            [self._y_name] if self._y_name in self._aside else names, classes if recoded or booleans else None
+        )
+
+    def _own_keys(self, kind: str, loss: str | None) -> dict[str, Any]:
+        return {
             "data.features": self.features,
             "data.holdout": self.holdout,
             "data.split": self.split,
@@ -104,18 +162,25 @@ class Supervised(Estimator):
             "run.epochs": self.epochs,
             "run.tolerance": self.tolerance,
         }
-        keys = self._job(keys | own, optimizer=self.optimizer)
-        if classes and isinstance(weights := keys.get("model.class_weight"), dict):
-            if unknown := [name for name in weights if name not in classes]:
-                raise InputError(f"class_weight: y has no class {unknown[0]!r}")
-            keys["model.class_weight"] = {str(classes[name]): weight for name, weight in weights.items()}
-        self._keep_columns_beside_text(keys)
-        self._train(keys)
 
-    def _keep_columns_beside_text(self, keys: dict[str, Any]) -> None:
-        """Use the other columns of a table. Beside documents, a job does so only if it has a list of `ignore`."""
-        if self._contents and any(key.startswith("data.text") for key in keys):
+    def _list_features(self, keys: dict[str, Any]) -> None:
+        """Set data.features where its default does not suit an estimator."""
+        if self._has_missing_values():
+            # As for any matrix, all columns are numeric, and a given penalty applies to their raw units.
+            scaling = {} if {"model.l1", "model.l2"} & keys.keys() else {"transform": ["standardize"]}
+            keys.setdefault("data.features", [{"numeric": name, **scaling} for name in column_names(len(self._means))])
+        elif self._contents and any(key.startswith("data.text") for key in keys):
+            # Beside documents, a job uses the other columns only if it has a list of `ignore`.
             keys.setdefault("data.features", [{"ignore": keys["data.label.column"]}])
+
+
+def _checked_labels(y: Any) -> Any:
+    reject_masked(y)
+    y = column_or_1d(collected(y), warn=True)
+    if y.dtype == object and column_of("y", y).null_count:
+        raise InputError("y has missing values (None or NaN): drop these rows")
+    assert_all_finite(y, input_name="y")
+    return y
 
 
 def _attach(keys: dict[str, Any], what: str, cells: Any) -> None:

@@ -1,7 +1,9 @@
 """Rows with named columns, as Arrow tables."""
 
 import collections
+import contextlib
 import sys
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -12,19 +14,32 @@ from ._errors import InputError
 
 # The command holds one record batch in memory at a time.
 BATCH_ROWS = 65536
+STRINGS = (pa.string(), pa.large_string(), pa.string_view())
+CONTENTS = {of.id: "text" for of in STRINGS} | {pa.float64().id: "numbers", pa.int64().id: "numbers"}
+ARRAYS = (pa.Array, pa.ChunkedArray)
+UNITS_PER_DAY = {"s": 86400, "ms": 86400e3, "us": 86400e6, "ns": 86400e9}
 
 
 def is_table(rows: Any) -> bool:
-    """Report whether rows have columns with names: those of pandas, or of any Arrow-compatible object."""
+    """Report whether rows have columns with names: a data frame, dicts, or any Arrow-compatible object."""
+    if isinstance(rows, pa.Table | np.ndarray):
+        return isinstance(rows, pa.Table)
     if is_frame(rows):
         # A frame that only wraps an array of numbers is a matrix, as it is to scikit-learn.
         return any(isinstance(name, str) for name in rows.columns) or any(t.kind not in "biuf" for t in rows.dtypes)
-    return hasattr(rows, "__arrow_c_stream__") and hasattr(rows, "schema")
+    return is_polars(rows) or is_dicts(rows) or (hasattr(rows, "__arrow_c_stream__") and hasattr(rows, "schema"))
+
+
+def is_dicts(rows: Any) -> bool:
+    """Report whether rows are a dict of cells or of columns, or a list of dicts."""
+    if isinstance(rows, list | tuple):
+        return len(rows) > 0 and all(isinstance(row, Mapping) for row in rows)
+    return isinstance(rows, Mapping) and not hasattr(rows, "shape")  # SciPy's dok_array is a dict too.
 
 
 def is_documents(rows: Any) -> bool:
     """Report whether rows are a list, an array or a series of strings."""
-    if isinstance(rows, pa.Array | pa.ChunkedArray):
+    if isinstance(rows, ARRAYS):
         return content_of(rows) == "text"
     flat = isinstance(rows, list | tuple) or len(getattr(rows, "shape", ())) == 1
     return flat and any(isinstance(row, str) for row in rows)
@@ -35,20 +50,121 @@ def is_frame(rows: Any) -> bool:
     return pandas is not None and isinstance(rows, pandas.DataFrame)
 
 
+def is_polars(rows: Any) -> bool:
+    polars = sys.modules.get("polars")
+    return polars is not None and isinstance(rows, polars.DataFrame | polars.LazyFrame)
+
+
+def collected(rows: Any) -> Any:
+    """Run the query of a lazy Polars frame. Other rows are returned as they are."""
+    return rows.collect() if is_polars(rows) and hasattr(rows, "collect") else rows
+
+
 def table_of(rows: Any) -> pa.Table:
     """Convert a table to Arrow, without the index of a data frame."""
-    if is_frame(rows):
-        rows = pa.table([column_of(name, cells) for name, cells in rows.items()], [str(name) for name in rows.columns])
-    table = pa.table(rows)
-    for name, count in collections.Counter(table.column_names).items():
-        if count > 1:
-            raise InputError(f"{count} columns are called {name!r}: column names must be unique")
-    return table.drop_columns([name for name in table.column_names if name.startswith("__index_level_")])
+    if isinstance(rows, pa.Table):
+        table = rows
+    elif is_frame(rows):
+        table = _from_columns(rows.columns.tolist(), _frame_columns(rows))
+    elif is_polars(rows):
+        table = collected(rows).to_arrow()
+    elif is_dicts(rows):
+        table = _from_dicts(rows)
+    else:
+        table = pa.table(rows)
+    names = table.schema.names
+    if len(set(names)) < len(names):
+        name, count = collections.Counter(names).most_common(1)[0]
+        raise InputError(f"{count} columns are called {name!r}: column names must be unique")
+    index = [name for name in names if name.startswith("__index_level_")]
+    return table.drop_columns(index) if index else table
+
+
+def _frame_columns(frame: Any) -> list[Any]:
+    """Return the columns of a pandas frame, as arrays where possible: 20 Series take longer than a prediction."""
+    if not hasattr(frame, "_iter_column_arrays"):  # It is private, and has no public equivalent.
+        return [cells for _, cells in frame.items()]
+    columns = list(frame._iter_column_arrays())
+    for j, cells in enumerate(columns):
+        if not (isinstance(cells, np.ndarray) or hasattr(cells, "__arrow_array__") or hasattr(cells, "categories")):
+            columns[j] = np.asarray(cells) if isinstance(cells.dtype, np.dtype) else frame.iloc[:, j]
+    if len(frame) != 1:
+        return columns
+    return _cell_columns([cells[0] if _has_plain_cells(cells) else None for cells in columns], columns)
+
+
+def _has_plain_cells(cells: Any) -> bool:
+    """Report whether a pandas array's type adds nothing to its first cell. That of numeric categories does."""
+    return type(cells) is np.ndarray or (hasattr(cells, "categories") and isinstance(cells[0], str))
+
+
+def table_of_cells(names: Sequence[str], cells: Any) -> pa.Table:
+    """Convert a two-dimensional array."""
+    return _from_columns(names, _cell_columns(list(cells[0])) if len(cells) == 1 else list(cells.T))
+
+
+def _from_dicts(rows: Any) -> pa.Table:
+    if not isinstance(rows, Mapping):
+        names = list(dict.fromkeys(name for row in rows for name in row))
+        return _from_columns(names, [[row.get(name) for row in rows] for name in names])
+    if not rows:
+        raise InputError("the dict is empty: give a value or None for each column")
+    if not all(hasattr(cells, "__len__") and not isinstance(cells, str | bytes) for cells in rows.values()):
+        return _from_columns(list(rows), _cell_columns(list(rows.values())))
+    if any(isinstance(cells, Mapping) for cells in rows.values()) or len(set(map(len, rows.values()))) > 1:
+        raise InputError("a dict must have one value for each column, or lists of equal length")
+    return _from_columns(list(rows), list(rows.values()))
+
+
+def _cell_columns(cells: list[Any], columns: Sequence[Any] = ()) -> list[Any]:
+    """Return the cells of one row as columns. Floats and strings are converted together, which is faster.
+
+    For other cells, `columns` are used if they are given.
+    """
+    result = list(columns) or [[cell] for cell in cells]
+    for kind, of in ((float, pa.float64()), (str, pa.string())):
+        if positions := [j for j, cell in enumerate(cells) if isinstance(cell, kind)]:
+            together = pa.array([cells[j] for j in positions], of, from_pandas=True)
+            for i, j in enumerate(positions):
+                result[j] = together.slice(i, 1)
+    return result
+
+
+def _from_columns(names: Sequence[object], columns: Sequence[Any]) -> pa.Table:
+    return pa.Table.from_arrays(list(map(column_of, names, columns)), list(map(str, names)))
+
+
+def size_of(rows: Any) -> int:
+    """Return the bytes of a table or Matrix."""
+    try:
+        return int(rows.nbytes)
+    except pa.ArrowException:  # Some versions cannot measure string views.
+        return int(rows.get_total_buffer_size())
+
+
+def sample_positions(rows: int, most: int) -> Any:
+    """Return the ascending positions of a reproducible random sample."""
+    return np.sort(np.random.default_rng(0).choice(rows, min(rows, most), replace=False))
+
+
+def take_rows(table: pa.Table, positions: Any) -> pa.Table:
+    """Copy some rows. Table.take would first join the chunks of each column, and it lacks kernels for some types."""
+    columns = {}
+    for name, column in zip(table.column_names, table.columns, strict=True):
+        of = pa.large_string() if column.type == pa.string_view() else column.type
+        chunks, first = [], 0
+        with contextlib.suppress(pa.ArrowNotImplementedError):  # No model reads such a column.
+            for chunk in column.chunks:
+                start, end = np.searchsorted(positions, [first, first + len(chunk)])
+                chunks.append((chunk if chunk.type == of else chunk.cast(of)).take(positions[start:end] - first))
+                first += len(chunk)
+            columns[name] = pa.chunked_array(chunks, of)
+    return pa.table(columns)
 
 
 def column_of(name: object, cells: Any) -> Any:
     """Return cells as an Arrow array, in which None, NaN and the NA of pandas are missing."""
-    if isinstance(cells, pa.Array | pa.ChunkedArray):
+    if isinstance(cells, ARRAYS):
         return cells
     try:
         return pa.array(np.asarray(cells) if hasattr(cells, "sparse") else cells, from_pandas=True)
@@ -58,14 +174,20 @@ def column_of(name: object, cells: Any) -> Any:
 
 def content_of(column: Any) -> str | None:
     """Describe the logical type of a column, or return None if all its values are missing."""
-    of = column.type.value_type if pa.types.is_dictionary(column.type) else column.type
-    if column.null_count == len(column):
-        return None
+    return None if column.null_count == len(column) else content_of_type(column.type)
+
+
+def content_of_type(of: pa.DataType) -> str:
+    """Describe the logical type of a column with values."""
+    if of.id in CONTENTS:
+        return CONTENTS[of.id]
+    if pa.types.is_dictionary(of):
+        return content_of_type(of.value_type)
     if pa.types.is_integer(of) or pa.types.is_floating(of) or pa.types.is_decimal(of):
         return "numbers"
     if pa.types.is_timestamp(of) or pa.types.is_date(of):
         return "times with a zone" if getattr(of, "tz", None) else "times"
-    return "text" if of in (pa.string(), pa.large_string(), pa.string_view()) else str(of)
+    return "durations" if pa.types.is_duration(of) else str(of)
 
 
 def with_column(table: pa.Table, name: str, cells: Any) -> tuple[pa.Table, str]:
@@ -75,16 +197,30 @@ def with_column(table: pa.Table, name: str, cells: Any) -> tuple[pa.Table, str]:
     return table.append_column(name, column_of(name, cells)), name
 
 
-def write_table(path: Path, table: pa.Table) -> None:
-    """Write an Arrow stream."""
-    columns = [_as_strings(column) if pa.types.is_dictionary(column.type) else column for column in table.columns]
-    table = pa.table(columns, names=table.column_names, metadata=table.schema.metadata)
-    with pa.OSFile(str(path), "wb") as file, pa.ipc.new_stream(file, table.schema) as writer:
+def write_table(to: Path | pa.NativeFile, table: pa.Table, durations: bool = True) -> None:
+    """Write an Arrow stream. With `durations` these become numbers of days: the command does not read their type."""
+    columns = {}
+    for i, of in enumerate(table.schema.types):
+        if isinstance(of, pa.DictionaryType):
+            columns[i] = _as_strings(table[i])
+        elif durations and isinstance(of, pa.DurationType):
+            columns[i] = column_of(i, table[i].cast(pa.int64()).to_numpy() / UNITS_PER_DAY[of.unit])
+    if columns:
+        arrays = [columns.get(i, column) for i, column in enumerate(table.columns)]
+        table = pa.Table.from_arrays(arrays, table.schema.names, metadata=table.schema.metadata)
+    with opened(to) as file, pa.ipc.new_stream(file, table.schema) as writer:
         writer.write_table(table, max_chunksize=BATCH_ROWS)
 
 
-def _as_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
+def opened(to: Path | pa.NativeFile) -> Any:
+    """Return a context manager that creates a file, or passes an open one through."""
+    return pa.OSFile(str(to), "wb") if isinstance(to, Path) else contextlib.nullcontext(to)
+
+
+def _as_strings(column: pa.ChunkedArray) -> Any:
     """Return a categorical column as text. Otherwise numeric categories would become a numeric feature."""
+    if len(column) == 1 and content_of(column) in ("text", "numbers", "bool"):  # Its dictionary may be large.
+        return pa.array([_name(column[0].as_py())], pa.large_string())
     if content_of(column) in ("text", "times", "times with a zone"):
         return column
     chunks = [pa.array(map(_name, c.dictionary.to_pylist()), pa.large_string()).take(c.indices) for c in column.chunks]

@@ -15,7 +15,7 @@ from ._completion import complete
 from ._errors import InputError
 from ._estimator import Estimator
 from ._scratch import scratch_directory
-from ._table import content_of, is_table, table_of
+from ._table import collected, content_of, is_table, table_of
 
 Self = TypeVar("Self", bound="TopicModel")
 
@@ -36,20 +36,25 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
         numbers = is_table(X) and all(content_of(column) == "numbers" for column in X.columns)
         section = {"topics": self.n_components, "tolerance": self.tolerance, "passes": self.passes} | self._section()
         own = {f"model.{key}": value for key, value in section.items()}
-        self._train(self._job(self._begin(X, as_matrix=numbers) | own))
+        keys = self._job(self._begin(X, as_matrix=numbers) | own)
+        self._detect_text(keys)
+        self._train(keys)
         return self
 
     def partial_fit(self: Self, X: Any, y: Any = None) -> Self:
         """Update the topics with new rows, without forgetting the earlier ones. The first call is `fit`."""
         if not self.__sklearn_is_fitted__():
             return self.fit(X)
+        X = collected(X)
         self._rows(X)  # It rejects other columns than before.
         updated = copy.copy(self)  # A failed update leaves the model as it was.
+        if self.text is None and is_table(X) and "data.text.field" not in self._job({}):
+            updated.text = self.model_._inputs.texts  # as they were detected
         with scratch_directory(self.shared) as scratch:
             self.model_.save(scratch)
             updated.model = {**(self.model or {}), "init": scratch}
             updated.fit(X)
-        self.__dict__.update(updated.__dict__, model=self.model)
+        self.__dict__.update(updated.__dict__, model=self.model, text=self.text)
         return self
 
     def transform(self, X: Any) -> NDArray[np.float64]:
@@ -71,10 +76,10 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
         raise NotImplementedError
 
     def _tensor(self, name: str) -> NDArray[np.float64]:
-        return self.model_.arrays()[name].astype(float)
+        return self.model_._arrays[name].astype(float)
 
-    def _matrix(self, X: Any, reset: bool) -> Any:
-        values = super()._matrix(X, reset)
+    def _matrix(self, X: Any, reset: bool, allow_nan: bool = False) -> Any:
+        values = super()._matrix(X, reset, allow_nan)
         if self.__sklearn_tags__().input_tags.positive_only:
             check_non_negative(values, type(self).__name__)
         return values
@@ -93,7 +98,7 @@ class LSI(TopicModel):
     @property
     def mean_(self) -> NDArray[np.float64]:
         """What is subtracted from each column: its mean with `center`, and otherwise 0."""
-        return self.model_.arrays().get("mean", np.zeros(self.model_.info["columns"])).astype(float)
+        return self.model_._arrays.get("mean", np.zeros(self.model_.info["columns"])).astype(float)
 
     @property
     def components_(self) -> NDArray[np.float64]:
@@ -126,7 +131,7 @@ class LDA(TopicModel):
     @property
     def components_(self) -> NDArray[np.float64]:
         """The expected counts plus eta, with the shape (topics, terms). A row over its sum gives probabilities."""
-        arrays = self.model_.arrays()
+        arrays = self.model_._arrays
         topics = arrays["topics"].astype(float)
         return np.asarray(topics * (arrays["topic_totals"] + topics.shape[1] * arrays["eta"])[:, None])
 
@@ -152,7 +157,7 @@ class LDA(TopicModel):
         return math.exp(-log_likelihood / tokens)
 
     def _complete(self, X: Any) -> tuple[float, float]:
-        counts, arrays = self.model_.features(self._rows(X)), self.model_.arrays()
+        counts, arrays = self.model_.features(self._rows(X)), self.model_._arrays
         check_non_negative(counts, type(self).__name__)
         return complete(counts, arrays["topics"], arrays["alpha"])
 
@@ -178,6 +183,7 @@ class NMF(TopicModel):
 
     def fit(self, X: Any, y: Any = None) -> "NMF":
         """Find the topics of a matrix, a table, documents or a path. `y` is ignored."""
+        X = collected(X)
         super().fit(X)
         report, section = self.run_.report, self.model_.info["job"]["model"]
         self._squared_error: float | None = None

@@ -24,7 +24,8 @@ class Run:
         self.warnings: list[dict[str, str]] = report.get("warnings") or []
         #: The output directory or URL. It is None if the job named none.
         self.output = None if temporary else output
-        self._results = None if "://" in output else (Model(output), Path(output, "events.jsonl").read_bytes())
+        load = Model._just_trained if temporary else Model
+        self._results = None if "://" in output else (load(output), Path(output, "events.jsonl").read_bytes())
 
     @property
     def model(self) -> Model:

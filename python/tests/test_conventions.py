@@ -130,3 +130,14 @@ def test_parameters_reach_the_job(matrix):
 def test_no_parameter_is_ignored(matrix, estimator, message):
     with pytest.raises(InputError, match=message):
         estimator.fit(*matrix)
+
+
+def test_job_keys_are_nested_parameters():
+    shared = {"l2": 1}
+    estimator = Classifier("fm", model=shared, optimizer="sgd")
+    estimator.set_params(model__rank=4, optimizer__rate=0.1, data__text__min_df=2)
+    assert (estimator.model, shared) == ({"l2": 1, "rank": 4}, {"l2": 1})
+    assert (estimator.optimizer, estimator.data) == ({"kind": "sgd", "rate": 0.1}, {"text": {"min_df": 2}})
+    assert estimator.get_params()["model__rank"] == 4
+    with pytest.raises(ValueError, match="Invalid parameter 'optimizer'"):
+        LSI().set_params(optimizer__rate=1)

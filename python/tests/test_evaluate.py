@@ -3,6 +3,7 @@
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 import pytest
 from sklearn.metrics import average_precision_score, mean_squared_error, roc_auc_score
 
@@ -40,3 +41,13 @@ def test_matrix(matrix):
     assert model.evaluate(X, y, sample_weight=weights).metrics["mse"] == pytest.approx(expected, rel=1e-4)
     with pytest.raises(parley.InputError, match="pass them as y"):
         model.evaluate(X)
+
+
+@pytest.mark.parametrize("classes", [(False, True), ("1", "2")])
+def test_the_model_of_an_estimator_finds_y(matrix, classes):
+    X, positive = pd.DataFrame(matrix[0], columns=list("abcde")), matrix[1] > 0
+    rows = X.assign(paid=np.take(classes, positive))
+    model = parley.Classifier().fit(X, rows.paid).model_
+    assert model.evaluate(rows).metrics["auc"] == pytest.approx(roc_auc_score(positive, model.predict(X)), abs=1e-5)
+    with pytest.raises(parley.InputError, match="class 'maybe'"):
+        model.evaluate(rows.assign(paid="maybe"))

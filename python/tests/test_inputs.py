@@ -2,13 +2,16 @@
 
 import numpy as np
 import pandas as pd
+import polars as pl
 import pyarrow as pa
 import pytest
 import scipy.sparse
 from numpy.testing import assert_allclose, assert_array_equal
 from sklearn.datasets import dump_svmlight_file
+from sklearn.impute import SimpleImputer
+from sklearn.linear_model import Ridge
 
-from parley import Classifier, InputError, ParleyWarning, Regressor
+from parley import LSI, Classifier, InputError, ParleyWarning, Regressor
 
 
 def test_all_forms_of_a_matrix_give_the_same_bits(matrix, monkeypatch):
@@ -105,8 +108,9 @@ def test_documents_beside_other_columns(homes):
     y = homes[1] + np.arange(600) % 2
     fitted = Regressor(text="body", data={"text": {"min_df": 2}}).fit(X[:500], y[:500])
     assert fitted.score(X[500:], y[500:]) > 0.99
+    assert Regressor(data=fitted.data).fit(X[:500], y[:500]).model_.sha256 == fitted.model_.sha256
     with pytest.warns(ParleyWarning, match="column body: .* documents"):
-        Regressor().fit(X, y)
+        Regressor(text=[]).fit(X, y)
 
 
 def test_several_columns_of_documents():
@@ -119,8 +123,8 @@ def test_several_columns_of_documents():
 
 def test_a_column_that_is_left_out_is_named(homes):
     X, y = homes
-    with pytest.warns(ParleyWarning, match="column age"):
-        Regressor().fit(X.assign(age=X.sold - X.sold.min()), y)
+    with pytest.warns(ParleyWarning, match="column tags"):
+        Regressor().fit(X.assign(tags=[[1]] * len(X)), y)
 
 
 def test_numbers_that_spoil_a_model_are_told(matrix):
@@ -167,3 +171,44 @@ def test_bad_rows_are_refused(matrix):
     ]:
         with pytest.raises(InputError, match=message):
             Classifier().fit(rows, labels, weight=weight)
+
+
+def test_topics_of_a_frame_keep_their_text_column():
+    X = pd.DataFrame({"body": [f"cats chase mice word{i % 7} term{i % 9}" for i in range(60)]})
+    fitted = LSI().fit(X).partial_fit(X[:2].sample(20, replace=True, random_state=0))
+    assert "word1" in fitted.model_.arrays()["names"]
+    assert fitted.text is None
+
+
+def test_polars(homes):
+    X, y = homes[0].drop(columns="district").astype({"city": "category"}), homes[1]
+    frame, wanted = pl.from_pandas(X), Regressor().fit(X, y)
+    fitted = Regressor().fit(frame.lazy(), pl.Series("price", y))
+    assert fitted.model_.sha256 == wanted.model_.sha256
+    assert_array_equal(fitted.predict(frame), wanted.predict(X))
+    scores = fitted.model_.predict_table(frame.lazy().tail(9), keep="city")
+    assert scores["city"].equals(frame["city"].tail(9))
+    assert_allclose(scores["prediction"], wanted.predict(X[-9:]), rtol=1e-6)
+
+
+def test_durations_are_days(matrix):
+    days = matrix[1].round()
+    X = pd.DataFrame({"wait": pd.to_timedelta(days, "D")}).mask(lambda X: X.index.to_numpy()[:, None] == 0)
+    fitted = Regressor(l2=1e-9).fit(X, 3 * days)
+    assert fitted.coef_[0] == pytest.approx(3, abs=1e-3)
+    assert_array_equal(fitted.predict(X.astype("timedelta64[ms]")), fitted.predict(X))
+    X.assign(y=days).to_parquet("waits.parquet")  # which has integers in another unit
+    with pytest.raises(InputError, match="wait"):
+        Regressor().fit("waits.parquet", "y").predict(X)
+
+
+def test_missing_values_in_a_matrix(matrix):
+    whole, y = matrix[0] * [1, 5, 1, 1, 1] + 1, matrix[1]
+    X = np.where(whole > 5, np.nan, whole)
+    fitted, imputed = Regressor(l2=0.1, tolerance=1e-6), SimpleImputer(add_indicator=True).fit_transform(X)
+    assert_allclose(fitted.fit(X, y).predict(X), Ridge(alpha=30).fit(imputed, y).predict(imputed), atol=1e-3)
+    assert_array_equal(fitted.model_.predict(X), fitted.predict(X))
+    assert_allclose(fitted.fit(whole, y).predict(X), fitted.predict(SimpleImputer().fit(whole).transform(X)))
+    for rows, message in [(X + np.inf, "infinity"), (scipy.sparse.csr_array(X), "NaN")]:
+        with pytest.raises(ValueError, match=message):
+            fitted.fit(rows, y)

@@ -1,0 +1,95 @@
+"""Converts rows in memory to the form that a model reads."""
+
+import os
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pyarrow as pa
+
+from ._errors import InputError
+from ._matrix import Matrix, column_names
+from ._predictor import MAX_BYTES, MAX_ROWS
+from ._scratch import StrPath
+from ._table import column_of, is_documents, is_table, size_of, table_of, write_table
+
+
+@dataclass
+class Rows:
+    """Validated rows in memory."""
+
+    data: pa.Table | Matrix
+    zero_based: bool
+    durations: bool  # whether the model reads them
+
+    def __len__(self) -> int:
+        return len(self.data)
+
+    def write(self, to: Path | pa.NativeFile) -> None:
+        """Write an Arrow stream."""
+        if isinstance(self.data, Matrix):
+            self.data.write(to, self.zero_based)
+        else:
+            write_table(to, self.data, self.durations)
+
+    def small_stream(self) -> bytes | None:
+        """Return an Arrow stream of one batch, or None if the rows are too large for the child process."""
+        if not 0 < len(self) <= MAX_ROWS or (len(self) > 1 and size_of(self.data) > MAX_BYTES):
+            return None
+        stream = pa.BufferOutputStream()
+        self.write(stream)
+        return bytes(stream.getvalue())
+
+
+def source_of(rows: Rows | StrPath, scratch: Path) -> StrPath:
+    """Return the path of rows for the command. Those in memory are written to `scratch`."""
+    if not isinstance(rows, Rows):
+        return rows
+    rows.write(scratch / "rows.arrow")
+    return scratch / "rows.arrow"
+
+
+class Inputs:
+    """What a model reads, according to its model.json and transform.json."""
+
+    def __init__(self, info: Mapping[str, Any], transform: Mapping[str, Any]) -> None:
+        self._info, self._sparse = info, transform.get("sparse")
+        self.recipe: dict[str, Any] = transform["recipe"]
+        named = self.recipe.get("text", [])
+        #: The text columns.
+        self.texts: list[str] = [named] if isinstance(named, str) else list(named)
+        columns = [feature.get("column") for feature in self.recipe.get("features", [])]
+        # The width of the matrix with missing values that the training table stood for, or 0.
+        self._width = len(columns) if columns == column_names(len(columns)) and not self.texts else 0
+
+    def convert(self, rows: Any) -> Rows | StrPath:
+        """Validate rows in memory. A path is returned as it is."""
+        if isinstance(rows, str | os.PathLike):
+            return rows
+        # Durations become days, as in training from memory. Files hold them in other units.
+        durations = self._info["job"]["data"]["train"].get("format") == "arrow"
+        return Rows(self._matrix(rows) if self._sparse else self._table(rows), self._info["zero_based"], durations)
+
+    def _table(self, rows: Any) -> pa.Table:
+        if is_table(rows):
+            return table_of(rows)
+        if len(self.texts) == 1 and is_documents(rows):
+            return pa.table({self.texts[0]: column_of(self.texts[0], rows)})
+        if not self._width:
+            raise InputError("the model matches columns by name: pass a data frame, an Arrow table, a dict or a path")
+        return _checked(Matrix.of(rows, allow_nan=True), self._width).table()
+
+    def _matrix(self, rows: Any) -> Matrix:
+        data = self._info["job"]["data"]
+        if data.get("hash") or data["train"]["format"] == "vw":
+            raise InputError("the model hashes feature names, which a matrix does not have: pass a path")
+        if is_table(rows):
+            raise InputError("the model's columns have no names: pass a matrix with the columns in training order")
+        return _checked(Matrix.of(rows), self._info["columns"])
+
+
+def _checked(matrix: Matrix, columns: int) -> Matrix:
+    if (given := matrix.values.shape[1]) != columns:
+        raise InputError(f"the matrix has {given} columns, but the model has {columns}")
+    return matrix

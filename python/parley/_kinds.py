@@ -1,0 +1,13 @@
+"""The model kinds that have a fixed loss. All others take `model.loss`, and serve both estimators."""
+
+from ._errors import InputError
+
+CLASSIFIERS = ("logistic", "softmax", "hinge")
+REGRESSORS = ("linear", "poisson", "gamma", "tweedie", "quantile")
+TOPIC_MODELS = ("lsi", "lda", "nmf")
+
+
+def check_kind(kind: str, own: tuple[str, ...]) -> None:
+    """Reject the kinds of other estimators. The command rejects unknown ones."""
+    if kind not in own and kind in (*CLASSIFIERS, *REGRESSORS, *TOPIC_MODELS):
+        raise InputError(f"kind must be one of {', '.join(own)}, or one with any loss, such as fm or mlp, not {kind!r}")

@@ -1,0 +1,122 @@
+"""The child process answers as the command does, and survives what Python programs do."""
+
+import copy
+import decimal
+import multiprocessing
+import os
+import signal
+import subprocess
+import warnings
+from concurrent.futures import ThreadPoolExecutor
+
+import numpy as np
+import pandas as pd
+import pytest
+import scipy.sparse
+from numpy.testing import assert_array_equal, assert_equal
+
+from parley import LDA, LSI, Classifier, InputError, Regressor
+from parley._predictor import predictor
+
+
+def outcome(method, rows):
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        return method(rows), [str(warning.message) for warning in caught]
+
+
+def assert_same_as_the_command(method, rows, *other_forms):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("parley._inputs.MAX_ROWS", 0)
+        wanted = outcome(method, rows)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.delattr("parley._command.run")
+        for form in (rows, *other_forms):
+            assert_equal(outcome(method, form), wanted)
+
+
+@pytest.mark.filterwarnings("ignore::parley.ParleyWarning")
+def test_tables(homes):
+    X, y = homes
+    X = X.assign(
+        sold=X.sold.dt.tz_localize("Asia/Tokyo"),
+        fee=[decimal.Decimal(i % 7) / 4 for i in range(600)],
+        shop_id=10**15 + np.arange(600) % 3 * 2**60,
+        area=np.float32(y % 0.7),
+        body=[f"review {i} says it is {round(price)}0" for i, price in enumerate(y)],
+    )
+    fitted = Classifier().fit(X, np.digitize(y, [3, 5]))
+    assert_same_as_the_command(fitted.predict, X)
+    assert_same_as_the_command(fitted.decision_function, X.assign(city="Bodø"))
+    odd = X[:1].assign(city="Bodø", size=99.0, rooms=None, area=0.5)
+    row = dict(reversed(odd.to_dict("records")[0].items()))
+    assert_same_as_the_command(fitted.predict_proba, odd, row, [row], odd.to_dict("list"))
+    assert_array_equal([fitted.predict_proba(X[i : i + 1])[0] for i in range(30)], fitted.predict_proba(X)[:30])
+    with pytest.raises(InputError, match=r"rows\.arrow:1: .*size"):
+        fitted.predict(row | {"size": np.inf})
+
+
+@pytest.mark.filterwarnings("ignore::parley.ParleyWarning")
+def test_matrices(matrix):
+    X = abs(matrix[0] * 3).round()
+    fitted = LDA(2, passes=2).fit(X)
+    assert_same_as_the_command(fitted.transform, X)
+    assert_same_as_the_command(
+        fitted.transform, X[:1], X[:1].tolist(), scipy.sparse.csr_array(X[:1]), pd.DataFrame(X[:1])
+    )
+    assert_same_as_the_command(LSI(data={"text": {"weight": "tfidf", "stop": "none"}}).fit(X).transform, X)
+    with pytest.raises(InputError, match="negative"):
+        fitted.model_.transform(-X)
+
+
+@pytest.fixture(scope="module")
+def line():
+    """Return a model that predicts its input."""
+    return Regressor(l2=0).fit(np.arange(20)[:, None], np.arange(20)).model_
+
+
+def echoes(model, numbers):
+    return all(round(model.predict([[n]])[0]) == n for n in numbers)
+
+
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_threads_and_fork(line):
+    with ThreadPoolExecutor(3) as threads:
+        results = [threads.submit(echoes, line, range(first, 90, 3)) for first in range(3)]
+        forked = multiprocessing.get_context("fork").Process(target=lambda: os._exit(not echoes(line, range(30))))
+        forked.start()
+        forked.join()
+    assert all(result.result() for result in results)
+    assert forked.exitcode == 0
+
+
+def test_collected_models_are_released(line):
+    assert echoes(line, [1])
+    child, loaded = predictor.child, len(predictor.child._loaded)
+    assert all(echoes(copy.copy(line), [n]) for n in range(10))
+    assert predictor.child is child
+    assert len(child._loaded) <= loaded + 1
+
+
+@pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP])
+def test_a_lost_child_is_replaced(line, fault):
+    assert echoes(line, [1])
+    child = predictor.child
+    child._socket.settimeout(0.01)
+    os.kill(child.pid, fault)
+    os.waitpid(child.pid, os.WUNTRACED)
+    assert echoes(line, [2, 3])
+    with pytest.raises(ProcessLookupError):
+        os.kill(child.pid, 0)
+
+
+def test_an_interrupted_request_leaves_no_response(line, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr("socket.socket.recv", lambda *_: signal.default_int_handler(signal.SIGINT, None))
+        with pytest.raises(KeyboardInterrupt):
+            line.predict([[1]])
+    assert echoes(line, [2, 3])
+
+
+def test_the_child_ends_with_its_input(binary):
+    subprocess.run([binary, "pipe"], input=b'{"Rows"', check=True)
