@@ -20,6 +20,10 @@ func (m *Model) Contributions(dst []Contribution, rows *batch.CSR, row, top int)
 
 // contributions returns all those of a single row in dst, which is empty. effects are those of its features, or nil if they are not known yet.
 func (m *Model) contributions(dst []Contribution, one *batch.CSR, effects []float32) (_ []Contribution, err error) {
+	if explainer, ok := m.model.(models.SHAPExplainer); ok {
+		dst, _, _ = explainer.SHAP(dst, one, m.parameters.all)
+		return dst, nil
+	}
 	if explainer, ok := m.model.(models.Explainer); ok && m.classifier == nil {
 		err = m.parameters.with(m.centers.Apply(one), func(row *batch.CSR, weights []float32) {
 			dst = explainer.Explain(dst, row.Columns, row.Values, weights)

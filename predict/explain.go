@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"parley/internal/batch"
+	"parley/method/models"
 )
 
 // Explanation attributes the prediction for one row to its features.
@@ -15,6 +16,8 @@ type Explanation struct {
 	Of       string          `json:"of"`
 	Value    float32         `json:"value"`
 	Features []FeatureEffect `json:"features"`
+	// Expected is set if the effects are SHAP values. With those of all features it adds up to Value.
+	Expected *float32 `json:"expected,omitempty"`
 }
 
 // FeatureEffect is how much one feature changes a prediction.
@@ -24,15 +27,20 @@ type FeatureEffect struct {
 	Effect  float32 `json:"effect"` // the explained number, less what it is without the feature
 	// Contribution is that of [Model.Contributions], which parley predict --explain writes.
 	Contribution float32 `json:"contribution"`
+	// Category goes with a SHAP value, unless the row has a number for the feature.
+	Category string `json:"category,omitempty"`
 }
 
 // maxExplainedFeatures bounds the features of a row that is explained: the work grows with their square.
 const maxExplainedFeatures = 4096
 
-// Explain measures the effect of each feature of a row of the last batch, by predicting without it. This works for
-// all kinds. It returns the top features, the largest effect first.
+// Explain measures the effect of each feature of a row of the last batch, by predicting without it, unless the
+// model has SHAP values. It returns the top features, the largest effect first.
 func (m *Model) Explain(r *RowEncoder, row, top int) (Explanation, error) {
 	one := m.rowOf(&r.encoded, row)
+	if explainer, ok := m.model.(models.SHAPExplainer); ok {
+		return m.explainSHAP(explainer, one, top), nil
+	}
 	of, value, effects, err := m.effects(one)
 	if err != nil {
 		return Explanation{}, err
@@ -112,15 +120,15 @@ func (m *Model) explained(s *Scores) (of string, read func() float32) {
 	case m.Output == Class:
 		return "the margin for the class " + m.quoted[1], func() float32 { return s.Numbers[0] }
 	}
-	if offset := m.Stored.LabelOffset; offset != 0 {
-		return fmt.Sprintf("the prediction minus the label offset %v", offset), func() float32 { return s.Numbers[0] }
-	}
-	return "the prediction", func() float32 { return s.Numbers[0] }
+	return m.describeNumber(), func() float32 { return s.Numbers[0] }
 }
 
-// FeatureName names a column of the model. A hashed column has no name of its own, so hashed is asked which feature has made
+// FeatureName names the column of a contribution. A hashed column has no name of its own, so hashed is asked which feature has made
 // it in the row at hand, which it may not know.
 func (m *Model) FeatureName(column uint32, hashed func() string) string {
+	if span := m.spans[column]; span != nil {
+		return span.Name
+	}
 	if m.names != nil || m.Sparse && !m.vw && m.hashBits == 0 {
 		return m.Stored.FeatureName(m.names, int64(column))
 	}

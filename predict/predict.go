@@ -15,7 +15,9 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/feature"
 	"parley/internal/param"
+	"parley/method/models"
 )
 
 // Model predicts from raw rows. Its files may be renamed or deleted. They may be overwritten too, unless it is
@@ -23,6 +25,7 @@ import (
 type Model struct {
 	*Scorer
 	*Schema
+	spans map[uint32]*feature.Span // the features by their first columns, if contributions are of whole features
 }
 
 // New reads a model. It does not compare hashes.
@@ -40,7 +43,13 @@ func (s *Scorer) WithSchema() (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Model{s, schema}, nil
+	m := &Model{Scorer: s, Schema: schema, spans: map[uint32]*feature.Span{}}
+	if _, ok := s.model.(models.SHAPExplainer); ok {
+		for _, span := range schema.transform.Spans() {
+			m.spans[span.First] = &span
+		}
+	}
+	return m, nil
 }
 
 // Open checks a model against its hashes, and reads it. The path is its directory or the output around it.

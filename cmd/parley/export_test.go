@@ -127,8 +127,8 @@ func TestExport(t *testing.T) {
 		want string
 		args []string
 	}{
-		{`unknown format "onx": choose one of liblinear, npz, onnx, csv, safetensors, sql`, []string{"out", "--to", "onx", "--out", "x"}},
-		{"give --to FORMAT (liblinear, npz, onnx, csv, safetensors, sql) and --out FILE", []string{"out", "--to", "csv"}},
+		{`unknown format "onx": choose one of liblinear, npz, onnx, csv, safetensors, sql, lightgbm`, []string{"out", "--to", "onx", "--out", "x"}},
+		{"give --to FORMAT (liblinear, npz, onnx, csv, safetensors, sql, lightgbm) and --out FILE", []string{"out", "--to", "csv"}},
 		{"folder is not a regular file: choose another name", []string{"out", "--to", "csv", "--out", "folder"}},
 		{"none/x: cannot write there: no such file or directory: choose another location", []string{"out", "--to", "csv", "--out", "none/x"}},
 		{"--out s3://bucket/x: export writes only local files: give a local path", []string{"out", "--to", "csv", "--out", "s3://bucket/x"}},
@@ -137,7 +137,7 @@ func TestExport(t *testing.T) {
 		p.refused(exitUsage, c.want, append([]string{"model", "export"}, c.args...)...)
 	}
 	before := p.list(p.dir)
-	p.refused(exitUsage, "Vowpal Wabbit loads only its own binary models (-i), whose layout is not documented; it cannot read the text models that it writes (--readable_model, --invert_hash): choose one of liblinear, npz, onnx, csv, safetensors, sql",
+	p.refused(exitUsage, "Vowpal Wabbit loads only its own binary models (-i), whose layout is not documented; it cannot read the text models that it writes (--readable_model, --invert_hash): choose one of liblinear, npz, onnx, csv, safetensors, sql, lightgbm",
 		"model", "export", "out", "--to", "vw", "--out", "x")
 	if after := p.list(p.dir); after != before {
 		t.Errorf("what was refused has left something: %q, was %q", after, before)

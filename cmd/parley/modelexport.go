@@ -32,6 +32,7 @@ func modelExportCommand() *cobra.Command {
   sql          a SELECT that adds a column prediction to a table, with all feature steps (linear,
                logistic, hinge, poisson, gamma, tweedie, quantile, softmax; without hashed
                and text features)
+  lightgbm     a LightGBM model file, of the raw columns (gbdt); warnings say what is left to its user
 
 FILE is written atomically, and overwritten if it exists. Without --out, sql goes to standard output.
 
@@ -76,6 +77,9 @@ func exportFormat(name string, options sql.Options) (export.Format, error) {
 		return export.SQL(options), nil
 	}
 	format, err := export.Find(name)
+	if name == "lightgbm" {
+		format = export.LightGBM(func(note string) { warnf("%s", note) })
+	}
 	if err == nil && options != (sql.Options{}) {
 		err = usageErrorf("--table and --dialect are only for --to sql: remove them")
 	}

@@ -13,11 +13,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
+	"parley/internal/chart"
 	"parley/internal/display"
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/objective"
 	"parley/internal/report/effects"
 	"parley/internal/report/explain"
+	"parley/predict/trees"
 )
 
 func modelShowCommand() *cobra.Command {
@@ -31,6 +34,7 @@ For a linear model it prints the largest weights (coefficients) with their featu
 Positive weights, which favor the class or a larger value, come first, then negative weights.
 For an additive model (model.gam) it ranks the features and pairs by importance instead. --html
 draws the effect of each feature and pair of a linear or additive model.
+For boosted trees, both rank the features by their share of the gain.
 MODEL is a job's output directory or its model subdirectory; either may be an s3:// URL.
 
 Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found.`,
@@ -51,15 +55,7 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 		}
 		defer done()
 		shown := shownModel{Model: m}
-		if m.IsLinear() {
-			shown.Heaviest, err = explain.Heaviest(m, top)
-		} else {
-			_, err = artifact.Verify(m.Dir()) // nothing else would read its parameters
-		}
-		if err != nil {
-			return err
-		}
-		if shown.Effects, err = showEffects(m, page, c.Flags().Changed("html")); err != nil {
+		if err := shown.read(top, page, c.Flags().Changed("html")); err != nil {
 			return err
 		}
 		if asJSON {
@@ -81,11 +77,53 @@ type shownModel struct {
 	*artifact.Model
 	Heaviest []explain.OutputWeights `json:"heaviest,omitempty"` // of a linear model, in the order of its classes
 	Effects  []effects.Effect        `json:"effects,omitempty"`  // of an additive model, the most important first
+	*trees.Summary
+}
+
+// read adds what the model has learned. With draw it also writes its page to a file.
+func (m *shownModel) read(top int, file string, draw bool) (err error) {
+	if m.IsLinear() {
+		m.Heaviest, err = explain.Heaviest(m.Model, top)
+	} else {
+		_, err = artifact.Verify(m.Dir()) // nothing else would compare its hashes
+	}
+	if err != nil {
+		return err
+	}
+	if kind.Of(m.Kind).Trees {
+		if m.Summary, err = trees.Summarize(m.Model); err != nil || !draw {
+			return err
+		}
+		return m.writePage(file, "Trees of ", m.Summary.Parts())
+	}
+	if !draw && !m.IsAdditive() {
+		return nil
+	}
+	read, err := effects.Read(m.Model)
+	if err == nil && m.IsAdditive() {
+		m.Effects = read.Effects
+	}
+	if err != nil || !draw {
+		return err
+	}
+	return m.writePage(file, "Effects of ", read.Parts())
+}
+
+func (m *shownModel) writePage(file, title string, parts []chart.HTML) error {
+	j, err := m.MadeBy()
+	if err != nil {
+		return err
+	}
+	return writePage(file, chart.Page(title+j.Name, parts...))
 }
 
 // printOverview is for terminals. It begins with what the model is and how good it is.
 func (m shownModel) printOverview(out io.Writer, j *job.Job, top, columns int) error {
-	text := fmt.Sprintf("This is %s, with %d features.", describeModel(j), m.Columns)
+	features := m.Columns
+	if m.Summary != nil {
+		features = int64(len(m.Importances))
+	}
+	text := fmt.Sprintf("This is %s, with %d features.", describeModel(j), features)
 	if m.TellsClasses() {
 		text += " Its classes are " + someNames(m.Classes()) + "."
 	} else if len(m.Labels) == 2 || len(m.LabelNames) == 2 {
@@ -145,6 +183,9 @@ func (m shownModel) printTop(out io.Writer, top int) error {
 	if top == 0 {
 		return nil
 	}
+	if m.Summary != nil {
+		return printTrees(out, m.Summary, 2*top)
+	}
 	if m.IsAdditive() {
 		return printEffects(out, m.Effects[:min(len(m.Effects), 2*top)])
 	}
@@ -203,28 +244,15 @@ func printHeaviest(w io.Writer, outputs []explain.OutputWeights) error {
 	return nil
 }
 
-// showEffects returns the ranked effects of an additive model, and nil for others. With draw it writes the
-// page of a linear or additive model to a file.
-func showEffects(m *artifact.Model, file string, draw bool) ([]effects.Effect, error) {
-	if !draw && !m.IsAdditive() {
-		return nil, nil
+// printTrees prints the size of a forest, and its most important features.
+func printTrees(w io.Writer, s *trees.Summary, top int) error {
+	table := newTable(w)
+	display.Fprintf(table, "\ntrees: %d, leaves: %d, greatest depth: %d\n", s.Trees, s.Leaves, s.Depth)
+	display.Fprintf(table, "\nimportance (share of the gain, splits)\n")
+	for _, f := range s.Importances[:min(len(s.Importances), top)] {
+		display.Fprintf(table, "  %5.1f%%\t%d\t%s\n", 100*f.Share, f.Splits, printable(f.Feature))
 	}
-	effects, err := effects.Read(m)
-	if err == nil && draw {
-		err = writeEffects(m, effects, file)
-	}
-	if err != nil || !m.IsAdditive() {
-		return nil, err
-	}
-	return effects.Effects, nil
-}
-
-func writeEffects(m *artifact.Model, effects *effects.Model, file string) error {
-	j, err := m.MadeBy()
-	if err != nil {
-		return err
-	}
-	return writePage(file, effects.Page("Effects of "+j.Name))
+	return table.Flush()
 }
 
 // printEffects prints features and pairs with their importance.

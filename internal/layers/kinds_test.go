@@ -53,6 +53,9 @@ var kindExceptions = map[string]string{
 	"node/httpapi/modelpage.go":  viewReason,
 }
 
+// forestReaders are for boosted trees alone, whose tensor only their own package can decode.
+var forestReaders = []string{"predict/trees", "predict/export/lightgbm"}
+
 const viewReason = "it selects the view of weights, effects or topics, and has a general one for other kinds"
 
 // A kindCheck is a name or a mark by which code tells kinds apart.
@@ -146,6 +149,9 @@ func checkKinds(packages []*pkg, exceptions map[string]string) (faults []string)
 	needless := maps.Clone(exceptions)
 	for _, p := range packages {
 		for path, where := range p.imports {
+			if path == module+"/method/gbdt" && slices.Contains(forestReaders, p.path) {
+				continue
+			}
 			if strings.HasPrefix(path, module+"/method/") && path != module+"/method/models" && !within(p.path, "method") {
 				faults = append(faults, fmt.Sprintf("%s: imports %s, the package of a kind: %s", where, path, advice))
 			}

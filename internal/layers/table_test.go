@@ -62,7 +62,8 @@ var order = [][]string{
 	{"method"},
 
 	// What has trained models answer.
-	{"predict/export/sql", "predict/export/onnx"},
+	{"predict/trees"},
+	{"predict/export/sql", "predict/export/onnx", "predict/export/lightgbm"},
 	{"predict", "predict/export"},
 	{"predict/offline", "model", "serve/decode"},
 	{"predict/evaluate", "predict/scoring"},

@@ -77,6 +77,19 @@ func (f *Forest) Depth() (depth int) {
 	return depth
 }
 
+// Means returns what the trees of each output add to the margin of a training row, on average.
+func (f *Forest) Means() []float64 {
+	means := make([]float64, f.Outputs)
+	for i, t := range f.Trees {
+		for _, n := range t {
+			if n.IsLeaf() {
+				means[i%f.Outputs] += float64(n.Value) * float64(n.Rows) / float64(t[0].Rows)
+			}
+		}
+	}
+	return means
+}
+
 // columns returns the end of the last feature.
 func (f *Forest) columns() int64 {
 	if len(f.Features) == 0 {

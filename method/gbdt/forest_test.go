@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/batch"
+	"parley/internal/fuzztest"
 	"parley/internal/objective"
 	"parley/internal/param"
 )
@@ -238,7 +239,9 @@ func TestDamagedBytes(t *testing.T) {
 
 func FuzzCompile(f *testing.F) {
 	f.Add(validBytes())
-	f.Fuzz(checkDamaged)
+	f.Fuzz(func(t *testing.T, data []byte) {
+		fuzztest.Allocates(t, 4<<20+1000*len(data), func() { checkDamaged(t, data) })
+	})
 }
 
 func BenchmarkMargins(b *testing.B) {

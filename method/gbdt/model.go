@@ -44,6 +44,9 @@ func (m *Model) Compile(tail []float32) (trainer.Model, error) {
 	return &compiled, err
 }
 
+// Forest returns the trees of a compiled model.
+func (m *Model) Forest() *Forest { return m.scorer.Forest }
+
 // Margins returns the Outputs consecutive margins of each row, with its offset and exposure. Before Compile they are
 // those of a model without trees.
 func (m *Model) Margins(rows *batch.CSR, weights []float32) []float64 {
@@ -91,6 +94,22 @@ func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32)
 		}
 	}
 	return dst
+}
+
+// SHAP implements models.SHAPExplainer. The offset is its own contribution.
+func (m *Model) SHAP(dst []batch.Contribution, row *batch.CSR, weights []float32) (_ []batch.Contribution, output int, expected float64) {
+	margins := m.Margins(row, weights)
+	output = linalg.Largest(margins)
+	expected = margins[output]
+	for i, value := range m.scorer.shapValues(row.Columns, row.Values, output) {
+		dst = append(dst, batch.Contribution{Column: m.scorer.Features[i].First, Value: float32(value)})
+		expected -= value
+	}
+	if last := uint32(m.Columns - 1); m.Offset {
+		dst = append(dst, batch.Contribution{Column: last, Value: row.LastValue(0, last)})
+		expected -= float64(row.LastValue(0, last))
+	}
+	return dst, output, expected
 }
 
 // Evaluate implements trainer.Model.

@@ -43,10 +43,17 @@ type Transformer interface {
 }
 
 // Explainer is a model whose margin is a bias plus a contribution of each feature. Other models, and those with
-// several outputs, are explained by removing features.
+// several outputs, are explained by removing features, unless they are a SHAPExplainer.
 type Explainer interface {
 	// Explain appends the contributions of one row to dst.
 	Explain(dst []batch.Contribution, columns []uint32, values, weights []float32) []batch.Contribution
+}
+
+// SHAPExplainer is a model that attributes a margin to whole features, whether a row has them or not.
+type SHAPExplainer interface {
+	// SHAP appends the SHAP value of each feature of a single row to dst, with the feature's first column. With expected
+	// they add up to the row's largest margin, which is that of output.
+	SHAP(dst []batch.Contribution, row *batch.CSR, weights []float32) (_ []batch.Contribution, output int, expected float64)
 }
 
 // Rule is an update rule as the models of all kinds see it.

@@ -18,6 +18,7 @@ import (
 	"parley/internal/report/effects"
 	"parley/internal/report/explain"
 	"parley/internal/report/topics"
+	"parley/predict/trees"
 )
 
 // modelView shows what a model has learned. One of its fields is set.
@@ -122,6 +123,13 @@ func (a *api) copyModel(ctx context.Context, id, dir string) (*artifact.Model, e
 }
 
 func (v *modelView) draw(m *artifact.Model) error {
+	if kind.Of(m.Kind).Trees {
+		summary, err := trees.Summarize(m)
+		if err == nil {
+			v.Effects = summary.Parts()
+		}
+		return err
+	}
 	if !kind.Of(m.Kind).HasTopics() {
 		effects, err := effects.Read(m)
 		if err == nil {

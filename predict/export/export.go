@@ -3,7 +3,7 @@
 // what each format holds and how other tools read it.
 //
 // Models are streamed with internal/artifact, so memory depends only on the column names, except
-// for sql and onnx. The package has no state, and calls may be concurrent.
+// for sql, onnx and lightgbm. The package has no state, and calls may be concurrent.
 package export
 
 import (
@@ -11,7 +11,9 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/kind"
 	"parley/internal/param"
+	"parley/predict/export/lightgbm"
 	"parley/predict/export/onnx"
 	"parley/predict/export/sql"
 )
@@ -29,6 +31,18 @@ var formats = []Format{
 	{"csv", table},
 	{"safetensors", safetensors},
 	SQL(sql.Options{}),
+	LightGBM(func(string) {}),
+}
+
+// LightGBM returns the format lightgbm. It calls warn with each thing that the file leaves to its user.
+func LightGBM(warn func(string)) Format {
+	return Format{"lightgbm", func(w io.Writer, m *artifact.Model) error {
+		notes, err := lightgbm.Write(w, m)
+		for _, note := range notes {
+			warn(note)
+		}
+		return err
+	}}
 }
 
 // SQL returns the format sql with options.
@@ -67,6 +81,9 @@ func Find(name string) (Format, error) {
 // Write writes m to w. A model that the format has no place for is rejected with
 // param.Invalid before anything is written; damage is param.Corrupt.
 func (f Format) Write(w io.Writer, m *artifact.Model) error {
+	if kind.Of(m.Kind).Trees && f.Name != "lightgbm" && f.Name != "npz" && f.Name != "safetensors" {
+		return param.Errorf(param.Invalid, "%s is not for the trees of %s: choose lightgbm, or score with parley predict or parley serve", f.Name, m.Kind)
+	}
 	storedOnly := m.IsLinear() && (f.Name == "csv" || f.Name == "sql") // sql has only hashed columns in such numbers
 	if !m.FitsDense() && !storedOnly {
 		return param.Errorf(param.Invalid, "%s would have all %d parameters, but only the %d columns that were trained are stored: choose csv for a linear model, or read the model's own safetensors files (docs/formats/model.md)",

@@ -87,8 +87,8 @@ func TestFind(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{
-		"xml": `unknown format "xml": choose one of liblinear, npz, onnx, csv, safetensors, sql`,
-		"vw":  "--invert_hash): choose one of liblinear, npz, onnx, csv, safetensors, sql",
+		"xml": `unknown format "xml": choose one of liblinear, npz, onnx, csv, safetensors, sql, lightgbm`,
+		"vw":  "--invert_hash): choose one of liblinear, npz, onnx, csv, safetensors, sql, lightgbm",
 	} {
 		if _, err := Find(name); param.KindOf(err) != param.Invalid || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%s: %v", name, err)
@@ -208,7 +208,7 @@ func TestWriteErrors(t *testing.T) {
 		m := m
 		if f.Name == "onnx" {
 			m = network(t)
-		} else if f.Name == "sql" { // which is written at once, and needs named columns
+		} else if f.Name == "sql" || f.Name == "lightgbm" { // which need named columns, and trees
 			continue
 		}
 		size := len(write(t, f.Name, m))

@@ -24,7 +24,7 @@ PLAIN_NAME = re.compile(r"(?!(nan|inf|infinity)$)[^\W\d]\S*( \S+)*", re.IGNORECA
 class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
     """A binary or multiclass classifier.
 
-    `kind` is logistic, softmax, hinge, or one with any loss, such as fm or mlp. logistic becomes softmax if `y` has
+    `kind` is logistic, softmax, hinge, or one with any loss, such as gbdt or fm. logistic becomes softmax if `y` has
     more than two classes. hinge is binary only. docs/python.md describes the other parameters.
     """
 

@@ -311,6 +311,12 @@ class Model:
             _command.run("model", "export", scratch, "--to=onnx", "--out", scratch / "model.onnx", scratch=scratch)
             return (scratch / "model.onnx").read_bytes()
 
+    def to_lightgbm(self) -> str:
+        """Return the trees of gbdt for `lightgbm.Booster(model_str=...)`. Warnings say what its input needs."""
+        with self._on_disk() as scratch:
+            _command.run("model", "export", scratch, "--to=lightgbm", "--out", scratch / "model.txt", scratch=scratch)
+            return (scratch / "model.txt").read_text(encoding="utf-8")
+
     def features(self, rows: Any) -> Any:
         """Return the features that the model computes from rows, as a SciPy CSR matrix."""
         rows = self._inputs.convert(rows)

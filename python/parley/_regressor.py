@@ -19,7 +19,7 @@ LOG_LINK = ("poisson", "gamma", "tweedie")
 class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
     """A regressor for continuous targets, counts, amounts or quantiles.
 
-    `kind` is linear, poisson, gamma, tweedie, quantile, or one with any loss, such as fm or mlp.
+    `kind` is linear, poisson, gamma, tweedie, quantile, or one with any loss, such as gbdt or fm.
     docs/python.md describes the other parameters.
     """
 

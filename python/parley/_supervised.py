@@ -26,6 +26,10 @@ class Supervised(Estimator):
     epochs: int | None = None
     tolerance: float | None = None
     hidden: Sequence[int] | None = None
+    trees: int | None = None
+    leaves: int | None = None
+    depth: int | None = None
+    min_rows: int | None = None
     features: Sequence[Mapping[str, Any]] | None = None
     optimizer: Mapping[str, Any] | str | None = None
     holdout: float | None = None
@@ -159,6 +163,10 @@ class Supervised(Estimator):
             "model.l2": self.l2,
             "model.l1": self.l1,
             "model.layers" if kind == "wide_deep" else "model.hidden": self.hidden,
+            "model.trees": self.trees,
+            "model.leaves": self.leaves,
+            "model.depth": self.depth,
+            "model.min_rows": self.min_rows,
             "run.epochs": self.epochs,
             "run.tolerance": self.tolerance,
         }
@@ -167,7 +175,8 @@ class Supervised(Estimator):
         """Set data.features where its default does not suit an estimator."""
         if self._has_missing_values():
             # As for any matrix, all columns are numeric, and a given penalty applies to their raw units.
-            scaling = {} if {"model.l1", "model.l2"} & keys.keys() else {"transform": ["standardize"]}
+            raw = {"model.l1", "model.l2"} & keys.keys() or keys["model.kind"] == "gbdt"
+            scaling = {} if raw else {"transform": ["standardize"]}
             keys.setdefault("data.features", [{"numeric": name, **scaling} for name in column_names(len(self._means))])
         elif self._contents and any(key.startswith("data.text") for key in keys):
             # Beside documents, a job uses the other columns only if it has a list of `ignore`.

@@ -99,17 +99,26 @@ async function showMore(model, prediction, answerOf) {
   }
 }
 
+function showEffects({ of, value, expected, features }) {
+  if (expected !== undefined) {
+    say("explained", `The SHAP values of all features take ${of} from ${expected.toPrecision(4)}, as for an average row, to ${value.toPrecision(4)}.`);
+    fill("effects", ["feature", "value", "SHAP value"], features.map((f) => [f.feature, f.category ?? f.value, f.contribution]));
+    return;
+  }
+  say("explained", features.length ? `The effect is what a feature adds to ${of}, compared with the same row without it. The contribution is that of parley predict --explain.` : "The row has no feature that the model knows.");
+  fill("effects", ["feature", "value", "effect", "contribution"], features.map((f) => [f.feature, f.value, f.effect, f.contribution]));
+}
+
 async function predict() {
   const name = $("model").value, instances = [readRow()];
   const path = `v1/models/${encodeURIComponent(name)}:predict`;
   const answerOf = async (signature_name) => (await ask(path, { instances, signature_name, params: { top: 15 } })).predictions[0];
-  const { prediction, of, features } = await answerOf("explanation");
+  const { prediction, ...explanation } = await answerOf("explanation");
   const model = (await ask("v1/models")).details[name];
   describe(model);
   await showMore(model, prediction, answerOf);
   say("answer", Array.isArray(prediction) ? model.answers : String(prediction));
-  say("explained", features.length ? `The effect is what a feature adds to ${of}, compared with the same row without it. The contribution is that of parley predict --explain.` : "The row has no feature that the model knows.");
-  fill("effects", ["feature", "value", "effect", "contribution"], features.map((f) => [f.feature, f.value, f.effect, f.contribution]));
+  showEffects(explanation);
   const token = $("token").value ? ` -H "Authorization: Bearer $TOKEN"` : "";
   say("command", `curl ${new URL(path, location)}${token} -d '${JSON.stringify({ instances }).replaceAll("'", "'\\''")}'`);
   $("result").hidden = false;

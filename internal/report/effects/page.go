@@ -23,10 +23,7 @@ const (
 	maxRanked = 30
 )
 
-// Page returns a self-contained document with the ranking, and a chart of each effect.
-func (m *Model) Page(title string) chart.HTML { return chart.Page(title, m.Parts()...) }
-
-// Parts returns the content of Page.
+// Parts returns the content of a page: the ranking, and a chart of each effect.
 func (m *Model) Parts() []chart.HTML { return append(m.effectParts(), m.weightParts()...) }
 
 // weightParts draws the largest weights of each output.

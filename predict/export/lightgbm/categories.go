@@ -1,0 +1,140 @@
+package lightgbm
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/internal/cell"
+	"parley/internal/feature"
+	"parley/method/gbdt"
+)
+
+// otherCategory stands for the unseen and rare categories where they differ from missing values.
+const otherCategory = "(other)"
+
+// levels are the values of a categorical input. Their positions are LightGBM's codes.
+type levels struct {
+	values     []json.RawMessage
+	categories []uint32 // of each value, as in gbdt.Node.Categories
+	listed     map[string]bool
+}
+
+// add lists a value, unless Python would take it for an earlier one.
+func (l *levels) add(value any, category uint32) {
+	text, err := json.Marshal(value)
+	key := string(cell.BooleanDigit(text))
+	if err == nil && !l.listed[key] {
+		l.values, l.categories, l.listed[key] = append(l.values, text), append(l.categories, category), true
+	}
+}
+
+func newLevels() *levels { return &levels{values: []json.RawMessage{}, listed: map[string]bool{}} }
+
+// input returns the input in which NaN and all values that are not listed have the category rest.
+func (l *levels) input(name string, rest uint32) input {
+	codes := []string{"-1"}
+	for code := range l.values {
+		codes = append(codes, strconv.Itoa(code))
+	}
+	convert := func(n *gbdt.Node) condition {
+		c := condition{decision: categorical, bitset: make([]uint32, len(l.values)/32+1), swapped: goesLeft(n, rest)}
+		for code, category := range l.categories {
+			if goesLeft(n, category) != c.swapped {
+				c.bitset[code/32] |= 1 << (code % 32)
+			}
+		}
+		return c
+	}
+	return input{name: name, info: strings.Join(codes, ":"), categories: l.values, convert: convert}
+}
+
+func goesLeft(n *gbdt.Node, category uint32) bool {
+	_, listed := slices.BinarySearch(n.Categories, category)
+	return listed
+}
+
+// indexOf returns a function that finds the category of a name. That of an unknown one is the column of the other
+// categories, or else beyond the feature, so that no split lists it.
+func indexOf(names []string) func(string) uint32 {
+	index := map[string]uint32{}
+	for i, name := range names {
+		index[name] = uint32(i)
+	}
+	return func(name string) uint32 {
+		if i, ok := index[name]; ok {
+			return i
+		}
+		return uint32(len(names))
+	}
+}
+
+// categoryInput lists the categories of a column, and then their other spellings and types, since a model does not know
+// whether a data frame has 3 or "3".
+func (e *exporter) categoryInput(name string, f feature.Fitted, rules *feature.CellRules) input {
+	l, find := newLevels(), indexOf(f.Values)
+	for _, value := range f.Values {
+		l.add(value, find(value))
+	}
+	missing, unseen := find(feature.MissingCategory), uint32(len(f.Values))
+	if missing != unseen {
+		l.add(otherCategory, unseen)
+	}
+	for _, value := range f.Values {
+		for _, text := range feature.Spellings(value) {
+			l.add(text, find(f.Category(0, text, rules)))
+		}
+		if literal := literalOf(value); literal != "" {
+			l.add(json.RawMessage(literal), find(f.Category(0, literal, rules)))
+		}
+	}
+	for n := range e.Splits {
+		if int(n.Feature) == len(e.inputs) && goesLeft(n, missing) != goesLeft(n, unseen) {
+			e.note("LightGBM takes unseen and rare categories of %s for missing values, which the model treats differently: "+
+				"replace those that are not in pandas_categorical by %q", name, otherCategory)
+			break
+		}
+	}
+	return l.input(name, missing)
+}
+
+// literalOf returns the number or boolean that a category spells, in JSON, or "".
+func literalOf(category string) string {
+	if n, err := strconv.ParseInt(category, 10, 64); err == nil && category == strconv.FormatInt(n, 10) {
+		return category // it may have more digits than a float64
+	}
+	return string(cell.AppendCanonical(nil, []byte(category)))
+}
+
+// timePartInput lists the unseen values of a datetime part too, so that they are not taken for missing ones.
+func (e *exporter) timePartInput(name string, f feature.Fitted, rules *feature.CellRules) input {
+	l, find, part := newLevels(), indexOf(f.Values), f.Parts[0]
+	first, end, about := 0, 60, part.Time
+	switch part.Time {
+	case "year":
+		first, end = 1900, 2200
+	case "weekday":
+		about += " (Monday is 0)"
+	}
+	for n := first; n < end; n++ {
+		l.add(n, find(strconv.Itoa(n)))
+	}
+	for _, value := range f.Values {
+		if n, err := strconv.Atoi(value); err == nil {
+			l.add(n, find(value))
+		}
+	}
+	e.note("pass %s as a category: the %s of %s, %s", name, about, part.Column, clockOf(part.Column, rules))
+	return l.input(name, find(feature.MissingCategory))
+}
+
+// crossInput takes the combinations as the names of the feature's columns have them.
+func (e *exporter) crossInput(name string, f feature.Fitted, columns []string) input {
+	l := newLevels()
+	for i, column := range columns {
+		l.add(strings.TrimPrefix(column, f.Name()+"="), uint32(i))
+	}
+	e.note("pass %s as a category: its parts joined as in %s, with %s for a missing one", name, l.values[0], feature.MissingCategory)
+	return l.input(name, uint32(len(f.Values)/len(f.Parts)))
+}

@@ -1,0 +1,197 @@
+package lightgbm
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"unicode"
+
+	"parley/internal/feature"
+	"parley/internal/param"
+	"parley/method/gbdt"
+)
+
+// input is a column of the data that LightGBM gets.
+type input struct {
+	name, info string            // its entries in feature_names and feature_infos
+	categories []json.RawMessage // its list in pandas_categorical, or nil
+	convert    func(*gbdt.Node) condition
+}
+
+func (e *exporter) addInputs() error {
+	if e.IsSparse() {
+		return e.addSparseInputs()
+	}
+	rules, names, columns := e.Transform.CellRules(), e.inputNames(), e.Transform.Names()
+	withColumns := slices.DeleteFunc(e.Transform.Fitted(), func(f feature.Fitted) bool {
+		_, n := f.Span()
+		return n == 0
+	})
+	for i, f := range withColumns {
+		span, name := &e.Spans[i], names[i]
+		switch {
+		case span.Product || f.Far != 0 || f.IsBinned() && !e.splitsAtEdges(i, f):
+			return param.Errorf(param.Invalid, "LightGBM cannot compute the feature %s: train with its values as a column of the data, "+
+				"or score with parley predict", span.Name)
+		case f.IsNumeric():
+			e.inputs = append(e.inputs, e.numberInput(name, rawNumber(f, span)))
+		case f.IsBinned():
+			e.inputs = append(e.inputs, binInput(name, f))
+		case len(f.Parts) > 1:
+			e.inputs = append(e.inputs, e.crossInput(name, f, columns[span.First:span.End]))
+		case f.Parts[0].Time != "":
+			e.inputs = append(e.inputs, e.timePartInput(name, f, &rules))
+		default:
+			e.inputs = append(e.inputs, e.categoryInput(name, f, &rules))
+		}
+		if span.Time {
+			e.note("pass %s as days since 1970, with their fraction, %s", name, clockOf(f.Column, &rules))
+		}
+	}
+	if len(rules.Codes) > 0 {
+		e.note("LightGBM does not know data.missing: replace the numbers %v by NaN", rules.Codes)
+	}
+	return nil
+}
+
+func clockOf(column string, rules *feature.CellRules) string {
+	if zones := rules.Zones[column]; len(zones) > 0 {
+		return "on the clock of " + zones[0]
+	}
+	return "on the local clock"
+}
+
+// inputNames returns distinct names without what would break LightGBM's text and JSON.
+func (e *exporter) inputNames() (names []string) {
+	for _, span := range e.Spans {
+		name := strings.Map(func(r rune) rune {
+			if unicode.IsSpace(r) || unicode.IsControl(r) || r == '"' || r == '\\' {
+				return '_'
+			}
+			return r
+		}, span.Name)
+		ofOther := func(s feature.Span) bool { return s.Name == name && name != span.Name }
+		for slices.Contains(names, name) || slices.ContainsFunc(e.Spans, ofOther) {
+			name += "_"
+		}
+		if name != span.Name {
+			e.note("the feature %q is named %s in LightGBM", span.Name, name)
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
+func (e *exporter) addSparseInputs() error {
+	scale, weighted := float32(1), false
+	if e.Transform != nil {
+		scale, weighted = e.Transform.SparseSteps()
+	}
+	if weighted {
+		return param.Errorf(param.Invalid, "LightGBM cannot weight the counts of terms: score with parley predict")
+	}
+	x := number{value: func(raw float64) float32 { return float32(raw) * scale }, descending: scale < 0}
+	for column := range e.Features {
+		e.inputs = append(e.inputs, e.numberInput(fmt.Sprint("Column_", column), x))
+	}
+	if !e.Stored.ZeroBased {
+		e.note("LightGBM counts columns from 0: its column 0 is the feature id 1")
+	}
+	return nil
+}
+
+// number says how the trees see a numeric column.
+type number struct {
+	value      func(raw float64) float32 // monotone; NaN below the domain of a logarithm
+	descending bool
+	imputed    float32 // the value of a missing number, unless there is an indicator
+	indicator  bool
+}
+
+func rawNumber(f feature.Fitted, span *feature.Span) number {
+	x := number{value: span.Value, descending: f.Scale < 0, imputed: span.Imputed(), indicator: f.Indicator}
+	if f.Constant {
+		x.value = func(float64) float32 { return span.Imputed() }
+	}
+	return x
+}
+
+func (e *exporter) numberInput(name string, x number) input {
+	const zero = 1e-35 // LightGBM's kZeroThreshold
+	known := map[float32]float64{}
+	convert := func(n *gbdt.Node) condition {
+		if _, ok := known[n.Threshold]; !ok {
+			known[n.Threshold] = lastWhere(func(raw float64) bool { return (x.value(raw) > n.Threshold) == x.descending })
+		}
+		c, missingLeft := condition{threshold: known[n.Threshold], swapped: x.descending}, n.MissingLeft
+		if !x.indicator {
+			missingLeft = x.imputed <= n.Threshold
+		}
+		if missingLeft != c.swapped {
+			c.decision = nanGoesLeft
+		}
+		if math.Abs(c.threshold) < zero && math.Abs(float64(n.Threshold)) > math.SmallestNonzeroFloat32 {
+			e.note("LightGBM takes numbers below %v for 0, so it predicts differently for such values of %s: train with a smaller unit", zero, name)
+		}
+		return c
+	}
+	return input{name: name, info: anyNumber, convert: convert}
+}
+
+// binInput takes the numbers of a binned feature. The category after its bins is that of missing numbers.
+func binInput(name string, f feature.Fitted) input {
+	convert := func(n *gbdt.Node) condition {
+		c := condition{threshold: maxThreshold, swapped: !goesLeft(n, 0)}
+		if edges, descending := edgesOf(n, f), f.Scale < 0; len(edges) > 0 {
+			c.threshold = lastWhere(func(raw float64) bool { return (raw*f.Scale >= edges[0]) == descending })
+			c.swapped = c.swapped != descending
+		}
+		if goesLeft(n, uint32(max(1, len(f.Edges)-1))) != c.swapped {
+			c.decision = nanGoesLeft
+		}
+		return c
+	}
+	return input{name: name, info: anyNumber, convert: convert}
+}
+
+// edgesOf returns the edges between neighboring bins that a split separates.
+func edgesOf(n *gbdt.Node, f feature.Fitted) (edges []float64) {
+	for bin := uint32(1); int(bin) < len(f.Edges)-1; bin++ {
+		if goesLeft(n, bin) != goesLeft(n, bin-1) {
+			edges = append(edges, f.Edges[bin])
+		}
+	}
+	return edges
+}
+
+// splitsAtEdges reports whether each split of a binned feature is a threshold. Thousands of bins are split like categories.
+func (e *exporter) splitsAtEdges(number int, f feature.Fitted) bool {
+	for n := range e.Splits {
+		if int(n.Feature) == number && len(edgesOf(n, f)) > 1 {
+			return false
+		}
+	}
+	return true
+}
+
+// maxThreshold stands for infinity in LightGBM's files, and anyNumber is the range of a numeric input.
+const maxThreshold, anyNumber = 1e300, "[-1e300:1e300]"
+
+// lastWhere returns the greatest float64 with a property that all smaller ones have too. Unlike the inverse of a
+// transform, a search accounts for every rounding on the way to the float32 that the trees compare.
+func lastWhere(holds func(float64) bool) float64 {
+	number := func(rank int64) float64 { // ascends through all float64s
+		return math.Copysign(math.Float64frombits(uint64(max(rank, -rank))), float64(rank))
+	}
+	low := -int64(math.Float64bits(maxThreshold))
+	for high := 1 - low; low+1 < high; {
+		if middle := low + int64(uint64(high-low)/2); holds(number(middle)) {
+			low = middle
+		} else {
+			high = middle
+		}
+	}
+	return number(low)
+}

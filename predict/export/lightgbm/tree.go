@@ -1,0 +1,89 @@
+package lightgbm
+
+import (
+	"fmt"
+	"strings"
+
+	"parley/method/gbdt"
+)
+
+// The bits of decision_type.
+const (
+	categorical  = 1
+	nanGoesLeft  = 2
+	nanIsMissing = 8
+)
+
+// condition is that of a split in LightGBM, where a category that is NaN always goes right.
+type condition struct {
+	decision  int
+	threshold float64
+	bitset    []uint32 // of the categories that go left
+	swapped   bool     // left is the right child in Parley
+}
+
+// tree has the arrays of a tree in LightGBM, which numbers splits and leaves separately.
+type tree struct {
+	source gbdt.Tree
+	inputs []input
+	bias   float64
+
+	features, decisions, lefts, rights []int
+	gains                              []float32
+	thresholds, means, values          []float64
+	splitRows, leafRows                []uint32
+	bitsets                            []uint32
+	boundaries                         []int // of the bitsets
+}
+
+// add adds a node and those below it. It returns the number of a split or the complement of that of a leaf, and the mean
+// of its leaves.
+func (t *tree) add(node int32) (id int, mean float64) {
+	n := &t.source[node]
+	if n.IsLeaf() {
+		mean = t.bias + float64(n.Value)
+		t.values, t.leafRows = append(t.values, mean), append(t.leafRows, n.Rows)
+		return -len(t.values), mean
+	}
+	c, left, right := t.inputs[n.Feature].convert(n), n.Left, n.Right
+	if c.swapped {
+		left, right = right, left
+	}
+	if c.decision&categorical != 0 {
+		c.threshold = float64(len(t.boundaries) - 1)
+		t.bitsets = append(t.bitsets, c.bitset...)
+		t.boundaries = append(t.boundaries, len(t.bitsets))
+	}
+	id = len(t.features)
+	t.features, t.gains, t.splitRows = append(t.features, int(n.Feature)), append(t.gains, n.Gain), append(t.splitRows, n.Rows)
+	t.decisions, t.thresholds = append(t.decisions, c.decision|nanIsMissing), append(t.thresholds, c.threshold)
+	t.lefts, t.rights, t.means = append(t.lefts, 0), append(t.rights, 0), append(t.means, 0)
+	leftID, leftMean := t.add(left)
+	rightID, rightMean := t.add(right)
+	mean = leftMean + (rightMean-leftMean)*float64(t.source[right].Rows)/float64(n.Rows)
+	t.lefts[id], t.rights[id], t.means[id] = leftID, rightID, mean
+	return id, mean
+}
+
+// text returns the tree's section of the file. Rows stand in for the sums of Hessians, which Parley does not store.
+func (t *tree) text(number int) string {
+	w := new(strings.Builder)
+	fmt.Fprintf(w, "Tree=%d\nnum_leaves=%d\nnum_cat=%d\n", number, len(t.values), len(t.boundaries)-1)
+	writeList(w, "split_feature", t.features)
+	writeList(w, "split_gain", t.gains)
+	writeList(w, "threshold", t.thresholds)
+	writeList(w, "decision_type", t.decisions)
+	writeList(w, "left_child", t.lefts)
+	writeList(w, "right_child", t.rights)
+	writeList(w, "leaf_value", t.values)
+	writeList(w, "leaf_weight", t.leafRows)
+	writeList(w, "leaf_count", t.leafRows)
+	writeList(w, "internal_value", t.means)
+	writeList(w, "internal_weight", t.splitRows)
+	writeList(w, "internal_count", t.splitRows)
+	if len(t.bitsets) > 0 {
+		writeList(w, "cat_boundaries", t.boundaries)
+		writeList(w, "cat_threshold", t.bitsets)
+	}
+	return w.String() + "is_linear=0\nshrinkage=1\n\n\n"
+}

@@ -1,0 +1,68 @@
+package predict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/internal/batch"
+	"parley/internal/feature"
+	"parley/internal/objective"
+	"parley/method/models"
+)
+
+// explainSHAP is Explain for a model with SHAP values.
+func (m *Model) explainSHAP(explainer models.SHAPExplainer, one *batch.CSR, top int) Explanation {
+	all, output, expected := explainer.SHAP(nil, one, m.parameters.all)
+	margin := expected
+	for _, c := range all {
+		margin += float64(c.Value)
+	}
+	e := Explanation{Of: m.describeMargin(output), Value: float32(margin), Expected: new(float32(expected))}
+	for _, c := range largest(all, top) {
+		f := FeatureEffect{Feature: m.FeatureName(c.Column, func() string { return "" }), Effect: c.Value, Contribution: c.Value}
+		f.Value, f.Category = m.valueOf(one, c.Column)
+		e.Features = append(e.Features, f)
+	}
+	return e
+}
+
+func (m *Model) describeMargin(output int) string {
+	switch link := m.Job.Model.RowLoss().Link; {
+	case link == objective.MultinomialLogit:
+		return "the margin for the class " + m.quoted[output]
+	case link == objective.Logit:
+		return "the log-odds of the prediction"
+	case link == objective.Log:
+		return "the logarithm of the prediction"
+	}
+	return m.describeNumber()
+}
+
+func (m *Model) describeNumber() string {
+	if offset := m.Stored.LabelOffset; offset != 0 {
+		return fmt.Sprintf("the prediction minus the label offset %v", offset)
+	}
+	return "the prediction"
+}
+
+// valueOf returns FeatureEffect.Value and Category of the feature that begins at a column.
+func (m *Model) valueOf(one *batch.CSR, first uint32) (value float32, category string) {
+	span := cmp.Or(m.spans[first], &feature.Span{End: first + 1, Numeric: true}) // a sparse feature, or the offset
+	numeric := span.Numeric || span.Product
+	last, _ := slices.BinarySearch(one.Columns, span.End)
+	last--
+	switch has := last >= 0 && one.Columns[last] >= first; {
+	case !has && numeric:
+		return 0, ""
+	case !has:
+		return 0, "(unseen)"
+	case numeric && one.Columns[last] == first:
+		return one.Values[last], ""
+	case numeric:
+		return 0, feature.MissingCategory
+	}
+	name := m.Stored.FeatureName(m.names, int64(one.Columns[last]))
+	return 1, strings.TrimPrefix(strings.TrimPrefix(name, span.Name+"="), span.Name+" ")
+}
