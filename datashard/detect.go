@@ -134,9 +134,9 @@ func (f *textFile) stream(ctx context.Context, p fileLocation) (io.Reader, func(
 	return io.NewSectionReader(f.at, 0, f.size), func() {}
 }
 
-// isPacked detects compression by content. It skips remote objects with a known suffix, to save a request.
+// isPacked detects compression by content. It skips URLs with a known suffix, to save a request.
 func (f *textFile) isPacked(p fileLocation) (*compressionCodec, error) {
-	if p.object != nil && job.FormatOf(p.path) != "" {
+	if p.object != nil && isURL.MatchString(p.path) && job.FormatOf(p.path) != "" {
 		return nil, nil
 	}
 	var buffer []byte

@@ -53,6 +53,10 @@ func (l *Listing) listDocuments(ctx context.Context) error {
 // findDocuments returns the files of the source, and the prefix of their paths that is not part of their names.
 func (l *Listing) findDocuments(ctx context.Context) (found []fileLocation, root string, err error) {
 	path := l.source.Path
+	if u := l.options.uploaded(path); u != nil {
+		l.unlisted = u.Warnings
+		return u.locations(), u.documentRoot(), nil
+	}
 	if isURL.MatchString(path) {
 		objects, err := l.options.list(ctx, path)
 		for _, o := range objects {

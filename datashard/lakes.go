@@ -75,7 +75,9 @@ func lakeAt(ctx context.Context, name string, options *Options) (folder *lakeDir
 	if table, records := datafile.MetadataFile(name); table != "" {
 		name, folder.kind, folder.records = table, "Iceberg", records
 	}
-	if !isURL.MatchString(name) {
+	if u := options.uploaded(name); u != nil {
+		folder.Directory, folder.kind = uploadedDir{name, u.Files}, u.Table
+	} else if !isURL.MatchString(name) {
 		if err := options.Permit.Read(name); err != nil {
 			return nil, err
 		}

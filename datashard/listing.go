@@ -52,7 +52,9 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 		return nil, err
 	}
 	l.files = found
-	if folder == nil && !isURL.MatchString(source.Path) {
+	if u := options.uploaded(source.Path); u != nil {
+		l.unlisted = u.Warnings
+	} else if folder == nil && !isURL.MatchString(source.Path) {
 		l.unlisted = datafile.SkippedWarning(datafile.Unlisted(source.Path), "are not named key=value",
 			"rename them, or give a glob of the files to read")
 	}

@@ -27,6 +27,8 @@ type Options struct {
 	Blocks BlockCache
 	// Remote opens URLs, or is nil if only local files are read.
 	Remote Remote
+	// Uploads are the paths whose files come from another machine.
+	Uploads []*Uploaded
 	// Permit says which files and URLs may be read, nil for all.
 	Permit *permit.Policy
 	// Peers gets rows from other trainers, nil if this process decodes all that it reads.

@@ -39,6 +39,9 @@ func resolve(ctx context.Context, path string, options *Options) ([]fileLocation
 	if path == "" {
 		return nil, param.Errorf(param.Invalid, "no data path given")
 	}
+	if u := options.uploaded(path); u != nil {
+		return sameKeys(u.locations())
+	}
 	if isURL.MatchString(path) {
 		return objects(ctx, path, options)
 	}
@@ -115,8 +118,13 @@ func matches(pattern string) ([]fileLocation, error) {
 	if err := datafile.CheckFolders(names); err != nil {
 		return nil, err
 	}
+	return locationsOf(globRoot(pattern), names)
+}
+
+// globRoot returns the directory below which the matches of a glob have their partition keys.
+func globRoot(pattern string) string {
 	root, _, _ := strings.Cut(pattern, "*")
-	return locationsOf(filepath.Dir(root+"x"), names)
+	return filepath.Dir(root + "x")
 }
 
 // locationsOf returns the locations of files, with the partition keys of the directories below root.

@@ -12,6 +12,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/pki"
+	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -37,19 +38,24 @@ func (s jobServer) Status(ctx context.Context, r *parleyv1.StatusRequest) (*parl
 	return reply, err
 }
 
-// Submit warns of a detached job whose results this node may not write, or whose paths it does not see. It is no error,
-// because each node has its own --outputs and mounts.
+// Submit rejects a job with the uploads of another token. It warns of a detached job whose results this node may not
+// write, or whose paths it does not see. That is no error, because each node has its own --outputs and mounts.
 func (s jobServer) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (*parleyv1.SubmitReply, error) {
+	j, err := job.Decode(r.GetSpec())
+	if err == nil {
+		err = upload.Authorize(pki.CallerOf(ctx), j.Uploads.Names()...)
+	}
+	if err != nil {
+		return nil, err
+	}
 	reply, err := s.Server.Submit(ctx, r)
 	if err != nil || r.GetClaim().GetFile() == "" {
 		return reply, err
 	}
-	if j, err := job.Decode(r.GetSpec()); err == nil {
-		if err := s.node.permit.Write(j.Output); err != nil {
-			reply.Unwritable = "node " + string(s.node.name) + ": " + err.Error()
-		}
-		reply.Unseen = s.unseenPaths(j, r.GetClaim().GetFile())
+	if err := s.node.permit.Write(j.Output); err != nil {
+		reply.Unwritable = "node " + string(s.node.name) + ": " + err.Error()
 	}
+	reply.Unseen = s.unseenPaths(j, r.GetClaim().GetFile())
 	return reply, nil
 }
 
@@ -60,7 +66,7 @@ func (s jobServer) unseenPaths(j *job.Job, claim string) []string {
 	if j.Data.Test != nil {
 		paths = append(paths, j.Data.Test.Path)
 	}
-	paths = slices.DeleteFunc(paths, func(path string) bool { return !policy.Missing(path) })
+	paths = slices.DeleteFunc(paths, func(path string) bool { return j.Uploads.Has(path) || !policy.Missing(path) })
 	if policy.Missing(filepath.Join(j.Output, claim)) {
 		paths = append(paths, j.Output)
 	}

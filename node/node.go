@@ -35,6 +35,7 @@ import (
 	"parley/node/agent"
 	"parley/node/mlflow"
 	"parley/node/rafthost"
+	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psserver"
 )
@@ -49,12 +50,14 @@ const (
 // Roles lists all roles.
 var Roles = []string{Coordinator, Server, Trainer}
 
-// The subdirectories of a node's data directory: for models, the coordinator's jobs, the Raft log and the credentials.
+// The subdirectories of a node's data directory: for models, the coordinator's jobs, the Raft log, the credentials
+// and uploads.
 const (
 	ModelsDir      = agent.ModelsDir
 	CoordinatorDir = "coordinator"
 	CouncilDir     = "council"
 	KeysDir        = "security"
+	UploadsDir     = "upload-store"
 )
 
 // Config says what a node is, and which roles it has.
@@ -68,7 +71,8 @@ type Config struct {
 	Blocks datashard.BlockCache
 	// StageLimit bounds the bytes of staged rows that are kept for later jobs.
 	StageLimit int64
-	Exec       bool // jobs may read rows from the output of commands
+	MaxUploads int64 // bounds the bytes of uploads that a trainer keeps
+	Exec       bool  // jobs may read rows from the output of commands
 	// JobsDir is where a coordinator persists its jobs. If empty, it does not.
 	JobsDir string
 	// Coordinators is the size of the Raft group. With 0, a coordinator runs standalone unless it has joined a group before.
@@ -123,6 +127,7 @@ type Node struct {
 	raft      *rafthost.Host      // nil unless it is one of several coordinators
 	http      net.Listener        // nil without the endpoint
 	remote    *Remote
+	uploads   *upload.Client
 	resources atomic.Pointer[parleyv1.Resources] // the latest measurements
 }
 
@@ -256,6 +261,7 @@ func (n *Node) assemble() {
 		memory = measureMemory
 	}
 	n.remote = NewRemote(logger, busy.recordWait)
+	n.uploads = n.newUploads()
 	var certificate func() (time.Time, bool)
 	if n.config.Keys != nil {
 		certificate = n.config.Keys.Ends
@@ -267,7 +273,7 @@ func (n *Node) assemble() {
 	}
 	n.agent = agent.New(agent.Config{Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version,
 		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: memory, Resources: n.resources.Load, Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
-		Replaced: n.members.Replaced, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
+		Uploads: n.uploads, Replaced: n.members.Replaced, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
 	if n.hasRole(Coordinator) {
 		var vanished func(string) bool
 		if tcp, ok := n.config.Network.(rpc.TCP); ok {
@@ -287,6 +293,7 @@ func (n *Node) assemble() {
 // register adds the services that the node's roles ask for. methodRoles says who may use their methods.
 func (n *Node) register(r grpc.ServiceRegistrar, ranges *psserver.Server) {
 	parleyv1.RegisterClusterServer(r, &clusterService{node: n})
+	parleyv1.RegisterUploadsServer(r, n.uploads.Own)
 	if n.hasRole(Server) {
 		psserver.Register(r, ranges)
 		parleyv1.RegisterHandoverServer(r, n.agent.Handovers())

@@ -28,7 +28,7 @@ func permitOf(c *Config) (*permit.Policy, error) {
 	if c.Keys != nil {
 		// The coordinator's directory has the jobs, and the passwords in the addresses of their data.
 		p.Never = append([]string{"/proc"}, c.Secrets...)
-		for _, dir := range append(rafthost.JobDirs(CoordinatorDir), CoordinatorDir+coordserver.BrokenSuffix, KeysDir, CouncilDir) {
+		for _, dir := range append(rafthost.JobDirs(CoordinatorDir), CoordinatorDir+coordserver.BrokenSuffix, KeysDir, CouncilDir, UploadsDir) {
 			p.Never = append(p.Never, filepath.Join(c.DataDir, dir))
 		}
 	}

@@ -38,6 +38,13 @@ var methodRoles = map[string][]string{
 	parleyv1.Jobs_Copying_FullMethodName: {admin, submit},
 	parleyv1.Jobs_Backup_FullMethodName:  {admin, Coordinator}, // a coordinator may need to catch up
 
+	// Nodes relay for clients. upload.Authorize confines a token to its own uploads.
+	parleyv1.Uploads_Survey_FullMethodName:    {Coordinator, Server, Trainer, admin, submit},
+	parleyv1.Uploads_Read_FullMethodName:      {Coordinator, Server, Trainer, admin, submit},
+	parleyv1.Uploads_Put_FullMethodName:       {Coordinator, Trainer, admin, submit},
+	parleyv1.Uploads_Discard_FullMethodName:   {Coordinator, admin, submit},
+	parleyv1.Jobs_UploadsInUse_FullMethodName: {Trainer},
+
 	parleyv1.Council_Step_FullMethodName:         {Coordinator},
 	parleyv1.Council_Copy_FullMethodName:         {Coordinator},
 	parleyv1.Council_Keep_FullMethodName:         {Coordinator},
@@ -88,6 +95,7 @@ var serviceRoles = map[string][]string{
 	parleyv1.Rows_ServiceDesc.ServiceName:       {Trainer},
 	path.Dir(rpc.ExchangeMethod)[1:]:            {Server},
 	parleyv1.Cluster_ServiceDesc.ServiceName:    Roles,
+	parleyv1.Uploads_ServiceDesc.ServiceName:    Roles,
 }
 
 // Secure is the network of a cluster with TLS, for its nodes and for those who have tokens.

@@ -22,6 +22,7 @@ import (
 	"parley/internal/pki"
 	"parley/internal/rpc"
 	"parley/node"
+	"parley/node/upload"
 )
 
 // agentOptions are the flags of parley agent.
@@ -36,6 +37,7 @@ type agentOptions struct {
 	log                slog.Level
 	queue              coordserver.QueueLimits
 	keepModels         sizeValue
+	maxUploads         sizeValue
 	keepFor            durationValue
 }
 
@@ -91,6 +93,8 @@ a different label.`,
 	o.keepModels, o.keepFor = sizeValue(coordserver.DefaultRetention.Models), durationValue(coordserver.DefaultRetention.For)
 	f.Var(&o.keepModels, "keep-models", "total size of the models retained for parley job fetch; above it, the oldest jobs are removed")
 	f.Var(&o.keepFor, "keep-for", "retention period of a finished job and its model")
+	o.maxUploads = upload.DefaultLimit
+	f.Var(&o.maxUploads, "max-uploads", "total size of the files that clients may upload to this trainer; above it, unused ones are evicted. 0 turns uploads off, and is the default with --data-roots")
 	f.StringVar(&o.mlflow, "mlflow", "", "log jobs to the MLflow tracking server at this `URL`; give it to every coordinator")
 	f.BoolVar(&o.pprof, "pprof", false, "serve Go profiles of this process under /debug/pprof/ on the --http address")
 	f.StringVar(&o.label, "label", defaultLabel, "name of the cluster; nodes with a different label are rejected")
@@ -100,7 +104,12 @@ a different label.`,
 	o.membershipFlags(c, "can read data, modify models, and submit jobs that read this user's files. Use it only on fully trusted networks")
 	logFlag(c, &o.log)
 	addChaos(c, &o.chaos)
-	c.RunE = func(c *cobra.Command, _ []string) error { return runAgent(c.Context(), o) }
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		if o.dataRoots != nil && !f.Changed("max-uploads") {
+			o.maxUploads = 0
+		}
+		return runAgent(c.Context(), o)
+	}
 	return c
 }
 
@@ -170,7 +179,7 @@ func runAgent(ctx context.Context, o agentOptions) error {
 		Network: rpc.TCP{}, Keys: identity, Bind: o.bind, Roles: o.roles, Label: o.label,
 		DataDir: o.data.dir, JobsDir: filepath.Join(o.data.dir, node.CoordinatorDir), Coordinators: o.coordinators,
 		Version: version, Blocks: o.data.blocks(true), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
-		Limits: coordinator.DefaultLimits, Room: o.queue,
+		Limits: coordinator.DefaultLimits, Room: o.queue, MaxUploads: int64(o.maxUploads),
 		Keep:     coordserver.RetentionPolicy{Models: int64(o.keepModels), For: time.Duration(o.keepFor)},
 		Insecure: o.insecure, HTTP: o.http, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Secrets: secrets,
 		Tracker: tracker, Gossip: &node.Gossip{Bind: o.gossip, Advertise: o.advertise, Join: o.join}, Logger: logger,

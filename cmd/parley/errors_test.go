@@ -256,8 +256,7 @@ func TestDiverged(t *testing.T) {
 	}
 }
 
-// TestBlindNode: data that one trainer of a cluster cannot see is an error before
-// training that names the node.
+// TestBlindNode: data that one trainer of a cluster cannot see is uploaded.
 func TestBlindNode(t *testing.T) {
 	t.Parallel()
 	unshare, err := exec.LookPath("unshare")
@@ -271,12 +270,10 @@ func TestBlindNode(t *testing.T) {
 	script := `mount -t tmpfs none "$0" && exec "$@"`
 	agent.Args = append([]string{unshare, "--mount", "sh", "-c", script, p.path("data")}, agent.Args...)
 	agent.Path = unshare
-	blind := startAgentCommand(t, agent)
+	startAgentCommand(t, agent)
 	o := p.run("train", "job.yaml", "data.train.path="+filepath.Join("data", "train.svm"), "--cluster", c.address())
-	want := "parley: node " + blind.Node + ": data.train: data/train.svm: no such file or directory on this node: " +
-		"files are not uploaded, so give a URL, or a path on shared storage that all nodes see\n"
-	if o.code != exitUsage || !strings.HasSuffix(o.stderr, want) || p.exists("out") {
-		t.Errorf("exit code %d\n got %s\nwant %s", o.code, o.stderr, want)
+	if o.code != exitDone || !strings.Contains(o.stderr, "to 2 trainers") {
+		t.Errorf("exit code %d: %s", o.code, o.stderr)
 	}
 }
 

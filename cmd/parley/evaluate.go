@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/artifact"
 	"parley/internal/display"
 	"parley/internal/job"
 	"parley/internal/require"
@@ -177,14 +178,16 @@ func (f *evaluateFlags) evaluateOnCluster(ctx context.Context, path string, mode
 	}
 	task := job.Task{Kind: "evaluate"}
 	task.Options, _ = json.Marshal(f.Options) // Inputs has rejected a threshold that is not finite
+	var models []*artifact.Model
 	for i, m := range f.Models(model) {
+		models = append(models, m.Stored)
 		task.Models = append(task.Models, offline.TaskModel(m.Stored, []string{path, f.against}[i], inputs[i]))
 	}
 	j, err := f.task.job(task, f.rows, "")
 	if err != nil {
 		return nil, err
 	}
-	text, err := f.task.run(ctx, j)
+	text, err := f.task.run(ctx, j, models, nil, "")
 	if err != nil {
 		return nil, err
 	}

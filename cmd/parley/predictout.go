@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/node"
@@ -126,7 +127,7 @@ func (f *scoreFlags) check() error {
 	case f.maxBadRows < 0:
 		return errors.New("--max-bad-rows must be at least 0")
 	case f.task.cluster != "" && f.writesToPipe():
-		return errors.New("--cluster requires --out: a file, directory or s3:// URL that all trainers can write to")
+		return errors.New("--cluster requires --out: a file, directory or s3:// URL")
 	case f.task.cluster == "" && f.task.stage != "":
 		return errors.New("--stage requires --cluster")
 	case f.Directory && strings.TrimRight(sharedPath(f.out), "/") == strings.TrimRight(sharedPath(f.rows.Path), "/"):
@@ -247,9 +248,11 @@ func (f *scoreFlags) writeStream(write func(io.Writer) error) (err error) {
 
 func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, command, model string,
 	scorer *predict.Scorer, out *scoring.Output) (*scoring.Result, error) {
+	download := out
 	if _, runs := job.Command(f.rows.Path); f.task.stage == "" && (runs || job.IsStore(f.rows.Path)) {
 		dir, name := path.Split(strings.TrimRight(sharedPath(f.out), "/"))
 		f.task.stage = dir + "." + name + ".stage"
+		download = nil // the trainers must share that directory
 		defer removeStaged(ctx, remote, f.task.stage)
 	}
 	claim, release := out.Claim(f.Run)
@@ -260,7 +263,7 @@ func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, co
 	if err != nil {
 		return nil, err
 	}
-	return decodeResult(f.task.run(ctx, j))
+	return decodeResult(f.task.run(ctx, j, []*artifact.Model{scorer.Stored}, download, f.Run))
 }
 
 // removeStaged removes the rows that a job has staged, as far as this machine can.

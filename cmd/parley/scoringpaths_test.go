@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -70,7 +71,8 @@ func TestPathsThatOnlyTheClientSees(t *testing.T) {
 	p := scoringPlace(t)
 	p.write("laptop/in/train.csv", p.read("train.csv"))
 	p.write("in/train.csv", p.read("train.csv"))
-	hide := exec.Command("unshare", "--mount", "sh", "-c", `mount -t tmpfs none "$0" && mkdir "$0/own" && exec "$@"`, p.path("laptop"))
+	p.write("laptop/both.csv", p.read("train.csv"))
+	hide := exec.Command("unshare", "--mount", "sh", "-c", `mount -t tmpfs none "$0" && mkdir "$0/own" && echo y >"$0/both.csv" && exec "$@"`, p.path("laptop"))
 	if hide.Run() != nil {
 		t.Skip("no mount namespaces for this user")
 	}
@@ -79,15 +81,23 @@ func TestPathsThatOnlyTheClientSees(t *testing.T) {
 	agent.Path = hide.Path
 	at := " --cluster " + startAgentCommand(t, agent).Bind
 	const stream = "train job.yaml model=logistic run.until=forever output=laptop/s data.train.path="
-	p.says(t, exitUsage, "shared storage", "train job.yaml output=a data.train.path=laptop/in/*.csv"+at)
+	p.says(t, exitDone, "uploaded", "train job.yaml output=a data.train.path=laptop/in/*.csv"+at)
 	p.says(t, exitUsage, "shared storage", stream+"laptop/in"+at)
-	p.says(t, exitDone, "the job fails", "train job.yaml output=b data.train.path=laptop/in --detach"+at)
-	for _, out := range []string{"p.csv", "in/p.csv", "new/parts/"} {
-		p.says(t, exitUsage, "does not share", "predict data/out data/new.csv --out laptop/"+out+at)
+	p.says(t, exitDone, "have their own", "train job.yaml output=b data.train.path=laptop/both.csv"+at)
+	p.says(t, exitDone, "the job fails", "train job.yaml output=d data.train.path=laptop/none.csv --detach"+at)
+	for out, file := range map[string]string{"p.csv": "", "new/parts/": "part-00000.parquet"} {
+		p.says(t, exitDone, "", "predict data/out data/new.csv --out "+out)
+		p.says(t, exitDone, "", "predict data/out data/new.csv --out laptop/"+out+at)
+		if p.read("laptop/"+out+file) != p.read(out+file) {
+			t.Errorf("%s differs from the local scores", out)
+		}
 	}
 	p.says(t, exitDone, "this machine does not see it", "predict data/out data/new.csv --out laptop/own/p.csv"+at)
-	p.says(t, exitDone, "", "train job.yaml output=laptop/m"+at)
-	p.says(t, exitUsage, "shared storage", "evaluate laptop/m train.csv"+at)
+	p.says(t, exitDone, "", "train job.yaml output=laptop/runs/m"+at)
+	p.says(t, exitDone, "uploaded m", "evaluate laptop/runs/m train.csv"+at)
+	if own, _ := os.ReadDir(fmt.Sprintf("/proc/%d/root%s", agent.Process.Pid, p.path("laptop"))); len(own) != 2 {
+		t.Errorf("the node has created directories of the client: %v", own)
+	}
 	id := p.says(t, exitDone, "a server's own disk", stream+"in run.publish.every=1s --detach"+at).stdout
 	p.says(t, exitDone, "", "job stop "+id+at)
 	id = p.says(t, exitDone, "continues despite --force", "job resume --force --detach "+id+at).stdout

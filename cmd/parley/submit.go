@@ -56,7 +56,7 @@ func warnSharedOutput(reply *parleyv1.SubmitReply, j *job.Job) {
 // warnUnseen warns of the paths of a detached job that the coordinator does not see.
 func warnUnseen(reply *parleyv1.SubmitReply, j *job.Job) {
 	for _, path := range reply.GetUnseen() {
-		effect := "the job fails: files are not uploaded, so use shared storage or a URL"
+		effect := "the job fails: it was not uploaded, so check the path, or use shared storage or a URL"
 		if path == j.Output && j.IsStream() {
 			effect = "models are published on a server's own disk: stop the job, and use shared storage or an s3:// URL"
 		} else if path == j.Output {

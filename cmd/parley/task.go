@@ -9,8 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/versions"
+	"parley/node/client"
+	"parley/predict/scoring"
 )
 
 // taskFlags are the flags of a command that can run as a job on a cluster.
@@ -20,7 +23,7 @@ type taskFlags struct {
 }
 
 func (o *taskFlags) add(c *cobra.Command) {
-	clusterFlags(c, &o.cluster, "", "run as a job on the cluster of the agent at this address; all trainers must see the files under the same paths")
+	clusterFlags(c, &o.cluster, "", "run as a job on the cluster of the agent at this address; local files that its nodes do not see are uploaded")
 	c.Flags().StringVar(&o.stage, "stage", "", "with --cluster: a directory or s3:// URL, shared by all trainers, in which the rows of a database or command are staged")
 }
 
@@ -43,7 +46,7 @@ func (o *taskFlags) job(t job.Task, rows predictRows, output string) (*job.Job, 
 	case r.Table+r.Query+r.Order != "":
 		return nil, usageErrorf("%s: --table, --query and --order apply only to databases such as postgres://", rows.Path)
 	case rows.Path == "-" || err == nil && !info.Mode().IsRegular() && !info.IsDir():
-		return nil, usageErrorf("trainers cannot read standard input or a pipe: write the rows to a shared file, or omit --cluster")
+		return nil, usageErrorf("trainers cannot read standard input or a pipe: write the rows to a file, or omit --cluster")
 	default:
 		source.Path = sharedPath(rows.Path)
 	}
@@ -75,13 +78,37 @@ func sharedPath(path string) string {
 	return path
 }
 
-// run submits the job of a task, shows its progress, and returns its result. Cancelling ctx stops the job.
-func (o *taskFlags) run(ctx context.Context, j *job.Job) ([]byte, error) {
+// run uploads the files of a task with its models, runs its job, and returns the result. If the trainers do not share
+// out, which may be nil, it downloads that under the name of the run.
+func (o *taskFlags) run(ctx context.Context, j *job.Job, models []*artifact.Model, out *scoring.Output, run string) ([]byte, error) {
 	cl, err := checkAndConnect(ctx, o.cluster)
 	if err != nil {
 		return nil, err
 	}
 	defer cl.Close()
+	uploads := newUploader(cl, o.cluster)
+	defer uploads.close(ctx)
+	if out != nil {
+		err = uploads.session.RedirectResults(ctx, j, out.LocalDir())
+	}
+	if j.Uploads.Results != "" {
+		err = out.Check(ctx)
+	}
+	if err == nil {
+		err = uploads.prepare(ctx, j, models...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	result, err := o.follow(ctx, cl, j)
+	if err == nil && j.Uploads.Results != "" {
+		err = out.Download(ctx, uploads.session.Results(j.Uploads.Results), run)
+	}
+	return result, err
+}
+
+// follow submits the job of a task, shows its progress, and returns its result. Cancelling ctx stops the job.
+func (o *taskFlags) follow(ctx context.Context, cl *client.Client, j *job.Job) ([]byte, error) {
 	id, err := cl.Submit(ctx, j, false)
 	if err != nil {
 		return nil, err

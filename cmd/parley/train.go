@@ -196,6 +196,11 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 		return err
 	}
 	defer end()
+	uploads := newUploader(cl, o.cluster)
+	defer uploads.close(ctx)
+	if err := uploads.prepare(ctx, j); err != nil {
+		return err
+	}
 	if o.detach {
 		return o.submit(ctx, cl, j, resume)
 	}

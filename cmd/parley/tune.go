@@ -115,12 +115,20 @@ func (o *tuneOptions) run(ctx context.Context, t *tune.Tuner) error {
 		return err
 	}
 	defer end()
+	uploads := newUploader(cl, o.train.cluster)
+	defer uploads.close(ctx)
+	if err := uploads.prepare(ctx, new(*t.Job())); err != nil { // or each trial would fail for it
+		return err
+	}
 	table := &tuneTable{out: os.Stdout, tuner: t}
 	if o.train.json {
 		table.out = io.Discard
 	}
 	err = t.Run(ctx, func(ctx context.Context, j *job.Job) (*artifact.Report, error) {
 		if err := warm.Apply(j); err != nil {
+			return nil, err
+		}
+		if err := uploads.prepare(ctx, j); err != nil {
 			return nil, err
 		}
 		return trainTrial(ctx, cl, j)

@@ -18,6 +18,9 @@ var sizeUnits = []struct {
 
 // Set implements pflag.Value.
 func (s *sizeValue) Set(text string) error {
+	if text == "0" {
+		text = "0B"
+	}
 	for _, u := range sizeUnits {
 		if number, ok := strings.CutSuffix(text, u.name); ok {
 			x, err := strconv.ParseFloat(strings.TrimSpace(number), 64)

@@ -41,13 +41,13 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 	if err := s.mu.lead.check(); err != nil {
 		return nil, err
 	}
-	j, err := s.mu.jobs.restoreSecrets(j, by)
+	j, err := s.mu.jobs.restoreHidden(j, r.GetResume(), by)
 	if err != nil {
 		return nil, err
 	}
 	now := s.nowLocked()
 	if rec := s.mu.jobs.ofRun(r.GetRun()); rec != nil {
-		if !rec.wasSubmittedAs(j.Canonical()) {
+		if !rec.wasSubmittedAs(specWithoutUploads(j)) {
 			return nil, param.Errorf(param.Invalid, "run %q was already submitted with a different job, %s: use another run id", rec.run, rec.id)
 		}
 		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil

@@ -113,19 +113,19 @@ func (t *jobTable) nextSubmission() time.Time {
 	return now
 }
 
-// restoreSecrets returns the job with the secrets in its URLs. These are never shown, so a client
-// that resumes a job sends it without them. They are taken from the earlier identical job, if the caller
+// restoreHidden returns the job with the secrets in its URLs, and with its uploads. These are never shown, so a
+// client that resumes a job sends it without them. They are taken from the earlier identical job, if the caller
 // may change it.
-func (t *jobTable) restoreSecrets(j *job.Job, by *pki.Caller) (*job.Job, error) {
+func (t *jobTable) restoreHidden(j *job.Job, resume bool, by *pki.Caller) (*job.Job, error) {
 	missing := j.CheckWhole()
-	if missing == nil {
+	if missing == nil && !resume {
 		return j, nil
 	}
-	spec := j.Canonical()
+	spec := specWithoutUploads(j)
 	for _, r := range slices.Backward(t.all) {
-		if r.mayChange(by) && bytes.Equal(r.job.Public().Canonical(), spec) {
-			return r.job, nil
+		if r.mayChange(by) && r.job.Output == j.Output && bytes.Equal(r.job.Public().Canonical(), spec) {
+			return r.job.WithUploads(inheritUploads(j.Uploads, r.job.Uploads)), nil
 		}
 	}
-	return nil, missing
+	return j, missing
 }

@@ -63,7 +63,7 @@ type jobRecord struct {
 func (r *jobRecord) pin(s coordinator.ScanResponse) {
 	if tables := plan.TablesOf(s.Train, s.Test); tables != nil {
 		if r.run != "" && r.unpinned == "" {
-			r.unpinned = digestOf(r.spec)
+			r.unpinned = digestOf(specWithoutUploads(r.job))
 		}
 		r.job = tables.Pin(r.job)
 		r.spec = r.job.Canonical()
@@ -74,7 +74,7 @@ func digestOf(spec []byte) string { return fmt.Sprintf("%x", sha256.Sum256(spec)
 
 // wasSubmittedAs reports whether a job file is the one that this job began with.
 func (r *jobRecord) wasSubmittedAs(spec []byte) bool {
-	return bytes.Equal(r.spec, spec) || r.unpinned == digestOf(spec)
+	return bytes.Equal(specWithoutUploads(r.job), spec) || r.unpinned == digestOf(spec)
 }
 
 // keepEvents is the number of events from which on a job's routine events are dropped.

@@ -28,6 +28,7 @@ const (
 	SparseCounts    RunBehavior = 3 // lda stores and sends only the counts that matter, except on streams
 	DampedTextSteps RunBehavior = 3 // adagrad damps the steps of softmax on text too
 	DampedNewton    RunBehavior = 3 // newton damps the exact Hessian, and fits all folds in the same passes
+	Uploads         RunBehavior = 3 // nodes read the files that the client has uploaded
 	PilotFit        RunBehavior = 3 // a fit on a sample chooses the penalty of adagrad
 	FactorTrials    RunBehavior = 3 // trials of adagrad decide whether a large fm needs stagewise
 	NestedFolds     RunBehavior = 3 // a linear trial under data.split validates its penalty on rows that it trains on

@@ -23,6 +23,7 @@ type Resolved struct {
 	// AutoHash says that data.hash is the default of a stream. It is dropped if all features are numeric.
 	AutoHash bool    `json:"auto_hash,omitempty" jsonschema:"-"`
 	Search   *Search `json:"search,omitempty" jsonschema:"-"`
+	Uploads  Uploads `json:"uploads,omitzero" jsonschema:"-"`
 }
 
 // ResolvedData holds the derived settings of Data.

@@ -84,10 +84,11 @@ func (j *Job) addresses() []pathSetting {
 	return all
 }
 
-// Public returns a copy of the job with all addresses redacted by Shown. It can be decoded, but cannot
-// run if anything was redacted.
+// Public returns a copy of the job with all addresses redacted by Shown, and without its uploads. It can be
+// decoded, but cannot run if anything was redacted.
 func (j *Job) Public() *Job {
 	public := *j
+	public.Uploads = Uploads{}
 	if j.Data.Test != nil {
 		public.Data.Test = new(*j.Data.Test)
 	}

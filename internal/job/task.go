@@ -37,7 +37,7 @@ func NewTask(t Task, source Source, stage, output string) *Job {
 // validateTask checks that the job has only what NewTask gives it.
 func (j *Job) validateTask() error {
 	t := j.Task
-	want := NewTask(*t, j.Data.Train, j.Data.Stage, j.Output)
+	want := NewTask(*t, j.Data.Train, j.Data.Stage, j.Output).WithUploads(j.Uploads)
 	// An earlier release may have submitted the task.
 	want.Data.Rules, want.Run.Rules = min(j.Data.Rules, Rules), min(j.Run.Rules, RunRules)
 	if want.Data.Test != nil && j.Data.Test != nil { // its table may be pinned to another version

@@ -24,7 +24,7 @@ var order = [][]string{
 	{"proto/parley/v1"},
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
-	{"internal/panics", "internal/clock", "internal/samebits", "internal/compat"},
+	{"internal/panics", "internal/clock", "internal/samebits", "internal/compat", "internal/claim"},
 	{"internal/param", "internal/basis", "internal/display", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/tune/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
 	{"internal/datafile", "internal/require", "internal/chart", "internal/segment", "internal/dictionary", "internal/protocol"},
 	{"internal/linalg", "internal/cell"},
@@ -72,6 +72,7 @@ var order = [][]string{
 	{"serve/loader"},
 
 	// What puts nodes together, and simulated clusters.
+	{"node/upload"},
 	{"node/gossip", "node/raftgroup", "node/client", "node/agent", "node/httpapi", "node/mlflow", "sim"},
 	{"node/rafthost"},
 	{"node"},
@@ -167,7 +168,7 @@ var dependencies = []dependency{
 	{"github.com/invopop/jsonschema", below("internal/job"), "the schema of the job file from its types"},
 	{"github.com/klauspost/compress", below("datashard", "internal/rpc", "internal/checkpoint", "internal/source"), "zstd, and a faster gzip"},
 	{"github.com/google/renameio", below("internal/artifact", "internal/checkpoint", "coordinator/coordserver", "cmd/parley"), "files that are replaced in one step"},
-	{"github.com/zeebo/xxh3", below("datashard", "internal/wire", "internal/feature", "internal/datastats"), "hashes rows and key lists at memory speed"},
+	{"github.com/zeebo/xxh3", below("datashard", "internal/wire", "internal/feature", "internal/datastats", "node/upload"), "hashes rows, key lists and uploads at memory speed"},
 	{"golang.org/x/text", below("internal/text", "internal/feature", "internal/datastats", "datashard", "cmd/parley"), "Unicode normalization, Windows-1252 and display widths"},
 	{"github.com/blevesearch/snowballstem", below("internal/text"), "stemmers"},
 	{"github.com/blevesearch/bleve/v2", below("internal/lexicon"), "stop word lists, which prediction must not link"},

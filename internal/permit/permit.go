@@ -106,7 +106,7 @@ func (p *Policy) check(place string, roots []string, verb, flag string) (real, r
 	if real, err = resolve(place); err != nil {
 		return "", "", err
 	}
-	if p.isForbidden(real) {
+	if p.IsForbidden(real) {
 		return "", "", param.Errorf(param.Invalid, "%s: contains the node's secrets, which jobs may not %s: use another location", place, verb)
 	}
 	if roots == nil {
@@ -123,8 +123,8 @@ func (p *Policy) check(place string, roots []string, verb, flag string) (real, r
 	return "", "", notAllowedError(place, roots, verb, flag)
 }
 
-// isForbidden reports whether a path leads into a directory in which jobs may touch nothing.
-func (p *Policy) isForbidden(path string) bool {
+// IsForbidden reports whether a path leads into a directory in which jobs may touch nothing.
+func (p *Policy) IsForbidden(path string) bool {
 	real, err := resolve(path)
 	return err == nil && slices.ContainsFunc(p.Never, func(folder string) bool {
 		folder, err := resolve(folder)

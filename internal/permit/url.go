@@ -64,7 +64,7 @@ func (p *Policy) checkURL(place string, roots []string, verb, flag string) error
 		values, err = nil, nil
 	}
 	for _, files := range values { // options may name files with keys or passwords
-		if i := slices.IndexFunc(files, p.isForbidden); i >= 0 {
+		if i := slices.IndexFunc(files, p.IsForbidden); i >= 0 {
 			return param.Errorf(param.Invalid, "%s: its options refer to %s, which contains the node's secrets: remove that option", redacted(place), files[i])
 		}
 	}

@@ -66,6 +66,17 @@ type bufferedReply struct {
 	buffer *[]byte
 }
 
+// RecvPut receives a message of Uploads.Put. Its Data may be in *buffer, which it replaces if it is too small.
+func RecvPut(stream grpc.ServerStream, buffer *[]byte) (*parleyv1.PutRequest, error) {
+	m := &bufferedPut{new(parleyv1.PutRequest), buffer}
+	return m.PutRequest, stream.RecvMsg(m)
+}
+
+type bufferedPut struct {
+	*parleyv1.PutRequest
+	buffer *[]byte
+}
+
 // sentBuffer is the mem.BufferPool of a reply's Data. It reuses the reply's buffer when gRPC has sent that.
 type sentBuffer struct {
 	mem.NopBufferPool
@@ -74,12 +85,12 @@ type sentBuffer struct {
 
 func (s sentBuffer) Put(*[]byte) { replyBuffers.Put(s.buffer) }
 
-// rowsCodec is gRPC's codec for protobuf, except that it does not copy the Data of a bufferedReply.
+// rowsCodec is gRPC's codec for protobuf, except that it does not copy the Data of a bufferedReply or bufferedPut.
 type rowsCodec struct{ encoding.CodecV2 }
 
 var bufferedCodec = rowsCodec{encoding.GetCodecV2(protocodec.Name)}
 
-const dataField protowire.Number = 2 // of GetRowsReply
+const dataField protowire.Number = 2 // of GetRowsReply and PutRequest
 
 // Marshal puts Data last, since fields may come in any order.
 func (c rowsCodec) Marshal(v any) (mem.BufferSlice, error) {
@@ -97,19 +108,28 @@ func (c rowsCodec) Marshal(v any) (mem.BufferSlice, error) {
 	return mem.BufferSlice{mem.SliceBuffer(head), mem.NewBuffer(&data, sentBuffer{buffer: reply.buffer})}, nil
 }
 
-func (c rowsCodec) Unmarshal(message mem.BufferSlice, v any) error {
-	reply, ok := v.(*bufferedReply)
-	if !ok {
-		return c.CodecV2.Unmarshal(message, v)
+func (c rowsCodec) Unmarshal(message mem.BufferSlice, v any) (err error) {
+	switch m := v.(type) {
+	case *bufferedReply:
+		m.Data, err = unmarshalBuffered(message, m.GetRowsReply, m.buffer)
+	case *bufferedPut:
+		m.Data, err = unmarshalBuffered(message, m.PutRequest, m.buffer)
+	default:
+		err = c.CodecV2.Unmarshal(message, v)
 	}
-	fields := slices.Grow((*reply.buffer)[:0], message.Len())[:message.Len()]
+	return err
+}
+
+// unmarshalBuffered returns the data field, within *buffer, and decodes the others into m.
+func unmarshalBuffered(message mem.BufferSlice, m proto.Message, buffer *[]byte) ([]byte, error) {
+	fields := slices.Grow((*buffer)[:0], message.Len())[:message.Len()]
 	message.CopyTo(fields)
-	*reply.buffer = fields
+	*buffer = fields
 	var data, others []byte
 	for len(fields) > 0 {
 		number, kind, size := protowire.ConsumeField(fields)
 		if size < 0 {
-			return protowire.ParseError(size)
+			return nil, protowire.ParseError(size)
 		}
 		if number == dataField && kind == protowire.BytesType {
 			_, _, tag := protowire.ConsumeTag(fields)
@@ -119,7 +139,5 @@ func (c rowsCodec) Unmarshal(message mem.BufferSlice, v any) error {
 		}
 		fields = fields[size:]
 	}
-	err := proto.Unmarshal(others, reply.GetRowsReply)
-	reply.Data = slices.Clip(data)
-	return err
+	return slices.Clip(data), proto.Unmarshal(others, m)
 }

@@ -25,6 +25,7 @@ import (
 	"parley/internal/permit"
 	"parley/internal/protocol"
 	"parley/internal/rpc"
+	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psserver"
 )
@@ -44,6 +45,7 @@ type Config struct {
 	Embedded bool
 	Blocks   datashard.BlockCache // keeps parsed rows on disk; may be nil
 	Remote   datashard.Remote     // opens URLs; may be nil
+	Uploads  *upload.Client       // opens what clients have uploaded
 	Store    func() string        // why the node waits for a store behind a URL, "" if it does not; may be nil
 	// StageLimit bounds the rows of stores that are kept beside those of a job, in bytes.
 	StageLimit int64

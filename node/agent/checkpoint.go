@@ -32,6 +32,7 @@ type jobStorage struct {
 	mu    sync.Mutex
 	store checkpoint.Store // nil before it was opened
 	to    string
+	own   string // the directory of this node that stands in for to, if only the client has that
 	owner checkpoint.Owner
 	made  []string // directories that were not there before the job, the deepest first
 	wrote map[param.RangeID]lastWrittenPart
@@ -59,12 +60,17 @@ func (w *jobStorage) openStore(spec []byte) (checkpoint.Store, error) {
 	if err := w.agent.config.Permit.Write(j.Run.Checkpoint.To); err != nil {
 		return nil, fmt.Errorf("run.checkpoint.to: %w", err)
 	}
-	for _, folder := range []string{j.Run.Checkpoint.To, j.Output} {
+	folders := []string{j.Run.Checkpoint.To, j.Output}
+	if name := j.Uploads.Checkpoints; name != "" {
+		w.own = w.agent.config.Uploads.CheckpointDir(name)
+		folders = []string{w.own}
+	}
+	for _, folder := range folders {
 		if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) && !strings.Contains(folder, "://") {
 			w.made = append(w.made, folder)
 		}
 	}
-	store, err := w.agent.config.Checkpoints(j.Run.Checkpoint.To)
+	store, err := w.agent.config.Checkpoints(folders[0])
 	if err != nil {
 		return nil, fmt.Errorf("run.checkpoint.to: %w", err)
 	}
@@ -110,7 +116,12 @@ func (w *jobStorage) probeStorage(ctx context.Context, m *parleyv1.Probe) (*parl
 	if err != nil {
 		return nil, err
 	}
-	if err := checkpoint.Probe(ctx, store, string(w.id), m.GetWrite()); err != nil {
+	err = checkpoint.Probe(ctx, store, string(w.id), m.GetWrite())
+	if w.own != "" && errors.Is(err, fs.ErrNotExist) {
+		return nil, param.Errorf(param.Invalid, "%s is not shared with the other nodes; set run.checkpoint.to to a directory "+
+			"shared by all servers, or to an s3:// prefix", w.to)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("checkpoints in %s: %w", w.to, err)
 	}
 	context.AfterFunc(w.ctx, checkpoint.Hold(store, w.id))
@@ -148,7 +159,9 @@ func (w *jobStorage) cleanUpProbe(donePlan string) {
 	if store, err := w.opened(); err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), probeWithin)
 		defer cancel()
-		if donePlan != "" {
+		if donePlan != "" && w.own != "" { // no user would find them there
+			os.RemoveAll(w.own)
+		} else if donePlan != "" {
 			if err := checkpoint.MarkDone(ctx, store, w.owner, donePlan); err != nil {
 				w.agent.config.Logger.Warn("later jobs will not prune the checkpoints of this one", "job", w.id, "error", err)
 			}

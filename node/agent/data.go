@@ -106,6 +106,10 @@ func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found *
 		if err := w.checkPaths(j, source); err != nil {
 			return nil, err
 		}
+		options.Uploads, err = w.openUploads(j, set, &source)
+		if err != nil {
+			return nil, err
+		}
 		table, err := w.resolveTable(source, data.Stage)
 		if err != nil {
 			return nil, err

@@ -24,7 +24,7 @@ func (w *jobRanges) applyWarmStart(m *parleyv1.Create, ranges []*ps.Range) error
 	if err != nil || len(ranges) == 0 || j.Model.Init == "" {
 		return err
 	}
-	dir, end, err := w.agent.model(w.ctx, j.Model.Init)
+	dir, end, err := w.agent.model(w.ctx, j.Model.Init, j.Uploads.Inputs["model.init"])
 	if err != nil {
 		return fmt.Errorf("model.init: %w", err)
 	}
@@ -47,8 +47,11 @@ func (w *jobRanges) applyWarmStart(m *parleyv1.Create, ranges []*ps.Range) error
 	return nil
 }
 
-// model returns a local copy of a model, which end removes if it is one.
-func (a *Agent) model(ctx context.Context, name string) (dir string, end func(), err error) {
+// model returns a local copy of a model, which end removes if it is one. u is zero unless it was uploaded.
+func (a *Agent) model(ctx context.Context, name string, u job.Upload) (dir string, end func(), err error) {
+	if u.Name != "" {
+		return a.config.Uploads.Model(ctx, u)
+	}
 	if err := a.mayRead(name); err != nil {
 		return "", nil, err
 	}

@@ -2,21 +2,42 @@ package agent
 
 import (
 	"cmp"
+	"slices"
 	"syscall"
 
+	"parley/datashard"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/permit"
 )
 
-const sharedStorageHint = "files are not uploaded, so give a URL, or a path on shared storage that all nodes see"
+const sharedStorageHint = "it was not uploaded, so check the path, or use a URL or shared storage that all nodes see"
 
 // checkPaths rejects a job whose source or scoring output this node does not see, before anything is read or staged.
 func (w *jobData) checkPaths(j *job.Job, s job.Source) (err error) {
 	if j.Task != nil && j.Output != "" {
 		_, _, err = w.scoringOutput(j)
 	}
-	return cmp.Or(w.agent.checkVisible(w.agent.config.Permit, s.Path, s.Labels, s.Vocab), err)
+	paths := slices.DeleteFunc([]string{s.Path, s.Labels, s.Vocab}, j.Uploads.Has)
+	return cmp.Or(w.agent.checkVisible(w.agent.config.Permit, paths...), err)
+}
+
+// openUploads opens the uploads of a dataset, and completes its source with what the client has found.
+func (w *jobData) openUploads(j *job.Job, set string, s *job.Source) (all []*datashard.Uploaded, err error) {
+	inputs, at := j.Uploads.Inputs, "data."+set
+	s.Format = cmp.Or(inputs[at+".path"].Format, s.Format)
+	s.Vocab = cmp.Or(inputs[at+".vocab"].Path, s.Vocab)
+	// The labels of the training data also name the classes of the test data.
+	for _, key := range slices.Compact([]string{at + ".path", at + ".vocab", at + ".labels", "data.train.labels"}) {
+		if u, ok := inputs[key]; ok {
+			opened, err := w.agent.config.Uploads.Open(w.ctx, u)
+			if err != nil {
+				return nil, wrap(u.Path, err)
+			}
+			all = append(all, opened)
+		}
+	}
+	return all, nil
 }
 
 // checkVisible explains a path that is missing on a node of a cluster, although the user may see it.

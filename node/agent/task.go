@@ -47,12 +47,12 @@ func (t *taskState) close() {
 
 // taskSource opens the model that reads one of a task's datasets, and returns how it does.
 func (w *jobData) taskSource(j *job.Job, test bool, from job.Source) (s datashard.Source, err error) {
-	m, want := &w.task.models[0], j.Task.Models[0]
+	m, want, key := &w.task.models[0], j.Task.Models[0], "data.train.model"
 	if test {
-		m, want = &w.task.models[1], j.Task.Models[1]
+		m, want, key = &w.task.models[1], j.Task.Models[1], "data.test.model"
 	}
 	if m.Model == nil {
-		if err := w.openModel(m, want.Path); err != nil {
+		if err := w.openModel(m, want.Path, j.Uploads.Inputs[key]); err != nil {
 			return s, fmt.Errorf("model: %w", err)
 		}
 	}
@@ -61,13 +61,13 @@ func (w *jobData) taskSource(j *job.Job, test bool, from job.Source) (s datashar
 }
 
 // openModel opens a model of a task. It pins a version of a stream, since the client may lack the permission.
-func (w *jobData) openModel(m *taskModel, name string) error {
-	dir, end, err := w.agent.model(w.ctx, name)
+func (w *jobData) openModel(m *taskModel, name string, u job.Upload) error {
+	dir, end, err := w.agent.model(w.ctx, name, u)
 	if err == nil {
 		m.cleanups = append(m.cleanups, end)
 		m.Model, err = artifact.Open(dir)
 	}
-	switch isVersion := path.Base(path.Dir(name)) == versions.Dir; {
+	switch isVersion := u.Name == "" && path.Base(path.Dir(name)) == versions.Dir; {
 	case isVersion && errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%w. If the stream has deleted this version, run the command again, or raise run.publish.keep", err)
 	case isVersion && err == nil && w.agent.config.Permit.Write(strings.TrimSuffix(name, versions.Dir+"/"+path.Base(name))+versions.PinDir) == nil:
@@ -161,12 +161,15 @@ func (w *jobData) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task, 
 	return scoring.NewTask(data, model, o, out)
 }
 
-// scoringOutput returns the options and the output of a scoring job, if this node may write there and the client sees it.
-func (w *jobData) scoringOutput(j *job.Job) (o scoring.Options, out *scoring.Output, err error) {
+// scoringOutput returns the options and the output of a scoring job, if this node may write there and the client gets it.
+func (w *jobData) scoringOutput(j *job.Job) (o scoring.Options, _ scoring.Destination, err error) {
 	if err := json.Unmarshal(j.Task.Options, &o); err != nil || j.Output == "" {
 		return o, nil, param.Errorf(param.Invalid, "the options of the task are malformed: submit it with the same version of Parley that the cluster runs")
 	}
-	out, err = scoring.NewOutput(j.Output, o.Directory, w.agent.config.Checkpoints)
+	if name := j.Uploads.Results; name != "" {
+		return o, scoring.ToSpool(w.agent.config.Uploads.Results(name)), nil
+	}
+	out, err := scoring.NewOutput(j.Output, o.Directory, w.agent.config.Checkpoints)
 	if err != nil {
 		return o, nil, err
 	}

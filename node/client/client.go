@@ -19,6 +19,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/protocol"
 	"parley/internal/rpc"
+	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -57,6 +58,16 @@ type Client struct {
 
 // Close ends the connection.
 func (c *Client) Close() error { return c.conn.Close() }
+
+// Uploads returns a client of the cluster's uploads, which follows the coordinator. Like c, it is not for concurrent use.
+func (c *Client) Uploads() *upload.Client {
+	return &upload.Client{Network: c.network, Entry: func(ctx context.Context, failed bool) string {
+		if failed {
+			c.reconnect(ctx)
+		}
+		return c.coordinator
+	}}
+}
 
 // Submit starts a job and returns its id; with resume it begins with the job's last
 // checkpoint.

@@ -175,6 +175,11 @@ func (o *Output) read(ctx context.Context, name string) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
+// readPart reads a file of an attempt.
+func (o *Output) readPart(ctx context.Context, run string, attempt int, name string) ([]byte, error) {
+	return o.read(ctx, o.staged(run, attempt, name))
+}
+
 // write writes a file of an attempt.
 func (o *Output) write(ctx context.Context, run string, attempt int, name string, write func(io.Writer) error) error {
 	if err := o.checkOwner(ctx, run, attempt); err != nil {

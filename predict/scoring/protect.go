@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"parley/internal/checkpoint"
+	"parley/internal/claim"
 	"parley/internal/param"
 )
 
@@ -62,7 +63,7 @@ func (o *Output) resolvedName() string {
 		scheme, rest, _ := strings.Cut(o.name, "://")
 		return scheme + "://" + path.Clean(rest)
 	}
-	dir := o.existingDir()
+	dir := claim.ExistingDir(o.local)
 	resolved, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		resolved = dir

@@ -17,6 +17,7 @@ import (
 	"io"
 	"slices"
 
+	"parley/internal/claim"
 	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/report/explain"
@@ -49,8 +50,8 @@ type Options struct {
 	// for Lines, and defaultMaxBadRows for tables.
 	MaxBadRows *int64
 
-	Run   string // a random name of this run, which tells its unfinished files from those of others
-	Claim Claim  `json:",omitzero"` // of a job on a cluster
+	Run   string      // a random name of this run, which tells its unfinished files from those of others
+	Claim claim.Claim `json:",omitzero"` // of a job on a cluster
 }
 
 // Result describes a complete output.

@@ -15,12 +15,23 @@ import (
 	"parley/predict/offline"
 )
 
-// task scores a dataset into an Output. A unit writes one part of a directory, or one chunk of a file. Whoever runs a unit
+// Destination is where a task writes: an [Output], whose methods these are, or [ToSpool].
+type Destination interface {
+	begin(ctx context.Context, run string) error
+	mark(ctx context.Context, run string, attempt int) error
+	write(ctx context.Context, run string, attempt int, name string, write func(io.Writer) error) error
+	readPart(ctx context.Context, run string, attempt int, name string) ([]byte, error)
+	commitFile(ctx context.Context, run string, attempt int, write func(io.Writer) error) error
+	commitParts(ctx context.Context, run string, attempt int, m *manifest) error
+	clean(ctx context.Context) error
+}
+
+// task scores a dataset into a Destination. A unit writes one part of a directory, or one chunk of a file. Whoever runs a unit
 // writes the same bytes under the same name, atomically, so that a unit may be repeated. The passes are: write all units;
 // write them again if the guess was wrong; make them the output; remove what is left.
 type task struct {
 	*scorer
-	out   *Output
+	out   Destination
 	units [][]offline.Unit // the chunks of each
 }
 
@@ -38,7 +49,7 @@ type unitResult struct {
 }
 
 // NewTask returns the task that scores a dataset into an output. Its result is a [Result].
-func NewTask(d *offline.Dataset, model *predict.Scorer, o Options, out *Output) (offline.Task, error) {
+func NewTask(d *offline.Dataset, model *predict.Scorer, o Options, out Destination) (offline.Task, error) {
 	s, err := newScorer(d, model, o)
 	if err != nil {
 		return nil, err
@@ -121,9 +132,9 @@ func (t *task) finish(ctx context.Context, state taskState, results [][]byte) (p
 func (t *task) join(ctx context.Context, w io.Writer, state taskState, files []partInfo) error {
 	_, err := t.writeFile(w, state.Guess, func(add func(*chunk) error) error {
 		return offline.InOrder(ctx, len(files), func(ctx context.Context, i int) (*chunk, error) {
-			data, err := t.out.read(ctx, t.out.staged(t.Options.Run, state.Attempt, files[i].Name))
+			data, err := t.out.readPart(ctx, t.Options.Run, state.Attempt, files[i].Name)
 			if err == nil && fmt.Sprintf("%x", sha256.Sum256(data)) != files[i].SHA256 {
-				err = param.Errorf(param.Corrupt, "%s: the temporary file %s has changed since it was written: run the command again", t.out.name, files[i].Name)
+				err = param.Errorf(param.Corrupt, "the temporary file %s of the output has changed since it was written: run the command again", files[i].Name)
 			}
 			return &chunk{data: data}, err
 		}, add)

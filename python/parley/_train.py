@@ -61,7 +61,7 @@ def train(
     Args:
         job: The path of a job file, or a dict with its keys. A dict needs no `output`.
         cluster: The address of an agent. Without it the job runs on this machine.
-        shared: A directory that all nodes can access at this path. In-memory data is passed through it.
+        shared: A directory that all nodes can access at this path. Without it, in-memory data is uploaded.
         force: Whether to overwrite an existing model in the output directory.
         progress: Whether to show progress on standard error.
         **overrides: Job keys. `run={"epochs": 3}` changes only that key, and None removes a key.

@@ -267,6 +267,86 @@ func (x *Member) GetRoles() []string {
 	return nil
 }
 
+type UploadsInUseRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UploadsInUseRequest) Reset() {
+	*x = UploadsInUseRequest{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UploadsInUseRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UploadsInUseRequest) ProtoMessage() {}
+
+func (x *UploadsInUseRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UploadsInUseRequest.ProtoReflect.Descriptor instead.
+func (*UploadsInUseRequest) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{3}
+}
+
+type UploadsInUseReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Names         []string               `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UploadsInUseReply) Reset() {
+	*x = UploadsInUseReply{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UploadsInUseReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UploadsInUseReply) ProtoMessage() {}
+
+func (x *UploadsInUseReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UploadsInUseReply.ProtoReflect.Descriptor instead.
+func (*UploadsInUseReply) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *UploadsInUseReply) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
 type CopyingRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -278,7 +358,7 @@ type CopyingRequest struct {
 
 func (x *CopyingRequest) Reset() {
 	*x = CopyingRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[3]
+	mi := &file_parley_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -290,7 +370,7 @@ func (x *CopyingRequest) String() string {
 func (*CopyingRequest) ProtoMessage() {}
 
 func (x *CopyingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[3]
+	mi := &file_parley_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -303,7 +383,7 @@ func (x *CopyingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyingRequest.ProtoReflect.Descriptor instead.
 func (*CopyingRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CopyingRequest) GetJob() string {
@@ -335,7 +415,7 @@ type CopyingReply struct {
 
 func (x *CopyingReply) Reset() {
 	*x = CopyingReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[4]
+	mi := &file_parley_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -347,7 +427,7 @@ func (x *CopyingReply) String() string {
 func (*CopyingReply) ProtoMessage() {}
 
 func (x *CopyingReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[4]
+	mi := &file_parley_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -360,7 +440,7 @@ func (x *CopyingReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyingReply.ProtoReflect.Descriptor instead.
 func (*CopyingReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 type BackupRequest struct {
@@ -372,7 +452,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[5]
+	mi := &file_parley_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -384,7 +464,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[5]
+	mi := &file_parley_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -397,7 +477,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *BackupRequest) GetCredentials() bool {
@@ -428,7 +508,7 @@ type SubmitRequest struct {
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[6]
+	mi := &file_parley_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -440,7 +520,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[6]
+	mi := &file_parley_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -453,7 +533,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SubmitRequest) GetSpec() []byte {
@@ -532,7 +612,7 @@ type SubmitReply struct {
 
 func (x *SubmitReply) Reset() {
 	*x = SubmitReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[7]
+	mi := &file_parley_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -544,7 +624,7 @@ func (x *SubmitReply) String() string {
 func (*SubmitReply) ProtoMessage() {}
 
 func (x *SubmitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[7]
+	mi := &file_parley_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -557,7 +637,7 @@ func (x *SubmitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitReply.ProtoReflect.Descriptor instead.
 func (*SubmitReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SubmitReply) GetJob() string {
@@ -605,7 +685,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[8]
+	mi := &file_parley_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -617,7 +697,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[8]
+	mi := &file_parley_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -630,7 +710,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -659,7 +739,7 @@ type WatchReply struct {
 
 func (x *WatchReply) Reset() {
 	*x = WatchReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[9]
+	mi := &file_parley_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -671,7 +751,7 @@ func (x *WatchReply) String() string {
 func (*WatchReply) ProtoMessage() {}
 
 func (x *WatchReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[9]
+	mi := &file_parley_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -684,7 +764,7 @@ func (x *WatchReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchReply.ProtoReflect.Descriptor instead.
 func (*WatchReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WatchReply) GetEvents() [][]byte {
@@ -732,7 +812,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[10]
+	mi := &file_parley_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -744,7 +824,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[10]
+	mi := &file_parley_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -757,7 +837,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Outcome) GetFault() *Fault {
@@ -833,7 +913,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[11]
+	mi := &file_parley_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -845,7 +925,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[11]
+	mi := &file_parley_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -858,7 +938,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *StatusRequest) GetJob() string {
@@ -891,7 +971,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[12]
+	mi := &file_parley_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -903,7 +983,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[12]
+	mi := &file_parley_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -916,7 +996,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *StatusReply) GetCoordinator() string {
@@ -991,7 +1071,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[13]
+	mi := &file_parley_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1003,7 +1083,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[13]
+	mi := &file_parley_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1016,7 +1096,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *MemberStatus) GetNode() string {
@@ -1177,7 +1257,7 @@ type JobStatus struct {
 
 func (x *JobStatus) Reset() {
 	*x = JobStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[14]
+	mi := &file_parley_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1189,7 +1269,7 @@ func (x *JobStatus) String() string {
 func (*JobStatus) ProtoMessage() {}
 
 func (x *JobStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[14]
+	mi := &file_parley_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1202,7 +1282,7 @@ func (x *JobStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStatus.ProtoReflect.Descriptor instead.
 func (*JobStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *JobStatus) GetJob() string {
@@ -1525,7 +1605,7 @@ type JobScore struct {
 
 func (x *JobScore) Reset() {
 	*x = JobScore{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[15]
+	mi := &file_parley_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1537,7 +1617,7 @@ func (x *JobScore) String() string {
 func (*JobScore) ProtoMessage() {}
 
 func (x *JobScore) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[15]
+	mi := &file_parley_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1550,7 +1630,7 @@ func (x *JobScore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobScore.ProtoReflect.Descriptor instead.
 func (*JobScore) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *JobScore) GetSet() string {
@@ -1585,7 +1665,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[16]
+	mi := &file_parley_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1597,7 +1677,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[16]
+	mi := &file_parley_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1610,7 +1690,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Timing) GetPerEpoch() uint64 {
@@ -1638,7 +1718,7 @@ type WorkerTiming struct {
 
 func (x *WorkerTiming) Reset() {
 	*x = WorkerTiming{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[17]
+	mi := &file_parley_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1650,7 +1730,7 @@ func (x *WorkerTiming) String() string {
 func (*WorkerTiming) ProtoMessage() {}
 
 func (x *WorkerTiming) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[17]
+	mi := &file_parley_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1663,7 +1743,7 @@ func (x *WorkerTiming) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerTiming.ProtoReflect.Descriptor instead.
 func (*WorkerTiming) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WorkerTiming) GetWorker() uint32 {
@@ -1697,7 +1777,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[18]
+	mi := &file_parley_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1709,7 +1789,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[18]
+	mi := &file_parley_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1722,7 +1802,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -1748,7 +1828,7 @@ type StopReply struct {
 
 func (x *StopReply) Reset() {
 	*x = StopReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[19]
+	mi := &file_parley_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1760,7 +1840,7 @@ func (x *StopReply) String() string {
 func (*StopReply) ProtoMessage() {}
 
 func (x *StopReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[19]
+	mi := &file_parley_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1773,7 +1853,7 @@ func (x *StopReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopReply.ProtoReflect.Descriptor instead.
 func (*StopReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StopReply) GetTimeout() float64 {
@@ -1794,7 +1874,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[20]
+	mi := &file_parley_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1806,7 +1886,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[20]
+	mi := &file_parley_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1819,7 +1899,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ScaleRequest) GetJob() string {
@@ -1851,7 +1931,7 @@ type ScaleReply struct {
 
 func (x *ScaleReply) Reset() {
 	*x = ScaleReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[21]
+	mi := &file_parley_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1863,7 +1943,7 @@ func (x *ScaleReply) String() string {
 func (*ScaleReply) ProtoMessage() {}
 
 func (x *ScaleReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[21]
+	mi := &file_parley_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1876,7 +1956,7 @@ func (x *ScaleReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleReply.ProtoReflect.Descriptor instead.
 func (*ScaleReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 type RemoveRequest struct {
@@ -1889,7 +1969,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[22]
+	mi := &file_parley_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1901,7 +1981,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[22]
+	mi := &file_parley_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1914,7 +1994,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RemoveRequest) GetJob() string {
@@ -1939,7 +2019,7 @@ type RemoveReply struct {
 
 func (x *RemoveReply) Reset() {
 	*x = RemoveReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[23]
+	mi := &file_parley_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1951,7 +2031,7 @@ func (x *RemoveReply) String() string {
 func (*RemoveReply) ProtoMessage() {}
 
 func (x *RemoveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[23]
+	mi := &file_parley_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1964,7 +2044,7 @@ func (x *RemoveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveReply.ProtoReflect.Descriptor instead.
 func (*RemoveReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 type FetchRequest struct {
@@ -1980,7 +2060,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[24]
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1992,7 +2072,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[24]
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2005,7 +2085,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *FetchRequest) GetJob() string {
@@ -2041,7 +2121,7 @@ type FetchReply struct {
 
 func (x *FetchReply) Reset() {
 	*x = FetchReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[25]
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2053,7 +2133,7 @@ func (x *FetchReply) String() string {
 func (*FetchReply) ProtoMessage() {}
 
 func (x *FetchReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[25]
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2066,7 +2146,7 @@ func (x *FetchReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchReply.ProtoReflect.Descriptor instead.
 func (*FetchReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FetchReply) GetName() string {
@@ -2099,7 +2179,7 @@ type StepRequest struct {
 
 func (x *StepRequest) Reset() {
 	*x = StepRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2111,7 +2191,7 @@ func (x *StepRequest) String() string {
 func (*StepRequest) ProtoMessage() {}
 
 func (x *StepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2124,7 +2204,7 @@ func (x *StepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepRequest.ProtoReflect.Descriptor instead.
 func (*StepRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StepRequest) GetMessages() [][]byte {
@@ -2142,7 +2222,7 @@ type StepReply struct {
 
 func (x *StepReply) Reset() {
 	*x = StepReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2154,7 +2234,7 @@ func (x *StepReply) String() string {
 func (*StepReply) ProtoMessage() {}
 
 func (x *StepReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2167,7 +2247,7 @@ func (x *StepReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepReply.ProtoReflect.Descriptor instead.
 func (*StepReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 type CopyRequest struct {
@@ -2179,7 +2259,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2191,7 +2271,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2204,7 +2284,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CopyRequest) GetApplied() uint64 {
@@ -2225,7 +2305,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2237,7 +2317,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2250,7 +2330,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *KeepRequest) GetJob() string {
@@ -2282,7 +2362,7 @@ type KeepReply struct {
 
 func (x *KeepReply) Reset() {
 	*x = KeepReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2294,7 +2374,7 @@ func (x *KeepReply) String() string {
 func (*KeepReply) ProtoMessage() {}
 
 func (x *KeepReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2307,7 +2387,7 @@ func (x *KeepReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepReply.ProtoReflect.Descriptor instead.
 func (*KeepReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 type CoordinatorsRequest struct {
@@ -2318,7 +2398,7 @@ type CoordinatorsRequest struct {
 
 func (x *CoordinatorsRequest) Reset() {
 	*x = CoordinatorsRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[31]
+	mi := &file_parley_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2330,7 +2410,7 @@ func (x *CoordinatorsRequest) String() string {
 func (*CoordinatorsRequest) ProtoMessage() {}
 
 func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[31]
+	mi := &file_parley_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2343,7 +2423,7 @@ func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsRequest.ProtoReflect.Descriptor instead.
 func (*CoordinatorsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 type CoordinatorsReply struct {
@@ -2355,7 +2435,7 @@ type CoordinatorsReply struct {
 
 func (x *CoordinatorsReply) Reset() {
 	*x = CoordinatorsReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[32]
+	mi := &file_parley_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2367,7 +2447,7 @@ func (x *CoordinatorsReply) String() string {
 func (*CoordinatorsReply) ProtoMessage() {}
 
 func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[32]
+	mi := &file_parley_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2380,7 +2460,7 @@ func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsReply.ProtoReflect.Descriptor instead.
 func (*CoordinatorsReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CoordinatorsReply) GetMembers() []*CoordinatorStatus {
@@ -2402,7 +2482,7 @@ type CoordinatorStatus struct {
 
 func (x *CoordinatorStatus) Reset() {
 	*x = CoordinatorStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[33]
+	mi := &file_parley_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2414,7 +2494,7 @@ func (x *CoordinatorStatus) String() string {
 func (*CoordinatorStatus) ProtoMessage() {}
 
 func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[33]
+	mi := &file_parley_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2427,7 +2507,7 @@ func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorStatus.ProtoReflect.Descriptor instead.
 func (*CoordinatorStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CoordinatorStatus) GetId() string {
@@ -2468,7 +2548,7 @@ type DismissRequest struct {
 
 func (x *DismissRequest) Reset() {
 	*x = DismissRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[34]
+	mi := &file_parley_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2480,7 +2560,7 @@ func (x *DismissRequest) String() string {
 func (*DismissRequest) ProtoMessage() {}
 
 func (x *DismissRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[34]
+	mi := &file_parley_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2493,7 +2573,7 @@ func (x *DismissRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissRequest.ProtoReflect.Descriptor instead.
 func (*DismissRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *DismissRequest) GetId() string {
@@ -2518,7 +2598,7 @@ type DismissReply struct {
 
 func (x *DismissReply) Reset() {
 	*x = DismissReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[35]
+	mi := &file_parley_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2530,7 +2610,7 @@ func (x *DismissReply) String() string {
 func (*DismissReply) ProtoMessage() {}
 
 func (x *DismissReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[35]
+	mi := &file_parley_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2543,7 +2623,7 @@ func (x *DismissReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReply.ProtoReflect.Descriptor instead.
 func (*DismissReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 var File_parley_v1_cluster_proto protoreflect.FileDescriptor
@@ -2571,7 +2651,10 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x14\n" +
-	"\x05roles\x18\x03 \x03(\tR\x05roles\"N\n" +
+	"\x05roles\x18\x03 \x03(\tR\x05roles\"\x15\n" +
+	"\x13UploadsInUseRequest\")\n" +
+	"\x11UploadsInUseReply\x12\x14\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"N\n" +
 	"\x0eCopyingRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05ended\x18\x02 \x01(\bR\x05ended\x12\x14\n" +
@@ -2756,7 +2839,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"missing_ok\x18\x02 \x01(\bR\tmissingOk\"\x0e\n" +
 	"\fDismissReply2K\n" +
 	"\aCluster\x12@\n" +
-	"\bDescribe\x12\x1a.parley.v1.DescribeRequest\x1a\x18.parley.v1.DescribeReply2\xe0\x03\n" +
+	"\bDescribe\x12\x1a.parley.v1.DescribeRequest\x1a\x18.parley.v1.DescribeReply2\xae\x04\n" +
 	"\x04Jobs\x12:\n" +
 	"\x06Submit\x12\x18.parley.v1.SubmitRequest\x1a\x16.parley.v1.SubmitReply\x129\n" +
 	"\x05Watch\x12\x17.parley.v1.WatchRequest\x1a\x15.parley.v1.WatchReply0\x01\x12:\n" +
@@ -2765,7 +2848,8 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x05Scale\x12\x17.parley.v1.ScaleRequest\x1a\x15.parley.v1.ScaleReply\x12:\n" +
 	"\x06Remove\x12\x18.parley.v1.RemoveRequest\x1a\x16.parley.v1.RemoveReply\x12=\n" +
 	"\aCopying\x12\x19.parley.v1.CopyingRequest\x1a\x17.parley.v1.CopyingReply\x12;\n" +
-	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.FetchReply0\x012C\n" +
+	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.FetchReply0\x01\x12L\n" +
+	"\fUploadsInUse\x12\x1e.parley.v1.UploadsInUseRequest\x1a\x1c.parley.v1.UploadsInUseReply2C\n" +
 	"\x06Models\x129\n" +
 	"\x05Fetch\x12\x17.parley.v1.FetchRequest\x1a\x15.parley.v1.FetchReply0\x012\xbb\x02\n" +
 	"\aCouncil\x124\n" +
@@ -2787,97 +2871,101 @@ func file_parley_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_parley_v1_cluster_proto_rawDescData
 }
 
-var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_parley_v1_cluster_proto_goTypes = []any{
 	(*DescribeRequest)(nil),     // 0: parley.v1.DescribeRequest
 	(*DescribeReply)(nil),       // 1: parley.v1.DescribeReply
 	(*Member)(nil),              // 2: parley.v1.Member
-	(*CopyingRequest)(nil),      // 3: parley.v1.CopyingRequest
-	(*CopyingReply)(nil),        // 4: parley.v1.CopyingReply
-	(*BackupRequest)(nil),       // 5: parley.v1.BackupRequest
-	(*SubmitRequest)(nil),       // 6: parley.v1.SubmitRequest
-	(*SubmitReply)(nil),         // 7: parley.v1.SubmitReply
-	(*WatchRequest)(nil),        // 8: parley.v1.WatchRequest
-	(*WatchReply)(nil),          // 9: parley.v1.WatchReply
-	(*Outcome)(nil),             // 10: parley.v1.Outcome
-	(*StatusRequest)(nil),       // 11: parley.v1.StatusRequest
-	(*StatusReply)(nil),         // 12: parley.v1.StatusReply
-	(*MemberStatus)(nil),        // 13: parley.v1.MemberStatus
-	(*JobStatus)(nil),           // 14: parley.v1.JobStatus
-	(*JobScore)(nil),            // 15: parley.v1.JobScore
-	(*Timing)(nil),              // 16: parley.v1.Timing
-	(*WorkerTiming)(nil),        // 17: parley.v1.WorkerTiming
-	(*StopRequest)(nil),         // 18: parley.v1.StopRequest
-	(*StopReply)(nil),           // 19: parley.v1.StopReply
-	(*ScaleRequest)(nil),        // 20: parley.v1.ScaleRequest
-	(*ScaleReply)(nil),          // 21: parley.v1.ScaleReply
-	(*RemoveRequest)(nil),       // 22: parley.v1.RemoveRequest
-	(*RemoveReply)(nil),         // 23: parley.v1.RemoveReply
-	(*FetchRequest)(nil),        // 24: parley.v1.FetchRequest
-	(*FetchReply)(nil),          // 25: parley.v1.FetchReply
-	(*StepRequest)(nil),         // 26: parley.v1.StepRequest
-	(*StepReply)(nil),           // 27: parley.v1.StepReply
-	(*CopyRequest)(nil),         // 28: parley.v1.CopyRequest
-	(*KeepRequest)(nil),         // 29: parley.v1.KeepRequest
-	(*KeepReply)(nil),           // 30: parley.v1.KeepReply
-	(*CoordinatorsRequest)(nil), // 31: parley.v1.CoordinatorsRequest
-	(*CoordinatorsReply)(nil),   // 32: parley.v1.CoordinatorsReply
-	(*CoordinatorStatus)(nil),   // 33: parley.v1.CoordinatorStatus
-	(*DismissRequest)(nil),      // 34: parley.v1.DismissRequest
-	(*DismissReply)(nil),        // 35: parley.v1.DismissReply
-	(*Claim)(nil),               // 36: parley.v1.Claim
-	(*Fault)(nil),               // 37: parley.v1.Fault
-	(*Resources)(nil),           // 38: parley.v1.Resources
-	(*Spent)(nil),               // 39: parley.v1.Spent
+	(*UploadsInUseRequest)(nil), // 3: parley.v1.UploadsInUseRequest
+	(*UploadsInUseReply)(nil),   // 4: parley.v1.UploadsInUseReply
+	(*CopyingRequest)(nil),      // 5: parley.v1.CopyingRequest
+	(*CopyingReply)(nil),        // 6: parley.v1.CopyingReply
+	(*BackupRequest)(nil),       // 7: parley.v1.BackupRequest
+	(*SubmitRequest)(nil),       // 8: parley.v1.SubmitRequest
+	(*SubmitReply)(nil),         // 9: parley.v1.SubmitReply
+	(*WatchRequest)(nil),        // 10: parley.v1.WatchRequest
+	(*WatchReply)(nil),          // 11: parley.v1.WatchReply
+	(*Outcome)(nil),             // 12: parley.v1.Outcome
+	(*StatusRequest)(nil),       // 13: parley.v1.StatusRequest
+	(*StatusReply)(nil),         // 14: parley.v1.StatusReply
+	(*MemberStatus)(nil),        // 15: parley.v1.MemberStatus
+	(*JobStatus)(nil),           // 16: parley.v1.JobStatus
+	(*JobScore)(nil),            // 17: parley.v1.JobScore
+	(*Timing)(nil),              // 18: parley.v1.Timing
+	(*WorkerTiming)(nil),        // 19: parley.v1.WorkerTiming
+	(*StopRequest)(nil),         // 20: parley.v1.StopRequest
+	(*StopReply)(nil),           // 21: parley.v1.StopReply
+	(*ScaleRequest)(nil),        // 22: parley.v1.ScaleRequest
+	(*ScaleReply)(nil),          // 23: parley.v1.ScaleReply
+	(*RemoveRequest)(nil),       // 24: parley.v1.RemoveRequest
+	(*RemoveReply)(nil),         // 25: parley.v1.RemoveReply
+	(*FetchRequest)(nil),        // 26: parley.v1.FetchRequest
+	(*FetchReply)(nil),          // 27: parley.v1.FetchReply
+	(*StepRequest)(nil),         // 28: parley.v1.StepRequest
+	(*StepReply)(nil),           // 29: parley.v1.StepReply
+	(*CopyRequest)(nil),         // 30: parley.v1.CopyRequest
+	(*KeepRequest)(nil),         // 31: parley.v1.KeepRequest
+	(*KeepReply)(nil),           // 32: parley.v1.KeepReply
+	(*CoordinatorsRequest)(nil), // 33: parley.v1.CoordinatorsRequest
+	(*CoordinatorsReply)(nil),   // 34: parley.v1.CoordinatorsReply
+	(*CoordinatorStatus)(nil),   // 35: parley.v1.CoordinatorStatus
+	(*DismissRequest)(nil),      // 36: parley.v1.DismissRequest
+	(*DismissReply)(nil),        // 37: parley.v1.DismissReply
+	(*Claim)(nil),               // 38: parley.v1.Claim
+	(*Fault)(nil),               // 39: parley.v1.Fault
+	(*Resources)(nil),           // 40: parley.v1.Resources
+	(*Spent)(nil),               // 41: parley.v1.Spent
 }
 var file_parley_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: parley.v1.DescribeReply.members:type_name -> parley.v1.Member
-	36, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
-	14, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
-	10, // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
-	37, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
-	13, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	14, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
-	13, // 7: parley.v1.StatusReply.lost:type_name -> parley.v1.MemberStatus
-	33, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
-	38, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
-	16, // 10: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
-	15, // 11: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
-	17, // 12: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
-	39, // 13: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
-	33, // 14: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
+	38, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
+	16, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
+	12, // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
+	39, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
+	15, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	16, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
+	15, // 7: parley.v1.StatusReply.lost:type_name -> parley.v1.MemberStatus
+	35, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
+	40, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
+	18, // 10: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
+	17, // 11: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
+	19, // 12: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
+	41, // 13: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
+	35, // 14: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
 	0,  // 15: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
-	6,  // 16: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
-	8,  // 17: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
-	11, // 18: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
-	18, // 19: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
-	20, // 20: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
-	22, // 21: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
-	3,  // 22: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
-	5,  // 23: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
-	24, // 24: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
-	26, // 25: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
-	28, // 26: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
-	29, // 27: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
-	31, // 28: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
-	34, // 29: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
-	1,  // 30: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
-	7,  // 31: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
-	9,  // 32: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
-	12, // 33: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
-	19, // 34: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
-	21, // 35: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
-	23, // 36: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
-	4,  // 37: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
-	25, // 38: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
-	25, // 39: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
-	27, // 40: parley.v1.Council.Step:output_type -> parley.v1.StepReply
-	25, // 41: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
-	30, // 42: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
-	32, // 43: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
-	35, // 44: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
-	30, // [30:45] is the sub-list for method output_type
-	15, // [15:30] is the sub-list for method input_type
+	8,  // 16: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
+	10, // 17: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
+	13, // 18: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
+	20, // 19: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
+	22, // 20: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
+	24, // 21: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
+	5,  // 22: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
+	7,  // 23: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
+	3,  // 24: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
+	26, // 25: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
+	28, // 26: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
+	30, // 27: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
+	31, // 28: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
+	33, // 29: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
+	36, // 30: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
+	1,  // 31: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
+	9,  // 32: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
+	11, // 33: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
+	14, // 34: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
+	21, // 35: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
+	23, // 36: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
+	25, // 37: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
+	6,  // 38: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
+	27, // 39: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
+	4,  // 40: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
+	27, // 41: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
+	29, // 42: parley.v1.Council.Step:output_type -> parley.v1.StepReply
+	27, // 43: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
+	32, // 44: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
+	34, // 45: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
+	37, // 46: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
+	31, // [31:47] is the sub-list for method output_type
+	15, // [15:31] is the sub-list for method input_type
 	15, // [15:15] is the sub-list for extension type_name
 	15, // [15:15] is the sub-list for extension extendee
 	0,  // [0:15] is the sub-list for field type_name
@@ -2890,14 +2978,14 @@ func file_parley_v1_cluster_proto_init() {
 	}
 	file_parley_v1_control_proto_init()
 	file_parley_v1_data_proto_init()
-	file_parley_v1_cluster_proto_msgTypes[14].OneofWrappers = []any{}
+	file_parley_v1_cluster_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_cluster_proto_rawDesc), len(file_parley_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   36,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

@@ -125,14 +125,15 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Jobs_Submit_FullMethodName  = "/parley.v1.Jobs/Submit"
-	Jobs_Watch_FullMethodName   = "/parley.v1.Jobs/Watch"
-	Jobs_Status_FullMethodName  = "/parley.v1.Jobs/Status"
-	Jobs_Stop_FullMethodName    = "/parley.v1.Jobs/Stop"
-	Jobs_Scale_FullMethodName   = "/parley.v1.Jobs/Scale"
-	Jobs_Remove_FullMethodName  = "/parley.v1.Jobs/Remove"
-	Jobs_Copying_FullMethodName = "/parley.v1.Jobs/Copying"
-	Jobs_Backup_FullMethodName  = "/parley.v1.Jobs/Backup"
+	Jobs_Submit_FullMethodName       = "/parley.v1.Jobs/Submit"
+	Jobs_Watch_FullMethodName        = "/parley.v1.Jobs/Watch"
+	Jobs_Status_FullMethodName       = "/parley.v1.Jobs/Status"
+	Jobs_Stop_FullMethodName         = "/parley.v1.Jobs/Stop"
+	Jobs_Scale_FullMethodName        = "/parley.v1.Jobs/Scale"
+	Jobs_Remove_FullMethodName       = "/parley.v1.Jobs/Remove"
+	Jobs_Copying_FullMethodName      = "/parley.v1.Jobs/Copying"
+	Jobs_Backup_FullMethodName       = "/parley.v1.Jobs/Backup"
+	Jobs_UploadsInUse_FullMethodName = "/parley.v1.Jobs/UploadsInUse"
 )
 
 // JobsClient is the client API for Jobs service.
@@ -157,6 +158,8 @@ type JobsClient interface {
 	// Backup hands out the files in which the coordinator has written its jobs down. Their names
 	// are JOB/FILE.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[FetchReply], error)
+	// UploadsInUse lists the uploads of the jobs that have not ended.
+	UploadsInUse(ctx context.Context, in *UploadsInUseRequest, opts ...grpc.CallOption) (*UploadsInUseReply, error)
 }
 
 type jobsClient struct {
@@ -265,6 +268,16 @@ func (c *jobsClient) Backup(ctx context.Context, in *BackupRequest, opts ...grpc
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Jobs_BackupClient = grpc.ServerStreamingClient[FetchReply]
 
+func (c *jobsClient) UploadsInUse(ctx context.Context, in *UploadsInUseRequest, opts ...grpc.CallOption) (*UploadsInUseReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UploadsInUseReply)
+	err := c.cc.Invoke(ctx, Jobs_UploadsInUse_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // JobsServer is the server API for Jobs service.
 // All implementations must embed UnimplementedJobsServer
 // for forward compatibility.
@@ -287,6 +300,8 @@ type JobsServer interface {
 	// Backup hands out the files in which the coordinator has written its jobs down. Their names
 	// are JOB/FILE.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[FetchReply]) error
+	// UploadsInUse lists the uploads of the jobs that have not ended.
+	UploadsInUse(context.Context, *UploadsInUseRequest) (*UploadsInUseReply, error)
 	mustEmbedUnimplementedJobsServer()
 }
 
@@ -320,6 +335,9 @@ func (UnimplementedJobsServer) Copying(context.Context, *CopyingRequest) (*Copyi
 }
 func (UnimplementedJobsServer) Backup(*BackupRequest, grpc.ServerStreamingServer[FetchReply]) error {
 	return status.Error(codes.Unimplemented, "method Backup not implemented")
+}
+func (UnimplementedJobsServer) UploadsInUse(context.Context, *UploadsInUseRequest) (*UploadsInUseReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method UploadsInUse not implemented")
 }
 func (UnimplementedJobsServer) mustEmbedUnimplementedJobsServer() {}
 func (UnimplementedJobsServer) testEmbeddedByValue()              {}
@@ -472,6 +490,24 @@ func _Jobs_Backup_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Jobs_BackupServer = grpc.ServerStreamingServer[FetchReply]
 
+func _Jobs_UploadsInUse_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UploadsInUseRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobsServer).UploadsInUse(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Jobs_UploadsInUse_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobsServer).UploadsInUse(ctx, req.(*UploadsInUseRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Jobs_ServiceDesc is the grpc.ServiceDesc for Jobs service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -502,6 +538,10 @@ var Jobs_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Copying",
 			Handler:    _Jobs_Copying_Handler,
+		},
+		{
+			MethodName: "UploadsInUse",
+			Handler:    _Jobs_UploadsInUse_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -1,0 +1,38 @@
+package coordserver
+
+import (
+	"cmp"
+	"context"
+	"maps"
+
+	"parley/internal/job"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// UploadsInUse lists the uploads of the jobs that are queued or running, which trainers must not evict.
+func (s *Server) UploadsInUse(ctx context.Context, _ *parleyv1.UploadsInUseRequest) (*parleyv1.UploadsInUseReply, error) {
+	s.awaitRecovery(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	reply := new(parleyv1.UploadsInUseReply)
+	for _, r := range s.mu.jobs.active {
+		if !r.over {
+			reply.Names = append(reply.Names, r.job.Uploads.Names()...)
+		}
+	}
+	return reply, cmp.Or(ctx.Err(), s.mu.lead.check())
+}
+
+// inheritUploads completes the uploads of a resumed job, whose client need not have the files, by those of the earlier one.
+func inheritUploads(own, earlier job.Uploads) job.Uploads {
+	if earlier.Inputs != nil {
+		inputs := maps.Clone(earlier.Inputs)
+		maps.Copy(inputs, own.Inputs)
+		own.Inputs = inputs
+	}
+	own.Checkpoints = cmp.Or(earlier.Checkpoints, own.Checkpoints)
+	return own
+}
+
+// specWithoutUploads returns the job as the user has written it. Its uploads depend on the machine and the moment.
+func specWithoutUploads(j *job.Job) []byte { return j.WithUploads(job.Uploads{}).Canonical() }

@@ -1,0 +1,128 @@
+package datashard
+
+import (
+	"cmp"
+	"context"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"parley/datashard/lake"
+	"parley/internal/datafile"
+	"parley/internal/job"
+)
+
+// ListUpload returns the local files that another machine needs to read a source's path, and what it cannot tell from
+// them alone. Those of a table are all files in its directory.
+func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, err error) {
+	u.Path = s.Path
+	folder, err := lakeAt(ctx, s.Path, &Options{})
+	if err != nil {
+		return u, nil, err
+	}
+	if folder != nil {
+		u.Format, u.Table = "parquet", folder.kind
+		err := filepath.WalkDir(folder.Name()+"/", func(path string, e fs.DirEntry, err error) error {
+			if err == nil && !e.IsDir() {
+				files = append(files, path)
+			}
+			return err
+		})
+		return u, files, err
+	}
+	l, err := List(ctx, s, Options{})
+	if err != nil {
+		return u, nil, err
+	}
+	u.Format = l.source.Format
+	for _, w := range l.unlisted {
+		w.Message = strings.ToValidUTF8(w.Message, "\uFFFD") // it becomes a part of the job
+		u.Warnings = append(u.Warnings, w)
+	}
+	for _, f := range l.storedFiles() {
+		files = append(files, f.path)
+	}
+	return u, files, nil
+}
+
+// Uploaded is a path of another machine, as ListUpload has found it there. It hides whatever this machine has at
+// that path, and Options.Permit does not apply to it.
+type Uploaded struct {
+	job.Upload
+	Files []Object // at least one, named and sorted by their paths on that machine; closing them must have no effect
+}
+
+// uploaded returns the upload of a path, or nil. The path of a table may have been pinned to a metadata file since.
+func (o *Options) uploaded(path string) *Uploaded {
+	for _, u := range o.Uploads {
+		if u.Path == path || u.Table != "" && tableRoot(u.Path) == tableRoot(path) {
+			return u
+		}
+	}
+	return nil
+}
+
+func tableRoot(path string) string {
+	root, _ := datafile.MetadataFile(path)
+	return filepath.Clean(cmp.Or(root, path))
+}
+
+func (u *Uploaded) isDir() bool {
+	return strings.HasPrefix(u.Files[0].Name(), filepath.Clean(u.Path)+"/")
+}
+
+// locations returns the files with the partition keys that resolve gives them on their own machine.
+func (u *Uploaded) locations() (all []fileLocation) {
+	root := globRoot(u.Path)
+	if u.isDir() {
+		root = u.Path
+	} else if name := u.Files[0].Name(); name == filepath.Clean(u.Path) {
+		root = name
+	}
+	for _, f := range u.Files {
+		all = append(all, locationOf(f, root))
+	}
+	return all
+}
+
+// documentRoot returns the prefix of the files' paths that is not part of their names as documents.
+func (u *Uploaded) documentRoot() string {
+	if u.isDir() {
+		return filepath.Clean(u.Path) + "/"
+	}
+	return fixedDirectory(filepath.Clean(u.Path))
+}
+
+// uploadedDir is the uploaded directory of a Delta or Iceberg table.
+type uploadedDir struct {
+	path  string
+	files []Object
+}
+
+func (d uploadedDir) Name() string { return d.path }
+
+func (d uploadedDir) List(_ context.Context, folder string) (names []string, err error) {
+	for _, f := range d.files {
+		if filepath.Dir(f.Name()) == filepath.Join(d.path, folder) {
+			names = append(names, filepath.Base(f.Name()))
+		}
+	}
+	return names, nil
+}
+
+func (d uploadedDir) Open(_ context.Context, path string) (lake.File, error) {
+	scheme, name := lake.Scheme(path)
+	if !filepath.IsAbs(name) {
+		name = filepath.Join(d.path, name)
+	}
+	name = filepath.Clean(name)
+	if scheme != "" || !strings.HasPrefix(name, filepath.Clean(d.path)+"/") {
+		return nil, errOutsideTable(d.path, path)
+	}
+	i, found := slices.BinarySearchFunc(d.files, name, func(f Object, name string) int { return strings.Compare(f.Name(), name) })
+	if !found {
+		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
+	}
+	return d.files[i], nil
+}

@@ -1,0 +1,209 @@
+package upload
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"parley/internal/clock"
+	"parley/internal/param"
+	"parley/internal/rpc"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+const (
+	// copies is the number of trainers that store an upload, if the cluster has so many.
+	copies = 2
+	// The retries outlast the restart of a node.
+	retries, retryInterval = 30, time.Second
+	// routeTimeout bounds the attempt to reach a trainer at one of its addresses.
+	routeTimeout = 2 * time.Second
+)
+
+// Client stores and reads uploads. Its fields must not change while it is in use.
+type Client struct {
+	Network rpc.Network
+	// Entry returns the address of the node that surveys the others, and relays to those that are out of reach.
+	// failed says that the last attempt has.
+	Entry func(ctx context.Context, failed bool) string
+	// Own is the service of the node that this client runs on, nil in a command.
+	Own *Service
+
+	routes sync.Map // from the name of a node to the address at which it has responded, or ""
+}
+
+// retry calls try until it no longer fails for a node that is unavailable.
+func (c *Client) retry(ctx context.Context, try func(entry string) error) error {
+	for n := 0; ; n++ {
+		err := try(c.Entry(ctx, n > 0))
+		if !param.IsUnavailable(err) || n == retries {
+			return err
+		}
+		c.routes.Clear()
+		if !clock.Sleep(ctx, retryInterval) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (c *Client) survey(ctx context.Context, entry string, r *parleyv1.SurveyRequest) (*parleyv1.SurveyReply, error) {
+	conn, err := c.Network.Dial(entry, rpc.Control)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return parleyv1.NewUploadsClient(conn).Survey(ctx, r)
+}
+
+// trainers returns the trainers' reports on an upload, in an order that depends on its name.
+func (c *Client) trainers(ctx context.Context, entry, name string, size int64) ([]*parleyv1.NodeReport, error) {
+	probe := &parleyv1.SurveyRequest_Upload{Upload: &parleyv1.UploadProbe{Name: name, Size: size}}
+	reply, err := c.survey(ctx, entry, &parleyv1.SurveyRequest{Subject: probe})
+	nodes := withRole(reply.GetNodes(), trainer)
+	slices.SortFunc(nodes, func(a, b *parleyv1.NodeReport) int { return cmp.Compare(digest(name+a.Node), digest(name+b.Node)) })
+	return nodes, err
+}
+
+func filter(nodes []*parleyv1.NodeReport, keep func(*parleyv1.NodeReport) bool) []*parleyv1.NodeReport {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *parleyv1.NodeReport) bool { return !keep(n) })
+}
+
+func withRole(nodes []*parleyv1.NodeReport, role string) []*parleyv1.NodeReport {
+	return filter(nodes, func(n *parleyv1.NodeReport) bool { return slices.Contains(n.Roles, role) })
+}
+
+// route returns an address at which a node responds to this machine, or "". On another network, its address may be
+// that of another node.
+func (c *Client) route(ctx context.Context, entry string, n *parleyv1.NodeReport) (address string) {
+	if c.Own != nil {
+		return n.Addresses[0]
+	}
+	if known, ok := c.routes.Load(n.Node); ok {
+		return known.(string)
+	}
+	for _, candidate := range append([]string{entry}, n.Addresses...) {
+		ctx, cancel := context.WithTimeout(ctx, routeTimeout)
+		reply, _ := c.survey(ctx, candidate, &parleyv1.SurveyRequest{Local: true})
+		cancel()
+		if len(reply.GetNodes()) == 1 && reply.Nodes[0].Node == n.Node {
+			address = candidate
+			break
+		}
+	}
+	c.routes.Store(n.Node, address)
+	return address
+}
+
+var errDisabled = param.Errorf(param.Full, "the trainers take no uploads. Start them with --max-uploads, or %s", sharedStorage)
+
+// place chooses the holders of an upload: the trainers that have it, and then those with room.
+func place(trainers []*parleyv1.NodeReport) ([]*parleyv1.NodeReport, error) {
+	if len(trainers) == 0 {
+		return nil, param.Errorf(param.Retryable, "no trainer responds")
+	}
+	var holders, others []*parleyv1.NodeReport
+	var refusal error
+	for _, n := range trainers {
+		switch {
+		case n.Limit == 0:
+		case n.Has:
+			holders = append(holders, n)
+		case n.Fault == nil:
+			others = append(others, n)
+		default:
+			refusal = noRoom(n.Node, rpc.FromFault(n.Fault))
+		}
+	}
+	holders = append(holders, others...)
+	if len(holders) == 0 || len(holders) < copies && refusal != nil {
+		return nil, cmp.Or(refusal, errDisabled)
+	}
+	return holders[:min(len(holders), copies)], nil
+}
+
+// content is what put stores.
+type content struct {
+	name, hash string
+	size       int64
+	write      func(io.Writer) error // called once for each attempt that needs the data
+}
+
+// receipt says how an upload was stored.
+type receipt struct {
+	*sender // pins the upload until it is closed
+	copies  int
+	relayed bool // by the entry node
+}
+
+func (r receipt) destination() string {
+	text := "1 trainer"
+	if r.copies > 1 {
+		text = fmt.Sprintf("%d trainers", r.copies)
+	}
+	if r.relayed {
+		text += ", relayed by the coordinator's node,"
+	}
+	return text
+}
+
+// put returns when all copies of an upload are stored. If a trainer fails, it starts over with others.
+func (c *Client) put(ctx context.Context, data content) (r receipt, err error) {
+	err = c.retry(ctx, func(entry string) error {
+		trainers, err := c.trainers(ctx, entry, data.name, data.size)
+		if err != nil {
+			return err
+		}
+		holders, err := place(trainers)
+		if err != nil {
+			return err
+		}
+		direct := c.route(ctx, entry, holders[0])
+		r.copies, r.relayed = len(holders), direct == ""
+		r.sender, err = c.send(ctx, cmp.Or(direct, entry), holders, data)
+		return err
+	})
+	return r, err
+}
+
+func (c *Client) send(ctx context.Context, address string, holders []*parleyv1.NodeReport, data content) (*sender, error) {
+	h := &parleyv1.PutHeader{Name: data.name, Size: data.size, Hash: data.hash}
+	for _, n := range holders {
+		h.Holders = append(h.Holders, n.Node)
+	}
+	conn, err := c.Network.Dial(address, rpc.Data)
+	if err != nil {
+		return nil, err
+	}
+	s, err := newSender(ctx, conn, h)
+	if err != nil {
+		return nil, err
+	}
+	if s.needed {
+		w := bufio.NewWriterSize(s, pieceBytes)
+		err = cmp.Or(data.write(w), w.Flush())
+	}
+	if err == nil {
+		err = cmp.Or(s.commit(), s.awaitStored())
+	}
+	if err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// discard removes an upload, or the results of a job. After a failure they are left to eviction.
+func (c *Client) discard(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+	defer cancel()
+	conn, err := c.Network.Dial(c.Entry(ctx, false), rpc.Control)
+	if err == nil {
+		defer conn.Close()
+		_, _ = parleyv1.NewUploadsClient(conn).Discard(ctx, &parleyv1.DiscardRequest{Name: name})
+	}
+}

@@ -1,0 +1,112 @@
+package upload
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"parley/datashard"
+	"parley/datashard/stage"
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/permit"
+	"parley/predict/offline"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// input is a path that a job reads.
+type input struct {
+	key    string // in job.Uploads
+	role   string // of the nodes that read it
+	source datashard.Source
+	model  bool
+}
+
+// inputsOf returns the inputs of a job that are not URLs. models are those of its task.
+func inputsOf(j *job.Job, models []*artifact.Model) (all []input, err error) {
+	all = append(all, input{"model.init", server, datashard.Source{Path: j.Model.Init}, true})
+	for i, from := range []*job.Source{&j.Data.Train, j.Data.Test} {
+		if from == nil {
+			continue
+		}
+		set, s := []string{"data.train.", "data.test."}[i], stage.DatasetSource(*from, &j.Data)
+		if j.Task != nil {
+			all = append(all, input{set + "model", trainer, datashard.Source{Path: j.Task.Models[i].Path}, true})
+			_, s, err = offline.TaskInput(models[i], j.Task.Models[i], *from)
+			if err != nil {
+				return nil, err
+			}
+		}
+		all = append(all, input{set + "path", trainer, s, false},
+			input{set + "labels", trainer, datashard.Source{Path: s.Labels, Format: "text"}, false},
+			input{set + "vocab", trainer, datashard.Source{Path: s.Vocab, Format: "text"}, false})
+	}
+	return slices.DeleteFunc(all, func(in input) bool { return !filepath.IsAbs(in.source.Path) }), nil
+}
+
+// list returns the files that the input has on this machine.
+func (in input) list(ctx context.Context) (u job.Upload, files []string, err error) {
+	if !in.model {
+		return datashard.ListUpload(ctx, in.source)
+	}
+	m, err := artifact.Open(in.source.Path)
+	if err != nil {
+		return u, nil, err
+	}
+	for _, name := range m.FileNames() {
+		if file := filepath.Join(m.Dir(), name); hasFiles(file) { // a model predicts without some of its files
+			files = append(files, file)
+		}
+	}
+	return job.Upload{Path: in.source.Path}, files, nil
+}
+
+// A fingerprint covers so many files of an input, and so many bytes of each.
+const sampleFiles, sampleBytes = 64, 4 << 10
+
+// probe returns the question whether a node sees these files. A sample tells shared storage from a copy, and spares
+// the nodes a listing.
+func (in input) probe(files []string) *parleyv1.SurveyRequest {
+	p := &parleyv1.InputProbe{Path: in.source.Path, Model: in.model}
+	n := min(len(files), sampleFiles)
+	for i := range n {
+		p.Files = append(p.Files, []byte(files[i*(len(files)-1)/max(n-1, 1)]))
+	}
+	if n > 0 {
+		p.Fingerprint, _ = fingerprint(p.Files, nil) // the upload reports a file that cannot be read
+	}
+	return &parleyv1.SurveyRequest{Subject: &parleyv1.SurveyRequest_Input{Input: p}}
+}
+
+// fingerprint hashes the versions and the first bytes of files.
+func fingerprint(files [][]byte, policy *permit.Policy) (string, error) {
+	hash := xxh3.New()
+	for _, file := range files {
+		info, err := os.Stat(string(file))
+		if err != nil || !info.Mode().IsRegular() { // opening a pipe would block
+			return "", fs.ErrNotExist
+		}
+		f, err := policy.Open(string(file))
+		if err != nil {
+			return "", err
+		}
+		fmt.Fprintln(hash, version(info))
+		err = copyAll(hash, io.NewSectionReader(f, 0, sampleBytes))
+		f.Close() // read only
+		if err != nil {
+			return "", err
+		}
+	}
+	return sum(hash), nil
+}
+
+// version returns a file's size, mtime and ctime, which all machines that mount it agree on. No copy keeps the ctime.
+func version(info fs.FileInfo) [3]int64 {
+	return [3]int64{info.Size(), info.ModTime().UnixNano(), datashard.StampOf(info).Changed}
+}

@@ -1,0 +1,235 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"parley/internal/param"
+	"parley/internal/pki"
+	"parley/internal/rpc"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+const (
+	// pieceBytes is the size of a message. It stays in the processor's cache while it is hashed, written and sent on.
+	pieceBytes = 256 << 10
+	// closeTimeout bounds the wait for a chain to release an upload, or to remove its partial copies.
+	closeTimeout = 5 * time.Second
+)
+
+// sender is the calling side of Put. The connection's keepalive ends its waits if the peer vanishes.
+type sender struct {
+	conn   rpc.Conn
+	stream parleyv1.Uploads_PutClient
+	cancel context.CancelFunc
+	needed bool // the chain asks for the data
+}
+
+// newSender sends the header, and takes ownership of the connection.
+func newSender(ctx context.Context, conn rpc.Conn, h *parleyv1.PutHeader) (*sender, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	stream, err := parleyv1.NewUploadsClient(conn).Put(ctx)
+	var reply *parleyv1.PutReply
+	if err == nil {
+		_ = stream.Send(&parleyv1.PutRequest{Header: h}) // Recv has the cause
+		reply, err = stream.Recv()
+	}
+	if err != nil {
+		cancel()
+		conn.Close()
+		return nil, err
+	}
+	return &sender{conn: conn, stream: stream, cancel: cancel, needed: reply.GetSend()}, nil
+}
+
+// send does nothing unless the chain has asked for the data.
+func (s *sender) send(r *parleyv1.PutRequest) error {
+	if !s.needed {
+		return nil
+	}
+	err := s.stream.Send(r)
+	if errors.Is(err, io.EOF) {
+		return cmp.Or(s.awaitStored(), err)
+	}
+	return err
+}
+
+// Write implements io.Writer.
+func (s *sender) Write(p []byte) (int, error) {
+	for piece := range slices.Chunk(p, pieceBytes) {
+		if err := s.send(&parleyv1.PutRequest{Data: piece}); err != nil {
+			return 0, err
+		}
+	}
+	return len(p), nil
+}
+
+func (s *sender) commit() error { return s.send(&parleyv1.PutRequest{Commit: true}) }
+
+func (s *sender) awaitStored() error {
+	_, err := s.stream.Recv()
+	return err
+}
+
+// close releases the upload, or aborts it if it was not committed.
+func (s *sender) close() {
+	defer time.AfterFunc(closeTimeout, s.cancel).Stop()
+	_ = s.stream.CloseSend()
+	_, _ = s.stream.Recv()
+	s.cancel()
+	s.conn.Close()
+}
+
+// receiver is one node of a chain. It has a copy, makes one, or only relays.
+type receiver struct {
+	stream parleyv1.Uploads_PutServer
+	header *parleyv1.PutHeader
+	stored *os.File // the copy that is here already, or nil
+	copy   *partial // the copy that is being made, or nil
+	next   *sender  // nil at the end of the chain
+}
+
+// Put stores an upload if this node is its first holder, and passes it on to the others.
+func (s *Service) Put(stream parleyv1.Uploads_PutServer) error {
+	first, err := stream.Recv()
+	if err != nil {
+		return err
+	}
+	h := first.GetHeader()
+	if err := Authorize(pki.CallerOf(stream.Context()), h.GetName()); err != nil {
+		return err
+	}
+	if h.GetSize() < 0 || len(h.GetHolders()) == 0 || len(h.GetHolders()) > copies {
+		return param.Errorf(param.Invalid, "the header of the upload is malformed")
+	}
+	defer s.Store.pin(h.GetName())()
+	r := &receiver{stream: stream, header: h}
+	defer r.close()
+	err = r.open(stream.Context(), s)
+	if err == nil {
+		err = r.transfer()
+	}
+	if err == nil {
+		err = r.commit()
+	}
+	if err != nil {
+		return explainFull(s.Node, err)
+	}
+	_, _ = stream.Recv() // the pin lasts until the caller closes the stream
+	return nil
+}
+
+// open opens or creates this node's copy, and connects to the next node.
+func (r *receiver) open(ctx context.Context, s *Service) (err error) {
+	h := r.header
+	if h.Holders[0] == s.Node {
+		h.Holders = h.Holders[1:]
+		r.stored, err = os.Open(s.Store.path(h.Name))
+		if err != nil {
+			r.copy, err = s.Store.create(ctx, h.Size)
+		}
+	} else if h.Relayed {
+		return errRestarted
+	}
+	if param.KindOf(err) == param.Full {
+		return noRoom(s.Node, err)
+	}
+	if err != nil || len(h.Holders) == 0 {
+		return err
+	}
+	conn, err := s.dial(h.Holders[0])
+	if err != nil {
+		return err
+	}
+	h.Relayed = true
+	r.next, err = newSender(ctx, conn, h)
+	return err
+}
+
+// transfer passes the data from the caller or the stored copy to those that need it, and verifies its hash.
+func (r *receiver) transfer() error {
+	needed := r.stored == nil && (r.copy != nil || r.next.needed)
+	err := r.stream.Send(&parleyv1.PutReply{Send: needed})
+	if err != nil || !needed && r.stored == nil {
+		return err
+	}
+	hash := xxh3.New()
+	w := io.Writer(hash)
+	if r.next != nil {
+		w = io.MultiWriter(w, r.next)
+	}
+	if r.copy != nil {
+		w = io.MultiWriter(w, r.copy)
+	}
+	if needed {
+		err = r.receive(w)
+	} else {
+		_, err = io.Copy(w, r.stored)
+	}
+	switch {
+	case err != nil || sum(hash) == r.header.Hash:
+		return err
+	case needed:
+		return errChanged
+	}
+	os.Remove(r.stored.Name())
+	return param.Errorf(param.Retryable, "a stored copy was damaged")
+}
+
+var errChanged = param.Errorf(param.Invalid, "the data changed while it was uploaded: run the command again when it is complete")
+
+func (r *receiver) receive(w io.Writer) error {
+	var buffer []byte
+	for left := r.header.Size; ; {
+		m, err := rpc.RecvPut(r.stream, &buffer)
+		if err != nil || m.GetCommit() {
+			return err
+		}
+		left -= int64(len(m.GetData()))
+		if left < 0 {
+			return errChanged
+		}
+		if _, err := w.Write(m.GetData()); err != nil {
+			return err
+		}
+	}
+}
+
+// commit keeps this node's copy once the rest of the chain has, so that a refusal leaves nothing behind.
+func (r *receiver) commit() (err error) {
+	if r.next != nil {
+		err = r.next.commit()
+	}
+	if r.copy != nil && err == nil {
+		err = r.copy.Sync() // while the next node does the same
+	}
+	if r.next != nil && err == nil {
+		err = r.next.awaitStored()
+	}
+	if r.copy != nil && err == nil {
+		err = r.copy.commit(r.header.Name)
+	}
+	if err != nil {
+		return err
+	}
+	return r.stream.Send(&parleyv1.PutReply{})
+}
+
+func (r *receiver) close() {
+	if r.stored != nil {
+		r.stored.Close()
+	}
+	if r.copy != nil {
+		r.copy.close()
+	}
+	if r.next != nil {
+		r.next.close()
+	}
+}

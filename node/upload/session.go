@@ -1,0 +1,270 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/zeebo/xxh3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"parley/internal/artifact"
+	"parley/internal/claim"
+	"parley/internal/compat"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/rpc"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// Observer shows the user what a Session does.
+type Observer interface {
+	// Progress is called often while an input is read.
+	Progress(doing, path string, done, total Size)
+	Note(message string)
+	Warn(message string)
+}
+
+// Session prepares the jobs of one command for a cluster. Its uploads are not evicted until it is closed.
+type Session struct {
+	*Client
+	observer  Observer
+	namespace string
+	inputs    map[string]job.Upload // by key, path and format; without a name if the nodes read the path themselves
+	pins      []*sender
+	temporary []string // the names that Close discards
+	gaveUp    bool     // waiting for nodes to join
+}
+
+// NewSession returns a session, which the caller closes.
+func NewSession(c *Client, o Observer) *Session {
+	return &Session{Client: c, observer: o, inputs: map[string]job.Upload{}}
+}
+
+// Close releases the uploads. It removes the results of the jobs, and what was uploaded for a job that was refused.
+func (s *Session) Close(ctx context.Context) {
+	for _, pin := range s.pins {
+		pin.close()
+	}
+	for _, name := range s.temporary {
+		s.discard(ctx, name)
+	}
+}
+
+// Prepare uploads the inputs of a job that the nodes do not see, and sets its Uploads. models are those of its task.
+// A stream is left alone, since its files keep coming.
+func (s *Session) Prepare(ctx context.Context, j *job.Job, models ...*artifact.Model) error {
+	if j.IsStream() || !j.Has(compat.Uploads) {
+		return nil
+	}
+	inputs, err := inputsOf(j, models)
+	if err != nil {
+		return err
+	}
+	before, uploads := len(s.temporary), map[string]job.Upload{}
+	for _, in := range inputs {
+		id := fmt.Sprintln(in.key, in.source.Path, in.source.Format)
+		u, known := s.inputs[id]
+		if !known {
+			u, err = s.provide(ctx, in)
+			if err != nil {
+				return err
+			}
+			s.inputs[id] = u
+		}
+		if u.Name != "" {
+			uploads[in.key] = u
+			j.Uploads.Inputs = uploads
+		}
+	}
+	s.temporary = s.temporary[:before]
+	return s.redirectCheckpoints(ctx, j)
+}
+
+// redirectCheckpoints keeps the servers from creating a directory of this machine on their disks. A job that uploads
+// nothing and names its own location is taken to name one of the cluster.
+func (s *Session) redirectCheckpoints(ctx context.Context, j *job.Job) error {
+	c := j.Run.Checkpoint
+	if c.Interval() == 0 || c.To != job.DefaultCheckpoints(j.Output) && j.Uploads.Inputs == nil {
+		return nil
+	}
+	servers, err := s.probeOutput(ctx, c.To, server)
+	if slices.ContainsFunc(servers, lacks) {
+		j.Uploads.Checkpoints = s.namespace + digest(fmt.Sprintln(c.To, j.Output, j.Name))
+	}
+	return err
+}
+
+// RedirectResults has the trainers keep the scores of a job, unless they share the directory of its output.
+func (s *Session) RedirectResults(ctx context.Context, j *job.Job, dir string) error {
+	trainers, err := s.probeOutput(ctx, dir, trainer)
+	if !slices.ContainsFunc(trainers, lacks) {
+		return err
+	}
+	if _, err := place(trainers); err != nil {
+		return param.Errorf(param.Invalid, "--out %s: the cluster does not share this directory, and %v", j.Output, err)
+	}
+	j.Uploads.Results = s.namespace + digest(rand.Text())
+	s.temporary = append(s.temporary, j.Uploads.Results)
+	return nil
+}
+
+func lacks(n *parleyv1.NodeReport) bool { return !n.Has }
+
+// probeOutput asks nodes whether they share a directory. It asks none about a location that this user cannot write to.
+func (s *Session) probeOutput(ctx context.Context, dir, role string) ([]*parleyv1.NodeReport, error) {
+	if !filepath.IsAbs(dir) {
+		return nil, nil
+	}
+	run := rand.Text()
+	c, release := claim.Write(dir, run)
+	defer release()
+	if !c.Written {
+		return nil, nil
+	}
+	probe := &parleyv1.SurveyRequest_Output{Output: &parleyv1.OutputProbe{Dir: dir, ClaimDir: c.Dir, Run: run}}
+	return s.ask(ctx, &parleyv1.SurveyRequest{Subject: probe}, role, true)
+}
+
+var errNoNodes = param.Errorf(param.Retryable, "no node has the role")
+
+// ask returns the reports of the nodes with a role. If none has joined yet, it may wait for one, unless the
+// coordinator sees the path. It returns none if the cluster runs an earlier release, or is going to deny the job.
+func (s *Session) ask(ctx context.Context, r *parleyv1.SurveyRequest, role string, wait bool) (nodes []*parleyv1.NodeReport, err error) {
+	wait = wait && !s.gaveUp
+	announce := sync.OnceFunc(func() { s.observer.Note("waiting for a node with the role " + role) })
+	err = s.retry(ctx, func(entry string) error {
+		reply, err := s.survey(ctx, entry, r)
+		if err != nil {
+			return err
+		}
+		s.namespace, nodes = reply.Namespace, withRole(reply.Nodes, role)
+		if wait && len(nodes) == 0 && slices.ContainsFunc(withRole(reply.Nodes, coordinator), lacks) {
+			announce()
+			return errNoNodes
+		}
+		return nil
+	})
+	if errors.Is(err, errNoNodes) || status.Code(err) == codes.Unimplemented || param.KindOf(err) == param.Denied {
+		s.gaveUp = true
+		return nil, nil
+	}
+	return nodes, err
+}
+
+// provide uploads an input if a node that reads it does not see the files of this machine.
+func (s *Session) provide(ctx context.Context, in input) (job.Upload, error) {
+	path := in.source.Path
+	u, files, unlisted := in.list(ctx)
+	nodes, err := s.ask(ctx, in.probe(files), in.role, unlisted == nil)
+	nodes = filter(nodes, lacks)
+	if len(nodes) == 0 {
+		return u, err
+	}
+	for _, n := range nodes {
+		if err := rpc.FromFault(n.Fault); param.KindOf(err) == param.Denied { // the job's errors would quote a secret
+			return u, fmt.Errorf("node %s: %w", n.Node, err)
+		}
+	}
+	without := filter(nodes, func(n *parleyv1.NodeReport) bool { return !n.HasPath })
+	if unlisted != nil {
+		if len(without) > 0 && !in.model && hasFiles(path) {
+			return u, unlisted
+		}
+		return u, nil // it is a path of the cluster, or the job will report it
+	}
+	u.Name, err = s.upload(ctx, path, files)
+	if err != nil {
+		return u, cmp.Or(ctx.Err(), s.explain(err, in, without))
+	}
+	if len(without) < len(nodes) {
+		s.observer.Note(fmt.Sprintf("the nodes have their own %s, but the job reads that of this machine", path))
+	}
+	return u, nil
+}
+
+// explain words the failure of an upload, given the nodes that have nothing at its path. If all have their own copy, a
+// refusal is only a warning: copies are a way to distribute large data.
+func (s *Session) explain(err error, in input, without []*parleyv1.NodeReport) error {
+	path, full := in.source.Path, param.KindOf(err) == param.Full
+	switch {
+	case len(without) == 0 && (full || errors.Is(err, fs.ErrPermission)):
+		s.observer.Warn(fmt.Sprintf("the job reads the nodes' own %s, which may differ from that of this machine. "+
+			"That cannot be uploaded, because %v", path, err))
+		return nil
+	case !full:
+		return fmt.Errorf("cannot upload %s: %w", path, err)
+	case without[0].Fault != nil:
+		return param.Errorf(param.Invalid, "node %s: %s: %v. It cannot be uploaded either, because %v",
+			without[0].Node, strings.TrimSuffix(in.key, ".path"), rpc.FromFault(without[0].Fault), err)
+	}
+	return param.Errorf(param.Invalid, "the cluster does not see %s. It cannot be uploaded, because %v", path, err)
+}
+
+// upload stores the files of an input, unless the trainers have them, and returns the name.
+func (s *Session) upload(ctx context.Context, path string, files []string) (string, error) {
+	began := time.Now()
+	a, err := newArchive(path, files)
+	if err == nil {
+		err = s.checkLimits(ctx, a.size)
+	}
+	if err != nil {
+		return "", err
+	}
+	read := func(doing string, w io.Writer) error {
+		report := func(done Size) { s.observer.Progress(doing, path, done, Size(a.size)) }
+		return a.write(io.MultiWriter(w, &meter{ctx: ctx, report: report}))
+	}
+	hash := xxh3.New()
+	if err := read("hashing", hash); err != nil {
+		return "", err
+	}
+	name := s.namespace + sum(hash)
+	r, err := s.put(ctx, content{name, sum(hash), a.size, func(w io.Writer) error { return read("uploading", w) }})
+	if err != nil {
+		return "", err
+	}
+	s.pins = append(s.pins, r.sender)
+	if !r.needed {
+		s.observer.Note(fmt.Sprintf("%s is already on the cluster", filepath.Base(path)))
+		return name, nil
+	}
+	s.temporary = append(s.temporary, name)
+	s.observer.Note(fmt.Sprintf("uploaded %s (%v) to %s in %.1f s",
+		filepath.Base(path), Size(a.size), r.destination(), time.Since(began).Seconds()))
+	return name, nil
+}
+
+// checkLimits refuses an input that is beyond the limits of all trainers, before it is read.
+func (s *Session) checkLimits(ctx context.Context, size int64) error {
+	return s.retry(ctx, func(entry string) error {
+		trainers, err := s.trainers(ctx, entry, "", size)
+		if err == nil && !slices.ContainsFunc(trainers, func(n *parleyv1.NodeReport) bool { return n.Limit >= size }) {
+			_, err = place(trainers)
+		}
+		return err
+	})
+}
+
+// meter reports the bytes that are written to it, and fails when its context has ended.
+type meter struct {
+	ctx    context.Context
+	report func(done Size)
+	done   Size
+}
+
+func (m *meter) Write(p []byte) (int, error) {
+	m.done += Size(len(p))
+	m.report(m.done)
+	return len(p), m.ctx.Err()
+}

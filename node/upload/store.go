@@ -1,0 +1,260 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"parley/internal/param"
+)
+
+const (
+	partialPattern = "partial-*"
+	// downloadTime is how long results stay after their last use, although their job has ended.
+	downloadTime = time.Hour
+	// maxDiskReserve caps the twentieth of a disk that uploads leave free for models and temporary files.
+	maxDiskReserve = 1 << 30
+)
+
+// StoreConfig says where a node keeps uploads, and how many.
+type StoreConfig struct {
+	Dir   string // created with the first upload
+	Limit int64  // in bytes; with 0 the node takes none
+	// Disk returns the total and available bytes of the file system. After an error only Limit applies.
+	Disk func() (size, free int64, err error)
+	// InUse asks the coordinator for the uploads of the jobs that have not ended.
+	InUse func(context.Context) ([]string, error)
+}
+
+// Store is a node's directory of uploads. It has no other persistent state: a file's modification time is its last use.
+type Store struct {
+	config StoreConfig
+	// mu is also held while files are counted, renamed or removed, so that the count is exact.
+	mu struct {
+		sync.Mutex
+		pins     map[string]int
+		reserved int64 // for files that are being received
+	}
+}
+
+// NewStore returns the store, and removes the partial files that an earlier process has left in it.
+func NewStore(config StoreConfig) *Store {
+	partial, _ := fs.Glob(os.DirFS(config.Dir), partialPattern) // the pattern is valid
+	s := &Store{config: config}
+	s.mu.pins = map[string]int{}
+	for _, name := range partial {
+		os.RemoveAll(s.path(name))
+	}
+	return s
+}
+
+func (s *Store) path(name string) string { return filepath.Join(s.config.Dir, name) }
+
+// pin keeps an upload, which need not exist yet, from being removed until release is called.
+func (s *Store) pin(name string) (release func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.pins[name]++
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		_ = os.Chtimes(s.path(name), time.Time{}, time.Now()) // it may not have arrived
+		s.mu.pins[name]--
+		if s.mu.pins[name] == 0 {
+			delete(s.mu.pins, name)
+		}
+	}
+}
+
+// readAt fills p from an upload.
+func (s *Store) readAt(p []byte, name string, offset int64) error {
+	defer s.pin(name)()
+	f, err := os.Open(s.path(name))
+	if err != nil {
+		return err
+	}
+	defer f.Close() // read only
+	_, err = f.ReadAt(p, offset)
+	return err
+}
+
+// listLocked returns the uploads, the least recently used first.
+func (s *Store) listLocked() (files []fs.FileInfo) {
+	entries, _ := os.ReadDir(s.config.Dir) // it may not exist yet
+	for _, e := range entries {
+		info, err := e.Info()
+		if err == nil && validName.MatchString(e.Name()) {
+			files = append(files, info)
+		}
+	}
+	slices.SortFunc(files, func(a, b fs.FileInfo) int { return a.ModTime().Compare(b.ModTime()) })
+	return files
+}
+
+// usage is what the coordinator has said of the uploads. With the zero value, all count as used.
+type usage struct {
+	names []string
+	asked time.Time
+}
+
+func (s *Store) askUsage(ctx context.Context) (usage, error) {
+	asked := time.Now()
+	names, err := s.config.InUse(ctx)
+	if err != nil {
+		return usage{}, param.Errorf(param.Retryable, "cannot ask the coordinator which uploads are in use: %w", err)
+	}
+	return usage{names, asked}, nil
+}
+
+// unusedLocked reports whether an upload may be removed. One that was pinned after the coordinator was asked may
+// belong to a newer job.
+func (s *Store) unusedLocked(f fs.FileInfo, u usage) bool {
+	listed, _ := nameInJob(f.Name())
+	return s.mu.pins[f.Name()] == 0 && f.ModTime().Before(u.asked) && !slices.Contains(u.names, listed)
+}
+
+// findRoom calls doLocked with the uploads that have to go so that size more bytes fit. The error is Full if they cannot.
+func (s *Store) findRoom(ctx context.Context, size int64, doLocked func(victims []string)) error {
+	try := func(u usage) error {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		victims, err := s.victimsLocked(size, u)
+		if err == nil {
+			doLocked(victims)
+		}
+		return err
+	}
+	if size > s.config.Limit {
+		return param.Errorf(param.Full, "%v exceed its --max-uploads of %v", Size(size), Size(s.config.Limit))
+	}
+	if try(usage{}) == nil {
+		return nil
+	}
+	u, err := s.askUsage(ctx)
+	if err != nil {
+		return err
+	}
+	return try(u)
+}
+
+func (s *Store) victimsLocked(size int64, u usage) (victims []string, err error) {
+	files := s.listLocked()
+	quota, disk := s.config.Limit-s.mu.reserved, s.config.Limit
+	for _, f := range files {
+		quota -= f.Size()
+	}
+	if total, free, err := s.config.Disk(); err == nil {
+		disk = free - min(total/20, maxDiskReserve)
+	}
+	for _, f := range files {
+		_, isResult := nameInJob(f.Name())
+		awaitsDownload := isResult && time.Since(f.ModTime()) < downloadTime
+		if size > min(quota, disk) && s.unusedLocked(f, u) && !awaitsDownload {
+			victims = append(victims, f.Name())
+			quota, disk = quota+f.Size(), disk+f.Size()
+		}
+	}
+	switch {
+	case size > quota:
+		return nil, param.Errorf(param.Full, "%v do not fit into its --max-uploads of %v, of which %v are in use",
+			Size(size), Size(s.config.Limit), Size(s.config.Limit-quota))
+	case size > disk:
+		return nil, param.Errorf(param.Full, "its disk is too full, with space for %v of the %v", Size(max(disk, 0)), Size(size))
+	}
+	return victims, nil
+}
+
+// discard removes an upload, or all results of a job, unless they are in use.
+func (s *Store) discard(ctx context.Context, name string) error {
+	u, err := s.askUsage(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range s.listLocked() {
+		if listed, _ := nameInJob(f.Name()); listed == name && s.unusedLocked(f, u) {
+			err = errors.Join(err, os.Remove(s.path(f.Name())))
+		}
+	}
+	return err
+}
+
+// partial is a temporary file in the store. The caller closes it.
+type partial struct {
+	*os.File
+	store    *Store
+	reserved int64
+}
+
+// create returns a temporary file, and evicts uploads to reserve size bytes for it.
+func (s *Store) create(ctx context.Context, size int64) (*partial, error) {
+	p, err := s.createTemp()
+	if err != nil {
+		return nil, err
+	}
+	err = s.findRoom(ctx, size, func(victims []string) {
+		for _, name := range victims {
+			os.Remove(s.path(name))
+		}
+		p.reserved = size
+		s.mu.reserved += size
+	})
+	if err != nil {
+		p.close()
+		return nil, err
+	}
+	return p, nil
+}
+
+func (s *Store) createTemp() (*partial, error) {
+	if err := os.MkdirAll(s.config.Dir, 0o700); err != nil {
+		return nil, err
+	}
+	f, err := os.CreateTemp(s.config.Dir, partialPattern)
+	return &partial{File: f, store: s}, err
+}
+
+// commit makes the file an upload.
+func (p *partial) commit(name string) error {
+	s := p.store
+	s.mu.Lock()
+	err := os.Rename(p.Name(), s.path(name))
+	s.mu.reserved -= p.reserved
+	p.reserved = 0
+	s.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	dir, err := os.Open(s.config.Dir)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(dir.Sync(), dir.Close())
+}
+
+// close removes the file, unless it was committed.
+func (p *partial) close() {
+	p.Close()
+	os.Remove(p.Name())
+	p.store.mu.Lock()
+	defer p.store.mu.Unlock()
+	p.store.mu.reserved -= p.reserved
+}
+
+// explainFull gives the error of a full disk the kind Full.
+func explainFull(node string, err error) error {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return noRoom(node, param.Errorf(param.Full, "there is no space left on its disk"))
+	}
+	return err
+}
+
+// noRoom explains why a trainer does not take an upload.
+func noRoom(node string, why error) error {
+	return param.Errorf(param.KindOf(why), "trainer %s has no room: %v. Make room there, or %s", node, why, sharedStorage)
+}

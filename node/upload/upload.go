@@ -1,0 +1,77 @@
+// Package upload moves files between a client and the trainers of a cluster that does not share its disk.
+//
+// An upload is an immutable file in the [Store] of two trainers: the files of one input of a job, or a piece of its
+// scores. Every node runs the [Service]. A [Client] stores and reads uploads, for a node or for a command, whose
+// [Session] decides what has to be uploaded and records that in the job. No node keeps a list of where the uploads
+// are: whoever needs one asks all trainers. See docs/adr/0047-uploads.md.
+//
+// All types but Session are safe for concurrent use.
+package upload
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/zeebo/xxh3"
+
+	"parley/internal/param"
+	"parley/internal/pki"
+)
+
+// DefaultLimit is the default of --max-uploads, in bytes.
+const DefaultLimit = 20 << 30
+
+// The roles of nodes.
+const coordinator, server, trainer = "coordinator", "ps", "trainer"
+
+const sharedStorage = "use shared storage that all nodes see, or a URL"
+
+// validName matches NAMESPACE-HASH, the name of an input, and NAMESPACE-RUN.FILE, that of a result.
+var validName = regexp.MustCompile(`^[0-9a-f]{32}-[0-9a-f]{32}(\.[0-9a-f]{32})?$`)
+
+// nameInJob returns the name under which a job lists an upload.
+func nameInJob(name string) (listed string, isResult bool) {
+	listed, _, isResult = strings.Cut(name, ".")
+	return listed, isResult
+}
+
+func digest(text string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(text))) }
+
+// sum returns the content hash. It need not resist attacks, since each token has its own namespace.
+func sum(h *xxh3.Hasher) string { return fmt.Sprintf("%x", h.Sum128().Bytes()) }
+
+// namespace returns the prefix of the names of a token's uploads. by is nil in a cluster without authentication.
+func namespace(by *pki.Caller) string {
+	if by == nil {
+		return digest("") + "-"
+	}
+	return digest(by.Name) + "-"
+}
+
+// Authorize returns an error unless the names are well-formed, and the caller is a node or has uploaded them.
+func Authorize(by *pki.Caller, names ...string) error {
+	for _, name := range names {
+		if !validName.MatchString(name) {
+			return param.Errorf(param.Invalid, "%.100q is not the name of an upload", name)
+		}
+		if by != nil && !by.Node && !strings.HasPrefix(name, namespace(by)) {
+			return param.Errorf(param.Denied, "the upload %s does not belong to the token %s: submit the job with your own files",
+				name, by.Name)
+		}
+	}
+	return nil
+}
+
+// Size is a number of bytes, for messages.
+type Size int64
+
+// String returns the size in a decimal unit, such as 1.5 GB.
+func (s Size) String() string {
+	x, units := float64(s), []string{"bytes", "kB", "MB", "GB", "TB", "PB", "EB"}
+	for x >= 999.5 {
+		x, units = x/1000, units[1:]
+	}
+	return fmt.Sprintf("%.3g %s", x, units[0])
+}

@@ -1,0 +1,32 @@
+package node
+
+import (
+	"context"
+	"path/filepath"
+
+	"parley/internal/rpc"
+	"parley/node/upload"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// newUploads returns the node's client of the cluster's uploads, which has its own service of them.
+func (n *Node) newUploads() *upload.Client {
+	store := upload.StoreConfig{Dir: filepath.Join(n.config.DataDir, UploadsDir), Disk: n.disk, InUse: n.uploadsInUse}
+	if n.hasRole(Trainer) {
+		store.Limit = n.config.MaxUploads
+	}
+	service := &upload.Service{Node: string(n.name), Store: upload.NewStore(store), Permit: n.permit,
+		Network: n.config.Network, Members: n.members.Members}
+	return &upload.Client{Network: n.config.Network, Own: service, Entry: func(context.Context, bool) string { return n.address }}
+}
+
+func (n *Node) uploadsInUse(ctx context.Context) ([]string, error) {
+	address, _ := n.members.Coordinator()
+	conn, err := n.config.Network.Dial(address, rpc.Control)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	reply, err := parleyv1.NewJobsClient(conn).UploadsInUse(ctx, &parleyv1.UploadsInUseRequest{})
+	return reply.GetNames(), err
+}
