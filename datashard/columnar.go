@@ -62,7 +62,7 @@ func (d *decoder) openTable(ctx context.Context, c columnSource, id plan.SplitID
 	}
 	s := &openSplit{header: &fileHeader{Names: names, Cells: len(want), Unpacked: u}}
 	t := &tableWriter{header: s.header}
-	t.lines.binary = d.source.Spec.Rules.Has(compat.BinaryVectors) &&
+	t.lines.binary = d.source.LocalHash || d.source.Spec.Rules.Has(compat.BinaryVectors) &&
 		slices.ContainsFunc(want, func(i int) bool { return c.Schema().Fields[i].Vector })
 	s.data, err = d.convertOnce(conversion{id: id, size: size, index: &t.tableIndex,
 		settings: []any{s.header, want, d.source.ShowTypes, t.lines.binary},

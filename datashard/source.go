@@ -47,6 +47,9 @@ type Source struct {
 	Evaluation bool `json:",omitempty"`
 	// Unlabeled accepts rows without labels, as prediction does.
 	Unlabeled bool
+	// LocalHash says that the data hash is neither reported nor compared with that of another node. It then takes typed
+	// numbers by their bits, which is far faster than by their text.
+	LocalHash bool `json:"-"`
 	// ShowTypes includes columns of unsupported types, such as lists. Their cells hold the type's name.
 	ShowTypes bool
 	// Legacy reads the data of a job that an earlier release submitted: see legacy.go. It requires Open.

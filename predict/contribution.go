@@ -12,7 +12,8 @@ import (
 type Contribution = batch.Contribution
 
 // Contributions returns the top contributions to the prediction for a row, the largest in magnitude first, in the memory of
-// dst. Those of a models.Explainer add up to the margin, with the bias. For other models they are the effects of [Model.Explain].
+// dst. Those of a models.Explainer add up to the margin, with the bias. For other models they are the effects of [Model.Explain],
+// which may be SHAP values.
 func (m *Model) Contributions(dst []Contribution, rows *batch.CSR, row, top int) ([]Contribution, error) {
 	all, err := m.contributions(dst[:0], m.rowOf(rows, row), nil)
 	return largest(all, top), err

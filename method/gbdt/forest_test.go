@@ -203,6 +203,21 @@ func TestCodec(t *testing.T) {
 	}
 }
 
+func TestDecodeRejectsOtherGraphs(t *testing.T) {
+	leaf, full := Node{Rows: 1}, Node{Rows: math.MaxUint32}
+	for name, tree := range map[string]Tree{
+		"cycle":         {{Left: 1, Right: 2}, {Left: 3, Right: 0}, leaf, leaf},
+		"two parents":   {{Left: 1, Right: 2}, {Left: 2, Right: 3}, leaf, leaf},
+		"one child":     {{Left: 1, Right: 1}, leaf},
+		"no parent":     {leaf, leaf},
+		"too many rows": {{Left: 1, Right: 2}, leaf, full},
+	} {
+		if _, err := Decode((&Forest{1, testFeatures, []Tree{tree}}).Words()); param.KindOf(err) != param.Corrupt {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 // checkDamaged requires that bytes are refused, or are a forest that works.
 func checkDamaged(t *testing.T, data []byte) {
 	tail := make([]float32, len(data)/wordBytes+1)

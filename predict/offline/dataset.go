@@ -44,6 +44,7 @@ func (r Reader) Open(ctx context.Context, m *artifact.Model, in Input) (*Dataset
 	if err != nil {
 		return nil, err
 	}
+	source.LocalHash = true
 	scanner, err := datashard.Open(ctx, source, datashard.Options{Remote: r.Remote})
 	if err != nil {
 		return nil, err
