@@ -168,6 +168,9 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 	if err := s.Print(w, terminalWidth()); err != nil {
 		return err
 	}
+	if again && terminalWidth() > 0 && s.SuitsTrees() {
+		display.Fprintf(w, "\nOn so many rows, boosted trees (model: gbdt) usually predict best.\n")
+	}
 	if again && s.CanDraft() {
 		_, err := display.Fprintf(w, "\nA job to start from: parley data profile %s --job > job.yaml\n", strings.Join(o.commandLine(s.Path), " "))
 		return err

@@ -226,6 +226,12 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jo
 	if columns > 0 {
 		hashOn = "\n  "
 		text := fmt.Sprintf("Trained %s, on %d rows in %.1f s.%s", describeModel(j), r.Rows, r.Seconds.Total, describeHoldout(j))
+		if r.Trees != nil {
+			text += fmt.Sprintf(" Trees kept: %d.", *r.Trees)
+		}
+		if rows, sampled := r.Metrics.Train["rows"]; sampled {
+			text += fmt.Sprintf(" The training metrics are of a sample of %.0f rows.", rows)
+		}
 		display.Fprintf(out, "\n%s\n\n", display.Raw(wrap(display.Escape(text), "", columns)))
 	} else {
 		printThroughput(out, j, r, resumed)
@@ -265,6 +271,9 @@ func printThroughput(out io.Writer, j *job.Job, r *artifact.Report, resumed bool
 	epochs := fmt.Sprintf("%d epochs", r.Epochs)
 	if resumed { // the time covers only the resumed epochs
 		epochs = fmt.Sprintf("on to epoch %d", r.Epochs)
+	}
+	if r.Trees != nil {
+		epochs = fmt.Sprintf("%d trees kept, %s", *r.Trees, epochs)
 	}
 	if r.Stream != nil {
 		epochs = fmt.Sprintf("%d new rows", r.Stream.NewRows)

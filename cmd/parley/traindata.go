@@ -129,8 +129,9 @@ func draftJob(ctx context.Context, given *job.Job, overrides []string) (*job.Job
 	if err != nil {
 		return nil, nil, err
 	}
-	for curves := given.Model.Kind == ""; ; curves = false {
-		draft, notes, err := s.DraftFor(given, curves)
+	var shortest error                                                         // with the fewest faults, which is that of the model that the overrides are for
+	for richest := survey.TreeModel; richest >= survey.PlainModel; richest-- { // an override such as model.l1 needs a simpler one
+		draft, notes, err := s.DraftFor(given, richest)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -139,11 +140,13 @@ func draftJob(ctx context.Context, given *job.Job, overrides []string) (*job.Job
 			for _, note := range notes {
 				p.line("%s", note)
 			}
+			return j, text, nil
 		}
-		if err == nil || !curves { // otherwise an override such as model.l1 may need a plain linear model
-			return j, text, err
+		if shortest == nil || strings.Count(err.Error(), "\n") < strings.Count(shortest.Error(), "\n") {
+			shortest = err
 		}
 	}
+	return nil, nil, shortest
 }
 
 func profileFor(ctx context.Context, given *job.Job, p *progress) (*survey.Survey, error) {

@@ -38,6 +38,7 @@ func TestDraftTrainsAgain(t *testing.T) {
 		{"rows.csv --label shop data.read.x=category", "runs/rows", "kind: softmax"},
 		{"r*.csv --label bought model.l1=0.01 data.test=rows.csv output=a/b", "a/b", "{kind: logistic, l1: 0.01}"},
 		{"rows.csv --model lda data.text=note model.passes=2", "runs/rows", "kind: lda"},
+		{"rows.csv --label bought --model gbdt model.trees=2", "runs/rows", "{numeric: x}"},
 		{"train.svm", "runs/train", "# The labels"},
 	} {
 		p := placeWithTable(t)

@@ -36,7 +36,8 @@ func tuneCommand() *cobra.Command {
 		Short: "Tune the hyperparameters of a job",
 		Long: `Tune trains a job with different hyperparameter settings, and writes the job with the best ones to a
 new file. Each argument names a job key with a range or a list of values. Arguments with a single
-value apply to all trials.
+value apply to all trials. For gbdt, the default is to tune leaves, min_rows, l2 and
+column_fraction.
 
 Trials are compared on a validation set held out from the training rows, or by k-fold
 cross-validation (--folds). data.test is not used. The first trial is the unmodified job, as a

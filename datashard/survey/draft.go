@@ -93,6 +93,7 @@ type jobDraft struct {
 	given  *job.Job // the settings that the user has chosen already
 	direct bool     // the job is trained without being read first
 	curves bool     // the model of a table is additive
+	trees  bool     // the model is gbdt
 	goal   learningTask
 	text   strings.Builder
 
@@ -274,15 +275,15 @@ func (d *jobDraft) label() {
 	}
 	d.line("  label: {column: %s%s}   # %s", scalar(l.Column), option, d.goal.about)
 	if d.goal.kind == "softmax" && !l.Values.isNumeric() {
-		d.line("  # label: {column: %s, %s}   # with model.kind logistic: one class versus the rest", scalar(l.Column), oneOf(l.Values))
+		d.line("  # label: {column: %s, %s}   # with %s logistic: one class versus the rest", scalar(l.Column), oneOf(l.Values), d.lossKey())
 	}
 	numeric := l.Values.isNumeric() && l.Values.Distinct > 2 && d.exposure == nil
 	if numeric {
-		d.line("  # label: {column: %s, above: %s}   # with model.kind logistic: is it above this threshold?", scalar(l.Column), plainNumber(d.goal.above))
+		d.line("  # label: {column: %s, above: %s}   # with %s logistic: is it above this threshold?", scalar(l.Column), plainNumber(d.goal.above), d.lossKey())
 	}
 	if c := l.Values; numeric && c.Type == Integer && c.Distinct <= fewClasses {
-		d.line("  # label: {column: %s, map: {%s: 1, \"*\": 0}}   # with model.kind logistic: this value versus the rest",
-			scalar(l.Column), quoted(c.Top[0].Text))
+		d.line("  # label: {column: %s, map: {%s: 1, \"*\": 0}}   # with %s logistic: this value versus the rest",
+			scalar(l.Column), quoted(c.Top[0].Text), d.lossKey())
 	}
 }
 
@@ -293,6 +294,13 @@ func (d *jobDraft) model() {
 	g := &d.goal
 	if d.survey.Sparse != nil {
 		d.line("# The labels: %s.", g.about)
+	}
+	if d.trees {
+		d.treeModel()
+		return
+	}
+	if !d.direct && d.survey.SuitsTrees() {
+		d.line("# On so many rows, boosted trees usually predict better: parley train DATA --label COLUMN --model gbdt")
 	}
 	if d.survey.Sparse != nil || len(d.texts) > 0 || !d.curves {
 		d.line("model: {kind: %s}   # %s; the optimizer is chosen from the data", g.kind, g.why)

@@ -88,6 +88,8 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", "it is missing in every row"
 	case c.Distinct == 1 && c.Missing == 0: // with missing values it would be an indicator
 		return "", fmt.Sprintf("it is constant, %s", quoted(short(c.Top[0].Text, 24)))
+	case d.trees && c.Type == Text:
+		return "", "trees cannot split text"
 	case c.isID():
 		return "", "nearly every value is unique, like an id, so it does not generalize to other rows"
 	case c.Type == Time:
@@ -118,13 +120,19 @@ func (d *jobDraft) number(c *Column) (feature, note string) {
 	}
 	note = fmt.Sprintf("%s to %s", plainNumber(n.Min), plainNumber(n.Max))
 	if c.Missing > 0 {
-		note += fmt.Sprintf("; missing in %s of the rows: mean imputation, with a missing indicator", percent(c.Missing, c.Missing+c.Values))
+		note += fmt.Sprintf("; missing in %s of the rows", percent(c.Missing, c.Missing+c.Values))
+	}
+	if c.Missing > 0 && !d.trees {
+		note += ": mean imputation, with a missing indicator"
 	}
 	if c.mismatches > 0 {
 		note += "; " + c.describeNonNumeric() + ", which makes these rows bad"
 	}
 	if why := c.code; why != "" {
 		note += "; " + why
+	}
+	if d.trees {
+		return fmt.Sprintf("{numeric: %s}", scalar(c.Name)), note
 	}
 	if far := c.magnitudes.Far(); far > 0 && slices.Contains(d.compressed, c) {
 		return fmt.Sprintf("{numeric: %s, bins: 10}", scalar(c.Name)),
@@ -150,6 +158,9 @@ func (c *Column) longTail() bool {
 func (d *jobDraft) time(c *Column) (made, note string) {
 	span := c.Numbers.Max - c.Numbers.Min
 	parts := coltype.TimeFeatures(int64(c.Numbers.Min), int64(c.Numbers.Max), c.Times.Clock)
+	if d.trees && span > 0 && !slices.Contains(parts, coltype.TrendPart) {
+		parts = append(parts, coltype.TrendPart)
+	}
 	note = fmt.Sprintf("%s to %s", c.Times.First, c.Times.Last)
 	if len(parts) == 0 {
 		return "", note + ": too short a period for a weekday feature"

@@ -11,11 +11,22 @@ import (
 	"parley/internal/param"
 )
 
+// TableModel is the richest model that a draft may choose for a table, if no kind is given.
+type TableModel int
+
+// Each model accepts settings that the next one rejects.
+const (
+	PlainModel TableModel = iota
+	AdditiveModel
+	TreeModel
+)
+
 // DraftFor is Draft for a job that is trained without being read first. It leaves room for the settings of job.Given,
-// which the caller applies to the text. curves makes the model of a table additive. The notes name the guesses that
-// the user must know about.
-func (s *Survey) DraftFor(given *job.Job, curves bool) (text []byte, notes []string, err error) {
-	d := &jobDraft{survey: s, given: given, direct: true, curves: curves}
+// which the caller applies to the text. The notes name the guesses that the user must know about.
+func (s *Survey) DraftFor(given *job.Job, richest TableModel) (text []byte, notes []string, err error) {
+	d := &jobDraft{survey: s, given: given, direct: true, curves: given.Model.Kind == "" && richest >= AdditiveModel}
+	// For trees, model.l2 would mean something else than the user expects.
+	d.trees = given.Model.About().Trees || d.curves && richest == TreeModel && given.Model.L2 == 0 && s.SuitsTrees()
 	if err := d.prepare(); err != nil {
 		return nil, nil, err
 	}
@@ -69,11 +80,8 @@ func (d *jobDraft) followGiven() {
 	case g.inOrder && (k.Name == "" || k.HasLoss(func(l objective.Loss) bool { return l.Labels.AreClasses() })):
 		g.option = "" // so that the classes keep their names
 	}
-	if k.Name != "" {
+	if k.Name != "" && !d.trees {
 		g.kind, g.why = k.Name, "for "+k.For
-	}
-	if k.Method != "" { // the sample's linear model says nothing about such a kind
-		d.compressed = nil
 	}
 }
 
@@ -135,11 +143,18 @@ func (d *jobDraft) notes() (notes []string) {
 	if !d.supervised() {
 		return nil
 	}
-	switch unsure := d.given.Model.Kind == "" && d.survey.Label.Values.mayBeClassCode() && d.exposure == nil; {
+	numbers, classes, guessed := "--model linear", "--model softmax", d.given.Model.Kind == ""
+	if d.trees && guessed {
+		note("The table is large, so the model is boosted trees. For effects that you can read or export as SQL, add --model gam.")
+	}
+	if d.trees {
+		numbers, classes, guessed = "model.loss=mse", "model.loss=softmax", d.given.Model.Loss == ""
+	}
+	switch unsure := guessed && d.survey.Label.Values.mayBeClassCode() && d.exposure == nil; {
 	case unsure && d.goal.kind == "softmax":
-		note("The labels are taken for classes. If they are quantities, add --model linear.")
+		note("The labels are taken for classes. If they are quantities, add %s.", numbers)
 	case unsure && d.goal.kind != "logistic":
-		note("The labels are taken for quantities. If they are classes, add --model softmax.")
+		note("The labels are taken for quantities. If they are classes, add %s.", classes)
 	}
 	if d.exposure != nil {
 		note("Column %s is taken for the exposure, so it is not a feature.", d.exposure.Name)
@@ -149,6 +164,11 @@ func (d *jobDraft) notes() (notes []string) {
 	}
 	if d.holdout() == 0 && d.given.Data.Test == nil {
 		note("There are too few rows to hold some out, so the metrics are too optimistic.")
+	}
+	for _, c := range d.inputs {
+		if d.trees && c.Type == Text {
+			note("Column %s is not a feature: trees cannot split text.", c.Name)
+		}
 	}
 	if i := slices.IndexFunc(d.inputs, (*Column).isUnreadable); i >= 0 && d.given.Data.Read[d.inputs[i].Name] == "" {
 		note("Column %s is not a feature: %s", d.inputs[i].Name, d.inputs[i].decision.Why)

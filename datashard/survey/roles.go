@@ -77,7 +77,7 @@ func (d *jobDraft) assign() {
 		switch c := &s.Columns[i]; {
 		case d.isTaken(c.Name):
 		case d.supervised() && (c == s.Label.Values || d.assignFactor(c)):
-		case slices.Contains(fields, c.Name), fields == nil && c.Type == Text && checkColumnName(c.Name) == "":
+		case slices.Contains(fields, c.Name), fields == nil && !d.trees && c.Type == Text && checkColumnName(c.Name) == "":
 			d.texts = append(d.texts, c)
 		default:
 			d.inputs = append(d.inputs, c)

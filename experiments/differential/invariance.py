@@ -29,6 +29,7 @@ QUICK = [
     "fm-linear/csv/weight-times-1e-6",
     "mlp-hidden-linear/libsvm/label-times-1e9",
     "wide_deep-logistic/libsvm/column-times-1e9",
+    "gbdt-linear/csv/label-times-1e9",
 ]
 
 
@@ -63,6 +64,10 @@ LEARNERS = [
         Learner(f"{kind}-hidden-{labels}", kind, labels, (layers, f"model.loss={loss}"), stochastic=True)
         for kind, layers in (("mlp", "model.hidden=[64]"), ("wide_deep", "model.layers=[64,32]"))
         for labels, loss in (("linear", "mse"), ("logistic", "logistic"), ("softmax", "softmax"))
+    ),
+    *(
+        Learner(f"gbdt-{labels}", "gbdt", labels, (f"model.loss={labels.replace('linear', 'mse')}",), stochastic=True)
+        for labels in ("linear", "logistic", "softmax", "poisson")
     ),
 ]
 
@@ -193,7 +198,7 @@ def main() -> int:
     wanted = options.only or ([""] if options.all else QUICK)
     results = []
     for learner in LEARNERS:
-        for format_ in ("csv", "libsvm", "vw"):
+        for format_ in ("csv", "libsvm") if learner.kind == "gbdt" else ("csv", "libsvm", "vw"):
             trial = Trial(options.parley, learner, format_)
             for change in changes(learner.labels, format_):
                 name = f"{learner.name}/{format_}/{change.name}"

@@ -12,11 +12,10 @@ const (
 	ClassLoss = "classes" // other keys of the job say that they are classes
 )
 
-// defaultAutoLoss leaves the loss to the labels, unless other keys say which it is. Several outputs
-// in model.layers are those of softmax.
+// defaultAutoLoss leaves the loss to the labels, unless other keys say which it is.
 func (d *decoder) defaultAutoLoss(j *Job) {
 	m := &j.Model
-	if n := len(m.Layers); d.namesLoss(j) || m.Dim == 0 && n > 0 && m.Layers[n-1] != 1 {
+	if d.namesLoss(j) {
 		return
 	}
 	has := func(loss string) bool {
@@ -52,7 +51,5 @@ func (j *Job) ContinueModel(earlier *Model) {
 	if j.AutoLoss == AnyLoss || j.AutoLoss == ClassLoss && earlier.RowLoss().Labels.AreClasses() {
 		j.SetAutoLoss(earlier.Loss)
 	}
-	if m, n := &j.Model, len(earlier.Layers); m.Layers == nil && m.Hidden == nil && n > 2 {
-		m.Hidden = slices.Clone(earlier.Layers[1 : n-1])
-	}
+	j.Model.continueLayers(earlier)
 }

@@ -85,8 +85,6 @@ func (c *checker) modelKeys(j *Job) {
 		}
 		path := join("model", f.key)
 		switch fallback, has := m.About().Key(f.key); {
-		case f.key == "eta" && m.About().Trees && c.given(path): // the name of XGBoost, and a key of lda
-			c.fault(path, "does nothing for model.kind %s; its learning rate is optimizer.rate", m.Kind)
 		case !has && c.uses("model", v, f.key):
 			c.faultOr(setting("model.kind", kinds...), path, "does nothing for model.kind %s, only for %s; remove it, or set the kind", m.Kind, orList(kinds))
 		case has && fallback != kind.Optional && isEmpty(v.FieldByIndex(f.index)):

@@ -111,7 +111,7 @@ var foreignTreeKeys = []foreignKey{
 	{"monotone_constraints monotonic_cst", "data.features", "write {numeric: COLUMN, monotone: increasing} in that list"},
 	{"init_score base_margin", "data.offset", "it names a column"},
 	{"tweedie_variance_power", "model.power", ""},
-	{"quantile_alpha", "model.quantile", ""},
+	{"quantile_alpha alpha", "model.quantile", "trees have no L1 regularization, which alpha means in XGBoost"},
 	{"reg_alpha lambda_l1 gamma min_split_gain min_split_loss min_gain_to_split", "", "trees are regularized by model.leaves, model.min_rows and model.l2, so remove it"},
 	{"boosting boosting_type booster tree_method grow_policy", "", "the trees of model.kind gbdt always grow leaf by leaf from histograms, so remove it"},
 }

@@ -8,7 +8,7 @@ import (
 
 // TreeOptions holds the keys of gbdt. Those that are 0 are chosen from the data.
 type TreeOptions struct {
-	Trees          int     `json:"trees,omitempty" jsonschema:"minimum=1,maximum=100000" jsonschema_description:"Number of boosting iterations of gbdt, each with one tree, or one for each class; chosen by validation by default."`
+	Trees          int     `json:"trees,omitempty" jsonschema:"minimum=1,maximum=100000,auto" jsonschema_description:"Number of boosting iterations of gbdt, each with one tree, or one for each class; auto (the default) lets validation choose it."`
 	Leaves         int     `json:"leaves,omitempty" jsonschema:"minimum=2,maximum=4096" jsonschema_description:"Maximum number of leaves of a tree, for gbdt; the default grows with the rows."`
 	Depth          int     `json:"depth,omitempty" jsonschema:"minimum=1,maximum=64" jsonschema_description:"Maximum depth of a tree, for gbdt; by default about twice that of a balanced tree."`
 	MinRows        int     `json:"min_rows,omitempty" jsonschema:"minimum=1,maximum=1000000000" jsonschema_description:"Minimum number of training rows in a leaf, for gbdt; 20 by default, and fewer on small data."`

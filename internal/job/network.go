@@ -1,6 +1,10 @@
 package job
 
-import "parley/internal/objective"
+import (
+	"slices"
+
+	"parley/internal/objective"
+)
 
 // NetworkOptions holds the keys of mlp and wide_deep. Streams of other kinds take MinCount and TTL too.
 type NetworkOptions struct {
@@ -37,7 +41,9 @@ func (o *NetworkOptions) applyDefaults(d *decoder, j *Job) {
 			o.Initial = "xavier"
 		}
 	}
-	d.defaultAutoLoss(j)
+	if n := len(o.Layers); o.Dim != 0 || n == 0 || o.Layers[n-1] == 1 { // several outputs are those of softmax
+		d.defaultAutoLoss(j)
+	}
 	switch {
 	case j.IsStream() && j.Optimizer.Kind == "adam" && !d.given("optimizer.rate"):
 		j.Optimizer.Rate = streamNetworkRate
@@ -68,6 +74,13 @@ func (d *decoder) defaultNetworkEpochs(j *Job) {
 // networkKeys are the keys that specify a network, so that the linear baseline may not replace it.
 var networkKeys = []string{"model.layers", "model.hidden", "model.dim", "model.fm", "model.activation", "model.initial", "model.init_scale", "model.init",
 	"model.dropout", "model.l2", "model.weight_decay", "model.penalize_bias", "model.min_count", "model.ttl"}
+
+// continueLayers takes the hidden layers of an earlier model, unless the job has its own.
+func (o *NetworkOptions) continueLayers(earlier *Model) {
+	if n := len(earlier.Layers); o.Layers == nil && o.Hidden == nil && n > 2 {
+		o.Hidden = slices.Clone(earlier.Layers[1 : n-1])
+	}
+}
 
 func (o *NetworkOptions) check(c *checker, j *Job) {
 	if c.isBad("optimizer.kind") {

@@ -35,6 +35,7 @@ var families = []family{
 	{names: []string{"mlp", "wide_deep"},
 		marks:  []string{"Dim != 0", "Layers != nil", "Hidden != nil", "FM", "IsNetwork()"},
 		places: []string{"method/neural", "internal/job/network.go", "internal/plan/layers.go"}},
+	{names: []string{"gbdt", "boosting"}, places: []string{"method/gbdt", "internal/job/gbdt.go"}},
 	{names: []string{"lsi", "lda", "nmf", "lanczos", "online_em", "hals"},
 		marks: []string{"Topics != 0", "Components != 0", "HasTopics()"},
 		places: []string{"method/topic", "method/lsi", "method/lda", "method/nmf",

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"hash"
+	"slices"
 	"sync"
 	"unicode/utf8"
 
@@ -74,6 +75,7 @@ func (p *Plan) hashedSettings() []byte {
 	if p.Job.Run.Stop == nil { // whose metric may depend on it
 		model.Threshold = nil
 	}
+	model.AutoKeys = slices.DeleteFunc(slices.Clone(model.AutoKeys), func(key string) bool { return key == "run.ranges" })
 	if wire == "f32" {
 		wire = "" // so that jobs have the hash that they had before there was another
 	}

@@ -258,7 +258,7 @@ class Problem:
             ("l2", model, "l2", 1e-4 / (self.unit if self.task == "quantile" else 1)),
             ("warm", model, "init", "earlier"),
             ("ovr", model, "multi_class", "ovr"),
-            ("stop", run, "stop", {"patience": 2}),
+            ("stop", run, "stop", {"patience": 20 if self.kind == "gbdt" else 2}),
             ("replicas", run, "replicas", 2),
             ("stream", run, "until", "now"),
             ("adagrad", optimizer, "kind", "adagrad"),
@@ -273,7 +273,7 @@ class Problem:
         if (
             (has("stop") or (has("adam", "adagrad") and self.kind in ("mlp", "wide_deep")))
             and not has("stream")
-            and not self.topic
+            and self.kind not in (*TOPICS, "gbdt")
         ):
             run["epochs"] = 10
         if has("stream") and self.kind not in LINEAR + TOPICS:

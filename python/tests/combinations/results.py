@@ -93,6 +93,8 @@ def check_warnings(job):
         fair |= {"mean_prediction", "saved_model_worse"}
     if job.has("weights"):  # inference takes them for precisions, which these are not
         fair.add("overdispersion")
+    if job.has("warm"):  # the earlier trees may leave nothing to learn
+        fair.add("no_trees")
     for w in job.report["warnings"]:
         require(w["code"] in fair or job.notes.get("gain", 1) < 0.5, "false warning " + w["code"], w["message"])
 

@@ -54,6 +54,8 @@ def check_tune(job):
         if job.kind in LINEAR
         else "model.rank=2,4"
         if job.kind == "fm"
+        else "model.leaves=4,8"
+        if job.kind == "gbdt"
         else "optimizer.rate=0.01,0.03"
         if job.has("stream")
         else "run.epochs=3,6"

@@ -6,6 +6,12 @@ import numpy as np
 
 # (verdict, name, pattern on "combination: message"); the first match counts.
 REFUSALS = [
+    (
+        "meaningless",
+        "text, hashing, splines, slopes, l1 or an optimizer with trees",
+        r"(text|hash|spline|slope|l1|optimizer.kind): [^;]*(not|nothing) for model.kind gbdt",
+    ),
+    ("gap", "sql or onnx of trees", r"^gbdt\S* (sql|onnx): "),
     ("meaningless", "sql, onnx or npz of a model with 2^29 columns", r"would have all \d+ parameters"),
     ("meaningless", "sql or onnx of a topic model", r"^(lsi|lda|nmf),.*: (sql supports|onnx is for)"),
     (
@@ -30,7 +36,7 @@ REFUSALS = [
     (
         "meaningless",
         "offset or monotone with softmax",
-        r"softmax.*data.offset: is only for|monotone: is not for model.kind softmax",
+        r"softmax.*data.offset: is only for|monotone: is not for model.(kind|loss) softmax",
     ),
     ("meaningless", "curves in fm and networks", r"(spline|monotone): is only for linear models"),
     (
@@ -51,7 +57,7 @@ REFUSALS = [
     ("gap", "curves on a stream", r"is not for streams, since curves"),
     ("gap", "tune on a stream", r" tune: .*run.until"),
     ("gap", "chosen threshold on a stream with data.test", r"threshold: must be a number with run.until"),
-    ("gap", "mlp, nmf or lsi on a stream", r"cannot be trained on a stream"),
+    ("gap", "mlp, gbdt, nmf or lsi on a stream", r"cannot be trained on a stream"),
     ("gap", "lda or nmf with hashed text", r"data.hash: gives half of all terms"),
     ("meaningless", "keys of supervised models in topic models", r"^(lsi|lda|nmf),(l1|l2|stop|weights):"),
     ("gap", "l1 in fm and networks", r"^(fm|mlp|wide_deep).*model.l1: is only for"),

@@ -152,6 +152,28 @@ full:
       data: {<<: *table, label: amount, offset: years}
       model: {kind: wide_deep, loss: gamma, dim: 2, layers: [5], fm: true}
       run: *minibatch
+  gbdt:
+    link: identity # its explanation has the margin
+    short: true
+    job:
+      data: {<<: *table, label: sold, weight: years}
+      model: {kind: gbdt, trees: 6, leaves: 6, row_fraction: 0.8, column_fraction: 0.8}
+      run: {workers: 3, ranges: 3}
+  gbdt-softmax-stop:
+    job:
+      data: {<<: *table, label: grade, holdout: 0.3}
+      model: {kind: gbdt, leaves: 4, class_weight: balanced}
+      optimizer: {rate: 0.5}
+      run: {workers: 3, ranges: 3, stop: {patience: 2}}
+  gbdt-quantile-update:
+    before:
+      - train job.yaml output=other model.init=null data.train.where=a<0
+    link: identity
+    job:
+      data: {train: table.csv, label: price, features: [{numeric: a, monotone: increasing}, {category: [city, item], min_count: 5}]}
+      model: {kind: gbdt, quantile: 0.8, trees: 8, depth: 2, init: other}
+      optimizer: {rate: 0.3}
+      run: {workers: 3}
   lsi:
     command: transform
     job:
@@ -361,6 +383,21 @@ variants:
       model: {kind: softmax, l2: 1e-3}
       optimizer: {kind: newton}
       run: {tolerance: 1e-3}
+  gbdt-defaults:
+    job:
+      data: {<<: *table, label: sold}
+      model: {kind: gbdt}
+  gbdt-poisson:
+    job:
+      data: {<<: *table, label: visits, exposure: years}
+      model: {kind: gbdt, trees: 10, min_rows: 10, bins: 16, l2: 5}
+      run: {ranges: 3}
+  gbdt-dated:
+    rows: later.csv
+    job:
+      data: {<<: *dated, label: trending, holdout: 0.2, split: {time: date}}
+      model: {kind: gbdt, leaves: 4}
+      optimizer: {rate: 0.5}
   nmf-lexicon:
     command: transform
     job:

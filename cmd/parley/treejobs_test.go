@@ -1,0 +1,88 @@
+package main
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+)
+
+func (p *place) writeGenerated(name, header string, rows int, row func(i int, r *rand.Rand) string) {
+	lines, r := []string{header}, rand.New(rand.NewPCG(1, 2))
+	for i := range rows {
+		lines = append(lines, row(i, r))
+	}
+	p.write(name, strings.Join(lines, "\n")+"\n")
+}
+
+func treeJobPlace(t *testing.T) *place {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("trees.yaml", "data: rows.csv\nmodel: {kind: gbdt, trees: 3, min_rows: 1}\noptimizer: {rate: 1}\noutput: out\n")
+	return p
+}
+
+// Each column has a step that the features of a linear model would lose.
+func TestTreesSeeTheOrderOfNumbers(t *testing.T) {
+	p := treeJobPlace(t)
+	for name, cell := range map[string]func(i int) any{
+		"heavy tail": func(i int) any { return math.Exp(float64(i)) },
+		"outlier":    func(i int) any { return float64(i) - 1e15*float64(max(0, 1-i)) },
+		"offset":     func(i int) any { return 1_700_000_000 + i },
+		"tiny":       func(i int) any { return 1e-60 * float64(i) },
+		"one year":   func(i int) any { return fmt.Sprintf("2023-%02d-%02d", 1+i/4, 1+i%4*7) },
+	} {
+		p.writeGenerated("rows.csv", "x,y", 48, func(i int, _ *rand.Rand) string { return fmt.Sprintf("%v,%t", cell(i), i < 10) })
+		r := p.trainReport("trees.yaml", "model.trees=1", "model.leaves=2")
+		if accuracy := r.Metrics.Train["accuracy"]; accuracy != 1 {
+			t.Errorf("%s: one split has the accuracy %v", name, accuracy)
+		}
+	}
+}
+
+func TestTreesLeaveOutTextAndRareCategories(t *testing.T) {
+	p := treeJobPlace(t)
+	p.writeGenerated("rows.csv", "shop,note,y", 13_000, func(i int, _ *rand.Rand) string {
+		return fmt.Sprintf("s%d,this is the note %d,%d", i/3, i, i%2)
+	})
+	r := p.trainReport("trees.yaml", "model.trees=1")
+	if r.Columns != 4095 || !warnsOf(&r, "many_categories") || !strings.Contains(p.read("out/report.json"), "trees cannot split") {
+		t.Errorf("%d columns, warnings %v, decisions %s", r.Columns, r.Warnings, r.Decisions)
+	}
+}
+
+// The new rows lack categories, have new ones before and between them, and are the first to have missing values.
+func TestWarmStartKeepsTheEarlierTrees(t *testing.T) {
+	p := treeJobPlace(t)
+	p.writeGenerated("rows.csv", "x,city,y", 400, func(i int, r *rand.Rand) string {
+		x, city := r.Float64(), []string{"b", "d", "f", fmt.Sprint("rare", i)}[i%4]
+		return fmt.Sprintf("%.3f,%s,%t", x, city, x+r.Float64() > 0.4*float64(1+i%4))
+	})
+	p.writeGenerated("new.csv", "x,city,z,y", 60, func(i int, r *rand.Rand) string {
+		return fmt.Sprintf("%s,%c,%d,%t", []string{"", "0.2", "0.9"}[i%3], 'a'+i%5, i, r.IntN(2) == 0)
+	})
+	p.write("old.svm", "0 1:1 3:1\n1 1:2\n1 2:1\n0 2:5 3:1\n")
+	p.write("new.svm", "0 0:1 1:1 3:1\n1 1:2 4:1\n")
+	for _, c := range []struct{ old, later, predicted string }{{"rows.csv", "new.csv", "new.csv"}, {"old.svm", "new.svm", "old.svm"}} {
+		p.trainReport("trees.yaml", "data="+c.old, "data.negative_rate=0.5")
+		r := p.trainReport("trees.yaml", "data="+c.later, "data.negative_rate=0.5", "model.init=out", "model.min_rows=100", "output=warm")
+		sameText(t, p.ok("predict", "warm", c.predicted), p.ok("predict", "out", c.predicted))
+		if *r.Trees != 6 || !warnsOf(&r, "no_trees") {
+			t.Errorf("%s: %d trees, warnings %v", c.later, *r.Trees, r.Warnings)
+		}
+	}
+}
+
+func TestLargeTablesAreDraftedForTrees(t *testing.T) {
+	p := treeJobPlace(t)
+	p.writeGenerated("rows.csv", "x,y", 100_000, func(i int, _ *rand.Rand) string { return fmt.Sprintf("%d,%d", i%7, i%2) })
+	for override, want := range map[string]string{"run.seed=2": `"gbdt"`, "run.tolerance=0.1": `"gam": true`, "model.l2=1": `"gam": true`} {
+		if job := p.ok("train", "rows.csv", "--label=y", "--dry-run", override); !strings.Contains(job, want) {
+			t.Errorf("with %s the job lacks %s:\n%s", override, want, job)
+		}
+	}
+	if draft := p.ok("data", "profile", "rows.csv", "--job"); !strings.Contains(draft, "gam: true}") || !strings.Contains(draft, "--model gbdt") {
+		t.Errorf("the draft should only propose trees:\n%s", draft)
+	}
+}
