@@ -22,10 +22,10 @@ func nesterovAVX2(dst *[2]*float32, src *[2]*float32, sum *float32, touched *uin
 //go:noescape
 func adaGradAVX2(dst *[2]*float32, src *[2]*float32, sum *float32, touched *uint32, n int, c *[5]float32)
 
-// adamAVX2 is Adam; c is scale, l2, rest, keep1, take1, keep2, take2, rate, root, epsilon.
+// adamSIMD is Adam; c is scale, l2, rest, keep1, take1, keep2, take2, rate, root, epsilon.
 //
 //go:noescape
-func adamAVX2(dst *[3]*float32, src *[3]*float32, sum *float32, touched *uint32, n int, c *[10]float32)
+func adamSIMD(dst *[3]*float32, src *[3]*float32, sum *float32, touched *uint32, n int, c *[10]float32)
 
 // ftrlAVX2 is FTRL; c is scale, perAlpha, beta, l1, l2.
 //
@@ -47,10 +47,10 @@ func shrinkAVX2(w *float32, touched *uint32, n int, shares *float64, last uint32
 //go:noescape
 func shrinkAdaGradAVX2(w *float32, squares *float32, touched *uint32, n int, shares *float64, last uint32, c *[3]float64)
 
-// addAVX2 is Add: dst[i] = a[i] + b[i].
+// addSIMD is Add: dst[i] = a[i] + b[i].
 //
 //go:noescape
-func addAVX2(dst *float32, a *float32, b *float32, n int)
+func addSIMD(dst *float32, a *float32, b *float32, n int)
 
 // subAVX2 is dst[i] = a[i] - b[i].
 //
@@ -62,25 +62,25 @@ func subAVX2(dst *float32, a *float32, b *float32, n int)
 //go:noescape
 func multiplyAVX2(dst *float32, a *float32, b *float32, n int)
 
-// axpyAVX2 is Axpy.
+// axpySIMD is Axpy.
 //
 //go:noescape
-func axpyAVX2(dst *float32, y *float32, x *float32, n int, c *[1]float32)
+func axpySIMD(dst *float32, y *float32, x *float32, n int, c *[1]float32)
 
 // invertAVX2 is Invert.
 //
 //go:noescape
 func invertAVX2(x *float32, n int)
 
-// dotSinglesAVX2 sets lanes to the 8 partial sums of DotSingles.
+// dotSinglesSIMD sets lanes to the 8 partial sums of DotSingles.
 //
 //go:noescape
-func dotSinglesAVX2(x *float32, y *float32, n int, lanes *[8]float64)
+func dotSinglesSIMD(x *float32, y *float32, n int, lanes *[8]float64)
 
-// finiteAVX2 returns 0 if, and only if, all of x are finite.
+// finiteSIMD returns 0 if, and only if, all of x are finite.
 //
 //go:noescape
-func finiteAVX2(x *float32, n int) (bad uint32)
+func finiteSIMD(x *float32, n int) (bad uint32)
 
 // isSumAVX2 returns 0 if, and only if, all of x are finite and none is -0.
 //
@@ -312,10 +312,10 @@ func roundAVX2(dst *float32, x *float64, n int)
 //go:noescape
 func doublesAVX2(dst *float64, x *float32, n int)
 
-// dotAVX2 sets lanes to the 8 partial sums of Dot.
+// dotSIMD sets lanes to the 8 partial sums of Dot.
 //
 //go:noescape
-func dotAVX2(x *float64, y *float64, n int, lanes *[8]float64)
+func dotSIMD(x *float64, y *float64, n int, lanes *[8]float64)
 
 // turnRowsAVX2 is Turn for n/2 rotations, the first of which is of a row and the one above it.
 //

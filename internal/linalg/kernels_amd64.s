@@ -166,9 +166,9 @@ loop:
 	VZEROUPPER
 	RET
 
-// func adamAVX2(dst *[3]*float32, src *[3]*float32, sum *float32, touched *uint32, n int, c *[10]float32)
+// func adamSIMD(dst *[3]*float32, src *[3]*float32, sum *float32, touched *uint32, n int, c *[10]float32)
 // Requires: AVX, AVX2
-TEXT ·adamAVX2(SB), NOSPLIT, $0-48
+TEXT ·adamSIMD(SB), NOSPLIT, $0-48
 	MOVQ         n+32(FP), CX
 	MOVQ         c+40(FP), AX
 	VBROADCASTSS (AX), Y0
@@ -384,9 +384,9 @@ loop:
 	VZEROUPPER
 	RET
 
-// func addAVX2(dst *float32, a *float32, b *float32, n int)
+// func addSIMD(dst *float32, a *float32, b *float32, n int)
 // Requires: AVX
-TEXT ·addAVX2(SB), NOSPLIT, $0-32
+TEXT ·addSIMD(SB), NOSPLIT, $0-32
 	MOVQ n+24(FP), CX
 	MOVQ dst+0(FP), DX
 	MOVQ a+8(FP), BX
@@ -441,9 +441,9 @@ loop:
 	VZEROUPPER
 	RET
 
-// func axpyAVX2(dst *float32, y *float32, x *float32, n int, c *[1]float32)
+// func axpySIMD(dst *float32, y *float32, x *float32, n int, c *[1]float32)
 // Requires: AVX
-TEXT ·axpyAVX2(SB), NOSPLIT, $0-40
+TEXT ·axpySIMD(SB), NOSPLIT, $0-40
 	MOVQ         n+24(FP), CX
 	MOVQ         dst+0(FP), DX
 	MOVQ         y+8(FP), BX
@@ -481,9 +481,9 @@ loop:
 	VZEROUPPER
 	RET
 
-// func dotSinglesAVX2(x *float32, y *float32, n int, lanes *[8]float64)
+// func dotSinglesSIMD(x *float32, y *float32, n int, lanes *[8]float64)
 // Requires: AVX, AVX2
-TEXT ·dotSinglesAVX2(SB), NOSPLIT, $0-32
+TEXT ·dotSinglesSIMD(SB), NOSPLIT, $0-32
 	MOVQ         n+16(FP), CX
 	MOVQ         x+0(FP), DX
 	MOVQ         y+8(FP), BX
@@ -513,9 +513,9 @@ loop:
 	VZEROUPPER
 	RET
 
-// func finiteAVX2(x *float32, n int) (bad uint32)
+// func finiteSIMD(x *float32, n int) (bad uint32)
 // Requires: AVX, AVX2
-TEXT ·finiteAVX2(SB), NOSPLIT, $0-20
+TEXT ·finiteSIMD(SB), NOSPLIT, $0-20
 	MOVQ         n+8(FP), CX
 	MOVQ         x+0(FP), DX
 	MOVL         $0x7f800000, AX
@@ -3456,9 +3456,9 @@ loop:
 	VZEROUPPER
 	RET
 
-// func dotAVX2(x *float64, y *float64, n int, lanes *[8]float64)
+// func dotSIMD(x *float64, y *float64, n int, lanes *[8]float64)
 // Requires: AVX
-TEXT ·dotAVX2(SB), NOSPLIT, $0-32
+TEXT ·dotSIMD(SB), NOSPLIT, $0-32
 	MOVQ   n+16(FP), CX
 	MOVQ   x+0(FP), DX
 	MOVQ   y+8(FP), BX

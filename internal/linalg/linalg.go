@@ -17,9 +17,9 @@
 //
 // Where the processor has AVX2, the kernels over slices do most of their work in
 // assembly, which tools/kernelgen writes. It does the same operations on 8 lanes at a
-// time. Each is rounded, and none is fused. Go does the rest. It does everything on other
-// processors, and with PARLEY_KERNELS=portable in the environment. The tests compare the
-// two with ==.
+// time. Each is rounded, and none is fused. On arm64 the most used kernels do so with
+// NEON. Go does the rest. It does everything on other processors, and with
+// PARLEY_KERNELS=portable in the environment. The tests compare the two with ==.
 //
 // The comment of each kernel is the loop that it equals, in which products are rounded
 // before they are added. Destinations come first. Slices of wrong lengths are programming

@@ -100,6 +100,21 @@ func TestRowsTwins(t *testing.T) {
 	}
 }
 
+// TestAddProductOfSomeRows begins behind the first row, and includes an empty one.
+func TestAddProductOfSomeRows(t *testing.T) {
+	rng := rand.New(rand.NewPCG(3, 4))
+	rows := NewRows([]uint32{0, 1, 5, 5, 7}, []uint32{3, 0, 4, 8, 9, 4, 9}, Singles(drawMatrix(rng, 7)))
+	for width := 1; width < 40; width++ {
+		matrix, got := Singles(drawMatrix(rng, 10*width)), drawMatrix(rng, 3*width)
+		want := slices.Clone(got)
+		rows.AddProduct(got, 1, 4, matrix, width)
+		portably(func() { rows.AddProduct(want, 1, 4, matrix, width) })
+		if !slices.Equal(got, want) {
+			t.Errorf("width %d: other bits than the portable kernel", width)
+		}
+	}
+}
+
 func TestGramRow(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	offsets, index, values := []uint32{0, 1, 1, 5, 7}, []uint32{3, 0, 4, 8, 9, 4, 9}, Singles(drawMatrix(rng, 7))

@@ -137,6 +137,11 @@ var kernels = map[string]func(o operands){
 			o.f[0][0], o.f[0][1] = float32(dot), float32(dot-float64(float32(dot)))
 		}
 	},
+	"Dot": func(o operands) {
+		if dot := Dot(Doubles(o.f[1]), Doubles(o.f[2])); len(o.h) > 1 {
+			o.f[0][0], o.f[0][1] = float32(dot), float32(dot-float64(float32(dot)))
+		}
+	},
 	"Axpy":         func(o operands) { Axpy(o.f[0], o.f[1], o.f[2], 0.3) },
 	"Multiply":     func(o operands) { Multiply(o.f[0], o.f[1], o.f[2]) },
 	"Invert":       func(o operands) { Invert(o.f[0]) },

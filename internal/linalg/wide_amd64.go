@@ -6,48 +6,18 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
+const simdName = "avx2"
+
 // FMA is not used by what is here, but comes with every processor that has AVX2.
-var haveAVX2 = cpu.X86.HasAVX2 && cpu.X86.HasFMA && cpu.X86.HasF16C
+var haveSIMD = cpu.X86.HasAVX2 && cpu.X86.HasFMA && cpu.X86.HasF16C
 
 // The functions below do the work of a kernel on as many leading elements as its
 // AVX2 twin takes, and return their number. The lengths have been checked.
-
-// whole returns how many of n elements the 8-wide kernels process.
-func whole(n int) int {
-	if !wide {
-		return 0
-	}
-	return n &^ 7
-}
-
-func wideAdd(dst, a, b []float32) int {
-	k := whole(len(dst))
-	if k > 0 {
-		addAVX2(&dst[0], &a[0], &b[0], k)
-	}
-	return k
-}
 
 func wideSub(dst, a, b []float32) int {
 	k := whole(len(dst))
 	if k > 0 {
 		subAVX2(&dst[0], &a[0], &b[0], k)
-	}
-	return k
-}
-
-func wideDotSingles(x, y []float32, lanes *[8]float64) int {
-	k := whole(len(x))
-	if k > 0 {
-		dotSinglesAVX2(&x[0], &y[0], k, lanes)
-	}
-	return k
-}
-
-func wideAxpy(dst, y, x []float32, scale float32) int {
-	k := whole(len(x))
-	if k > 0 {
-		axpyAVX2(&dst[0], &y[0], &x[0], k, &[1]float32{scale})
 	}
 	return k
 }
@@ -106,12 +76,6 @@ func wideShrinkAdaGrad(w, squares []float32, touched []uint32, amount, epsilon f
 		shrinkAdaGradAVX2(&w[0], &squares[0], &touched[0], k, &shares[0], uint32(len(shares)-1), &[3]float64{amount, 1, epsilon})
 	}
 	return k
-}
-
-// wideFinite also returns whether the elements are finite.
-func wideFinite(x []float32) (int, bool) {
-	k := whole(len(x))
-	return k, k == 0 || finiteAVX2(&x[0], k) == 0
 }
 
 // wideBeginSum also returns whether the elements of x are finite.
@@ -228,16 +192,6 @@ func wideAdaGrad(dst, src [2][]float32, sum []float32, touched []uint32, s AdaGr
 	return k
 }
 
-func wideAdam(dst, src [3][]float32, sum []float32, touched []uint32, s AdamStep) int {
-	k := whole(len(touched))
-	if k > 0 {
-		d, from := starts3(dst), starts3(src)
-		adamAVX2(&d, &from, &sum[0], &touched[0], k,
-			&[10]float32{s.Scale, s.L2, s.restMask(), s.Keep1, s.Take1, s.Keep2, s.Take2, s.Rate, s.Root, s.Epsilon})
-	}
-	return k
-}
-
 func wideFTRL(dst, src [3][]float32, sum []float32, touched []uint32, s FTRLStep) int {
 	k := whole(len(touched))
 	if k > 0 {
@@ -247,17 +201,7 @@ func wideFTRL(dst, src [3][]float32, sum []float32, touched []uint32, s FTRLStep
 	return k
 }
 
-// restMask has all bits set where untouched keys rest, and none elsewhere.
-func (m GradientScale) restMask() float32 {
-	if m.rests(0) {
-		return math.Float32frombits(math.MaxUint32)
-	}
-	return 0
-}
-
 func starts2(x [2][]float32) [2]*float32 { return [2]*float32{&x[0][0], &x[1][0]} }
-
-func starts3(x [3][]float32) [3]*float32 { return [3]*float32{&x[0][0], &x[1][0], &x[2][0]} }
 
 func widePack16(dst []uint16, src []float32) int {
 	k := whole(len(src))

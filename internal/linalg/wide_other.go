@@ -2,17 +2,9 @@
 
 package linalg
 
-// There are no wide kernels: each takes none of the elements.
-
-const haveAVX2 = false
-
-func wideAdd([]float32, []float32, []float32) int { return 0 }
+// These kernels exist only for amd64. Elsewhere each takes none of the elements.
 
 func wideSub([]float32, []float32, []float32) int { return 0 }
-
-func wideDotSingles(_, _ []float32, _ *[8]float64) int { return 0 }
-
-func wideAxpy(_, _, _ []float32, _ float32) int { return 0 }
 
 func wideMultiply(_, _, _ []float32) int { return 0 }
 
@@ -28,21 +20,15 @@ func wideShrink([]float32, []uint32, float64, []float64) int { return 0 }
 
 func wideShrinkAdaGrad([]float32, []float32, []uint32, float64, float64, []float64) int { return 0 }
 
-func wideFinite([]float32) (int, bool) { return 0, true }
-
 func wideBeginSum([]float32, []float32) (int, bool) { return 0, true }
 
 func wideAscending([]uint32) (int, bool) { return 0, true }
-
-func wideGatherDot([]uint32, []float32, []float32) (float64, bool) { return 0, false }
 
 func wideScaledDot([]uint32, []float32, []ScaledWeight) (float64, bool) { return 0, false }
 
 func wideScatterScaled([]ScaledWeight, []uint32, []float32, float32, float32, float32) int { return 0 }
 
 func wideMaxMagnitudes(_, _ []uint32, _ []float32) int { return 0 }
-
-func wideScatterAxpy([]float64, []uint32, []float32, float64) int { return 0 }
 
 func wideScatterSquares([]float64, []uint32, []float32, float64) int { return 0 }
 
@@ -55,8 +41,6 @@ func wideGradientDescent([]float32, []float32, []float32, []uint32, GradientScal
 func wideMomentum([2][]float32, [2][]float32, []float32, []uint32, MomentumStep) int { return 0 }
 
 func wideAdaGrad([2][]float32, [2][]float32, []float32, []uint32, AdaGradStep) int { return 0 }
-
-func wideAdam([3][]float32, [3][]float32, []float32, []uint32, AdamStep) int { return 0 }
 
 func wideFTRL([3][]float32, [3][]float32, []float32, []uint32, FTRLStep) int { return 0 }
 

@@ -4,8 +4,6 @@ package linalg
 
 var gatherRows, takeRows, putRows, addToRows rowKernel
 
-func wideMulRows(Strided, *SparseRows, Strided, int) bool { return false }
-
 func wideReLU(_, _ []float32) int { return 0 }
 
 func wideReLUGradient(_, _, _ []float32) int { return 0 }

@@ -233,14 +233,6 @@ func wideChangedDot(row, v, w, x []float64, a, b float64, lanes *[8]float64) int
 	return k
 }
 
-func wideDot(x, y []float64, lanes *[8]float64) int {
-	k := whole(len(x))
-	if k > 0 {
-		dotAVX2(&x[0], &y[0], k, lanes)
-	}
-	return k
-}
-
 func wideRound(dst []float32, x []float64) int {
 	k := whole(len(x))
 	if k > 0 {

@@ -2,16 +2,6 @@
 
 package linalg
 
-func wideMulTransposed[T float32 | float64]([]float64, []T, int, int, []float64, int, int) int {
-	return 0
-}
-
-func wideMul[T float32 | float64]([]float64, []T, int, int, []float64, int, int) int { return 0 }
-
-func wideAddRows([]float64, []uint32, []uint32, []float32, []float32, int) int { return 0 }
-
-func wideScatterRows([]float64, []uint32, []float32, []float64) int { return 0 }
-
 func wideGramRow(sum, y []float64, index []uint32, values, matrix []float32) bool { return false }
 
 // PrefetchRows does nothing on this processor.
@@ -24,16 +14,6 @@ func wideTurn([]float64, int, []float64) bool { return false }
 func wideReflectRows(rows, v, next []float64, scales, sums *[turned]float64) bool { return false }
 
 func wideChangedDot(row, v, w, x []float64, a, b float64, lanes *[8]float64) int { return 0 }
-
-func wideDot([]float64, []float64, *[8]float64) int { return 0 }
-
-func wideMulTransposedSingles([]float32, []float32, int, []float32, int, int) (tall, broad int) {
-	return 0, 0
-}
-
-func wideAddMulSingles([]float32, []float32, int, []float32, int, int) (tall, broad int) {
-	return 0, 0
-}
 
 func wideRound([]float32, []float64) int { return 0 }
 

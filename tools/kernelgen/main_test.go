@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -16,7 +17,7 @@ func TestNothingIsFused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, f := range files {
-		for _, fused := range []string{"VFMADD", "VFMSUB", "VFNMADD", "VFNMSUB", "VRCPPS", "VRSQRTPS"} {
+		for _, fused := range []string{"VFMADD", "VFMSUB", "VFNMADD", "VFNMSUB", "VRCPPS", "VRSQRTPS", "FMLA", "FMLS"} {
 			if bytes.Contains(f.text, []byte(fused)) {
 				t.Errorf("%s has %s", f.name, fused)
 			}
@@ -35,7 +36,7 @@ func TestAVX2KernelsNeedNoAVX512(t *testing.T) {
 	avx512 := regexp.MustCompile(`Requires:.*AVX512|\b([XY](1[6-9]|[23]\d)|Z\d+|K[0-7])\b`)
 	kernels := 0
 	for _, f := range files {
-		if !strings.HasSuffix(f.name, ".s") {
+		if !strings.HasSuffix(f.name, "_amd64.s") {
 			continue
 		}
 		for _, text := range strings.Split(string(f.text), "\n// func ")[1:] {
@@ -47,6 +48,31 @@ func TestAVX2KernelsNeedNoAVX512(t *testing.T) {
 	}
 	if kernels == 0 {
 		t.Error("no kernels were found")
+	}
+}
+
+// The NEON instructions that Go's assembler lacks are numbers with a comment. LLVM must agree that the two are the same.
+func TestNEONEncodings(t *testing.T) {
+	llvm := exec.Command("llvm-mc", "-triple=aarch64", "-show-encoding")
+	if llvm.Err != nil {
+		t.Skip(llvm.Err)
+	}
+	var words, comments []string
+	for _, f := range generateNEON() {
+		for _, m := range regexp.MustCompile(`WORD \$0x(\w+) // (.*)`).FindAllStringSubmatch(string(f.text), -1) {
+			words, comments = append(words, m[1]), append(comments, m[2])
+		}
+	}
+	llvm.Stdin = strings.NewReader(strings.Join(comments, "\n"))
+	output, err := llvm.Output()
+	encodings := regexp.MustCompile(`\[0x(..),0x(..),0x(..),0x(..)]`).FindAllStringSubmatch(string(output), -1)
+	if err != nil || len(words) == 0 || len(encodings) != len(words) {
+		t.Fatalf("%d encodings for %d instructions: %v", len(encodings), len(words), err)
+	}
+	for i, b := range encodings {
+		if want := b[4] + b[3] + b[2] + b[1]; words[i] != want {
+			t.Fatalf("%s is encoded as %s, want %s", comments[i], words[i], want)
+		}
 	}
 }
 

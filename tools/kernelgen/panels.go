@@ -478,7 +478,7 @@ func doubles(c *build.Context) {
 		}
 	}, nil)
 
-	k = begin(c, "dotAVX2", "func(x, y *float64, n int, lanes *[8]float64)", "dotAVX2 sets lanes to the 8 partial sums of Dot.")
+	k = begin(c, "dotSIMD", "func(x, y *float64, n int, lanes *[8]float64)", "dotSIMD sets lanes to the 8 partial sums of Dot.")
 	x, second, lanes := k.pointer("x"), k.pointer("y"), k.pointer("lanes")
 	k.partialSums(lanes, func(a, b reg.VecVirtual) {
 		k.VMOVUPD(k.at(x, 8), a)

@@ -78,7 +78,7 @@ func (k *kernel) addRows(sums, ratios reg.Register, rows []reg.Register) {
 }
 
 func gatherRows(c *build.Context) {
-	k := begin(c, "gatherAVX2", "func(sums, table *float32, starts *uint32, ratios *float32, n, groups int)", "gatherAVX2 is Gather for groups of 4 terms.")
+	k := begin(c, "gatherSIMD", "func(sums, table *float32, starts *uint32, ratios *float32, n, groups int)", "gatherSIMD is Gather for groups of 4 terms.")
 	sums, table, starts, ratios := k.pointer("sums"), k.pointer("table"), k.pointer("starts"), k.pointer("ratios")
 	k.repeat("groups", func() {
 		k.addRows(sums, ratios, k.group(table, starts))
@@ -88,7 +88,7 @@ func gatherRows(c *build.Context) {
 }
 
 func prefetchRows(c *build.Context) {
-	k := begin(c, "prefetchAVX2", "func(table *float32, starts *uint32, n, rows int)", "prefetchAVX2 prefetches the first n floats of some rows.")
+	k := begin(c, "prefetchSIMD", "func(table *float32, starts *uint32, n, rows int)", "prefetchSIMD prefetches the first n floats of some rows.")
 	table, starts := k.pointer("table"), k.pointer("starts")
 	k.repeat("rows", func() {
 		row := k.rowAt(table, starts, 0)
@@ -98,8 +98,8 @@ func prefetchRows(c *build.Context) {
 }
 
 func expect(c *build.Context) {
-	k := begin(c, "expectAVX2", "func(sums, ratios, table *float32, starts *uint32, counts, theta *float32, n, groups int, c *float32, lanes *[4]float32)",
-		"expectAVX2 is Expect for groups of 4 terms. c is the shift, and lanes are set to the partial sums of the ratios.")
+	k := begin(c, "expectSIMD", "func(sums, ratios, table *float32, starts *uint32, counts, theta *float32, n, groups int, c *float32, lanes *[4]float32)",
+		"expectSIMD is Expect for groups of 4 terms. c is the shift, and lanes are set to the partial sums of the ratios.")
 	sums, ratios, table, starts, counts, theta := k.pointer("sums"), k.pointer("ratios"), k.pointer("table"), k.pointer("starts"), k.pointer("counts"), k.pointer("theta")
 	shift, total := k.constants(1)[0], k.zeros(1, k.YMM)[0]
 	k.repeat("groups", func() {
@@ -132,7 +132,7 @@ func expect(c *build.Context) {
 }
 
 func scatterOuter(c *build.Context) {
-	k := begin(c, "scatterAVX2", "func(table *float32, starts *uint32, values, x *float32, n, rows int)", "scatterAVX2 is Scatter.")
+	k := begin(c, "scatterSIMD", "func(table *float32, starts *uint32, values, x *float32, n, rows int)", "scatterSIMD is Scatter.")
 	table, starts, values, x := k.pointer("table"), k.pointer("starts"), k.pointer("values"), k.pointer("x")
 	k.repeat("rows", func() {
 		row, value := k.rowAt(table, starts, 0), k.broadcast(operand.Mem{Base: values})
@@ -148,7 +148,7 @@ func scatterOuter(c *build.Context) {
 }
 
 func blend(c *build.Context) {
-	k := begin(c, "blendAVX2", "func(dst, x, y *float32, n int, c *[3]float32)", "blendAVX2 is Blend. c has a, b and the least value that is kept.")
+	k := begin(c, "blendSIMD", "func(dst, x, y *float32, n int, c *[3]float32)", "blendSIMD is Blend. c has a, b and the least value that is kept.")
 	dst, x, y, by := k.pointer("dst"), k.pointer("x"), k.pointer("y"), k.constants(3)
 	k.loop(8, func() {
 		sum, other := k.YMM(), k.YMM()
@@ -162,7 +162,7 @@ func blend(c *build.Context) {
 }
 
 func assign(c *build.Context) {
-	k := begin(c, "assignAVX2", "func(shares, topics, weights, table, counts, prior *float32, n, rows int)", "assignAVX2 is Assign.")
+	k := begin(c, "assignSIMD", "func(shares, topics, weights, table, counts, prior *float32, n, rows int)", "assignSIMD is Assign.")
 	shares, topics, weights, table, counts, prior := k.pointer("shares"), k.pointer("topics"), k.pointer("weights"), k.pointer("table"), k.pointer("counts"), k.pointer("prior")
 	zero, one := k.zeros(1, k.YMM)[0], k.all(math.Float32bits(1))
 	k.repeat("rows", func() {
@@ -223,7 +223,7 @@ func (k *kernel) eachWindow(row, packed reg.Register, body func(field func(int) 
 }
 
 func pack(c *build.Context) {
-	k := begin(c, "packAVX2", "func(packed, table *float32, starts, windows *uint32, n, width, rows int, c *float32)", "packAVX2 is Pack for n windows. c is eta.")
+	k := begin(c, "packSIMD", "func(packed, table *float32, starts, windows *uint32, n, width, rows int, c *float32)", "packSIMD is Pack for n windows. c is eta.")
 	packed, table, starts, width := k.pointer("packed"), k.pointer("table"), k.pointer("starts"), k.pointer("width")
 	eta, zero := k.constants(1)[0], k.zeros(1, k.YMM)[0]
 	k.repeat("rows", func() {
@@ -242,7 +242,7 @@ func pack(c *build.Context) {
 }
 
 func unpack(c *build.Context) {
-	k := begin(c, "unpackAVX2", "func(packed, table *float32, starts, windows *uint32, counts *float32, n, width, rows int, c *float32)", "unpackAVX2 is Unpack for n windows. c is the weight.")
+	k := begin(c, "unpackSIMD", "func(packed, table *float32, starts, windows *uint32, counts *float32, n, width, rows int, c *float32)", "unpackSIMD is Unpack for n windows. c is the weight.")
 	packed, table, starts, counts, width := k.pointer("packed"), k.pointer("table"), k.pointer("starts"), k.pointer("counts"), k.pointer("width")
 	weight := k.constants(1)[0]
 	k.repeat("rows", func() {
@@ -265,8 +265,8 @@ func unpack(c *build.Context) {
 
 func sweep(c *build.Context) {
 	const vectors, size = 8, 32
-	k := begin(c, "sweepAVX2", "func(x, b, gram, inverse *float32, n, rows int, largest *[2][8]float32)",
-		"sweepAVX2 is Sweep for n = rows unknowns. largest is set to the largest change and value, by lane.")
+	k := begin(c, "sweepSIMD", "func(x, b, gram, inverse *float32, n, rows int, largest *[2][8]float32)",
+		"sweepSIMD is Sweep for n = rows unknowns. largest is set to the largest change and value, by lane.")
 	x, b, gram, inverse, own := k.pointer("x"), k.pointer("b"), k.pointer("gram"), k.pointer("inverse"), k.pointer("x")
 	y := k.zeros(3, k.YMM)
 	zero, change, largest, magnitude := y[0], y[1], y[2], k.all(1<<31-1)
@@ -308,8 +308,8 @@ func sweep(c *build.Context) {
 
 func roundCounts(c *build.Context) {
 	const topicMask, noiseStep, lanesTable, topicsTable = 1<<11 - 1, 0x9e3779b9, 32, 32 + 256*8
-	k := begin(c, "roundAVX2", "func(entries, counts *float32, topics *uint32, n int, c *float32, tables *uint32) (kept int)",
-		"roundAVX2 is Rounding.round. It writes up to 8 numbers behind the entries.")
+	k := begin(c, "roundSIMD", "func(entries, counts *float32, topics *uint32, n int, c *float32, tables *uint32) (kept int)",
+		"roundSIMD is Rounding.round. It writes up to 8 numbers behind the entries.")
 	entries, counts, topics, tables, by := k.pointer("entries"), k.pointer("counts"), k.pointer("topics"), k.pointer("tables"), k.constants(4)
 	scale, least, noise, cleared := by[0], by[1], by[2], by[3]
 	one, mask, step, eight, past := k.all(math.Float32bits(1)), k.all(topicMask), k.all(8*noiseStep%(1<<32)), k.all(8), k.YMM()

@@ -100,8 +100,8 @@ func adaGrad(ctx *build.Context) {
 }
 
 func adam(ctx *build.Context) {
-	k := begin(ctx, "adamAVX2", "func(dst, src *[3]*float32, sum *float32, touched *uint32, n int, c *[10]float32)",
-		"adamAVX2 is Adam; c is scale, l2, rest, keep1, take1, keep2, take2, rate, root, epsilon.")
+	k := begin(ctx, "adamSIMD", "func(dst, src *[3]*float32, sum *float32, touched *uint32, n int, c *[10]float32)",
+		"adamSIMD is Adam; c is scale, l2, rest, keep1, take1, keep2, take2, rate, root, epsilon.")
 	c := k.constants(10)
 	dst, src, sum, touched := k.slots("dst", 3), k.slots("src", 3), k.pointer("sum"), k.pointer("touched")
 	k.loop(8, func() {

@@ -10,7 +10,7 @@ import (
 
 // vectors writes sums and checks of slices.
 func vectors(c *build.Context) {
-	elementwise(c, "addAVX2", "addAVX2 is Add: dst[i] = a[i] + b[i].", (*kernel).add)
+	elementwise(c, "addSIMD", "addSIMD is Add: dst[i] = a[i] + b[i].", (*kernel).add)
 	elementwise(c, "subAVX2", "subAVX2 is dst[i] = a[i] - b[i].", (*kernel).sub)
 	elementwise(c, "multiplyAVX2", "multiplyAVX2 is Multiply.", (*kernel).mul)
 	axpy(c)
@@ -34,8 +34,8 @@ func elementwise(ctx *build.Context, name, doc string, op func(*kernel, reg.VecV
 }
 
 func finite(ctx *build.Context) {
-	k := begin(ctx, "finiteAVX2", "func(x *float32, n int) (bad uint32)",
-		"finiteAVX2 returns 0 if, and only if, all of x are finite.")
+	k := begin(ctx, "finiteSIMD", "func(x *float32, n int) (bad uint32)",
+		"finiteSIMD returns 0 if, and only if, all of x are finite.")
 	x := k.pointer("x")
 	exponent, carry, bad := k.all(0x7f800000), k.all(1<<23), k.YMM()
 	k.VPXOR(bad, bad, bad)
@@ -112,7 +112,7 @@ func sumSquares(ctx *build.Context) {
 }
 
 func axpy(ctx *build.Context) {
-	k := begin(ctx, "axpyAVX2", "func(dst, y, x *float32, n int, c *[1]float32)", "axpyAVX2 is Axpy.")
+	k := begin(ctx, "axpySIMD", "func(dst, y, x *float32, n int, c *[1]float32)", "axpySIMD is Axpy.")
 	dst, y, x, scale := k.pointer("dst"), k.pointer("y"), k.pointer("x"), k.constants(1)[0]
 	k.loop(8, func() {
 		v := k.YMM()
@@ -133,8 +133,8 @@ func invert(ctx *build.Context) {
 }
 
 func dotSingles(ctx *build.Context) {
-	k := begin(ctx, "dotSinglesAVX2", "func(x, y *float32, n int, lanes *[8]float64)",
-		"dotSinglesAVX2 sets lanes to the 8 partial sums of DotSingles.")
+	k := begin(ctx, "dotSinglesSIMD", "func(x, y *float32, n int, lanes *[8]float64)",
+		"dotSinglesSIMD sets lanes to the 8 partial sums of DotSingles.")
 	x, y, lanes := k.pointer("x"), k.pointer("y"), k.pointer("lanes")
 	sums := []reg.VecVirtual{k.all(0), k.all(0)}
 	k.loop(8, func() {

@@ -9,7 +9,7 @@
 // how a matrix is cut into blocks, and who multiplies which.
 //
 // A kernel keeps a tile of the product in registers, and reads both factors where they are. Only a transposed
-// B is copied first. tools/kernelgen writes kernels for AVX2 and AVX-512. The portable kernel is Go, and the
+// B is copied first. tools/kernelgen writes kernels for AVX2, AVX-512 and NEON. The portable kernel is Go, and the
 // tests compare them with ==.
 //
 // The kernels have no fused multiply-add. In float32 only hardware has one, so the portable kernel would have

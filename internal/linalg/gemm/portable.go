@@ -5,9 +5,7 @@ var portableSingle = &kernel{multiply: portable, transpose: transpose}
 
 func portable(b block, add bool) {
 	if !add {
-		for i := range b.rows {
-			clear(b.c[i*b.cRow:][:b.columns])
-		}
+		b.clearProduct()
 	}
 	for i := 0; i < b.rows; i += 2 {
 		below, j := min(i+1, b.rows-1), 0
@@ -17,6 +15,12 @@ func portable(b block, add bool) {
 		for ; j < b.columns; j++ {
 			b.addColumn(i, below, j)
 		}
+	}
+}
+
+func (b *block) clearProduct() {
+	for i := range b.rows {
+		clear(b.c[i*b.cRow:][:b.columns])
 	}
 }
 

@@ -2,52 +2,52 @@
 
 package topicmath
 
-// expectAVX2 is Expect for groups of 4 terms. c is the shift, and lanes are set to the partial sums of the ratios.
+// expectSIMD is Expect for groups of 4 terms. c is the shift, and lanes are set to the partial sums of the ratios.
 //
 //go:noescape
-func expectAVX2(sums *float32, ratios *float32, table *float32, starts *uint32, counts *float32, theta *float32, n int, groups int, c *float32, lanes *[4]float32)
+func expectSIMD(sums *float32, ratios *float32, table *float32, starts *uint32, counts *float32, theta *float32, n int, groups int, c *float32, lanes *[4]float32)
 
-// gatherAVX2 is Gather for groups of 4 terms.
+// gatherSIMD is Gather for groups of 4 terms.
 //
 //go:noescape
-func gatherAVX2(sums *float32, table *float32, starts *uint32, ratios *float32, n int, groups int)
+func gatherSIMD(sums *float32, table *float32, starts *uint32, ratios *float32, n int, groups int)
 
-// scatterAVX2 is Scatter.
+// scatterSIMD is Scatter.
 //
 //go:noescape
-func scatterAVX2(table *float32, starts *uint32, values *float32, x *float32, n int, rows int)
+func scatterSIMD(table *float32, starts *uint32, values *float32, x *float32, n int, rows int)
 
-// prefetchAVX2 prefetches the first n floats of some rows.
+// prefetchSIMD prefetches the first n floats of some rows.
 //
 //go:noescape
-func prefetchAVX2(table *float32, starts *uint32, n int, rows int)
+func prefetchSIMD(table *float32, starts *uint32, n int, rows int)
 
-// blendAVX2 is Blend. c has a, b and the least value that is kept.
+// blendSIMD is Blend. c has a, b and the least value that is kept.
 //
 //go:noescape
-func blendAVX2(dst *float32, x *float32, y *float32, n int, c *[3]float32)
+func blendSIMD(dst *float32, x *float32, y *float32, n int, c *[3]float32)
 
-// assignAVX2 is Assign.
+// assignSIMD is Assign.
 //
 //go:noescape
-func assignAVX2(shares *float32, topics *float32, weights *float32, table *float32, counts *float32, prior *float32, n int, rows int)
+func assignSIMD(shares *float32, topics *float32, weights *float32, table *float32, counts *float32, prior *float32, n int, rows int)
 
-// packAVX2 is Pack for n windows. c is eta.
+// packSIMD is Pack for n windows. c is eta.
 //
 //go:noescape
-func packAVX2(packed *float32, table *float32, starts *uint32, windows *uint32, n int, width int, rows int, c *float32)
+func packSIMD(packed *float32, table *float32, starts *uint32, windows *uint32, n int, width int, rows int, c *float32)
 
-// unpackAVX2 is Unpack for n windows. c is the weight.
+// unpackSIMD is Unpack for n windows. c is the weight.
 //
 //go:noescape
-func unpackAVX2(packed *float32, table *float32, starts *uint32, windows *uint32, counts *float32, n int, width int, rows int, c *float32)
+func unpackSIMD(packed *float32, table *float32, starts *uint32, windows *uint32, counts *float32, n int, width int, rows int, c *float32)
 
-// sweepAVX2 is Sweep for n = rows unknowns. largest is set to the largest change and value, by lane.
+// sweepSIMD is Sweep for n = rows unknowns. largest is set to the largest change and value, by lane.
 //
 //go:noescape
-func sweepAVX2(x *float32, b *float32, gram *float32, inverse *float32, n int, rows int, largest *[2][8]float32)
+func sweepSIMD(x *float32, b *float32, gram *float32, inverse *float32, n int, rows int, largest *[2][8]float32)
 
-// roundAVX2 is Rounding.round. It writes up to 8 numbers behind the entries.
+// roundSIMD is Rounding.round. It writes up to 8 numbers behind the entries.
 //
 //go:noescape
-func roundAVX2(entries *float32, counts *float32, topics *uint32, n int, c *float32, tables *uint32) (kept int)
+func roundSIMD(entries *float32, counts *float32, topics *uint32, n int, c *float32, tables *uint32) (kept int)

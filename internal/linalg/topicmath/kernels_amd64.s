@@ -2,9 +2,9 @@
 
 #include "textflag.h"
 
-// func expectAVX2(sums *float32, ratios *float32, table *float32, starts *uint32, counts *float32, theta *float32, n int, groups int, c *float32, lanes *[4]float32)
+// func expectSIMD(sums *float32, ratios *float32, table *float32, starts *uint32, counts *float32, theta *float32, n int, groups int, c *float32, lanes *[4]float32)
 // Requires: AVX
-TEXT ·expectAVX2(SB), NOSPLIT, $0-80
+TEXT ·expectSIMD(SB), NOSPLIT, $0-80
 	MOVQ         n+48(FP), CX
 	MOVQ         sums+0(FP), DX
 	MOVQ         ratios+8(FP), BX
@@ -84,9 +84,9 @@ sums:
 	VZEROUPPER
 	RET
 
-// func gatherAVX2(sums *float32, table *float32, starts *uint32, ratios *float32, n int, groups int)
+// func gatherSIMD(sums *float32, table *float32, starts *uint32, ratios *float32, n int, groups int)
 // Requires: AVX
-TEXT ·gatherAVX2(SB), NOSPLIT, $0-48
+TEXT ·gatherSIMD(SB), NOSPLIT, $0-48
 	MOVQ n+32(FP), CX
 	MOVQ sums+0(FP), DX
 	MOVQ table+8(FP), BX
@@ -129,9 +129,9 @@ sums:
 	VZEROUPPER
 	RET
 
-// func scatterAVX2(table *float32, starts *uint32, values *float32, x *float32, n int, rows int)
+// func scatterSIMD(table *float32, starts *uint32, values *float32, x *float32, n int, rows int)
 // Requires: AVX
-TEXT ·scatterAVX2(SB), NOSPLIT, $0-48
+TEXT ·scatterSIMD(SB), NOSPLIT, $0-48
 	MOVQ n+32(FP), CX
 	MOVQ table+0(FP), DX
 	MOVQ starts+8(FP), BX
@@ -159,9 +159,9 @@ row:
 	VZEROUPPER
 	RET
 
-// func prefetchAVX2(table *float32, starts *uint32, n int, rows int)
+// func prefetchSIMD(table *float32, starts *uint32, n int, rows int)
 // Requires: AVX, MMX+
-TEXT ·prefetchAVX2(SB), NOSPLIT, $0-32
+TEXT ·prefetchSIMD(SB), NOSPLIT, $0-32
 	MOVQ n+16(FP), CX
 	MOVQ table+0(FP), DX
 	MOVQ starts+8(FP), BX
@@ -183,9 +183,9 @@ line:
 	VZEROUPPER
 	RET
 
-// func blendAVX2(dst *float32, x *float32, y *float32, n int, c *[3]float32)
+// func blendSIMD(dst *float32, x *float32, y *float32, n int, c *[3]float32)
 // Requires: AVX
-TEXT ·blendAVX2(SB), NOSPLIT, $0-40
+TEXT ·blendSIMD(SB), NOSPLIT, $0-40
 	MOVQ         n+24(FP), CX
 	MOVQ         dst+0(FP), DX
 	MOVQ         x+8(FP), BX
@@ -209,9 +209,9 @@ loop:
 	VZEROUPPER
 	RET
 
-// func assignAVX2(shares *float32, topics *float32, weights *float32, table *float32, counts *float32, prior *float32, n int, rows int)
+// func assignSIMD(shares *float32, topics *float32, weights *float32, table *float32, counts *float32, prior *float32, n int, rows int)
 // Requires: AVX, AVX2
-TEXT ·assignAVX2(SB), NOSPLIT, $0-64
+TEXT ·assignSIMD(SB), NOSPLIT, $0-64
 	MOVQ         n+48(FP), CX
 	MOVQ         shares+0(FP), DX
 	MOVQ         topics+8(FP), BX
@@ -276,9 +276,9 @@ divide:
 	VZEROUPPER
 	RET
 
-// func packAVX2(packed *float32, table *float32, starts *uint32, windows *uint32, n int, width int, rows int, c *float32)
+// func packSIMD(packed *float32, table *float32, starts *uint32, windows *uint32, n int, width int, rows int, c *float32)
 // Requires: AVX, AVX2
-TEXT ·packAVX2(SB), NOSPLIT, $0-64
+TEXT ·packSIMD(SB), NOSPLIT, $0-64
 	MOVQ         n+32(FP), CX
 	MOVQ         packed+0(FP), DX
 	MOVQ         table+8(FP), BX
@@ -315,9 +315,9 @@ window:
 	VZEROUPPER
 	RET
 
-// func unpackAVX2(packed *float32, table *float32, starts *uint32, windows *uint32, counts *float32, n int, width int, rows int, c *float32)
+// func unpackSIMD(packed *float32, table *float32, starts *uint32, windows *uint32, counts *float32, n int, width int, rows int, c *float32)
 // Requires: AVX, AVX2
-TEXT ·unpackAVX2(SB), NOSPLIT, $0-72
+TEXT ·unpackSIMD(SB), NOSPLIT, $0-72
 	MOVQ         n+40(FP), CX
 	MOVQ         packed+0(FP), DX
 	MOVQ         table+8(FP), BX
@@ -357,9 +357,9 @@ window:
 	VZEROUPPER
 	RET
 
-// func sweepAVX2(x *float32, b *float32, gram *float32, inverse *float32, n int, rows int, largest *[2][8]float32)
+// func sweepSIMD(x *float32, b *float32, gram *float32, inverse *float32, n int, rows int, largest *[2][8]float32)
 // Requires: AVX, AVX2
-TEXT ·sweepAVX2(SB), NOSPLIT, $0-56
+TEXT ·sweepSIMD(SB), NOSPLIT, $0-56
 	MOVQ         n+32(FP), CX
 	MOVQ         x+0(FP), DX
 	MOVQ         b+8(FP), BX
@@ -493,9 +493,9 @@ row:
 	VZEROUPPER
 	RET
 
-// func roundAVX2(entries *float32, counts *float32, topics *uint32, n int, c *float32, tables *uint32) (kept int)
+// func roundSIMD(entries *float32, counts *float32, topics *uint32, n int, c *float32, tables *uint32) (kept int)
 // Requires: AVX, AVX2, POPCNT
-TEXT ·roundAVX2(SB), NOSPLIT, $0-56
+TEXT ·roundSIMD(SB), NOSPLIT, $0-56
 	MOVQ         n+24(FP), CX
 	MOVQ         entries+0(FP), DX
 	MOVQ         counts+8(FP), BX

@@ -54,7 +54,7 @@ func (s *Selection) Pack(packed, table []float32, t *Terms, terms int, eta float
 	switch {
 	case !s.check(t, terms, table, packed):
 	case wide:
-		packAVX2(&packed[0], &table[0], &t.starts[0], &s.windows[0].first, len(s.windows), width, terms, &eta)
+		packSIMD(&packed[0], &table[0], &t.starts[0], &s.windows[0].first, len(s.windows), width, terms, &eta)
 	default:
 		clear(packed[:terms*width])
 		for i, start := range t.starts[:terms] {
@@ -75,7 +75,7 @@ func (s *Selection) Unpack(table, packed []float32, t *Terms, terms int, weight 
 	switch {
 	case !s.check(t, terms, table, packed):
 	case wide:
-		unpackAVX2(&packed[0], &table[0], &t.starts[0], &s.windows[0].first, &t.Counts[0], len(s.windows), width, terms, &weight)
+		unpackSIMD(&packed[0], &table[0], &t.starts[0], &s.windows[0].first, &t.Counts[0], len(s.windows), width, terms, &weight)
 	default:
 		for i, start := range t.starts[:terms] {
 			n := float32(weight * t.Counts[i])

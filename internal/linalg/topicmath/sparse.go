@@ -37,7 +37,7 @@ func (r SparseRows) At(start uint32) []float32 { return r[start+1:][:int(r[start
 // Prefetch starts to load the rows at some positions into the cache.
 func (r SparseRows) Prefetch(starts []uint32) {
 	if wide && len(starts) > 0 {
-		prefetchAVX2(&r[0], &starts[0], 48, len(starts))
+		prefetchSIMD(&r[0], &starts[0], 48, len(starts))
 	}
 }
 
@@ -109,7 +109,7 @@ func (r *SparseRows) AppendCounts(counts []float32, topics []uint32, by Rounding
 		by.Least = tiny
 	}
 	if wide && len(topics) > 0 {
-		kept = roundAVX2(&row[1], &counts[0], &topics[0], len(topics), &by.Scale, &roundingTables.noise[0])
+		kept = roundSIMD(&row[1], &counts[0], &topics[0], len(topics), &by.Scale, &roundingTables.noise[0])
 	} else {
 		kept = by.round(row[1:], counts, topics)
 	}

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-func TestRoundingHasTheSameBitsWithoutAVX2(t *testing.T) {
+func TestRoundingHasTheSameBitsWithoutSIMD(t *testing.T) {
 	if !wide {
-		t.Skip("no AVX2")
+		t.Skip("no SIMD")
 	}
 	defer func() { wide = true }()
 	for _, topics := range []int{0, 1, 7, 8, 9, 50, MaxTopics} {
@@ -25,6 +25,15 @@ func TestRoundingHasTheSameBitsWithoutAVX2(t *testing.T) {
 		if rest, ok := results[0].Skip(6, topics); !ok || len(rest) > 0 || !slices.Equal(results[0], results[1]) {
 			t.Errorf("%d topics: %v, but portably %v", topics, results[0], results[1])
 		}
+	}
+}
+
+func TestRoundingKeepsNaNAndInf(t *testing.T) {
+	var rows SparseRows
+	nan, inf := float32(math.NaN()), float32(math.Inf(1))
+	rows.AppendDense([]float32{nan, 0, inf, -1, nan, inf, 0}, Rounding{Scale: 1, Least: 0.1})
+	if entries := rows.Next(); len(entries) != 4 {
+		t.Errorf("got %v, want 4 entries", entries)
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package topicmath has the kernels of LDA and NMF. It follows the rules of package linalg, except
-// that sums are in float32: every function gives the same bits with AVX2 and without.
+// that sums are in float32: every function gives the same bits with SIMD and without.
 //
 // A table has a row of K numbers for each term, one after the other. Kernels work on whole vectors of 8,
 // so they get vectors of Padded(K) numbers that end with zeros, and touch up to 7 numbers behind a row.
@@ -8,8 +8,8 @@ package topicmath
 
 import "parley/internal/linalg"
 
-// wide says that the AVX2 kernels are used.
-var wide = linalg.Kernels() == "avx2"
+// wide says that the SIMD kernels are used.
+var wide = linalg.Kernels() != "portable"
 
 const badLength = "topicmath: slices differ in length"
 
@@ -57,7 +57,7 @@ func (t *Terms) Expect(sums, table, theta []float32, shift float32) float32 {
 	switch {
 	case !t.check(table, theta):
 	case wide:
-		expectAVX2(&sums[0], &t.Ratios[0], &table[0], &t.starts[0], &t.Counts[0], &theta[0], len(theta), len(t.starts)/4, &shift, &lanes)
+		expectSIMD(&sums[0], &t.Ratios[0], &table[0], &t.starts[0], &t.Counts[0], &theta[0], len(theta), len(t.starts)/4, &shift, &lanes)
 	default:
 		t.expect(sums, table, theta, shift, &lanes)
 	}
@@ -79,7 +79,7 @@ func (t *Terms) Gather(sums, table []float32) {
 	switch {
 	case !t.check(table, sums):
 	case wide:
-		gatherAVX2(&sums[0], &table[0], &t.starts[0], &t.Ratios[0], len(sums), len(t.starts)/4)
+		gatherSIMD(&sums[0], &table[0], &t.starts[0], &t.Ratios[0], len(sums), len(t.starts)/4)
 	default:
 		for at := 0; at < len(t.starts); at += 4 {
 			r, starts := t.Ratios[at:at+4], t.starts[at:at+4]
@@ -95,7 +95,7 @@ func (t *Terms) Gather(sums, table []float32) {
 // the processor loads the rest by itself.
 func (t *Terms) Prefetch(table []float32, width, terms int) {
 	if wide && terms > 0 {
-		prefetchAVX2(&table[0], &t.starts[:terms][0], min(width+15, 128), terms)
+		prefetchSIMD(&table[0], &t.starts[:terms][0], min(width+15, 128), terms)
 	}
 }
 
@@ -118,7 +118,7 @@ func (t *Terms) Scatter(table, x []float32) {
 	switch {
 	case !t.check(table, x):
 	case wide:
-		scatterAVX2(&table[0], &t.starts[0], &t.Ratios[0], &x[0], len(x), len(t.starts))
+		scatterSIMD(&table[0], &t.starts[0], &t.Ratios[0], &x[0], len(x), len(t.starts))
 	default:
 		for i, start := range t.starts {
 			row := table[start:][:len(x)]
@@ -129,7 +129,7 @@ func (t *Terms) Scatter(table, x []float32) {
 	}
 }
 
-// vectors returns how many of n leading elements the AVX2 kernels take.
+// vectors returns how many of n leading elements the SIMD kernels take.
 func vectors(n int) int {
 	if wide {
 		return n &^ 7
@@ -149,7 +149,7 @@ func Blend(dst, x, y []float32, a, b float32) {
 	}
 	done := vectors(len(dst))
 	if done > 0 {
-		blendAVX2(&dst[0], &x[0], &y[0], done, &[3]float32{a, b, tiny})
+		blendSIMD(&dst[0], &x[0], &y[0], done, &[3]float32{a, b, tiny})
 	}
 	for i := done; i < len(dst); i++ {
 		if dst[i] = float32(a*x[i]) + float32(b*y[i]); dst[i] < tiny {
@@ -173,7 +173,7 @@ func Assign(shares, topics, weights, table, counts, prior []float32) {
 		panic(badLength)
 	}
 	if wide && len(counts) > 0 {
-		assignAVX2(&shares[0], &topics[0], &weights[0], &table[0], &counts[0], &prior[0], n, len(counts))
+		assignSIMD(&shares[0], &topics[0], &weights[0], &table[0], &counts[0], &prior[0], n, len(counts))
 		return
 	}
 	for i, count := range counts {

@@ -40,7 +40,7 @@ func gramOf(rng *rand.Rand, n int) []float64 {
 
 func TestPortableKernelsGiveTheSameBits(t *testing.T) {
 	if !wide {
-		t.Skip("no AVX2")
+		t.Skip("no SIMD")
 	}
 	defer func() { wide = true }()
 	for _, topics := range []int{1, 7, 8, 9, 50} {
@@ -127,7 +127,7 @@ func TestPackAndUnpack(t *testing.T) {
 			s.Pack(packed, table, doc, terms, eta)
 			s.Unpack(table, packed, doc, terms, weight)
 			if !slices.Equal(packed, want) || !slices.Equal(table, wantTable) {
-				t.Fatalf("seed %d, AVX2 %v: topics %v of %d: packed %v, want %v", seed, wide, s.Topics, topics, packed, want)
+				t.Fatalf("seed %d, SIMD %v: topics %v of %d: packed %v, want %v", seed, wide, s.Topics, topics, packed, want)
 			}
 		}
 	}

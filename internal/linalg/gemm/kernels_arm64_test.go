@@ -1,0 +1,5 @@
+package gemm
+
+func singleKernels() map[string]*kernel {
+	return map[string]*kernel{"portable": portableSingle, "neon": neonSingle}
+}

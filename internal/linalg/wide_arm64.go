@@ -1,0 +1,110 @@
+package linalg
+
+// Every arm64 processor has NEON.
+const simdName, haveSIMD = "neon", true
+
+// The functions below have the contracts of those for amd64. Only the kernels that take most of the time of default
+// jobs have a NEON version. The files *_other.go stand in for the rest.
+
+// wideGatherDot is small enough to be inlined, so that short rows pay for no call.
+func wideGatherDot(index []uint32, values, weights []float32) (sum float64, taken bool) {
+	if wide && len(index) >= 16 {
+		return gatherDotLong(index, values, weights), true
+	}
+	return 0, false
+}
+
+func gatherDotLong(index []uint32, values, weights []float32) float64 {
+	var lanes [8]float64
+	done := gatherDotNEON(&weights[0], len(weights), &index[0], &values[0], len(index), &lanes)
+	index, values = index[done:], values[done:len(index)]
+	for j, i := range index {
+		lanes[j&7] += product(values[j], weights[i])
+	}
+	return sumLanes(&lanes)
+}
+
+func wideScatterAxpy(dst []float64, index []uint32, values []float32, scale float64) int {
+	if !wide || len(index) < 8 {
+		return 0
+	}
+	return scatterAxpyNEON(&dst[0], len(dst), &index[0], &values[0], len(index), scale)
+}
+
+func wideAddRows(sums []float64, offsets, index []uint32, values, matrix []float32, width int) int {
+	if !wide || width == 0 {
+		return 0
+	}
+	for i, hi := range offsets[1:] {
+		if lo := offsets[i]; lo < hi {
+			addRowsNEON(&sums[i*width], &matrix[0], width, width, &index[lo], &values[lo], int(hi-lo))
+		}
+	}
+	return width
+}
+
+func wideScatterRows(sum []float64, index []uint32, values []float32, row []float64) int {
+	if !wide || len(index) == 0 || len(row) == 0 {
+		return 0
+	}
+	scatterRowsNEON(&sum[0], &row[0], len(row), &index[0], &values[0], len(index))
+	return len(row)
+}
+
+func wideMulRows(dst Strided, r *SparseRows, matrix Strided, width int) bool {
+	if !wide || width < 4 {
+		return false
+	}
+	height := matrix.height(width)
+	for i := range r.N {
+		to, lo, hi := dst.Data[i*dst.Stride:], r.Bounds[i*r.Step], r.Bounds[i*r.Step+1]
+		if lo >= hi {
+			clear(to[:width])
+			continue
+		}
+		checkRows(r.Index[lo:hi:len(r.Index)], 1, height)
+		mulRowsNEON(&to[0], &matrix.Data[0], width, matrix.Stride, &r.Index[lo], &r.Values[lo], int(hi-lo))
+	}
+	return true
+}
+
+func wideMulTransposed[T float32 | float64](sum []float64, a []T, stride, m int, b []float64, n, rows int) int {
+	return addProduct(sum, a, b, m, n, rows, 1, stride)
+}
+
+func wideMul[T float32 | float64](b []float64, a []T, stride, m int, h []float64, n, rows int) int {
+	return addProduct(b, a, h, rows, n, m, stride, 1)
+}
+
+// addProduct adds a[i*aRow+p*aStep] * b[p*n+j] to c[i*n+j], and returns the number of columns that it has done.
+func addProduct[T float32 | float64](c []float64, a []T, b []float64, rows, n, depth, aRow, aStep int) int {
+	if !wide || depth == 0 {
+		return 0
+	}
+	for i := 0; i < rows; i += 4 { // a few at a time, since assembly cannot be preempted
+		switch a := any(&a[i*aRow]).(type) {
+		case *float32:
+			addProductMixedNEON(&c[i*n], a, &b[0], min(4, rows-i), n, depth, n, aRow, aStep, n)
+		case *float64:
+			addProductDoublesNEON(&c[i*n], a, &b[0], min(4, rows-i), n, depth, n, aRow, aStep, n)
+		}
+	}
+	return n
+}
+
+func wideMulTransposedSingles(product, a []float32, m int, b []float32, n, rows int) (tall, broad int) {
+	if !wide {
+		return 0, 0
+	}
+	clear(product) // a sum that begins at 0 is never -0, so adding it to 0 keeps its bits
+	addProductSinglesNEON(&product[0], &a[0], &b[0], m, n, rows, n, 1, m, n)
+	return m, n
+}
+
+func wideAddMulSingles(b, a []float32, m int, h []float32, n, rows int) (tall, broad int) {
+	if !wide {
+		return 0, 0
+	}
+	addProductSinglesNEON(&b[0], &a[0], &h[0], rows, n, together, n, m, 1, n)
+	return rows, n
+}
