@@ -2,11 +2,8 @@ package artifact
 
 import (
 	"encoding/json"
-	"fmt"
 	"math"
 	"path/filepath"
-
-	"github.com/google/renameio/v2"
 
 	"parley/internal/job"
 	"parley/internal/param"
@@ -156,18 +153,6 @@ func (v *MetricValues) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// WriteReport writes output/report.json in one step; the directory must exist.
-func WriteReport(output string, r *Report) error {
-	text, err := marshal(r)
-	if err != nil {
-		return fmt.Errorf("report: %w", err)
-	}
-	err = renameio.WriteFile(filepath.Join(output, ReportFile), text, 0o644, renameio.WithTempDir(output))
-	if err != nil {
-		return fmt.Errorf("write report: %w", err)
-	}
-	return nil
-}
 
 // ReadReport reads output/report.json.
 func ReadReport(output string) (*Report, error) {
@@ -183,15 +168,6 @@ func ReadReport(output string) (*Report, error) {
 	return r, nil
 }
 
-// WriteJob writes output/job.json, the job in canonical form, by which it can be
-// resumed.
-func WriteJob(output string, canonical []byte) error {
-	err := renameio.WriteFile(filepath.Join(output, JobFile), canonical, 0o644, renameio.WithTempDir(output))
-	if err != nil {
-		return fmt.Errorf("write job: %w", err)
-	}
-	return nil
-}
 
 // ReadJob reads output/job.json. The error is fs.ErrNotExist where there is none.
 func ReadJob(output string) ([]byte, error) {
