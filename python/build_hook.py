@@ -1,4 +1,7 @@
-"""Builds the Go binary and puts it into the wheel as the command `parley`."""
+"""Builds the Go binary and puts it into the wheel as the command `parley`.
+
+For a wheel of another platform, PARLEY_PREBUILT names a folder with its `parley` and `LICENSES.txt`.
+"""
 
 import os
 import platform
@@ -14,6 +17,12 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 GO_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
+MACHINES = {
+    ("linux", "amd64"): "x86_64",
+    ("linux", "arm64"): "aarch64",
+    ("darwin", "amd64"): "x86_64",
+    ("darwin", "arm64"): "arm64",
+}
 
 
 class BinaryHook(BuildHookInterface):  # type: ignore[type-arg]
@@ -26,20 +35,39 @@ class BinaryHook(BuildHookInterface):  # type: ignore[type-arg]
         if not shutil.which("go"):
             raise RuntimeError("Parley is built with Go, and there is none: install the version that go.mod names")
         self.folder = tempfile.TemporaryDirectory(prefix="parley-wheel-")
-        binary = os.path.join(self.folder.name, "parley")
+        prebuilt = os.environ.get("PARLEY_PREBUILT")
+        binary = os.path.join(prebuilt or self.folder.name, "parley")
+        if prebuilt:
+            system, machine = platform_of(subprocess.check_output(["go", "version", "-m", binary], text=True))
+            build_data["extra_metadata"] = {os.path.join(prebuilt, "LICENSES.txt"): "LICENSES.txt"}
+        else:
+            system, machine = sys.platform, platform.machine()
+            self.compile(binary, machine)
+        build_data["shared_scripts"] = {binary: "parley"}
+        build_data["pure_python"] = False
+        build_data["tag"] = "py3-none-" + platform_tag(system, machine)
+
+    def compile(self, binary: str, machine: str) -> None:
+        if sys.platform == "win32":
+            raise RuntimeError("Parley's command does not run on Windows: install it in WSL")
         # The wheel is tagged for this machine, so settings for another target must not apply.
-        machine = platform.machine()
         target = {"GOOS": "", "GOARCH": GO_ARCHITECTURES.get(machine, ""), "GOAMD64": "v1", "GOARM64": "v8.0"}
         environment = {**os.environ, "CGO_ENABLED": "0", **target}
         # There is no -trimpath, with which Go could use nothing that a plain `go build` has left in its cache.
         build = ["go", "build", "-ldflags=-s -w", "-o", binary, "./cmd/parley"]
         subprocess.run(build, cwd=self.root, env=environment, check=True)
-        build_data["shared_scripts"] = {binary: "parley"}
-        build_data["pure_python"] = False
-        build_data["tag"] = "py3-none-" + platform_tag(sys.platform, machine)
 
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
         self.folder.cleanup()
+
+
+def platform_of(build_info: str) -> tuple[str, str]:
+    """Return the system and the machine of a binary as Python names them, from the output of `go version -m`."""
+    settings = dict(re.findall(r"\b(GOOS|GOARCH)=(\w+)", build_info))
+    target = settings.get("GOOS", "unknown"), settings.get("GOARCH", "unknown")
+    if target not in MACHINES:
+        raise RuntimeError(f"PARLEY_PREBUILT has a binary for {'/'.join(target)}: build one with scripts/package.sh")
+    return target[0], MACHINES[target]
 
 
 def platform_tag(system: str, machine: str) -> str:

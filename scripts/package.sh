@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Builds the packages of the last commit for amd64 and arm64: .deb, .rpm, .tar.gz, an image for "docker load", a bill of
-# materials (CycloneDX), and SHA256SUMS. They are reproducible from the commit and the Go release. Needs Go, GNU tar
-# and a clone of the repository.
+# Builds the packages of the last commit, with SHA256SUMS. Each target gets a .tar.gz and a bill of materials (CycloneDX).
+# Linux also gets .deb, .rpm and an image for "docker load", and macOS a wheel. They are reproducible from the commit and
+# the Go release. Needs Go, GNU tar, a clone of the repository, and for wheels Python 3 with venv.
 #
-#   scripts/package.sh DIR [ARCH...]      DIR must be empty or new; ARCH is amd64 or arm64 (default: both)
+#   scripts/package.sh DIR [TARGET...]    DIR must be empty or new; TARGET is amd64, arm64, darwin/amd64 or darwin/arm64 (default: all)
 set -euo pipefail
 export LC_ALL=C TZ=UTC0
 repo=$(cd "$(dirname "$0")/.." && pwd)
@@ -13,9 +13,9 @@ fail() {
 	exit 1
 }
 
-architectures=("${@:2}")
-[ ${#architectures[@]} -gt 0 ] || architectures=(amd64 arm64)
-if [ $# -eq 0 ] || [[ $1 == -* ]] || [[ ! " ${architectures[*]} " =~ ^(\ (amd64|arm64))+\ $ ]]; then
+targets=("${@:2}")
+[ ${#targets[@]} -gt 0 ] || targets=(amd64 arm64 darwin/amd64 darwin/arm64)
+if [ $# -eq 0 ] || [[ $1 == -* ]] || [[ ! " ${targets[*]} " =~ ^(\ (darwin/)?(amd64|arm64))+\ $ ]]; then
 	sed -n '6s/^# *//p' "$0" >&2
 	exit 2
 fi
@@ -48,39 +48,56 @@ packed() {
 		--directory "$(dirname "$1")" "$(basename "$1")" | gzip -9n
 }
 
-export GOFLAGS=-trimpath CGO_ENABLED=0 GOOS=linux SOURCE_DATE_EPOCH VERSION
+# linux_packages FOLDER adds the service to the files of a target, and builds their .deb, .rpm and image.
+linux_packages() {
+	local format nfpm parent=${1%/*} name=${1##*/}
+	nfpm=$(GOOS='' GOARCH='' go tool -modfile=tools/go.mod -n nfpm)
+	mkdir "$1/systemd"
+	cp packaging/parley.service packaging/parley.default "$1/systemd"
+	ln -s "$name" "$parent/files"
+	ln -s "$work/source/packaging" "$parent/packaging"
+	for format in deb rpm; do
+		(cd "$parent" && "$nfpm" package --config packaging/nfpm.yaml --packager "$format" --target "$out/" >/dev/null)
+	done
+	PARLEY=$1/parley scripts/image.sh "parley:${VERSION//[~+]/-}" "$out/$name.image.tar" >/dev/null
+}
+
+# wheel FOLDER builds the Python package around the binary and the licenses of a target.
+wheel() {
+	if [ ! -d "$work/venv" ]; then
+		python3 -m venv "$work/venv"
+		"$work/venv/bin/pip" install --quiet "$(grep ^hatchling== python/requirements.txt)" # a wheel records its version
+	fi
+	PARLEY_PREBUILT=$1 "$work/venv/bin/hatchling" build --target wheel --directory "$out" >/dev/null
+}
+
+export GOFLAGS=-trimpath CGO_ENABLED=0 GOOS='' GOARCH='' SOURCE_DATE_EPOCH VERSION
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 VERSION=$(version_of_commit)
-nfpm=$(GOOS='' go tool -modfile=tools/go.mod -n nfpm)
-cyclonedx=$(GOOS='' go tool -modfile=tools/go.mod -n cyclonedx-gomod)
-GOOS='' go build -o "$work/parley" ./cmd/parley
+cyclonedx=$(go tool -modfile=tools/go.mod -n cyclonedx-gomod)
+go build -o "$work/parley" ./cmd/parley
 
-# What is the same for all architectures.
-mkdir -p "$work/common/man" "$work/common/completions" "$work/common/systemd"
+# What is the same for all targets.
+mkdir -p "$work/common/man" "$work/common/completions"
 "$work/parley" man "$work/common/man"
 gzip -9n "$work/common/man"/*
 "$work/parley" completion bash >"$work/common/completions/parley.bash"
 "$work/parley" completion zsh >"$work/common/completions/_parley"
 "$work/parley" completion fish >"$work/common/completions/parley.fish"
-cp packaging/parley.service packaging/parley.default "$work/common/systemd"
 
-for GOARCH in "${architectures[@]}"; do
-	export GOARCH
-	name=parley_${VERSION}_linux_$GOARCH
-	mkdir "$work/$GOARCH"
-	files=$work/$GOARCH/$name
+for target in "${targets[@]}"; do
+	GOOS=linux GOARCH=${target#*/} ldflags='-s -w -buildid=' package=linux_packages
+	# The linker derives a binary's UUID from its build ID, and recent versions of macOS require one.
+	if [[ $target == darwin/* ]]; then GOOS=darwin ldflags='-s -w' package=wheel; fi
+	name=parley_${VERSION}_${GOOS}_$GOARCH
+	mkdir -p "$work/$target"
+	files=$work/$target/$name
 	cp -r "$work/common" "$files"
-	go build -buildvcs=true -ldflags='-s -w -buildid=' -o "$files/parley" ./cmd/parley
+	go build -buildvcs=true -ldflags="$ldflags" -o "$files/parley" ./cmd/parley
 	scripts/licences.sh >"$files/LICENSES.txt"
 	"$cyclonedx" bin -json -noserial -notimestamp -std -version "v$VERSION" -output "$files/parley.cdx.json" "$files/parley"
-
-	ln -s "$name" "$work/$GOARCH/files"
-	ln -s "$work/source/packaging" "$work/$GOARCH/packaging"
-	for format in deb rpm; do
-		(cd "$work/$GOARCH" && "$nfpm" package --config packaging/nfpm.yaml --packager "$format" --target "$out/" >/dev/null)
-	done
+	"$package" "$files"
 	packed "$files" >"$out/$name.tar.gz"
-	PARLEY=$files/parley scripts/image.sh "parley:${VERSION//[~+]/-}" "$out/$name.image.tar" >/dev/null
 	cp "$files/parley.cdx.json" "$out/$name.cdx.json"
 done
 cd "$out"

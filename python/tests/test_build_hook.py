@@ -18,3 +18,10 @@ import pytest
 def test_platform_tag(system: str, machine: str, tag: str) -> None:
     hook = runpy.run_path(str(Path(__file__).parents[1] / "build_hook.py"))
     assert hook["platform_tag"](system, machine) == tag
+
+
+def test_platform_of_a_prebuilt_binary() -> None:
+    platform_of = runpy.run_path(str(Path(__file__).parents[1] / "build_hook.py"))["platform_of"]
+    assert platform_of("\tbuild\tGOARCH=amd64\n\tbuild\tGOOS=darwin\n") == ("darwin", "x86_64")
+    with pytest.raises(RuntimeError, match="freebsd/arm64"):
+        platform_of("\tbuild\tGOARCH=arm64\n\tbuild\tGOOS=freebsd\n")
