@@ -40,7 +40,7 @@ check_sources() {
 test_neon() {
 	local qemu
 	# The tests that compare the NEON kernels with their twins. The others are slow under emulation.
-	local tests='Bits|Twins|TestPanels|TestBlocks|TestAddProduct|TestMulRows|TestFinite|TestTable|TestNaive|TestPack|KeepsNaN'
+	local tests='Bits|Twins|TestPanels|TestBlocks|TestAddProduct|TestFinite|TestTable|TestNaive|TestPack|KeepsNaN'
 	if qemu=$(command -v qemu-aarch64 || command -v qemu-aarch64-static); then
 		# This build is optimized, since only then would the compiler fuse a product that a twin has left unrounded.
 		GOOS=linux GOARCH=arm64 PARLEY_KERNELS=neon \

@@ -35,27 +35,12 @@ func adamSIMD(dst, src *[3]*float32, sum *float32, touched *uint32, n int, c *[1
 // addRowsNEON is Rows.AddProduct for one row.
 //
 //go:noescape
-func addRowsNEON(sums *float64, matrix *float32, width, stride int, index *uint32, values *float32, n int)
-
-// mulRowsNEON is MulRows for one row.
-//
-//go:noescape
-func mulRowsNEON(sums, matrix *float32, width, stride int, index *uint32, values *float32, n int)
+func addRowsNEON(sums *float64, matrix *float32, width int, index *uint32, values *float32, n int)
 
 // scatterRowsNEON is ScatterRows.
 //
 //go:noescape
 func scatterRowsNEON(matrix, gradients *float64, width int, index *uint32, values *float32, n int)
-
-// gatherDotNEON sets the lanes of GatherDot for groups of 8 nonzeros, up to the first with a column of size or more.
-//
-//go:noescape
-func gatherDotNEON(weights *float32, size int, index *uint32, values *float32, n int, lanes *[8]float64) (done int)
-
-// scatterAxpyNEON is ScatterAxpy for groups of 8 nonzeros, up to the first with a column of size or more.
-//
-//go:noescape
-func scatterAxpyNEON(dst *float64, size int, index *uint32, values *float32, n int, scale float64) (done int)
 
 // addProductSinglesNEON adds the sum over p of a[i*aRow+p*aStep] * b[p*bStep+j] to c[i*cRow+j].
 //

@@ -211,11 +211,11 @@ loop1:
 done1:
 	RET
 
-// func addRowsNEON(sums *float64, matrix *float32, width, stride int, index *uint32, values *float32, n int)
-TEXT ·addRowsNEON(SB), NOSPLIT, $0-56
+// func addRowsNEON(sums *float64, matrix *float32, width int, index *uint32, values *float32, n int)
+TEXT ·addRowsNEON(SB), NOSPLIT, $0-48
 	MOVD sums+0(FP), R0
 	MOVD matrix+8(FP), R1
-	MOVD stride+24(FP), R2
+	MOVD width+16(FP), R2
 	LSL $2, R2
 	MOVD width+16(FP), R3
 	SUBS $16, R3, R4
@@ -226,9 +226,9 @@ loop1:
 	FLDPQ 32(R0), (F2, F3)
 	FLDPQ 64(R0), (F4, F5)
 	FLDPQ 96(R0), (F6, F7)
-	MOVD index+32(FP), R5
-	MOVD values+40(FP), R6
-	MOVD n+48(FP), R7
+	MOVD index+24(FP), R5
+	MOVD values+32(FP), R6
+	MOVD n+40(FP), R7
 	SUBS $1, R7, R8
 	BLT done2
 
@@ -282,9 +282,9 @@ done1:
 loop3:
 	FLDPQ 0(R0), (F0, F1)
 	FLDPQ 32(R0), (F2, F3)
-	MOVD index+32(FP), R5
-	MOVD values+40(FP), R6
-	MOVD n+48(FP), R7
+	MOVD index+24(FP), R5
+	MOVD values+32(FP), R6
+	MOVD n+40(FP), R7
 	SUBS $1, R7, R8
 	BLT done4
 
@@ -322,9 +322,9 @@ done3:
 
 loop5:
 	FLDPQ 0(R0), (F0, F1)
-	MOVD index+32(FP), R5
-	MOVD values+40(FP), R6
-	MOVD n+48(FP), R7
+	MOVD index+24(FP), R5
+	MOVD values+32(FP), R6
+	MOVD n+40(FP), R7
 	SUBS $1, R7, R8
 	BLT done6
 
@@ -355,9 +355,9 @@ done5:
 
 loop7:
 	FMOVQ (R0), F0
-	MOVD index+32(FP), R5
-	MOVD values+40(FP), R6
-	MOVD n+48(FP), R7
+	MOVD index+24(FP), R5
+	MOVD values+32(FP), R6
+	MOVD n+40(FP), R7
 	SUBS $1, R7, R8
 	BLT done8
 
@@ -385,9 +385,9 @@ done7:
 
 loop9:
 	FMOVD (R0), F0
-	MOVD index+32(FP), R5
-	MOVD values+40(FP), R6
-	MOVD n+48(FP), R7
+	MOVD index+24(FP), R5
+	MOVD values+32(FP), R6
+	MOVD n+40(FP), R7
 	SUBS $1, R7, R8
 	BLT done10
 
@@ -405,169 +405,6 @@ loop10:
 
 done10:
 	FMOVD.P F0, 8(R0)
-	ADD $4, R1
-	SUBS $1, R4
-	BGE loop9
-
-done9:
-	RET
-
-// func mulRowsNEON(sums, matrix *float32, width, stride int, index *uint32, values *float32, n int)
-TEXT ·mulRowsNEON(SB), NOSPLIT, $0-56
-	MOVD sums+0(FP), R0
-	MOVD matrix+8(FP), R1
-	MOVD stride+24(FP), R2
-	LSL $2, R2
-	MOVD width+16(FP), R3
-	SUBS $16, R3, R4
-	BLT done1
-
-loop1:
-	VMOVI $0, V0.B16
-	VMOVI $0, V1.B16
-	VMOVI $0, V2.B16
-	VMOVI $0, V3.B16
-	MOVD index+32(FP), R5
-	MOVD values+40(FP), R6
-	MOVD n+48(FP), R7
-	SUBS $1, R7, R8
-	BLT done2
-
-loop2:
-	MOVWU.P 4(R5), R9
-	MADD R2, R1, R9, R9
-	VLD1R.P 4(R6), [V4.S4]
-	FLDPQ 0(R9), (F5, F6)
-	FLDPQ 32(R9), (F7, F8)
-	WORD $0x6e24dca9 // FMUL V9.4S, V5.4S, V4.4S
-	WORD $0x6e24dcca // FMUL V10.4S, V6.4S, V4.4S
-	WORD $0x6e24dceb // FMUL V11.4S, V7.4S, V4.4S
-	WORD $0x6e24dd0c // FMUL V12.4S, V8.4S, V4.4S
-	WORD $0x4e29d400 // FADD V0.4S, V0.4S, V9.4S
-	WORD $0x4e2ad421 // FADD V1.4S, V1.4S, V10.4S
-	WORD $0x4e2bd442 // FADD V2.4S, V2.4S, V11.4S
-	WORD $0x4e2cd463 // FADD V3.4S, V3.4S, V12.4S
-	SUBS $1, R8
-	BGE loop2
-
-done2:
-	FSTPQ.P (F0, F1), 32(R0)
-	FSTPQ.P (F2, F3), 32(R0)
-	ADD $64, R1
-	SUBS $16, R4
-	BGE loop1
-
-done1:
-	ADDS $8, R4
-	BLT done3
-
-loop3:
-	VMOVI $0, V0.B16
-	VMOVI $0, V1.B16
-	MOVD index+32(FP), R5
-	MOVD values+40(FP), R6
-	MOVD n+48(FP), R7
-	SUBS $1, R7, R8
-	BLT done4
-
-loop4:
-	MOVWU.P 4(R5), R9
-	MADD R2, R1, R9, R9
-	VLD1R.P 4(R6), [V2.S4]
-	FLDPQ 0(R9), (F3, F4)
-	WORD $0x6e22dc65 // FMUL V5.4S, V3.4S, V2.4S
-	WORD $0x6e22dc86 // FMUL V6.4S, V4.4S, V2.4S
-	WORD $0x4e25d400 // FADD V0.4S, V0.4S, V5.4S
-	WORD $0x4e26d421 // FADD V1.4S, V1.4S, V6.4S
-	SUBS $1, R8
-	BGE loop4
-
-done4:
-	FSTPQ.P (F0, F1), 32(R0)
-	ADD $32, R1
-	SUBS $8, R4
-	BGE loop3
-
-done3:
-	ADDS $4, R4
-	BLT done5
-
-loop5:
-	VMOVI $0, V0.B16
-	MOVD index+32(FP), R5
-	MOVD values+40(FP), R6
-	MOVD n+48(FP), R7
-	SUBS $1, R7, R8
-	BLT done6
-
-loop6:
-	MOVWU.P 4(R5), R9
-	MADD R2, R1, R9, R9
-	VLD1R.P 4(R6), [V1.S4]
-	FMOVQ (R9), F2
-	WORD $0x6e21dc43 // FMUL V3.4S, V2.4S, V1.4S
-	WORD $0x4e23d400 // FADD V0.4S, V0.4S, V3.4S
-	SUBS $1, R8
-	BGE loop6
-
-done6:
-	FMOVQ.P F0, 16(R0)
-	ADD $16, R1
-	SUBS $4, R4
-	BGE loop5
-
-done5:
-	ADDS $2, R4
-	BLT done7
-
-loop7:
-	VMOVI $0, V0.B16
-	MOVD index+32(FP), R5
-	MOVD values+40(FP), R6
-	MOVD n+48(FP), R7
-	SUBS $1, R7, R8
-	BLT done8
-
-loop8:
-	MOVWU.P 4(R5), R9
-	MADD R2, R1, R9, R9
-	VLD1R.P 4(R6), [V1.S4]
-	FMOVD (R9), F2
-	WORD $0x6e21dc43 // FMUL V3.4S, V2.4S, V1.4S
-	WORD $0x4e23d400 // FADD V0.4S, V0.4S, V3.4S
-	SUBS $1, R8
-	BGE loop8
-
-done8:
-	FMOVD.P F0, 8(R0)
-	ADD $8, R1
-	SUBS $2, R4
-	BGE loop7
-
-done7:
-	ADDS $1, R4
-	BLT done9
-
-loop9:
-	VMOVI $0, V0.B16
-	MOVD index+32(FP), R5
-	MOVD values+40(FP), R6
-	MOVD n+48(FP), R7
-	SUBS $1, R7, R8
-	BLT done10
-
-loop10:
-	MOVWU.P 4(R5), R9
-	MADD R2, R1, R9, R9
-	VLD1R.P 4(R6), [V1.S4]
-	FMOVS (R9), F2
-	WORD $0x6e21dc43 // FMUL V3.4S, V2.4S, V1.4S
-	WORD $0x4e23d400 // FADD V0.4S, V0.4S, V3.4S
-	SUBS $1, R8
-	BGE loop10
-
-done10:
-	FMOVS.P F0, 4(R0)
 	ADD $4, R1
 	SUBS $1, R4
 	BGE loop9
@@ -761,147 +598,6 @@ done10:
 	BGE loop9
 
 done9:
-	RET
-
-// func gatherDotNEON(weights *float32, size int, index *uint32, values *float32, n int, lanes *[8]float64) (done int)
-TEXT ·gatherDotNEON(SB), NOSPLIT, $0-56
-	MOVD weights+0(FP), R0
-	VMOVI $0, V0.B16
-	VMOVI $0, V1.B16
-	VMOVI $0, V2.B16
-	VMOVI $0, V3.B16
-	MOVD index+16(FP), R1
-	MOVD values+24(FP), R2
-	MOVD size+8(FP), R3
-	MOVD n+32(FP), R4
-	SUBS $8, R4, R5
-	BLT done1
-
-loop1:
-	FLDPQ 0(R1), (F4, F5)
-	VUMAX V5.S4, V4.S4, V6.S4
-	WORD $0x6eb0a8c7 // UMAXV S7, V6.4S
-	VMOV V7.S[0], R6
-	CMP R3, R6
-	BHS stop
-	FLDPQ.P 32(R2), (F8, F9)
-	WORD $0x0e61790a // FCVTL V10.2D, V8.2S
-	WORD $0x4e61790b // FCVTL2 V11.2D, V8.4S
-	WORD $0x0e61792c // FCVTL V12.2D, V9.2S
-	WORD $0x4e61792d // FCVTL2 V13.2D, V9.4S
-	LDPW.P 8(R1), (R7, R8)
-	FMOVS (R0)(R7<<2), F14
-	FMOVS (R0)(R8<<2), F15
-	VZIP1 V15.S4, V14.S4, V14.S4
-	WORD $0x0e6179d0 // FCVTL V16.2D, V14.2S
-	WORD $0x6e70dd51 // FMUL V17.2D, V10.2D, V16.2D
-	WORD $0x4e71d400 // FADD V0.2D, V0.2D, V17.2D
-	LDPW.P 8(R1), (R9, R10)
-	FMOVS (R0)(R9<<2), F17
-	FMOVS (R0)(R10<<2), F18
-	VZIP1 V18.S4, V17.S4, V17.S4
-	WORD $0x0e617a33 // FCVTL V19.2D, V17.2S
-	WORD $0x6e73dd74 // FMUL V20.2D, V11.2D, V19.2D
-	WORD $0x4e74d421 // FADD V1.2D, V1.2D, V20.2D
-	LDPW.P 8(R1), (R11, R12)
-	FMOVS (R0)(R11<<2), F20
-	FMOVS (R0)(R12<<2), F21
-	VZIP1 V21.S4, V20.S4, V20.S4
-	WORD $0x0e617a96 // FCVTL V22.2D, V20.2S
-	WORD $0x6e76dd97 // FMUL V23.2D, V12.2D, V22.2D
-	WORD $0x4e77d442 // FADD V2.2D, V2.2D, V23.2D
-	LDPW.P 8(R1), (R13, R14)
-	FMOVS (R0)(R13<<2), F23
-	FMOVS (R0)(R14<<2), F24
-	VZIP1 V24.S4, V23.S4, V23.S4
-	WORD $0x0e617af9 // FCVTL V25.2D, V23.2S
-	WORD $0x6e79ddba // FMUL V26.2D, V13.2D, V25.2D
-	WORD $0x4e7ad463 // FADD V3.2D, V3.2D, V26.2D
-	SUBS $8, R5
-	BGE loop1
-
-done1:
-
-stop:
-	MOVD index+16(FP), R5
-	SUB R5, R1, R6
-	LSR $2, R6, R7
-	MOVD R7, done+48(FP)
-	MOVD lanes+40(FP), R8
-	FSTPQ.P (F0, F1), 32(R8)
-	FSTPQ.P (F2, F3), 32(R8)
-	RET
-
-// func scatterAxpyNEON(dst *float64, size int, index *uint32, values *float32, n int, scale float64) (done int)
-TEXT ·scatterAxpyNEON(SB), NOSPLIT, $0-56
-	MOVD dst+0(FP), R0
-	MOVD scale+40(FP), R1
-	VDUP R1, V0.D2
-	MOVD index+16(FP), R2
-	MOVD values+24(FP), R3
-	MOVD size+8(FP), R4
-	MOVD n+32(FP), R5
-	SUBS $8, R5, R6
-	BLT done1
-
-loop1:
-	FLDPQ 0(R2), (F1, F2)
-	VUMAX V2.S4, V1.S4, V3.S4
-	WORD $0x6eb0a864 // UMAXV S4, V3.4S
-	VMOV V4.S[0], R7
-	CMP R4, R7
-	BHS stop
-	FLDPQ.P 32(R3), (F5, F6)
-	WORD $0x0e6178a7 // FCVTL V7.2D, V5.2S
-	WORD $0x4e6178a8 // FCVTL2 V8.2D, V5.4S
-	WORD $0x0e6178c9 // FCVTL V9.2D, V6.2S
-	WORD $0x4e6178ca // FCVTL2 V10.2D, V6.4S
-	LDPW.P 8(R2), (R8, R9)
-	WORD $0x6e60dce7 // FMUL V7.2D, V7.2D, V0.2D
-	VDUP V7.D[1], V11.D2
-	FMOVD (R0)(R8<<3), F12
-	FADDD F7, F12
-	FMOVD F12, (R0)(R8<<3)
-	FMOVD (R0)(R9<<3), F12
-	FADDD F11, F12
-	FMOVD F12, (R0)(R9<<3)
-	LDPW.P 8(R2), (R10, R11)
-	WORD $0x6e60dd08 // FMUL V8.2D, V8.2D, V0.2D
-	VDUP V8.D[1], V13.D2
-	FMOVD (R0)(R10<<3), F14
-	FADDD F8, F14
-	FMOVD F14, (R0)(R10<<3)
-	FMOVD (R0)(R11<<3), F14
-	FADDD F13, F14
-	FMOVD F14, (R0)(R11<<3)
-	LDPW.P 8(R2), (R12, R13)
-	WORD $0x6e60dd29 // FMUL V9.2D, V9.2D, V0.2D
-	VDUP V9.D[1], V15.D2
-	FMOVD (R0)(R12<<3), F16
-	FADDD F9, F16
-	FMOVD F16, (R0)(R12<<3)
-	FMOVD (R0)(R13<<3), F16
-	FADDD F15, F16
-	FMOVD F16, (R0)(R13<<3)
-	LDPW.P 8(R2), (R14, R15)
-	WORD $0x6e60dd4a // FMUL V10.2D, V10.2D, V0.2D
-	VDUP V10.D[1], V17.D2
-	FMOVD (R0)(R14<<3), F18
-	FADDD F10, F18
-	FMOVD F18, (R0)(R14<<3)
-	FMOVD (R0)(R15<<3), F18
-	FADDD F17, F18
-	FMOVD F18, (R0)(R15<<3)
-	SUBS $8, R6
-	BGE loop1
-
-done1:
-
-stop:
-	MOVD index+16(FP), R6
-	SUB R6, R2, R7
-	LSR $2, R7, R8
-	MOVD R8, done+48(FP)
 	RET
 
 // func addProductSinglesNEON(c *float32, a *float32, b *float32, rows, columns, depth, cRow, aRow, aStep, bStep int)

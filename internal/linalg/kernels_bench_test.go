@@ -60,23 +60,11 @@ func linalgCalls() []kernelCall {
 	touched, _ := sparseRow(n)
 	rows := linalg.NewRows([]uint32{0, 39}, index, values)
 	step := linalg.NewAdamStep(linalg.GradientScale{Scale: 1}, 0.01, 0.9, 0.999, 1e-8, 1)
-	mulRows := func(nonzeros uint32, width int) func() {
-		rows := linalg.SparseRows{N: 1, Step: 1, Bounds: []uint32{0, nonzeros}, Index: index, Values: values}
-		return func() {
-			linalg.MulRows(linalg.Strided{Data: y, Stride: width}, rows, linalg.Strided{Data: x, Stride: width}, width)
-		}
-	}
 	return []kernelCall{
-		{"GatherDot/16", 16, func() { linalg.GatherDot(index[:16], values[:16], x) }},
-		{"GatherDot/39", 39, func() { linalg.GatherDot(index, values, x) }},
-		{"ScatterAxpy/8", 8, func() { linalg.ScatterAxpy(y64, index[:8], values[:8], 0.5) }},
-		{"ScatterAxpy/39", 39, func() { linalg.ScatterAxpy(y64, index, values, 0.5) }},
 		{"Rows.AddProduct/39x3", 39 * 3, func() { rows.AddProduct(y64[:3], 0, 1, x, 3) }},
 		{"Rows.AddProduct/39x16", 39 * 16, func() { rows.AddProduct(y64[:16], 0, 1, x, 16) }},
 		{"ScatterRows/39x3", 39 * 3, func() { linalg.ScatterRows(y64, index, values, x64[:3]) }},
 		{"ScatterRows/39x16", 39 * 16, func() { linalg.ScatterRows(y64, index, values, x64[:16]) }},
-		{"MulRows/1x8", 8, mulRows(1, 8)},
-		{"MulRows/16x64", 16 * 64, mulRows(16, 64)},
 		{"Dot/1024", n, func() { linalg.Dot(x64, y64) }},
 		{"DotSingles/1024", n, func() { linalg.DotSingles(x, y) }},
 		{"Axpy/1024", n, func() { linalg.Axpy(y, x, x, 0.5) }},

@@ -6,38 +6,13 @@ const simdName, haveSIMD = "neon", true
 // The functions below have the contracts of those for amd64. Only the kernels that take most of the time of default
 // jobs have a NEON version. The files *_other.go stand in for the rest.
 
-// wideGatherDot is small enough to be inlined, so that short rows pay for no call.
-func wideGatherDot(index []uint32, values, weights []float32) (sum float64, taken bool) {
-	if wide && len(index) >= 16 {
-		return gatherDotLong(index, values, weights), true
-	}
-	return 0, false
-}
-
-func gatherDotLong(index []uint32, values, weights []float32) float64 {
-	var lanes [8]float64
-	done := gatherDotNEON(&weights[0], len(weights), &index[0], &values[0], len(index), &lanes)
-	index, values = index[done:], values[done:len(index)]
-	for j, i := range index {
-		lanes[j&7] += product(values[j], weights[i])
-	}
-	return sumLanes(&lanes)
-}
-
-func wideScatterAxpy(dst []float64, index []uint32, values []float32, scale float64) int {
-	if !wide || len(index) < 8 {
-		return 0
-	}
-	return scatterAxpyNEON(&dst[0], len(dst), &index[0], &values[0], len(index), scale)
-}
-
 func wideAddRows(sums []float64, offsets, index []uint32, values, matrix []float32, width int) int {
 	if !wide || width == 0 {
 		return 0
 	}
 	for i, hi := range offsets[1:] {
 		if lo := offsets[i]; lo < hi {
-			addRowsNEON(&sums[i*width], &matrix[0], width, width, &index[lo], &values[lo], int(hi-lo))
+			addRowsNEON(&sums[i*width], &matrix[0], width, &index[lo], &values[lo], int(hi-lo))
 		}
 	}
 	return width
@@ -49,23 +24,6 @@ func wideScatterRows(sum []float64, index []uint32, values []float32, row []floa
 	}
 	scatterRowsNEON(&sum[0], &row[0], len(row), &index[0], &values[0], len(index))
 	return len(row)
-}
-
-func wideMulRows(dst Strided, r *SparseRows, matrix Strided, width int) bool {
-	if !wide || width < 4 {
-		return false
-	}
-	height := matrix.height(width)
-	for i := range r.N {
-		to, lo, hi := dst.Data[i*dst.Stride:], r.Bounds[i*r.Step], r.Bounds[i*r.Step+1]
-		if lo >= hi {
-			clear(to[:width])
-			continue
-		}
-		checkRows(r.Index[lo:hi:len(r.Index)], 1, height)
-		mulRowsNEON(&to[0], &matrix.Data[0], width, matrix.Stride, &r.Index[lo], &r.Values[lo], int(hi-lo))
-	}
-	return true
 }
 
 func wideMulTransposed[T float32 | float64](sum []float64, a []T, stride, m int, b []float64, n, rows int) int {

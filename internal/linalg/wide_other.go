@@ -51,3 +51,7 @@ func wideUnpack16([]float32, []uint16) int { return 0 }
 func widePackB16([]uint16, []float32) int { return 0 }
 
 func wideUnpackB16([]float32, []uint16) int { return 0 }
+
+func wideGatherDot([]uint32, []float32, []float32) (float64, bool) { return 0, false }
+
+func wideScatterAxpy([]float64, []uint32, []float32, float64) int { return 0 }

@@ -18,15 +18,9 @@ func wideFinite([]float32) (int, bool) { return 0, true }
 
 func wideAdam([3][]float32, [3][]float32, []float32, []uint32, AdamStep) int { return 0 }
 
-func wideGatherDot([]uint32, []float32, []float32) (float64, bool) { return 0, false }
-
-func wideScatterAxpy([]float64, []uint32, []float32, float64) int { return 0 }
-
 func wideAddRows([]float64, []uint32, []uint32, []float32, []float32, int) int { return 0 }
 
 func wideScatterRows([]float64, []uint32, []float32, []float64) int { return 0 }
-
-func wideMulRows(Strided, *SparseRows, Strided, int) bool { return false }
 
 func wideMulTransposed[T float32 | float64]([]float64, []T, int, int, []float64, int, int) int {
 	return 0

@@ -814,7 +814,7 @@ loop2:
 
 done2:
 	MOVD entries+0(FP), R6
-	SUB R6, R0, R7
-	LSR $2, R7, R8
-	MOVD R8, kept+48(FP)
+	SUB R6, R0
+	LSR $2, R0, R7
+	MOVD R7, kept+48(FP)
 	RET

@@ -39,7 +39,6 @@ var (
 	and        = instruction{syntax: "VAND Vm.B16, Vn.B16, Vd.B16"}
 	or         = instruction{syntax: "VORR Vm.B16, Vn.B16, Vd.B16"}
 	insert     = instruction{syntax: "VBIT Vm.B16, Vn.B16, Vd.B16"} // the bits of Vn where Vm is set
-	interleave = instruction{syntax: "VZIP1 Vm.S4, Vn.S4, Vd.S4"}
 )
 
 // assembled returns an instruction that Go's assembler has.

@@ -80,5 +80,6 @@ func round(k *kernel) {
 		k.emit("FMOVQ F%d, (%s)", permute(lanes, entry)[0], entries)
 		k.emit("ADD %s>>4, %s", kept, entries)
 	})
-	k.result(k.elementsSince("entries", entries))
+	k.emit("SUB %s, %s", k.param("entries"), entries)
+	k.result(k.scalar("LSR $2, %s", entries))
 }
