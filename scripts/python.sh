@@ -54,7 +54,8 @@ if [ -n "$checks" ]; then
 	"$venv/bin/pip" check || failed=1
 fi
 if [ -n "$tests" ]; then
-	# Three processes keep two cores busy. Each has one thread, since idle BLAS and OpenMP threads spin.
-	OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 "$venv/bin/pytest" --quiet --numprocesses 3 --dist worksteal "$@" || failed=1
+	# Each process takes seconds to import the libraries, so there are only two.
+	# Each has one thread, since idle BLAS and OpenMP threads spin.
+	OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 "$venv/bin/pytest" --quiet --numprocesses 2 --dist worksteal "$@" || failed=1
 fi
 exit $failed

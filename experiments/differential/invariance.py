@@ -27,6 +27,10 @@ QUICK = [
     "softmax/csv/zero-weight-rows",
     "hinge/libsvm/column-times-1e9",
     "fm-linear/csv/weight-times-1e-6",
+    "fm-linear/libsvm/column-plus-1e4",
+    "fm-linear/libsvm/label-times-1e9",
+    "mlp-softmax/csv/zero-weight-rows",
+    "mlp-hidden-linear/libsvm/column-plus-1e4",
     "mlp-hidden-linear/libsvm/label-times-1e9",
     "wide_deep-logistic/libsvm/column-times-1e9",
     "gbdt-linear/csv/label-times-1e9",
@@ -195,14 +199,14 @@ class Trial:
 
 def main() -> int:
     options = command.options(__doc__).parse_args()
-    wanted = options.only or ([""] if options.all else QUICK)
     results = []
     for learner in LEARNERS:
         for format_ in ("csv", "libsvm") if learner.kind == "gbdt" else ("csv", "libsvm", "vw"):
             trial = Trial(options.parley, learner, format_)
             for change in changes(learner.labels, format_):
                 name = f"{learner.name}/{format_}/{change.name}"
-                if not any(part in name for part in wanted):
+                wanted = any(part in name for part in options.only) if options.only else options.all or name in QUICK
+                if not wanted:
                     continue
                 try:
                     passed, figure = trial.check(change)

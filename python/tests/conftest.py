@@ -26,10 +26,17 @@ def temporary(tmp_path, tmp_path_factory, monkeypatch):
 
 
 @pytest.fixture
-def short_processes(monkeypatch):
+def long_run():
+    """Report whether PARLEY_LONG asks for the work that an ordinary run saves."""
+    return bool(os.environ.get("PARLEY_LONG"))
+
+
+@pytest.fixture(autouse=True)
+def short_processes(monkeypatch, long_run):
     """Make hundreds of runs on small data cheaper: they need neither a second thread nor garbage collection."""
-    monkeypatch.setenv("GOMAXPROCS", "1")
-    monkeypatch.setenv("GOGC", "400")
+    if not long_run:
+        monkeypatch.setenv("GOMAXPROCS", "1")
+        monkeypatch.setenv("GOGC", "400")
 
 
 @pytest.fixture

@@ -4,6 +4,7 @@ import pickle
 import subprocess
 import sys
 
+import joblib
 import numpy as np
 import pytest
 from sklearn.datasets import load_iris
@@ -31,7 +32,6 @@ EQUIVALENCE = {f"check_sample_weight_equivalence_on_{form}_data" for form in ("d
 
 
 @noisy
-@pytest.mark.usefixtures("short_processes")
 @pytest.mark.parametrize(
     "estimator",
     [Classifier(), Regressor(), LSI(), *(pytest.param(other, marks=pytest.mark.slow) for other in OTHER_KINDS)],
@@ -47,7 +47,6 @@ def test_check_estimator(estimator):
 
 
 @noisy
-@pytest.mark.usefixtures("short_processes")
 @pytest.mark.parametrize("estimator", [LDA(2), NMF()], ids=repr)
 def test_checks_of_nonnegative_transformers(estimator):
     """These are the checks that can fail for LDA and NMF when LSI, whose code they share, passes all."""
@@ -70,11 +69,13 @@ def test_lsi_gives_data_frames():
     estimator_checks.check_transformer_get_feature_names_out_pandas("LSI", LSI())
 
 
-def test_search_over_a_pipeline_in_other_processes():
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_search_over_a_pipeline_in_other_processes(long_run):
     X, y = load_iris(return_X_y=True)
     pipeline = make_pipeline(StandardScaler(), LSI(), Classifier())
     grid = {"lsi__n_components": np.array([1, 4]), "classifier__l2": np.float32([10, 0.001])}
-    search = GridSearchCV(pipeline, grid, cv=2, n_jobs=2, scoring="neg_log_loss", error_score="raise").fit(X, y)
+    with joblib.parallel_config("loky" if long_run else "multiprocessing"):  # Forked workers need no imports.
+        search = GridSearchCV(pipeline, grid, cv=2, n_jobs=2, scoring="neg_log_loss", error_score="raise").fit(X, y)
     assert search.best_params_ == {"lsi__n_components": 4, "classifier__l2": np.float32(0.001)}
     assert (search.predict(X) == y).mean() > 0.95
 

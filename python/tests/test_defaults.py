@@ -1,22 +1,31 @@
 """The quick subsets of experiments/differential. Its README tells how to run all cases."""
 
-import subprocess
-import sys
+import runpy
+
+import pytest
 
 
-def run(pytestconfig, script, *arguments):
-    path = pytestconfig.rootpath / "experiments" / "differential" / script
-    done = subprocess.run([sys.executable, path, *arguments], capture_output=True, text=True)
-    assert done.returncode == 0, done.stdout + done.stderr
+@pytest.fixture
+def run(pytestconfig, binary, monkeypatch):
+    """Run a script in this process, which has imported its libraries already."""
+    folder = pytestconfig.rootpath / "experiments" / "differential"
+    monkeypatch.syspath_prepend(folder)
+
+    def run(script, *arguments):
+        monkeypatch.setattr("sys.argv", [script, "--parley", str(binary), *arguments])
+        with pytest.raises(SystemExit, match=r"^0$"):
+            runpy.run_path(str(folder / script), run_name="__main__")
+
+    return run
 
 
-def test_defaults_match_the_references(pytestconfig, binary):
-    run(pytestconfig, "compare.py", "--parley", binary, "--work", "work")
+def test_defaults_match_the_references(run):
+    run("compare.py", "--work", "work")
 
 
-def test_defaults_do_not_depend_on_units(pytestconfig, binary):
-    run(pytestconfig, "invariance.py", "--parley", binary)
+def test_defaults_do_not_depend_on_units(run):
+    run("invariance.py")
 
 
-def test_aggregated_and_penalized_problems(pytestconfig, binary):
-    run(pytestconfig, "situations.py", "--parley", binary)
+def test_aggregated_and_penalized_problems(run):
+    run("situations.py")

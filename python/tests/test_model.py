@@ -21,7 +21,8 @@ def numbers(done):
 @pytest.mark.parametrize("kind", ["logistic", "hinge", "softmax", "linear", "poisson", "fm", "wide_deep"])
 def test_tables(homes, command, kind):
     X, y = homes
-    parley.train({"data": X.assign(label=np.where(y > 4, 7, 2)), "model": kind, "output": "out"})
+    quick = {"run": {"epochs": 20}, "optimizer": {"rate": 0.03}} if kind == "wide_deep" else {}
+    parley.train({"data": X.assign(label=np.where(y > 4, 7, 2)), "model": kind, "output": "out", **quick})
     X.loc[:20, "city"] = "Unknown"
     X.to_parquet("new.parquet")
     model, printed = parley.Model("out"), numbers(command("predict", "out", "new.parquet"))
@@ -36,7 +37,8 @@ def test_matrices(matrix, command, zero_based):
     X, y = matrix
     dump_svmlight_file(X, np.digitize(y, [-1, 1]), "rows.svm", zero_based=zero_based)
     network = {"kind": "mlp", "layers": [5, 8, 3]}
-    model = parley.train({"data": "rows.svm", "model": network, "output": "mlp"}, optimizer={"rate": 0.1}).model
+    job = {"data": "rows.svm", "model": network, "output": "mlp", "run": {"epochs": 20}}
+    model = parley.train(job, optimizer={"rate": 0.1}).model
     topics = parley.train({"data": "rows.svm", "model": {"kind": "lsi", "topics": 2}, "output": "lsi"}).model
     for rows in (X, scipy.sparse.coo_array(X)):
         assert_array_equal(model.predict(rows), numbers(command("predict", "mlp", "rows.svm")))

@@ -62,7 +62,7 @@ def new_rows(seed):
 
 
 @pytest.fixture
-def export(command, short_processes):
+def export(command):
     def train_and_export(data, model, **more):
         Path("job.yaml").write_text(json.dumps({"data": data, "model": model, "output": "out", **more}))
         command("train", "job.yaml")

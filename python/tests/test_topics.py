@@ -11,8 +11,6 @@ from sklearn.exceptions import NotFittedError
 
 from parley import LDA, NMF, InputError
 
-pytestmark = pytest.mark.usefixtures("short_processes")
-
 # Each of three topics has four terms of its own.
 TOPICS = np.kron(np.eye(3), [0.4, 0.3, 0.2, 0.1])
 

@@ -40,9 +40,11 @@ def test_l2(command, kind, classes):
     assert train(command, X, y, kind=kind, l2=L2) == pytest.approx(optimum, rel=1e-4)
 
 
-def test_l1(command):
+def test_l1(command, long_run):
     X, margins, random = problem(90_000)
     y = np.round(100 * (margins[:, 0] + random.normal(size=len(margins))))
-    peer = linear_model.Lasso(alpha=0.01, tol=1e-6).fit(X, y)
-    optimum = ((peer.predict(X) - y) ** 2).mean() / 2 + 0.01 * abs(peer.coef_).sum()
+    optimum = 5412.8049  # scikit-learn takes ten times as long as the job
+    if long_run:
+        peer = linear_model.Lasso(alpha=0.01, tol=1e-6).fit(X, y)
+        optimum = ((peer.predict(X) - y) ** 2).mean() / 2 + 0.01 * abs(peer.coef_).sum()
     assert train(command, X, y, kind="linear", l1=0.01) == pytest.approx(optimum, rel=1e-4)
