@@ -35,13 +35,14 @@ type progress struct {
 }
 
 func newProgress(f *os.File) *progress {
-	return &progress{out: f, live: widthOf(f) > 0, width: widthOf(f), loss: "progressive loss"}
+	live := widthOf(f) > 0 || os.Getenv("PARLEY_BAR") != "" // the Python package reads the bar from a pipe
+	return &progress{out: f, live: live, width: widthOf(f), loss: "progressive loss"}
 }
 
 // line prints a line of its own.
 func (p *progress) line(format string, args ...any) {
 	p.erase()
-	if p.live {
+	if p.width > 0 {
 		display.Fprintln(p.out, prose("", display.Escape(fmt.Sprintf(format, args...)), p.width))
 		return
 	}

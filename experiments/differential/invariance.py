@@ -202,12 +202,13 @@ def main() -> int:
     results = []
     for learner in LEARNERS:
         for format_ in ("csv", "libsvm") if learner.kind == "gbdt" else ("csv", "libsvm", "vw"):
-            trial = Trial(options.parley, learner, format_)
+            trial: Trial | None = None
             for change in changes(learner.labels, format_):
                 name = f"{learner.name}/{format_}/{change.name}"
                 wanted = any(part in name for part in options.only) if options.only else options.all or name in QUICK
                 if not wanted:
                     continue
+                trial = trial or Trial(options.parley, learner, format_)
                 try:
                     passed, figure = trial.check(change)
                 except command.FailedError as error:

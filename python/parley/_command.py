@@ -1,6 +1,5 @@
 """Locates and runs the `parley` binary."""
 
-import errno
 import functools
 import importlib.metadata
 import os
@@ -9,7 +8,6 @@ import signal
 import subprocess
 import sys
 import tempfile
-import tty
 from collections.abc import Callable
 from pathlib import Path
 
@@ -51,9 +49,11 @@ def run(
     """
     output = Progress(progress)
     command = [binary(), *arguments]
-    reader, writer = _terminal() if progress and can_redraw() else os.pipe()
+    # On a pseudo-terminal the command would draw its bar too, but also reword and wrap its messages.
+    env = os.environ | {"PARLEY_BAR": "1"} if progress and can_redraw() else None
+    reader, writer = os.pipe()
     with open(reader, "rb"), open(writer, "wb") as stderr, tempfile.TemporaryFile() as stdout:
-        child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr)
+        child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=env)
         try:
             stderr.close()
             _follow(reader, output)
@@ -81,21 +81,10 @@ def strip_scratch(text: str, scratch: Path | None) -> str:
     return text.replace(f"{scratch}{os.sep}", "") if scratch else text
 
 
-def _terminal() -> tuple[int, int]:
-    """Return the two ends of a pseudo-terminal. The command draws its bar only on a terminal."""
-    reader, writer = os.openpty()
-    tty.setraw(writer)
-    return reader, writer
-
-
 def _follow(reader: int, output: Progress, silence: float | None = None) -> None:
     """Read until the command closes its standard error, or is silent for `silence` seconds."""
-    try:
-        while (silence is None or select.select([reader], [], [], silence)[0]) and (chunk := os.read(reader, 65536)):
-            output.feed(chunk)
-    except OSError as error:
-        if error.errno != errno.EIO:  # This is how a pseudo-terminal ends on Linux.
-            raise
+    while (silence is None or select.select([reader], [], [], silence)[0]) and (chunk := os.read(reader, 65536)):
+        output.feed(chunk)
 
 
 def _stop(child: subprocess.Popen[bytes], reader: int, output: Progress) -> None:

@@ -131,6 +131,8 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         chosen = ("data.text", "data.text.field", "data.features", "model.inference", "model.init")
         if self.text is not None or not self._contents or any(keys.get(key) for key in chosen):
             return
+        if keys["model.kind"] == "gbdt":  # Trees take no text.
+            return
         split = nest(keys)["data"].get("split")
         taken = {*keys.get("data.read", ()), *(split.values() if isinstance(split, Mapping) else ())}
         if found := text_columns(keys["data.train"], [name for name in self._contents if name not in taken]):

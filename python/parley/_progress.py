@@ -3,7 +3,7 @@
 import shutil
 import sys
 
-# On a terminal the command writes this before it draws its bar again.
+# The command writes this before it draws its bar again.
 ERASE = b"\r\x1b[K"
 # Errors and warnings begin with this, and lines of progress do not.
 PREFIX = "parley: "

@@ -24,7 +24,10 @@ except KeyboardInterrupt:
 """
 
 
-@pytest.mark.parametrize(("place", "sign", "send"), [("script", "epoch", os.killpg), ("notebook", "] epoch", os.kill)])
+@pytest.mark.parametrize(
+    ("place", "sign", "send"), [("script", "epoch", os.killpg), ("notebook", "] training", os.kill)]
+)
+@pytest.mark.timeout(120)  # The job is endless if the sign never comes.
 def test_ctrl_c(place, sign, send, temporary):
     arguments = [sys.executable, "-c", ENDLESS, place]
     with subprocess.Popen(arguments, stderr=subprocess.PIPE, text=True, start_new_session=True) as python:
@@ -47,6 +50,13 @@ def test_train_tells_progress_and_estimators_are_quiet(matrix, capfd):
     assert "epoch 1" in capfd.readouterr().err
     parley.Regressor().fit(*matrix)
     assert capfd.readouterr() == ("", "")
+
+
+def test_a_terminal_does_not_wrap_warnings(matrix, monkeypatch):
+    monkeypatch.setattr("parley._command.can_redraw", lambda: True)
+    with pytest.warns(parley.ParleyWarning) as caught:
+        run = parley.Classifier(epochs=2, tolerance=1e-9, verbose=True).fit(matrix[0], matrix[1] > 0).run_
+    assert [str(w.message) for w in caught] == [w["message"] for w in run.warnings]
 
 
 def test_a_short_bar_covers_a_long_one(capsys):
