@@ -61,12 +61,17 @@ func (c *Client) Close() error { return c.conn.Close() }
 
 // Uploads returns a client of the cluster's uploads, which follows the coordinator. Like c, it is not for concurrent use.
 func (c *Client) Uploads() *upload.Client {
-	return &upload.Client{Network: c.network, Entry: func(ctx context.Context, failed bool) string {
-		if failed {
-			c.reconnect(ctx)
-		}
-		return c.coordinator
-	}}
+	return &upload.Client{Network: c.network, Entry: func() string { return c.coordinator }, Failover: c.awaitLeader}
+}
+
+// awaitLeader connects to the current coordinator. It fails if a Raft group elects none.
+func (c *Client) awaitLeader(ctx context.Context) error {
+	if !c.group.replicated() {
+		c.reconnect(ctx)
+		return nil
+	}
+	_, err := c.status(ctx, "", electionTimeout)
+	return err
 }
 
 // Submit starts a job and returns its id; with resume it begins with the job's last

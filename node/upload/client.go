@@ -20,7 +20,7 @@ const (
 	// copies is the number of trainers that store an upload, if the cluster has so many.
 	copies = 2
 	// The retries outlast the restart of a node.
-	retries, retryInterval = 30, time.Second
+	retryTimeout, retryInterval = 30 * time.Second, time.Second
 	// routeTimeout bounds the attempt to reach a trainer at one of its addresses.
 	routeTimeout = 2 * time.Second
 )
@@ -29,8 +29,9 @@ const (
 type Client struct {
 	Network rpc.Network
 	// Entry returns the address of the node that surveys the others, and relays to those that are out of reach.
-	// failed says that the last attempt has.
-	Entry func(ctx context.Context, failed bool) string
+	Entry func() string
+	// Failover, if set, is called before a retry, and may change the entry node. Its error ends the retries.
+	Failover func(context.Context) error
 	// Own is the service of the node that this client runs on, nil in a command.
 	Own *Service
 
@@ -39,16 +40,19 @@ type Client struct {
 
 // retry calls try until it no longer fails for a node that is unavailable.
 func (c *Client) retry(ctx context.Context, try func(entry string) error) error {
-	for n := 0; ; n++ {
-		err := try(c.Entry(ctx, n > 0))
-		if !param.IsUnavailable(err) || n == retries {
-			return err
-		}
+	err := try(c.Entry())
+	for failed := time.Now(); param.IsUnavailable(err) && time.Since(failed) < retryTimeout; err = try(c.Entry()) {
 		c.routes.Clear()
 		if !clock.Sleep(ctx, retryInterval) {
 			return context.Cause(ctx)
 		}
+		if c.Failover != nil {
+			if err := c.Failover(ctx); err != nil {
+				return err
+			}
+		}
 	}
+	return err
 }
 
 func (c *Client) survey(ctx context.Context, entry string, r *parleyv1.SurveyRequest) (*parleyv1.SurveyReply, error) {
@@ -201,7 +205,7 @@ func (c *Client) send(ctx context.Context, address string, holders []*parleyv1.N
 func (c *Client) discard(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
-	conn, err := c.Network.Dial(c.Entry(ctx, false), rpc.Control)
+	conn, err := c.Network.Dial(c.Entry(), rpc.Control)
 	if err == nil {
 		defer conn.Close()
 		_, _ = parleyv1.NewUploadsClient(conn).Discard(ctx, &parleyv1.DiscardRequest{Name: name})

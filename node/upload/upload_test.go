@@ -88,7 +88,7 @@ func (c *cluster) expect(err error, message string) {
 }
 
 func (c *cluster) client() *Client {
-	return &Client{Network: c, Entry: func(context.Context, bool) string { return c.members[0].Bind }}
+	return &Client{Network: c, Entry: func() string { return c.members[0].Bind }}
 }
 
 // upload prepares a job with up to three inputs, each of which repeats a letter, and returns the first.
