@@ -254,16 +254,16 @@ func TestOwnParameters(t *testing.T) {
 	}
 	h := NewHost(Config{Plan: p, Train: all, Model: dotProductModel{}, Servers: f})
 	u := plan.Unit{Set: plan.SetTrain}
-	want, err := h.evaluate(t.Context(), u, evaluationModel{weights: f.weights})
+	want, err := h.evaluate(t.Context(), u, evaluationModel{Model: dotProductModel{}, weights: f.weights})
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := h.evaluate(t.Context(), u, evaluationModel{})
+	got, err := h.evaluate(t.Context(), u, evaluationModel{Model: dotProductModel{}})
 	if err != nil || got.Loss != want.Loss || got.Loss == 0 || got.Unknown != want.Unknown {
 		t.Errorf("loss %v and %d unknown, %v; want %v and %d", got.Loss, got.Unknown, err, want.Loss, want.Unknown)
 	}
 	f.fail = errors.New("cable")
-	if _, err := h.evaluate(t.Context(), u, evaluationModel{}); !errors.Is(err, f.fail) {
+	if _, err := h.evaluate(t.Context(), u, evaluationModel{Model: dotProductModel{}}); !errors.Is(err, f.fail) {
 		t.Errorf("%v", err)
 	}
 }

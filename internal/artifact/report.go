@@ -153,7 +153,6 @@ func (v *MetricValues) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-
 // ReadReport reads output/report.json.
 func ReadReport(output string) (*Report, error) {
 	name := filepath.Join(output, ReportFile)
@@ -167,7 +166,6 @@ func ReadReport(output string) (*Report, error) {
 	}
 	return r, nil
 }
-
 
 // ReadJob reads output/job.json. The error is fs.ErrNotExist where there is none.
 func ReadJob(output string) ([]byte, error) {
