@@ -2,6 +2,8 @@ package shardcache
 
 import (
 	"cmp"
+	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -15,7 +17,7 @@ type diskUsage struct {
 	datasets map[string]*datasetUsage // by key
 	scanned  bool                     // at all
 	puts     int64                    // since the last scan
-	stuck    bool                     // the last trim could not make the room that was asked for
+	stuck    bool                     // the last trim could not remove a dataset
 }
 
 // datasetUsage is the disk usage of the shards of one key.
@@ -121,8 +123,7 @@ func (c *Cache) trim(key string, size int64) (bool, error) {
 	c.makeRoom(key, size)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.stuck = false
-	ok, c.mu.stuck = c.fitsLocked(key, size)
+	ok, _ = c.fitsLocked(key, size)
 	return ok, nil
 }
 
@@ -135,6 +136,7 @@ func (c *Cache) trim(key string, size int64) (bool, error) {
 // else a full directory of many small ones would be scanned at each Put.
 func (c *Cache) makeRoom(key string, size int64) {
 	c.mu.Lock()
+	c.mu.stuck = false
 	if d := c.mu.dataset(key); d.bytes+d.pending+size > c.limit {
 		size = 0
 	}
@@ -172,13 +174,16 @@ func (c *Cache) leastRecent() []string {
 
 // evict removes a dataset. What cannot be removed stays counted.
 func (c *Cache) evict(key string) {
-	_ = os.RemoveAll(filepath.Join(c.dir, key)) // a failure shows in the scan
+	failure := os.RemoveAll(filepath.Join(c.dir, key))
 	left, err := c.scanDataset(key)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if failure != nil && !errors.Is(failure, fs.ErrExist) { // which means that a shard was added meanwhile
+		c.mu.stuck = true
+	}
 	if err != nil {
 		return
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	d := c.mu.dataset(key)
 	c.mu.stats.Evicted += max(0, d.shards-left.shards)
 	d.shards, d.bytes, d.touched = left.shards, left.bytes, time.Time{}
