@@ -79,20 +79,18 @@ func (a *inferredColumnStats) add(in *batchParser, column int, categories bool) 
 	a.moments.Missing += counts.absent
 	a.nonNumeric = a.nonNumeric || counts.wrong > 0
 	a.described = nil
-	others := counts.absent + counts.wrong
-	for _, v := range counts.values {
-		if cell.TooLarge(v.Value) {
-			a.nonNumeric = true
-			others += v.Rows
-		} else {
-			a.moments.Add(v.Value, v.Rows, true)
-		}
+	others := counts.absent+counts.wrong > 0
+	values, tooLarge := counts.values, func(v stats.ValueCount) bool { return cell.TooLarge(v.Value) }
+	if slices.ContainsFunc(values, tooLarge) {
+		a.nonNumeric, others = true, true
+		values = slices.DeleteFunc(slices.Clone(values), tooLarge)
 	}
+	a.moments.AddAll(values, true)
 	switch {
 	case !categories || a.reading.IsNumber():
 	case a.reading == cell.AsCategory || !in.binding.Rules.Has(compat.TypeInference):
 		a.values.addColumn(in, column, allCells)
-	case others > 0:
+	case others:
 		a.values.addColumn(in, column, exceptNumbers)
 	}
 	a.dropIfNumeric()

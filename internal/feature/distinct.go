@@ -34,18 +34,18 @@ func counterSlot(bits uint64) uint64 {
 // count returns the values with their counts, in the memory of dst.
 func (c *valueCounter) count(dst []stats.ValueCount, chosen []float64) []stats.ValueCount {
 	c.slots = resized(c.slots, 1<<counterBits)
-	slots, dst := (*[1 << counterBits]uint32)(c.slots), dst[:0]
+	slots, dst, n := (*[1 << counterBits]uint32)(c.slots), resized(dst, len(chosen)), 0
 	for _, x := range chosen {
 		b := math.Float64bits(x)
 		slot := &slots[counterSlot(b)]
-		if i := int(*slot); i < len(dst) && math.Float64bits(dst[i].Value) == b {
+		if i := int(*slot); i < len(dst) && math.Float64bits(dst[i].Value) == b && i < n { // i < n is hard to predict
 			dst[i].Rows++
 			continue
 		}
-		*slot = uint32(len(dst))
-		dst = append(dst, stats.ValueCount{Value: x, Rows: 1})
+		*slot, dst[n] = uint32(n), stats.ValueCount{Value: x, Rows: 1}
+		n++
 	}
-	return dst
+	return dst[:n]
 }
 
 // countAll counts the numbers of a column in all rows, also those that became bad after they were parsed.

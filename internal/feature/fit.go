@@ -81,11 +81,14 @@ type columnStats struct {
 	times            timeRangeStats
 }
 
-// add counts n occurrences of x.
-func (c *columnStats) add(x float64, n int64) {
-	c.numbers += n
-	c.least, c.most = min(c.least, x), max(c.most, x)
-	c.total.Add(x, n)
+func (c *columnStats) add(values []stats.ValueCount) {
+	for _, v := range values {
+		c.numbers += v.Rows
+		if v.Value <= c.least || v.Value >= c.most { // which is faster than min and max
+			c.least, c.most = min(c.least, v.Value), max(c.most, v.Value)
+		}
+	}
+	c.total.AddAll(values)
 }
 
 // NewFit returns a Fit that has seen no rows.
@@ -180,9 +183,7 @@ func (f *Fit) countMissing(in *batchParser) {
 func (f *Fit) countNumbers(in *batchParser) {
 	for i := range f.columns {
 		if in.isNumeric(i) {
-			for _, v := range in.count(i).values {
-				f.columns[i].add(v.Value, v.Rows)
-			}
+			f.columns[i].add(in.count(i).values)
 		}
 	}
 }
@@ -197,11 +198,11 @@ func (f *Fit) addFeature(in *batchParser, i int) {
 	}
 	values, missing := in.countSinglePrepared(f.binding.prepared[i])
 	fit.moments.Missing += missing
+	if spec.Kind != binned {
+		fit.moments.AddAll(values, spec.Standardize || f.binding.HashBits > 0 && f.plan.crossed[spec.Column])
+		return
+	}
 	for _, v := range values {
-		if spec.Kind != binned {
-			fit.moments.Add(v.Value, v.Rows, spec.Standardize || f.binding.HashBits > 0 && f.plan.crossed[spec.Column])
-			continue
-		}
 		fit.moments.Present += v.Rows
 		fit.moments.Extremes.Add(v.Value, v.Rows)
 		fit.quantiles.Add(v.Value, v.Rows)

@@ -3,6 +3,7 @@ package feature
 import (
 	"parley/internal/batch"
 	"parley/internal/compat"
+	"parley/internal/stats"
 )
 
 // With compat.SkipsZeroWeights, only the label of a row of weight 0 is read, since the row keeps its position. Its
@@ -31,7 +32,7 @@ func (f *Fit) addWeightless(in *batchParser, first BatchOrigin) {
 		}
 		if !in.bad[row] {
 			f.weightless++
-			f.columns[f.binding.weight].add(0, 1)
+			f.columns[f.binding.weight].add([]stats.ValueCount{{Rows: 1}})
 		}
 		in.bad[row] = true
 	}

@@ -112,6 +112,11 @@ func (e *Tails) Add(x float64, rows int64) {
 	e[1].add(-x, rows)
 }
 
+// Between reports whether x lies between the tails, so that Add would ignore it.
+func (e *Tails) Between(x float64) bool {
+	return len(e[0]) == TailSize && x > e[0][TailSize-1].Value && -x > e[1][TailSize-1].Value
+}
+
 // Merge adds the counts of f.
 func (e *Tails) Merge(f *Tails) {
 	for end := range f {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/big"
 	"math/bits"
+	"slices"
 )
 
 // chunks is the number of words in a sum: enough for 2^60 times the largest float64.
@@ -66,6 +67,28 @@ func (s *ExactSum) Add(x float64, n int64) {
 	}
 }
 
+// AddAll is Add for each value. The sum stays in a pair of floats as long as that is exact, which is much faster.
+func (s *ExactSum) AddAll(values []ValueCount) {
+	var high, low float64
+	for _, v := range values {
+		nextHigh, rest := twoSum(high, v.Value)
+		if nextLow, lost := twoSum(low, rest); lost == 0 && v.Rows == 1 {
+			high, low = nextHigh, nextLow
+		} else {
+			s.Add(v.Value, v.Rows)
+		}
+	}
+	s.addOnce(high)
+	s.addOnce(low)
+}
+
+// twoSum returns a + b and its rounding error, which is NaN after an overflow (Knuth's algorithm).
+func twoSum(a, b float64) (sum, rest float64) {
+	sum = a + b
+	part := sum - a
+	return sum, (a - (sum - part)) + (b - part)
+}
+
 // mostTimes keeps a multiple of 32 bits below 2^53.
 const mostTimes = 1 << 20
 
@@ -77,6 +100,24 @@ func (s *ExactSum) addSquare(x float64, n int64) {
 	s.Add(high, n)
 	if rest := math.FMA(x, x, -high); rest != 0 {
 		s.Add(rest, n)
+	}
+}
+
+// addSquares is addSquare for each value.
+func (s *ExactSum) addSquares(values []ValueCount) {
+	var highs, rests [64]ValueCount
+	for some := range slices.Chunk(values, len(highs)) {
+		inexact := 0
+		for i, v := range some {
+			high := float64(v.Value * v.Value)
+			highs[i] = ValueCount{high, v.Rows}
+			if rest := math.FMA(v.Value, v.Value, -high); rest != 0 {
+				rests[inexact] = ValueCount{rest, v.Rows}
+				inexact++
+			}
+		}
+		s.AddAll(highs[:len(some)])
+		s.AddAll(rests[:inexact])
 	}
 }
 

@@ -22,6 +22,21 @@ func (m *ExactMoments) Add(x float64, n int64, squares bool) {
 	}
 }
 
+// AddAll is Add for each value.
+func (m *ExactMoments) AddAll(values []ValueCount, squares bool) {
+	e := &m.Extremes
+	for _, v := range values {
+		m.Present += v.Rows
+		if len(e.Low) <= MaxOutliers || v.Value < e.Low[MaxOutliers] || v.Value > e.High[MaxOutliers] {
+			e.Add(v.Value, v.Rows)
+		}
+	}
+	m.total.AddAll(values)
+	if squares {
+		m.squares.addSquares(values)
+	}
+}
+
 // MeanDeviation returns the mean and the population standard deviation. There must be at least one value.
 func (m *ExactMoments) MeanDeviation() (mean, deviation float64) {
 	return moments(&m.total, &m.squares, m.Present)
