@@ -9,6 +9,7 @@ import (
 	"parley/internal/choice"
 	"parley/internal/feature"
 	"parley/internal/linalg/parallel"
+	"parley/internal/radix"
 	"parley/method/gbdt"
 )
 
@@ -111,14 +112,14 @@ type valueCount struct {
 
 // countValues returns the distinct values of so many rows, ascending, given those that are not 0.
 func countValues(nonzeros []float32, rows int) (distinct []valueCount) {
-	keys := make([]uint32, len(nonzeros)+1)
+	keys := make([]uint64, len(nonzeros)+1)
 	for i, x := range nonzeros {
-		keys[i] = sortKey(x)
+		keys[i] = uint64(sortKey(x))
 	}
-	keys[len(nonzeros)] = sortKey(0)
-	slices.Sort(keys)
-	for i, key := range keys {
-		if i == 0 || key != keys[i-1] {
+	keys[len(nonzeros)] = uint64(sortKey(0))
+	new(radix.Sorter).Sort(keys, 0, 32)
+	for i := range keys {
+		if key := uint32(keys[i]); i == 0 || keys[i] != keys[i-1] {
 			distinct = append(distinct, valueCount{value: math.Float32frombits(key ^ (uint32(int32(^key)>>31) | 1<<31))})
 		}
 		distinct[len(distinct)-1].rows++

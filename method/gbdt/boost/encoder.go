@@ -11,9 +11,9 @@ import (
 // encoder converts rows to the codes of a layout. It is immutable.
 type encoder struct {
 	*layout
-	targets []target   // by column of the rows
-	edges   [][]uint32 // by numeric feature: sort keys, padded to a power of two
-	absent  []uint32   // by feature: the cell of a row without a nonzero
+	targets []target     // by column of the rows
+	edges   []*edgeIndex // by feature; nil unless it is numeric
+	absent  []uint32     // by feature: the cell of a row without a nonzero
 }
 
 // target is the feature of a column, and the cell that a nonzero gives it. The cell of a categorical feature is its bin,
@@ -28,7 +28,7 @@ const missingCell, valueCell = math.MaxUint32, math.MaxUint32 - 1
 
 func newEncoder(l *layout, features []binning, columns int64) *encoder {
 	e := &encoder{layout: l, targets: slices.Repeat([]target{{feature: -1}}, int(columns)),
-		edges: make([][]uint32, len(features)), absent: make([]uint32, len(features))}
+		edges: make([]*edgeIndex, len(features)), absent: make([]uint32, len(features))}
 	for i, f := range features {
 		e.absent[i] = uint32(len(f.Categories))
 		for bin, category := range f.Categories {
@@ -39,11 +39,7 @@ func newEncoder(l *layout, features []binning, columns int64) *encoder {
 		}
 		e.absent[i] = sortKey(0)
 		e.targets[f.End-1], e.targets[f.First] = target{int32(i), missingCell}, target{int32(i), valueCell}
-		e.edges[i] = slices.Repeat([]uint32{missingCell}, 1<<bits.Len(uint(len(f.Edges)+1)))
-		for j, edge := range f.Edges {
-			e.edges[i][j] = sortKey(edge)
-		}
-		e.edges[i][len(f.Edges)] = valueCell // only missing numbers are above it
+		e.edges[i] = newEdgeIndex(f.Edges)
 	}
 	return e
 }
@@ -59,7 +55,7 @@ func (e *encoder) encode(k *block, rows *batch.CSR, kept []int, memory []uint32)
 		for _, d := range column.digits {
 			own := cells[d.feature*stride:][:n]
 			if edges := e.edges[d.feature]; edges != nil {
-				own = locate(bins, own, edges)
+				own = edges.locate(bins, own)
 			}
 			for i, bin := range own {
 				codes[i] += bin * uint32(d.stride)
@@ -91,12 +87,47 @@ func (e *encoder) transpose(cells []uint32, stride int, rows *batch.CSR, kept []
 	}
 }
 
-// locate sets the number of edges below each key. It takes each step of a binary search for all keys, without branches.
-func locate(bins, keys, edges []uint32) []uint32 {
-	clear(bins)
+// edgeIndex finds the bins of sort keys. A table of equal intervals leaves few steps to a binary search.
+type edgeIndex struct {
+	edges        []uint32 // sort keys, then valueCell, which only missing numbers exceed, and padding
+	below        []uint16 // the number of edges below each interval
+	first, shift uint32   // the start of the first interval, and the logarithm of their size
+	step         uint32   // the first of the search
+}
+
+func newEdgeIndex(edges []float32) *edgeIndex {
+	const intervalsPerEdge = 64 // at most
+	x := new(edgeIndex)
+	for _, edge := range edges {
+		x.edges = append(x.edges, sortKey(edge))
+	}
+	x.edges = append(x.edges, valueCell)
+	x.first = x.edges[0]
+	width := x.edges[max(0, len(edges)-1)] - x.first
+	x.shift = uint32(bits.Len32(width / uint32(intervalsPerEdge*len(x.edges))))
+	for i, edge := range x.edges {
+		interval := int(min((edge-x.first)>>x.shift, width>>x.shift+1))
+		for len(x.below) <= interval {
+			x.below = append(x.below, uint16(i))
+		}
+		x.step = max(x.step, 1<<bits.Len(uint(i+1-int(x.below[interval])))/2)
+	}
+	x.edges = append(x.edges, slices.Repeat([]uint32{missingCell}, int(2*x.step))...)
+	return x
+}
+
+// locate sets the number of edges below each key. It takes each step for all keys, without branches.
+func (x *edgeIndex) locate(bins, keys []uint32) []uint32 {
 	keys = keys[:len(bins)]
-	for step := uint32(len(edges) / 2); step > 0; step /= 2 {
-		middles := edges[step-1:]
+	below, first, shift := x.below, x.first, x.shift%32
+	for i, key := range keys { // a loop of its own, since the compiler would branch to compute an address
+		bins[i] = min((max(key, first)-first)>>shift, uint32(len(below)-1))
+	}
+	for i, interval := range bins {
+		bins[i] = uint32(below[interval])
+	}
+	for step := x.step; step > 0; step /= 2 {
+		middles := x.edges[step-1:]
 		for i, bin := range bins {
 			bins[i] = bin + step&uint32((uint64(middles[bin])-uint64(keys[i]))>>32)
 		}
