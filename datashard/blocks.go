@@ -51,6 +51,10 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	}
 	l.cache = newShardCache(limit)
 	l.shardsPerBlock = l.shardsOfBlock(text, blockBytes)
+	// Trees read their rows once, and typed rows are converted faster than they are cached, unless shards are tiny.
+	if l.source.Spec.Trees && l.schema.format == typedFormat && plan.ShardRows(l.manifest.Rows) >= blockRows/2 {
+		l.disk, l.bypassCache, l.shardsPerBlock = nil, true, 1
+	}
 }
 
 func (l *Loader) textBytes() (n int64) {
@@ -62,7 +66,7 @@ func (l *Loader) textBytes() (n int64) {
 
 // generation invalidates disk caches. Raise it when the same data and settings give different rows, blocks
 // or statistics.
-const generation = 6
+const generation = 7
 
 // blockKey hashes everything that the parsed rows depend on.
 func (l *Loader) blockKey() string {

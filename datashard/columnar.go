@@ -62,10 +62,14 @@ func (d *decoder) openTable(ctx context.Context, c columnSource, id plan.SplitID
 	}
 	s := &openSplit{header: &fileHeader{Names: names, Cells: len(want), Unpacked: u}}
 	t := &tableWriter{header: s.header}
-	t.lines.binary = d.source.LocalHash || d.source.Spec.Rules.Has(compat.BinaryVectors) &&
-		slices.ContainsFunc(want, func(i int) bool { return c.Schema().Fields[i].Vector })
+	if d.source.LocalHash || d.source.Spec.Rules.Has(compat.BinaryNumbers) {
+		t.lines.numbers = longAsBits
+		if d.source.LocalHash || slices.ContainsFunc(want, func(i int) bool { return c.Schema().Fields[i].Vector }) {
+			t.lines.numbers = allAsBits
+		}
+	}
 	s.data, err = d.convertOnce(conversion{id: id, size: size, index: &t.tableIndex,
-		settings: []any{s.header, want, d.source.ShowTypes, t.lines.binary},
+		settings: []any{s.header, want, d.source.ShowTypes, t.lines.numbers},
 		write:    func(w *bufio.Writer) error { return t.decode(ctx, c, want, w) }})
 	if err != nil {
 		return nil, err

@@ -15,8 +15,21 @@ import (
 type csvLines struct {
 	lines     [][]byte
 	formatted table.Column
-	legacy    bool // numbers are written by table.AppendLegacyNumber
-	binary    bool // numbers are written as their 8 bytes
+	numbers   numberEncoding
+}
+
+// numberEncoding says how csvLines writes numbers. Their bits are the 8 bytes of a float64.
+type numberEncoding int
+
+const (
+	asShortestText numberEncoding = iota
+	asLegacyText
+	longAsBits // those with more than six decimals, whose text takes ten times as long as decoding them
+	allAsBits
+)
+
+func (e numberEncoding) takesBits(x float64) bool {
+	return e == allAsBits || e == longAsBits && math.Abs(x) < 1e9 && math.RoundToEven(x*1e6)/1e6 != x
 }
 
 // of returns one line per row, padded with empty cells. The lines are valid until the next call.
@@ -61,13 +74,15 @@ func (w *csvLines) format(c *table.Column) csvCells {
 	text, starts, ends := f.Text[:0], f.Start[:0], f.End[:0]
 	for row := range c.Len() {
 		starts = append(starts, uint32(len(text)))
-		if c.Kind == table.Text && !c.IsMissing(row) {
+		switch {
+		case c.IsMissing(row):
+		case c.Kind == table.Text:
 			text = csv.AppendCell(text, c.Cell(row), ',', false)
-		} else if w.binary && c.Kind == table.Number && !c.IsMissing(row) {
+		case c.Kind == table.Number && w.numbers.takesBits(c.Numbers[row]):
 			text = binary.LittleEndian.AppendUint64(text, math.Float64bits(c.Numbers[row]))
-		} else if w.legacy && c.Kind == table.Number && !c.IsMissing(row) {
+		case c.Kind == table.Number && w.numbers == asLegacyText:
 			text = table.AppendLegacyNumber(text, c.Numbers[row])
-		} else {
+		default:
 			text = c.AppendText(text, row)
 		}
 		ends = append(ends, uint32(len(text)))

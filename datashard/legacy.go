@@ -106,7 +106,7 @@ func (s *decodedSplit) addSegment(p plan.ShardPiece) bool {
 // writeCSV writes the columns want of all rows as csv text with a header. The other names get empty cells.
 func writeCSV(ctx context.Context, c columnSource, names []string, want []int, to io.Writer) error {
 	var b table.Batch
-	lines := csvLines{legacy: true}
+	lines := csvLines{numbers: asLegacyText}
 	c.KeepCodes(blockRows)
 	for next := [][]byte{csv.Header(names, ',')}; ctx.Err() == nil; next = lines.of(&b, len(names)-len(want)) {
 		for _, line := range next {

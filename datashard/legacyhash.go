@@ -151,7 +151,7 @@ type rowBatchFunc func() (rows int, line func(dst []byte, row int) []byte, err e
 
 func tableLines(c *columnar.File) rowBatchFunc {
 	var b table.Batch
-	lines := csvLines{legacy: true}
+	lines := csvLines{numbers: asLegacyText}
 	c.KeepCodes(blockRows)
 	want := table.FirstColumns(len(c.Schema().Fields))
 	return func() (int, func([]byte, int) []byte, error) {

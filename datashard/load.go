@@ -84,8 +84,8 @@ const maxBlockBytes = 8 << 30
 func (l *Loader) loadBlock(ctx context.Context, n int, dst *batch.RowBuffer, keep bool) (*batch.CSR, error) {
 	first, rows := rowSpan(l.shards(n))
 	setAside := l.manifest.BadIn(first, rows)
-	if l.options.Blocks != nil {
-		if block, err := l.options.Blocks.Get(l.blockName(setAside), uint64(n), first, rows, dst); err == nil && block != nil {
+	if l.disk != nil {
+		if block, err := l.disk.Get(l.blockName(setAside), uint64(n), first, rows, dst); err == nil && block != nil {
 			return block, nil // cache errors count as misses
 		}
 	}
@@ -106,8 +106,8 @@ func (l *Loader) loadBlock(ctx context.Context, n int, dst *batch.RowBuffer, kee
 
 // keepBlock writes a block to the disk cache. bad lists its quarantined rows. A failure only costs another parse.
 func (l *Loader) keepBlock(n int, block *batch.CSR, bad []int64) {
-	if l.options.Blocks != nil {
-		_ = l.options.Blocks.Put(l.blockName(bad), uint64(n), block) // the cache counts its failures
+	if l.disk != nil {
+		_ = l.disk.Put(l.blockName(bad), uint64(n), block) // the cache counts its failures
 	}
 }
 

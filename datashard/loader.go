@@ -23,6 +23,7 @@ type Loader struct {
 
 	// Parsed rows are cached in blocks of consecutive shards.
 	cache          *shardCache
+	disk           BlockCache // or nil
 	folds          *foldCache
 	key            string // the hash of all that the blocks depend on
 	shardsPerBlock int
@@ -53,7 +54,7 @@ func (sc *Scanner) Loader(ctx context.Context, m *plan.Manifest, t *DecodedTrans
 		return nil, err
 	}
 	l := &Loader{source: sc.source, options: &sc.listing.options, schema: sc.schema,
-		manifest: m, DecodedTransform: t, locator: locator, folds: new(foldCache)}
+		manifest: m, DecodedTransform: t, locator: locator, disk: sc.listing.options.Blocks, folds: new(foldCache)}
 	if err := l.bindParsers(); err != nil {
 		return nil, err
 	}

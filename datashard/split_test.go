@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/parquet-go/parquet-go"
 
+	"parley/internal/compat"
 	"parley/internal/datastats"
 	"parley/internal/feature"
 	"parley/internal/job"
@@ -270,6 +271,23 @@ func TestSameRowsInEveryFormat(t *testing.T) {
 	swapped := manifestOf(t, openAs(t, Source{Path: write(t, "a.parquet", salesAs("parquet", rows)), Spec: salesSpec()}, Options{}))
 	if len(hashes) != 1 || hashes[swapped.SHA256] {
 		t.Errorf("the hashes are %v, and %s with two rows swapped", hashes, swapped.SHA256)
+	}
+}
+
+// TestHashOfLongNumbers: only the current rules take numbers by their bits, and only those with many decimals.
+func TestHashOfLongNumbers(t *testing.T) {
+	for price, long := range map[float64]bool{-1.234567: false, 1e-6: false, 1.2345678: true, float64(float32(0.1)): true} {
+		rows, spec := sales(3), salesSpec()
+		rows[1].Price = &price
+		hashOf := func(name, data string) string {
+			return manifestOf(t, openAs(t, Source{Path: write(t, name, data), Spec: spec}, Options{})).SHA256
+		}
+		for _, spec.Rules = range []compat.DataRules{4, job.Rules} {
+			same := hashOf("x.csv", "label,price,shop\n"+salesAs("%d,%s,%s", rows)) == hashOf("x.parquet", salesAs("parquet", rows))
+			if want := !long || spec.Rules == 4; same != want {
+				t.Errorf("%v under rules %d: csv and Parquet have the same hash: %v", price, spec.Rules, same)
+			}
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package datashard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"hash/crc32"
@@ -8,7 +9,9 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -52,31 +55,58 @@ type tableWriter struct {
 	block  []byte
 }
 
-// decode reads the columns want of all rows. They are the first ones of the header.
+// decode reads the columns want of all rows. They are the first ones of the header. Another core stores the batches,
+// since a small file or a single row group is only one split.
 func (w *tableWriter) decode(ctx context.Context, c columnSource, want []int, to io.Writer) error {
 	c.KeepCodes(blockRows)
-	var b table.Batch
-	for ctx.Err() == nil {
-		err := c.NextTable(&b, want)
-		if errors.Is(err, io.EOF) {
-			w.Hash = w.hash.sum
-			if t, ok := c.(*filteredTable); ok {
-				w.Filter = t.filter.filterCounts
-			}
-			return nil
-		}
-		if err == nil {
-			err = w.add(&b, to)
-		}
-		if err != nil {
-			return err
-		}
+	n := batchesInFlight(c, len(want))
+	free, decoded := make(chan *table.Batch, n), make(chan *table.Batch, n)
+	for range n {
+		free <- &table.Batch{Float32: w.lines.numbers != asShortestText}
 	}
-	return context.Cause(ctx)
+	both := panics.NewGroup()
+	both.Go(func() error {
+		defer close(decoded)
+		for b := range free {
+			err := c.NextTable(b, want)
+			if errors.Is(err, io.EOF) || ctx.Err() != nil {
+				break
+			}
+			if err != nil {
+				return err
+			}
+			decoded <- b
+		}
+		return nil
+	})
+	both.Go(func() error {
+		defer close(free)
+		for b := range decoded {
+			if err := w.add(b, to); err != nil {
+				return err
+			}
+			free <- b
+		}
+		return nil
+	})
+	err := cmp.Or(both.Wait(), context.Cause(ctx))
+	w.Hash = w.hash.sum
+	if t, ok := c.(*filteredTable); ok {
+		w.Filter = t.filter.filterCounts
+	}
+	return err
+}
+
+// batchesInFlight is 1 if batches are large, or share their memory, as those of all sources but plain files do.
+func batchesInFlight(c columnSource, columns int) int {
+	if _, plain := c.(*columnar.File); plain && columns <= 1024 {
+		return 4
+	}
+	return 1
 }
 
 // add appends a batch as a block. Its rows are hashed as csv, so that a table has the data hash of the
-// csv file that it was made of.
+// csv file that it was made of, unless numbers are taken by their bits.
 func (w *tableWriter) add(b *table.Batch, to io.Writer) error {
 	for _, line := range w.lines.of(b, len(w.header.Names)-len(b.Columns)) {
 		w.hash.add(xxh3.Hash(line))

@@ -24,8 +24,8 @@ func AppendNumber(dst []byte, x float64) []byte {
 	if -1<<53 <= x && x <= 1<<53 && x == float64(int64(x)) {
 		return strconv.AppendInt(dst, int64(x), 10)
 	}
-	if -1e6 < x && x < 1e6 { // most numbers have few digits, and strconv takes four times as long
-		if n := math.Round(x * 1e4); n/1e4 == x {
+	if size := math.Abs(x); 1e-4 <= size && size < 1e6 { // most numbers have few digits, and strconv takes four times as long
+		if n := math.RoundToEven(x * 1e6); n/1e6 == x {
 			return appendShort(dst, int64(n))
 		}
 	}
@@ -41,15 +41,15 @@ func AppendLegacyNumber(dst []byte, x float64) []byte {
 	return AppendNumber(dst, x)
 }
 
-// appendShort appends n / 10,000, which is not whole. No other text that reads back as the same
+// appendShort appends n / 10^6, which is not whole. No other text that reads back as the same
 // number is shorter, since two decimals of up to 15 digits are never the same.
 func appendShort(dst []byte, n int64) []byte {
 	if n < 0 {
 		dst, n = append(dst, '-'), -n
 	}
-	dst = append(strconv.AppendInt(dst, n/1e4, 10), '.')
-	for n %= 1e4; n > 0; n = n % 1000 * 10 {
-		dst = append(dst, byte('0'+n/1000))
+	dst = append(strconv.AppendInt(dst, n/1e6, 10), '.')
+	for n %= 1e6; n > 0; n = n % 1e5 * 10 {
+		dst = append(dst, byte('0'+n/1e5))
 	}
 	return dst
 }

@@ -29,7 +29,7 @@ func TestAppendNumber(t *testing.T) {
 	}
 	for range tries {
 		n := float64(r.IntN(2e9) - 1e9)
-		for _, scale := range []float64{1e1, 1e2, 1e3, 1e4, 1e5, 1e9} {
+		for _, scale := range []float64{1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e9} {
 			check(n / scale)
 			check(math.Nextafter(n/scale, 0))
 		}
