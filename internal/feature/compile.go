@@ -182,7 +182,9 @@ func (c *planCompiler) text(sparse bool) {
 		LimitsFrom: t.LimitsFrom, AutoLimits: t.AutoLimits, MinTerms: t.MinTerms, WordsOnly: t.WordsOnly,
 		Weight: t.Weight, IDF: t.IDF, Sublinear: t.Sublinear, Normalize: t.Weight == "tfidf",
 	}
-	if !sparse { // bags of words are already tokenized
+	if sparse { // bags of words are already tokenized
+		keepVocabulary(&o)
+	} else {
 		o.Analyzer = t.Analyzer
 		o.JoinHyphens = t.Analyzer != "" && c.spec.Rules.Has(compat.SoftHyphens)
 	}
@@ -204,6 +206,21 @@ func (c *planCompiler) text(sparse bool) {
 		if !sparse && c.has("data.text.field", field) {
 			c.plan.config.Text = append(c.plan.config.Text, field)
 		}
+	}
+}
+
+// keepVocabulary undoes the defaults that a topic model has for raw text. A job gets them before it is known whether its
+// Arrow or Parquet files hold documents or a matrix.
+func keepVocabulary(o *text.Options) {
+	if o.Stop == "auto" {
+		o.Stop = "none"
+	}
+	if !o.AutoLimits {
+		return
+	}
+	o.MinDF, o.MaxDF, o.AutoLimits, o.WordsOnly = 1, 1, false, false
+	if o.MaxTerms == job.AutoMaxTerms {
+		o.MaxTerms = 0
 	}
 }
 

@@ -6,6 +6,9 @@ import (
 	"parley/internal/kind"
 )
 
+// AutoMaxTerms is the default of data.text.max_terms for topic models.
+const AutoMaxTerms = 100_000
+
 // defaultVocabulary gives a topic model of raw text a pruned vocabulary, and lists the keys that it sets in AutoTopics.
 func (d *decoder) defaultVocabulary(j *Job) {
 	t, k := j.Data.Text, j.Model.About()
@@ -45,7 +48,7 @@ func (d *decoder) defaultLimits(t *Text, adapt bool) (keys []string) {
 		keys = append(keys, "min_df", "max_df")
 	}
 	if !d.given("data.text.max_terms") {
-		t.MaxTerms, keys = 100_000, append(keys, "max_terms")
+		t.MaxTerms, keys = AutoMaxTerms, append(keys, "max_terms")
 	}
 	return keys
 }

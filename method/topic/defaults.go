@@ -16,7 +16,7 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (_ *job.Job, chosen []choice.Dec
 	}
 	j.AutoTopics = nil
 	for _, key := range auto.Text {
-		if strings.HasSuffix(key, "_df") && p.TrainRows < int64(t.LimitsFrom) {
+		if p.Train.Sparse && key != "weight" || strings.HasSuffix(key, "_df") && p.TrainRows < int64(t.LimitsFrom) {
 			continue
 		}
 		d := map[string]choice.Decision{

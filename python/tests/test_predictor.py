@@ -64,7 +64,7 @@ def test_matrices(matrix):
     assert_same_as_the_command(
         fitted.transform, X[:1], X[:1].tolist(), scipy.sparse.csr_array(X[:1]), pd.DataFrame(X[:1])
     )
-    assert_same_as_the_command(LSI(data={"text": {"weight": "tfidf", "stop": "none"}}).fit(X).transform, X)
+    assert_same_as_the_command(LSI(data={"text": {"weight": "tfidf"}}).fit(X).transform, X)
     with pytest.raises(InputError, match="negative"):
         fitted.model_.transform(-X)
 

@@ -8,8 +8,9 @@ from numpy.testing import assert_allclose
 from sklearn import decomposition
 from sklearn.datasets import dump_svmlight_file
 from sklearn.exceptions import NotFittedError
+from sklearn.feature_extraction.text import TfidfTransformer
 
-from parley import LDA, NMF, InputError
+from parley import LDA, LSI, NMF, InputError
 
 # Each of three topics has four terms of its own.
 TOPICS = np.kron(np.eye(3), [0.4, 0.3, 0.2, 0.1])
@@ -90,3 +91,12 @@ def test_negative_values(counts, estimator):
             estimator.fit(form(-counts))
     with pytest.raises(ValueError, match="Negative values"):
         estimator.fit(counts).transform(-counts)
+
+
+def test_a_weighted_matrix_keeps_its_rare_and_common_columns():
+    X = np.random.default_rng(0).poisson([3, *[0.3] * 7, 0], (120, 9))
+    X[0, -1] = 5
+    fitted = LSI(data={"text": {"weight": "tfidf"}}).fit(X)
+    expected = TfidfTransformer().fit_transform(X).toarray()
+    assert fitted.model_.features(X).toarray() == pytest.approx(expected, abs=1e-6)
+    assert "data.text" not in str(fitted.run_.report.get("decisions"))
