@@ -100,7 +100,7 @@ func (a *Applier) label(in *batchParser, row int) float32 {
 	case !isNumber && b.LabelCodes:
 		return a.class(in, row)
 	case !isNumber:
-		in.mark(row, badLabel, in.notNumber("label", b.label, row))
+		return a.booleanLabel(in, row)
 	case !in.bad[row] && a.recodes():
 		var ok bool
 		if value, ok = a.recode(b.exactLabel(in, row)); !ok {
@@ -117,7 +117,7 @@ func (a *Applier) class(in *batchParser, row int) float32 {
 		return 0
 	}
 	cell := in.cell(a.binding.label, row)
-	value, ok := a.classOf(cell)
+	value, ok := a.classOf(a.asInTraining(cell))
 	if !ok {
 		in.mark(row, badLabel, a.noClass(cell))
 	}

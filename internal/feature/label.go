@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/internal/cell"
+	"parley/internal/compat"
 	"parley/internal/table"
 )
 
@@ -49,6 +51,31 @@ func (b *columnBinding) labelValue(in *batchParser, row int) (value float32, isN
 	}
 	b.allowed(in, row, value)
 	return value, true
+}
+
+// booleanLabel reads false and true for a model of numeric labels, and marks a row with any other text as bad.
+func (a *Applier) booleanLabel(in *batchParser, row int) float32 {
+	b := &a.binding
+	value := slices.Index([]string{"false", "true"}, string(cell.AppendCanonical(nil, in.cell(b.label, row))))
+	if value < 0 || a.recodes() || !b.Rules.Has(compat.BooleanDigits) {
+		in.mark(row, badLabel, in.notNumber("label", b.label, row))
+		return 0
+	}
+	b.allowed(in, row, float32(value))
+	return float32(value)
+}
+
+// asInTraining returns the name of a class as the training data spells it: csv has True where Parquet has true.
+func (a *Applier) asInTraining(name []byte) []byte {
+	if _, known := a.classes[string(name)]; known || len(a.classes) != 2 || !a.binding.Rules.Has(compat.BooleanDigits) {
+		return name
+	}
+	for _, other := range Spellings(string(name)) {
+		if _, known := a.classes[other]; known {
+			return []byte(other)
+		}
+	}
+	return name
 }
 
 // mapped reads a label through data.label.map.
