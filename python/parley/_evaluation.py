@@ -12,7 +12,7 @@ import pyarrow as pa
 from . import _command
 from ._errors import InputError, ParleyError, warn
 from ._scratch import StrPath
-from ._table import column_of
+from ._table import column_of, content_of
 
 # The exit code of a requirement that is not met.
 UNMET = 4
@@ -98,18 +98,42 @@ def quoted(name: str) -> str:
 class Target:
     """What an estimator knows about its `y`, and its model does not."""
 
-    #: Where a table may have it: under its own name, or as "label", which takes precedence.
-    columns: Sequence[str] = ()
+    #: The column from which the model reads labels.
+    column: str | None = None
+    #: The name of the series, under which a table without that column may have them.
+    series: str | None = None
     #: The model's label for each class, unless these are the classes themselves.
     labels: Mapping[Any, Any] | None = None
+    #: The mean, standard deviation and count of numeric labels.
+    moments: tuple[float, float, int] | None = None
 
     def labels_of(self, rows: Any, y: Any) -> Any:
         """Return the model's labels for `y`, or else for the column of a table. It is None if there is neither."""
-        if y is None and isinstance(rows, pa.Table):
-            found = [name for name in rows.column_names if name in self.columns]
-            if len(found) > 1:
-                warn(f"the labels are taken from the column {self.columns[-1]!r}: pass y to use {self.columns[0]!r}")
-            y = rows[max(found, key=self.columns.index)] if found else None
+        names = rows.column_names if y is None and isinstance(rows, pa.Table) else []
+        if self.column in names:
+            if self.series in names:
+                warn(f"the labels are taken from the column {self.column!r}: pass y to use {self.series!r}")
+            return self._encode(rows[self.column])
+        if self.series not in names:
+            return self._encode(y)
+        labels = self._encode(rows[self.series])
+        self._check_mean(column_of("y", labels))
+        return labels
+
+    def _check_mean(self, labels: Any) -> None:
+        """Warn if labels are unlike those of the fit: np.log(frame.price) is called price too."""
+        if self.moments is None or content_of(labels) not in ("numbers", "bool"):
+            return
+        mean, deviation, count = self.moments
+        values = np.asarray(labels.drop_null(), dtype=float)
+        tolerance = 0.1 + 4 * np.sqrt(1 / count + 1 / len(values))  # some drift, and four standard errors
+        if abs(np.nanmean(values) - mean) > tolerance * min(deviation, np.nanstd(values) or deviation):
+            warn(
+                f"the labels are taken from the column {self.series!r}, whose mean is {np.nanmean(values):.4g}, "
+                f"but that of y was {mean:.4g} in fit: if y was computed from it, the metrics are wrong, so pass y"
+            )
+
+    def _encode(self, y: Any) -> Any:
         if y is None or self.labels is None:
             return y
         classes = column_of("y", y).to_pylist()

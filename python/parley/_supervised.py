@@ -138,16 +138,13 @@ class Supervised(Estimator):
             self._importances = Importances(keys["data.train"], columns)
 
     def _attach_labels(self, keys: dict[str, Any], labels: Any, classes: Mapping[Any, Any]) -> Target:
-        """Add the labels to the rows of a job, under the name of y if the model can read such a column."""
-        recoded = any(name != label for name, label in classes.items())
-        names = [name for name in (self._y_name, "label") if isinstance(name, str) and name not in self._contents]
-        if self._contents and names and names[0].isidentifier() and not recoded:
-            keys.setdefault("data.label.column", names[0])
+        """Add the labels to the rows of a job. Their column is not named after a series, which may be computed."""
         _attach(keys, "label", labels)
-        booleans = any(isinstance(name, bool | np.bool_) for name in classes)
-        return Target(
-            [self._y_name] if self._y_name in self._aside else names, classes if recoded or booleans else None
-        )
+        recoded = any(name != label or isinstance(name, bool | np.bool_) for name, label in classes.items())
+        column = keys.get("data.label.column")
+        named = isinstance(self._y_name, str) and self._y_name != column and self._y_name not in self._contents
+        moments = None if labels.dtype == object else (labels.mean(), labels.std(), len(labels))
+        return Target(column, self._y_name if named else None, classes if recoded else None, moments)
 
     def _own_keys(self, kind: str, loss: str | None) -> dict[str, Any]:
         return {

@@ -51,3 +51,23 @@ def test_the_model_of_an_estimator_finds_y(matrix, classes):
     assert model.evaluate(rows).metrics["auc"] == pytest.approx(roc_auc_score(positive, model.predict(X)), abs=1e-5)
     with pytest.raises(parley.InputError, match="class 'maybe'"):
         model.evaluate(rows.assign(paid="maybe"))
+
+
+@pytest.mark.filterwarnings("error::parley.ParleyWarning")
+def test_a_computed_y_is_not_taken_for_its_column(matrix):
+    X = pd.DataFrame(matrix[0], columns=list("abcde"))
+    rows = X.assign(price=np.exp(matrix[1]))
+    y = np.log(rows.price)
+    model = parley.Regressor().fit(X, y).model_
+    with pytest.warns(parley.ParleyWarning, match="if y was computed"):
+        model.evaluate(rows)
+    rows.assign(label=y).to_parquet("rows.parquet")
+    assert model.evaluate("rows.parquet").metrics == model.evaluate(X.assign(price=y)).metrics
+
+
+def test_boolean_labels_in_a_csv_file(matrix):
+    rows = pd.DataFrame(matrix[0], columns=list("abcde")).assign(paid=matrix[1] > 0)
+    rows.to_csv("rows.csv", index=False)
+    job = {"data": {"train": rows, "label": "paid"}, "model": "logistic"}
+    for model in (parley.Classifier().fit(rows, "paid").model_, parley.train(job).model):
+        assert model.evaluate("rows.csv").metrics["auc"] == pytest.approx(roc_auc_score(rows.paid, model.predict(rows)))
