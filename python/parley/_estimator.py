@@ -18,7 +18,17 @@ from ._job import flatten, nest
 from ._matrix import Matrix, plain_row, reject_masked
 from ._model import Model
 from ._scratch import StrPath
-from ._table import column_of, content_of, content_of_type, is_dicts, is_documents, is_table, table_of, table_of_cells
+from ._table import (
+    column_of,
+    content_of,
+    content_of_type,
+    fields_of,
+    is_dicts,
+    is_documents,
+    is_table,
+    table_of,
+    table_of_cells,
+)
 from ._text import text_columns
 from ._train import train
 
@@ -168,7 +178,8 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
 
     def _check_types(self, table: pa.Table) -> None:
         """Reject changed types: 1 instead of True, or 2138 instead of "02138", would be an unseen category."""
-        for name, now in zip(table.schema.names, map(content_of_type, table.schema.types), strict=True):
+        names, types = fields_of(table)
+        for name, now in zip(names, map(content_of_type, types), strict=True):
             before = self._contents.get(name) or now
             # Pickles of earlier releases have the unit too, as in duration[s].
             if now != before and content_of(table[name]) and not before.startswith("duration["):
@@ -178,10 +189,11 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         """Put the columns of dicts in the order of the training data. Unknown ones come last."""
         if not hasattr(self, "feature_names_in_"):
             raise InputError("X had no column names in fit: pass a matrix with the columns in training order")
-        if table.schema.names == self.feature_names_in_.tolist():
+        names, _ = fields_of(table)
+        if list(names) == self.feature_names_in_.tolist():
             return table
         position = {name: j for j, name in enumerate(self.feature_names_in_)}
-        return table.select(sorted(table.schema.names, key=lambda name: position.get(name, len(position))))
+        return table.select(sorted(names, key=lambda name: position.get(name, len(position))))
 
     def _matrix(self, X: Any, reset: bool, allow_nan: bool = False) -> Any:
         reject_masked(X)
@@ -208,7 +220,7 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
 
     def _features(self, table: pa.Table, reset: bool) -> list[str]:
         """Record or validate the names of the feature columns, and return them."""
-        names = [name for name in table.schema.names if name not in self._aside]
+        names = [name for name in fields_of(table)[0] if name not in self._aside]
         if reset or names != list(self._contents):
             validate_data(self, table.select(names), reset=reset, skip_check_array=True)
         return names

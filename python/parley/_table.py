@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import functools
 import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -16,7 +17,11 @@ from ._errors import InputError
 BATCH_ROWS = 65536
 STRINGS = (pa.string(), pa.large_string(), pa.string_view())
 CONTENTS = {of.id: "text" for of in STRINGS} | {pa.float64().id: "numbers", pa.int64().id: "numbers"}
+CONTENTS[pa.bool_().id] = "bool"
 ARRAYS = (pa.Array, pa.ChunkedArray)
+CELL_TYPES: dict[type, pa.DataType] = {
+    kind: pa.from_numpy_dtype(kind) for kind in (float, int, bool, str, np.float64, np.int64, np.bool_)
+}
 UNITS_PER_DAY = {"s": 86400, "ms": 86400e3, "us": 86400e6, "ns": 86400e9}
 
 
@@ -65,19 +70,42 @@ def table_of(rows: Any) -> pa.Table:
     if isinstance(rows, pa.Table):
         table = rows
     elif is_frame(rows):
-        table = _from_columns(rows.columns.tolist(), _frame_columns(rows))
+        table = _from_frame(rows)
     elif is_polars(rows):
         table = collected(rows).to_arrow()
     elif is_dicts(rows):
         table = _from_dicts(rows)
     else:
         table = pa.table(rows)
-    names = table.schema.names
+    names, _ = fields_of(table)
     if len(set(names)) < len(names):
         name, count = collections.Counter(names).most_common(1)[0]
         raise InputError(f"{count} columns are called {name!r}: column names must be unique")
     index = [name for name in names if name.startswith("__index_level_")]
     return table.drop_columns(index) if index else table
+
+
+class _FieldCache:
+    """Remembers the last schema. Arrow makes an object for each field, which takes longer than predicting a row."""
+
+    _last: tuple[pa.Schema, tuple[str, ...], tuple[pa.DataType, ...]] = (pa.schema([]), (), ())
+
+    def fields_of(self, table: pa.Table) -> tuple[tuple[str, ...], tuple[pa.DataType, ...]]:
+        """Return the names and the types of a table's columns."""
+        schema, last = table.schema, self._last  # Other threads may replace it.
+        if not schema.equals(last[0]):
+            self._last = last = (schema, tuple(schema.names), tuple(schema.types))
+        return last[1:]
+
+
+fields_of = _FieldCache().fields_of
+
+
+def _from_frame(frame: Any) -> pa.Table:
+    names, columns = frame.columns.tolist(), _frame_columns(frame)
+    if len(frame) != 1:
+        return _from_columns(names, columns)
+    return _from_row(names, list(map(_plain_cell, columns)), columns)
 
 
 def _frame_columns(frame: Any) -> list[Any]:
@@ -88,19 +116,22 @@ def _frame_columns(frame: Any) -> list[Any]:
     for j, cells in enumerate(columns):
         if not (isinstance(cells, np.ndarray) or hasattr(cells, "__arrow_array__") or hasattr(cells, "categories")):
             columns[j] = np.asarray(cells) if isinstance(cells.dtype, np.dtype) else frame.iloc[:, j]
-    if len(frame) != 1:
-        return columns
-    return _cell_columns([cells[0] if _has_plain_cells(cells) else None for cells in columns], columns)
+    return columns
 
 
-def _has_plain_cells(cells: Any) -> bool:
-    """Report whether a pandas array's type adds nothing to its first cell. That of numeric categories does."""
-    return type(cells) is np.ndarray or (hasattr(cells, "categories") and isinstance(cells[0], str))
+def _plain_cell(cells: Any) -> Any:
+    """Return the first cell of a pandas column, or None if the column's type matters, as for numeric categories."""
+    if type(cells) is np.ndarray:
+        return cells[0]
+    if hasattr(cells, "iloc") or cells.dtype.kind != "O":
+        return None
+    cell = cells[0]
+    return cell if isinstance(cell, str) else None
 
 
 def table_of_cells(names: Sequence[str], cells: Any) -> pa.Table:
     """Convert a two-dimensional array."""
-    return _from_columns(names, _cell_columns(list(cells[0])) if len(cells) == 1 else list(cells.T))
+    return _from_row(names, list(cells[0])) if len(cells) == 1 else _from_columns(names, list(cells.T))
 
 
 def _from_dicts(rows: Any) -> pa.Table:
@@ -110,24 +141,29 @@ def _from_dicts(rows: Any) -> pa.Table:
     if not rows:
         raise InputError("the dict is empty: give a value or None for each column")
     if not all(hasattr(cells, "__len__") and not isinstance(cells, str | bytes) for cells in rows.values()):
-        return _from_columns(list(rows), _cell_columns(list(rows.values())))
+        return _from_row(list(rows), list(rows.values()))
     if any(isinstance(cells, Mapping) for cells in rows.values()) or len(set(map(len, rows.values()))) > 1:
         raise InputError("a dict must have one value for each column, or lists of equal length")
     return _from_columns(list(rows), list(rows.values()))
 
 
-def _cell_columns(cells: list[Any], columns: Sequence[Any] = ()) -> list[Any]:
-    """Return the cells of one row as columns. Floats and strings are converted together, which is faster.
+def _from_row(names: Sequence[object], cells: Sequence[Any], columns: Sequence[Any] = ()) -> pa.Table:
+    """Convert one row. Cells of CELL_TYPES take a single call. For the others, `columns` are used if they are given."""
+    columns = columns or [[cell] for cell in cells]
+    plain = tuple(cell if type(cell) in CELL_TYPES else None for cell in cells)
+    row_type = _row_type(tuple(map(str, names)), tuple(map(type, plain)))
+    try:
+        row = pa.array([plain], row_type, from_pandas=True)
+    except (pa.ArrowException, OverflowError):  # It does not name the column.
+        return _from_columns(names, columns)
+    if all(cell is not None for cell in plain):
+        return pa.Table.from_struct_array(row)
+    return _from_columns(names, [columns[j] if cell is None else row.field(j) for j, cell in enumerate(plain)])
 
-    For other cells, `columns` are used if they are given.
-    """
-    result = list(columns) or [[cell] for cell in cells]
-    for kind, of in ((float, pa.float64()), (str, pa.string())):
-        if positions := [j for j, cell in enumerate(cells) if isinstance(cell, kind)]:
-            together = pa.array([cells[j] for j in positions], of, from_pandas=True)
-            for i, j in enumerate(positions):
-                result[j] = together.slice(i, 1)
-    return result
+
+@functools.lru_cache
+def _row_type(names: tuple[str, ...], kinds: tuple[type, ...]) -> pa.StructType:
+    return pa.struct([(name, CELL_TYPES.get(kind, pa.null())) for name, kind in zip(names, kinds, strict=True)])
 
 
 def _from_columns(names: Sequence[object], columns: Sequence[Any]) -> pa.Table:
@@ -179,8 +215,8 @@ def content_of(column: Any) -> str | None:
 
 def content_of_type(of: pa.DataType) -> str:
     """Describe the logical type of a column with values."""
-    if of.id in CONTENTS:
-        return CONTENTS[of.id]
+    if content := CONTENTS.get(of.id):
+        return content
     if pa.types.is_dictionary(of):
         return content_of_type(of.value_type)
     if pa.types.is_integer(of) or pa.types.is_floating(of) or pa.types.is_decimal(of):
@@ -199,15 +235,16 @@ def with_column(table: pa.Table, name: str, cells: Any) -> tuple[pa.Table, str]:
 
 def write_table(to: Path | pa.NativeFile, table: pa.Table, durations: bool = True) -> None:
     """Write an Arrow stream. With `durations` these become numbers of days: the command does not read their type."""
+    names, types = fields_of(table)
     columns = {}
-    for i, of in enumerate(table.schema.types):
+    for i, of in enumerate(types):
         if isinstance(of, pa.DictionaryType):
             columns[i] = _as_strings(table[i])
         elif durations and isinstance(of, pa.DurationType):
             columns[i] = column_of(i, table[i].cast(pa.int64()).to_numpy() / UNITS_PER_DAY[of.unit])
     if columns:
         arrays = [columns.get(i, column) for i, column in enumerate(table.columns)]
-        table = pa.Table.from_arrays(arrays, table.schema.names, metadata=table.schema.metadata)
+        table = pa.Table.from_arrays(arrays, names, metadata=table.schema.metadata)
     with opened(to) as file, pa.ipc.new_stream(file, table.schema) as writer:
         writer.write_table(table, max_chunksize=BATCH_ROWS)
 
