@@ -90,7 +90,7 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", fmt.Sprintf("it is constant, %s", quoted(short(c.Top[0].Text, 24)))
 	case d.trees && c.Type == Text:
 		return "", "trees cannot split text"
-	case c.isID():
+	case c.isID(), d.direct && c.isRowNumber():
 		return "", "nearly every value is unique, like an id, so it does not generalize to other rows"
 	case c.Type == Time:
 		return d.time(c)

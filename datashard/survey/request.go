@@ -165,13 +165,30 @@ func (d *jobDraft) notes() (notes []string) {
 	if d.holdout() == 0 && d.given.Data.Test == nil {
 		note("There are too few rows to hold some out, so the metrics are too optimistic.")
 	}
+	return append(notes, d.exclusions()...)
+}
+
+// exclusions returns a note for each reason why columns that vary are not features.
+func (d *jobDraft) exclusions() (notes []string) {
+	if d.given.Data.Features != nil {
+		return nil
+	}
+	byReason := map[string][]string{}
 	for _, c := range d.inputs {
-		if d.trees && c.Type == Text {
-			note("Column %s is not a feature: trees cannot split text.", c.Name)
+		if made, why := d.feature(c); made == "" && c.Name != "" && c.Distinct > 1 && d.given.Data.Read[c.Name] == "" {
+			byReason[why] = append(byReason[why], c.Name)
 		}
 	}
-	if i := slices.IndexFunc(d.inputs, (*Column).isUnreadable); i >= 0 && d.given.Data.Read[d.inputs[i].Name] == "" {
-		note("Column %s is not a feature: %s", d.inputs[i].Name, d.inputs[i].decision.Why)
+	for why, names := range byReason {
+		subject := "Column " + names[0] + " is not a feature"
+		if len(names) > 1 {
+			subject = fmt.Sprintf("Columns %s and %d more are not features", names[0], len(names)-1)
+		}
+		notes = append(notes, subject+": "+why+".")
+	}
+	slices.Sort(notes)
+	if most := 4; len(notes) > most {
+		return append(notes[:most], "The saved job lists more columns that are not features.")
 	}
 	return notes
 }

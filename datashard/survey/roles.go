@@ -15,6 +15,7 @@ var (
 	exposureNames = strings.Fields("exposure exposures expo exposureyears earnedexposure personyears persontime pyears policyyears timeatrisk yearsatrisk")
 	// weight alone is more often that of a car or a patient.
 	weightNames = strings.Fields("sampleweight sampleweights samplingweight rowweight caseweight instanceweight exampleweight obsweight surveyweight")
+	rowNames    = strings.Fields("rownames rowname rownumber rownum rowid")
 	countWords  = strings.Fields("count counts cnt nb num n claims numclaims claimnb visits events cases incidents accidents deaths defects goals orders clicks calls")
 	birthWords  = strings.Fields("birth birthday birthdate dateofbirth born dob")
 	amountWords = strings.Fields("price cost amount income salary revenue age year rating score stars quality grade class category level delay")
@@ -47,6 +48,11 @@ func (c *Column) namedExposure() bool {
 
 func (c *Column) namedWeight() bool {
 	return c.isNumeric() && slices.Contains(weightNames, plainName(c.Name))
+}
+
+// isRowNumber recognizes row numbers that were shuffled or sampled. They leak the label of a table that was sorted.
+func (c *Column) isRowNumber() bool {
+	return c.Type == Integer && 10*c.Distinct > 9*c.Values && slices.Contains(rowNames, plainName(c.Name))
 }
 
 // isFactor reports whether all rows have a number that is valid as a weight.
