@@ -47,7 +47,7 @@ func TestDataIsEscaped(t *testing.T) {
 func TestJobsAreEscaped(t *testing.T) {
 	t.Parallel()
 	var jobs, status strings.Builder
-	printJobs(&jobs, []httpapi.Job{{ID: "a-1", User: hostile, Cause: hostile, Warning: hostile}})
+	printJobs(&jobs, []httpapi.Job{{ID: "a-1", User: hostile, Cause: hostile, Warning: hostile}}, false)
 	checkEscaped(t, "jobs", jobs.String())
 	printStatus(&status, &parleyv1.StatusReply{Jobs: []*parleyv1.JobStatus{{Job: "a-1", Cause: hostile}}})
 	checkEscaped(t, "status", status.String())

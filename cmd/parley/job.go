@@ -95,8 +95,10 @@ func statusOf(text func(j *parleyv1.JobStatus)) jobAction {
 }
 
 func showJob(j *parleyv1.JobStatus) {
-	display.Printf("job       %s\nphase     %s\nepoch     %d of %d\nround     %d of %d\nrows      %d\nloss      %.5f (progressive, this epoch)\nrestarts  %d\nrunning   %.1f s\nwhy       %s\n\n",
-		j.GetJob(), j.GetPhase(), j.GetEpoch(), j.GetEpochs(), j.GetRound(), j.GetRounds(), j.GetRows(), j.GetLoss(), j.GetRestarts(), j.GetSeconds(), waitReason(j))
+	hideLimit := j.GetConverges() && terminalWidth() > 0
+	display.Printf("job       %s\nphase     %s\nepoch     %s\nround     %s\nrows      %d\nloss      %.5f (progressive, this epoch)\nrestarts  %d\nrunning   %.1f s\nwhy       %s\n\n",
+		j.GetJob(), j.GetPhase(), outOf(j.GetEpoch(), j.GetEpochs(), " of ", hideLimit),
+		outOf(j.GetRound(), j.GetRounds(), " of ", hideLimit), j.GetRows(), j.GetLoss(), j.GetRestarts(), j.GetSeconds(), waitReason(j))
 	printJobWarning(j)
 	printEvents(j, func(artifact.Event) bool { return true })
 }

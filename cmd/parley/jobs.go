@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -65,7 +66,7 @@ Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 			}{all.Coordinator, jobs})
 		}
 		slices.Reverse(jobs)
-		if err := printJobs(os.Stdout, jobs); err != nil || len(jobs) < filter.Limit || filter.Limit == 0 {
+		if err := printJobs(os.Stdout, jobs, terminalWidth() > 0); err != nil || len(jobs) < filter.Limit || filter.Limit == 0 {
 			return err
 		}
 		filter.Limit = 0
@@ -76,7 +77,15 @@ Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 	})
 }
 
-func printJobs(out io.Writer, jobs []httpapi.Job) error {
+// outOf formats a count of epochs or rounds with their total. On a terminal, callers hide one that is only a limit.
+func outOf(done, total any, separator string, hideTotal bool) string {
+	if hideTotal {
+		return fmt.Sprint(done)
+	}
+	return fmt.Sprint(done, separator, total)
+}
+
+func printJobs(out io.Writer, jobs []httpapi.Job, terminal bool) error {
 	if len(jobs) == 0 {
 		_, err := display.Fprintln(out, "no jobs")
 		return err
@@ -89,8 +98,8 @@ func printJobs(out io.Writer, jobs []httpapi.Job) error {
 		if !j.KeptUntil.IsZero() {
 			kept = j.KeptUntil.Local().Format(time.DateOnly)
 		}
-		display.Fprintf(w, "%s\t%s\t%s\t%s\t%d/%d\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"),
-			j.Phase, j.Epoch, j.Epochs, digits(j.Loss, 5), took, j.Restarts, kept,
+		display.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"),
+			j.Phase, outOf(j.Epoch, j.Epochs, "/", terminal && j.Converges), digits(j.Loss, 5), took, j.Restarts, kept,
 			formatWaitReason(j.Cause, j.Owner, j.Why, j.Since, timeLeft(j.Left)))
 	}
 	if err := w.Flush(); err != nil {

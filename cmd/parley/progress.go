@@ -73,7 +73,7 @@ func (p *progress) Event(e artifact.Event) {
 		if !p.live {
 			p.line("data: %s", e.Message)
 		} else if e.Kind == artifact.EventProfile {
-			p.line("The data has %s.", strings.Replace(e.Message, " columns", " features", 1))
+			p.line("The data has %s.", strings.Replace(e.Message, " columns", " encoded features", 1))
 		} else if text := decisionSentence(e.Message); text != "" {
 			p.line("%s", text)
 		}

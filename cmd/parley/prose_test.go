@@ -11,6 +11,7 @@ import (
 	"parley/internal/choice"
 	"parley/internal/coltype"
 	"parley/internal/feature"
+	"parley/node/httpapi"
 )
 
 func TestProse(t *testing.T) {
@@ -62,5 +63,16 @@ func TestModelOverview(t *testing.T) {
 	const want = "This is a binary classifier (hinge) that predicts bought, ...\n...positive class is yes. A random 20% ...\ntrain holdout"
 	if line := missingLine(out.String(), want); line != "" || err != nil {
 		t.Errorf("%v: no line %q in\n%s", err, line, &out)
+	}
+}
+
+func TestLimitOfEpochsIsNoPlan(t *testing.T) {
+	jobs := []httpapi.Job{{Epoch: 148, Epochs: 5000, Converges: true}, {Epoch: 2, Epochs: 5}}
+	for _, terminal := range []bool{false, true} {
+		var out strings.Builder
+		err := printJobs(&out, jobs, terminal)
+		if text := out.String(); err != nil || strings.Contains(text, "148/5000") == terminal || !strings.Contains(text, "2/5") {
+			t.Errorf("terminal %v: %v\n%s", terminal, err, text)
+		}
 	}
 }

@@ -78,8 +78,10 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 	older := max(0, len(jobs)-defaultJobLimit)
 	jobs = append(slices.DeleteFunc(slices.Clone(jobs[:older]), func(j *parleyv1.JobStatus) bool { return hasEnded(j.GetPhase()) }), jobs[older:]...)
 	for _, j := range jobs {
-		display.Fprintf(w, "%s\t%s\t%d/%d\t%d/%d\t%d\t%s\n",
-			j.GetJob(), j.GetPhase(), j.GetEpoch(), j.GetEpochs(), j.GetRound(), j.GetRounds(), j.GetRestarts(), waitReason(j))
+		hideLimit := j.GetConverges() && terminalWidth() > 0
+		display.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%s\n",
+			j.GetJob(), j.GetPhase(), outOf(j.GetEpoch(), j.GetEpochs(), "/", hideLimit),
+			outOf(j.GetRound(), j.GetRounds(), "/", hideLimit), j.GetRestarts(), waitReason(j))
 	}
 	if err := w.Flush(); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -99,7 +100,7 @@ which parley resume continues.`,
 	kinds := kind.Names(kind.All)
 	f.StringVar(&o.draft.label, "label", "", "with DATA: the `column` to predict")
 	f.StringVar(&o.draft.model, "model", "", "with DATA: the `kind` of model: "+strings.Join(kinds, ", ")+
-		" (default: the linear kind that suits the label, which for a table is additive, as with --model gam)")
+		" (default: the linear kind that suits the label, which for a table is additive, as with --model gam; gbdt for most large tables)")
 	completeFlag(c, "model", oneOf(kinds...))
 	clusterFlags(c, &o.cluster, "", "run the job on the cluster of the agent at this address instead of in this process")
 	f.DurationVar(&o.within, "connect-within", 0, "with --cluster: how long to keep retrying an unreachable cluster, such as 5m (default: a few seconds)")
@@ -163,7 +164,31 @@ func train(ctx context.Context, o trainOptions, path string, overrides []string)
 	return launch(ctx, o, j, false)
 }
 
-func printJob(j *job.Job) error { return printJSON(os.Stdout, json.RawMessage(j.Public().Canonical())) }
+// printJob prints a job for --dry-run. That of trees holds placeholders, which are shown as auto or left out.
+func printJob(j *job.Job) error {
+	text := j.Public().Canonical()
+	if !j.Model.About().Trees {
+		return printJSON(os.Stdout, json.RawMessage(text))
+	}
+	var shown map[string]any
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	if err := decoder.Decode(&shown); err != nil {
+		return err
+	}
+	locate := func(key string) (map[string]any, string) {
+		section, name, _ := strings.Cut(key, ".")
+		return shown[section].(map[string]any), name
+	}
+	for _, key := range j.Model.AutoKeys {
+		section, name := locate(key)
+		section[name] = "auto"
+	}
+	for _, key := range []string{"model.auto_keys", "model.penalize_bias", "optimizer.kind", "run.epochs", "run.batch"} {
+		delete(locate(key))
+	}
+	return printJSON(os.Stdout, shown)
+}
 
 // launch runs a job, from the start or from its last checkpoint.
 func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error {

@@ -107,3 +107,23 @@ func TestDraftMistakes(t *testing.T) {
 		}
 	}
 }
+
+func TestDryRunOfTrees(t *testing.T) {
+	t.Parallel()
+	text := placeWithTable(t).ok(strings.Fields("train rows.csv --label x --model gbdt model.leaves=7 --dry-run")...)
+	for part, want := range map[string]bool{`"rate": "auto"`: true, `"leaves": 7`: true, "adagrad": false, "epochs": false} {
+		if strings.Contains(text, part) != want {
+			t.Errorf("has %s: want %v in\n%s", part, want, text)
+		}
+	}
+}
+
+func TestDraftExcludesRowNumbers(t *testing.T) {
+	t.Parallel()
+	p := placeWithTable(t)
+	p.write("sample.csv", strings.NewReplacer("id,", "rownames,", "\n0,", "\n500,").Replace(p.read("rows.csv")))
+	o := p.run("train", "sample.csv", "--label", "x", "--dry-run")
+	if strings.Contains(o.stdout, "rownames") || !strings.Contains(o.stderr, "Column rownames is not a feature") {
+		t.Error(o.stdout, o.stderr)
+	}
+}
