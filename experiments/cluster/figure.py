@@ -77,7 +77,7 @@ def bars(title, groups, panels):
 
 
 def chart(title, x_label, panels, marks=(), x_ticks=None):
-    """panels: (label, [(name, [(x, y)])], options), options being low, high, dots, step; marks: (x, text)."""
+    """panels: (label, [(name, [(x, y)])], options), options being low, high, dots, step, rings (more points, by name); marks: (x, text)."""
     marks = sorted(marks)
     legend = 0
     if marks:
@@ -119,6 +119,8 @@ def chart(title, x_label, panels, marks=(), x_ticks=None):
             out.append('<polyline points="%s" fill="none" stroke="%s" stroke-width="1.6"%s/>' % (" ".join(path), ink, dash))
             if options.get("dots"):
                 out += ['<circle cx="%.1f" cy="%.1f" r="3.2" fill="%s"/>' % (at_x(x), at_y(y), ink) for x, y in points]
+            for x, y in options.get("rings", {}).get(name, ()):
+                out.append('<circle cx="%.1f" cy="%.1f" r="2.2" fill="none" stroke="%s"/>' % (at_x(x), at_y(y), ink))
             if name:
                 named.append((at_y(points[-1][1]), name, ink))
         named.sort()

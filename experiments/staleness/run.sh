@@ -67,6 +67,6 @@ median() { # COLUMN MODE
 cp "$work/runs.tsv" "$work/results.tsv" "$here/"
 cores=$(nproc)
 processor=$(sed -n 's/^model name[^:]*: *//p' /proc/cpuinfo 2>/dev/null | head -n 1)
-go -C ../../tools run ./plotruns -title "a9a, one of three trainers 3 times slower ($cores cores${processor:+, $processor})" \
-	"$here/runs.tsv" "$here/figure.svg"
+PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=../cluster python3 plot.py \
+	"a9a, one of three trainers 3 times slower ($cores cores${processor:+, $processor})"
 cat "$here/results.tsv"
