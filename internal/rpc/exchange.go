@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -59,18 +58,17 @@ func (c *tcpConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method s
 	}
 	stop := context.AfterFunc(c.life, s.Close)
 	context.AfterFunc(s.Context(), func() { stop() })
-	return &exchangeClientStream{s, ctx}, nil
+	return &exchangeClientStream{s: s, ctx: ctx}, nil
 }
 
 // exchangeClientStream is a duplex.Stream as a grpc.ClientStream.
 type exchangeClientStream struct {
+	noReplyMetadata
 	s   *duplex.Stream
 	ctx context.Context
 }
 
-func (c *exchangeClientStream) Context() context.Context     { return c.ctx }
-func (c *exchangeClientStream) Header() (metadata.MD, error) { return nil, nil }
-func (c *exchangeClientStream) Trailer() metadata.MD         { return nil }
+func (c *exchangeClientStream) Context() context.Context { return c.ctx }
 
 func (c *exchangeClientStream) CloseSend() error {
 	c.s.CloseSend()
@@ -227,18 +225,16 @@ func (e *exchangeAcceptor) serve(s *duplex.Stream, conn net.Conn) error {
 	}
 	info := &grpc.StreamServerInfo{FullMethod: ExchangeMethod, IsClientStream: true, IsServerStream: true}
 	ctx := peer.NewContext(s.Context(), &peer.Peer{Addr: conn.RemoteAddr(), AuthInfo: connAuthInfo{conn: conn}})
-	return e.intercept.stream(e.exchanger, &exchangeServerStream{s, ctx}, info, exchangeService.Streams[0].Handler)
+	return e.intercept.stream(e.exchanger, &exchangeServerStream{s: s, ctx: ctx}, info, exchangeService.Streams[0].Handler)
 }
 
 // exchangeServerStream is a duplex.Stream as a grpc.ServerStream.
 type exchangeServerStream struct {
+	noReplyMetadata
 	s   *duplex.Stream
 	ctx context.Context
 }
 
-func (x *exchangeServerStream) Context() context.Context     { return x.ctx }
-func (x *exchangeServerStream) SetHeader(metadata.MD) error  { return nil }
-func (x *exchangeServerStream) SendHeader(metadata.MD) error { return nil }
-func (x *exchangeServerStream) SetTrailer(metadata.MD)       {}
-func (x *exchangeServerStream) SendMsg(m any) error          { return sendFrame(x.s, m) }
-func (x *exchangeServerStream) RecvMsg(m any) error          { return receiveFrame(x.s, m) }
+func (x *exchangeServerStream) Context() context.Context { return x.ctx }
+func (x *exchangeServerStream) SendMsg(m any) error      { return sendFrame(x.s, m) }
+func (x *exchangeServerStream) RecvMsg(m any) error      { return receiveFrame(x.s, m) }

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"strconv"
@@ -15,8 +16,8 @@ import (
 // copied once, so that receivers may keep and change them. Each InProcess is a
 // world of its own: addresses are names in it and mean nothing elsewhere.
 //
-// It stands in for gRPC where Parley uses it: deadlines, cancellation, metadata,
-// statuses with details, streams of all four forms. A connection looks its
+// It stands in for gRPC where Parley uses it: deadlines, cancellation, request metadata,
+// statuses with details, streams of all four forms. It ignores call options. A connection looks its
 // address up at each call, so it finds a server that came back.
 //
 // (github.com/fullstorydev/grpchan/inprocgrpc does the same, but copies stream
@@ -52,9 +53,7 @@ func (n *InProcess) Listen(addr string) (Listener, error) {
 }
 
 func (n *InProcess) pickLocked(addr string) string {
-	if addr == "" {
-		addr = "inprocess:0"
-	}
+	addr = cmp.Or(addr, "inprocess:0")
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil || port != "0" {
 		return addr

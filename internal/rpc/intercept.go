@@ -8,7 +8,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"parley/internal/panics"
@@ -104,12 +103,6 @@ type errorMappingStream struct {
 	grpc.ClientStream
 	conn *errorMappingConn
 	ctx  context.Context
-}
-
-// Header waits for the first answer of the server.
-func (s *errorMappingStream) Header() (metadata.MD, error) {
-	md, err := s.ClientStream.Header()
-	return md, s.conn.mapped(s.ctx, err)
 }
 
 // SendMsg returns io.EOF if the stream has ended; RecvMsg tells why.

@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	pb "google.golang.org/grpc/interop/grpc_testing"
 	"google.golang.org/grpc/metadata"
@@ -249,18 +247,12 @@ func TestMetadata(t *testing.T) {
 	everywhere(t, func(t *testing.T, net Network, addr string) {
 		v := serve(t, net, addr, &testService{unary: func(ctx context.Context, _ *pb.SimpleRequest) (*pb.SimpleResponse, error) {
 			md, _ := metadata.FromIncomingContext(ctx)
-			_ = grpc.SetHeader(ctx, metadata.Pairs("head", md.Get("asked")[0]))
-			_ = grpc.SetTrailer(ctx, metadata.Pairs("tail", "t"))
-			return &pb.SimpleResponse{}, nil
+			return &pb.SimpleResponse{Username: md.Get("asked")[0]}, nil
 		}})
 		ctx := metadata.AppendToOutgoingContext(bounded(t), "asked", "h")
-		var head, tail metadata.MD
-		if _, err := v.client(t).UnaryCall(ctx, &pb.SimpleRequest{}, grpc.Header(&head), grpc.Trailer(&tail)); err != nil {
-			t.Fatal(err)
-		}
-		got := [2][]string{head.Get("head"), tail.Get("tail")}
-		if diff := cmp.Diff([2][]string{{"h"}, {"t"}}, got); diff != "" {
-			t.Error(diff)
+		reply, err := v.client(t).UnaryCall(ctx, &pb.SimpleRequest{})
+		if err != nil || reply.GetUsername() != "h" {
+			t.Errorf("got %v, %v; want the value of the request's metadata", reply, err)
 		}
 	})
 }

@@ -2,13 +2,10 @@ package rpc
 
 import (
 	"context"
-	"errors"
 	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 )
 
@@ -47,31 +44,26 @@ var errConnClosed = status.Error(codes.Canceled, "the connection is closed")
 
 // Invoke calls the handler on a goroutine of its own, so that it returns when
 // ctx ends even if the handler does not.
-func (c *pipeConn) Invoke(ctx context.Context, method string, req, reply any, opts ...grpc.CallOption) error {
+func (c *pipeConn) Invoke(ctx context.Context, method string, req, reply any, _ ...grpc.CallOption) error {
 	e, err := c.open(ctx)
 	if err != nil {
 		return err
 	}
-	s, name, err := e.service(method)
-	if err == nil && s.methods[name] == nil {
-		err = status.Errorf(codes.Unimplemented, "unknown method %s", method)
-	}
-	if err != nil {
+	m := e.methods[method]
+	if m.unary == nil {
 		e.leave()
-		return err
+		return status.Errorf(codes.Unimplemented, "unknown method %s", method)
 	}
 	call := &pipeCall{e: e, conn: c, req: req, done: make(chan struct{})}
-	call.sts.method = method
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // cancels the handler if the caller gives up
-	go call.run(ctx, s.impl, s.methods[name])
-	return call.wait(ctx, reply, opts)
+	go call.run(ctx, m.impl, m.unary)
+	return call.wait(ctx, reply)
 }
 
 type pipeCall struct {
 	e    *pipeEngine
 	conn *pipeConn
-	sts  pipeMetadata
 
 	mu  sync.Mutex // guards req: the handler copies it, or the caller takes it back
 	req any
@@ -85,7 +77,7 @@ type pipeCall struct {
 func (p *pipeCall) run(ctx context.Context, impl any, desc *grpc.MethodDesc) {
 	defer p.e.leave()
 	defer close(p.done)
-	sctx, cancel := p.e.handlerContext(ctx, &p.sts)
+	sctx, cancel := p.e.handlerContext(ctx)
 	defer cancel()
 	p.resp, p.err = desc.Handler(impl, sctx, p.decode, p.e.in.unary)
 }
@@ -102,21 +94,17 @@ func (p *pipeCall) decode(dst any) error {
 }
 
 // wait is the client's half.
-func (p *pipeCall) wait(ctx context.Context, reply any, opts []grpc.CallOption) error {
-	err := p.outcome(ctx)
-	if err != nil {
+func (p *pipeCall) wait(ctx context.Context, reply any) error {
+	if err := p.outcome(ctx); err != nil {
 		p.mu.Lock() // waits for a copy in progress
 		p.req = nil
 		p.mu.Unlock()
+		return err
 	}
-	if err == nil && p.err == nil {
-		err = copyMessage(reply, p.resp)
+	if p.err != nil {
+		return p.err
 	}
-	if err == nil {
-		err = p.err
-	}
-	p.sts.fill(opts, p.e.addr)
-	return err
+	return copyMessage(reply, p.resp)
 }
 
 // outcome waits for the end of the call; nil means that the handler returned.
@@ -133,66 +121,4 @@ func (p *pipeCall) outcome(ctx context.Context) error {
 		return p.e.unavailable()
 	}
 	return nil
-}
-
-// pipeMetadata collects what a handler sets beside its messages; it implements
-// grpc.ServerTransportStream.
-type pipeMetadata struct {
-	method string
-	mu     struct {
-		sync.Mutex
-		header, trailer metadata.MD
-		sent            bool
-	}
-}
-
-var errHeaderSent = errors.New("rpc: the header has been sent")
-
-func (t *pipeMetadata) Method() string { return t.method }
-
-func (t *pipeMetadata) SetHeader(md metadata.MD) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.mu.sent {
-		return errHeaderSent
-	}
-	t.mu.header = metadata.Join(t.mu.header, md)
-	return nil
-}
-
-func (t *pipeMetadata) SendHeader(md metadata.MD) error {
-	err := t.SetHeader(md)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.mu.sent = true
-	return err
-}
-
-func (t *pipeMetadata) SetTrailer(md metadata.MD) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.mu.trailer = metadata.Join(t.mu.trailer, md)
-	return nil
-}
-
-// headers returns copies of what was set so far.
-func (t *pipeMetadata) headers() (header, trailer metadata.MD) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.mu.header.Copy(), t.mu.trailer.Copy()
-}
-
-// fill sets the call options that return a header, trailer or peer. Other options do not apply in process.
-func (t *pipeMetadata) fill(opts []grpc.CallOption, addr string) {
-	header, trailer := t.headers()
-	for _, o := range opts {
-		switch o := o.(type) {
-		case grpc.HeaderCallOption:
-			*o.HeaderAddr = header
-		case grpc.TrailerCallOption:
-			*o.TrailerAddr = trailer
-		case grpc.PeerCallOption:
-			*o.PeerAddr = peer.Peer{Addr: pipeAddr(addr)}
-		}
-	}
 }

@@ -3,21 +3,19 @@ package rpc
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 )
 
 // pipeEngine serves the calls to one address of an InProcess network.
 type pipeEngine struct {
-	addr     string
-	in       interceptors
-	services map[string]*pipeService // complete before serve, then read only
+	addr    string
+	in      interceptors
+	methods map[string]pipeMethod // by full name; complete before serve, then read only
 
 	serving chan struct{} // closed by serve; calls wait for it
 	refused chan struct{} // closed when no call is taken any more
@@ -32,16 +30,17 @@ type pipeEngine struct {
 	}
 }
 
-type pipeService struct {
-	impl    any
-	methods map[string]*grpc.MethodDesc
-	streams map[string]*grpc.StreamDesc
+// pipeMethod is a method of a service. Either unary or stream is set.
+type pipeMethod struct {
+	impl   any
+	unary  *grpc.MethodDesc
+	stream *grpc.StreamDesc
 }
 
 func newPipeEngine(addr string) *pipeEngine {
 	life, die := context.WithCancel(context.Background())
 	return &pipeEngine{
-		addr: addr, services: map[string]*pipeService{},
+		addr: addr, methods: map[string]pipeMethod{},
 		serving: make(chan struct{}), refused: make(chan struct{}),
 		life: life, die: die,
 	}
@@ -50,17 +49,19 @@ func newPipeEngine(addr string) *pipeEngine {
 // RegisterService implements grpc.ServiceRegistrar; like a grpc.Server it panics
 // at a name that is taken.
 func (e *pipeEngine) RegisterService(desc *grpc.ServiceDesc, impl any) {
-	if e.services[desc.ServiceName] != nil {
-		panic(fmt.Sprintf("rpc: service %s registered twice", desc.ServiceName))
+	add := func(name string, m pipeMethod) {
+		name = "/" + desc.ServiceName + "/" + name
+		if _, taken := e.methods[name]; taken {
+			panic(fmt.Sprintf("rpc: service %s registered twice", desc.ServiceName))
+		}
+		e.methods[name] = m
 	}
-	s := &pipeService{impl: impl, methods: map[string]*grpc.MethodDesc{}, streams: map[string]*grpc.StreamDesc{}}
-	for i := range desc.Methods {
-		s.methods[desc.Methods[i].MethodName] = &desc.Methods[i]
+	for _, m := range desc.Methods {
+		add(m.MethodName, pipeMethod{impl: impl, unary: &m})
 	}
-	for i := range desc.Streams {
-		s.streams[desc.Streams[i].StreamName] = &desc.Streams[i]
+	for _, s := range desc.Streams {
+		add(s.StreamName, pipeMethod{impl: impl, stream: &s})
 	}
-	e.services[desc.ServiceName] = s
 }
 
 // serve lets calls in until the engine rejects them.
@@ -119,19 +120,10 @@ func (e *pipeEngine) unavailable() error {
 	return status.Errorf(codes.Unavailable, "the server on %s has stopped", e.addr)
 }
 
-// service finds the service of a full method name and the rest of the name.
-func (e *pipeEngine) service(full string) (*pipeService, string, error) {
-	name, method, _ := strings.Cut(strings.TrimPrefix(full, "/"), "/")
-	if s := e.services[name]; s != nil {
-		return s, method, nil
-	}
-	return nil, "", status.Errorf(codes.Unimplemented, "unknown service %s", name)
-}
-
 // handlerContext is the context of a handler called under ctx: it ends with ctx
 // and with the engine, has ctx's deadline and outgoing metadata, and none of its
 // values, which would not cross a socket either.
-func (e *pipeEngine) handlerContext(ctx context.Context, sts grpc.ServerTransportStream) (context.Context, context.CancelFunc) {
+func (e *pipeEngine) handlerContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	sctx, cancel := context.WithCancel(e.life)
 	end := cancel
 	if deadline, ok := ctx.Deadline(); ok {
@@ -140,12 +132,5 @@ func (e *pipeEngine) handlerContext(ctx context.Context, sts grpc.ServerTranspor
 	unlink := context.AfterFunc(ctx, end)
 	md, _ := metadata.FromOutgoingContext(ctx)
 	sctx = metadata.NewIncomingContext(sctx, md.Copy())
-	sctx = peer.NewContext(sctx, &peer.Peer{Addr: pipeAddr(e.addr)})
-	sctx = grpc.NewContextWithServerTransportStream(sctx, sts)
 	return sctx, func() { unlink(); cancel(); end() }
 }
-
-type pipeAddr string
-
-func (pipeAddr) Network() string  { return "inprocess" }
-func (a pipeAddr) String() string { return string(a) }

@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 )
 
@@ -17,11 +16,10 @@ const streamQueue = 16
 
 // pipeStream is one stream; pipeClient and pipeServer are its two ends.
 type pipeStream struct {
+	noReplyMetadata
 	e    *pipeEngine
 	conn *pipeConn
 	desc *grpc.StreamDesc
-	opts []grpc.CallOption
-	sts  pipeMetadata
 
 	ctx  context.Context // the client's
 	sctx context.Context // the handler's; ends when it returns
@@ -31,54 +29,44 @@ type pipeStream struct {
 	sendOnce sync.Once
 	sendEnd  chan struct{} // closed by CloseSend
 
-	headOnce sync.Once
-	head     chan struct{} // closed when the header is final
-
 	done chan struct{} // closed when the handler has returned, err is set
 	err  error
 }
 
 // NewStream starts the handler and returns the client's end.
-func (c *pipeConn) NewStream(ctx context.Context, _ *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+func (c *pipeConn) NewStream(ctx context.Context, _ *grpc.StreamDesc, method string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
 	e, err := c.open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s, name, err := e.service(method)
-	if err == nil && s.streams[name] == nil {
-		err = status.Errorf(codes.Unimplemented, "unknown method %s", method)
-	}
-	if err != nil {
+	m := e.methods[method]
+	if m.stream == nil {
 		e.leave()
-		return nil, err
+		return nil, status.Errorf(codes.Unimplemented, "unknown method %s", method)
 	}
 	p := &pipeStream{
-		e: e, conn: c, desc: s.streams[name], opts: opts, ctx: ctx,
+		e: e, conn: c, desc: m.stream, ctx: ctx,
 		up: make(chan any, streamQueue), down: make(chan any, streamQueue),
-		sendEnd: make(chan struct{}), head: make(chan struct{}), done: make(chan struct{}),
+		sendEnd: make(chan struct{}), done: make(chan struct{}),
 	}
-	p.sts.method = method
-	sctx, cancel := e.handlerContext(ctx, &streamMetadata{&p.sts, p})
+	sctx, cancel := e.handlerContext(ctx)
 	unlink := context.AfterFunc(c.life, cancel)
 	p.sctx = sctx
-	go p.run(s.impl, func() { unlink(); cancel() })
+	go p.run(method, m.impl, func() { unlink(); cancel() })
 	return &pipeClient{p}, nil
 }
 
 // run calls the handler. SendMsg fails before RecvMsg says how the stream ended, as in
 // grpc-go.
-func (p *pipeStream) run(impl any, end func()) {
+func (p *pipeStream) run(method string, impl any, end func()) {
 	defer p.e.leave()
 	info := &grpc.StreamServerInfo{
-		FullMethod: p.sts.method, IsClientStream: p.desc.ClientStreams, IsServerStream: p.desc.ServerStreams,
+		FullMethod: method, IsClientStream: p.desc.ClientStreams, IsServerStream: p.desc.ServerStreams,
 	}
 	p.err = p.e.in.stream(impl, &pipeServer{p}, info, p.desc.Handler)
-	p.sealHeader()
 	end()
 	close(p.done)
 }
-
-func (p *pipeStream) sealHeader() { p.headOnce.Do(func() { close(p.head) }) }
 
 // broken is why the client's end is cut off from the server's, or nil.
 func (p *pipeStream) broken() error {
@@ -101,26 +89,6 @@ func (c *pipeClient) Context() context.Context { return c.ctx }
 func (c *pipeClient) CloseSend() error {
 	c.sendOnce.Do(func() { close(c.sendEnd) })
 	return nil
-}
-
-// Header waits until the handler sends a header or a message, or returns.
-func (c *pipeClient) Header() (metadata.MD, error) {
-	select {
-	case <-c.head:
-	case <-c.ctx.Done():
-	case <-c.conn.life.Done():
-	case <-c.e.life.Done():
-	}
-	if err := c.broken(); err != nil {
-		return nil, err
-	}
-	header, _ := c.sts.headers()
-	return header, nil
-}
-
-func (c *pipeClient) Trailer() metadata.MD {
-	_, trailer := c.sts.headers()
-	return trailer
 }
 
 // SendMsg copies m, and waits while the queue is full. io.EOF means that the
@@ -171,7 +139,6 @@ func (c *pipeClient) recv(dst any) error {
 	case <-c.e.life.Done():
 	}
 	if err := c.broken(); err != nil {
-		c.sts.fill(c.opts, c.e.addr)
 		return err
 	}
 	select { // what the handler sent before it returned
@@ -179,7 +146,6 @@ func (c *pipeClient) recv(dst any) error {
 		return moveMessage(dst, m)
 	default:
 	}
-	c.sts.fill(c.opts, c.e.addr)
 	if c.err != nil {
 		return c.err
 	}
@@ -189,16 +155,10 @@ func (c *pipeClient) recv(dst any) error {
 // pipeServer implements grpc.ServerStream.
 type pipeServer struct{ *pipeStream }
 
-func (s *pipeServer) Context() context.Context       { return s.sctx }
-func (s *pipeServer) SetHeader(md metadata.MD) error { return s.sts.SetHeader(md) }
-func (s *pipeServer) SetTrailer(md metadata.MD)      { _ = s.sts.SetTrailer(md) }
-func (s *pipeServer) SendHeader(md metadata.MD) error {
-	return (&streamMetadata{&s.sts, s.pipeStream}).SendHeader(md)
-}
+func (s *pipeServer) Context() context.Context { return s.sctx }
 
 // SendMsg copies m, and waits while the queue is full.
 func (s *pipeServer) SendMsg(m any) error {
-	s.sealHeader()
 	if err := s.sctx.Err(); err != nil {
 		return status.FromContextError(err).Err()
 	}
@@ -229,16 +189,4 @@ func (s *pipeServer) RecvMsg(dst any) error {
 	default:
 		return io.EOF
 	}
-}
-
-// streamMetadata lets a header that is sent on its own reach a waiting client.
-type streamMetadata struct {
-	*pipeMetadata
-	p *pipeStream
-}
-
-func (t *streamMetadata) SendHeader(md metadata.MD) error {
-	err := t.pipeMetadata.SendHeader(md)
-	t.p.sealHeader()
-	return err
 }

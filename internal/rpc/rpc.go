@@ -11,10 +11,12 @@
 package rpc
 
 import (
+	"errors"
 	"io"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 )
 
 // Class is the kind of messages on a connection. Each class has connections of its own,
@@ -99,3 +101,12 @@ type interceptors struct {
 	unary  grpc.UnaryServerInterceptor
 	stream grpc.StreamServerInterceptor
 }
+
+// noReplyMetadata completes a grpc.ClientStream or grpc.ServerStream. No service of Parley sends headers or trailers.
+type noReplyMetadata struct{}
+
+func (noReplyMetadata) Header() (metadata.MD, error) { return nil, errors.ErrUnsupported }
+func (noReplyMetadata) Trailer() metadata.MD         { return nil }
+func (noReplyMetadata) SetHeader(metadata.MD) error  { return errors.ErrUnsupported }
+func (noReplyMetadata) SendHeader(metadata.MD) error { return errors.ErrUnsupported }
+func (noReplyMetadata) SetTrailer(metadata.MD)       {}
