@@ -1,7 +1,6 @@
 package ps
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -202,18 +201,12 @@ func mustMarshal(header any) []byte {
 	return text
 }
 
-var littleEndian = binary.NativeEndian.Uint16([]byte{1, 0}) == 1
-
-// bytesOf returns values as little-endian bytes, without a copy on little-endian machines.
+// bytesOf returns the memory of values. Hosts are little-endian, as in package wire.
 func bytesOf[T uint32 | float32](values []T) []byte {
 	if len(values) == 0 {
 		return []byte{}
 	}
-	bytes := unsafe.Slice((*byte)(unsafe.Pointer(&values[0])), 4*len(values))
-	if !littleEndian {
-		return swapped(bytes)
-	}
-	return bytes
+	return unsafe.Slice((*byte)(unsafe.Pointer(&values[0])), 4*len(values))
 }
 
 // valuesOf is the inverse of bytesOf. It copies bytes that are not aligned. The
@@ -223,22 +216,10 @@ func valuesOf[T uint32 | float32](bytes []byte) []T {
 	if n == 0 {
 		return []T{}
 	}
-	if !littleEndian {
-		bytes = swapped(bytes[:4*n])
-	}
 	if uintptr(unsafe.Pointer(&bytes[0]))%4 == 0 {
 		return unsafe.Slice((*T)(unsafe.Pointer(&bytes[0])), n)
 	}
 	values := make([]T, n)
 	copy(unsafe.Slice((*byte)(unsafe.Pointer(&values[0])), 4*n), bytes)
 	return values
-}
-
-// swapped returns a byte-swapped copy of 4-byte values.
-func swapped(bytes []byte) []byte {
-	out := make([]byte, len(bytes))
-	for i := 0; i+4 <= len(bytes); i += 4 {
-		binary.BigEndian.PutUint32(out[i:], binary.LittleEndian.Uint32(bytes[i:]))
-	}
-	return out
 }

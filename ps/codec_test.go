@@ -89,11 +89,10 @@ func goOn(t *testing.T, spec Spec, r *Range) {
 		}
 	}
 	q.Weights(nil)
-	q.Close()
 }
 
-// TestClose releases what waits: for its turn and to be added up.
-func TestClose(t *testing.T) {
+// TestReleaseAfterRound keeps what waits, for its turn and to be added up, until the round is complete.
+func TestReleaseAfterRound(t *testing.T) {
 	r, done := rangeOf(t, 4), 0
 	for _, w := range []param.Worker{0, 3} {
 		p := push(w, 0, 1, 0)
@@ -103,8 +102,8 @@ func TestClose(t *testing.T) {
 	if done != 0 {
 		t.Error("a contribution was released whose memory may still be read")
 	}
-	r.Close()
-	r.Close()
+	mustPush(t, r, push(1, 0, 1, 0))
+	mustPush(t, r, push(2, 0, 1, 0))
 	if done != 2 {
 		t.Errorf("%d of 2 contributions were released", done)
 	}

@@ -52,7 +52,7 @@ func (t *denseParameters) initSum() {
 	} else if t.empty {
 		clear(t.change)
 	}
-	t.close()
+	t.releaseFirst()
 	t.empty = false
 }
 
@@ -75,7 +75,7 @@ func (t *denseParameters) add(p *Push) {
 		t.begun, t.empty = false, false
 	case t.first != nil && len(p.Offsets) == t.columns():
 		linalg.Add(t.change, t.first.Change, p.Change)
-		t.close()
+		t.releaseFirst()
 	default:
 		t.initSum()
 		t.scatterAdd(t.change, p.Offsets, p.Change)
@@ -135,7 +135,7 @@ func (t *denseParameters) apply(round optim.RoundInfo, penalized int) {
 	}
 	round.Factors = t.factors
 	t.rule.Combine(t.old, t.state, t.sums(), t.counts, round, penalized)
-	t.close()
+	t.releaseFirst()
 	t.old, t.state = t.state, t.old
 	t.readers[0], t.readers[1] = t.readers[1], t.readers[0]
 	t.empty = true
@@ -178,7 +178,7 @@ func (t *denseParameters) sumToAll() []float32 {
 
 // resumeToAll restores the result of sumToAll.
 func (t *denseParameters) resumeToAll(sum []float32) {
-	t.close()
+	t.releaseFirst()
 	n := copy(t.change, sum)
 	t.empty = false
 	t.whole = uint32(sum[n])
@@ -201,7 +201,7 @@ func (t *denseParameters) resume(sum *PartialSum, undo *UndoRecord) {
 	}
 }
 
-func (t *denseParameters) close() {
+func (t *denseParameters) releaseFirst() {
 	if t.first != nil {
 		t.first.Release()
 		t.first = nil

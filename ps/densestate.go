@@ -108,6 +108,3 @@ func (s *DenseState) LoadUndo(values []float32) bool {
 	s.previous = slices.Clone(values)
 	return len(values) == totalLen(s.Solver.Attachment())
 }
-
-// Close implements State.
-func (s *DenseState) Close() {}

@@ -63,9 +63,6 @@ type State interface {
 	// LoadUndo restores it after Load, and reports whether it was well formed.
 	Undo() []float32
 	LoadUndo(values []float32) bool
-
-	// Close releases the contributions that the state still refers to.
-	Close()
 }
 
 // SparseState is a State that holds only the parameters that the data has. Its Read returns all
@@ -184,7 +181,6 @@ func (t *fullBatchParameters) weights(dst []float32) []float32 { return t.state.
 func (t *fullBatchParameters) setWeights(w []float32)          { t.state.SetWeights(w) }
 func (t *fullBatchParameters) save(s *Snapshot)                { t.state.Save(s) }
 func (t *fullBatchParameters) undo() *UndoRecord               { return &UndoRecord{Values: t.state.Undo()} }
-func (t *fullBatchParameters) close()                          { t.state.Close() }
 
 // sum is empty: an incomplete round is handed over as the contributions of its teams.
 func (t *fullBatchParameters) sum() PartialSum {

@@ -36,8 +36,6 @@ type roundParameters interface {
 	sum() PartialSum
 	undo() *UndoRecord
 	resume(sum *PartialSum, undo *UndoRecord)
-	// close releases the pending contributions.
-	close()
 }
 
 // newRoundParameters returns the store that suits the method: sparseParameters for a lazy update rule, unless

@@ -174,7 +174,8 @@ type Push struct {
 	Loss    float64   // sum of their losses, each before its own step
 	Checked bool      // as in Pull
 	// Done is called once, when the range no longer refers to Offsets and Change. For a rejected or duplicate
-	// contribution that is before Push returns; otherwise it may be as late as Close. It must not call the range.
+	// contribution that is before Push returns; otherwise it may be rounds later, or never if the range is dropped.
+	// It must not call the range.
 	Done func()
 }
 
@@ -329,14 +330,6 @@ func (r *Range) resumeRound(w param.Worker) param.Round {
 		return param.Round(r.version)
 	}
 	return r.next(w)
-}
-
-// Close releases the contributions that the range still refers to. It must not be
-// used any more.
-func (r *Range) Close() {
-	if r.round != nil {
-		r.round.close()
-	}
 }
 
 // admit checks the worker and term of a request. A newer term acts as a Fence, which the request may have overtaken.

@@ -118,17 +118,6 @@ func (g *roundCollector) reset() {
 	g.next, g.tally = 0, LossTally{}
 }
 
-func (g *roundCollector) close() {
-	g.parameters.close()
-	for _, p := range g.held() {
-		p.Release()
-	}
-	clear(g.waiting)
-	if g.teams != nil {
-		g.teams.Clear()
-	}
-}
-
 // Push takes a contribution. A second contribution of the same worker and round
 // is acknowledged and changes nothing, whatever its content: the first may have
 // been applied, and a worker recomputes the same bits. When the contribution

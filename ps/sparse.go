@@ -92,7 +92,7 @@ func (t *sparseParameters) sumPending() {
 	t.adder.each(t.sumSources(), func(p *sumChunk) { t.spare.append(p.offsets, p.counts, p.values, t.layout.width) })
 	t.now, t.spare = t.spare, t.now
 	t.spare.reset()
-	t.close()
+	t.releasePending()
 }
 
 // sumSources returns the addends in order.
@@ -108,8 +108,8 @@ func (t *sparseParameters) sumSources() []sparseAddend {
 	return t.sources
 }
 
-// close releases the pending contributions.
-func (t *sparseParameters) close() {
+// releasePending releases the pending contributions.
+func (t *sparseParameters) releasePending() {
 	for _, p := range t.pending {
 		p.Release()
 	}
@@ -153,7 +153,7 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 	}
 	t.clocks = [2]float64{round.Clock, t.clocks[0]}
 	t.now.reset()
-	t.close()
+	t.releasePending()
 }
 
 // restartClock stores all columns as they are read at the current version, and restarts the clock of the deferred penalty.

@@ -205,8 +205,6 @@ func (t *solverState) Floats(p *Push) []float32 {
 	return p.Change[:len(p.Offsets)*t.solver.Sums(p.Round).PerKey]
 }
 
-func (t *solverState) Close() {}
-
 func (t *solverState) Bytes() int64 { return 4 * int64(len(t.state)+len(t.old)) }
 
 func (t *solverState) PendingKeyBytes() int64 {

@@ -43,7 +43,7 @@ Exit codes: 0 success; 2 usage error.`,
 			return err
 		}
 		config.Command = func(role string) []string { return []string{self, "bench", "ps-" + role} }
-		r, err := psbench.Run(c.Context(), config, nil)
+		r, err := psbench.Run(c.Context(), config)
 		if err != nil {
 			return err
 		}

@@ -87,6 +87,3 @@ func (s *TreeSum[T]) Parts() (parts []T) {
 	}
 	return parts
 }
-
-// Clear makes the sum empty.
-func (s *TreeSum[T]) Clear() { clear(s.parts) }

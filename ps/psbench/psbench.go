@@ -136,8 +136,7 @@ func (x *measurement) add(y measurement, n int) {
 }
 
 // Run measures. The processes have ended when it returns, also when ctx ends it.
-// tell, unless it is nil, is told the name of each phase.
-func Run(ctx context.Context, config Config, tell func(phase string)) (Results, error) {
+func Run(ctx context.Context, config Config) (Results, error) {
 	var results Results
 	if err := config.Validate(); err != nil {
 		return results, err
@@ -161,9 +160,6 @@ func Run(ctx context.Context, config Config, tell func(phase string)) (Results, 
 		return results, err
 	}
 	for _, p := range phases {
-		if tell != nil {
-			tell(p.name)
-		}
 		sum, err := b.phase(p.name)
 		if ctx.Err() != nil {
 			return results, context.Cause(ctx)

@@ -296,9 +296,7 @@ func (s *Server) Holdings() map[param.JobID]JobRanges {
 // authorizedRange returns the range that a request names, after checking the job's token.
 func (s *Server) authorizedRange(name param.JobID, id param.RangeID) (*hostedRange, error) {
 	job, pass := name.Cut()
-	s.mu.Lock()
-	opens := s.mu.passes[job] == pass
-	s.mu.Unlock()
+	opens := s.pass(job) == pass
 	h, err := s.findRange(job, id)
 	if err == nil && !opens {
 		return nil, param.Errorf(param.Denied, "only nodes that work on job %s may access its parameters", job)

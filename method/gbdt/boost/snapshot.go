@@ -87,4 +87,3 @@ func (s *server) Weights(dst []float32) []float32           { return append(dst,
 func (s *server) SetWeights([]float32)                      {}
 func (s *server) Attachment(param.Worker, bool) [][]float32 { return nil }
 func (s *server) Floats(*ps.Push) []float32                 { return nil }
-func (s *server) Close()                                    {}

@@ -238,4 +238,3 @@ func (c *counts) Bytes() int64 {
 }
 
 func (*counts) Attachment(param.Worker, bool) [][]float32 { return nil }
-func (*counts) Close()                                    {}

@@ -331,5 +331,3 @@ func (t *rangeState) Weights(dst []float32) []float32 {
 	}
 	return dst
 }
-
-func (t *rangeState) Close() { t.releaseWork() }
