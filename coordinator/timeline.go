@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/linalg"
 	"parley/internal/param"
 )
 
@@ -53,12 +54,7 @@ func (a Activity) Plus(b Activity) Activity {
 }
 
 // Total returns the sum of the elements.
-func (a Activity) Total() (sum int64) {
-	for _, x := range a {
-		sum += x
-	}
-	return sum
-}
+func (a Activity) Total() int64 { return linalg.Sum(a[:]) }
 
 const (
 	// At maxSlices, neighbours are merged, and later slices are twice as long. The first ones hold two heartbeats.

@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/feature"
+	"parley/internal/linalg"
 	"parley/internal/stats"
 )
 
@@ -184,7 +185,7 @@ const periodHours = 6
 
 func (s *sampledColumn) categories(whole bool) Column {
 	counts, keys := s.values.Counts, &s.values.Keys
-	f := feature.Frequencies{Name: s.name, Rows: s.missing + s.long + sum(counts), Missing: s.missing}
+	f := feature.Frequencies{Name: s.name, Rows: s.missing + s.long + linalg.Sum(counts), Missing: s.missing}
 	for _, id := range stats.MostFrequent(len(counts), maxValues, func(id int) int64 { return counts[id] }, keys.Key) {
 		f.Values, f.Counts = append(f.Values, string(keys.Key(id))), append(f.Counts, counts[id])
 	}

@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"parley/internal/linalg"
 )
 
 func TestPValueAgainstSciPy(t *testing.T) {
@@ -26,7 +28,7 @@ func TestPValueAgainstSciPy(t *testing.T) {
 		if c.Categories > 0 {
 			column = Column{Type: "category", Values: make([]string, c.Categories)}
 		}
-		m, n := sum(c.Training), sum(c.New)
+		m, n := linalg.Sum(c.Training), linalg.Sum(c.New)
 		var bins []Bin
 		for i := range c.New {
 			bins = append(bins, Bin{Training: c.Training[i] / m, New: c.New[i] / n})

@@ -39,7 +39,7 @@ func (c *Counter) Reports(counts *Counts) []Report {
 		column, found := &c.baseline.Columns[i], counts.Columns[i]
 		if column.Feature != nil {
 			found.Bins = slices.Clone(found.Bins)
-			found.Bins[column.binOf(0)] += counts.Rows - sum(found.Bins)
+			found.Bins[column.binOf(0)] += counts.Rows - linalg.Sum(found.Bins)
 		}
 		r := Report{Column: column.Name, Missing: found.Missing, Bins: column.bins(&found)}
 		if !found.Unlisted {
@@ -50,7 +50,7 @@ func (c *Counter) Reports(counts *Counts) []Report {
 			r.PSI += float64((q - p) * linalg.Log(q/p))
 		}
 		if r.Bins != nil {
-			trained, seen := sum(column.Counts)+column.Missing, sum(found.Bins)+found.Missing
+			trained, seen := linalg.Sum(column.Counts)+column.Missing, linalg.Sum(found.Bins)+found.Missing
 			r.Chance = r.PSI >= Moderate && column.pValue(r.Bins, float64(trained), float64(seen)) > falseAlarms/float64(len(counts.Columns))
 			all = append(all, r)
 		}
@@ -58,17 +58,10 @@ func (c *Counter) Reports(counts *Counts) []Report {
 	return all
 }
 
-func sum[T int64 | float64](counts []T) (n T) {
-	for _, c := range counts {
-		n += c
-	}
-	return n
-}
-
 // bins returns the bins that have rows on either side. Sampling noise adds about 1/m to the PSI, where a bin has m
 // rows. So neighbouring categories and periods are pooled until they expect 100 rows, or a tenth of all.
 func (c *Column) bins(found *ColumnCounts) (all []Bin) {
-	trained, seen := sum(c.Counts)+c.Missing, sum(found.Bins)+found.Missing
+	trained, seen := linalg.Sum(c.Counts)+c.Missing, linalg.Sum(found.Bins)+found.Missing
 	if trained == 0 || seen == 0 {
 		return nil
 	}
@@ -76,9 +69,9 @@ func (c *Column) bins(found *ColumnCounts) (all []Bin) {
 	counts := append(slices.Clone(found.Bins), found.Missing)
 	total := 0.0
 	add := func(label string, from, to int) {
-		share := float64(sum(counts[from:to])) / float64(seen)
-		before := min(max(float64(share*float64(trained)), sum(least[from:to])), sum(most[from:to]))
-		if sum(most[from:to])+share > 0 {
+		share := float64(linalg.Sum(counts[from:to])) / float64(seen)
+		before := min(max(float64(share*float64(trained)), linalg.Sum(least[from:to])), linalg.Sum(most[from:to]))
+		if linalg.Sum(most[from:to])+share > 0 {
 			all = append(all, Bin{label, before, share})
 			total += before
 		}
@@ -91,7 +84,7 @@ func (c *Column) bins(found *ColumnCounts) (all []Bin) {
 		pooled--
 	}
 	for from, to := 0, 1; to <= pooled; to++ {
-		if before := sum(c.Counts[from:to]); float64(before) >= enough || to == pooled {
+		if before := linalg.Sum(c.Counts[from:to]); float64(before) >= enough || to == pooled {
 			add(c.label(from, to-1), from, to)
 			from = to
 		}

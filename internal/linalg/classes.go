@@ -46,9 +46,7 @@ func rowOf(weights []float32, i uint32, width int) []float32 {
 //
 //	weights[index[j]*K+k] -= (rate * gradients[k]) * values[j]
 func ScatterRowsSGD(weights []float32, index []uint32, values, gradients []float32, rate float32) {
-	if len(index) != len(values) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
 	for j, i := range index {
 		x := values[j]
 		w := rowOf(weights, i, len(gradients))
@@ -84,9 +82,7 @@ func ScatterRowsAdaGrad(weights, squares []float32, index []uint32, values, grad
 //
 //	sum[index[j]*K+k] += gradients[k] * float64(values[j])
 func ScatterRows(sum []float64, index []uint32, values []float32, gradients []float64) {
-	if len(index) != len(values) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
 	checkRows(index, len(gradients), len(sum))
 	done := wideScatterRows(sum, index, values, gradients)
 	if done == len(gradients) {
@@ -123,10 +119,7 @@ func Softmax(p, margins []float64) (logSum float64) {
 		p[k] = m - top
 	}
 	ExpAll(p)
-	sum := 0.0
-	for _, x := range p {
-		sum += x
-	}
+	sum := Sum(p)
 	for k := range p {
 		p[k] /= sum
 	}
@@ -159,9 +152,7 @@ func Transpose(dst, src []float32, rows int) {
 //
 //	sum[index[j]*K+k] += curvatures[k] * float64(values[j])²
 func ScatterRowsSquares(sum []float64, index []uint32, values []float32, curvatures []float64) {
-	if len(index) != len(values) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
 	for j, i := range index {
 		x := product(values[j], values[j])
 		at := int(i) * len(curvatures)

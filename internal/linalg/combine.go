@@ -38,9 +38,7 @@ func AddMean(dst, src, change []float32, touched []uint32) {
 //
 //	w[i] = w[i] / (1 + amount*shares[touched[i]])
 func Shrink(w []float32, touched []uint32, amount float64, shares []float64) {
-	if len(w) != len(touched) {
-		panic(badLength)
-	}
+	checkLength(len(w), len(touched))
 	for i := wideShrink(w, touched, amount, shares); i < len(w); i++ {
 		w[i] = float32(float64(w[i]) / (1 + float64(amount*share(shares, touched[i]))))
 	}

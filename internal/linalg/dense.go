@@ -9,9 +9,7 @@ import (
 //
 //	dst[i] += src[i]
 func AddTo(dst, src []float32) {
-	if len(dst) != len(src) {
-		panic(badLength)
-	}
+	checkLength(len(dst), len(src))
 	for i := wideAdd(dst, dst, src); i < len(dst); i++ {
 		dst[i] += src[i]
 	}
@@ -21,9 +19,7 @@ func AddTo(dst, src []float32) {
 //
 //	dst[i] -= src[i]
 func SubFrom(dst, src []float32) {
-	if len(dst) != len(src) {
-		panic(badLength)
-	}
+	checkLength(len(dst), len(src))
 	for i := wideSub(dst, dst, src); i < len(dst); i++ {
 		dst[i] -= src[i]
 	}
@@ -53,9 +49,7 @@ func Finite(x []float32) bool {
 //
 //	dst[i] = 0 + x[i]
 func BeginSum(dst, x []float32) (finite bool) {
-	if len(dst) != len(x) {
-		panic(badLength)
-	}
+	checkLength(len(dst), len(x))
 	k, finite := wideBeginSum(dst, x)
 	for i, v := range x[k:] {
 		dst[k+i] = 0 + v // -0 becomes 0
@@ -86,6 +80,14 @@ func Ascending(x []uint32) bool {
 
 // FiniteScalar reports whether x is neither NaN nor an infinity.
 func FiniteScalar(x float64) bool { return math.Abs(x) <= math.MaxFloat64 }
+
+// Sum adds the elements of x in their order and type, without lanes.
+func Sum[T int64 | float32 | float64](x []T) (sum T) {
+	for _, v := range x {
+		sum += v
+	}
+	return sum
+}
 
 // SumSquares returns the sum of x[i]² in float64, in 8 lanes.
 func SumSquares(x []float32) float64 {

@@ -295,9 +295,7 @@ func chase(d, off []float64, l, m int, turns []float64) []float64 {
 
 // AddScaled adds a multiple of a vector: dst[i] += scale * x[i].
 func AddScaled(dst, x []float64, scale float64) {
-	if len(x) != len(dst) {
-		panic(badLength)
-	}
+	checkLength(len(x), len(dst))
 	done := wideAddScaled(dst, x, scale)
 	dst, x = dst[done:], x[done:]
 	for i, v := range x {
@@ -307,9 +305,7 @@ func AddScaled(dst, x []float64, scale float64) {
 
 // Dot returns the dot product of two vectors, in 8 lanes.
 func Dot(x, y []float64) float64 {
-	if len(x) != len(y) {
-		panic(badLength)
-	}
+	checkLength(len(x), len(y))
 	var lanes [8]float64
 	done := wideDot(x, y, &lanes)
 	x, y = x[done:], y[done:]

@@ -42,9 +42,7 @@ func FactorSums(sums, squares []float32, index []uint32, values, parameters []fl
 //
 //	½ Σ (sums[k]² - squares[k])
 func Pairs(sums, squares []float32) (pairs float64) {
-	if len(sums) != len(squares) {
-		panic(badLength)
-	}
+	checkLength(len(sums), len(squares))
 	for k, s := range sums {
 		pairs += product(s, s) - float64(squares[k])
 	}
@@ -58,9 +56,7 @@ func Pairs(sums, squares []float32) (pairs float64) {
 //	weight of index[j]   -= step
 //	factor k of index[j] -= step * (sums[k] - factor k * values[j])
 func FactorsSGD(parameters []float32, index []uint32, values, sums []float32, gradient, rate float32) {
-	if len(index) != len(values) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
 	width, scale := 1+len(sums), float32(rate*gradient)
 	done := wideFactorsSGD(parameters, index, values, sums, scale)
 	for j, i := range index {

@@ -14,9 +14,7 @@ func Gather(dst, src []float32, index []uint32) []float32 {
 //
 //	dst[index[i]] += src[i]
 func ScatterAdd(dst []float32, index []uint32, src []float32) {
-	if len(index) != len(src) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(src))
 	for j, i := range index {
 		dst[i] += src[j]
 	}

@@ -6,9 +6,7 @@ import "math"
 // ±65504 to infinity where that is nearest, below 2^-14 to the multiples of 2^-24.
 // A NaN keeps its sign and the top of its payload, and is quiet.
 func ToFloat16(dst []uint16, src []float32) {
-	if len(dst) != len(src) {
-		panic(badLength)
-	}
+	checkLength(len(dst), len(src))
 	for i := widePack16(dst, src); i < len(src); i++ {
 		dst[i] = toFloat16(src[i])
 	}
@@ -16,9 +14,7 @@ func ToFloat16(dst []uint16, src []float32) {
 
 // FromFloat16 widens IEEE half precision, which is exact. A NaN becomes quiet.
 func FromFloat16(dst []float32, src []uint16) {
-	if len(dst) != len(src) {
-		panic(badLength)
-	}
+	checkLength(len(dst), len(src))
 	for i := wideUnpack16(dst, src); i < len(src); i++ {
 		dst[i] = fromFloat16(src[i])
 	}
@@ -27,9 +23,7 @@ func FromFloat16(dst []float32, src []uint16) {
 // ToBFloat16 rounds src to bfloat16, the top half of a float32, to nearest, ties
 // to even. A NaN keeps its sign and the top of its payload, and is quiet.
 func ToBFloat16(dst []uint16, src []float32) {
-	if len(dst) != len(src) {
-		panic(badLength)
-	}
+	checkLength(len(dst), len(src))
 	for i := widePackB16(dst, src); i < len(src); i++ {
 		dst[i] = toBFloat16(src[i])
 	}
@@ -37,9 +31,7 @@ func ToBFloat16(dst []uint16, src []float32) {
 
 // FromBFloat16 widens bfloat16, which keeps its bits as the top ones.
 func FromBFloat16(dst []float32, src []uint16) {
-	if len(dst) != len(src) {
-		panic(badLength)
-	}
+	checkLength(len(dst), len(src))
 	for i := wideUnpackB16(dst, src); i < len(src); i++ {
 		dst[i] = math.Float32frombits(uint32(src[i]) << 16)
 	}

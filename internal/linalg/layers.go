@@ -58,9 +58,7 @@ func MulRows(dst Strided, rows SparseRows, matrix Strided, width int) {
 
 // ReLU sets dst, which may be x, to max(x, 0). NaN stays.
 func ReLU(dst, x []float32) {
-	if len(dst) != len(x) {
-		panic(badLength)
-	}
+	checkLength(len(dst), len(x))
 	for i := wideReLU(dst, x); i < len(x); i++ {
 		dst[i] = max(x[i], 0)
 	}

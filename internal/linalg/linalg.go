@@ -29,6 +29,13 @@ package linalg
 
 const badLength = "linalg: slices differ in length"
 
+// checkLength panics unless two lengths are equal. It is inlined, so the compiler drops the bounds checks after it.
+func checkLength(a, b int) {
+	if a != b {
+		panic(badLength)
+	}
+}
+
 // tree adds eight lanes in the order in which halving a register does.
 func tree(s0, s1, s2, s3, s4, s5, s6, s7 float64) float64 {
 	return ((s0 + s4) + (s2 + s6)) + ((s1 + s5) + (s3 + s7))

@@ -93,9 +93,7 @@ func Singles(x []float64) []float32 {
 
 // Round sets float32s to float64s, rounded.
 func Round(dst []float32, x []float64) {
-	if len(x) != len(dst) {
-		panic(badLength)
-	}
+	checkLength(len(x), len(dst))
 	for i := wideRound(dst, x); i < len(x); i++ {
 		dst[i] = float32(x[i])
 	}

@@ -2,9 +2,7 @@ package linalg
 
 // DotSingles returns the dot product of two vectors in float64, in 8 lanes, the products exact.
 func DotSingles(x, y []float32) float64 {
-	if len(x) != len(y) {
-		panic(badLength)
-	}
+	checkLength(len(x), len(y))
 	var s [8]float64
 	for i := wideDotSingles(x, y, &s); i < len(x); i++ {
 		s[i&7] += product(x[i], y[i])

@@ -10,9 +10,7 @@ import "math"
 // index and values must be as long as one another. The AVX2 twin loads weight by weight:
 // gather instructions were slower (Zen 3 and 5), and there are none that scatter.
 func GatherDot(index []uint32, values, weights []float32) float64 {
-	if len(index) != len(values) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
 	if sum, taken := wideGatherDot(index, values, weights); taken {
 		return sum
 	}
@@ -45,9 +43,7 @@ func product(x, y float32) float64 { return float64(float64(x) * float64(y)) }
 //
 // The columns of index must differ from one another.
 func ScatterSGD(weights []float32, index []uint32, values []float32, gradient, rate float32) {
-	if len(index) != len(values) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
 	scale := rate * gradient
 	for j, i := range index {
 		weights[i] -= float32(scale * values[j])
@@ -79,9 +75,7 @@ func ScatterAdaGrad(weights, squares []float32, index []uint32, values []float32
 //
 //	dst[index[j]] = max(dst[index[j]], values[j]²)
 func MaxSquares(dst []float32, index []uint32, values []float32) {
-	if len(index) != len(values) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
 	values = values[:len(index)]
 	for j, i := range index {
 		// Non-negative floats are ordered like their bits, and the integer max needs no branch.
@@ -99,9 +93,7 @@ func sqrt(x float32) float32 { return float32(math.Sqrt(float64(x))) }
 //
 // index and values must be as long as one another.
 func ScatterAxpy(dst []float64, index []uint32, values []float32, scale float64) {
-	if len(index) != len(values) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
 	n := wideScatterAxpy(dst, index, values, scale)
 	index, values = index[n:], values[n:]
 	for j, i := range index {
@@ -152,9 +144,7 @@ func ScatterOuter(matrix []float64, n int, index []uint32, values []float32, sca
 //
 // index and values must be as long as one another.
 func ScatterSquares(dst []float64, index []uint32, values []float32, scale float64) {
-	if len(index) != len(values) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
 	n := wideScatterSquares(dst, index, values, scale)
 	index, values = index[n:], values[n:]
 	for j, i := range index {

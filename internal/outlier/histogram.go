@@ -4,6 +4,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"parley/internal/linalg"
 )
 
 const (
@@ -65,12 +67,7 @@ func (h Histogram) plus(other Histogram, share float32) Histogram {
 	return h
 }
 
-func (h Histogram) values() (sum float32) {
-	for _, n := range h.Counts {
-		sum += n
-	}
-	return sum
-}
+func (h Histogram) values() float32 { return linalg.Sum(h.Counts) }
 
 // largest returns the largest distance up to a bound, after skipping so many. It is rounded up to the edge of its bin.
 func (h Histogram) largest(bound, skip float32) float32 {

@@ -95,10 +95,7 @@ func ClassShares(m *job.Model, train *Manifest) []float64 {
 }
 
 func sharesOf(m *Manifest) (shares []float64) {
-	rows := int64(0)
-	for _, n := range m.LabelRows() {
-		rows += n
-	}
+	rows := linalg.Sum(m.LabelRows())
 	for _, n := range m.LabelRows() {
 		shares = append(shares, float64(n)/float64(rows))
 	}

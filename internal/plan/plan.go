@@ -7,6 +7,7 @@ import (
 	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/kind"
+	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/scaling"
 )
@@ -178,10 +179,7 @@ func (p *Plan) mostRows() int64 {
 	each := (len(p.kept) + workers - 1) / workers
 	largest := slices.Clone(p.kept)
 	slices.SortFunc(largest, func(a, b int64) int { return int(b - a) })
-	most := int64(0)
-	for _, rows := range largest[:each] {
-		most += rows
-	}
+	most := linalg.Sum(largest[:each])
 	return most
 }
 

@@ -186,7 +186,7 @@ func (f *fit) sweep(learn bool) (gain float64) {
 		for _, p := range o.parts() {
 			p.old = slices.Clone(p.w)
 		}
-		total := sum(o.hessians)
+		total := linalg.Sum(o.hessians)
 		s := &solver{fit: f, output: o, learn: learn, total: total + 1e-100}
 		s.solveLines()
 		for g := range o.groups {
@@ -272,11 +272,4 @@ func zeros[T any](x []T, n int) []T {
 	x = slices.Grow(x[:0], n)[:n]
 	clear(x)
 	return x
-}
-
-func sum(x []float64) (total float64) {
-	for _, v := range x {
-		total += v
-	}
-	return total
 }

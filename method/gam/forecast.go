@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/basis"
 	"parley/internal/feature"
+	"parley/internal/linalg"
 )
 
 // timeAxes changes the axes of a feature that is time into those of its curve, its forecast and two kinds of pairs.
@@ -63,7 +64,7 @@ func newTimeline(s *feature.Span, a *basis.Axis, places []basis.Place, weights [
 		t.index = append(t.index, key)
 	}
 	keys, fromEnd := slices.Sorted(maps.Keys(sums)), map[int]int{}
-	meanWeight := sum(weights) / float64(len(keys))
+	meanWeight := linalg.Sum(weights) / float64(len(keys))
 	t.latest = min((len(keys)+4)/5, most/2)
 	keys = keys[max(0, len(keys)-most):]
 	for i, key := range keys {

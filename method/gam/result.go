@@ -131,7 +131,7 @@ func (l *layout) setImportance(all []float64, d *design, unit float64) {
 // meanDeviation returns the weighted mean distance of values from their mean.
 func meanDeviation(values, weights []float64) (deviation float64) {
 	weights = weights[:len(values)]
-	total := sum(weights)
+	total := linalg.Sum(weights)
 	mean := linalg.Dot(values, weights) / total
 	for i, x := range values {
 		deviation += float64(math.Abs(x-mean) * weights[i])

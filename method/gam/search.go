@@ -147,7 +147,7 @@ func (s *search) beats(losses []float64, criterion float64) bool {
 // Where classes are nearly separable, many tiny gains are significant, and still less than one unseen error would cost.
 func (s *search) nats(mean float64) float64 {
 	weights := s.fits[0].weights
-	return mean * float64(s.validated) * float64(len(weights)) / sum(weights)
+	return mean * float64(s.validated) * float64(len(weights)) / linalg.Sum(weights)
 }
 
 // sharpen keeps the corner of the pinball loss narrow beside the residuals, as these shrink, and fits again.
@@ -209,7 +209,7 @@ func (s *search) tune(c class) {
 			}
 		}
 		s.sweeps(trials, 2, false)
-		if n := len(best); len(trials) > n && sum(heldOut(trials[n:])) < sum(heldOut(trials[:n])) {
+		if n := len(best); len(trials) > n && linalg.Sum(heldOut(trials[n:])) < linalg.Sum(heldOut(trials[:n])) {
 			trials, directions = trials[n:], directions[1:]
 		}
 		trials, directions = trials[:len(best)], directions[:1]

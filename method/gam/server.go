@@ -84,7 +84,7 @@ func (s *optimizer) Step(round param.Round, sums []float32) {
 	objective := s.totals.loss + s.penalize(gradient, s.trial)
 	if round == 0 || objective < s.objective {
 		s.accept(objective, gradient, round == 0)
-		converged := s.iterations >= window && sum(s.gains[:]) < s.tolerance*s.Unit*s.totals.weight
+		converged := s.iterations >= window && linalg.Sum(s.gains[:]) < s.tolerance*s.Unit*s.totals.weight
 		s.done = converged || !(linalg.Dot(s.gradient, s.direction) < 0)
 	} else {
 		s.backtrack(objective)
@@ -95,7 +95,7 @@ func (s *optimizer) Step(round param.Round, sums []float32) {
 
 // Progress implements ps.ProgressReporter. Sample weights have the mean 1, so the rows stand for their sum.
 func (s *optimizer) Progress(rows int64) optim.Progress {
-	return optim.Progress{Objective: s.objective, Measure: sum(s.gains[:]), Threshold: s.tolerance * s.Unit * float64(rows)}
+	return optim.Progress{Objective: s.objective, Measure: linalg.Sum(s.gains[:]), Threshold: s.tolerance * s.Unit * float64(rows)}
 }
 
 // accept makes the trial point the best one, and finds the direction from there.

@@ -177,7 +177,7 @@ func (p *pass) add(b block) {
 	p.derive(b.design)
 	for k := range p.outputs {
 		g, h, gradient := p.margins[k*n:][:n], p.hessians[k*n:][:n], p.output(p.gradient, k)
-		gradient[p.each-1] += sum(g)
+		gradient[p.each-1] += linalg.Sum(g)
 		for i := 0; i < n && len(b.plain.Columns) > 0; i++ {
 			columns, values := b.row(i)
 			linalg.ScatterAxpy(gradient, columns, values, g[i])
@@ -186,7 +186,7 @@ func (p *pass) add(b block) {
 			}
 		}
 		if p.Round == 0 {
-			p.output(p.diagonal, k)[p.each-1] += sum(h)
+			p.output(p.diagonal, k)[p.each-1] += linalg.Sum(h)
 		}
 		for term, s := range p.shapes {
 			if at := k*len(p.shapes) + term; p.cells[at] != nil {

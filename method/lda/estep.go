@@ -3,6 +3,7 @@ package lda
 import (
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/linalg/topicmath"
 )
 
@@ -26,13 +27,6 @@ type pruned struct {
 	// table and shares have a row for each term: its probabilities in the topics, and how they divide its tokens.
 	table, shares []float32
 	weights       []float32 // the probability of each term, times the sum of the other tokens and the prior
-}
-
-func tokensOf(values []float32) (tokens float32) {
-	for _, n := range values {
-		tokens += n
-	}
-	return tokens
 }
 
 // learn adds the expected counts of a document.
@@ -63,7 +57,7 @@ func (s *step) learn(index []uint32, values []float32, weight float32) {
 // selectTopics estimates the counts of all topics. Each step discounts small counts, so that few topics stay. A model of
 // few topics does without most of that, since they should be broad.
 func (s *step) selectTopics(index []uint32, values []float32) (steps int) {
-	p, tokens := &s.training, tokensOf(values)
+	p, tokens := &s.training, linalg.Sum(values)
 	discount := max(1e-6, min(1, float32(s.topics)/discountTopics, tokens/discountTokens))
 	s.observed.Set(index, values, s.topics)
 	s.observed.Prefetch(p.rows, s.topics, len(index))

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/batch"
+	"parley/internal/linalg"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
 )
@@ -92,7 +93,7 @@ func (l *Learner) learnAndReorganize(s *step, b *batch.Block, tail Tail, slot []
 	l.learnBatch(s, b, tail)
 	if s.overlaps != nil {
 		terms := termOverlaps(s.sparse.counts, s.training.scale)
-		moves = chooseMoves(gathered.rate(tail.Totals, terms, s.overlaps, float64(tokensOf(b.Values))/float64(b.Rows())))
+		moves = chooseMoves(gathered.rate(tail.Totals, terms, s.overlaps, float64(linalg.Sum(b.Values))/float64(b.Rows())))
 		slot[0] = float32(copy(slot[1:], moves))
 	}
 	return moves

@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/linalg/topicmath"
 )
 
@@ -48,7 +49,7 @@ func TestSparseAndDenseCountsLearnTheSame(t *testing.T) {
 		t.Fatalf("held-out loss %v, want %v: %v", loss, wantLoss, err)
 	}
 	rows = parts[0]
-	tokens, difference := float64(tokensOf(want[:terms*topics])), 0.0
+	tokens, difference := float64(linalg.Sum(want[:terms*topics])), 0.0
 	for row := range slices.Chunk(want[:terms*topics], topics) {
 		topicmath.AddEntries(row, rows.Next(), -1)
 		for _, n := range row {

@@ -82,7 +82,7 @@ type candidate struct {
 
 // candidateOf describes the document that learn has just been called for.
 func (s *step) candidateOf(index []uint32, values []float32, weight float32) *candidate {
-	c := &candidate{index: slices.Clone(index), values: slices.Clone(values), tokens: tokensOf(values), weight: weight, novelty: math.Inf(1)}
+	c := &candidate{index: slices.Clone(index), values: slices.Clone(values), tokens: linalg.Sum(values), weight: weight, novelty: math.Inf(1)}
 	c.predicted = slices.Clone(s.pruned.weights)
 	linalg.Scale(c.predicted, c.tokens/(max(c.tokens-1, 0)+sum(s.pruned.prior)))
 	return c

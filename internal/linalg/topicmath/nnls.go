@@ -1,6 +1,10 @@
 package topicmath
 
-import "slices"
+import (
+	"slices"
+
+	"parley/internal/linalg"
+)
 
 // Lanes is the number of problems that a LeastSquares solves at once.
 const Lanes = 64
@@ -17,10 +21,7 @@ type LeastSquares struct {
 
 // NewLeastSquares takes a symmetric matrix of n rows. An unknown whose row is 0 becomes 0.
 func NewLeastSquares(gram []float64, n int, l2 float64) *LeastSquares {
-	s := &LeastSquares{gram: make([]float32, n*n), inverse: make([]float32, n)}
-	for i, g := range gram[:n*n] {
-		s.gram[i] = float32(g)
-	}
+	s := &LeastSquares{gram: linalg.Singles(gram[:n*n]), inverse: make([]float32, n)}
 	for k := range n {
 		if d := gram[k*n+k] + float64(l2); d > 1e-30 {
 			s.inverse[k] = float32(1 / d)

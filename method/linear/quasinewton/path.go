@@ -3,6 +3,7 @@ package quasinewton
 import (
 	"math"
 
+	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/record"
 	"parley/ps/optim"
@@ -143,11 +144,8 @@ func (p *path) stationary() bool {
 	return p.decrement <= max(share*max(p.gain, p.noise(p.objective)), roundingErrors*p.roundingError())
 }
 
-func (p *path) recentDecrease() (sum float64) {
-	for _, decrease := range p.decreases[:min(p.steps, max(minWindow, min(maxWindow, p.steps/3)))] {
-		sum += decrease
-	}
-	return sum
+func (p *path) recentDecrease() float64 {
+	return linalg.Sum(p.decreases[:min(p.steps, max(minWindow, min(maxWindow, p.steps/3)))])
 }
 
 // calibrated reports whether the mean predictions are the mean labels.

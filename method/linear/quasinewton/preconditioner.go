@@ -12,12 +12,7 @@ import (
 // The head columns also have their correlations (head.go). Each output weights the rows by its own curvature.
 
 // meanOf returns the mean of some numbers.
-func meanOf(x []float64) (mean float64) {
-	for _, v := range x {
-		mean += v
-	}
-	return mean / float64(len(x))
-}
+func meanOf(x []float64) float64 { return linalg.Sum(x) / float64(len(x)) }
 
 // refresh takes the weighted sums of each column's values and of their squares, and the words of the Gram matrix.
 func (s *solver) refresh(sums, gram []float32) {
