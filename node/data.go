@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"io"
 	"log/slog"
 	"time"
 
@@ -43,9 +42,8 @@ func (r *Remote) List(ctx context.Context, url string) ([]datashard.Object, erro
 
 type remoteObject struct{ *source.File }
 
-func (o remoteObject) Name() string                             { return o.Object().Name }
-func (o remoteObject) Size() int64                              { return o.Object().Size }
-func (o remoteObject) Modified() time.Time                      { return o.Object().Modified }
-func (o remoteObject) Tag() string                              { return o.Object().Tag }
-func (o remoteObject) Sequential() bool                         { return o.Object().Sequential }
-func (o remoteObject) Stream(ctx context.Context) io.ReadCloser { return o.File.Stream(ctx) }
+func (o remoteObject) Name() string        { return o.Object().Name }
+func (o remoteObject) Size() int64         { return o.Object().Size }
+func (o remoteObject) Modified() time.Time { return o.Object().Modified }
+func (o remoteObject) Tag() string         { return o.Object().Tag }
+func (o remoteObject) Sequential() bool    { return o.Object().Sequential }

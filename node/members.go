@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,10 +63,7 @@ func newGossip(n *Node) (*gossipMembership, error) {
 // gossipAddress returns the configured address, or else the port after the bind port. If that is ephemeral, so is the
 // gossip port.
 func gossipAddress(n *Node) (host string, port int, err error) {
-	address := n.config.Gossip.Bind
-	if address == "" {
-		address = n.listener.Addr()
-	}
+	address := cmp.Or(n.config.Gossip.Bind, n.listener.Addr())
 	host, text, err := net.SplitHostPort(address)
 	if err == nil {
 		port, err = strconv.Atoi(text)

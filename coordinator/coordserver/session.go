@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/clock"
 	"parley/internal/param"
 	"parley/internal/pki"
 	"parley/internal/protocol"
@@ -58,10 +59,7 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	defer cancel(nil)
 	x, err := s.open(hello, cancel)
 	if param.KindOf(err) == param.Invalid {
-		select { // old builds ask again at once
-		case <-ctx.Done():
-		case <-time.After(refusedFor):
-		}
+		clock.Sleep(ctx, refusedFor) // old builds ask again at once
 	}
 	if err != nil {
 		return err

@@ -1,5 +1,7 @@
 package plan
 
+import "slices"
+
 // Split is a part of a dataset that can be read by itself: a compressed file, a byte range of plain text,
 // or some row groups of a Parquet file. One trainer decodes it, and others get its rows from there.
 // Splits say only where the rows are: no result depends on them.
@@ -61,12 +63,7 @@ func (m *Manifest) HasHolders() bool { return len(m.Splits) > 0 && m.Splits[0].H
 
 // ValidSplits reports whether the splits refer to parts of the files. A manifest may come over the network.
 func (m *Manifest) ValidSplits() bool {
-	for _, s := range m.Splits {
-		if !s.Valid(len(m.Files)) || s.Rows < 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(m.Splits, func(s Split) bool { return !s.Valid(len(m.Files)) || s.Rows < 0 })
 }
 
 // Valid reports whether a dataset of so many files can have this split.

@@ -85,8 +85,7 @@ func (r *Result) fewShards() bool {
 }
 
 func warning(code, format string, args ...any) *param.Warning {
-	w := param.Warningf(code, format, args...)
-	return &w
+	return new(param.Warningf(code, format, args...))
 }
 
 func notConverged(r *Result, train *metric.Summary) *param.Warning {

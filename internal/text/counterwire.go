@@ -2,6 +2,7 @@ package text
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"math"
@@ -63,9 +64,7 @@ type countsReader struct {
 }
 
 func (r *countsReader) fail(why string) {
-	if r.fault == "" {
-		r.fault = why
-	}
+	r.fault = cmp.Or(r.fault, why)
 }
 
 func (r *countsReader) number() uint64 {

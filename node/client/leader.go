@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -122,10 +123,7 @@ func (g *leaderTracker) setWaitReason(waits string) {
 func (g *leaderTracker) waitReason() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.mu.waits != "" {
-		return g.mu.waits
-	}
-	return "None of these is the leader: " + strings.Join(g.mu.binds, ", ")
+	return cmp.Or(g.mu.waits, "None of these is the leader: "+strings.Join(g.mu.binds, ", "))
 }
 
 func (g *leaderTracker) noLeaderError() error {

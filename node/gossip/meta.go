@@ -17,8 +17,6 @@ type Meta struct {
 	Roles []string `json:"r,omitempty"`
 	// Bind is the gRPC address to dial.
 	Bind string `json:"b"`
-	// HTTP is the address of the member's HTTP endpoint, if it has one.
-	HTTP string `json:"h,omitempty"`
 	// Started is when the process started, in Unix nanoseconds. It orders members by age, and reveals restarts.
 	Started int64 `json:"s"`
 	// Version is the build that the member runs.

@@ -92,19 +92,19 @@ func alertsOf(s *Status) (alerts []string) {
 			}
 		}
 		if len(nodes) > 0 {
-			alerts = append(alerts, fmt.Sprintf(check.text, few(nodes, ", ", "nodes")))
+			alerts = append(alerts, fmt.Sprintf(check.text, fewNodes(nodes)))
 		}
 	}
 	return alerts
 }
 
-// few lists the first names, and counts the others.
-func few(names []string, separator, what string) string {
+// fewNodes lists the first names, and counts the others.
+func fewNodes(names []string) string {
 	const most = 3
 	if len(names) <= most+1 {
-		return strings.Join(names, separator)
+		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d more %s", strings.Join(names[:most], separator), len(names)-most, what)
+	return fmt.Sprintf("%s and %d more nodes", strings.Join(names[:most], ", "), len(names)-most)
 }
 
 // Share returns the share that is used, and 0 for nil.

@@ -2,6 +2,7 @@ package jsonl
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strconv"
@@ -95,9 +96,7 @@ func (f *Schema) Merge(g *Schema) {
 	for i, k := range g.keys {
 		f.note([]byte(k.name), k.valueShape, i)
 	}
-	if f.beyond == "" {
-		f.beyond = g.beyond
-	}
+	f.beyond = cmp.Or(f.beyond, g.beyond)
 }
 
 // encodedSchema is the JSON of a Schema.
@@ -224,9 +223,7 @@ func (f *Schema) Columns(whole func(name string) bool) (names []string, unread m
 		case k.isColumn() && scalars < maxFields:
 			names, scalars = append(names, k.name), scalars+1
 		case k.isColumn():
-			if beyond == "" {
-				beyond = k.name
-			}
+			beyond = cmp.Or(beyond, k.name)
 		case k.array && whole(k.name):
 			names = append(names, k.name)
 		case k.unread != 0:
@@ -240,9 +237,7 @@ func (f *Schema) Columns(whole func(name string) bool) (names []string, unread m
 			names, room = f.appendElements(names, k), room-k.length
 		}
 	}
-	if beyond == "" {
-		beyond = f.beyond
-	}
+	beyond = cmp.Or(beyond, f.beyond)
 	if beyond != "" {
 		unread[beyond] = BeyondLimit
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash"
 	"hash/fnv"
+	"slices"
 	"sync"
 
 	"github.com/chewxy/hm"
@@ -222,11 +223,7 @@ func (o *graphOp) DiffWRT(inputs int) []bool {
 	if o.diff == nil {
 		return nil
 	}
-	all := make([]bool, inputs)
-	for i := range all {
-		all[i] = true
-	}
-	return all
+	return slices.Repeat([]bool{true}, inputs)
 }
 
 func (o *graphOp) SymDiff(inputs gorgonia.Nodes, output, gradient *gorgonia.Node) (gorgonia.Nodes, error) {
@@ -242,10 +239,7 @@ type tensorView struct {
 }
 
 func newTensorView(shape ...int) *tensorView {
-	one := make([]int, len(shape))
-	for i := range one {
-		one[i] = 1
-	}
+	one := slices.Repeat([]int{1}, len(shape))
 	return &tensorView{Dense: tensor.New(tensor.Of(tensor.Float32), tensor.WithShape(one...)), shape: shape}
 }
 
