@@ -15,12 +15,16 @@ func histograms(c *build.Context) {
 	for columns := 1; columns <= 8; columns++ {
 		accumulateBins(c, columns)
 	}
-	k := begin(c, "addAVX2", "func(dst, x, y *int64, n int)", "addAVX2 sets dst to x + y.")
-	dst, x, y, sum := k.pointer("dst"), k.pointer("x"), k.pointer("y"), k.YMM()
+	combineIntegers(c, "addAVX2", "x + y", c.VPADDQ)
+	combineIntegers(c, "subtractAVX2", "x - y", c.VPSUBQ)
+}
+
+func combineIntegers(c *build.Context, name, result string, instruction func(...operand.Op)) {
+	k := begin(c, name, "func(dst, x, y *int64, n int)", name+" sets dst to "+result+".")
+	dst, x, y, first := k.pointer("dst"), k.pointer("x"), k.pointer("y"), k.YMM()
 	k.loop(4, func() {
-		k.VMOVDQU(k.at(x, 8), sum)
-		k.VPADDQ(k.at(y, 8), sum, sum)
-		k.VMOVDQU(sum, k.at(dst, 8))
+		k.VMOVDQU(k.at(x, 8), first)
+		k.VMOVDQU(k.op(instruction, first, k.at(y, 8)), k.at(dst, 8))
 	}, nil)
 }
 
@@ -72,20 +76,38 @@ func accumulateBins(c *build.Context, columns int) {
 		k.ADDQ(histogram, bases[j])
 	}
 	words, values := k.pointer("words"), k.pointer("values")
-	k.loop(4, func() {
-		for row := range 2 {
-			value := k.XMM()
-			k.VMOVDQU(k.at(values, 8).Offset(16*row), value)
-			for j, base := range bases {
-				bin, sum := k.GP64(), k.XMM()
-				k.MOVBLZX(k.at(words, 4).Offset(8*row+j), bin.As32())
-				k.SHLL(shift(16), bin.As32())
-				k.ADDQ(base, bin) // an address without an index takes fewer micro-operations
-				k.VPADDQ(operand.Mem{Base: bin}, value, sum)
-				k.VMOVDQU(sum, operand.Mem{Base: bin})
-			}
+	add := func(row int, value reg.Register) {
+		for j, base := range bases {
+			bin, sum := k.GP64(), k.XMM()
+			k.MOVBLZX(k.at(words, 4).Offset(8*row+j), bin.As32())
+			k.SHLL(shift(16), bin.As32())
+			k.ADDQ(base, bin) // an address without an index takes fewer micro-operations
+			k.VPADDQ(operand.Mem{Base: bin}, value, sum)
+			k.VMOVDQU(sum, operand.Mem{Base: bin})
 		}
-	}, nil)
+	}
+	k.loop(8, func() { accumulateFour(k, k.at(words, 4), k.at(values, 8), add) }, nil)
+}
+
+// accumulateFour adds four rows. If their words are equal, as is common in sparse or sorted data, it adds their sum once.
+func accumulateFour(k *kernel, words, values operand.Mem, add func(row int, value reg.Register)) {
+	differences, value := k.YMM(), k.XMM()
+	k.VMOVDQU(values, value)
+	k.VPBROADCASTQ(words, differences)
+	k.VPXOR(words, differences, differences)
+	k.VPTEST(differences, differences)
+	k.JNZ(operand.LabelRef("each"))
+	for row := 1; row < 4; row++ {
+		k.VPADDQ(values.Offset(16*row), value, value)
+	}
+	k.JMP(operand.LabelRef("last"))
+	k.Label("each")
+	for row := range 3 {
+		add(row, value)
+		k.VMOVDQU(values.Offset(16*(row+1)), value)
+	}
+	k.Label("last")
+	add(3, value)
 }
 
 // partitions writes the kernel that divides the rows of a tree's node.

@@ -37,32 +37,7 @@ func (k *cellKernel) words(cells ...int) reg.VecVirtual {
 	return y
 }
 
-// op returns a new register with a op b, for an instruction whose operands are b, a and the result.
-func (k *cellKernel) op(instruction func(...operand.Op), a, b operand.Op) reg.VecVirtual {
-	y := k.YMM()
-	instruction(b, a, y)
-	return y
-}
-
-// op3 is op for the instructions that have no masked form.
-func (k *cellKernel) op3(instruction func(b, a, dst operand.Op), a, b operand.Op) reg.VecVirtual {
-	return k.op(func(o ...operand.Op) { instruction(o[0], o[1], o[2]) }, a, b)
-}
-
-func (k *cellKernel) and(a, b operand.Op) reg.VecVirtual    { return k.op3(k.VPAND, a, b) }
-func (k *cellKernel) or(a, b operand.Op) reg.VecVirtual     { return k.op3(k.VPOR, a, b) }
-func (k *cellKernel) xor(a, b operand.Op) reg.VecVirtual    { return k.op3(k.VPXOR, a, b) }
-func (k *cellKernel) andNot(a, b operand.Op) reg.VecVirtual { return k.op3(k.VPANDN, b, a) }
-
-// spill stores a register on the stack. These kernels have more constants than there are registers.
-func (k *cellKernel) spill(y reg.VecVirtual) operand.Mem {
-	m := k.AllocLocal(32)
-	k.VMOVDQU(y, m)
-	return m
-}
-
-func (k *cellKernel) each32(x uint32) operand.Mem { return k.spill(k.all(x)) }
-func (k *cellKernel) each8(x byte) operand.Mem    { return k.each32(uint32(x) * 0x01010101) }
+func (k *cellKernel) each8(x byte) operand.Mem { return k.each32(uint32(x) * 0x01010101) }
 
 func (k *cellKernel) each64(x uint64) operand.Mem {
 	r, y := k.GP64(), k.YMM()

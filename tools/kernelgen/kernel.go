@@ -134,3 +134,29 @@ func (k *kernel) untouched(p reg.Register) reg.VecVirtual {
 func (k *kernel) keep(y, mask reg.VecVirtual, old reg.Register) {
 	k.VBLENDVPS(mask, k.at(old, 4), y, y)
 }
+
+// op returns a new register with a op b, for an instruction whose operands are b, a and the result.
+func (k *kernel) op(instruction func(...operand.Op), a, b operand.Op) reg.VecVirtual {
+	y := k.YMM()
+	instruction(b, a, y)
+	return y
+}
+
+// op3 is op for the instructions that have no masked form.
+func (k *kernel) op3(instruction func(b, a, dst operand.Op), a, b operand.Op) reg.VecVirtual {
+	return k.op(func(o ...operand.Op) { instruction(o[0], o[1], o[2]) }, a, b)
+}
+
+func (k *kernel) and(a, b operand.Op) reg.VecVirtual    { return k.op3(k.VPAND, a, b) }
+func (k *kernel) or(a, b operand.Op) reg.VecVirtual     { return k.op3(k.VPOR, a, b) }
+func (k *kernel) xor(a, b operand.Op) reg.VecVirtual    { return k.op3(k.VPXOR, a, b) }
+func (k *kernel) andNot(a, b operand.Op) reg.VecVirtual { return k.op3(k.VPANDN, b, a) }
+
+// spill stores a register on the stack, for a kernel that has more constants than there are registers.
+func (k *kernel) spill(y reg.VecVirtual) operand.Mem {
+	m := k.AllocLocal(32)
+	k.VMOVDQU(y, m)
+	return m
+}
+
+func (k *kernel) each32(x uint32) operand.Mem { return k.spill(k.all(x)) }

@@ -17,7 +17,9 @@ const chunkRows = 1024
 type scratch struct {
 	rows   [maxBlockRows]uint16
 	folds  [maxBlockRows]uint8
+	chosen []uint16
 	ones   []float32
+	labels []float32
 	memory []float64
 
 	histogram []sums
@@ -41,9 +43,8 @@ func inParallel(n, work int, part func(i int, s *scratch)) {
 
 func resized[T any](x []T, n int) []T { return slices.Grow(x[:0], n)[:n] }
 
-// floats returns three vectors with an element for each row of a shard.
-func (s *scratch) floats(shard shardRows) (a, b, c []float64) {
-	n := shard.hi - shard.lo
+// floats returns three vectors of n elements.
+func (s *scratch) floats(n int) (a, b, c []float64) {
 	s.memory = resized(s.memory, 3*n)
 	return s.memory[:n], s.memory[n : 2*n], s.memory[2*n:]
 }

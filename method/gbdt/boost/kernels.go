@@ -53,3 +53,10 @@ func add(dst, x, y []int64) {
 		dst[i] = x[i] + y[i]
 	}
 }
+
+// subtract sets dst to dst - x.
+func subtract(dst, x []int64) {
+	for i := wideSubtract(dst, x); i < len(dst); i++ {
+		dst[i] -= x[i]
+	}
+}

@@ -57,7 +57,27 @@ func accumulate8(histogram *int64, offsets *int, words *uint64, values *int64, n
 //go:noescape
 func addAVX2(dst *int64, x *int64, y *int64, n int)
 
+// subtractAVX2 sets dst to x - y.
+//
+//go:noescape
+func subtractAVX2(dst *int64, x *int64, y *int64, n int)
+
 // partitionAVX2 moves the rows whose codes go left to the front, and the others to right. It returns the number of the former.
 //
 //go:noescape
 func partitionAVX2(rows *uint16, right *uint16, n int, codes *uint8, goesLeft *uint32, shuffles *byte) int
+
+// squaredAVX2 sets the derivatives of n rows, and their laneSums.
+//
+//go:noescape
+func squaredAVX2(dst *float32, margins *float64, labels *float32, weights *float32, sums *float32, positive float32, n int)
+
+// logisticAVX2 sets the derivatives of n rows, and their laneSums.
+//
+//go:noescape
+func logisticAVX2(dst *float32, margins *float64, labels *float32, weights *float32, sums *float32, positive float32, n int)
+
+// poissonAVX2 sets the derivatives of n rows, and their laneSums.
+//
+//go:noescape
+func poissonAVX2(dst *float32, margins *float64, labels *float32, weights *float32, sums *float32, positive float32, n int)

@@ -111,9 +111,7 @@ func (s *server) search(t *task, pushed []sums) []candidate {
 			if j == 0 {
 				copy(histogram, built)
 			} else {
-				for k, bin := range built {
-					histogram[k] = histogram[k].minus(bin)
-				}
+				subtract(view[int64](histogram), view[int64](built))
 			}
 			search.limits, search.scale, search.leaf = t.limits, r.scale, l
 			candidates[firsts[i]+j] = search.search(t.columns, histogram, r.sample)

@@ -38,7 +38,7 @@ var accumulators = [wordColumns]func(histogram *int64, offsets *int, words *uint
 	accumulate1, accumulate2, accumulate3, accumulate4, accumulate5, accumulate6, accumulate7, accumulate8}
 
 func wideAccumulate(histogram []sums, offsets []int, words []uint64, values []sums) int {
-	n := leading(min(len(words), len(values)), 2)
+	n := leading(min(len(words), len(values)), 4)
 	if n > 0 {
 		accumulators[len(offsets)-1](&histogram[0].gradient, &offsets[0], &words[0], &values[0].gradient, 2*n)
 	}
@@ -70,6 +70,25 @@ func wideAdd(dst, x, y []int64) int {
 	n := leading(min(len(dst), len(x), len(y)), 4)
 	if n > 0 {
 		addAVX2(&dst[0], &x[0], &y[0], n)
+	}
+	return n
+}
+
+func wideSubtract(dst, x []int64) int {
+	n := leading(min(len(dst), len(x)), 4)
+	if n > 0 {
+		subtractAVX2(&dst[0], &dst[0], &x[0], n)
+	}
+	return n
+}
+
+var lossKernels = [...]func(dst *float32, margins *float64, labels, weights, sums *float32, positive float32, n int){
+	squaredLoss: squaredAVX2, logisticLoss: logisticAVX2, poissonLoss: poissonAVX2}
+
+func wideDerive(f fusedLoss, dst []derivatives, margins []float64, labels, weights []float32, sums *laneSums) int {
+	n := leading(min(len(dst), len(margins), len(labels), len(weights)), lanes)
+	if n > 0 {
+		lossKernels[f.kind](&dst[0].gradient, &margins[0], &labels[0], &weights[0], &sums.loss[0], f.positive, n)
 	}
 	return n
 }
