@@ -3,8 +3,8 @@
 # listed at the end, and the exit code is 1.
 #
 #   scripts/test.sh         the quick run: gofmt, vet, layers, and go test -short of every package. Needs only Go.
-#   scripts/test.sh --all   the quick run, then the full tests, the race detector, staticcheck, generated code, Python
-#                           and the nested modules.
+#   scripts/test.sh --all   the quick run, then the full tests, the race detector, staticcheck, generated code, Python,
+#                           the nested modules and the builds for other platforms.
 #
 # --all skips what the machine cannot run: the race detector without a C compiler, Python without python3, the browser
 # tests without Chromium, and a nested module whose dependencies cannot be downloaded.
@@ -153,6 +153,15 @@ test_cpu_bound() {
 	go_test -p 1 -run "^$cpu_bound_tests\$" "${packages[@]}"
 }
 
+# test_binary runs the tests of the command that the quick run has skipped or shortened. They mostly wait for timeouts,
+# so one more of them runs than there are cores.
+test_binary() {
+	local names
+	names=$(find "$PARLEY_SHORTENED" -type f -exec basename {} \; | sort | paste -sd '|' -)
+	[ -n "$names" ]
+	go_test -parallel $(($(getconf _NPROCESSORS_ONLN) + 1)) -run "^($names)\$" ./cmd/parley
+}
+
 test_portable_kernels() {
 	# -count=1: the test cache does not see variables that are read during initialization.
 	PARLEY_KERNELS=portable go_test -short -count=1 ./internal/linalg ./ps/optim ./method/neural/mlp ./method/neural
@@ -197,8 +206,9 @@ go_background() {
 	step "build the browser tests" nested node/httpapi/browsertest -list '^$'
 }
 
-python_background() {
+build_background() {
 	step "Python lint, types and wheel" scripts/python.sh --or-skip --no-tests
+	step "other platforms" scripts/cross.sh
 }
 
 other_modules() {
@@ -206,6 +216,11 @@ other_modules() {
 	step "S3" nested internal/source/s3test
 	step "browser" nested node/httpapi/browsertest
 }
+
+if [ $# = 1 ]; then
+	export PARLEY_SHORTENED=$work/shortened
+	mkdir "$PARLEY_SHORTENED"
+fi
 
 step "gofmt" check_format
 step "go vet" go vet ./...
@@ -215,12 +230,11 @@ step "go test -short" go_test -short ./...
 echo "the quick run took $SECONDS s"
 
 start_background 19 go_background
-start_background 19 python_background
+start_background 19 build_background
 step "concurrent packages, race detector" test_others concurrent race_test -skip "^$cpu_bound_tests\$"
 step "real-time packages, race detector" race_test -p 1 -skip "^$cpu_bound_tests\$" "${real_time[@]}"
 step "CPU-bound tests of concurrent packages" test_cpu_bound
-# Its long tests mostly wait for timeouts, so one more of them runs than there are cores.
-step "the binary" go_test -parallel $(($(getconf _NPROCESSORS_ONLN) + 1)) ./cmd/parley
+step "the binary" test_binary
 # The processes of the other tests run code that the steps above had under the race detector.
 step "the binary, race detector" race_test -run '^Test(JSON|JobCommands)$' ./cmd/parley
 wait_for_background

@@ -56,9 +56,21 @@ func longTest(t *testing.T) {
 
 func skipIfShort(t *testing.T) {
 	t.Helper()
-	if testing.Short() {
+	if isShort(t) {
 		t.Skip("takes seconds")
 	}
+}
+
+// isShort stands for testing.Short in this package. It also records the test as a file in the directory
+// PARLEY_SHORTENED, so that scripts/test.sh --all repeats only the tests that the quick run has shortened or skipped.
+func isShort(t *testing.T) bool {
+	if dir := os.Getenv("PARLEY_SHORTENED"); dir != "" && testing.Short() {
+		name, _, _ := strings.Cut(t.Name(), "/")
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return testing.Short()
 }
 
 // parley is a command of ours, not started yet. What it starts ends with the test.

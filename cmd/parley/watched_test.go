@@ -30,7 +30,11 @@ func crowd(t testing.TB, address, job string) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var group sync.WaitGroup
 	for i := range crowdStreams {
-		c, err := net.Dial("tcp", address)
+		var dialer net.Dialer
+		if i == 0 {
+			dialer.Control = shrinkReceiveBuffer
+		}
+		c, err := dialer.Dial("tcp", address)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -53,6 +57,11 @@ func crowd(t testing.TB, address, job string) (stop func()) {
 		}
 	})
 	return func() { cancel(); group.Wait() }
+}
+
+// shrinkReceiveBuffer lets a connection that is not read fill up soon.
+func shrinkReceiveBuffer(_, _ string, c syscall.RawConn) error {
+	return c.Control(func(fd uintptr) { syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 2048) })
 }
 
 // metricsOf scrapes a node.
@@ -92,7 +101,7 @@ const mostForCrowd = 128 << 20
 func TestCrowd(t *testing.T) {
 	skipIfShort(t)
 	node := startNode(t, "--http", "127.0.0.1:0")
-	run := startTraining(t, "run.epochs=1000000", "--cluster", node.Bind)
+	run := startTraining(t, "run.epochs=1000000", "run.workers=1", "run.batch=16384", "--cluster", node.Bind)
 	c := &testCluster{nodes: []*agentProcess{node}}
 	job := c.poll(t, time.Minute, "a round", reached(1)).GetJob()
 	before := metricOf(t, metricsOf(t, node.HTTP), "process_resident_memory_bytes")
