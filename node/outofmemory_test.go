@@ -50,6 +50,21 @@ func TestTrainerOutOfMemory(t *testing.T) {
 	c.report(jobOf(t, wide, "model={kind: logistic}", "optimizer=adagrad", "run.batch=500", "run.epochs=1"), nil)
 }
 
+func TestTreesOnAnyWorkersAndOnDisk(t *testing.T) {
+	rows, hashes := dataset(t, 3000), map[string]bool{}
+	for run, limit := range map[string]int64{"run={workers: 1, ranges: 1}": 1 << 30, "run={workers: 5, ranges: 3}": 500_000} {
+		c := &testCluster{t: t, network: &gatedNetwork{Network: rpc.NewInProcess()}}
+		c.start("coordinator", "ps")
+		c.memory = func() (int64, int64) { return 1, limit } // about half of the blocks fit into the smaller one
+		c.add("trainer", "trainer")
+		r, _ := c.report(jobOf(t, rows, "model={kind: gbdt, trees: 3, leaves: 6, row_fraction: 0.7}", run), nil)
+		hashes[r.ModelSHA256] = true
+	}
+	if len(hashes) != 1 {
+		t.Errorf("the models are %v", hashes)
+	}
+}
+
 // TestOutOfMemory: a job that outgrows its servers fails and is named. One that trains meanwhile notices nothing.
 func TestOutOfMemory(t *testing.T) {
 	skipIfShort(t)

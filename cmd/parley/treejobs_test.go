@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -37,6 +38,28 @@ func TestTreesSeeTheOrderOfNumbers(t *testing.T) {
 		r := p.trainReport("trees.yaml", "model.trees=1", "model.leaves=2")
 		if accuracy := r.Metrics.Train["accuracy"]; accuracy != 1 {
 			t.Errorf("%s: one split has the accuracy %v", name, accuracy)
+		}
+	}
+}
+
+func TestTreesAreMonotone(t *testing.T) {
+	p := treeJobPlace(t)
+	p.writeGenerated("rows.csv", "x,z,y", 600, func(_ int, r *rand.Rand) string {
+		x, z := r.IntN(20), r.IntN(10)
+		return fmt.Sprintf("%d,%d,%.2f", x, z, float64(x)+9*math.Sin(float64(x+z))+r.NormFloat64())
+	})
+	p.writeGenerated("grid.csv", "x,z", 200, func(i int, _ *rand.Rand) string { return fmt.Sprintf("%d,%d", i%20, i/20) })
+	for _, loss := range []string{"mse", "quantile"} {
+		p.trainReport("trees.yaml", "model.loss="+loss, "model.leaves=30", "data.features=[{numeric: x, monotone: increasing}, {numeric: z}]")
+		predictions := strings.NewReader(p.ok("predict", "out", "grid.csv"))
+		for z := range 10 {
+			curve := make([]float64, 20)
+			for x := range curve {
+				fmt.Fscan(predictions, &curve[x])
+			}
+			if !slices.IsSorted(curve) || curve[19] < curve[0]+5 {
+				t.Errorf("%s, z=%d: %v", loss, z, curve)
+			}
 		}
 	}
 }

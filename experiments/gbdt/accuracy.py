@@ -15,12 +15,13 @@ from tables import TABLES, Table, split
 
 WORK = os.environ.get("WORK", "work")
 TUNING = "diamonds concrete ames wages bikes doctors magic churn credit hpc satimage boston sacramento ionosphere"
-HELD_OUT = "computers hotels electricity check_times arrivals visits votes stops spambase phoneme segment vehicle college email"
+HELD_OUT = "computers hotels electricity check_times arrivals visits votes stops spambase phoneme segment vehicle"
+HELD_OUT += " college email"
 
 
 def parley(directory: str, table: Table) -> tuple[float, float]:
-    """The loss is only given where the labels could also be taken for classes, or for plain numbers."""
-    model = {"kind": "gbdt"} | {"linear": {"loss": "squared"}, "poisson": {"loss": "poisson"}}.get(table.kind, {})
+    """Only the Poisson loss is given, as it is to LightGBM."""
+    model = {"kind": "gbdt"} | ({"loss": "poisson"} if table.kind == "poisson" else {})
     with open(f"{directory}/gbdt.yaml", "w") as f:
         json.dump({"data": {"train": "train.csv", "label": "y"}, "model": model, "output": "gbdt"}, f)
     began = tools.clock()

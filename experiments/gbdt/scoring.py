@@ -13,6 +13,7 @@ from typing import Any
 
 import numpy as np
 import pandas as pd
+
 from datasets import prepare
 from speed import PARLEY, THREADS, measure
 
