@@ -69,8 +69,8 @@ func (f *Fit) checkAuto(in *batchParser) {
 
 // add counts the cells of a column, as categories too if categories is set. Those of a column that seems to be
 // numeric are not counted as categories: that would take most of the time, and few such columns turn out to be
-// categorical. These need a second pass (see Fit.Settle).
-func (a *inferredColumnStats) add(in *batchParser, column int, categories bool) {
+// categorical. These need a second pass (see Fit.Settle). Only standardization needs squares.
+func (a *inferredColumnStats) add(in *batchParser, column int, categories, squares bool) {
 	if a.reading.IsTime() {
 		a.times.add(in, column)
 		return
@@ -85,7 +85,7 @@ func (a *inferredColumnStats) add(in *batchParser, column int, categories bool) 
 		a.nonNumeric, others = true, true
 		values = slices.DeleteFunc(slices.Clone(values), tooLarge)
 	}
-	a.moments.AddAll(values, true)
+	a.moments.AddAll(values, squares)
 	switch {
 	case !categories || a.reading.IsNumber():
 	case a.reading == cell.AsCategory || !in.binding.Rules.Has(compat.TypeInference):

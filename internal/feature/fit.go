@@ -143,7 +143,7 @@ func (f *Fit) Add(b *table.Batch, first BatchOrigin) {
 		f.addFeature(in, i)
 	}
 	for i := range f.auto {
-		f.auto[i].add(in, f.binding.auto[i], f.binding.HashBits == 0)
+		f.auto[i].add(in, f.binding.auto[i], f.binding.HashBits == 0, !f.plan.spec.Trees)
 	}
 	f.countNumbers(in)
 	f.countTimes(in)
