@@ -2,6 +2,7 @@ package feature
 
 import (
 	"cmp"
+	"math"
 
 	"parley/internal/cell"
 	"parley/internal/coltype"
@@ -204,7 +205,12 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 func (in *batchParser) profileNumbers(p *coltype.Profile, column int) {
 	cells, rows := in.frequenciesOf(column)
 	n := cells.number(column)
-	p.AddNumbers(in.countAll(column).values, n.typed)
+	for _, v := range in.countAll(column).values {
+		p.AddNumber(nil, v.Value, v.Rows)
+		if n.typed && v.Value != math.Trunc(v.Value) {
+			p.AddFraction(v.Value, v.Rows)
+		}
+	}
 	good := in.count(column)
 	p.Missing += good.absent
 	p.Others += good.wrong
