@@ -50,44 +50,78 @@ const readBatchNonzeros = 1 << 16
 // evaluate computes the metrics of one unit, shard by shard in order.
 func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
 	manifest, shards := h.dataOf(u.Set)
-	var correction float32
-	if u.Set == plan.SetTest {
-		correction = plan.Correction(h.config.Plan.Job)
-	}
 	if manifest == nil || u.Number < 0 {
 		return nil, param.Errorf(param.Invalid, "invalid evaluation unit %d of the %s data", u.Number, u.Set)
 	}
 	sum := h.NewSummary(u.Set)
 	var scores []metric.Histogram // of each data shard
 	var spare batch.RowBuffer
-	own, measured := new(batch.CSR), h.config.Plan.Measured(u, manifest)
+	var own batch.CSR
+	measured := h.config.Plan.Measured(u, manifest)
+	runs := slices.ContainsFunc(measured, func(s plan.Shard) bool { return s.Rows < manifest.Shards[s.ID].Rows })
 	for i, s := range measured {
-		rows, err := shards.Load(ctx, s.ID, &spare)
+		rows, err := loadMeasured(ctx, shards, s, runs, &spare)
 		if err != nil {
 			return nil, fmt.Errorf("load data shard %d: %w", s.ID, err)
 		}
 		keep := h.measuredRows(u.Set, rows)
 		rows = model.centers.Apply(rows)
-		of := model.weights
-		if u.Set == plan.SetTest && of != nil {
-			of = model.corrected()
-		}
-		if of == nil {
-			own.Add(rows, keep)
-			if len(own.Columns) < readBatchNonzeros && i+1 < len(measured) {
+		if model.weights == nil || runs {
+			collectRows(&own, rows, s, keep)
+			if own.Rows() == 0 || len(own.Columns) < readBatchNonzeros && i+1 < len(measured) {
 				continue
 			}
-			if of, err = h.readUsedWeights(ctx, own, model.conversion); err != nil {
-				return nil, err
-			}
-			plan.Correct(of, h.config.Plan.Layout, correction)
-			rows, keep, own = own, h.measuredRows(u.Set, own), new(batch.CSR)
+			rows, keep = &own, func(int) bool { return true }
 		}
-		h.measure(model, u.Set, rows, keep, of, sum)
+		weights, err := h.weightsFor(ctx, model, u.Set, rows)
+		if err != nil {
+			return nil, err
+		}
+		h.measure(model, u.Set, rows, keep, weights, sum)
 		scores, sum.Scores = append(scores, sum.Scores), metric.Histogram{}
+		own.Reset()
 	}
 	sum.Scores = metric.Union(scores)
 	return sum, nil
+}
+
+// runLoader is a ShardLoader that can load a part of a shard.
+type runLoader interface {
+	LoadRun(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error)
+}
+
+// loadMeasured returns at least the rows of s, which is a shard or a run of its rows.
+func loadMeasured(ctx context.Context, shards ShardLoader, s plan.Shard, run bool, spare *batch.RowBuffer) (*batch.CSR, error) {
+	if l, ok := shards.(runLoader); ok && run {
+		return l.LoadRun(ctx, s, spare)
+	}
+	return shards.Load(ctx, s.ID, spare)
+}
+
+// collectRows appends the rows within s for which keep holds. They cannot be selected later, as they lose their positions.
+func collectRows(dst, rows *batch.CSR, s plan.Shard, keep func(i int) bool) {
+	dst.Reserve(0, 0)
+	first := int(s.FirstRow - rows.FirstRow)
+	for i := first; i < first+int(s.Rows); i++ {
+		if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; keep(i) {
+			dst.AddRow(rows, i, rows.Columns[lo:hi], rows.Values[lo:hi])
+		}
+	}
+}
+
+// weightsFor returns the parameters that evaluate rows of a set. If it has to read them, it renumbers the rows' columns.
+func (h *Host) weightsFor(ctx context.Context, model evaluationModel, set plan.Set, rows *batch.CSR) ([]float32, error) {
+	switch {
+	case model.weights != nil && set == plan.SetTest:
+		return model.corrected(), nil
+	case model.weights != nil:
+		return model.weights, nil
+	}
+	weights, err := h.readUsedWeights(ctx, rows, model.conversion)
+	if err == nil && set == plan.SetTest {
+		plan.Correct(weights, h.config.Plan.Layout, plan.Correction(h.config.Plan.Job))
+	}
+	return weights, err
 }
 
 // dataOf returns the data that has the rows of a set, in their own units.

@@ -244,9 +244,9 @@ func (dotProductModel) Evaluate(rows *batch.CSR, keep func(int) bool, weights []
 }
 
 // TestOwnParameters: an evaluation that reads what its rows need is that of the whole
-// model.
+// model, also if its shards are not consecutive, and some of their rows are held out.
 func TestOwnParameters(t *testing.T) {
-	p := planOf(t, 300)
+	p := planOf(t, 70_000, "data.holdout=0.2")
 	all := syntheticShards{plan: p}
 	f := &fakeServers{weights: make([]float32, p.Keys), ranges: p.Ranges}
 	for i := range f.weights {

@@ -27,9 +27,9 @@ func (h *Host) SetStep(step *plan.Plan, rows ShardLoader, bounds linalg.MeanBoun
 // Scorer measures the model that the servers have on rows of a stream. No round may run while it is used. It
 // is safe for concurrent use.
 type Scorer struct {
-	host       *Host
-	model      evaluationModel
-	correction float32 // of the bias, for the weights that Add reads
+	host  *Host
+	model evaluationModel
+	set   plan.Set
 }
 
 // NewScorer returns a Scorer for about so many rows of a set. For a few rows it reads only the parameters that they need.
@@ -38,31 +38,25 @@ func (h *Host) NewScorer(ctx context.Context, set plan.Set, rows int64) (*Scorer
 	_, finishes := h.config.Model.(Finisher)
 	few := !finishes && 4*rows*p.RowValues()*int64(p.Width) < int64(p.Keys)
 	model, err := h.readModel(ctx, few || h.readsPerShard())
-	if err != nil || set != plan.SetTest {
-		return &Scorer{host: h, model: model}, err
-	}
-	if model.weights != nil {
-		model.weights = model.corrected()
-	}
-	return &Scorer{h, model, plan.Correction(p.Job)}, nil
+	return &Scorer{h, model, set}, err
 }
 
 // Add adds the rows of some shards to a summary.
-func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summary) (err error) {
+func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summary) error {
 	all := func(int) bool { return true }
 	own := new(batch.CSR)
 	for i, rows := range shards {
-		rows, weights := s.model.centers.Apply(rows), s.model.weights
-		if weights == nil {
+		rows = s.model.centers.Apply(rows)
+		if s.model.weights == nil {
 			own.Add(rows, all)
 			if len(own.Columns) < readBatchNonzeros && i+1 < len(shards) {
 				continue
 			}
-			if weights, err = s.host.readUsedWeights(ctx, own, s.model.conversion); err != nil {
-				return err
-			}
-			plan.Correct(weights, s.host.config.Plan.Layout, s.correction)
 			rows, own = own, new(batch.CSR)
+		}
+		weights, err := s.host.weightsFor(ctx, s.model, s.set, rows)
+		if err != nil {
+			return err
 		}
 		if rows.Rows() > 0 {
 			s.host.config.Model.Evaluate(rows, all, weights, into)

@@ -254,6 +254,19 @@ func TestMeasured(t *testing.T) {
 	}
 }
 
+// TestMeasuredRuns: the sample of trees has a few rows of every shard.
+func TestMeasuredRuns(t *testing.T) {
+	m, j := manifest(largeRows), newJob(2, 100, 0)
+	j.Model.Kind = "gbdt"
+	p := &Plan{Job: j, Train: m, TrainRows: m.Rows}
+	runs := p.Measured(Unit{Set: SetTrain}, m)
+	for i, s := range m.Shards[:UnitShards] {
+		if r := runs[i]; r.ID != s.ID || r.Rows != s.Rows/16 || r.FirstRow < s.FirstRow || r.FirstRow+r.Rows > s.FirstRow+s.Rows {
+			t.Errorf("shard %v has the run %v", s, r)
+		}
+	}
+}
+
 // TestEvaluationUnits: every shard is in one unit, which belongs to the worker that trains on it.
 func TestEvaluationUnits(t *testing.T) {
 	for _, rows := range []int64{redealtRows, redealtRows + 1, 128 << 10, 300_000} {

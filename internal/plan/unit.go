@@ -97,7 +97,8 @@ func (p *Plan) evaluationShards(u Unit, m *Manifest) (shards []Shard) {
 }
 
 // Measured returns the shards of a unit that are evaluated: all, or a stratified sample. The sample is random, since
-// neighboring shards are often alike, and dated rows are periodic.
+// neighboring shards are often alike, and dated rows are periodic. That of trees is small, so it has only a run of rows
+// from each of more shards.
 func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 	shards, share := p.evaluationShards(u, m), 1
 	few := p.Job.Model.About().MeasuredRows
@@ -109,11 +110,20 @@ func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 	if share == 1 {
 		return shards
 	}
+	parts := int64(1)
+	if p.Job.Model.About().Trees {
+		parts = int64(min(share, 16))
+		share /= int(parts)
+	}
 	some := make([]Shard, (len(shards)+share-1)/share)
 	draw := newGenerator(forSamples, uint64(u.Number))
 	for i := range some {
 		stratum := shards[i*len(shards)/len(some) : (i+1)*len(shards)/len(some)]
 		some[i] = stratum[draw.below(len(stratum))]
+		if s := &some[i]; parts > 1 && s.Rows >= parts {
+			s.Rows /= parts
+			s.FirstRow += s.Rows * int64(draw.below(int(parts)))
+		}
 	}
 	return some
 }
