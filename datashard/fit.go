@@ -135,7 +135,7 @@ func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datasta
 // fitBlock parses a block of a sparse format. It caches the rows if they need no transform and are not for other
 // trainers.
 func (f *Fitter) fitBlock(ctx context.Context, n int, fit *feature.Fit) ([]plan.BadRow, error) {
-	block, bad, err := f.rows.parseBlock(ctx, n, fit, new(batch.CSR))
+	block, bad, err := f.rows.parseBlock(ctx, f.rows.shards(n), fit, new(batch.CSR))
 	if err == nil && !f.rows.schema.plan.NeedsFit() && !f.rows.shared {
 		f.rows.cache.put(n, block)
 		rows := make([]int64, len(bad))

@@ -93,9 +93,8 @@ type foldCache struct {
 }
 
 // withFolds returns the rows of a shard with their folds, if the manifest has a split.
-func (l *Loader) withFolds(ctx context.Context, id param.ShardID, rows *batch.CSR) (*batch.CSR, error) {
-	f := l.manifest.Folds
-	if f == nil {
+func (l *Loader) withFolds(ctx context.Context, id param.ShardID, rows *batch.CSR) (_ *batch.CSR, err error) {
+	if l.manifest.Folds == nil {
 		return rows, nil
 	}
 	with := *rows
@@ -103,9 +102,7 @@ func (l *Loader) withFolds(ctx context.Context, id param.ShardID, rows *batch.CS
 		with.Folds = cached.([]uint8)
 		return &with, nil
 	}
-	with.Folds = make([]uint8, 0, rows.Rows())
-	keys := datastats.NewSplitKeys(&l.source.Spec, f)
-	err := l.eachKeys(ctx, l.manifest.Shards[id:id+1], keys, func(_ *rowParser, first int64) { with.Folds = appendFolds(with.Folds, f, keys.Keys, first) })
+	with.Folds, err = l.readFolds(ctx, l.manifest.Shards[id])
 	if err != nil {
 		return nil, err
 	}
@@ -113,4 +110,11 @@ func (l *Loader) withFolds(ctx context.Context, id param.ShardID, rows *batch.CS
 		l.folds.shards.Store(id, with.Folds)
 	}
 	return &with, nil
+}
+
+func (l *Loader) readFolds(ctx context.Context, s plan.Shard) ([]uint8, error) {
+	f, folds := l.manifest.Folds, make([]uint8, 0, s.Rows)
+	keys := datastats.NewSplitKeys(&l.source.Spec, f)
+	err := l.eachKeys(ctx, []plan.Shard{s}, keys, func(_ *rowParser, first int64) { folds = appendFolds(folds, f, keys.Keys, first) })
+	return folds, err
 }

@@ -24,6 +24,18 @@ func (l *Loader) Load(ctx context.Context, id param.ShardID, spare *batch.RowBuf
 	return l.withFolds(ctx, id, withoutOutliers(rows, l.manifest))
 }
 
+// LoadRun is Load for any consecutive rows, without the caches. It ignores run.ID, and spare must not be nil.
+func (l *Loader) LoadRun(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error) {
+	rows, err := l.parseValid(ctx, []plan.Shard{run}, &spare.Rows)
+	if err != nil {
+		return nil, err
+	}
+	if l.manifest.Folds != nil {
+		rows.Folds, err = l.readFolds(ctx, run)
+	}
+	return withoutOutliers(rows, l.manifest), err
+}
+
 func (l *Loader) load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
 	if err := l.checkTransform(); err != nil {
 		return nil, err
@@ -89,19 +101,22 @@ func (l *Loader) loadBlock(ctx context.Context, n int, dst *batch.RowBuffer, kee
 			return block, nil // cache errors count as misses
 		}
 	}
-	block, bad, err := l.parseBlock(ctx, n, nil, &dst.Rows)
-	if err != nil {
-		return nil, err
+	block, err := l.parseValid(ctx, l.shards(n), &dst.Rows)
+	if err == nil && keep {
+		l.keepBlock(n, block, setAside)
 	}
+	return block, err
+}
+
+// parseValid is parseBlock, but fails on a bad row that is not quarantined.
+func (l *Loader) parseValid(ctx context.Context, shards []plan.Shard, dst *batch.CSR) (*batch.CSR, error) {
+	block, bad, err := l.parseBlock(ctx, shards, nil, dst)
 	for _, b := range bad {
 		if !l.manifest.IsBad(b.Row) {
 			return nil, param.Errorf(param.Invalid, "%s", describe(b))
 		}
 	}
-	if keep {
-		l.keepBlock(n, block, setAside)
-	}
-	return block, nil
+	return block, err
 }
 
 // keepBlock writes a block to the disk cache. bad lists its quarantined rows. A failure only costs another parse.
@@ -111,9 +126,9 @@ func (l *Loader) keepBlock(n int, block *batch.CSR, bad []int64) {
 	}
 }
 
-// parseBlock parses a block into model rows, in the memory of dst, and describes its bad
+// parseBlock parses consecutive shards into model rows, in the memory of dst, and describes the bad
 // ones. fit, if not nil, sees the rows before features are made of them.
-func (l *Loader) parseBlock(ctx context.Context, n int, fit *feature.Fit, dst *batch.CSR) (*batch.CSR, []plan.BadRow, error) {
+func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *feature.Fit, dst *batch.CSR) (*batch.CSR, []plan.BadRow, error) {
 	r := l.readers.Get().(*rowParser)
 	defer l.readers.Put(r)
 	block := dst
@@ -123,7 +138,7 @@ func (l *Loader) parseBlock(ctx context.Context, n int, fit *feature.Fit, dst *b
 	block.Reset()
 	var size int64
 	var all []plan.BadRow
-	first, rows := rowSpan(l.shards(n))
+	first, rows := rowSpan(shards)
 	err := l.locator.runs(ctx, first, rows, &r.buffer, func(run rowRun) (err error) {
 		size += int64(len(run.text))
 		if size > maxBlockBytes {

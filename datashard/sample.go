@@ -10,7 +10,6 @@ import (
 	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/linalg/parallel"
-	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/scaling"
 )
@@ -34,7 +33,7 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 		return s, l.sampleExpanded(ctx, s.Rows, e, sampleRows)
 	}
 	weighing := 0
-	for rows, err := range l.loadEach(ctx, plan.SampleOrder(m)) {
+	for rows, err := range l.loadSample(ctx, int64(sampleRows)) {
 		if err != nil {
 			return nil, err
 		}
@@ -54,6 +53,44 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 	return s, nil
 }
 
+// loadSample yields all rows, in the order in which they join a sample of some size. Whole shards suffice for scales, and
+// are cached for training. But the bins of trees must cover sorted data, which takes many short runs.
+func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CSR, error] {
+	const mostRuns, leastSpacing = 4096, 256 // each run takes reading a block
+	m := l.manifest
+	width := max(1, m.Nonzeros/max(1, m.Rows))
+	if l.transform != nil {
+		width = max(width, int64(l.transform.Features()))
+	}
+	size = min(size, sampleNonzeros/width)
+	if !l.source.Spec.Trees || m.Rows <= size {
+		return l.loadEach(ctx, plan.SampleOrder(m))
+	}
+	return loadGroups(ctx, spreadRuns(m.Rows, 1+size/min(mostRuns, 1+m.Rows/leastSpacing)), l.LoadRun)
+}
+
+// spreadRuns divides rows into runs of a length, and yields these in groups. Each is the golden ratio of all rows ahead
+// of the last, so that the first ones are evenly spread however many they are, but have no period that data could share.
+func spreadRuns(rows, length int64) iter.Seq[[]plan.Shard] {
+	step, end := length, length // become multiples by consecutive Fibonacci numbers
+	for end < rows {
+		step, end = end, step+end
+	}
+	return func(yield func([]plan.Shard) bool) {
+		for first, left := int64(0), rows; left > 0; {
+			var group []plan.Shard
+			for ; left > 0 && len(group) < maxGroup; first = (first + step) % end {
+				if n := min(length, rows-first); n > 0 {
+					group, left = append(group, plan.Shard{FirstRow: first, Rows: n}), left-n
+				}
+			}
+			if !yield(group) {
+				return
+			}
+		}
+	}
+}
+
 // isTraining reports whether row i of a shard is among those that are not held out.
 func isTraining(rows *batch.CSR, i int, data *job.Data) bool {
 	if rows.Folds != nil {
@@ -65,13 +102,20 @@ func isTraining(rows *batch.CSR, i int, data *job.Data) bool {
 // loadEach yields the rows of shards in their order. It loads a few at a time, on several cores. The rows
 // are valid until the next ones. Those that are mostly for other trainers are not cached.
 func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*batch.CSR, error] {
-	const mostAtOnce, rowWork = 8, 100
+	return loadGroups(ctx, slices.Chunk(shards, min(8, 2*runtime.GOMAXPROCS(0))), l.loadOnce)
+}
+
+const maxGroup, rowWork = 64, 100
+
+// loadGroups is loadEach for groups of up to maxGroup shards or runs, each of which is loaded in parallel.
+func loadGroups(ctx context.Context, groups iter.Seq[[]plan.Shard],
+	load func(context.Context, plan.Shard, *batch.RowBuffer) (*batch.CSR, error)) iter.Seq2[*batch.CSR, error] {
 	return func(yield func(*batch.CSR, error) bool) {
-		var rows [mostAtOnce]*batch.CSR
-		var spare [mostAtOnce]batch.RowBuffer
-		var errs [mostAtOnce]error
-		for some := range slices.Chunk(shards, min(mostAtOnce, 2*runtime.GOMAXPROCS(0))) {
-			parallel.Do(len(some), len(some)*int(some[0].Rows)*rowWork, func(i int) { rows[i], errs[i] = l.loadOnce(ctx, some[i].ID, &spare[i]) })
+		var rows [maxGroup]*batch.CSR
+		var spare [maxGroup]batch.RowBuffer
+		var errs [maxGroup]error
+		for some := range groups {
+			parallel.Do(len(some), len(some)*int(some[0].Rows)*rowWork, func(i int) { rows[i], errs[i] = load(ctx, some[i], &spare[i]) })
 			for i := range some {
 				if !yield(rows[i], errs[i]) {
 					return
@@ -81,15 +125,15 @@ func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*b
 	}
 }
 
-func (l *Loader) loadOnce(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
+func (l *Loader) loadOnce(ctx context.Context, s plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error) {
 	if !l.shared || l.shardsPerBlock > 1 {
-		return l.Load(ctx, id, spare)
+		return l.Load(ctx, s.ID, spare)
 	}
-	rows, err := l.loadBlock(ctx, int(id), spare, false)
+	rows, err := l.loadBlock(ctx, int(s.ID), spare, false)
 	if err != nil {
 		return nil, err
 	}
-	return l.withFolds(ctx, id, withoutOutliers(rows, l.manifest))
+	return l.withFolds(ctx, s.ID, withoutOutliers(rows, l.manifest))
 }
 
 // sampleRow appends row i, without its values if its weight is 0. It returns 1 if it has a weight.

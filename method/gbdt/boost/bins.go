@@ -51,9 +51,9 @@ func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int
 	offsets, _, values := s.Rows.Transposed(int(s.Columns))
 	count := func(column uint32) int { return int(offsets[column+1] - offsets[column]) }
 	rows := weighing(s.Rows)
-	least, sampled := minCategoryRows, int64(s.Rows.Rows()) < trainRows
-	if sampled {
-		least = 0 // a sample of sorted rows lacks even frequent categories
+	least := minCategoryRows
+	if int64(s.Rows.Rows()) < trainRows {
+		least = 0 // the sample may lack a category that has enough rows
 	}
 	features := make([]binning, len(spans))
 	parallel.Do(len(spans), 50*len(values), func(i int) {
@@ -68,9 +68,6 @@ func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int
 				distinct = without(distinct, span.Imputed(), count(b.First+1))
 			}
 			b.Edges = edgesOf(distinct, bins)
-			if sampled && 2*len(nonzeros) > rows && isSorted(nonzeros, len(distinct)) {
-				b.Edges = evenEdges(distinct, bins)
-			}
 		case span.Order != nil && len(span.Order) < maxBins:
 			b.Categories, b.Ordered = span.Order, true
 		default:

@@ -1,0 +1,52 @@
+package datashard
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/internal/datastats"
+	"parley/internal/job"
+)
+
+// TestSpreadRuns: the runs have each row once.
+func TestSpreadRuns(t *testing.T) {
+	for rows := int64(1); rows < 800; rows++ {
+		seen := make([]int, rows)
+		for _, run := range slices.Concat(slices.Collect(spreadRuns(rows, 3))...) {
+			for i := range run.Rows {
+				seen[run.FirstRow+i]++
+			}
+		}
+		if slices.Min(seen) != 1 || slices.Max(seen) != 1 {
+			t.Fatalf("%d rows are in %d to %d runs", rows, slices.Min(seen), slices.Max(seen))
+		}
+	}
+}
+
+// TestSampleOfSortedRows: the sample of trees covers the training rows without large gaps, and has no others.
+func TestSampleOfSortedRows(t *testing.T) {
+	const rows, training, size, maxGap = 40_000, 32_000, 500, 600
+	var text strings.Builder
+	for i := range rows {
+		fmt.Fprintf(&text, "%d,%d.5\n", i, i)
+	}
+	j, err := job.Parse("job.yaml", []byte("{data: {train: x.csv, label: y, holdout: 0.2, split: {time: x}}, model: gbdt, output: o}"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := openAs(t, Source{Path: write(t, "x.csv", "y,x\n"+text.String()), Spec: datastats.SpecFor(j)}, Options{})
+	manifestOf(t, d)
+	s, err := d.last.SampleOf(t.Context(), &j.Data, nil, size)
+	if err != nil || s.Rows.Rows() > 2*size {
+		t.Fatal("the sample is too large, or has failed:", err)
+	}
+	var last float32
+	for _, row := range append(slices.Sorted(slices.Values(s.Rows.Labels)), training) {
+		if row < last || row > last+maxGap {
+			t.Fatalf("row %v follows row %v", row, last)
+		}
+		last = row
+	}
+}
