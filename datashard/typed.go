@@ -11,7 +11,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
-	"parley/internal/linalg/parallel"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -55,27 +55,54 @@ type tableWriter struct {
 	block  []byte
 }
 
-// decode reads the columns want of all rows. They are the first ones of the header.
+// decode reads the columns want of all rows. They are the first ones of the header. Another core stores the batches,
+// since a small file or a single row group is only one split.
 func (w *tableWriter) decode(ctx context.Context, c columnSource, want []int, to io.Writer) error {
 	c.KeepCodes(blockRows)
-	work := 0
-	if _, plain := c.(*columnar.File); plain { // the batches of other sources share their memory
-		work = 10 * blockRows * len(want)
+	n := batchesInFlight(c, len(want))
+	free, decoded := make(chan *table.Batch, n), make(chan *table.Batch, n)
+	for range n {
+		free <- &table.Batch{Float32: w.lines.numbers != asShortestText}
 	}
-	b, next := new(table.Batch), new(table.Batch)
-	var writeErr error
-	err := c.NextTable(b, want)
-	steps := []func(){func() { writeErr = w.add(b, to) }, func() { err = c.NextTable(next, want) }}
-	for ; cmp.Or(ctx.Err(), writeErr, err) == nil; b, next = next, b {
-		parallel.Do(len(steps), work, func(i int) { steps[i]() }) // a small file is only one split
-	}
-	if errors.Is(err, io.EOF) {
-		w.Hash, err = w.hash.sum, nil
-	}
+	both := panics.NewGroup()
+	both.Go(func() error {
+		defer close(decoded)
+		for b := range free {
+			err := c.NextTable(b, want)
+			if errors.Is(err, io.EOF) || ctx.Err() != nil {
+				break
+			}
+			if err != nil {
+				return err
+			}
+			decoded <- b
+		}
+		return nil
+	})
+	both.Go(func() error {
+		defer close(free)
+		for b := range decoded {
+			if err := w.add(b, to); err != nil {
+				return err
+			}
+			free <- b
+		}
+		return nil
+	})
+	err := cmp.Or(both.Wait(), context.Cause(ctx))
+	w.Hash = w.hash.sum
 	if t, ok := c.(*filteredTable); ok {
 		w.Filter = t.filter.filterCounts
 	}
-	return cmp.Or(context.Cause(ctx), writeErr, err)
+	return err
+}
+
+// batchesInFlight is 1 if batches are large, or share their memory, as those of all sources but plain files do.
+func batchesInFlight(c columnSource, columns int) int {
+	if _, plain := c.(*columnar.File); plain && columns <= 1024 {
+		return 4
+	}
+	return 1
 }
 
 // add appends a batch as a block. Its rows are hashed as csv, so that a table has the data hash of the

@@ -84,6 +84,21 @@ func (p *Profile) AddNumber(text []byte, x float64, n int64) {
 	}
 }
 
+// AddNumbers is AddNumber for values without a text. If they are typed, they have the notation of table.AppendNumber.
+func (p *Profile) AddNumbers(values []stats.ValueCount, typed bool) {
+	for _, v := range values {
+		if p.Tails.Between(v.Value) {
+			p.Numbers += v.Rows
+			p.Magnitudes.Add(v.Value, v.Rows)
+		} else {
+			p.AddNumber(nil, v.Value, v.Rows)
+		}
+		if typed && v.Value != math.Trunc(v.Value) {
+			p.addFraction(v.Value, v.Rows)
+		}
+	}
+}
+
 // AddNotation counts how n cells write the number x.
 func (p *Profile) AddNotation(text []byte, x float64, n int64) {
 	if cell.IsPadded(text) {
@@ -99,9 +114,9 @@ func (p *Profile) AddNotation(text []byte, x float64, n int64) {
 
 func hasThreeDecimals(text []byte) bool { return len(text) >= 5 && text[len(text)-4] == '.' }
 
-// AddFraction is AddNotation for the text that table.AppendNumber gives x, which is not whole. From a
+// addFraction is AddNotation for the text that table.AppendNumber gives x, which is not whole. From a
 // million on that has an exponent.
-func (p *Profile) AddFraction(x float64, n int64) {
+func (p *Profile) addFraction(x float64, n int64) {
 	p.Fractions += n
 	if thousandths := math.RoundToEven(x * 1e3); math.Abs(x) < 1e6 && thousandths/1e3 == x && int64(thousandths)%10 != 0 {
 		p.ThreeDecimals += n

@@ -49,7 +49,7 @@ const (
 	CodeNames      DataBehavior = 5 // integer columns named like codes, such as zip, are categorical
 	BasicISOTimes  DataBehavior = 5 // datetimes may have the basic format of ISO 8601
 	MixedColumns   DataBehavior = 5 // the first pass of a fit also counts the numbers among categories
-	BinaryNumbers  DataBehavior = 5 // the data hash takes some typed numbers by their bits
+	BinaryNumbers  DataBehavior = 5 // the data hash takes some typed numbers by their bits, and blocks may have float32
 	SoftHyphens    DataBehavior = 5 // a soft hyphen at the end of a line joins the parts of a word
 	FeatureRanges  DataBehavior = 5 // the range of each numeric feature is stored
 )

@@ -71,7 +71,9 @@ func (in *batchParser) frequenciesOf(column int) (values *batchParser, rows freq
 		return in, nil
 	}
 	c := &in.coded[column]
-	if len(c.frequencies) == 0 {
+	if c.values == 1 {
+		c.frequencies = append(c.frequencies[:0], int64(len(codes)))
+	} else if len(c.frequencies) == 0 {
 		var counts [table.MaxCodes]int64
 		for _, code := range codes {
 			counts[code]++

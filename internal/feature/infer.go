@@ -2,7 +2,6 @@ package feature
 
 import (
 	"cmp"
-	"math"
 
 	"parley/internal/cell"
 	"parley/internal/coltype"
@@ -205,12 +204,7 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 func (in *batchParser) profileNumbers(p *coltype.Profile, column int) {
 	cells, rows := in.frequenciesOf(column)
 	n := cells.number(column)
-	for _, v := range in.countAll(column).values {
-		p.AddNumber(nil, v.Value, v.Rows)
-		if n.typed && v.Value != math.Trunc(v.Value) {
-			p.AddFraction(v.Value, v.Rows)
-		}
-	}
+	p.AddNumbers(in.countAll(column).values, n.typed)
 	good := in.count(column)
 	p.Missing += good.absent
 	p.Others += good.wrong

@@ -87,6 +87,9 @@ const TailSize = 8
 type smallestValues []ValueCount
 
 func (l *smallestValues) add(x float64, rows int64) {
+	if n := len(*l); n == TailSize && x > (*l)[n-1].Value {
+		return
+	}
 	i := 0
 	for i < len(*l) && (*l)[i].Value < x {
 		i++
@@ -105,10 +108,13 @@ type Tails [2]smallestValues
 
 // Add counts a value that occurs in a number of rows.
 func (e *Tails) Add(x float64, rows int64) {
-	if len(e[0]) < TailSize || x <= e[0][TailSize-1].Value || -x <= e[1][TailSize-1].Value {
-		e[0].add(x, rows)
-		e[1].add(-x, rows)
-	}
+	e[0].add(x, rows)
+	e[1].add(-x, rows)
+}
+
+// Between reports whether x lies between the tails, so that Add would ignore it.
+func (e *Tails) Between(x float64) bool {
+	return len(e[0]) == TailSize && x > e[0][TailSize-1].Value && -x > e[1][TailSize-1].Value
 }
 
 // Merge adds the counts of f.

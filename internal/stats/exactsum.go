@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/big"
 	"math/bits"
+	"slices"
 )
 
 // chunks is the number of words in a sum: enough for 2^60 times the largest float64.
@@ -99,6 +100,24 @@ func (s *ExactSum) addSquare(x float64, n int64) {
 	s.Add(high, n)
 	if rest := math.FMA(x, x, -high); rest != 0 {
 		s.Add(rest, n)
+	}
+}
+
+// addSquares is addSquare for each value.
+func (s *ExactSum) addSquares(values []ValueCount) {
+	var highs, rests [64]ValueCount
+	for some := range slices.Chunk(values, len(highs)) {
+		inexact := 0
+		for i, v := range some {
+			high := float64(v.Value * v.Value)
+			highs[i] = ValueCount{high, v.Rows}
+			if rest := math.FMA(v.Value, v.Value, -high); rest != 0 {
+				rests[inexact] = ValueCount{rest, v.Rows}
+				inexact++
+			}
+		}
+		s.AddAll(highs[:len(some)])
+		s.AddAll(rests[:inexact])
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/big"
 	"math/rand/v2"
+	"reflect"
 	"testing"
 
 	"parley/internal/linalg"
@@ -13,15 +14,15 @@ import (
 func TestAddAll(t *testing.T) {
 	r := rand.New(rand.NewPCG(8, 1))
 	for _, orders := range []int{1, 30, 100, 1000, 2200} {
-		var all, each ExactSum
+		var all, each ExactMoments
 		values := make([]ValueCount, 3000)
 		for i := range values {
 			values[i] = ValueCount{math.Ldexp(2*r.Float64()-1, min(1024, r.IntN(orders)-orders/2)), max(1, r.Int64N(20)-15)}
-			each.Add(values[i].Value, values[i].Rows)
+			each.Add(values[i].Value, values[i].Rows, orders <= 1000)
 		}
-		all.AddAll(values)
-		if all.units().Cmp(each.units()) != 0 {
-			t.Errorf("the sums of numbers of %d binary orders differ", orders)
+		all.AddAll(values, orders <= 1000)
+		if all.total.units().Cmp(each.total.units()) != 0 || all.squares.units().Cmp(each.squares.units()) != 0 || !reflect.DeepEqual(all, each) {
+			t.Errorf("the moments of numbers of %d binary orders differ", orders)
 		}
 	}
 }

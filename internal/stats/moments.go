@@ -13,7 +13,14 @@ type ExactMoments struct {
 }
 
 // Add counts n occurrences of x. Without squares it is faster, and the deviation is undefined.
-func (m *ExactMoments) Add(x float64, n int64, squares bool) { m.AddAll([]ValueCount{{x, n}}, squares) }
+func (m *ExactMoments) Add(x float64, n int64, squares bool) {
+	m.Present += n
+	m.total.Add(x, n)
+	m.Extremes.Add(x, n)
+	if squares {
+		m.squares.addSquare(x, n)
+	}
+}
 
 // AddAll is Add for each value.
 func (m *ExactMoments) AddAll(values []ValueCount, squares bool) {
@@ -23,11 +30,11 @@ func (m *ExactMoments) AddAll(values []ValueCount, squares bool) {
 		if len(e.Low) <= MaxOutliers || v.Value < e.Low[MaxOutliers] || v.Value > e.High[MaxOutliers] {
 			e.Add(v.Value, v.Rows)
 		}
-		if squares {
-			m.squares.addSquare(v.Value, v.Rows)
-		}
 	}
 	m.total.AddAll(values)
+	if squares {
+		m.squares.addSquares(values)
+	}
 }
 
 // MeanDeviation returns the mean and the population standard deviation. There must be at least one value.

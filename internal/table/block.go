@@ -15,7 +15,7 @@ import (
 //	   or:  kind (1), hasCodes (1), number of values - 1 (1), a code per row, the values as a column
 //
 // A bitmap is there if its flag is set. The bytes of a row are the length of a Text cell, the
-// nanoseconds of a Time, or a Number: a signed integer if the width is below 8, else a float64.
+// nanoseconds of a Time, or a Number: a float64 if the width is 8, else a signed integer or a float32.
 const (
 	blockHeaderSize  = 8
 	columnHeaderSize = 3
@@ -24,6 +24,7 @@ const (
 	hasPlain   = 2
 	notUTF8    = 4 // some cell is not valid UTF-8
 	hasCodes   = 8
+	isFloat32  = 16
 )
 
 var le = binary.LittleEndian
@@ -35,7 +36,7 @@ func (b *Batch) AppendBlock(dst []byte, from, to int) []byte {
 	dst = le.AppendUint32(le.AppendUint32(dst, uint32(to-from)), uint32(len(b.Columns)))
 	dst, _ = extend(dst, 8*len(b.Columns))
 	for i := range b.Columns {
-		dst = b.Columns[i].appendBlock(dst, from, to)
+		dst = b.Columns[i].appendBlock(dst, from, to, b.Float32)
 		le.PutUint64(dst[begin+blockHeaderSize+8*i:], uint64(len(dst)-begin))
 	}
 	return dst
@@ -62,11 +63,11 @@ func extend(dst []byte, n int) (whole, added []byte) {
 	return whole, whole[len(dst):]
 }
 
-func (c *Column) appendBlock(dst []byte, from, to int) []byte {
+func (c *Column) appendBlock(dst []byte, from, to int, narrow bool) []byte {
 	if c.Codes != nil {
 		values := c.Values.Len()
 		dst = append(append(dst, byte(c.Kind), hasCodes, byte(values-1)), c.Codes[from:to]...)
-		return c.Values.appendBlock(dst, 0, values)
+		return c.Values.appendBlock(dst, 0, values, narrow)
 	}
 	header := len(dst)
 	dst = append(dst, byte(c.Kind), 0, 0)
@@ -88,7 +89,9 @@ func (c *Column) appendBlock(dst []byte, from, to int) []byte {
 			dst[header+1] |= notUTF8
 		}
 	case Number:
-		dst, width = appendNumbers(dst, c.Numbers[from:to])
+		var flags byte
+		dst, width, flags = appendNumbers(dst, c.Numbers[from:to], narrow)
+		dst[header+1] |= flags
 	case Time:
 		for _, t := range c.Times[from:to] {
 			dst = le.AppendUint64(dst, uint64(t))
@@ -141,41 +144,55 @@ func bit(is bool) byte {
 	return 0
 }
 
-// appendNumbers appends numbers as the narrowest integers that hold all of them, or as floats.
-func appendNumbers(dst []byte, numbers []float64) (whole []byte, width int) {
+// appendNumbers appends numbers as the narrowest integers that hold all of them, or as floats. narrow allows float32.
+func appendNumbers(dst []byte, numbers []float64, narrow bool) (whole []byte, width int, flags byte) {
 	var magnitudes uint32
 	var inexact uint64
-	for _, x := range numbers {
-		n := int32(x)
+	for i := 0; i < len(numbers) && inexact == 0; i++ {
+		n := int32(numbers[i])
 		magnitudes |= uint32(n ^ n>>31)
-		inexact |= math.Float64bits(float64(n)) ^ math.Float64bits(x)
+		inexact = math.Float64bits(float64(n)) ^ math.Float64bits(numbers[i])
 	}
 	var out []byte
 	switch {
 	case inexact != 0:
+		if whole, out = extend(dst, 4*len(numbers)); narrow && putFloat32s(out, numbers) {
+			return whole, 4, isFloat32
+		}
 		dst, out = extend(dst, 8*len(numbers))
 		for i, x := range numbers {
 			le.PutUint64(out[8*i:], math.Float64bits(x))
 		}
-		return dst, 8
+		return dst, 8, 0
 	case magnitudes > math.MaxInt16:
 		dst, out = extend(dst, 4*len(numbers))
 		for i, x := range numbers {
 			le.PutUint32(out[4*i:], uint32(int32(x)))
 		}
-		return dst, 4
+		return dst, 4, 0
 	case magnitudes > math.MaxInt8:
 		dst, out = extend(dst, 2*len(numbers))
 		for i, x := range numbers {
 			le.PutUint16(out[2*i:], uint16(int32(x)))
 		}
-		return dst, 2
+		return dst, 2, 0
 	}
 	dst, out = extend(dst, len(numbers))
 	for i, x := range numbers {
 		out[i] = byte(int32(x))
 	}
-	return dst, 1
+	return dst, 1, 0
+}
+
+// putFloat32s stores numbers as float32, and reports whether that is exact.
+func putFloat32s(dst []byte, numbers []float64) bool {
+	for i, x := range numbers {
+		if float64(float32(x)) != x {
+			return false
+		}
+		le.PutUint32(dst[4*i:4*i+4], math.Float32bits(float32(x)))
+	}
+	return true
 }
 
 // appendTexts appends the lengths of cells and then their bytes. missing may be nil.

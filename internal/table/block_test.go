@@ -12,7 +12,7 @@ import (
 
 // randomBatch has columns of every kind, width and layout that blocks distinguish.
 func randomBatch(r *rand.Rand, rows int) *Batch {
-	b := &Batch{Rows: rows}
+	b := &Batch{Rows: rows, Float32: rows%2 == 0}
 	odd := []float64{math.NaN(), math.Inf(1), math.Copysign(0, -1), 0.5, 1 << 31, -1 << 31, 1 << 53, 1e300}
 	for i := range 16 {
 		c := Column{Kind: Kind(i % 3)}

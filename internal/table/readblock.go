@@ -93,7 +93,7 @@ func (b *Batch) readColumn(c *Column, data []byte, rows, from, to int) (flags by
 		return flags, b.readTexts(c, data[:width*to], data[width*rows:], width, from)
 	case c.Kind == Number:
 		c.Numbers = resize(c.Numbers, to-from)
-		return flags, readNumbers(c.Numbers, values, width)
+		return flags, readNumbers(c.Numbers, values, width, flags)
 	case c.Kind == Time && width == 8:
 		c.Times = resize(c.Times, to-from)
 		for i := range c.Times {
@@ -153,23 +153,27 @@ func readBitmap(dst []bool, bitmap []byte, from, to int) []bool {
 	return dst[:to-from]
 }
 
-func readNumbers(dst []float64, values []byte, width int) bool {
-	switch width {
-	case 1:
+func readNumbers(dst []float64, values []byte, width int, flags byte) bool {
+	switch {
+	case width == 4 && flags&isFloat32 != 0:
+		for i := range dst {
+			dst[i] = float64(math.Float32frombits(le.Uint32(values[4*i : 4*i+4])))
+		}
+	case width == 1:
 		for i, v := range values {
 			dst[i] = float64(int8(v))
 		}
-	case 2:
+	case width == 2:
 		for i := range dst {
 			dst[i] = float64(int16(le.Uint16(values[2*i:])))
 		}
-	case 4:
+	case width == 4:
 		for i := range dst {
 			dst[i] = float64(int32(le.Uint32(values[4*i:])))
 		}
-	case 8:
+	case width == 8:
 		for i := range dst {
-			dst[i] = math.Float64frombits(le.Uint64(values[8*i:]))
+			dst[i] = math.Float64frombits(le.Uint64(values[8*i : 8*i+8]))
 		}
 	default:
 		return false

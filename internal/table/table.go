@@ -118,6 +118,8 @@ type Batch struct {
 	Rows    int
 	Columns []Column
 	Bad     BadRows
+	// Float32 lets AppendBlock store numbers as float32 where that is exact. Nodes of release 0.2.1 would misread them.
+	Float32 bool
 
 	text []byte // the memory of the texts and codes that ReadBlock reads
 }

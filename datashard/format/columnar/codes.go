@@ -30,8 +30,12 @@ const (
 // recode sets the codes of cells with an index as in cellVector, and returns the index of the codes'
 // values. It returns nil if there are more than limit, which is at most table.MaxCodes.
 func (r *recoder) recode(codes []byte, index []int32, limit uint32) []int32 {
-	clear(r.slots[:])
 	codes = codes[:len(index)]
+	if limit > 0 && slices.Equal(index[1:], index[:len(index)-1]) { // common in sorted and in sparse columns
+		clear(codes)
+		return index[:1]
+	}
+	clear(r.slots[:])
 	n := uint32(0)
 	for i, at := range index {
 		key := uint32(at) + 1 + recoderSlots // no key matches an empty slot
