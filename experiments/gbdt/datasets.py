@@ -17,7 +17,7 @@ def flights() -> Any:
     frame = pd.read_csv(f"{DATA}/flights/flights-train.csv.gz")
     times = pd.to_datetime(frame.pop("date")).dt
     late = (frame.pop("delay") > 15).astype(int)
-    return frame.assign(hour=times.hour, weekday=times.day_of_week, day=times.day_of_year, y=late)
+    return frame.assign(hour=times.hour + times.minute / 60, weekday=times.day_of_week, day=times.day_of_year, y=late)
 
 
 def claims() -> Any:
