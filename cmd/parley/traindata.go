@@ -61,13 +61,23 @@ func trainOnData(ctx context.Context, o trainOptions, path string, overrides []s
 		return printJob(j)
 	}
 	o.jobFile = filepath.Join(dir, draftFile)
-	if _, err := artifact.Open(dir); err != nil {
+	err = launchDraft(ctx, o, j, text)
+	if d := &j.Data; err == nil && j.Model.About().Trees && d.Holdout > 0 && d.Split != nil && d.Split.Time != "" && j.Run.Stop == nil {
+		warnf("The latest rows were held out, and trees do not extrapolate. Before you predict later rows, fit all of them with: "+
+			"parley train %s --force data.holdout=null", quoted(o.jobFile))
+	}
+	return err
+}
+
+// launchDraft runs a drafted job, and saves its text.
+func launchDraft(ctx context.Context, o trainOptions, j *job.Job, text []byte) error {
+	if _, err := artifact.Open(filepath.Dir(o.jobFile)); err != nil {
 		if err := saveDraft(o.jobFile, text); err != nil {
 			return err
 		}
 		return launch(ctx, o, j, false)
 	}
-	err = launch(ctx, o, j, false)
+	err := launch(ctx, o, j, false)
 	if err != nil && codeOf(err) != exitInterrupted { // the earlier model stays, and so does its job
 		return err
 	}

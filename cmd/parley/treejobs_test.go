@@ -64,6 +64,18 @@ func TestTreesAreMonotone(t *testing.T) {
 	}
 }
 
+// The best tree for a square wave is a chain.
+func TestTreesWarnOfTheirDepth(t *testing.T) {
+	p := treeJobPlace(t)
+	p.writeGenerated("rows.csv", "x,y", 240, func(i int, _ *rand.Rand) string { return fmt.Sprintf("%d,%d", i%24, i%2) })
+	for override, shallow := range map[string]bool{"run.seed=1": true, "model.depth=30": false} {
+		r := p.trainReport("trees.yaml", "optimizer.rate=0.1", "model.leaves=31", override)
+		if warnsOf(&r, "shallow_trees") != shallow || !shallow && r.Metrics.Train["accuracy"] < 1 {
+			t.Errorf("%s: metrics %v, warnings %v", override, r.Metrics.Train, r.Warnings)
+		}
+	}
+}
+
 func TestTreesLeaveOutTextAndRareCategories(t *testing.T) {
 	p := treeJobPlace(t)
 	p.writeGenerated("rows.csv", "shop,note,y", 13_000, func(i int, _ *rand.Rand) string {
@@ -94,6 +106,17 @@ func TestWarmStartKeepsTheEarlierTrees(t *testing.T) {
 		if *r.Trees != 6 || !warnsOf(&r, "no_trees") {
 			t.Errorf("%s: %d trees, warnings %v", c.later, *r.Trees, r.Warnings)
 		}
+	}
+}
+
+func TestDraftedTreesSayHowToFitTheLatestRows(t *testing.T) {
+	p := treeJobPlace(t)
+	p.writeGenerated("rows.csv", "date,y", 1200, func(i int, _ *rand.Rand) string {
+		return fmt.Sprintf("%d-%02d-%02d,%d.5", 2000+i/240, 1+i/20%12, 1+i%20, i)
+	})
+	_, advice, _ := strings.Cut(p.run("train", "rows.csv", "--label=y", "--model=gbdt", "model.trees=2").stderr, "with: parley train ")
+	if r := p.trainReport(strings.Fields(advice)...); r.Rows != 1200 || len(r.Metrics.Holdout) > 0 {
+		t.Errorf("%q trains on %d rows", advice, r.Rows)
 	}
 }
 

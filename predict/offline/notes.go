@@ -8,6 +8,7 @@ import (
 	"parley/datashard"
 	"parley/internal/artifact"
 	"parley/internal/feature"
+	"parley/internal/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/table"
@@ -114,7 +115,11 @@ func (n Notes) ValueWarnings(m *artifact.Model, t *feature.Transform) (lines []s
 		lines = append(lines, "unseen categories, absent or too rare in the training data: "+counts)
 	}
 	if counts := unseen.List(true); counts != "" {
-		lines = append(lines, "values far outside the training range, whose predictions are extrapolated: "+counts)
+		effect := "whose predictions are extrapolated"
+		if kind.Of(m.Kind).Trees {
+			effect = "which trees predict like the nearest values within it"
+		}
+		lines = append(lines, "values far outside the training range, "+effect+": "+counts)
 	}
 	return lines
 }

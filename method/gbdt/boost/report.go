@@ -11,15 +11,26 @@ import (
 const (
 	keptIterations = iota // including those of model.init
 	newSplits
+	deepestShare // of the gain, by splits whose children were too deep to be split in the rounds of their tree
 	figureCount
 )
 
 func (b *booster) measure(forest *gbdt.Forest) []float64 {
 	figures := make([]float64, figureCount)
 	figures[keptIterations] = float64(len(forest.Trees) / forest.Outputs)
+	var gain, deepest float64
 	for _, t := range b.kept() {
 		figures[newSplits] += float64(len(t.splits))
+		depths := []int{0} // by node
+		for _, s := range t.splits {
+			depth := depths[s.node] + 1
+			depths, gain = append(depths, depth, depth), gain+s.gain
+			if depth == b.Rounds-1-b.renewalRounds() && depth < b.Leaves-1 {
+				deepest += s.gain
+			}
+		}
 	}
+	figures[deepestShare] = deepest / positive(gain)
 	return figures
 }
 
@@ -32,6 +43,7 @@ func (Hooks) Report(r *artifact.Report, measured []float64, _ []byte) {
 
 // Warnings tells of a model that has learned nothing, or could learn more.
 func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
+	const largeShare = 0.03
 	j, model := r.Plan.Job, "a constant"
 	if j.Model.Init != "" {
 		model = "that of model.init"
@@ -46,6 +58,9 @@ func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
 	case auto && r.Fixed:
 		return []param.Warning{param.Warningf("not_converged", "validation was still improving at the limit of %d trees: "+
 			"raise optimizer.rate from %g or model.leaves from %d, or set a larger model.trees", j.Model.Trees, j.Optimizer.Rate, j.Model.Leaves)}
+	case !auto && j.Model.Depth == 0 && len(r.Measured) == figureCount && r.Measured[deepestShare] > largeShare:
+		return []param.Warning{param.Warningf("shallow_trees", "%.1f%% of the gain is at the default limit of the depth, so deeper trees "+
+			"would learn faster: set model.depth to %d, or add trees", 100*r.Measured[deepestShare], min(j.Model.Leaves-1, 64))}
 	}
 	return nil
 }
