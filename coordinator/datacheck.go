@@ -241,6 +241,10 @@ func checkTransform(train *plan.Manifest, legacy bool) error {
 	if len(train.Transform) <= limit {
 		return nil
 	}
+	if train.Users > 0 {
+		return param.Errorf(param.Invalid, "%s: the ids of %d users and %d items take %d MB, and the limit is %d MB: use shorter ids, or leave out inactive users",
+			train.Files[0].Path, train.Users, train.Columns, len(train.Transform)/1e6, limit/1_000_000)
+	}
 	return param.Errorf(param.Invalid, "%s: the dictionaries of categories and terms take %d MB for %d columns, and the limit is %d MB: hash the features (data.hash.bits), or keep fewer of them (data.features[].min_count, data.text.max_terms)",
 		train.Files[0].Path, len(train.Transform)/1e6, train.Columns, limit/1_000_000)
 }

@@ -42,7 +42,7 @@ func SpecOf(d *job.Data) feature.Spec {
 		weight = &job.Column{Column: d.Weight.Column}
 	}
 	return feature.Spec{Label: d.Label, Weight: weight, Exposure: d.Exposure, Offset: d.Offset, Features: d.Features,
-		Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality,
+		Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality, User: d.User, Item: d.Item,
 		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.RowFormat() == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
 }
 
@@ -82,7 +82,7 @@ func Compile(s feature.Spec, names []string, sparse, hashed bool) (*feature.Plan
 // UsualLabel returns the column that is taken for the label because of its name, or "" if
 // there is none or the job names the label.
 func UsualLabel(s feature.Spec, names []string) string {
-	if s.Label != nil || s.Text != nil && s.Text.Label != "" {
+	if s.Label != nil || s.User != "" || s.Text != nil && s.Text.Label != "" {
 		return ""
 	}
 	for _, name := range usualLabels {
@@ -177,6 +177,9 @@ func labelsOf(l *job.Label) (labels []plan.Label) {
 
 func setTransform(m *plan.Manifest, t *feature.Transform) (err error) {
 	m.Fields = t.Fields()
+	if e := t.Events(); e != nil {
+		m.Users = int64(e.Users.Len())
+	}
 	m.Transform, err = t.MarshalJSON() // json.Marshal would parse a large vocabulary once more
 	m.Columns = max(m.Columns, t.Columns())
 	return err

@@ -62,6 +62,10 @@ func (a *Applier) Want() []int { return a.want }
 func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 	in := &a.in
 	in.begin(b, &a.binding)
+	if a.t.events != nil {
+		a.t.events.appendRows(dst, in)
+		return
+	}
 	a.readLabels(in)
 	a.hideWeightless(in)
 	a.binding.check(in)

@@ -15,7 +15,7 @@ import (
 type columnBinding struct {
 	*featureConfig
 	label, weight, exposure int
-	offset                  int
+	offset, user, item      int
 	text                    textColumns
 	ranges                  []int
 	features                []int             // column of each feature
@@ -41,7 +41,8 @@ func (r *featureConfig) bind(names []string) columnBinding {
 		return index.Of(name)
 	}
 	b := columnBinding{featureConfig: r, names: names, text: bindDocuments(r.Text, names),
-		label: at(r.labelColumn()), weight: at(r.Weight), exposure: at(r.Exposure), offset: at(r.Offset)}
+		label: at(r.labelColumn()), weight: at(r.Weight), exposure: at(r.Exposure), offset: at(r.Offset),
+		user: at(r.User), item: at(r.Item)}
 	for _, rule := range r.Ranges {
 		b.ranges = append(b.ranges, at(rule.Column))
 	}
@@ -72,6 +73,10 @@ func (r *featureConfig) bind(names []string) columnBinding {
 // check validates all cells but the label, marks unusable rows as bad, and fills b.prepared. Fit and Applier both call
 // it, so that they reject the same rows for the same reasons.
 func (b *columnBinding) check(in *batchParser) {
+	if b.hasEvents() {
+		in.readIDs(&in.users, b.user, "user")
+		in.readIDs(&in.items, b.item, "item")
+	}
 	in.checkRequired(b.weight, "weight", nonNegative)
 	in.checkRequired(b.exposure, "exposure", positive)
 	in.checkRequired(b.offset, "offset", anySign)

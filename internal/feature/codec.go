@@ -35,7 +35,7 @@ func (p *Plan) FitHeader() []byte {
 	return binary.LittleEndian.AppendUint64([]byte(fitMagic), p.fingerprint())
 }
 
-// MarshalBinary writes f. Equal Fits have equal bytes.
+// MarshalBinary writes f. Equal Fits have equal bytes, apart from the order of the ids of events.
 func (f *Fit) MarshalBinary() ([]byte, error) {
 	c := stats.NewEncoder(f.plan.FitHeader())
 	f.code(c)
@@ -108,6 +108,9 @@ func (f *Fit) code(c *stats.Codec) {
 		f.columns[i].code(c)
 	}
 	f.unique.code(c)
+	if f.events != nil {
+		f.events.code(c)
+	}
 }
 
 // splits reports whether all keys are valid combinations with the given number of parts.

@@ -25,6 +25,8 @@ func (c *planCompiler) features() {
 		c.plan.ignored = append(c.plan.ignored, e.Ignore)
 	}
 	switch {
+	case c.spec.User != "":
+		c.events()
 	case c.spec.Automatic():
 		c.plan.whyRest = whyUnselected
 		c.automatic()

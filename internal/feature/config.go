@@ -26,6 +26,9 @@ type featureConfig struct {
 	Ranges   []rangeRule     `json:"ranges,omitempty"`
 	Labels   []float64       `json:"labels,omitempty"`  // the labels allowed; none: all
 	Missing  []string        `json:"missing,omitempty"` // cells that mark a missing value
+	// User and Item are the id columns of Events.
+	User string `json:"user,omitempty"`
+	Item string `json:"item,omitempty"`
 	// LabelCodes says that labels are numbers and the classes are named by them. LabelOffset is
 	// subtracted from labels. A fit sets both where float32 would lose too much.
 	LabelCodes  bool    `json:"label_codes,omitempty"`

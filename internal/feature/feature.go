@@ -45,6 +45,8 @@ type Spec struct {
 	Scale            float64  // 0 is 1
 	Missing          []string // cells that mark a missing value
 	Quality          *job.Quality
+	// User and Item are the id columns of Events, and empty for other rows.
+	User, Item string `json:",omitempty"`
 	// Lexicon has the stop words, stems and phrases of Text, as far as they are known. It may be nil.
 	Lexicon *text.Lexicon `json:"-"`
 	// Rules is data.rules.
@@ -148,7 +150,7 @@ func (p *Plan) NeedsFit() bool {
 	if p.terms != nil && (p.sparse && p.terms.CountsNeedFit() || !p.sparse && p.terms.NeedsFit()) {
 		return true
 	}
-	return len(r.Auto) > 0 || r.Label != nil && r.Label.named() || slices.ContainsFunc(r.Features, r.needsFit)
+	return r.hasEvents() || len(r.Auto) > 0 || r.Label != nil && r.Label.named() || slices.ContainsFunc(r.Features, r.needsFit)
 }
 
 // Unfitted returns the Transform of a Plan that needs no fit.

@@ -70,6 +70,9 @@ func (f *Fit) good() int64 {
 
 // finishFeatures fits the features of t. Numeric and binned ones come first, because crosses need the bin edges.
 func (f *Fit) finishFeatures(t *Transform) error {
+	if f.events != nil {
+		return t.setIDs(f.events.users.SortedStrings(), f.events.items.SortedStrings())
+	}
 	t.fitted = make([]fittedFeature, len(f.features))
 	t.config.Features = slices.Clone(t.config.Features)
 	for i := range f.features {

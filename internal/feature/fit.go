@@ -57,6 +57,7 @@ type Fit struct {
 	profiles      []coltype.Profile
 	unique        uniquenessCheck
 	terms         *text.Counter
+	events        *eventStats // nil for other rows
 	nonzeros      int64
 	largestColumn int64 // the largest column of sparse rows, or -1
 	largestValue  largestValueStats
@@ -117,6 +118,9 @@ func (p *Plan) NewFit() *Fit {
 		f.profiles[i].Legacy = !p.config.Rules.Has(compat.MoreNotations)
 		f.profiles[i].ExtendedOnly = !p.config.Rules.Has(compat.BasicISOTimes)
 	}
+	if p.config.hasEvents() {
+		f.events = new(eventStats)
+	}
 	if p.terms != nil {
 		f.terms, _ = text.NewCounter(*p.terms) // Compile has checked the options
 	}
@@ -148,6 +152,9 @@ func (f *Fit) Add(b *table.Batch, first BatchOrigin) {
 	f.countNumbers(in)
 	f.countTimes(in)
 	f.addDocuments(in)
+	if f.events != nil {
+		f.events.add(in)
+	}
 	f.countBad(b.Rows, b.Bad)
 }
 

@@ -36,6 +36,9 @@ func (p *Plan) Account(t *Transform, decisions []coltype.Decision, columns []str
 	r := t.config
 	r.Ranges = nil
 	settled, at := setOf(r.needs()), map[string]int{}
+	if r.hasEvents() && p.spec.Split != nil {
+		settled[p.spec.Split.Column()] = true
+	}
 	delete(settled, "")
 	for i, d := range decisions {
 		at[d.Column] = i

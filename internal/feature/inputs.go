@@ -60,6 +60,8 @@ func (t *Transform) Inputs() (inputs []Input) {
 	for _, name := range r.Text {
 		add(Input{Name: name, Type: "text"})
 	}
+	add(Input{Name: r.User, Type: "category"})
+	add(Input{Name: r.Item, Type: "category"})
 	add(Input{Name: r.Offset, Type: "number"})
 	for _, rule := range r.Ranges {
 		if c := rule.Column; c != r.Exposure && c != r.Weight && c != r.labelColumn() {

@@ -23,6 +23,8 @@ type transformHead struct {
 	Recipe  featureConfig     `json:"recipe"`
 	Blocks  []fittedFeature   `json:"blocks,omitempty"`
 	Classes binarySafeStrings `json:"classes,omitempty"`
+	Users   binarySafeStrings `json:"users,omitempty"`
+	Items   binarySafeStrings `json:"items,omitempty"`
 }
 
 // transformJSON is the saved form of a Transform. Package json does not get to see the terms if that can be
@@ -90,7 +92,11 @@ func (v *binarySafeStrings) UnmarshalJSON(data []byte) error {
 
 // MarshalJSON writes t. Floats come back with the same bits.
 func (t *Transform) MarshalJSON() ([]byte, error) {
-	head, err := json.Marshal(transformHead{t.config.Rules, t.sparse, t.config, t.fitted, t.classes})
+	var users, items []string
+	if t.events != nil {
+		users, items = t.events.Users.Strings(), t.events.Items.Strings()
+	}
+	head, err := json.Marshal(transformHead{t.config.Rules, t.sparse, t.config, t.fitted, t.classes, users, items})
 	if err != nil {
 		return nil, err
 	}
@@ -126,6 +132,11 @@ func (t *Transform) UnmarshalJSON(data []byte) error {
 	}
 	read := Transform{config: j.Recipe, sparse: j.Sparse, fitted: j.Blocks, classes: j.Classes, terms: j.Terms, columns: j.Columns}
 	read.config.Rules = j.Version
+	if read.config.hasEvents() {
+		if err := read.setIDs(j.Users, j.Items); err != nil {
+			return fmt.Errorf("read features: %w", err)
+		}
+	}
 	if err := read.check(j.Version); err != nil {
 		return param.Errorf(param.Corrupt, "read features: %v", err)
 	}

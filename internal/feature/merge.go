@@ -31,6 +31,9 @@ func (f *Fit) Merge(g *Fit) error {
 		f.columns[i].merge(&g.columns[i])
 	}
 	f.unique.merge(&g.unique)
+	if f.events != nil {
+		f.events.merge(g.events)
+	}
 	if f.terms != nil {
 		return f.terms.Merge(g.terms)
 	}
@@ -77,5 +80,5 @@ func (f *Fit) Union(g *Fit) (*Fit, error) {
 	return all, nil
 }
 
-// UseLabelsOf makes Finish take the classes from a Fit of more rows, so that held-out rows have a class too.
-func (f *Fit) UseLabelsOf(all *Fit) { f.labels, f.exact = all.labels, all.exact }
+// UseLabelsOf makes Finish take the classes and the ids of events from a Fit of more rows, so that held-out rows have them too.
+func (f *Fit) UseLabelsOf(all *Fit) { f.labels, f.exact, f.events = all.labels, all.exact, all.events }

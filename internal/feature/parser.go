@@ -51,6 +51,8 @@ type batchParser struct {
 	texts   stats.TextCounter
 	ids     []int // by row, in a dictionary
 
+	users, items idCells // of events
+
 	weightless []int  // rows of weight 0
 	held       []bool // by row, in a Fit: whether it is held out
 	normal     []byte // a cell in its normal form

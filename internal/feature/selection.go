@@ -18,7 +18,7 @@ type featureEntry struct {
 
 // Automatic reports whether each column without another purpose is a feature.
 func (s *Spec) Automatic() bool {
-	if slices.ContainsFunc(s.Features, func(f job.Feature) bool { return f.Ignore == "" }) {
+	if s.User != "" || slices.ContainsFunc(s.Features, func(f job.Feature) bool { return f.Ignore == "" }) {
 		return false
 	}
 	return s.Text == nil || len(s.Features) > 0 && s.Rules.Has(compat.ColumnSelection)
@@ -30,7 +30,7 @@ func (s *Spec) Mentions(name string) bool {
 	_, read := s.Read[name]
 	is := func(c *job.Column) bool { return c != nil && c.Column == name }
 	switch {
-	case read, is(s.Weight), is(s.Exposure), is(s.Offset),
+	case read, is(s.Weight), is(s.Exposure), is(s.Offset), name != "" && (name == s.User || name == s.Item),
 		s.Split != nil && s.Split.Column() == name, s.Label != nil && s.Label.Column == name,
 		s.Text != nil && (s.Text.Label == name || slices.Contains(textFields(s.Text), name)):
 		return true
@@ -43,9 +43,9 @@ func (s *Spec) Mentions(name string) bool {
 	})
 }
 
-// reserved returns the columns of label, weight, exposure, offset and text.
+// reserved returns the columns of label, weight, exposure, offset, user, item and text.
 func (r *featureConfig) reserved() []string {
-	return append([]string{r.labelColumn(), r.Weight, r.Exposure, r.Offset}, r.Text...)
+	return append([]string{r.labelColumn(), r.Weight, r.Exposure, r.Offset, r.User, r.Item}, r.Text...)
 }
 
 // isPattern reports whether a name in data.features is a glob pattern. An exact column name takes precedence.

@@ -17,6 +17,7 @@ type Transform struct {
 	sparse    bool
 	fitted    []fittedFeature // by feature
 	terms     *text.Vectorizer
+	events    *Events
 	classes   []string // nil: labels are numbers
 	columns   int64    // 0 if unknown; see Columns
 	firstTerm uint32   // column of the first term
@@ -107,6 +108,10 @@ func (t *Transform) layOut(paths []string) error {
 		case t.terms != nil:
 			t.columns = t.terms.Columns()
 		}
+		return nil
+	}
+	if t.events != nil {
+		t.columns = int64(t.events.Items.Len())
 		return nil
 	}
 	total := int64(0)
@@ -228,8 +233,11 @@ func (t *Transform) Bind(columns []string) (*Applier, error) {
 }
 
 // BindUnlabeled is Bind for prediction: the columns of label and weight are not
-// read even if they are there.
+// read even if they are there. Events keep their weights.
 func (t *Transform) BindUnlabeled(columns []string) (*Applier, error) {
+	if t.events != nil {
+		return t.Bind(columns)
+	}
 	r := t.config
 	ranges := slices.Clone(r.Ranges)
 	r.Ranges = slices.DeleteFunc(ranges, func(rule rangeRule) bool {
@@ -251,6 +259,10 @@ func (t *Transform) bindTo(r featureConfig, columns []string) (*Applier, error) 
 		for _, p := range r.Features[i].Parts {
 			c.needs(r.Features[i].name(), p.Column)
 		}
+	}
+	if r.hasEvents() {
+		c.has("data.user", r.User)
+		c.has("data.item", r.Item)
 	}
 	c.needs(r.offsetName(), r.Offset)
 	for _, name := range r.Text {

@@ -15,7 +15,9 @@ type Data struct {
 	// Text is never nil for the format text.
 	Text     *Text             `json:"text,omitempty" jsonschema_description:"Text features: tokenization, n-grams and TF-IDF."`
 	Label    *Label            `json:"label,omitempty" jsonschema_description:"Label (target) column; defaults to the column named label, target or y."`
-	Weight   *Weight           `json:"weight,omitempty" jsonschema_description:"Column with the sample weights."`
+	User     string            `json:"user,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column with the user id of each event, for als."`
+	Item     string            `json:"item,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column with the item id of each event, for als."`
+	Weight   *Weight           `json:"weight,omitempty" jsonschema_description:"Column with the sample weights; for als, with the strength of each event."`
 	Exposure *Column           `json:"exposure,omitempty" jsonschema_description:"Column with the exposure, to which the prediction is proportional: for the kinds and losses poisson, gamma and tweedie."`
 	Offset   *Column           `json:"offset,omitempty" jsonschema_description:"Column that is added to the margin with the coefficient 1, for all losses except softmax."`
 	Features []Feature         `json:"features,omitempty" jsonschema_description:"Numeric, categorical, datetime and crossed features; inferred from the columns by default."`

@@ -10,7 +10,7 @@ import (
 
 // FMOptions holds the keys of a factorization machine.
 type FMOptions struct {
-	Rank int `json:"rank,omitempty" jsonschema:"minimum=1,maximum=256" jsonschema_description:"Number of latent factors per feature, for fm; 8 by default."`
+	Rank int `json:"rank,omitempty" jsonschema:"minimum=1,maximum=256" jsonschema_description:"Number of latent factors per feature for fm, 8 by default; per user and item for als, chosen from the data by default."`
 }
 
 // ResolvedFM holds the derived settings of a factorization machine.

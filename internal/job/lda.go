@@ -8,7 +8,7 @@ import (
 // LDAOptions holds the keys of lda.
 type LDAOptions struct {
 	// Alpha and Eta are 0 for auto.
-	Alpha float64 `json:"alpha,omitempty" jsonschema:"minimum=1e-6,maximum=1e6,auto" jsonschema_description:"Dirichlet prior of each topic in a document, for lda; auto (the default) learns it."`
+	Alpha float64 `json:"alpha,omitempty" jsonschema:"minimum=1e-6,maximum=1e6,auto" jsonschema_description:"Dirichlet prior of each topic in a document, for lda; confidence of an event of weight 1, for als. auto (the default) learns it."`
 	Eta   float64 `json:"eta,omitempty" jsonschema:"minimum=1e-6,maximum=1e6,auto" jsonschema_description:"Dirichlet prior of each term in a topic, for lda; auto (the default) learns it."`
 }
 

@@ -35,6 +35,7 @@ const outputScheme = "s3://"
 func (c *checker) job(j *Job) {
 	c.fields("", reflect.ValueOf(j).Elem())
 	c.outputPath("output", j.Output)
+	c.events(j)
 	c.stream(j)
 	c.data(j)
 	c.train(j)

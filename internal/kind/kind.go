@@ -71,6 +71,8 @@ type Kind struct {
 	// Trees says that the model splits its features, so that only the order of numbers matters (feature.Spec.Trees). It
 	// keeps monotone constraints itself, without becoming an additive model.
 	Trees bool
+	// Events says that the rows are events (feature.Events), and that the model recommends items to users.
+	Events bool
 	// Space has the arguments of parley tune for a command without any.
 	Space []string
 	// RandomInit says that a mini-batch method starts from random parameters, so that unused ones are not 0.

@@ -104,6 +104,9 @@ func treeTensors(s ModelSizes) []Tensor {
 	return []Tensor{columnWeights("", s.Columns), trees, behind("bias", max(1, s.Outputs))}
 }
 
+// itemTensors are those of als, whose columns are the items.
+func itemTensors(s ModelSizes) []Tensor { return []Tensor{columnRows("factors", s.Columns, s.Factors)} }
+
 // topicTensors are those of lsi. Its tail has the keys of two columns.
 func topicTensors(s ModelSizes) []Tensor {
 	components := across("components", s.Components, s.Columns)

@@ -29,6 +29,8 @@ type Manifest struct {
 	Rows     int64
 	Columns  int64 // of the model's rows
 	Nonzeros int64 // 0 if they were not counted
+	// Users is the number of distinct users, if this is the training data and its rows are events. Columns are the items.
+	Users int64 `json:",omitempty"`
 	// ZeroBased says that the feature ids of libsvm text start at 0, not at 1.
 	ZeroBased bool
 	SHA256    string // hex, of the rows in logical order: docs/formats/data.md
