@@ -116,7 +116,7 @@ func (m *Model) writeRoot(dir string, tail []float32) (err error) {
 	m.Files[ParamsFile], err = writeParams(filepath.Join(dir, ParamsFile), tensors, func(to *Writer) (err error) {
 		for _, t := range tensors {
 			if t.Name == hashesTensor {
-				err = to.uint32s(m.partHashes())
+				err = to.Uint32(m.partHashes())
 			} else {
 				err = to.Float32(tail[layout.Tensor(t.Name).First:][:t.Elements()])
 			}

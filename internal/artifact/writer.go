@@ -44,6 +44,9 @@ func NewWriter(dst io.Writer, tensors []Tensor) (*Writer, error) {
 	return w, w.write(header(tensors))
 }
 
+// SkipHash saves the time of hashing a further file of a model, which Save hashes anyway. Close returns no hash then.
+func (w *Writer) SkipHash() { w.sum = nil }
+
 // header returns the length and the JSON header, padded with spaces so that the
 // data starts at a multiple of 8.
 func header(tensors []Tensor) []byte {
@@ -73,8 +76,8 @@ func (w *Writer) Float32(values []float32) error {
 	return w.err
 }
 
-// uint32s is Float32 for tensors of type U32.
-func (w *Writer) uint32s(values []uint32) error {
+// Uint32 is Float32 for tensors of type U32.
+func (w *Writer) Uint32(values []uint32) error {
 	for len(values) > 0 && w.err == nil {
 		n := w.reserve(len(values), Uint32)
 		for _, v := range values[:n] {
@@ -136,7 +139,9 @@ func (w *Writer) flush() {
 }
 
 func (w *Writer) write(p []byte) error {
-	w.sum.Write(p)
+	if w.sum != nil {
+		w.sum.Write(p)
+	}
 	_, err := w.dst.Write(p)
 	return err
 }
@@ -147,7 +152,7 @@ func (w *Writer) Close() (string, error) {
 	if w.err == nil && w.current < len(w.tensors) {
 		w.err = param.Errorf(param.Invalid, "tensor %s lacks %d values", w.tensors[w.current], w.left)
 	}
-	if w.err != nil {
+	if w.err != nil || w.sum == nil {
 		return "", w.err
 	}
 	return hex.EncodeToString(w.sum.Sum(nil)), nil

@@ -55,7 +55,7 @@ var order = [][]string{
 	{"ps/psbench", "datashard/feed", "coordinator/coordserver"},
 
 	// Model kinds and training methods, which join code for servers and for trainers.
-	{"method/linear", "method/softmax", "method/fm", "method/neural", "method/lsi", "method/lda", "method/nmf", "method/topic", "method/gbdt"},
+	{"method/linear", "method/softmax", "method/fm", "method/neural", "method/lsi", "method/lda", "method/nmf", "method/topic", "method/gbdt", "method/als"},
 	{"method/neural/mlp", "method/gam/additive"},
 	{"method/models"},
 	{"method/lsi/lanczos", "method/lda/onlineem", "method/nmf/hals", "method/irls", "method/linear/quasinewton", "method/gam", "method/gbdt/boost"},

@@ -1,0 +1,89 @@
+package metric
+
+import (
+	"math"
+	"math/bits"
+	"slices"
+
+	"parley/internal/linalg"
+)
+
+// Cutoff is the number of recommendations for each user that the ranking metrics look at.
+const Cutoff = 10
+
+// PopularityPrefix begins the names of the metrics that recommending the most popular items has.
+const PopularityPrefix = "popularity_"
+
+// Ranking holds the sufficient statistics of the ranking metrics of some users.
+type Ranking struct {
+	Users, Items   int64 // evaluated users, and all items of the model
+	Model, Popular RankingSums
+}
+
+// RankingSums are the sums over the users for one way of recommending.
+type RankingSums struct {
+	NDCG, Recall float64
+	Covered      []byte // a bitmap of the recommended items, without trailing zeros
+}
+
+// discounts has 1/log₂(rank+1) for the ranks from 1.
+var discounts = func() (d [Cutoff]float64) {
+	for i := range d {
+		d[i] = math.Ln2 / linalg.Log(float64(i+2))
+	}
+	return d
+}()
+
+// Add adds a user with up to Cutoff recommended items, the best first. relevant ascends, and is not empty.
+func (s *RankingSums) Add(recommended, relevant []uint32) {
+	var gain, hits float64
+	for i, item := range recommended {
+		if _, found := slices.BinarySearch(relevant, item); found {
+			gain += discounts[i]
+			hits++
+		}
+		s.grow(int(item/8) + 1)
+		s.Covered[item/8] |= 1 << (item % 8)
+	}
+	s.NDCG += gain / linalg.Sum(discounts[:min(Cutoff, len(relevant))])
+	s.Recall += hits / float64(len(relevant))
+}
+
+func (s *RankingSums) grow(bytes int) {
+	s.Covered = append(s.Covered, make([]byte, max(0, bytes-len(s.Covered)))...)
+}
+
+func (s *RankingSums) merge(o *RankingSums) {
+	s.NDCG += o.NDCG
+	s.Recall += o.Recall
+	s.grow(len(o.Covered))
+	for i, b := range o.Covered {
+		s.Covered[i] |= b
+	}
+}
+
+// Merge adds the users of o, which are other ones, to r.
+func (r *Ranking) Merge(o *Ranking) {
+	r.Users += o.Users
+	r.Items = max(r.Items, o.Items)
+	r.Model.merge(&o.Model)
+	r.Popular.merge(&o.Popular)
+}
+
+// Metrics returns ndcg_at_10, recall_at_10 and coverage, and the same with PopularityPrefix. Without users it is empty.
+func (r *Ranking) Metrics() map[string]float64 {
+	m := map[string]float64{}
+	if r.Users == 0 {
+		return m
+	}
+	for prefix, s := range map[string]*RankingSums{"": &r.Model, PopularityPrefix: &r.Popular} {
+		covered := 0
+		for _, b := range s.Covered {
+			covered += bits.OnesCount8(b)
+		}
+		m[prefix+"ndcg_at_10"] = s.NDCG / float64(r.Users)
+		m[prefix+"recall_at_10"] = s.Recall / float64(r.Users)
+		m[prefix+"coverage"] = float64(covered) / float64(r.Items)
+	}
+	return m
+}

@@ -1,0 +1,157 @@
+// Package als is the model of implicit-feedback matrix factorization (Hu, Koren and Volinsky, "Collaborative Filtering
+// for Implicit Feedback Datasets", 2008). The score of an item for a user is the dot product of their factors.
+//
+// A Solver computes a user's factors from the items', and an Index finds and evaluates the best items. Training uses
+// both, and saves Data beside the parameters. Package predict/recommend opens the result as a Model. Users and items
+// are indexes here: the feature transform has their ids.
+//
+// All types are safe for concurrent use.
+package als
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"parley/internal/artifact"
+	"parley/internal/linalg"
+	"parley/internal/param"
+)
+
+// The files that a model has beside its parameters. docs/formats/model.md describes them.
+const (
+	usersFile     = "users.safetensors"
+	objectiveFile = "objective.json"
+)
+
+// Data is what a model has beside the factors of the items.
+type Data struct {
+	Objective Objective
+	// UserFactors is [users, rank]. They are stored because solving them costs more than finding a user's best items.
+	UserFactors []float32
+	// User u has had the items Seen[Offsets[u]:Offsets[u+1]], which strictly ascend.
+	Offsets, Seen []uint32
+}
+
+// Users returns the number of users.
+func (d *Data) Users() int { return len(d.Offsets) - 1 }
+
+func (d *Data) seenBy(user int) []uint32 { return d.Seen[d.Offsets[user]:d.Offsets[user+1]] }
+
+// Files returns the further files for artifact.Save.
+func (d *Data) Files() (map[string][]byte, error) {
+	objective, err := json.Marshal(d.Objective)
+	if err != nil {
+		return nil, err
+	}
+	const headerBytes = 1024
+	file := bytes.NewBuffer(make([]byte, 0, headerBytes+4*(len(d.UserFactors)+len(d.Offsets)+len(d.Seen))))
+	users := int64(d.Users())
+	w, err := artifact.NewWriter(file, []artifact.Tensor{
+		{Name: "factors", DType: artifact.Float32, Shape: []int64{users, int64(len(d.UserFactors)) / max(1, users)}},
+		{Name: "offsets", DType: artifact.Uint32, Shape: []int64{users + 1}},
+		{Name: "seen", DType: artifact.Uint32, Shape: []int64{int64(len(d.Seen))}},
+	})
+	if err != nil {
+		return nil, err
+	}
+	w.SkipHash()
+	err = cmp.Or(w.Float32(d.UserFactors), w.Uint32(d.Offsets), w.Uint32(d.Seen))
+	return map[string][]byte{usersFile: file.Bytes(), objectiveFile: objective}, err
+}
+
+// Model is a saved model in memory.
+type Model struct {
+	Data
+	Rank        int
+	ItemFactors []float32 // [items, rank]
+	Popularity  []float32 // for each item, the share of the users who have had it
+}
+
+// Open reads a model. It does not compare hashes. The error is param.Corrupt.
+func Open(stored *artifact.Model) (*Model, error) {
+	m := &Model{Rank: stored.Sizes().Factors}
+	err := cmp.Or(m.readItems(stored), m.readUsers(stored), m.readObjective(stored))
+	if err == nil {
+		err = m.check(int(stored.Columns))
+	}
+	if err != nil {
+		return nil, param.Errorf(param.Corrupt, "%s: the model is damaged: %w: copy it again", stored.Dir(), err)
+	}
+	counts := make([]uint32, stored.Columns)
+	for _, item := range m.Seen {
+		counts[item]++
+	}
+	for _, n := range counts {
+		m.Popularity = append(m.Popularity, float32(float64(n)/float64(m.Users())))
+	}
+	return m, nil
+}
+
+func (m *Model) readItems(stored *artifact.Model) error {
+	file, err := stored.Params()
+	if err != nil {
+		return err
+	}
+	defer file.Close() // read only
+	m.ItemFactors, err = file.Float32("factors")
+	return err
+}
+
+func (m *Model) readUsers(stored *artifact.Model) error {
+	file, err := artifact.OpenTensors(filepath.Join(stored.Dir(), usersFile))
+	if err != nil {
+		return err
+	}
+	defer file.Close() // read only
+	if m.UserFactors, err = file.Float32("factors"); err != nil {
+		return err
+	}
+	if m.Offsets, err = file.Uint32("offsets"); err != nil {
+		return err
+	}
+	m.Seen, err = file.Uint32("seen")
+	return err
+}
+
+func (m *Model) readObjective(stored *artifact.Model) error {
+	text, err := stored.Read(objectiveFile)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(text, &m.Objective); err != nil {
+		return fmt.Errorf("%s: %w", objectiveFile, err)
+	}
+	return nil
+}
+
+// check reports sizes and indexes that cannot be trusted.
+func (m *Model) check(items int) error {
+	switch users := m.Users(); {
+	case min(m.Rank, users, items) < 1 || len(m.UserFactors) != users*m.Rank || len(m.ItemFactors) != items*m.Rank:
+		return fmt.Errorf("its factors are not those of %d users and %d items at rank %d", users, items, m.Rank)
+	case !linalg.Finite(m.ItemFactors) || !linalg.Finite(m.UserFactors):
+		return errors.New("a factor is not finite")
+	case m.Offsets[0] != 0 || !slices.IsSorted(m.Offsets) || int(m.Offsets[users]) != len(m.Seen):
+		return fmt.Errorf("%s: the offsets do not match the seen items", usersFile)
+	}
+	for user := range m.Users() {
+		seen := m.seenBy(user)
+		if len(seen) > 0 && (!linalg.Ascending(seen) || int(seen[len(seen)-1]) >= items) {
+			return fmt.Errorf("%s: the items of user %d are out of order or out of range", usersFile, user)
+		}
+	}
+	return nil
+}
+
+// User returns the query of a user. With -1, for an unknown user, it asks for the popular items.
+func (m *Model) User(user int) Query {
+	if user < 0 {
+		return Query{}
+	}
+	return Query{Vector: m.UserFactors[user*m.Rank:][:m.Rank], Seen: m.seenBy(user)}
+}

@@ -1,0 +1,143 @@
+package als
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/linalg"
+	"parley/internal/linalg/gemm"
+)
+
+// Query asks for the best items of one user.
+type Query struct {
+	Vector []float32 // the user's factors
+	Seen   []uint32  // the items to leave out, ascending
+}
+
+// IsCold reports whether the vector is empty or zero, so that the query gets the popular items.
+func (q *Query) IsCold() bool {
+	return !slices.ContainsFunc(q.Vector, func(x float32) bool { return x != 0 })
+}
+
+func contains(ascending []uint32, item uint32) bool {
+	_, found := slices.BinarySearch(ascending, item)
+	return found
+}
+
+// Scored is an item with its score.
+type Scored struct {
+	Item  uint32
+	Score float32
+}
+
+// beats reports whether a ranks before b: by the higher score, and then by the lower item.
+func (a Scored) beats(b Scored) bool {
+	return a.Score > b.Score || a.Score == b.Score && a.Item < b.Item
+}
+
+// compareScored orders distinct items by their ranks.
+func compareScored(a, b Scored) int {
+	if a.beats(b) {
+		return -1
+	}
+	return 1
+}
+
+// panelSize is the number of items, and of queries, that are multiplied at once. Package gemm takes one core for that.
+const panelSize = 64
+
+// Index finds the items with the highest scores. The search is exact. It goes through the items by descending norm, and
+// ends when by the Cauchy-Schwarz inequality no further one can be among the best. That spares most of a long tail.
+type Index struct {
+	rank    int
+	items   int       // of the model
+	norms   []Scored  // the candidates, by descending norm
+	panels  []float32 // their factors, as [rank, panelSize] for each panel
+	popular []Scored  // the candidates, by descending popularity
+}
+
+// NewIndex returns the index of some distinct items, or of all if candidates is nil. factors is [items, rank].
+func NewIndex(factors []float32, rank int, popularity []float32, candidates []uint32) *Index {
+	x := &Index{rank: rank, items: len(popularity)}
+	if candidates == nil {
+		for item := range uint32(x.items) {
+			candidates = append(candidates, item)
+		}
+	}
+	for _, item := range candidates {
+		x.norms = append(x.norms, Scored{item, Norm(factors[int(item)*rank:][:rank])})
+		x.popular = append(x.popular, Scored{item, popularity[item]})
+	}
+	slices.SortFunc(x.norms, compareScored)
+	slices.SortFunc(x.popular, compareScored)
+	x.panels = make([]float32, (len(candidates)+panelSize)*rank)
+	for i, s := range x.norms {
+		column := x.panels[(i-i%panelSize)*rank+i%panelSize:]
+		for j, y := range factors[int(s.Item)*rank:][:rank] {
+			column[j*panelSize] = y
+		}
+	}
+	return x
+}
+
+// Norm returns the Euclidean norm of a vector.
+func Norm(x []float32) float32 { return float32(math.Sqrt(linalg.DotSingles(x, x))) }
+
+// Top returns up to k ≥ 1 items for each query, the best first. Ties go to the lower item. A result does not depend on
+// the other queries, but many at once are faster. It runs on one core.
+func (x *Index) Top(queries []Query, k int) [][]Scored {
+	k = min(k, len(x.norms))
+	results := make([][]Scored, len(queries))
+	var group []*selection
+	for i, q := range queries {
+		if q.IsCold() {
+			results[i] = x.mostPopular(q.Seen, k)
+		} else {
+			group = append(group, newSelection(q, k, &results[i]))
+		}
+	}
+	for some := range slices.Chunk(group, 4*panelSize) { // whose vectors stay in the second-level cache
+		x.search(some)
+	}
+	for _, best := range results {
+		slices.SortFunc(best, compareScored)
+	}
+	return results
+}
+
+func (x *Index) mostPopular(seen []uint32, k int) []Scored {
+	best := make([]Scored, 0, k)
+	for i := 0; i < len(x.popular) && len(best) < k; i++ {
+		if !contains(seen, x.popular[i].Item) {
+			best = append(best, x.popular[i])
+		}
+	}
+	return best
+}
+
+// search offers each selection all items that might enter it. It overwrites active.
+func (x *Index) search(active []*selection) {
+	rank := x.rank
+	vectors, scores := make([]float32, 0, len(active)*rank), make([]float32, min(len(active), panelSize)*panelSize)
+	for _, s := range active {
+		vectors = append(vectors, s.Vector...)
+	}
+	for first := 0; first < len(x.norms) && len(active) > 0; first += panelSize {
+		items := x.norms[first:min(first+panelSize, len(x.norms))]
+		for i := len(active) - 1; i >= 0; i-- {
+			if last := len(active) - 1; active[i].excludes(items[0].Score) {
+				active[i] = active[last]
+				active = active[:last]
+				copy(vectors[i*rank:][:rank], vectors[last*rank:])
+			}
+		}
+		for lo := 0; lo < len(active); lo += panelSize {
+			rows := active[lo:min(lo+panelSize, len(active))]
+			gemm.Float32(gemm.AsIs, gemm.AsIs, len(rows), panelSize, rank,
+				vectors[lo*rank:], rank, x.panels[first*rank:], panelSize, scores, panelSize)
+			for i, s := range rows {
+				s.offer(items, scores[i*panelSize:][:len(items)])
+			}
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package als
+
+import (
+	"math"
+	"slices"
+)
+
+// selection collects the best items of a query.
+type selection struct {
+	Query
+	norm  float32
+	best  *[]Scored // once it has reached its capacity, a heap with the worst item first
+	floor float32   // the score of that item, and -Inf until then
+}
+
+func newSelection(q Query, k int, result *[]Scored) *selection {
+	*result = make([]Scored, 0, k)
+	return &selection{Query: q, norm: Norm(q.Vector), best: result, floor: float32(math.Inf(-1))}
+}
+
+// excludes reports whether no item up to some norm can enter the selection.
+func (s *selection) excludes(norm float32) bool {
+	const rounding, underflow = 1.001, 1e-30 // above the errors of a score of up to 16,000 factors
+	return s.floor > underflow && s.norm*norm*rounding < s.floor
+}
+
+// offer takes in those of some items whose scores are among the best so far.
+func (s *selection) offer(items []Scored, scores []float32) {
+	for i := firstAtLeast(scores, s.floor); i < len(scores); i += 1 + firstAtLeast(scores[i+1:], s.floor) {
+		if item := items[i].Item; !contains(s.Seen, item) {
+			s.add(Scored{item, scores[i]})
+		}
+	}
+}
+
+// firstAtLeast returns the position of the first score that reaches floor, or the number of scores.
+func firstAtLeast(scores []float32, floor float32) (i int) {
+	for ; i+8 <= len(scores); i += 8 {
+		s := scores[i : i+8 : i+8]
+		if !(s[0] < floor && s[1] < floor && s[2] < floor && s[3] < floor &&
+			s[4] < floor && s[5] < floor && s[6] < floor && s[7] < floor) {
+			break
+		}
+	}
+	for i < len(scores) && scores[i] < floor {
+		i++
+	}
+	return i
+}
+
+func (s *selection) add(item Scored) {
+	heap := *s.best
+	if len(heap) < cap(heap) {
+		heap = append(heap, item)
+		*s.best = heap
+		if len(heap) < cap(heap) {
+			return
+		}
+		slices.SortFunc(heap, func(a, b Scored) int { return compareScored(b, a) })
+	} else if item.beats(heap[0]) {
+		replaceWorst(heap, item)
+	}
+	s.floor = heap[0].Score
+}
+
+func replaceWorst(heap []Scored, item Scored) {
+	at := 0
+	for child := 1; child < len(heap); child = 2*at + 1 {
+		if child+1 < len(heap) && heap[child].beats(heap[child+1]) {
+			child++
+		}
+		if heap[child].beats(item) {
+			break
+		}
+		heap[at] = heap[child]
+		at = child
+	}
+	heap[at] = item
+}

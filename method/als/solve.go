@@ -1,0 +1,65 @@
+package als
+
+import (
+	"slices"
+
+	"parley/internal/linalg"
+)
+
+// Objective has the settings of the loss
+//
+//	Σ_u Σ_i (1 + Alpha·r_ui)·(p_ui − x_u·y_i)² + L2·(Σ_u ‖x_u‖² + Σ_i ‖y_i‖²)
+//
+// where r_ui is the summed weight of the events of user u and item i, and p_ui is 1 if there are any, else 0.
+type Objective struct {
+	L2    float64 `json:"l2"`
+	Alpha float64 `json:"alpha"`
+}
+
+// Solver computes the factors of a user that minimize the loss, given those of the items.
+type Solver struct {
+	objective Objective
+	factors   []float32
+	rank      int
+	gram      []float64 // YᵀY
+}
+
+// solveBlock is the number of items whose outer products are summed at once.
+const solveBlock = 64
+
+// NewSolver returns the solver for item factors [items, rank], which it keeps.
+func NewSolver(o Objective, factors []float32, rank int) *Solver {
+	s := &Solver{objective: o, factors: factors, rank: rank, gram: make([]float64, rank*rank)}
+	var doubles []float64
+	for block := range slices.Chunk(factors, solveBlock*rank) {
+		doubles = linalg.AppendDoubles(doubles[:0], block)
+		linalg.AddMulTransposed(s.gram, block, rank, rank, doubles, rank)
+	}
+	return s
+}
+
+// Solve sets dst to the factors of a user with some distinct items and their summed weights (equation 4 of the paper).
+func (s *Solver) Solve(dst []float32, items []uint32, weights []float32) {
+	k := s.rank
+	matrix, x := slices.Clone(s.gram), make([]float64, k)
+	rows, scaled := make([]float64, 0, solveBlock*k), make([]float64, solveBlock*k)
+	for i, item := range items {
+		at, extra := len(rows), float64(s.objective.Alpha*float64(weights[i]))
+		rows = linalg.AppendDoubles(rows, s.factors[int(item)*k:][:k])
+		linalg.AddScaled(x, rows[at:], 1+extra)
+		linalg.AddScaled(scaled[at:at+k], rows[at:], extra)
+		if len(rows) == len(scaled) || i == len(items)-1 {
+			linalg.AddMulTransposed(matrix, rows, k, k, scaled[:len(rows)], k)
+			rows = rows[:0]
+			clear(scaled)
+		}
+	}
+	for i := range k {
+		matrix[i*k+i] += s.objective.L2
+	}
+	factor := linalg.LowerTriangle(matrix, k)
+	factor.Factor(1e-14)
+	factor.Forward(x)
+	factor.Backward(x)
+	linalg.Round(dst, x)
+}
