@@ -44,6 +44,9 @@ func (t *scoringWorkflow) handle(from *member, r Response) {
 
 // advance distributes the units of the pass, and has the next pass planned when all are done.
 func (t *scoringWorkflow) advance() {
+	if t.phase != Scoring && t.job.Task.NoRows && t.members.any(isTrainer) {
+		t.enter(Scoring)
+	}
 	if t.phase != Scoring {
 		if t.scan.await(isTrainer) {
 			t.scan.advance(t.placement)

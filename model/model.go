@@ -1,7 +1,8 @@
 // Package model runs a trained Parley model inside a Go program. It is Parley's only stable Go API.
 //
 // [Open] loads a model written by parley train. [Model.Predict] takes a raw [Row], applies the same feature
-// transform as in training, and returns exactly what parley predict prints for that row.
+// transform as in training, and returns exactly what parley predict prints for that row. [Model.Recommend] does the
+// same for parley recommend.
 //
 // A Model is safe for concurrent use. Predicting [Sparse], [Dense] and [Text] rows of numbered features does not
 // allocate, except for neural networks.
@@ -72,6 +73,9 @@ type Prediction struct {
 func (m *Model) Predict(row Row) (p Prediction, err error) {
 	if m.m.Output == predict.Vector {
 		return p, fmt.Errorf("an %s model makes no predictions: use Transform to get document vectors", m.Kind())
+	}
+	if m.m.Output == predict.Items {
+		return p, fmt.Errorf("an %s model ranks items: use Recommend", m.Kind())
 	}
 	err = m.score(row, false, func(s *predict.Scores) {
 		if m.m.Output == predict.Class || s.Decided() {

@@ -54,6 +54,7 @@ type RowEncoder struct {
 	applier     *feature.Applier // nil where rows are taken as they are
 	fields      fieldBuffer
 	sparse      sparseBuffer
+	requests    requestBuffer
 	text        []byte // the cells of the batch
 	encoded     batch.CSR
 	maxRowBytes int // bytes of a row
@@ -68,9 +69,13 @@ type RowEncoder struct {
 
 func newRows(s *Schema) *RowEncoder {
 	r := &RowEncoder{schema: s, maxRowBytes: maxRowBytes, unseen: s.transform.NewUnseen()}
-	if s.Sparse {
+	switch {
+	case s.events != nil:
+		r.unseen.Columns = []feature.CountedColumn{userInput: {Name: s.events.User}, itemsInput: {Name: ItemsField}}
+		r.unseen.Counts = make([]int64, len(r.unseen.Columns))
+	case s.Sparse:
 		r.prepareSparse()
-	} else {
+	default:
 		r.prepareFields()
 	}
 	return r
@@ -95,6 +100,7 @@ func (s *Schema) Rows() *RowEncoder {
 	r.first, r.count, r.begin, r.added = 0, 0, 0, 0
 	r.fault, r.unknown, r.text = "", r.unknown[:0], r.text[:0]
 	r.sparse.row = sparseRowForm{}
+	r.requests = requestBuffer{}
 	clear(r.fields.last)
 	clear(r.unseen.Counts)
 	return r
@@ -109,9 +115,12 @@ func (r *RowEncoder) Release() {
 
 // Set gives a field of the row. Fields that the model does not read are ignored.
 func (r *RowEncoder) Set(name []byte, c Cell) {
-	if r.schema.Sparse {
+	switch {
+	case r.schema.events != nil:
+		r.setRequest(name, c)
+	case r.schema.Sparse:
 		r.setSparse(name, c)
-	} else {
+	default:
 		r.setField(name, c)
 	}
 }
@@ -121,7 +130,7 @@ func (r *RowEncoder) Add(c Cell) {
 	if r.schema.Sparse {
 		r.addSparse(c)
 	} else if r.added < len(r.schema.order) {
-		r.setField([]byte(r.schema.order[r.added]), c)
+		r.Set([]byte(r.schema.order[r.added]), c)
 	}
 	r.added++
 }
@@ -159,9 +168,12 @@ func (r *RowEncoder) ignore(name []byte) {
 
 // End ends a row.
 func (r *RowEncoder) End() error {
-	if r.schema.Sparse {
+	switch {
+	case r.schema.events != nil:
+		r.endRequest()
+	case r.schema.Sparse:
 		r.endSparse()
-	} else {
+	default:
 		r.endFields()
 	}
 	if r.fault != "" {
@@ -188,15 +200,18 @@ func (r *RowEncoder) Full() bool { return r.count-r.first >= batchRows || len(r.
 func (r *RowEncoder) Batch() (*batch.CSR, error) {
 	r.encoded.Reset()
 	var bad table.BadRows
-	if r.schema.Sparse {
+	switch {
+	case r.schema.events != nil:
+		r.makeRequests()
+	case r.schema.Sparse:
 		bad = r.makeSparse()
-	} else {
+	default:
 		bad = r.makeFields()
 	}
 	if len(bad) > 0 {
 		return nil, rowError(r.first+bad[0].Row, bad[0].Reason)
 	}
-	for row := range r.encoded.Rows() {
+	for row := 0; row < r.encoded.Rows() && r.schema.events == nil; row++ { // findID counts unknown ids
 		r.unseen.Add(&r.encoded, row)
 	}
 	r.encoded.FirstRow = int64(r.first)

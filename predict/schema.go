@@ -25,6 +25,7 @@ type Schema struct {
 	inputContract
 
 	transform *feature.Transform // nil where rows are taken as they are
+	events    *feature.Events    // nil unless rows ask for recommendations
 	index     map[string]int     // the places in Inputs by name
 	within    map[string][]int   // the inputs below a name: user.age is below user
 	columns   int

@@ -12,6 +12,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/scaling"
 	"parley/method/models"
+	"parley/predict/recommend"
 	"parley/trainer"
 )
 
@@ -23,6 +24,7 @@ const (
 	Number OutputKind = iota // a probability or a mean
 	Class
 	Vector // a number for each component, such as a topic
+	Items  // a list of recommendations
 )
 
 // Scorer computes predictions from feature rows.
@@ -35,6 +37,8 @@ type Scorer struct {
 	Component string   // what each of its elements is, such as "topic"
 	// Threshold is that of a binary classifier, nil unless the model has one. See artifact.Model.DecisionThreshold.
 	Threshold *float64
+	// Recommender is nil unless Output is Items. Such a model has Recommend in place of Score.
+	Recommender *recommend.Model
 
 	model       trainer.Model
 	classifier  models.Classifier  // nil unless each class has a probability
@@ -44,9 +48,10 @@ type Scorer struct {
 	quoted      []string // Classes in JSON
 }
 
-// NewScorer reads the parameters of a model, or maps those of a large one after checking its hashes.
+// NewScorer reads the parameters of a model, or maps those of a large one after checking its hashes. It also checks
+// those of a model that recommends, whose users and items could be changed unnoticed.
 func NewScorer(stored *artifact.Model) (*Scorer, error) {
-	if stored.IsLarge() {
+	if stored.IsLarge() || kind.Of(stored.Kind).Events {
 		if _, err := artifact.Verify(stored.Dir()); err != nil {
 			return nil, err
 		}
@@ -60,6 +65,11 @@ func newScorer(stored *artifact.Model) (*Scorer, error) {
 		return nil, err
 	}
 	s := &Scorer{Stored: stored, Job: j, Classes: stored.Classes(), Threshold: stored.Threshold, centers: scaling.Centering(stored.Centers)}
+	if kind.Of(stored.Kind).Events {
+		s.Output = Items
+		s.Recommender, err = recommend.Open(stored)
+		return s, err
+	}
 	if s.model, err = models.Open(stored, j); err != nil {
 		return nil, err
 	}
@@ -92,6 +102,8 @@ func (s *Scorer) DescribeOutput() string {
 	switch {
 	case s.Output == Vector:
 		return fmt.Sprintf("a vector of %d %ss", s.Dim, s.Component)
+	case s.Output == Items:
+		return "the best items for a user"
 	case s.Job.Model.ExpectedLabel:
 		return "a number"
 	case s.HasProbabilities():

@@ -9,10 +9,11 @@ import (
 // Scores are the predictions for a batch of rows. The next Score reuses their memory.
 type Scores struct {
 	Rows          int
-	Numbers       []float32 // one for each row, without the label offset (see Number); those of a hinge model are margins
-	Classes       []int     // one for each row
-	Probabilities []float32 // [rows, classes]
-	Vectors       []float64 // [rows, Scorer.Dim]
+	Numbers       []float32          // one for each row, without the label offset (see Number); those of a hinge model are margins
+	Classes       []int              // one for each row
+	Probabilities []float32          // [rows, classes]
+	Vectors       []float64          // [rows, Scorer.Dim]
+	Items         [][]Recommendation // a list for each row
 
 	output        OutputKind
 	threshold     *float64 // as in Scorer

@@ -29,7 +29,7 @@ type call struct {
 	source      decode.Source
 	heavy       bool // treat it as large regardless of the size of its body
 	outputs     []output
-	top         int // number of documents or features to list per row
+	top         int // number of documents, features or items to list per row
 	contentType []string
 
 	sink     decode.Sink
@@ -96,7 +96,7 @@ func (c *call) process(q *http.Request, read requestParser) error {
 // small call.
 func (c *call) semaphore() chan struct{} {
 	switch small := len(c.body) <= smallBytes; {
-	case c.heavy, len(c.body) > largeBytes, !small && (c.hasOutput(similar) || c.hasOutput(explanation)):
+	case c.heavy, len(c.body) > largeBytes, !small && (c.hasOutput(similar) || c.hasOutput(explanation) || c.hasOutput(recommendations)):
 		return c.server.heavy
 	case small:
 		return nil
@@ -140,6 +140,10 @@ func (c *call) score(features *batch.CSR, err error) error {
 	if err != nil || features.Rows() == 0 {
 		return err
 	}
+	if c.version.Output == predict.Items {
+		c.version.Recommend(&c.scores, c.sink.Rows, c.top)
+		return c.each(c, features)
+	}
 	if row, err := predict.CheckValues(c.version.Stored, features); err != nil {
 		return fmt.Errorf("row %d: %w", int(features.FirstRow)+row+1, err)
 	}
@@ -178,6 +182,7 @@ func (c *call) release() {
 		c.server.memory.used.Add(-int64(c.reserved))
 	}
 	if cap(c.body) <= keptBytes && c.bytes() <= 2*keptBytes {
+		c.scores.Items = nil
 		*c = call{body: c.body[:0], outputs: c.outputs[:0], scores: c.scores, sink: decode.Sink{End: c.sink.End}}
 		calls.Put(c)
 	}

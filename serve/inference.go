@@ -72,7 +72,7 @@ func (c *call) addTensorOutputs(id string, wanted []signature) error {
 	}
 	head += `"outputs":[`
 	for i, s := range wanted {
-		t, tail := c.version.outputTensor(s), "]}"
+		t, tail := c.version.outputTensor(c.version.resolve(s)), "]}"
 		if len(t.Shape) > 1 {
 			tail = "," + strconv.Itoa(t.Shape[1]) + tail
 		}

@@ -16,20 +16,33 @@ import (
 type signature string
 
 const (
-	prediction    signature = "prediction"
-	probabilities signature = "probabilities"
-	class         signature = "class"
-	similar       signature = "similar"
-	explanation   signature = "explanation"
+	prediction      signature = "prediction"
+	probabilities   signature = "probabilities"
+	class           signature = "class"
+	similar         signature = "similar"
+	explanation     signature = "explanation"
+	recommendations signature = "recommendations"
 )
 
-var signatures = [...]signature{prediction, probabilities, class, similar, explanation}
+var signatures = [...]signature{prediction, probabilities, class, similar, explanation, recommendations}
+
+// resolve returns the signature that a request means: the prediction, which is the default, may be recommendations.
+func (v *version) resolve(s signature) signature {
+	if s == prediction && v.Output == predict.Items {
+		return recommendations
+	}
+	return s
+}
 
 // check rejects a signature that the version does not support.
 func (v *version) check(s signature) error {
 	switch {
 	case !slices.Contains(signatures[:], s):
 		return fmt.Errorf("unknown signature or output %.40q: use one of %q", s, v.signatures())
+	case s == recommendations && v.Output != predict.Items:
+		return fmt.Errorf("recommendations require an als model, but this %s model predicts %s: request the prediction", v.Stored.Kind, v.DescribeOutput())
+	case s != recommendations && v.Output == predict.Items:
+		return fmt.Errorf("an %s model has no output %s: request recommendations", v.Stored.Kind, s)
 	case s == probabilities && !v.HasProbabilities():
 		return fmt.Errorf("probabilities require a multiclass model, but this %s model predicts %s: omit them from the request", v.Stored.Kind, v.DescribeOutput())
 	case s == class && (v.Threshold == nil || v.Output != predict.Number):
@@ -65,6 +78,7 @@ type output struct {
 
 // addOutput adds an output, which begins with head.
 func (c *call) addOutput(s signature, l layout, head, tail string) error {
+	s = c.version.resolve(s)
 	if err := c.version.check(s); err != nil {
 		return err
 	}
@@ -81,7 +95,7 @@ func (c *call) hasOutput(s signature) bool {
 	return slices.ContainsFunc(c.outputs, func(o output) bool { return o.signature == s })
 }
 
-// The default and maximum number of documents or features listed per row.
+// The default and maximum number of documents, features or items listed per row.
 const (
 	defaultTop = 10
 	maxTop     = 1000
@@ -121,7 +135,7 @@ func (c *call) write(features *batch.CSR) (err error) {
 
 func (c *call) writeRow(o *output, features *batch.CSR, row int) error {
 	s, begin, vector := &c.scores, len(o.text), c.version.Output == predict.Vector
-	listed := o.signature == similar || o.signature == explanation
+	listed := o.signature == similar || o.signature == explanation || o.signature == recommendations
 	switch {
 	case listed:
 		text, err := c.list(o.signature, features, row)
@@ -157,10 +171,13 @@ func (o *output) separator() byte {
 	return ','
 }
 
-// list returns the similar documents or the explanation of a row, as JSON. Both take far longer than a prediction.
+// list returns the recommendations, similar documents or explanation of a row, as JSON. All take far longer than a prediction.
 func (c *call) list(s signature, features *batch.CSR, row int) ([]byte, error) {
 	if c.overdue() {
 		return nil, c.timeoutError()
+	}
+	if s == recommendations {
+		return json.Marshal(c.scores.Items[row])
 	}
 	if s == similar {
 		query := c.scores.Vector(row)

@@ -3,6 +3,8 @@ package serve
 import (
 	"context"
 	"errors"
+	"fmt"
+	"hash/fnv"
 	"math"
 	"time"
 
@@ -22,6 +24,13 @@ type recordedPredictions struct {
 func (s *recordedPredictions) add(scores *predict.Scores) {
 	for row := range scores.Classes {
 		s.classes = append(s.classes, scores.Class(row))
+	}
+	for _, list := range scores.Items { // which is compared like a class, by a hash of its items
+		hash := fnv.New64a()
+		for _, r := range list {
+			fmt.Fprintf(hash, "%q", r.Item)
+		}
+		s.classes = append(s.classes, string(hash.Sum(nil)))
 	}
 	if len(scores.Classes) == 0 {
 		for row := range scores.Numbers {

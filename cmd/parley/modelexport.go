@@ -24,7 +24,7 @@ func modelExportCommand() *cobra.Command {
 		Long: `Export verifies the model's checksums and writes it in one of these formats:
 
   liblinear    a LIBLINEAR model file (logistic, hinge, softmax, linear)
-  npz          NumPy arrays: all tensors, labels and column names
+  npz          NumPy arrays: all tensors, labels and column names; of als, user and item vectors and ids
   onnx         an ONNX graph: of the raw columns, with all feature steps but text and hashing (linear
                kinds, additive models, fm), or of the feature matrix (mlp, wide_deep)
   csv          one line per column, with its name or feature ID and its weights; the first line is the bias

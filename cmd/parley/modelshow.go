@@ -20,6 +20,7 @@ import (
 	"parley/internal/objective"
 	"parley/internal/report/effects"
 	"parley/internal/report/explain"
+	"parley/predict/recommend"
 	"parley/predict/trees"
 )
 
@@ -35,6 +36,7 @@ Positive weights, which favor the class or a larger value, come first, then nega
 For an additive model (model.gam) it ranks the features and pairs by importance instead. --html
 draws the effect of each feature and pair of a linear or additive model.
 For boosted trees, both rank the features by their share of the gain.
+For als, both list the most popular items, each with those that are most similar to it.
 MODEL is a job's output directory or its model subdirectory; either may be an s3:// URL.
 
 Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found.`,
@@ -75,8 +77,9 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 // shownModel is what parley model show --json prints.
 type shownModel struct {
 	*artifact.Model
-	Heaviest []explain.OutputWeights `json:"heaviest,omitempty"` // of a linear model, in the order of its classes
-	Effects  []effects.Effect        `json:"effects,omitempty"`  // of an additive model, the most important first
+	Heaviest    []explain.OutputWeights `json:"heaviest,omitempty"` // of a linear model, in the order of its classes
+	Effects     []effects.Effect        `json:"effects,omitempty"`  // of an additive model, the most important first
+	Recommender *recommend.Summary      `json:"recommender,omitempty"`
 	*trees.Summary
 }
 
@@ -95,6 +98,12 @@ func (m *shownModel) read(top int, file string, draw bool) (err error) {
 			return err
 		}
 		return m.writePage(file, "Trees of ", m.Summary.Parts())
+	}
+	if kind.Of(m.Kind).Events {
+		if m.Recommender, err = recommend.Summarize(m.Model, top); err != nil || !draw {
+			return err
+		}
+		return m.writePage(file, "Items of ", m.Recommender.Parts())
 	}
 	if !draw && !m.IsAdditive() {
 		return nil
@@ -124,7 +133,9 @@ func (m shownModel) printOverview(out io.Writer, j *job.Job, top, columns int) e
 		features = int64(len(m.Importances))
 	}
 	text := fmt.Sprintf("This is %s, with %d features.", describeModel(j), features)
-	if m.TellsClasses() {
+	if m.Recommender != nil {
+		text = fmt.Sprintf("This is %s.", describeModel(j))
+	} else if m.TellsClasses() {
 		text += " Its classes are " + someNames(m.Classes()) + "."
 	} else if len(m.Labels) == 2 || len(m.LabelNames) == 2 {
 		text += " The positive class is " + m.Class(1, 2) + "."
@@ -141,6 +152,9 @@ func (m shownModel) printOverview(out io.Writer, j *job.Job, top, columns int) e
 // describeModel returns a phrase such as "a binary classifier (logistic) that predicts churned".
 func describeModel(j *job.Job) string {
 	m, name := &j.Model, j.Model.Kind
+	if m.About().Events {
+		return fmt.Sprintf("a recommender (%s) that ranks %s for each %s", name, j.Data.Item, j.Data.User)
+	}
 	if !m.About().Supervised() {
 		return fmt.Sprintf("a model of %d topics (%s)", m.Topics, name)
 	}
@@ -166,7 +180,7 @@ func describeModel(j *job.Job) string {
 // describeHoldout returns a space and a sentence about the rows on which a model is measured, or "".
 func describeHoldout(j *job.Job) string {
 	switch d := &j.Data; {
-	case d.Test != nil || j.IsStream() || !j.Model.About().Supervised():
+	case d.Test != nil || j.IsStream() || !j.Model.About().Supervised() && (!j.Model.About().Events || d.Holdout == 0):
 		return ""
 	case d.Holdout == 0:
 		return " No rows were held out (data.holdout), so expect worse metrics on new rows."
@@ -185,6 +199,9 @@ func (m shownModel) printTop(out io.Writer, top int) error {
 	}
 	if m.Summary != nil {
 		return printTrees(out, m.Summary, 2*top)
+	}
+	if m.Recommender != nil {
+		return printRecommender(out, m.Recommender)
 	}
 	if m.IsAdditive() {
 		return printEffects(out, m.Effects[:min(len(m.Effects), 2*top)])
@@ -251,6 +268,22 @@ func printTrees(w io.Writer, s *trees.Summary, top int) error {
 	display.Fprintf(table, "\nimportance (share of the gain, splits)\n")
 	for _, f := range s.Importances[:min(len(s.Importances), top)] {
 		display.Fprintf(table, "  %5.1f%%\t%d\t%s\n", 100*f.Share, f.Splits, printable(f.Feature))
+	}
+	return table.Flush()
+}
+
+// printRecommender prints the sizes and settings of a model of events, and its most popular items.
+func printRecommender(w io.Writer, s *recommend.Summary) error {
+	var facts []string
+	for _, f := range s.Facts() {
+		facts = append(facts, f.Name+": "+f.Value)
+	}
+	table := newTable(w)
+	display.Fprintf(table, "\n%s\n\nmost popular items\n", strings.Join(facts, ", "))
+	header, rows := s.Table()
+	printCells(table, header)
+	for _, row := range rows {
+		printCells(table, row)
 	}
 	return table.Flush()
 }

@@ -26,22 +26,30 @@ import (
 	"parley/predict/scoring"
 )
 
-// scoreFlags are the flags that parley predict and parley transform share.
+// scoreFlags are the flags that parley predict, transform and recommend share.
 type scoreFlags struct {
 	scoring.Options
 	rows       predictRows
 	out        string
 	maxBadRows int64
 	task       taskFlags
+	// prepare, if not nil, completes the options and the input once the model is known to fit them.
+	prepare func(*cobra.Command, *predict.Scorer) error
 }
 
 func (f *scoreFlags) add(c *cobra.Command) {
-	rowFlags(c, &f.rows)
+	f.addShared(c)
+	vocabFlag(c, &f.rows)
 	keepFlag(c, &f.rows)
+	c.Flags().Int64Var(&f.maxBadRows, "max-bad-rows", 0, "number of invalid rows that get an empty result instead of failing the command (default: for a table, 1000 or 1% of the rows, at most half; else 0)")
+}
+
+// addShared adds the flags that parley recommend has too.
+func (f *scoreFlags) addShared(c *cobra.Command) {
+	formatFlags(c, &f.rows)
 	c.Flags().StringVar(&f.out, "out", "", "output file, directory or s3:// URL (default: standard output)")
 	c.Flags().StringVar(&f.Format, "out-format", "", "write a table in this format: "+strings.Join(scoring.TableFormats, ", ")+" (default: from the extension of --out; parquet for a directory, else csv)")
 	completeFlag(c, "out-format", oneOf(scoring.TableFormats...))
-	c.Flags().Int64Var(&f.maxBadRows, "max-bad-rows", 0, "number of invalid rows that get an empty result instead of failing the command (default: for a table, 1000 or 1% of the rows, at most half; else 0)")
 	f.task.add(c)
 }
 
@@ -62,7 +70,11 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 		return err
 	}
 	defer done()
-	if err := f.Check(scorer); err != nil {
+	err = f.Check(scorer)
+	if err == nil && f.prepare != nil {
+		err = f.prepare(c, scorer)
+	}
+	if err != nil {
 		return err
 	}
 	remote := newRemote()
@@ -87,7 +99,7 @@ func (f *scoreFlags) writesToPipe() bool {
 func (f *scoreFlags) chooseFormat() error {
 	name := strings.ToLower(path.Base(f.out))
 	named := job.FormatOf(name)
-	wantsTable := f.Format != "" || len(f.rows.Keep) > 0 || f.Explain > 0
+	wantsTable := f.Format != "" || len(f.rows.Keep) > 0 || f.Explain > 0 || f.Recommend != nil
 	if !slices.Contains(scoring.TableFormats, named) {
 		named = ""
 	}
@@ -172,12 +184,7 @@ func (f *scoreFlags) score(c *cobra.Command, remote *node.Remote, model string, 
 				"read it there, or write to shared storage")
 		}
 	} else {
-		err = withInput(c, &f.rows.Path, &f.rows.store, func() error {
-			return f.rows.read(func(r offline.Reader, in offline.Input) (err error) {
-				result, err = f.scoreHere(ctx, r, in, scorer, out)
-				return err
-			})
-		})
+		result, err = f.scoreHere(c, scorer, out)
 	}
 	if err != nil && (f.Directory || f.task.cluster != "") {
 		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
@@ -196,34 +203,45 @@ func wasWritten(path string, before fs.FileInfo) bool {
 	return err == nil && (!os.SameFile(before, now) || !now.ModTime().Equal(before.ModTime()))
 }
 
-func (f *scoreFlags) scoreHere(ctx context.Context, r offline.Reader, in offline.Input, scorer *predict.Scorer, out *scoring.Output) (*scoring.Result, error) {
+// lacksRows reports whether the command needs only the model.
+func (f *scoreFlags) lacksRows() bool { return f.Recommend != nil && f.rows.Path == "" }
+
+func (f *scoreFlags) scoreHere(c *cobra.Command, scorer *predict.Scorer, out *scoring.Output) (result *scoring.Result, err error) {
+	ctx := c.Context()
 	if !f.writesToPipe() { // before the rows are read
 		if err := out.Check(ctx); err != nil {
 			return nil, err
 		}
 	}
-	d, err := r.Open(ctx, scorer.Stored, in)
-	if err != nil {
-		return nil, err
+	if f.lacksRows() {
+		return f.write(ctx, nil, scorer, out)
 	}
-	defer d.Close()
+	err = f.rows.open(c, scorer.Stored, func(d *offline.Dataset) (err error) {
+		result, err = f.write(ctx, d, scorer, out)
+		return err
+	})
+	return result, err
+}
+
+func (f *scoreFlags) write(ctx context.Context, d *offline.Dataset, scorer *predict.Scorer, out *scoring.Output) (*scoring.Result, error) {
 	switch {
 	case f.writesToPipe():
 		return scoring.Write(ctx, d, scorer, f.Options, f.writeStream)
 	case !f.Directory:
 		return scoring.Write(ctx, d, scorer, f.Options, func(write func(io.Writer) error) error { return out.WriteFile(ctx, write) })
 	}
-	task, err := scoring.NewTask(d, scorer, f.Options, out)
+	task, err := scoring.NewTask(ctx, d, scorer, f.Options, out)
 	if err != nil {
 		return nil, err
 	}
 	return decodeResult(offline.RunTask(ctx, task))
 }
 
-// writeStream writes to standard output or a device. A table goes to a temporary file first, since it may be written twice.
+// writeStream writes to standard output or a device. A table of predictions goes to a temporary file first, since it may
+// be written twice.
 func (f *scoreFlags) writeStream(write func(io.Writer) error) (err error) {
 	to := os.Stdout
-	if f.Format != scoring.Lines {
+	if f.Format != scoring.Lines && f.Recommend == nil {
 		spool, err := os.CreateTemp("", "parley-output-*")
 		if err != nil {
 			return err
@@ -259,7 +277,8 @@ func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, co
 	defer release()
 	f.Claim = claim
 	options, _ := json.Marshal(f.Options) // Check has rejected a threshold that is not finite
-	j, err := f.task.job(job.Task{Kind: command, Models: []job.TaskModel{offline.TaskModel(scorer.Stored, model, f.rows.Input)}, Options: options}, f.rows, f.out)
+	models := []job.TaskModel{offline.TaskModel(scorer.Stored, model, f.rows.Input)}
+	j, err := f.task.job(job.Task{Kind: command, Models: models, Options: options, NoRows: f.lacksRows()}, f.rows, f.out)
 	if err != nil {
 		return nil, err
 	}

@@ -71,7 +71,7 @@ func addCommands(root *cobra.Command) {
 		root.AddCommand(commands...)
 	}
 	group("Train a model", trainCommand(), dataCommand(), tuneCommand(), resumeCommand(), runsCommand())
-	group("Use a model", predictCommand(), evaluateCommand(), modelCommand(), serveCommand())
+	group("Use a model", predictCommand(), recommendCommand(), evaluateCommand(), modelCommand(), serveCommand())
 	group("Use a topic model", topicsCommand(), transformCommand(), similarCommand())
 	group("Work with a cluster", devCommand(), statusCommand(), jobsCommand(), jobCommand(), waitCommand(), loginCommand(), logoutCommand())
 	group("Operate a cluster", agentCommand(), healthCommand(), coordinatorsCommand(), keysCommand(), tokenCommand(),

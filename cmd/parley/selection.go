@@ -5,6 +5,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/store"
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/predict/offline"
 )
@@ -58,10 +59,18 @@ type predictRows struct {
 
 // rowFlags adds the flags that describe how to read raw rows.
 func rowFlags(c *cobra.Command, rows *predictRows) {
+	formatFlags(c, rows)
+	vocabFlag(c, rows)
+}
+
+func vocabFlag(c *cobra.Command, rows *predictRows) {
+	c.Flags().StringVar(&rows.Vocab, "vocab", "", "vocabulary file of uci-bow data, if its words or their order differ from the training data")
+}
+
+func formatFlags(c *cobra.Command, rows *predictRows) {
 	c.Flags().StringVar(&rows.Format, "format", "", "data format (default: from the file extension, else that of the training data)")
 	completeFlag(c, "format", oneOf(datashard.Formats()...))
 	c.Flags().StringSliceVar(&rows.Columns, "columns", nil, "comma-separated column names, for csv and tsv files without a header; '' if there is a header (default: as in the training data)")
-	c.Flags().StringVar(&rows.Vocab, "vocab", "", "vocabulary file of uci-bow data, if its words or their order differ from the training data")
 	storeFlags(c, &rows.store, &rows.Version, &rows.AsOf)
 }
 
@@ -73,6 +82,20 @@ func keepFlag(c *cobra.Command, rows *predictRows) {
 func (p *predictRows) setPath(c *cobra.Command, path string) {
 	p.Path = path
 	p.HasColumns = c.Flags().Changed("columns")
+}
+
+// open calls f with the dataset, as a model reads it.
+func (p *predictRows) open(c *cobra.Command, m *artifact.Model, f func(*offline.Dataset) error) error {
+	return withInput(c, &p.Path, &p.store, func() error {
+		return p.read(func(r offline.Reader, in offline.Input) error {
+			d, err := r.Open(c.Context(), m, in)
+			if err != nil {
+				return err
+			}
+			defer d.Close()
+			return f(d)
+		})
+	})
 }
 
 // read calls f with a reader and the input that the flags describe.

@@ -19,6 +19,12 @@ func (c *CSR) AppendEvent(user, item int, weight float32) {
 	c.Offsets = append(c.Offsets, uint32(len(c.Columns)))
 }
 
+// AppendNoEvent appends a row that is no event, such as a bad one. Its label is 0.
+func (c *CSR) AppendNoEvent() { c.AppendEvent(-firstUserBits, -1, 0) }
+
+// IsEvent reports whether a row is an event, even one whose user and item are unknown.
+func (c *CSR) IsEvent(row int) bool { return c.Labels[row] != 0 }
+
 // Event returns what AppendEvent has stored in a row. The weight of an unknown item is 0.
 func (c *CSR) Event(row int) (user, item int, weight float32) {
 	user = max(-1, int(math.Float32bits(c.Labels[row]))-firstUserBits)

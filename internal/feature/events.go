@@ -134,7 +134,7 @@ func (e *Events) appendRows(dst *batch.CSR, in *batchParser) {
 	in.items.prefetch(e.Items, in.bad)
 	for row, bad := range in.bad {
 		if bad {
-			dst.AppendEvent(-1, -1, 0)
+			dst.AppendNoEvent()
 			continue
 		}
 		weight := float32(1)

@@ -14,6 +14,8 @@ type Task struct {
 	// Models has one or two entries. The second one reads the same source, as data.test.
 	Models  []TaskModel     `json:"models"`
 	Options json.RawMessage `json:"options"` // of the kind
+	// NoRows says that the task needs only its model. The source of the job is empty.
+	NoRows bool `json:"no_rows,omitempty"`
 }
 
 // TaskModel is a model that every trainer of a task reads.

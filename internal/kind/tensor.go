@@ -105,7 +105,11 @@ func treeTensors(s ModelSizes) []Tensor {
 }
 
 // itemTensors are those of als, whose columns are the items.
-func itemTensors(s ModelSizes) []Tensor { return []Tensor{columnRows("factors", s.Columns, s.Factors)} }
+func itemTensors(s ModelSizes) []Tensor {
+	factors := columnRows("factors", s.Columns, s.Factors)
+	factors.Format = 6
+	return []Tensor{factors}
+}
 
 // topicTensors are those of lsi. Its tail has the keys of two columns.
 func topicTensors(s ModelSizes) []Tensor {

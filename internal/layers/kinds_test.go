@@ -54,8 +54,11 @@ var kindExceptions = map[string]string{
 	"node/httpapi/modelpage.go":  viewReason,
 }
 
-// forestReaders are for boosted trees alone, whose tensor only their own package can decode.
-var forestReaders = []string{"predict/trees", "predict/export/lightgbm"}
+// kindReaders lists the packages that are for one kind alone, whose files only the kind's own package can decode.
+var kindReaders = map[string][]string{
+	module + "/method/gbdt": {"predict/trees", "predict/export/lightgbm"},
+	module + "/method/als":  {"predict/recommend"},
+}
 
 const viewReason = "it selects the view of weights, effects or topics, and has a general one for other kinds"
 
@@ -150,7 +153,7 @@ func checkKinds(packages []*pkg, exceptions map[string]string) (faults []string)
 	needless := maps.Clone(exceptions)
 	for _, p := range packages {
 		for path, where := range p.imports {
-			if path == module+"/method/gbdt" && slices.Contains(forestReaders, p.path) {
+			if slices.Contains(kindReaders[path], p.path) {
 				continue
 			}
 			if strings.HasPrefix(path, module+"/method/") && path != module+"/method/models" && !within(p.path, "method") {

@@ -62,7 +62,7 @@ var order = [][]string{
 	{"method"},
 
 	// What has trained models answer.
-	{"predict/trees"},
+	{"predict/trees", "predict/recommend"},
 	{"predict/export/sql", "predict/export/onnx", "predict/export/lightgbm"},
 	{"predict", "predict/export"},
 	{"predict/offline", "model", "serve/decode"},

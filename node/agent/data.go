@@ -215,6 +215,9 @@ func (w *jobData) runUnits(m *parleyv1.Fit) error {
 	if err != nil {
 		return err
 	}
+	if j.Task != nil && j.Task.NoRows {
+		return w.runTask(j, m)
+	}
 	if err := w.open(j); err != nil {
 		return err
 	}

@@ -104,17 +104,9 @@ func (w *jobData) openTask(j *job.Job, m *parleyv1.Fit) (offline.Task, error) {
 	if t.task != nil {
 		return t.task, nil
 	}
-	var data []*offline.Dataset
-	for i, manifest := range [][]byte{m.GetTrain(), m.GetTest()}[:len(j.Task.Models)] {
-		set, _, err := w.loader(w.dataset(i == 1), manifest)
-		if err != nil {
-			return nil, err
-		}
-		d, err := offline.Adopt(t.models[i].Model, t.models[i].input, set)
-		if err != nil {
-			return nil, err
-		}
-		data = append(data, d)
+	data, err := w.taskData(j, m)
+	if err != nil {
+		return nil, err
 	}
 	task, err := w.newTask(j, data)
 	if err == nil {
@@ -123,18 +115,38 @@ func (w *jobData) openTask(j *job.Job, m *parleyv1.Fit) (offline.Task, error) {
 	return task, err
 }
 
+// taskData returns a dataset for each model of a task. Without rows it opens the model, and the dataset is nil.
+func (w *jobData) taskData(j *job.Job, m *parleyv1.Fit) (data []*offline.Dataset, err error) {
+	if j.Task.NoRows {
+		_, err = w.taskSource(j, false, j.Data.Train)
+		return []*offline.Dataset{nil}, err
+	}
+	for i, manifest := range [][]byte{m.GetTrain(), m.GetTest()}[:len(j.Task.Models)] {
+		set, _, err := w.loader(w.dataset(i == 1), manifest)
+		if err != nil {
+			return nil, err
+		}
+		d, err := offline.Adopt(w.task.models[i].Model, w.task.models[i].input, set)
+		if err != nil {
+			return nil, err
+		}
+		data = append(data, d)
+	}
+	return data, nil
+}
+
 // newTask returns the task of a job's kind. data has a dataset for each of its models, which the runner closes.
 func (w *jobData) newTask(j *job.Job, data []*offline.Dataset) (offline.Task, error) {
 	switch j.Task.Kind {
-	case "predict", "transform":
+	case "predict", "transform", "recommend":
 		return w.scoringTask(j, data[0])
 	case "evaluate":
-		return evaluationTask(j, data)
+		return evaluationTask(w.ctx, j, data)
 	}
 	return nil, param.Errorf(param.Invalid, "this node cannot run parley %s as a job: upgrade it", j.Task.Kind)
 }
 
-func evaluationTask(j *job.Job, data []*offline.Dataset) (offline.Task, error) {
+func evaluationTask(ctx context.Context, j *job.Job, data []*offline.Dataset) (offline.Task, error) {
 	var o evaluate.Options
 	if err := json.Unmarshal(j.Task.Options, &o); err != nil {
 		return nil, param.Errorf(param.Invalid, "the options of the task are malformed: %w", err)
@@ -146,7 +158,7 @@ func evaluationTask(j *job.Job, data []*offline.Dataset) (offline.Task, error) {
 	if err != nil {
 		return nil, err
 	}
-	return evaluate.New(model, data, o)
+	return evaluate.NewTask(ctx, model, data, o)
 }
 
 func (w *jobData) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task, error) {
@@ -154,11 +166,11 @@ func (w *jobData) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task, 
 	if err != nil {
 		return nil, err
 	}
-	model, err := predict.NewScorer(data.Model)
+	model, err := predict.NewScorer(w.task.models[0].Model)
 	if err != nil {
 		return nil, err
 	}
-	return scoring.NewTask(data, model, o, out)
+	return scoring.NewTask(w.ctx, data, model, o, out)
 }
 
 // scoringOutput returns the options and the output of a scoring job, if this node may write there and the client gets it.

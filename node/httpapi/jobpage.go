@@ -124,7 +124,7 @@ func (j *Job) Waits() bool {
 	return j.Owner != "" && !j.Over() && (j.Since >= longWait || coordinator.Phase(j.Phase) != coordinator.Training)
 }
 
-// Scored returns the result of parley predict or transform, and nil for other jobs.
+// Scored returns the result of parley predict, transform or recommend, and nil for other jobs.
 func (p *jobView) Scored() *scoring.Result {
 	r := new(scoring.Result)
 	if p.Job.Task == "" || p.Job.Task == "evaluate" || json.Unmarshal(p.Job.Report, r) != nil {

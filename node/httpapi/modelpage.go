@@ -18,6 +18,7 @@ import (
 	"parley/internal/report/effects"
 	"parley/internal/report/explain"
 	"parley/internal/report/topics"
+	"parley/predict/recommend"
 	"parley/predict/trees"
 )
 
@@ -44,7 +45,7 @@ const (
 	// A node does not draw models above maxViewedBytes, nor for longer than viewTimeout.
 	maxViewedBytes, viewTimeout = 256 << 20, time.Minute
 	cachedViews                 = 4
-	shownTerms                  = 10
+	shownTerms, shownItems      = 10, 30
 )
 
 var errTooLarge = errors.New("the model is too large to be drawn here: download it, and run parley model show or parley topics")
@@ -125,6 +126,13 @@ func (a *api) copyModel(ctx context.Context, id, dir string) (*artifact.Model, e
 func (v *modelView) draw(m *artifact.Model) error {
 	if kind.Of(m.Kind).Trees {
 		summary, err := trees.Summarize(m)
+		if err == nil {
+			v.Effects = summary.Parts()
+		}
+		return err
+	}
+	if kind.Of(m.Kind).Events {
+		summary, err := recommend.Summarize(m, shownItems)
 		if err == nil {
 			v.Effects = summary.Parts()
 		}

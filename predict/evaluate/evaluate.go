@@ -69,6 +69,9 @@ func Run(ctx context.Context, r offline.Reader, model *predict.Scorer, in offlin
 		defer d.Close()
 		data = append(data, d)
 	}
+	if model.Output == predict.Items {
+		return runTask(ctx, model, data, o)
+	}
 	e, err := New(model, data, o)
 	if err != nil {
 		return nil, err
@@ -96,6 +99,10 @@ func (o *Options) Inputs(model *predict.Scorer, in offline.Input) (all []offline
 	in.Keep, in.Evaluation = distinct(o.By), true
 	for _, m := range o.Models(model) {
 		in.Labeled = o.readsLabels(m)
+		if m.Output == predict.Items {
+			in = in.OfEvents(m.Recommender)
+			in.Evaluation = false
+		}
 		all, in.Keep = append(all, in), nil
 	}
 	return all, o.check(model)
@@ -142,6 +149,9 @@ func (o *Options) check(model *predict.Scorer) error {
 	switch {
 	case o.MaxBadRows < 0:
 		return param.Errorf(param.Invalid, "--max-bad-rows must be at least 0")
+	case model.Output == predict.Items && (len(o.By) > 0 || o.Importance || o.Unlabeled || t != nil):
+		return param.Errorf(param.Invalid, "--by, --importance, --threshold and --unlabeled do not apply to an %s model: "+
+			"omit them, and select a segment with --where", model.Stored.Kind)
 	case o.Unlabeled && (o.Against != nil || o.Importance || t != nil):
 		return param.Errorf(param.Invalid, "--against, --importance and --threshold need labels: omit them, or --unlabeled")
 	case o.Importance && loss.Labels == objective.Ignored:
@@ -150,7 +160,8 @@ func (o *Options) check(model *predict.Scorer) error {
 		return param.Errorf(param.Invalid, "--threshold applies to binary classifiers, but this %s model predicts %s", model.Stored.Kind, model.DescribeOutput())
 	case t != nil && (*t-*t != 0 || !loss.Margins && (*t < 0 || *t > 1)):
 		return param.Errorf(param.Invalid, "--threshold %v: must be a probability from 0 to 1, or a finite margin for hinge", *t)
-	case o.Against != nil && !slices.ContainsFunc(loss.Metrics, func(name string) bool { return slices.Contains(lossOf(o.Against).Metrics, name) }),
+	case o.Against != nil && (model.Output == predict.Items) != (o.Against.Output == predict.Items),
+		o.Against != nil && !slices.ContainsFunc(loss.Metrics, func(name string) bool { return slices.Contains(lossOf(o.Against).Metrics, name) }),
 		o.Against != nil && (loss.Labels == objective.Classes) != (lossOf(o.Against).Labels == objective.Classes) && len(model.Classes) != len(o.Against.Classes):
 		return param.Errorf(param.Invalid, "--against: the %s model predicts %s and the %s model %s, so their metrics cannot be compared",
 			model.Stored.Kind, model.DescribeOutput(), o.Against.Stored.Kind, o.Against.DescribeOutput())

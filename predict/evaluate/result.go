@@ -22,6 +22,7 @@ type Result struct {
 	ModelSHA256 string             `json:"model_sha256"`
 	Rows        int64              `json:"rows"`               // evaluated
 	BadRows     int64              `json:"bad_rows"`           // left out
+	Users       int64              `json:"users,omitzero"`     // evaluated, of a model that recommends
 	Threshold   *float64           `json:"threshold,omitzero"` // of a binary classifier
 	Metrics     map[string]float64 `json:"metrics"`
 	// ErrorBounds has the most by which a metric can be off, where there were too many distinct scores to keep.

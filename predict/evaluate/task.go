@@ -6,7 +6,29 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/predict"
+	"parley/predict/offline"
 )
+
+// NewTask returns the task that evaluates a model of any kind. Its arguments are those of New.
+func NewTask(ctx context.Context, model *predict.Scorer, data []*offline.Dataset, o Options) (offline.Task, error) {
+	if model.Output == predict.Items {
+		return newRecommenderTask(ctx, model, data, o)
+	}
+	return New(model, data, o)
+}
+
+func runTask(ctx context.Context, model *predict.Scorer, data []*offline.Dataset, o Options) (*Result, error) {
+	task, err := NewTask(ctx, model, data, o)
+	if err != nil {
+		return nil, err
+	}
+	text, err := offline.RunTask(ctx, task)
+	if err != nil {
+		return nil, err
+	}
+	return DecodeResult(text)
+}
 
 // An Evaluator is an offline.Task of one pass, whose units are its parts.
 

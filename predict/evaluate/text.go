@@ -51,6 +51,9 @@ func (r *Result) Tables() []Table {
 // MetricsTable lists the metrics of all rows.
 func (r *Result) MetricsTable() Table {
 	t := Table{Title: "Metrics", Rows: [][]string{{"rows", count(r.Rows)}}}
+	if r.Users > 0 {
+		t.Rows = append(t.Rows, []string{"users", count(r.Users)})
+	}
 	for _, name := range artifact.MetricNames(r.Metrics) {
 		t.Rows = append(t.Rows, []string{name, Number(r.Metrics[name])})
 	}

@@ -3,7 +3,7 @@
 // what each format holds and how other tools read it.
 //
 // Models are streamed with internal/artifact, so memory depends only on the column names, except
-// for sql, onnx and lightgbm. The package has no state, and calls may be concurrent.
+// for sql, onnx, lightgbm and the kind als. The package has no state, and calls may be concurrent.
 package export
 
 import (
@@ -83,6 +83,12 @@ func Find(name string) (Format, error) {
 func (f Format) Write(w io.Writer, m *artifact.Model) error {
 	if kind.Of(m.Kind).Trees && f.Name != "lightgbm" && f.Name != "npz" && f.Name != "safetensors" {
 		return param.Errorf(param.Invalid, "%s is not for the trees of %s: choose lightgbm, or score with parley predict or parley serve", f.Name, m.Kind)
+	}
+	if kind.Of(m.Kind).Events {
+		if f.Name != "npz" {
+			return param.Errorf(param.Invalid, "%s has no place for the users and items of %s: choose npz, or use parley recommend or parley serve", f.Name, m.Kind)
+		}
+		return numpyFactors(w, m)
 	}
 	storedOnly := m.IsLinear() && (f.Name == "csv" || f.Name == "sql") // sql has only hashed columns in such numbers
 	if !m.FitsDense() && !storedOnly {

@@ -9,7 +9,9 @@ import (
 
 	"parley/datashard/format/npz"
 	"parley/internal/artifact"
+	"parley/internal/dictionary"
 	"parley/internal/param"
+	"parley/predict/recommend"
 )
 
 // maxText is the most bytes that an array of text may take in NumPy, where every
@@ -65,6 +67,39 @@ func numpy(w io.Writer, m *artifact.Model) error {
 		}
 		arrays = append(arrays, a)
 	}
+	return writeArrays(w, arrays)
+}
+
+// numpyFactors writes .npz with user_ids, user_factors, item_ids and item_factors.
+func numpyFactors(w io.Writer, stored *artifact.Model) error {
+	m, err := recommend.Open(stored)
+	if err != nil {
+		return err
+	}
+	userFactors, itemFactors := m.Factors()
+	users, err := factorArrays("user", m.Users, userFactors)
+	if err != nil {
+		return err
+	}
+	items, err := factorArrays("item", m.Items, itemFactors)
+	if err != nil {
+		return err
+	}
+	return writeArrays(w, append(users, items...))
+}
+
+func factorArrays(name string, ids *dictionary.Dictionary, factors []float32) ([]npz.Array, error) {
+	texts := make([][]byte, ids.Len())
+	for i := range texts {
+		texts[i] = ids.Key(i)
+	}
+	names, err := textArray(name+"_ids", texts)
+	matrix := npz.Array{Name: name + "_factors", Kind: "<f4", Shape: npz.Shape(int64(len(texts)), int64(len(factors)/len(texts))),
+		Data: func(w io.Writer) error { return binary.Write(w, binary.LittleEndian, factors) }}
+	return []npz.Array{names, matrix}, err
+}
+
+func writeArrays(w io.Writer, arrays []npz.Array) error {
 	z := zip.NewWriter(w)
 	for _, a := range arrays {
 		if err := a.Write(z); err != nil {

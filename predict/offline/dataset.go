@@ -67,8 +67,9 @@ func (r Reader) Open(ctx context.Context, m *artifact.Model, in Input) (*Dataset
 // prepare checks the rows against the model, once the dataset has its manifest.
 func (d *Dataset) prepare() error {
 	m, manifest := d.Model, d.set.Manifest()
+	d.Rows = manifest.Rows
 	j, err := m.MadeBy()
-	if err != nil {
+	if err != nil || d.input.IDColumns != nil {
 		return err
 	}
 	if n := manifest.Pixels; n > 0 && n != m.Columns && j.Data.Train.Format == "idx" {
@@ -78,7 +79,6 @@ func (d *Dataset) prepare() error {
 	if err != nil {
 		return err
 	}
-	d.Rows = manifest.Rows
 	d.readers.Put(reader)
 	d.readers.New = func() any {
 		reader, _ := d.set.NewBatchReader() // it succeeded above
@@ -97,9 +97,12 @@ func (d *Dataset) Keep() []string { return d.input.Keep }
 func (d *Dataset) Data() *datashard.Loader { return d.set }
 
 // Units divides the dataset into units of so many rows. The last one may have fewer.
-func (d *Dataset) Units(rows int64) (units []Unit) {
-	for first := int64(0); first < d.Rows; first += rows {
-		units = append(units, Unit{Number: len(units), First: first, Rows: min(rows, d.Rows-first)})
+func (d *Dataset) Units(rows int64) []Unit { return Units(d.Rows, rows) }
+
+// Units is Dataset.Units for a total number of rows.
+func Units(total, rows int64) (units []Unit) {
+	for first := int64(0); first < total; first += rows {
+		units = append(units, Unit{Number: len(units), First: first, Rows: min(rows, total-first)})
 	}
 	return units
 }

@@ -42,6 +42,9 @@ type Input struct {
 
 	Evaluation bool   // as in datashard.Source
 	Labels     string // label file of idx or uci-bow data
+
+	// IDColumns is set for a list of ids, which only ReadIDs can read. They are in the first of these that a table has.
+	IDColumns []string `json:",omitempty"`
 }
 
 // Reader reads datasets as rows of a model.
@@ -130,6 +133,9 @@ func (in Input) Stamp(ctx context.Context, m *artifact.Model) (stamp string, cha
 
 // source returns how a model reads the input.
 func (in Input) source(m *artifact.Model) (datashard.Source, error) {
+	if in.IDColumns != nil {
+		return in.idSource(), nil
+	}
 	s, err := Source(m)
 	if err != nil {
 		return s, err

@@ -9,6 +9,7 @@ import (
 
 	"parley/datashard/convert"
 	"parley/datashard/format/columnar"
+	"parley/internal/param"
 	"parley/predict"
 	"parley/predict/offline"
 )
@@ -62,9 +63,10 @@ func (s *scorer) sameColumns(a, b evidence) bool {
 type summary struct {
 	Seen  evidence // includes that of the guess
 	Notes offline.Notes
+	Added int64 `json:",omitempty"` // rows of the output less those of the input
+	Cold  int64 `json:",omitempty"` // users who got the popular items
 }
 
-// merge adds the summary of the rows that follow to sum.
 func (s *scorer) merge(sum *summary, next summary) error {
 	sum.Seen = sum.Seen.union(next.Seen)
 	return s.data.Merge(&sum.Notes, next.Notes)
@@ -76,18 +78,21 @@ type chunk struct {
 	data []byte // invalid if Seen contradicts the guess
 }
 
-func (s *scorer) newTableWriter(to *bytes.Buffer, fields []columnar.Field) (convert.TableWriter, error) {
-	switch s.Format {
+func (o *Options) newTableWriter(to *bytes.Buffer, fields []columnar.Field) (convert.TableWriter, error) {
+	switch o.Format {
 	case "parquet":
 		return columnar.NewParquetWriter(to, columnar.Schema{Fields: fields})
 	case "arrow":
 		return columnar.NewArrowWriter(to, columnar.Schema{Fields: fields})
 	}
-	return newTextWriter(to, s.Format, fields), nil
+	return newTextWriter(to, o.Format, fields), nil
 }
 
 // encode scores the rows of a chunk. Once they contradict the guess, it only collects their evidence.
 func (s *scorer) encode(ctx context.Context, guess evidence, u offline.Unit) (c *chunk, err error) {
+	if len(guess.Kept) != len(s.kept) {
+		return nil, param.Errorf(param.Invalid, "the state of the task is malformed")
+	}
 	if s.Format == Lines {
 		return s.encodeLines(ctx, u)
 	}
@@ -124,7 +129,7 @@ func (s *scorer) encode(ctx context.Context, guess evidence, u offline.Unit) (c 
 var errWrongGuess = errors.New("the columns of the output differ from those of its first rows")
 
 // writeFile writes a file of the chunks that chunks passes to add, in order, and returns their summary.
-func (s *scorer) writeFile(w io.Writer, guess evidence, chunks func(add func(*chunk) error) error) (summary, error) {
+func (s *writer) writeFile(w io.Writer, guess evidence, chunks func(add func(*chunk) error) error) (summary, error) {
 	sum := summary{Seen: guess}
 	file, err := s.newJoiner(w, guess)
 	if err != nil {
@@ -145,7 +150,7 @@ func (s *scorer) writeFile(w io.Writer, guess evidence, chunks func(add func(*ch
 	return sum, file.Close()
 }
 
-func (s *scorer) newJoiner(w io.Writer, e evidence) (columnar.Joiner, error) {
+func (s *writer) newJoiner(w io.Writer, e evidence) (columnar.Joiner, error) {
 	switch s.Format {
 	case "parquet":
 		return columnar.NewParquetJoiner(w), nil

@@ -1,5 +1,6 @@
 // Package scoring writes a model's predictions for a dataset: as bare lines, or as a table with kept columns of the input,
-// explanations and the reasons for bad rows. parley predict and parley transform use it. docs/scoring.md describes the output.
+// explanations and the reasons for bad rows. parley predict and parley transform use it, and
+// parley recommend writes its table in the same way. docs/scoring.md describes the output.
 //
 // The rows are cut into chunks, which are encoded independently and then joined in order. So the bytes do not depend
 // on the cores or nodes that did the work. [Write] makes one file in this process. [NewTask] makes a directory of parts, or
@@ -17,6 +18,7 @@ import (
 	"io"
 	"slices"
 
+	"parley/datashard/format/columnar"
 	"parley/internal/claim"
 	"parley/internal/objective"
 	"parley/internal/param"
@@ -49,6 +51,8 @@ type Options struct {
 	// MaxBadRows is how many rows may be bad. If it is set and positive, a table always has the column error. nil means 0
 	// for Lines, and defaultMaxBadRows for tables.
 	MaxBadRows *int64
+	// Recommend is set if the model must recommend, and otherwise it must not.
+	Recommend *Recommend `json:",omitempty"`
 
 	Run   string      // a random name of this run, which tells its unfinished files from those of others
 	Claim claim.Claim `json:",omitzero"` // of a job on a cluster
@@ -71,6 +75,12 @@ func (o *Options) Check(s *predict.Scorer) error {
 	switch {
 	case o.Format != Lines && !slices.Contains(TableFormats, o.Format):
 		return param.Errorf(param.Invalid, "unsupported output format %q", o.Format)
+	case o.Recommend == nil && s.Output == predict.Items:
+		return explain.RefuseRecommender(m)
+	case o.Recommend != nil && s.Output != predict.Items:
+		return param.Errorf(param.Invalid, "%s has the kind %s, which does not recommend: use parley predict, or train a model of kind als", m.Dir(), m.Kind)
+	case o.Recommend != nil && o.Recommend.Top < 1:
+		return param.Errorf(param.Invalid, "--top must be at least 1")
 	case o.Explain < 0 || o.Explain > maxExplain:
 		return param.Errorf(param.Invalid, "--explain must be from 0 to %d", maxExplain)
 	case o.Vectors && s.Output == predict.Vector:
@@ -91,7 +101,45 @@ func (o *Options) Check(s *predict.Scorer) error {
 	return nil
 }
 
-// scorer scores the chunks of a dataset. It is safe for concurrent use.
+// producer makes the rows of an output. It is safe for concurrent use.
+type producer interface {
+	// guess, sameColumns and fields determine the columns: see [evidence].
+	guess(context.Context) (evidence, error)
+	sameColumns(a, b evidence) bool
+	fields(evidence) []columnar.Field
+
+	encode(ctx context.Context, guess evidence, u offline.Unit) (*chunk, error)
+	// merge adds the summary of the rows that follow to sum.
+	merge(sum *summary, next summary) error
+	result(summary) *Result
+}
+
+// writer joins the chunks of a producer into files.
+type writer struct {
+	Options
+	producer
+	chunks []offline.Unit
+}
+
+func newWriter(ctx context.Context, d *offline.Dataset, model *predict.Scorer, o Options) (*writer, error) {
+	if err := o.Check(model); err != nil {
+		return nil, err
+	}
+	if o.Recommend != nil {
+		r, err := newRecommender(ctx, d, model.Recommender, o)
+		if err != nil {
+			return nil, err
+		}
+		return &writer{o, r, r.units()}, nil
+	}
+	s, err := newScorer(d, model, o)
+	if err != nil {
+		return nil, err
+	}
+	return &writer{o, s, s.chunks}, nil
+}
+
+// scorer is the producer of predictions for the rows of a dataset.
 type scorer struct {
 	Options
 	data   *offline.Dataset
@@ -101,9 +149,6 @@ type scorer struct {
 }
 
 func newScorer(d *offline.Dataset, model *predict.Scorer, o Options) (s *scorer, err error) {
-	if err := o.Check(model); err != nil {
-		return nil, err
-	}
 	if o.Threshold != nil {
 		changed := *model
 		changed.Threshold = o.Threshold
@@ -130,6 +175,9 @@ func newScorer(d *offline.Dataset, model *predict.Scorer, o Options) (s *scorer,
 // chunkBytes is about the most that a chunk holds. batchBytes bounds the rows that are encoded at once, in several copies.
 const chunkBytes, batchBytes = 16 << 20, 4 << 20
 
+// maxChunkRows bounds the rows of the output in a chunk.
+const maxChunkRows = 128 << 10
+
 // chunkRows returns the size of chunks, which are the row groups of Parquet, for rows of average width. Small
 // datasets have several for the sake of parallelism.
 func (s *scorer) chunkRows() int64 {
@@ -141,7 +189,7 @@ func (s *scorer) chunkRows() int64 {
 		}
 		width += text / s.data.Rows
 	}
-	most := min(128<<10, chunkBytes/width, max(8<<10, s.data.Rows/16))
+	most := min(maxChunkRows, chunkBytes/width, max(8<<10, s.data.Rows/16))
 	rows := int64(1)
 	for 2*rows <= most {
 		rows *= 2
@@ -192,7 +240,8 @@ func (s *scorer) score(dst *predict.Scores, b *offline.Batch) error {
 	return nil
 }
 
-func (s *scorer) result(n offline.Notes) *Result {
+func (s *scorer) result(sum summary) *Result {
+	n := sum.Notes
 	warnings := append([]string{}, s.data.Warnings(n)...)
 	return &Result{Rows: s.data.Rows, BadRows: n.Bad, Warnings: s.warnOfEmpty(warnings, n.Empty, s.data.Rows)}
 }
@@ -212,7 +261,7 @@ func (s *scorer) warnOfEmpty(warnings []string, empty, rows int64) []string {
 // Write scores a dataset on all cores, and writes one file. create calls write with a new file, and keeps the file only if
 // that returns nil. For a table it may be called twice.
 func Write(ctx context.Context, d *offline.Dataset, model *predict.Scorer, o Options, create func(write func(io.Writer) error) error) (*Result, error) {
-	s, err := newScorer(d, model, o)
+	s, err := newWriter(ctx, d, model, o)
 	if err != nil {
 		return nil, err
 	}
@@ -229,7 +278,7 @@ func Write(ctx context.Context, d *offline.Dataset, model *predict.Scorer, o Opt
 			return err
 		})
 		if !errors.Is(err, errWrongGuess) {
-			return s.result(sum.Notes), err
+			return s.result(sum), err
 		}
 		seen, err = sum.Seen, nil
 	}

@@ -30,9 +30,10 @@ type Destination interface {
 // writes the same bytes under the same name, atomically, so that a unit may be repeated. The passes are: write all units;
 // write them again if the guess was wrong; make them the output; remove what is left.
 type task struct {
-	*scorer
-	out   Destination
-	units [][]offline.Unit // the chunks of each
+	*writer
+	modelSHA256 string
+	out         Destination
+	units       [][]offline.Unit // the chunks of each
 }
 
 // taskState is the state of a pass.
@@ -49,12 +50,12 @@ type unitResult struct {
 }
 
 // NewTask returns the task that scores a dataset into an output. Its result is a [Result].
-func NewTask(d *offline.Dataset, model *predict.Scorer, o Options, out Destination) (offline.Task, error) {
-	s, err := newScorer(d, model, o)
+func NewTask(ctx context.Context, d *offline.Dataset, model *predict.Scorer, o Options, out Destination) (offline.Task, error) {
+	s, err := newWriter(ctx, d, model, o)
 	if err != nil {
 		return nil, err
 	}
-	t := &task{scorer: s, out: out}
+	t := &task{writer: s, modelSHA256: model.Stored.SHA256(), out: out}
 	each := 1
 	if o.Directory { // enough parts to keep a cluster busy, but of up to 8 million rows
 		each = min(max(1, len(s.chunks)/64), 64)
@@ -108,6 +109,7 @@ func (t *task) finish(ctx context.Context, state taskState, results [][]byte) (p
 		if err := t.merge(&sum, r.Summary); err != nil {
 			return pass, err
 		}
+		r.File.Rows += r.Summary.Added
 		files = append(files, r.File)
 	}
 	switch {
@@ -125,7 +127,7 @@ func (t *task) finish(ctx context.Context, state taskState, results [][]byte) (p
 	if err != nil {
 		return pass, err
 	}
-	return t.pass(taskState{Result: t.result(sum.Notes)}, 0)
+	return t.pass(taskState{Result: t.result(sum)}, 0)
 }
 
 // join writes the file of the chunks that the units have written.
@@ -145,7 +147,7 @@ func (t *task) join(ctx context.Context, w io.Writer, state taskState, files []p
 // Run implements offline.Task.
 func (t *task) Run(ctx context.Context, text []byte, unit int) ([]byte, error) {
 	var state taskState
-	if err := json.Unmarshal(text, &state); err != nil || unit < 0 || unit >= len(t.units) || len(state.Guess.Kept) != len(t.kept) {
+	if err := json.Unmarshal(text, &state); err != nil || unit < 0 || unit >= len(t.units) {
 		return nil, param.Errorf(param.Invalid, "unit %d of the task is malformed", unit)
 	}
 	r := unitResult{File: partInfo{Name: fmt.Sprintf("part-%0*d.%s%s", max(5, len(fmt.Sprint(len(t.units)-1))), unit, t.Format, t.Compression)}}
@@ -222,7 +224,8 @@ type partInfo struct {
 }
 
 func (t *task) manifest(sum summary, parts []partInfo) *manifest {
-	m := &manifest{Format: t.Format, Rows: t.data.Rows, BadRows: sum.Notes.Bad, ModelSHA256: t.data.Model.SHA256(), Parts: parts}
+	r := t.result(sum)
+	m := &manifest{Format: t.Format, Rows: r.Rows, BadRows: r.BadRows, ModelSHA256: t.modelSHA256, Parts: parts}
 	for _, f := range t.fields(sum.Seen) {
 		m.Schema = append(m.Schema, columnInfo{f.Name, f.Exact.String()})
 	}

@@ -69,7 +69,7 @@ func filesIn(t *testing.T, dir string) map[string]string {
 
 func runTask(t *testing.T, path string, o Options, out *Output) error {
 	d, m := open(t, "homes", path, "id")
-	task, err := NewTask(d, m, o, out)
+	task, err := NewTask(t.Context(), d, m, o, out)
 	if err == nil {
 		_, err = offline.RunTask(t.Context(), repeated{task})
 	}
@@ -135,7 +135,7 @@ func TestOutputsOfOthersAreLeftAlone(t *testing.T) {
 	dir = t.TempDir()
 	out = outputIn(dir, dir, true, "")
 	d, m := open(t, "homes", path, "id")
-	task, _ := NewTask(d, m, o, out)
+	task, _ := NewTask(t.Context(), d, m, o, out)
 	pass, err := task.Next(t.Context(), nil, nil)
 	if err != nil || out.begin(t.Context(), "second") != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"parley/datashard/format/csv"
+	"parley/predict"
 )
 
 // Header says whether the first line of a csv has names. The values are those of the parameter header of text/csv.
@@ -81,6 +82,9 @@ func (s *Sink) isHeader(cells [][]byte) bool {
 		} else if !in.Optional {
 			all = false
 		}
+	}
+	if s.Model.Output == predict.Items { // any field is enough for a row
+		return named > 0 || has[predict.UserField]
 	}
 	return all || 2*named > len(cells) || s.Model.Sparse && named > 0
 }

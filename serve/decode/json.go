@@ -167,6 +167,8 @@ func (s *Sink) field(name []byte, c *jsonl.Cursor) {
 	switch first := c.Peek(); {
 	case first != '{' && first != '[':
 		s.Rows.Set(name, s.cell(name, c))
+	case first == '[' && s.Model.IsList(name):
+		s.list(name, c)
 	case s.Model.ReadsWithin(name):
 		s.nested(name, c)
 	case s.Model.Sparse && string(name) == predict.FeaturesField:
@@ -175,6 +177,17 @@ func (s *Sink) field(name []byte, c *jsonl.Cursor) {
 		s.Rows.Set(name, predict.Cell{Text: c.Skip()})
 	default:
 		s.Rows.Set(name, s.cell(name, c))
+	}
+}
+
+// list reads the array of a field with any number of values. An empty one is a missing value.
+func (s *Sink) list(name []byte, c *jsonl.Cursor) {
+	empty := true
+	for c.Enter(); c.More(); empty = false {
+		s.Rows.Set(name, s.cell(name, c))
+	}
+	if empty {
+		s.Rows.Set(name, predict.Cell{Missing: true})
 	}
 }
 

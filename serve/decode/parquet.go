@@ -15,6 +15,9 @@ import (
 // Parquet reads a table. Its pages may unpack to so many bytes in all.
 func Parquet(file []byte, most int64) Source {
 	return func(s *Sink) error {
+		if s.Model.Output == predict.Items { // a column with lists of items would be ignored
+			return errors.New("recommendations cannot be requested in Parquet: send JSON, or a csv of users")
+		}
 		f, err := columnar.OpenBounded(bytes.NewReader(file), int64(len(file)), "the body", most)
 		if err != nil {
 			return err

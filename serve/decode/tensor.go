@@ -42,7 +42,8 @@ func Tensors(inputs jsonl.Cursor, binary []byte) Source {
 // tensorRow reads the values of a tensor for one row. alone says that there is no other tensor.
 func (s *Sink) tensorRow(t *tensor, alone bool) {
 	unnamed := alone && t.matrix && !s.knows(t.name) || s.Model.Sparse && t.width > 1 && string(t.name) == predict.FeaturesField
-	if t.width > 1 && !unnamed && s.Model.Reads(t.name) {
+	list := s.Model.IsList(t.name)
+	if t.width > 1 && !unnamed && !list && s.Model.Reads(t.name) {
 		s.Rows.Reject("input %q has %d values for it: give one", t.name, t.width)
 	}
 	vector := t.matrix && s.Model.ReadsWithin(t.name)
@@ -52,7 +53,7 @@ func (s *Sink) tensorRow(t *tensor, alone bool) {
 			s.Rows.Add(cell)
 		case vector:
 			s.Rows.Set(fmt.Appendf(nil, "%s.%d", t.name, i), cell)
-		case i == 0:
+		case i == 0, list:
 			s.Rows.Set(t.name, cell)
 		}
 	}

@@ -1,7 +1,7 @@
 // The page on which a person tries a row. It uses the same routes as programs do.
 
 const $ = (id) => document.getElementById(id);
-const examples = { libsvm: "3:0.5 7:1", vw: "| price:0.5 red", time: "2024-01-31 07:05", number: "1", text: "The team won the game, and the government announced a new space program." };
+const examples = { libsvm: "3:0.5 7:1", vw: "| price:0.5 red", time: "2024-01-31 07:05", number: "1", list: "separated by commas", text: "The team won the game, and the government announced a new space program." };
 let details = {};
 
 function element(tag, properties, ...children) {
@@ -71,7 +71,8 @@ function field(input, i) {
 
 function readRow() {
   const given = [...$("fields").querySelectorAll("input, textarea")].filter((control) => control.value || !control.input.optional);
-  return Object.fromEntries(given.map((control) => [control.input.name, control.value || null]));
+  const valueOf = ({ input, value }) => (input.type === "list" ? value.split(",").map((each) => each.trim()) : value || null);
+  return Object.fromEntries(given.map((control) => [control.input.name, valueOf(control)]));
 }
 
 // fill makes a table whose rows end in a number, with a bar for it.
@@ -109,16 +110,27 @@ function showEffects({ of, value, expected, features }) {
   fill("effects", ["feature", "value", "effect", "contribution"], features.map((f) => [f.feature, f.value, f.effect, f.contribution]));
 }
 
+async function showPrediction(model, answerOf) {
+  const { prediction, ...explanation } = await answerOf("explanation");
+  await showMore(model, prediction, answerOf);
+  say("answer", Array.isArray(prediction) ? model.answers : String(prediction));
+  showEffects(explanation);
+}
+
+async function showRecommendations(model, answerOf) {
+  fill("more", ["item", "score"], (await answerOf("recommendations")).map(({ item, score }) => [item, score]));
+  say("answer", model.answers);
+}
+
 async function predict() {
   const name = $("model").value, instances = [readRow()];
   const path = `v1/models/${encodeURIComponent(name)}:predict`;
   const answerOf = async (signature_name) => (await ask(path, { instances, signature_name, params: { top: 15 } })).predictions[0];
-  const { prediction, ...explanation } = await answerOf("explanation");
   const model = (await ask("v1/models")).details[name];
+  const recommends = model.signatures.includes("recommendations");
   describe(model);
-  await showMore(model, prediction, answerOf);
-  say("answer", Array.isArray(prediction) ? model.answers : String(prediction));
-  showEffects(explanation);
+  await (recommends ? showRecommendations : showPrediction)(model, answerOf);
+  $("contributions").hidden = recommends;
   const token = $("token").value ? ` -H "Authorization: Bearer $TOKEN"` : "";
   say("command", `curl ${new URL(path, location)}${token} -d '${JSON.stringify({ instances }).replaceAll("'", "'\\''")}'`);
   $("result").hidden = false;

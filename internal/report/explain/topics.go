@@ -42,10 +42,22 @@ type Coherence struct {
 
 // RequireTopics returns an Invalid error unless m is a topic model.
 func RequireTopics(m *artifact.Model) error {
+	if err := RefuseRecommender(m); err != nil {
+		return err
+	}
 	if !kind.Of(m.Kind).HasTopics() {
 		return param.Errorf(param.Invalid, "%s is a %s model, which has no topics: use one of kind lsi, lda or nmf", m.Dir(), m.Kind)
 	}
 	return nil
+}
+
+// RefuseRecommender returns an Invalid error for a model of events, which has neither predictions nor topics.
+func RefuseRecommender(m *artifact.Model) error {
+	if !kind.Of(m.Kind).Events {
+		return nil
+	}
+	return param.Errorf(param.Invalid, "%s is an %s model, which ranks items: use parley recommend, with --like for similar items, "+
+		"or parley model export --to npz for its vectors", m.Dir(), m.Kind)
 }
 
 // Topics returns the topics of a model with at most top terms each.

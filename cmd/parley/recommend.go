@@ -1,0 +1,128 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"parley/predict"
+	"parley/predict/offline"
+	"parley/predict/scoring"
+)
+
+// recommendFlags are the flags of parley recommend.
+type recommendFlags struct {
+	scoreFlags
+	users, history, like, items string
+}
+
+func recommendCommand() *cobra.Command {
+	var f recommendFlags
+	c := &cobra.Command{
+		Use:   "recommend MODEL",
+		Short: "Write the best items for each user",
+		Long: `Recommend ranks all items with an als model, and writes a table with the columns user, item, rank and
+score. It leaves out the items that a user has had. It is for all users of the model, or:
+
+  --users    for these users; unknown ones get the most popular items, and are counted
+  --history  for the users of these events, who may be new: their factors are computed from the events
+  --like     the items most similar to one, by cosine; the column user is empty
+
+The files of --users and --items have one id per line (.txt), or are tables with the id column of
+the training data. That of --history has the columns of the training data. - is standard input.
+--format, --columns, --where and the like describe the file of --users or --history.
+
+The output is csv, or a table as parley predict writes it. With --cluster the trainers share the
+work, and write the same bytes.
+
+Exit codes: 0 success; 1 the model is corrupt, or writing or the job failed; 2 usage error, model
+not found, or the rows cannot be read; 3 cluster unreachable.`,
+		Example: `  parley recommend runs/shop --out top10.parquet
+  parley recommend runs/shop --users newsletter.txt --items in-stock.csv --top 3
+  parley recommend runs/shop --history today.csv
+  parley recommend runs/shop --like 0451524934`,
+		Args:              exactArgs("MODEL"),
+		ValidArgsFunction: completeArgs(directories),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := f.checkFlags(c); err != nil {
+				return err
+			}
+			return f.run(c, args[0], cmp.Or(f.users, f.history))
+		},
+	}
+	f.register(c)
+	return c
+}
+
+func (f *recommendFlags) register(c *cobra.Command) {
+	f.Recommend, f.prepare = new(scoring.Recommend), f.prepareInputs
+	f.addShared(c)
+	flags := c.Flags()
+	flags.StringVar(&f.users, "users", "", "recommend to the users in this `FILE`")
+	flags.StringVar(&f.history, "history", "", "recommend to the users of the events in this `FILE`")
+	flags.StringVar(&f.like, "like", "", "list the items that are most similar to this `ITEM`")
+	flags.StringVar(&f.items, "items", "", "recommend only the items in this `FILE`")
+	flags.IntVar(&f.Recommend.Top, "top", 10, "number of items for each user")
+	flags.BoolVar(&f.JSON, "json", false, "print one JSON object per line")
+	flags.Int64Var(&f.maxBadRows, "max-bad-rows", 0, "number of invalid rows of --history that may be left out")
+}
+
+func (f *recommendFlags) checkFlags(c *cobra.Command) error {
+	flags := c.Flags()
+	for _, name := range []string{"users", "history", "like", "items"} {
+		if flags.Changed(name) && flags.Lookup(name).Value.String() == "" {
+			return usageErrorf("--%s is empty: give a value, or omit the flag", name)
+		}
+	}
+	hasRows := f.users != "" || f.history != ""
+	for _, name := range []string{"format", "columns", "version", "as-of", "catalog", "table", "query", "where", "order", "stage"} {
+		if flags.Changed(name) && !hasRows {
+			return usageErrorf("--%s applies to the rows of --users or --history: give one of them, or omit the flag", name)
+		}
+	}
+	switch {
+	case f.users != "" && f.history != "", hasRows && f.like != "":
+		return usageErrorf("--users, --history and --like exclude each other: give one of them")
+	case flags.Changed("max-bad-rows") && f.history == "":
+		return usageErrorf("--max-bad-rows applies only to --history: omit the flag")
+	}
+	if err := checkNotInput("--out", f.out, f.items); err != nil {
+		return exit(exitUsage, err)
+	}
+	return nil
+}
+
+// prepareInputs says how the rows are read, and reads the candidates.
+func (f *recommendFlags) prepareInputs(c *cobra.Command, s *predict.Scorer) error {
+	switch {
+	case f.like != "":
+		f.Recommend.Like = []byte(f.like)
+	case f.history != "":
+		f.Recommend.History, f.rows.Input = true, f.rows.OfEvents(s.Recommender)
+	default:
+		f.rows.IDColumns = []string{s.Recommender.User, "user"}
+	}
+	if f.items == "" {
+		return nil
+	}
+	rows := predictRows{Input: offline.Input{Path: f.items, IDColumns: []string{s.Recommender.Item, "item"}}}
+	err := rows.open(c, s.Stored, func(d *offline.Dataset) error {
+		ids, err := d.ReadIDs(c.Context(), s.Recommender.Items)
+		if err != nil {
+			return err
+		}
+		known := f.Recommend.SetCandidates(s.Recommender, ids)
+		if known == 0 {
+			return usageErrorf("the model knows none of the %d items: write them as in the training data", ids.Len())
+		}
+		if known < ids.Len() {
+			warnf("--items: %d of %d items are unknown, and cannot be recommended", ids.Len()-known, ids.Len())
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("--items: %w", err)
+	}
+	return nil
+}

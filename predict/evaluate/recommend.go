@@ -1,0 +1,148 @@
+package evaluate
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"parley/internal/drift"
+	"parley/internal/metric"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/predict"
+	"parley/predict/offline"
+	"parley/predict/recommend"
+)
+
+// userFolds is the number of units of a recommenderTask. They are also the groups of its jackknife.
+const userFolds = 64
+
+// recommenderTask evaluates models that recommend. A user's events may be anywhere in the data, so every trainer reads
+// all of them. The units divide the users, whose ranking is most of the work.
+type recommenderTask struct {
+	options Options
+	rows    int64
+	models  []*predict.Scorer
+	events  []*offline.Events // as each model reads them
+}
+
+func newRecommenderTask(ctx context.Context, model *predict.Scorer, data []*offline.Dataset, o Options) (offline.Task, error) {
+	if err := o.check(model); err != nil {
+		return nil, err
+	}
+	t := &recommenderTask{options: o, rows: data[0].Rows, models: o.Models(model)}
+	for i, m := range t.models {
+		data[i].MaxBadRows = o.MaxBadRows
+		e, err := data[i].ReadEvents(ctx, m.Recommender)
+		if err != nil {
+			return nil, fmt.Errorf("%s%w", prefixOf[i], err)
+		}
+		t.events = append(t.events, e)
+	}
+	return t, nil
+}
+
+// Run returns the sums of each model for a fold of the users.
+func (t *recommenderTask) Run(ctx context.Context, _ []byte, fold int) ([]byte, error) {
+	const batchUsers = 256
+	var sums [2]metric.Ranking
+	for i, e := range t.events {
+		var requests []recommend.Request
+		for user := fold; user < len(e.Requests); user += userFolds {
+			requests = append(requests, e.Requests[user])
+		}
+		for some := range slices.Chunk(requests, batchUsers) {
+			if ctx.Err() != nil {
+				return nil, context.Cause(ctx)
+			}
+			sums[i].Merge(t.models[i].Recommender.Evaluate(some))
+		}
+	}
+	return json.Marshal(sums)
+}
+
+// Next is like Evaluator.Next.
+func (t *recommenderTask) Next(_ context.Context, state []byte, results [][]byte) (pass plan.Pass, err error) {
+	if state == nil {
+		return plan.Pass{Units: userFolds, Doing: "evaluates the users", State: []byte("{}")}, nil
+	}
+	folds := make(foldSums, len(results))
+	for i, text := range results {
+		if err := json.Unmarshal(text, &folds[i]); err != nil {
+			return pass, err
+		}
+	}
+	r, err := t.result(folds)
+	if err != nil {
+		return pass, err
+	}
+	pass.State, err = json.Marshal(wholeResult{Result: r})
+	pass.Done = true
+	return pass, err
+}
+
+// foldSums has the sums of both models for each fold.
+type foldSums [][2]metric.Ranking
+
+// without returns a model's sums over all folds but one, or over all with -1.
+func (f foldSums) without(model, fold int) *metric.Ranking {
+	sum := new(metric.Ranking)
+	for i := range f {
+		if i != fold {
+			sum.Merge(&f[i][model])
+		}
+	}
+	return sum
+}
+
+func (t *recommenderTask) result(folds foldSums) (*Result, error) {
+	all, stored, bad := folds.without(0, -1), t.models[0].Stored, t.events[0].Bad
+	r := &Result{Kind: stored.Kind, ModelSHA256: stored.SHA256(), Rows: t.rows - bad, BadRows: bad, Users: all.Users,
+		Metrics: all.Metrics(), Segments: []Segment{}, Drift: []drift.Report{}, Warnings: []param.Warning{}}
+	for i, e := range t.events {
+		users := folds.without(i, -1).Users
+		if users == 0 {
+			return nil, param.Errorf(param.Invalid, "%sno user has an item that is new to them, and the items of the training data "+
+				"are never recommended again: evaluate on events that the model was not trained on", prefixOf[i])
+		}
+		for _, line := range eventWarnings(e, int(users)) {
+			r.Warnings = append(r.Warnings, param.Warningf("input", "%s%s", prefixOf[i], line))
+		}
+	}
+	if other := t.options.Against; other != nil {
+		r.Against = folds.compare(r.Metrics, other.Stored.SHA256())
+	}
+	r.Requirements = t.options.Require.Results(r.Measures())
+	return r, nil
+}
+
+func eventWarnings(e *offline.Events, evaluated int) []string {
+	lines, users := slices.Clone(e.Warnings), len(e.Requests)
+	if evaluated < users {
+		lines = append(lines, fmt.Sprintf("%d of %d users have no item that is new to them, and were left out", users-evaluated, users))
+	}
+	if e.UnknownUsers > 0 {
+		lines = append(lines, fmt.Sprintf("%d of %d users are unknown, and get the most popular items", e.UnknownUsers, users))
+	}
+	if e.UnknownItems > 0 {
+		lines = append(lines, fmt.Sprintf("%d items are unknown, and count as missed", e.UnknownItems))
+	}
+	return lines
+}
+
+// compare is like Evaluator.compare. Coverage is no mean over users, and gets no interval.
+func (f foldSums) compare(own map[string]float64, otherSHA256 string) *Comparison {
+	c := &Comparison{ModelSHA256: otherSHA256, Metrics: f.without(1, -1).Metrics(), Confidence: confidence}
+	var replicates [2][]map[string]float64
+	for fold := range f {
+		for model := 0; model < len(replicates) && f[fold][0].Users > 0; model++ {
+			replicates[model] = append(replicates[model], f.without(model, fold).Metrics())
+		}
+	}
+	c.Differences = map[string]Difference{"coverage": {Difference: own["coverage"] - c.Metrics["coverage"]}}
+	for _, name := range []string{"ndcg_at_10", "recall_at_10"} {
+		c.Differences[name] = interval(name, own[name]-c.Metrics[name], replicates)
+	}
+	return c
+}
