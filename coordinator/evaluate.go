@@ -68,6 +68,7 @@ func (e EvaluateResponse) apply(m *Machine, from *member) {
 			m.fail(err)
 		}
 	default:
+		u.address = from.Bind
 		m.units.evaluated(u, e.Summary)
 	}
 }
@@ -89,6 +90,12 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 	t.enter(Saving)
 	t.planner.recordL2()
 	t.model.record(sums)
+	if t.job.Model.About().Events { // the first units are those of the training rows
+		t.model.trainers = nil
+		for _, u := range t.units.list[:t.job.Run.Workers] {
+			t.model.trainers = append(t.model.trainers, u.address)
+		}
+	}
 	for _, d := range t.model.threshold.Decisions {
 		t.emit(Event{Kind: "decision", Message: d.String()})
 	}

@@ -171,8 +171,9 @@ type Assignment struct {
 
 // SaveModelOrder asks a node to collect the ranges and to write the model. The response is SaveModelResponse.
 type SaveModelOrder struct {
-	Servers []string
-	Metrics map[plan.Set]map[string]float64
+	Servers  []string
+	Trainers []string // by worker, those that have the users of a model of events
+	Metrics  map[plan.Set]map[string]float64
 }
 
 // EndJobOrder tells a node that the job is over, whatever the node still does for it.

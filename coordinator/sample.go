@@ -15,7 +15,9 @@ import (
 // baseline for drift. It is the last step of fitting, since it needs the final manifest.
 func (x *fitter) startSampling(train, test *plan.Manifest) {
 	x.begin(&featureFit{trainScan: train, testScan: test, concluding: true})
-	x.units.push(plan.SetBaseline, 0, 0)
+	if !x.job.Model.About().Events {
+		x.units.push(plan.SetBaseline, 0, 0)
+	}
 	x.units.push(plan.SetSample, 0, 0)
 	if len(train.Transform) < slowTransform {
 		return

@@ -19,6 +19,8 @@ type modelSaver struct {
 	threshold choice.Threshold
 	saver     Member // the node that writes the model
 	saved     SaveModelResponse
+	trainers  []string // see SaveModelOrder
+	lostParts int      // how often one of them has not delivered
 }
 
 // record keeps an evaluation, and chooses the decision threshold from it.
@@ -30,7 +32,7 @@ func (o *modelSaver) record(sums map[plan.Set]*metric.Summary) {
 func (o *modelSaver) save(epochs int) {
 	metrics := o.metrics()
 	for _, set := range []plan.Set{plan.SetTrain, plan.SetTest, plan.SetHoldout} {
-		if metrics[set] != nil {
+		if metrics[set] != nil && (len(metrics[set]) > 0 || !o.job.Model.About().Events) {
 			o.emit(Event{Kind: "evaluation", Epoch: epochs, Set: set, Metrics: metrics[set], Message: describeMetrics(set, metrics[set])})
 		}
 	}
@@ -53,7 +55,7 @@ func (o *modelSaver) askToSave() {
 		saver = o.members[home]
 	}
 	o.saver = saver.Member
-	o.send(saver.Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Metrics: o.metrics()}})
+	o.send(saver.Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Trainers: o.trainers, Metrics: o.metrics()}})
 }
 
 func describeMetrics(set plan.Set, metrics map[string]float64) string {
@@ -67,6 +69,10 @@ func describeMetrics(set plan.Set, metrics map[string]float64) string {
 func (s SaveModelResponse) apply(m *Machine, from *member) {
 	switch {
 	case m.phase != Saving || from.Node != m.model.saver.Node:
+	case param.KindOf(s.Err) == param.NotOwner && m.model.trainers != nil && m.model.lostParts < m.limits.Tries:
+		m.model.lostParts++
+		m.logf("failure", from.Node, "write the model: %v; the model is evaluated again", s.Err)
+		m.flow.handle(from, s)
 	case s.Err != nil:
 		m.fail(m.errorAt(from.Node, fmt.Errorf("write the model: %w", s.Err)))
 	default:

@@ -65,6 +65,8 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 		t.probed(from, r)
 	case CommitCheckpointResponse:
 		t.checkpoints.announce(from.Node)
+	case SaveModelResponse: // a trainer was lost with its part of the model
+		t.startEvaluation()
 	case WorkerEnded:
 		if r.Err != nil {
 			t.diverged(r.Err)

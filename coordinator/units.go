@@ -17,6 +17,7 @@ type workUnit struct {
 	node     param.NodeID // that reads it; empty while nobody does
 	done     bool
 	summary  *metric.Summary // of an evaluation that is done
+	address  string          // of the trainer that has evaluated it
 	failures int
 	// weight is the size of a unit that should go to the same trainer as its neighbors, 0 for others.
 	weight int64

@@ -14,6 +14,7 @@ import (
 	"parley/internal/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/method/als/alstrain"
 	"parley/method/fm"
 	"parley/method/gam"
 	"parley/method/gbdt/boost"
@@ -63,6 +64,7 @@ var constructors = map[string]func(Settings) (Method, error){
 	},
 	"quasi_newton": func(s Settings) (Method, error) { return quasinewton.New(s.Job), nil },
 	"boosting":     func(s Settings) (Method, error) { return boost.Method{Job: s.Job}, nil },
+	"als":          func(s Settings) (Method, error) { return alstrain.Method{Job: s.Job}, nil },
 	"hals":         func(s Settings) (Method, error) { return hals.Method{Job: s.Job, Tail: s.Penalized}, nil },
 }
 
@@ -77,6 +79,7 @@ var hooks = map[string]kind.Hooks{
 	"mlp":       mlp.Hooks{},
 	"wide_deep": mlp.Hooks{},
 	"gbdt":      boost.Hooks{},
+	"als":       alstrain.Hooks{},
 	"lsi":       lanczos.Hooks{},
 	"lda":       onlineem.Hooks{},
 	"nmf":       hals.Hooks{},

@@ -299,7 +299,7 @@ func (n *Node) register(r grpc.ServiceRegistrar, ranges *psserver.Server) {
 		parleyv1.RegisterHandoverServer(r, n.agent.Handovers())
 	}
 	if n.hasRole(Trainer) {
-		rpc.RegisterRows(r, n.agent.Rows)
+		rpc.RegisterRows(r, n.agent.Rows, n.agent.ModelPart)
 	}
 	if n.hasRole(Server) || n.hasRole(Coordinator) {
 		parleyv1.RegisterModelsServer(r, &modelRelay{node: n})

@@ -45,6 +45,7 @@ var allowed = map[string]string{
 	"/parley.v1.Handover/Adopt":       "ps",
 	"/parley.v1.Handover/WriteBlock":  "coordinator",
 	"/parley.v1.Exchange/Exchange":    "trainer ps",
+	"/parley.v1.Rows/GetPart":         "coordinator ps",
 	"/parley.v1.Rows/Get":             "trainer",
 	"/parley.v1.Uploads/Survey":       "coordinator ps trainer admin submit",
 	"/parley.v1.Uploads/Read":         "coordinator ps trainer admin submit",

@@ -58,7 +58,8 @@ var methodRoles = map[string][]string{
 	parleyv1.Handover_Adopt_FullMethodName:      {Server},
 	parleyv1.Handover_WriteBlock_FullMethodName: {Coordinator},
 	parleyv1.Rows_Get_FullMethodName:            {Trainer},
-	rpc.ExchangeMethod:                          {Trainer, Server}, // servers update replicas
+	parleyv1.Rows_GetPart_FullMethodName:        {Coordinator, Server}, // whichever writes the model
+	rpc.ExchangeMethod:                          {Trainer, Server},     // servers update replicas
 }
 
 // guard checks each call against methodRoles; nil where there are no keys.

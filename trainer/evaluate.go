@@ -16,6 +16,9 @@ import (
 // Evaluate evaluates units and reports each. It returns when all are done or one
 // has failed.
 func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
+	if model, ok := h.config.Model.(WorkerModel); ok {
+		return h.evaluateWorkers(ctx, model, units)
+	}
 	model, err := h.readModel(ctx, h.readsPerShard())
 	if err != nil {
 		return err

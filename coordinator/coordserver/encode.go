@@ -100,7 +100,7 @@ func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinato
 
 // save sets the fields of an order to write the model. fill is as for encode.
 func (r *jobRecord) save(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill func()) {
-	s.Job, s.Ranges, s.Pass = string(r.id), o.Servers, r.pass
+	s.Job, s.Ranges, s.Trainers, s.Pass = string(r.id), o.Servers, o.Trainers, r.pass
 	model, packed := r.packModel(o.Metrics), r.final()
 	return func() { s.Model, s.Files = model(), packed.files() }
 }

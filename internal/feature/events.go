@@ -86,6 +86,14 @@ func (ids *idCells) prefetch(d *dictionary.Dictionary, bad []bool) {
 	})
 }
 
+// find returns the index of a row's id, or else its batch.UnknownID.
+func (ids *idCells) find(d *dictionary.Dictionary, row int) int {
+	if index := d.Find(ids.Cell(row)); index >= 0 {
+		return index
+	}
+	return batch.UnknownID(ids.Cell(row))
+}
+
 // eventStats has the distinct ids of some events, in any order.
 type eventStats struct{ users, items dictionary.Dictionary }
 
@@ -141,6 +149,6 @@ func (e *Events) appendRows(dst *batch.CSR, in *batchParser) {
 		if weights != nil {
 			weight = float32(weights[row])
 		}
-		dst.AppendEvent(e.Users.Find(in.users.Cell(row)), e.Items.Find(in.items.Cell(row)), weight)
+		dst.AppendEvent(in.users.find(e.Users, row), in.items.find(e.Items, row), weight)
 	}
 }

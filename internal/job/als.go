@@ -7,6 +7,25 @@ import (
 	"parley/internal/kind"
 )
 
+// ALSOptions are the keys that only als has.
+type ALSOptions struct {
+	Confidence string `json:"confidence,omitempty" jsonschema:"enum=linear,enum=log,enum=binary" jsonschema_description:"Confidence of a user and an item whose events have the summed weight w, for als: linear is 1 + alpha·w, log is 1 + alpha·ln(1 + w), and binary is 1 + alpha. By default linear if alpha is set, and otherwise chosen from the data."`
+}
+
+// alsTolerance is the default of model.tolerance for als: the share by which a pass must lower the objective.
+const alsTolerance = 0.001
+
+// applyDefaults takes run.epochs for model.passes. Either one fixes the number of passes, unless there is a tolerance too.
+func (*ALSOptions) applyDefaults(d *decoder, j *Job) {
+	switch {
+	case d.given("model.passes"):
+	case d.given("run.epochs"):
+		j.Model.Passes = j.Run.Epochs
+	case !d.given("model.tolerance"):
+		j.Model.Tolerance = alsTolerance
+	}
+}
+
 // notForEvents lists the keys below data that events lack, each with what to do.
 var notForEvents = []struct{ key, advice string }{
 	{"label", "set data.weight for the strength of an event, or use model.kind fm to predict ratings"},

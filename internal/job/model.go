@@ -23,16 +23,17 @@ type Model struct {
 	NetworkOptions
 	Topics int `json:"topics,omitempty" jsonschema:"minimum=1,maximum=2000" jsonschema_description:"Number of topics (components), for lsi, lda and nmf; 100 by default."`
 	LDAOptions
-	Tolerance float64 `json:"tolerance,omitempty" jsonschema:"exclusiveMinimum=0,exclusiveMaximum=1" jsonschema_description:"Convergence tolerance. For lsi: the residual ‖Aᵀu - σv‖/σ₁ of each singular triplet, 1e-6 by default. For nmf: the relative decrease of the objective in a pass, 1e-5 by default. For lda: that of the held-out perplexity, 0.001 by default unless model.passes or run.stop is set."`
+	ALSOptions
+	Tolerance float64 `json:"tolerance,omitempty" jsonschema:"exclusiveMinimum=0,exclusiveMaximum=1" jsonschema_description:"Convergence tolerance. For lsi: the residual ‖Aᵀu - σv‖/σ₁ of each singular triplet, 1e-6 by default. For nmf: the relative decrease of the objective in a pass, 1e-5 by default. For lda: that of the held-out perplexity, 0.001 by default unless model.passes or run.stop is set. For als: that of the objective, 0.001 by default unless model.passes is set."`
 	LSIOptions
-	Passes      int         `json:"passes,omitempty" jsonschema:"minimum=1,maximum=1000000" jsonschema_description:"Maximum number of passes over the data; by default 200 for lsi, 100 for lda and 500 for nmf."`
+	Passes      int         `json:"passes,omitempty" jsonschema:"minimum=1,maximum=1000000" jsonschema_description:"Maximum number of passes over the data; by default 200 for lsi, 100 for lda, 500 for nmf and 50 for als."`
 	MultiClass  string      `json:"multi_class,omitempty" jsonschema:"enum=multinomial,enum=ovr" jsonschema_description:"Multiclass strategy of softmax: multinomial (the default) or ovr (one-vs-rest logistic regression)."`
 	ClassWeight ClassWeight `json:"class_weight,omitempty" jsonschema:"enum=balanced" jsonschema_description:"Corrects class imbalance, for classifiers: balanced weights rows in inverse proportion to their class frequency, and a mapping such as {0: 1, 1: 5} gives each class its weight; none by default."`
 	// Threshold is nil for a probability of 0.5, or a margin of 0. It does not affect the parameters.
 	Threshold *Threshold `json:"threshold,omitempty" jsonschema_description:"Decision threshold of a binary classifier: a number, f1, {precision: P} or {recall: R}."`
 	AdditiveOptions
 	TreeOptions
-	L2 float64 `json:"l2" jsonschema:"minimum=0,default=0" jsonschema_description:"L2 regularization strength: l2/2 · ‖w‖² is added to the mean loss. For gbdt it is added to the sum of the Hessians in each leaf, as lambda_l2 of LightGBM."`
+	L2 float64 `json:"l2" jsonschema:"minimum=0,default=0" jsonschema_description:"L2 regularization strength: l2/2 · ‖w‖² is added to the mean loss. For gbdt it is added to the sum of the Hessians in each leaf, as lambda_l2 of LightGBM. For als, l2 · ‖w‖² is added to the summed loss."`
 	L1 float64 `json:"l1,omitempty" jsonschema:"minimum=0" jsonschema_description:"L1 regularization strength: l1 · ‖w‖₁ is added to the mean loss, for optimizer.kind lbfgs and ftrl, and for nmf; 0 by default."`
 	// RawPenalty says that the job file gives L1 or L2, which then apply to the parameters for raw rows. A penalty
 	// that is chosen from the data applies to standardized ones.
@@ -53,6 +54,7 @@ func (m *Model) options() any {
 		"mlp":       &m.NetworkOptions,
 		"wide_deep": &m.NetworkOptions,
 		"gbdt":      &m.TreeOptions,
+		"als":       &m.ALSOptions,
 		"lsi":       &m.LSIOptions,
 		"lda":       &m.LDAOptions,
 	}[m.Kind]

@@ -43,7 +43,7 @@ var kinds = []Kind{
 		Space: []string{"model.leaves=4..512", "model.min_rows=2..200", "model.l2=0.1..100", "model.column_fraction=0.3..1"}},
 
 	{Name: "als", For: "recommendations", Events: true, Method: "als", tensors: itemTensors,
-		Keys:         map[string]string{"rank": Optional, "alpha": Optional, "tolerance": Optional, "passes": "15"},
+		Keys:         map[string]string{"rank": Optional, "alpha": Optional, "confidence": Optional, "tolerance": Optional, "passes": "50"},
 		TrainingKeys: []string{"model.l2"}, Workers: 4, Dense: true, Metrics: []string{"ndcg_at_10", "recall_at_10", "coverage"}},
 
 	{Name: "lsi", For: "topics", Component: "topic", Dense: true, Method: "lanczos", tensors: topicTensors,
@@ -104,7 +104,7 @@ var methods = []Method{
 	{Name: "boosting", Rounds: 1, RawRows: true, Validates: true, Loss: "training loss", LossMetric: "loss"},                       // see job.ResolvedRun.Rounds
 	{Name: "lanczos", Rounds: 3, AlignColumns: 256, Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
 	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss", StreamBatch: BatchGrowth{Min: 32, Divisor: 128}},
-	{Name: "als", Rounds: 1, RawRows: true, AlignColumns: 64, Loss: "training loss", LossMetric: "loss"},
+	{Name: "als", Rounds: 3, RawRows: true, AlignColumns: 16, Loss: "training loss", LossMetric: "loss"},
 	{Name: "hals", Rounds: 1, AlignColumns: 64, Loss: "training loss", LossMetric: "loss"},
 }
 

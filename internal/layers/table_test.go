@@ -58,7 +58,7 @@ var order = [][]string{
 	{"method/linear", "method/softmax", "method/fm", "method/neural", "method/lsi", "method/lda", "method/nmf", "method/topic", "method/gbdt", "method/als"},
 	{"method/neural/mlp", "method/gam/additive"},
 	{"method/models"},
-	{"method/lsi/lanczos", "method/lda/onlineem", "method/nmf/hals", "method/irls", "method/linear/quasinewton", "method/gam", "method/gbdt/boost"},
+	{"method/lsi/lanczos", "method/lda/onlineem", "method/nmf/hals", "method/irls", "method/linear/quasinewton", "method/gam", "method/gbdt/boost", "method/als/alstrain"},
 	{"method"},
 
 	// What has trained models answer.

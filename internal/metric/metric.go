@@ -54,6 +54,9 @@ type Summary struct {
 	// ByCount says that the weights that are added are counts: a classifier's row counts as so many, also in Rows.
 	ByCount bool `json:"-"`
 
+	// Ranking is that of a model that recommends, which has no other metrics.
+	Ranking *Ranking `json:"ranking,omitempty"`
+
 	// Classification and MarginClassification.
 	TruePositive  int64     `json:"true_positive,omitempty"` // at the threshold 0.5, margin above 0, until Decide
 	FalsePositive int64     `json:"false_positive,omitempty"`
@@ -291,6 +294,12 @@ func (s *Summary) Merge(o *Summary) error {
 	if err := o.checkConfusion(); err != nil {
 		return err
 	}
+	if o.Ranking != nil {
+		if s.Ranking == nil {
+			s.Ranking = new(Ranking)
+		}
+		s.Ranking.Merge(o.Ranking)
+	}
 	if o.Kind != "" {
 		s.Kind, s.Shape = o.Kind, o.Shape
 	}
@@ -342,6 +351,9 @@ func (s *Summary) MeanLoss() float64 {
 // Metrics returns the metrics of the kind by name. It omits those that are undefined or not finite: all without
 // rows, auc with one class, r2 when all labels are equal, and d2 when all rates are.
 func (s *Summary) Metrics() map[string]float64 {
+	if s.Ranking != nil {
+		return s.Ranking.Metrics()
+	}
 	m := map[string]float64{}
 	put := func(name string, over, under float64) {
 		if v := over / under; linalg.FiniteScalar(v) {

@@ -61,8 +61,10 @@ const (
 )
 
 // evaluatesByWorker reports whether each unit of a set's evaluation has shards of one worker, whose trainer has
-// parsed them already. Otherwise units have consecutive shards.
-func (p *Plan) evaluatesByWorker(set Set) bool { return set != SetTest && !p.redeals() }
+// parsed them already. Otherwise units have consecutive shards. A unit of events has all users of one worker.
+func (p *Plan) evaluatesByWorker(set Set) bool {
+	return set != SetTest && !p.redeals() || p.Job.Model.About().Events
+}
 
 // EvaluationUnits returns the number of units in which a set is evaluated. m is the manifest of its data.
 func (p *Plan) EvaluationUnits(set Set, m *Manifest) int {
@@ -70,6 +72,9 @@ func (p *Plan) EvaluationUnits(set Set, m *Manifest) int {
 		return Units(len(m.Shards))
 	}
 	workers := p.Job.Run.Workers
+	if p.Job.Model.About().Events {
+		return workers
+	}
 	return len(m.Shards)/(workers*UnitShards)*workers + min(workers, len(m.Shards)%(workers*UnitShards))
 }
 

@@ -13,7 +13,8 @@ import (
 )
 
 // Fields lists the variables of a record. An element is a *float64, a *bool, a pointer to an integer type, a
-// []float64 or []bool of the final length, or nested Fields. The order is part of a stored format.
+// []float64, []float32 or []bool of the final length, or nested Fields. The order is part of a stored format. Two float32s
+// take the place of one float64.
 type Fields []any
 
 // each visits the elements in order, with nested Fields and []bool expanded.
@@ -35,9 +36,12 @@ func (f Fields) each(visit func(field any)) {
 // Len returns the number of float64s in the record, which is half the number of its words.
 func (f Fields) Len() (n int) {
 	f.each(func(field any) {
-		if vector, ok := field.([]float64); ok {
-			n += len(vector)
-		} else {
+		switch field := field.(type) {
+		case []float64:
+			n += len(field)
+		case []float32:
+			n += (len(field) + 1) / 2
+		default:
 			n++
 		}
 	})
@@ -47,7 +51,13 @@ func (f Fields) Len() (n int) {
 // Append appends the words of the record.
 func (f Fields) Append(words []float32) []float32 {
 	words = slices.Grow(words, 2*f.Len())
-	f.each(func(field any) { words = linalg.AppendWords(words, values(field)) })
+	f.each(func(field any) {
+		if vector, ok := field.([]float32); ok {
+			words = append(append(words, vector...), make([]float32, len(vector)%2)...)
+		} else {
+			words = linalg.AppendWords(words, values(field))
+		}
+	})
 	return words
 }
 
@@ -73,13 +83,15 @@ func (f Fields) Decode(words []float32) (err error) {
 		return fmt.Errorf("%d words of solver state, not %d", len(words), 2*f.Len())
 	}
 	f.each(func(field any) {
-		if vector, ok := field.([]float64); ok {
+		switch vector := field.(type) {
+		case []float64:
 			linalg.FromWords(vector[:0], words[:2*len(vector)])
-			words = words[2*len(vector):]
-			return
+		case []float32:
+			copy(vector, words)
+		default:
+			err = cmp.Or(err, set(field, linalg.FromWords(nil, words[:2])[0]))
 		}
-		err = cmp.Or(err, set(field, linalg.FromWords(nil, words[:2])[0]))
-		words = words[2:]
+		words = words[2*Fields{field}.Len():]
 	})
 	return err
 }

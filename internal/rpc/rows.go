@@ -18,30 +18,41 @@ import (
 // Most of a dataset crosses the network in replies of Rows.Get. The generated code would allocate each of them on
 // both sides, and copy it three more times. The functions here send the same bytes from and into reused buffers.
 
-// RowsFunc serves Rows.Get. The reply's Data may be in *buffer, which it may replace with a larger one.
+// RowsFunc serves a method of Rows. The reply's Data may be in *buffer, which it may replace with a larger one.
 type RowsFunc func(ctx context.Context, request *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error)
 
 // RegisterRows registers the service Rows.
-func RegisterRows(r grpc.ServiceRegistrar, get RowsFunc) {
+func RegisterRows(r grpc.ServiceRegistrar, get, getPart RowsFunc) {
 	service := parleyv1.Rows_ServiceDesc
 	service.Methods = slices.Clone(service.Methods)
-	generated := service.Methods[0].Handler
-	service.Methods[0].Handler = func(_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
-		buffer := replyBuffers.Get().(*[]byte)
-		reply, err := generated(&rowsCall{get: get, buffer: buffer}, ctx, decode, intercept)
-		if err != nil {
-			replyBuffers.Put(buffer)
-			return nil, err
+	for i, serve := range []RowsFunc{get, getPart} {
+		generated := service.Methods[i].Handler
+		service.Methods[i].Handler = func(_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
+			buffer := replyBuffers.Get().(*[]byte)
+			reply, err := generated(&rowsCall{get: serve, buffer: buffer}, ctx, decode, intercept)
+			if err != nil {
+				replyBuffers.Put(buffer)
+				return nil, err
+			}
+			return &bufferedReply{reply.(*parleyv1.GetRowsReply), buffer}, nil
 		}
-		return &bufferedReply{reply.(*parleyv1.GetRowsReply), buffer}, nil
 	}
 	r.RegisterService(&service, &rowsCall{})
 }
 
 // GetRows calls Rows.Get. The reply's Data may be in *buffer, which it replaces if it is too small.
 func GetRows(ctx context.Context, conn Conn, request *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
+	return callRows(ctx, conn, parleyv1.Rows_Get_FullMethodName, request, buffer)
+}
+
+// GetPart is GetRows for Rows.GetPart.
+func GetPart(ctx context.Context, conn Conn, request *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
+	return callRows(ctx, conn, parleyv1.Rows_GetPart_FullMethodName, request, buffer)
+}
+
+func callRows(ctx context.Context, conn Conn, method string, request *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
 	reply := &bufferedReply{new(parleyv1.GetRowsReply), buffer}
-	if err := conn.Invoke(ctx, parleyv1.Rows_Get_FullMethodName, request, reply, grpc.ForceCodecV2(bufferedCodec)); err != nil {
+	if err := conn.Invoke(ctx, method, request, reply, grpc.ForceCodecV2(bufferedCodec)); err != nil {
 		return nil, err
 	}
 	return reply.GetRowsReply, nil
@@ -57,6 +68,10 @@ type rowsCall struct {
 }
 
 func (c *rowsCall) Get(ctx context.Context, request *parleyv1.GetRowsRequest) (*parleyv1.GetRowsReply, error) {
+	return c.get(ctx, request, c.buffer)
+}
+
+func (c *rowsCall) GetPart(ctx context.Context, request *parleyv1.GetRowsRequest) (*parleyv1.GetRowsReply, error) {
 	return c.get(ctx, request, c.buffer)
 }
 

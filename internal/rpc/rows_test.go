@@ -34,7 +34,7 @@ func TestRows(t *testing.T) {
 			t.Fatal(err)
 		}
 		server := NewServer(ServerConfig{Listener: lis, Logger: slog.New(slog.DiscardHandler),
-			Services: []func(grpc.ServiceRegistrar){func(r grpc.ServiceRegistrar) { RegisterRows(r, get) }}})
+			Services: []func(grpc.ServiceRegistrar){func(r grpc.ServiceRegistrar) { RegisterRows(r, get, get) }}})
 		ctx, stop := context.WithCancel(t.Context())
 		var serving, calling sync.WaitGroup
 		serving.Go(func() { _ = server.Run(ctx) })

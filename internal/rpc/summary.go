@@ -17,6 +17,9 @@ func Summary(s *metric.Summary) *parleyv1.Summary {
 	for _, b := range s.Calibration {
 		m.BinRows, m.BinPositives, m.BinSums = append(m.BinRows, b.Rows), append(m.BinPositives, b.Positives), append(m.BinSums, b.Sum)
 	}
+	if s.Ranking != nil {
+		m.Ranking = Pack(s.Ranking)
+	}
 	m.Images = make([]uint32, len(s.Scores.Images))
 	last := uint32(0)
 	for i, image := range s.Scores.Images {
@@ -52,5 +55,8 @@ func FromSummary(m *parleyv1.Summary) (*metric.Summary, error) {
 		s.Scores.Images[i] = last
 	}
 	s.Unpack()
+	if len(m.GetRanking()) > 0 {
+		return s, Unpack(m.GetRanking(), &s.Ranking)
+	}
 	return s, nil
 }

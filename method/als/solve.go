@@ -8,12 +8,31 @@ import (
 
 // Objective has the settings of the loss
 //
-//	Σ_u Σ_i (1 + Alpha·r_ui)·(p_ui − x_u·y_i)² + L2·(Σ_u ‖x_u‖² + Σ_i ‖y_i‖²)
+//	Σ_u Σ_i (1 + Alpha·g(r_ui))·(p_ui − x_u·y_i)² + L2·(Σ_u ‖x_u‖² + Σ_i ‖y_i‖²)
 //
 // where r_ui is the summed weight of the events of user u and item i, and p_ui is 1 if there are any, else 0.
 type Objective struct {
-	L2    float64 `json:"l2"`
-	Alpha float64 `json:"alpha"`
+	L2         float64 `json:"l2"`
+	Alpha      float64 `json:"alpha"`
+	Confidence string  `json:"confidence"` // names g
+}
+
+// The functions g of an Objective, for r > 0.
+const (
+	Linear = "linear" // r
+	Log    = "log"    // ln(1 + r)
+	Binary = "binary" // 1
+)
+
+// Extra returns Alpha·g(weight) for a positive weight: the confidence beyond that of a pair without events.
+func (o Objective) Extra(weight float32) float64 {
+	switch o.Confidence {
+	case Binary:
+		return o.Alpha
+	case Log:
+		return float64(o.Alpha * linalg.Log1p(float64(weight)))
+	}
+	return float64(o.Alpha * float64(weight))
 }
 
 // Solver computes the factors of a user that minimize the loss, given those of the items.
@@ -44,7 +63,7 @@ func (s *Solver) Solve(dst []float32, items []uint32, weights []float32) {
 	matrix, x := slices.Clone(s.gram), make([]float64, k)
 	rows, scaled := make([]float64, 0, solveBlock*k), make([]float64, solveBlock*k)
 	for i, item := range items {
-		at, extra := len(rows), float64(s.objective.Alpha*float64(weights[i]))
+		at, extra := len(rows), s.objective.Extra(weights[i])
 		rows = linalg.AppendDoubles(rows, s.factors[int(item)*k:][:k])
 		linalg.AddScaled(x, rows[at:], 1+extra)
 		linalg.AddScaled(scaled[at:at+k], rows[at:], extra)

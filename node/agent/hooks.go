@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"io"
 
 	"parley/internal/artifact"
 	"parley/internal/choice"
@@ -22,6 +23,10 @@ type (
 		// Prepare adds to what was found in the sample of a supervised job. The coordinator puts that into the manifest.
 		Prepare(ctx context.Context, sample *choice.Sample, found *plan.SampleStatistics) error
 	}
+	tuner interface {
+		// Tune replaces the sample of a job on events, and returns its Manifest.Prepared. config has the rows, but no plan.
+		Tune(ctx context.Context, j *job.Job, train *plan.Manifest, config *trainer.Config) ([]byte, error)
+	}
 	initializer interface {
 		// Init returns a function that sets the initial parameters from the key lo on, or nil for zeros.
 		// Each depends only on the job and its key. layers and penalized are those of the plan.
@@ -34,6 +39,12 @@ type (
 	learnerMaker interface {
 		// Learner returns the model that workers train with, given the one that predicts.
 		Learner(*plan.Plan, trainer.Model) trainer.Model
+	}
+	workerModeler interface {
+		// WorkerModel returns the model of a trainer, for a kind that does not predict rows.
+		WorkerModel(*plan.Plan) trainer.WorkerModel
+		// Gather adds files to a model before it is written, from the part of each worker.
+		Gather(files map[string][]byte, j *job.Job, parts []io.Reader) error
 	}
 	converter interface {
 		// Conversion is for a kind whose saved parameters are not those on the servers.
@@ -78,6 +89,9 @@ func initializerOf(j *job.Job, m *parleyv1.Create) ps.Initializer {
 
 // modelOf returns the model that learns and evaluates. rule is nil for a full-batch method.
 func modelOf(p *plan.Plan, rule optim.Rule) (trainer.Model, error) {
+	if h, ok := method.HooksOf(p.Job).(workerModeler); ok {
+		return h.WorkerModel(p), nil
+	}
 	model, err := models.ForPlan(p, rule)
 	if h, ok := method.HooksOf(p.Job).(learnerMaker); ok && err == nil {
 		model = h.Learner(p, model)

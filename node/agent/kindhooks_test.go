@@ -17,6 +17,8 @@ import (
 type allHooks interface {
 	choice.Shaper
 	preparer
+	tuner
+	workerModeler
 	core.Checker
 	choice.Defaulter
 	choice.Searcher

@@ -154,13 +154,22 @@ func (w *jobData) askPeer(ctx context.Context, address string, test bool, r data
 // decodingWait is how long a request waits for its split to be decoded, before the caller is told to ask again.
 const decodingWait = time.Second
 
-// Rows gives other trainers the rows that this one has decoded. It is an rpc.RowsFunc.
-func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]byte) (_ *parleyv1.GetRowsReply, err error) {
+// enterFor returns the runner of a request's job, if the pass is right. The caller ends with its group.Done.
+func (a *Agent) enterFor(m *parleyv1.GetRowsRequest) (*jobRunner, error) {
 	a.mu.Lock()
 	w := a.mu.jobs[param.JobID(m.GetJob())]
 	a.mu.Unlock()
 	if w == nil || !w.data.peers.accepts(m.GetPass()) || !w.enter() {
 		return nil, param.Errorf(param.NotOwner, "job %s does not run on this node", m.GetJob())
+	}
+	return w, nil
+}
+
+// Rows gives other trainers the rows that this one has decoded. It is an rpc.RowsFunc.
+func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]byte) (_ *parleyv1.GetRowsReply, err error) {
+	w, err := a.enterFor(m)
+	if err != nil {
+		return nil, err
 	}
 	defer w.group.Done()
 	defer a.recoverCall(w.ctx, m.GetJob(), &err)

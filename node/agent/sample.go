@@ -18,6 +18,7 @@ import (
 	"parley/internal/selfcheck"
 	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
+	"parley/trainer"
 )
 
 // sampleUnits runs the units plan.SetSample and plan.SetBaseline.
@@ -51,6 +52,10 @@ const maxLogOffsetRange = 80
 
 // statistics samples a dataset that uses the manifest train.
 func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manifest) (found plan.SampleStatistics, err error) {
+	if h, ok := method.HooksOf(j).(tuner); ok {
+		found.Prepared, err = h.Tune(w.ctx, j, train, &trainer.Config{Train: d, Memory: w.memory, TempDir: w.agent.config.DataDir})
+		return found, err
+	}
 	if train.Counted {
 		expanded := *train
 		if expanded.Expansion, err = d.Expand(w.ctx); err != nil {

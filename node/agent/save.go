@@ -91,6 +91,11 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 			return nil, nil, err
 		}
 	}
+	if h, ok := method.HooksOf(g.job).(workerModeler); ok {
+		if err := h.Gather(files, g.job, w.agent.partsOf(ctx, m)); err != nil {
+			return nil, nil, err
+		}
+	}
 	if h, ok := method.HooksOf(g.job).(assembler); ok {
 		if err := g.assemble(ctx, h); err != nil {
 			return nil, nil, err
@@ -125,7 +130,8 @@ func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save) (*parameterWriter
 	g := &parameterWriter{job: j, described: described, client: client, ranges: len(m.GetRanges()), layout: model.Layout(),
 		scaling: described.Scaling, finisher: conversionOf(j), correction: plan.Correction(j)}
 	// The penalties of ftrl are not on the scale of a mean loss, and a prior is not on the servers any more.
-	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && (solver == nil || !solver.Prior) {
+	// The loss of events includes their penalty.
+	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && !j.Model.About().Events && (solver == nil || !solver.Prior) {
 		g.factors = g.scaling.Penalty(param.Key(g.layout.Keys()))
 		g.l1, g.l2 = g.factors.L1(j.Model.L1), j.Model.L2
 	}

@@ -46,7 +46,7 @@ func (w *jobData) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
-	train.Manifest.Unsampled = j.Has(compat.Standardization) && j.Model.About().Supervised()
+	train.Manifest.Unsampled = j.Has(compat.Standardization) && j.Model.About().Supervised() || j.Model.About().Events
 	response := &parleyv1.Scanned{Train: rpc.Pack(train.Manifest), Fit: train.NeedsFit()}
 	if w.test == nil {
 		return response, nil

@@ -1,9 +1,7 @@
 package boost
 
 import (
-	"runtime"
 	"slices"
-	"sync/atomic"
 	"unsafe"
 
 	"parley/internal/batch"
@@ -130,34 +128,19 @@ func (l *loader) foldOf(rows *batch.CSR, i int) uint8 {
 	return uint8(fold)
 }
 
-// residentBytes is the memory of the blocks of all jobs in the process that are not on disk. They may take a share
-// of the node's limit.
-var residentBytes atomic.Int64
-
-const residentShare = 0.4
-
 // allocate gives a block room for the rows of some shards, in memory or in a mapped temporary file.
-func (l *loader) allocate(k *block, shards []plan.Shard) error {
+func (l *loader) allocate(k *block, shards []plan.Shard) (err error) {
 	var a arena
 	for _, s := range shards {
 		a.rows += int(s.Rows)
 	}
 	l.carve(k, &a)
-	bytes, config := int64(a.used), l.host.Config()
-	resident := residentBytes.Add(bytes)
-	if guard := config.Memory; guard != nil && guard.Limit() > 0 && float64(resident) > residentShare*float64(guard.Limit()) {
-		residentBytes.Add(-bytes)
-		memory, release, err := mapTemporary(config.TempDir, a.used)
-		if err != nil {
-			return param.Errorf(param.Full, "the binned rows do not fit into memory, and cannot be kept on disk: %w: "+
-				"free space in the node's data directory, or add memory or trainers", err)
-		}
-		a.memory, k.onDisk = memory, true
-		runtime.AddCleanup(k, func(release func()) { release() }, release)
-	} else {
-		a.memory = make([]byte, a.used)
+	a.memory, k.onDisk, err = trainer.CacheMemory(l.host.Config(), k, a.used, "the binned rows")
+	if err != nil {
+		return err
+	}
+	if !k.onDisk {
 		ps.AdviseHugePages(view[float32](a.memory))
-		runtime.AddCleanup(k, func(bytes int64) { residentBytes.Add(-bytes) }, bytes)
 	}
 	a.used = 0
 	l.carve(k, &a)

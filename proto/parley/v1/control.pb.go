@@ -2511,6 +2511,7 @@ type Summary struct {
 	Rates         float64                `protobuf:"fixed64,42,opt,name=rates,proto3" json:"rates,omitempty"`
 	ClassExcess   []float64              `protobuf:"fixed64,43,rep,packed,name=class_excess,json=classExcess,proto3" json:"class_excess,omitempty"`
 	Confusion     map[uint32]int64       `protobuf:"bytes,31,rep,name=confusion,proto3" json:"confusion,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // see metric.Confusion
+	Ranking       []byte                 `protobuf:"bytes,44,opt,name=ranking,proto3" json:"ranking,omitempty"`                                                                                 // packed metric.Ranking
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2744,6 +2745,13 @@ func (x *Summary) GetClassExcess() []float64 {
 func (x *Summary) GetConfusion() map[uint32]int64 {
 	if x != nil {
 		return x.Confusion
+	}
+	return nil
+}
+
+func (x *Summary) GetRanking() []byte {
+	if x != nil {
+		return x.Ranking
 	}
 	return nil
 }
@@ -4905,8 +4913,9 @@ type Save struct {
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Model         []byte                 `protobuf:"bytes,2,opt,name=model,proto3" json:"model,omitempty"` // packed artifact.Model, without what only the writer knows
 	Ranges        []string               `protobuf:"bytes,3,rep,name=ranges,proto3" json:"ranges,omitempty"`
-	Files         []byte                 `protobuf:"bytes,4,opt,name=files,proto3" json:"files,omitempty"` // packed map of the model's further files by name
-	Pass          string                 `protobuf:"bytes,5,opt,name=pass,proto3" json:"pass,omitempty"`   // as in Create
+	Files         []byte                 `protobuf:"bytes,4,opt,name=files,proto3" json:"files,omitempty"`       // packed map of the model's further files by name
+	Pass          string                 `protobuf:"bytes,5,opt,name=pass,proto3" json:"pass,omitempty"`         // as in Create
+	Trainers      []string               `protobuf:"bytes,6,rep,name=trainers,proto3" json:"trainers,omitempty"` // by worker, the addresses of those that have parts of the model
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4974,6 +4983,13 @@ func (x *Save) GetPass() string {
 		return x.Pass
 	}
 	return ""
+}
+
+func (x *Save) GetTrainers() []string {
+	if x != nil {
+		return x.Trainers
+	}
+	return nil
 }
 
 // Poll asks for a heartbeat at once.
@@ -5550,7 +5566,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12#\n" +
 	"\x04unit\x18\x02 \x01(\v2\x0f.parley.v1.UnitR\x04unit\x12,\n" +
 	"\asummary\x18\x03 \x01(\v2\x12.parley.v1.SummaryR\asummary\x12&\n" +
-	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\x9b\a\n" +
+	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\xb5\a\n" +
 	"\aSummary\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04bits\x18\x02 \x01(\x05R\x04bits\x12\x12\n" +
@@ -5582,7 +5598,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05shape\x18) \x01(\x01R\x05shape\x12\x14\n" +
 	"\x05rates\x18* \x01(\x01R\x05rates\x12!\n" +
 	"\fclass_excess\x18+ \x03(\x01R\vclassExcess\x12?\n" +
-	"\tconfusion\x18\x1f \x03(\v2!.parley.v1.Summary.ConfusionEntryR\tconfusion\x1a<\n" +
+	"\tconfusion\x18\x1f \x03(\v2!.parley.v1.Summary.ConfusionEntryR\tconfusion\x12\x18\n" +
+	"\aranking\x18, \x01(\fR\aranking\x1a<\n" +
 	"\x0eConfusionEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xbb\x01\n" +
@@ -5751,13 +5768,14 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\aworkers\x18\x02 \x03(\v2\x15.parley.v1.AssignmentR\aworkers\"C\n" +
 	"\bEvaluate\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12%\n" +
-	"\x05units\x18\x02 \x03(\v2\x0f.parley.v1.UnitR\x05units\"p\n" +
+	"\x05units\x18\x02 \x03(\v2\x0f.parley.v1.UnitR\x05units\"\x8c\x01\n" +
 	"\x04Save\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05model\x18\x02 \x01(\fR\x05model\x12\x16\n" +
 	"\x06ranges\x18\x03 \x03(\tR\x06ranges\x12\x14\n" +
 	"\x05files\x18\x04 \x01(\fR\x05files\x12\x12\n" +
-	"\x04pass\x18\x05 \x01(\tR\x04pass\"\x06\n" +
+	"\x04pass\x18\x05 \x01(\tR\x04pass\x12\x1a\n" +
+	"\btrainers\x18\x06 \x03(\tR\btrainers\"\x06\n" +
 	"\x04Poll\"~\n" +
 	"\x03End\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +

@@ -257,9 +257,10 @@ const file_parley_v1_rows_proto_rawDesc = "" +
 	"\x04skip\x18\x04 \x01(\x03R\x04skip\x12\x12\n" +
 	"\x04line\x18\x05 \x01(\x03R\x04line\x12\x16\n" +
 	"\x06offset\x18\x06 \x01(\x03R\x06offset\x12\x16\n" +
-	"\x06digest\x18\a \x01(\x06R\x06digest2A\n" +
+	"\x06digest\x18\a \x01(\x06R\x06digest2\x80\x01\n" +
 	"\x04Rows\x129\n" +
-	"\x03Get\x12\x19.parley.v1.GetRowsRequest\x1a\x17.parley.v1.GetRowsReplyB!Z\x1fparley/proto/parley/v1;parleyv1b\x06proto3"
+	"\x03Get\x12\x19.parley.v1.GetRowsRequest\x1a\x17.parley.v1.GetRowsReply\x12=\n" +
+	"\aGetPart\x12\x19.parley.v1.GetRowsRequest\x1a\x17.parley.v1.GetRowsReplyB!Z\x1fparley/proto/parley/v1;parleyv1b\x06proto3"
 
 var (
 	file_parley_v1_rows_proto_rawDescOnce sync.Once
@@ -280,9 +281,11 @@ var file_parley_v1_rows_proto_goTypes = []any{
 }
 var file_parley_v1_rows_proto_depIdxs = []int32{
 	0, // 0: parley.v1.Rows.Get:input_type -> parley.v1.GetRowsRequest
-	1, // 1: parley.v1.Rows.Get:output_type -> parley.v1.GetRowsReply
-	1, // [1:2] is the sub-list for method output_type
-	0, // [0:1] is the sub-list for method input_type
+	0, // 1: parley.v1.Rows.GetPart:input_type -> parley.v1.GetRowsRequest
+	1, // 2: parley.v1.Rows.Get:output_type -> parley.v1.GetRowsReply
+	1, // 3: parley.v1.Rows.GetPart:output_type -> parley.v1.GetRowsReply
+	2, // [2:4] is the sub-list for method output_type
+	0, // [0:2] is the sub-list for method input_type
 	0, // [0:0] is the sub-list for extension type_name
 	0, // [0:0] is the sub-list for extension extendee
 	0, // [0:0] is the sub-list for field type_name

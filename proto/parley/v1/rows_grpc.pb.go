@@ -21,7 +21,8 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Rows_Get_FullMethodName = "/parley.v1.Rows/Get"
+	Rows_Get_FullMethodName     = "/parley.v1.Rows/Get"
+	Rows_GetPart_FullMethodName = "/parley.v1.Rows/GetPart"
 )
 
 // RowsClient is the client API for Rows service.
@@ -32,6 +33,8 @@ const (
 type RowsClient interface {
 	// Get returns rows of a split. A trainer that has not decoded the split begins to.
 	Get(ctx context.Context, in *GetRowsRequest, opts ...grpc.CallOption) (*GetRowsReply, error)
+	// GetPart returns bytes of the part of a model that the worker `part` has, for the node that writes the model.
+	GetPart(ctx context.Context, in *GetRowsRequest, opts ...grpc.CallOption) (*GetRowsReply, error)
 }
 
 type rowsClient struct {
@@ -52,6 +55,16 @@ func (c *rowsClient) Get(ctx context.Context, in *GetRowsRequest, opts ...grpc.C
 	return out, nil
 }
 
+func (c *rowsClient) GetPart(ctx context.Context, in *GetRowsRequest, opts ...grpc.CallOption) (*GetRowsReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetRowsReply)
+	err := c.cc.Invoke(ctx, Rows_GetPart_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // RowsServer is the server API for Rows service.
 // All implementations must embed UnimplementedRowsServer
 // for forward compatibility.
@@ -60,6 +73,8 @@ func (c *rowsClient) Get(ctx context.Context, in *GetRowsRequest, opts ...grpc.C
 type RowsServer interface {
 	// Get returns rows of a split. A trainer that has not decoded the split begins to.
 	Get(context.Context, *GetRowsRequest) (*GetRowsReply, error)
+	// GetPart returns bytes of the part of a model that the worker `part` has, for the node that writes the model.
+	GetPart(context.Context, *GetRowsRequest) (*GetRowsReply, error)
 	mustEmbedUnimplementedRowsServer()
 }
 
@@ -72,6 +87,9 @@ type UnimplementedRowsServer struct{}
 
 func (UnimplementedRowsServer) Get(context.Context, *GetRowsRequest) (*GetRowsReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Get not implemented")
+}
+func (UnimplementedRowsServer) GetPart(context.Context, *GetRowsRequest) (*GetRowsReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetPart not implemented")
 }
 func (UnimplementedRowsServer) mustEmbedUnimplementedRowsServer() {}
 func (UnimplementedRowsServer) testEmbeddedByValue()              {}
@@ -112,6 +130,24 @@ func _Rows_Get_Handler(srv interface{}, ctx context.Context, dec func(interface{
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Rows_GetPart_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetRowsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RowsServer).GetPart(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Rows_GetPart_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RowsServer).GetPart(ctx, req.(*GetRowsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Rows_ServiceDesc is the grpc.ServiceDesc for Rows service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -122,6 +158,10 @@ var Rows_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Get",
 			Handler:    _Rows_Get_Handler,
+		},
+		{
+			MethodName: "GetPart",
+			Handler:    _Rows_GetPart_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -1,6 +1,6 @@
 //go:build unix
 
-package boost
+package trainer
 
 import (
 	"os"
@@ -10,7 +10,7 @@ import (
 // mapTemporary returns memory that the system may move to a file in dir. The file has no name, so it ends with release or
 // with the process.
 func mapTemporary(dir string, size int) (memory []byte, release func(), err error) {
-	f, err := os.CreateTemp(dir, "bins-")
+	f, err := os.CreateTemp(dir, "rows-")
 	if err != nil {
 		return nil, nil, err
 	}

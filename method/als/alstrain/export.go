@@ -1,0 +1,88 @@
+package alstrain
+
+import (
+	"bufio"
+	"cmp"
+	"io"
+	"maps"
+	"runtime"
+
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/method/als"
+)
+
+// export is a worker's part of the saved model: the number of its users, the offsets of their items, the items, and the
+// padded vectors, all in little-endian words.
+type export struct {
+	sections [][]byte
+	memory   []*arena
+}
+
+func newExport(g *group) *export {
+	h := &g.train
+	return &export{[][]byte{view[byte]([]uint32{uint32(g.users())}), view[byte](h.offsets), view[byte](h.items), view[byte](g.vectors)},
+		[]*arena{h.memory, g.memory}}
+}
+
+// ReadPart implements trainer.WorkerModel.
+func (c *cache) ReadPart(dst []byte, w param.Worker, offset int64) (int, error) {
+	x, ok := c.exports.Load(w)
+	if !ok {
+		return 0, param.Errorf(param.NotOwner, "worker %d was not evaluated on this node", w)
+	}
+	defer runtime.KeepAlive(x)
+	for _, section := range x.(*export).sections {
+		if offset < int64(len(section)) {
+			return copy(dst, section[offset:]), nil
+		}
+		offset -= int64(len(section))
+	}
+	return 0, nil
+}
+
+// partReader reads an export, and keeps its first error.
+type partReader struct {
+	*bufio.Reader
+	offsets []uint32
+	err     error
+}
+
+func (r *partReader) read(words []uint32) []uint32 {
+	if r.err == nil {
+		_, r.err = io.ReadFull(r, view[byte](words))
+	}
+	return words
+}
+
+// Gather adds the users of all workers to the files of a model.
+func (Hooks) Gather(files map[string][]byte, j *job.Job, parts []io.Reader) error {
+	o, readers := settingsOf(j), make([]partReader, len(parts))
+	var users, pairs int
+	for w, part := range parts {
+		r := &readers[w]
+		r.Reader = bufio.NewReaderSize(part, 1<<20)
+		n := r.read(make([]uint32, 1))[0]
+		r.offsets = r.read(make([]uint32, n+1))
+		if r.err != nil {
+			return r.err
+		}
+		users, pairs = users+int(n), pairs+int(r.offsets[n])
+	}
+	d := als.Data{Objective: o.Objective, UserFactors: make([]float32, users*o.Rank), Offsets: make([]uint32, users+1), Seen: make([]uint32, pairs)}
+	for u := range users {
+		r, at := &readers[u%len(parts)], u/len(parts)
+		d.Offsets[u+1] = d.Offsets[u] + r.offsets[at+1] - r.offsets[at]
+		r.read(d.Seen[d.Offsets[u]:d.Offsets[u+1]])
+	}
+	vector := make([]uint32, o.width())
+	for u := range users {
+		copy(row(d.UserFactors, u, o.Rank), view[float32](readers[u%len(parts)].read(vector)))
+	}
+	own, err := d.Files()
+	maps.Copy(files, own)
+	for _, r := range readers {
+		err = cmp.Or(r.err, err)
+	}
+	return err
+}

@@ -1,0 +1,188 @@
+package alstrain
+
+import (
+	"cmp"
+	"runtime"
+	"slices"
+	"unsafe"
+
+	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
+	"parley/internal/param"
+	"parley/ps"
+	"parley/trainer"
+)
+
+// arena owns memory that may be on disk. Its vectors are valid only while it is reachable.
+type arena struct {
+	config *trainer.Config
+	err    error // of the first allocation that has failed
+}
+
+// allocate returns n zeros, or nil after an error.
+func allocate[T any](a *arena, n int) []T {
+	var zero T
+	memory, _, err := trainer.CacheMemory(a.config, a, n*int(unsafe.Sizeof(zero)), "the events")
+	a.err = cmp.Or(a.err, err)
+	ps.AdviseHugePages(view[float32](memory))
+	return view[T](memory)
+}
+
+// view returns the same memory with another element type.
+func view[To, From any](x []From) []To {
+	var to To
+	var from From
+	return unsafe.Slice((*To)(unsafe.Pointer(unsafe.SliceData(x))), uintptr(len(x))*unsafe.Sizeof(from)/unsafe.Sizeof(to))
+}
+
+// group has the users of a worker. Its user u is the model's user u·workers + worker.
+type group struct {
+	worker      param.Worker
+	rows        int64 // the worker's share of the training rows
+	train, held history
+
+	// prepare sets the rest.
+	memory, tileMemory *arena
+	extra              []float32 // the confidence of each training pair, less 1
+	tiles              []tile    // by chunk
+	vectors            []float32
+	// solved is 1 + the epoch that vectors are of, and rotated says that they are in its progress.userBasis.
+	solved  int
+	rotated bool
+}
+
+func (g *group) users() int { return len(g.train.offsets) - 1 }
+
+// tile has a group's training pairs with the items of one chunk, ordered by user.
+type tile struct {
+	users, items []uint32 // positions in the group and in the chunk
+	weights      []float32
+}
+
+// chunking divides the items into chunks whose vectors fit into the processor's cache. Popular items are together, so
+// that one read of a user's vector serves several pairs. It has no effect on any sum.
+type chunking struct {
+	chunks [][]uint32
+	places []struct{ chunk, position uint32 } // by item
+}
+
+func newChunking(events []int64, width int) *chunking {
+	const chunkFloats = 1 << 16
+	c := &chunking{places: make([]struct{ chunk, position uint32 }, len(events))}
+	order, share := byFrequency(events), linalg.Sum(events)/int64(2*runtime.GOMAXPROCS(0))
+	for len(order) > 0 {
+		n := 0
+		for sum := int64(0); n < min(len(order), chunkFloats/width) && sum <= share; n++ {
+			sum += events[order[n]]
+			c.places[order[n]].chunk, c.places[order[n]].position = uint32(len(c.chunks)), uint32(n)
+		}
+		c.chunks, order = append(c.chunks, order[:n]), order[n:]
+	}
+	return c
+}
+
+// byFrequency returns the items by descending numbers of events.
+func byFrequency(events []int64) []uint32 {
+	order := make([]uint32, len(events))
+	for i := range order {
+		order[i] = uint32(i)
+	}
+	slices.SortFunc(order, func(a, b uint32) int { return cmp.Or(cmp.Compare(events[b], events[a]), cmp.Compare(a, b)) })
+	return order
+}
+
+// maxConfidence is about where the rounding errors of one pair outweigh a user's other pairs.
+const maxConfidence = 1e9
+
+// setExtra converts summed weights to confidences less 1.
+func (o settings) setExtra(dst, weights []float32) error {
+	var last, extra float32
+	for j, weight := range weights {
+		if weight != last {
+			last, extra = weight, float32(o.Extra(weight))
+		}
+		if extra > maxConfidence {
+			return param.Errorf(param.Invalid, "data.weight: the events of a user and an item add up to %g, which model.alpha %g makes a confidence above "+
+				"the limit of %g: set model.confidence to log, or lower model.alpha", weight, o.Alpha, maxConfidence)
+		}
+		dst[j] = extra
+	}
+	return nil
+}
+
+// prepare makes what a fit needs besides the events.
+func (g *group) prepare(config *trainer.Config, o settings, c *chunking) error {
+	g.memory, g.tileMemory = &arena{config: config}, &arena{config: config}
+	n := len(g.train.items)
+	g.vectors, g.extra = allocate[float32](g.memory, g.users()*o.width()), allocate[float32](g.memory, n)
+	all := tile{allocate[uint32](g.tileMemory, n), allocate[uint32](g.tileMemory, n), allocate[float32](g.tileMemory, n)}
+	if err := cmp.Or(g.memory.err, g.tileMemory.err); err != nil {
+		return err
+	}
+	if err := o.setExtra(g.extra, g.train.weights); err != nil {
+		return err
+	}
+	next := make([]uint32, len(c.chunks)+1)
+	for _, item := range g.train.items {
+		next[c.places[item].chunk+1]++
+	}
+	accumulate(next)
+	g.tiles = make([]tile, len(c.chunks))
+	for i := range g.tiles {
+		lo, hi := next[i], next[i+1]
+		g.tiles[i] = tile{all.users[lo:hi], all.items[lo:hi], all.weights[lo:hi]}
+	}
+	for u := range g.users() {
+		for j := g.train.offsets[u]; j < g.train.offsets[u+1]; j++ {
+			place := c.places[g.train.items[j]]
+			at := next[place.chunk]
+			all.users[at], all.items[at], all.weights[at] = uint32(u), place.position, g.extra[j]
+			next[place.chunk]++
+		}
+	}
+	return nil
+}
+
+// sumProducts computes addItemProducts for a team and the vectors of all items, and stores the result of each item in
+// dst(item). The groups are summed a chunk at a time, so none needs a matrix of all items.
+func (c *chunking) sumProducts(dst func(item int) []float32, team []*group, vectors []float32, target float32) {
+	width := len(vectors) / len(c.places)
+	parallel.Do(len(c.chunks), len(vectors)+width*len(team[0].extra), func(i int) {
+		items := c.chunks[i]
+		p := borrow(len(items) * width)
+		defer blockPool.Put(p)
+		linalg.Table{Data: vectors, Width: width}.Gather(*p, items)
+		sum := sumOver(team, func(g *group) *[]float32 {
+			q := borrow(len(*p))
+			clear(*q)
+			addItemProducts(*q, *p, g.vectors, width, g.tiles[i], target)
+			return q
+		}, func(left, right *[]float32) *[]float32 {
+			linalg.AddTo(*left, *right)
+			blockPool.Put(right)
+			return left
+		})
+		defer blockPool.Put(sum)
+		for j, item := range items {
+			copy(dst(int(item)), row(*sum, j, width))
+		}
+	})
+}
+
+// sumOver sums over a team along the tree of param.WorkerTeam, as ranges sum what its members push separately.
+func sumOver[T any](team []*group, of func(*group) T, add func(left, right T) T) (sum T) {
+	tree := param.NewTreeSum[T](len(team))
+	for i, g := range team {
+		sum, _ = tree.Add(param.WorkerTeam{First: param.Worker(i), Size: 1}, of(g), add)
+	}
+	return sum
+}
+
+// popularity returns the group's part of epochStart.popularity.
+func (g *group) popularity(items int) []float32 {
+	counts := make([]float32, items)
+	for _, item := range g.train.items {
+		counts[item]++
+	}
+	return counts
+}

@@ -1,0 +1,202 @@
+package alstrain
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"runtime"
+	"slices"
+	"sync"
+
+	"parley/internal/batch"
+	"parley/internal/panics"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/trainer"
+)
+
+// history has the distinct items of some users in ascending order, each with the summed weight of its events.
+type history struct {
+	memory         *arena
+	offsets, items []uint32
+	weights        []float32
+}
+
+func (h *history) itemsOf(user int) []uint32    { return h.items[h.offsets[user]:h.offsets[user+1]] }
+func (h *history) weightsOf(user int) []float32 { return h.weights[h.offsets[user]:h.offsets[user+1]] }
+
+// eventKey orders events by item and weight, so that their sums do not depend on the order of reading.
+func eventKey(item uint32, weight float32) uint64 {
+	return uint64(item)<<32 | uint64(math.Float32bits(weight))
+}
+
+// appendUser adds a user with the events of some keys, which it sorts.
+func (h *history) appendUser(keys []uint64) {
+	slices.Sort(keys)
+	sum := 0.0
+	for j, key := range keys {
+		sum += float64(math.Float32frombits(uint32(key)))
+		if j+1 == len(keys) || keys[j+1]>>32 != key>>32 {
+			h.items, h.weights = append(h.items, uint32(key>>32)), append(h.weights, float32(min(sum, math.MaxFloat32)))
+			sum = 0
+		}
+	}
+	h.offsets = append(h.offsets, uint32(len(h.items)))
+}
+
+// newHistory returns a history without users, with room for so many pairs.
+func newHistory(config *trainer.Config, pairs int) (history, error) {
+	a := &arena{config: config}
+	h := history{a, []uint32{0}, allocate[uint32](a, pairs)[:0], allocate[float32](a, pairs)[:0]}
+	return h, a.err
+}
+
+type event struct {
+	user, item uint32
+	weight     float32
+}
+
+// eventList collects events in any order.
+type eventList struct {
+	memory *arena
+	full   [][]event
+	last   []event
+}
+
+func (l *eventList) add(e event) {
+	if len(l.last) == cap(l.last) {
+		if l.memory.err != nil {
+			return
+		}
+		l.full, l.last = append(l.full, l.last), allocate[event](l.memory, min(1024+2*len(l.last), 1<<18))[:0]
+	}
+	l.last = append(l.last, e)
+}
+
+// byUser groups the events, and empties the list.
+func (l *eventList) byUser(users int) (history, error) {
+	blocks, memory := append(l.full, l.last), l.memory
+	defer runtime.KeepAlive(memory)
+	*l = eventList{}
+	next := make([]uint32, users+1)
+	for _, block := range blocks {
+		for _, e := range block {
+			next[e.user+1]++
+		}
+	}
+	accumulate(next)
+	keys := allocate[uint64](memory, int(next[users]))
+	h, err := newHistory(memory.config, len(keys))
+	if err = cmp.Or(memory.err, err); err != nil {
+		return h, err
+	}
+	for _, block := range blocks {
+		for _, e := range block {
+			keys[next[e.user]] = eventKey(e.item, e.weight)
+			next[e.user]++
+		}
+	}
+	from := uint32(0)
+	for _, to := range next[:users] {
+		h.appendUser(keys[from:to])
+		from = to
+	}
+	return h, nil
+}
+
+// accumulate replaces counts by their prefix sums.
+func accumulate(counts []uint32) {
+	for i := 1; i < len(counts); i++ {
+		counts[i] += counts[i-1]
+	}
+}
+
+// usersOf returns how many of all users a worker has.
+func usersOf(w param.Worker, workers, all int) int { return (all + workers - 1 - int(w)) / workers }
+
+// groupReader collects the events of some workers from all shards of the training data.
+type groupReader struct {
+	config *trainer.Config
+	// searches leaves out the rows of data.holdout. Under data.split it holds out the latest training rows instead.
+	searches bool
+	lists    []*groupLists // by worker; nil for those that are not wanted
+	events   []int64       // the training events of each item in the lists
+}
+
+type groupLists struct {
+	train, held eventList
+	rows        int64
+}
+
+func newGroupReader(config *trainer.Config, workers int, wanted []param.Worker) *groupReader {
+	r := &groupReader{config: config, lists: make([]*groupLists, workers), events: make([]int64, config.Plan.Train.Columns)}
+	for _, w := range wanted {
+		r.lists[w] = &groupLists{train: eventList{memory: &arena{config: config}}, held: eventList{memory: &arena{config: config}}}
+	}
+	return r
+}
+
+func (r *groupReader) add(rows *batch.CSR) {
+	p, workers := r.config.Plan, uint32(len(r.lists))
+	trains, heldOut := p.Members(plan.SetTrain, rows.FirstRow, rows.Folds), p.Members(plan.SetHoldout, rows.FirstRow, rows.Folds)
+	for i := range rows.Rows() {
+		user, item, weight := rows.Event(i)
+		own := r.lists[uint32(max(0, user))%workers]
+		if own == nil {
+			continue
+		}
+		training, e := trains(i), event{uint32(user) / workers, uint32(item), weight}
+		if training {
+			own.rows++
+		}
+		switch {
+		case user < 0 || weight == 0:
+		case training && !(r.searches && p.Train.HasFolds() && p.Part(rows, i) == 1):
+			own.train.add(e)
+			r.events[item]++
+		case training || !r.searches && heldOut(i):
+			own.held.add(e)
+		}
+	}
+}
+
+// group returns that of a wanted worker, once all shards have been added.
+func (r *groupReader) group(w param.Worker) (g *group, err error) {
+	own, users := r.lists[w], usersOf(w, len(r.lists), int(r.config.Plan.Train.Users))
+	g = &group{worker: w, rows: own.rows}
+	if g.train, err = own.train.byUser(users); err == nil {
+		g.held, err = own.held.byUser(users)
+	}
+	return g, err
+}
+
+// eachShard loads all shards of a dataset on all cores, and calls add for one at a time, in any order.
+func eachShard(ctx context.Context, shards trainer.ShardLoader, m *plan.Manifest, add func(*batch.CSR)) error {
+	var adding sync.Mutex
+	return inParallel(ctx, plan.Units(len(m.Shards)), func(ctx context.Context, unit int) error {
+		var spare batch.RowBuffer
+		for _, s := range (plan.Unit{Number: unit}).Shards(m) {
+			rows, err := shards.Load(ctx, s.ID, &spare)
+			if err != nil {
+				return fmt.Errorf("load data shard %d: %w", s.ID, err)
+			}
+			func() {
+				adding.Lock()
+				defer adding.Unlock()
+				add(rows)
+			}()
+		}
+		return nil
+	})
+}
+
+// inParallel runs n tasks on all cores, up to the first error.
+func inParallel(ctx context.Context, n int, task func(ctx context.Context, i int) error) error {
+	tasks, running := panics.WithContext(ctx)
+	tasks.SetLimit(runtime.GOMAXPROCS(0))
+	for i := 0; i < n && running.Err() == nil; i++ {
+		tasks.Go(func() error { return task(running, i) })
+	}
+	return cmp.Or(tasks.Wait(), context.Cause(ctx))
+}

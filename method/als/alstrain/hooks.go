@@ -1,0 +1,129 @@
+package alstrain
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+
+	"parley/internal/choice"
+	"parley/internal/job"
+	"parley/internal/metric"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/selfcheck"
+	"parley/method/als"
+	"parley/trainer"
+)
+
+// Hooks are the kind.Hooks of als.
+type Hooks struct{}
+
+// Tune chooses the settings that a job leaves out, unless the coordinator is going to reject its data.
+func (h Hooks) Tune(ctx context.Context, j *job.Job, train *plan.Manifest, config *trainer.Config) ([]byte, error) {
+	given := settingsOf(j)
+	if given.Rank > 0 && given.L2 > 0 && given.Alpha > 0 {
+		return nil, nil
+	}
+	shaped, _ := h.Shape(j, train)
+	config.Plan = plan.New(shaped, train)
+	if h.Check(config.Plan) != nil {
+		return nil, nil
+	}
+	s, err := readSample(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	found, err := newSearch(s, given).run(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(found)
+}
+
+// outcomeOf returns the result of the search, which has no trials if there was none.
+func outcomeOf(train *plan.Manifest) *outcome {
+	found := &outcome{Rank: 1, Objective: als.Objective{Confidence: als.Linear}}
+	_ = json.Unmarshal(train.Prepared, found) // it is empty, or Tune has written it
+	return found
+}
+
+// rangeFloats bounds the vectors of a range, which are one message.
+const rangeFloats = 1 << 22
+
+// Shape completes a job with the outcome of its search.
+func (Hooks) Shape(given *job.Job, train *plan.Manifest) (*job.Job, []choice.Decision) {
+	j, found := *given, outcomeOf(train)
+	m, why := &j.Model, found.describe(train)
+	var decisions []choice.Decision
+	decide := func(open bool, key string, value any) {
+		if open && found.Trials > 0 {
+			decisions = append(decisions, choice.Decide(key, value, why))
+			why = "chosen together with " + decisions[0].Key
+		}
+	}
+	decide(m.Rank == 0, "model.rank", found.Rank)
+	decide(m.L2 == 0, "model.l2", found.L2)
+	decide(m.Alpha == 0, "model.alpha", found.Alpha)
+	decide(m.Alpha == 0 && m.Confidence == "", "model.confidence", found.Confidence)
+	m.Rank, m.L2 = cmp.Or(m.Rank, found.Rank), cmp.Or(m.L2, found.L2)
+	m.Alpha, m.Confidence = cmp.Or(m.Alpha, found.Alpha), cmp.Or(m.Confidence, found.Confidence)
+	j.Run.Ranges = max(j.Run.Ranges, 1+int(train.Columns)*padded(m.Rank)/rangeFloats)
+	return &j, decisions
+}
+
+const ndcg = "ndcg_at_10"
+
+func (o *outcome) describe(train *plan.Manifest) string {
+	if o.Cases < leastCases {
+		return "the default, since too few users have events to validate on"
+	}
+	on := "random fifths of the training events"
+	if train.Folds != nil && len(train.Folds.Cuts) > 0 {
+		on = "the latest fifth of the training events"
+	}
+	if o.Every > 1 {
+		on += fmt.Sprintf(" of one user in %d", o.Every)
+	}
+	return fmt.Sprintf("the best of %d trials, with %s %.4f (popularity: %.4f) on %s", o.Trials, ndcg, o.Metrics[ndcg], o.Metrics[metric.PopularityPrefix+ndcg], on)
+}
+
+// Check rejects data that is too large.
+func (Hooks) Check(p *plan.Plan) error {
+	switch {
+	case p.Train.Rows > math.MaxUint32:
+		return fmt.Errorf("has %d events, but model.kind als takes at most %d: add up repeated events, or select fewer with data.train.where", p.Train.Rows, math.MaxUint32)
+	case p.Keys > plan.MaxDenseKeys:
+		return fmt.Errorf("%d items of model.rank %d would be %d parameters, but the limit is %d: lower the rank, or leave out rare items",
+			p.Train.Columns, p.Job.Model.Rank, p.Keys, plan.MaxDenseKeys)
+	}
+	return nil
+}
+
+// WorkerModel returns the cache of a trainer.
+func (Hooks) WorkerModel(p *plan.Plan) trainer.WorkerModel {
+	return &cache{settings: settingsOf(p.Job), groups: map[param.Worker]*group{}}
+}
+
+// Warnings compares the model with popularity: on the test or held-out events, or else on those of the search.
+func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
+	found := outcomeOf(r.Plan.Train)
+	set, metrics := plan.SetValidation, found.Metrics
+	for _, held := range []plan.Set{plan.SetHoldout, plan.SetTest} {
+		switch s := r.Summaries[held]; {
+		case s == nil:
+		case len(s.Metrics()) == 0:
+			all = append(all, param.Warningf("nothing_to_rank", "there are no ranking metrics, since every %s event repeats a user and item "+
+				"of the training events, and seen items are never recommended: evaluate on other events", held))
+		default:
+			set, metrics = held, s.Metrics()
+		}
+	}
+	if own, ok := metrics[ndcg]; ok && own <= metrics[metric.PopularityPrefix+ndcg] {
+		all = append(all, param.Warningf("not_above_popularity", "the %s %s is %.4f, and recommending the most popular items reaches %.4f: "+
+			"leave out model.rank, model.l2 and model.alpha if they are set; otherwise the log has too few events for each user, or the users' tastes differ too little",
+			set, ndcg, own, metrics[metric.PopularityPrefix+ndcg]))
+	}
+	return all
+}

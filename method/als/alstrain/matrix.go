@@ -1,0 +1,144 @@
+package alstrain
+
+import (
+	"math"
+	"slices"
+	"sync"
+
+	"parley/internal/linalg"
+	"parley/internal/linalg/gemm"
+	"parley/internal/linalg/parallel"
+)
+
+// square is a row-major matrix with as many rows and columns as the model's rank.
+type square []float64
+
+func (a square) size() int { return int(math.Sqrt(float64(len(a)))) }
+
+func (a square) times(b square) square {
+	c, k := make(square, len(a)), a.size()
+	linalg.AddMul(c, a, k, k, b, k)
+	return c
+}
+
+func (a square) transposed() square {
+	t, k := make(square, len(a)), a.size()
+	for i := range k {
+		for j, x := range row(a, i, k) {
+			t[j*k+i] = x
+		}
+	}
+	return t
+}
+
+// in returns the Gram matrix of X·basis, if a is that of X.
+func (a square) in(basis square) square { return basis.transposed().times(a).times(basis) }
+
+func (a square) trace() (sum float64) {
+	for i := 0; i < len(a); i += a.size() + 1 {
+		sum += a[i]
+	}
+	return sum
+}
+
+// factor returns R with Rᵀ·R = a + ridge·I, and its inverse, for a Gram matrix. If rounding errors have made that
+// indefinite, the ridge grows to their size.
+func (a square) factor(ridge float64) (r, inverse square) {
+	for k := a.size(); ; ridge = max(10*ridge, 1e-9*a.trace()) {
+		b := slices.Clone(a)
+		for i := range k {
+			b[i*k+i] += float64(ridge)
+		}
+		r, inverse, rank := linalg.Cholesky(b, k, ridge/2)
+		if rank == k || !linalg.FiniteScalar(ridge) {
+			return r, inverse
+		}
+	}
+}
+
+// balance takes the Gram matrices of X and Y, and returns the bases that minimize ‖X·forUsers‖² + ‖Y·forItems‖² without
+// changing X·Yᵀ. The new Gram matrices are equal and diagonal. Alternating steps alone get there very slowly.
+func balance(users, items square) (forUsers, forItems square) {
+	const floor = 1e-12 // keeps the bases invertible where the factors lack full rank
+	k := users.size()
+	r, inverse := items.factor(floor * max(floor, items.trace()))
+	values, vectors := linalg.NewSpectrum(users.in(r.transposed()), k).Eigen(k)
+	forUsers, forItems = r.transposed().times(vectors), inverse.times(vectors)
+	for j, value := range values {
+		scale := math.Sqrt(math.Sqrt(max(value, floor*max(floor, values[0]))))
+		for i := range k {
+			forUsers[i*k+j] /= scale
+			forItems[i*k+j] *= scale
+		}
+	}
+	return forUsers, forItems
+}
+
+func row[T any](matrix []T, i, width int) []T { return matrix[i*width:][:width] }
+
+// blockRows is the number of vectors that are multiplied at a time, and summed in float32.
+const blockRows = 256
+
+// negligible values become 0. The components that the penalty removes would otherwise decay to subnormal numbers, which
+// are very slow.
+const negligible = 1e-15
+
+var blockPool = sync.Pool{New: func() any { return new([]float32) }}
+
+// borrow returns n floats with any values, from blockPool.
+func borrow(n int) *[]float32 {
+	block := blockPool.Get().(*[]float32)
+	*block = slices.Grow((*block)[:0], n)[:n]
+	return block
+}
+
+// transform multiplies vectors by a matrix, in place.
+func transform(vectors []float32, by square) {
+	k, width, b := by.size(), padded(by.size()), linalg.Singles(by)
+	flush(b)
+	parallel.Spans(len(vectors), blockRows*width, len(vectors), func(lo, hi int) {
+		block := borrow(hi - lo)
+		defer blockPool.Put(block)
+		copy(*block, vectors[lo:hi])
+		gemm.Float32(gemm.AsIs, gemm.AsIs, (hi-lo)/width, k, k, *block, width, b, k, vectors[lo:hi], width)
+	})
+}
+
+func flush(values []float32) {
+	for i, x := range values {
+		if math.Float32bits(x)<<1 < math.Float32bits(negligible)<<1 {
+			values[i] = 0
+		}
+	}
+}
+
+// gramOf returns Xᵀ·X for n vectors of a rank. vectors returns some of them, and is called on all cores.
+func gramOf(n, rank int, vectors func(lo, hi int) []float32) square {
+	const mostParts = 32
+	size, width := blockRows*(1+n/blockRows/mostParts), padded(rank)
+	parts := make([]square, (n+size-1)/size)
+	parallel.Spans(n, size, 16*n*width, func(first, end int) {
+		sum, product, doubles := make(square, rank*rank), make([]float32, rank*rank), []float64(nil)
+		for lo := first; lo < end; lo += blockRows {
+			x := vectors(lo, min(end, lo+blockRows))
+			gemm.Float32(gemm.Transposed, gemm.AsIs, rank, rank, len(x)/width, x, width, x, width, product, rank)
+			doubles = linalg.AppendDoubles(doubles[:0], product)
+			linalg.AddScaled(sum, doubles, 1)
+		}
+		parts[first/size] = sum
+	})
+	sum := make(square, rank*rank)
+	for _, part := range parts {
+		linalg.AddScaled(sum, part, 1)
+	}
+	return sum
+}
+
+// restride copies vectors to another width, by cutting them or padding them with zeros.
+func restride(vectors []float32, from, to int) []float32 {
+	result := make([]float32, len(vectors)/from*to)
+	for i := range len(vectors) / from {
+		copy(row(result, i, to), row(vectors, i, from))
+	}
+	return result
+}

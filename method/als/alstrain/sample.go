@@ -1,0 +1,121 @@
+package alstrain
+
+import (
+	"context"
+	"runtime"
+	"slices"
+
+	"parley/internal/linalg"
+	"parley/internal/metric"
+	"parley/internal/param"
+	"parley/method/als"
+	"parley/trainer"
+)
+
+// The bounds of a sample.
+const (
+	sampleEvents     = 1 << 20
+	sampleLeastUsers = 2000
+	sampleItems      = 1 << 14 // the most popular ones, which make up nearly all recommendations
+	// Folds are added until they have so many cases or training pairs.
+	enoughCases, enoughPairs = 8000, 200_000
+)
+
+// sample has the events on which settings are compared.
+type sample struct {
+	config *trainer.Config
+	every  int      // it has one in so many users
+	events []int64  // of each of its items, which have their own numbers
+	folds  []*group // the same users, with other pairs held out
+}
+
+// readSample holds out the latest events if the data is split by time, and otherwise random pairs with all their events.
+func readSample(ctx context.Context, config *trainer.Config) (*sample, error) {
+	p := config.Plan
+	s := &sample{config: config, every: int(max(1, min(p.TrainRows/sampleEvents, p.Train.Users/sampleLeastUsers)))}
+	r := newGroupReader(config, s.every, []param.Worker{0})
+	r.searches = true
+	if err := eachShard(ctx, config.Train, p.Train, r.add); err != nil {
+		return nil, err
+	}
+	all, err := r.group(0)
+	if err != nil {
+		return nil, err
+	}
+	defer runtime.KeepAlive(all)
+	numbers := slices.Repeat([]int32{-1}, len(r.events))
+	for i, item := range byFrequency(r.events)[:min(len(r.events), sampleItems)] {
+		numbers[item], s.events = int32(i), append(s.events, r.events[item])
+	}
+	if len(all.held.items) > 0 {
+		everything := func(int, uint32) bool { return true }
+		s.folds = []*group{{train: all.train.subset(numbers, everything), held: all.held.subset(numbers, everything)}}
+		return s, nil
+	}
+	seed := linalg.Mix(p.Job.Run.Seed)
+	for fold := 0; fold < param.Parts && fold*all.users() < enoughCases && fold*len(all.train.items) < enoughPairs; fold++ {
+		held := func(user int, item uint32) bool {
+			return linalg.Mix(seed+uint64(user)<<32+uint64(item))%param.Parts == uint64(fold)
+		}
+		trains := func(user int, item uint32) bool { return !held(user, item) }
+		s.folds = append(s.folds, &group{train: all.train.subset(numbers, trains), held: all.train.subset(numbers, held)})
+	}
+	return s, nil
+}
+
+// subset returns the pairs for which keep holds, with new numbers for the items. It drops those whose number is negative.
+func (h *history) subset(numbers []int32, keep func(user int, item uint32) bool) history {
+	some := history{offsets: []uint32{0}}
+	var keys []uint64
+	for u := range len(h.offsets) - 1 {
+		keys = keys[:0]
+		for j, item := range h.itemsOf(u) {
+			if numbers[item] >= 0 && keep(u, item) {
+				keys = append(keys, eventKey(uint32(numbers[item]), h.weightsOf(u)[j]))
+			}
+		}
+		some.appendUser(keys)
+	}
+	return some
+}
+
+// validate fits each fold, and ranks its held-out items.
+func (s *sample) validate(ctx context.Context, o settings) (*metric.Ranking, error) {
+	total, chunks := new(metric.Ranking), newChunking(s.events, o.width())
+	for _, g := range s.folds {
+		if err := g.prepare(s.config, o, chunks); err != nil {
+			return nil, err
+		}
+		items := fit(ctx, o, g, chunks)
+		index := als.NewIndex(items.Weights(), o.Rank, g.popularity(len(s.events)), nil)
+		whiten(o, items.vectors).finishUsers(g, trainingTolerance/10)
+		cases := o.heldCases(g)
+		var some []als.Case
+		for i := 0; i < len(cases); i += max(1, len(cases)/(2*enoughCases)) {
+			some = append(some, cases[i])
+		}
+		total.Merge(rank(ctx, index, some))
+	}
+	return total, context.Cause(ctx)
+}
+
+// fit runs the rounds of a job with one worker and one range.
+func fit(ctx context.Context, o settings, g *group, chunks *chunking) *itemSolver {
+	items := newItemSolver(o, 0, len(chunks.places))
+	pulled, pushed := make([]float32, len(items.vectors)), make([]float32, len(items.vectors))
+	dst := func(item int) []float32 { return row(pushed, item, o.width()) }
+	for round := param.Round(0); !items.done && ctx.Err() == nil; round++ {
+		if items.step == 1 {
+			transform(g.vectors, items.userBasis)
+		}
+		if items.step == 0 {
+			copy(pulled, items.vectors)
+			items.sums = whiten(o, pulled).solveUsers(g, trainingTolerance)
+			chunks.sumProducts(dst, []*group{g}, pulled, 1)
+		} else {
+			chunks.sumProducts(dst, []*group{g}, items.directions, 0)
+		}
+		items.Step(round, pushed)
+	}
+	return items
+}

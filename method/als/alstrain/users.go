@@ -1,0 +1,93 @@
+package alstrain
+
+import (
+	"slices"
+
+	"parley/internal/linalg"
+)
+
+// A user's solve ends when the squared residual is this share of the squared solution. That bounds the relative excess
+// of the user's loss.
+const (
+	trainingTolerance = 1e-2
+	finalTolerance    = 1e-7
+)
+
+// whitenedItems are the item vectors Y in a basis where YᵀY + l2·I is the identity. A user's equations then differ from
+// the identity only by the user's own events, so conjugate gradients from 0 need few steps, and no dense matrix.
+type whitenedItems struct {
+	settings
+	vectors []float32
+	gram    square // YᵀY
+	basis   square
+}
+
+// whiten converts the vectors of all items in place.
+func whiten(o settings, vectors []float32) *whitenedItems {
+	y, width := &whitenedItems{settings: o, vectors: vectors}, o.width()
+	y.gram = gramOf(len(vectors)/width, o.Rank, func(lo, hi int) []float32 { return vectors[lo*width : hi*width] })
+	_, y.basis = y.gram.factor(o.L2)
+	transform(vectors, y.basis)
+	return y
+}
+
+// solveUsers sets the vectors of a group's users, in the basis of the items.
+func (y *whitenedItems) solveUsers(g *group, tolerance float64) *sums {
+	width, losses, result := y.width(), make([]float64, g.users()/blockRows+1), newSums(y.Rank)
+	result.users = gramOf(g.users(), y.Rank, func(lo, hi int) []float32 {
+		s, loss := y.newUserSolver(tolerance), 0.0
+		for u := lo; u < hi; u++ {
+			from, to := g.train.offsets[u], g.train.offsets[u+1]
+			loss += s.solve(row(g.vectors, u, width), g.train.items[from:to], g.extra[from:to])
+		}
+		losses[lo/blockRows] = loss
+		return g.vectors[lo*width : hi*width]
+	})
+	result.loss = linalg.Sum(losses)
+	if g.worker == 0 {
+		copy(result.items, y.gram)
+		result.loss += float64(y.L2 * y.gram.trace())
+	}
+	return result
+}
+
+// userSolver has the memory for solving one user at a time.
+type userSolver struct {
+	table           []float32
+	tolerance       float64
+	r, p, q         []float32
+	scores, changes []float32 // of the user's items
+}
+
+func (y *whitenedItems) newUserSolver(tolerance float64) *userSolver {
+	width := y.width()
+	return &userSolver{table: y.vectors, tolerance: tolerance, r: make([]float32, width), p: make([]float32, width), q: make([]float32, width)}
+}
+
+// solve sets x to the vector of a user whose items have the confidences 1 + extra, and returns the user's loss.
+func (s *userSolver) solve(x []float32, items []uint32, extra []float32) (loss float64) {
+	clear(x)
+	width, n := len(x), padded(len(items))
+	s.scores, s.changes = slices.Grow(s.scores[:0], n)[:n], slices.Grow(s.changes[:0], n)[:n]
+	clear(s.scores)
+	for j, w := range extra {
+		s.changes[j] = 1 + w
+	}
+	confidences := linalg.SparseRows{N: 1, Step: 1, Bounds: []uint32{0, uint32(len(items))}, Index: items, Values: s.changes[:len(items)]}
+	linalg.MulRows(linalg.Strided{Data: s.r, Stride: width}, confidences, linalg.Strided{Data: s.table, Stride: width}, width)
+	copy(s.p, s.r)
+	// In the whitened basis ‖x‖² is the penalty, plus the loss if the user had no events.
+	for rr, step := linalg.DotSingles(s.r, s.r), 0; rr > s.tolerance*loss && step < 4*width; step++ {
+		var length float32
+		copy(s.q, s.p)
+		addUserProduct(s.q, s.p, s.table, items, extra, s.changes)
+		length, rr = conjugateStep(x, s.r, s.p, s.q, rr, 1)
+		linalg.Axpy(s.scores, s.scores, s.changes, length)
+		loss = linalg.DotSingles(x, x)
+	}
+	for j, w := range extra {
+		miss := 1 - s.scores[j]
+		loss += float64(float32(w*miss*miss) + miss - s.scores[j])
+	}
+	return loss
+}

@@ -1,0 +1,74 @@
+package agent
+
+import (
+	"context"
+	"io"
+	"slices"
+
+	"parley/internal/param"
+	"parley/internal/rpc"
+	parleyv1 "parley/proto/parley/v1"
+	"parley/trainer"
+)
+
+// remotePart reads a worker's part of a model (trainer.WorkerModel) from the trainer that has evaluated it.
+type remotePart struct {
+	ctx    context.Context
+	agent  *Agent
+	order  *parleyv1.Save
+	worker int
+	offset int64
+	buffer []byte
+}
+
+// partsOf returns the part of each worker of an order's model.
+func (a *Agent) partsOf(ctx context.Context, m *parleyv1.Save) (parts []io.Reader) {
+	for w := range m.GetTrainers() {
+		parts = append(parts, &remotePart{ctx: ctx, agent: a, order: m, worker: w})
+	}
+	return parts
+}
+
+// Read implements io.Reader. A failure is param.NotOwner, for which the coordinator has the parts made again.
+func (p *remotePart) Read(dst []byte) (int, error) {
+	ctx, cancel := context.WithTimeout(p.ctx, peerTimeout)
+	defer cancel()
+	var reply *parleyv1.GetRowsReply
+	address := p.order.GetTrainers()[p.worker]
+	conn, err := p.agent.dialer.dial(address, rpc.Data)
+	if err == nil {
+		reply, err = rpc.GetPart(ctx, conn, &parleyv1.GetRowsRequest{Job: p.order.GetJob(), Pass: p.order.GetPass(),
+			Part: uint32(p.worker), From: p.offset, To: p.offset + int64(len(dst))}, &p.buffer)
+	}
+	if err != nil {
+		return 0, param.Errorf(param.NotOwner, "read the part of worker %d from the trainer at %s: %v", p.worker, address, err)
+	}
+	n := copy(dst, reply.GetData())
+	p.offset += int64(n)
+	if n == 0 {
+		return 0, io.EOF
+	}
+	return n, nil
+}
+
+// ModelPart responds to the request of a remotePart. It is an rpc.RowsFunc.
+func (a *Agent) ModelPart(_ context.Context, m *parleyv1.GetRowsRequest, buffer *[]byte) (_ *parleyv1.GetRowsReply, err error) {
+	w, err := a.enterFor(m)
+	if err != nil {
+		return nil, err
+	}
+	defer w.group.Done()
+	defer a.recoverCall(w.ctx, m.GetJob(), &err)
+	h := w.trainer()
+	if h == nil {
+		return nil, w.unprepared()
+	}
+	model, ok := h.Model().(trainer.WorkerModel)
+	if !ok || m.GetFrom() < 0 || m.GetTo() < m.GetFrom() {
+		return nil, param.Errorf(param.Invalid, "the model of job %s has no such part", w.id)
+	}
+	size := int(min(m.GetTo()-m.GetFrom(), fetchPiece))
+	*buffer = slices.Grow((*buffer)[:0], size)[:size]
+	n, err := model.ReadPart(*buffer, param.Worker(m.GetPart()), m.GetFrom())
+	return &parleyv1.GetRowsReply{Data: (*buffer)[:n]}, err
+}

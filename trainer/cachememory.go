@@ -1,0 +1,31 @@
+package trainer
+
+import (
+	"runtime"
+	"sync/atomic"
+
+	"parley/internal/param"
+)
+
+// residentBytes is the CacheMemory of all jobs in the process that is not on disk. It may take a share of the node's limit.
+var residentBytes atomic.Int64
+
+const residentShare = 0.4
+
+// CacheMemory returns zeroed memory for what a method derives from its rows. If the node has too little, it is a mapped
+// temporary file, which is valid only while owner is reachable. what names the contents, for the error.
+func CacheMemory[T any](c *Config, owner *T, size int, what string) (memory []byte, onDisk bool, err error) {
+	resident := residentBytes.Add(int64(size))
+	if size == 0 || c.Memory == nil || c.Memory.Limit() <= 0 || float64(resident) <= residentShare*float64(c.Memory.Limit()) {
+		runtime.AddCleanup(owner, func(bytes int64) { residentBytes.Add(-bytes) }, int64(size))
+		return make([]byte, size), false, nil
+	}
+	residentBytes.Add(-int64(size))
+	memory, release, err := mapTemporary(c.TempDir, size)
+	if err != nil {
+		return nil, false, param.Errorf(param.Full, "%s do not fit into memory, and cannot be kept on disk: %w: "+
+			"free space in the node's data directory, or add memory or trainers", what, err)
+	}
+	runtime.AddCleanup(owner, func(release func()) { release() }, release)
+	return memory, true, nil
+}

@@ -1,0 +1,36 @@
+package trainer
+
+import (
+	"context"
+	"slices"
+
+	"parley/internal/metric"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// WorkerModel is a Model of which each worker derives a part from its rows and the parameters, such as the vectors of
+// its users. The number of an evaluation unit is that of a worker.
+type WorkerModel interface {
+	Model
+	// EvaluateWorkers makes the parts of some workers, and reports the summaries of each.
+	EvaluateWorkers(ctx context.Context, h *Host, workers []param.Worker, report func(param.Worker, map[plan.Set]*metric.Summary)) error
+	// ReadPart copies bytes of an evaluated worker's part from an offset on, and returns their number, which is 0 at the end.
+	ReadPart(dst []byte, w param.Worker, offset int64) (int, error)
+}
+
+// evaluateWorkers is Evaluate for a WorkerModel.
+func (h *Host) evaluateWorkers(ctx context.Context, model WorkerModel, units []plan.Unit) error {
+	var workers []param.Worker
+	for _, u := range units {
+		workers = append(workers, param.Worker(u.Number))
+	}
+	slices.Sort(workers)
+	return model.EvaluateWorkers(ctx, h, slices.Compact(workers), func(w param.Worker, summaries map[plan.Set]*metric.Summary) {
+		for _, u := range units {
+			if u.Number == int(w) {
+				h.config.Report(Outcome{Unit: &u, Summary: summaries[u.Set]})
+			}
+		}
+	})
+}
