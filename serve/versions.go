@@ -185,6 +185,10 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 // warmUp initializes what the first request would wait for, and checks that the model's output is finite.
 func warmUp(m *predict.Model) error {
 	m.Rows().Release()
+	if m.Output == predict.Items {
+		m.Recommender.Prepare()
+		return nil
+	}
 	var scores predict.Scores
 	if err := m.Score(&scores, &batch.CSR{Labels: []float32{0}, Offsets: []uint32{0, 0}}, true); err != nil {
 		return err

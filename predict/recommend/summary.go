@@ -59,6 +59,7 @@ func (s *Summary) Facts() []chart.Tile {
 		{Name: "rank", Value: strconv.Itoa(s.Rank)},
 		{Name: "l2", Value: fmt.Sprintf("%.4g", s.L2)},
 		{Name: "alpha", Value: fmt.Sprintf("%.4g", s.Alpha)},
+		{Name: "confidence", Value: s.Confidence},
 	}
 }
 

@@ -280,7 +280,7 @@ func Metrics(m *artifact.Metrics) (of []string, rows []Row) {
 		}
 	}
 	for _, name := range artifact.MetricOrder {
-		if !has(m.Train, name) {
+		if len(of) == 0 || !has(metricsOf(m, of[0]), name) { // als has no metrics of its training rows
 			continue
 		}
 		row := Row{Title: name}
