@@ -109,7 +109,8 @@ func (f *Fit) code(c *stats.Codec) {
 	}
 	f.unique.code(c)
 	if f.events != nil {
-		f.events.code(c)
+		f.events.users.code(c)
+		f.events.items.code(c)
 	}
 }
 

@@ -71,7 +71,7 @@ func (f *Fit) good() int64 {
 // finishFeatures fits the features of t. Numeric and binned ones come first, because crosses need the bin edges.
 func (f *Fit) finishFeatures(t *Transform) error {
 	if f.events != nil {
-		return t.setIDs(f.events.users.SortedStrings(), f.events.items.SortedStrings())
+		return t.setIDs(f.events.users.sorted(), f.events.items.sorted())
 	}
 	t.fitted = make([]fittedFeature, len(f.features))
 	t.config.Features = slices.Clone(t.config.Features)

@@ -153,7 +153,8 @@ func (f *Fit) Add(b *table.Batch, first BatchOrigin) {
 	f.countTimes(in)
 	f.addDocuments(in)
 	if f.events != nil {
-		f.events.add(in)
+		f.events.users.add(&in.users, in.bad)
+		f.events.items.add(&in.items, in.bad)
 	}
 	f.countBad(b.Rows, b.Bad)
 }

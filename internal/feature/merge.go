@@ -32,7 +32,8 @@ func (f *Fit) Merge(g *Fit) error {
 	}
 	f.unique.merge(&g.unique)
 	if f.events != nil {
-		f.events.merge(g.events)
+		f.events.users.merge(&g.events.users)
+		f.events.items.merge(&g.events.items)
 	}
 	if f.terms != nil {
 		return f.terms.Merge(g.terms)

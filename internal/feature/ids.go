@@ -1,0 +1,165 @@
+package feature
+
+import (
+	"math/bits"
+	"strconv"
+
+	"parley/internal/batch"
+	"parley/internal/dictionary"
+	"parley/internal/stats"
+	"parley/internal/table"
+)
+
+// A small id is the usual spelling of an integer from 0 to below smallIDs. Most logs have only these. They index a
+// bitmap or an array, which stays in the processor's cache where a hash table would not, and typed ones need no text.
+const smallIDs = 1 << 24
+
+// smallID returns the value of a small id, and -1 for any other.
+func smallID(id []byte) int32 {
+	if len(id) == 0 || len(id) > 1 && id[0] == '0' {
+		return -1
+	}
+	n := int32(0)
+	for _, c := range id {
+		n = 10*n + int32(c-'0')
+		if c-'0' > 9 || n >= smallIDs {
+			return -1
+		}
+	}
+	return n
+}
+
+// idCells are the ids of a column of a batch.
+type idCells struct {
+	small  []int32         // by row, as smallID returns them
+	others dictionary.List // the ids that are not small; a missing one is empty
+	rows   []int           // of the others
+	found  []int32         // by row, see idIndex.find
+	text   []byte
+}
+
+func (ids *idCells) set(c *table.Column, rows int) {
+	ids.small, ids.rows = resized(ids.small, rows), ids.rows[:0]
+	ids.others.Reset()
+	for row := range rows {
+		var id []byte
+		switch {
+		case c.IsMissing(row):
+		case c.Kind == table.Text:
+			id = c.Cell(row)
+		case c.Kind == table.Number && c.Numbers[row] == float64(int32(c.Numbers[row])&(smallIDs-1)):
+			ids.small[row] = int32(c.Numbers[row])
+			continue
+		default:
+			ids.text = c.AppendText(ids.text[:0], row)
+			id = ids.text
+		}
+		ids.small[row] = smallID(id)
+		if ids.small[row] < 0 {
+			ids.others.Append(id)
+			ids.rows = append(ids.rows, row)
+		}
+	}
+}
+
+// idSet has distinct ids.
+type idSet struct {
+	small  []uint64 // a bitmap
+	others dictionary.Dictionary
+}
+
+// add adds the ids of the rows that are not bad.
+func (s *idSet) add(ids *idCells, bad []bool) {
+	for row, n := range ids.small {
+		if n < 0 || bad[row] {
+			continue
+		}
+		if int(n/64) >= len(s.small) {
+			s.small = resized(s.small, int(n/64)+1)
+		}
+		s.small[n/64] |= 1 << (n % 64)
+	}
+	s.others.Prefetch(0, len(ids.rows), ids.others.Key)
+	for i, row := range ids.rows {
+		if !bad[row] {
+			s.others.Add(ids.others.Key(i))
+		}
+	}
+}
+
+func (s *idSet) merge(other *idSet) {
+	s.small = resized(s.small, max(len(s.small), len(other.small)))
+	for i, word := range other.small {
+		s.small[i] |= word
+	}
+	s.others.Merge(&other.others)
+}
+
+// code leaves the ids unsorted. Most rows of a unit have a user of their own, so sorting would cost more than reading.
+func (s *idSet) code(c *stats.Codec) {
+	stats.CodeList(c, &s.small, func(word *uint64) { *word = c.Uvarint(*word) })
+	for i := range c.Len(s.others.Len(), 2) {
+		if c.Decoding() {
+			s.others.Append(c.Bytes(nil))
+		} else {
+			c.Bytes(s.others.Key(i))
+		}
+	}
+}
+
+// sorted returns the ids in bytewise order.
+func (s *idSet) sorted() []string {
+	var all dictionary.Dictionary
+	for i := range s.others.Len() {
+		all.Append(s.others.Key(i))
+	}
+	var id []byte
+	for i, word := range s.small {
+		for ; word != 0; word &= word - 1 {
+			id = strconv.AppendInt(id[:0], int64(64*i+bits.TrailingZeros64(word)), 10)
+			all.Append(id)
+		}
+	}
+	return all.SortedStrings()
+}
+
+// idIndex finds the positions of ids in a dictionary. It is immutable.
+type idIndex struct {
+	all   *dictionary.Dictionary
+	small []int32 // 1 more than the position, by the value of a small id
+}
+
+func newIDIndex(all *dictionary.Dictionary) idIndex {
+	largest := int32(-1)
+	for i := range all.Len() {
+		largest = max(largest, smallID(all.Key(i)))
+	}
+	small := make([]int32, largest+1)
+	for i := range all.Len() {
+		if n := smallID(all.Key(i)); n >= 0 {
+			small[n] = int32(i + 1)
+		}
+	}
+	return idIndex{all, small}
+}
+
+// find returns for each row the position of its id, or else its batch.UnknownID.
+func (x *idIndex) find(ids *idCells) []int32 {
+	ids.found = resized(ids.found, len(ids.small))
+	for row, n := range ids.small {
+		if uint(n) < uint(len(x.small)) && x.small[n] > 0 {
+			ids.found[row] = x.small[n] - 1
+		} else if n >= 0 {
+			ids.text = strconv.AppendInt(ids.text[:0], int64(n), 10)
+			ids.found[row] = int32(batch.UnknownID(ids.text))
+		}
+	}
+	x.all.Prefetch(0, len(ids.rows), ids.others.Key)
+	for i, row := range ids.rows {
+		ids.found[row] = int32(x.all.Find(ids.others.Key(i)))
+		if ids.found[row] < 0 {
+			ids.found[row] = int32(batch.UnknownID(ids.others.Key(i)))
+		}
+	}
+	return ids.found
+}
