@@ -187,6 +187,7 @@ func convertData(ctx context.Context, o convertOptions, from, to string) error {
 
 // source returns how to read SRC, and the type of its labels if a job or a model defines it.
 func (o convertOptions) source(path string) (s datashard.Source, labels objective.LabelType, err error) {
+	model := new(job.Model)
 	switch {
 	case o.model != "":
 		m, err := artifact.Open(o.model)
@@ -200,17 +201,21 @@ func (o convertOptions) source(path string) (s datashard.Source, labels objectiv
 		if err != nil {
 			return s, labels, err
 		}
-		labels = trained.Model.RowLoss().Labels
+		model = &trained.Model
 	case o.job != "":
 		j, err := job.Load(o.job, nil)
 		if err != nil {
 			return s, labels, err
 		}
-		labels = j.Model.RowLoss().Labels
+		model = &j.Model
 		s = stage.DatasetSource(j.Data.Train, &j.Data)
 	case o.bits != 0:
 		s.Spec.Hash = &job.Hash{Bits: o.bits}
 	}
+	if model.About().Events {
+		return s, labels, usageErrorf("model.kind %s has no features: convert the events without --job and --model, or get the vectors with parley model export --to npz", model.Kind)
+	}
+	labels = model.RowLoss().Labels
 	s.Path, s.Unlabeled = path, o.unlabeled
 	o.tableSelection.applyTo(&s)
 	detected := job.FormatAt(path)

@@ -168,7 +168,9 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 	if err := s.Print(w, terminalWidth()); err != nil {
 		return err
 	}
-	if again && terminalWidth() > 0 && s.SuitsTrees() {
+	if again && terminalWidth() > 0 && s.IsEventLog() {
+		display.Fprintf(w, "\nThis looks like a log of events, which needs no label: model: als recommends items to its users.\n")
+	} else if again && terminalWidth() > 0 && s.SuitsTrees() {
 		display.Fprintf(w, "\nOn so many rows, boosted trees (model: gbdt) usually predict best.\n")
 	}
 	if again && s.CanDraft() {

@@ -180,8 +180,10 @@ func describeModel(j *job.Job) string {
 // describeHoldout returns a space and a sentence about the rows on which a model is measured, or "".
 func describeHoldout(j *job.Job) string {
 	switch d := &j.Data; {
-	case d.Test != nil || j.IsStream() || !j.Model.About().Supervised() && (!j.Model.About().Events || d.Holdout == 0):
+	case d.Test != nil || j.IsStream() || !j.Model.About().Supervised() && !j.Model.About().Events:
 		return ""
+	case d.Holdout == 0 && j.Model.About().Events:
+		return " No events were held out (data.holdout), so there are no metrics."
 	case d.Holdout == 0:
 		return " No rows were held out (data.holdout), so expect worse metrics on new rows."
 	case d.Split == nil:

@@ -251,10 +251,6 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jo
 	if !strings.Contains(output, "://") {
 		output = shortPath(output)
 	}
-	use, show := "predict", "model show"
-	if j.Model.About().HasTopics() {
-		use, show = "transform", "topics"
-	}
 	if j.Method().LossIsResidual {
 		printAccuracy(out, j, r)
 	}
@@ -263,9 +259,19 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jo
 	if jobFile != "" {
 		display.Fprintf(out, "job     %s\n", jobFile)
 	}
-	display.Fprintf(out, "\nnext: parley %s %s %s\n      parley %s %s\n",
-		use, quoted(output), quoted(shortPath(job.Shown(testPath(j)))), show, quoted(output))
+	printNextCommands(out, j, quoted(output))
 	return nil
+}
+
+func printNextCommands(out io.Writer, j *job.Job, model string) {
+	use, arguments, show := "predict", quoted(shortPath(job.Shown(testPath(j)))), "model show"
+	switch k := j.Model.About(); {
+	case k.HasTopics():
+		use, show = "transform", "topics"
+	case k.Events:
+		use, arguments = "recommend", "--out top10.csv"
+	}
+	display.Fprintf(out, "\nnext: parley %s %s %s\n      parley %s %s\n", use, model, arguments, show, model)
 }
 
 func printThroughput(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) {

@@ -77,7 +77,7 @@ func trainCommand() *cobra.Command {
 DATA is a file, a directory, a glob in quotes or a URL. Train profiles it, drafts a job that predicts
 the column --label, and measures the model on rows that it holds out. The output is runs/NAME, where
 NAME is the file's name without extensions. The commented job is saved there as job.yaml, which you
-can edit and train again.
+can edit and train again. A log of users and items needs no --label: its model is for parley recommend.
 
 Arguments such as run.epochs=10 override keys of the job. Without --cluster the job runs in this
 process; the model is bit-identical either way.
@@ -88,6 +88,7 @@ which parley resume continues.`,
 		Example: `  parley train customers.csv --label churned
   parley train train.parquet --label price --model mlp data.test=test.parquet
   parley train docs/ --model lda
+  parley train events.csv --model als data.user=customer data.item=product
   parley train experiments/a9a/job.yaml
   parley train job.yaml run.epochs=1 output=/tmp/out --servers 3 --trainers 2
   parley train job.yaml --cluster 127.0.0.1:7700 --json

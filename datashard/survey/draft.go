@@ -23,7 +23,9 @@ func (s *Survey) Draft() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.choose()
+	if d.supervised() {
+		d.choose()
+	}
 	d.write()
 	return []byte(d.text.String()), nil
 }
@@ -35,7 +37,7 @@ func (s *Survey) CanDraft() bool {
 }
 
 func (s *Survey) newDraft() (*jobDraft, error) {
-	d := &jobDraft{survey: s, given: new(job.Job), curves: true}
+	d := &jobDraft{survey: s, given: new(job.Job), curves: true, mayFactorize: true}
 	return d, d.prepare()
 }
 
@@ -46,13 +48,18 @@ func (d *jobDraft) prepare() error {
 	if d.direct {
 		option = "data.train."
 	}
+	if err := d.findEvents(); err != nil {
+		return err
+	}
 	switch {
 	case s.BadRows == s.Rows:
 		return param.Errorf(param.Invalid, "%s: all %d rows are bad (%s), so no job can train on them: is %sformat right?", name, s.Rows, s.firstReason(), option)
-	case !d.supervised():
+	case d.events != nil:
+		return d.checkBadRows()
+	case !d.supervised(), d.ratings != nil:
 	case s.Label == nil && s.Sparse != nil:
 		return param.Errorf(param.Invalid, "%s: the rows have no labels, so no job can train on them: give the label file with %slabels", name, option)
-	case d.direct && s.Sparse == nil && (s.Label == nil || s.Label.Why != givenLabel):
+	case d.direct && s.Sparse == nil && !s.hasGivenLabel():
 		return param.Errorf(param.Invalid, "%s is data, so Parley needs to know what to predict: add %s", name, s.labelAdvice())
 	case s.Label == nil:
 		return param.Errorf(param.Invalid, "%s: no column can be the label (numeric or categorical, with at least two distinct values), so no job can train on the data: add one", name)
@@ -76,6 +83,9 @@ func (s *Survey) labelAdvice() string {
 	if slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Type == Text }) {
 		advice += ", or find topics with --model lda"
 	}
+	if e := s.eventRoles(new(job.Data)); e.user != nil && e.item != nil {
+		advice += ", or recommend items with --model als"
+	}
 	return advice
 }
 
@@ -96,6 +106,9 @@ type jobDraft struct {
 	trees  bool     // the model is gbdt
 	goal   learningTask
 	text   strings.Builder
+
+	events, ratings *eventLog // nil unless the model is als, or fm for ratings
+	mayFactorize    bool      // the given settings leave room for fm
 
 	exposure, weight *Column   // nil for none
 	counted          bool      // the weights are counts
@@ -128,10 +141,13 @@ func (d *jobDraft) write() {
 		d.line("  # Bad and unlabeled rows are skipped; the job fails if there are more than this.")
 		d.line("  quality: {max_bad_rows: %d}", bad)
 	}
-	if d.supervised() {
+	switch {
+	case d.events != nil:
+		d.recommender()
+	case d.supervised():
 		d.inputKeys()
 		d.model()
-	} else {
+	default:
 		d.unsupervised()
 	}
 	d.line("output: %s", scalar(cmp.Or(d.given.Output, "runs/"+name)))
@@ -140,7 +156,7 @@ func (d *jobDraft) write() {
 // holdout returns the share of the rows that is held out.
 func (d *jobDraft) holdout() float64 {
 	switch rows := d.survey.Rows; {
-	case d.given.Data.Test != nil || !d.supervised():
+	case d.given.Data.Test != nil || !d.supervised() && d.events == nil:
 		return 0
 	case rows >= 200:
 		return 0.1
@@ -173,10 +189,16 @@ func (d *jobDraft) inputKeys() {
 
 // split writes data.split, if a column dates the rows.
 func (d *jobDraft) split() {
-	if i := slices.IndexFunc(d.inputs, (*Column).datesRows); i >= 0 && d.given.Data.Split == nil {
+	var time *Column
+	if d.events != nil {
+		time = d.events.time
+	} else if i := slices.IndexFunc(d.inputs, (*Column).datesRows); i >= 0 {
+		time = d.inputs[i]
+	}
+	if time != nil && d.given.Data.Split == nil {
 		d.line("  # The latest rows are held out, as for a forecast. Remove split to hold out random rows instead.")
 		d.line("  # For a final model that learns from the latest rows too: parley train job.yaml --force data.holdout=null")
-		d.line("  split: {time: %s}", scalar(d.inputs[i].Name))
+		d.line("  split: {time: %s}", scalar(time.Name))
 	}
 }
 
@@ -219,6 +241,9 @@ func (d *jobDraft) missing() {
 // badRows bounds the rows that training rejects: malformed and unlabeled ones, and those with a value of the wrong type.
 func (d *jobDraft) badRows() int64 {
 	n := d.survey.BadRows
+	if d.events != nil {
+		return n + d.events.badRows()
+	}
 	if d.supervised() && d.survey.Sparse == nil { // sparse rows without a label are malformed
 		n += d.survey.Label.Values.Missing
 	}
@@ -294,6 +319,10 @@ func (d *jobDraft) model() {
 	g := &d.goal
 	if d.survey.Sparse != nil {
 		d.line("# The labels: %s.", g.about)
+	}
+	if d.ratings != nil {
+		d.ratingModel()
+		return
 	}
 	if d.trees {
 		d.treeModel()

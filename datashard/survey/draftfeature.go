@@ -82,6 +82,7 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", why
 	}
 	switch {
+	case d.ratings != nil && (c == d.ratings.user || c == d.ratings.item): // categories, whatever they look like
 	case c.isUnreadable():
 		return "", c.decision.Why
 	case c.Type == Empty:

@@ -18,15 +18,16 @@ type TableModel int
 const (
 	PlainModel TableModel = iota
 	AdditiveModel
-	TreeModel
+	TreeModel // or fm, for ratings
 )
 
 // DraftFor is Draft for a job that is trained without being read first. It leaves room for the settings of job.Given,
 // which the caller applies to the text. The notes name the guesses that the user must know about.
 func (s *Survey) DraftFor(given *job.Job, richest TableModel) (text []byte, notes []string, err error) {
 	d := &jobDraft{survey: s, given: given, direct: true, curves: given.Model.Kind == "" && richest >= AdditiveModel}
-	// For trees, model.l2 would mean something else than the user expects.
-	d.trees = given.Model.About().Trees || d.curves && richest == TreeModel && given.Model.L2 == 0 && s.SuitsTrees()
+	// For trees and fm, model.l2 would mean something else than the user expects.
+	d.mayFactorize = d.curves && richest == TreeModel && given.Model.L2 == 0
+	d.trees = given.Model.About().Trees || d.mayFactorize && s.SuitsTrees()
 	if err := d.prepare(); err != nil {
 		return nil, nil, err
 	}
@@ -39,7 +40,7 @@ func (s *Survey) DraftFor(given *job.Job, richest TableModel) (text []byte, note
 }
 
 func (d *jobDraft) supervised() bool {
-	return d.given.Model.Kind == "" || d.given.Model.About().Supervised()
+	return d.events == nil && (d.given.Model.Kind == "" || d.given.Model.About().Supervised())
 }
 
 func (d *jobDraft) mapsLabel() bool {
@@ -140,6 +141,9 @@ func (d *jobDraft) checkBadRows() error {
 
 func (d *jobDraft) notes() (notes []string) {
 	note := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
+	if d.events != nil {
+		return d.events.notes(&d.given.Data)
+	}
 	if !d.supervised() {
 		return nil
 	}
@@ -151,6 +155,8 @@ func (d *jobDraft) notes() (notes []string) {
 		numbers, classes, guessed = "model.loss=mse", "model.loss=softmax", d.given.Model.Loss == ""
 	}
 	switch unsure := guessed && d.survey.Label.Values.mayBeClassCode() && d.exposure == nil; {
+	case d.ratings != nil:
+		note("The rows are ratings, so the model is fm, and predicts column %s. For each user's top items, use --model als without --label.", d.ratings.rating.Name)
 	case unsure && d.goal.kind == "softmax":
 		note("The labels are taken for classes. If they are quantities, add %s.", numbers)
 	case unsure && d.goal.kind != "logistic":

@@ -34,7 +34,7 @@ func (d *jobDraft) treeModel() {
 
 // lossKey is the key that says whether the model predicts classes or numbers.
 func (d *jobDraft) lossKey() string {
-	if d.trees {
+	if d.trees || d.ratings != nil {
 		return "model.loss"
 	}
 	return "model.kind"

@@ -1,0 +1,176 @@
+package survey
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"parley/internal/job"
+	"parley/internal/param"
+)
+
+// The names of the columns of a log of events, the most reliable first, and words in such names.
+var (
+	userNames = strings.Fields(`user uid customer visitor member client account buyer shopper viewer listener reader reviewer
+		subscriber session playlist basket`)
+	itemNames = strings.Fields(`item iid product sku asin stockcode isbn movie film video track song book article game app recipe
+		course post page content artist`)
+	idSuffix      = regexp.MustCompile(`(id|idx|key|no|number|code|name)$`)
+	strengthWords = strings.Fields("weight strength count counts cnt n plays playcount listens views clicks purchases quantity qty")
+	ratingWords   = strings.Fields("rating ratings stars")
+	actionWords   = strings.Fields("event action")
+)
+
+// eventLog has the roles of a table's columns, if its rows are read as events. Each may be nil.
+type eventLog struct {
+	user, item, strength, rating, time *Column
+	others                             []*Column
+}
+
+// eventRoles assigns the roles that are given, and guesses the others from the names of the columns.
+func (s *Survey) eventRoles(given *job.Data) *eventLog {
+	e := new(eventLog)
+	for i := range s.Columns {
+		if c := &s.Columns[i]; checkColumnName(c.Name) == "" {
+			e.others = append(e.others, c)
+		}
+	}
+	e.user, e.item = e.takeNamed(given.User), e.takeNamed(given.Item)
+	if given.Weight != nil {
+		e.strength = e.takeNamed(given.Weight.Column)
+	}
+	if given.Split != nil {
+		e.time = e.takeNamed(given.Split.Time)
+	}
+	e.guessID(&e.user, userNames)
+	e.guessID(&e.item, itemNames)
+	e.guess(&e.rating, func(c *Column) bool { return c.isNumeric() && c.hasWord(ratingWords) && c.canBeLabel() })
+	e.guess(&e.strength, func(c *Column) bool { return c.isNumeric() && c.hasWord(strengthWords) && !c.isYesOrNo() })
+	e.guess(&e.time, (*Column).datesRows)
+	return e
+}
+
+// guess gives a role that is still free to the first of the other columns that fits it.
+func (e *eventLog) guess(role **Column, fits func(*Column) bool) {
+	if i := slices.IndexFunc(e.others, fits); i >= 0 && *role == nil {
+		*role = e.others[i]
+		e.others = slices.Delete(e.others, i, i+1)
+	}
+}
+
+func (e *eventLog) takeNamed(name string) (column *Column) {
+	e.guess(&column, func(c *Column) bool { return c.Name == name })
+	return column
+}
+
+func (e *eventLog) guessID(role **Column, names []string) {
+	for _, name := range names {
+		e.guess(role, func(c *Column) bool {
+			return plainName(c.Name) == name || idSuffix.ReplaceAllString(plainName(c.Name), "") == name
+		})
+	}
+}
+
+func (c *Column) isYesOrNo() bool {
+	tells := func(v ValueCount) bool { return slices.Contains(positives, strings.ToLower(v.Text)) }
+	return c.Distinct == 2 && (c.isNumeric() && c.Numbers.Min <= 0 || slices.ContainsFunc(c.Top, tells))
+}
+
+// isLikely reports whether the table is about which users have had or rated which items: both recur, and no other
+// column looks like a label. Beside a strength or a rating, categories are taken for the context of the event.
+func (e *eventLog) isLikely() bool {
+	recurs := func(c *Column) bool { return c != nil && c.Distinct > 2 && 10*c.Distinct <= 9*c.Values }
+	mayBeLabel := func(c *Column) bool {
+		switch {
+		case !c.canBeLabel() || namesTime(c.Name) && e.time == nil && c.Type == Integer:
+			return false
+		case c.isYesOrNo() || slices.Contains(labelNames, plainName(c.Name)):
+			return true
+		}
+		return !c.isTrait() && (c.isNumeric() || e.strength == nil && e.rating == nil && !c.hasWord(actionWords))
+	}
+	hasText := slices.ContainsFunc(e.others, func(c *Column) bool { return c.Type == Text })
+	return recurs(e.user) && recurs(e.item) && !hasText && !slices.ContainsFunc(e.others, mayBeLabel)
+}
+
+// IsEventLog reports whether the draft recommends items, and has no label.
+func (s *Survey) IsEventLog() bool {
+	d, err := s.newDraft()
+	return err == nil && d.events != nil
+}
+
+// findEvents decides whether the job recommends items, predicts ratings, or neither. The error is Invalid.
+func (d *jobDraft) findEvents() error {
+	s, given := d.survey, d.given
+	e, open := s.eventRoles(&given.Data), given.Model.Kind == ""
+	switch {
+	case given.Model.About().Events, open && given.Data.User+given.Data.Item != "":
+		mayBeID := func(c *Column) bool { return c.Distinct > 2 && (c.Type == Integer || c.Type == Category) }
+		e.guess(&e.user, mayBeID)
+		e.guess(&e.item, mayBeID)
+		if e.user == nil || e.item == nil || s.hasGivenLabel() {
+			return param.Errorf(param.Invalid, "%s: recommendations need a table with a column of users and one of items, and no --label: name them with data.user=COLUMN data.item=COLUMN",
+				job.Shown(s.Path))
+		}
+		d.events = e
+	case !open || !e.isLikely():
+	case e.rating == nil && !s.hasGivenLabel():
+		d.events = e
+	case d.mayFactorize && s.Label.Values == e.rating:
+		d.ratings, d.trees = e, false
+	}
+	return nil
+}
+
+func (s *Survey) hasGivenLabel() bool { return s.Label != nil && s.Label.Why == givenLabel }
+
+// badRows bounds the rows that lack an id or a weight.
+func (e *eventLog) badRows() int64 {
+	n := e.user.Missing + e.item.Missing
+	if e.strength != nil {
+		n += e.strength.Missing + e.strength.mismatches
+	}
+	if e.time != nil {
+		n += e.time.mismatches
+	}
+	return n
+}
+
+// recommender writes the columns and the model of a log of events.
+func (d *jobDraft) recommender() {
+	e := d.events
+	d.line("  # Each row is taken for an event: a user has had an item. To predict a column instead, draft again with --label COLUMN.")
+	d.line("  user: %s   # %s distinct values", scalar(e.user.Name), distinct(e.user))
+	d.line("  item: %s   # %s distinct values", scalar(e.item.Name), distinct(e.item))
+	if e.strength != nil {
+		d.line("  weight: {column: %s}   # the strength of an event; without it, each counts 1", scalar(e.strength.Name))
+	}
+	d.line("model: {kind: als}   # for parley recommend; rank, l2 and alpha are chosen from the data")
+}
+
+// ratingModel writes the model of a table of ratings.
+func (d *jobDraft) ratingModel() {
+	d.line("# This predicts ratings. For each user's top items instead: parley train DATA --model als")
+	d.line("model: {kind: fm}   # a factorization machine learns which users like which items")
+}
+
+// notes names the guesses about a log of events.
+func (e *eventLog) notes(given *job.Data) (notes []string) {
+	if given.User == "" || given.Item == "" {
+		notes = append(notes, fmt.Sprintf("The rows are taken for events, with data.user=%s and data.item=%s.",
+			scalar(cmp.Or(given.User, e.user.Name)), scalar(cmp.Or(given.Item, e.item.Name))))
+	}
+	if e.strength != nil && given.Weight == nil {
+		notes = append(notes, fmt.Sprintf("Column %s is taken for the strength of each event, unless data.weight=null.", e.strength.Name))
+	}
+	verdict := e.rating
+	if i := slices.IndexFunc(e.others, (*Column).isYesOrNo); i >= 0 && verdict == nil {
+		verdict = e.others[i]
+	}
+	if verdict != nil && given.Train.Where == "" {
+		notes = append(notes, fmt.Sprintf("Every row counts as interest in its item, whatever column %s says. To leave some out, add data.train.where=CONDITION.", verdict.Name))
+	}
+	return notes
+}

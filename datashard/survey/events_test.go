@@ -1,0 +1,81 @@
+package survey
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"parley/internal/job"
+)
+
+// eventTable has cells that fit the names of its columns.
+func eventTable(t *testing.T, header string) *Survey {
+	return generate(t, header, 300, func(r dice) (row []any) {
+		for name := range strings.SplitSeq(header, ",") {
+			cell, ok := map[string]any{"rating": 1 + r.IntN(5), "price": r.tail(), "clicks": r.IntN(2), "customer_no": r.Int32(),
+				"returned": []string{"yes", "no"}[r.IntN(2)], "weather": fmt.Sprint("w", r.IntN(3)),
+				"event": fmt.Sprint("e", r.IntN(3)), "timestamp": 1_600_000_000 + r.IntN(1e7)}[name]
+			if !ok {
+				cell = 1 + r.IntN(30)
+			}
+			row = append(row, cell)
+		}
+		return row
+	})
+}
+
+// rolesOf lists the kind of a job, and its columns other than numeric features.
+func rolesOf(j *job.Job) string {
+	d := &j.Data
+	words := []string{j.Model.Kind, d.User, d.Item}
+	if d.Weight != nil {
+		words = append(words, d.Weight.Column)
+	}
+	if d.Split != nil {
+		words = append(words, d.Split.Time)
+	}
+	for _, f := range d.Features {
+		words = append(words, f.Category)
+	}
+	return strings.Join(strings.Fields(strings.Join(words, " ")), " ")
+}
+
+func TestDraftRecognizesEvents(t *testing.T) {
+	for header, want := range map[string]string{
+		"user,item":                        "als user item",
+		"timestamp,itemid,event,visitorid": "als visitorid itemid timestamp",
+		"UserID,song,play_count,weather":   "als UserID song play_count",
+		"reviewer,movie,rating":            "fm reviewer movie",
+		"user,item,clicks":                 "logistic user item",
+		"user,item,quantity,returned":      "logistic user item",
+		"user,item,weather":                "softmax user item",
+		"customer,product,price":           "linear customer product",
+		"customer_no,product,quantity":     "linear product",
+	} {
+		if j, text := jobOf(t, eventTable(t, header)); rolesOf(j) != want {
+			t.Errorf("%s: got %q, want %q:\n%s", header, rolesOf(j), want, text)
+		}
+	}
+}
+
+func TestDraftOfEventsFollowsTheCommand(t *testing.T) {
+	for _, c := range []struct{ header, override, want, note string }{
+		{"a,b", "model=als", "als a b", "data.user=a and data.item=b"},
+		{"a,b", "data.item=a", "als b a", "data.user=b"},
+		{"user,item,rating", "model=als", "als user item", "whatever column rating says"},
+		{"user,item,rating", "run.seed=2", "fm user item", "--model als"},
+	} {
+		given, err := job.Given([]string{c.override})
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, notes, err := eventTable(t, c.header).DraftFor(given, TreeModel)
+		if err != nil {
+			t.Fatal(err)
+		}
+		j, err := job.Parse("job.yaml", text, nil)
+		if err != nil || rolesOf(j) != c.want || !strings.Contains(fmt.Sprint(notes), c.note) {
+			t.Errorf("%v: %v, %q\n%s", c, err, notes, text)
+		}
+	}
+}
