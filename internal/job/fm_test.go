@@ -16,7 +16,7 @@ func TestFactorsFaults(t *testing.T) {
 		{fm, "optimizer.kind=lbfgs", "convex"},
 		{fm, "optimizer.kind=ftrl", "start at 0 and stay there"},
 		{fm, "model.topics=3", "does nothing for model.kind fm, only for lda, lsi or nmf"},
-		{minimal, "model.rank=8", "does nothing for model.kind logistic, only for fm"},
+		{minimal, "model.rank=8", "does nothing for model.kind logistic, only for als or fm"},
 		{minimal, "model.loss=squared", "does nothing for model.kind logistic, only for fm"},
 	} {
 		if _, err := Parse("j.yaml", []byte(c.text), []string{c.override}); err == nil || !strings.Contains(err.Error(), c.want) {

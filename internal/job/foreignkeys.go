@@ -116,6 +116,17 @@ var foreignTreeKeys = []foreignKey{
 	{"boosting boosting_type booster tree_method grow_policy", "", "the trees of model.kind gbdt always grow leaf by leaf from histograms, so remove it"},
 }
 
+// foreignALSKeys has the parameters of implicit and of Spark's ALS.
+var foreignALSKeys = []foreignKey{
+	{"factors", "model.rank", ""},
+	{"regularization lambda reg_lambda", "model.l2", ""},
+	{"regParam", "model.l2", "Spark multiplies it by the events of each user and item, so leave it out to have it chosen"},
+	{"userCol user_column", "data.user", ""},
+	{"itemCol item_column", "data.item", ""},
+	{"ratingCol", "data.weight", ""},
+	{"implicitPrefs", "", "model.kind als always learns from implicit feedback, and fm predicts ratings, so remove it"},
+}
+
 // foreignValues maps other tools' names of models and losses, after foldName, to those of Parley.
 var foreignValues = map[string]string{
 	"lightgbm": "gbdt", "lgbm": "gbdt", "xgboost": "gbdt", "xgb": "gbdt", "catboost": "gbdt", "gbm": "gbdt", "gbtree": "gbdt", "trees": "gbdt",
@@ -123,8 +134,11 @@ var foreignValues = map[string]string{
 	"count:poisson": "poisson", "reg:gamma": "gamma", "reg:tweedie": "tweedie", "reg:quantileerror": "quantile", "binarylogloss": "logloss",
 }
 
-// foreignKeysFor returns the rows that have a name, those of tree learners first if the kind is one.
+// foreignKeysFor returns the rows that have a name, first those of the tools that are like the kind.
 func foreignKeysFor(k *kind.Kind, name string) []foreignKey {
+	if rows := foreignKeysNamed(foreignALSKeys, name); rows != nil && k.Events {
+		return rows
+	}
 	general, trees := foreignKeysNamed(foreignKeys, name), foreignKeysNamed(foreignTreeKeys, name)
 	if general == nil || k.Trees {
 		return append(trees, general...)

@@ -21,7 +21,7 @@ func TestKinds(t *testing.T) {
 		keys = append(keys, f.key)
 	}
 	for _, name := range kind.Names(kind.All) {
-		overrides := []string{"model.kind=" + name}
+		overrides := withKind(name)
 		k := kind.Of(name)
 		for key, fallback := range k.Keys {
 			if !slices.Contains(keys, key) {

@@ -97,5 +97,6 @@ func (s *EarlyStopping) HigherIsBetter() bool { return HigherIsBetter(s.Metric) 
 
 // HigherIsBetter reports whether larger values of a metric are better.
 func HigherIsBetter(metric string) bool {
-	return slices.Contains([]string{"accuracy", "auc", "precision", "recall", "f1", "r2", "d2", "explained"}, metric)
+	higher := []string{"accuracy", "auc", "precision", "recall", "f1", "r2", "d2", "explained", "ndcg_at_10", "recall_at_10"}
+	return slices.Contains(higher, strings.TrimPrefix(metric, "popularity_"))
 }

@@ -72,6 +72,10 @@ func applies(k *kind.Kind, path string) bool {
 		return has
 	case path == "data.exposure":
 		return k.HasLoss(func(l objective.Loss) bool { return l.Labels == objective.Counts })
+	case path == "data.user" || path == "data.item":
+		return k.Events
+	case k.Events && (path == "model.init" || path == "run.epochs"):
+		return path == "run.epochs"
 	case path == "data.offset":
 		return takesOffset(k)
 	case path == "run.tolerance" || path == "model.l1" || path == "model.gam" || path == "model.interactions":

@@ -11,7 +11,7 @@ import (
 
 // faultsOf returns the error of the minimal job with a model kind and overrides, or "".
 func faultsOf(modelKind string, overrides ...string) string {
-	if _, err := Parse("j.yaml", []byte(minimal), append([]string{"model.kind=" + modelKind}, overrides...)); err != nil {
+	if _, err := Parse("j.yaml", []byte(minimal), append(withKind(modelKind), overrides...)); err != nil {
 		return err.Error()
 	}
 	return ""
