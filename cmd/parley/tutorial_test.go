@@ -9,12 +9,16 @@ import (
 	"time"
 )
 
-// TestTutorial runs the bash blocks of docs/tutorial.md in order. The text block after
+func TestTutorial(t *testing.T) { runPage(t, "tutorial.md", 10) }
+
+func TestRecommendationsPage(t *testing.T) { runPage(t, "recommendations.md", 2) }
+
+// runPage runs the bash blocks of a page of the manual in order. The text block after
 // a bash block is its expected standard output.
-func TestTutorial(t *testing.T) {
+func runPage(t *testing.T, page string, leastSteps int) {
 	longTest(t)
-	steps := tutorialStep.FindAllStringSubmatch(readFile(t, "../../docs/tutorial.md"), -1)
-	if len(steps) < 10 {
+	steps := tutorialStep.FindAllStringSubmatch(readFile(t, "../../docs/"+page), -1)
+	if len(steps) < leastSteps {
 		t.Fatalf("found only %d bash blocks", len(steps))
 	}
 	s := newTutorialShell(t)
