@@ -1,9 +1,10 @@
 """Parley trains machine-learning models in one process or on a cluster.
 
-`train` runs a job, and `Model` predicts with its result. `Classifier`, `Regressor`, `LSI`, `LDA` and `NMF` are
+`train` runs a job, and `Model` predicts with its result. `Classifier`, `Regressor`, `LSI`, `LDA`, `NMF` and `ALS` are
 scikit-learn estimators that do both. All of them run the `parley` binary, which is installed with this package.
 """
 
+from ._als import ALS
 from ._classifier import Classifier
 from ._errors import ClusterError, InputError, ParleyError, ParleyWarning
 from ._evaluation import Evaluation, RequirementError
@@ -13,6 +14,7 @@ from ._topics import LDA, LSI, NMF
 from ._train import Run, train
 
 __all__ = [
+    "ALS",
     "LDA",
     "LSI",
     "NMF",

@@ -43,6 +43,7 @@ UNSURPRISING = (
     "not in data.features",
     "not selected",
     "it is the column of data.split.group",
+    "an event has only",
     "constant in the training data",
 )
 

@@ -9,5 +9,5 @@ TOPIC_MODELS = ("lsi", "lda", "nmf")
 
 def check_kind(kind: str, own: tuple[str, ...]) -> None:
     """Reject the kinds of other estimators. The command rejects unknown ones."""
-    if kind not in own and kind in (*CLASSIFIERS, *REGRESSORS, *TOPIC_MODELS):
+    if kind not in own and kind in (*CLASSIFIERS, *REGRESSORS, *TOPIC_MODELS, "als"):
         raise InputError(f"kind must be one of {', '.join(own)}, or one with any loss, such as fm or mlp, not {kind!r}")

@@ -3,6 +3,7 @@
 import contextlib
 import functools
 import hashlib
+import importlib
 import io
 import json
 import os
@@ -18,6 +19,7 @@ from numpy.typing import NDArray
 from . import _command
 from ._errors import InputError, ParleyError, warn
 from ._evaluation import Evaluation, Target, evaluation_of, listed, quoted, with_targets
+from ._events import events_for, id_type, ids_of, stored, with_new_users
 from ._inputs import Inputs, Rows, source_of
 from ._matrix import Matrix, numbers_of
 from ._predictor import predictor
@@ -37,6 +39,9 @@ class Model:
     """
 
     _target = Target()
+    # What ALS knows about its events, and its model does not: the types of users and items, and of the frame.
+    _id_types = (pa.string(), pa.string())
+    _polars = False
 
     def __init__(self, path: StrPath) -> None:
         if "://" in os.fspath(path):
@@ -60,7 +65,7 @@ class Model:
         self.info: dict[str, Any] = json.loads(about)
         self._files = {name: (directory / name).read_bytes() for name in self.info["files"]} | {"model.json": about}
         #: Whether the model takes columns by name. Otherwise it takes a matrix.
-        self.takes_tables = not self._transform.get("sparse")
+        self.takes_tables = self.kind == "als" or not self._transform.get("sparse")
 
     @property
     def kind(self) -> str:
@@ -91,6 +96,8 @@ class Model:
 
     @functools.cached_property
     def _inputs(self) -> Inputs:
+        if self.kind == "als":
+            raise InputError("a model of kind als does not predict for rows: use recommend or similar_items")
         return Inputs(self.info, self._transform)
 
     def __getstate__(self) -> dict[str, Any]:
@@ -138,9 +145,9 @@ class Model:
         give a data frame if pandas is installed. Bad rows have no prediction, and a reason in the column `error`.
         """
         rows = collected(rows)
-        keep, stored = list(listed(keep)), isinstance(rows, str | os.PathLike)
-        flags = [f"--keep={quoted(name)}" for name in keep if stored]
-        if not stored:  # Their columns need not pass through the command.
+        keep, is_path = list(listed(keep)), isinstance(rows, str | os.PathLike)
+        flags = [f"--keep={quoted(name)}" for name in keep if is_path]
+        if not is_path:  # Their columns need not pass through the command.
             check_keep(rows, keep)
         given = {"explain": explain or None, "threshold": threshold, "max-bad-rows": max_bad_rows}
         flags += [f"--{name}={value}" for name, value in given.items() if value is not None]
@@ -148,11 +155,45 @@ class Model:
         command = "transform" if self.info["job"]["model"].get("topics") else "predict"
         with self._on_disk() as scratch:
             source = self._source(rows, scratch)
-            out = scratch / "scores.arrow"
-            _command.run(command, *flags, f"--out={out}", scratch, "--", source, scratch=scratch)
-            with pa.OSFile(str(out)) as file:
-                scores = pa.ipc.open_file(file).read_all()
-        return frame_of(scores) if stored else result_like(rows, keep, scores)
+            scores = _table_from(scratch, command, *flags, scratch, "--", source)
+        return frame_of(scores) if is_path else result_like(rows, keep, scores)
+
+    def recommend(self, users: Any = None, top: int = 10, *, history: Any = None, items: Any = None) -> Any:
+        """Return a data frame with the `top` items of each user, as `parley recommend` does.
+
+        `users` is one id or several, and all by default. `history` has the events of new users instead: a table, a
+        path or a sparse matrix. `items` limits the candidates. The columns are user, item, rank and score.
+        """
+        data, inputs = self._event_keys(), {}
+        if users is not None:
+            inputs["users"] = ids_of(users, data["user"])
+        if history is not None:
+            inputs["history"] = events_for(data, history)
+        asked = [id_type(rows, data["user"]) for rows in inputs.values()]
+        if scipy.sparse.issparse(history):
+            inputs["history"] = with_new_users(inputs["history"], data["user"])
+        return self._recommend(inputs, items, asked[0] if asked else self._id_types[0], f"--top={top}")
+
+    def similar_items(self, item: Any, top: int = 10, *, items: Any = None) -> Any:
+        """Return a data frame with the `top` items that are most like one, as `parley recommend --like` does."""
+        name = int(item) if isinstance(item, float | np.floating) and item.is_integer() else item
+        return self._recommend({}, items, None, f"--top={top}", f"--like={name}")
+
+    def _event_keys(self) -> Any:
+        if self.kind != "als":
+            raise InputError(f"a model of kind {self.kind} does not recommend: train one of kind als")
+        return self.info["job"]["data"]
+
+    def _recommend(self, inputs: dict[str, Any], items: Any, user_type: pa.DataType | None, *flags: str) -> Any:
+        if items is not None:
+            inputs["items"] = ids_of(items, self._event_keys()["item"])
+        with self._on_disk() as scratch:
+            files = [f"--{name}={stored(rows, scratch / f'{name}.arrow')}" for name, rows in inputs.items()]
+            found = _table_from(scratch, "recommend", *flags, *files, scratch)
+        users = {} if user_type is None else {"user": found["user"].cast(user_type)}
+        ranking = {"item": found["item"].cast(self._id_types[1]), "rank": found["rank"], "score": found["score"]}
+        table = pa.table(users | ranking)
+        return importlib.import_module("polars").from_arrow(table) if self._polars else frame_of(table)
 
     def evaluate(
         self,
@@ -193,6 +234,10 @@ class Model:
 
     def _labeled(self, rows: Any, y: Any, weights: Any, scratch: Path, unlabeled: bool) -> StrPath:
         """Return the path of rows with their labels and weights."""
+        if self.kind == "als":
+            if y is not None or weights is not None:
+                raise InputError("events have no labels, and their own weights: omit y and sample_weight")
+            return stored(events_for(self._event_keys(), rows), scratch / "rows.arrow")
         rows = self._inputs.convert(rows)
         if not isinstance(rows, Rows):
             if y is not None or weights is not None:
@@ -376,3 +421,11 @@ class Model:
 
     def __repr__(self) -> str:
         return f"<parley.Model {self.kind}: {self.info['columns']} columns, SHA-256 {self.sha256[:12]}>"
+
+
+def _table_from(scratch: Path, command: str, *arguments: StrPath) -> pa.Table:
+    """Run a command that writes a table, and return that."""
+    out = scratch / "scores.arrow"
+    _command.run(command, f"--out={out}", *arguments, scratch=scratch)
+    with pa.OSFile(str(out)) as file:
+        return pa.ipc.open_file(file).read_all()
