@@ -174,10 +174,13 @@ func trainConformanceCase(t *testing.T, c conformanceCase) *conformanceRun {
 	r.execute("train", "job.yaml", "--servers=1", "--trainers=1", "--cache-limit=0")
 	succeed(t, os.CopyFS(r.path("moved"), os.DirFS(r.path("out/model"))))
 	succeed(t, os.RemoveAll(r.path("out/model")))
-	if c.Command != "" {
-		r.predictions = r.execute(c.Command, "moved", newFile)
-	} else {
+	switch c.Command {
+	case "":
 		r.predictions = r.execute("predict", "moved", newFile, "--explain=10", "--out-format=jsonl")
+	case "recommend":
+		r.predictions = r.execute("recommend", "moved") + r.execute("recommend", "moved", "--history", newFile)
+	default:
+		r.predictions = r.execute(c.Command, "moved", newFile)
 	}
 	return r
 }
@@ -303,6 +306,10 @@ type servedExplanation struct {
 func (r *conformanceRun) checkServing() {
 	t := r.t.(*testing.T)
 	server := r.serve("moved")
+	if r.Command == "recommend" {
+		r.checkServedItems(server)
+		return
+	}
 	served := invoke(t, server, 200, r.read("new.csv"), "Content-Type", "text/csv", "Accept", "text/csv")
 	sameText(t, r.ok(cmp.Or(r.Command, "predict"), "moved", "new.csv"), strings.ReplaceAll(served, ",", "\t"))
 	if r.Command != "" {
@@ -313,6 +320,19 @@ func (r *conformanceRun) checkServing() {
 	var response struct{ Predictions []servedExplanation }
 	succeed(t, json.Unmarshal([]byte(invoke(t, server, 200, string(request))), &response))
 	r.checkContributions(response.Predictions)
+}
+
+// checkServedItems compares the recommendations of the server and of the command line.
+func (r *conformanceRun) checkServedItems(server *agentProcess) {
+	t := r.t.(*testing.T)
+	want := map[string]string{}
+	for _, row := range csvRecords(r.ok("recommend", "moved")) {
+		want[row["user"]] += fmt.Sprintf(`,{"item":%q,"score":%s}`, row["item"], row["score"])
+	}
+	for user, items := range want {
+		served := invoke(t, server, 200, fmt.Sprintf(`{"instances": [{"user": %q}]}`, user))
+		sameText(t, `{"predictions":[[`+items[1:]+`]]}`, strings.TrimSpace(served))
+	}
 }
 
 // csvRecords parses csv without quotes.

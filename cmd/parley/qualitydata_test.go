@@ -32,6 +32,7 @@ var generatedSets = map[string]generatedSet{
 	"rare":      {"svm", "", 20_000, "", oneHotRows(-6, 1)},
 	"ratings":   {"csv", "user,item,y\n", 12_000, ratingsKeys, ratingRows(4)},
 	"low-rank":  {"csv", "user,item,y\n", 12_000, ratingsKeys, ratingRows(0.3)},
+	"events":    {"csv", "user,item\n", 5000, "user: user, item: item", eventRows},
 	"skewed":    {"csv", "a,b,c,y\n", 4000, "label: {column: y}", skewedRows},
 	"documents": {"txt", "", 600, "", documentRows},
 }
@@ -95,6 +96,15 @@ func ratingRows(noise float64) func(*rand.Rand) func() string {
 			u, v := users[3*user:], items[3*item:]
 			return fmt.Sprintf("u%d,i%d,%.2f", user, item, 1.5*(u[0]+v[0]+u[1]*v[1]+u[2]*v[2])+noise*r.NormFloat64())
 		}
+	}
+}
+
+// eventRows have users with two of eight tastes, and items of unequal popularity.
+func eventRows(r *rand.Rand) func() string {
+	return func() string {
+		user := r.IntN(320)
+		tastes := []int{user % 8, user / 8 % 8}
+		return fmt.Sprintf("u%d,i%d", user, 20*tastes[r.IntN(2)]+r.IntN(1+r.IntN(30)))
 	}
 }
 

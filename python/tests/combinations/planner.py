@@ -4,6 +4,7 @@ import itertools
 import random
 import re
 
+from .events import job_of
 from .job import Job
 from .space import FORMATS, OPTIONS, expressible, models, parts
 from .verdicts import classify
@@ -34,7 +35,7 @@ class Planner:
     def refusal(self, model, form, options):
         key = (model, "libsvm" if form == "libsvm" else "csv", frozenset(options))
         if key not in self.asked:
-            self.asked[key] = Job(0, *key, self.folder).refusal()
+            self.asked[key] = job_of(0, *key, self.folder).refusal()
         return self.asked[key]
 
     def allowed(self, model, form, options):

@@ -4,13 +4,17 @@ import os
 import tempfile
 import traceback
 
-from . import deployment, results, training
-from .job import Job
-from .space import LINEAR
+from . import deployment, events, results, training
+from .space import LINEAR, RECOMMENDERS
 from .verdicts import Fault, Refused, classify
 
 
 def checks(job):
+    if job.kind in RECOMMENDERS:
+        yield from (training.check_train, events.check_predict, events.check_quality, results.check_warnings)
+        yield from (events.check_npz, events.check_evaluate, results.check_show, training.check_reproduce)
+        yield from [training.check_tune] * job.has("tune")
+        return
     yield from (training.check_train, results.check_predict, results.check_quality, results.check_warnings)
     yield from (results.check_explain, results.check_evaluate, results.check_report, results.check_show)
     yield from (results.check_html, deployment.check_serve, deployment.check_sql, deployment.check_onnx)
@@ -51,7 +55,7 @@ def attempt(seed, model, form, options, only=None, keep=None):
     with tempfile.TemporaryDirectory() as folder:
         if keep:
             os.makedirs(folder := os.path.abspath(keep))
-        job = Job(seed, model, form, options, folder)
+        job = events.job_of(seed, model, form, options, folder)
         cells = list(cells_of(job, only))
         cells[0].update(job.notes)
         return cells

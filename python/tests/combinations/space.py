@@ -9,6 +9,7 @@ import sys
 ROWS, TEST_ROWS, RATE, QUANTILE, POWER, FAR, TIMEOUT = 2600, 500, 0.3, 0.8, 1.4, 1e7, 600
 LINEAR = ["linear", "logistic", "hinge", "softmax", "poisson", "gamma", "tweedie", "quantile"]
 TOPICS = ["lsi", "lda", "nmf"]
+RECOMMENDERS = ["als"]
 LOG_LINK, BINARY = ("poisson", "gamma", "tweedie"), ("logistic", "hinge")
 WITH_LOSS = ["fm", "mlp", "wide_deep", "gbdt"]
 TASKS = {"squared": "linear", "mse": "linear", "pinball": "quantile"}  # of the losses not named after a linear kind
@@ -93,6 +94,7 @@ OF_TOPICS = {
     "replicas",
     "stream",
 }
+OF_EVENTS = {"weights", "l2", "holdout", "split_time", "where", "tune", "replicas", "bad_rows"}
 
 
 def binary():
@@ -117,7 +119,7 @@ def variants(kind, losses=()):
         if unknown := [task for task in tasks if task not in LINEAR]:
             raise ValueError(f"the combination test has no problem for model.loss {unknown[0]}: add it in space.py")
         return [f"{kind}:{task}" for task in tasks]
-    if kind in TOPICS:
+    if kind in TOPICS + RECOMMENDERS:
         return [kind]
     raise ValueError(f"the combination test has no problem for model.kind {kind}: add it to a list in space.py")
 
@@ -134,6 +136,7 @@ def expressible(model, form, options):
         any(len(g & options) > 1 for g in EXCLUSIVE)
         or (form == "libsvm" and options & NEED_COLUMNS)
         or (kind in TOPICS and options - OF_TOPICS)
+        or (kind in RECOMMENDERS and (form == "libsvm" or options - OF_EVENTS))
         or ("label_names" in options and task not in (*BINARY, "softmax"))
         or ("far_label" in options and task not in ("linear", "quantile"))
         or ("ovr" in options and kind != "softmax")

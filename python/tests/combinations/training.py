@@ -53,7 +53,7 @@ def check_tune(job):
         else "model.l2=0.0003,0.003"
         if job.kind in LINEAR
         else "model.rank=2,4"
-        if job.kind == "fm"
+        if job.kind in ("fm", "als")
         else "model.leaves=4,8"
         if job.kind == "gbdt"
         else "optimizer.rate=0.01,0.03"

@@ -20,9 +20,17 @@ data:
   - &dated {train: dated.csv, features: [{time: date, parts: [trend, month]}, {category: shop}]}
   - &ratings {train: ratings.csv, label: rating}
   - &documents {train: documents.csv, text: {field: text}}
+  - &events {train: events.csv, user: user, item: item, holdout: 0.2}
 
 # These run every check.
 full:
+  als:
+    command: recommend
+    short: true
+    job:
+      data: {<<: *events, weight: plays}
+      model: {kind: als, rank: 6, l2: 8, alpha: 1, passes: 12}
+      run: {workers: 3, ranges: 2}
   logistic:
     link: logit
     short: true
@@ -217,6 +225,11 @@ full:
 
 # These cover further losses and options, and are only compared with their stored results.
 variants:
+  als-defaults:
+    command: recommend
+    job:
+      data: {<<: *events, weight: plays, split: {time: day}}
+      model: als
   logistic-quasi-newton:
     job:
       data: {<<: *table, label: sold, weight: years, hash: 12}

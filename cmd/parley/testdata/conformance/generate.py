@@ -81,6 +81,13 @@ def sparse_row() -> str:
     return dense + " ".join(f"{i}:{1 if i % 2 else rng.randrange(1, 90)}" for i in ids)
 
 
+def event_row(i: int) -> str:
+    """Has users with one of five tastes."""
+    user = rng.randrange(70)
+    item = (14 * (user % 5) + int(20 * rng.random() ** 1.5)) % 70
+    return f"{user:03},i{item},{1 + poisson(1)},{i // 10}"
+
+
 def write(name: str, header: str, rows: list[str]) -> None:
     Path(name).write_text("\n".join([header, *rows, ""]))
 
@@ -92,3 +99,4 @@ write("dated.csv", "date,year,shop,trending,shifted", [dated_row(i) for i in ran
 write("later.csv", "date,year,shop,trending,shifted", [dated_row(i) for i in range(-20, 460, 12)])
 write("awkward.csv", "large,twin,tail,rare,count,stamp,fraud,cost", [awkward_row() for _ in range(400)])
 Path("sparse.svm").write_text("".join(sparse_row() + "\n" for _ in range(400)))
+write("events.csv", "user,item,plays,day", [event_row(i) for i in range(900)])
