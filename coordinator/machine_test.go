@@ -601,6 +601,26 @@ func TestSaveFails(t *testing.T) {
 	f.failed("write the model", errFlaky.Error())
 }
 
+// A trainer that does not deliver its part of the model costs an evaluation, but not forever.
+func TestSaveLosesPart(t *testing.T) {
+	f := at(t, Saving)
+	f.model.trainers = []string{"t1:1"}
+	lose := func() {
+		f.rules[f.model.saver.Node].inbox = nil
+		f.Step(f.now, f.model.saver.Node, SaveModelResponse{Err: param.Errorf(param.NotOwner, "no part")})
+		f.route()
+	}
+	for range f.limits.Tries {
+		lose()
+		if f.Phase() != Evaluating {
+			t.Fatal(f.Phase())
+		}
+		f.to(Saving)
+	}
+	lose()
+	f.failed("write the model", "no part")
+}
+
 // TestSavesAtHome: the coordinator's own node writes the model, and while it is away the
 // server of the first range does.
 func TestSavesAtHome(t *testing.T) {

@@ -44,7 +44,8 @@ var kinds = []Kind{
 
 	{Name: "als", For: "recommendations", Events: true, Method: "als", tensors: itemTensors,
 		Keys:         map[string]string{"rank": Optional, "alpha": Optional, "confidence": Optional, "tolerance": Optional, "passes": "50"},
-		TrainingKeys: []string{"model.l2"}, Workers: 4, Dense: true, Metrics: []string{"ndcg_at_10", "recall_at_10", "coverage"}},
+		TrainingKeys: []string{"model.l2"}, Workers: 4, Dense: true, Metrics: []string{"ndcg_at_10", "recall_at_10", "coverage"},
+		Space: []string{"model.rank=8..256", "model.l2=1..1000", "model.alpha=0.1..100"}},
 
 	{Name: "lsi", For: "topics", Component: "topic", Dense: true, Method: "lanczos", tensors: topicTensors,
 		Keys:    map[string]string{"topics": "100", "tolerance": "1e-6", "block": "16", "passes": "200", "center": Optional},

@@ -35,6 +35,7 @@ var families = []family{
 	{names: []string{"mlp", "wide_deep"},
 		marks:  []string{"Dim != 0", "Layers != nil", "Hidden != nil", "FM", "IsNetwork()"},
 		places: []string{"method/neural", "internal/job/network.go", "internal/plan/layers.go"}},
+	{names: []string{"als"}, places: []string{"method/als", "internal/job/als.go"}},
 	{names: []string{"gbdt", "boosting"}, places: []string{"method/gbdt", "internal/job/gbdt.go"}},
 	{names: []string{"lsi", "lda", "nmf", "lanczos", "online_em", "hals"},
 		marks: []string{"Topics != 0", "Components != 0", "HasTopics()"},
@@ -44,14 +45,15 @@ var families = []family{
 
 // kindExceptions are the other places that may check for a kind, and why. One that is not needed is a fault.
 var kindExceptions = map[string]string{
-	"predict/export":             "a foreign format holds certain kinds, each in its own way, and rejects the others",
-	"datashard/survey":           "it recommends a kind, and drafts a job for it",
-	"ps/optim":                   "it implements newton, lbfgs, gibbs and stagewise, and selects among them",
-	"internal/job/runrules.go":   "what earlier releases did for certain methods, which never changes",
-	"internal/feature/finish.go": "model.inference is an option of the features too: it drops their reference levels",
-	"cmd/parley/modelshow.go":    viewReason,
-	"cmd/parley/progress.go":     viewReason,
-	"node/httpapi/modelpage.go":  viewReason,
+	"predict/export":               "a foreign format holds certain kinds, each in its own way, and rejects the others",
+	"datashard/survey":             "it recommends a kind, and drafts a job for it",
+	"method/als/alstrain/hooks.go": "als has model.rank too, which is 0 until it is chosen",
+	"ps/optim":                     "it implements newton, lbfgs, gibbs and stagewise, and selects among them",
+	"internal/job/runrules.go":     "what earlier releases did for certain methods, which never changes",
+	"internal/feature/finish.go":   "model.inference is an option of the features too: it drops their reference levels",
+	"cmd/parley/modelshow.go":      viewReason,
+	"cmd/parley/progress.go":       viewReason,
+	"node/httpapi/modelpage.go":    viewReason,
 }
 
 // kindReaders lists the packages that are for one kind alone, whose files only the kind's own package can decode.

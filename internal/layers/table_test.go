@@ -196,7 +196,7 @@ var dependencies = []dependency{
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/duplex"), "http2/hpack, the heads of a gRPC call"},
 	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/panics"))), "groups of goroutines that end together"},
-	{"golang.org/x/sys", below("internal/artifact", "internal/batch", "internal/checksum", "internal/linalg", "internal/radix", "internal/scaling", "datashard/format/libsvm", "method/gbdt"), "renames that exchange, and what the processor can do"},
+	{"golang.org/x/sys", below("internal/artifact", "internal/batch", "internal/checksum", "internal/linalg", "internal/radix", "internal/scaling", "datashard/format/libsvm", "method/gbdt", "method/als"), "renames that exchange, and what the processor can do"},
 }
 
 // testDependencies may be imported by tests of any package, beside what the

@@ -67,7 +67,7 @@ type chunking struct {
 }
 
 func newChunking(events []int64, width int) *chunking {
-	const chunkFloats = 1 << 16
+	const chunkFloats = 1 << 15
 	c := &chunking{places: make([]struct{ chunk, position uint32 }, len(events))}
 	order, share := byFrequency(events), linalg.Sum(events)/int64(2*runtime.GOMAXPROCS(0))
 	for len(order) > 0 {

@@ -35,7 +35,7 @@ func (h Hooks) Tune(ctx context.Context, j *job.Job, train *plan.Manifest, confi
 	if err != nil {
 		return nil, err
 	}
-	found, err := newSearch(s, given).run(ctx)
+	found, err := choose(ctx, s, given)
 	if err != nil {
 		return nil, err
 	}

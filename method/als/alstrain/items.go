@@ -11,7 +11,7 @@ import (
 
 // overRelaxation lengthens the step of the items, in anticipation of the users that will follow them. Any factor below 2
 // lowers the loss.
-const overRelaxation = 1.5
+const overRelaxation = 1.7
 
 // sums are the float64s of a contribution to the first round of an epoch.
 type sums struct {

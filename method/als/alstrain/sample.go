@@ -14,7 +14,8 @@ import (
 
 // The bounds of a sample.
 const (
-	sampleEvents     = 1 << 20
+	sampleEvents     = 1 << 21 // or up to twice as many
+	thinPairs        = 1 << 18 // the same for a thinned one
 	sampleLeastUsers = 2000
 	sampleItems      = 1 << 14 // the most popular ones, which make up nearly all recommendations
 	// Folds are added until they have so many cases or training pairs.
@@ -61,6 +62,25 @@ func readSample(ctx context.Context, config *trainer.Config) (*sample, error) {
 		s.folds = append(s.folds, &group{train: all.train.subset(numbers, trains), held: all.train.subset(numbers, held)})
 	}
 	return s, nil
+}
+
+// thinned returns a smaller sample, or s if it is small.
+func (s *sample) thinned() *sample {
+	g := s.folds[0]
+	stride := min(len(g.train.items)/thinPairs, g.users()/sampleLeastUsers)
+	if stride < 2 {
+		return s
+	}
+	return &sample{s.config, s.every * stride, s.events, []*group{{train: g.train.strided(stride), held: g.held.strided(stride)}}}
+}
+
+func (h *history) strided(stride int) history {
+	some := history{offsets: []uint32{0}}
+	for u := 0; u < len(h.offsets)-1; u += stride {
+		some.items, some.weights = append(some.items, h.itemsOf(u)...), append(some.weights, h.weightsOf(u)...)
+		some.offsets = append(some.offsets, uint32(len(some.items)))
+	}
+	return some
 }
 
 // subset returns the pairs for which keep holds, with new numbers for the items. It drops those whose number is negative.

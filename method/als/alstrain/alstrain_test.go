@@ -1,0 +1,175 @@
+package alstrain
+
+import (
+	"context"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/internal/batch"
+	"parley/internal/job"
+	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/selfcheck"
+	"parley/method/als"
+	"parley/trainer"
+)
+
+const testUsers, testItems = 90, 21
+
+// rig has a log with three tastes and heavy-tailed weights. It is the data, the one range and the memory of its hosts.
+type rig struct {
+	trainer.ServerClient
+	trainer.MemoryGuard
+	config trainer.Config
+	rows   batch.CSR
+	sums   [testUsers][testItems]float32
+	items  *itemSolver
+	limit  int64
+}
+
+func (r *rig) Load(context.Context, param.ShardID, *batch.RowBuffer) (*batch.CSR, error) {
+	return &r.rows, nil
+}
+func (r *rig) Result(context.Context, param.RangeID) ([]float32, error) { return r.items.Result(), nil }
+func (r *rig) Limit() int64                                             { return r.limit }
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newRig(t *testing.T, model string) *rig {
+	const events = 600
+	r, random := new(rig), rand.New(rand.NewPCG(3, 4))
+	for range events {
+		user, weight := 1+random.IntN(testUsers-1), float32(int(1/random.Float64())) // user 0 has no events
+		item := 3*random.IntN(testItems/3) + user%3
+		r.rows.AppendEvent(user, item, weight)
+		r.sums[user][item] += weight
+	}
+	text := "{data: {train: a.csv, user: u, item: i}, model: {kind: als, " + model + "}, run: {workers: 3, ranges: 1}, output: out}"
+	j, err := job.Parse("job.yaml", []byte(text), nil)
+	check(t, err)
+	m := &plan.Manifest{Rows: events, Users: testUsers, Columns: testItems, Shards: []plan.Shard{{Rows: events}}}
+	r.config = trainer.Config{Plan: plan.New(j, m), Train: r, Servers: r, Memory: r, TempDir: t.TempDir()}
+	r.items = newItemSolver(settingsOf(j), 0, testItems)
+	return r
+}
+
+func (r *rig) newTrainer() *workers {
+	config := r.config
+	config.Model = Hooks{}.WorkerModel(config.Plan)
+	return newWorkers(trainer.NewHost(config))
+}
+
+type assignment struct {
+	trainer.Assignment
+	id param.Worker
+}
+
+func (a assignment) Worker() param.Worker   { return a.id }
+func (assignment) Context() context.Context { return context.Background() }
+func (assignment) Compute(f func())         { f() }
+
+func (r *rig) contribute(t *testing.T, w *workers, round param.Round, ids ...param.Worker) []float32 {
+	front := trainer.NewWorker(0, 1, round, trainer.NewPartitioner(w.Plan.Ranges), 1)
+	front.Pull(w.Keys(round))
+	front.Pulled(0, round, slices.Concat(r.items.Attachment()...))
+	_, err := w.Read(front)
+	check(t, err)
+	var team []trainer.Assignment
+	for _, id := range ids {
+		team = append(team, assignment{id: id})
+	}
+	c, err := w.ContributeTeam(team)
+	check(t, err)
+	return c.Parts[0]
+}
+
+// train runs all rounds on one trainer, and restores the range from a checkpoint after each.
+func (r *rig) train(t *testing.T, see func(round param.Round, sum []float32, floats int)) {
+	w := r.newTrainer()
+	for round := param.Round(0); !r.items.done; round++ {
+		sum := r.contribute(t, w, round, 0, 1, 2)
+		floats, scalars := r.items.Sums(round)
+		see(round, sum, floats)
+		check(t, scalars.Decode(sum[floats:]))
+		r.items.Step(round, sum[:floats])
+		saved := r.items.Memory().Append(nil)
+		r.items = newItemSolver(r.items.settings, 0, testItems)
+		check(t, r.items.Memory().Decode(saved))
+	}
+}
+
+// solveExactly solves n rows of one side by Cholesky, and returns them with the loss by its definition.
+func solveExactly(o settings, other []float32, n int, weight func(own, other int) float32) (own []float32, loss float64) {
+	own, solver := make([]float32, n*o.Rank), als.NewSolver(o.Objective, other, o.Rank)
+	for i := range n {
+		var columns []uint32
+		var weights []float32
+		for j := range len(other) / o.Rank {
+			if w := weight(i, j); w > 0 {
+				columns, weights = append(columns, uint32(j)), append(weights, w)
+			}
+		}
+		solver.Solve(row(own, i, o.Rank), columns, weights)
+		for j := range len(other) / o.Rank {
+			miss, confidence := linalg.DotSingles(row(own, i, o.Rank), row(other, j, o.Rank)), 1.0
+			if w := weight(i, j); w > 0 {
+				miss, confidence = miss-1, 1+o.Extra(w)
+			}
+			loss += confidence * miss * miss
+		}
+	}
+	return own, loss + o.L2*(linalg.SumSquares(own)+linalg.SumSquares(other))
+}
+
+func TestExactStepsGainNothingMore(t *testing.T) {
+	for _, model := range []string{"rank: 1, l2: 1, alpha: 1, confidence: binary", "rank: 5, l2: 2, alpha: 3, confidence: log",
+		"rank: 3, l2: 1e-9, alpha: 1", "rank: 40, l2: 5, alpha: 40", "rank: 8, l2: 1e6, alpha: 1"} {
+		r := newRig(t, model+", passes: 30")
+		r.train(t, func(param.Round, []float32, int) {})
+		o := r.items.settings
+		users, loss := solveExactly(o, r.items.Weights(), testUsers, func(u, i int) float32 { return r.sums[u][i] })
+		_, next := solveExactly(o, users, testItems, func(i, u int) float32 { return r.sums[u][i] })
+		if !(loss < 1.002*next && math.Abs(r.items.loss/loss-1) < trainingTolerance) {
+			t.Errorf("%s: the loss is %g, was reported as %g, and an exact step gives %g", model, loss, r.items.loss, next)
+		}
+	}
+}
+
+// In any round, each worker alone on a new trainer without memory contributes its part of what the team does.
+func TestSuccessorsContributeTheSame(t *testing.T) {
+	r := newRig(t, "rank: 5, l2: 2, alpha: 3, passes: 2")
+	r.train(t, func(round param.Round, want []float32, floats int) {
+		r.limit = 1
+		got := r.contribute(t, r.newTrainer(), round, 0)
+		linalg.AddMixed(got, r.contribute(t, r.newTrainer(), round, 1), floats)
+		linalg.AddMixed(got, r.contribute(t, r.newTrainer(), round, 2), floats)
+		if !slices.Equal(view[uint32](got), view[uint32](want)) {
+			t.Errorf("round %d differs", round)
+		}
+	})
+}
+
+func TestSearch(t *testing.T) {
+	for model, warns := range map[string]bool{"rank: 3": false, "rank: 3, alpha: 1e-6": false, "rank: 3, l2: 1e12": true} {
+		r := newRig(t, model)
+		p := r.config.Plan
+		var err error
+		p.Train.Prepared, err = Hooks{}.Tune(t.Context(), p.Job, p.Train, &r.config)
+		check(t, err)
+		if warnings := (Hooks{}).Warnings(&selfcheck.Result{Plan: p}); (len(warnings) > 0) != warns {
+			t.Errorf("%s: %s has the warnings %v", model, p.Train.Prepared, warnings)
+		}
+		if _, decisions := (Hooks{}).Shape(p.Job, p.Train); strings.Contains(model, strings.TrimPrefix(decisions[0].Key, "model.")) {
+			t.Errorf("%s: %v", model, decisions)
+		}
+	}
+}
