@@ -67,3 +67,21 @@ func ExampleModel_Transform() {
 	fmt.Printf("%d topics, %.2f of the second\n", len(vector), vector[1])
 	// Output: 2 topics, 0.67 of the second
 }
+
+func ExampleModel_Recommend() {
+	m, err := model.Open("testdata/films")
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, user := range []model.User{{ID: "007"}, {Items: []string{"Juno", "Amelie"}}, {ID: "unknown"}} {
+		best, err := m.Recommend(user, 1)
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println(best[0].Item)
+	}
+	// Output:
+	// Tron
+	// Emma
+	// Amelie
+}

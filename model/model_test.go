@@ -48,6 +48,7 @@ func TestRefused(t *testing.T) {
 		{"clicks", Sparse{IDs: []uint64{0}, Values: []float32{1}}, "start at 1"},
 		{"clicks", Dense{}, "no values"},
 		{"news", Text("moon"), "use Transform"},
+		{"films", Fields{"viewer": "7"}, "use Recommend"},
 	} {
 		if _, err := open(t, c.model).Predict(c.row); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%v: %v, want %q", c.row, err, c.want)
