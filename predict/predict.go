@@ -40,6 +40,7 @@ func New(stored *artifact.Model) (*Model, error) {
 // WithSchema reads the rest of the model.
 func (s *Scorer) WithSchema() (*Model, error) {
 	if s.Output == Items {
+		s.Recommender.Prepare()
 		return &Model{Scorer: s, Schema: newRequestSchema(s.Recommender.Events)}, nil
 	}
 	schema, err := newSchema(s.Stored, s.Job)

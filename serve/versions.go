@@ -185,8 +185,7 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 // warmUp initializes what the first request would wait for, and checks that the model's output is finite.
 func warmUp(m *predict.Model) error {
 	m.Rows().Release()
-	if m.Output == predict.Items {
-		m.Recommender.Prepare()
+	if m.Output == predict.Items { // which was prepared and checked when it was opened
 		return nil
 	}
 	var scores predict.Scores

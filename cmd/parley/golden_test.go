@@ -21,7 +21,7 @@ import (
 // every machine. -update writes the files anew.
 func TestJSON(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
+	p := filmsPlace(t)
 	newsFile(p)
 	p.write("job.yaml", "name: small\n"+smallJob)
 	p.write("visits.csv", "when,pages,browser,bought\n2001-01-01,3,a,no\n2001-01-02,,b,yes\n2001-01-03,8,a\n2001-01-04,2,a,no\n")
@@ -75,6 +75,8 @@ func TestJSON(t *testing.T) {
 	shows("topics.json", exitDone, "topics", "news", "--top", "2", "--corpus", "news.jsonl")
 	shows("transform.jsonl", exitDone, "transform", "news", "news.jsonl")
 	shows("similar.json", exitDone, "similar", "news", "news.jsonl", "hockey", "--top", "2")
+	shows("recommend.jsonl", exitDone, "recommend", "films", "--users", "users.txt", "--top", "1")
+	shows("evaluate-als.json", exitDone, "evaluate", "films", "later.csv")
 	shows("data-profile.json", exitDone, "data", "profile", "visits.csv")
 	shows("data-check.json", exitDone, "data", "check", "job.yaml")
 	shows("data-check-bad.json", exitUsage, "data", "check", "job.yaml", "data.train.path=bad.svm")

@@ -49,7 +49,7 @@ func Read(m *artifact.Model) (*Table, error) {
 	}
 	if text == nil {
 		if _, can := kind.Of(m.Kind).Key("inference"); !can {
-			return nil, param.Errorf(param.Invalid, "%s: a %s model has no standard errors: they are for model.kind linear, logistic, poisson, gamma and tweedie; use parley model show", m.Dir(), m.Kind)
+			return nil, param.Errorf(param.Invalid, "%s: this %s model has no standard errors: they are for model.kind linear, logistic, poisson, gamma and tweedie; use parley model show", m.Dir(), m.Kind)
 		}
 		return nil, param.Errorf(param.Invalid, "%s: the model has no standard errors: train it with model.inference=true", m.Dir())
 	}

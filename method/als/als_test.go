@@ -61,9 +61,12 @@ func TestTopEqualsSorting(t *testing.T) {
 		for vector := range slices.Chunk(randomFactors(r, c.users, c.rank, 2), c.rank) {
 			queries = append(queries, Query{vector, randomItems(r, c.items, 1.1*r.Float64())})
 		}
-		for i, got := range NewIndex(factors, c.rank, popularity, candidates).Top(queries, c.k) {
-			if want := sortAll(factors, popularity, candidates, queries[i], c.k); !slices.Equal(got, want) {
-				t.Fatalf("%+v: query %d: got %v, want %v", c, i, got, want)
+		x := NewIndex(factors, c.rank, popularity, candidates)
+		x.PrepareSingles()
+		for i, got := range x.Top(queries, c.k) {
+			alone := x.Top(queries[i:i+1], c.k)[0]
+			if want := sortAll(factors, popularity, candidates, queries[i], c.k); !slices.Equal(got, want) || !slices.Equal(alone, want) {
+				t.Fatalf("%+v: query %d: got %v, and alone %v, want %v", c, i, got, alone, want)
 			}
 		}
 	}
@@ -117,6 +120,7 @@ func BenchmarkTop(b *testing.B) {
 	const items, rank = 100_000, 64
 	r := rand.New(rand.NewPCG(1, 2))
 	x := NewIndex(randomFactors(r, items, rank, 1), rank, make([]float32, items), nil)
+	x.PrepareSingles()
 	for _, users := range []int{1, 256} {
 		var queries []Query
 		for vector := range slices.Chunk(randomFactors(r, users, rank, 1), rank) {

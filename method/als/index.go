@@ -3,6 +3,7 @@ package als
 import (
 	"math"
 	"slices"
+	"sync/atomic"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/gemm"
@@ -54,6 +55,8 @@ type Index struct {
 	norms   []Scored  // the candidates, by descending norm
 	panels  []float32 // their factors, as [rank, panelSize] for each panel
 	popular []Scored  // the candidates, by descending popularity
+
+	quantized atomic.Pointer[quantized] // nil before PrepareSingles
 }
 
 // NewIndex returns the index of some distinct items, or of all if candidates is nil. factors is [items, rank].
@@ -78,6 +81,13 @@ func NewIndex(factors []float32, rank int, popularity []float32, candidates []ui
 		}
 	}
 	return x
+}
+
+// PrepareSingles speeds up the calls of Top that have one query, for a quarter more memory.
+func (x *Index) PrepareSingles() {
+	if wide {
+		x.quantized.Store(quantize(x.panels, x.rank))
+	}
 }
 
 // Norm returns the Euclidean norm of a vector.
@@ -122,6 +132,10 @@ func (x *Index) search(active []*selection) {
 	for _, s := range active {
 		vectors = append(vectors, s.Vector...)
 	}
+	skips := func(panel int) bool { return false }
+	if q := x.quantized.Load(); q != nil && len(active) == 1 {
+		skips = q.filter(active[0])
+	}
 	for first := 0; first < len(x.norms) && len(active) > 0; first += panelSize {
 		items := x.norms[first:min(first+panelSize, len(x.norms))]
 		for i := len(active) - 1; i >= 0; i-- {
@@ -130,6 +144,9 @@ func (x *Index) search(active []*selection) {
 				active = active[:last]
 				copy(vectors[i*rank:][:rank], vectors[last*rank:])
 			}
+		}
+		if skips(first / panelSize) {
+			continue
 		}
 		for lo := 0; lo < len(active); lo += panelSize {
 			rows := active[lo:min(lo+panelSize, len(active))]

@@ -18,9 +18,12 @@ func newSelection(q Query, k int, result *[]Scored) *selection {
 	return &selection{Query: q, norm: Norm(q.Vector), best: result, floor: float32(math.Inf(-1))}
 }
 
+// underflow is the score below which bounds on rounding errors are not trusted.
+const underflow = 1e-30
+
 // excludes reports whether no item up to some norm can enter the selection.
 func (s *selection) excludes(norm float32) bool {
-	const rounding, underflow = 1.001, 1e-30 // above the errors of a score of up to 16,000 factors
+	const rounding = 1.001 // above the errors of a score of up to 16,000 factors
 	return s.floor > underflow && s.norm*norm*rounding < s.floor
 }
 

@@ -57,9 +57,9 @@ func (m *Model) Among(candidates []uint32) *Model {
 	return &limited
 }
 
-// Prepare does the work that the first requests would wait for.
+// Prepare readies the model for serving: it speeds up single requests, and does what the first would wait for.
 func (m *Model) Prepare() {
-	m.index()
+	m.index().PrepareSingles()
 	m.solver()
 }
 

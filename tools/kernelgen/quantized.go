@@ -1,0 +1,36 @@
+package main
+
+import (
+	"github.com/mmcloughlin/avo/build"
+	"github.com/mmcloughlin/avo/operand"
+	"github.com/mmcloughlin/avo/reg"
+)
+
+// quantizedScores writes the kernel that estimates the scores of a panel of items.
+func quantizedScores(c *build.Context) {
+	k := begin(c, "mulCodesAVX2", "func(dst *[64]float32, x *float32, codes *int8, n int)",
+		"mulCodesAVX2 sets dst to the product of a vector of n elements and a matrix [n, 64].")
+	dst, x, row := operand.Mem{Base: k.pointer("dst")}, k.pointer("x"), operand.Mem{Base: k.pointer("codes")}
+	var sums [8]reg.VecVirtual
+	for i := range sums {
+		sums[i] = k.YMM()
+		k.VXORPS(sums[i], sums[i], sums[i])
+	}
+	k.loop(1, func() {
+		factor := k.YMM()
+		k.VBROADCASTSS(k.at(x, 4), factor)
+		k.PREFETCHT0(row.Offset(2048))
+		for i, sum := range sums {
+			y := k.YMM()
+			k.VPMOVSXBD(row.Offset(8*i), y)
+			k.VCVTDQ2PS(y, y)
+			k.VMULPS(factor, y, y)
+			k.VADDPS(y, sum, sum)
+		}
+		k.ADDQ(operand.U8(64), row.Base)
+	}, func() {
+		for i, sum := range sums {
+			k.VMOVUPS(sum, dst.Offset(32*i))
+		}
+	})
+}
