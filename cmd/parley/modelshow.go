@@ -153,7 +153,7 @@ func (m shownModel) printOverview(out io.Writer, j *job.Job, top, columns int) e
 func describeModel(j *job.Job) string {
 	m, name := &j.Model, j.Model.Kind
 	if m.About().Events {
-		return fmt.Sprintf("a recommender (%s) that ranks %s for each %s", name, j.Data.Item, j.Data.User)
+		return fmt.Sprintf("a recommender (%s) for the users in %q and the items in %q", name, j.Data.User, j.Data.Item)
 	}
 	if !m.About().Supervised() {
 		return fmt.Sprintf("a model of %d topics (%s)", m.Topics, name)

@@ -137,6 +137,9 @@ func (w *jobData) taskData(j *job.Job, m *parleyv1.Fit) (data []*offline.Dataset
 
 // newTask returns the task of a job's kind. data has a dataset for each of its models, which the runner closes.
 func (w *jobData) newTask(j *job.Job, data []*offline.Dataset) (offline.Task, error) {
+	if j.Task.NoRows && j.Task.Kind != "recommend" {
+		return nil, param.Errorf(param.Invalid, "the task is malformed: parley %s needs rows", j.Task.Kind)
+	}
 	switch j.Task.Kind {
 	case "predict", "transform", "recommend":
 		return w.scoringTask(j, data[0])

@@ -13,6 +13,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/job"
+	"parley/internal/kind"
 )
 
 // The first page lists jobsPerPage jobs, and the firstNodes nodes that need attention most.
@@ -168,9 +169,12 @@ var causeNoise = regexp.MustCompile(`^node \S+: +(?:/\S+/)?|(^| )/\S+/`)
 // ShortCause is the cause of a job's end, for the list.
 func (j *Job) ShortCause() string { return causeNoise.ReplaceAllString(j.Cause, "$1") }
 
+// Recommends reports whether the model of a job ranks items.
+func (j *Job) Recommends() bool { return kind.Of(j.Kind).Events }
+
 // Model names the kind of a job's model and its method, or what a task does.
 func (j *Job) Model() string {
-	if j.Task != "" || j.Method == "" {
+	if j.Task != "" || j.Method == "" || j.Method == j.Kind {
 		return cmp.Or(j.Task, j.Kind)
 	}
 	return j.Kind + " · " + j.Method
