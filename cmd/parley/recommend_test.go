@@ -16,7 +16,7 @@ func filmsPlace(t *testing.T) *place {
 	}
 	p.write("users.txt", "viewer\n7\n007\n\n07\n7\n")
 	p.write("items.csv", "price,film\n1,Tron\n2,Emma\n3,Jaws\n")
-	p.write("history.csv", "viewer,film,times\nnew,Tron,1\n7,Jaws,1\nnew,Dune,2\nnew,Alien,0\n")
+	p.write("history.csv", "viewer,film,times\nnew,Tron,1\n7,Jaws,1\nnew,Alien,2\nnew,Dune,0\n")
 	p.write("later.csv", "viewer,film,times\n007,Tron,1\n007,Tron,1\n007,Jaws,1\n7,Emma,1\nnew,Amelie,1\nnew,Up,0\n")
 	return p
 }
@@ -27,7 +27,7 @@ func TestRecommend(t *testing.T) {
 	for _, c := range []struct{ flags, want, warning string }{
 		{"--users users.txt --top 1", "7,Juno,1 007,Tron,1 07,Amelie,1 ", "1 of 3 users are unknown"},
 		{"--users users.txt --items items.csv --top 99", "7,Tron,1 007,Tron,1 007,Emma,2 07,Emma,1 07,Tron,2 ", "1 of 3 items are unknown"},
-		{"--history history.csv --top 1", "new,Alien,1 7,Juno,1 ", "were ignored"},
+		{"--history history.csv --top 1", "new,Dune,1 7,Juno,1 ", "were ignored"},
 		{"--like Alien --top 2", ",Dune,1 ,Tron,2 ", ""},
 	} {
 		got := p.says(t, exitDone, c.warning, "recommend films "+c.flags).stdout
