@@ -22,6 +22,7 @@ const testUsers, testItems = 90, 21
 
 // rig has a log with three tastes and heavy-tailed weights. It is the data, the one range and the memory of its hosts.
 type rig struct {
+	trainer.ShardLoader
 	trainer.ServerClient
 	trainer.MemoryGuard
 	config trainer.Config
@@ -31,7 +32,7 @@ type rig struct {
 	limit  int64
 }
 
-func (r *rig) Load(context.Context, param.ShardID, *batch.RowBuffer) (*batch.CSR, error) {
+func (r *rig) LoadRun(context.Context, plan.Shard, *batch.RowBuffer) (*batch.CSR, error) {
 	return &r.rows, nil
 }
 func (r *rig) Result(context.Context, param.RangeID) ([]float32, error) { return r.items.Result(), nil }
@@ -133,7 +134,7 @@ func solveExactly(o settings, other []float32, n int, weight func(own, other int
 func TestExactStepsGainNothingMore(t *testing.T) {
 	for _, model := range []string{"rank: 1, l2: 1, alpha: 1, confidence: binary", "rank: 5, l2: 2, alpha: 3, confidence: log",
 		"rank: 3, l2: 1e-9, alpha: 1", "rank: 40, l2: 5, alpha: 40", "rank: 8, l2: 1e6, alpha: 1"} {
-		r := newRig(t, model+", passes: 30")
+		r := newRig(t, model+", passes: 20")
 		r.train(t, func(param.Round, []float32, int) {})
 		o := r.items.settings
 		users, loss := solveExactly(o, r.items.Weights(), testUsers, func(u, i int) float32 { return r.sums[u][i] })

@@ -78,7 +78,7 @@ func (o settings) newEvaluation(ctx context.Context, config *trainer.Config, wor
 func (e *evaluation) readTest(ctx context.Context, wanted []param.Worker) error {
 	e.testPairs = map[param.Worker][]uint64{}
 	workers := uint32(e.config.Plan.Job.Run.Workers)
-	return eachShard(ctx, e.config.Test, e.config.Held, func(rows *batch.CSR) {
+	return eachRun(ctx, e.config.Test, e.config.Held, func(rows *batch.CSR) {
 		for i := range rows.Rows() {
 			if !rows.IsEvent(i) {
 				continue

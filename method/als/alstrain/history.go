@@ -171,22 +171,29 @@ func (r *groupReader) group(w param.Worker) (g *group, err error) {
 	return g, err
 }
 
-// eachShard loads all shards of a dataset on all cores, and calls add for one at a time, in any order.
-func eachShard(ctx context.Context, shards trainer.ShardLoader, m *plan.Manifest, add func(*batch.CSR)) error {
+// runLoader is the trainer.ShardLoader of a dataset of events.
+type runLoader interface {
+	LoadRun(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error)
+}
+
+// eachRun loads all rows of a dataset on all cores, and calls add for one run of them at a time, in any order. Most rows
+// come from other trainers, so a run has several shards. They are read once, and so bypass the caches.
+func eachRun(ctx context.Context, shards trainer.ShardLoader, m *plan.Manifest, add func(*batch.CSR)) error {
+	const runShards = 16
 	var adding sync.Mutex
-	return inParallel(ctx, plan.Units(len(m.Shards)), func(ctx context.Context, unit int) error {
-		var spare batch.RowBuffer
-		for _, s := range (plan.Unit{Number: unit}).Shards(m) {
-			rows, err := shards.Load(ctx, s.ID, &spare)
-			if err != nil {
-				return fmt.Errorf("load data shard %d: %w", s.ID, err)
-			}
-			func() {
-				adding.Lock()
-				defer adding.Unlock()
-				add(rows)
-			}()
+	runs, buffers := slices.Collect(slices.Chunk(m.Shards, runShards)), sync.Pool{New: func() any { return new(batch.RowBuffer) }}
+	return inParallel(ctx, len(runs), func(ctx context.Context, i int) error {
+		spare := buffers.Get().(*batch.RowBuffer)
+		defer buffers.Put(spare)
+		run, last := runs[i][0], runs[i][len(runs[i])-1]
+		run.Rows = last.FirstRow + last.Rows - run.FirstRow
+		rows, err := shards.(runLoader).LoadRun(ctx, run, spare)
+		if err != nil {
+			return fmt.Errorf("load data shards %d to %d: %w", run.ID, last.ID, err)
 		}
+		adding.Lock()
+		defer adding.Unlock()
+		add(rows)
 		return nil
 	})
 }

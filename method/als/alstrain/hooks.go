@@ -89,11 +89,16 @@ func (o *outcome) describe(train *plan.Manifest) string {
 	return fmt.Sprintf("the best of %d trials, with %s %.4f (popularity: %.4f) on %s", o.Trials, ndcg, o.Metrics[ndcg], o.Metrics[metric.PopularityPrefix+ndcg], on)
 }
 
-// Check rejects data that is too large.
+// maxL2 keeps the initial vectors far within the range of float32.
+const maxL2 = 1e15
+
+// Check rejects data and settings that are too large.
 func (Hooks) Check(p *plan.Plan) error {
 	switch {
 	case p.Train.Rows > math.MaxUint32:
 		return fmt.Errorf("has %d events, but model.kind als takes at most %d: add up repeated events, or select fewer with data.train.where", p.Train.Rows, math.MaxUint32)
+	case p.Job.Model.L2 > maxL2:
+		return fmt.Errorf("model.l2 %g would make all vectors 0: lower it, or remove it to have it chosen from the data", p.Job.Model.L2)
 	case p.Keys > plan.MaxDenseKeys:
 		return fmt.Errorf("%d items of model.rank %d would be %d parameters, but the limit is %d: lower the rank, or leave out rare items",
 			p.Train.Columns, p.Job.Model.Rank, p.Keys, plan.MaxDenseKeys)
@@ -110,6 +115,9 @@ func (Hooks) WorkerModel(p *plan.Plan) trainer.WorkerModel {
 func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 	found := outcomeOf(r.Plan.Train)
 	set, metrics := plan.SetValidation, found.Metrics
+	if found.Cases < leastCases {
+		metrics = nil
+	}
 	for _, held := range []plan.Set{plan.SetHoldout, plan.SetTest} {
 		switch s := r.Summaries[held]; {
 		case s == nil:

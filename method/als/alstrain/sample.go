@@ -36,7 +36,7 @@ func readSample(ctx context.Context, config *trainer.Config) (*sample, error) {
 	s := &sample{config: config, every: int(max(1, min(p.TrainRows/sampleEvents, p.Train.Users/sampleLeastUsers)))}
 	r := newGroupReader(config, s.every, []param.Worker{0})
 	r.searches = true
-	if err := eachShard(ctx, config.Train, p.Train, r.add); err != nil {
+	if err := eachRun(ctx, config.Train, p.Train, r.add); err != nil {
 		return nil, err
 	}
 	all, err := r.group(0)
@@ -109,7 +109,8 @@ func (s *sample) validate(ctx context.Context, o settings) (*metric.Ranking, err
 		items := fit(ctx, o, g, chunks)
 		index := als.NewIndex(items.Weights(), o.Rank, g.popularity(len(s.events)), nil)
 		whiten(o, items.vectors).finishUsers(g, trainingTolerance/10)
-		cases := o.heldCases(g)
+		// No setting affects a user without training events.
+		cases := slices.DeleteFunc(o.heldCases(g), func(c als.Case) bool { return len(c.Seen) == 0 })
 		var some []als.Case
 		for i := 0; i < len(cases); i += max(1, len(cases)/(2*enoughCases)) {
 			some = append(some, cases[i])

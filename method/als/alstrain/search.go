@@ -36,6 +36,7 @@ var (
 
 const (
 	originRank, maxRank = 32, 256
+	minAlpha, maxAlpha  = 1e-6, 1e6 // as in a job file
 	// Once the ranks of a sample's trials add up to this, only the rank is still raised.
 	rankBudget = 32 * originRank
 	// A move must raise the NDCG by this share, and a higher rank by more, since it costs twice the time and memory.
@@ -72,8 +73,11 @@ type search struct {
 func newSearch(s *sample, given settings) *search {
 	weights, users := s.folds[0].train.weights, s.folds[0].users()
 	uniform := !slices.ContainsFunc(weights, func(w float32) bool { return w != weights[0] })
-	if given.Alpha > 0 || uniform {
+	switch {
+	case given.Alpha > 0, uniform && slices.Contains(weights, 1):
 		given.Confidence = cmp.Or(given.Confidence, als.Linear)
+	case uniform:
+		given.Confidence = cmp.Or(given.Confidence, als.Binary)
 	}
 	given.Epochs, given.Tolerance = min(given.Epochs, trialEpochs), max(given.Tolerance, trialTolerance)
 	pairs := float64(max(1, len(weights)))
@@ -95,8 +99,12 @@ func (x *search) at(p point) settings {
 	most := min(maxRank, len(x.events), x.folds[0].users(), int(plan.MaxDenseKeys/x.config.Plan.Train.Columns))
 	o.Rank = cmp.Or(o.Rank, max(1, min(most, int(math.Ldexp(float64(min(originRank, most)), p.rank)))))
 	o.Confidence = cmp.Or(o.Confidence, confidences[p.confidence])
+	extra := math.Ldexp(2, max(-4, min(p.alpha, 10)))
+	if alpha := extra / x.means[o.Confidence]; alpha < minAlpha || alpha > maxAlpha {
+		o.Confidence = cmp.Or(x.given.Confidence, als.Binary)
+	}
 	mean := x.means[o.Confidence]
-	o.Alpha = cmp.Or(o.Alpha, rounded(math.Ldexp(2, max(-4, min(p.alpha, 10)))/mean))
+	o.Alpha = cmp.Or(o.Alpha, max(minAlpha, min(maxAlpha, rounded(extra/mean))))
 	exponent := float64(0.75*linalg.Log1p(float64(o.Alpha*mean))) + float64(float64(p.l2)*math.Ln2/4)
 	o.L2 = cmp.Or(o.L2, rounded(x.noise*linalg.Exp(exponent)))
 	return o
