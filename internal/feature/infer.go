@@ -184,7 +184,7 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 			continue
 		}
 		profile := f.profiles[i]
-		if f.plan.spec.Trees { // outliers do no harm, and Revised tells of text
+		if f.plan.spec.Trees || f.events != nil { // outliers are kept, and Revised tells of text
 			profile.Magnitudes, names.Words = stats.MagnitudeHistogram{}, 0
 		}
 		if d := profile.Decision(name, f.plan.spec.Kinds[name], r, names); d != nil {
