@@ -118,7 +118,7 @@ func (d *jobDraft) findEvents() error {
 	case !open || !e.isLikely():
 	case e.rating == nil && !s.hasGivenLabel():
 		d.events = e
-	case d.mayFactorize && s.Label.Values == e.rating:
+	case d.mayFactorize && s.Label != nil && s.Label.Values == e.rating:
 		d.ratings, d.trees = e, false
 	}
 	return nil
