@@ -59,8 +59,9 @@ type requestRow struct {
 
 func (r *RowEncoder) setRequest(name []byte, c Cell) {
 	input, known := r.schema.index[string(name)]
-	if !known {
-		r.ignore(name)
+	if !known { // all fields are optional, so a misspelled one would go unnoticed
+		r.Reject("unknown field %s: a row has %q, %q and %q, and top is a parameter of the request",
+			table.Quote(name), r.schema.events.User, ItemsField, WeightsField)
 		return
 	}
 	row := &r.requests.row
@@ -100,7 +101,7 @@ func (r *RowEncoder) endRequest() {
 	case r.added > 1:
 		r.Reject(`it has %d positional values, but the model expects only a user: give items as {"items": […]}`, r.added)
 	case !row.has[userInput] && !row.has[itemsInput]:
-		r.Reject("it has neither %q nor %q: give a user, a list of recent items, or both%s", r.schema.events.User, ItemsField, r.ignoredFieldsHint())
+		r.Reject("it has neither %q nor %q: give a user, a list of recent items, or both", r.schema.events.User, ItemsField)
 	case row.weights != nil && len(row.weights) != len(row.items):
 		r.Reject("it has %d items and %d weights: give a weight for each item, or none", len(row.items), len(row.weights))
 	case row.has[userInput]:

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -103,6 +104,9 @@ const (
 
 // readTop reads the member "top" of the parameters of a request.
 func (c *call) readTop(parameters jsonl.Cursor) (err error) {
+	if items := parameters.Member(predict.ItemsField); items.Peek() == '[' && c.version.Output == predict.Items {
+		return errors.New("a request cannot limit the candidates: remove items from its parameters, and filter a longer list")
+	}
 	if text := parameters.Member("top").String(); text != "" {
 		if c.top, err = strconv.Atoi(text); err != nil || c.top < 1 || c.top > maxTop {
 			return fmt.Errorf("top is %.20s: give an integer from 1 to %d", text, maxTop)

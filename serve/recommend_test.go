@@ -42,7 +42,8 @@ func TestRecommendations(t *testing.T) {
 func TestRefusedRecommendations(t *testing.T) {
 	s := servingFilms(t)
 	for row, want := range map[string]string{
-		`{"usr":"7"}`:                        "does not use",
+		`{"usr":"7"}`:                        "unknown field",
+		`{"user":"7","item":["Juno"]}`:       "unknown field",
 		`{"user":"7","viewer":"007"}`:        "duplicate",
 		`{"user":["7"]}`:                     "an object or an array",
 		`{"items":{"Dune":2}}`:               "an object or an array",
@@ -53,5 +54,6 @@ func TestRefusedRecommendations(t *testing.T) {
 		s.expect(400, want, films, many(row, 1))
 	}
 	s.expect(400, "request recommendations", films, `{"instances":["7"],"signature_name":"explanation"}`)
+	s.expect(400, "cannot limit", films, `{"instances":["7"],"params":{"items":["Juno"]}}`)
 	newTested(t).expect(400, "require an als model", homes, `{"instances":[[1,"Oslo"]],"params":{"recommendations":true}}`)
 }

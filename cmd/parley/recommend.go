@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -14,7 +15,8 @@ import (
 // recommendFlags are the flags of parley recommend.
 type recommendFlags struct {
 	scoreFlags
-	users, history, like, items string
+	users, history, items string
+	like                  []string // to refuse several
 }
 
 func recommendCommand() *cobra.Command {
@@ -61,7 +63,7 @@ func (f *recommendFlags) register(c *cobra.Command) {
 	flags := c.Flags()
 	flags.StringVar(&f.users, "users", "", "recommend to the users in this `FILE`")
 	flags.StringVar(&f.history, "history", "", "recommend to the users of the events in this `FILE`")
-	flags.StringVar(&f.like, "like", "", "list the items that are most similar to this `ITEM`")
+	flags.StringArrayVar(&f.like, "like", nil, "list the items that are most similar to this `ITEM`")
 	flags.StringVar(&f.items, "items", "", "recommend only the items in this `FILE`")
 	flags.IntVar(&f.Recommend.Top, "top", 10, "number of items for each user")
 	flags.BoolVar(&f.JSON, "json", false, "print one JSON object per line")
@@ -70,7 +72,7 @@ func (f *recommendFlags) register(c *cobra.Command) {
 
 func (f *recommendFlags) checkFlags(c *cobra.Command) error {
 	flags := c.Flags()
-	for _, name := range []string{"users", "history", "like", "items"} {
+	for _, name := range []string{"users", "history", "items"} {
 		if flags.Changed(name) && flags.Lookup(name).Value.String() == "" {
 			return usageErrorf("--%s is empty: give a value, or omit the flag", name)
 		}
@@ -82,7 +84,9 @@ func (f *recommendFlags) checkFlags(c *cobra.Command) error {
 		}
 	}
 	switch {
-	case f.users != "" && f.history != "", hasRows && f.like != "":
+	case len(f.like) > 1 || slices.Contains(f.like, ""):
+		return usageErrorf("--like takes one item: for several, give them as the events of a user in --history")
+	case f.users != "" && f.history != "", hasRows && f.like != nil:
 		return usageErrorf("--users, --history and --like exclude each other: give one of them")
 	case flags.Changed("max-bad-rows") && f.history == "":
 		return usageErrorf("--max-bad-rows applies only to --history: omit the flag")
@@ -96,8 +100,8 @@ func (f *recommendFlags) checkFlags(c *cobra.Command) error {
 // prepareInputs says how the rows are read, and reads the candidates.
 func (f *recommendFlags) prepareInputs(c *cobra.Command, s *predict.Scorer) error {
 	switch {
-	case f.like != "":
-		f.Recommend.Like = []byte(f.like)
+	case f.like != nil:
+		f.Recommend.Like = []byte(f.like[0])
 	case f.history != "":
 		f.Recommend.History, f.rows.Input = true, f.rows.OfEvents(s.Recommender)
 	default:

@@ -48,6 +48,7 @@ func TestRecommendRefuses(t *testing.T) {
 		"recommend films --users items.csv": `no column "viewer"`,
 		"recommend films --items users.txt": "knows none",
 		"recommend films --like Jaws":       `no item "Jaws"`,
+		"recommend films --like=A --like=B": "takes one item",
 		"recommend films --top 0":           "at least 1",
 		"predict films later.csv":           "use parley recommend",
 	} {

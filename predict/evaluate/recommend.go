@@ -123,7 +123,9 @@ func eventWarnings(e *offline.Events, evaluated int) []string {
 		lines = append(lines, fmt.Sprintf("%d of %d users have no item that is new to them, and were left out", users-evaluated, users))
 	}
 	if e.UnknownUsers > 0 {
-		lines = append(lines, fmt.Sprintf("%d of %d users are unknown, and get the most popular items", e.UnknownUsers, users))
+		first := slices.IndexFunc(e.Requests, func(r recommend.Request) bool { return r.User < 0 })
+		lines = append(lines, fmt.Sprintf("%d of %d users are unknown, and get the most popular items; the first is %.40q, "+
+			"and ids match only as written", e.UnknownUsers, users, e.Users.Key(first)))
 	}
 	if e.UnknownItems > 0 {
 		lines = append(lines, fmt.Sprintf("%d items are unknown, and count as missed", e.UnknownItems))

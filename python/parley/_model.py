@@ -165,6 +165,10 @@ class Model:
         path or a sparse matrix. `items` limits the candidates. The columns are user, item, rank and score.
         """
         data, inputs = self._event_keys(), {}
+        if not isinstance(top, int | np.integer):
+            raise InputError("top must be an integer: the model knows its users' items, so omit their matrix")
+        if users is not None and history is not None:
+            raise InputError("give users or history, which names its own users, but not both")
         if users is not None:
             inputs["users"] = ids_of(users, data["user"])
         if history is not None:
@@ -176,6 +180,8 @@ class Model:
 
     def similar_items(self, item: Any, top: int = 10, *, items: Any = None) -> Any:
         """Return a data frame with the `top` items that are most like one, as `parley recommend --like` does."""
+        if np.ndim(item) > 0:
+            raise InputError("similar_items takes one item: call it for each")
         name = int(item) if isinstance(item, float | np.floating) and item.is_integer() else item
         return self._recommend({}, items, None, f"--top={top}", f"--like={name}")
 
