@@ -145,9 +145,6 @@ func (x *planner) emitDecisions(all []json.RawMessage) {
 func describeRows(m *plan.Manifest) string {
 	text := fmt.Sprintf("%d rows, %d columns", m.Rows, m.Columns)
 	if m.Users > 0 {
-		text = fmt.Sprintf("%d rows, %d users, %d items", m.Rows, m.Users, m.Columns)
-	}
-	if m.Users > 0 {
 		text = fmt.Sprintf("%d events, %d users, %d items", m.Rows, m.Users, m.Columns)
 	}
 	if m.Nonzeros > 0 {
