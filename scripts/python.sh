@@ -46,7 +46,7 @@ if [ -n "$checks" ]; then
 	for experiment in text/compare.py mnist/wide_deep.py dated evaluation gam glm pipeline readers sharding splits sql streams tracking; do
 		"$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
-	for experiment in large lda passes scoring; do
+	for experiment in als large lda passes scoring; do
 		MYPYPATH=experiments/sharding "$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
 	MYPYPATH=experiments/sharding:experiments/gam "$venv/bin/mypy" experiments/gbdt || failed=1
