@@ -615,7 +615,7 @@ func TestSaveLosesPart(t *testing.T) {
 		if f.Phase() != Evaluating {
 			t.Fatal(f.Phase())
 		}
-		f.to(Saving)
+		f.run(Saving)
 	}
 	lose()
 	f.failed("write the model", "no part")

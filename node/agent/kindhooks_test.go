@@ -39,7 +39,11 @@ type allHooks interface {
 func TestEveryHookHasACaller(t *testing.T) {
 	models := append(kind.Names(kind.All), "{kind: linear, gam: true}", "{kind: linear, inference: true}")
 	for _, model := range models {
-		j, err := job.Parse("job.yaml", []byte("{data: a.csv, model: "+model+", output: out}"), nil)
+		data := "a.csv"
+		if kind.Of(model).Events {
+			data = "{train: a.csv, user: u, item: i}"
+		}
+		j, err := job.Parse("job.yaml", []byte("{data: "+data+", model: "+model+", output: out}"), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
