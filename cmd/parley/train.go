@@ -186,7 +186,8 @@ func printJob(j *job.Job) error {
 		section[name] = "auto"
 	}
 	for _, key := range []string{"model.auto_keys", "model.penalize_bias", "optimizer.kind", "run.epochs", "run.batch"} {
-		delete(locate(key))
+		section, name := locate(key)
+		delete(section, name)
 	}
 	return printJSON(os.Stdout, shown)
 }
