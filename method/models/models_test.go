@@ -18,6 +18,9 @@ import (
 func TestEveryKind(t *testing.T) {
 	for _, name := range kind.Names(kind.All) {
 		k := kind.Of(name)
+		if k.Events { // it predicts no rows, and predict/recommend opens it
+			continue
+		}
 		losses := k.Losses
 		if len(losses) == 0 {
 			losses = []string{""}
