@@ -224,7 +224,7 @@ func Folded(decisions []coltype.Decision) (used, ignored []coltype.Decision) {
 	each, ignored := Grouped(decisions)
 	for i := range ignored {
 		if ignored[i].Why == whyBesideText {
-			ignored[i].Why = "only the text is used, unless data.features lists other columns"
+			ignored[i].Why = "not used beside the text, unless listed in data.features"
 		}
 	}
 	general := func(d coltype.Decision) string {
