@@ -285,7 +285,11 @@ func printThroughput(out io.Writer, j *job.Job, r *artifact.Report, resumed bool
 	if r.Stream != nil {
 		epochs = fmt.Sprintf("%d new rows", r.Stream.NewRows)
 	}
-	display.Fprintf(out, "%s: %s on %d rows, %d columns: %s in %.2f s (%s rows/s), %sB pushed, %sB pulled\n\n", r.Job, j.Model.Kind, r.Rows, r.Columns,
+	columns := "columns"
+	if j.Data.Item != "" {
+		columns = "items"
+	}
+	display.Fprintf(out, "%s: %s on %d rows, %d %s: %s in %.2f s (%s rows/s), %sB pushed, %sB pulled\n\n", r.Job, j.Model.Kind, r.Rows, r.Columns, columns,
 		epochs, r.Seconds.Train, formatCount(r.RowsPerSecond), formatCount(float64(r.Bytes.Pushed)), formatCount(float64(r.Bytes.Pulled)))
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"regexp"
 	"strings"
@@ -36,6 +37,23 @@ func TestRecommend(t *testing.T) {
 		}
 	}
 	p.says(t, exitDone, "1 of 3 users have no item that is new", "evaluate films later.csv --require recall_at_10>=0.75,recall_at_10<=0.75")
+}
+
+func TestGivenSettingsAreChecked(t *testing.T) {
+	t.Parallel()
+	p, log := newPlace(t), []byte("user,item\n")
+	random := rand.New(rand.NewPCG(1, 2))
+	for i := range 3000 { // three tastes, each with popular and rare items
+		log = fmt.Appendf(log, "%d,%d\n", i%300, 3*random.IntN(1+random.IntN(20))+i%3)
+	}
+	p.write("log.csv", string(log))
+	p.write("job.yaml", "{data: {train: log.csv, user: user, item: item}, model: {kind: als, rank: 3, l2: 3, alpha: 1}, output: out}")
+	for overrides, want := range map[string]string{"": "", "model.rank=50 model.l2=1e-3": "not_above_popularity", "model.l2=500": "vectors_near_zero"} {
+		p.ok(strings.Fields("train job.yaml --force " + overrides)...)
+		if got := p.report("out").Warnings; (len(got) == 0) != (want == "") || want != "" && got[0].Code != want {
+			t.Errorf("%s: the warnings are %v, want %q", overrides, got, want)
+		}
+	}
 }
 
 func TestRecommendRefuses(t *testing.T) {

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"math"
 
+	"parley/internal/artifact"
 	"parley/internal/choice"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -20,10 +22,14 @@ import (
 // Hooks are the kind.Hooks of als.
 type Hooks struct{}
 
-// Tune chooses the settings that a job leaves out, unless the coordinator is going to reject its data.
+const maxValidatedEvents = 500_000
+
+// Tune chooses the settings that a job leaves out, unless the coordinator is going to reject its data. If the job has all
+// settings but nothing to validate on, one trial compares them with popularity, as long as that is cheap.
 func (h Hooks) Tune(ctx context.Context, j *job.Job, train *plan.Manifest, config *trainer.Config) ([]byte, error) {
 	given := settingsOf(j)
-	if given.Rank > 0 && given.L2 > 0 && given.Alpha > 0 {
+	validates := j.Data.Test == nil && j.Data.Holdout == 0 && train.Rows <= maxValidatedEvents
+	if given.Rank > 0 && given.L2 > 0 && given.Alpha > 0 && !validates {
 		return nil, nil
 	}
 	shaped, _ := h.Shape(j, train)
@@ -111,8 +117,21 @@ func (Hooks) WorkerModel(p *plan.Plan) trainer.WorkerModel {
 	return &cache{settings: settingsOf(p.Job), groups: map[param.Worker]*group{}}
 }
 
+// Measure returns the squared norm of the item vectors. The users have the same, so it bounds every score.
+func (Hooks) Measure(m *artifact.Model) (measured []float64, text []byte, err error) {
+	items, err := m.Keys()
+	return []float64{linalg.SumSquares(items)}, nil, err
+}
+
+// minNorm is half of what Measure returns for a model that fits a single event.
+const minNorm = 0.5
+
 // Warnings compares the model with popularity: on the test or held-out events, or else on those of the search.
 func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
+	if len(r.Measured) > 0 && r.Measured[0] < minNorm {
+		all = append(all, param.Warningf("vectors_near_zero", "model.l2 %g has shrunk all vectors nearly to 0, so the recommendations "+
+			"are not personalized: lower model.l2, or train on more events", r.Plan.Job.Model.L2))
+	}
 	found := outcomeOf(r.Plan.Train)
 	set, metrics := plan.SetValidation, found.Metrics
 	if found.Cases < leastCases {
