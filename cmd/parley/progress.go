@@ -125,7 +125,9 @@ func (p *progress) Status(s *parleyv1.JobStatus) {
 	} else if wait != "" && wait != p.waiting {
 		p.line("%s (for %.0f s)", wait, s.GetSince())
 	}
-	p.waiting = wait
+	if wait != "" || p.waiting != phaseOf(s) { // a slow phase is named once, and not in each round
+		p.waiting = wait
+	}
 }
 
 // phaseNames explains the phases whose names are not obvious.
@@ -324,6 +326,9 @@ func topicWarnings(j *job.Job, r *artifact.Report) []string {
 func printMetrics(out io.Writer, m *artifact.Metrics) error {
 	w := newNumberTable(out, 3)
 	sets, rows := comparison.Metrics(m)
+	if len(rows) == 0 {
+		return nil
+	}
 	display.Fprintf(w, "\t%s\t\n", display.Raw(strings.Join(sets, "\t")))
 	for _, row := range rows {
 		display.Fprintf(w, "%s\t", row.Title)
