@@ -51,7 +51,7 @@ type ResolvedRun struct {
 
 // The versions of the rules that new jobs have. Package compat names what they change.
 const (
-	Rules     = 5 // Data.Rules, for vw and the formats with columns
+	Rules     = 6 // Data.Rules, for vw and the formats with columns
 	RunRules  = 3 // Run.Rules
 	OpenRules = 1 // AutoSettings.Rules
 )
