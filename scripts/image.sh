@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Builds the container image from scratch: one static binary and its licenses, run by a numeric user. The image is reproducible
-# from the binary and the commit. Needs Go and GNU tar, and docker unless the image is written to a file.
+# Builds the container image from scratch: one static binary, its licenses and the public certificate authorities, run by a
+# numeric user. The image is reproducible from the binary and the commit.
+# Needs Go and GNU tar, and docker unless the image is written to a file.
 #
 #   scripts/image.sh [NAME [FILE]]      default parley:latest; FILE is an archive for "docker load" that is written instead
 #                                       PARLEY=path/to/parley uses that static binary instead of building one
@@ -24,17 +25,24 @@ packed() {
 }
 
 # The folders that the image's user writes; a new named volume that is mounted there is his too.
-mkdir -p "$work/root/data" "$work/root/checkpoints" "$work/root/tmp" "$work/root/bin" "$work/root/licenses"
+mkdir -p "$work/root/data" "$work/root/checkpoints" "$work/root/tmp" "$work/root/bin" "$work/root/licenses" "$work/root/etc/ssl/certs"
 if [ -n "${PARLEY:-}" ]; then
 	cp "$PARLEY" "$work/root/bin/parley"
 else
 	CGO_ENABLED=0 go build -o "$work/root/bin/parley" ./cmd/parley
 fi
 scripts/licences.sh >"$work/root/licenses/parley"
-chmod 755 "$work/root/bin" "$work/root/bin/parley" "$work/root/licenses"
-chmod 644 "$work/root/licenses/parley"
+# Go reads this directory in addition to SSL_CERT_FILE, so a private authority does not displace the public ones.
+GOOS='' GOARCH='' go run -C tools ./cabundle >"$work/root/etc/ssl/certs/ca-certificates.crt"
+cat >>"$work/root/licenses/parley" <<TEXT
+
+/etc/ssl/certs/ca-certificates.crt has the certificates of Mozilla's root store, under the Mozilla Public License 2.0 above.
+Their source is lib/ckfw/builtins/certdata.txt at https://hg.mozilla.org/projects/nss.
+TEXT
+chmod -R u=rwX,go=rX "$work/root"
+chmod 755 "$work/root/bin/parley"
 chmod 1777 "$work/root/tmp" "$work/root/data" "$work/root/checkpoints"
-packed "$work/root" bin checkpoints data licenses tmp >"$work/layer.tar"
+packed "$work/root" bin checkpoints data etc licenses tmp >"$work/layer.tar"
 layer=$(sha256sum <"$work/layer.tar" | cut -d ' ' -f 1)
 
 version=$(sed -n 's/^const version = "\(.*\)"$/\1/p' cmd/parley/main.go)
@@ -59,7 +67,7 @@ cat >"$work/config.json" <<JSON
     "Labels": {
       "org.opencontainers.image.title": "parley",
       "org.opencontainers.image.description": "Distributed training of machine-learning models with parameter servers",
-      "org.opencontainers.image.licenses": "Apache-2.0",
+      "org.opencontainers.image.licenses": "$(sed -n 's/^license = "\(.*\)"$/\1/p' pyproject.toml)",
       "org.opencontainers.image.version": "$version",
       "org.opencontainers.image.revision": "$revision"
     }
