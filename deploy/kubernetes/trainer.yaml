@@ -1,4 +1,4 @@
-# The trainers: kubectl scale deployment/parley-trainer --replicas=8. Their disk holds the cache of parsed rows.
+# The trainers: kubectl scale deployment/parley-trainer --replicas=8.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -14,10 +14,11 @@ spec:
     spec:
       containers:
         - name: parley
-          args: [--roles=trainer, --cache-limit=10, --stage-limit=10]
+          args: [--roles=trainer, --cache-limit=10, --stage-limit=10, --max-uploads=10GiB]
           resources:
             requests: {cpu: 500m, memory: 1Gi}
             limits: {memory: 2Gi}
       volumes:
         - name: data
-          emptyDir: {sizeLimit: 30Gi}
+          # The kubelet evicts a pod that exceeds this. It is the sum of the three limits above, and 10Gi for temporary files.
+          emptyDir: {sizeLimit: 40Gi}

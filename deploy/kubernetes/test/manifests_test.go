@@ -4,6 +4,7 @@
 package test
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -153,6 +154,26 @@ func TestPods(t *testing.T) {
 				t.Errorf("%s: the shared volume adds %d mounts", name, n)
 			}
 		}
+	}
+}
+
+// The agent sees the free space of the machine's disk, and not the limit of its volume, at which the pod is evicted.
+func TestTrainersStayWithinTheirVolume(t *testing.T) {
+	pod := podsOf(build(t, ".."))["Deployment parley-trainer"].Spec
+	need := int64(5) // GiB, for temporary files
+	for _, flag := range []string{"--cache-limit=%d", "--stage-limit=%d", "--max-uploads=%dGiB"} {
+		var limit int64
+		for _, arg := range pod.Containers[0].Args {
+			_, _ = fmt.Sscanf(arg, flag, &limit) // only one argument matches
+		}
+		if limit == 0 {
+			t.Errorf("the trainers lack %q, whose default does not depend on their volume", flag)
+		}
+		need += limit
+	}
+	data := pod.Volumes[slices.IndexFunc(pod.Volumes, func(v core.Volume) bool { return v.Name == "data" })]
+	if size := data.EmptyDir.SizeLimit; size.Value() < need<<30 {
+		t.Errorf("the trainers may write %d GiB to a volume of %v", need, size)
 	}
 }
 
