@@ -1,6 +1,7 @@
 """Builds the Go binary and puts it into the wheel as the command `parley`.
 
 For a wheel of another platform, PARLEY_PREBUILT names a folder with its `parley` and `LICENSES.txt`.
+PARLEY_VERSION is the version that scripts/package.sh gives to all packages of a commit.
 """
 
 import os
@@ -16,6 +17,7 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
+LICENSES = "LICENSES.txt"
 GO_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
 MACHINES = {
     ("linux", "amd64"): "x86_64",
@@ -39,26 +41,42 @@ class BinaryHook(BuildHookInterface):  # type: ignore[type-arg]
         binary = os.path.join(prebuilt or self.folder.name, "parley")
         if prebuilt:
             system, machine = platform_of(subprocess.check_output(["go", "version", "-m", binary], text=True))
-            build_data["extra_metadata"] = {os.path.join(prebuilt, "LICENSES.txt"): "LICENSES.txt"}
+            licenses = Path(prebuilt, LICENSES).read_bytes()
         else:
             system, machine = sys.platform, platform.machine()
-            self.compile(binary, machine)
+            environment = environment_for(machine)
+            # There is no -trimpath, with which Go could use nothing that a plain `go build` has left in its cache.
+            build = ["go", "build", "-ldflags=-s -w", "-o", binary, "./cmd/parley"]
+            subprocess.run(build, cwd=self.root, env=environment, check=True)
+            licenses = subprocess.check_output(["bash", "scripts/licences.sh"], cwd=self.root, env=environment)
+        # A License-File must be within the project, so it is there for the time of the build.
+        Path(self.root, LICENSES).write_bytes(licenses)
+        if LICENSES not in self.metadata.core.license_files:
+            self.metadata.core.license_files.append(LICENSES)
         build_data["shared_scripts"] = {binary: "parley"}
         build_data["pure_python"] = False
         build_data["tag"] = "py3-none-" + platform_tag(system, machine)
 
-    def compile(self, binary: str, machine: str) -> None:
-        if sys.platform == "win32":
-            raise RuntimeError("Parley's command does not run on Windows: install it in WSL")
-        # The wheel is tagged for this machine, so settings for another target must not apply.
-        target = {"GOOS": "", "GOARCH": GO_ARCHITECTURES.get(machine, ""), "GOAMD64": "v1", "GOARM64": "v8.0"}
-        environment = {**os.environ, "CGO_ENABLED": "0", **target}
-        # There is no -trimpath, with which Go could use nothing that a plain `go build` has left in its cache.
-        build = ["go", "build", "-ldflags=-s -w", "-o", binary, "./cmd/parley"]
-        subprocess.run(build, cwd=self.root, env=environment, check=True)
-
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
         self.folder.cleanup()
+        Path(self.root, LICENSES).unlink(missing_ok=True)
+
+
+def environment_for(machine: str) -> dict[str, str]:
+    """Return the environment in which Go builds for this machine, whatever target the caller's settings have."""
+    if sys.platform == "win32":
+        raise RuntimeError("Parley's command does not run on Windows: install it in WSL")
+    target = {"GOOS": "", "GOARCH": GO_ARCHITECTURES.get(machine, ""), "GOAMD64": "v1", "GOARM64": "v8.0"}
+    return {**os.environ, "CGO_ENABLED": "0", **target}
+
+
+def wheel_version() -> str:
+    """Return PARLEY_VERSION in the notation of PEP 440, which sorts it as apt does, or else the program's version."""
+    if version := os.environ.get("PARLEY_VERSION"):
+        kinds = {"~": "dev", "+": "post"}  # a commit before the release, or after it
+        return re.sub(r"([~+])(\d+)\.", lambda found: f".{kinds[found[1]]}{found[2]}+g", version)
+    source = (Path(__file__).parent.parent / "cmd/parley/main.go").read_text()
+    return str(re.findall(r'const version = "([^"]+)"', source)[0])
 
 
 def platform_of(build_info: str) -> tuple[str, str]:

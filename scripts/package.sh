@@ -68,7 +68,7 @@ wheel() {
 		python3 -m venv "$work/venv"
 		"$work/venv/bin/pip" install --quiet "$(grep ^hatchling== python/requirements.txt)" # a wheel records its version
 	fi
-	PARLEY_PREBUILT=$1 "$work/venv/bin/hatchling" build --target wheel --directory "$out" >/dev/null
+	PARLEY_PREBUILT=$1 PARLEY_VERSION=$VERSION "$work/venv/bin/hatchling" build --target wheel --directory "$out" >/dev/null
 }
 
 export GOFLAGS=-trimpath CGO_ENABLED=0 GOOS='' GOARCH='' SOURCE_DATE_EPOCH VERSION
@@ -95,7 +95,7 @@ for target in "${targets[@]}"; do
 	cp -r "$work/common" "$files"
 	go build -buildvcs=true -ldflags="$ldflags" -o "$files/parley" ./cmd/parley
 	scripts/licences.sh >"$files/LICENSES.txt"
-	"$cyclonedx" bin -json -noserial -notimestamp -std -version "v$VERSION" -output "$files/parley.cdx.json" "$files/parley"
+	"$cyclonedx" bin -json -noserial -notimestamp -std -licenses -assert-licenses -version "v$VERSION" -output "$files/parley.cdx.json" "$files/parley"
 	"$package" "$files"
 	packed "$files" >"$out/$name.tar.gz"
 	cp "$files/parley.cdx.json" "$out/$name.cdx.json"

@@ -25,3 +25,16 @@ def test_platform_of_a_prebuilt_binary() -> None:
     assert platform_of("\tbuild\tGOARCH=amd64\n\tbuild\tGOOS=darwin\n") == ("darwin", "x86_64")
     with pytest.raises(RuntimeError, match="freebsd/arm64"):
         platform_of("\tbuild\tGOARCH=arm64\n\tbuild\tGOOS=freebsd\n")
+
+
+@pytest.mark.parametrize(
+    ("package", "wheel"),
+    [
+        ("0.3.0", "0.3.0"),
+        ("0.3.0~20261230095110.0123456789ab", "0.3.0.dev20261230095110+g0123456789ab"),
+        ("0.3.0+20261230095110.0123456789ab", "0.3.0.post20261230095110+g0123456789ab"),
+    ],
+)
+def test_version_of_a_commit(package: str, wheel: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PARLEY_VERSION", package)
+    assert runpy.run_path(str(Path(__file__).parents[1] / "build_hook.py"))["wheel_version"]() == wheel

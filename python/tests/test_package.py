@@ -12,6 +12,9 @@ def test_the_wheel(command, matrix, monkeypatch):
     wheel = importlib.metadata.distribution("parley")
     assert wheel.version == json.loads(command("version", "--json").stdout)["version"]
     assert "parley/py.typed" in map(str, wheel.files)
+    assert "MPL-2.0" in wheel.metadata["License-Expression"]
+    assert wheel.metadata.get_all("License-File") == ["LICENSE", "LICENSES.txt"]
+    assert "hashicorp/memberlist" in wheel.read_text("licenses/LICENSES.txt")
     assert "none-any" not in wheel.read_text("WHEEL")
     assert "none-linux_" not in wheel.read_text("WHEEL")  # PyPI refuses that tag
     monkeypatch.setenv("PATH", "")
