@@ -56,8 +56,8 @@ func (d *jobData) unseenClasses(holdout *metric.Summary) []param.Warning {
 	}
 	var labels []plan.Label
 	for k, rows := range holdout.ClassRows(len(d.train.Labels)) {
-		if rows > 0 && rows == d.train.Labels[k].Rows {
-			labels = append(labels, d.train.Labels[k])
+		if l := d.train.Labels[k]; rows > 0 && l.Held > 0 && l.Held == l.Rows {
+			labels = append(labels, l)
 		}
 	}
 	return unseenWarning("data.holdout", d.train, labels, "add more rows of these classes, or hold out other rows (data.fold)")

@@ -75,7 +75,7 @@ func isTrainer(x *member) bool { return x.Trainer }
 func (x Member) knowsRules(version compat.RunRules) bool { return x.Rules == 0 || x.Rules >= version }
 
 // fitRules is the first version of the training rules whose releases encode data statistics as this one does.
-const fitRules = compat.RunRules(compat.SplitScan)
+const fitRules = compat.RunRules(compat.FitsTrainingRows)
 
 // canFit says that a node is a trainer whose data statistics this coordinator can decode.
 func canFit(x *member) bool { return x.Trainer && x.knowsRules(fitRules) }

@@ -51,7 +51,7 @@ type splitFit struct {
 }
 
 func (f *Fitter) newSplitFit(unit plan.Unit, part *datastats.UnitStats) *splitFit {
-	part.Split = &datastats.SplitStats{Others: f.plan.NewFit(), Unit: unit.Number}
+	part.Split = &datastats.SplitStats{Unit: unit.Number}
 	return &splitFit{fitter: f, part: part, keys: datastats.NewSplitKeys(&f.rows.source.Spec, f.rows.manifest.Folds)}
 }
 
@@ -60,9 +60,7 @@ func (s *splitFit) add(r *rowParser, run rowRun) {
 	s.keys.Read(&r.table, s.fitter.plan.SplitColumn())
 	s.folds = appendFolds(s.folds, s.fitter.rows.manifest.Folds, s.keys.Keys, run.first)
 	folds := s.folds[len(s.folds)-r.table.Rows:]
-	origin := r.locateRows(run)
-	s.part.Fit.AddOnly(&r.table, origin, func(row int) bool { return folds[row] < plan.FoldHeldOut })
-	s.part.Split.Others.AddOnly(&r.table, origin, func(row int) bool { return folds[row] >= plan.FoldHeldOut })
+	s.part.Fit.AddSplit(&r.table, r.locateRows(run), func(row int) bool { return folds[row] < plan.FoldHeldOut })
 	for _, bad := range r.table.Bad {
 		folds[bad.Row] = 0
 	}

@@ -71,7 +71,7 @@ func (s *ScanResult) NeedsFit() bool {
 		return true
 	}
 	if s.schema.format.sparse {
-		return s.schema.hashed() == 0 // to count the columns
+		return s.schema.hashed() == 0 || spec.HoldsOut() // to count the columns, or the labels of the training rows
 	}
 	return spec.Label == nil || spec.Label.Above == nil && spec.Label.Map == nil // to find the classes
 }

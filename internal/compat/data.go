@@ -52,6 +52,4 @@ const (
 	BinaryNumbers  DataBehavior = 5 // the data hash takes some typed numbers by their bits, and blocks may have float32
 	SoftHyphens    DataBehavior = 5 // a soft hyphen at the end of a line joins the parts of a word
 	FeatureRanges  DataBehavior = 5 // the range of each numeric feature is stored
-
-	FitsTrainingRows DataBehavior = 6 // rows that data.holdout or data.fold holds out have no part in the statistics
 )

@@ -34,4 +34,7 @@ const (
 	NestedFolds     RunBehavior = 3 // a linear trial under data.split validates its penalty on rows that it trains on
 	WeightsAsCounts RunBehavior = 3 // sample weights may be frequency weights
 	EvenPairLevels  RunBehavior = 3 // the pairs of an additive model are centered with equal weights for all categories
+
+	FitsTrainingRows RunBehavior = 4 // the rows of a random holdout have no part in the statistics of the features
+	WeightedStop     RunBehavior = 4 // run.stop weighs the validation rows by model.class_weight
 )

@@ -16,7 +16,7 @@ func (f *Collector) account(m *plan.Manifest, t *feature.Transform) (err error) 
 	f.made = t
 	m.Warnings = slices.Concat(m.Warnings, f.total().Dropped(), t.Reused(), f.total().CategoryWarnings(t))
 	if f.spec.Holdout > 0 {
-		m.Warnings = append(m.Warnings, f.total().UnseenIn(t, f.others)...)
+		m.Warnings = append(m.Warnings, f.total().UnseenIn(t, nil)...)
 	}
 	m.Decisions, err = encode(f.plan.Account(t, append(f.total().Revised(t), f.aside...), m.Names, m.Kinds, m.Rows))
 	return err

@@ -115,6 +115,9 @@ func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 		return Compile(s, m.Names, m.Sparse, m.Hashed)
 	}
 	s.Kinds, s.Commas, s.Counted = readings(m.Kinds), m.Commas, m.Counted
+	if m.Counted {
+		s.Rows = m.Rows
+	}
 	if m.Read != nil {
 		s.Read = readings(m.Read)
 		columns := table.NewIndex(m.Names)
@@ -198,9 +201,7 @@ type Collector struct {
 
 	languages []string // as in plan.Manifest
 
-	// Under data.split, fit is only of the training rows.
-	folds         *plan.Folds
-	others, whole *feature.Fit // see allRows
+	folds *plan.Folds // nil without data.split
 }
 
 // shownPlaces is how many bad rows a message names.
@@ -243,7 +244,7 @@ func allowed(s feature.Spec) int64 {
 func (f *Collector) Decode(fit []byte, bad []plan.BadRow) (err error) {
 	part := &UnitStats{Bad: bad}
 	if f.folds != nil {
-		if part.Split, fit, err = f.decodeSplit(fit); err != nil {
+		if part.Split, fit, err = decodeSplit(fit); err != nil {
 			return err
 		}
 	}
@@ -304,12 +305,12 @@ func skippedBy(s feature.Spec, m *plan.Manifest) (all []coltype.Decision) {
 }
 
 // Summary returns what was found.
-func (f *Collector) Summary() feature.Summary { return f.allRows().Summary() }
+func (f *Collector) Summary() feature.Summary { return f.total().AllRows().Summary() }
 
 // Readings returns the inferred column types, and whether the statistics are valid under them. If not, the rows need a
 // second pass with these types in Manifest.Read. No parts may be added afterwards.
 func (f *Collector) Readings() (read map[string]string, fits bool) {
-	all := f.total().Readings()
+	all, changed := f.total().ReadingsOfAllRows()
 	if all == nil {
 		return nil, true
 	}
@@ -317,7 +318,7 @@ func (f *Collector) Readings() (read map[string]string, fits bool) {
 	for name, r := range all {
 		read[name] = string(r)
 	}
-	return read, f.total().Settle(all) && (f.others == nil || f.others.Settle(all))
+	return read, !changed && f.total().Settle(all)
 }
 
 // Fits reports whether the statistics are valid under the column types of another dataset.
@@ -348,12 +349,12 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
 		return nil, err
 	}
-	codes, offset := f.allRows().Coding()
+	codes, offset := f.total().AllRows().Coding()
 	f.recode(&final, codes, offset)
-	if f.folds != nil {
-		final.Folds = f.folds
+	final.Folds = f.folds
+	if f.spec.HoldsOut() {
 		f.countHeldLabels(&final)
-		f.total().UseLabelsOf(f.allRows())
+		f.total().UseAllLabels()
 	}
 	keepEarlier(&final, f.plan.Earlier())
 	final.Warnings = slices.Concat(final.Warnings, f.total().Warnings())
@@ -428,7 +429,7 @@ func (f *Collector) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 
 func (f *Collector) complete(m *plan.Manifest, s *feature.Summary) {
 	m.Nonzeros, m.MoreLabels, m.Labels = s.Nonzeros, s.MoreLabels, manifestLabels(s.Labels)
-	m.Warnings = slices.Concat(m.Warnings, UnmatchedKeys(m.Files[0].Path, f.total().UnmatchedKeys()))
+	m.Warnings = slices.Concat(m.Warnings, UnmatchedKeys(m.Files[0].Path, f.total().AllRows().UnmatchedKeys()))
 	m.NameLabels()
 	m.Least = nil
 	if l := s.Least; l != nil {

@@ -16,6 +16,7 @@ import (
 func SpecFor(j *job.Job) feature.Spec {
 	s := SpecOf(&j.Data)
 	s.Target, s.Inference, s.Trees = targetOf(j), j.Model.Inference, j.Model.About().Trees
+	s.FitsTrainingRows = j.Has(compat.FitsTrainingRows)
 	return s
 }
 
@@ -47,7 +48,7 @@ func (f *Collector) recode(m *plan.Manifest, codes bool, offset float64) {
 	m.LabelCodes, m.LabelOffset = codes, offset
 	switch {
 	case codes:
-		labels, more := f.allRows().Codes()
+		labels, more := f.total().AllRows().Codes()
 		m.Labels, m.MoreLabels, m.Least = manifestLabels(labels), more, nil
 	case offset != 0 && m.Least != nil: // they were counted after rounding
 		m.Labels, m.MoreLabels = nil, true

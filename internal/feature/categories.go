@@ -2,11 +2,9 @@ package feature
 
 import (
 	"math"
-	"slices"
 
 	"parley/internal/cell"
 	"parley/internal/dictionary"
-	"parley/internal/table"
 )
 
 // categoryCounts counts how often each category occurs. Once it exceeds its limit of distinct values or of bytes, it is
@@ -17,7 +15,6 @@ type categoryCounts struct {
 	full   bool
 	names  dictionary.Dictionary
 	counts []int64 // by id in names
-	held   []int64 // the held-out rows among these; it may be shorter
 }
 
 func newCategoryCounts(limit int) categoryCounts {
@@ -84,17 +81,6 @@ func (d *categoryCounts) addColumn(in *batchParser, column int, filter cellFilte
 			d.counts[id] += rows.of(i)
 		}
 	}
-	if !slices.Contains(in.held, true) {
-		return
-	}
-	if rows != nil {
-		in.ids = table.Gather(in.ids, ids, in.coded[column].codes)
-	}
-	for row, id := range in.ids {
-		if id >= 0 && in.held[row] {
-			d.addHeld(id, 1)
-		}
-	}
 }
 
 // idsOf sets in.ids to the ids of the cells that addColumn counts, and to -1 for the others. It stops
@@ -128,21 +114,6 @@ func (d *categoryCounts) idsOf(in *batchParser, column int, rows frequencies, fi
 	return ids
 }
 
-func (d *categoryCounts) addHeld(id int, n int64) {
-	if id >= len(d.held) {
-		d.held = append(d.held, make([]int64, len(d.counts)-len(d.held))...)
-	}
-	d.held[id] += n
-}
-
-// heldOut returns how many rows of a name are held out.
-func (d *categoryCounts) heldOut(id int) int64 {
-	if id < len(d.held) {
-		return d.held[id]
-	}
-	return 0
-}
-
 func (d *categoryCounts) forget() {
 	*d = categoryCounts{limit: d.limit, full: true}
 }
@@ -158,8 +129,5 @@ func (d *categoryCounts) merge(e *categoryCounts) {
 			return
 		}
 		d.counts[id] += e.counts[i]
-		if e.heldOut(i) > 0 {
-			d.addHeld(int(id), e.held[i])
-		}
 	}
 }

@@ -17,13 +17,13 @@ import (
 
 // A marshaled Fit consists of fitMagic, which ends with the format's version, the plan's fingerprint, the values that
 // Fit.code lists, and the CRC32C of all that.
-const fitMagic = "PFIT\x04"
+const fitMagic = "PFIT\x05"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // fingerprint is a hash of all that the meaning of a Fit depends on.
 func (p *Plan) fingerprint() uint64 {
-	text, err := json.Marshal([]any{p.config, p.sparse, p.names, p.terms, p.limits, p.unique, p.config.Rules, p.spec.Kinds, p.spec.Commas, p.spec.Target})
+	text, err := json.Marshal([]any{p.config, p.sparse, p.names, p.terms, p.limits, p.unique, p.config.Rules, p.spec.Kinds, p.spec.Commas, p.spec.Target, p.spec.HoldsOut()})
 	if err != nil {
 		panic("feature: a recipe is not JSON") // Compile rejects NaN and infinity
 	}
@@ -108,6 +108,10 @@ func (f *Fit) code(c *stats.Codec) {
 		f.columns[i].code(c)
 	}
 	f.unique.code(c)
+	if f.held != nil {
+		f.held.code(c)
+		c.Require(f.held.good() >= 0)
+	}
 	if f.events != nil {
 		f.events.users.code(c)
 		f.events.items.code(c)
@@ -167,7 +171,7 @@ func (l *labelStats) code(c *stats.Codec) {
 
 func (d *categoryCounts) code(c *stats.Codec) {
 	d.full = c.Flag(d.full)
-	n := c.Len(len(d.counts), 3)
+	n := c.Len(len(d.counts), 2)
 	if c.Decoding() {
 		d.decodeEntries(c, n)
 		return
@@ -176,7 +180,6 @@ func (d *categoryCounts) code(c *stats.Codec) {
 	for _, id := range d.names.Sorted() {
 		c.Bytes(d.names.Key(int(id)))
 		c.Count(d.counts[id])
-		c.Count(d.heldOut(int(id)))
 	}
 }
 
@@ -192,9 +195,6 @@ func (d *categoryCounts) decodeEntries(c *stats.Codec, n int) {
 		}
 		d.names.Append(name)
 		d.counts[id] = c.Count(0)
-		if held := c.Count(0); held > 0 {
-			d.addHeld(id, held)
-		}
 	}
 }
 

@@ -271,5 +271,5 @@ func TestFitEncodingIsStable(t *testing.T) {
 			sum.Write(encoded)
 		}
 	}
-	same(t, fmt.Sprintf("%.8x", sum.Sum(nil)), "3b06d735d90b999b")
+	same(t, fmt.Sprintf("%.8x", sum.Sum(nil)), "edfbb528fe0e262b")
 }

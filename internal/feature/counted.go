@@ -7,14 +7,16 @@ import (
 
 // findCounts sets how many rows each row of a batch stands for, if the weights are counts. Labels, dictionaries,
 // means and bins are then those of the single rows.
-func (f *Fit) findCounts(in *batchParser) {
+func (f *Fit) findCounts(in *batchParser, first BatchOrigin) {
 	if !f.plan.spec.Counted || in.binding.weight < 0 {
 		return
 	}
-	clear(in.held) // a row is held out only in part
 	in.counts = resized(in.counts, in.b.Rows)
 	for row, w := range in.number(in.binding.weight).values[:in.b.Rows] {
 		in.counts[row] = max(1, batch.Count(w))
+		if f.held != nil && f.plan.spec.holdsOutAtRandom() { // a part of the row may be held out
+			in.counts[row] = f.trainedCount(first.position(row), in.counts[row])
+		}
 	}
 }
 

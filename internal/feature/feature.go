@@ -75,6 +75,11 @@ type Spec struct {
 	// Holdout and Fold say which rows are held out of training.
 	Holdout float64
 	Fold    int
+	// FitsTrainingRows says that those rows have no part in the statistics of the features. It is false for data that
+	// is only checked or converted, and for the interrupted jobs of releases up to 0.3.0.
+	FitsTrainingRows bool `json:",omitempty"`
+	// Rows is the number of rows of the dataset, if it is Counted.
+	Rows int64 `json:",omitempty"`
 	// Split is nil if random rows are held out. Test data need not have its column.
 	Split *job.Split
 	// Stream says that the rows are a part of a stream, whose other rows may have values that these lack.

@@ -13,6 +13,9 @@ import (
 func (f *Fit) Finish() (*Transform, error) {
 	p := f.plan
 	t := &Transform{config: p.config, sparse: p.sparse}
+	if f.good() == 0 && f.AllRows().good() > 0 {
+		return nil, param.Errorf(param.Invalid, "data.holdout: all %d rows are held out: nothing is left to train on", f.AllRows().good())
+	}
 	if f.good() == 0 {
 		return nil, param.Errorf(param.Invalid, "there are no usable rows (%d are bad)", f.rows)
 	}
@@ -81,6 +84,8 @@ func (f *Fit) finishFeatures(t *Transform) error {
 		} else if m := &f.features[i].moments; f.plan.spec.Stream && spec.Kind == numeric && !spec.Trend && m.SingleValued() {
 			t.fitted[i].setOpen(m, f.plan.spec.AnyScale || len(spec.Logs) > 0)
 			t.fitted[i].Indicator, spec.Standardize = m.Missing > 0, true
+		} else if spec.Kind != category && m.Present == 0 && f.held != nil && f.held.features[i].moments.Present > 0 {
+			t.fitted[i] = withoutNumbers(spec) // since only held-out rows have some
 		} else if spec.Kind != category {
 			if err := f.features[i].finish(&t.fitted[i], spec, f.plan.paths[i], t.config.Rules); err != nil {
 				return err
@@ -109,6 +114,14 @@ func (f *Fit) finishFeatures(t *Transform) error {
 		return err
 	}
 	return f.finishForTrees(t)
+}
+
+// withoutNumbers returns a numeric or binned feature that has the same value for all numbers.
+func withoutNumbers(spec *featureSpec) fittedFeature {
+	if spec.Kind == binned {
+		return fittedFeature{Edges: []float64{0}}
+	}
+	return fittedFeature{Deviation: 1, Constant: true}
 }
 
 // finish fits a numeric or binned feature.
@@ -141,12 +154,16 @@ func (f *Fit) finishCategories(t *Transform, i int) error {
 		f.continueCategories(t, i, d)
 		return nil
 	}
-	empty := len(d.counts) == 0 || len(d.counts) == 1 && string(d.names.Key(0)) == missing
-	if empty && len(f.plan.config.Features[i].Parts) == 1 {
+	if d.isEmpty() && (f.held == nil || f.held.features[i].dictionary.isEmpty()) && len(f.plan.config.Features[i].Parts) == 1 {
 		return param.Errorf(param.Invalid, "%s: column %s has only missing values: remove the feature", path, spec.Parts[0].Column)
 	}
 	t.fitted[i].choose(d, len(spec.Parts), spec.MinCount)
 	return nil
+}
+
+// isEmpty reports whether there are only missing values.
+func (d *categoryCounts) isEmpty() bool {
+	return !d.full && (len(d.counts) == 0 || len(d.counts) == 1 && string(d.names.Key(0)) == missing)
 }
 
 // choose gives a column to each category that occurs at least minCount times.

@@ -20,12 +20,22 @@ type BatchOrigin struct {
 	Row  int64             // position in the dataset
 	File int               // index into the dataset's files
 	Line func(i int) int64 // number of row i's line, from 1; nil: unknown, 0
+
+	rows []int32 // if the batch is a selection, the number that each row has in the whole batch
+}
+
+// position returns the position of a row in the dataset.
+func (p BatchOrigin) position(row int) int64 {
+	if p.rows != nil {
+		return p.Row + int64(p.rows[row])
+	}
+	return p.Row + int64(row)
 }
 
 func (p BatchOrigin) of(row int) rowLocation {
-	s := rowLocation{row: p.Row + int64(row), file: p.File}
+	s := rowLocation{row: p.position(row), file: p.File}
 	if p.Line != nil {
-		s.line = p.Line(row)
+		s.line = p.Line(int(s.row - p.Row))
 	}
 	return s
 }
@@ -64,6 +74,10 @@ type Fit struct {
 
 	weightless int64                   // good rows of weight 0
 	settled    map[string]cell.Reading // see Settle
+
+	held *Fit         // of the rows that are not trained on; nil unless Spec.HoldsOut
+	all  *Fit         // caches AllRows
+	some rowSelection // scratch for AddSplit
 }
 
 // featureStats holds the statistics of one feature: moments, quantiles or category counts.
@@ -94,6 +108,18 @@ func (c *columnStats) add(values []stats.ValueCount) {
 
 // NewFit returns a Fit that has seen no rows.
 func (p *Plan) NewFit() *Fit {
+	f := p.newFit()
+	if p.terms != nil {
+		f.terms, _ = text.NewCounter(*p.terms) // Compile has checked the options
+	}
+	if p.spec.HoldsOut() {
+		f.held = p.newFit()
+	}
+	return f
+}
+
+// newFit returns a Fit that counts no terms and holds out no rows.
+func (p *Plan) newFit() *Fit {
 	f := &Fit{
 		plan: p, binding: p.config.bind(p.names), bad: map[string]int64{}, labels: newLabelStats(), exact: newExactLabelStats(), largestColumn: -1,
 		features: make([]featureStats, len(p.config.Features)), auto: make([]inferredColumnStats, len(p.config.Auto)),
@@ -121,19 +147,15 @@ func (p *Plan) NewFit() *Fit {
 	if p.config.hasEvents() {
 		f.events = new(eventStats)
 	}
-	if p.terms != nil {
-		f.terms, _ = text.NewCounter(*p.terms) // Compile has checked the options
-	}
 	return f
 }
 
-// Add counts the rows of a batch that has the columns of Plan.Want, and adds unusable rows to b.Bad. Bad rows only
-// count as such.
-func (f *Fit) Add(b *table.Batch, first BatchOrigin) {
+// add counts all rows of a batch.
+func (f *Fit) add(b *table.Batch, first BatchOrigin) {
 	in := &f.in
+	f.all = nil
 	in.begin(b, &f.binding)
-	f.findHeldOut(in, first)
-	f.findCounts(in)
+	f.findCounts(in, first)
 	f.addWeightless(in, first)
 	f.profile(in)
 	f.countMissing(in)
@@ -156,12 +178,8 @@ func (f *Fit) Add(b *table.Batch, first BatchOrigin) {
 		f.events.users.add(&in.users, in.bad)
 		f.events.items.add(&in.items, in.bad)
 	}
-	f.countBad(b.Rows, b.Bad)
-}
-
-func (f *Fit) countBad(rows int, bad table.BadRows) {
-	f.rows += int64(rows)
-	for _, row := range bad {
+	f.rows += int64(b.Rows)
+	for _, row := range b.Bad {
 		f.bad[row.Code]++
 	}
 }
@@ -261,59 +279,34 @@ func (f *Fit) addClock(in *batchParser, i int) {
 
 // AddSparse counts sparse rows, and marks those as bad whose label data.quality.labels does not allow.
 func (f *Fit) AddSparse(rows *batch.CSR, bad *table.BadRows, first BatchOrigin) {
-	r := f.binding.featureConfig
+	f.all = nil
 	for row := range rows.Rows() {
+		side := f.fitAt(first.position(row))
+		side.rows++
 		if bad.Has(row) {
 			continue
 		}
-		label := rows.Labels[row] + 0
-		if reason := r.notAllowed(label); reason != "" {
+		if reason := f.binding.notAllowed(rows.Labels[row] + 0); reason != "" {
 			bad.Mark(row, badLabel, reason)
 			continue
 		}
-		f.labels.number(label, 1, first, row)
-		columns := rows.Columns[rows.Offsets[row]:rows.Offsets[row+1]]
-		values := rows.Values[rows.Offsets[row]:rows.Offsets[row+1]]
-		f.nonzeros += int64(len(columns))
-		if len(columns) > 0 {
-			f.largestColumn = max(f.largestColumn, int64(columns[len(columns)-1]))
-			f.largestValue.add(columns, values, first, row)
-		}
-		if f.terms != nil {
-			f.terms.AddCounts(columns, values)
-		}
+		side.addSparseRow(rows, row, first)
 	}
-	f.countBad(rows.Rows(), *bad)
+	for _, b := range *bad {
+		f.fitAt(first.position(b.Row)).bad[b.Code]++
+	}
 }
 
-// hiddenCode is the code of the rows that AddOnly leaves out.
-const hiddenCode = "hidden"
-
-// AddOnly is Add for the rows for which keep holds. The others are not counted at all.
-func (f *Fit) AddOnly(b *table.Batch, first BatchOrigin, keep func(row int) bool) {
-	some, bad, hidden := *b, b.Bad, 0
-	some.Bad = nil
-	for row := range b.Rows {
-		isBad := len(bad) > 0 && bad[0].Row == row
-		if !keep(row) {
-			some.Bad = append(some.Bad, table.BadRow{Row: row, Code: hiddenCode})
-			hidden++
-		} else if isBad {
-			some.Bad = append(some.Bad, bad[0])
-		}
-		if isBad {
-			bad = bad[1:]
-		}
+func (f *Fit) addSparseRow(rows *batch.CSR, row int, first BatchOrigin) {
+	f.labels.number(rows.Labels[row]+0, 1, first, row)
+	columns := rows.Columns[rows.Offsets[row]:rows.Offsets[row+1]]
+	values := rows.Values[rows.Offsets[row]:rows.Offsets[row+1]]
+	f.nonzeros += int64(len(columns))
+	if len(columns) > 0 {
+		f.largestColumn = max(f.largestColumn, int64(columns[len(columns)-1]))
+		f.largestValue.add(columns, values, first, row)
 	}
-	if hidden == b.Rows {
-		return
-	}
-	f.Add(&some, first)
-	f.rows -= int64(hidden)
-	delete(f.bad, hiddenCode)
-	for _, r := range some.Bad {
-		if r.Code != hiddenCode {
-			b.Bad.Mark(r.Row, r.Code, r.Reason)
-		}
+	if f.terms != nil {
+		f.terms.AddCounts(columns, values)
 	}
 }

@@ -120,7 +120,7 @@ func (f *Fit) categoryStatsOf(column, auto int) coltype.CategoryStats {
 	if f.plan.spec.Counted { // these are sums over the single rows, which the profile does not count
 		n.Bytes, n.Words = 0, 0
 	}
-	n.RowNumbers = f.profiles[column].Fractions+f.profiles[column].Others == 0 && f.columns[column].counts()
+	n.RowNumbers = f.profiles[column].Fractions+f.profiles[column].Others == 0 && f.numbersRows(column)
 	n.IDName = f.plan.config.Rules.Has(compat.IDNames) && coltype.IsIDName(f.plan.names[column], f.plan.config.Rules)
 	n.CodeName = f.plan.config.Rules.Has(compat.CodeNames) && coltype.IsCodeName(f.plan.names[column])
 	return n
@@ -143,6 +143,9 @@ func (f *Fit) Readings() map[string]cell.Reading {
 // Settle completes the statistics for the given readings, after which no rows may be added. It is false if they include
 // rows that are bad under these, or lack counts: then the rows need a second pass with the readings in Spec.Read.
 func (f *Fit) Settle(readings map[string]cell.Reading) bool {
+	if f.held != nil && !f.held.Settle(readings) {
+		return false
+	}
 	var mixed []*inferredColumnStats // categorical columns with numbers
 	for i, name := range f.plan.names {
 		r := readings[name]

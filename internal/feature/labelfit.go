@@ -61,10 +61,10 @@ func (s rowLocation) compare(t rowLocation) int {
 
 // number counts n labels of a value, the first of them in a row of a batch.
 func (l *labelStats) number(value float32, n int64, first BatchOrigin, row int) {
-	if l.firstNumber.text == "" || value < l.least.value || value == l.least.value && first.Row+int64(row) < l.least.at.row {
+	if l.firstNumber.text == "" || value < l.least.value || value == l.least.value && first.position(row) < l.least.at.row {
 		l.least = locatedNumber{value, first.of(row)}
 	}
-	if at := first.Row + int64(row); l.firstNumber.text == "" || at < l.firstNumber.at.row {
+	if at := first.position(row); l.firstNumber.text == "" || at < l.firstNumber.at.row {
 		l.firstNumber = labelExample{strconv.FormatFloat(float64(value), 'g', -1, 32), first.of(row)}
 	}
 	if l.tooManyNumbers {
@@ -82,7 +82,7 @@ func (l *labelStats) number(value float32, n int64, first BatchOrigin, row int) 
 
 func (c *labelCount) add(n int64, first BatchOrigin, row int) {
 	c.rows += n
-	if first.Row+int64(row) < c.first.row {
+	if first.position(row) < c.first.row {
 		c.first = first.of(row)
 	}
 }
@@ -99,7 +99,7 @@ func (l *labelStats) insert(value float32, c labelCount) {
 
 // name counts n labels that are not a number.
 func (l *labelStats) name(cell []byte, n int64, first BatchOrigin, row int) {
-	if at := first.Row + int64(row); l.firstName.text == "" || at < l.firstName.at.row {
+	if at := first.position(row); l.firstName.text == "" || at < l.firstName.at.row {
 		l.firstName = labelExample{table.Quote(cell), first.of(row)}
 	}
 	if c := l.names[string(cell)]; c != nil {

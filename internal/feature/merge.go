@@ -10,6 +10,28 @@ func (f *Fit) Merge(g *Fit) error {
 	if f.plan != g.plan && f.plan.fingerprint() != g.plan.fingerprint() {
 		return param.Errorf(param.Invalid, "the feature statistics belong to different plans: the data and the job must be the same on all nodes")
 	}
+	f.mergeTotals(g)
+	for i := range f.features {
+		f.features[i].merge(&g.features[i], f.binding.Features[i].Parts, f.binding.withBins(i))
+	}
+	parallel.Do(len(f.auto), int(g.rows), func(i int) { f.auto[i].merge(&g.auto[i]) })
+	if f.events != nil {
+		f.events.merge(g.events)
+	}
+	if f.terms != nil {
+		if err := f.terms.Merge(g.terms); err != nil {
+			return err
+		}
+	}
+	if f.held != nil {
+		return f.held.Merge(g.held)
+	}
+	return nil
+}
+
+// mergeTotals adds the statistics of the rows, labels and columns of g, but not those of its features. g stays as it is.
+func (f *Fit) mergeTotals(g *Fit) {
+	f.all = nil
 	f.rows += g.rows
 	f.nonzeros += g.nonzeros
 	f.largestColumn = max(f.largestColumn, g.largestColumn)
@@ -20,10 +42,6 @@ func (f *Fit) Merge(g *Fit) error {
 	f.labels.merge(&g.labels)
 	f.exact.merge(&g.exact)
 	f.largestValue.merge(&g.largestValue)
-	for i := range f.features {
-		f.features[i].merge(&g.features[i], f.binding.Features[i].Parts, f.binding.withBins(i))
-	}
-	parallel.Do(len(f.auto), int(g.rows), func(i int) { f.auto[i].merge(&g.auto[i]) })
 	for i := range f.profiles {
 		f.profiles[i].Merge(&g.profiles[i])
 	}
@@ -31,14 +49,11 @@ func (f *Fit) Merge(g *Fit) error {
 		f.columns[i].merge(&g.columns[i])
 	}
 	f.unique.merge(&g.unique)
-	if f.events != nil {
-		f.events.users.merge(&g.events.users)
-		f.events.items.merge(&g.events.items)
-	}
-	if f.terms != nil {
-		return f.terms.Merge(g.terms)
-	}
-	return nil
+}
+
+func (e *eventStats) merge(d *eventStats) {
+	e.users.merge(&d.users)
+	e.items.merge(&d.items)
 }
 
 func (c *columnStats) merge(d *columnStats) {
@@ -61,25 +76,3 @@ func (f *featureStats) merge(g *featureStats, parts []categorySource, bins bool)
 		f.coarsen(parts)
 	}
 }
-
-// Union returns a new Fit of the rows of f and g, which stay as they are.
-func (f *Fit) Union(g *Fit) (*Fit, error) {
-	all := f.plan.NewFit()
-	all.settled = f.settled
-	for _, part := range []*Fit{f, g} {
-		encoded, err := part.MarshalBinary()
-		if err != nil {
-			return nil, err
-		}
-		if part, err = f.plan.DecodeFit(encoded); err != nil {
-			return nil, err
-		}
-		if err := all.Merge(part); err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
-}
-
-// UseLabelsOf makes Finish take the classes and the ids of events from a Fit of more rows, so that held-out rows have them too.
-func (f *Fit) UseLabelsOf(all *Fit) { f.labels, f.exact, f.events = all.labels, all.exact, all.events }

@@ -54,7 +54,6 @@ type batchParser struct {
 	users, items idCells // of events
 
 	weightless []int  // rows of weight 0
-	held       []bool // by row, in a Fit: whether it is held out
 	normal     []byte // a cell in its normal form
 
 	counts frequencies   // by row, in a Fit whose weights are counts; else nil

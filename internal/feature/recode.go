@@ -164,7 +164,7 @@ func (f *Fit) AddSparseLabels(rows *batch.CSR, bad *table.BadRows, first BatchOr
 	for row, label := range rows.Labels {
 		if (f.plan.spec.Target != ForClasses || isCode(float64(label))) && !bad.Has(row) {
 			x, cell := texts.exact(rows, row)
-			f.addExact(x, cell, batch.Weight(rows.Weights, row) != 0, first, row)
+			f.fitAt(first.position(row)).addExact(x, cell, batch.Weight(rows.Weights, row) != 0, first, row)
 		}
 	}
 }

@@ -136,9 +136,11 @@ func TestUnseenCategories(t *testing.T) {
 		warning, counted string
 	}{
 		{cities(300), cities(200, "true"), "", ""},
-		{cities(300), cities(199, "Bonn"), `city in 1 of 200 rows (such as "Bonn")`, "1 of city"},
+		{cities(300), cities(99, "Bonn"), `city in 1 of 100 rows (such as "Bonn")`, "1 of city"},
+		{cities(300), cities(199, "Bonn"), "", "1 of city"},
 		{cities(300, "Ulm"), cities(199, "Bonn", "Ulm"), "", "2 of city"}, // as rare as expected
 		{cities(300, "Ulm"), cities(20, "Bonn", "Ulm", "Kiel", "Kiel"), `city in 3 of 24 rows (such as "Kiel")`, "4 of city"},
+		{cities(30, "Ulm", "Bern", "Graz", "Linz"), cities(30, "Bonn", "Kiel", "Pisa"), "", "3 of city"}, // a long tail
 	} {
 		tr := test.train.transform(t, s)
 		got := test.train.fit(t, s).UnseenIn(tr, test.test.fit(t, s))
@@ -153,7 +155,7 @@ func TestUnseenCategories(t *testing.T) {
 		same(t, unseen.List(false), test.counted)
 	}
 
-	s.Holdout = 0.25
+	s.Holdout, s.FitsTrainingRows = 0.25, true
 	d, held := cities(100), 0
 	for i := range d.rows {
 		if plan.HeldOut(int64(i), s.Holdout, 0) {

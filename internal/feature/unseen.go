@@ -2,14 +2,12 @@ package feature
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"parley/internal/batch"
 	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/dictionary"
 	"parley/internal/param"
-	"parley/internal/plan"
 	"parley/internal/table"
 )
 
@@ -75,19 +73,8 @@ func (u *UnseenCounter) List(numeric bool) string {
 	return listOf(parts)
 }
 
-// findHeldOut marks the rows of a batch that data.holdout keeps out of training at random.
-func (f *Fit) findHeldOut(in *batchParser, first BatchOrigin) {
-	in.held = resized(in.held, in.b.Rows)
-	for row := range in.held {
-		in.held[row] = f.plan.spec.Holdout > 0 && f.plan.spec.Split == nil && plan.HeldOut(first.Row+int64(row), f.plan.spec.Holdout, f.plan.spec.Fold)
-	}
-}
-
-// dictionaries returns the counts of the values of the categorical columns, by name. f may be nil.
+// dictionaries returns the counts of the values of the categorical columns, by name.
 func (f *Fit) dictionaries() map[string]*categoryCounts {
-	if f == nil {
-		return nil
-	}
 	r, all := &f.plan.config, map[string]*categoryCounts{}
 	for i := range slices.Backward(r.Features) {
 		if spec := &r.Features[i]; spec.isPlain() {
@@ -117,31 +104,20 @@ func (n *unseenCategoryStats) add(name []byte, rows int64) {
 	}
 }
 
-// notable reports whether unseen categories make up at least 1% of the rows, or twice the Good-Turing estimate. It is
-// false for ids, which are not expected to recur.
-func (n *unseenCategoryStats) notable() bool {
-	if n.unseen == 0 || n.trained >= coltype.MinValues && 10*n.once > 9*n.trained {
-		return false
-	}
-	return 100*n.unseen >= n.rows || float64(n.unseen)/float64(n.rows) > 2*float64(n.once)/float64(n.trained)
+// notable reports whether unseen categories make up a share of the rows, and clearly more than chance explains. Any
+// column with many rare values has some in new rows: by the Good-Turing estimate, their share is that of the training
+// rows whose category occurs once. The count must exceed twice that estimate by three Poisson standard deviations.
+func (n *unseenCategoryStats) notable(share float64) bool {
+	unseen, expected := float64(n.unseen), float64(n.rows)*float64(n.once)/float64(max(1, n.trained))
+	return unseen >= share*float64(n.rows) && unseen > float64(2*expected)+float64(3*math.Sqrt(expected))
 }
 
 // unseenCategoriesOf counts the test rows whose category is known neither from training nor to the earlier model of a
-// warm start. If test is nil, it counts the held-out rows.
-func unseenCategoriesOf(b *fittedFeature, earlier *dictionary.Dictionary, train, test *categoryCounts) (n unseenCategoryStats) {
-	for i, count := range train.counts {
-		name, held := train.names.Key(i), train.heldOut(i)
-		rows := count - held
+// warm start, which b includes.
+func unseenCategoriesOf(b *fittedFeature, train, test *categoryCounts) (n unseenCategoryStats) {
+	for _, rows := range train.counts {
 		n.trained += rows
-		n.rows += held
-		if rows == 1 {
-			n.once++
-		} else if rows == 0 && earlier.Find(name) < 0 {
-			n.add(name, held)
-		}
-	}
-	if test == nil {
-		return n
+		n.once += int64(bit(rows == 1))
 	}
 	for i, rows := range test.counts {
 		name := test.names.Key(i)
@@ -154,31 +130,30 @@ func unseenCategoriesOf(b *fittedFeature, earlier *dictionary.Dictionary, train,
 	return n
 }
 
-// UnseenIn warns of categories that the training data lacks, and that the rows of test have, or
-// the held-out rows if that is nil. t is the Transform that Finish has made.
+// UnseenIn warns of categories that the training data lacks, and that surprisingly many rows of test have, or of the
+// held-out rows if that is nil. t is the Transform that Finish has made.
 func (f *Fit) UnseenIn(t *Transform, test *Fit) []param.Warning {
+	set, share, advice := "test", 0.01, "check their spelling, or train on rows that have them"
+	if test == nil { // new categories among later rows or other groups are ordinary, and the score accounts for them
+		test, set, share, advice = f.held, "holdout", 0.1, "if new rows will be like these, add features that describe the categories"
+	}
+	if test == nil || t.config.HashBits > 0 {
+		return nil
+	}
 	var parts []string
 	trained, tested := f.dictionaries(), test.dictionaries()
 	for i := range t.fitted {
 		spec := &t.config.Features[i]
-		if !spec.isPlain() || t.config.HashBits > 0 {
+		if !spec.isPlain() {
 			continue
 		}
-		var earlier *dictionary.Dictionary
-		if f.plan.warm.continues(i) {
-			earlier = f.plan.warm.fitted[i].index
-		}
-		if n := unseenCategoriesOf(&t.fitted[i], earlier, trained[spec.name()], tested[spec.name()]); n.notable() {
+		if n := unseenCategoriesOf(&t.fitted[i], trained[spec.name()], tested[spec.name()]); n.notable(share) {
 			parts = append(parts, fmt.Sprintf("%s in %d of %d rows (such as %s)", spec.name(), n.unseen, n.rows, table.Quote(n.example)))
 		}
 	}
 	if len(parts) == 0 {
 		return nil
 	}
-	set := "test"
-	if f.plan.spec.Holdout > 0 {
-		set = "holdout"
-	}
-	return []param.Warning{{Code: "unseen_categories", Message: fmt.Sprintf(
-		"the %s rows have unseen categories, which the model was not trained on: %s: check their spelling, or train on rows that have them", set, listOf(parts))}}
+	return []param.Warning{param.Warningf("unseen_categories",
+		"the %s rows have unseen categories, which the model was not trained on: %s: %s", set, listOf(parts), advice)}
 }

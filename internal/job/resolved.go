@@ -52,7 +52,7 @@ type ResolvedRun struct {
 // The versions of the rules that new jobs have. Package compat names what they change.
 const (
 	Rules     = 6 // Data.Rules, for vw and the formats with columns
-	RunRules  = 3 // Run.Rules
+	RunRules  = 4 // Run.Rules
 	OpenRules = 1 // AutoSettings.Rules
 )
 

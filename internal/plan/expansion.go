@@ -72,7 +72,6 @@ func (e *Expansion) Sample(m *Manifest, rows *batch.CSR, p float64) (copies []Co
 
 // divide returns how many of the single rows of row i are in each fold.
 func (e *Expansion) divide(m *Manifest, rows *batch.CSR, i int) (shares [FoldHeldOut + 1]int64) {
-	const few = 16 // up to which rows are held out one by one, so that each data.fold has others
 	row, n := rows.FirstRow+int64(i), batch.Count(float64(rows.Weights[i]))
 	switch split := m.Folds != nil; {
 	case m.IsBad(row) || split && rows.Folds[i] == FoldUnused:
@@ -81,18 +80,27 @@ func (e *Expansion) divide(m *Manifest, rows *batch.CSR, i int) (shares [FoldHel
 		shares[rows.Folds[i]] = n
 		return shares
 	case split: // all training rows have one key
-	case n > few:
-		g := newGenerator(forHoldout, uint64(row), uint64(e.Fold))
-		shares[FoldHeldOut] = g.binomial(n, e.Holdout)
 	default:
-		for k := range n {
-			if HeldOut(row+k*m.Rows, e.Holdout, e.Fold) {
-				shares[FoldHeldOut]++
-			}
-		}
+		shares[FoldHeldOut] = HeldOutCount(row, n, m.Rows, e.Holdout, e.Fold)
 	}
 	Deal(shares[1:FoldHeldOut], n-shares[FoldHeldOut], row)
 	return shares
+}
+
+// HeldOutCount is HeldOut for a row that stands for n single rows: it returns how many of them are held out. rows is
+// the number of rows of the dataset.
+func HeldOutCount(row, n, rows int64, fraction float64, fold int) (held int64) {
+	const few = 16 // up to which rows are held out one by one, so that each data.fold has others
+	if n > few {
+		g := newGenerator(forHoldout, uint64(row), uint64(fold))
+		return g.binomial(n, fraction)
+	}
+	for k := range n {
+		if HeldOut(row+k*rows, fraction, fold) {
+			held++
+		}
+	}
+	return held
 }
 
 // Deal divides the count n of the row at a position among shares that are 0: a draw from the multinomial distribution.

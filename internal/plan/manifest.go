@@ -133,7 +133,7 @@ type Label struct {
 	Value float32
 	Name  string `json:",omitempty"` // of a class, where labels are names
 	Rows  int64
-	Held  int64 `json:",omitempty"` // those of Rows that data.split keeps out of training
+	Held  int64 `json:",omitempty"` // those of Rows that are held out or unused
 	// Where the label was seen first, for messages: an index into Files and a
 	// line counted from 1.
 	File int
@@ -206,7 +206,7 @@ func (m *Manifest) LabelValues() []float32 {
 	return values
 }
 
-// LabelRows returns how many rows have each distinct label, without those that data.split keeps out of
+// LabelRows returns how many rows have each distinct label, without those that are kept out of
 // training. A label that only such rows have counts once.
 func (m *Manifest) LabelRows() (rows []int64) {
 	for _, l := range m.Labels {

@@ -1,0 +1,157 @@
+package feature
+
+import (
+	"parley/internal/batch"
+	"parley/internal/cell"
+	"parley/internal/plan"
+	"parley/internal/table"
+)
+
+// Features are fitted to the training rows alone. If held-out rows helped to choose a dictionary, a rare category would
+// get a weight only if it recurs among them, and their score would be better than that of new rows. So a Fit counts the
+// rows that are not trained on in a second Fit, f.held. That one finds their bad rows and classes, and their categories
+// for a warning.
+
+// holdsOutAtRandom reports whether a Fit sets the rows of data.holdout aside by their positions.
+func (s *Spec) holdsOutAtRandom() bool { return s.FitsTrainingRows && s.Holdout > 0 && s.Split == nil }
+
+// HoldsOut reports whether a Fit keeps some rows out of the statistics of the features.
+func (s *Spec) HoldsOut() bool { return s.Split != nil || s.holdsOutAtRandom() }
+
+// rowSelection is the memory for some rows of a batch.
+type rowSelection struct {
+	rows  []int32
+	batch table.Batch
+}
+
+// Add counts the rows of a batch that has the columns of Plan.Want, and adds unusable rows to b.Bad. Bad rows only
+// count as such. Under data.split, call AddSplit instead for the training data.
+func (f *Fit) Add(b *table.Batch, first BatchOrigin) {
+	if !f.plan.spec.holdsOutAtRandom() {
+		f.add(b, first)
+		return
+	}
+	var weights []float64
+	if f.plan.spec.Counted && f.binding.weight >= 0 {
+		f.in.begin(b, &f.binding)
+		weights = f.in.number(f.binding.weight).values
+	}
+	f.AddSplit(b, first, func(row int) bool {
+		if weights == nil {
+			return f.fitAt(first.position(row)) == f
+		}
+		return f.trainedCount(first.position(row), max(1, batch.Count(weights[row]))) > 0
+	})
+}
+
+// AddSplit is Add for a batch of which only the rows are trained on for which trains holds.
+func (f *Fit) AddSplit(b *table.Batch, first BatchOrigin, trains func(row int) bool) {
+	f.some.rows, f.held.some.rows = f.some.rows[:0], f.held.some.rows[:0]
+	for row := range b.Rows {
+		some := &f.held.some
+		if trains(row) {
+			some = &f.some
+		}
+		some.rows = append(some.rows, int32(row))
+	}
+	f.addSelected(b, first)
+	f.held.addSelected(b, first)
+}
+
+// addSelected counts the rows of a batch that f.some lists.
+func (f *Fit) addSelected(b *table.Batch, first BatchOrigin) {
+	if len(f.some.rows) == 0 {
+		return
+	}
+	f.some.batch.Select(b, f.some.rows)
+	first.rows = f.some.rows
+	f.add(&f.some.batch, first)
+	for _, bad := range f.some.batch.Bad {
+		b.Bad.Mark(int(f.some.rows[bad.Row]), bad.Code, bad.Reason)
+	}
+}
+
+// fitAt returns the Fit that counts the row at a position of the dataset: f, or f.held if data.holdout selects the row.
+func (f *Fit) fitAt(position int64) *Fit {
+	if s := &f.plan.spec; s.holdsOutAtRandom() && plan.HeldOut(position, s.Holdout, s.Fold) {
+		return f.held
+	}
+	return f
+}
+
+// trainedCount returns how many of the n single rows that the row at a position stands for are trained on.
+func (f *Fit) trainedCount(position, n int64) int64 {
+	s := &f.plan.spec
+	return n - plan.HeldOutCount(position, n, s.Rows, s.Holdout, s.Fold)
+}
+
+// AllRows returns the statistics of the training rows and the held-out rows together, as far as Summary, Coding, Codes
+// and UnmatchedKeys need them. It lacks those of the features, which can be as large as the data.
+func (f *Fit) AllRows() *Fit {
+	if f.held == nil {
+		return f
+	}
+	if f.all != nil {
+		return f.all
+	}
+	f.all = f.plan.newFit()
+	f.all.mergeTotals(f)
+	f.all.mergeTotals(f.held)
+	for i := range f.auto {
+		f.all.auto[i].describeBoth(&f.auto[i], &f.held.auto[i])
+	}
+	if f.plan.spec.FitsTrainingRows && f.exact.least <= f.exact.most { // the offset of the labels follows from their range
+		f.all.exact.least, f.all.exact.most = f.exact.least, f.exact.most
+	}
+	return f.all
+}
+
+// describeBoth gives a the description of a column's categories in the training rows and the held-out rows. If the
+// training rows have very many, a few more would not change the column's type, so their description is enough.
+func (a *inferredColumnStats) describeBoth(train, held *inferredColumnStats) {
+	const mostCopied = 10_000
+	if train.values.full || len(train.values.counts) > mostCopied {
+		a.described = new(train.categoryStats())
+		return
+	}
+	for _, d := range []*categoryCounts{&train.values, &held.values} {
+		for id, n := range d.counts {
+			a.values.add(d.names.Key(id), n)
+		}
+	}
+}
+
+// ReadingsOfAllRows is Readings, changed where a random holdout could not be read with those: a column of numbers or
+// datetimes has the type and notation that all of its cells suggest. It also reports whether there is such a change.
+func (f *Fit) ReadingsOfAllRows() (readings map[string]cell.Reading, changed bool) {
+	readings = f.Readings()
+	if readings == nil || !f.plan.spec.holdsOutAtRandom() {
+		return readings, false
+	}
+	for name, r := range f.AllRows().Readings() {
+		if was := readings[name]; r != was && r != cell.AsIgnored && was != cell.AsCategory && was != cell.AsIgnored {
+			readings[name], changed = r, true
+		}
+	}
+	return readings, changed
+}
+
+// numbersRows reports whether a column has the numbers of the rows. A random holdout leaves gaps in these.
+func (f *Fit) numbersRows(column int) bool {
+	c := &f.columns[column]
+	if f.held != nil && f.plan.spec.holdsOutAtRandom() {
+		c = &f.AllRows().columns[column]
+	}
+	return c.counts()
+}
+
+// UseAllLabels makes Finish take the classes, the ids of events and the number of sparse columns from all rows, so that
+// the model can represent the held-out rows. No rows may be added afterwards.
+func (f *Fit) UseAllLabels() {
+	all := f.AllRows()
+	f.labels, f.exact, f.largestColumn = all.labels, all.exact, all.largestColumn
+	if f.events != nil && f.held != nil {
+		f.events.merge(f.held.events)
+		f.held.events = new(eventStats)
+	}
+}
