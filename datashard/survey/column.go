@@ -43,6 +43,7 @@ type Column struct {
 	decision   *coltype.Decision        // nil if the type is obvious
 	magnitudes stats.MagnitudeHistogram // of numbers
 	mismatches int64                    // values that do not match the type, and make bad rows in training
+	negatives  int64                    // numbers below 0
 }
 
 // NumericStats describe the distribution of a numeric column. Datetimes count as seconds since
@@ -204,7 +205,7 @@ func (c *columnAccumulator) finish() Column {
 	for i := range c.counter.entries {
 		all.count(&c.counter.entries[i].info, c.counter.entries[i].rows)
 	}
-	out.Values, out.Characters = all.rows, all.characters
+	out.Values, out.Characters, out.negatives = all.rows, all.characters, all.negatives
 	out.Distinct = min(out.Distinct, max(out.Values, 0))
 	out.mismatches = c.countMismatches()
 	if out.Values > 0 && out.mismatches == out.Values { // no number or time can be read

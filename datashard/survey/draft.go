@@ -76,14 +76,17 @@ func (d *jobDraft) prepare() error {
 }
 
 func (s *Survey) labelAdvice() string {
-	advice := "--label COLUMN"
+	advice, e := "--label COLUMN", s.eventRoles(new(job.Data))
+	if e.recurs() && (s.Label == nil || !s.Label.Values.isYesOrNo() && !slices.Contains(outcomeNames, plainName(s.Label.Column))) {
+		return fmt.Sprintf("--model als to recommend items (%s) to users (%s), or else %s", e.item.Name, e.user.Name, advice)
+	}
 	if s.Label != nil {
 		advice += ", probably --label " + scalar(s.Label.Column)
 	}
 	if slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Type == Text }) {
 		advice += ", or find topics with --model lda"
 	}
-	if e := s.eventRoles(new(job.Data)); e.user != nil && e.item != nil {
+	if e.user != nil && e.item != nil {
 		advice += ", or recommend items with --model als"
 	}
 	return advice

@@ -81,7 +81,6 @@ func (c *Column) isYesOrNo() bool {
 // isLikely reports whether the table is about which users have had or rated which items: both recur, and no other
 // column looks like a label. Beside a strength or a rating, categories are taken for the context of the event.
 func (e *eventLog) isLikely() bool {
-	recurs := func(c *Column) bool { return c != nil && c.Distinct > 2 && 10*c.Distinct <= 9*c.Values }
 	mayBeLabel := func(c *Column) bool {
 		switch {
 		case !c.canBeLabel() || namesTime(c.Name) && e.time == nil && c.Type == Integer:
@@ -92,7 +91,13 @@ func (e *eventLog) isLikely() bool {
 		return !c.isTrait() && (c.isNumeric() || e.strength == nil && e.rating == nil && !c.hasWord(actionWords))
 	}
 	hasText := slices.ContainsFunc(e.others, func(c *Column) bool { return c.Type == Text })
-	return recurs(e.user) && recurs(e.item) && !hasText && !slices.ContainsFunc(e.others, mayBeLabel)
+	return e.recurs() && !hasText && !slices.ContainsFunc(e.others, mayBeLabel)
+}
+
+// recurs reports whether there are columns of users and of items, and the values of both recur.
+func (e *eventLog) recurs() bool {
+	recurs := func(c *Column) bool { return c != nil && c.Distinct > 2 && 10*c.Distinct <= 9*c.Values }
+	return recurs(e.user) && recurs(e.item)
 }
 
 // IsEventLog reports whether the draft recommends items, and has no label.
@@ -126,11 +131,11 @@ func (d *jobDraft) findEvents() error {
 
 func (s *Survey) hasGivenLabel() bool { return s.Label != nil && s.Label.Why == givenLabel }
 
-// badRows bounds the rows that lack an id or a weight.
+// badRows bounds the rows that lack an id or a valid weight.
 func (e *eventLog) badRows() int64 {
 	n := e.user.Missing + e.item.Missing
 	if e.strength != nil {
-		n += e.strength.Missing + e.strength.mismatches
+		n += e.strength.Missing + e.strength.mismatches + e.strength.negatives
 	}
 	if e.time != nil {
 		n += e.time.mismatches
@@ -164,6 +169,10 @@ func (e *eventLog) notes(given *job.Data) (notes []string) {
 	}
 	if e.strength != nil && given.Weight == nil {
 		notes = append(notes, fmt.Sprintf("Column %s is taken for the strength of each event, unless data.weight=null.", e.strength.Name))
+	}
+	if c := e.strength; c != nil && c.negatives > 0 && given.Quality == nil {
+		notes = append(notes, fmt.Sprintf("Rows in which %s is negative, as for returns, are left out: %s of %s.",
+			c.Name, thousands(c.negatives), thousands(c.Values+c.Missing)))
 	}
 	verdict := e.rating
 	if i := slices.IndexFunc(e.others, (*Column).isYesOrNo); i >= 0 && verdict == nil {

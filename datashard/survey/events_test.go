@@ -79,3 +79,31 @@ func TestDraftOfEventsFollowsTheCommand(t *testing.T) {
 		}
 	}
 }
+
+// orderLines is the log of a shop, with 6 returns.
+func orderLines(t *testing.T) *Survey {
+	n := 0
+	return generate(t, "InvoiceNo,StockCode,Quantity,UnitPrice,CustomerID,Country", 300, func(r dice) []any {
+		quantity := 1 + r.IntN(12)
+		if n++; n%50 == 0 {
+			quantity = -quantity
+		}
+		return []any{536000 + n/4, fmt.Sprint("P", r.IntN(30)), quantity, r.tail(), 12000 + r.IntN(30), fmt.Sprint("c", r.IntN(3))}
+	})
+}
+
+func TestDraftLeavesOutReturns(t *testing.T) {
+	given, _ := job.Given([]string{"model.kind=als"})
+	text, notes, err := orderLines(t).DraftFor(given, TreeModel)
+	if err != nil || !strings.Contains(string(text), "max_bad_rows: 6}") || !strings.Contains(fmt.Sprint(notes), "Quantity is negative") {
+		t.Errorf("%v, notes %q:\n%s", err, notes, text)
+	}
+}
+
+func TestAdviceForOrderLines(t *testing.T) {
+	s := orderLines(t)
+	_, _, err := s.DraftFor(new(job.Job), TreeModel)
+	if err == nil || !strings.Contains(err.Error(), "add --model als") || s.Label.Column == "InvoiceNo" {
+		t.Errorf("the label is %s, and the error is %v", s.Label.Column, err)
+	}
+}

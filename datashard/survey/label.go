@@ -20,6 +20,8 @@ var (
 	amountNames = strings.Fields("delay saleprice income price rating stars score quality sales charges count category result")
 	labelNames  = slices.Concat(outcomeNames, amountNames)
 	traitWords  = strings.Fields("name title sex gender age year city country state region origin zip has")
+	// serialWords end the names of identifiers, such as InvoiceNo.
+	serialWords = strings.Fields("no nr code invoice")
 )
 
 // maxClasses is the most categories that a label may have.
@@ -96,7 +98,9 @@ func (s *Survey) isFolderKey(c *Column) bool {
 // isTrait reports whether a column more likely describes or identifies the rows than is their label.
 func (c *Column) isTrait() bool {
 	rareClasses := c.Type == Category && c.Distinct > fewClasses && 5*c.Distinct > c.Values
-	return rareClasses || c.hasWord(traitWords) || coltype.IsIDName(c.Name, feature.Rules)
+	words := wordsOf(c.Name)
+	numbered := c.Distinct > fewClasses && len(words) > 0 && slices.Contains(serialWords, words[len(words)-1])
+	return rareClasses || numbered || c.hasWord(traitWords) || coltype.IsIDName(c.Name, feature.Rules)
 }
 
 // SetLabel makes a column the label, in place of the guess. The error is Invalid.

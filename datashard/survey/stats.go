@@ -15,6 +15,7 @@ import (
 type cellStats struct {
 	rows, numbers, integers, times, booleans int64
 	bytes, words, longest, characters        int64
+	negatives                                int64
 	moments                                  stats.ExactMoments
 	sketch                                   stats.QuantileSketch
 	clock                                    bool
@@ -29,6 +30,9 @@ func (s *cellStats) count(a *cellInfo, rows int64) {
 	s.characters += rows * int64(a.characters)
 	s.numbers += rows * int64(a.is&isNumber/isNumber)
 	s.integers += rows * int64(a.is&isInteger/isInteger)
+	if a.is&isNumber != 0 && a.number < 0 {
+		s.negatives += rows
+	}
 	s.times += rows * int64(a.is&isTime/isTime)
 	s.booleans += rows * int64(a.is&isBoolean/isBoolean)
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"regexp"
+	"strings"
 	"time"
 
 	"parley/internal/cell"
@@ -128,12 +130,26 @@ func (in *batchParser) checkRequired(column int, role string, sign signRule) {
 			in.mark(row, role, fmt.Sprintf("%s %s is missing", role, name))
 		case state == wrong:
 			in.mark(row, role, in.notNumber(name, column, row))
+		case sign == nonNegative && x < 0:
+			in.mark(row, role, fmt.Sprintf("%s %s is %s: it must be %s: to leave such rows out, filter with %s",
+				role, name, in.cell(column, row), sign, nonNegativeFilter(name)))
 		case sign != anySign && x < 0 || sign == positive && float32(x) == 0:
 			in.mark(row, role, fmt.Sprintf("%s %s is %s: it must be %s", role, name, in.cell(column, row), sign))
 		case cell.TooLarge(x):
 			in.mark(row, role, fmt.Sprintf("%s %s is beyond the range of 32-bit floats", name, in.cell(column, row)))
 		}
 	}
+}
+
+// bareName matches the column names that a row filter takes without quotes.
+var bareName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+
+// nonNegativeFilter returns the override that keeps the rows in which a column is not negative, quoted for a shell.
+func nonNegativeFilter(column string) string {
+	if !bareName.MatchString(column) {
+		column = `"` + strings.ReplaceAll(column, `"`, `""`) + `"`
+	}
+	return "'data.train.where=" + column + " >= 0'"
 }
 
 func (r *rangeRule) check(in *batchParser, column int) {
