@@ -35,7 +35,7 @@ func (l *Loader) Place(ctx context.Context, row int64) (file string, line int64,
 		return "", 0, param.Errorf(param.Invalid, "%s: there is no row %d: there are %d", l.source.Path, row, m.Rows)
 	}
 	err = l.locator.runs(ctx, row, 1, new([]byte), func(run rowRun) error {
-		file, line = run.file.path, run.line
+		file, line = run.place(run.line)
 		return nil
 	})
 	return file, line, err

@@ -5,7 +5,9 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"math/big"
 	"path"
+	"slices"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
@@ -30,6 +32,10 @@ type documentReader struct {
 	options *Options
 	left    []document
 	notes   fileNotes
+
+	next    int     // the position of left[0] in the group
+	batch   []int   // the positions of the documents in the last batch
+	rowless big.Int // see fileHeader.Rowless
 }
 
 func (d *decoder) openDocuments(ctx context.Context, id plan.SplitID) (*openSplit, error) {
@@ -38,6 +44,9 @@ func (d *decoder) openDocuments(ctx context.Context, id plan.SplitID) (*openSpli
 	s, err := d.openFiltered(ctx, r, id, group.stored)
 	if err == nil {
 		s.header.Notes = r.notes
+	}
+	if err == nil && r.rowless.Sign() != 0 {
+		s.header.Rowless = &r.rowless
 	}
 	return s, err
 }
@@ -54,6 +63,7 @@ func (*documentReader) Schema() (s columnar.Schema) {
 
 func (r *documentReader) NextTable(dst *table.Batch, want []int) error {
 	*dst = table.Batch{Columns: make([]table.Column, len(want))}
+	r.batch = r.batch[:0]
 	for dst.Rows == 0 {
 		if len(r.left) == 0 {
 			return io.EOF
@@ -73,6 +83,7 @@ func (r *documentReader) NextTable(dst *table.Batch, want []int) error {
 		r.options.Progress()
 		for i := range files {
 			r.addRow(dst, want, files[i].name, contents[i])
+			r.next++
 		}
 	}
 	return nil
@@ -84,8 +95,10 @@ func (r *documentReader) addRow(dst *table.Batch, want []int, name string, conte
 		r.notes.add(name, note)
 	}
 	if text == nil {
+		r.rowless.SetBit(&r.rowless, r.next, 1)
 		return
 	}
+	r.batch = append(r.batch, r.next)
 	folder, _ := path.Split(name)
 	cells := [][]byte{[]byte(name), bytes.TrimSuffix([]byte(folder), []byte("/")), text}
 	for i, column := range want {
@@ -96,6 +109,15 @@ func (r *documentReader) addRow(dst *table.Batch, want []int, name string, conte
 		}
 	}
 	dst.Rows++
+}
+
+// noteFiltered is told which rows of the last batch have passed a row filter.
+func (r *documentReader) noteFiltered(passed []int) {
+	for row, position := range r.batch {
+		if !slices.Contains(passed, row) {
+			r.rowless.SetBit(&r.rowless, position, 1)
+		}
+	}
 }
 
 // read returns the decompressed content of a file, up to one byte more than a document may have.

@@ -97,6 +97,21 @@ func (l *Listing) storedFiles() (all []fileLocation) {
 	return all
 }
 
+// place returns the file and the line that messages name for a line of the run. In a group of documents, whose lines
+// count its rows, that is the document.
+func (r *rowRun) place(line int64) (string, int64) {
+	left := line
+	for i, d := range r.file.documents {
+		if r.layout.Rowless == nil || r.layout.Rowless.Bit(i) == 0 {
+			left--
+		}
+		if left == 0 {
+			return strings.ToValidUTF8(d.path, "\uFFFD"), 1
+		}
+	}
+	return r.file.path, line
+}
+
 // fixedDirectory returns the directories of a path before its first wildcard, with a trailing slash.
 func fixedDirectory(path string) string {
 	path = path[:strings.IndexAny(path+"*", "*?[")]

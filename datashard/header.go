@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math/big"
 	"slices"
 
 	"parley/datashard/format/columnar"
@@ -40,6 +41,8 @@ type fileHeader struct {
 	Colons    bool              `json:",omitempty"` // it has "::" between its cells
 	Unpacked  unpackedInfo      `json:",omitzero"`
 	Notes     fileNotes         `json:",omitempty"` // of a group of documents
+	// Rowless has a bit for each document of a group that was skipped or filtered out. It is nil if there is none.
+	Rowless *big.Int `json:",omitempty"`
 	// Fields are those in the beginning of a jsonl file. They are kept only where the scan does not find all.
 	Fields []string `json:",omitempty"`
 

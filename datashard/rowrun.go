@@ -103,7 +103,8 @@ func (r *rowRun) badRow(at *table.RowOffsets, b table.BadRow) plan.BadRow {
 	if r.typed() {
 		text = r.typedLine(b.Row)
 	}
-	return plan.BadRow{Row: r.first + int64(b.Row), File: r.file.path, Line: r.line + int64(at.Lines[b.Row]) - 1,
+	file, line := r.place(r.line + int64(at.Lines[b.Row]) - 1)
+	return plan.BadRow{Row: r.first + int64(b.Row), File: file, Line: line,
 		Offset: r.offset + int64(start), Code: b.Code, Reason: b.Reason, Excerpt: excerpt(text)}
 }
 

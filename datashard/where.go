@@ -151,6 +151,9 @@ func (t *filteredTable) NextTable(dst *table.Batch, want []int) error {
 		if err != nil {
 			return param.Errorf(param.Invalid, "%s: where: %w", t.path, err)
 		}
+		if documents, ok := t.columnSource.(*documentReader); ok {
+			documents.noteFiltered(passed)
+		}
 		if len(passed) == 0 {
 			continue
 		}

@@ -54,6 +54,10 @@ func trainOnData(ctx context.Context, o trainOptions, path string, overrides []s
 		return usageErrorf("%s already holds a finished model: replace it with --force, or keep it and add output=DIRECTORY", dir)
 	}
 	j, text, err := draftJob(ctx, given, overrides)
+	if err != nil && mayMeanDocuments(given, overrides) {
+		given.Data.Train.Format = job.Documents
+		j, text, err = draftJob(ctx, given, overrides)
+	}
 	if err != nil {
 		return err
 	}
@@ -67,6 +71,18 @@ func trainOnData(ctx context.Context, o trainOptions, path string, overrides []s
 			"parley train %s --force data.holdout=null", quoted(o.jobFile))
 	}
 	return err
+}
+
+// mayMeanDocuments reports whether a job suits the folders of documents in a directory, whose format was guessed from a
+// table beside them.
+func mayMeanDocuments(given *job.Job, overrides []string) bool {
+	set, err := job.Given(overrides)
+	if err != nil || set.Data.Train.Format != "" || given.Data.Train.Format == job.Documents {
+		return false
+	}
+	label := given.Data.Label.Column
+	topics := given.Model.Kind != "" && !given.Model.About().Supervised() && !given.Model.About().Events
+	return (label == "folder" || topics) && job.HoldsDocumentsWith(given.Data.Train.Path, cmp.Or(label, "text"))
 }
 
 // launchDraft runs a drafted job, and saves its text.

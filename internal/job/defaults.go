@@ -31,6 +31,9 @@ func (d *decoder) defaultData(j *Job) {
 	train, test := &j.Data.Train, j.Data.Test
 	if !d.given("data.train.format") {
 		train.Format = d.guess(train)
+		if l := j.Data.Label; l != nil && l.Column == "folder" && HoldsDocumentsWith(d.resolve(train.Path), l.Column) {
+			train.Format = Documents
+		}
 		if train.Format == "" {
 			train.Format = cmp.Or(d.emptyStreamFormat(j), "libsvm")
 		}
@@ -42,6 +45,9 @@ func (d *decoder) defaultData(j *Job) {
 		}
 		if train.Format == Documents {
 			test.Format = cmp.Or(d.guess(test), Documents)
+			if HoldsDocumentsWith(d.resolve(test.Path), "text") {
+				test.Format = Documents
+			}
 		}
 	}
 	if test != nil && len(test.Columns) == 0 && test.Format == train.Format {

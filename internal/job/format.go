@@ -116,6 +116,25 @@ func HoldsDocuments(path string) bool {
 	return !slices.Contains(files, path) && AreDocuments(files, func(i int) []byte { return datafile.Head(files[i]) })
 }
 
+// HoldsDocumentsWith is HoldsDocuments for a reader that needs a column of the format documents, such as folder. It also
+// accepts subdirectories of prose beside other files, such as a list of their sources, unless one of these is a table
+// with that column.
+func HoldsDocumentsWith(path, column string) bool {
+	if HoldsDocuments(path) {
+		return true
+	}
+	tree, _ := datafile.Walk(path, nil) // the reader reports the error later
+	hasColumn := func(file string) bool {
+		head := datafile.Head(file)
+		header, _, _ := strings.Cut(string(head), "\n")
+		names := strings.FieldsFunc(header, func(r rune) bool { return strings.ContainsRune(",;|\t\r\"\uFEFF", r) })
+		return slices.Contains(names, column)
+	}
+	nested := tree.Nested
+	return len(nested) > len(tree.Files) && !slices.ContainsFunc(tree.Files, hasColumn) &&
+		AreDocuments(nested, func(i int) []byte { return datafile.Head(nested[i]) })
+}
+
 // AreDocuments reports whether most of a sample of files are prose. head returns the first bytes of one.
 func AreDocuments(files []string, head func(i int) []byte) bool {
 	const sample = 15

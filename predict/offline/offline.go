@@ -143,7 +143,7 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	s.Path, s.Vocab, s.Where, s.Unlabeled, s.Keep = in.Path, in.Vocab, in.Where, !in.Labeled, in.Keep
 	s.Version, s.AsOf = job.TableVersion(in.Version), in.AsOf
 	known := cmp.Or(in.Format, job.FormatAt(in.Path)) // which does not list the objects below a URL
-	if in.Format == "" && !in.HasColumns && takesDocuments(m) && job.HoldsDocuments(in.Path) {
+	if in.Format == "" && !in.HasColumns && takesDocuments(m) && job.HoldsDocumentsWith(in.Path, "text") {
 		known = job.Documents
 	} else if s.Format == job.Documents && strings.Contains(in.Path, "://") {
 		s.Format = "" // detected from the objects
