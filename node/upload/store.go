@@ -40,16 +40,16 @@ type Store struct {
 	mu struct {
 		sync.Mutex
 		pins     map[string]int
-		reserved int64 // for files that are being received
+		reserved map[*partial]int64 // the final sizes of the files that are being received
 	}
 }
 
 // NewStore returns the store, and removes the partial files that an earlier process has left in it.
 func NewStore(config StoreConfig) *Store {
-	partial, _ := fs.Glob(os.DirFS(config.Dir), partialPattern) // the pattern is valid
+	leftovers, _ := fs.Glob(os.DirFS(config.Dir), partialPattern) // the pattern is valid
 	s := &Store{config: config}
-	s.mu.pins = map[string]int{}
-	for _, name := range partial {
+	s.mu.pins, s.mu.reserved = map[string]int{}, map[*partial]int64{}
+	for _, name := range leftovers {
 		os.RemoveAll(s.path(name))
 	}
 	return s
@@ -146,12 +146,20 @@ func (s *Store) findRoom(ctx context.Context, size int64, doLocked func(victims 
 
 func (s *Store) victimsLocked(size int64, u usage) (victims []string, err error) {
 	files := s.listLocked()
-	quota, disk := s.config.Limit-s.mu.reserved, s.config.Limit
+	quota, disk := s.config.Limit, s.config.Limit
+	var unwritten int64 // is counted before the free space, so that a write in between cannot be missed
+	for p, reserved := range s.mu.reserved {
+		quota -= reserved
+		unwritten += reserved
+		if info, err := p.Stat(); err == nil { // what has arrived is missing from the free space already
+			unwritten -= min(info.Size(), reserved)
+		}
+	}
 	for _, f := range files {
 		quota -= f.Size()
 	}
 	if total, free, err := s.config.Disk(); err == nil {
-		disk = free - min(total/20, maxDiskReserve)
+		disk = free - unwritten - min(total/20, maxDiskReserve)
 	}
 	for _, f := range files {
 		_, isResult := nameInJob(f.Name())
@@ -187,8 +195,7 @@ func (s *Store) discard(ctx context.Context, name string) error {
 // partial is a temporary file in the store. The caller closes it.
 type partial struct {
 	*os.File
-	store    *Store
-	reserved int64
+	store *Store
 }
 
 // create returns a temporary file, and evicts uploads to reserve size bytes for it.
@@ -201,8 +208,7 @@ func (s *Store) create(ctx context.Context, size int64) (*partial, error) {
 		for _, name := range victims {
 			os.Remove(s.path(name))
 		}
-		p.reserved = size
-		s.mu.reserved += size
+		s.mu.reserved[p] = size
 	})
 	if err != nil {
 		p.close()
@@ -224,8 +230,7 @@ func (p *partial) commit(name string) error {
 	s := p.store
 	s.mu.Lock()
 	err := os.Rename(p.Name(), s.path(name))
-	s.mu.reserved -= p.reserved
-	p.reserved = 0
+	delete(s.mu.reserved, p)
 	s.mu.Unlock()
 	if err != nil {
 		return err
@@ -243,7 +248,7 @@ func (p *partial) close() {
 	os.Remove(p.Name())
 	p.store.mu.Lock()
 	defer p.store.mu.Unlock()
-	p.store.mu.reserved -= p.reserved
+	delete(p.store.mu.reserved, p)
 }
 
 // explainFull gives the error of a full disk the kind Full.
