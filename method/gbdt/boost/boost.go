@@ -36,5 +36,5 @@ func (Method) Bytes(ps.Spec) int64 { return 0 }
 
 // NewState returns the state of a range.
 func (m Method) NewState(s ps.Spec) ps.State {
-	return &server{job: m.Job, keys: s.Span.Len(), first: s.ID == 0, histograms: map[nodeID][]sums{}}
+	return &server{job: m.Job, keys: s.Span.Len(), first: s.ID == 0, histograms: map[nodeID][]int64{}}
 }

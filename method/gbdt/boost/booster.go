@@ -123,8 +123,13 @@ func (b *booster) requestRoots(totals []float64) {
 		b.done = b.stopper.record(totals[totalLoss])
 	}
 	b.phase = splitting
+	scaleOf := newScale
+	if b.Long {
+		scaleOf = newLongScale
+	}
 	for i, g := range b.growers {
-		g.scale = newScale(b.Rows, totals[firstTreeTotal+2*i], totals[firstTreeTotal+2*i+1])
+		g.scale = scaleOf(b.Rows, totals[firstTreeTotal+2*i], totals[firstTreeTotal+2*i+1])
+		g.padded = !b.Unbiased
 		b.requests = append(b.requests, request{scale: g.scale, sample: g.sample, tree: i, nodes: []leaf{g.nodes[0].leaf}})
 	}
 }

@@ -106,11 +106,15 @@ func (l *layout) divide(ranges int) []int {
 // route returns the column of a split, and appends a 1 to dst for each of its codes that goes left, and else a 0.
 func (l *layout) route(dst []uint32, s *split) (column int, goesLeft []uint32) {
 	p := l.places[s.feature]
-	size := l.columns[p.column].size()
+	return p.column, p.route(dst, l.columns[p.column].size(), s)
+}
+
+// route is layout.route for a feature whose column has so many codes.
+func (d digit) route(dst []uint32, size int, s *split) []uint32 {
 	dst = append(dst, make([]uint32, size)...)
 	table := dst[len(dst)-size:]
 	mark := func(from, to int) {
-		for at := from * p.stride; at < to*p.stride; at++ {
+		for at := from * d.stride; at < to*d.stride; at++ {
 			table[at] = 1
 		}
 	}
@@ -119,10 +123,10 @@ func (l *layout) route(dst []uint32, s *split) (column int, goesLeft []uint32) {
 		mark(int(bin), int(bin)+1)
 	}
 	if s.defaultLeft {
-		mark(p.bins-1, p.bins)
+		mark(d.bins-1, d.bins)
 	}
-	for at := p.stride * p.bins; at < size; {
+	for at := d.stride * d.bins; at < size; {
 		at += copy(table[at:], table[:at])
 	}
-	return p.column, dst
+	return dst
 }

@@ -56,7 +56,8 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 		auto.rate, auto.rowFraction, auto.columnFraction, auto.bins = 0.1, 1, 1, 255
 		auto.minRows = int(max(1, min(20, p.TrainRows/20)))
 	}
-	s := &setup{Rows: p.TrainRows, Seed: j.Run.Seed, Depth: m.Depth, Bias: nullMargins(p), WeightUnit: medianWeight(sample),
+	s := &setup{Rows: p.TrainRows, Long: p.TrainRows >= longRows, Unbiased: true, Seed: j.Run.Seed, Depth: m.Depth,
+		Bias: nullMargins(p), WeightUnit: medianWeight(sample),
 		Trees:          givenOr(j, "model.trees", m.Trees, maxAutoTrees),
 		Leaves:         givenOr(j, "model.leaves", m.Leaves, auto.leaves),
 		Bins:           givenOr(j, "model.bins", m.Bins, auto.bins),

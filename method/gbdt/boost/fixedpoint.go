@@ -22,22 +22,26 @@ func (s sums) minus(o sums) sums { return sums{s.gradient - o.gradient, s.packed
 type scale struct {
 	gradientUnit, hessianUnit float64
 	shift                     uint64 // the bits of the Hessians
+	long                      bool   // histograms have longBins
+	padded                    bool   // each Hessian gets one unit more: see setup.Unbiased
 }
 
 const (
-	// maxRows leaves the Hessians a few bits for each row.
+	// maxRows keeps the row counts of a model within 31 bits.
 	maxRows = 1<<31 - 1
 	// valueBits bounds the integers that rounder converts.
 	valueBits = 50
 	// Adding rounder to a float64 leaves the nearest integer in its low bits.
 	rounder = 0x1.8p52
+	// tiny is below any float32, and keeps a unit from being 0.
+	tiny = 1e-50
 )
 
 // newScale returns the format for so many rows, given the sums of their absolute gradients and their Hessians.
 func newScale(rows int64, gradients, hessians float64) scale {
-	const tiny = 1e-50 // below any float32
 	shift := 64 - bits.Len64(uint64(max(1, rows)))
-	return scale{math.Ldexp(gradients+tiny, -valueBits), math.Ldexp(hessians+tiny, -min(valueBits, shift-2)), uint64(shift)}
+	return scale{gradientUnit: math.Ldexp(gradients+tiny, -valueBits),
+		hessianUnit: math.Ldexp(hessians+tiny, -min(valueBits, shift-2)), shift: uint64(shift)}
 }
 
 func (f *scale) rows(s sums) int64       { return int64(s.packed >> (f.shift & 63)) }
@@ -47,15 +51,18 @@ func (f *scale) hessian(s sums) float64 {
 	return float64(float64(int64(s.packed&(1<<(f.shift&63)-1))) * f.hessianUnit)
 }
 
-// quantizer has the constants that convert derivatives to a scale. Each Hessian gets one unit more, so that none vanishes.
+// quantizer has the constants that convert derivatives to a scale.
 type quantizer struct {
 	factors, rounders [2]float64
 	offsets           [2]uint64
 }
 
 func (f *scale) quantizer() quantizer {
-	zero := math.Float64bits(rounder)
-	return quantizer{[2]float64{1 / f.gradientUnit, 1 / f.hessianUnit}, [2]float64{rounder, rounder}, [2]uint64{-zero, 1<<f.shift + 1 - zero}}
+	zero, row := math.Float64bits(rounder), uint64(1)<<f.shift
+	if f.padded {
+		row++
+	}
+	return quantizer{[2]float64{1 / f.gradientUnit, 1 / f.hessianUnit}, [2]float64{rounder, rounder}, [2]uint64{-zero, row - zero}}
 }
 
 func (q *quantizer) of(d derivatives) sums {

@@ -50,10 +50,11 @@ type grower struct {
 
 type node struct {
 	leaf
-	sums  sums
-	depth int
-	value float64
-	best  candidate
+	rows    int64
+	hessian float64
+	depth   int
+	value   float64
+	best    candidate
 }
 
 // newGrower begins the tree of an iteration that follows previous, which is empty in the first.
@@ -107,7 +108,7 @@ func (g *grower) grow(rounds int) (requests []request) {
 	}
 	for _, id := range g.open[:n] {
 		small, large := g.split(id)
-		if n < left && large.depth != g.setup.Depth && g.rows(large.sums) >= 2*g.setup.MinRows {
+		if n < left && large.depth != g.setup.Depth && large.rows >= 2*g.setup.MinRows {
 			requests = append(requests, request{scale: g.scale, sample: g.sample, parent: id, nodes: []leaf{small.leaf, large.leaf}})
 		}
 	}
@@ -123,13 +124,14 @@ func (g *grower) split(id int) (small, large *node) {
 		l2 += g.setup.Smoothing
 	}
 	for _, side := range parent.best.sides {
-		value, _ := parent.fit(&g.scale, side, l2)
-		g.nodes = append(g.nodes, node{leaf: leaf{node: len(g.nodes)}, sums: side, depth: parent.depth + 1, value: value})
+		gradient, hessian, rows := g.ofSide(side)
+		value, _ := parent.step(gradient, hessian+l2)
+		g.nodes = append(g.nodes, node{leaf: leaf{node: len(g.nodes)}, rows: rows, hessian: hessian, depth: parent.depth + 1, value: value})
 	}
-	g.nodes[id].sums = parent.best.sides[0].plus(parent.best.sides[1])
 	g.splits = append(g.splits, nodeSplit{id, parent.best.split})
 	small, large = g.constrain(len(g.splits) - 1)
-	if g.rows(small.sums) > g.rows(large.sums) {
+	g.nodes[id].rows = small.rows + large.rows // of the root, they were not known before
+	if small.rows > large.rows {
 		return large, small
 	}
 	return small, large
@@ -157,6 +159,6 @@ func (g *grower) finish() {
 	g.splits = slices.Clone(g.splits)
 	g.values, g.counts = make([]float32, len(g.nodes)), make([]uint32, len(g.nodes))
 	for i := range g.nodes {
-		g.values[i], g.counts[i] = float32(g.setup.Rate*g.nodes[i].value), uint32(max(1, g.rows(g.nodes[i].sums)))
+		g.values[i], g.counts[i] = float32(g.setup.Rate*g.nodes[i].value), uint32(max(1, g.nodes[i].rows))
 	}
 }

@@ -23,6 +23,7 @@ type scratch struct {
 	memory []float64
 
 	histogram []sums
+	long      []longBin
 	gathered  int
 	floating  [chunkRows]derivatives
 	fixed     [chunkRows]sums
@@ -50,24 +51,38 @@ func (s *scratch) floats(n int) (a, b, c []float64) {
 }
 
 // build returns the histogram of the first node of a request, over some blocks.
-func (s *scratch) build(l *layout, r *request, blocks []*block) []sums {
+func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
 	s.histogram, s.words, s.wide = resized(s.histogram, l.size()), resized(s.words, l.words()), resized(s.wide, len(l.columns)-l.narrow)
 	clear(s.histogram)
+	if r.long {
+		s.long = resized(s.long, l.size())
+		clear(s.long)
+	}
 	s.gathered = 0
-	q := r.quantizer()
+	q, counted := r.quantizer(), 0 // the rows in s.histogram
 	for _, k := range blocks {
 		t := &k.trees[r.tree]
 		for rows := t.rows(r.nodes[0].node, inBag); len(rows) > 0; {
 			n := min(len(rows), chunkRows-s.gathered)
 			s.gather(k, t, rows[:n])
 			rows = rows[n:]
-			if s.gathered == chunkRows {
-				s.flush(l, &q)
+			if s.gathered < chunkRows {
+				continue
+			}
+			s.flush(l, &q)
+			counted += chunkRows
+			if r.long && counted+chunkRows > r.capacity() {
+				r.empty(s.long, s.histogram)
+				counted = 0
 			}
 		}
 	}
 	s.flush(l, &q)
-	return s.histogram
+	if r.long {
+		r.empty(s.long, s.histogram)
+		return view[int64](s.long)
+	}
+	return view[int64](s.histogram)
 }
 
 func (s *scratch) gather(k *block, t *blockTree, rows []uint16) {
@@ -148,7 +163,7 @@ func buildHistograms(parts [][]int64, l *layout, requests []request, blocks []*b
 	}, len(requests))
 	inParallel(len(pieces), (rows*len(l.columns)+len(pieces)*l.size())/2, func(i int, s *scratch) {
 		p := pieces[i]
-		built, node := view[int64](s.build(l, &requests[p.request], blocks[p.lo:p.hi])), &nodes[p.request]
+		built, node := s.build(l, &requests[p.request], blocks[p.lo:p.hi]), &nodes[p.request]
 		node.Lock()
 		defer node.Unlock()
 		for _, part := range parts {

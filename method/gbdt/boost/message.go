@@ -25,6 +25,11 @@ type task struct {
 	requests []request
 }
 
+// histogramWords returns the size of a node's histogram over the columns of a task.
+func (t *task) histogramWords() int {
+	return binWords(len(t.requests) > 0 && t.requests[0].long) * offsetsOf(t.columns)[len(t.columns)]
+}
+
 // nodeID is a node of one of the trees that are growing.
 type nodeID struct{ tree, node int }
 
@@ -57,7 +62,7 @@ type split struct {
 	gain        float64 // 0 if there is no split
 }
 
-// candidate is the best split of a leaf, with the sums of the two sides.
+// candidate is the best split of a leaf, with the sums of the two sides, which scale.ofSide decodes.
 type candidate struct {
 	split
 	sides [2]sums
@@ -79,7 +84,13 @@ func (t *task) code(c *stats.Codec) {
 	stats.CodeList(c, &t.columns, func(x *column) { x.code(c) })
 	stats.CodeList(c, &t.requests, func(r *request) {
 		codeFloats(c, &r.gradientUnit, &r.hessianUnit)
-		stats.CodeInts(c, &r.shift, &r.sample.seed, &r.sample.cutoff)
+		const longFlag = 64 // above any shift
+		format := r.shift
+		if r.long {
+			format += longFlag
+		}
+		stats.CodeInts(c, &format, &r.sample.seed, &r.sample.cutoff)
+		r.shift, r.long = format%longFlag, format >= longFlag
 		stats.CodeInts(c, &r.tree, &r.parent)
 		stats.CodeList(c, &r.nodes, func(l *leaf) {
 			stats.CodeInts(c, &l.node)

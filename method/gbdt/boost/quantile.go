@@ -55,7 +55,7 @@ func (g *grower) renew(quantiles []float64) []float64 {
 	}
 	for i := len(g.splits) - 1; i >= 0; i-- {
 		left, right := &g.nodes[2*i+1], &g.nodes[2*i+2]
-		l, r := g.hessian(left.sums), g.hessian(right.sums)
+		l, r := left.hessian, right.hessian
 		g.nodes[g.splits[i].node].value = (float64(l*left.value) + float64(r*right.value)) / (l + r)
 	}
 	for i := range g.splits {

@@ -29,7 +29,11 @@ func (s featureSample) hash(feature int) uint64 { return linalg.Mix(s.seed + uin
 
 // fit returns the Newton step for some rows within the bounds of a leaf, and twice the decrease of their loss.
 func (l *leaf) fit(f *scale, s sums, l2 float64) (value, gain float64) {
-	g, h := f.gradient(s), f.hessian(s)+l2
+	return l.step(f.gradient(s), f.hessian(s)+l2)
+}
+
+// step is fit for the sum of the gradients, and that of the Hessians and the penalty.
+func (l *leaf) step(g, h float64) (value, gain float64) {
 	value = -g / h
 	if value < l.lo {
 		value = l.lo
@@ -54,6 +58,7 @@ type searcher struct {
 
 	marginal [byteBins]sums
 	keys     []uint64
+	short    []sums // see shorten
 }
 
 const (

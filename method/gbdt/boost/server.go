@@ -22,11 +22,11 @@ type server struct {
 	keys  int
 	first bool
 
-	report, previous []byte            // of this version and the one before
-	histograms       map[nodeID][]sums // of the leaves of the growing trees, over the range's columns
-	history          history           // of the first range
+	report, previous []byte             // of this version and the one before
+	histograms       map[nodeID][]int64 // of the leaves of the growing trees, over the range's columns
+	history          history            // of the first range
 
-	free      [][]sums
+	free      [][]int64
 	allocated int64
 	buffers   trainer.BufferPool[float32]
 }
@@ -38,13 +38,13 @@ func (s *server) Accepts(p *ps.Push) bool {
 	if !ok || len(p.Offsets) > 0 || decode(c.task, t.code) != nil {
 		return false
 	}
-	size := offsetsOf(t.columns)[len(t.columns)]
+	size := t.histogramWords()
 	for _, r := range t.requests {
 		if len(r.nodes) > 1 && len(s.histograms[nodeID{r.tree, r.parent}]) != size {
 			return false
 		}
 	}
-	return t.phase != splitting || len(c.integers) == 2*size*len(t.requests)
+	return t.phase != splitting || len(c.integers) == size*len(t.requests)
 }
 
 // Join implements ps.PackedState.
@@ -68,7 +68,7 @@ func (s *server) Apply(sum *ps.Push) {
 	var r report
 	switch t.phase {
 	case splitting:
-		r.candidates = s.search(&t, view[sums](c.integers))
+		r.candidates = s.search(&t, c.integers)
 	case renewing:
 		r.values = quantiles(view[residualHistogram](c.integers), s.job.Model.Quantile)
 	case totaling:
@@ -88,8 +88,8 @@ func (s *server) Apply(sum *ps.Push) {
 var searchers = sync.Pool{New: func() any { return new(searcher) }}
 
 // search stores the histograms of the requested nodes, and returns their best splits.
-func (s *server) search(t *task, pushed []sums) []candidate {
-	size, firsts := offsetsOf(t.columns)[len(t.columns)], []int{0}
+func (s *server) search(t *task, pushed []int64) []candidate {
+	size, firsts := t.histogramWords(), []int{0}
 	for i, r := range t.requests {
 		firsts = append(firsts, firsts[i]+len(r.nodes))
 		s.histograms[nodeID{r.tree, r.nodes[0].node}] = s.allocate(size)
@@ -102,7 +102,7 @@ func (s *server) search(t *task, pushed []sums) []candidate {
 	if size == 0 {
 		return candidates
 	}
-	parallel.Do(len(t.requests), 2*len(pushed), func(i int) {
+	parallel.Do(len(t.requests), len(pushed), func(i int) {
 		r, built := &t.requests[i], pushed[i*size:][:size]
 		search := searchers.Get().(*searcher)
 		defer searchers.Put(search)
@@ -111,22 +111,26 @@ func (s *server) search(t *task, pushed []sums) []candidate {
 			if j == 0 {
 				copy(histogram, built)
 			} else {
-				subtract(view[int64](histogram), view[int64](built))
+				subtract(histogram, built)
 			}
 			search.limits, search.scale, search.leaf = t.limits, r.scale, l
-			candidates[firsts[i]+j] = search.search(t.columns, histogram, r.sample)
+			if r.long {
+				candidates[firsts[i]+j] = search.searchLong(t.columns, view[longBin](histogram), r.sample)
+			} else {
+				candidates[firsts[i]+j] = search.search(t.columns, view[sums](histogram), r.sample)
+			}
 		}
 	})
 	return candidates
 }
 
-func (s *server) allocate(size int) (histogram []sums) {
+func (s *server) allocate(size int) (histogram []int64) {
 	if last := len(s.free) - 1; last >= 0 {
 		histogram, s.free = s.free[last], s.free[:last]
 		return histogram
 	}
-	s.allocated += binBytes * int64(size)
-	return make([]sums, size)
+	s.allocated += 8 * int64(size)
+	return make([]int64, size)
 }
 
 // totals returns the values of the exact sums. With run.stop, the first is its metric.

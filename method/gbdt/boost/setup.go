@@ -15,6 +15,10 @@ type setup struct {
 	Seed     uint64
 	Warm     *warmStart `json:",omitempty"`
 
+	// Long says that histograms have longBins. Unbiased says that Hessians are rounded to the nearest unit. A job of
+	// 0.3.0 has neither, and keeps its arithmetic when it is resumed, since its log has sums in that format.
+	Long, Unbiased bool `json:",omitempty"`
+
 	Trees, Leaves, Depth, Bins        int
 	Rate, RowFraction, ColumnFraction float64
 	limits
@@ -52,13 +56,12 @@ func (s *setup) renewalRounds() int {
 	return 0
 }
 
-// layout joins features only while a leaf has many more rows than their column has codes.
+// layout packs features into one byte only while the histogram stays small beside the rows of a leaf.
 func (s *setup) layout() *layout {
 	return newLayout(s.Features, int(min(byteBins, s.Rows/int64(8*s.Leaves))))
 }
 
 const (
-	binBytes = 16
 	// roundBytes bounds the histograms of a round, which may all be in one message.
 	roundBytes = 48 << 20
 	// The trees of several classes grow together while their rows and histograms are below these sizes. That saves
@@ -68,7 +71,7 @@ const (
 
 // schedule divides an iteration into rounds. It reports false if a single histogram of each fit is too large.
 func (s *setup) schedule() bool {
-	nodeBytes := binBytes * max(len(residualHistogram{})/2, s.layout().size()) * len(s.Folds)
+	nodeBytes := 8 * max(len(residualHistogram{})&^1, binWords(s.Long)*s.layout().size()) * len(s.Folds)
 	s.Outputs = max(1, min(len(s.Bias), stepRows/(int(s.Rows)*len(s.Folds)), stepBytes/(nodeBytes*s.Leaves)))
 	s.Width = min(s.Leaves, roundBytes/(nodeBytes*s.Outputs))
 	if s.Width == 0 {

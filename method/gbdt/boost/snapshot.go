@@ -50,7 +50,7 @@ func (s *server) code(c *stats.Codec) {
 	stats.CodeList(c, &ids, func(id *nodeID) {
 		stats.CodeInts(c, &id.tree, &id.node)
 		if data := c.Bytes(view[byte](s.histograms[*id])); c.Decoding() {
-			s.histograms[*id] = s.allocate(len(data) / binBytes)
+			s.histograms[*id] = s.allocate(len(data) / 8)
 			copy(view[byte](s.histograms[*id]), data)
 		}
 	})

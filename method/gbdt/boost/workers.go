@@ -262,7 +262,7 @@ func (w *workers) newContribution(summaries []byte) (*trainer.Contribution, [][]
 	t := task{phase: b.phase, entry: b.entry, limits: b.limits, requests: b.requests}
 	for i := range ranges {
 		t.columns = l.columns[firsts[i]:firsts[i+1]]
-		n := 2 * len(b.requests) * (l.offsets[firsts[i+1]] - l.offsets[firsts[i]])
+		n := len(b.requests) * t.histogramWords()
 		switch {
 		case i == 0 && b.phase == totaling:
 			n = b.totals() * exactWords
