@@ -30,7 +30,7 @@ type Model struct {
 
 // New reads a model. It does not compare hashes.
 func New(stored *artifact.Model) (*Model, error) {
-	scorer, err := newScorer(stored)
+	scorer, err := NewScorer(stored)
 	if err != nil {
 		return nil, err
 	}
@@ -77,15 +77,17 @@ func Open(path string) (*Model, error) {
 // Stamp returns a text that changes whenever a file of the model at a path does.
 func Stamp(path string) string {
 	var stamp strings.Builder
-	for _, dir := range []string{path, filepath.Join(path, artifact.ModelDir)} {
-		for _, name := range []string{artifact.ModelFile, artifact.ParamsFile, artifact.TransformFile, artifact.VocabularyFile} {
+	dirs, names := []string{path, filepath.Join(path, artifact.ModelDir)}, []string{artifact.ModelFile}
+	if stored, err := artifact.Open(path); err == nil {
+		dirs, names = []string{stored.Dir()}, stored.FileNames()
+		fmt.Fprintln(&stamp, stored.Files) // some tools give all files the same time
+	}
+	for _, dir := range dirs {
+		for _, name := range names {
 			if info, err := os.Stat(filepath.Join(dir, name)); err == nil {
 				fmt.Fprintln(&stamp, name, info.Size(), info.ModTime().UnixNano())
 			}
 		}
-	}
-	if stored, err := artifact.Open(path); err == nil { // some tools give all files the same time
-		fmt.Fprintln(&stamp, stored.Files)
 	}
 	return stamp.String()
 }

@@ -48,18 +48,8 @@ type Scorer struct {
 	quoted      []string // Classes in JSON
 }
 
-// NewScorer reads the parameters of a model, or maps those of a large one after checking its hashes. It also checks
-// those of a model that recommends, whose users and items could be changed unnoticed.
+// NewScorer reads the parameters of a model, or maps those of a large one. The caller has verified its hashes.
 func NewScorer(stored *artifact.Model) (*Scorer, error) {
-	if stored.IsLarge() || kind.Of(stored.Kind).Events {
-		if _, err := artifact.Verify(stored.Dir()); err != nil {
-			return nil, err
-		}
-	}
-	return newScorer(stored)
-}
-
-func newScorer(stored *artifact.Model) (*Scorer, error) {
 	j, err := stored.MadeBy()
 	if err != nil {
 		return nil, err

@@ -190,7 +190,7 @@ func (o convertOptions) source(path string) (s datashard.Source, labels objectiv
 	model := new(job.Model)
 	switch {
 	case o.model != "":
-		m, err := artifact.Open(o.model)
+		m, err := artifact.VerifyPresent(o.model, func(string) {})
 		if err != nil {
 			return s, labels, err
 		}

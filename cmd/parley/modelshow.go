@@ -87,8 +87,6 @@ type shownModel struct {
 func (m *shownModel) read(top int, file string, draw bool) (err error) {
 	if m.IsLinear() {
 		m.Heaviest, err = explain.Heaviest(m.Model, top)
-	} else {
-		_, err = artifact.Verify(m.Dir()) // nothing else would compare its hashes
 	}
 	if err != nil {
 		return err

@@ -69,13 +69,14 @@ func localModel(ctx context.Context, name string) (dir string, end func(), err e
 	return remote.Model(ctx, name, "")
 }
 
-// openModel opens a local or remote model. done releases it.
+// openModel opens a local or remote model, and verifies its hashes. done releases it.
 func openModel(ctx context.Context, path string) (m *artifact.Model, done func(), err error) {
 	dir, done, err := localModel(ctx, path)
 	if err != nil {
 		return nil, nil, err
 	}
-	if m, err = artifact.Open(dir); err != nil {
+	missing := func(file string) { warnf("%s is missing from the model: copy the model again", file) }
+	if m, err = artifact.VerifyPresent(dir, missing); err != nil {
 		done()
 		if info, unknown := os.Stat(path); unknown == nil && info.Mode().IsRegular() && job.FormatOf(path) != "" {
 			err = fmt.Errorf("%w: this looks like data, and MODEL is the first argument", err)

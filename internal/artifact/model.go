@@ -103,7 +103,8 @@ type Model struct {
 	Metrics     Metrics           `json:"metrics"`                // final
 	Files       map[string]string `json:"files"`                  // SHA-256 by name of every other file; set by Save
 
-	dir string
+	dir     string
+	changed error // for Verify: model.json does not match its own hash
 }
 
 // Dir returns the directory that the model was opened from or saved to.
@@ -157,6 +158,9 @@ func Open(path string) (*Model, error) {
 	}
 	if err := m.validate(); err != nil {
 		return nil, param.Errorf(param.Corrupt, "%s: %w", name, err)
+	}
+	if got, stored := fieldsSHA256(text); stored != "" && got != stored {
+		m.changed = fmt.Errorf("%s was changed: its fields have the SHA-256 %s, fields_sha256 says %.64s", name, got, stored)
 	}
 	return m, nil
 }
@@ -299,7 +303,12 @@ func (m *Model) Read(name string) ([]byte, error) {
 	if m.Files[name] == "" {
 		return nil, nil
 	}
-	return readBounded(filepath.Join(m.dir, name), maxFile)
+	path := filepath.Join(m.dir, name)
+	text, err := readBounded(path, maxFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = param.Errorf(param.Corrupt, "%s is missing", path)
+	}
+	return text, err
 }
 
 // maxFile bounds the further files of a model.

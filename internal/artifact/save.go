@@ -95,7 +95,7 @@ func (m *Model) write(dir string, files map[string][]byte, fill parameterFiles) 
 	if err := m.validate(); err != nil {
 		return param.Errorf(param.Invalid, "%w", err)
 	}
-	text, err := marshal(m)
+	text, err := m.marshalWithHash()
 	if err != nil {
 		return err
 	}
@@ -103,6 +103,19 @@ func (m *Model) write(dir string, files map[string][]byte, fill parameterFiles) 
 		return err
 	}
 	return syncAll(dir, m.FileNames())
+}
+
+// marshalWithHash returns the text of model.json.
+func (m *Model) marshalWithHash() ([]byte, error) {
+	text, err := marshal(m)
+	if err != nil {
+		return nil, err
+	}
+	hash, _ := fieldsSHA256(text)
+	return marshal(struct {
+		Hash string `json:"fields_sha256"`
+		*Model
+	}{hash, m})
 }
 
 // writeFiles writes the parameters and the further files, and sets Files to their SHA-256. The further

@@ -19,14 +19,47 @@ import (
 )
 
 // Verify opens a model as Open does and checks all of it: the SHA-256 of every
-// file, the tensors of the parameter file, the hash of the job. The error names
-// every fault, a line each, and is param.Corrupt when there is one.
+// file, the tensors of the parameter file, the hashes of the job and of model.json.
+// The error names every fault, a line each, and is param.Corrupt when there is one.
 func Verify(path string) (*Model, error) {
+	return verify(path, func(*Model, string) bool { return false })
+}
+
+// VerifyPresent is Verify for a copy that may lack files which prediction does not read, such as BaselineFile. It passes
+// their paths to missing. Reading such a file fails later.
+func VerifyPresent(path string, missing func(path string)) (*Model, error) {
+	return verify(path, func(m *Model, name string) bool {
+		file := filepath.Join(m.dir, name)
+		_, err := os.Stat(file)
+		absent := errors.Is(err, fs.ErrNotExist) && name != TransformFile && !slices.Contains(m.parameterNames(), name)
+		if absent {
+			missing(file)
+		}
+		return absent
+	})
+}
+
+// verify checks a model except for the files that skip selects.
+func verify(path string, skip func(m *Model, name string) bool) (*Model, error) {
+	const tries = 3
 	m, err := Open(path)
-	if err != nil {
-		return nil, err
+	for try := 1; err == nil; try++ {
+		names := slices.DeleteFunc(slices.Sorted(maps.Keys(m.Files)), func(name string) bool { return skip(m, name) })
+		fault := m.verify(names)
+		if fault == nil {
+			return m, nil
+		}
+		// A stream, or a job with --force, may have replaced the model meanwhile. That is no damage.
+		before := m.Files
+		if m, err = Open(path); err != nil || try == tries || maps.Equal(before, m.Files) {
+			return nil, param.Errorf(param.Corrupt, "%w", fault)
+		}
 	}
-	faults := []error{m.verifyJob(), m.verifyFiles(slices.Sorted(maps.Keys(m.Files)))}
+	return nil, err
+}
+
+func (m *Model) verify(names []string) error {
+	faults := []error{m.verifyJob(), m.verifyFiles(names), m.changed}
 	params, err := m.Params()
 	if err == nil {
 		err = params.Close()
@@ -34,10 +67,21 @@ func Verify(path string) (*Model, error) {
 	if _, missing := os.Stat(filepath.Join(m.dir, ParamsFile)); missing == nil && (m.Sparse == nil || faults[1] == nil) { // else verifyFiles said so
 		faults = append(faults, err)
 	}
-	if err := errors.Join(faults...); err != nil {
-		return nil, param.Errorf(param.Corrupt, "%w", err)
+	return errors.Join(faults...)
+}
+
+// fieldsSHA256 returns the hash of the fields of model.json that no other hash covers, such as the labels and the
+// threshold, and the hash that the file has for them. Models of earlier releases have none. It works on the text, so that
+// it also covers the fields of later releases.
+func fieldsSHA256(text []byte) (got, stored string) {
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(text, &fields)                    // the callers have parsed or written the text
+	_ = json.Unmarshal(fields["fields_sha256"], &stored) // it stays empty without the field
+	for _, name := range []string{"fields_sha256", "job", "files"} {
+		delete(fields, name)
 	}
-	return m, nil
+	compact, _ := json.Marshal(fields) // which sorts them
+	return hexSHA256(compact), stored
 }
 
 func (m *Model) verifyJob() error {

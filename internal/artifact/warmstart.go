@@ -28,8 +28,8 @@ func (m *Model) Begin(to *Model, vocabulary []byte) (*WarmStart, error) {
 	if err := m.checkCompatible(to, vocabulary != nil); err != nil {
 		return nil, err
 	}
-	if err := m.verifyFiles(m.parameterNames()); err != nil {
-		return nil, param.Errorf(param.Corrupt, "%w", err)
+	if _, err := VerifyPresent(m.dir, func(string) {}); err != nil {
+		return nil, err
 	}
 	b := &WarmStart{model: m, layout: to.Layout()}
 	if m.ZeroBased != to.ZeroBased { // column = id or id - 1

@@ -60,12 +60,12 @@ func (w *jobData) taskSource(j *job.Job, test bool, from job.Source) (s datashar
 	return s, err
 }
 
-// openModel opens a model of a task. It pins a version of a stream, since the client may lack the permission.
+// openModel opens and verifies a model of a task. It pins a version of a stream, since the client may lack the permission.
 func (w *jobData) openModel(m *taskModel, name string, u job.Upload) error {
 	dir, end, err := w.agent.model(w.ctx, name, u)
 	if err == nil {
 		m.cleanups = append(m.cleanups, end)
-		m.Model, err = artifact.Open(dir)
+		m.Model, err = artifact.VerifyPresent(dir, func(string) {}) // the client has warned of missing files
 	}
 	switch isVersion := u.Name == "" && path.Base(path.Dir(name)) == versions.Dir; {
 	case isVersion && errors.Is(err, fs.ErrNotExist):

@@ -11,7 +11,6 @@ import (
 	"unsafe"
 
 	"parley/datashard/shardcache"
-	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/predict"
 	"parley/predict/offline"
@@ -24,7 +23,7 @@ const version = 1
 type Corpus struct {
 	Reader offline.Reader
 	Input  offline.Input
-	Model  *predict.Scorer
+	Model  *predict.Scorer   // verified, since a damaged copy has the same cache keys as the intact model
 	Cache  *shardcache.Cache // nil for none
 
 	filesKey string           // of the model and the stamps of the files; empty if these cannot be trusted
@@ -138,9 +137,6 @@ func (c *Corpus) loadVectors(f func([]float64), skip func(block int) bool) (bloc
 func (c *Corpus) computeVectors(ctx context.Context, block int, f func([]float64)) (offline.Notes, error) {
 	if err := c.open(ctx); err != nil {
 		return offline.Notes{}, err
-	}
-	if _, err := artifact.Verify(c.Model.Stored.Dir()); err != nil {
-		c.Cache = nil // a damaged copy has the same keys as the intact model
 	}
 	return c.data.Vectors(ctx, c.Model, c.data.Units(offline.BatchRows)[block:], func(vectors []float64) {
 		c.Cache.Store(c.rowsKey, fmt.Sprint("vectors-", block), view[byte](vectors))
