@@ -106,7 +106,7 @@ func exportModel(ctx context.Context, model string, format export.Format, out st
 		return err
 	}
 	if out == "" {
-		return format.Write(os.Stdout, m)
+		return format.Write(escapedOnTerminal(os.Stdout, false), m)
 	}
 	f, err := pendingFile(out)
 	if err != nil {

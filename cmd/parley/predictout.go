@@ -261,7 +261,7 @@ func (f *scoreFlags) writeStream(write func(io.Writer) error) (err error) {
 		}
 		defer to.Close() // writes are not buffered
 	}
-	return write(to)
+	return write(escapedOnTerminal(to, f.JSON || f.Format == "jsonl"))
 }
 
 func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, command, model string,

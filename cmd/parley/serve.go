@@ -145,7 +145,7 @@ func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 		return usageErrorf("%w: choose another address with --http", err)
 	}
 	defer l.Close()
-	if err := json.NewEncoder(os.Stdout).Encode(serveReady{true, l.Addr().String(), server.Names()}); err != nil {
+	if err := json.NewEncoder(escapedOnTerminal(os.Stdout, true)).Encode(serveReady{true, l.Addr().String(), server.Names()}); err != nil {
 		return err
 	}
 	return server.Run(ctx, l)

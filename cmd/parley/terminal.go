@@ -24,6 +24,15 @@ func widthOf(f *os.File) int {
 	return cmp.Or(columns, 80)
 }
 
+// escapedOnTerminal returns the writer of data for a file. Only a terminal gets control characters escaped: programs
+// need the values as they are.
+func escapedOnTerminal(f *os.File, isJSON bool) io.Writer {
+	if widthOf(f) == 0 {
+		return f
+	}
+	return &display.Writer{To: f, JSON: isJSON}
+}
+
 // textWidth returns the number of columns that a text takes on a terminal.
 func textWidth(text string) (columns int) {
 	for _, r := range text {

@@ -116,3 +116,39 @@ func Printf(format string, values ...any) (int, error) { return Fprintf(os.Stdou
 
 // Println is Fprintln to standard output.
 func Println(values ...any) (int, error) { return Fprintln(os.Stdout, values...) }
+
+// Writer escapes a stream, such as a table or an exported model, on its way to a terminal. Line breaks and tabs stay.
+// It is not safe for concurrent use.
+type Writer struct {
+	To   io.Writer
+	JSON bool // the stream is JSON, and must remain so
+
+	partial []byte // the beginning of a character that the next Write ends
+}
+
+// Write implements io.Writer.
+func (w *Writer) Write(p []byte) (int, error) {
+	text := append(w.partial, p...)
+	end := len(text)
+	for i := max(0, end-utf8.UTFMax+1); i < end; i++ {
+		if !utf8.FullRune(text[i:]) {
+			end = i
+		}
+	}
+	w.partial = text[end:]
+	var escaped strings.Builder
+	for line := range strings.Lines(string(text[:end])) {
+		if w.JSON {
+			escaped.WriteString(string(JSON([]byte(line))))
+			continue
+		}
+		for cell := range strings.SplitAfterSeq(line, "\t") {
+			content := strings.TrimRight(cell, "\t\n")
+			escaped.WriteString(Escape(content) + cell[len(content):])
+		}
+	}
+	if _, err := io.WriteString(w.To, escaped.String()); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
