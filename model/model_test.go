@@ -85,3 +85,13 @@ func BenchmarkPredict(b *testing.B) {
 		})
 	}
 }
+
+func TestRecommendIncludesSeenItems(t *testing.T) {
+	m, err := Open("testdata/films")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if all, err := m.Recommend(User{ID: "7", IncludeSeen: true}, 10); err != nil || len(all) != 6 {
+		t.Errorf("got %v (%v), want all six films", all, err)
+	}
+}

@@ -14,6 +14,8 @@ type User struct {
 	Items []string
 	// Weights has one for each item, or is nil for ones.
 	Weights []float32
+	// IncludeSeen lets the user get items that they have had, as for repeat purchases.
+	IncludeSeen bool
 }
 
 // Recommendation is an item with its score.
@@ -22,8 +24,8 @@ type Recommendation struct {
 	Score float32
 }
 
-// Recommend returns up to top items, the best first, without those that the user has had. If the model knows neither
-// the user nor any of the items, these are the most popular ones. It requires an als model.
+// Recommend returns up to top items, the best first, without those that the user has had unless IncludeSeen is set.
+// If the model knows neither the user nor any of the items, these are the most popular ones. It requires an als model.
 func (m *Model) Recommend(user User, top int) ([]Recommendation, error) {
 	if m.m.Output != predict.Items {
 		return nil, fmt.Errorf("this %s model does not recommend: it predicts %s", m.Kind(), m.m.DescribeOutput())
@@ -44,7 +46,7 @@ func (m *Model) Recommend(user User, top int) ([]Recommendation, error) {
 		return nil, err
 	}
 	var scores predict.Scores
-	m.m.Recommend(&scores, rows, top)
+	m.m.Recommend(&scores, rows, top, user.IncludeSeen)
 	list := make([]Recommendation, len(scores.Items[0]))
 	for i, r := range scores.Items[0] {
 		list[i] = Recommendation(r)

@@ -3,6 +3,7 @@ package predict
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 
 	"parley/internal/batch"
@@ -224,16 +225,30 @@ func (r *RowEncoder) Last() (*batch.CSR, error) {
 	if r.count == 0 {
 		return nil, param.Errorf(param.Invalid, "there are no rows: send at least one")
 	}
+	var absent []string
 	for i, last := range r.fields.last {
 		if in := &r.schema.Inputs[i]; last == 0 && !in.Optional && !in.Rare {
-			advice := "with null for a missing value"
-			if in.Name == r.schema.offset {
-				advice = "since the model needs the offset of every row"
-			}
-			return nil, param.Errorf(param.Invalid, "no row has the field %q: add it, %s%s", in.Name, advice, r.ignoredFieldsHint())
+			absent = append(absent, in.Name)
 		}
 	}
+	if absent != nil {
+		return nil, param.Errorf(param.Invalid, "no row has the %s%s", r.describeAbsent(absent), r.ignoredFieldsHint())
+	}
 	return r.Batch()
+}
+
+// describeAbsent names the fields that all rows lack, and says what to do.
+func (r *RowEncoder) describeAbsent(names []string) string {
+	hasOffset := slices.Contains(names, r.schema.offset)
+	switch {
+	case len(names) == 1 && hasOffset:
+		return fmt.Sprintf("field %q: add it, since the model needs the offset of every row", names[0])
+	case len(names) == 1:
+		return fmt.Sprintf("field %q: add it, with null for a missing value", names[0])
+	case hasOffset:
+		return fmt.Sprintf("fields %q: add them, with null for a missing value except in the offset %q", names, r.schema.offset)
+	}
+	return fmt.Sprintf("fields %q: add them, with null for a missing value", names)
 }
 
 // One ends the only row, and returns its features.

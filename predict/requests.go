@@ -2,6 +2,7 @@ package predict
 
 import (
 	"math"
+	"strconv"
 
 	"parley/internal/decimal"
 	"parley/internal/dictionary"
@@ -89,10 +90,28 @@ func (r *RowEncoder) findID(ids *dictionary.Dictionary, input int, c Cell) int {
 		return -1
 	}
 	i := ids.Find(c.Text)
+	if i < 0 && c.Plain {
+		i = findNumber(ids, c.Text)
+	}
 	if i < 0 {
 		r.unseen.Counts[input]++
 	}
 	return i
+}
+
+// findNumber returns the index of an id that is another spelling of a whole number, or -1. Whether a client writes the
+// number 3 as 3 or as 3.0 depends on its encoding, and on whether its column has a missing value.
+func findNumber(ids *dictionary.Dictionary, text []byte) int {
+	const exact = 1 << 53 // from here on, different ids round to the same number
+	x, ok := decimal.Float64(text)
+	if !ok || x != math.Trunc(x) || math.Abs(x) >= exact {
+		return -1
+	}
+	whole := strconv.AppendInt(nil, int64(x), 10)
+	if i := ids.Find(whole); i >= 0 {
+		return i
+	}
+	return ids.Find(append(whole, ".0"...))
 }
 
 func (r *RowEncoder) endRequest() {
@@ -134,10 +153,11 @@ type Recommendation struct {
 	Score float32 `json:"score"`
 }
 
-// Recommend sets dst to up to top ≥ 1 items for each row of an encoder's last batch. The Output must be Items.
-func (s *Scorer) Recommend(dst *Scores, rows *RowEncoder, top int) {
+// Recommend sets dst to up to top ≥ 1 items for each row of an encoder's last batch. With includeSeen, these may be items
+// that the user has had. The Output must be Items.
+func (s *Scorer) Recommend(dst *Scores, rows *RowEncoder, top int, includeSeen bool) {
 	s.reset(dst, &rows.encoded)
-	lists, _ := s.Recommender.Recommend(rows.requests.batch, top)
+	lists, _ := s.Recommender.IncludingSeen(includeSeen).Recommend(rows.requests.batch, top)
 	for _, list := range lists {
 		named := make([]Recommendation, len(list))
 		for i, best := range list {

@@ -14,6 +14,8 @@ type Scores struct {
 	Probabilities []float32          // [rows, classes]
 	Vectors       []float64          // [rows, Scorer.Dim]
 	Items         [][]Recommendation // a list for each row
+	// NoExponent writes large numbers as 1202228.4, not as 1.2022284e+06. Score resets it.
+	NoExponent bool
 
 	output        OutputKind
 	threshold     *float64 // as in Scorer
@@ -46,6 +48,9 @@ func (s *Scores) Number(row int) float64 { return s.offset + float64(s.Numbers[r
 func (s *Scores) appendNumber(dst []byte, row int) []byte {
 	if s.offset != 0 {
 		return strconv.AppendFloat(dst, s.Number(row), 'f', -1, 64)
+	}
+	if size := math.Abs(float64(s.Numbers[row])); s.NoExponent && size >= 1 && size < 1e15 {
+		return strconv.AppendFloat(dst, float64(s.Numbers[row]), 'f', -1, 32)
 	}
 	return appendNumber(dst, s.Numbers[row])
 }

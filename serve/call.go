@@ -30,6 +30,9 @@ type call struct {
 	heavy       bool // treat it as large regardless of the size of its body
 	outputs     []output
 	top         int // number of documents, features or items to list per row
+	includeSeen bool
+	warnings    []string // about the unknown names in the request
+	mistakes    []string // those of them with a likely meaning, which the body of the response has too
 	contentType []string
 
 	sink     decode.Sink
@@ -64,6 +67,9 @@ func (s *Server) predict(w http.ResponseWriter, q *http.Request, m *servedModel,
 	}
 	m.metrics.rows.Add(float64(c.rows))
 	m.metrics.seconds.Observe(time.Since(began).Seconds())
+	if len(c.warnings) > 0 {
+		c.reportWarnings(w, began)
+	}
 	send(w, http.StatusOK, c.contentType, parts...)
 	if !s.shadow(c) {
 		c.release()
@@ -141,7 +147,7 @@ func (c *call) score(features *batch.CSR, err error) error {
 		return err
 	}
 	if c.version.Output == predict.Items {
-		c.version.Recommend(&c.scores, c.sink.Rows, c.top)
+		c.version.Recommend(&c.scores, c.sink.Rows, c.top, c.includeSeen)
 		return c.each(c, features)
 	}
 	if row, err := predict.CheckValues(c.version.Stored, features); err != nil {

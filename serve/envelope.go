@@ -21,7 +21,11 @@ type envelope struct {
 // readEnvelope sets the source of a call whose body is JSON.
 func (c *call) readEnvelope() (*envelope, error) {
 	e := &envelope{signature: prediction}
-	whole, err := jsonl.Check(c.text(), e.member)
+	whole, err := jsonl.Check(c.text(), func(key []byte, value jsonl.Cursor) {
+		if !e.member(key, value) {
+			c.warnUnknown("key", string(key), envelopeKeys)
+		}
+	})
 	switch {
 	case err != nil:
 		return nil, err
@@ -31,10 +35,10 @@ func (c *call) readEnvelope() (*envelope, error) {
 		return nil, errors.New(`the body must have exactly one of "instances", "inputs", "dataframe_split" and "dataframe_records", as in {"instances": [{"age": 31}]}`)
 	}
 	for _, s := range signatures[1:] {
-		if value := e.params.Member(string(s)).String(); value == "" || value == "false" {
+		if wanted, err := readBool(e.params, string(s)); err != nil {
+			return nil, err
+		} else if !wanted {
 			continue
-		} else if value != "true" {
-			return nil, fmt.Errorf("params: %s is %.20s: give true or false", s, value)
 		}
 		if e.signature != prediction && e.signature != s {
 			return nil, fmt.Errorf("both %.40s and %s are requested: request one at a time", e.signature, s)
@@ -42,10 +46,13 @@ func (c *call) readEnvelope() (*envelope, error) {
 		e.signature = s
 	}
 	c.source = e.source
-	return e, c.readTop(e.params)
+	return e, c.readParameters(e.params, signatureNames)
 }
 
-func (e *envelope) member(key []byte, value jsonl.Cursor) {
+var envelopeKeys = []string{"instances", "dataframe_records", "inputs", "dataframe_split", "params", "signature_name"}
+
+// member reads a member of the envelope, and reports whether its key is one of envelopeKeys.
+func (e *envelope) member(key []byte, value jsonl.Cursor) bool {
 	switch string(key) {
 	case "instances", "dataframe_records":
 		e.source, e.sources = decode.Instances(value), e.sources+1
@@ -59,5 +66,8 @@ func (e *envelope) member(key []byte, value jsonl.Cursor) {
 		if name := value.String(); name != "" && name != defaultSignature {
 			e.signature = signature(name)
 		}
+	default:
+		return false
 	}
+	return true
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"time"
 
 	"parley/internal/artifact"
 	"parley/internal/drift"
@@ -20,6 +21,18 @@ func baselineOf(m *artifact.Model) map[string]*drift.Column {
 		}
 	}
 	return columns
+}
+
+// typicalTimes returns the mean of each datetime column that has a trend. The baseline has only hours of the week.
+func typicalTimes(t *feature.Transform) map[string]string {
+	const secondsPerDay = 24 * 60 * 60
+	times := map[string]string{}
+	for _, s := range t.Spans() {
+		if s.Time && s.Numeric {
+			times[s.Column] = time.Unix(int64(s.Raw(s.Imputed())*secondsPerDay), 0).UTC().Format("2006-01-02 15:04")
+		}
+	}
+	return times
 }
 
 // typicalValue returns the most frequent category or about the median of a column, or "" if that is unknown.

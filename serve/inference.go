@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"parley/datashard/format/jsonl"
 	"parley/predict"
@@ -37,13 +38,21 @@ func inference(c *call, q *http.Request) error {
 			request.outputs = value
 		case "parameters":
 			request.parameters = value
+		default:
+			c.warnUnknown("key", string(key), inferenceKeys)
 		}
 	}); err != nil {
 		return err
 	}
 	c.source = decode.Tensors(request.inputs, binary)
-	return errors.Join(c.readTop(request.parameters), c.addTensorOutputs(request.id.String(), outputNames(request.outputs)))
+	return errors.Join(c.readParameters(request.parameters, clientParameters), c.addTensorOutputs(request.id.String(), outputNames(request.outputs)))
 }
+
+var inferenceKeys = []string{"id", "inputs", "outputs", "parameters", "model_name", "model_version"}
+
+// clientParameters are those that the clients of Triton, KServe and MLServer add. They do not concern the predictions.
+var clientParameters = []string{"binary_data_output", "content_type", "headers", "priority", "timeout",
+	"sequence_id", "sequence_start", "sequence_end"}
 
 // outputNames returns the requested outputs.
 func outputNames(c jsonl.Cursor) (wanted []signature) {
@@ -69,6 +78,9 @@ func (c *call) addTensorOutputs(id string, wanted []signature) error {
 	head := `{"model_name":` + string(appendJSON(nil, c.model.name)) + `,"model_version":"` + c.version.String() + `",`
 	if id != "" {
 		head += `"id":` + string(appendJSON(nil, id)) + ","
+	}
+	if len(c.mistakes) > 0 { // clients reject other keys, and parameters that are no scalars
+		head += `"parameters":{"warnings":` + string(appendJSON(nil, strings.Join(c.mistakes, "; "))) + "},"
 	}
 	head += `"outputs":[`
 	for i, s := range wanted {
@@ -98,10 +110,14 @@ type tensor struct {
 func (v *version) inputTensors() (tensors []tensor) {
 	for _, in := range v.Inputs {
 		t := tensor{in.Name, "BYTES", []int{-1}}
-		if in.Type == "number" {
+		isList := in.Type == "list"
+		if in.Type == "number" || isList && in.Name == predict.WeightsField {
 			t.Datatype = "FP64"
 		}
-		if !in.Optional || in.Exposure {
+		if isList {
+			t.Shape = append(t.Shape, -1)
+		}
+		if !in.Optional || in.Exposure || isList {
 			tensors = append(tensors, t)
 		}
 	}

@@ -2,13 +2,11 @@ package serve
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 
 	"parley/datashard/format/csv"
-	"parley/datashard/format/jsonl"
 	"parley/internal/batch"
 	"parley/predict"
 )
@@ -26,6 +24,14 @@ const (
 )
 
 var signatures = [...]signature{prediction, probabilities, class, similar, explanation, recommendations}
+
+// signatureNames are the names of the signatures other than the default.
+var signatureNames = func() (names []string) {
+	for _, s := range signatures[1:] {
+		names = append(names, string(s))
+	}
+	return names
+}()
 
 // resolve returns the signature that a request means: the prediction, which is the default, may be recommendations.
 func (v *version) resolve(s signature) signature {
@@ -96,27 +102,9 @@ func (c *call) hasOutput(s signature) bool {
 	return slices.ContainsFunc(c.outputs, func(o output) bool { return o.signature == s })
 }
 
-// The default and maximum number of documents, features or items listed per row.
-const (
-	defaultTop = 10
-	maxTop     = 1000
-)
-
-// readTop reads the member "top" of the parameters of a request.
-func (c *call) readTop(parameters jsonl.Cursor) (err error) {
-	if items := parameters.Member(predict.ItemsField); items.Peek() == '[' && c.version.Output == predict.Items {
-		return errors.New("a request cannot limit the candidates: remove items from its parameters, and filter a longer list")
-	}
-	if text := parameters.Member("top").String(); text != "" {
-		if c.top, err = strconv.Atoi(text); err != nil || c.top < 1 || c.top > maxTop {
-			return fmt.Errorf("top is %.20s: give an integer from 1 to %d", text, maxTop)
-		}
-	}
-	return nil
-}
-
 // write appends the results of a batch to all outputs.
 func (c *call) write(features *batch.CSR) (err error) {
+	c.scores.NoExponent = true
 	size := 0
 	for i := range c.outputs {
 		o := &c.outputs[i]

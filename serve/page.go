@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"embed"
 	"mime"
 	"net/http"
@@ -75,9 +76,10 @@ func (w *reloadingModel) info() *modelInfo {
 	v := w.current.Load()
 	a := &modelInfo{Kind: v.Stored.Kind, Version: v.number, Since: v.since, SHA256: v.Stored.SHA256(), Answers: v.DescribeOutput(), Classes: v.Classes,
 		Order: v.Order(), Signatures: v.signatures(), Refused: w.rejected.Load()}
-	baseline := baselineOf(v.Stored)
+	baseline, times := baselineOf(v.Stored), typicalTimes(v.Transform())
 	for _, in := range v.Inputs {
-		a.Inputs = append(a.Inputs, inputInfo{in, in.Known[:min(examples, len(in.Known))], typicalValue(in, baseline[in.Name])})
+		typical := cmp.Or(typicalValue(in, baseline[in.Name]), times[in.Name])
+		a.Inputs = append(a.Inputs, inputInfo{in, in.Known[:min(examples, len(in.Known))], typical})
 	}
 	return a
 }

@@ -18,6 +18,7 @@ import (
 	"net/http"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -74,6 +75,7 @@ type Server struct {
 	heavy   chan struct{} // semaphore for large requests
 	medium  chan struct{} // semaphore for medium-sized requests
 	shadows chan *call    // completed calls queued for a shadow model
+	warned  atomic.Int64  // when the warnings of a request were last logged, in Unix seconds
 }
 
 // New loads the models.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,9 +23,9 @@ func tfServing(c *call, _ *http.Request) error {
 		return err
 	}
 	if e.columns {
-		return c.addOutput(e.signature, inArray, `{"outputs":[`, "}\n")
+		return c.addOutput(e.signature, inArray, `{"outputs":[`, c.jsonEnd())
 	}
-	return c.addOutput(e.signature, inArray, `{"predictions":[`, "}\n")
+	return c.addOutput(e.signature, inArray, `{"predictions":[`, c.jsonEnd())
 }
 
 // tfRegress is the method regress of that API. It has one signature, so it ignores the name of one.
@@ -32,7 +33,11 @@ func tfRegress(c *call, _ *http.Request) error {
 	if c.version.Output != predict.Number {
 		return fmt.Errorf(":regress requires a model that predicts a number, but this %s model predicts %s: post the rows to :predict", c.version.Stored.Kind, c.version.DescribeOutput())
 	}
-	body, err := jsonl.Check(c.text(), nil)
+	body, err := jsonl.Check(c.text(), func(key []byte, _ jsonl.Cursor) {
+		if known := []string{"examples", "context", "signature_name"}; !slices.Contains(known, string(key)) {
+			c.warnUnknown("key", string(key), known)
+		}
+	})
 	if err != nil {
 		return err
 	}
@@ -41,7 +46,7 @@ func tfRegress(c *call, _ *http.Request) error {
 		return errors.New(`the body must have "examples", as in {"examples": [{"age": 31}]}`)
 	}
 	c.source = decode.Examples(examples, body.Member("context"))
-	return c.addOutput(prediction, inArray, `{"results":[`, "}\n")
+	return c.addOutput(prediction, inArray, `{"results":[`, c.jsonEnd())
 }
 
 // tfRoute handles the path of a model. A method follows the name or the version without a slash,
@@ -75,11 +80,13 @@ func tfStatus(name string, v *version) object {
 func tfMetadata(name string, v *version) object {
 	all := object{}
 	for _, s := range v.signatures() {
-		key := string(s)
-		if s == prediction {
-			key = defaultSignature
+		def := object{"inputs": tfTensors(v.inputTensors()...), "outputs": tfTensors(v.outputTensor(s)), "method_name": "tensorflow/serving/predict"}
+		if s != prediction {
+			all[string(s)] = def
 		}
-		all[key] = object{"inputs": tfTensors(v.inputTensors()...), "outputs": tfTensors(v.outputTensor(s)), "method_name": "tensorflow/serving/predict"}
+		if s == v.resolve(prediction) {
+			all[defaultSignature] = def
+		}
 	}
 	return object{"model_spec": object{"name": name, "signature_name": "", "version": v.String()},
 		"metadata": object{"signature_def": object{"signature_def": all}}}

@@ -93,6 +93,7 @@ func (f *evaluateFlags) register(c *cobra.Command) {
 	flags.BoolVar(&f.Importance, "importance", false, "measure the permutation importance of each input column")
 	flags.StringArrayVar(&f.require, "require", nil, "exit with code 4 unless this holds, such as 'auc>=0.8' (comma-separated, or repeated)")
 	flags.BoolVar(&f.Unlabeled, "unlabeled", false, "the rows have no labels: measure only drift and mean_prediction")
+	flags.BoolVar(&f.IncludeSeen, "include-seen", false, "als: also recommend the items that a user has had, and count repeats as hits")
 	flags.Int64Var(&f.MaxBadRows, "max-bad-rows", 0, "number of invalid rows, such as those without a label, that may be left out")
 	flags.StringVar(&f.html, "html", "", "also write a self-contained report with charts to this file")
 	flags.BoolVar(&f.json, "json", false, "print the result as JSON")

@@ -25,7 +25,8 @@ func recommendCommand() *cobra.Command {
 		Use:   "recommend MODEL",
 		Short: "Write the best items for each user",
 		Long: `Recommend ranks all items with an als model, and writes a table with the columns user, item, rank and
-score. It leaves out the items that a user has had. It is for all users of the model, or:
+score. It leaves out the items that a user has had, unless --include-seen is given, as suits groceries
+or music. It is for all users of the model, or:
 
   --users    for these users; unknown ones get the most popular items, and are counted
   --history  for the users of these events, who may be new: their factors are computed from the events
@@ -66,6 +67,7 @@ func (f *recommendFlags) register(c *cobra.Command) {
 	flags.StringArrayVar(&f.like, "like", nil, "list the items that are most similar to this `ITEM`")
 	flags.StringVar(&f.items, "items", "", "recommend only the items in this `FILE`")
 	flags.IntVar(&f.Recommend.Top, "top", 10, "number of items for each user")
+	flags.BoolVar(&f.Recommend.IncludeSeen, "include-seen", false, "also recommend the items that a user has had")
 	flags.BoolVar(&f.JSON, "json", false, "print one JSON object per line")
 	flags.Int64Var(&f.maxBadRows, "max-bad-rows", 0, "number of invalid rows of --history that may be left out")
 }
@@ -88,6 +90,8 @@ func (f *recommendFlags) checkFlags(c *cobra.Command) error {
 		return usageErrorf("--like takes one item: for several, give them as the events of a user in --history")
 	case f.users != "" && f.history != "", hasRows && f.like != nil:
 		return usageErrorf("--users, --history and --like exclude each other: give one of them")
+	case f.Recommend.IncludeSeen && f.like != nil:
+		return usageErrorf("--include-seen applies to users, and --like has none: omit the flag")
 	case flags.Changed("max-bad-rows") && f.history == "":
 		return usageErrorf("--max-bad-rows applies only to --history: omit the flag")
 	}

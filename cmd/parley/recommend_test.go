@@ -29,6 +29,7 @@ func TestRecommend(t *testing.T) {
 		{"--users users.txt --top 1", "7,Juno,1 007,Tron,1 07,Amelie,1 ", "1 of 3 users are unknown"},
 		{"--users users.txt --items items.csv --top 99", "7,Tron,1 007,Tron,1 007,Emma,2 07,Emma,1 07,Tron,2 ", "1 of 3 items are unknown"},
 		{"--history history.csv --top 1", "new,Dune,1 7,Juno,1 ", "were ignored"},
+		{"--history history.csv --items items.csv --include-seen --top 1", "new,Tron,1 7,Emma,1 ", "were ignored"},
 		{"--like Alien --top 2", ",Dune,1 ,Tron,2 ", ""},
 	} {
 		got := p.says(t, exitDone, c.warning, "recommend films "+c.flags).stdout
@@ -37,6 +38,7 @@ func TestRecommend(t *testing.T) {
 		}
 	}
 	p.says(t, exitDone, "1 of 3 users have no item that is new", "evaluate films later.csv --require recall_at_10>=0.75,recall_at_10<=0.75")
+	p.says(t, exitDone, "", "evaluate films later.csv --include-seen --require recall_at_10>0.8")
 }
 
 func TestGivenSettingsAreChecked(t *testing.T) {
@@ -84,7 +86,7 @@ func TestRecommendOnCluster(t *testing.T) {
 	}
 	p.write("log.csv", string(log))
 	at := " --cluster " + startNode(t, "--data-roots", t.TempDir(), "--max-uploads", "1MB").Bind
-	for flags, rows := range map[string]int{"--top 2": 18, "--users users.txt --items items.csv": 5, "--history log.csv --top 3": 4500} {
+	for flags, rows := range map[string]int{"--top 2": 18, "--include-seen": 54, "--users users.txt --items items.csv": 5, "--history log.csv --top 3": 4500} {
 		p.says(t, exitDone, "", "recommend films --out local/ "+flags)
 		p.says(t, exitDone, "", "recommend films --out cluster/ "+flags+at)
 		manifest := p.read("cluster/_manifest.json") // which has the hashes of the parts

@@ -36,6 +36,8 @@ type Options struct {
 	// Unlabeled takes rows without labels, for their drift and their mean prediction.
 	Unlabeled  bool
 	MaxBadRows int64 // rows that may be invalid, and are then left out
+	// IncludeSeen lets a model recommend the items that a user has had, so that repeated events count.
+	IncludeSeen bool `json:",omitempty"`
 }
 
 // Evaluator evaluates a model on an open dataset.
@@ -152,6 +154,9 @@ func (o *Options) check(model *predict.Scorer) error {
 	case model.Output == predict.Items && (len(o.By) > 0 || o.Importance || o.Unlabeled || t != nil):
 		return param.Errorf(param.Invalid, "--by, --importance, --threshold and --unlabeled do not apply to an %s model: "+
 			"omit them, and select a segment with --where", model.Stored.Kind)
+	case model.Output != predict.Items && o.IncludeSeen:
+		return param.Errorf(param.Invalid, "--include-seen applies to models that recommend, but this %s model predicts %s: omit the flag",
+			model.Stored.Kind, model.DescribeOutput())
 	case o.Unlabeled && (o.Against != nil || o.Importance || t != nil):
 		return param.Errorf(param.Invalid, "--against, --importance and --threshold need labels: omit them, or --unlabeled")
 	case o.Importance && loss.Labels == objective.Ignored:

@@ -56,7 +56,7 @@ func (t *recommenderTask) Run(ctx context.Context, _ []byte, fold int) ([]byte, 
 			if ctx.Err() != nil {
 				return nil, context.Cause(ctx)
 			}
-			sums[i].Merge(t.models[i].Recommender.Evaluate(some))
+			sums[i].Merge(t.models[i].Recommender.IncludingSeen(t.options.IncludeSeen).Evaluate(some))
 		}
 	}
 	return json.Marshal(sums)
@@ -104,7 +104,7 @@ func (t *recommenderTask) result(folds foldSums) (*Result, error) {
 		users := folds.without(i, -1).Users
 		if users == 0 {
 			return nil, param.Errorf(param.Invalid, "%sno user has an item that is new to them, and the items of the training data "+
-				"are never recommended again: evaluate on events that the model was not trained on", prefixOf[i])
+				"are not recommended again: evaluate on events that the model was not trained on, or count repeats with --include-seen", prefixOf[i])
 		}
 		for _, line := range eventWarnings(e, int(users)) {
 			r.Warnings = append(r.Warnings, param.Warningf("input", "%s%s", prefixOf[i], line))

@@ -25,6 +25,7 @@ type Model struct {
 	*feature.Events
 	saved      *als.Model
 	candidates []uint32 // nil for all items
+	withSeen   bool
 	// These take a pass over all items, and not every use needs them.
 	index  func() *als.Index
 	solver func() *als.Solver
@@ -57,6 +58,14 @@ func (m *Model) Among(candidates []uint32) *Model {
 	return &limited
 }
 
+// IncludingSeen returns a model that also recommends the items that a user has had, if include is set. Evaluate then
+// counts repeated events as hits.
+func (m *Model) IncludingSeen(include bool) *Model {
+	other := *m
+	other.withSeen = include
+	return &other
+}
+
 // Prepare readies the model for serving: it speeds up single requests, and does what the first would wait for.
 func (m *Model) Prepare() {
 	m.index().PrepareSingles()
@@ -82,17 +91,25 @@ type Event struct {
 type Scored = als.Scored
 
 // Recommend returns up to top ≥ 1 items for each request, the best first, without those of its events and those that
-// the user had in training. The user's factors are solved from the events if any has a known item (fold-in), and are
-// otherwise the stored ones. cold counts the requests with neither, which get the most popular items.
+// the user had in training (but see IncludingSeen). The user's factors are solved from the events if any has a known item
+// (fold-in), and are otherwise the stored ones. cold counts the requests with neither, which get the most popular items.
 func (m *Model) Recommend(requests []Request, top int) (lists [][]Scored, cold int) {
 	queries := make([]als.Query, len(requests))
 	for i, r := range requests {
-		queries[i] = m.query(r)
+		queries[i] = m.filtered(m.query(r))
 		if queries[i].IsCold() {
 			cold++
 		}
 	}
 	return m.index().Top(queries, top), cold
+}
+
+// filtered returns a query that leaves out what the model does not recommend.
+func (m *Model) filtered(q als.Query) als.Query {
+	if m.withSeen {
+		q.Seen = nil
+	}
+	return q
 }
 
 func (m *Model) query(r Request) als.Query {
@@ -131,7 +148,7 @@ func sumByItem(events []Event) (items []uint32, weights []float32) {
 func (m *Model) Evaluate(requests []Request) *metric.Ranking {
 	cases := make([]als.Case, len(requests))
 	for i, r := range requests {
-		cases[i].Query = m.saved.User(r.User)
+		cases[i].Query = m.filtered(m.saved.User(r.User))
 		cases[i].Relevant, _ = sumByItem(r.Events)
 	}
 	sums := new(metric.Ranking)

@@ -21,6 +21,8 @@ type Recommend struct {
 	Top     int
 	History bool
 	Like    []byte // an item
+	// IncludeSeen lets users get the items that they have had.
+	IncludeSeen bool `json:",omitempty"`
 	// Candidates is a bitmap of the items that may be recommended, or nil for all. Their ids would not fit into a job.
 	Candidates []byte
 }
@@ -56,7 +58,7 @@ type recommender struct {
 }
 
 func newRecommender(ctx context.Context, d *offline.Dataset, m *recommend.Model, o Options) (r *recommender, err error) {
-	r = &recommender{Options: o, model: m.Among(o.Recommend.candidates(m)), users: m.Users}
+	r = &recommender{Options: o, model: m.Among(o.Recommend.candidates(m)).IncludingSeen(o.Recommend.IncludeSeen), users: m.Users}
 	switch {
 	case o.Recommend.Like != nil:
 		r.users = dictionary.Of([]string{""})

@@ -1,5 +1,6 @@
 """The estimator for recommendations."""
 
+import traceback
 from dataclasses import KW_ONLY, dataclass
 from typing import Any
 
@@ -8,11 +9,17 @@ import pyarrow as pa
 import scipy.sparse
 from numpy.typing import NDArray
 
-from ._errors import warn
+from ._errors import InputError, warn
 from ._estimator import Estimator
 from ._evaluation import Evaluation
 from ._events import events_of, id_type
 from ._table import is_polars
+
+
+def _in_cross_validation() -> bool:
+    """Tell whether scikit-learn has split the rows. The shapes do not show it if there are two equal folds."""
+    modules = (frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_stack(None))
+    return any(name.startswith("sklearn.model_selection.") for name in modules)
 
 
 @dataclass(repr=False, eq=False)
@@ -53,9 +60,11 @@ class ALS(Estimator):
         self.model_._polars = is_polars(X)
         return self
 
-    def recommend(self, users: Any = None, top: int = 10, *, history: Any = None, items: Any = None) -> Any:
+    def recommend(
+        self, users: Any = None, top: int = 10, *, history: Any = None, items: Any = None, include_seen: bool = False
+    ) -> Any:
         """Return the `top` items of some users, or of all: see `Model.recommend`."""
-        return self.model_.recommend(users, top, history=history, items=items)
+        return self.model_.recommend(users, top, history=history, items=items, include_seen=include_seen)
 
     def similar_items(self, item: Any, top: int = 10, *, items: Any = None) -> Any:
         """Return the `top` items that are most like one: see `Model.similar_items`."""
@@ -66,7 +75,16 @@ class ALS(Estimator):
         return self.model_.evaluate(X, **options)
 
     def score(self, X: Any, y: Any = None) -> float:
-        """Return the NDCG@10 on other events than those of `fit`."""
+        """Return the NDCG@10 on other events than those of `fit`.
+
+        A matrix must have the shape of the one given to `fit`, since its row and column numbers are the ids.
+        """
+        if scipy.sparse.issparse(X) and (getattr(self, "_shape", None) not in (None, X.shape) or _in_cross_validation()):
+            raise InputError(
+                f"the rows of this {X.shape} matrix cannot be matched with the users of fit: a matrix for score needs "
+                "the same rows and columns, but scikit-learn's cross-validation splits and renumbers the rows. "
+                "Pass a table with a row for each event, or call evaluate if the row numbers are the users' ids"
+            )
         return self.evaluate(X).metrics["ndcg_at_10"]
 
     @property

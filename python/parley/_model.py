@@ -158,11 +158,14 @@ class Model:
             scores = _table_from(scratch, command, *flags, scratch, "--", source)
         return frame_of(scores) if is_path else result_like(rows, keep, scores)
 
-    def recommend(self, users: Any = None, top: int = 10, *, history: Any = None, items: Any = None) -> Any:
+    def recommend(
+        self, users: Any = None, top: int = 10, *, history: Any = None, items: Any = None, include_seen: bool = False
+    ) -> Any:
         """Return a data frame with the `top` items of each user, as `parley recommend` does.
 
         `users` is one id or several, and all by default. `history` has the events of new users instead: a table, a
-        path or a sparse matrix. `items` limits the candidates. The columns are user, item, rank and score.
+        path or a sparse matrix. `items` limits the candidates. With `include_seen`, users also get items that they have
+        had. The columns are user, item, rank and score.
         """
         data, inputs = self._event_keys(), {}
         if not isinstance(top, int | np.integer):
@@ -176,7 +179,8 @@ class Model:
         asked = [id_type(rows, data["user"]) for rows in inputs.values()]
         if scipy.sparse.issparse(history):
             inputs["history"] = with_new_users(inputs["history"], data["user"])
-        return self._recommend(inputs, items, asked[0] if asked else self._id_types[0], f"--top={top}")
+        flags = f"--top={top}", f"--include-seen={bool(include_seen)}"
+        return self._recommend(inputs, items, asked[0] if asked else self._id_types[0], *flags)
 
     def similar_items(self, item: Any, top: int = 10, *, items: Any = None) -> Any:
         """Return a data frame with the `top` items that are most like one, as `parley recommend --like` does."""
@@ -215,6 +219,7 @@ class Model:
         html: StrPath | None = None,
         unlabeled: bool = False,
         max_bad_rows: int = 0,
+        include_seen: bool = False,
     ) -> Evaluation:
         """Measure the model on labeled rows, as `parley evaluate` does with the flags of the same names.
 
@@ -224,7 +229,7 @@ class Model:
         """
         flags = ["--json", f"--importance={bool(importance)}", f"--unlabeled={bool(unlabeled)}"]
         flags += [f"--max-bad-rows={max_bad_rows}", *(f"--require={text}" for text in listed(require))]
-        flags += [f"--by={quoted(name)}" for name in listed(by)]
+        flags += [f"--include-seen={bool(include_seen)}", *(f"--by={quoted(name)}" for name in listed(by))]
         if threshold is not None:
             flags.append(f"--threshold={float(threshold)!r}")
         if html is not None:

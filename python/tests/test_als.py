@@ -8,6 +8,7 @@ import polars as pl
 import pytest
 import scipy.sparse
 from sklearn.base import clone
+from sklearn.model_selection import cross_val_score
 
 import parley
 
@@ -49,3 +50,20 @@ def test_a_frame_keeps_its_ids(pytestconfig):
     als.fit(pl.from_pandas(orders.assign(customer=orders.customer.astype(int) + large)).lazy())
     assert als.users_[7] == large + 7
     assert als.recommend().filter(user=large + 7, rank=1)["item"].to_list() == [found["item"][0]]
+
+
+def test_a_matrix_is_not_split_by_rows():
+    X = scipy.sparse.csr_array(np.random.default_rng(0).poisson(0.3, (20, 12)))
+    als = parley.ALS(2, l2=1, alpha=1).fit(X)
+    with pytest.raises(parley.InputError, match="same rows and columns"):
+        als.score(X[:5])
+    with pytest.raises(parley.InputError, match="Pass a table"):
+        cross_val_score(als, X, cv=2, error_score="raise")  # Both halves have the same shape.
+
+
+def test_seen_items_can_be_included():
+    events = pd.DataFrame({"user": list("aabbc"), "item": list("xyxzy")})
+    als = parley.ALS(2, l2=0.1, alpha=1).fit(events)
+    assert als.recommend("a")["item"].tolist() == ["z"]
+    assert sorted(als.recommend("a", include_seen=True)["item"]) == ["x", "y", "z"]
+    assert als.evaluate(events, include_seen=True).metrics["recall_at_10"] == 1

@@ -1,6 +1,7 @@
 package decode
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -77,12 +78,16 @@ func (d datatype) cut(room, data []byte) (cell predict.Cell, rest []byte) {
 	return predict.Float(room, math.Float64frombits(bits), 64), rest
 }
 
-// round makes a number of JSON what it would be in a binary tensor. Clients write 0.1 of 32 bits as 0.10000000149011612.
+// round makes a number of JSON what it would be in a binary tensor. Clients write 0.1 of 32 bits as 0.10000000149011612,
+// and the id 3 as 3.0.
 func (d datatype) round(room []byte, cell predict.Cell) predict.Cell {
 	if d == (datatype{floats, 4}) && cell.Plain {
 		if x, ok := decimal.Float64(cell.Text); ok && x == float64(float32(x)) {
 			return predict.Float(room, x, 32)
 		}
+	}
+	if whole, ok := bytes.CutSuffix(cell.Text, []byte(".0")); ok && d.family == floats && cell.Plain {
+		cell.Text = whole
 	}
 	return cell
 }

@@ -1,0 +1,124 @@
+package serve
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"parley/datashard/format/jsonl"
+	"parley/internal/job"
+	"parley/predict"
+)
+
+// The parameters of a request, beside the signatures that an envelope selects by their names.
+const (
+	topParameter         = "top"
+	includeSeenParameter = "include_seen"
+)
+
+// The default and maximum number of documents, features or items listed per row.
+const (
+	defaultTop = 10
+	maxTop     = 1000
+)
+
+// readParameters reads the parameters that all APIs have. others are those that the API has besides.
+func (c *call) readParameters(parameters jsonl.Cursor, others []string) (err error) {
+	if items := parameters.Member(predict.ItemsField); items.Peek() == '[' && c.version.Output == predict.Items {
+		return errors.New("a request cannot limit the candidates: remove items from its parameters, and filter a longer list")
+	}
+	if text := parameters.Member(topParameter).String(); text != "" {
+		if c.top, err = strconv.Atoi(text); err != nil || c.top < 1 || c.top > maxTop {
+			return fmt.Errorf("top is %.20s: give an integer from 1 to %d", text, maxTop)
+		}
+	}
+	if parameters.Peek() != '{' {
+		return nil
+	}
+	known := append([]string{topParameter}, others...)
+	if c.version.Output == predict.Items {
+		known = append(known, includeSeenParameter)
+		c.includeSeen, err = readBool(parameters, includeSeenParameter)
+	}
+	for parameters.Enter(); parameters.More(); parameters.Skip() {
+		if name := string(parameters.Key()); !slices.Contains(known, name) {
+			c.warnUnknown("parameter", name, known)
+		}
+	}
+	return err
+}
+
+// readBool reads a parameter that is false if it is absent.
+func readBool(parameters jsonl.Cursor, name string) (bool, error) {
+	value := parameters.Member(name).String()
+	if value != "" && value != "true" && value != "false" {
+		return false, fmt.Errorf("params: %s is %.20s: give true or false", name, value)
+	}
+	return value == "true", nil
+}
+
+// warnUnknown notes a name that has no effect. It is no error, since clients and proxies add names of their own.
+func (c *call) warnUnknown(what, name string, known []string) {
+	const most, longest = 5, 40
+	if len(c.warnings) == most {
+		return
+	}
+	name = name[:min(len(name), longest)]
+	known = slices.DeleteFunc(slices.Clone(known), func(k string) bool { return slices.Contains(clientParameters, k) })
+	var advice string
+	output := closest(name, signatureNames)
+	switch meant := closest(name, known); {
+	case meant != "":
+		advice = fmt.Sprintf("did you mean %q?", meant)
+	case name == includeSeenParameter && c.version.Output != predict.Items:
+		advice = "it applies only to models that recommend"
+	case name == topParameter || name == includeSeenParameter:
+		advice = "put it among the parameters"
+	case output != "" && slices.Contains(known, "outputs"), output != "" && what == "parameter":
+		advice = fmt.Sprintf(`request it with "outputs": [{"name": %q}]`, output)
+	case output != "":
+		advice = fmt.Sprintf(`request it with "params": {%q: true}`, output)
+	}
+	text := fmt.Sprintf("the %s %+q is unknown and was ignored: ", what, name)
+	c.warnings = append(c.warnings, text+cmp.Or(advice, "use one of "+strings.Join(known, ", ")))
+	if advice != "" {
+		c.mistakes = append(c.mistakes, text+advice)
+	}
+}
+
+// closest returns the known name that another one is a misspelling of, or begins like, or else "".
+func closest(name string, known []string) (best string) {
+	const prefix = 3
+	least := 1 << 10
+	for _, k := range known {
+		d := job.Distance(name, k)
+		if d < least && (d <= len(k)/4 || len(name) >= prefix && strings.EqualFold(name[:prefix], k[:min(len(k), prefix)])) {
+			best, least = k, d
+		}
+	}
+	return best
+}
+
+// jsonEnd returns the end of a response object, with the likely mistakes if there are any.
+func (c *call) jsonEnd() string {
+	if len(c.mistakes) == 0 {
+		return "}\n"
+	}
+	return `,"warnings":` + string(appendJSON(nil, c.mistakes)) + "}\n"
+}
+
+// reportWarnings puts the warnings into headers, which csv responses have too. It also logs them, at most once a minute,
+// because most clients show only the predictions.
+func (c *call) reportWarnings(w http.ResponseWriter, now time.Time) {
+	for _, text := range c.warnings {
+		w.Header().Add("Parley-Warning", text)
+	}
+	if last := c.server.warned.Load(); now.Unix()-last >= 60 && c.server.warned.CompareAndSwap(last, now.Unix()) {
+		c.server.config.Logger.Warn("a request was answered with warnings", "model", c.model.name, "warnings", c.warnings)
+	}
+}
