@@ -132,3 +132,15 @@ func TestLargeTablesAreDraftedForTrees(t *testing.T) {
 		t.Errorf("the draft should only propose trees:\n%s", draft)
 	}
 }
+
+// Where a class or a count of 0 is certain, the validation loss falls forever.
+func TestTreesEndOnceARuleIsLearned(t *testing.T) {
+	p := treeJobPlace(t)
+	p.write("auto.yaml", "data: rows.csv\nmodel: {kind: gbdt, leaves: 2}\noptimizer: {rate: 0.5}\noutput: out\n")
+	p.writeGenerated("rows.csv", "x,y", 60, func(i int, _ *rand.Rand) string { return fmt.Sprintf("%d,%[1]d", i%2) })
+	for _, loss := range []string{"logistic", "softmax", "poisson", "tweedie"} {
+		if r := p.trainReport("auto.yaml", "model.loss="+loss); warnsOf(&r, "not_converged") || *r.Trees < 3 || *r.Trees > 300 {
+			t.Errorf("%s: %d trees, warnings %v", loss, *r.Trees, r.Warnings)
+		}
+	}
+}

@@ -185,6 +185,10 @@ type stopRule struct {
 	// Tolerance is the share of the loss that Patience iterations must gain, and Significant the share of the first loss
 	// without which no trees are kept. Both are 0 for run.stop, which also keeps at least one iteration.
 	Tolerance, Significant float64
+	// RowShare is the share of the first loss that one validation row has, or 0. Where a class or a count of 0 is certain,
+	// the margin grows forever and the loss falls like 1/iterations, which always gains the tolerance. So once all rows
+	// together have less loss than one had at first, the gain must also be a noticeable part of that.
+	RowShare float64 `json:",omitempty"`
 }
 
 // stopper applies a stopRule to scores, of which lower ones are better.
@@ -197,16 +201,25 @@ type stopper struct {
 
 // record takes the next score, and reports whether training ends.
 func (s *stopper) record(score float64) bool {
-	const solved = 1e-3 // of the first loss: a loss may approach 0 forever
 	n := len(s.scores)
 	s.scores = append(s.scores, score)
 	if best := s.scores[s.best]; best-score > s.MinDelta || math.IsNaN(best) || n == 1 && s.Tolerance == 0 {
 		s.best = n
-		if s.Tolerance == 0 || s.scores[s.progress]-score > s.Tolerance*max(score, solved*s.scores[0]) {
+		if s.Tolerance == 0 || s.scores[s.progress]-score > s.leastGain(score) {
 			s.progress = n
 		}
 	}
 	return n-s.progress >= s.Patience
+}
+
+// leastGain returns by how much a score must be below that of the last progress.
+func (s *stopper) leastGain(score float64) float64 {
+	const solved, noticeable = 1e-3, 0.02 // of the first loss, and of that of a row
+	gain := s.Tolerance * max(score, solved*s.scores[0])
+	if row := s.RowShare * s.scores[0]; row > 0 && score < row {
+		return max(gain, noticeable*row)
+	}
+	return gain
 }
 
 // result returns the number of iterations to keep.

@@ -154,4 +154,7 @@ func (s *setup) validate(p *plan.Plan, folds int) {
 	}
 	rows := s.FoldShare * float64(s.Rows) * float64(folds) / param.Parts
 	s.Stop = stopRule{Patience: int(max(20, min(3/s.Rate, 500))), Tolerance: 1e-3, Significant: min(0.2, noiseRows/rows)}
+	if p.Job.Model.RowLoss().Labels != objective.Numbers { // whose errors fall geometrically, and end by the tolerance
+		s.Stop.RowShare = 1 / rows
+	}
 }

@@ -68,6 +68,7 @@ func TestStopper(t *testing.T) {
 		"overfitting":    {auto, []float64{10, 8, 8.1, 7, 7.5, 8}, 3},
 		"small gains":    {auto, []float64{10, 8, 7.99, 7.98}, 3},
 		"noise":          {auto, []float64{10, 9.5, 9.6, 9.7}, 0},
+		"solved":         {stopRule{Patience: 2, Tolerance: 0.01, RowShare: 0.1}, []float64{10, 0.1, 0.05, 0.04, 0.035}, 4},
 		"explicit rules": {stopRule{Patience: 2}, []float64{10, 11, 12, 13}, 1},
 	} {
 		s := stopper{stopRule: c.rule}
