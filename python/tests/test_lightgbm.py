@@ -102,3 +102,32 @@ def test_estimator(matrix, model):
     assert booster.feature_importance().sum() == (0 if "min_rows" in model else 5 * 3)
     with pytest.raises(parley.InputError, match="choose lightgbm"):
         fitted.model_.to_onnx()
+
+
+@pytest.mark.parametrize(
+    ("loss", "parameters"),
+    [
+        ({"loss": "logistic"}, {"objective": "binary"}),
+        ({"loss": "softmax"}, {"objective": "multiclass", "num_class": 3}),
+        ({"loss": "mse"}, {"objective": "regression"}),
+        ({"loss": "poisson"}, {"objective": "poisson"}),
+        ({"loss": "gamma"}, {"objective": "gamma"}),
+        ({"loss": "tweedie", "power": 1.2}, {"objective": "tweedie", "tweedie_variance_power": 1.2}),
+        ({"loss": "quantile", "quantile": 0.3}, {"objective": "quantile", "alpha": 0.3}),
+    ],
+    ids=lambda settings: next(iter(settings.values())),
+)
+def test_refit(command, loss, parameters):
+    random = np.random.default_rng(0)
+    X = random.normal(size=(600, 1))
+    y = np.exp((X[:, 0] + random.normal(size=len(X))) / 3)
+    y = {"logistic": (y > 1) * 1, "softmax": np.digitize(y, [0.8, 1.2])}.get(loss["loss"], y)
+    pd.DataFrame({"x": X[:, 0], "y": y}).to_csv("train.csv", index=False)
+    job = {"data": {"train": "train.csv", "label": "y"}, "model": {"kind": "gbdt", "trees": 10, "leaves": 4, **loss}}
+    Path("job.yaml").write_text(json.dumps(job | {"optimizer": {"rate": 0.2}, "output": "out"}))
+    command("train", "job.yaml")
+    command("model", "export", "out", "--to=lightgbm", "--out=model.txt")
+    booster = lightgbm.Booster(model_file="model.txt")
+    assert booster.params.items() >= (parameters | {"learning_rate": 0.2}).items()
+    assert booster.dump_model()["tree_info"][-1]["shrinkage"] == 0.2
+    np.testing.assert_allclose(booster.refit(X, y, verbose=-1).predict(X), booster.predict(X), atol=0.1)

@@ -2,6 +2,7 @@ package lightgbm
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -96,8 +97,15 @@ func (e *exporter) categoryInput(name string, f feature.Fitted, rules *feature.C
 			break
 		}
 	}
+	if i := slices.IndexFunc(f.Values, misreadByPandas.MatchString); i >= 0 {
+		e.note("by default, pandas reads the category %q of %s as a missing value or a number: read the column "+
+			"with dtype=str and keep_default_na=False, as in docs/models.md", f.Values[i], name)
+	}
 	return l.input(name, missing)
 }
+
+// misreadByPandas matches the missing value markers of pandas.read_csv, and codes whose leading zeros it drops.
+var misreadByPandas = regexp.MustCompile(`^(#N/A( N/A)?|#?NA|<NA>|N/A|n/a|NULL|null|None|-?(NaN|nan|1\.#IND|1\.#QNAN)|0\d+)$`)
 
 // literalOf returns the number or boolean that a category spells, in JSON, or "".
 func literalOf(category string) string {

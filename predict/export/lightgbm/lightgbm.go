@@ -89,23 +89,42 @@ func (e *exporter) write(to io.Writer, objective string) error {
 	writeList(w, "feature_names", names)
 	writeList(w, "feature_infos", infos)
 	writeList(w, "tree_sizes", sizes)
-	fmt.Fprintf(w, "\n%send of trees\n\npandas_categorical:", strings.Join(texts, ""))
+	fmt.Fprintf(w, "\n%send of trees\n\n", strings.Join(texts, ""))
+	e.writeParameters(w, strings.Fields(objective)[0])
+	fmt.Fprint(w, "pandas_categorical:")
 	if err := json.NewEncoder(w).Encode(categories); err != nil {
 		return err
 	}
 	return w.Flush()
 }
 
+// writeParameters writes the settings of the training. Booster.params, and so refit and shap, know the objective only
+// from this section.
+func (e *exporter) writeParameters(w io.Writer, objective string) {
+	m := &e.Job.Model
+	fmt.Fprintf(w, "parameters:\n[boosting: gbdt]\n[objective: %s]\n[num_class: %d]\n", objective, e.Outputs)
+	fmt.Fprintf(w, "[learning_rate: %v]\n[num_leaves: %d]\n", e.Job.Optimizer.Rate, m.Leaves)
+	fmt.Fprintf(w, "[min_data_in_leaf: %d]\n[lambda_l2: %v]\n", m.MinRows, m.L2)
+	switch objective {
+	case "quantile":
+		fmt.Fprintf(w, "[alpha: %v]\n", m.Quantile)
+	case "tweedie":
+		fmt.Fprintf(w, "[tweedie_variance_power: %v]\n", m.Power)
+	}
+	fmt.Fprint(w, "\nend of parameters\n\n")
+}
+
 // treeTexts returns the section of each tree. LightGBM has no bias, so the first tree of each output includes it.
+// That tree has the shrinkage 1, as in LightGBM's own files, since a refit starts from the margin 0.
 func (e *exporter) treeTexts() (texts []string, sizes []int) {
 	all := e.Trees
 	if len(all) == 0 {
 		all = slices.Repeat([]gbdt.Tree{{{Rows: 1}}}, e.Outputs)
 	}
 	for i, source := range all {
-		t := tree{source: source, inputs: e.inputs, boundaries: []int{0}}
+		t := tree{source: source, inputs: e.inputs, boundaries: []int{0}, shrinkage: e.Job.Optimizer.Rate}
 		if i < e.Outputs {
-			t.bias = float64(e.Bias[i]) + e.Stored.LabelOffset
+			t.bias, t.shrinkage = float64(e.Bias[i])+e.Stored.LabelOffset, 1
 		}
 		t.add(0)
 		text := t.text(i)

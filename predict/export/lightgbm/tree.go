@@ -27,6 +27,8 @@ type tree struct {
 	source gbdt.Tree
 	inputs []input
 	bias   float64
+	// shrinkage is the learning rate that the values include. LightGBM multiplies the steps of a refit by it.
+	shrinkage float64
 
 	features, decisions, lefts, rights []int
 	gains                              []float32
@@ -85,5 +87,6 @@ func (t *tree) text(number int) string {
 		writeList(w, "cat_boundaries", t.boundaries)
 		writeList(w, "cat_threshold", t.bitsets)
 	}
-	return w.String() + "is_linear=0\nshrinkage=1\n\n\n"
+	fmt.Fprintf(w, "is_linear=0\nshrinkage=%v\n\n\n", t.shrinkage)
+	return w.String()
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/artifact"
 	"parley/internal/param"
 )
 
@@ -13,6 +14,16 @@ func TestSizeLimit(t *testing.T) {
 		err := checkSize(bytes)
 		if (err == nil) != fits || err != nil && (param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "less than 2 GiB")) {
 			t.Errorf("%d bytes: %v", bytes, err)
+		}
+	}
+}
+
+func TestClassesWithLineBreaksAreListedInJSON(t *testing.T) {
+	m := &artifact.Model{Labels: []float32{0, 1}, LabelNames: []string{"a\nb", "c"}}
+	file := string(new(graph).encode(m))
+	for key, value := range map[string]string{"labels": "a\nb\nc", "labels_json": `["a\nb","c"]`} {
+		if !strings.Contains(file, string(message{}.text(1, key).text(2, value))) {
+			t.Errorf("the metadata lacks %s: %q", key, file)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package onnx
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -135,6 +136,8 @@ func (g *graph) encode(m *artifact.Model) message {
 	}
 	if len(m.Labels) > 0 {
 		model = model.field(14, message{}.text(1, "labels").text(2, strings.Join(m.Classes(), "\n")))
+		list, _ := json.Marshal(m.Classes()) // of strings; unlike the lines, it can have a class with a line break
+		model = model.field(14, message{}.text(1, "labels_json").text(2, string(list)))
 	}
 	if m.Threshold != nil {
 		model = model.field(14, message{}.text(1, "threshold").text(2, fmt.Sprint(*m.Threshold)))

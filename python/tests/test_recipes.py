@@ -1,0 +1,45 @@
+"""The Python recipes of docs/models.md, as they are printed, score the training file as parley predict does."""
+
+import json
+import re
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+pytestmark = pytest.mark.usefixtures("short_processes")
+
+COLUMNS = {
+    "marker": ["None", "Gold", "NA", "", "null"],
+    "zip": ["02138", "10001", "07030"],
+    "padded": [" a", " b ", "c  ", ' "d, e"'],
+    "flag": ["true", "false"],
+    "number": ["1.5", " 7", "NA", "", "?", "-3", "None"],
+}
+
+
+@pytest.mark.parametrize(
+    ("heading", "model", "file"),
+    [
+        ("LightGBM", {"kind": "gbdt", "trees": 20}, "churn.txt"),
+        ("ONNX", {"kind": "linear", "l2": 1e-4}, "churn.onnx"),
+    ],
+    ids=["lightgbm", "onnx"],
+)
+def test_recipe(command, pytestconfig, heading, model, file):
+    random = np.random.default_rng(0)
+    choices = np.column_stack([random.integers(len(values), size=400) for values in COLUMNS.values()])
+    rows = [[*(values[i] for values, i in zip(COLUMNS.values(), row, strict=True)), row.sum()] for row in choices]
+    Path("customers.csv").write_text("".join(",".join(map(str, row)) + "\n" for row in [[*COLUMNS, "y"], *rows]))
+    job = {"data": {"train": "customers.csv", "label": "y"}, "model": model, "output": "out"}
+    Path("job.yaml").write_text(json.dumps(job))
+    command("train", "job.yaml", *(["model.loss=mse"] if heading == "LightGBM" else []))
+    notes = command("model", "export", "out", f"--to={heading.lower()}", f"--out={file}").stderr
+    if heading == "LightGBM":
+        assert re.findall(r'pandas reads the category "(\w+)" of (\w+)', notes) == [("NA", "marker"), ("02138", "zip")]
+
+    section = (pytestconfig.rootpath / "docs/models.md").read_text().split(f"## Scoring with {heading}\n")[1]
+    found = {}
+    exec(re.search(r"```python\n(.*?)```", section, re.S)[1], found)
+    expected = np.array(command("predict", "out", "customers.csv").stdout.split(), float)
+    np.testing.assert_allclose(np.ravel(found["predictions"]), expected, atol=1e-4)
