@@ -37,4 +37,6 @@ const (
 
 	FitsTrainingRows RunBehavior = 4 // the rows of a random holdout have no part in the statistics of the features
 	WeightedStop     RunBehavior = 4 // run.stop weighs the validation rows by model.class_weight
+	AccurateHessians RunBehavior = 4 // trees round Hessians without a bias, and have long bins on large data
+	SolvedTrees      RunBehavior = 4 // the validation of trees ends once the labels are predicted almost perfectly
 )

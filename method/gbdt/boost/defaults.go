@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/objective"
@@ -56,14 +57,16 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 		auto.rate, auto.rowFraction, auto.columnFraction, auto.bins = 0.1, 1, 1, 255
 		auto.minRows = int(max(1, min(20, p.TrainRows/20)))
 	}
-	s := &setup{Rows: p.TrainRows, Long: p.TrainRows >= longRows, Unbiased: true, Seed: j.Run.Seed, Depth: m.Depth,
-		Bias: nullMargins(p), WeightUnit: medianWeight(sample),
+	s := &setup{Rows: p.TrainRows, Seed: j.Run.Seed, Depth: m.Depth, Bias: nullMargins(p), WeightUnit: medianWeight(sample),
 		Trees:          givenOr(j, "model.trees", m.Trees, maxAutoTrees),
 		Leaves:         givenOr(j, "model.leaves", m.Leaves, auto.leaves),
 		Bins:           givenOr(j, "model.bins", m.Bins, auto.bins),
 		Rate:           givenOr(j, "optimizer.rate", j.Optimizer.Rate, auto.rate),
 		RowFraction:    givenOr(j, "model.row_fraction", m.RowFraction, auto.rowFraction),
 		ColumnFraction: givenOr(j, "model.column_fraction", m.ColumnFraction, auto.columnFraction)}
+	if j.Has(compat.AccurateHessians) {
+		s.Long, s.Unbiased = p.TrainRows >= longRows, true
+	}
 	if m.Depth > 0 {
 		s.Leaves = min(s.Leaves, 1<<min(m.Depth, 30))
 	}
@@ -154,7 +157,8 @@ func (s *setup) validate(p *plan.Plan, folds int) {
 	}
 	rows := s.FoldShare * float64(s.Rows) * float64(folds) / param.Parts
 	s.Stop = stopRule{Patience: int(max(20, min(3/s.Rate, 500))), Tolerance: 1e-3, Significant: min(0.2, noiseRows/rows)}
-	if p.Job.Model.RowLoss().Labels != objective.Numbers { // whose errors fall geometrically, and end by the tolerance
+	// The errors of numeric labels fall geometrically, and so end by the tolerance.
+	if p.Job.Has(compat.SolvedTrees) && p.Job.Model.RowLoss().Labels != objective.Numbers {
 		s.Stop.RowShare = 1 / rows
 	}
 }

@@ -8,6 +8,7 @@ import (
 )
 
 // setup is all that a job decides before its first tree. It is in the manifest, and is the first entry of the log.
+// A resumed job makes it anew, and must get the same bytes. So a new field needs omitempty and a compat.RunBehavior.
 type setup struct {
 	Features []binning
 	Bias     []float32 // the margins of the null model, by output
