@@ -154,6 +154,11 @@ func (l *Loader) IsTime(column uint32) (time bool) {
 	return time
 }
 
+// TextColumns is that of the transform.
+func (l *Loader) TextColumns() (names []string, of func(column uint32) int) {
+	return l.transform.TextColumns()
+}
+
 // FeatureName returns what the feature of a column is called in messages.
 func (l *Loader) FeatureName(column uint32) string {
 	if l.transform != nil {

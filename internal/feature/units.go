@@ -1,5 +1,7 @@
 package feature
 
+import "slices"
+
 // RawNumbers returns the columns of numeric features that are not standardized.
 func (t *Transform) RawNumbers() (columns []uint32) {
 	for i := range t.fitted {
@@ -48,6 +50,24 @@ func (t *Transform) FeatureAt(column uint32) (name string, time bool) {
 		return string(t.terms.Vocabulary().Key(int(column - t.firstTerm))), false
 	}
 	return "", false
+}
+
+// TextColumns returns the columns of data.text, and a function that gives the index of the one whose term a model column
+// is, or -1. It returns no columns if terms are hashed.
+func (t *Transform) TextColumns() (names []string, of func(column uint32) int) {
+	if t == nil || t.terms == nil || t.config.HashBits > 0 {
+		return nil, nil
+	}
+	names, terms := t.config.Text, t.terms.Vocabulary()
+	return names, func(column uint32) int {
+		if column < t.firstTerm || int(column-t.firstTerm) >= terms.Len() {
+			return -1
+		}
+		term := terms.Key(int(column - t.firstTerm))
+		return slices.IndexFunc(names, func(name string) bool { // see bindDocuments
+			return len(names) == 1 || len(term) > len(name) && term[len(name)] == ':' && string(term[:len(name)]) == name
+		})
+	}
 }
 
 // Numbers calls visit for each numeric feature and the offset, with its column in the data and in the model, and with

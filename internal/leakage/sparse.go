@@ -12,6 +12,8 @@ import (
 const (
 	// A feature leaks the label if it alone leaves less than this share of the null model's error.
 	leakError = 0.01
+	// presenceError is that share for ByPresence. It allows for the texts that have no term of the vocabulary.
+	presenceError = 0.05
 	// leakRows is the least number of minority rows (see Target.Minority) that is evidence enough.
 	leakRows = 20
 	// maxClasses is the most classes with which leakage is checked.
@@ -47,6 +49,24 @@ func Features(s *scaling.Sample, labels objective.LabelType) (leaks []uint32) {
 		return nil
 	}
 	return t.predictors(s, bound)
+}
+
+// ByPresence reports whether it predicts the label almost perfectly that a row has any of some columns, such as the
+// terms of a text that only one class has.
+func ByPresence(s *scaling.Sample, labels objective.LabelType, among func(column uint32) bool) bool {
+	t := targetOf(s, labels)
+	if t.others < leakRows || t.classes > maxClasses {
+		return false
+	}
+	sides := [2]labelSums{t.newSums(), t.newSums()}
+	for i := range s.Rows.Rows() {
+		side := sides[0]
+		if slices.ContainsFunc(s.Rows.Columns[s.Rows.Offsets[i]:s.Rows.Offsets[i+1]], among) {
+			side = sides[1]
+		}
+		t.add(side, uint32(i), 1)
+	}
+	return t.error(sides[0])+t.error(sides[1]) <= presenceError*t.NullError()
 }
 
 // subsample returns about one in stride rows. They are chosen by a hash, since the data may be periodic.

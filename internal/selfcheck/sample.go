@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/coltype"
 	"parley/internal/leakage"
 	"parley/internal/objective"
 	"parley/internal/param"
@@ -20,6 +21,9 @@ const maxNamed = 5
 type Features interface {
 	FeatureName(column uint32) string
 	IsTime(column uint32) bool
+	// TextColumns returns the names of the text columns, and a function that gives the index of the one whose term a
+	// column is, or -1.
+	TextColumns() (names []string, of func(column uint32) int)
 }
 
 // OfSample returns the statistics of a sample of the training rows, as scaling.Measure does, and the warnings
@@ -35,10 +39,37 @@ func OfSample(sample *scaling.Sample, labels objective.LabelType, features Featu
 	if o := stats.Offset; o != nil && o.Resolution > 0.01*offsetUnit(stats) {
 		all = append(all, param.Warningf("feature_precision", "the values of data.offset are too large for 32-bit floats, which resolve only differences of %.2g there; subtract a constant from them", o.Resolution))
 	}
-	if leaks := slices.DeleteFunc(leakage.Features(sample, labels), features.IsTime); len(leaks) > 0 { // times are known beforehand
-		all = append(all, param.Warningf("leakage", "%s alone predicts the label almost perfectly, which suggests leakage: leave it out if it is not known at prediction time", listed(leaks, features)))
+	return stats, append(all, leakageWarnings(sample, labels, features)...)
+}
+
+// leakageWarnings warns of features that alone predict the label, and of texts that only some labels have.
+func leakageWarnings(sample *scaling.Sample, labels objective.LabelType, features Features) []param.Warning {
+	leaks := leakage.Features(sample, labels)
+	if !labels.AreClasses() { // a number often follows a trend or a season
+		leaks = slices.DeleteFunc(leaks, features.IsTime)
 	}
-	return stats, all
+	subject, advice := listed(leaks, features), ""
+	if slices.ContainsFunc(leaks, func(c uint32) bool { return hasManyCategories(sample, c) && !features.IsTime(c) }) {
+		advice = "; if it identifies customers or the like with several rows each, validate on new ones with data.split.group"
+	}
+	texts, textOf := features.TextColumns()
+	for i, name := range texts {
+		if subject == "" && leakage.ByPresence(sample, labels, func(c uint32) bool { return textOf(c) == i }) {
+			subject = "whether column " + name + " is empty"
+		}
+	}
+	if subject == "" {
+		return nil
+	}
+	return []param.Warning{param.Warningf("leakage", "%s alone predicts the label almost perfectly, which suggests leakage: "+
+		"leave it out if it is not known at prediction time%s", subject, advice)}
+}
+
+// hasManyCategories reports whether a column belongs to a categorical feature that may be an id.
+func hasManyCategories(sample *scaling.Sample, column uint32) bool {
+	return slices.ContainsFunc(sample.Categories, func(s scaling.ColumnSpan) bool {
+		return s.First <= column && column < s.End && s.End-s.First >= coltype.MinValues
+	})
 }
 
 // SampleBytes estimates the memory that OfSample takes beside the sample's Used and Places. The search for leaks counts the

@@ -94,6 +94,43 @@ type numbered struct{}
 func (numbered) FeatureName(column uint32) string { return fmt.Sprint("#", column) }
 func (numbered) IsTime(uint32) bool               { return false }
 
+func (numbered) TextColumns() ([]string, func(uint32) int) { return nil, nil }
+
+// dated has a number in column 0, a part of a time in columns 1 to 8, and the terms of a text from 9 on.
+type dated struct{ numbered }
+
+func (dated) IsTime(column uint32) bool { return 1 <= column && column < 9 }
+
+func (dated) TextColumns() ([]string, func(uint32) int) {
+	return []string{"reason"}, func(column uint32) int { return min(0, int(column)-9) }
+}
+
+func TestLeakageByPresence(t *testing.T) {
+	for _, c := range []struct {
+		want       string
+		date, text bool // only the positive rows have it
+	}{{"", false, false}, {"#1 alone", true, false}, {"whether column reason is empty", false, true}} {
+		r := rand.New(rand.NewPCG(1, 1))
+		s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: 109, Labels: []float32{0, 1},
+			Categories: []scaling.ColumnSpan{{First: 1, End: 9}}}
+		for range 1000 {
+			label, weekday := r.IntN(2), 2+r.Uint32N(7)
+			if c.date && label == 0 {
+				weekday = 1
+			}
+			s.Rows.Columns, s.Rows.Values = append(s.Rows.Columns, 0, weekday), append(s.Rows.Values, r.Float32(), 1)
+			if c.text && label == 1 || !c.text && r.IntN(2) == 1 {
+				s.Rows.Columns, s.Rows.Values = append(s.Rows.Columns, 9+r.Uint32N(100)), append(s.Rows.Values, 1)
+			}
+			s.Rows.Labels, s.Rows.Offsets = append(s.Rows.Labels, float32(label)), append(s.Rows.Offsets, uint32(len(s.Rows.Values)))
+		}
+		_, got := OfSample(s, objective.TwoClasses, dated{})
+		if len(got) != min(1, len(c.want)) || len(got) > 0 && !strings.HasPrefix(got[0].Message, c.want) {
+			t.Errorf("%v, want %q", got, c.want)
+		}
+	}
+}
+
 // TestLeakage: column 0 is noise, column 1 a number and those from 2 on a category.
 func TestLeakage(t *testing.T) {
 	for _, c := range []struct {
