@@ -16,6 +16,8 @@ type decoder struct {
 	*faultCollector
 	kind   *kind.Kind                // of the model, for suggestions
 	detect []func(url string) string // see Load
+	// derived has the values that the file gives to derived settings, by key. They are not decoded.
+	derived map[string]string
 }
 
 // mapping decodes the entries of n, the mapping at path, into the struct v.
@@ -30,6 +32,12 @@ func (d *decoder) mapping(path string, n *yamlNode, v reflect.Value) {
 		}
 		switch {
 		case isDerived(p, e.value):
+			if e.value.shape == scalar {
+				d.derived[p] = e.value.text
+			}
+			if path == "optimizer" && len(n.entries) == 1 { // any other key of the optimizer would select adagrad
+				delete(d.at, path)
+			}
 		case !ok:
 			d.unknownKey(path, e, v.Type())
 		case e.value.isNull():

@@ -108,9 +108,10 @@ func parseAndCheck(file, name string, text []byte, overrides []string, detect []
 	j := &Job{Name: name}
 	setDefaults(reflect.ValueOf(j).Elem())
 	r.at = map[string]textPosition{"": tree.at}
-	d := decoder{faultCollector: r, kind: modelKindOf(tree), detect: detect}
+	d := decoder{faultCollector: r, kind: modelKindOf(tree), detect: detect, derived: map[string]string{}}
 	d.mapping("", tree, reflect.ValueOf(j).Elem())
 	d.applyDefaults(j)
+	j.IgnoredKeys = d.ignoredKeys(j)
 	c.job(j)
 	return j, c
 }

@@ -1,7 +1,11 @@
 package job
 
 import (
+	"encoding/json"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"parley/internal/compat"
 	"parley/internal/param"
@@ -24,6 +28,8 @@ type Resolved struct {
 	AutoHash bool    `json:"auto_hash,omitempty" jsonschema:"-"`
 	Search   *Search `json:"search,omitempty" jsonschema:"-"`
 	Uploads  Uploads `json:"uploads,omitzero" jsonschema:"-"`
+	// IgnoredKeys are the derived settings to which the job file gives another value than they have.
+	IgnoredKeys []string `json:"ignored_keys,omitempty" jsonschema:"-"`
 }
 
 // ResolvedData holds the derived settings of Data.
@@ -100,5 +106,37 @@ func isDerived(path string, value *yamlNode) bool {
 		return value.shape == mapping
 	}
 	return slices.Contains([]string{"auto_workers", "auto_topics", "data.text.limits_from", "data.text.auto_limits",
-		"data.text.min_terms", "run.rules", "model.raw_penalty", "optimizer.damping"}, path)
+		"data.text.min_terms", "run.rules", "model.raw_penalty", "optimizer.damping", "ignored_keys"}, path)
+}
+
+// ignoredKeys returns the keys of d.derived whose values differ from those in the canonical JSON of the job.
+func (d *decoder) ignoredKeys(j *Job) (keys []string) {
+	if len(d.derived) == 0 {
+		return nil
+	}
+	var canonical any
+	if text, err := json.Marshal(j); err != nil || json.Unmarshal(text, &canonical) != nil {
+		return nil // the job has faults, which are reported instead
+	}
+	for _, key := range slices.Sorted(maps.Keys(d.derived)) {
+		value := canonical
+		for name := range strings.SplitSeq(key, ".") {
+			section, _ := value.(map[string]any)
+			value = section[name]
+		}
+		omitted := value == nil && slices.Contains([]string{"false", "0"}, d.derived[key])
+		if !omitted && fmt.Sprint(value) != d.derived[key] {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// KeyWarnings warns of the IgnoredKeys.
+func (j *Job) KeyWarnings() []param.Warning {
+	if len(j.IgnoredKeys) == 0 {
+		return nil
+	}
+	return []param.Warning{param.Warningf("ignored_key", "%s cannot be set, since Parley derives it from the other keys and the data: "+
+		"the given value has no effect, so remove it", strings.Join(j.IgnoredKeys, " and "))}
 }
