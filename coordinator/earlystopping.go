@@ -61,34 +61,35 @@ func (j *earlyStopping) target() param.Round {
 // epochs returns how many epochs the model has learned at the target.
 func (j *earlyStopping) epochs() int { return int(j.target() / j.data.plan.PerEpoch) }
 
-// set returns the rows that the scores are measured on.
-func (j *earlyStopping) set() plan.Set {
-	if j.data.test != nil {
-		return plan.SetTest
-	}
-	return plan.SetHoldout
-}
-
 // scoreEpoch records the validation score of an epoch, then starts the next epoch or keeps the best one.
 func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
-	j, stop := &t.stopping, t.job.Run.Stop
+	j, stop, set := &t.stopping, t.job.Run.Stop, t.data.plan.StopSet()
+	weighted := sums[plan.SetWeighted]
+	delete(sums, plan.SetWeighted)
 	choice.ApplyThreshold(t.job, sums)
-	metrics := sums[j.set()].Metrics()
+	metrics := sums[set].Metrics()
 	x, ok := metrics[stop.Metric]
+	name := stop.Metric
+	if weighted != nil {
+		name = "weighted_" + name
+		if x, ok = weighted.Metrics()[stop.Metric]; ok {
+			metrics[name] = x
+		}
+	}
 	if !ok { // NaN metrics are omitted
 		x = math.NaN()
 	}
 	j.score(stop, Score(x))
 	n := len(j.scores)
-	t.emit(Event{Kind: "evaluation", Routine: true, Epoch: n, Set: j.set(), Metrics: metrics,
-		Message: fmt.Sprintf("epoch %d, %s", n, describeMetrics(j.set(), metrics))})
+	t.emit(Event{Kind: "evaluation", Routine: true, Epoch: n, Set: set, Metrics: metrics,
+		Message: fmt.Sprintf("epoch %d, %s", n, describeMetrics(set, metrics))})
 	t.units.reset()
 	if n < t.job.Run.Epochs && n-j.best < stop.Patience {
 		t.workers.unassignAll() // the next epoch begins on the ranges as they are
 		t.enter(Training)
 		return
 	}
-	t.keepBest(fmt.Sprintf("%s was best after epoch %d, of %d: its model is kept", stop.Metric, j.best, n))
+	t.keepBest(fmt.Sprintf("%s was best after epoch %d, of %d: its model is kept", name, j.best, n))
 }
 
 // keepBest ends early stopping, and rolls back to the best epoch unless it is the last one.

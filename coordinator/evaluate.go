@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 
 	"parley/internal/linalg"
@@ -23,6 +24,9 @@ func (t *trainingWorkflow) startEvaluation() {
 		t.addEvaluation(plan.SetTest, t.data.test)
 	case t.data.plan.HeldOut > 0:
 		t.addEvaluation(plan.SetHoldout, t.data.plan.Train)
+	}
+	if p := t.data.plan; t.stopping.active() && p.WeighsStop() {
+		t.addEvaluation(plan.SetWeighted, cmp.Or(t.data.test, p.Train))
 	}
 	t.ranges.poll()
 }

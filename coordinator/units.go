@@ -208,7 +208,7 @@ func (us *workUnitSet) merge(d *jobData) (map[plan.Set]*metric.Summary, error) {
 	for _, u := range us.list {
 		if sums[u.Set] == nil {
 			rows := d.train.Expanded().Rows
-			if u.Set == plan.SetTest {
+			if d.plan.RowsOf(u.Set) == plan.SetTest {
 				rows = d.test.Rows
 			}
 			sums[u.Set] = metric.NewSummary(rows)

@@ -53,6 +53,7 @@ const readBatchNonzeros = 1 << 16
 // evaluate computes the metrics of one unit, shard by shard in order.
 func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
 	manifest, shards := h.dataOf(u.Set)
+	u.Set = h.config.Plan.RowsOf(u.Set)
 	if manifest == nil || u.Number < 0 {
 		return nil, param.Errorf(param.Invalid, "invalid evaluation unit %d of the %s data", u.Number, u.Set)
 	}
@@ -129,7 +130,10 @@ func (h *Host) weightsFor(ctx context.Context, model evaluationModel, set plan.S
 
 // dataOf returns the data that has the rows of a set, in their own units.
 func (h *Host) dataOf(set plan.Set) (*plan.Manifest, ShardLoader) {
-	switch set {
+	switch p := h.config.Plan; set {
+	case plan.SetWeighted:
+		manifest, shards := h.dataOf(p.StopSet())
+		return manifest, withClassWeights(shards, p.Train.LabelValues(), p.ClassWeights())
 	case plan.SetTest:
 		return h.config.Held, h.config.Test
 	case plan.SetHoldout:
@@ -148,9 +152,13 @@ func (h *Host) NewSummary(set plan.Set) *metric.Summary {
 }
 
 // LoadSet returns a shard of a set's data in its own units, for a worker whose method validates by itself. The filter selects
-// the rows of the set, except for those of classes that the model lacks.
+// the rows of the set, except for those of classes that the model lacks. The rows of run.stop have class weights if the
+// plan says so.
 func (h *Host) LoadSet(a Assignment, set plan.Set, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, func(i int) bool, error) {
 	_, shards := h.dataOf(set)
+	if p := h.config.Plan; set == p.StopSet() && p.WeighsStop() {
+		_, shards = h.dataOf(plan.SetWeighted)
+	}
 	rows, err := a.(*activeWorker).loadFrom(shards, id, spare)
 	if err != nil {
 		return nil, nil, err

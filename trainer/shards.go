@@ -43,7 +43,7 @@ func withClassWeights(shards ShardLoader, labels, weights []float32) ShardLoader
 		rows := *shared
 		rows.Weights = make([]float32, len(rows.Labels))
 		for i, label := range rows.Labels {
-			if k, ok := slices.BinarySearch(labels, label); ok { // rows that are set aside have no label
+			if k, ok := slices.BinarySearch(labels, label); ok { // bad rows and unseen classes get the weight 0
 				rows.Weights[i] = float32(batch.Weight(shared.Weights, i)) * weights[k]
 			}
 		}

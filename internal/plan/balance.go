@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/linalg"
@@ -19,8 +20,7 @@ import (
 //	n / (K · n_k)
 //
 // so that the rows of all classes weigh as much together, and a row 1 in the mean: that is
-// scikit-learn's class_weight="balanced". Rows that are held out at random are counted too, since
-// nobody has counted the others alone.
+// scikit-learn's class_weight="balanced". Only training rows are counted.
 func (p *Plan) ClassWeights() []float32 {
 	m := &p.Job.Model
 	if given, _ := p.GivenClassWeights(); given != nil { // the coordinator has checked them
@@ -34,6 +34,16 @@ func (p *Plan) ClassWeights() []float32 {
 		weights = append(weights, float32(1/(float64(len(p.Train.Labels))*share)))
 	}
 	return weights
+}
+
+// WeighsStop reports whether run.stop watches the loss with class weights, as training minimizes it. The unweighted loss
+// keeps falling while overfitting undoes the weights, so it would stop far too late. Other metrics are never weighted.
+func (p *Plan) WeighsStop() bool {
+	j := p.Job
+	if j.Run.Stop == nil || !j.Has(compat.WeightedStop) || j.Model.ClassWeight == "" {
+		return false
+	}
+	return j.Run.Stop.Metric == j.Model.RowLoss().Metrics[0] && p.ClassWeights() != nil
 }
 
 // GivenClassWeights returns the weights of a mapping in model.class_weight in the order of the labels, or nil.

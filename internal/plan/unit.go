@@ -19,7 +19,25 @@ const (
 	SetTest    Set = "test"
 	// SetValidation are the training rows that a trial is scored on. No report has them.
 	SetValidation Set = "validation"
+	// SetWeighted are the rows of Plan.StopSet, weighted by their classes. No report has them.
+	SetWeighted Set = "weighted"
 )
+
+// StopSet returns the rows that run.stop validates on.
+func (p *Plan) StopSet() Set {
+	if p.Job.Data.Test != nil {
+		return SetTest
+	}
+	return SetHoldout
+}
+
+// RowsOf returns the set that has the same rows as another one, without class weights.
+func (p *Plan) RowsOf(set Set) Set {
+	if set == SetWeighted {
+		return p.StopSet()
+	}
+	return set
+}
 
 // SetSplit are the units of the training data while the boundaries of data.split are searched.
 const SetSplit Set = "split"
@@ -63,7 +81,7 @@ const (
 // evaluatesByWorker reports whether each unit of a set's evaluation has shards of one worker, whose trainer has
 // parsed them already. Otherwise units have consecutive shards. A unit of events has all users of one worker.
 func (p *Plan) evaluatesByWorker(set Set) bool {
-	return set != SetTest && !p.redeals() || p.Job.Model.About().Events
+	return p.RowsOf(set) != SetTest && !p.redeals() || p.Job.Model.About().Events
 }
 
 // EvaluationUnits returns the number of units in which a set is evaluated. m is the manifest of its data.
