@@ -23,7 +23,7 @@ var indexNames = []string{"", "id", "index", "unnamed: 0"}
 // DetectCounts decides whether the weights are frequencies, and sets Counted and WhyCounted in the manifest.
 func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
 	m := s.Manifest
-	if w.Counts != nil && !*w.Counts {
+	if w.Counts != nil && !*w.Counts || w.Map != nil {
 		return nil
 	}
 	g, err := s.grouping(ctx, w.Column)

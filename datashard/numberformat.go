@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 
+	"parley/internal/coltype"
+	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/table"
@@ -12,13 +14,47 @@ import (
 // NumberFormatWarning is the code of the manifest's warning that numbers are not written as in a model's training data.
 const NumberFormatWarning = "number_format"
 
+// detectLocale sets the manifest's Locale from the first rows of a csv or tsv file. It looks at all columns, so that a
+// column means the same whichever others a job uses. A saved model has its notations already.
+func (s *ScanResult) detectLocale(ctx context.Context) error {
+	const sampleCells = 50_000
+	m, source := s.Manifest, s.source
+	infers := source.Spec.Rules.Has(compat.SharedNotation)
+	if source.Fitted != nil { // without a transform, the cells are profiled or converted
+		infers = source.Fitted.Transform == nil
+	}
+	if !infers || source.Like != nil || !s.isDelimited() {
+		return nil
+	}
+	want, r := table.FirstColumns(len(s.schema.names)), s.schema.newRowParser(m)
+	profiles := make([]coltype.Profile, len(want))
+	rows := min(m.Rows, int64(max(100, sampleCells/max(1, len(want)))), 2000)
+	err := s.locator.runs(ctx, 0, rows, &r.buffer, func(run rowRun) error {
+		if err := r.cells(run, want); err != nil {
+			return err
+		}
+		r.table.Expand()
+		for i := range profiles {
+			profiles[i].AddColumn(&r.table, i)
+		}
+		return nil
+	})
+	m.Locale = string(coltype.LocaleOf(profiles, s.schema.separator == ';'))
+	return err
+}
+
+// isDelimited reports whether there are rows, and they are those of csv or tsv files.
+func (s *ScanResult) isDelimited() bool {
+	return s.schema.format.quotes && s.schema.unpacked.Format == "" && len(s.Manifest.Shards) > 0
+}
+
 // detectNumberFormat makes the manifest's Transform read numbers as a csv or tsv file writes them, such as with
 // decimal commas. It decides by the first data shard, so that predictions need no second pass.
 // Later cells in another notation are rejected.
 func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 	m := s.Manifest
 	t := new(feature.Transform)
-	if !s.schema.format.quotes || s.schema.unpacked.Format != "" || len(m.Shards) == 0 || json.Unmarshal(m.Transform, t) != nil {
+	if !s.isDelimited() || json.Unmarshal(m.Transform, t) != nil {
 		return nil // Scanner.Loader reports a malformed transform
 	}
 	var names []string

@@ -42,6 +42,9 @@ func (s *ScanResult) addColumns(ctx context.Context) error {
 		m.ZeroBased = s.schema.plan.Earlier().ZeroBased || m.ZeroBased && !m.Hashed
 	}
 	m.NameLabels()
+	if err := s.detectLocale(ctx); err != nil {
+		return err
+	}
 	if like := s.source.Like; like != nil {
 		m.Transform, m.ZeroBased, m.Columns = like.Transform, like.ZeroBased, like.Columns
 		return nil

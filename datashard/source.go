@@ -100,10 +100,11 @@ func (s *Source) ignores(name string) bool {
 }
 
 // isOptIn reports whether a column is a feature only if the job names it: binary columns, and
-// pandas index columns. Jobs under older rules include index columns, and exclude vectors.
+// pandas index columns. Jobs under older rules include index columns, and exclude vectors and times of day.
 func (s *Source) isOptIn(f columnar.Field) bool {
 	spec := &s.Spec
-	special := f.Bytes || f.Index && spec.Rules.Has(compat.SkipsIndexColumns) || f.Vector && !spec.Rules.Has(compat.VectorColumns)
+	special := f.Bytes || f.Index && spec.Rules.Has(compat.SkipsIndexColumns) || f.Vector && !spec.Rules.Has(compat.VectorColumns) ||
+		f.IsTimeOfDay() && !spec.Rules.Has(compat.TimesOfDay)
 	if !special || s.Fitted != nil || len(s.Select) > 0 {
 		return false
 	}

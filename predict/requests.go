@@ -76,6 +76,9 @@ func (r *RowEncoder) setRequest(name []byte, c Cell) {
 		row.items = append(row.items, r.findID(r.schema.events.Items, input, c))
 	case !c.Missing:
 		weight, ok := decimal.Float64(c.Text)
+		if !ok { // it may be the type of an event
+			weight, ok = r.schema.events.MappedWeight(c.Text)
+		}
 		if !ok || !(weight >= 0 && weight <= math.MaxFloat32) {
 			r.Reject("the weight %s is invalid: give a finite number of 0 or more", table.Quote(c.Text))
 		}
@@ -89,7 +92,7 @@ func (r *RowEncoder) findID(ids *dictionary.Dictionary, input int, c Cell) int {
 	if c.Missing || len(c.Text) == 0 {
 		return -1
 	}
-	i := ids.Find(c.Text)
+	i := ids.Find(r.schema.events.ID(c.Text))
 	if i < 0 && c.Plain {
 		i = findNumber(ids, c.Text)
 	}

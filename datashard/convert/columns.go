@@ -7,6 +7,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/table"
 )
 
@@ -16,7 +17,7 @@ func (c *conversion) columns(ctx context.Context) ([]outputColumn, error) {
 	names := schema.Columns()
 	all, columns := make([]columnStats, len(names)), make([]outputColumn, len(names))
 	for i := range all {
-		all[i].known = map[string]*int64{}
+		all[i].known, all[i].profile.Locale = map[string]*int64{}, coltype.Locale(c.manifest.Locale)
 	}
 	if err := c.eachCells(ctx, func(b *table.Batch) error {
 		for i := range all {

@@ -44,6 +44,9 @@ type Column struct {
 	magnitudes stats.MagnitudeHistogram // of numbers
 	mismatches int64                    // values that do not match the type, and make bad rows in training
 	negatives  int64                    // numbers below 0
+	infinite   [2]int64                 // the cells -inf and inf of a numeric column, which Numbers leaves out
+	dateless   bool                     // its times have no date
+	classes    *labelClasses            // nil unless some values would be one class in a label
 }
 
 // NumericStats describe the distribution of a numeric column. Datetimes count as seconds since
@@ -113,6 +116,7 @@ type columnAccumulator struct {
 	profile        coltype.Profile // of the overflow, until decide adds the counted values
 	reading        cell.Reading
 	spelledMissing int64 // cells in overflow such as NA
+	infinite       int64 // cells in overflow such as inf
 }
 
 func newColumnAccumulator(name string, room *memoryBudget) *columnAccumulator {
@@ -199,7 +203,7 @@ func (c *columnAccumulator) finish() Column {
 			decision: coltype.UnsupportedColumn(c.name, c.schemaType, values+c.missing)}
 	}
 	c.dropMissingTokens()
-	out := Column{Name: c.name, Missing: c.missing, Top: c.counter.top()}
+	out := Column{Name: c.name, Missing: c.missing, Top: c.counter.top(), dateless: c.reading == cell.TimeOfDay}
 	out.Distinct, out.About = c.counter.distinct()
 	all := c.overflow // only its counts are used
 	for i := range c.counter.entries {
@@ -207,6 +211,9 @@ func (c *columnAccumulator) finish() Column {
 	}
 	out.Values, out.Characters, out.negatives = all.rows, all.characters, all.negatives
 	out.Distinct = min(out.Distinct, max(out.Values, 0))
+	if c.reading.IsNumber() {
+		out.infinite = c.profile.Infinite
+	}
 	out.mismatches = c.countMismatches()
 	if out.Values > 0 && out.mismatches == out.Values { // no number or time can be read
 		c.reading, out.mismatches = cell.AsCategory, 0
@@ -217,9 +224,10 @@ func (c *columnAccumulator) finish() Column {
 		out.MissingTexts = out.decision.Spelled
 	}
 	fits := all
-	fits.rows -= out.mismatches
+	fits.rows -= out.mismatches + out.infinities()
 	out.Type = c.kind(&fits, out.Distinct, names)
 	c.describe(&out, &all)
+	out.classes = c.mergeClasses(&out)
 	if c.reading.IsTime() && out.Type == Time {
 		out.decision.NoteRange(int64(out.Numbers.Min), int64(out.Numbers.Max))
 	}
@@ -229,12 +237,15 @@ func (c *columnAccumulator) finish() Column {
 	return out
 }
 
+// infinities returns the number of infinite cells. Features accept them, but labels and weights do not.
+func (c *Column) infinities() int64 { return c.infinite[0] + c.infinite[1] }
+
 // ignored returns the decision about a column that training ignores for the range or the number
 // of its values, or nil.
 func (c *columnAccumulator) ignored(out *Column, names coltype.CategoryStats) *coltype.Decision {
 	rows := out.Values + out.Missing
 	switch {
-	case c.reading.IsNumber() && out.Numbers != nil && out.Missing == 0:
+	case c.reading.IsNumber() && out.Numbers != nil && out.Missing+out.infinities() == 0:
 		return feature.Constant(c.name, out.Numbers.Min, out.Numbers.Max, rows)
 	case c.reading == cell.AsCategory:
 		return feature.TooManyIDs(c.name, names, rows)
@@ -257,8 +268,11 @@ func (c *columnAccumulator) describe(out *Column, all *cellStats) {
 		clock := c.clock()
 		out.Times = &TimeStats{First: writeTime(out.Numbers.Min, clock), Last: writeTime(out.Numbers.Max, clock), Clock: clock}
 	}
+	if out.Type == Time && out.dateless {
+		out.Times.First, out.Times.Last = writeTimeOfDay(out.Numbers.Min), writeTimeOfDay(out.Numbers.Max)
+	}
 	out.mixed = 0 < all.numbers && all.numbers < all.rows && !c.reading.IsNumber()
-	if n := all.rows - all.numbers; n > 0 && 2*n < all.rows && out.Type != Time {
+	if n := all.rows - all.numbers - out.infinities(); n > 0 && 2*n < all.rows && out.Type != Time {
 		out.NotNumbers, out.NotNumber = n, c.topNonNumeric()
 	}
 	if out.Values > 0 && out.Type != Integer && out.Type != Number && out.Type != Time {
@@ -269,7 +283,7 @@ func (c *columnAccumulator) describe(out *Column, all *cellStats) {
 // decide infers the column's type as training would, and parses its values again in that notation.
 func (c *columnAccumulator) decide() coltype.CategoryStats {
 	names := coltype.CategoryStats{Words: c.overflow.words, Bytes: c.overflow.bytes}
-	c.spelledMissing = c.profile.SpelledMissing()
+	c.spelledMissing, c.infinite = c.profile.SpelledMissing(), c.profile.Infinite[0]+c.profile.Infinite[1]
 	for i := range c.counter.entries {
 		e := &c.counter.entries[i]
 		text := c.counter.textOf(e)
@@ -280,6 +294,7 @@ func (c *columnAccumulator) decide() coltype.CategoryStats {
 	names.RowNumbers = c.numbersRows(c.profile.Numbers) && c.profile.Values() == c.profile.Numbers
 	names.IDName = coltype.IsIDName(c.name, feature.Rules)
 	names.CodeName = coltype.IsCodeName(c.name)
+	names.RatioName = coltype.IsRatioName(c.name)
 	c.profile.Missing = c.missing
 	c.reading = c.profile.Decide(c.schemaType, names)
 	if !c.reading.IsNumber() && !c.reading.IsTime() || c.reading == cell.AsNumber {
@@ -344,21 +359,26 @@ func (c *columnAccumulator) countMismatches() (n int64) {
 		return 0
 	}
 	for i := range c.counter.entries {
-		if e := &c.counter.entries[i]; e.info.is&c.wanted() == 0 {
+		if e := &c.counter.entries[i]; e.info.is&c.wanted() == 0 && !c.isInfinite(e) {
 			n += e.rows
 		}
 	}
 	if c.reading == cell.AsNumber {
-		n += c.overflow.rows - c.overflow.numbers
+		n += c.overflow.rows - c.overflow.numbers - c.infinite
 	}
 	return n
+}
+
+// isInfinite reports whether a value is an infinity in a numeric column.
+func (c *columnAccumulator) isInfinite(e *valueEntry) bool {
+	return c.reading.IsNumber() && cell.Infinity(c.counter.textOf(e)) != 0
 }
 
 // topNonNumeric returns the most frequent value that is no number.
 func (c *columnAccumulator) topNonNumeric() (text string) {
 	most := int64(0)
 	for i := range c.counter.entries {
-		if e := &c.counter.entries[i]; e.info.is&isNumber == 0 && e.rows > most {
+		if e := &c.counter.entries[i]; e.info.is&isNumber == 0 && !c.isInfinite(e) && e.rows > most {
 			most, text = e.rows, string(c.counter.textOf(e))
 		}
 	}

@@ -207,7 +207,7 @@ func (d *jobDraft) split() {
 
 // datesRows reports whether nearly all rows have a datetime in the column, and these spread over its range.
 func (c *Column) datesRows() bool {
-	if c.Type != Time || c.hasWord(birthWords) || checkColumnName(c.Name) != "" {
+	if c.Type != Time || c.dateless || c.hasWord(birthWords) || checkColumnName(c.Name) != "" {
 		return false
 	}
 	return c.Distinct >= 10 && 20*c.Missing <= c.Values && c.Numbers.Quartiles[0] < c.Numbers.Quartiles[2] && c.Numbers.Quartiles[2] < c.Numbers.Max
@@ -248,7 +248,7 @@ func (d *jobDraft) badRows() int64 {
 		return n + d.events.badRows()
 	}
 	if d.supervised() && d.survey.Sparse == nil { // sparse rows without a label are malformed
-		n += d.survey.Label.Values.Missing
+		n += d.survey.Label.Values.Missing + d.survey.Label.Values.infinities()
 	}
 	for i := range d.survey.Columns {
 		if c := &d.survey.Columns[i]; c.Type != ID {

@@ -126,6 +126,9 @@ func (d *jobDraft) number(c *Column) (feature, note string) {
 	if c.Missing > 0 && !d.trees {
 		note += ": mean imputation, with a missing indicator"
 	}
+	if n := c.infinities(); n > 0 {
+		note += fmt.Sprintf("; infinite in %s of the rows", percent(n, c.Missing+c.Values))
+	}
 	if c.mismatches > 0 {
 		note += "; " + c.describeNonNumeric() + ", which makes these rows bad"
 	}
@@ -152,7 +155,7 @@ func (c *Column) huge() bool {
 // longTail reports whether a non-negative column is heavily right-skewed.
 func (c *Column) longTail() bool {
 	n := c.Numbers
-	return n.Min >= 0 && n.Max >= 10 && c.Distinct > 10 && n.Max >= 8*n.Quartiles[2]
+	return n.Min >= 0 && c.infinite[0] == 0 && n.Max >= 10 && c.Distinct > 10 && n.Max >= 8*n.Quartiles[2]
 }
 
 // time drafts the features of a datetime column.
@@ -162,12 +165,41 @@ func (d *jobDraft) time(c *Column) (made, note string) {
 	if d.trees && span > 0 && !slices.Contains(parts, coltype.TrendPart) {
 		parts = append(parts, coltype.TrendPart)
 	}
+	if d.dayMatters(c) {
+		parts = append(parts, "day")
+	}
+	if c.dateless {
+		parts = coltype.ClockFeatures(int64(c.Numbers.Min), int64(c.Numbers.Max))
+	}
 	note = fmt.Sprintf("%s to %s", c.Times.First, c.Times.Last)
 	if len(parts) == 0 {
 		return "", note + ": too short a period for a weekday feature"
 	}
-	if span < 330*cell.SecondsPerDay {
+	if slices.Contains(parts, "day") {
+		note += "; the label differs between the days of the month"
+	}
+	if span < 330*cell.SecondsPerDay && !c.dateless {
 		note += "; no month feature: it spans less than a year"
 	}
 	return fmt.Sprintf("{time: %s, parts: [%s]}", scalar(c.Name), strings.Join(parts, ", ")), note
+}
+
+// dayMatters reports whether the sampled labels depend on the day of the month of a datetime column.
+func (d *jobDraft) dayMatters(c *Column) bool {
+	if !d.supervised() || c.sample.numbers == nil {
+		return false
+	}
+	label, daily := &d.survey.Label.Values.sample, coltype.DailyLabels{}
+	for _, row := range label.present() {
+		y := coltype.ClassNumber([]byte(label.cells[row]))
+		if label.numbers != nil {
+			y = label.numbers[row]
+		}
+		if seconds := c.sample.numbers[row]; seconds >= milliseconds {
+			daily.Add(int64(seconds/1000), y, 1)
+		} else if !math.IsNaN(seconds) {
+			daily.Add(int64(seconds), y, 1)
+		}
+	}
+	return daily.DayMatters()
 }

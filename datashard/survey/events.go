@@ -27,6 +27,7 @@ var (
 type eventLog struct {
 	user, item, strength, rating, time *Column
 	others                             []*Column
+	mapped                             bool // the cells of strength are keys of data.weight.map
 }
 
 // eventRoles assigns the roles that are given, and guesses the others from the names of the columns.
@@ -40,6 +41,12 @@ func (s *Survey) eventRoles(given *job.Data) *eventLog {
 	e.user, e.item = e.takeNamed(given.User), e.takeNamed(given.Item)
 	if given.Weight != nil {
 		e.strength = e.takeNamed(given.Weight.Column)
+	}
+	if w := given.Weight; w != nil && w.Map != nil {
+		e.mapped = true
+		e.guess(&e.strength, func(c *Column) bool {
+			return w.Column == "" && c.Type != Integer && slices.ContainsFunc(c.Top, func(v ValueCount) bool { _, ok := w.Map[v.Text]; return ok })
+		})
 	}
 	if given.Split != nil {
 		e.time = e.takeNamed(given.Split.Time)
@@ -135,7 +142,10 @@ func (s *Survey) hasGivenLabel() bool { return s.Label != nil && s.Label.Why == 
 func (e *eventLog) badRows() int64 {
 	n := e.user.Missing + e.item.Missing
 	if e.strength != nil {
-		n += e.strength.Missing + e.strength.mismatches + e.strength.negatives
+		n += e.strength.Missing
+	}
+	if c := e.strength; c != nil && !e.mapped {
+		n += c.mismatches + c.negatives + c.infinities()
 	}
 	if e.time != nil {
 		n += e.time.mismatches
@@ -170,9 +180,17 @@ func (e *eventLog) notes(given *job.Data) (notes []string) {
 	if e.strength != nil && given.Weight == nil {
 		notes = append(notes, fmt.Sprintf("Column %s is taken for the strength of each event, unless data.weight=null.", e.strength.Name))
 	}
-	if c := e.strength; c != nil && c.negatives > 0 && given.Quality == nil {
+	if c := e.strength; c != nil && c.negatives > 0 && !e.mapped && given.Quality == nil {
 		notes = append(notes, fmt.Sprintf("Rows in which %s is negative, as for returns, are left out: %s of %s.",
 			c.Name, thousands(c.negatives), thousands(c.Values+c.Missing)))
+	}
+	isAction := func(c *Column) bool {
+		return c.Type == Category && c.hasWord(actionWords) && 1 < c.Distinct && c.Distinct <= fewClasses
+	}
+	if i := slices.IndexFunc(e.others, isAction); i >= 0 && e.strength == nil {
+		c := e.others[i]
+		notes = append(notes, fmt.Sprintf(`All events count alike, whatever column %s says. To weight them, add 'data.weight={column: %s, map: {%s: 1, "*": 5}}'.`,
+			c.Name, scalar(c.Name), scalar(c.Top[0].Text)))
 	}
 	verdict := e.rating
 	if i := slices.IndexFunc(e.others, (*Column).isYesOrNo); i >= 0 && verdict == nil {

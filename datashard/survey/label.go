@@ -36,7 +36,7 @@ func (s *Survey) guessLabel() {
 		return
 	}
 	if c, why := s.likelyLabel(); c != nil {
-		s.Label = &Label{Column: c.Name, Why: why, Values: c}
+		s.Label = &Label{Column: c.Name, Why: why, Values: c.asLabel()}
 		s.findLeaks()
 	}
 }
@@ -116,7 +116,7 @@ func (s *Survey) SetLabel(name string) error {
 				job.Shown(s.Path), quoted(name), c.Type, plural(c.Distinct, "distinct value"), maxClasses)
 		}
 		if c.Name == name {
-			s.Label = &Label{Column: name, Why: givenLabel, Values: c}
+			s.Label = &Label{Column: name, Why: givenLabel, Values: c.asLabel()}
 			s.findLeaks()
 			return nil
 		}

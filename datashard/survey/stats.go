@@ -2,6 +2,7 @@ package survey
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -114,4 +115,9 @@ func writeTime(seconds float64, clock bool) string {
 		return t.Format(time.DateOnly)
 	}
 	return t.Format("2006-01-02 15:04")
+}
+
+// writeTimeOfDay formats the seconds since midnight.
+func writeTimeOfDay(seconds float64) string {
+	return fmt.Sprintf("%02d:%02d", int(seconds)/3600, int(seconds)/60%60)
 }

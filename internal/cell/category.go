@@ -16,6 +16,11 @@ func Normalize(text []byte) []byte {
 			return word
 		}
 	}
+	return TrimZeroFraction(text)
+}
+
+// TrimZeroFraction strips a fraction of zeros, such as ".0" or ".00", from an integer.
+func TrimZeroFraction(text []byte) []byte {
 	end := len(text)
 	for end > 1 && text[end-1] == '0' && text[end-2] == '0' {
 		end--

@@ -20,7 +20,7 @@ func (r Reading) Number(text []byte) (float64, bool) {
 
 // FormattedNumber parses a number in the notation r. Among percentages only 0 may lack the sign. See ParseAmount for legacy.
 func (r Reading) FormattedNumber(text []byte, legacy bool) (float64, bool) {
-	x, s, ok := ParseAmount(text, r == CommaNumber || r == CommaPercent, legacy)
+	x, s, ok := ParseAmount(text, r.HasDecimalComma(), legacy)
 	if !ok && r == PointNumber { // it may have an exponent
 		return decimal.Float64(text)
 	}
@@ -256,6 +256,21 @@ func MayBeNumberOrTime(text []byte) bool {
 		before = c
 	}
 	return digit
+}
+
+// Infinity returns 1 or -1 for a text that spells an infinity, such as inf, -Inf or Infinity, and 0 for other texts.
+func Infinity(text []byte) (sign int) {
+	text, sign = bytes.Trim(text, " "), 1
+	if len(text) > 0 && (text[0] == '-' || text[0] == '+') {
+		if text[0] == '-' {
+			sign = -1
+		}
+		text = text[1:]
+	}
+	if string(text) == "∞" || (len(text) == 3 || len(text) == 8) && bytes.EqualFold(text, []byte("infinity")[:len(text)]) {
+		return sign
+	}
+	return 0
 }
 
 // IsPadded reports whether a text is an integer with a leading zero.

@@ -23,6 +23,8 @@ const (
 	CommaPercent Reading = "comma%"
 	DayFirst     Reading = "d/m/y"
 	MonthFirst   Reading = "m/d/y"
+	// TimeOfDay is what AsTime becomes for times without a date. They count as times of 1970-01-01.
+	TimeOfDay Reading = "h:m:s"
 )
 
 // IsNumber reports whether the cells are numbers, however written.
@@ -33,15 +35,18 @@ func (r Reading) IsFormattedNumber() bool {
 	return r == PointNumber || r == CommaNumber || r == PointPercent || r == CommaPercent
 }
 
+// HasDecimalComma reports whether the cells are numbers with a decimal comma.
+func (r Reading) HasDecimalComma() bool { return r == CommaNumber || r == CommaPercent }
+
 // IsTime reports whether the cells are times, however written.
 func (r Reading) IsTime() bool {
-	return r == AsTime || r == DayFirst || r == MonthFirst
+	return r == AsTime || r == DayFirst || r == MonthFirst || r == TimeOfDay
 }
 
 // HasFormat reports whether the reading includes a number or date format, without which the cells
 // cannot be parsed.
 func (r Reading) HasFormat() bool {
-	return r.IsFormattedNumber() || r == DayFirst || r == MonthFirst
+	return r.IsFormattedNumber() || r.IsTime() && r != AsTime
 }
 
 // Example returns a number in the notation of r, for messages.

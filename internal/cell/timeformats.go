@@ -8,8 +8,11 @@ import (
 
 // ParseTime parses a datetime as databases, spreadsheets and mail write it. Beyond what ParseISO accepts, it knows
 // one-digit days and hours, month names, AM and PM, and zones such as UTC and +00. A date such as 3/4/2024 is only
-// accepted if r is DayFirst or MonthFirst.
+// accepted if r is DayFirst or MonthFirst. If r is TimeOfDay, only times without a date are accepted.
 func ParseTime(text []byte, r Reading) (Time, bool) {
+	if r == TimeOfDay {
+		return parseTimeOfDay(text)
+	}
 	if t, ok := ParseISO(text); ok {
 		return t, true
 	}
@@ -21,8 +24,20 @@ func ParseTime(text []byte, r Reading) (Time, bool) {
 	if !s.accept(" ") && !s.accept("T") && !s.accept("t") && !s.accept(", ") {
 		return t, false
 	}
-	ok = s.clock(&t) && s.zone(&t)
+	hour, minute, second, ok := s.clock(2)
+	t.hour, t.minute, t.second = uint8(hour), uint8(minute), uint8(second)
+	ok = ok && hour <= 23 && s.zone(&t)
 	return t, ok
+}
+
+// parseTimeOfDay parses a time such as 18:34, 18:34:07.25 or 6:34 PM. Hours from 24 on, as timetables and durations have
+// them, go on into the following days.
+func parseTimeOfDay(text []byte) (Time, bool) {
+	s := timeScanner{rest: bytes.TrimSpace(text)}
+	hour, minute, second, ok := s.clock(3)
+	t := ofUnix(int64(3600*hour + 60*minute + min(second, 59))) // a leap second stays in its minute
+	t.Notation = WallClock
+	return t, ok && len(s.rest) == 0
 }
 
 // Time parses a datetime with ParseTime, and returns its seconds since 1970 on the local clock.
@@ -196,23 +211,16 @@ func dateOf(year, month, day int, ok bool) (Time, bool) {
 	return t, int(t.month) == month && int(t.day) == day
 }
 
-// clock consumes a time of day.
-func (s *timeScanner) clock(t *Time) bool {
-	hour, _, ok1 := s.number(1, 2)
-	if !ok1 || !s.accept(":") {
-		return false
+// clock consumes a time of day whose hour has up to so many digits.
+func (s *timeScanner) clock(hourDigits int) (hour, minute, second int, ok bool) {
+	if hour, _, ok = s.number(1, hourDigits); !ok || !s.accept(":") {
+		return 0, 0, 0, false
 	}
-	minute, _, ok2 := s.number(2, 2)
-	second := 0
-	if s.accept(":") {
-		var ok bool
-		if second, _, ok = s.number(2, 2); !ok {
-			return false
-		}
-		if s.accept(".") || s.accept(",") {
-			if _, _, ok := s.number(1, 9); !ok {
-				return false
-			}
+	minute, _, ok = s.number(2, 2)
+	if ok && s.accept(":") {
+		second, _, ok = s.number(2, 2)
+		if ok && (s.accept(".") || s.accept(",")) {
+			_, _, ok = s.number(1, 9)
 		}
 	}
 	rest := s.rest
@@ -221,15 +229,14 @@ func (s *timeScanner) clock(t *Time) bool {
 	case half != "am" && half != "pm":
 		s.rest = rest
 	case hour < 1 || hour > 12:
-		return false
+		ok = false
 	default:
 		hour %= 12
 		if half == "pm" {
 			hour += 12
 		}
 	}
-	t.hour, t.minute, t.second = uint8(hour), uint8(minute), uint8(second)
-	return ok2 && hour <= 23 && minute <= 59 && second <= 60
+	return hour, minute, second, ok && minute <= 59 && second <= 60
 }
 
 // zone consumes the rest of the text, which must be empty or a time zone.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/compat"
 	"parley/internal/stats"
 	"parley/internal/table"
 )
@@ -104,7 +105,7 @@ func formatCode(x float64) string {
 
 // SuspectedMissingCodes returns the likely missing value codes, as a list for data.missing, and how many rows have one.
 func (p *Profile) SuspectedMissingCodes() (values string, rows int64) {
-	if p.Legacy {
+	if !p.has(compat.MoreNotations) {
 		return "", 0
 	}
 	codes := p.missingCodes()

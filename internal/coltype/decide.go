@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/cell"
+	"parley/internal/compat"
 )
 
 // A column counts as numeric or datetime if at most one in strayShare of its values is something else.
@@ -25,13 +26,20 @@ func nearly(some, all int64) bool {
 // Decide infers the type and notation of a column. kind is its type in the file's schema, or Undecided for text
 // formats.
 func (p *Profile) Decide(kind cell.Reading, names CategoryStats) cell.Reading {
+	if finite := p.finite(); finite != p {
+		if r := finite.Decide(kind, names); r.IsNumber() {
+			return r
+		}
+	}
 	values := p.Values()
 	switch {
 	case kind.WhyUnsupported() != "":
 		return cell.AsIgnored
 	case values == 0:
 		return cell.AsIgnored
-	case kind == cell.AsCategory && !p.Legacy:
+	case p.isTimeOfDay(names):
+		return cell.TimeOfDay
+	case kind == cell.AsCategory && p.has(compat.MoreNotations):
 		return p.ofStrings()
 	case kind != cell.AsTime && p.hasCodes(names):
 		return cell.AsCategory
@@ -59,6 +67,31 @@ func (p *Profile) Decide(kind cell.Reading, names CategoryStats) cell.Reading {
 	return cell.AsCategory
 }
 
+// finite returns the profile without the infinite cells, or p itself if there are none.
+func (p *Profile) finite() *Profile {
+	if p.Infinite == [2]int64{} {
+		return p
+	}
+	finite := *p
+	finite.Others, finite.Infinite = p.Strays(), [2]int64{}
+	return &finite
+}
+
+// Strays returns the number of cells that a numeric feature with plain numbers rejects.
+func (p *Profile) Strays() int64 { return p.Others - p.Infinite[0] - p.Infinite[1] }
+
+// HasClocks reports whether nearly all values are times without a date.
+func (p *Profile) HasClocks() bool { return nearly(p.Clocks, p.Values()) }
+
+// isTimeOfDay reports whether all values are times without a date, and predict better as such than as categories. The
+// few slots of a schedule do not. Durations that mix 59:10 with 1:02:03 would be put in the wrong order.
+func (p *Profile) isTimeOfDay(names CategoryStats) bool {
+	const slots = 100 // a day has 96 quarters of an hour
+	many := names.Distinct > slots || names.Distinct >= MinValues && p.Clocks < MinValues*names.Distinct
+	mixed := p.Long > 0 && 0 < p.WithSeconds && p.WithSeconds < p.Clocks
+	return p.Clocks == p.Values() && many && !mixed && !names.RatioName
+}
+
 // hasCodes reports whether a column is named like a code, and has mostly integers.
 func (p *Profile) hasCodes(names CategoryStats) bool {
 	return names.CodeName && !names.RowNumbers && p.Fractions == 0 && p.Numbers >= MinValues && p.Numbers > p.Others
@@ -66,8 +99,9 @@ func (p *Profile) hasCodes(names CategoryStats) bool {
 
 // numberFormat returns the format of a column's numbers, or Undecided if they are plain digits.
 func (p *Profile) numberFormat() cell.Reading {
-	values, best, comma := p.Values(), max(p.Point, p.Comma), p.Comma > p.Point
-	if best == 0 || !nearly(p.Numbers+best, values) {
+	values, best, settled := p.Values(), max(p.Point, p.Comma), p.followsDecimalCommas()
+	comma := settled || p.Comma > p.Point
+	if best == 0 && !settled || !nearly(p.Numbers+best, values) {
 		return cell.Undecided
 	}
 	percents, currencies := p.Units[cell.Percent], 0
@@ -79,12 +113,15 @@ func (p *Profile) numberFormat() cell.Reading {
 	switch {
 	case currencies > 1 || currencies > 0 && percents > 0 || percents > 0 && !nearly(percents, p.Numbers+best):
 		return cell.AsNumber // the units are inconsistent, so the formatted cells become bad rows
-	case p.Point == p.Comma && p.Ambiguous > 0 && p.Numbers == 0 && currencies > 0 && !p.Legacy:
+	case settled:
+	case p.Point == p.Comma && p.Ambiguous > 0 && p.Numbers == 0 && currencies > 0 && p.has(compat.MoreNotations):
 		return p.ofAmounts()
-	case p.Point == p.Comma && p.Ambiguous > 0 && p.Numbers == 0 && !p.Commas:
+	case p.Point == p.Comma && p.Ambiguous > 0 && p.Numbers == 0 && !p.Commas && p.Locale != DecimalPoint:
 		return cell.AsNumber // 1,234 is ambiguous
 	case comma && (p.ThreeDecimals > best || (p.Fractions-p.ThreeDecimals)*strayShare > values):
 		return cell.AsNumber // most values have a decimal point
+	}
+	switch {
 	case comma && percents > 0:
 		return cell.CommaPercent
 	case comma:
@@ -149,8 +186,9 @@ func (p *Profile) allRead(r cell.Reading) bool {
 // Restyle returns the notation for new cells of a column, given that of the training data. It changes only on evidence,
 // which 1,234 alone is not. Percentages and other numbers differ in their unit, so neither becomes the other.
 func (p *Profile) Restyle(trained cell.Reading) cell.Reading {
-	found := p.numberFormat()
-	point := p.Point > p.Comma || p.Fractions > p.ThreeDecimals && p.Point == p.Comma
+	found := p.finite().numberFormat()
+	ambiguous := p.Locale == DecimalPoint && p.Grouped+p.Ambiguous > 0
+	point := p.Point > p.Comma || (p.Fractions > p.ThreeDecimals || ambiguous) && p.Point == p.Comma
 	switch {
 	case trained == cell.CommaNumber && point && (found == cell.PointNumber || found == cell.Undecided):
 		return cell.PointNumber
@@ -180,6 +218,18 @@ func TimeFeatures(first, last int64, clock bool) (parts []string) {
 		parts = append(parts, "month")
 	}
 	if hasTrend(last-first, parts) {
+		parts = append(parts, TrendPart)
+	}
+	return parts
+}
+
+// ClockFeatures is TimeFeatures for times without a date. Their trend is the time itself, which tells the minutes of an
+// hour apart. Values far beyond 24:00 are durations, whose hour means nothing.
+func ClockFeatures(first, last int64) (parts []string) {
+	if first/3600 < last/3600 && last < 36*3600 {
+		parts = append(parts, "hour")
+	}
+	if first < last {
 		parts = append(parts, TrendPart)
 	}
 	return parts

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"parley/internal/cell"
+	"parley/internal/compat"
 	"parley/internal/param"
 )
 
@@ -39,6 +40,9 @@ func (p *Profile) Decision(column string, kind, r cell.Reading, names CategorySt
 		slices.Sort(d.Spelled)
 	}
 	d.Why = p.why(column, kind, r, names)
+	if finite := p.finite(); finite != p && r.IsNumber() {
+		d.Why = cmp.Or(finite.why(column, kind, r, names), fmt.Sprintf("%d of its numbers are infinite", p.Others-finite.Others))
+	}
 	if d.Why == "" && (d.Missing == 0 || r == cell.AsCategory) {
 		return nil
 	}
@@ -71,6 +75,8 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 		return fmt.Sprintf("its numbers are written as in %s", r.Example())
 	case r == cell.DayFirst || r == cell.MonthFirst:
 		return fmt.Sprintf("its dates are written as %s", r)
+	case r == cell.TimeOfDay:
+		return "its values are times without a date: the time itself and its hour are features, as far as their range allows"
 	case r == cell.AsTime:
 		return "its values are datetimes: hour, weekday, month and a trend are features, as far as their range allows"
 	case r == cell.AsNumber && 2*p.Numbers < values:
@@ -96,7 +102,7 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 		return fmt.Sprintf("numbers with leading zeros are treated as codes: if it is numeric, set %s", set(cell.AsNumber))
 	case IsText(names, values):
 		return fmt.Sprintf("its values are text documents, and nearly all are distinct: for text features, set data.text={field: %s}", column)
-	case !p.Legacy && 2*p.Numbers <= values && 2*(p.Numbers+max(p.Point, p.Comma)) > values:
+	case p.has(compat.MoreNotations) && 2*p.Numbers <= values && 2*(p.Numbers+max(p.Point, p.Comma)) > values:
 		return fmt.Sprintf("most values are numbers with separators or a currency, but in mixed formats: if it is numeric, set %s or %s",
 			set(cell.PointNumber), set(cell.CommaNumber))
 	case 2*p.Numbers > values:

@@ -64,3 +64,10 @@ func IsCodeName(name string) bool {
 	words := strings.ToLower(wordBreaks.ReplaceAllString(name, "$1 $2"))
 	return codeName.MatchString(words) && !measureName.MatchString(words)
 }
+
+var ratioName = regexp.MustCompile(`\b(ratio|odds|scale|aspect|dilution|score|result|verse)s?\b`)
+
+// IsRatioName reports whether a column is named so that a cell such as 1:25 is a ratio or a score, and not a time.
+func IsRatioName(name string) bool {
+	return ratioName.MatchString(strings.ToLower(wordBreaks.ReplaceAllString(name, "$1 $2")))
+}

@@ -10,8 +10,10 @@ import (
 	"math"
 
 	"parley/internal/cell"
+	"parley/internal/compat"
 	"parley/internal/decimal"
 	"parley/internal/stats"
+	"parley/internal/table"
 	"parley/internal/text"
 )
 
@@ -26,6 +28,8 @@ type Profile struct {
 	Padded        int64 // integers with a leading zero, as codes have
 	Fractions     int64 // numbers that are not integers
 	ThreeDecimals int64 // those with three decimals, whose point may be a thousands separator
+	Grouped       int64 // numbers such as 1.042 and 5.000, whose only mark may as well separate thousands
+	Unambiguous   int64 // all other numbers with a mark or an exponent
 	Magnitudes    stats.MagnitudeHistogram
 	Tails         stats.Tails
 
@@ -37,12 +41,18 @@ type Profile struct {
 	Units                [len(cell.Symbols)]int64 // formatted numbers by unit
 	Times                int64                    // datetimes in an unambiguous notation
 	DayFirst, MonthFirst int64                    // dates such as 3/4/2024 that are valid in this order
+	Infinite             [2]int64                 // -inf and inf
+	// Clocks counts times without a date, such as 18:34. The next fields count those with seconds, and from 24:00 on.
+	Clocks, WithSeconds, Long int64
 
 	// Commas says that the file is comma-separated. Such files rarely have decimal commas, so 1,234 means 1234.
-	Commas       bool
-	Legacy       bool // the rules lack compat.MoreNotations
-	ExtendedOnly bool // the rules lack compat.BasicISOTimes
+	Commas bool
+	Locale Locale           // of the file
+	Rules  compat.DataRules // 0 stands for the current ones
 }
+
+// has reports whether the rules of p have a behavior.
+func (p *Profile) has(b compat.DataBehavior) bool { return p.Rules == 0 || p.Rules.Has(b) }
 
 // Values returns the number of cells that are neither empty nor a spelling of a missing value.
 func (p *Profile) Values() int64 { return p.Numbers + p.Others }
@@ -67,6 +77,17 @@ func (p *Profile) Add(text []byte, n int64) {
 		return
 	}
 	p.AddOther(text, n)
+}
+
+// AddColumn counts the cells of a plain column of a batch, except missing ones and those of bad rows.
+func (p *Profile) AddColumn(b *table.Batch, column int) {
+	var text []byte
+	for row := range b.Rows {
+		if c := &b.Columns[column]; !c.IsMissing(row) && !b.Bad.Has(row) {
+			text = c.AppendText(text[:0], row)
+			p.Add(text, 1)
+		}
+	}
 }
 
 // AddNumber is Add for a text that has been parsed as the plain number x. Without a text, the notation is not counted.
@@ -110,6 +131,12 @@ func (p *Profile) AddNotation(text []byte, x float64, n int64) {
 			p.ThreeDecimals += n
 		}
 	}
+	switch {
+	case mayBeGrouped(text):
+		p.Grouped += n
+	case x != math.Trunc(x) || math.Abs(x) < 1e15 && bytes.ContainsAny(text, ".,eE"):
+		p.Unambiguous += n
+	}
 }
 
 func hasThreeDecimals(text []byte) bool { return len(text) >= 5 && text[len(text)-4] == '.' }
@@ -118,8 +145,15 @@ func hasThreeDecimals(text []byte) bool { return len(text) >= 5 && text[len(text
 // million on that has an exponent.
 func (p *Profile) addFraction(x float64, n int64) {
 	p.Fractions += n
-	if thousandths := math.RoundToEven(x * 1e3); math.Abs(x) < 1e6 && thousandths/1e3 == x && int64(thousandths)%10 != 0 {
+	thousandths, size := math.RoundToEven(x*1e3), math.Abs(x)
+	three := size < 1e6 && thousandths/1e3 == x && int64(thousandths)%10 != 0
+	if three {
 		p.ThreeDecimals += n
+	}
+	if three && 1 < size && size < 1000 {
+		p.Grouped += n
+	} else {
+		p.Unambiguous += n
 	}
 }
 
@@ -129,8 +163,12 @@ func (p *Profile) AddOther(text []byte, n int64) {
 	if !p.MayBeFormatted(text) || isAddress(text) { // 192.168.100.200 has no thousands separators
 		return
 	}
-	x, s, point := cell.ParseAmount(text, false, p.Legacy)
-	y, t, comma := cell.ParseAmount(text, true, p.Legacy)
+	if sign := cell.Infinity(text); sign != 0 && p.has(compat.Infinities) {
+		p.Infinite[max(0, sign)] += n
+		return
+	}
+	x, s, point := cell.ParseAmount(text, false, !p.has(compat.MoreNotations))
+	y, t, comma := cell.ParseAmount(text, true, !p.has(compat.MoreNotations))
 	if point {
 		p.Point += n
 	}
@@ -148,6 +186,19 @@ func (p *Profile) AddOther(text []byte, n int64) {
 		p.Units[s] += n
 		return
 	}
+	p.addTime(text, n)
+}
+
+// addTime is AddOther for a text that is no number in any notation.
+func (p *Profile) addTime(text []byte, n int64) {
+	if seconds, ok := cell.TimeOfDay.Time(text); ok && p.has(compat.TimesOfDay) {
+		p.Clocks += n
+		p.WithSeconds += n * int64(bytes.Count(text, []byte(":"))-1)
+		if seconds >= cell.SecondsPerDay {
+			p.Long += n
+		}
+		return
+	}
 	dayFirst, monthFirst := cell.DateOrders(text)
 	if dayFirst {
 		p.DayFirst += n
@@ -155,7 +206,7 @@ func (p *Profile) AddOther(text []byte, n int64) {
 	if monthFirst {
 		p.MonthFirst += n
 	}
-	if dayFirst || monthFirst || p.ExtendedOnly && cell.IsBasicISO(text) {
+	if dayFirst || monthFirst || !p.has(compat.BasicISOTimes) && cell.IsBasicISO(text) {
 		return
 	}
 	if _, ok := cell.ParseTime(text, cell.AsTime); ok {
@@ -163,9 +214,9 @@ func (p *Profile) AddOther(text []byte, n int64) {
 	}
 }
 
-// MayBeFormatted reports whether a cell may be a time, or a number with separators or a unit.
+// MayBeFormatted reports whether a cell may be a time, an infinity, or a number with separators or a unit.
 func (p *Profile) MayBeFormatted(text []byte) bool {
-	return cell.MayBeNumberOrTime(text) || !p.Legacy && cell.MayBeAmount(text)
+	return cell.MayBeNumberOrTime(text) || p.has(compat.MoreNotations) && cell.MayBeAmount(text) || cell.Infinity(text) != 0
 }
 
 // isAddress reports whether a text looks like an IPv4 address.
@@ -208,6 +259,9 @@ func (p *Profile) counts() []*int64 {
 	for i := range p.Units {
 		all = append(all, &p.Units[i])
 	}
+	if p.has(compat.SharedNotation) { // the statistics of older jobs keep their encoding
+		all = append(all, &p.Grouped, &p.Unambiguous, &p.Infinite[0], &p.Infinite[1], &p.Clocks, &p.WithSeconds, &p.Long)
+	}
 	return all
 }
 
@@ -230,6 +284,7 @@ type CategoryStats struct {
 	RowNumbers bool // the column numbers the rows, from 0 or 1
 	IDName     bool // see IsIDName
 	CodeName   bool // see IsCodeName
+	RatioName  bool // see IsRatioName
 }
 
 // Add counts a distinct value that occurs in a number of rows. The text may be truncated; size is its full length.

@@ -88,14 +88,14 @@ func TestStringsOfTypedFiles(t *testing.T) {
 		if got := p.Decide(cell.AsCategory, names); got != c.want {
 			t.Errorf("%q: %s, want %s", c.cells, got, c.want)
 		}
-		if p.Legacy = true; p.Decide(cell.AsCategory, names) != cell.AsCategory {
+		if p.Rules = 3; p.Decide(cell.AsCategory, names) != cell.AsCategory {
 			t.Errorf("%q are no names by the rules before version 4", c.cells)
 		}
 	}
 }
 
 func TestExtendedOnly(t *testing.T) {
-	old := Profile{ExtendedOnly: true}
+	old := Profile{Rules: 4}
 	if old.Add([]byte("20240131T070509"), 1); old.Times != 0 {
 		t.Error("earlier rules take the basic format for a time")
 	}

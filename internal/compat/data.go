@@ -52,4 +52,11 @@ const (
 	BinaryNumbers  DataBehavior = 5 // the data hash takes some typed numbers by their bits, and blocks may have float32
 	SoftHyphens    DataBehavior = 5 // a soft hyphen at the end of a line joins the parts of a word
 	FeatureRanges  DataBehavior = 5 // the range of each numeric feature is stored
+
+	SharedNotation DataBehavior = 6 // the other columns of a csv file say whether 1.042 and 1,042 have a decimal mark
+	Infinities     DataBehavior = 6 // numeric features take inf and -inf
+	TimesOfDay     DataBehavior = 6 // times without a date, such as 18:34, are times
+	DayOfMonth     DataBehavior = 6 // an inferred datetime has its day as a feature, if the label depends on that
+	LabelSpellings DataBehavior = 6 // labels that differ only in case or surrounding spaces are one class
+	WholeIDs       DataBehavior = 6 // the user or item 17.0 is 17
 )

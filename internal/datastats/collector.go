@@ -38,10 +38,12 @@ type UnitStats struct {
 // SpecOf returns the feature settings of a job's data section.
 func SpecOf(d *job.Data) feature.Spec {
 	var weight *job.Column
+	var weightMap map[string]float64
 	if d.Weight != nil {
-		weight = &job.Column{Column: d.Weight.Column}
+		weight, weightMap = &job.Column{Column: d.Weight.Column}, d.Weight.Map
 	}
-	return feature.Spec{Label: d.Label, Weight: weight, Exposure: d.Exposure, Offset: d.Offset, Features: d.Features,
+	return feature.Spec{Label: d.Label, Weight: weight, WeightMap: weightMap, MinCount: d.MinCount,
+		Exposure: d.Exposure, Offset: d.Offset, Features: d.Features,
 		Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality, User: d.User, Item: d.Item,
 		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.RowFormat() == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
 }
@@ -114,7 +116,7 @@ func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 	if m.Sparse || !s.Rules.Has(compat.TypeInference) {
 		return Compile(s, m.Names, m.Sparse, m.Hashed)
 	}
-	s.Kinds, s.Commas, s.Counted = readings(m.Kinds), m.Commas, m.Counted
+	s.Kinds, s.Commas, s.Locale, s.Counted = readings(m.Kinds), m.Commas, coltype.Locale(m.Locale), m.Counted
 	if m.Counted {
 		s.Rows = m.Rows
 	}
@@ -345,7 +347,7 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	f.complete(&final, &summary)
 	final.Lexicon, final.Languages = nil, f.languages
 	final.Read, _ = f.Readings()
-	final.Warnings = slices.Concat(final.Warnings, f.total().MissingCodes())
+	final.Warnings = slices.Concat(final.Warnings, f.total().MissingCodes(), f.total().AmbiguousNumbers(f.spec.Read))
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
 		return nil, err
 	}

@@ -2,8 +2,11 @@ package datastats
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
+	"parley/internal/coltype"
 	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/job"
@@ -65,8 +68,12 @@ func nameLabels(m, like *plan.Manifest) error {
 			values[l.Name] = l.Value
 		}
 	}
+	classes := coltype.NewSpellings(slices.Collect(maps.Keys(values)))
 	for i := range m.Labels {
 		l := &m.Labels[i]
+		if l.Name != "" && like.Rules.Has(compat.LabelSpellings) {
+			l.Name, _ = classes.Find(l.Name)
+		}
 		switch value, known := values[l.Name]; {
 		case like.MoreLabels || l.Name == "" && len(values) == 0:
 		case l.Name == "" && m.Classes != nil: // a file of labels, whose other names were not kept

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"parley/internal/batch"
+	"parley/internal/coltype"
+	"parley/internal/compat"
 	"parley/internal/table"
 	"parley/internal/text"
 )
@@ -11,20 +13,21 @@ import (
 // Applier applies a Transform to the batches of one dataset. It reuses its buffers and is not safe for
 // concurrent use.
 type Applier struct {
-	t       *Transform
-	want    []int
-	binding columnBinding
-	in      batchParser
-	slots   slotMatrix
-	coded   codedSlot
-	classes map[string]float32
-	labels  []float32
-	hidden  []float32 // labels of the rows of weight 0
-	encoder *text.Encoder
-	key     []byte
-	sorter  batch.RowSorter
-	tiles   *tileSorter         // nil if each row is sorted by itself, or not at all
-	hashes  []precomputedHashes // by feature; nil without hashing
+	t         *Transform
+	want      []int
+	binding   columnBinding
+	in        batchParser
+	slots     slotMatrix
+	coded     codedSlot
+	classes   map[string]float32
+	spellings *coltype.Spellings // of classes; nil without compat.LabelSpellings
+	labels    []float32
+	hidden    []float32 // labels of the rows of weight 0
+	encoder   *text.Encoder
+	key       []byte
+	sorter    batch.RowSorter
+	tiles     *tileSorter         // nil if each row is sorted by itself, or not at all
+	hashes    []precomputedHashes // by feature; nil without hashing
 
 	training        bool // see ForTraining
 	keepsWeightless bool // see ForEvaluation
@@ -40,6 +43,9 @@ func (a *Applier) prepare() {
 		a.classes = make(map[string]float32, len(a.t.classes))
 		for i, name := range a.t.classes {
 			a.classes[name] = float32(i)
+		}
+		if a.t.config.Rules.Has(compat.LabelSpellings) && a.binding.label >= 0 {
+			a.spellings = coltype.NewSpellings(a.t.classes)
 		}
 	}
 	if a.t.config.HashBits == 0 || a.t.sparse {
@@ -134,8 +140,12 @@ func (a *Applier) noClass(cell []byte) string {
 
 // appendFactors appends labels, weights and exposures.
 func (a *Applier) appendFactors(dst *batch.CSR, in *batchParser) {
-	dst.Weights = a.appendFactor(dst.Weights, in, a.binding.weight)
-	dst.Exposure = a.appendFactor(dst.Exposure, in, a.binding.exposure)
+	if a.binding.weight >= 0 {
+		dst.Weights = appendFactor(dst.Weights, in, in.weights().values)
+	}
+	if a.binding.exposure >= 0 {
+		dst.Exposure = appendFactor(dst.Exposure, in, in.number(a.binding.exposure).values)
+	}
 	for row, bad := range in.bad {
 		if bad {
 			a.labels[row] = 0
@@ -144,11 +154,7 @@ func (a *Applier) appendFactors(dst *batch.CSR, in *batchParser) {
 	dst.Labels = append(dst.Labels, a.labels...)
 }
 
-func (a *Applier) appendFactor(dst []float32, in *batchParser, column int) []float32 {
-	if column < 0 {
-		return dst
-	}
-	values := in.number(column).values
+func appendFactor(dst []float32, in *batchParser, values []float64) []float32 {
 	for row, bad := range in.bad {
 		if bad {
 			dst = append(dst, 1)

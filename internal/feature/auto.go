@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -60,7 +61,7 @@ func (f *Fit) checkAuto(in *batchParser) {
 		}
 		n, spec := in.number(column), featureSpec{Kind: numeric, Column: f.binding.Auto[i], Scale: 1}
 		for row, state := range n.states {
-			if !in.bad[row] && state != absent && (state == wrong || cell.TooLarge(n.values[row])) {
+			if !in.bad[row] && state != absent && (state == wrong || cell.TooLarge(n.values[row])) && spec.infinity(in, column, row) == 0 {
 				spec.reject(in, column, row, state)
 			}
 		}
@@ -150,7 +151,7 @@ func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, 
 	case r == cell.AsIgnored:
 		return nil
 	case r.IsTime():
-		a.times.finish(t, name, &p.spec)
+		a.times.finish(t, name, r, &p.spec)
 		return nil
 	case r.IsNumber():
 		b.Indicator = a.moments.Missing > 0
@@ -171,10 +172,11 @@ func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, 
 		}
 		return param.Errorf(param.Invalid, "data.features: column %s has more than %s: set data.hash, or leave it out with {ignore: %s}", name, bound, name)
 	default:
+		minCount := cmp.Or(p.spec.MinCount, AutoMinCount)
 		if t.config.HashBits == 0 {
-			b.choose(p.limited(&a.values), 1, AutoMinCount)
+			b.choose(p.limited(&a.values), 1, minCount)
 		}
-		t.config.Features = append(t.config.Features, categorySpec(name, "", AutoMinCount))
+		t.config.Features = append(t.config.Features, categorySpec(name, "", minCount))
 	}
 	t.fitted = append(t.fitted, b)
 	return nil

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"parley/internal/cell"
+	"parley/internal/coltype"
+	"parley/internal/compat"
 	"parley/internal/linalg"
 	"parley/internal/table"
 )
@@ -31,6 +33,7 @@ type columnBinding struct {
 	zones                   [][]*time.Location // of the columns, in the training data
 	binary                  map[string]bool    // the columns of Binary features
 	codes                   []float64          // numbers that mark a missing value
+	labelKeys, weightKeys   *coltype.Spellings // of data.label.map and data.weight.map; nil where only exact keys match
 }
 
 // bind finds the columns of r among the column names of a batch.
@@ -67,6 +70,12 @@ func (r *featureConfig) bind(names []string) columnBinding {
 		b.readings = append(b.readings, r.Read[name])
 		b.zones = append(b.zones, loadZones(r.Zones[name]))
 	}
+	if r.Rules.Has(compat.LabelSpellings) && r.Label != nil && r.Label.Map != nil {
+		b.labelKeys = coltype.NewSpellings(sortedKeys(r.Label.Map))
+	}
+	if r.WeightMap != nil {
+		b.weightKeys = coltype.NewSpellings(sortedKeys(r.WeightMap))
+	}
 	b.codes = cell.MissingNumbers(r.Missing, r.Rules)
 	b.prepared, b.preparedValues = make([][]float64, len(r.Features)), make([][]float64, len(r.Features))
 	return b
@@ -79,7 +88,11 @@ func (b *columnBinding) check(in *batchParser) {
 		in.readIDs(&in.users, b.user, "user")
 		in.readIDs(&in.items, b.item, "item")
 	}
-	in.checkRequired(b.weight, "weight", nonNegative)
+	if b.WeightMap != nil {
+		in.checkMappedWeights()
+	} else {
+		in.checkRequired(b.weight, "weight", nonNegative)
+	}
 	in.checkRequired(b.exposure, "exposure", positive)
 	in.checkRequired(b.offset, "offset", anySign)
 	for i, column := range b.ranges {
@@ -165,9 +178,12 @@ func (r *rangeRule) check(in *batchParser, column int) {
 	}
 }
 
-// prepare fills out with the numbers of a column after scale and logarithms, and with NaN for missing ones. It marks
-// rows with an invalid number as bad.
+// prepare fills out with the numbers of a column after scale and logarithms, and with NaN for missing ones. They
+// may be infinite. It marks rows with an invalid number as bad.
 func (f *featureSpec) prepare(in *batchParser, column int, out []float64) []float64 {
+	if f.Infinite != 0 {
+		return f.markInfinite(in, column, out)
+	}
 	var n *numericCells
 	if f.Trend {
 		in.checkTimes(column)
@@ -191,6 +207,10 @@ func (f *featureSpec) prepare(in *batchParser, column int, out []float64) []floa
 				out[row] = x
 				continue
 			}
+		}
+		if sign := f.infinity(in, column, row); sign != 0 {
+			out[row] = math.Inf(sign) * f.Scale
+			continue
 		}
 		out[row] = math.NaN()
 		f.reject(in, column, row, state)
@@ -260,6 +280,9 @@ func (in *batchParser) checkTimes(column int) {
 
 // notTime says what is wrong with a cell that should be a time.
 func (in *batchParser) notTime(name string, column, row int) string {
+	if in.binding.readings[column] == cell.TimeOfDay {
+		return fmt.Sprintf("%s %s is not a time of day: write it without a date, as 18:34, 18:34:07 or 6:34 PM", name, table.Quote(in.cell(column, row)))
+	}
 	return fmt.Sprintf("%s %s is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970",
 		name, table.Quote(in.cell(column, row)))
 }

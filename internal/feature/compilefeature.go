@@ -95,7 +95,7 @@ func (c *planCompiler) feature(path string, f job.Feature) {
 		c.numeric(path, f)
 	case f.Category != "":
 		if c.usable(path+".category", f.Category) {
-			spec := categorySpec(f.Category, "", f.MinCount)
+			spec := categorySpec(f.Category, "", cmp.Or(c.spec.MinCount, f.MinCount))
 			spec.ReferenceLevel = string(f.Reference)
 			c.add(path+".category", spec)
 		}

@@ -26,6 +26,8 @@ type featureConfig struct {
 	Ranges   []rangeRule     `json:"ranges,omitempty"`
 	Labels   []float64       `json:"labels,omitempty"`  // the labels allowed; none: all
 	Missing  []string        `json:"missing,omitempty"` // cells that mark a missing value
+	// WeightMap has the weights that the cells of the column Weight stand for, if they are not numbers themselves.
+	WeightMap map[string]float64 `json:"weight_map,omitempty"`
 	// User and Item are the id columns of Events.
 	User string `json:"user,omitempty"`
 	Item string `json:"item,omitempty"`
@@ -99,6 +101,8 @@ type featureSpec struct {
 	Binary bool `json:"binary,omitempty"`
 	// Trend says that the column has datetimes, which are clamped to a range around the training data.
 	Trend bool `json:"trend,omitempty"`
+	// Infinite is 1 or -1 for a feature that is 1 where its column has the infinity of that sign, and 0 elsewhere.
+	Infinite int `json:"infinite,omitempty"`
 	// Parts and MinCount apply to categorical features. A cross has several parts.
 	Parts    []categorySource `json:"parts,omitempty"`
 	MinCount int64            `json:"min_count,omitempty"`
@@ -127,6 +131,9 @@ func categorySpec(column, part string, minCount int64) featureSpec {
 func (f *featureSpec) name() string {
 	if f.Trend {
 		return f.Column + "." + coltype.TrendPart
+	}
+	if f.Infinite != 0 {
+		return f.Column + " " + infinityNames[max(0, f.Infinite)]
 	}
 	if f.Kind != category {
 		return f.Column

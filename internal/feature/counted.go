@@ -45,7 +45,7 @@ func (in *batchParser) countSinglePrepared(prepared []float64) (values []stats.V
 	for row, n := range in.goodCounts() {
 		if x := prepared[row]; x != x {
 			missing += n
-		} else if n > 0 {
+		} else if n > 0 && x-x == 0 {
 			values = append(values, stats.ValueCount{Value: x, Rows: n})
 		}
 	}

@@ -11,14 +11,34 @@ import (
 )
 
 // clockParts are the datetime parts that an inferred column may get as features.
-var clockParts = [...]cell.TimePart{cell.Hour, cell.Weekday, cell.Month}
+var clockParts = [...]cell.TimePart{cell.Hour, cell.Weekday, cell.Month, cell.Day}
 
-// datetimePartCounts counts the hours, weekdays and months of a datetime column.
+// datetimePartCounts counts the hours, weekdays, months and days of a datetime column.
 type datetimePartCounts struct {
 	counts  [len(clockParts)][maxClock]int64 // by part and value
 	without int64                            // rows without a datetime
 	seconds stats.IntRange                   // since 1970, on the local clock
 	days    stats.ExactMoments               // for the trend
+	labels  coltype.DailyLabels              // nil without compat.DayOfMonth
+}
+
+// addDailyLabels counts the labels of a batch by the dates of inferred column i, if it has some.
+func (f *Fit) addDailyLabels(in *batchParser, i int) {
+	labels := f.auto[i].times.labels
+	if labels == nil || f.binding.label < 0 {
+		return
+	}
+	t := in.time(f.binding.auto[i])
+	for row, state := range t.states {
+		if in.bad[row] || state != present || in.counts.of(row) == 0 {
+			continue
+		}
+		label := float64(f.values[row])
+		if !f.numeric[row] {
+			label = coltype.ClassNumber(in.cell(f.binding.label, row))
+		}
+		labels.Add(t.values[row].Seconds(), label, in.counts.of(row))
+	}
 }
 
 func (c *datetimePartCounts) add(in *batchParser, column int) {
@@ -43,6 +63,7 @@ func (c *datetimePartCounts) merge(d *datetimePartCounts) {
 	c.seconds.Merge(d.seconds)
 	c.without += d.without
 	c.days.Merge(&d.days)
+	c.labels.Merge(d.labels)
 	for i := range c.counts {
 		for v, n := range d.counts[i] {
 			c.counts[i][v] += n
@@ -51,13 +72,19 @@ func (c *datetimePartCounts) merge(d *datetimePartCounts) {
 }
 
 // finish adds a feature for each informative part.
-func (c *datetimePartCounts) finish(t *Transform, name string, spec *Spec) {
+func (c *datetimePartCounts) finish(t *Transform, name string, r cell.Reading, spec *Spec) {
 	parts := coltype.TimeFeatures(c.seconds.Min, c.seconds.Max, c.counts[0][0] < c.seconds.Count)
 	if spec.Trees && c.seconds.Min < c.seconds.Max && !slices.Contains(parts, coltype.TrendPart) {
 		parts = append(parts, coltype.TrendPart)
 	}
 	if spec.Stream && t.config.HashBits > 0 && !slices.Contains(parts, "weekday") { // its head is often shorter than a week
 		parts = append(parts, "weekday")
+	}
+	if c.labels.DayMatters() {
+		parts = append(parts, "day")
+	}
+	if r == cell.TimeOfDay {
+		parts = coltype.ClockFeatures(c.seconds.Min, c.seconds.Max)
 	}
 	for _, part := range parts {
 		if part != coltype.TrendPart {
@@ -97,7 +124,13 @@ func (c *datetimePartCounts) code(codec *stats.Codec) {
 	c.days.Code(codec)
 	codec.Counts(&c.seconds.Count, &c.without)
 	c.seconds.CodeBounds(codec)
-	for i := range c.counts {
+	if c.labels != nil {
+		c.labels.Code(codec)
+	}
+	for i, part := range clockParts {
+		if part == cell.Day && c.labels == nil { // the statistics of older jobs keep their encoding
+			continue
+		}
 		for value := range c.counts[i] {
 			codec.Counts(&c.counts[i][value])
 		}

@@ -101,7 +101,7 @@ func (in *batchParser) count(column int) *valueCounts {
 	return &c.good
 }
 
-// countPrepared is count for the prepared numbers of a feature, of which NaN is missing.
+// countPrepared is count for the prepared numbers of a feature, of which NaN is missing. It leaves out infinities.
 func (in *batchParser) countPrepared(prepared []float64) (values []stats.ValueCount, missing int64) {
 	c := &in.counter
 	c.chosen = resized(c.chosen, len(prepared))
@@ -109,7 +109,7 @@ func (in *batchParser) countPrepared(prepared []float64) (values []stats.ValueCo
 	for row, x := range prepared {
 		good, known := 1-bit(in.bad[row]), bit(x == x)
 		chosen[size] = x
-		size += int(good & known)
+		size += int(good & bit(x-x == 0))
 		missing += int64(good &^ known)
 	}
 	c.good.values = c.count(c.good.values, chosen[:size])

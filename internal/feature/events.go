@@ -4,12 +4,16 @@ import (
 	"fmt"
 
 	"parley/internal/batch"
+	"parley/internal/cell"
+	"parley/internal/coltype"
+	"parley/internal/compat"
 	"parley/internal/dictionary"
 	"parley/internal/param"
 )
 
 // Events describes rows that are events: a user has had an item, with a weight (see batch.CSR.Event). Unlike
-// categories, ids match only as they are written, and none is rare or stands for a missing value.
+// categories, ids match only as they are written, except that 17.0 is 17 (see ID). None is rare or stands for a
+// missing value.
 type Events struct {
 	// User, Item and Weight are column names. Weight is empty if all weights are 1.
 	User, Item, Weight string
@@ -17,6 +21,25 @@ type Events struct {
 	Users, Items *dictionary.Dictionary
 
 	users, items idIndex
+	rules        compat.DataRules
+	weights      map[string]float64 // data.weight.map
+	weightKeys   *coltype.Spellings
+}
+
+// ID returns the id that a cell means, as Users and Items would have it. pandas writes 17 as 17.0 once a column has a gap.
+func (e *Events) ID(text []byte) []byte { return idOf(text, e.rules) }
+
+// MappedWeight returns the weight that data.weight.map gives to a text, if there is one.
+func (e *Events) MappedWeight(text []byte) (float64, bool) {
+	key, ok := mapKey(e.weights, e.weightKeys, text)
+	return e.weights[key], ok
+}
+
+func idOf(text []byte, rules compat.DataRules) []byte {
+	if rules.Has(compat.WholeIDs) {
+		return cell.TrimZeroFraction(text)
+	}
+	return text
 }
 
 // Events returns the columns and ids of events, or nil for other rows. The caller must not change them.
@@ -39,7 +62,8 @@ func (t *Transform) setIDs(users, items []string) error {
 	if t.sparse || r.Item == "" || len(users) == 0 || len(items) == 0 || !ascend(users) || !ascend(items) {
 		return param.Errorf(param.Corrupt, "the ids of users and items are missing or not sorted")
 	}
-	e := &Events{User: r.User, Item: r.Item, Weight: r.Weight, Users: dictionary.Of(users), Items: dictionary.Of(items)}
+	e := &Events{User: r.User, Item: r.Item, Weight: r.Weight, Users: dictionary.Of(users), Items: dictionary.Of(items), rules: r.Rules}
+	e.weights, e.weightKeys = r.WeightMap, coltype.NewSpellings(sortedKeys(r.WeightMap))
 	e.users, e.items = newIDIndex(e.Users), newIDIndex(e.Items)
 	t.events = e
 	return nil
@@ -47,7 +71,7 @@ func (t *Transform) setIDs(users, items []string) error {
 
 // readIDs reads the ids of a column, and marks the rows without one as bad.
 func (in *batchParser) readIDs(ids *idCells, column int, role string) {
-	ids.set(in.column(column), in.b.Rows)
+	ids.set(in.column(column), in.b.Rows, in.binding.Rules)
 	for i, row := range ids.rows {
 		if !in.bad[row] && len(ids.others.Key(i)) == 0 {
 			in.mark(row, role, fmt.Sprintf("the %s id in column %s is missing: fill it in, or remove the row", role, in.binding.names[column]))
@@ -67,7 +91,7 @@ func (e *Events) appendRows(dst *batch.CSR, in *batchParser) {
 	in.binding.check(in)
 	var weights []float64
 	if in.binding.weight >= 0 {
-		weights = in.number(in.binding.weight).values
+		weights = in.weights().values
 	}
 	users, items := e.users.find(&in.users), e.items.find(&in.items)
 	for row, bad := range in.bad {

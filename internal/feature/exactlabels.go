@@ -104,11 +104,8 @@ func (b *columnBinding) exactLabel(in *batchParser, row int) (x float64, cell []
 		}
 		return x, cell
 	}
-	x, ok := b.Label.Map[string(in.cell(b.label, row))]
-	if !ok {
-		x = b.Label.Map["*"]
-	}
-	return x, nil
+	key, _ := mapKey(b.Label.Map, b.labelKeys, in.cell(b.label, row))
+	return b.Label.Map[key], nil
 }
 
 // countExact counts the label of a good row of a table, which is a number.
@@ -118,13 +115,12 @@ func (f *Fit) countExact(in *batchParser, first BatchOrigin, row int) {
 		return
 	}
 	if b.Label.Map != nil {
-		cell := in.cell(b.label, row)
-		if _, ok := b.Label.Map[string(cell)]; ok && !f.exact.matched[string(cell)] {
-			f.exact.matched[string(cell)] = true
+		if key, _ := mapKey(b.Label.Map, b.labelKeys, in.cell(b.label, row)); key != "*" && !f.exact.matched[key] {
+			f.exact.matched[key] = true
 		}
 	}
 	x, cell := b.exactLabel(in, row)
-	f.addExact(x, cell, b.weight < 0 || in.number(b.weight).values[row] != 0, first, row)
+	f.addExact(x, cell, b.weight < 0 || in.weights().values[row] != 0, first, row)
 }
 
 func (e *exactLabelStats) merge(d *exactLabelStats) {

@@ -22,6 +22,7 @@ import (
 	"slices"
 
 	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
@@ -57,6 +58,11 @@ type Spec struct {
 	Kinds map[string]cell.Reading
 	// Commas says that the files are comma-separated.
 	Commas bool
+	// Locale is what the files say about their decimal mark.
+	Locale coltype.Locale `json:",omitempty"`
+	// WeightMap is data.weight.map, and MinCount is data.min_count.
+	WeightMap map[string]float64 `json:",omitempty"`
+	MinCount  int64              `json:",omitempty"`
 	// Counted says that the weights are counts.
 	Counted bool `json:",omitempty"`
 	// Target says whether the model treats labels as classes, numbers or counts.
@@ -130,6 +136,7 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 		c.label()
 		c.plan.config.Missing = s.Missing
 		c.plan.config.Weight = c.single("data.weight.column", s.Weight)
+		c.plan.config.WeightMap = s.WeightMap
 		c.plan.config.Exposure = c.single("data.exposure.column", s.Exposure)
 		c.plan.config.Offset = c.single("data.offset.column", s.Offset)
 		c.features()

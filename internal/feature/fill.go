@@ -49,6 +49,9 @@ func (a *Applier) fillNumbers(in *batchParser, i int, columns []uint32, values [
 		if in.bad[row] {
 			continue
 		}
+		if math.IsInf(x, 0) {
+			x = b.standIn(x)
+		}
 		v := b.mean(f)
 		if b.usesValue(x, a.binding.Rules) {
 			v = b.value(f, x)

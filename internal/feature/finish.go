@@ -26,7 +26,7 @@ func (f *Fit) Finish() (*Transform, error) {
 		t.columns = f.largestColumn + 1
 	}
 	if p.config.Label != nil && p.config.Label.named() {
-		classes, err := f.labels.classes()
+		classes, err := f.classLabels().classes()
 		if err != nil {
 			return nil, err
 		}
@@ -50,6 +50,7 @@ func (f *Fit) Finish() (*Transform, error) {
 	}
 	t.config.Read = formatsOf(f.Readings(), t.config.needs())
 	f.finishTimes(t)
+	f.finishInfinities(t)
 	for i := 0; p.spec.Stream && i < len(t.fitted); i++ { // a stream goes on beyond the range of its head
 		t.fitted[i].Range = nil
 	}

@@ -135,14 +135,16 @@ func (p *Plan) newFit() *Fit {
 	}
 	for i := range f.auto {
 		f.auto[i].values, f.auto[i].reading = newAutoDictionary(p.config.Rules), p.config.Read[p.config.Auto[i]]
+		if p.config.Rules.Has(compat.DayOfMonth) && f.auto[i].reading.IsTime() {
+			f.auto[i].times.labels = coltype.DailyLabels{}
+		}
 		if p.config.Rules.Has(compat.MixedColumns) && p.config.HashBits == 0 && f.auto[i].reading == cell.Undecided {
 			f.auto[i].numbers = new(newAutoDictionary(p.config.Rules))
 		}
 	}
 	for i := range f.columns {
 		f.columns[i].least, f.columns[i].most = math.Inf(1), math.Inf(-1)
-		f.profiles[i].Legacy = !p.config.Rules.Has(compat.MoreNotations)
-		f.profiles[i].ExtendedOnly = !p.config.Rules.Has(compat.BasicISOTimes)
+		f.profiles[i].Rules, f.profiles[i].Commas, f.profiles[i].Locale = p.config.Rules, p.spec.Commas, p.spec.Locale
 	}
 	if p.config.hasEvents() {
 		f.events = new(eventStats)
@@ -170,6 +172,7 @@ func (f *Fit) add(b *table.Batch, first BatchOrigin) {
 	}
 	for i := range f.auto {
 		f.auto[i].add(in, f.binding.auto[i], f.binding.HashBits == 0, !f.plan.spec.Trees)
+		f.addDailyLabels(in, i)
 	}
 	f.countNumbers(in)
 	f.countTimes(in)

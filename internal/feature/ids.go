@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/dictionary"
 	"parley/internal/stats"
 	"parley/internal/table"
@@ -38,7 +39,7 @@ type idCells struct {
 	text   []byte
 }
 
-func (ids *idCells) set(c *table.Column, rows int) {
+func (ids *idCells) set(c *table.Column, rows int, rules compat.DataRules) {
 	ids.small, ids.rows = resized(ids.small, rows), ids.rows[:0]
 	ids.others.Reset()
 	for row := range rows {
@@ -46,7 +47,7 @@ func (ids *idCells) set(c *table.Column, rows int) {
 		switch {
 		case c.IsMissing(row):
 		case c.Kind == table.Text:
-			id = c.Cell(row)
+			id = idOf(c.Cell(row), rules)
 		case c.Kind == table.Number && c.Numbers[row] == float64(int32(c.Numbers[row])&(smallIDs-1)):
 			ids.small[row] = int32(c.Numbers[row])
 			continue

@@ -98,7 +98,7 @@ func (f *Fit) Revised(t *Transform) []coltype.Decision {
 	}
 	notes := map[string]*fittedFeature{}
 	for i, spec := range t.config.Features {
-		if spec.Kind == numeric && t.config.Rules.Has(compat.ConstantColumns) {
+		if spec.Kind == numeric && spec.Infinite == 0 && t.config.Rules.Has(compat.ConstantColumns) {
 			notes[spec.Column] = &t.fitted[i]
 		}
 	}
@@ -131,7 +131,7 @@ func (f *Fit) Revised(t *Transform) []coltype.Decision {
 func (f *Fit) momentsByColumn() map[string]*stats.ExactMoments {
 	all := map[string]*stats.ExactMoments{}
 	for i, spec := range f.plan.config.Features {
-		if spec.Kind == numeric {
+		if spec.Kind == numeric && spec.Infinite == 0 {
 			all[spec.Column] = &f.features[i].moments
 		}
 	}

@@ -42,7 +42,10 @@ func (b *columnBinding) profileModes() []profileMode {
 			}
 		}
 	}
-	mark(profileNumbers, b.weight, b.exposure, b.offset)
+	mark(profileNumbers, b.exposure, b.offset)
+	if b.WeightMap == nil {
+		mark(profileNumbers, b.weight)
+	}
 	for i, column := range b.features {
 		if !b.Features[i].Trend {
 			mark(profileNumbers, column)
@@ -89,15 +92,17 @@ func (in *batchParser) profileTimes(p *coltype.Profile, column int) {
 
 // reading returns the type and notation of a column: those of the Spec, or else the inferred ones.
 func (f *Fit) reading(name string) cell.Reading {
-	if r := cmp.Or(f.plan.config.Read[name], f.settled[name]); r != cell.Undecided {
-		return r
+	i, given := f.plan.index.Of(name), cmp.Or(f.plan.config.Read[name], f.settled[name])
+	if f.profiles[i].HasClocks() && (given == cell.AsTime || given == cell.Undecided && (f.profileModes[i] == profileTimes || f.plan.config.isNumeric(name))) {
+		return cell.TimeOfDay
 	}
-	i := f.plan.index.Of(name)
+	if given != cell.Undecided {
+		return given
+	}
 	if f.profileModes[i] == notProfiled {
 		return cell.Undecided
 	}
 	auto := f.plan.auto.Of(name)
-	f.profiles[i].Commas = f.plan.spec.Commas
 	if auto >= 0 {
 		return f.profiles[i].Decide(f.plan.spec.Kinds[name], f.categoryStatsOf(i, auto))
 	}
@@ -123,6 +128,7 @@ func (f *Fit) categoryStatsOf(column, auto int) coltype.CategoryStats {
 	n.RowNumbers = f.profiles[column].Fractions+f.profiles[column].Others == 0 && f.numbersRows(column)
 	n.IDName = f.plan.config.Rules.Has(compat.IDNames) && coltype.IsIDName(f.plan.names[column], f.plan.config.Rules)
 	n.CodeName = f.plan.config.Rules.Has(compat.CodeNames) && coltype.IsCodeName(f.plan.names[column])
+	n.RatioName = f.profiles[column].Clocks > 0 && coltype.IsRatioName(f.plan.names[column])
 	return n
 }
 
@@ -191,7 +197,7 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 			profile.Magnitudes, names.Words = stats.MagnitudeHistogram{}, 0
 		}
 		if d := profile.Decision(name, f.plan.spec.Kinds[name], r, names); d != nil {
-			d.Doubt = r == cell.AsNumber && f.profiles[i].Others > 0 && f.plan.auto.Has(name)
+			d.Doubt = r == cell.AsNumber && f.profiles[i].Strays() > 0 && f.plan.auto.Has(name)
 			if times, auto := &f.columns[i].times, f.plan.auto.Has(name); r.IsTime() && auto && !f.plan.spec.Trees {
 				d.NoteRange(times.seconds.Min, times.seconds.Max)
 			} else if r == cell.AsTime && !auto {
@@ -200,7 +206,7 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 			all = append(all, *d)
 		}
 	}
-	return all
+	return append(all, f.mergedLabels()...)
 }
 
 // profileNumbers adds the cells of a column to its profile. In bad rows it only counts numbers that are parsed already.

@@ -168,6 +168,11 @@ func (t *Transform) check(version compat.DataRules) error {
 	case t.classes != nil && !t.hasValidClasses(), t.classes == nil && r.LabelCodes:
 		return fmt.Errorf("the classes are not sorted, or need a label")
 	}
+	for _, text := range sortedKeys(r.WeightMap) {
+		if w := r.WeightMap[text]; w < 0 || cell.TooLarge(w) {
+			return fmt.Errorf("weight %v is negative, or beyond the range of 32-bit floats", w)
+		}
+	}
 	if l := r.Label; l != nil {
 		for _, text := range sortedKeys(l.Map) {
 			if cell.TooLarge(l.Map[text]) {
@@ -223,7 +228,7 @@ func (b *fittedFeature) check(r *featureConfig, i int) error {
 func (f *featureSpec) checkNumeric() error {
 	bad := func(step string) bool { return step != "log" && step != "log1p" }
 	switch {
-	case f.Column == "" || len(f.Parts) > 0 || f.Slope != "" || slices.ContainsFunc(f.Logs, bad):
+	case f.Column == "" || len(f.Parts) > 0 || f.Slope != "" || slices.ContainsFunc(f.Logs, bad) || f.Infinite < -1 || f.Infinite > 1:
 		return fmt.Errorf("a numeric feature needs a column and known transformations")
 	case (f.Kind == binned) != (f.Bins >= 2) || f.Bins > 65536 || f.Kind == binned && f.Standardize:
 		return fmt.Errorf("%d bins", f.Bins)
@@ -240,6 +245,8 @@ func (b *fittedFeature) checkNumeric(f *featureSpec) error {
 		return fmt.Errorf("mean %v and deviation %v", b.Mean, b.Deviation)
 	case b.Limits != nil && (len(b.Limits) != 2 || b.Limits[0] > b.Limits[1]):
 		return fmt.Errorf("limits %v", b.Limits)
+	case b.Infinities != nil && len(b.Infinities) != 2:
+		return fmt.Errorf("infinities %v", b.Infinities)
 	case b.Range != nil && (len(b.Range) != 2 || b.Range[0] > b.Range[1]):
 		return fmt.Errorf("range %v", b.Range)
 	case len(b.Edges) > f.Bins+1 || f.Kind == numeric && len(b.Edges) > 0 || f.Kind == binned && len(b.Edges) == 0:

@@ -67,7 +67,13 @@ func (a *Applier) booleanLabel(in *batchParser, row int) float32 {
 
 // asInTraining returns the name of a class as the training data spells it: csv has True where Parquet has true.
 func (a *Applier) asInTraining(name []byte) []byte {
-	if _, known := a.classes[string(name)]; known || len(a.classes) != 2 || !a.binding.Rules.Has(compat.BooleanDigits) {
+	if _, known := a.classes[string(name)]; known {
+		return name
+	}
+	if class, ok := a.spellings.Find(string(name)); ok {
+		return []byte(class)
+	}
+	if len(a.classes) != 2 || !a.binding.Rules.Has(compat.BooleanDigits) {
 		return name
 	}
 	for _, other := range Spellings(string(name)) {
@@ -81,10 +87,8 @@ func (a *Applier) asInTraining(name []byte) []byte {
 // mapped reads a label through data.label.map.
 func (b *columnBinding) mapped(in *batchParser, row int) float32 {
 	cell := in.cell(b.label, row)
-	v, ok := b.Label.Map[string(cell)]
-	if !ok {
-		v, ok = b.Label.Map["*"]
-	}
+	key, ok := mapKey(b.Label.Map, b.labelKeys, cell)
+	v := b.Label.Map[key]
 	if !ok {
 		in.mark(row, badLabel, fmt.Sprintf("label %s is not in data.label.map: add it, or * for all others", table.Quote(cell)))
 		return 0

@@ -51,7 +51,8 @@ type batchParser struct {
 	texts   stats.TextCounter
 	ids     []int // by row, in a dictionary
 
-	users, items idCells // of events
+	users, items idCells      // of events
+	mapped       numericCells // see weights
 
 	weightless []int  // rows of weight 0
 	normal     []byte // a cell in its normal form
@@ -69,7 +70,7 @@ func (in *batchParser) begin(b *table.Batch, of *columnBinding) {
 	}
 	in.b = b
 	in.binding = of
-	in.weightless = in.weightless[:0]
+	in.weightless, in.mapped.fresh = in.weightless[:0], false
 	in.bad = resized(in.bad, b.Rows)
 	clear(in.bad)
 	for _, bad := range b.Bad {
@@ -133,19 +134,21 @@ func (in *batchParser) time(column int) *datetimeCells {
 	t.fresh = true
 	t.values = resized(t.values, in.b.Rows)
 	t.states = resized(t.states, in.b.Rows)
-	c := in.column(column)
+	c, dated := in.column(column), in.binding.readings[column] != cell.TimeOfDay
 	for i := range in.b.Rows {
 		t.states[i] = absent
 		if in.bad[i] || c.IsMissing(i) {
 			continue
 		}
-		if c.Kind == table.Time {
+		if c.Kind == table.Time && dated {
 			t.values[i], t.states[i] = cell.UnixNano(c.Times[i]), present
 			continue
 		}
 		var ok bool
 		text := in.cell(column, i)
-		t.values[i], ok = cell.ParseISO(text)
+		if dated {
+			t.values[i], ok = cell.ParseISO(text)
+		}
 		if rules := in.binding.Rules; !ok && rules.Has(compat.TypeInference) && (rules.Has(compat.BasicISOTimes) || !cell.IsBasicISO(text)) {
 			t.values[i], ok = cell.ParseTime(text, in.binding.readings[column])
 			if !ok && cell.MissingSpelling(text) >= 0 {
@@ -196,6 +199,9 @@ func (in *batchParser) notNumber(name string, column, row int) string {
 	text := in.cell(column, row)
 	if in.binding.readings[column].IsTime() {
 		return in.notTime(name, column, row)
+	}
+	if cell.Infinity(text) != 0 && in.binding.Rules.Has(compat.Infinities) {
+		return fmt.Sprintf("%s %s is not finite: correct it, or add it to data.missing", name, table.Quote(text))
 	}
 	if _, err := strconv.ParseFloat(string(text), 64); errors.Is(err, strconv.ErrRange) && !bytes.ContainsAny(text, "xX_") {
 		return fmt.Sprintf("%s %s is beyond the range of 64-bit floats: correct it, or remove the row", name, table.Quote(text))

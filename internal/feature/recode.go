@@ -94,9 +94,9 @@ func (f *Fit) precisionWarnings() []param.Warning {
 	return nil
 }
 
-// Warnings warns of lost label precision, and of what a warm start does not keep.
+// Warnings warns of lost label precision, of similar classes, and of what a warm start does not keep.
 func (f *Fit) Warnings() []param.Warning {
-	return slices.Concat(f.plan.warm.warnings(), f.precisionWarnings())
+	return slices.Concat(f.plan.warm.warnings(), f.precisionWarnings(), f.similarLabels())
 }
 
 // LabelCodes reports whether the classes of t are named by their numbers.

@@ -27,19 +27,22 @@ func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (
 	restyled, notes := *t, []string(nil)
 	restyled.config.Read = map[string]cell.Reading{}
 	maps.Copy(restyled.config.Read, t.config.Read)
-	var text []byte
+	profiles := make([]coltype.Profile, len(names))
+	var locale coltype.Locale // of the sample, if some column shows that it is not that of the training data
 	for i, name := range names {
-		l := coltype.Profile{Commas: commas, Legacy: !t.config.Rules.Has(compat.MoreNotations)}
-		c := &sample.Columns[i]
-		for row, bad := 0, sample.Bad; row < sample.Rows; row++ {
-			if len(bad) > 0 && bad[0].Row == row {
-				bad = bad[1:]
-			} else if !c.IsMissing(row) {
-				text = c.AppendText(text[:0], row)
-				l.Add(text, 1)
-			}
+		profiles[i] = coltype.Profile{Commas: commas, Rules: t.config.Rules}
+		profiles[i].AddColumn(sample, i)
+		switch was, r := t.config.Read[name], profiles[i].Restyle(t.config.Read[name]); {
+		case !t.config.Rules.Has(compat.SharedNotation) || r.HasDecimalComma() == was.HasDecimalComma():
+		case r.HasDecimalComma():
+			locale = coltype.DecimalComma
+		default:
+			locale = coltype.DecimalPoint
 		}
-		if r := l.Restyle(t.config.Read[name]); r != t.config.Read[name] {
+	}
+	for i, name := range names {
+		profiles[i].Locale = locale
+		if r := profiles[i].Restyle(t.config.Read[name]); r != t.config.Read[name] {
 			restyled.config.Read[name] = r
 			notes = append(notes, fmt.Sprintf("%s (as in %s)", name, r.Example()))
 		}

@@ -43,6 +43,9 @@ func (t *Transform) Spans() (spans []Span) {
 		s := Span{Name: f.name(), Column: f.Column, First: b.base, End: b.base + uint32(b.width(f)), Numeric: f.Kind == numeric, Order: b.order(f),
 			OneHot: f.Kind == binned || len(f.Parts) == 1 && f.Slope == "", Product: f.isProduct(), Spline: f.Spline, Trend: f.Trend,
 			Time: f.Trend || t.config.Read[f.Column].IsTime(), spec: f, fitted: b}
+		if t.config.Read[f.Column] == cell.TimeOfDay { // later rows have the same times again, so nothing is a forecast
+			s.Trend, s.Time = false, false
+		}
 		s.Monotone = map[string]int{"increasing": 1, "decreasing": -1}[f.Monotone]
 		if f.Scale < 0 {
 			s.Monotone = -s.Monotone

@@ -59,7 +59,7 @@ func (f *Fit) Summary() Summary {
 	for _, code := range sortedKeys(f.bad) {
 		s.Bad = append(s.Bad, BadRowCount{code, f.bad[code]})
 	}
-	s.Labels, s.MoreLabels = f.labels.list()
+	s.Labels, s.MoreLabels = f.classLabels().list()
 	s.Least, s.Largest = f.labels.smallest(), f.largestValue.largest()
 	for i := range f.columns {
 		s.Columns = append(s.Columns, f.columns[i].summary(f.plan.names[i], f.missing(i)))

@@ -40,6 +40,8 @@ type fittedFeature struct {
 	Limits []float64 `json:"limits,omitempty"`
 	// Range is the minimum and maximum number of the training data, without outliers. A stream has none.
 	Range []float64 `json:"range,omitempty"`
+	// Infinities are the numbers that stand in for -inf and inf, if these are not the ends of Range. See standIn.
+	Infinities []float64 `json:"infinities,omitempty"`
 	// Centers are subtracted from the numbers of a feature with slopes, and their product is divided by Deviation. They
 	// are nil without compat.CenteredSlopes.
 	Centers []float64 `json:"centers,omitempty"`

@@ -49,7 +49,7 @@ func (c *planCompiler) warmStart() {
 		if i, ok := unused[was.identity()]; ok {
 			delete(unused, was.identity())
 			c.add(paths[i], c.continued(paths[i], listed[i], &was))
-		} else if was.readsOnly(free, e.Transform.config.Read) {
+		} else if was.readsOnly(free, e.Transform.config.Read) || was.Infinite != 0 && r.isNumeric(was.Column) {
 			c.add(initPath, was)
 		} else {
 			w.dropped = append(w.dropped, was.name())

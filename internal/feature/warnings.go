@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/cell"
 	"parley/internal/coltype"
+	"parley/internal/compat"
 	"parley/internal/param"
 	"parley/internal/stats"
 	"parley/internal/table"
@@ -112,6 +113,22 @@ func (f *Fit) MissingCodes() (all []param.Warning) {
 		all[most-1].Message += fmt.Sprintf(" (%d more columns have such values: parley data profile names them)", more)
 	}
 	return all
+}
+
+// AmbiguousNumbers warns of the columns whose decimal mark is a guess. given is the job's data.read.
+func (f *Fit) AmbiguousNumbers(given map[string]cell.Reading) []param.Warning {
+	var names []string
+	for i, name := range f.plan.names {
+		if f.profileModes[i] == profileNumbers && given[name] == "" && f.profiles[i].MayBeMisread(f.reading(name)) {
+			names = append(names, name)
+		}
+	}
+	if names == nil || !f.plan.config.Rules.Has(compat.SharedNotation) {
+		return nil
+	}
+	return []param.Warning{param.Warningf("ambiguous_numbers",
+		"nothing in the file shows the decimal mark of %s, so it is taken for a point (1.042 is about one, and 1,042 about a thousand): set data.read.%s=%s for the opposite, or %s to confirm it",
+		listOf(names), names[0], cell.CommaNumber, cell.PointNumber)}
 }
 
 // Reused warns of the column of exposure, weight or offset if data.features names it too. That is allowed,

@@ -14,7 +14,7 @@ func (in *batchParser) findWeightless() {
 	if in.binding.weight < 0 || !in.binding.Rules.Has(compat.SkipsZeroWeights) {
 		return
 	}
-	n := in.number(in.binding.weight)
+	n := in.weights()
 	for row, state := range n.states {
 		if state == present && n.values[row] == 0 && !in.bad[row] {
 			in.weightless = append(in.weightless, row)
@@ -32,6 +32,8 @@ func (f *Fit) addWeightless(in *batchParser, first BatchOrigin) {
 		}
 		if !in.bad[row] {
 			f.weightless++
+		}
+		if !in.bad[row] && f.binding.WeightMap == nil {
 			f.columns[f.binding.weight].add([]stats.ValueCount{{Rows: 1}})
 		}
 		in.bad[row] = true

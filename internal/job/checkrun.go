@@ -19,6 +19,7 @@ func (c *checker) train(j *Job) {
 		c.modelKeys(j)
 		c.classWeight(&j.Model)
 		c.weightCounts(j)
+		c.minCount(j)
 		c.threshold(j)
 		c.inference(j)
 		c.negativeRate(j)
@@ -85,6 +86,8 @@ func (c *checker) modelKeys(j *Job) {
 		}
 		path := join("model", f.key)
 		switch fallback, has := m.About().Key(f.key); {
+		case !has && c.uses("model", v, f.key) && f.key == "min_count":
+			c.fault(path, "does nothing for model.kind %s, only for %s; to merge rare categories, set data.min_count instead", m.Kind, orList(kinds))
 		case !has && c.uses("model", v, f.key):
 			c.faultOr(setting("model.kind", kinds...), path, "does nothing for model.kind %s, only for %s; remove it, or set the kind", m.Kind, orList(kinds))
 		case has && fallback != kind.Optional && isEmpty(v.FieldByIndex(f.index)):

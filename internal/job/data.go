@@ -21,6 +21,7 @@ type Data struct {
 	Exposure *Column           `json:"exposure,omitempty" jsonschema_description:"Column with the exposure, to which the prediction is proportional: for the kinds and losses poisson, gamma and tweedie."`
 	Offset   *Column           `json:"offset,omitempty" jsonschema_description:"Column that is added to the margin with the coefficient 1, for all losses except softmax."`
 	Features []Feature         `json:"features,omitempty" jsonschema_description:"Numeric, categorical, datetime and crossed features; inferred from the columns by default."`
+	MinCount int64             `json:"min_count,omitempty" jsonschema:"minimum=1" jsonschema_description:"Replaces the min_count of every category feature, and of the categorical columns whose type is inferred."`
 	Missing  []string          `json:"missing,omitempty" jsonschema:"minItems=1" jsonschema_description:"Additional markers of missing values, such as NA or -999."`
 	Read     map[string]string `json:"read,omitempty" jsonschema:"enum=number,enum=category,enum=time,enum=ignore,enum=point,enum=comma,enum=point%,enum=comma%,enum=d/m/y,enum=m/d/y" jsonschema_description:"Column types and formats by column name; overrides type inference."`
 	ResolvedData

@@ -98,3 +98,14 @@ func (c *checker) options(path string, f *Feature, kind string) {
 		c.distinct(join(path, "cross"), f.Cross)
 	}
 }
+
+// minCount checks data.min_count, which needs dictionaries of categories.
+func (c *checker) minCount(j *Job) {
+	switch {
+	case j.Data.MinCount == 0:
+	case j.Model.About().Events:
+		c.fault("data.min_count", "does nothing for model.kind %s, which keeps all ids; remove it", j.Model.Kind)
+	case j.Data.Hash != nil:
+		c.fault("data.min_count", "does nothing with data.hash, which has no dictionary of categories; remove it")
+	}
+}

@@ -165,7 +165,7 @@ var (
 	dataKeyFormats = []formatRule{
 		{"hash", hashFormats}, {"text", textFormats}, {"label", labelFormats}, {"weight", columnFormats},
 		{"exposure", columnFormats}, {"offset", columnFormats}, {"features", columnFormats},
-		{"missing", columnFormats}, {"read", columnFormats}, {"split", columnFormats}, {"scale", numberFormats},
+		{"min_count", columnFormats}, {"missing", columnFormats}, {"read", columnFormats}, {"split", columnFormats}, {"scale", numberFormats},
 	}
 	sourceKeyFormats = []formatRule{
 		{"columns", []string{"csv", "tsv"}}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}},

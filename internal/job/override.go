@@ -18,6 +18,8 @@ func (r *faultCollector) override(tree *yamlNode) {
 			r.add(at, "", "is longer than 64 KiB")
 		case !ok || path == "":
 			r.add(at, "", "must be key.path=value, such as run.epochs=3")
+		case path == "data.features.min_count" || path == "data.features[].min_count":
+			r.add(at, path, "needs an item, such as data.features[0].min_count; for all categories, set data.min_count")
 		case strings.TrimSpace(value) == "":
 			r.add(at, path, "has no value; write %s=VALUE, or %s=null for the default", printable(path), printable(path))
 		default:

@@ -126,6 +126,9 @@ func suggestKey(k *kind.Kind, path, key string) string {
 	if nested := join(path, key); strings.Contains(key, ".") && typeAt(nested) != nil {
 		return fmt.Sprintf("a file has no dotted keys, write %s below %s", lastOf(nested), parentOf(nested))
 	}
+	if key == "min_count" && !strings.HasPrefix(path, "data.features") {
+		return didYouMean(k, "data.min_count", "")
+	}
 	if rows := foreignKeysFor(k, lastOf(key)); rows != nil {
 		row := rows[max(0, slices.IndexFunc(rows, func(row foreignKey) bool { return applies(k, row.key) }))]
 		if row.key == "" {

@@ -7,14 +7,18 @@ import (
 
 // Weight names the column with the sample weights.
 type Weight struct {
-	Column string `json:"column" jsonschema:"required,minLength=1" jsonschema_description:"Column name."`
-	Counts *bool  `json:"counts,omitempty" jsonschema_description:"Whether a row stands for so many equal rows, as after GROUP BY (frequency weights); detected by default."`
+	Column string             `json:"column" jsonschema:"required,minLength=1" jsonschema_description:"Column name."`
+	Counts *bool              `json:"counts,omitempty" jsonschema_description:"Whether a row stands for so many equal rows, as after GROUP BY (frequency weights); detected by default."`
+	Map    map[string]float64 `json:"map,omitempty" jsonschema:"minimum=0,maximum=1e30" jsonschema_description:"Maps column values, such as the types of events, to weights; * matches all other values."`
 }
 
 // AreCounts reports whether the weights are known to be counts. w may be nil.
 func (w *Weight) AreCounts() bool { return w != nil && w.Counts != nil && *w.Counts }
 
 func (c *checker) weightCounts(j *Job) {
+	if j.Data.Weight.AreCounts() && j.Data.Weight.Map != nil {
+		c.fault("data.weight.counts", "cannot be used with data.weight.map, whose weights do not count rows; remove one of them")
+	}
 	if j.Data.Weight.AreCounts() && !j.MayHaveCounts() {
 		c.fault("data.weight.counts", "is not for streams and topic models, whose weights only multiply the loss; remove it")
 	}

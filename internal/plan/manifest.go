@@ -79,6 +79,8 @@ type Manifest struct {
 	Kinds, Read map[string]string `json:",omitempty"`
 	// Commas says that commas stand between the cells of the files.
 	Commas bool `json:",omitempty"`
+	// Locale is the coltype.Locale of csv and tsv files.
+	Locale string `json:",omitempty"`
 	// Decisions are the coltype.Decision of each column that needed one, as JSON.
 	Decisions []json.RawMessage `json:",omitempty"`
 	// Warnings say what in the data may make the model worse than it should be.

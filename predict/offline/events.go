@@ -38,7 +38,7 @@ func (d *Dataset) ReadEvents(ctx context.Context, m *recommend.Model) (*Events, 
 	var id []byte
 	notes, err := d.Read(ctx, Unit{Rows: d.Rows}, func(b *Batch) error {
 		for row := range b.Cells.Rows {
-			id = b.Cells.Columns[0].AppendText(id[:0], row)
+			id = m.ID(b.Cells.Columns[0].AppendText(id[:0], row))
 			if b.BadRow(row) != nil || len(id) == 0 {
 				continue
 			}
@@ -48,7 +48,7 @@ func (d *Dataset) ReadEvents(ctx context.Context, m *recommend.Model) (*Events, 
 			}
 			_, item, weight := b.Features.Event(row)
 			if item < 0 {
-				item = m.Items.Len() + unknown.Add(b.Cells.Columns[1].AppendText(id[:0], row))
+				item = m.Items.Len() + unknown.Add(m.ID(b.Cells.Columns[1].AppendText(id[:0], row)))
 			}
 			request.Events = append(request.Events, recommend.Event{Item: uint32(item), Weight: weight})
 		}

@@ -158,7 +158,7 @@ func (m *Model) Evaluate(requests []Request) *metric.Ranking {
 
 // Like returns up to top ≥ 1 other items by the cosine of their factors with those of one. The error is param.Invalid.
 func (m *Model) Like(id []byte, top int) ([]Scored, error) {
-	item := m.Items.Find(id)
+	item := m.Items.Find(m.ID(id))
 	if item < 0 {
 		return nil, param.Errorf(param.Invalid, "the model has no item %s: write it as in the training data, like %s",
 			table.Quote(id), table.Quote(m.Items.Key(0)))

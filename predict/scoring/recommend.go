@@ -31,7 +31,7 @@ type Recommend struct {
 func (o *Recommend) SetCandidates(m *recommend.Model, ids *dictionary.Dictionary) (known int) {
 	o.Candidates = make([]byte, m.Items.Len()/8+1)
 	for i := range ids.Len() {
-		if item := m.Items.Find(ids.Key(i)); item >= 0 {
+		if item := m.Items.Find(m.ID(ids.Key(i))); item >= 0 {
 			o.Candidates[item/8] |= 1 << (item % 8)
 			known++
 		}
@@ -140,7 +140,7 @@ func (r *recommender) rank(first, end int) (lists [][]recommend.Scored, cold int
 	}
 	requests := make([]recommend.Request, end-first)
 	for i := range requests {
-		requests[i].User = r.model.Users.Find(r.users.Key(first + i))
+		requests[i].User = r.model.Users.Find(r.model.ID(r.users.Key(first + i)))
 	}
 	return r.model.Recommend(requests, r.Recommend.Top)
 }

@@ -1,7 +1,7 @@
 // The page on which a person tries a row. It uses the same routes as programs do.
 
 const $ = (id) => document.getElementById(id);
-const examples = { libsvm: "3:0.5 7:1", vw: "| price:0.5 red", time: "2024-01-31 07:05", number: "1", list: "separated by commas", text: "The team won the game, and the government announced a new space program." };
+const examples = { libsvm: "3:0.5 7:1", vw: "| price:0.5 red", time: "2024-01-31 07:05", "h:m:s": "18:34", number: "1", list: "separated by commas", text: "The team won the game, and the government announced a new space program." };
 let details = {};
 
 function element(tag, properties, ...children) {
@@ -62,7 +62,7 @@ function showModel() {
 
 function field(input, i) {
   const long = ["text", "libsvm", "vw"].includes(input.type);
-  const control = element(long ? "textarea" : "input", { input, id: `field-${i}`, placeholder: examples[input.type] ?? "" });
+  const control = element(long ? "textarea" : "input", { input, id: `field-${i}`, placeholder: examples[input.written] ?? examples[input.type] ?? "" });
   control.value = input.typical ?? (input.optional ? "" : (input.examples?.[0] ?? control.placeholder));
   const known = element("datalist", { id: `known-${i}` }, ...(input.examples ?? []).map((name) => new Option(name)));
   control.setAttribute("list", known.id);

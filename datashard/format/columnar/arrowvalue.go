@@ -38,7 +38,7 @@ func arrowKind(t arrow.DataType) (kind table.Kind, ok bool) {
 	case arrow.TIMESTAMP, arrow.DATE32, arrow.DATE64:
 		return table.Time, true
 	case arrow.STRING, arrow.LARGE_STRING, arrow.STRING_VIEW, arrow.BINARY, arrow.LARGE_BINARY, arrow.BINARY_VIEW,
-		arrow.FIXED_SIZE_BINARY, arrow.BOOL, arrow.NULL:
+		arrow.FIXED_SIZE_BINARY, arrow.BOOL, arrow.NULL, arrow.TIME32, arrow.TIME64:
 		return table.Text, true
 	}
 	return table.Text, false
@@ -182,6 +182,10 @@ const (
 
 func arrowTexts(a arrow.Array) valueAccessors {
 	switch a := a.(type) {
+	case *array.Time32:
+		return timesOfDay(a.Values(), int64(a.DataType().(*arrow.Time32Type).Unit.Multiplier()))
+	case *array.Time64:
+		return timesOfDay(a.Values(), int64(a.DataType().(*arrow.Time64Type).Unit.Multiplier()))
 	case *array.Boolean:
 		return booleans(a.Value)
 	case *array.String:

@@ -51,7 +51,7 @@ type Field struct {
 	// those in writetypes.go.
 	Type string
 	// Unsupported columns cannot be asked for, unless ShowTypes is called: lists outside of
-	// a sparse file, structs, maps, unions, times of day.
+	// a sparse file, structs, maps, unions, durations.
 	Unsupported bool
 	// Bytes columns have bytes that are no text: pictures, hashes, packed numbers. Their
 	// cells are given in hexadecimal digits.

@@ -5,7 +5,7 @@ import (
 )
 
 // Stored makes a Parquet column of an unsupported type readable as it is stored, such as a UUID as
-// its 16 bytes, or a time of day as a number. Such values can be compared, but are no features. It
+// its 16 bytes. Such values can be compared, but are no features. It
 // returns the position of an added field, or the given one if that is supported or is no plain column.
 func (f *File) Stored(field int) int {
 	s, ok := f.src.(*parquetSource)

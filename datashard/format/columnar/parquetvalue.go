@@ -138,13 +138,12 @@ func annotated(e *format.SchemaElement) (table.Kind, func(parquetValues) valueAc
 	case *format.DateType:
 		return instants(kind, dayNanos)
 	case *format.TimestampType:
-		switch t.Unit.Value.(type) {
-		case *format.MilliSeconds:
-			return instants(kind, milliNanos)
-		case *format.MicroSeconds:
-			return instants(kind, milliNanos/1000)
-		case *format.NanoSeconds:
-			return instants(kind, 1)
+		if unit := nanosOf(t.Unit); unit > 0 {
+			return instants(kind, unit)
+		}
+	case *format.TimeType:
+		if unit := nanosOf(t.Unit); unit > 0 {
+			return clockTimes(kind, unit)
 		}
 	case *format.DecimalType:
 		return parquetDecimals(kind, int(t.Precision), int(t.Scale))
@@ -171,6 +170,10 @@ func converted(e *format.SchemaElement) (table.Kind, func(parquetValues) valueAc
 		return instants(kind, milliNanos)
 	case deprecated.TimestampMicros:
 		return instants(kind, milliNanos/1000)
+	case deprecated.TimeMillis:
+		return clockTimes(kind, milliNanos)
+	case deprecated.TimeMicros:
+		return clockTimes(kind, milliNanos/1000)
 	case deprecated.Decimal:
 		return parquetDecimals(kind, int(e.Precision.V), int(e.Scale.V))
 	}
@@ -195,6 +198,29 @@ func instants(kind parquet.Kind, unit int64) (table.Kind, func(parquetValues) va
 		return table.Time, func(v parquetValues) valueAccessors { return times(v.Int64(), unit) }
 	}
 	return table.Text, nil
+}
+
+func clockTimes(kind parquet.Kind, unit int64) (table.Kind, func(parquetValues) valueAccessors) {
+	switch kind {
+	case parquet.Int32:
+		return table.Text, func(v parquetValues) valueAccessors { return timesOfDay(v.Int32(), unit) }
+	case parquet.Int64:
+		return table.Text, func(v parquetValues) valueAccessors { return timesOfDay(v.Int64(), unit) }
+	}
+	return table.Text, nil
+}
+
+// nanosOf returns the nanoseconds of a unit, or 0 if it is unknown.
+func nanosOf(unit format.TimeUnit) int64 {
+	switch unit.Value.(type) {
+	case *format.MilliSeconds:
+		return milliNanos
+	case *format.MicroSeconds:
+		return milliNanos / 1000
+	case *format.NanoSeconds:
+		return 1
+	}
+	return 0
 }
 
 // sparkTimes are 12 bytes: nanoseconds of the day and the Julian day.

@@ -160,7 +160,7 @@ func TestArrowUnfit(t *testing.T) {
 	}{
 		{list, `[[1]]`, `x: column "c": cannot read values of type list<item: int32, nullable>: exclude the column, or store it as numbers, text or timestamps`},
 		{arrow.StructOf(arrow.Field{Name: "a", Type: list}), `[{"a": [1]}]`, `x: column "c": cannot read values of type struct<a: list<item: int32, nullable>>: exclude the column, or store it as numbers, text or timestamps`},
-		{arrow.FixedWidthTypes.Time32s, `["12:00:00"]`, `x: column "c": cannot read values of type time32[s]: exclude the column, or store it as numbers, text or timestamps`},
+		{arrow.FixedWidthTypes.Duration_s, `[12]`, `x: column "c": cannot read values of type duration[s]: exclude the column, or store it as numbers, text or timestamps`},
 	} {
 		_, err := readTable(formats[0].reopen(t, arrowColumn(t, c.kind, c.json)), nil)
 		if err == nil || err.Error() != c.want || param.KindOf(err) != param.Invalid {
@@ -256,7 +256,6 @@ func TestParquetUnfit(t *testing.T) {
 		`x: column "d_inner": cannot read values of type struct` + hint,
 		`x: column "e_map": cannot read values of type map` + hint,
 		`x: column "f_uuid": cannot read values of type uuid` + hint,
-		`x: column "g_time": cannot read values of type time(isadjustedtoutc=true,unit=micros)` + hint,
 	} {
 		got, err := readTable(formats[1].reopen(t, out.Bytes()), []int{i})
 		if i == 0 {
@@ -272,5 +271,21 @@ func TestParquetUnfit(t *testing.T) {
 	got, err := readTable(formats[1].reopen(t, out.Bytes()), []int{7})
 	if d := cmp.Diff([]string{`"1" `, `"2" `}, got); d != "" || err != nil {
 		t.Error(err, d)
+	}
+}
+
+func TestTimesOfDayAreText(t *testing.T) {
+	type row struct {
+		Time int64 `parquet:"time,time(microsecond)"`
+	}
+	var out bytes.Buffer
+	if err := parquet.Write(&out, []row{{66847_250000}}); err != nil {
+		t.Fatal(err)
+	}
+	for i, file := range [][]byte{arrowColumn(t, arrow.FixedWidthTypes.Time32ms, `["18:34:07.25"]`), out.Bytes()} {
+		got, err := readTable(formats[i].reopen(t, file), nil)
+		if d := cmp.Diff([]string{`"18:34:07.25" `}, got); d != "" || err != nil {
+			t.Error(err, d)
+		}
 	}
 }

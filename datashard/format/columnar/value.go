@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/big"
 	"strconv"
+	"strings"
 	"time"
 
 	"parley/internal/decimal"
@@ -161,3 +162,18 @@ func exactDecimal(precision, scale int) bool { return scale == 0 && precision <=
 // maxScale bounds the zeros that a decimal's scale can ask for; the formats have
 // at most 76 digits.
 const maxScale = 128
+
+// timesOfDay are counts of a unit, in nanoseconds, since midnight. They are text, such as 18:34:07.25.
+func timesOfDay[T ~int32 | ~int64](v []T, unit int64) valueAccessors {
+	return valueAccessors{
+		size: func(int) int { return len("18:34:07.123456789") },
+		text: func(dst []byte, i int) []byte {
+			return time.Unix(0, int64(v[i])*unit).UTC().AppendFormat(dst, "15:04:05.999999999")
+		},
+	}
+}
+
+// IsTimeOfDay reports whether the column has Arrow's or Parquet's type for times without a date.
+func (f Field) IsTimeOfDay() bool {
+	return strings.HasPrefix(f.Type, "time") && !strings.HasPrefix(f.Type, "timestamp")
+}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"parley/internal/cell"
 	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/method/gbdt"
@@ -46,7 +47,9 @@ func (e *exporter) addInputs() error {
 		default:
 			e.inputs = append(e.inputs, e.categoryInput(name, f, &rules))
 		}
-		if span.Time {
+		if rules.Read[f.Column] == cell.TimeOfDay {
+			e.note("pass %s as the time since midnight in days, such as 0.75 for 18:00", name)
+		} else if span.Time {
 			e.note("pass %s as days since 1970, with their fraction, %s", name, clockOf(f.Column, &rules))
 		}
 	}
@@ -108,10 +111,14 @@ type number struct {
 	descending bool
 	imputed    float32 // the value of a missing number, unless there is an indicator
 	indicator  bool
+	infinite   *float32 // the value of inf, if that is a number
 }
 
 func rawNumber(f feature.Fitted, span *feature.Span) number {
 	x := number{value: span.Value, descending: f.Scale < 0, imputed: span.Imputed(), indicator: f.Indicator}
+	if f.Infinities != nil && !x.descending {
+		x.infinite = new(float32(f.ValueOf(f.Infinities[1])))
+	}
 	if f.Constant {
 		x.value = func(float64) float32 { return span.Imputed() }
 	}
@@ -126,6 +133,9 @@ func (e *exporter) numberInput(name string, x number) input {
 			known[n.Threshold] = lastWhere(func(raw float64) bool { return (x.value(raw) > n.Threshold) == x.descending })
 		}
 		c, missingLeft := condition{threshold: known[n.Threshold], swapped: x.descending}, n.MissingLeft
+		if x.infinite != nil && *x.infinite <= n.Threshold { // the split separates all numbers from missing values
+			c.threshold = math.Inf(1)
+		}
 		if !x.indicator {
 			missingLeft = x.imputed <= n.Threshold
 		}

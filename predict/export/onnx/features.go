@@ -109,6 +109,8 @@ func (g *featureGraph) addInputs(inputs []feature.Input) error {
 			all[0] = numberInput
 		case all[0] == categoryInput:
 			dataType = stringType
+		case all[0] == timeInput && g.rules.Read[in.Name] == cell.TimeOfDay:
+			clock = "; for this time of day, the seconds since midnight"
 		case all[0] == timeInput && len(g.rules.Zones[in.Name]) == 0:
 			clock = ", on the local clock"
 		}
@@ -143,17 +145,40 @@ func (g *featureGraph) number(column string) string {
 // scaled returns the number of a numeric or binned feature before its logarithms.
 func (g *featureGraph) scaled(f feature.Fitted) string {
 	x := g.number(f.Column)
+	if f.Infinite != 0 {
+		return g.cast(g.isInfinity(f, f.Infinite), doubleType)
+	}
 	if g.types[f.Column] == timeInput {
 		x = g.op("Div", g.localSeconds(f.Column), float64(cell.SecondsPerDay))
 	}
 	if f.Scale != 1 {
 		x = g.op("Mul", x, f.Scale)
 	}
+	x = g.withStandIns(f, x, func(standIn float64) float64 {
+		if f.IsBinned() {
+			return standIn
+		}
+		return 1 // any number that has a logarithm will do, since value replaces the result
+	})
 	if f.Refuse {
 		g.reject(g.op("IsNaN", x))
 	}
 	g.reject(g.op("Less", x, threshold(f, func(y float64) bool { return y >= -math.MaxFloat32 })))
 	g.reject(g.op("GreaterOrEqual", x, threshold(f, func(y float64) bool { return y > math.MaxFloat32 })))
+	return x
+}
+
+func (g *featureGraph) isInfinity(f feature.Fitted, sign int) string {
+	return g.op("Equal", g.number(f.Column), math.Inf(sign))
+}
+
+// withStandIns returns x, but a function of the feature's stand-in where its input is an infinity that it accepts.
+func (g *featureGraph) withStandIns(f feature.Fitted, x string, of func(standIn float64) float64) string {
+	for _, sign := range []int{-1, 1} {
+		if standIn, ok := f.StandIn(sign, &g.rules); ok && f.Infinite == 0 {
+			x = g.op("Where", g.isInfinity(f, sign), of(standIn), x)
+		}
+	}
 	return x
 }
 
@@ -197,7 +222,7 @@ func (g *featureGraph) value(f feature.Fitted) string {
 	if f.Constant {
 		x = g.nameOf(mean)
 	}
-	return g.required(g.round(g.op("Where", g.isImputed(f), mean, x)))
+	return g.required(g.round(g.withStandIns(f, g.op("Where", g.isImputed(f), mean, x), f.ValueOf)))
 }
 
 // isImputed returns whether a row's number is missing or an outlier.

@@ -13,6 +13,9 @@ import (
 func (g *featureGraph) localSeconds(column string) string {
 	x := g.op("Floor", g.number(column))
 	g.reject(g.op("GreaterOrEqual", g.op("Abs", x), float64(startOf(10000)))) // probably in a smaller unit
+	if g.rules.Read[column] == cell.TimeOfDay {                               // its hours have up to three digits, so larger numbers have a date
+		g.reject(g.op("GreaterOrEqual", x, 1000*3600.0))
+	}
 	for _, marker := range g.rules.Markers {
 		if t, ok := cell.ParseTime([]byte(marker), g.rules.Read[column]); ok {
 			x = g.op("Where", g.op("Equal", x, float64(t.Unix())), math.NaN(), x)

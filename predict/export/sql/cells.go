@@ -57,10 +57,10 @@ func (q *query) cell(column string) term {
 // number returns a column as a number, NULL if it is missing.
 func (q *query) number(column string) term { return q.numberIn(column, q.cell(column)) }
 
-// numberIn is number for a given text of the column.
-func (q *query) numberIn(column string, cell term) term {
+// numberIn is number for a given text of the column. Under the conditions of except, other text is NULL too, and no fault.
+func (q *query) numberIn(column string, cell term, except ...term) term {
 	x := q.readNumber(column, cell)
-	q.reject(sqlf("%s IS NULL AND %s IS NOT NULL", x, cell))
+	q.reject(list(" AND NOT ", append([]term{sqlf("%s IS NULL AND %s IS NOT NULL", x, cell)}, except...)))
 	return x
 }
 

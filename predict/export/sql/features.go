@@ -79,12 +79,22 @@ func (q *query) position(f feature.Fitted, all []feature.Fitted) (position term)
 
 // prepared returns the number of a numeric or binned feature after its scale and logarithms, NULL if it is missing.
 func (q *query) prepared(f feature.Fitted) (x term) {
+	if f.Infinite != 0 {
+		return q.let(sqlf("CAST(CASE WHEN %s THEN 1 ELSE 0 END AS FLOAT8)", q.isInfinity(f.Column, f.Infinite)))
+	}
+	var infinities, standIns []term
+	for _, sign := range []int{-1, 1} {
+		if standIn, ok := f.StandIn(sign, &q.rules); ok {
+			infinities = append(infinities, q.isInfinity(f.Column, sign))
+			standIns = append(standIns, sqlf("WHEN %s THEN %s", q.isInfinity(f.Column, sign), number(standIn)))
+		}
+	}
 	if f.Trend || q.rules.Read[f.Column].IsTime() {
 		x = q.let(sqlf("CAST(extract(epoch FROM %s) AS FLOAT8) / 86400", q.time(f.Column)))
 	} else if f.Binary {
-		x = q.numberIn(f.Column, q.booleanDigit(q.cell(f.Column)))
+		x = q.numberIn(f.Column, q.booleanDigit(q.cell(f.Column)), infinities...)
 	} else {
-		x = q.number(f.Column)
+		x = q.numberIn(f.Column, q.cell(f.Column), infinities...)
 	}
 	if f.Refuse {
 		q.reject(sqlf("%s IS NULL", x))
@@ -102,7 +112,19 @@ func (q *query) prepared(f feature.Fitted) (x term) {
 		}
 	}
 	q.reject(sqlf("abs(%s) > %s", x, number(math.MaxFloat32)))
+	if standIns != nil {
+		x = q.let(sqlf("CASE %s ELSE %s END", list(" ", standIns), x))
+	}
 	return x
+}
+
+// isInfinity reports whether a cell is the infinity of a sign.
+func (q *query) isInfinity(column string, sign int) term {
+	spellings := []string{"inf", "infinity", "∞", "+inf", "+infinity", "+∞"}
+	if sign < 0 {
+		spellings = []string{"-inf", "-infinity", "-∞"}
+	}
+	return q.oneOf(sqlf("lower(%s)", q.cell(column)), spellings)
 }
 
 // value returns a numeric feature after imputation and standardization. It is rounded to 32 bits as in predict,

@@ -11,6 +11,7 @@ import (
 // and the zone.
 const (
 	clock     = `(?:(?:[ t]|, )([0-9]{1,2}):([0-9]{2})(?::([0-9]{2})(?:[.,][0-9]+)?)? ?(am|pm)? ?((?:z|utc|gmt)?(?:[+-][0-9]{1,2}(?::?[0-9]{2})?)?)(?::[0-9]{2})?)?$`
+	dateless  = `^([0-9]{1,3}):([0-9]{2})(?::([0-9]{2})(?:[.,][0-9]+)?)? ?(am|pm)?$`
 	weekday   = `^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?`
 	monthName = `(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*`
 	year      = `([0-9]{4}|[0-9]{2})`
@@ -49,6 +50,9 @@ func (q *query) timePart(column, part string) term {
 
 // time returns a column as a timestamp on the clock of the training data, NULL if it is missing.
 func (q *query) time(column string) term {
+	if q.rules.Read[column] == cell.TimeOfDay {
+		return q.timeOfDay(q.cell(column))
+	}
 	cell := q.cell(column)
 	written, offset := q.parseTime(q.let(sqlf("lower(%s)", cell)), q.rules.Read[column])
 	q.reject(sqlf("%s IS NULL AND %s IS NOT NULL", written, cell))
@@ -62,6 +66,23 @@ func (q *query) time(column string) term {
 	}
 	// The offset of a typed timestamp is that of the session, which must not matter.
 	return q.let(sqlf("CASE WHEN %s IS NULL OR NOT %s AND %s IN (%s) THEN %[3]s ELSE %[5]s END", offset, q.isZoned(column), written, list(", ", local), local[0]))
+}
+
+// timeOfDay returns a time without a date as a timestamp of 1970-01-01, NULL if it is missing.
+func (q *query) timeOfDay(cell term) term {
+	text := q.let(sqlf("lower(%s)", cell))
+	fields := q.let(sqlf("CASE WHEN %s THEN %s END", q.matches(text, dateless), q.replace(text, dateless, `\1|\2|\3|\4`)))
+	integer := func(n int) term { return q.let(sqlf("CAST('0' || split_part(%s, '|', %d) AS INTEGER)", fields, n)) }
+	hour, minute, second := q.hourOfDay(integer(1), sqlf("split_part(%s, '|', 4)", fields)), integer(2), integer(3)
+	at := q.let(sqlf("CASE WHEN %s < 60 AND %s <= 60 THEN TIMESTAMP '1970-01-01' + (%s * 3600 + %[1]s * 60 + least(%[2]s, 59)) * INTERVAL '1 second' END",
+		minute, second, hour))
+	q.reject(sqlf("%s IS NULL AND %s IS NOT NULL", at, cell))
+	return at
+}
+
+// hourOfDay returns an hour on the clock of 24 hours, or NULL if it is invalid. half is am, pm or empty.
+func (q *query) hourOfDay(hour, half term) term {
+	return q.let(sqlf("CASE WHEN %s = '' THEN %s WHEN %[2]s BETWEEN 1 AND 12 THEN mod(%[2]s, 12) + CASE %[1]s WHEN 'pm' THEN 12 ELSE 0 END END", half, hour))
 }
 
 // inZone returns what the clock of a zone shows at a timestamp in UTC.
@@ -86,7 +107,7 @@ func (q *query) parseTime(text term, r cell.Reading) (written, offset term) {
 	field := func(n int) term { return sqlf("split_part(%s, '|', %d)", fields, n) }
 	integer := func(n int) term { return q.let(sqlf("CAST('0' || %s AS INTEGER)", field(n))) }
 	date, hour, minute, second := q.date(field(1), field(2), integer(3)), integer(4), integer(5), integer(6)
-	hour = q.let(sqlf("CASE WHEN %s = '' THEN %s WHEN %[2]s BETWEEN 1 AND 12 THEN mod(%[2]s, 12) + CASE %[1]s WHEN 'pm' THEN 12 ELSE 0 END END", field(7), hour))
+	hour = q.hourOfDay(hour, field(7))
 	isEpoch := q.let(q.matches(text, epoch))
 	written = q.let(sqlf(strings.Join([]string{"CASE WHEN %s THEN TIMESTAMP '1970-01-01' + CAST(left(%s, 10) AS BIGINT) * INTERVAL '1 second'",
 		"WHEN %s < 24 AND %s < 60 AND %s <= 60 THEN CAST(%s AS TIMESTAMP) + (%[3]s * 3600 + %[4]s * 60 + least(%[5]s, 59)) * INTERVAL '1 second' END"}, "\n      "),

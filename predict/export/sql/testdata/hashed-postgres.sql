@@ -1,6 +1,6 @@
 SELECT input.*,
-  CASE WHEN _parley23 THEN NULL ELSE _parley22 END AS prediction,
-  CASE WHEN _parley23 THEN NULL ELSE CASE WHEN _parley22 > 0.3e0 THEN 1 ELSE 0 END END AS "class"
+  CASE WHEN _parley24 THEN NULL ELSE _parley23 END AS prediction,
+  CASE WHEN _parley24 THEN NULL ELSE CASE WHEN _parley23 > 0.3e0 THEN 1 ELSE 0 END END AS "class"
 FROM "shop"."order" AS input
 CROSS JOIN LATERAL (SELECT
     CAST(input."a" AS TEXT) AS _parley1,
@@ -20,20 +20,21 @@ CROSS JOIN LATERAL (SELECT
 CROSS JOIN LATERAL (SELECT
     CASE lower(_parley3) WHEN 'true' THEN '1' WHEN 'false' THEN '0' ELSE _parley3 END AS _parley4,
     CASE lower(_parley7) WHEN 'true' THEN '1' WHEN 'false' THEN '0' ELSE _parley7 END AS _parley8,
-    CASE WHEN _parley18 IS NULL THEN 1.5e0 ELSE _parley18 END AS _parley19
+    CASE WHEN lower(_parley17) IN ('-inf', '-infinity', '-∞') THEN 1 WHEN lower(_parley17) IN ('inf', 'infinity', '∞', '+inf', '+infinity', '+∞') THEN 2 ELSE _parley18 END AS _parley19
   OFFSET 0) AS _parley_step4
 CROSS JOIN LATERAL (SELECT
     ARRAY(SELECT encode(convert_to(_parley_x, 'UTF8'), 'hex') FROM unnest(ARRAY['a=' || COALESCE(_parley4, '(missing)'), 'a×b=' || COALESCE(_parley4, '(missing)') || '×' || COALESCE(_parley8, '(missing)')]) AS _parley_x) AS _parley9,
-    CAST(CAST(CASE WHEN abs(_parley19) < 2e-38 THEN 0 WHEN abs(_parley19) < 3.4e38 THEN _parley19 END AS REAL) AS FLOAT8) AS _parley20
+    CASE WHEN _parley19 IS NULL THEN 1.5e0 ELSE _parley19 END AS _parley20
   OFFSET 0) AS _parley_step5
 CROSS JOIN LATERAL (SELECT
     ARRAY(SELECT (((WITH RECURSIVE steps(_parley_i, _parley_h) AS (SELECT 0, CAST(0 AS BIGINT) UNION ALL SELECT _parley_i + 1, (((((_parley_h # (((((((CAST(CAST('x' || substr(_parley_x || '00000000', 8 * _parley_i + 7, 2) || substr(_parley_x || '00000000', 8 * _parley_i + 5, 2) || substr(_parley_x || '00000000', 8 * _parley_i + 3, 2) || substr(_parley_x || '00000000', 8 * _parley_i + 1, 2) AS BIT(32)) AS BIGINT) * -862048943) & 4294967295) << 15) | (((CAST(CAST('x' || substr(_parley_x || '00000000', 8 * _parley_i + 7, 2) || substr(_parley_x || '00000000', 8 * _parley_i + 5, 2) || substr(_parley_x || '00000000', 8 * _parley_i + 3, 2) || substr(_parley_x || '00000000', 8 * _parley_i + 1, 2) AS BIT(32)) AS BIGINT) * -862048943) & 4294967295) >> 17)) & 4294967295) * 461845907) & 4294967295)) << 13) | ((_parley_h # (((((((CAST(CAST('x' || substr(_parley_x || '00000000', 8 * _parley_i + 7, 2) || substr(_parley_x || '00000000', 8 * _parley_i + 5, 2) || substr(_parley_x || '00000000', 8 * _parley_i + 3, 2) || substr(_parley_x || '00000000', 8 * _parley_i + 1, 2) AS BIT(32)) AS BIGINT) * -862048943) & 4294967295) << 15) | (((CAST(CAST('x' || substr(_parley_x || '00000000', 8 * _parley_i + 7, 2) || substr(_parley_x || '00000000', 8 * _parley_i + 5, 2) || substr(_parley_x || '00000000', 8 * _parley_i + 3, 2) || substr(_parley_x || '00000000', 8 * _parley_i + 1, 2) AS BIT(32)) AS BIGINT) * -862048943) & 4294967295) >> 17)) & 4294967295) * 461845907) & 4294967295)) >> 19)) & 4294967295) * 5 + 3864292196) & 4294967295 FROM steps WHERE _parley_i < (length(_parley_x) >> 3)) SELECT _parley_h FROM steps WHERE _parley_i = (length(_parley_x) >> 3)) # (((((((CAST(CAST('x' || substr(_parley_x || '00000000', 8 * (length(_parley_x) >> 3) + 7, 2) || substr(_parley_x || '00000000', 8 * (length(_parley_x) >> 3) + 5, 2) || substr(_parley_x || '00000000', 8 * (length(_parley_x) >> 3) + 3, 2) || substr(_parley_x || '00000000', 8 * (length(_parley_x) >> 3) + 1, 2) AS BIT(32)) AS BIGINT) * -862048943) & 4294967295) << 15) | (((CAST(CAST('x' || substr(_parley_x || '00000000', 8 * (length(_parley_x) >> 3) + 7, 2) || substr(_parley_x || '00000000', 8 * (length(_parley_x) >> 3) + 5, 2) || substr(_parley_x || '00000000', 8 * (length(_parley_x) >> 3) + 3, 2) || substr(_parley_x || '00000000', 8 * (length(_parley_x) >> 3) + 1, 2) AS BIT(32)) AS BIGINT) * -862048943) & 4294967295) >> 17)) & 4294967295) * 461845907) & 4294967295)) # (length(_parley_x) >> 1)) FROM unnest(_parley9) AS _parley_x) AS _parley10,
-    (_parley18 IS NULL AND _parley17 IS NOT NULL)
-      OR (abs(_parley18) > 3.4028234663852886e+38)
-      OR (_parley20 IS NULL) AS _parley23
+    CAST(CAST(CASE WHEN abs(_parley20) < 2e-38 THEN 0 WHEN abs(_parley20) < 3.4e38 THEN _parley20 END AS REAL) AS FLOAT8) AS _parley21
   OFFSET 0) AS _parley_step6
 CROSS JOIN LATERAL (SELECT
-    ARRAY(SELECT (((_parley_x # (_parley_x >> 16)) * -2048144789) & 4294967295) FROM unnest(_parley10) AS _parley_x) AS _parley11
+    ARRAY(SELECT (((_parley_x # (_parley_x >> 16)) * -2048144789) & 4294967295) FROM unnest(_parley10) AS _parley_x) AS _parley11,
+    (_parley18 IS NULL AND _parley17 IS NOT NULL AND NOT lower(_parley17) IN ('-inf', '-infinity', '-∞') AND NOT lower(_parley17) IN ('inf', 'infinity', '∞', '+inf', '+infinity', '+∞'))
+      OR (abs(_parley18) > 3.4028234663852886e+38)
+      OR (_parley21 IS NULL) AS _parley24
   OFFSET 0) AS _parley_step7
 CROSS JOIN LATERAL (SELECT
     ARRAY(SELECT (((_parley_x # (_parley_x >> 13)) * -1028477387) & 4294967295) FROM unnest(_parley11) AS _parley_x) AS _parley12
@@ -51,8 +52,8 @@ CROSS JOIN LATERAL (SELECT
     -1
       + _parley15[1] * 1
       + _parley15[2] * 1
-      + 0.75e0 * _parley20 AS _parley21
+      + 0.75e0 * _parley21 AS _parley22
   OFFSET 0) AS _parley_step12
 CROSS JOIN LATERAL (SELECT
-    1 / (1 + exp(least(greatest(-_parley21, -300), 300))) AS _parley22
+    1 / (1 + exp(least(greatest(-_parley22, -300), 300))) AS _parley23
   OFFSET 0) AS _parley_step13
