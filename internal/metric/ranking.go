@@ -18,6 +18,8 @@ const PopularityPrefix = "popularity_"
 type Ranking struct {
 	Users, Items   int64 // evaluated users, and all items of the model
 	Model, Popular RankingSums
+	// SquaredGains is the sum over the users of the squared difference between the NDCG of the model and of popularity.
+	SquaredGains float64
 }
 
 // RankingSums are the sums over the users for one way of recommending.
@@ -35,7 +37,8 @@ var discounts = func() (d [Cutoff]float64) {
 }()
 
 // Add adds a user with up to Cutoff recommended items, the best first. relevant ascends, and is not empty.
-func (s *RankingSums) Add(recommended, relevant []uint32) {
+// It returns the user's NDCG.
+func (s *RankingSums) Add(recommended, relevant []uint32) (ndcg float64) {
 	var gain, hits float64
 	for i, item := range recommended {
 		if _, found := slices.BinarySearch(relevant, item); found {
@@ -45,8 +48,10 @@ func (s *RankingSums) Add(recommended, relevant []uint32) {
 		s.grow(int(item/8) + 1)
 		s.Covered[item/8] |= 1 << (item % 8)
 	}
-	s.NDCG += gain / linalg.Sum(discounts[:min(Cutoff, len(relevant))])
+	ndcg = gain / linalg.Sum(discounts[:min(Cutoff, len(relevant))])
+	s.NDCG += ndcg
 	s.Recall += hits / float64(len(relevant))
+	return ndcg
 }
 
 func (s *RankingSums) grow(bytes int) {
@@ -66,8 +71,19 @@ func (s *RankingSums) merge(o *RankingSums) {
 func (r *Ranking) Merge(o *Ranking) {
 	r.Users += o.Users
 	r.Items = max(r.Items, o.Items)
+	r.SquaredGains += o.SquaredGains
 	r.Model.merge(&o.Model)
 	r.Popular.merge(&o.Popular)
+}
+
+// GainError returns the standard error of the model's mean NDCG less that of popularity. Both are measured on the same
+// users, so it is that of the paired differences, which is far smaller than that of either mean.
+func (r *Ranking) GainError() float64 {
+	if r.Users < 2 {
+		return 0
+	}
+	n, gain := float64(r.Users), r.Model.NDCG-r.Popular.NDCG
+	return math.Sqrt(max(0, r.SquaredGains-gain*gain/n) / (n - 1) / n)
 }
 
 // Metrics returns ndcg_at_10, recall_at_10 and coverage, and the same with PopularityPrefix. Without users it is empty.

@@ -97,3 +97,21 @@ func between(low, high float32) float64 {
 	}
 	return float64(low)
 }
+
+// AveragePrecision returns the area under the precision-recall curve of a binary classifier, as scikit-learn's
+// average_precision_score, and the share of the positive class. Both are 0 unless both classes occur.
+func (s *Summary) AveragePrecision() (area, share float64) {
+	var positives, negatives float64 // above the threshold, which falls
+	for i := len(s.Scores.Images) - 1; i >= 0; i-- {
+		found := float64(s.Scores.Positives[i])
+		positives += found
+		negatives += float64(float64(s.Scores.Negatives[i]) * s.negativeWeight())
+		if found > 0 {
+			area += float64(found * (positives / (positives + negatives)))
+		}
+	}
+	if positives == 0 || negatives == 0 {
+		return 0, 0
+	}
+	return area / positives, positives / (positives + negatives)
+}

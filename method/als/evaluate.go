@@ -27,8 +27,9 @@ func (x *Index) Evaluate(into *metric.Ranking, cases []Case) {
 	into.Items = int64(x.items)
 	into.Users += int64(len(queries))
 	for i, best := range x.Top(queries, metric.Cutoff) {
-		into.Model.Add(itemsOf(best), relevant[i])
-		into.Popular.Add(itemsOf(x.mostPopular(queries[i].Seen, metric.Cutoff)), relevant[i])
+		own := into.Model.Add(itemsOf(best), relevant[i])
+		gain := own - into.Popular.Add(itemsOf(x.mostPopular(queries[i].Seen, metric.Cutoff)), relevant[i])
+		into.SquaredGains += float64(gain * gain)
 	}
 }
 

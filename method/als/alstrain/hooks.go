@@ -133,7 +133,7 @@ func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 			"are not personalized: lower model.l2, or train on more events", r.Plan.Job.Model.L2))
 	}
 	found := outcomeOf(r.Plan.Train)
-	set, metrics := plan.SetValidation, found.Metrics
+	set, metrics, gainError := plan.SetValidation, found.Metrics, found.GainError
 	if found.Cases < leastCases {
 		metrics = nil
 	}
@@ -142,15 +142,21 @@ func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 		case s == nil:
 		case len(s.Metrics()) == 0:
 			all = append(all, param.Warningf("nothing_to_rank", "there are no ranking metrics, since every %s event repeats a user and item "+
-				"of the training events, and seen items are never recommended: evaluate on other events", held))
+				"of the training events, and seen items are left out: evaluate on other events, or run parley evaluate --include-seen", held))
 		default:
-			set, metrics = held, s.Metrics()
+			set, metrics, gainError = held, s.Metrics(), s.Ranking.GainError()
 		}
 	}
-	if own, ok := metrics[ndcg]; ok && own <= metrics[metric.PopularityPrefix+ndcg] {
-		all = append(all, param.Warningf("not_above_popularity", "the %s %s is %.4f, and recommending the most popular items reaches %.4f: "+
+	// A gain of less than two standard errors may be chance.
+	popular, noise := metrics[metric.PopularityPrefix+ndcg], 2*gainError
+	if own, ok := metrics[ndcg]; ok && own-popular <= noise {
+		within := ""
+		if own > popular {
+			within = fmt.Sprintf(", which is within the sampling noise of ±%.4f", noise)
+		}
+		all = append(all, param.Warningf("not_above_popularity", "the %s %s is %.4f, and recommending the most popular items reaches %.4f%s: "+
 			"leave out model.rank, model.l2 and model.alpha if they are set; otherwise the log has too few events for each user, or the users' tastes differ too little",
-			set, ndcg, own, metrics[metric.PopularityPrefix+ndcg]))
+			set, ndcg, own, popular, within))
 	}
 	return all
 }

@@ -54,6 +54,7 @@ type outcome struct {
 	Every        int   // as in sample
 	Cases        int64 // the validated users of all folds
 	Metrics      map[string]float64
+	GainError    float64 // see metric.Ranking
 }
 
 // search maximizes the NDCG of a sample by a pattern search over the settings that a job leaves out.
@@ -186,5 +187,5 @@ func choose(ctx context.Context, s *sample, given settings) (*outcome, error) {
 	o := x.at(x.best)
 	best := x.trials[o]
 	o.L2 = rounded(o.L2 * linalg.Exp(float64(power*linalg.Log(float64(s.every)))))
-	return &outcome{o.Objective, o.Rank, x.count, s.every, best.Users, best.Metrics()}, nil
+	return &outcome{o.Objective, o.Rank, x.count, s.every, best.Users, best.Metrics(), best.GainError()}, nil
 }
