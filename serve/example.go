@@ -23,18 +23,6 @@ func baselineOf(m *artifact.Model) map[string]*drift.Column {
 	return columns
 }
 
-// typicalTimes returns the mean of each datetime column that has a trend. The baseline has only hours of the week.
-func typicalTimes(t *feature.Transform) map[string]string {
-	const secondsPerDay = 24 * 60 * 60
-	times := map[string]string{}
-	for _, s := range t.Spans() {
-		if s.Time && s.Numeric {
-			times[s.Column] = time.Unix(int64(s.Raw(s.Imputed())*secondsPerDay), 0).UTC().Format("2006-01-02 15:04")
-		}
-	}
-	return times
-}
-
 // typicalValue returns the most frequent category or about the median of a column, or "" if that is unknown.
 func typicalValue(in feature.Input, c *drift.Column) string {
 	switch {
@@ -43,6 +31,10 @@ func typicalValue(in feature.Input, c *drift.Column) string {
 	case in.Type == "category" && len(c.Values) > 0:
 		counts := c.Counts[:len(c.Values)]
 		return c.Values[slices.Index(counts, slices.Max(counts))]
+	case c.Median != nil && in.Written == "h:m:s":
+		return time.Unix(*c.Median, 0).UTC().Format("15:04")
+	case c.Median != nil:
+		return time.Unix(*c.Median, 0).UTC().Format("2006-01-02 15:04")
 	case in.Type != "number" || len(c.Edges) == 0:
 		return ""
 	}

@@ -20,3 +20,12 @@ func TestTypicalValue(t *testing.T) {
 		}
 	}
 }
+
+func TestTypicalDate(t *testing.T) {
+	b := drift.NewBuilder(new(drift.Baseline))
+	b.Add([]feature.InputValues{{Name: "sold", Type: "time", States: make([]feature.ValueState, 3), Numbers: make([]float64, 3),
+		Seconds: []int64{1.5e9, 1.48e9, 1.46e9}}}, []int{0, 1, 2})
+	if got := typicalValue(feature.Input{Type: "time"}, &b.Baseline(true, nil).Columns[0]); got != "2016-11-24 15:06" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"cmp"
 	"embed"
 	"mime"
 	"net/http"
@@ -76,10 +75,9 @@ func (w *reloadingModel) info() *modelInfo {
 	v := w.current.Load()
 	a := &modelInfo{Kind: v.Stored.Kind, Version: v.number, Since: v.since, SHA256: v.Stored.SHA256(), Answers: v.DescribeOutput(), Classes: v.Classes,
 		Order: v.Order(), Signatures: v.signatures(), Refused: w.rejected.Load()}
-	baseline, times := baselineOf(v.Stored), typicalTimes(v.Transform())
+	baseline := baselineOf(v.Stored)
 	for _, in := range v.Inputs {
-		typical := cmp.Or(typicalValue(in, baseline[in.Name]), times[in.Name])
-		a.Inputs = append(a.Inputs, inputInfo{in, in.Known[:min(examples, len(in.Known))], typical})
+		a.Inputs = append(a.Inputs, inputInfo{in, in.Known[:min(examples, len(in.Known))], typicalValue(in, baseline[in.Name])})
 	}
 	return a
 }

@@ -42,6 +42,8 @@ type Column struct {
 	Values  []string `json:"values,omitempty"`
 	Counts  []int64  `json:"counts"` // rows in each bin
 	Missing int64    `json:"missing"`
+	// Median is that of a time, in seconds since 1970. It serves as an example, and is not compared.
+	Median *int64 `json:"median,omitempty"`
 	// Complete says that Values are taken to be all categories of the training data.
 	Complete bool `json:"complete,omitempty"`
 }

@@ -60,6 +60,7 @@ func (c *sparseColumn) len() int { return c.ones + len(c.others) }
 type sampledColumn struct {
 	name, kind string
 	numbers    []float64
+	seconds    []int64 // of a time
 	values     stats.TextCounter
 	long       int64 // categories beyond maxValueBytes
 	missing    int64
@@ -98,6 +99,9 @@ func (c *sampledColumn) add(in *feature.InputValues, rows []int) {
 			c.missing++
 		case c.kind != "category":
 			c.numbers = append(c.numbers, in.Numbers[row])
+			if in.Seconds != nil {
+				c.seconds = append(c.seconds, in.Seconds[row])
+			}
 		case len(in.Category(row)) > maxValueBytes:
 			c.long++
 		default:
@@ -173,6 +177,9 @@ func (s *sampledColumn) histogram(whole bool) (c Column) {
 		}
 		slices.Sort(s.numbers)
 		c.count(s.numbers, 0)
+		if slices.Sort(s.seconds); len(s.seconds) > 0 {
+			c.Median = new(s.seconds[len(s.seconds)/2])
+		}
 	default:
 		c = numberColumn(s.numbers, 0)
 	}

@@ -46,6 +46,7 @@ type InputValues struct {
 	States     []ValueState
 	// Numbers has the values of a numeric input, the hours since Monday 0:00 of datetimes, or the bytes of texts.
 	Numbers []float64
+	Seconds []int64 // of datetimes, since 1970 on their own clock
 	// Dictionary says that the model lists the categories. If it does not, all are unknown.
 	Dictionary bool
 
@@ -61,6 +62,7 @@ func (v *InputValues) Category(row int) []byte { return v.text[v.ends[row]:v.end
 func (v *InputValues) Reset() {
 	v.States = v.States[:0]
 	v.Numbers = v.Numbers[:0]
+	v.Seconds = v.Seconds[:0]
 	v.text = v.text[:0]
 	v.ends = append(v.ends[:0], 0)
 }
@@ -107,6 +109,7 @@ func (a *Applier) Observe(all []InputValues) {
 			v.appendStates(t.states)
 			for _, at := range t.values {
 				v.Numbers = append(v.Numbers, float64(24*at.Part(cell.Weekday)+at.Part(cell.Hour)))
+				v.Seconds = append(v.Seconds, at.Seconds())
 			}
 		case "text":
 			a.observeTexts(v)
