@@ -3,10 +3,13 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/dictionary"
 	"parley/predict"
 	"parley/predict/offline"
 	"parley/predict/scoring"
@@ -33,7 +36,8 @@ or music. It is for all users of the model, or:
   --like     the items most similar to one, by cosine; the column user is empty
 
 The files of --users and --items have one id per line (.txt), or are tables with the id column of
-the training data. That of --history has the columns of the training data. - is standard input.
+the training data. In place of a file, both take ids that the model knows, separated by commas.
+The file of --history has the columns of the training data. - is standard input.
 --format, --columns, --where and the like describe the file of --users or --history.
 
 The output is csv, or a table as parley predict writes it. With --cluster the trainers share the
@@ -43,6 +47,7 @@ Exit codes: 0 success; 1 the model is corrupt, or writing or the job failed; 2 u
 not found, or the rows cannot be read; 3 cluster unreachable.`,
 		Example: `  parley recommend runs/shop --out top10.parquet
   parley recommend runs/shop --users newsletter.txt --items in-stock.csv --top 3
+  parley recommend runs/shop --users 007,008 --include-seen
   parley recommend runs/shop --history today.csv
   parley recommend runs/shop --like 0451524934`,
 		Args:              exactArgs("MODEL"),
@@ -62,10 +67,10 @@ func (f *recommendFlags) register(c *cobra.Command) {
 	f.Recommend, f.prepare = new(scoring.Recommend), f.prepareInputs
 	f.addShared(c)
 	flags := c.Flags()
-	flags.StringVar(&f.users, "users", "", "recommend to the users in this `FILE`")
+	flags.StringVar(&f.users, "users", "", "recommend to the users in this `FILE`, or to these ids")
 	flags.StringVar(&f.history, "history", "", "recommend to the users of the events in this `FILE`")
 	flags.StringArrayVar(&f.like, "like", nil, "list the items that are most similar to this `ITEM`")
-	flags.StringVar(&f.items, "items", "", "recommend only the items in this `FILE`")
+	flags.StringVar(&f.items, "items", "", "recommend only the items in this `FILE`, or these ids")
 	flags.IntVar(&f.Recommend.Top, "top", 10, "number of items for each user")
 	flags.BoolVar(&f.Recommend.IncludeSeen, "include-seen", false, "also recommend the items that a user has had")
 	flags.BoolVar(&f.JSON, "json", false, "print one JSON object per line")
@@ -101,9 +106,36 @@ func (f *recommendFlags) checkFlags(c *cobra.Command) error {
 	return nil
 }
 
+// listedIDs returns the ids that are given in place of a file, or nil if the value names data. Only known ids count, so
+// that a misspelled file name is not taken for a new user.
+func listedIDs(flag, value string, known *dictionary.Dictionary) ([]string, error) {
+	if _, err := os.Stat(value); err == nil || value == "" || value == "-" {
+		return nil, nil
+	}
+	isUnknown := func(id string) bool { return known.Find([]byte(id)) < 0 }
+	if !isUnknown(value) { // an id may have a comma
+		return []string{value}, nil
+	}
+	ids := strings.Split(value, ",")
+	switch i := slices.IndexFunc(ids, isUnknown); {
+	case i < 0:
+		return ids, nil
+	case strings.ContainsAny(value, "./:*?["): // a path, a pattern or a URL
+		return nil, nil
+	default:
+		return nil, usageErrorf("%s %s: is no file, and the model has no id %q: write ids as in the training data, like %q, "+
+			"or list them in a .txt file, one per line, which may have unknown ones too", flag, value, ids[i], known.Key(0))
+	}
+}
+
 // prepareInputs says how the rows are read, and reads the candidates.
-func (f *recommendFlags) prepareInputs(c *cobra.Command, s *predict.Scorer) error {
+func (f *recommendFlags) prepareInputs(c *cobra.Command, s *predict.Scorer) (err error) {
+	if f.Recommend.Users, err = listedIDs("--users", f.users, s.Recommender.Users); err != nil && !c.Flags().Changed("catalog") {
+		return err
+	}
 	switch {
+	case f.Recommend.Users != nil:
+		f.rows.Path = ""
 	case f.like != nil:
 		f.Recommend.Like = []byte(f.like[0])
 	case f.history != "":
@@ -111,11 +143,15 @@ func (f *recommendFlags) prepareInputs(c *cobra.Command, s *predict.Scorer) erro
 	default:
 		f.rows.IDColumns = []string{s.Recommender.User, "user"}
 	}
-	if f.items == "" {
-		return nil
+	listed, err := listedIDs("--items", f.items, s.Recommender.Items)
+	if listed != nil {
+		f.Recommend.SetCandidates(s.Recommender, dictionary.Of(slices.Compact(slices.Sorted(slices.Values(listed)))))
+	}
+	if f.items == "" || listed != nil || err != nil {
+		return err
 	}
 	rows := predictRows{Input: offline.Input{Path: f.items, IDColumns: []string{s.Recommender.Item, "item"}}}
-	err := rows.open(c, s.Stored, func(d *offline.Dataset) error {
+	err = rows.open(c, s.Stored, func(d *offline.Dataset) error {
 		ids, err := d.ReadIDs(c.Context(), s.Recommender.Items)
 		if err != nil {
 			return err

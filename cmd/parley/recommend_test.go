@@ -30,6 +30,7 @@ func TestRecommend(t *testing.T) {
 		{"--users users.txt --items items.csv --top 99", "7,Tron,1 007,Tron,1 007,Emma,2 07,Emma,1 07,Tron,2 ", "1 of 3 items are unknown"},
 		{"--history history.csv --top 1", "new,Dune,1 7,Juno,1 ", "were ignored"},
 		{"--history history.csv --items items.csv --include-seen --top 1", "new,Tron,1 7,Emma,1 ", "were ignored"},
+		{"--users 7,007 --items Tron --top 1", "7,Tron,1 007,Tron,1 ", ""},
 		{"--like Alien --top 2", ",Dune,1 ,Tron,2 ", ""},
 	} {
 		got := p.says(t, exitDone, c.warning, "recommend films "+c.flags).stdout
@@ -69,6 +70,7 @@ func TestRecommendRefuses(t *testing.T) {
 		"recommend films --items users.txt": "knows none",
 		"recommend films --like Jaws":       `no item "Jaws"`,
 		"recommend films --like=A --like=B": "takes one item",
+		"recommend films --users 7,8":       `no id "8"`,
 		"recommend films --top 0":           "at least 1",
 		"predict films later.csv":           "use parley recommend",
 	} {
@@ -86,7 +88,7 @@ func TestRecommendOnCluster(t *testing.T) {
 	}
 	p.write("log.csv", string(log))
 	at := " --cluster " + startNode(t, "--data-roots", t.TempDir(), "--max-uploads", "1MB").Bind
-	for flags, rows := range map[string]int{"--top 2": 18, "--include-seen": 54, "--users users.txt --items items.csv": 5, "--history log.csv --top 3": 4500} {
+	for flags, rows := range map[string]int{"--top 2": 18, "--include-seen": 54, "--users 7 --top 1": 1, "--users users.txt --items items.csv": 5, "--history log.csv --top 3": 4500} {
 		p.says(t, exitDone, "", "recommend films --out local/ "+flags)
 		p.says(t, exitDone, "", "recommend films --out cluster/ "+flags+at)
 		manifest := p.read("cluster/_manifest.json") // which has the hashes of the parts

@@ -36,7 +36,8 @@ func similarCommand() *cobra.Command {
 the number of each document, counted from 1, and its similarity, highest first. QUERY is a text, the
 name of a text file, or - for standard input. Documents without known terms are never returned.
 --keep adds columns of the corpus, such as an id or a title. On a terminal it also shows a header,
-and each document's path, title and beginning.
+and each document's path, title and beginning. For a folder of documents, --json has each path, and
+--keep path adds it to the lines of a pipe.
 
 The vectors of the corpus are cached, so further queries are fast until the model or the corpus changes.
 
@@ -154,13 +155,17 @@ func (o *similarOptions) print(ctx context.Context, documents *corpus.Corpus, fo
 		rows = append(rows, n.Row-1)
 	}
 	kept, err := documents.Kept(ctx, rows, o.asJSON)
+	names := o.rows.Keep
+	if err == nil && o.asJSON && !slices.Contains(names, "path") {
+		names, err = addPaths(ctx, documents, rows, names, kept)
+	}
 	switch {
 	case err != nil:
 		return err
 	case o.asJSON:
 		objects := make([]similarDocument, len(found))
 		for i, n := range found {
-			objects[i] = similarDocument{n, o.rows.Keep, kept[i]}
+			objects[i] = similarDocument{n, names, kept[i]}
 		}
 		return printJSON(os.Stdout, objects)
 	case terminalWidth() > 0:
@@ -178,6 +183,21 @@ func (o *similarOptions) print(ctx context.Context, documents *corpus.Corpus, fo
 		display.Println()
 	}
 	return nil
+}
+
+// addPaths adds the path of each document, as JSON, to the kept columns of a corpus of files. It returns their names.
+func addPaths(ctx context.Context, documents *corpus.Corpus, rows []int64, names []string, kept [][]string) ([]string, error) {
+	const pathBytes = 4096
+	in := documents.Input
+	if in.Keep = nil; in.WithPaths(documents.Model.Stored).Keep == nil {
+		return names, nil
+	}
+	paths, err := documents.Beginnings(ctx, rows, pathBytes, "path")
+	for i, cells := range paths {
+		path, _ := json.Marshal(strings.Join(cells, "")) // of a string it never fails
+		kept[i] = append(kept[i], string(path))
+	}
+	return append(slices.Clip(names), "path"), err
 }
 
 // showSimilar prints a table for a terminal of some width.

@@ -2,6 +2,8 @@ package recommend
 
 import (
 	"fmt"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -40,7 +42,7 @@ func Summarize(stored *artifact.Model, top int) (*Summary, error) {
 	}
 	lists, _ := m.Recommend([]Request{{User: -1}}, top)
 	popular := lists[0]
-	for i, similar := range m.similar(popular, shownSimilar) {
+	for i, similar := range m.Among(m.wellKnown()).similar(popular, shownSimilar) {
 		p := PopularItem{Item: string(m.Items.Key(int(popular[i].Item))), Share: popular[i].Score}
 		for _, other := range similar {
 			p.Similar = append(p.Similar, string(m.Items.Key(int(other.Item))))
@@ -48,6 +50,21 @@ func Summarize(stored *artifact.Model, top int) (*Summary, error) {
 		s.Popular = append(s.Popular, p)
 	}
 	return s, nil
+}
+
+// wellKnown returns the items with enough users to be shown as neighbours. The vector of an item with a single user points
+// the way that user's does, so it is close to that user's popular items whatever it is.
+func (m *Model) wellKnown() (items []uint32) {
+	const fewUsers = 5
+	users := float64(m.Users.Len())
+	most := float64(slices.Max(m.saved.Popularity)) * users
+	least := min(most/10, max(fewUsers, most/100)) // a small log has no item with many users
+	for item, share := range m.saved.Popularity {
+		if math.Round(float64(share)*users) >= least {
+			items = append(items, uint32(item))
+		}
+	}
+	return items
 }
 
 // Facts returns the sizes and settings, formatted for people.
@@ -73,6 +90,6 @@ func (s *Summary) Table() (header []string, rows [][]string) {
 
 // Parts returns the content of a page.
 func (s *Summary) Parts() []chart.HTML {
-	const about = "Unknown users get these items. Similar items are those of parley recommend --like."
+	const about = "Unknown users get these items. Similar items are those of parley recommend --like, except items with very few users."
 	return []chart.HTML{chart.Tiles(s.Facts()), chart.Section("Items", chart.Text(about), chart.Card("Most popular", chart.Table(s.Table())))}
 }

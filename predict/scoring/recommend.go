@@ -16,11 +16,12 @@ import (
 )
 
 // Recommend has the options of parley recommend. Its dataset is a list of users or a history of events. Without one it
-// is for all users of the model, or for Like.
+// is for all users of the model, for Users, or for Like.
 type Recommend struct {
 	Top     int
 	History bool
-	Like    []byte // an item
+	Like    []byte   // an item
+	Users   []string `json:",omitempty"` // in place of a dataset
 	// IncludeSeen lets users get the items that they have had.
 	IncludeSeen bool `json:",omitempty"`
 	// Candidates is a bitmap of the items that may be recommended, or nil for all. Their ids would not fit into a job.
@@ -63,6 +64,11 @@ func newRecommender(ctx context.Context, d *offline.Dataset, m *recommend.Model,
 	case o.Recommend.Like != nil:
 		r.users = dictionary.Of([]string{""})
 		r.similar, err = r.model.Like(o.Recommend.Like, o.Recommend.Top)
+	case o.Recommend.Users != nil:
+		r.users = new(dictionary.Dictionary)
+		for _, id := range o.Recommend.Users {
+			r.users.Add([]byte(id))
+		}
 	case d != nil && o.Recommend.History:
 		err = r.readHistory(ctx, d)
 	case d != nil:
