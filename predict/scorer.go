@@ -29,23 +29,24 @@ const (
 
 // Scorer computes predictions from feature rows.
 type Scorer struct {
-	Stored    *artifact.Model
-	Job       *job.Job
-	Output    OutputKind
-	Classes   []string // the labels of the classes, as people write them
-	Dim       int      // the length of a Vector
-	Component string   // what each of its elements is, such as "topic"
+	Stored     *artifact.Model
+	Job        *job.Job
+	Output     OutputKind
+	Classes    []string // the labels of the classes, as people write them
+	ClassNames []string // what they stand for, or nil: see artifact.ClassNames
+	Dim        int      // the length of a Vector
+	Component  string   // what each of its elements is, such as "topic"
 	// Threshold is that of a binary classifier, nil unless the model has one. See artifact.Model.DecisionThreshold.
 	Threshold *float64
 	// Recommender is nil unless Output is Items. Such a model has Recommend in place of Score.
 	Recommender *recommend.Model
 
-	model       trainer.Model
-	classifier  models.Classifier  // nil unless each class has a probability
-	transformer models.Transformer // nil unless Output is Vector
-	parameters  parameters
-	centers     *scaling.RowScaler
-	quoted      []string // Classes in JSON
+	model               trainer.Model
+	classifier          models.Classifier  // nil unless each class has a probability
+	transformer         models.Transformer // nil unless Output is Vector
+	parameters          parameters
+	centers             *scaling.RowScaler
+	quoted, quotedNames []string // Classes and ClassNames in JSON
 }
 
 // NewScorer reads the parameters of a model, or maps those of a large one. The caller has verified its hashes.
@@ -77,11 +78,17 @@ func NewScorer(stored *artifact.Model) (*Scorer, error) {
 	case s.classifier != nil && !j.Model.ExpectedLabel, kind.Of(stored.Kind).Loss("").Margins:
 		s.Output = Class
 	}
-	for _, name := range s.Classes {
-		text, _ := json.Marshal(name) // of a string it never fails
-		s.quoted = append(s.quoted, string(text))
-	}
+	s.ClassNames = artifact.ClassNames(j.Data.Label, s.Classes)
+	s.quoted, s.quotedNames = quoteAll(s.Classes), quoteAll(s.ClassNames)
 	return s, nil
+}
+
+func quoteAll(names []string) (quoted []string) {
+	for _, name := range names {
+		text, _ := json.Marshal(name) // of a string it never fails
+		quoted = append(quoted, string(text))
+	}
+	return quoted
 }
 
 // HasProbabilities reports whether the model gives a probability for each class.
@@ -159,5 +166,6 @@ func (s *Scorer) ScoreProbabilities(dst *Scores, rows *batch.CSR) error {
 // reset empties dst for some rows, and keeps its memory.
 func (s *Scorer) reset(dst *Scores, rows *batch.CSR) {
 	*dst = Scores{Numbers: dst.Numbers[:0], Classes: dst.Classes[:0], Vectors: dst.Vectors[:0], Probabilities: dst.Probabilities[:0],
-		Rows: rows.Rows(), output: s.Output, threshold: s.Threshold, offset: s.Stored.LabelOffset, names: s.Classes, quoted: s.quoted}
+		Rows: rows.Rows(), output: s.Output, threshold: s.Threshold, offset: s.Stored.LabelOffset, names: s.Classes, quoted: s.quoted,
+		quotedNames: s.quotedNames}
 }

@@ -21,6 +21,7 @@ type Scores struct {
 	threshold     *float64 // as in Scorer
 	offset        float64  // of the labels
 	names, quoted []string // of the classes
+	quotedNames   []string // as in Scorer
 }
 
 // classify chooses the classes on whose sides of the threshold the margins are.
@@ -56,11 +57,13 @@ func (s *Scores) appendNumber(dst []byte, row int) []byte {
 }
 
 // Class returns the label of a row's class.
-func (s *Scores) Class(row int) string {
+func (s *Scores) Class(row int) string { return s.names[s.class(row)] }
+
+func (s *Scores) class(row int) int {
 	if s.Decided() {
-		return s.names[s.side(row)]
+		return s.side(row)
 	}
-	return s.names[s.Classes[row]]
+	return s.Classes[row]
 }
 
 // Vector returns a row's vector.
@@ -114,11 +117,14 @@ func (s *Scores) AppendClass(dst []byte, row int) []byte {
 }
 
 // AppendObject appends a row's prediction as an object of JSON, with the probabilities by label if they were asked for,
-// and with the class if a threshold decides it.
+// and with the class if a threshold decides it. A class that data.label has numbered also gets its name.
 func (s *Scores) AppendObject(dst []byte, row int) []byte {
 	dst = s.AppendValue(append(dst, `{"prediction":`...), row)
 	if s.Decided() {
 		dst = s.AppendClass(append(dst, `,"class":`...), row)
+	}
+	if s.quotedNames != nil && (s.Decided() || s.output == Class) {
+		dst = append(append(dst, `,"class_name":`...), s.quotedNames[s.class(row)]...)
 	}
 	if len(s.Probabilities) > 0 {
 		dst = append(dst, `,"probabilities":{`...)

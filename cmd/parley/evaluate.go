@@ -123,9 +123,12 @@ func (f *evaluateFlags) run(c *cobra.Command, model string) error {
 			return err
 		}
 	}
-	if f.json {
+	switch {
+	case f.json:
 		err = printJSON(os.Stdout, result)
-	} else {
+	case terminalWidth() > 0:
+		err = printEvaluation(os.Stdout, result.WithClassNames())
+	default:
 		err = printEvaluation(os.Stdout, result)
 	}
 	if err != nil {
@@ -206,8 +209,8 @@ func printEvaluation(out io.Writer, r *evaluate.Result) error {
 		if i > 0 {
 			display.Fprintln(w)
 		}
-		display.Fprintln(w, t.Title)
 		columns := newTable(w)
+		display.Fprintln(columns, t.Title)
 		printCells(columns, t.Header)
 		for _, row := range t.Rows[:min(len(t.Rows), shownRows)] {
 			printCells(columns, row)

@@ -57,17 +57,24 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 		}
 		defer done()
 		shown := shownModel{Model: m}
+		j, err := m.MadeBy()
+		if err == nil { // the job of a later release may have unknown keys
+			shown.ClassNames = artifact.ClassNames(j.Data.Label, m.Classes())
+		}
 		if err := shown.read(top, page, c.Flags().Changed("html")); err != nil {
 			return err
 		}
 		if asJSON {
 			return printJSON(os.Stdout, shown)
 		}
-		if j, err := m.MadeBy(); err == nil && terminalWidth() > 0 {
+		if j != nil && terminalWidth() > 0 {
 			return shown.printOverview(os.Stdout, j, top, terminalWidth())
 		}
 		if err := printModel(m); err != nil {
 			return err
+		}
+		if len(shown.ClassNames) == 2 && !m.TellsClasses() {
+			display.Printf("\nThe positive class is %s.\n", shown.ClassNames[1])
 		}
 		return shown.printTop(os.Stdout, top)
 	}
@@ -77,8 +84,9 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 // shownModel is what parley model show --json prints.
 type shownModel struct {
 	*artifact.Model
-	Heaviest    []explain.OutputWeights `json:"heaviest,omitempty"` // of a linear model, in the order of its classes
-	Effects     []effects.Effect        `json:"effects,omitempty"`  // of an additive model, the most important first
+	ClassNames  []string                `json:"class_names,omitempty"` // of the labels, where data.label has numbered them
+	Heaviest    []explain.OutputWeights `json:"heaviest,omitempty"`    // of a linear model, in the order of its classes
+	Effects     []effects.Effect        `json:"effects,omitempty"`     // of an additive model, the most important first
 	Recommender *recommend.Summary      `json:"recommender,omitempty"`
 	*trees.Summary
 }
@@ -130,13 +138,17 @@ func (m shownModel) printOverview(out io.Writer, j *job.Job, top, columns int) e
 	if m.Summary != nil {
 		features = int64(len(m.Importances))
 	}
+	classes := m.ClassNames
+	if classes == nil {
+		classes = m.Classes()
+	}
 	text := fmt.Sprintf("This is %s, with %d features.", describeModel(j), features)
 	if m.Recommender != nil {
 		text = fmt.Sprintf("This is %s.", describeModel(j))
 	} else if m.TellsClasses() {
-		text += " Its classes are " + someNames(m.Classes()) + "."
-	} else if len(m.Labels) == 2 || len(m.LabelNames) == 2 {
-		text += " The positive class is " + m.Class(1, 2) + "."
+		text += " Its classes are " + someNames(classes) + "."
+	} else if len(classes) == 2 {
+		text += " The positive class is " + classes[1] + "."
 	}
 	if m.Threshold != nil {
 		text += fmt.Sprintf(" The threshold is %v.", *m.Threshold)
@@ -247,10 +259,8 @@ func printHeaviest(w io.Writer, outputs []explain.OutputWeights) error {
 		if o.Class != "" {
 			title += " of class " + printable(o.Class)
 		}
-		if _, err := display.Fprintf(w, "\n%s (bias %+.6g)\n", title, o.Bias); err != nil {
-			return err
-		}
 		table := newTable(w)
+		display.Fprintf(table, "\n%s (bias %+.6g)\n", title, o.Bias)
 		for _, weight := range slices.Concat(o.Positive, o.Negative) {
 			display.Fprintf(table, "  %+.6g\t%s\n", weight.Weight, printable(weight.Feature))
 		}

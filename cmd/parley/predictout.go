@@ -63,6 +63,7 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 	if err := cmp.Or(f.chooseFormat(), f.check(), checkNotInput("--out", f.out, data)); err != nil {
 		return exit(exitUsage, err)
 	}
+	f.ForPeople = f.out == "" && terminalWidth() > 0 && !f.JSON && f.Format != "jsonl"
 	model, release := f.task.pin(c.Context(), model)
 	defer release()
 	scorer, done, err := openScorer(c.Context(), model)

@@ -31,9 +31,7 @@ func printJSON(out io.Writer, value any) error {
 	return err
 }
 
-// newTable aligns tab-separated cells to the left, and newNumberTable to the right. Both need a Flush.
-func newTable(out io.Writer) *tabwriter.Writer { return tabwriter.NewWriter(out, 0, 0, 2, ' ', 0) }
-
+// newNumberTable aligns tab-separated cells to the right. It needs a Flush.
 func newNumberTable(out io.Writer, padding int) *tabwriter.Writer {
 	return tabwriter.NewWriter(out, 0, 0, padding, ' ', tabwriter.AlignRight)
 }

@@ -242,6 +242,12 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jo
 	if err := printMetrics(out, &r.Metrics); err != nil {
 		return err
 	}
+	if r.PositiveClass != "" {
+		display.Fprintf(out, "\nThe positive class is %s.\n", r.PositiveClass)
+	}
+	if text := describeRareClass(r); text != "" {
+		display.Fprintln(out, display.Raw(wrap(text, "", cmp.Or(columns, math.MaxInt))))
+	}
 	for _, w := range r.Warnings {
 		text := display.Raw(display.Escape(w.Message))
 		if columns > 0 {
@@ -263,6 +269,33 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jo
 	}
 	printNextCommands(out, j, quoted(output))
 	return nil
+}
+
+// rareShare is the share of the rows below which a class is rare: accuracy and the default threshold then mislead.
+const rareShare = 0.15
+
+// describeRareClass says how to read the metrics of a binary classifier if a class is rare, and is empty otherwise.
+func describeRareClass(r *artifact.Report) string {
+	set, e := "training", r.Evaluation.Train
+	if r.Evaluation.Test != nil {
+		set, e = "test", r.Evaluation.Test
+	} else if r.Evaluation.Holdout != nil {
+		set, e = "holdout", r.Evaluation.Holdout
+	}
+	if e == nil || e.PositiveShare == 0 || min(e.PositiveShare, 1-e.PositiveShare) >= rareShare {
+		return ""
+	}
+	text := fmt.Sprintf("It has %.3g%% of the %s rows, so the baseline of always predicting the common class has the accuracy %.4f.",
+		100*e.PositiveShare, set, max(e.PositiveShare, 1-e.PositiveShare))
+	if e.PositiveShare > 0.5 {
+		return text + " For the precision and recall of the rare class, make it the positive one with data.label.map."
+	}
+	text += fmt.Sprintf(" The PR AUC is %.4f, against %.4f for random scores.", e.PRAUC, e.PositiveShare)
+	if r.Threshold == nil {
+		text += " Precision and recall are those at the default threshold: to find more positive rows, " +
+			"train with model.threshold=f1, or predict with a lower --threshold."
+	}
+	return text
 }
 
 func printNextCommands(out io.Writer, j *job.Job, model string) {
@@ -329,10 +362,14 @@ func printMetrics(out io.Writer, m *artifact.Metrics) error {
 	if len(rows) == 0 {
 		return nil
 	}
+	values := map[string]artifact.MetricValues{"train": m.Train, "test": m.Test, "holdout": m.Holdout}
 	display.Fprintf(w, "\t%s\t\n", display.Raw(strings.Join(sets, "\t")))
 	for _, row := range rows {
 		display.Fprintf(w, "%s\t", row.Title)
-		for _, cell := range row.Cells {
+		for i, cell := range row.Cells {
+			if x := values[sets[i]][row.Title]; terminalWidth() > 0 && strings.Contains(cell.Text, "e+") && math.Abs(x) < maxPlainNumber {
+				cell.Text = fmt.Sprintf("%.4f", x) // like the others in its column
+			}
 			display.Fprintf(w, "%s\t", cell.Text)
 		}
 		display.Fprintln(w)

@@ -148,12 +148,21 @@ func printRuns(out io.Writer, runs []*comparison.Run) error {
 		display.Fprintf(w, "\t%s", r.Name)
 	}
 	display.Fprintln(w)
-	for _, row := range comparison.Table(runs) {
+	rows, width := comparison.Table(runs), maxCellWidth
+	if columns := terminalWidth(); columns > 0 { // the runs should stand side by side
+		const narrowest = 15
+		titles := 0
+		for _, row := range rows {
+			titles = max(titles, textWidth(row.Title))
+		}
+		width = min(width, max(narrowest, (columns-titles)/len(runs)-cellGap))
+	}
+	for _, row := range rows {
 		display.Fprintf(w, "%s", row.Title)
 		for _, cell := range row.Cells {
 			text := []rune(printable(cell.Text))
-			if len(text) > maxCellWidth {
-				text = append(text[:maxCellWidth-1], '…')
+			if len(text) > width {
+				text = append(text[:width-1], '…')
 			}
 			display.Fprintf(w, "\t%s", string(text))
 			if cell.Best {

@@ -161,3 +161,19 @@ func TestTopicsOfCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestSimilarHasPaths(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	for i, text := range []string{"rocket orbit", "rocket orbit moon", "hockey goal", "hockey goal moon"} {
+		p.write(fmt.Sprintf("docs/%d.txt", i), text)
+	}
+	p.write("job.yaml", "{data: {train: {path: docs, format: documents}, text: {min_df: 1}}, model: {kind: lsi, topics: 2}, output: out}")
+	p.ok("train", "job.yaml")
+	if got := p.ok("similar", "out", "docs", "hockey", "--top", "1", "--json"); !strings.Contains(got, `"path": "2.txt"`) {
+		t.Errorf("got %s", got)
+	}
+	if got := p.onTerminal("similar out docs hockey --top 1"); !strings.Contains(got, "2.txt") {
+		t.Errorf("got %s", got)
+	}
+}

@@ -34,11 +34,18 @@ func (f draftFlags) isData(path string, overrides []string) bool {
 	return likely && err != nil
 }
 
+// expandGAM turns --model gam into an override, since gam is an option of the linear kinds.
+func (f *draftFlags) expandGAM(overrides []string) []string {
+	if f.model != "gam" {
+		return overrides
+	}
+	f.model = ""
+	return append(overrides, "model.gam=true")
+}
+
 // trainOnData drafts a job for a dataset, saves it in its output, and runs it.
 func trainOnData(ctx context.Context, o trainOptions, path string, overrides []string) error {
-	if o.draft.model == "gam" {
-		o.draft.model, overrides = "", append(overrides, "model.gam=true")
-	}
+	overrides = o.draft.expandGAM(overrides)
 	given, err := o.draft.given(path, overrides)
 	if err != nil {
 		return err

@@ -32,12 +32,16 @@ type tuneOptions struct {
 func tuneCommand() *cobra.Command {
 	o := tuneOptions{train: trainOptions{servers: 1}, search: tune.Config{Now: time.Now}}
 	c := &cobra.Command{
-		Use:   "tune JOB.yaml key=FROM..TO|key=A,B,C ...",
+		Use:   "tune {JOB.yaml | OUTPUT | DATA} [key=FROM..TO|key=A,B,C ...]",
 		Short: "Tune the hyperparameters of a job",
 		Long: `Tune trains a job with different hyperparameter settings, and writes the job with the best ones to a
 new file. Each argument names a job key with a range or a list of values. Arguments with a single
 value apply to all trials. For gbdt, the default is to tune leaves, min_rows, l2 and
-column_fraction.
+column_fraction; for an additive model, l2 and interactions; for als, rank, l2 and alpha.
+
+In place of a job file, give the OUTPUT of parley train DATA, or DATA itself, for which a job is
+drafted as by parley train. The command that is printed at the end trains the best job into a new
+directory if the job's own has a model.
 
 Trials are compared on a validation set held out from the training rows, or by k-fold
 cross-validation (--folds). data.test is not used. The first trial is the unmodified job, as a
@@ -46,7 +50,9 @@ optimization), and the same seed tries the same settings. The data is parsed onl
 
 Exit codes: 0 success; 1 all trials failed; 2 usage error, or an invalid job file or invalid data; 3
 cluster unreachable; 130 interrupted, after writing the best job so far.`,
-		Example: `  parley tune job.yaml model.l2=1e-8..1e-2
+		Example: `  parley tune runs/customers
+  parley tune customers.csv --label churned --model gbdt
+  parley tune job.yaml model.l2=1e-8..1e-2
   parley tune job.yaml model.l2=1e-8..1e-2 model.rank=2,4,8 --trials 40
   parley tune job.yaml optimizer.kind=adagrad optimizer.rate=0.01..2 run.epochs=1..20 --folds 3 --out best.yaml`,
 		Args:              needsJob,
@@ -54,6 +60,8 @@ cluster unreachable; 130 interrupted, after writing the best job so far.`,
 	}
 	f := c.Flags()
 	clusterFlags(c, &o.train.cluster, "", "train on the cluster of the agent at this address instead of in this process")
+	f.StringVar(&o.train.draft.label, "label", "", "with DATA: the `column` to predict")
+	f.StringVar(&o.train.draft.model, "model", "", "with DATA: the `kind` of model, as for parley train")
 	f.IntVar(&o.search.Trials, "trials", 20, "number of trials")
 	f.IntVar(&o.search.Folds, "folds", 0, "number of cross-validation folds; 1 for a single validation split (default: 5 below 10,000 rows, else 1)")
 	f.StringVar(&o.search.Metric, "metric", "", "validation metric to optimize (default: that of the loss, such as logloss or rmse)")
@@ -63,7 +71,9 @@ cluster unreachable; 130 interrupted, after writing the best job so far.`,
 	f.BoolVar(&o.train.json, "json", false, "print only the result, as JSON")
 	o.train.data.addFlags(c, "without --cluster: directory for the cache of parsed rows (default: parley-data in the user's cache directory)")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		o.search.Path, o.search.Args = args[0], args[1:]
+		if err := o.findJob(c.Context(), args[0], args[1:]); err != nil {
+			return err
+		}
 		o.search.DetectFormat = formatDetector(c.Context())
 		t, err := o.newTuner()
 		if err != nil {
@@ -121,7 +131,7 @@ func (o *tuneOptions) run(ctx context.Context, t *tune.Tuner) error {
 	if err := uploads.prepare(ctx, new(*t.Job())); err != nil { // or each trial would fail for it
 		return err
 	}
-	table := &tuneTable{out: os.Stdout, tuner: t}
+	table := &tuneTable{out: os.Stdout, tuner: t, columns: terminalWidth()}
 	if o.train.json {
 		table.out = io.Discard
 	}
@@ -187,7 +197,7 @@ func (o *tuneOptions) finish(t *tune.Tuner, table *tuneTable) error {
 		return exit(exitFailed, err)
 	}
 	if !o.train.json {
-		return table.end(o.out)
+		return table.end(o.out, o.trainCommandLine(t.Job()))
 	}
 	folds, _ := t.Validation()
 	return printJSON(os.Stdout, struct {

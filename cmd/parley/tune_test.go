@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"math"
 	"strings"
 	"syscall"
@@ -111,4 +112,27 @@ func TestTuneInterrupted(t *testing.T) {
 		t.Errorf("exit code %d\n%s", o.code, o.stderr)
 	}
 	p.ok("train", "job.best.yaml")
+}
+
+// TestTuneAfterTraining tunes the additive model of a draft, by its output directory and by its data.
+func TestTuneAfterTraining(t *testing.T) {
+	t.Parallel()
+	p, rows := newPlace(t), "x,y\n"
+	for i := range 60 {
+		rows += fmt.Sprintf("%d.5,%d.25\n", i, i*i%17+i)
+	}
+	p.write("rows.csv", rows)
+	p.ok("train", "rows.csv", "--label", "y", "--model", "gam")
+	baseline := p.read("runs/rows/model/model.json")
+	for _, c := range []struct{ args, output string }{
+		{"runs/rows", "runs/rows-tuned"},
+		{"rows.csv --label y --model gam", "runs/rows-tuned-2"},
+	} {
+		got := p.says(t, exitDone, "", "tune --trials 1 --folds 1 "+c.args).stdout
+		_, next, _ := strings.Cut(got, "next: parley ")
+		p.says(t, exitDone, "", next)
+		if strings.Contains(got, "failed") || !p.exists(c.output+"/model") || p.read("runs/rows/model/model.json") != baseline {
+			t.Errorf("%s: a trial has failed, or the model is not in %s:\n%s", c.args, c.output, got)
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -14,15 +15,19 @@ import (
 
 // tuneTable prints a line for each trial as soon as it completes.
 type tuneTable struct {
-	out    io.Writer
-	tuner  *tune.Tuner
-	widths []int // of the settings; nil before the first line
+	out     io.Writer
+	tuner   *tune.Tuner
+	columns int   // of the terminal, or 0
+	widths  []int // of the settings; nil before the first line
 }
 
 // head prints the names of the columns.
 func (t *tuneTable) head() {
 	var keys []string
 	for _, d := range t.tuner.Dimensions() {
+		if t.columns > 0 && len(t.tuner.Dimensions()) > 2 { // the default keys of gbdt would not fit
+			d.Key = strings.TrimPrefix(d.Key, "model.")
+		}
 		keys = append(keys, d.Key)
 		width := max(len("0.000123"), utf8.RuneCountInString(d.Key))
 		for _, v := range d.Values {
@@ -34,6 +39,9 @@ func (t *tuneTable) head() {
 }
 
 func (t *tuneTable) line(trial, value, seconds string, settings []string) {
+	if t.columns > 0 {
+		value = withoutExponents(value)
+	}
 	text := fmt.Sprintf("%5s  %*s  %7s", trial, max(10, len(t.tuner.Metric())+2), value, seconds)
 	for i, s := range settings {
 		if len(settings) == len(t.widths) {
@@ -41,7 +49,14 @@ func (t *tuneTable) line(trial, value, seconds string, settings []string) {
 		}
 		text += "  " + s
 	}
-	display.Fprintln(t.out, strings.TrimRight(text, " "))
+	t.print(strings.TrimRight(text, " "))
+}
+
+// trialIndent is that of errors, and of the rest of a line that is wider than the terminal.
+const trialIndent = "       "
+
+func (t *tuneTable) print(line string) {
+	display.Fprintln(t.out, display.Raw(wrap(display.Escape(line), trialIndent, cmp.Or(t.columns, math.MaxInt))))
 }
 
 // row prints a trial. A + marks one that is better than all before it.
@@ -64,12 +79,12 @@ func (t *tuneTable) row(trial *tune.Trial) {
 	}
 	t.line(fmt.Sprint(len(t.tuner.Trials())-1), value, fmt.Sprintf("%.1f", trial.Seconds), settings)
 	if trial.Error != "" {
-		display.Fprintln(t.out, "       "+trial.Error)
+		t.print(trialIndent + trial.Error)
 	}
 }
 
 // end prints how the trials were validated, and the next command.
-func (t *tuneTable) end(bestJob string) error {
+func (t *tuneTable) end(bestJob, next string) error {
 	folds, fraction := t.tuner.Validation()
 	method := fmt.Sprintf("on a validation set of %.3g%% of the rows", 100*fraction)
 	if folds > 1 {
@@ -78,6 +93,8 @@ func (t *tuneTable) end(bestJob string) error {
 	if split := t.tuner.Job().Data.Split; split != nil {
 		method += ", with rows split by " + split.Column()
 	}
-	_, err := display.Fprintf(t.out, "\n%s is measured %s.\nThe best job is in %s\n\nnext: parley train %s\n", t.tuner.Metric(), method, bestJob, quoted(bestJob))
+	display.Fprintln(t.out)
+	t.print(t.tuner.Metric() + " is measured " + method + ".")
+	_, err := display.Fprintf(t.out, "The best job is in %s\n\nnext: %s\n", bestJob, next)
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"parley/internal/kind"
 	"parley/internal/linalg"
 	"parley/internal/metric"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -43,6 +44,7 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 		Bytes:         artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: nodes, Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
 		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Stream: x.Stream, Decisions: decisions, Warnings: x.Warnings,
 	}
+	describeClasses(r, x)
 	if h, ok := hooks.(Reporter); ok {
 		h.Report(r, x.Measured, x.Terms)
 	}
@@ -89,6 +91,33 @@ func perSecond(n float64, d time.Duration) float64 {
 		return 0
 	}
 	return n / d.Seconds()
+}
+
+// describeClasses adds the names that the classes have in the data and, for a binary classifier, the positive class and
+// the measures that suit a rare one.
+func describeClasses(r *artifact.Report, x coordinator.Result) {
+	var classes []string
+	for _, l := range x.Train.Labels {
+		classes = append(classes, l.Text())
+	}
+	names := artifact.ClassNames(x.Plan.Job.Data.Label, classes)
+	if names != nil {
+		classes = names
+	}
+	isBinary := len(classes) == 2 && x.Plan.Job.Model.RowLoss().Labels == objective.TwoClasses
+	if isBinary {
+		r.PositiveClass = classes[1]
+	}
+	all := r.Evaluation
+	for set, e := range map[plan.Set]*artifact.Evaluation{plan.SetTrain: all.Train, plan.SetTest: all.Test, plan.SetHoldout: all.Holdout} {
+		if e == nil {
+			continue
+		}
+		e.Confusion.Names = names
+		if isBinary {
+			e.PRAUC, e.PositiveShare = x.Summaries[set].AveragePrecision()
+		}
+	}
 }
 
 // evaluation returns the confusion matrix and the calibration curve of a set of rows, or nil.

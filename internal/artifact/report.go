@@ -28,8 +28,9 @@ type Report struct {
 	Epochs          int                `json:"epochs"`
 	Trees           *int               `json:"trees,omitempty"` // the boosting iterations that a model of trees has
 	Rounds          uint64             `json:"rounds"`
-	Objective       float64            `json:"objective"`           // on the training data, with the penalty
-	Threshold       *float64           `json:"threshold,omitempty"` // as in model.json
+	Objective       float64            `json:"objective"`                // on the training data, with the penalty
+	Threshold       *float64           `json:"threshold,omitempty"`      // as in model.json
+	PositiveClass   string             `json:"positive_class,omitempty"` // of a binary classifier, as in the data
 	Metrics         Metrics            `json:"metrics"`
 	Evaluation      Evaluations        `json:"evaluation,omitzero"` // of models of classes
 	Topics          []Topic            `json:"topics,omitempty"`    // of a topic model, in its order
@@ -90,12 +91,16 @@ type Evaluations struct {
 type Evaluation struct {
 	Confusion   *Confusion       `json:"confusion,omitempty"`
 	Calibration []CalibrationBin `json:"calibration,omitempty"`
+	// PRAUC is the average precision of a binary classifier. That of random scores is PositiveShare.
+	PRAUC         float64 `json:"pr_auc,omitempty"`
+	PositiveShare float64 `json:"positive_share,omitempty"`
 }
 
 // Confusion is a confusion matrix: Counts[actual][predicted], in the order of Labels.
 type Confusion struct {
 	Labels []string  `json:"labels"`
 	Counts [][]int64 `json:"counts"`
+	Names  []string  `json:"names,omitempty"` // see ClassNames
 }
 
 // CalibrationBin counts the rows with a probability in (From, To]. The first bin includes 0.

@@ -13,6 +13,9 @@ import (
 // IsWhole reports whether the key at a path takes an integer.
 func IsWhole(path string) bool {
 	t := typeAt(path)
+	if t != nil && t.Kind() == reflect.Pointer { // of a key for which 0 differs from the default
+		t = t.Elem()
+	}
 	return t != nil && (t.Kind() == reflect.Int || t.Kind() == reflect.Uint64 || t.Kind() == reflect.Int64)
 }
 

@@ -118,7 +118,7 @@ func (r *Result) gainCard() chart.HTML {
 }
 
 func (r *Result) confusionCard() chart.HTML {
-	t := r.ConfusionTable()
+	t := r.WithClassNames().ConfusionTable()
 	return chart.Card(t.Title, chart.Matrix(t.Header, t.Rows, func(actual, predicted int) float64 {
 		var rows int64
 		for _, n := range r.Confusion.Counts[actual] {

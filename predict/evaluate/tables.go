@@ -9,10 +9,7 @@ import (
 )
 
 // Confusion counts rows by their class (outer list) and the predicted one, as in report.json.
-type Confusion struct {
-	Labels []string  `json:"labels"`
-	Counts [][]int64 `json:"counts"`
-}
+type Confusion = artifact.Confusion
 
 // maxConfusionClasses is the most classes that get a confusion matrix.
 const maxConfusionClasses = 64
@@ -44,9 +41,9 @@ func (r *Result) addTables(m *subject, all *Tally) {
 	switch {
 	case isBinary(s.Kind):
 		r.Threshold, r.Curve = &m.threshold, all.Ranking.curve()
-		r.Confusion = &Confusion{m.Classes, [][]int64{{s.TrueNegative, s.FalsePositive}, {s.FalseNegative, s.TruePositive}}}
+		r.Confusion = &Confusion{Labels: m.Classes, Names: m.ClassNames, Counts: [][]int64{{s.TrueNegative, s.FalsePositive}, {s.FalseNegative, s.TruePositive}}}
 	case s.Kind == metric.Multiclass && len(m.Classes) <= maxConfusionClasses:
-		r.Confusion = &Confusion{m.Classes, s.Confusion.Matrix(len(m.Classes))}
+		r.Confusion = &Confusion{Labels: m.Classes, Names: m.ClassNames, Counts: s.Confusion.Matrix(len(m.Classes))}
 	}
 	for i, b := range s.Calibration {
 		r.Calibration = append(r.Calibration, CalibrationBin{float64(i) / metric.Bins, float64(i+1) / metric.Bins, b.Rows, b.Positives, b.Sum / float64(max(b.Rows, 1))})

@@ -87,6 +87,15 @@ func (d Difference) winner(metric string) string {
 	return "other"
 }
 
+// WithClassNames returns the result with the classes written as in the data. Programs rely on the labels instead.
+func (r *Result) WithClassNames() *Result {
+	named := *r
+	if c := r.Confusion; c != nil && c.Names != nil {
+		named.Confusion = &Confusion{Labels: c.Names, Counts: c.Counts}
+	}
+	return &named
+}
+
 // ConfusionTable has a row for each class, and a column for each predicted one.
 func (r *Result) ConfusionTable() Table {
 	t := Table{Title: r.titleByRows("Confusion matrix")}

@@ -15,7 +15,7 @@ func TrainingCharts(metrics map[string]float64, e *artifact.Evaluation, scores *
 	if e == nil || e.Confusion == nil {
 		return ""
 	}
-	r := &Result{Metrics: map[string]float64{"auc": metrics["auc"]}, Confusion: &Confusion{e.Confusion.Labels, e.Confusion.Counts}}
+	r := &Result{Metrics: map[string]float64{"auc": metrics["auc"]}, Confusion: e.Confusion}
 	if len(e.Confusion.Labels) > 2 {
 		return r.confusionCard()
 	}

@@ -43,6 +43,7 @@ func (s *scorer) appendLines(dst []byte, b *offline.Batch) ([]byte, error) {
 	if err := s.score(&scores, b); err != nil {
 		return nil, err
 	}
+	scores.NoExponent = s.ForPeople
 	// Labels rarely contain control characters, so check once instead of for every row.
 	unsafe := slices.ContainsFunc(s.model.Classes, func(label string) bool { return display.Escape(label) != label })
 	for row := range scores.Rows {

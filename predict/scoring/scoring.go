@@ -42,6 +42,8 @@ type Options struct {
 	Compression string // of a text table: .gz, .zst or nothing
 	Directory   bool   // the output is a directory of parts
 	JSON        bool   // Lines are JSON
+	// ForPeople is for text on a terminal: classes have their names in the data, and large numbers no exponent.
+	ForPeople bool `json:"-"`
 
 	Vectors       bool // the model must make vectors; otherwise it must not
 	Probabilities bool // of all classes
@@ -149,10 +151,13 @@ type scorer struct {
 }
 
 func newScorer(d *offline.Dataset, model *predict.Scorer, o Options) (s *scorer, err error) {
+	changed := *model
+	model = &changed
 	if o.Threshold != nil {
-		changed := *model
-		changed.Threshold = o.Threshold
-		model = &changed
+		model.Threshold = o.Threshold
+	}
+	if o.ForPeople && model.ClassNames != nil {
+		model.Classes = model.ClassNames
 	}
 	s = &scorer{Options: o, data: d, model: &predict.Model{Scorer: model}}
 	if o.MaxBadRows != nil {

@@ -1,0 +1,42 @@
+package artifact
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"parley/internal/job"
+	"parley/internal/param"
+)
+
+// ClassNames returns what the classes of a model are in the data, where data.label has turned values into numbers by
+// map or above. It is nil if the classes are written as in the data. label may be nil.
+func ClassNames(label *job.Label, classes []string) []string {
+	if label == nil {
+		return nil
+	}
+	if label.Above != nil && len(classes) == 2 {
+		column := cmp.Or(label.Column, "label")
+		return []string{fmt.Sprintf("%s <= %v", column, *label.Above), fmt.Sprintf("%s > %v", column, *label.Above)}
+	}
+	values := map[string][]string{}
+	for _, value := range slices.Sorted(maps.Keys(label.Map)) {
+		class := param.FormatLabel(float32(label.Map[value]))
+		if value == "*" {
+			value = "(other)"
+		}
+		values[class] = append(values[class], value)
+	}
+	names := slices.Clone(classes)
+	for i, class := range classes {
+		if values[class] != nil {
+			names[i] = strings.Join(values[class], " or ")
+		}
+	}
+	if slices.Equal(names, classes) {
+		return nil
+	}
+	return names
+}
