@@ -265,11 +265,8 @@ func (c *columnAccumulator) describe(out *Column, all *cellStats) {
 		}
 	}
 	if out.Type == Time {
-		clock := c.clock()
-		out.Times = &TimeStats{First: writeTime(out.Numbers.Min, clock), Last: writeTime(out.Numbers.Max, clock), Clock: clock}
-	}
-	if out.Type == Time && out.dateless {
-		out.Times.First, out.Times.Last = writeTimeOfDay(out.Numbers.Min), writeTimeOfDay(out.Numbers.Max)
+		out.Times = &TimeStats{Clock: c.clock()}
+		out.Times.First, out.Times.Last = out.writeTime(out.Numbers.Min), out.writeTime(out.Numbers.Max)
 	}
 	out.mixed = 0 < all.numbers && all.numbers < all.rows && !c.reading.IsNumber()
 	if n := all.rows - all.numbers - out.infinities(); n > 0 && 2*n < all.rows && out.Type != Time {

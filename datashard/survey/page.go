@@ -76,7 +76,7 @@ func (c *Column) card() chart.HTML {
 	switch n := c.Numbers; c.Type {
 	case Time:
 		facts.Add("first", c.Times.First)
-		facts.Add("median", writeTime(n.Quartiles[1], c.Times.Clock))
+		facts.Add("median", c.writeTime(n.Quartiles[1]))
 		facts.Add("last", c.Times.Last)
 	case Integer, Number:
 		facts.Add("min", number4(n.Min))
@@ -128,7 +128,7 @@ func (s *SparseStats) card() chart.HTML {
 func (c *Column) histogramChart() chart.HTML {
 	format := number4
 	if c.Type == Time {
-		format = func(x float64) string { return writeTime(x, c.Times.Clock) }
+		format = c.writeTime
 	}
 	h := chart.Histogram{Name: c.Name}
 	h.From, h.To = c.ends(format)

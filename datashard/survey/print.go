@@ -164,6 +164,8 @@ func (c *Column) summary() string {
 		return "missing in every row"
 	case c.Type == Unread:
 		return "unsupported type"
+	case c.Type == Time && c.dateless:
+		return numbersOf(c.Times.First, "", c.Times.Last) + c.bars()
 	case c.Type == Time:
 		return numbersOf(c.Times.First[:10], "", c.Times.Last[:10]) + c.bars()
 	case c.Type == Integer || c.Type == Number:

@@ -24,7 +24,9 @@ func TestDraftReadsTheseColumns(t *testing.T) {
 		{"kind: logistic", func(r dice, _ int) []any { return []any{r.tail(), pick(r, "0", "1", "0.0", "1.0")} }},
 	} {
 		i := 0
-		_, text := jobOf(t, generate(t, "x,y", 400, func(r dice) []any { i++; return c.row(r, i) }))
+		s := generate(t, "x,y", 400, func(r dice) []any { i++; return c.row(r, i) })
+		checkShown(t, s)
+		_, text := jobOf(t, s)
 		if !strings.Contains(text, c.want) || strings.Contains(text, "max_bad_rows") {
 			t.Errorf("the draft lacks %q, or has bad rows:\n%s", c.want, text)
 		}

@@ -117,7 +117,10 @@ func writeTime(seconds float64, clock bool) string {
 	return t.Format("2006-01-02 15:04")
 }
 
-// writeTimeOfDay formats the seconds since midnight.
-func writeTimeOfDay(seconds float64) string {
-	return fmt.Sprintf("%02d:%02d", int(seconds)/3600, int(seconds)/60%60)
+// writeTime formats a value of a datetime column as precisely as its others.
+func (c *Column) writeTime(seconds float64) string {
+	if c.dateless {
+		return fmt.Sprintf("%02d:%02d", int(seconds)/3600, int(seconds)/60%60)
+	}
+	return writeTime(seconds, c.Times.Clock)
 }

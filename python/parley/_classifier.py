@@ -157,7 +157,7 @@ def _labels(classes: NDArray[Any], names: bool) -> NDArray[Any]:
     """
     if classes.dtype.kind in "iuf" and np.abs(classes.astype(float)).max() <= 2**24:  # Labels are float32.
         return classes.astype(np.int64)
-    if names and all(isinstance(name, str) and PLAIN_NAME.fullmatch(name) for name in classes):
-        if len({name.lower() for name in classes}) == len(classes):  # The binary takes Yes and yes for one class.
-            return classes.astype(object)
+    plain = {name.lower() for name in classes if isinstance(name, str) and PLAIN_NAME.fullmatch(name)}
+    if names and len(plain) == len(classes):  # The binary would take Yes and yes for one class.
+        return classes.astype(object)
     return np.arange(len(classes))
