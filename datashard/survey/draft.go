@@ -111,7 +111,8 @@ type jobDraft struct {
 	text   strings.Builder
 
 	events, ratings *eventLog // nil unless the model is als, or fm for ratings
-	mayFactorize    bool      // the given settings leave room for fm
+	groups          rowGroups
+	mayFactorize    bool // the given settings leave room for fm
 
 	exposure, weight *Column   // nil for none
 	counted          bool      // the weights are counts
@@ -187,21 +188,6 @@ func (d *jobDraft) inputKeys() {
 		case s.Format == "idx" && most > 1:
 			d.line("  scale: %s   # scales the values, up to %s, to the range 0 to 1", plainNumber(1/most), plainNumber(most))
 		}
-	}
-}
-
-// split writes data.split, if a column dates the rows.
-func (d *jobDraft) split() {
-	var time *Column
-	if d.events != nil {
-		time = d.events.time
-	} else if i := slices.IndexFunc(d.inputs, (*Column).datesRows); i >= 0 {
-		time = d.inputs[i]
-	}
-	if time != nil && d.given.Data.Split == nil {
-		d.line("  # The latest rows are held out, as for a forecast. Remove split to hold out random rows instead.")
-		d.line("  # For a final model that learns from the latest rows too: parley train job.yaml --force data.holdout=null")
-		d.line("  split: {time: %s}", scalar(time.Name))
 	}
 }
 

@@ -102,7 +102,16 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 	if c.NotNumbers > 0 {
 		note += "; " + c.describeNonNumeric() + ", so it is treated as categorical"
 	}
-	return fmt.Sprintf("{category: %s, min_count: %d}", scalar(c.Name), feature.AutoMinCount), note
+	return fmt.Sprintf("{category: %s, min_count: %d}", scalar(c.Name), d.minCount(c)), note
+}
+
+// minCount returns how many rows a category needs for a weight of its own. Merging the categories of single rows keeps a
+// model small at little cost, unless they are most of the categories. Then many new rows would have one of them.
+func (d *jobDraft) minCount(c *Column) int64 {
+	if !d.trees && d.ratings == nil && !c.About && c.Values >= 5*fewRows && 2*c.Distinct > c.Values {
+		return 1
+	}
+	return feature.AutoMinCount
 }
 
 // isUnreadable reports whether type inference ignores a column although it has several values.
@@ -190,7 +199,7 @@ func (d *jobDraft) dayMatters(c *Column) bool {
 		return false
 	}
 	label, daily := &d.survey.Label.Values.sample, coltype.DailyLabels{}
-	for _, row := range label.present() {
+	for _, row := range d.trainingRows() {
 		y := coltype.ClassNumber([]byte(label.cells[row]))
 		if label.numbers != nil {
 			y = label.numbers[row]

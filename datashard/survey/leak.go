@@ -1,6 +1,10 @@
 package survey
 
-import "parley/internal/leakage"
+import (
+	"strconv"
+
+	"parley/internal/leakage"
+)
 
 // These limits are looser than those of the warning in training, since a profile only suggests what to look at.
 const (
@@ -26,8 +30,14 @@ func (s *Survey) findLeaks() {
 		c := &s.Columns[i]
 		var left float64
 		switch {
-		case c == label, c.isID(), c.Type == Text, c.Type == Unread, regression && c.datesRows(): // a trend is no leak
+		case c == label, c.isID(), c.Type == Unread, regression && c.datesRows(): // a trend is no leak
 			continue
+		case c.Type == Text: // only whether there is one
+			cells := pick(c.sample.cells, rows)
+			for row, text := range cells {
+				cells[row] = strconv.FormatBool(text == "")
+			}
+			left = target.ErrorByCategories(cells)
 		case c.sample.numbers != nil:
 			left = target.ErrorByNumbers(pick(c.sample.numbers, rows))
 		default:

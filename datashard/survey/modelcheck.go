@@ -119,7 +119,7 @@ func (d *jobDraft) models(rows []int, x [][]float64) (all []*sampleModel) {
 // than they do themselves. One model has both forms of each, so that a column gets no credit for
 // what others explain. In doubt a column stays as it is, as in a job without features.
 func (d *jobDraft) chooseCompressed() (chosen []*Column) {
-	rows := d.survey.Label.Values.sample.present()
+	rows := d.trainingRows()
 	var tails []*Column
 	for _, c := range d.inputs {
 		if c.compressible() && 2*len(tails) < min(maxFeatures, len(rows)/5) {
@@ -147,7 +147,7 @@ func (d *jobDraft) chooseCompressed() (chosen []*Column) {
 // linearFitsBetter reports whether a linear model has clearly smaller squared errors than the
 // Poisson model, as where the effects on a count add up.
 func (d *jobDraft) linearFitsBetter() bool {
-	rows := d.survey.Label.Values.sample.present()
+	rows := d.trainingRows()
 	poisson := d.models(rows, d.design(rows, d.compressed, false))[0]
 	linear := fitModel("squared", d.design(rows, nil, false), pick(d.survey.Label.Values.sample.numbers, rows), nil)
 	gains := make([]float64, len(rows))

@@ -168,6 +168,9 @@ func (d *jobDraft) notes() (notes []string) {
 	if d.weight != nil {
 		note("Column %s is taken for the weight of each row, so it is not a feature.", d.weight.Name)
 	}
+	if d.groups.column != nil {
+		note("%s", d.groups.note())
+	}
 	if d.holdout() == 0 && d.given.Data.Test == nil {
 		note("There are too few rows to hold some out, so the metrics are too optimistic.")
 	}

@@ -22,6 +22,7 @@ type reservoirSampler struct {
 	size  uint64
 	seen  uint64
 	cells [][]string // by column; a missing cell is empty, and a long one is cut
+	rows  []int64    // the position of each sampled row in the dataset
 }
 
 func newSampler(columns int) *reservoirSampler {
@@ -29,8 +30,8 @@ func newSampler(columns int) *reservoirSampler {
 	return &reservoirSampler{size: uint64(size), cells: make([][]string, columns)}
 }
 
-// add offers the rows of a batch that are not to be skipped.
-func (s *reservoirSampler) add(b *table.Batch, skip []bool) {
+// add offers the rows of a batch that are not to be skipped. first is the position of its row 0.
+func (s *reservoirSampler) add(b *table.Batch, first int64, skip []bool) {
 	for row, skipped := range skip {
 		if skipped {
 			continue
@@ -43,6 +44,10 @@ func (s *reservoirSampler) add(b *table.Batch, skip []bool) {
 		if at >= s.size {
 			continue
 		}
+		if s.seen <= s.size {
+			s.rows = append(s.rows, 0)
+		}
+		s.rows[at] = first + int64(row)
 		for i := range s.cells {
 			if s.seen <= s.size {
 				s.cells[i] = append(s.cells[i], "")

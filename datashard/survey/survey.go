@@ -51,7 +51,8 @@ type Survey struct {
 	Decisions []coltype.Decision `json:"decisions"`
 
 	source  datashard.Source
-	folders int // the number of trailing Columns that are partition keys
+	folders int     // the number of trailing Columns that are partition keys
+	sampled []int64 // the position in the dataset of each row of the columns' samples
 }
 
 // BadRowCount is the number of bad rows with one error code.
@@ -208,7 +209,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, progre
 		for i, c := range columns {
 			c.addCells(&b.Columns[i], skip)
 		}
-		sampled.add(b, skip)
+		sampled.add(b, first, skip)
 		if progress != nil {
 			progress(float64(first) / float64(s.Rows))
 		}
@@ -224,6 +225,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, progre
 		}
 	}
 	s.setBad(&bad)
+	s.sampled = sampled.rows
 	for i, c := range columns {
 		s.Columns = append(s.Columns, c.finish())
 		s.Columns[i].sample = newSample(sampled.cells[i], c.reading)

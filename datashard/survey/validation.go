@@ -1,0 +1,185 @@
+package survey
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"parley/internal/coltype"
+	"parley/internal/feature"
+	"parley/internal/plan"
+)
+
+// A draft holds out rows as the model will meet them: the latest ones, whole customers, or random ones.
+
+// rowGroups is a column that identifies customers, patients or the like, which have several rows with similar labels.
+// With a random holdout a model can recognize them, by the column or by their other values, and its score then says
+// little about new ones.
+type rowGroups struct {
+	column *Column
+	// heldOut says that whole groups are held out. That is certainly right if all rows of a group have the same label,
+	// since only new groups are then worth predicting. Otherwise only the user knows which ones the model will meet.
+	heldOut bool
+}
+
+// entityWords name things that often have several rows.
+var entityWords = strings.Fields("customer client user member subscriber account patient subject participant person student " +
+	"employee household device session speaker")
+
+// findGroups sets d.groups to the input whose rows agree most in their labels, if there is such a column.
+func (d *jobDraft) findGroups() {
+	const similar, equal = 0.5, 0.98
+	if d.survey.Sparse != nil || d.ratings != nil || d.given.Data.Split != nil || d.holdout() == 0 {
+		return
+	}
+	most := similar
+	for _, c := range d.inputs {
+		if !c.mayBeGroup() {
+			continue
+		}
+		pairs := c.sample.equalPairs()
+		if a := d.survey.Label.Values.agreement(pairs); a > most && (c.namesEntity() || d.attributes(c, pairs) >= 3) {
+			most, d.groups = a, rowGroups{column: c, heldOut: a >= equal && c.namesEntity() && c.Values >= 2*c.Distinct}
+		}
+	}
+	others := slices.DeleteFunc(slices.Clone(d.inputs), func(c *Column) bool { return c == d.groups.column })
+	d.groups.heldOut = d.groups.heldOut && (len(d.texts) > 0 || slices.ContainsFunc(others, d.isFeature))
+	if d.groups.heldOut {
+		d.inputs = others
+	}
+}
+
+// mayBeGroup reports whether nearly all rows have one of many values in the column, none of which is common.
+func (c *Column) mayBeGroup() bool {
+	if c.Type != Category && c.Type != Integer || checkColumnName(c.Name) != "" {
+		return false
+	}
+	return c.Distinct >= coltype.MinValues && 20*c.Missing <= c.Values && (len(c.Top) == 0 || 10*c.Top[0].Rows <= c.Values)
+}
+
+// namesEntity reports whether the column is named like an id, or like a customer without saying what of one it is.
+func (c *Column) namesEntity() bool {
+	words := slices.DeleteFunc(wordsOf(c.Name), func(w string) bool {
+		return slices.Contains([]string{"no", "nr", "nbr", "num", "number", "name", "code"}, w)
+	})
+	return coltype.IsIDName(c.Name, feature.Rules) ||
+		len(words) == 1 && slices.Contains(entityWords, strings.TrimSuffix(words[0], "id"))
+}
+
+// attributes counts the other numeric inputs that are constant within the groups of a column, as a customer's age is.
+func (d *jobDraft) attributes(group *Column, pairs [][2]int) (n int) {
+	for _, c := range d.inputs {
+		if c != group && c.isNumeric() && c.Distinct >= 10 && c.agreement(pairs) > 0.999 {
+			n++
+		}
+	}
+	return n
+}
+
+// equalPairs pairs each sampled row with the previous one that has the same value.
+func (s *sampledColumn) equalPairs() (pairs [][2]int) {
+	last := map[string]int{}
+	for row, text := range s.cells {
+		if before, ok := last[text]; ok && text != "" {
+			pairs = append(pairs, [2]int{before, row})
+		}
+		last[text] = row
+	}
+	return pairs
+}
+
+// agreement returns the intraclass correlation of a column: 1 if the rows of each pair have the same value, and 0 if they
+// differ as much as random rows do. It is 0 too if the pairs are too few to tell.
+func (c *Column) agreement(pairs [][2]int) float64 {
+	const leastDiffering = 20 // of the random pairs
+	var within, between float64
+	var differing int
+	for i, p := range pairs {
+		paired, random := c.distance(p[0], p[1]), c.distance(p[0], int(scramble(uint64(i))%uint64(len(c.sample.cells))))
+		if math.IsNaN(paired + random) {
+			continue
+		}
+		within, between = within+paired, between+random
+		if random > 0 {
+			differing++
+		}
+	}
+	if differing < leastDiffering {
+		return 0
+	}
+	return 1 - within/between
+}
+
+// distance returns the squared difference of two sampled numbers, or for other cells whether they differ. It is NaN if
+// one is missing.
+func (c *Column) distance(a, b int) float64 {
+	switch s := &c.sample; {
+	case s.numbers != nil:
+		difference := s.numbers[a] - s.numbers[b]
+		return float64(difference * difference)
+	case s.cells[a] == "" || s.cells[b] == "":
+		return math.NaN()
+	case s.cells[a] != s.cells[b]:
+		return 1
+	}
+	return 0
+}
+
+// note says what the user must know about the groups, or is empty if there are none.
+func (g rowGroups) note() string {
+	if g.column == nil {
+		return ""
+	}
+	name := oneLine(g.column.Name)
+	if g.heldOut {
+		return fmt.Sprintf("All rows of one %s have the same label, so whole groups of them are held out (data.split.group), and the column is not a feature.", name)
+	}
+	return fmt.Sprintf("The rows of one %s have similar labels, so the holdout score is that of known values of it. For that of new ones, add data.split.group=%s.",
+		name, scalar(g.column.Name))
+}
+
+// splitTime returns the column by whose times the drafted job holds out rows, or nil.
+func (d *jobDraft) splitTime() *Column {
+	switch i := slices.IndexFunc(d.inputs, (*Column).datesRows); {
+	case d.given.Data.Split != nil || d.groups.heldOut:
+		return nil
+	case d.events != nil:
+		return d.events.time
+	case i >= 0:
+		return d.inputs[i]
+	}
+	return nil
+}
+
+// split writes data.split, if a column dates or groups the rows.
+func (d *jobDraft) split() {
+	if note := d.groups.note(); note != "" {
+		d.line("  # %s", note)
+	}
+	if d.groups.heldOut {
+		d.line("  split: {group: %s}", scalar(d.groups.column.Name))
+	} else if time := d.splitTime(); time != nil {
+		d.line("  # The latest rows are held out, as for a forecast. Remove split to hold out random rows instead.")
+		d.line("  # For a final model that learns from the latest rows too: parley train job.yaml --force data.holdout=null")
+		d.line("  split: {time: %s}", scalar(time.Name))
+	}
+}
+
+// trainingRows returns the sampled rows that have a label and are not held out, at random or as the latest ones. Only
+// their labels may help to choose the features and the kind of model.
+func (d *jobDraft) trainingRows() []int {
+	rows, share := d.survey.Label.Values.sample.present(), d.holdout()
+	if share > 0 && d.given.Data.Holdout > 0 {
+		share = d.given.Data.Holdout
+	}
+	if time := d.splitTime(); time != nil && share > 0 {
+		slices.SortStableFunc(rows, func(a, b int) int { return cmp.Compare(time.sample.numbers[a], time.sample.numbers[b]) })
+		return rows[:len(rows)-int(math.Ceil(share*float64(len(rows))))]
+	}
+	if d.given.Data.Split != nil || d.groups.heldOut {
+		return rows
+	}
+	return slices.DeleteFunc(rows, func(row int) bool { return plan.HeldOut(d.survey.sampled[row], share, d.given.Data.Fold) })
+}

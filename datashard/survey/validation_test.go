@@ -1,0 +1,94 @@
+package survey
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/internal/job"
+	"parley/internal/plan"
+)
+
+func draftWithNotes(t *testing.T, s *Survey, label string) (text, notes string) {
+	t.Helper()
+	if err := s.SetLabel(label); err != nil {
+		t.Fatal(err)
+	}
+	draft, all, err := s.DraftFor(new(job.Job), AdditiveModel)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(draft), strings.Join(all, "\n")
+}
+
+func TestDraftFindsGroups(t *testing.T) {
+	for _, c := range []struct {
+		column      string
+		noise       float64 // of the label within a group; that between groups is 1
+		attributes  bool    // the other columns are constant within a group
+		split, told bool
+	}{
+		{"customer_id", 0, false, true, true},
+		{"subject#", 0.4, false, false, true},
+		{"who", 0.4, true, false, true},
+		{"title", 0, false, false, false},
+		{"customer_id", 3, true, false, false},
+	} {
+		s := generate(t, c.column+",a,b,c,y", 1500, func(r dice) []any {
+			id := r.IntN(200)
+			own := rand.New(rand.NewPCG(uint64(id), 7))
+			y := own.NormFloat64() + c.noise*r.NormFloat64()
+			if !c.attributes {
+				own = r.Rand
+			}
+			return []any{id, own.Float64(), own.Float64(), own.Float64(), y}
+		})
+		text, notes := draftWithNotes(t, s, "y")
+		if split := strings.Contains(text, "  split: {group: "); split != c.split || split == strings.Contains(text, ": "+scalar(c.column)+",") {
+			t.Errorf("%+v: the draft is\n%s", c, text)
+		}
+		if strings.Contains(notes, "data.split.group") != c.told {
+			t.Errorf("%+v: the notes are %q", c, notes)
+		}
+	}
+}
+
+// The labels of the held-out rows alone would show that the logarithm predicts better.
+func TestDraftIgnoresHeldOutLabels(t *testing.T) {
+	row := int64(-1)
+	s := generate(t, "a,b,y", 3000, func(r dice) []any {
+		row++
+		a, y := r.tail(), r.NormFloat64()
+		if plan.HeldOut(row, 0.1, 0) {
+			y += 20 * logs([]float64{a})[0]
+		}
+		return []any{a, r.Float64(), y}
+	})
+	if text, _ := draftWithNotes(t, s, "y"); strings.Contains(text, "log1p") {
+		t.Errorf("the draft is\n%s", text)
+	}
+}
+
+func TestProfileFindsTextThatOnlyOneClassHas(t *testing.T) {
+	s := generate(t, "a,reason,y", 300, func(r dice) []any {
+		if r.coin(0) == 0 {
+			return []any{r.Float64(), "", 0}
+		}
+		return []any{r.Float64(), fmt.Sprint("left after a call about bill ", r.IntN(1e6)), 1}
+	})
+	if err := s.SetLabel("y"); err != nil || !slices.Equal(s.Label.Leaks, []string{"reason"}) {
+		t.Errorf("the leaks are %v, %v", s.Label.Leaks, err)
+	}
+}
+
+func TestDraftKeepsCategoriesOfSingleRowsIfTheyAreMost(t *testing.T) {
+	s := generate(t, "title,city,y", 1000, func(r dice) []any {
+		return []any{fmt.Sprint("t", r.IntN(1200)), fmt.Sprint("c", r.IntN(300)), r.coin(0)}
+	})
+	text, _ := draftWithNotes(t, s, "y")
+	if !strings.Contains(text, "title, min_count: 1}") || !strings.Contains(text, "city, min_count: 2}") {
+		t.Errorf("the draft is\n%s", text)
+	}
+}
