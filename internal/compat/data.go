@@ -59,4 +59,8 @@ const (
 	DayOfMonth     DataBehavior = 6 // an inferred datetime has its day as a feature, if the label depends on that
 	LabelSpellings DataBehavior = 6 // labels that differ only in case or surrounding spaces are one class
 	WholeIDs       DataBehavior = 6 // the user or item 17.0 is 17
+
+	ShortStopLists  DataBehavior = 6 // models with labels have stop lists without words of sentiment
+	FoldedSpellings DataBehavior = 6 // the two spellings of some Romanian and Russian letters are the same
+	TreeIndicators  DataBehavior = 6 // every number of trees has a missing indicator, so that none is imputed
 )

@@ -73,7 +73,7 @@ func Compile(s feature.Spec, names []string, sparse, hashed bool) (*feature.Plan
 		return feature.Compile(s, nil, true)
 	}
 	if s.Lexicon == nil {
-		s.Lexicon = lexicon.Initial(s.Text)
+		s.Lexicon = lexicon.Initial(lexiconOptions(s))
 	}
 	if name := UsualLabel(s, names); name != "" {
 		s.Label = &job.Label{Column: name}

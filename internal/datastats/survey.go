@@ -4,9 +4,14 @@ import (
 	"encoding/json"
 	"slices"
 
+	"parley/internal/feature"
 	"parley/internal/lexicon"
 	"parley/internal/plan"
 )
+
+func lexiconOptions(s feature.Spec) lexicon.Options {
+	return lexicon.Options{Text: s.Text, Rules: s.Rules, Supervised: s.Target != feature.NoTarget}
+}
 
 // AfterSurvey returns the manifest for another pass over the training rows if this one, over m, has only surveyed
 // their text. Otherwise it returns nil, and Train may be called.
@@ -15,7 +20,7 @@ func (f *Collector) AfterSurvey(m *plan.Manifest) (*plan.Manifest, error) {
 	if counts == nil || counts.Lexicon() == nil || counts.Lexicon().Pending == "" {
 		return nil, nil
 	}
-	l, err := lexicon.Next(t, counts)
+	l, err := lexicon.Next(lexiconOptions(f.spec), counts)
 	if err != nil {
 		return nil, err
 	}

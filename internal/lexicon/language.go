@@ -88,7 +88,43 @@ acuerdo embargo empleo pais poder sal trabajar trabajo valor
 путь работа работать ребенок россия рука русский свет сила слово советский стол страна товарищ улица утро человек
 `
 
-// stopWords returns all stop words of some languages.
+// sentiments are the words of the core lists that praise or blame, in Chinese, Hungarian, Indonesian, Korean, Romanian
+// and Russian. The English list stays that of scikit-learn.
+const sentiments = `
+好 极了 贼死
+jó jól jobban
+pantas percuma
+좋아 낫다 못하다
+bine bucur bună
+лучше хорошо
+`
+
+// functionWords returns the stop words of some languages for a model with labels, which may depend on any word with
+// a meaning. The long lists have words such as good and bad.
+func functionWords(languages ...string) (words []string) {
+	kept := strings.Fields(sentiments)
+	for _, language := range languages {
+		words = append(words, stopLists()[language]...)
+	}
+	return slices.DeleteFunc(words, func(word string) bool { return slices.Contains(kept, word) })
+}
+
+// spellings has the letters that writers of a language exchange, and the one that stands for both.
+var spellings = map[string]map[string]string{
+	"romanian": {"ş": "ș", "Ş": "Ș", "ţ": "ț", "Ţ": "Ț"}, // the cedillas of old fonts become commas
+	"russian":  {"ё": "е", "Ё": "Е"},
+}
+
+// lettersOf returns text.Lexicon.Letters for some languages.
+func lettersOf(languages []string) map[string]string {
+	letters := map[string]string{}
+	for _, language := range languages {
+		maps.Copy(letters, spellings[language])
+	}
+	return letters
+}
+
+// stopWords returns all stop words of some languages, for a topic model.
 func stopWords(languages ...string) (words []string) {
 	kept := strings.Fields(subjects)
 	for _, language := range languages {

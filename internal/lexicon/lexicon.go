@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/param"
@@ -24,10 +25,17 @@ const (
 	phraseCount, phraseScore = 5, 0.5
 )
 
-// Initial returns the lexicon for the first pass over the documents, or nil if none is needed. t may be nil.
-func Initial(t *job.Text) *text.Lexicon {
+// Options are the settings from which a lexicon follows.
+type Options struct {
+	*job.Text  // may be nil for Initial
+	Rules      compat.DataRules
+	Supervised bool // the model predicts labels, and has no topics
+}
+
+// Initial returns the lexicon for the first pass over the documents, or nil if none is needed.
+func Initial(t Options) *text.Lexicon {
 	switch {
-	case t == nil || t.Stop.Is("none", "english") && !t.Stem && !t.Phrases && !t.DropsNumbers():
+	case t.Text == nil || t.Stop.Is("none", "english") && !t.Stem && !t.Phrases && !t.DropsNumbers():
 		return nil
 	case t.Stop.Language == "auto" || t.Stem:
 		return &text.Lexicon{Pending: text.WordSurvey, NoNumbers: t.DropsNumbers()}
@@ -36,7 +44,7 @@ func Initial(t *job.Text) *text.Lexicon {
 }
 
 // Next returns the lexicon that follows from the counts of a survey. The error is Invalid.
-func Next(t *job.Text, counts *text.Counter) (*text.Lexicon, error) {
+func Next(t Options, counts *text.Counter) (*text.Lexicon, error) {
 	if was := counts.Lexicon(); was.Pending == text.PairSurvey {
 		l := withStopWords(t, was.Languages)
 		l.Stop, l.Stemmer, l.Stems, l.Forms = was.Stop, was.Stemmer, was.Stems, was.Forms
@@ -64,38 +72,54 @@ func Next(t *job.Text, counts *text.Counter) (*text.Lexicon, error) {
 }
 
 // withStopWords returns a lexicon without stems and phrases.
-func withStopWords(t *job.Text, detected []string) *text.Lexicon {
-	words, keep := text.Words(t.Stop.Words), text.Words(t.Stop.Keep)
+func withStopWords(t Options, detected []string) *text.Lexicon {
+	l := &text.Lexicon{Languages: detected, NoNumbers: t.DropsNumbers()}
+	if t.Rules.Has(compat.FoldedSpellings) {
+		l.Letters = lettersOf(append([]string{t.Stop.Language}, detected...))
+	}
+	listed := stopWords
+	if t.Supervised && t.Rules.Has(compat.ShortStopLists) {
+		listed = functionWords
+	}
+	words, keep := text.Words(t.Stop.Words), respelled(l, text.Words(t.Stop.Keep))
 	switch language := t.Stop.Language; {
 	case language == "english" || language == "auto" && detected == nil: // exactly the list of scikit-learn
 		words = append(words, text.EnglishStopWords()...)
 	case language == "auto":
-		words = append(words, stopWords(detected...)...)
+		words = append(words, listed(detected...)...)
 	default:
-		words = append(words, stopWords(language)...)
+		words = append(words, listed(language)...)
 	}
-	words = slices.DeleteFunc(words, func(word string) bool { return slices.Contains(keep, word) })
+	words = slices.DeleteFunc(respelled(l, words), func(word string) bool { return slices.Contains(keep, word) })
 	slices.Sort(words)
-	l := &text.Lexicon{Languages: detected, Stop: slices.Compact(words), NoNumbers: t.DropsNumbers()}
+	l.Stop = slices.Compact(words)
 	if t.Phrases {
 		l.Pending = text.PairSurvey
 	}
 	return l
 }
 
+// respelled changes words to the spelling that the lexicon gives them in documents, and returns them.
+func respelled(l *text.Lexicon, words []string) []string {
+	for i, word := range words {
+		words[i] = l.Respell(word)
+	}
+	return words
+}
+
 // stopOtherForms adds the words with the stem of one of the job's own stop words.
-func stopOtherForms(l *text.Lexicon, t *job.Text, counts *text.Counter) {
-	stems, keep := map[string]bool{}, text.Words(t.Stop.Keep)
-	for _, word := range text.Words(t.Stop.Words) {
+func stopOtherForms(l *text.Lexicon, t Options, counts *text.Counter) {
+	stems, keep := map[string]bool{}, respelled(l, text.Words(t.Stop.Keep))
+	for _, word := range respelled(l, text.Words(t.Stop.Words)) {
 		if !slices.Contains(keep, word) {
-			stems[text.Stem(l.Stemmer, word)] = true
+			stems[l.Stem(word)] = true
 		}
 	}
 	if len(stems) == 0 {
 		return
 	}
 	for term := range counts.Totals {
-		if word := strings.ToLower(string(term)); stems[text.Stem(l.Stemmer, word)] && !slices.Contains(keep, word) {
+		if word := l.Respell(strings.ToLower(string(term))); stems[l.Stem(word)] && !slices.Contains(keep, word) {
 			l.Stop = append(l.Stop, word)
 		}
 	}
@@ -107,11 +131,11 @@ func stopOtherForms(l *text.Lexicon, t *job.Text, counts *text.Counter) {
 func addForms(l *text.Lexicon, counts *text.Counter) {
 	forms, totals := map[string]string{}, map[string]uint64{}
 	for term, n := range counts.Totals {
-		word := string(term)
+		word := l.Respell(string(term))
 		if _, stop := slices.BinarySearch(l.Stop, strings.ToLower(word)); stop {
 			continue
 		}
-		if stem := text.Stem(l.Stemmer, word); n > totals[stem] {
+		if stem := l.Stem(word); n > totals[stem] {
 			forms[stem], totals[stem] = word, n
 		}
 	}

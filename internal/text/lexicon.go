@@ -2,10 +2,14 @@ package text
 
 import (
 	"bytes"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
 
 	"parley/internal/dictionary"
 )
@@ -27,12 +31,15 @@ type Lexicon struct {
 	Stop      []string `json:",omitempty"` // as Words returns them
 	NoNumbers bool     `json:",omitempty"`
 	Stemmer   string   `json:",omitempty"` // a language
+	// Letters maps letters to those that replace them in documents, so that two spellings of a word are one term.
+	Letters map[string]string `json:",omitempty"`
 	// A word with the stem Stems[i] becomes Forms[i]. Other words become their stems.
 	Stems, Forms []string `json:",omitempty"`
 	Phrases      []string `json:",omitempty"` // two words with a space between them
 
-	once                 sync.Once
+	once, lettersOnce    sync.Once
 	stop, stems, phrases *dictionary.Dictionary
+	letters              *strings.Replacer // nil without Letters
 	// unspaced has the length in bytes of the longest stop word that is cut out of text, by its first character.
 	unspaced map[rune]int
 }
@@ -52,6 +59,21 @@ func (l *Lexicon) index() {
 			}
 		}
 	})
+}
+
+// Respell returns a text with the Letters replaced. They must not change afterwards.
+func (l *Lexicon) Respell(text string) string {
+	if len(l.Letters) == 0 {
+		return text
+	}
+	l.lettersOnce.Do(func() {
+		var pairs []string
+		for _, letter := range slices.Sorted(maps.Keys(l.Letters)) {
+			pairs = append(pairs, letter, l.Letters[letter])
+		}
+		l.letters = strings.NewReplacer(pairs...)
+	})
+	return l.letters.Replace(norm.NFC.String(text))
 }
 
 func (l *Lexicon) pending() Survey {
@@ -133,7 +155,7 @@ func (c *Counter) Totals(yield func(term []byte, total uint64) bool) {
 // this takes. That saves a pass. The documents must have one field, and the features be single words, not hashed.
 func (c *Counter) Adopt(l *Lexicon) bool {
 	l.index()
-	if c.Lexicon().pending() != WordSurvey || l.Pending != "" || l.Stemmer != "" || len(l.unspaced) > 0 {
+	if c.Lexicon().pending() != WordSurvey || l.Pending != "" || l.Stemmer != "" || len(l.unspaced)+len(l.Letters) > 0 {
 		return false
 	}
 	c.options.Lexicon = l

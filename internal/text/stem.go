@@ -1,6 +1,8 @@
 package text
 
 import (
+	"strings"
+
 	"github.com/blevesearch/snowballstem"
 	"github.com/blevesearch/snowballstem/arabic"
 	"github.com/blevesearch/snowballstem/danish"
@@ -42,6 +44,17 @@ func Stem(language, word string) string {
 	return env.Current()
 }
 
+// The Romanian stemmer knows s and t only with a cedilla, and not with today's comma below.
+var withCedillas, withCommas = strings.NewReplacer("ș", "ş", "ț", "ţ"), strings.NewReplacer("ş", "ș", "ţ", "ț")
+
+// Stem returns the stem of a word that Respell has returned. The lexicon must have a Stemmer.
+func (l *Lexicon) Stem(word string) string {
+	if l.Stemmer == "romanian" && len(l.Letters) > 0 {
+		return withCommas.Replace(Stem(l.Stemmer, withCedillas.Replace(word)))
+	}
+	return Stem(l.Stemmer, word)
+}
+
 // form returns the word that stands for all words with the same stem. Stemming is slow, so results are cached.
 func (s *tokenizer) form(word []byte) []byte {
 	const cachedWords, longestWord = 1 << 16, 100
@@ -52,7 +65,7 @@ func (s *tokenizer) form(word []byte) []byte {
 	if ok {
 		return form
 	}
-	form = []byte(Stem(s.lexicon.Stemmer, string(word)))
+	form = []byte(s.lexicon.Stem(string(word)))
 	if i := s.lexicon.stems.Find(form); i >= 0 {
 		form = []byte(s.lexicon.Forms[i])
 	}

@@ -106,6 +106,9 @@ func (s *tokenizer) scan(doc []byte) {
 		s.buf = nil // do not keep an unusually large buffer
 	}
 	s.buf, s.starts = s.buf[:0], s.starts[:0]
+	if len(s.lexicon.Letters) > 0 {
+		doc = []byte(s.lexicon.Respell(string(doc)))
+	}
 	switch {
 	case s.analyzer == "char":
 		s.characters(s.normal.of(doc, s.lower))
