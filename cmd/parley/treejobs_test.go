@@ -144,3 +144,17 @@ func TestTreesEndOnceARuleIsLearned(t *testing.T) {
 		}
 	}
 }
+
+// The mean of x is on the smaller side of the split.
+func TestTreesSendMissingNumbersToTheLargerSide(t *testing.T) {
+	p := treeJobPlace(t)
+	p.writeGenerated("rows.csv", "x,y", 100, func(i int, _ *rand.Rand) string { return fmt.Sprintf("%g,%t", -math.Exp(float64(i)*0.6), i >= 90) })
+	p.write("new.csv", "x,id\n,1\n-2,2\n")
+	for _, overrides := range [][]string{nil, {"data.features=[{numeric: x, bins: 10}]"}, {"data.test=rows.csv", "run.stop.patience=1"}} {
+		p.trainReport(append([]string{"trees.yaml", "model.leaves=2", "model.trees=1"}, overrides...)...)
+		lines := strings.Split(p.ok("predict", "out", "new.csv", "--explain=1"), "\n")
+		if missing, usual := lines[len(lines)-3], lines[len(lines)-2]; missing != usual {
+			t.Errorf("%v: a missing number gives %s, and most rows %s", overrides, missing, usual)
+		}
+	}
+}

@@ -16,6 +16,8 @@ type Span struct {
 	First, End   uint32
 	// Numeric says that column First has a number. A second column marks those that are missing.
 	Numeric bool
+	// Complete says that no training row has a mark in that second column.
+	Complete bool
 	// Product says that the only column has a product of numbers.
 	Product bool
 	// OneHot says that each category or bin of a single input has a column.
@@ -46,6 +48,7 @@ func (t *Transform) Spans() (spans []Span) {
 		if t.config.Read[f.Column] == cell.TimeOfDay { // later rows have the same times again, so nothing is a forecast
 			s.Trend, s.Time = false, false
 		}
+		s.Complete = s.Numeric && b.Complete
 		s.Monotone = map[string]int{"increasing": 1, "decreasing": -1}[f.Monotone]
 		if f.Scale < 0 {
 			s.Monotone = -s.Monotone

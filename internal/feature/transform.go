@@ -47,6 +47,8 @@ type fittedFeature struct {
 	Centers []float64 `json:"centers,omitempty"`
 	// Indicator says that the feature has a missing indicator column.
 	Indicator bool `json:"indicator,omitempty"`
+	// Complete says that no training row has needed the indicator, which a feature of trees has all the same.
+	Complete bool `json:"complete,omitempty"`
 	// Edges are the bounds of bins, ascending.
 	Edges []float64 `json:"edges,omitempty"`
 	// Values are the sorted categories that have a column; a cross has one entry for each part of each. Other says that

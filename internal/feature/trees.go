@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/cell"
 	"parley/internal/coltype"
+	"parley/internal/compat"
 	"parley/internal/param"
 )
 
@@ -32,6 +33,9 @@ func (f *Fit) finishForTrees(t *Transform) error {
 			}
 			b.Far = 0
 			b.cover(moments[spec.Column], t.config.Rules)
+			b.markMissing(t.config.Rules)
+		case spec.Kind == binned:
+			b.markMissing(t.config.Rules)
 		}
 	}
 	for _, name := range f.plan.config.Auto {
@@ -40,6 +44,14 @@ func (f *Fit) finishForTrees(t *Transform) error {
 		}
 	}
 	return nil
+}
+
+// markMissing adds an indicator if the training rows have not needed one. A split can then send a missing number to its
+// larger side. The mean would go to the smaller one where a column is skewed. A constant has no splits.
+func (b *fittedFeature) markMissing(rules compat.DataRules) {
+	if rules.Has(compat.TreeIndicators) && !b.Indicator && !b.Constant {
+		b.Indicator, b.Complete = true, true
+	}
 }
 
 // fitFloat32 reports whether float32 needs a feature to be centered, and sets its scale. Others are not, since

@@ -212,6 +212,7 @@ func (f *Fit) continueNumbers(i int) fittedFeature {
 		b.cover(&f.features[i].moments, f.plan.config.Rules)
 	}
 	b.Indicator = b.Indicator || f.features[i].moments.Missing > 0 && !w.FixedFields
+	b.Complete = b.Complete && f.features[i].moments.Missing == 0
 	return b
 }
 

@@ -39,6 +39,8 @@ func (s *setup) convert(t *tree) gbdt.Tree {
 		switch {
 		case f.Numeric && int(x.below) > len(f.Edges):
 			n.Threshold = math.MaxFloat32
+		case f.Complete: // missing numbers follow the majority, as in searchFeature
+			n.Threshold, n.MissingLeft = f.Edges[x.below-1], t.counts[n.Left] > t.counts[n.Right]
 		case f.Numeric:
 			n.Threshold, n.MissingLeft = f.Edges[x.below-1], x.defaultLeft
 		case x.defaultLeft: // the listed side of the saved split is the other one

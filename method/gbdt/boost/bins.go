@@ -21,15 +21,20 @@ type binning struct {
 	Categories []uint32  `json:",omitempty"` // that of each bin but the default
 	Ordered    bool      `json:",omitempty"` // the categories are in their natural order, like hours
 	Monotone   int       `json:",omitempty"`
+	// Complete says that a number has a missing indicator, but needs no bin for it, since no row of the job lacks it.
+	Complete bool `json:",omitempty"`
 }
 
-func (b *binning) hasDefault() bool { return !b.Numeric || b.End > b.First+1 }
+func (b *binning) hasDefault() bool { return !b.Numeric || b.End > b.First+1 && !b.Complete }
 
 func (b *binning) bins() int {
-	if b.Numeric {
-		return len(b.Edges) + int(b.End-b.First)
+	switch {
+	case !b.Numeric:
+		return len(b.Categories) + 1
+	case b.hasDefault():
+		return len(b.Edges) + 2
 	}
-	return len(b.Categories) + 1
+	return len(b.Edges) + 1
 }
 
 // maxBins bounds the bins of a feature, and byteBins those of a column that takes one byte.
@@ -60,6 +65,7 @@ func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int
 		span, b := &spans[i], &features[i]
 		b.Feature = gbdt.Feature{First: span.First, End: span.End, Numeric: span.Numeric || span.Product}
 		b.Monotone = span.Monotone
+		b.Complete = span.Complete && s.Job.Run.Stop == nil // the rows of run.stop may have missing numbers
 		switch {
 		case b.Numeric:
 			nonzeros := values[offsets[b.First]:offsets[b.First+1]]

@@ -38,7 +38,10 @@ func newEncoder(l *layout, features []binning, columns int64) *encoder {
 			continue
 		}
 		e.absent[i] = sortKey(0)
-		e.targets[f.End-1], e.targets[f.First] = target{int32(i), missingCell}, target{int32(i), valueCell}
+		e.targets[f.First] = target{int32(i), valueCell}
+		if f.hasDefault() {
+			e.targets[f.End-1] = target{int32(i), missingCell}
+		}
 		e.edges[i] = newEdgeIndex(f.Edges)
 	}
 	return e
