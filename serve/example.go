@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/internal/artifact"
+	"parley/internal/cell"
 	"parley/internal/drift"
 	"parley/internal/feature"
 )
@@ -31,7 +32,7 @@ func typicalValue(in feature.Input, c *drift.Column) string {
 	case in.Type == "category" && len(c.Values) > 0:
 		counts := c.Counts[:len(c.Values)]
 		return c.Values[slices.Index(counts, slices.Max(counts))]
-	case c.Median != nil && in.Written == "h:m:s":
+	case c.Median != nil && in.Written == cell.TimeOfDay:
 		return time.Unix(*c.Median, 0).UTC().Format("15:04")
 	case c.Median != nil:
 		return time.Unix(*c.Median, 0).UTC().Format("2006-01-02 15:04")

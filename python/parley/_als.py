@@ -79,7 +79,8 @@ class ALS(Estimator):
 
         A matrix must have the shape of the one given to `fit`, since its row and column numbers are the ids.
         """
-        if scipy.sparse.issparse(X) and (getattr(self, "_shape", None) not in (None, X.shape) or _in_cross_validation()):
+        shape = getattr(self, "_shape", None)
+        if scipy.sparse.issparse(X) and (shape not in (None, X.shape) or _in_cross_validation()):
             raise InputError(
                 f"the rows of this {X.shape} matrix cannot be matched with the users of fit: a matrix for score needs "
                 "the same rows and columns, but scikit-learn's cross-validation splits and renumbers the rows. "

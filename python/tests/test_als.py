@@ -52,6 +52,7 @@ def test_a_frame_keeps_its_ids(pytestconfig):
     assert als.recommend().filter(user=large + 7, rank=1)["item"].to_list() == [found["item"][0]]
 
 
+@pytest.mark.filterwarnings("ignore::parley.ParleyWarning")  # The events are random.
 def test_a_matrix_is_not_split_by_rows():
     X = scipy.sparse.csr_array(np.random.default_rng(0).poisson(0.3, (20, 12)))
     als = parley.ALS(2, l2=1, alpha=1).fit(X)
