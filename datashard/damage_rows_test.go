@@ -92,7 +92,7 @@ var damagedRows = []damageCase{
 	row("csv", "y,t\n1,2001-01-31 25:00\n", label(timeT), `x:2: t "2001-01-31 25:00" is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970`),
 	row("csv", "y,x\n1,\n0,\n", label(numberX), "x: data.features[0].numeric: column x has no numbers: remove the feature"),
 	row("csv", "y,x\nabc,1\ndef,1e999\n", feature.Spec{Label: &job.Label{Column: "y", Above: new(float64)}, Features: []job.Feature{numberX}}, "x: 2 of 2 rows are bad (label 2), and data.quality.max_bad_rows is 0: correct them, or allow more\n  x:2: label \"abc\" is not a number: write it in plain decimal digits\n  x:3: label \"def\" is not a number: write it in plain decimal digits"),
-	row("csv", "y,x,w\n1,2,1\n0,3,-1\n", feature.Spec{Label: &job.Label{Column: "y"}, Weight: &job.Column{Column: "w"}, Features: []job.Feature{numberX}}, "x:3: weight w is -1: it must be at least 0: to leave such rows out, filter with 'data.train.where=w >= 0'"),
+	row("csv", "y,x,w\n1,2,1\n0,3,-1\n", feature.Spec{Label: &job.Label{Column: "y"}, Weight: &job.Column{Column: "w"}, Features: []job.Feature{numberX}}, "x:3: weight w is -1: it must be at least 0: to leave such rows out, filter with 'data.train.where=w >= 0' or --where"),
 	row("csv", "y,x\n1,2\n0,30\n", asking(job.Quality{Range: map[string][]float64{"x": {0, 10}}}), "x:3: x 30 is not between 0 and 10, as data.quality.range requires"),
 	row("csv", "y,x\n1,2\n0,30\n", asking(job.Quality{MinRows: 3}), "x: data.quality.min_rows: 2 rows are usable, but at least 3 are required"),
 	row("csv", "y,x\n1,2\n0,\n0,\n", asking(job.Quality{MaxMissing: map[string]float64{"x": 0.5}}), "x: data.quality.max_missing.x: 2 of 3 rows (66.67%) have no x, but at most 50% are allowed"),

@@ -14,18 +14,27 @@ import (
 // NumberFormatWarning is the code of the manifest's warning that numbers are not written as in a model's training data.
 const NumberFormatWarning = "number_format"
 
-// detectLocale sets the manifest's Locale from the first rows of a csv or tsv file. It looks at all columns, so that a
-// column means the same whichever others a job uses. A saved model has its notations already.
+// detectLocale calls DetectLocale for rows whose notations are still to be inferred. A saved model has them already.
 func (s *ScanResult) detectLocale(ctx context.Context) error {
-	const sampleCells = 50_000
-	m, source := s.Manifest, s.source
+	source := s.source
 	infers := source.Spec.Rules.Has(compat.SharedNotation)
-	if source.Fitted != nil { // without a transform, the cells are profiled or converted
+	if source.Fitted != nil { // without a transform, the cells are profiled
 		infers = source.Fitted.Transform == nil
 	}
-	if !infers || source.Like != nil || !s.isDelimited() {
+	if !infers || source.Like != nil {
 		return nil
 	}
+	return s.DetectLocale(ctx)
+}
+
+// DetectLocale sets the manifest's Locale from the first rows of a csv or tsv file. It looks at all columns, so that a
+// column means the same whichever others a job uses.
+func (s *ScanResult) DetectLocale(ctx context.Context) error {
+	const sampleCells = 50_000
+	if !s.isDelimited() {
+		return nil
+	}
+	m := s.Manifest
 	want, r := table.FirstColumns(len(s.schema.names)), s.schema.newRowParser(m)
 	profiles := make([]coltype.Profile, len(want))
 	rows := min(m.Rows, int64(max(100, sampleCells/max(1, len(want)))), 2000)

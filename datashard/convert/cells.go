@@ -22,6 +22,9 @@ func (c *conversion) cells(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := scan.DetectLocale(ctx); err != nil {
+		return err
+	}
 	rows, err := c.scanner.Loader(ctx, scan.Manifest, nil)
 	if err != nil {
 		return err

@@ -12,10 +12,10 @@ import (
 
 // appendJSON appends a cell as JSON. Numbers and booleans get no quotes, and markers such as NA among numbers become null.
 func (c *outputColumn) appendJSON(dst, text []byte) []byte {
-	if c.reading == cell.AsNumber { // other notations, such as 1.234,5, stay strings
+	if c.reading == cell.AsNumber || c.borrowed { // other notations, such as 1.234,5, stay strings
 		x, ok := c.reading.Number(text)
 		switch {
-		case isLiteral(text):
+		case isLiteral(text) && !c.borrowed:
 			return append(dst, text...)
 		case ok:
 			return table.AppendNumber(dst, x)

@@ -22,6 +22,8 @@ type outputColumn struct {
 	cells bool
 	// far says that some times are before 1677 or after 2262. Readers take them for texts.
 	far bool
+	// borrowed says that the notation of its numbers follows from other columns, so its text alone would be misread.
+	borrowed bool
 	// truth is how a column of booleans spells true.
 	truth string
 	// zone is the declared time zone, unless it is UTC.
@@ -133,6 +135,9 @@ func (s *columnStats) decide(name string, kind cell.Reading, typed string) outpu
 		reading = kind // the column keeps its type, though it has no values, or texts that can be parsed
 	}
 	out := outputColumn{field: columnar.Field{Name: name, Kind: table.Number}, reading: reading, cells: text.cells}
+	alone := *l
+	alone.Locale = ""
+	out.borrowed = alone.Decide(kind, coltype.CategoryStats{}) != l.Decide(kind, coltype.CategoryStats{})
 	switch {
 	case reading == cell.AsCategory:
 		if word := spellings[s.truths]; word != "" && (typed == "" || strings.HasPrefix(typed, "bool")) {

@@ -148,3 +148,13 @@ func TestNumbersInJSON(t *testing.T) {
 		t.Errorf("%v\n got %s\nwant %s", err, text, want)
 	}
 }
+
+func TestThousandsKeepTheirValue(t *testing.T) {
+	source := datashard.Source{Path: put(t, "rents.csv", "area;rent\n60,5;1.042\n51,5;850\n")}
+	for _, name := range []string{"a.jsonl", "a.parquet"} {
+		_, path := convert(t, source, name, Options{})
+		if _, rows := cellsOf(t, datashard.Source{Path: path}); rows[0][1] != "1042" {
+			t.Errorf("%s has the rows %q", name, rows)
+		}
+	}
+}

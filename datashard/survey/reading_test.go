@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -30,5 +31,15 @@ func TestDraftReadsTheseColumns(t *testing.T) {
 		if !strings.Contains(text, c.want) || strings.Contains(text, "max_bad_rows") {
 			t.Errorf("the draft lacks %q, or has bad rows:\n%s", c.want, text)
 		}
+	}
+}
+
+func TestThousandsBesideDecimalCommas(t *testing.T) {
+	text := "area;rent\n"
+	for i := range 30 {
+		text += fmt.Sprintf("%d,5;1.%03d\n", 60+i, 7*i)
+	}
+	if rent := take(t, "csv", text).Columns[1].Numbers; rent.Min != 1000 {
+		t.Errorf("the least rent is %v", rent.Min)
 	}
 }

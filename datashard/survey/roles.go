@@ -57,7 +57,7 @@ func (c *Column) isRowNumber() bool {
 
 // isFactor reports whether all rows have a number that is valid as a weight.
 func (c *Column) isFactor() bool {
-	return c.Missing == 0 && c.mismatches == 0 && c.Numbers.Min >= 0 && c.Numbers.Max > 0 && !c.huge() && checkColumnName(c.Name) == ""
+	return c.Missing == 0 && c.mismatches+c.infinities() == 0 && c.Numbers.Min >= 0 && c.Numbers.Max > 0 && !c.huge() && checkColumnName(c.Name) == ""
 }
 
 // isCount reports whether a label is a count: a non-negative integer that is named like one, has an exposure, or is

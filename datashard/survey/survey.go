@@ -145,7 +145,7 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 		}
 		err = s.profileSparse(ctx, d, rows)
 	} else {
-		err = s.profileColumns(ctx, rows, p.Progress)
+		err = s.profileColumns(ctx, rows, coltype.Locale(m.Locale), p.Progress)
 	}
 	if err != nil {
 		return nil, err
@@ -189,12 +189,13 @@ func open(ctx context.Context, source datashard.Source, options datashard.Option
 }
 
 // profileColumns reads the cells of all columns.
-func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, progress func(share float64)) error {
+func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale coltype.Locale, progress func(share float64)) error {
 	names, kinds := d.Schema().Columns(), d.Schema().Kinds()
 	want, columns, room := make([]int, len(names)), make([]*columnAccumulator, len(names)), newBudget()
 	for i, name := range names {
 		want[i], columns[i] = i, newColumnAccumulator(name, room)
 		columns[i].schemaType, columns[i].profile.Commas = cell.Reading(kinds[name]), d.Schema().Commas()
+		columns[i].profile.Locale = locale
 	}
 	bad := badRows{reasons: map[string]int64{}}
 	var skip []bool

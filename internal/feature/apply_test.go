@@ -238,7 +238,7 @@ func TestBadRowsSayWhy(t *testing.T) {
 	}
 	rows, bad := d.apply(t, tr)
 	want := []string{
-		"1 weight: weight w is -1: it must be at least 0: to leave such rows out, filter with 'data.train.where=w >= 0'",
+		"1 weight: weight w is -1: it must be at least 0: to leave such rows out, filter with 'data.train.where=w >= 0' or --where",
 		"2 exposure: exposure e is 0: it must be above 0", "3 exposure: exposure e is missing",
 		`4 weight: w "x" is not a number: write it in plain decimal digits`,
 		"5 missing: x is missing: fill it in, or set missing: mean for the feature", `6 number: x "ten" is not a number: write it in plain decimal digits`,

@@ -144,7 +144,7 @@ func (in *batchParser) checkRequired(column int, role string, sign signRule) {
 		case state == wrong:
 			in.mark(row, role, in.notNumber(name, column, row))
 		case sign == nonNegative && x < 0:
-			in.mark(row, role, fmt.Sprintf("%s %s is %s: it must be %s: to leave such rows out, filter with %s",
+			in.mark(row, role, fmt.Sprintf("%s %s is %s: it must be %s: to leave such rows out, filter with %s or --where",
 				role, name, in.cell(column, row), sign, nonNegativeFilter(name)))
 		case sign != anySign && x < 0 || sign == positive && float32(x) == 0:
 			in.mark(row, role, fmt.Sprintf("%s %s is %s: it must be %s", role, name, in.cell(column, row), sign))
