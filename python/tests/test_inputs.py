@@ -132,7 +132,7 @@ def test_numbers_that_spoil_a_model_are_told(matrix):
     with pytest.warns(ParleyWarning, match="column x: .* far from all others"):
         Regressor().fit(pd.DataFrame({"x": [1e19, *y[1:]]}), y)
     with pytest.raises(InputError, match=r"train\.arrow:1\b"):
-        Regressor("mlp").fit(pd.DataFrame({"x": [np.inf, *y[1:]]}), y)
+        Regressor("mlp").fit(pd.DataFrame({"x": [1e39, *y[1:]]}), y)
 
 
 def test_numbered_columns_in_another_order_are_refused(matrix):
@@ -149,7 +149,7 @@ def test_changed_tables_are_refused(homes):
         (X.drop(columns="city"), "missing:\n- city"),
         (X.astype({"garden": int}), "'garden' has numbers, but it had bool"),
         (X.assign(sold=X.sold.dt.tz_localize("Asia/Tokyo")), "'sold' has times with a zone"),
-        (X.assign(size=np.inf), "size"),
+        (X.assign(size=1e39), "size"),
         (X.assign(city=["a", 1] * 300), "column 'city'"),
         (X.rename(columns={"rooms": "size"}), "2 columns are called 'size'"),
     ]:

@@ -92,7 +92,7 @@ def test_table(export, command, model, data):
     onnx.checker.check_model("model.onnx", full_check=True)
     rows = new_rows(1)
     rows.to_csv("rows.csv", index=False)
-    rejected = [rows[:1].assign(size=-1), rows[:1].assign(far=np.inf)]
+    rejected = [rows[:1].assign(size=-1), rows[:1].assign(far=1e39)]
     got = run_onnx("model.onnx", pd.concat([rows, *rejected]))
 
     def predict(*flags):
@@ -139,3 +139,15 @@ def test_refusal(export, data, message):
     assert result.returncode == 2
     assert message in result.stderr
     assert not Path("model.onnx").exists()
+
+
+def test_infinities_and_times_of_day(export, command):
+    random = np.random.default_rng(0)
+    ratio, seconds = random.choice([np.inf, -np.inf, np.nan, 0.5, 1, 4], 300), random.integers(86400, size=300)
+    at = pd.to_datetime(seconds, unit="s").strftime("%H:%M:%S")
+    y = np.nan_to_num(ratio, posinf=-3, neginf=7) + seconds / 86400
+    pd.DataFrame({"ratio": ratio, "at": at, "y": y}).to_csv("rows.csv", index=False)
+    assert export({"train": "rows.csv"}, {"kind": "linear"}).stderr == ""
+    got = run_onnx("model.onnx", pd.DataFrame({"ratio": ratio, "at": pd.to_datetime(seconds, unit="s")}))["prediction"]
+    np.testing.assert_allclose(got, np.loadtxt(command("predict", "out", "rows.csv").stdout.splitlines()), 0, 1e-5)
+    np.testing.assert_allclose(got, y, 0, 0.1)

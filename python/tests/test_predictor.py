@@ -53,7 +53,7 @@ def test_tables(homes):
     assert_same_as_the_command(fitted.predict_proba, odd, row, [row], odd.to_dict("list"))
     assert_array_equal([fitted.predict_proba(X[i : i + 1])[0] for i in range(30)], fitted.predict_proba(X)[:30])
     with pytest.raises(InputError, match=r"rows\.arrow:1: .*size"):
-        fitted.predict(row | {"size": np.inf})
+        fitted.predict(row | {"size": 1e39})
 
 
 @pytest.mark.filterwarnings("ignore::parley.ParleyWarning")
