@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -31,8 +32,8 @@ func tableRow(r *rand.Rand, far int) string {
 	}
 	yes := (shop%2 == 0) == (r.IntN(5) > 0) && (far < 2 || r.IntN(2) == 0)
 	day := fmt.Sprintf("%d-%02d-%02d", 2024+far, 1+r.IntN(6), 1+r.IntN(28))
-	return fmt.Sprintf("s%d,r%d,%.3f,%s,%s,%s,a w%d and w%d too,%t,c%d,%.3f",
-		shop, r.IntN(5), x, gap, flag, day, shop, r.IntN(500), yes, shop%3, 1e7+float64(shop%7)+x)
+	return fmt.Sprintf("s%d,r%d,%.3f,%s,%s,%s,a w%d and w%d too,%t,c%d,%.3f,%d",
+		shop, r.IntN(5), x, gap, flag, day, shop, r.IntN(500), yes, shop%3, 1e7+float64(shop%7)+x, 1+shop%2*3+r.IntN(2+far*far))
 }
 
 func sparseRow(r *rand.Rand, far int) string {
@@ -40,10 +41,12 @@ func sparseRow(r *rand.Rand, far int) string {
 	return fmt.Sprintf("%d %d:%d 60:1", r.IntN(2+far*far+id%2)%2*min(1, r.IntN(3)), 1+id, 1+far+r.IntN(3))
 }
 
+var clipped = regexp.MustCompile(`"clip":[^]]*`)
+
 func TestHeldOutRowsDoNotChangeTheModel(t *testing.T) {
 	t.Parallel()
 	const (
-		header = "shop,region,x,gap,flag,day,text,yes,class,amount"
+		header = "shop,region,x,gap,flag,day,text,yes,class,amount,stars"
 		listed = "features: [{category: shop, min_count: 2}, {numeric: x, bins: 5}, {numeric: gap, transform: [standardize]}, " +
 			"{cross: [shop, region], min_count: 2}], text: {field: text, min_df: 2, weight: tfidf}"
 	)
@@ -53,8 +56,8 @@ func TestHeldOutRowsDoNotChangeTheModel(t *testing.T) {
 		{"t.csv", "label: class", "softmax"},
 		{"t.csv", "label: amount", "linear, gam: true"},
 		{"t.csv", "label: yes", "gbdt"},
-		{"t.csv", "label: amount", "fm"},
-		{"t.csv", "label: yes, hash: {bits: 10}", "mlp, hidden: [4]"},
+		{"t.csv", "label: stars, features: [{category: shop}, {numeric: x}]", "fm, loss: squared"},
+		{"t.csv", "label: amount, hash: {bits: 10}", "linear"},
 		{"t.svm", "scale: 1", "logistic, class_weight: balanced"},
 		{"t.svm", "hash: {bits: 8}", "logistic, class_weight: balanced"},
 	} {
@@ -65,7 +68,8 @@ func TestHeldOutRowsDoNotChangeTheModel(t *testing.T) {
 				p.write("t.csv", heldOutTable(header, i%4, 1+variant, tableRow))
 				p.write("t.svm", heldOutTable("", i%4, 1+variant, sparseRow))
 				p.write("job.yaml", fmt.Sprintf("{data: {train: %s, holdout: 0.25, fold: %d, %s}, model: {kind: %s}, output: out}", c.file, i%4, c.data, c.model))
-				models[variant] = reportedHash.FindStringSubmatch(p.ok("train", "job.yaml", "--json"))[1] + p.ok("predict", "out", writeNewRows(p, header, c.file))
+				models[variant] = reportedHash.FindStringSubmatch(p.ok("train", "job.yaml", "--json"))[1] +
+					clipped.FindString(p.read("out/model/model.json")) + p.ok("predict", "out", writeNewRows(p, header, c.file))
 			}
 			if models[0] != models[1] {
 				t.Errorf("%s: the models differ: %.40q and %.40q", c.data, models[0], models[1])

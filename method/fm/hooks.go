@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/choice"
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -61,12 +62,18 @@ func (Hooks) Init(j *job.Job, _ plan.Layers, penalized param.Key) func(values []
 }
 
 // Describe adds the bounds of the predictions to model.json.
-func (Hooks) Describe(m *artifact.Model, p *plan.Plan) { m.Clip = Clip(&p.Job.Model, p.Train) }
+func (Hooks) Describe(m *artifact.Model, p *plan.Plan) { m.Clip = Clip(p.Job, p.Train) }
 
 // Clip returns the least and the greatest label if the labels are a few numbers, such as ratings, and else nil.
 // Predictions with the squared loss are clipped to them. Expected labels are between them anyway.
-func Clip(m *job.Model, train *plan.Manifest) []float32 {
-	labels := train.LabelValues()
+func Clip(j *job.Job, train *plan.Manifest) []float32 {
+	m := &j.Model
+	var labels []float32
+	for _, l := range train.Labels { // a label that only held-out rows have must not widen the bounds
+		if l.Held == 0 || l.Held < l.Rows || m.ExpectedLabel || !j.Has(compat.FitsTrainingRows) {
+			labels = append(labels, l.Value)
+		}
+	}
 	if m.ExpectedLabel && len(labels) > 0 {
 		return []float32{labels[0], labels[len(labels)-1]}
 	}

@@ -83,7 +83,7 @@ func TestLinearTwin(t *testing.T) {
 		twin, saved := p.For(j), Hooks{}.SavedAs(p, j)
 		weights := []float32{0.1, 0.7, 0.3, -0.4, 0.2, 0.6, -0.8, 0.5, 0.9}[:twin.Keys]
 		model, err := New(Settings{Loss: saved.Model.Objective(m.LabelValues()), Rank: saved.Model.Rank,
-			Labels: m.LabelValues(), Clip: Clip(&saved.Model, m)}, nil)
+			Labels: m.LabelValues(), Clip: Clip(saved, m)}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

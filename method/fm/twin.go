@@ -9,7 +9,7 @@ import (
 // linearTwin returns the linear job that is trained in place of an fm whose factors do not help.
 func linearTwin(p *plan.Plan, v *job.TrialFold) (*job.Job, []choice.Decision) {
 	j, decisions := choice.Baseline(p, v)
-	j.Model.ExpectedLabel, j.Model.Clip = p.Job.Model.ExpectedLabel, Clip(&p.Job.Model, p.Train)
+	j.Model.ExpectedLabel, j.Model.Clip = p.Job.Model.ExpectedLabel, Clip(p.Job, p.Train)
 	return j, decisions
 }
 
