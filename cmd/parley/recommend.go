@@ -12,6 +12,7 @@ import (
 	"parley/internal/dictionary"
 	"parley/predict"
 	"parley/predict/offline"
+	"parley/predict/recommend"
 	"parley/predict/scoring"
 )
 
@@ -108,11 +109,11 @@ func (f *recommendFlags) checkFlags(c *cobra.Command) error {
 
 // listedIDs returns the ids that are given in place of a file, or nil if the value names data. Only known ids count, so
 // that a misspelled file name is not taken for a new user.
-func listedIDs(flag, value string, known *dictionary.Dictionary) ([]string, error) {
+func listedIDs(flag, value string, m *recommend.Model, known *dictionary.Dictionary) ([]string, error) {
 	if _, err := os.Stat(value); err == nil || value == "" || value == "-" {
 		return nil, nil
 	}
-	isUnknown := func(id string) bool { return known.Find([]byte(id)) < 0 }
+	isUnknown := func(id string) bool { return known.Find(m.ID([]byte(id))) < 0 }
 	if !isUnknown(value) { // an id may have a comma
 		return []string{value}, nil
 	}
@@ -130,7 +131,7 @@ func listedIDs(flag, value string, known *dictionary.Dictionary) ([]string, erro
 
 // prepareInputs says how the rows are read, and reads the candidates.
 func (f *recommendFlags) prepareInputs(c *cobra.Command, s *predict.Scorer) (err error) {
-	if f.Recommend.Users, err = listedIDs("--users", f.users, s.Recommender.Users); err != nil && !c.Flags().Changed("catalog") {
+	if f.Recommend.Users, err = listedIDs("--users", f.users, s.Recommender, s.Recommender.Users); err != nil && !c.Flags().Changed("catalog") {
 		return err
 	}
 	switch {
@@ -143,7 +144,7 @@ func (f *recommendFlags) prepareInputs(c *cobra.Command, s *predict.Scorer) (err
 	default:
 		f.rows.IDColumns = []string{s.Recommender.User, "user"}
 	}
-	listed, err := listedIDs("--items", f.items, s.Recommender.Items)
+	listed, err := listedIDs("--items", f.items, s.Recommender, s.Recommender.Items)
 	if listed != nil {
 		f.Recommend.SetCandidates(s.Recommender, dictionary.Of(slices.Compact(slices.Sorted(slices.Values(listed)))))
 	}

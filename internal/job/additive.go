@@ -23,6 +23,14 @@ const additiveTolerance = 1e-3
 // hasCurve reports whether the job file asks for a curve of the feature.
 func (f Feature) hasCurve() bool { return f.Spline != 0 || f.Monotone != "" }
 
+// SearchSpace returns the arguments of parley tune for a command without any. The caller may change the result.
+func (m *Model) SearchSpace() []string {
+	if m.GAM {
+		return []string{"model.l2=1e-7..1e-1", "model.interactions=0..32"}
+	}
+	return slices.Clone(m.About().Space)
+}
+
 // Additive reports whether the job asks for curves, by model.gam or for some of its features.
 func (j *Job) Additive() bool { return j.additiveKey() != "" }
 

@@ -106,10 +106,7 @@ func (t *Tuner) parseArgs(args []string) error {
 
 // defaultSpace tunes the usual keys of the job's kind, except those that an argument sets.
 func (t *Tuner) defaultSpace() error {
-	space := slices.Clone(t.job.Model.About().Space)
-	if t.job.Model.GAM {
-		space = []string{"model.l2=1e-7..1e-1", "model.interactions=0..32"}
-	}
+	space := t.job.Model.SearchSpace()
 	for _, text := range t.fixed {
 		key, _, _ := strings.Cut(text, "=")
 		space = slices.DeleteFunc(space, func(s string) bool { return strings.HasPrefix(s, strings.TrimSpace(key)+"=") })
