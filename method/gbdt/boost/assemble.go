@@ -7,7 +7,8 @@ import (
 	"parley/method/gbdt"
 )
 
-// Assemble replays the history in the result of the first range, and returns the trees and the biases of the model.
+// Assemble replays the log that the first range returned as its result. It returns the model's parameters (the encoded
+// trees, followed by the biases) and the figures that Report and Warnings need.
 func (Hooks) Assemble(result []float32) (tail []float32, measured []float64, err error) {
 	h, err := parseHistory(result)
 	if err != nil {
@@ -27,7 +28,7 @@ func (Hooks) Assemble(result []float32) (tail []float32, measured []float64, err
 	return append(forest.Words(), bias...), b.measure(forest), nil
 }
 
-// convert returns a tree over the values of the features.
+// convert turns a tree whose splits compare bins into a gbdt.Tree, whose splits compare raw feature values.
 func (s *setup) convert(t *tree) gbdt.Tree {
 	nodes := make(gbdt.Tree, len(t.values))
 	for i := range nodes {
@@ -39,11 +40,11 @@ func (s *setup) convert(t *tree) gbdt.Tree {
 		switch {
 		case f.Numeric && int(x.below) > len(f.Edges):
 			n.Threshold = math.MaxFloat32
-		case f.Complete: // missing numbers follow the majority, as in searchFeature
+		case f.Complete: // no training row was missing, so missing numbers go to the larger child
 			n.Threshold, n.MissingLeft = f.Edges[x.below-1], t.counts[n.Left] > t.counts[n.Right]
 		case f.Numeric:
 			n.Threshold, n.MissingLeft = f.Edges[x.below-1], x.defaultLeft
-		case x.defaultLeft: // the listed side of the saved split is the other one
+		case x.defaultLeft: // A saved split sends all unlisted categories right, so the children are swapped.
 			n.Left, n.Right, n.Categories = n.Right, n.Left, slices.Clone(f.Categories[x.below:])
 		default:
 			n.Categories = slices.Clone(f.Categories[:x.below])

@@ -13,15 +13,17 @@ import (
 	"parley/method/gbdt"
 )
 
-// binning divides the values of a feature into bins. The last bin is the default, unless the feature is a number that is
-// never missing. It has the missing numbers, or the categories that are too rare for a bin of their own.
+// binning divides the values of a feature into histogram bins. The last bin is the default bin, which holds missing
+// numbers, or the categories that are too rare for a bin of their own. A numeric feature that is never missing has no
+// default bin.
 type binning struct {
 	gbdt.Feature
-	Edges      []float32 `json:",omitempty"` // the greatest number of each bin but the highest
-	Categories []uint32  `json:",omitempty"` // that of each bin but the default
+	Edges      []float32 `json:",omitempty"` // the inclusive upper bound of each numeric bin except the highest
+	Categories []uint32  `json:",omitempty"` // the category of each bin except the default bin
 	Ordered    bool      `json:",omitempty"` // the categories are in their natural order, like hours
 	Monotone   int       `json:",omitempty"`
-	// Complete says that a number has a missing indicator, but needs no bin for it, since no row of the job lacks it.
+	// Complete says that a numeric feature has a missing-indicator column, but that no row of the job is missing the
+	// value, so that it needs no default bin.
 	Complete bool `json:",omitempty"`
 }
 
@@ -37,10 +39,10 @@ func (b *binning) bins() int {
 	return len(b.Edges) + 1
 }
 
-// maxBins bounds the bins of a feature, and byteBins those of a column that takes one byte.
+// maxBins is the most bins that a feature can have. A column with at most byteBins codes takes one byte per row.
 const maxBins, byteBins = 4096, 256
 
-// spansOf returns the features of a sample. Each column of sparse input is a number.
+// spansOf returns the input columns of each feature. In sparse input, each column is a numeric feature of its own.
 func spansOf(s *choice.Sample) []feature.Span {
 	spans := s.Transform.Spans()
 	if s.Train.Sparse {
@@ -58,14 +60,15 @@ func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int
 	rows := weighing(s.Rows)
 	least := minCategoryRows
 	if int64(s.Rows.Rows()) < trainRows {
-		least = 0 // the sample may lack a category that has enough rows
+		least = 0 // a category that is rare in the sample may be frequent enough in the full data
 	}
 	features := make([]binning, len(spans))
 	parallel.Do(len(spans), 50*len(values), func(i int) {
 		span, b := &spans[i], &features[i]
 		b.Feature = gbdt.Feature{First: span.First, End: span.End, Numeric: span.Numeric || span.Product}
 		b.Monotone = span.Monotone
-		b.Complete = span.Complete && s.Job.Run.Stop == nil // the rows of run.stop may have missing numbers
+		// The validation rows of run.stop may have missing numbers even if the training rows have none.
+		b.Complete = span.Complete && s.Job.Run.Stop == nil
 		switch {
 		case b.Numeric:
 			nonzeros := values[offsets[b.First]:offsets[b.First+1]]
@@ -83,7 +86,7 @@ func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int
 	return features
 }
 
-// weighing returns the number of rows whose weight is not 0.
+// weighing returns the number of rows with a nonzero weight, which are the only rows that training uses.
 func weighing(rows *batch.CSR) int {
 	n := rows.Rows()
 	for _, w := range rows.Weights {
@@ -94,7 +97,8 @@ func weighing(rows *batch.CSR) int {
 	return n
 }
 
-// minCategoryRows is the number of rows in the data from which a category gets a bin.
+// minCategoryRows is the fewest training rows that earn a category its own bin. It applies only to features with too
+// many categories for one byte.
 const minCategoryRows = 3
 
 // chooseCategories gives the most frequent categories a bin each.
@@ -113,7 +117,8 @@ type valueCount struct {
 	rows  int
 }
 
-// countValues returns the distinct values of so many rows, ascending, given those that are not 0.
+// countValues returns a feature's distinct values in ascending order, with their row counts. nonzeros are the values
+// stored in the sparse matrix; the remaining rows, up to the given number, have the value 0.
 func countValues(nonzeros []float32, rows int) (distinct []valueCount) {
 	keys := make([]uint64, len(nonzeros)+1)
 	for i, x := range nonzeros {
@@ -130,9 +135,10 @@ func countValues(nonzeros []float32, rows int) (distinct []valueCount) {
 	return without(distinct, 0, len(keys)-rows)
 }
 
-// sortKey maps numbers to integers of the same order.
+// sortKey maps a float to an unsigned integer that sorts in the same order, by flipping the sign bit of positive
+// numbers and all bits of negative ones.
 func sortKey(x float32) uint32 {
-	bits := math.Float32bits(x + 0) // -0 is 0
+	bits := math.Float32bits(x + 0) // adding 0 turns -0 into +0, so that both get the same key
 	return bits ^ (uint32(int32(bits)>>31) | 1<<31)
 }
 
@@ -144,9 +150,11 @@ func without(distinct []valueCount, value float32, rows int) []valueCount {
 	return slices.DeleteFunc(distinct, func(v valueCount) bool { return v.rows <= 0 })
 }
 
-// edgesOf divides values into at most so many bins of similar size. A value that fills a bin has it to itself.
+// edgesOf returns the edges of equal-frequency bins, of which there are at most bins. A value that is frequent enough
+// to fill a bin gets one to itself.
 func edgesOf(distinct []valueCount, bins int) (edges []float32) {
-	if len(distinct) == 1 && bins > 2 { // rows outside of the sample may have other values
+	// The feature is constant in the sample, but other rows may have lower or higher values.
+	if len(distinct) == 1 && bins > 2 {
 		x := distinct[0].value
 		return []float32{math.Nextafter32(x, -math.MaxFloat32), x}
 	}
@@ -155,6 +163,8 @@ func edgesOf(distinct []valueCount, bins int) (edges []float32) {
 	for i := 0; i+1 < len(distinct) && len(edges)+1 < bins; i++ {
 		v, next, free := distinct[i], distinct[i+1], bins-len(edges)
 		filled += min(v.rows, size)
+		// The bin is closed if it has its share of the remaining rows, if this value fills a bin, if the next value
+		// will and this bin is at least half full, or if enough bins are left to give each remaining value its own.
 		if filled*free >= left || v.rows >= size || next.rows >= size && 2*filled >= size || len(distinct)-i <= free {
 			edges = append(edges, between(v.value, next.value))
 			left, filled = left-filled, 0
@@ -163,7 +173,9 @@ func edgesOf(distinct []valueCount, bins int) (edges []float32) {
 	return edges
 }
 
-// binSize returns the rows of a bin, and those of all bins, if no value counts for more than one bin.
+// binSize returns the target number of rows per bin, and the total of the values' row counts when each is capped at
+// that size. The cap keeps a very frequent value from inflating the other bins. As size and total depend on each other,
+// they are found by fixed-point iteration.
 func binSize(distinct []valueCount, bins int) (size, total int) {
 	for size = math.MaxInt; ; size = total/bins + 1 {
 		total = 0
@@ -176,8 +188,8 @@ func binSize(distinct []valueCount, bins int) (size, total int) {
 	}
 }
 
-// between returns an edge from lo up to hi, exclusive. It avoids the middle, where a value of new data is likely, and
-// its side would depend on the rounding of its unit.
+// between returns a bin edge in [lo, hi), slightly above the midpoint. New data is likely to contain the exact
+// midpoint, such as 2 between 1 and 3, and its side would then depend on rounding, and so on the feature's unit.
 func between(lo, hi float32) float32 {
 	const share = 0.50317
 	if x := float32(float64(lo) + float64(share*(float64(hi)-float64(lo)))); x < hi {

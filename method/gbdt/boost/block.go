@@ -7,52 +7,57 @@ import (
 	"parley/internal/param"
 )
 
-// maxBlockRows lets a row's number take two bytes, and keeps a column of a block in the processor's cache.
+// maxBlockRows lets a row index fit in a uint16, and keeps one column of a block in the CPU cache.
 const maxBlockRows = 1 << 16
 
-// block is a trainer's cache of some shards of one worker: their rows as codes, their margins, and their leaves in the
-// growing trees. It follows from the rows and a booster. One goroutine at a time may change it.
+// block is a trainer's cache of some shards of one worker. For each row it holds the binned features (codes), the
+// margins (raw scores) and the current leaf in each growing tree. All of it can be rebuilt from the data and a booster,
+// so it is never checkpointed. Only one goroutine at a time may change it.
 type block struct {
 	rows       int
 	shards     []shardRows
-	validation bool // the rows are those of run.stop, and no tree is fitted to them
+	validation bool // the rows are the validation set of run.stop, so no tree is fitted to them
 	onDisk     bool
 
-	// The codes are stored by column for partitions. Those of the narrow columns are also stored by row, for histograms.
+	// The codes are stored column by column, which suits partitioning rows by a split: one-byte columns in narrow, and
+	// two-byte columns in wide. words repeats the narrow columns row by row, which suits building histograms.
 	narrow [][]uint8
 	wide   [][]uint16
 	words  []uint64
 
-	labels, weights, exposure []float32 // the last two may be nil
+	labels, weights, exposure []float32 // weights and exposure are nil if the job has none
 	folds                     []uint8
-	margins                   [][][]float64 // by fit and output
-	logSums                   [][]float64   // of softmax, by fit: the normalizers at the start of the iteration
+	margins                   [][][]float64 // the raw scores, indexed by fit (see setup.Folds), output and row
+	// For softmax, logSums has each row's log-sum-exp of the margins at the start of the iteration, by fit.
+	logSums [][]float64
 
-	step  int         // the number of steps whose trees the margins have
-	trees []blockTree // of that step
-	// The following are set once the step has begun.
+	step  int         // the number of steps (see booster) whose trees have been added to the margins
+	trees []blockTree // one for each tree that grows in the next step to be added
+	// begun says that beginStep has run for that step. Only then are totals and loss valid.
 	begun  bool
 	totals []exactSum
-	loss   float64 // of the first fit
+	loss   float64 // the training loss of the first fit, which is the model that is saved
 }
 
-// shardRows are the consecutive rows of a block that come from one shard. Sums of floats and random draws are by shard,
-// since shards are the same for any number of workers.
+// shardRows are the consecutive rows of a block that come from one shard. Floating-point sums and random numbers are
+// computed per shard, since shards, unlike blocks, do not depend on the number of workers.
 type shardRows struct {
 	id     param.ShardID
 	lo, hi int
 }
 
-// blockTree is the rows of a block in a growing tree.
+// blockTree records which rows of a block are in each node of a growing tree, and the rows' derivatives for that tree.
+// order has the row indexes, arranged so that the rows of a node are contiguous.
 type blockTree struct {
 	derivatives []derivatives
 	order       []uint16
-	spans       [][2]span // of order, by node: its rows in and out of the bag
+	spans       [][2]span // for each node, the parts of order that hold its in-bag and its out-of-bag rows
 }
 
 type span struct{ lo, hi int32 }
 
-// A tree is fitted to the rows in its bag. The others only need their leaves.
+// A tree is fitted to its in-bag rows only. Out-of-bag rows (validation rows, and those that row sampling left out)
+// still follow the splits, because their margins must be updated too.
 const inBag, outOfBag = 0, 1
 
 func (t *blockTree) rows(node, bag int) []uint16 {
@@ -62,7 +67,8 @@ func (t *blockTree) rows(node, bag int) []uint16 {
 
 func (k *block) marginsOf(t *tree) []float64 { return k.margins[t.fit][t.output] }
 
-// routes are the splits of a tree as tables over codes, which all blocks share.
+// routes has a lookup table for each split of a tree, which says whether a code of the split's column goes left. The
+// tables are computed once and shared by all blocks.
 type routes struct {
 	*tree
 	columns []int
@@ -70,7 +76,7 @@ type routes struct {
 	tables  []uint32
 }
 
-// update adds the splits that a tree has got since the last call.
+// update adds tables for the splits that t has gained since the last call. It starts over if t is a different tree.
 func (r *routes) update(l *layout, t *tree) {
 	if r.tree != t {
 		*r = routes{t, r.columns[:0], append(r.ends[:0], 0), r.tables[:0]}
@@ -89,13 +95,14 @@ var allRows = func() (rows [maxBlockRows]uint16) {
 	return rows
 }()
 
-// reset puts all of so many rows into the root, and into the bag.
+// reset puts all rows into the root node, as in-bag rows.
 func (t *blockTree) reset(rows int) {
 	copy(t.order, allRows[:rows])
 	t.spans = append(t.spans[:0], [2]span{inBag: {0, int32(rows)}})
 }
 
-// drawBag takes the validation rows of a tree's fit out of its bag, and a random share of the others.
+// drawBag chooses the rows that a tree is fitted to. It excludes the validation fold of the tree's fit, and keeps each
+// other row with the probability setup.RowFraction.
 func (k *block) drawBag(t *blockTree, g *grower, s *scratch) {
 	fold, cutoff := uint8(g.setup.Folds[g.fit]), uint64(g.setup.RowFraction*(1<<32))
 	var stays [param.Parts + 1]uint32
@@ -110,6 +117,8 @@ func (k *block) drawBag(t *blockTree, g *grower, s *scratch) {
 			state := linalg.Mix(g.seed ^ uint64(shard.id))
 			for row := shard.lo; row < shard.hi; row++ {
 				state = state*6364136223846793005 + 1442695040888963407 // Knuth's linear congruential generator
+				// The mask is 0xff if the random number is below cutoff, and otherwise 0. A row that is not drawn thus
+				// gets fold 0, which never stays in the bag.
 				folds[row] = k.folds[row] & uint8((state>>32-cutoff)>>56)
 			}
 		}
@@ -120,7 +129,7 @@ func (k *block) drawBag(t *blockTree, g *grower, s *scratch) {
 	t.spans[0] = [2]span{inBag: {0, n}, outOfBag: {n, int32(k.rows)}}
 }
 
-// follow divides the rows by the splits that they have not passed yet.
+// follow partitions the rows by the splits that the tree has gained since the last call.
 func (k *block) follow(t *blockTree, r *routes, s *scratch) {
 	for i := len(t.spans) / 2; i < len(r.splits); i++ {
 		node, column, table := r.splits[i].node, r.columns[i], r.tables[r.ends[i]:r.ends[i+1]]
@@ -140,7 +149,7 @@ func (k *block) follow(t *blockTree, r *routes, s *scratch) {
 	}
 }
 
-// finishStep adds the complete trees of the block's step to the margins. leaves are those of each tree.
+// finishStep adds the leaf values of a step's finished trees to the margins. leaves[i] lists the leaves of trees[i].
 func (k *block) finishStep(trees []routes, leaves [][]int, s *scratch) {
 	for i := range trees {
 		t, r := &k.trees[i], &trees[i]

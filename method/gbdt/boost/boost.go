@@ -1,11 +1,21 @@
 // Package boost trains gradient-boosted trees (docs/adr/0048-boosted-trees.md).
 //
-// Trainers keep their rows as bins (block), and push histograms of gradients in fixed point. Each range owns some
-// features: it sums their histograms, and reports the best split of each leaf (server). Every trainer feeds these reports
-// to a booster, which grows the trees and says what the next round is to compute (task). The first range keeps the
-// reports as a log. Replaying it gives a new trainer the same booster, and gives the finished model.
+// Trainers keep their rows in binned form (block), and push histograms of gradients and Hessians in fixed point. Each
+// parameter range owns some features: it sums their histograms, and reports the best split of each leaf (server). Every
+// trainer feeds these reports to its own copy of a state machine (booster), which grows the trees and says what the
+// next round must compute (task). The first range keeps a log of the reports. Replaying the log brings a new trainer's
+// booster up to date, and yields the finished model.
 //
 // All sums over rows are exact, so the model depends neither on the nodes nor on the number of workers.
+//
+// Terms used throughout the package:
+//
+//	margin  a row's raw score, before the link function
+//	output  one of a row's margins: softmax has one per class, other losses have one
+//	fit     one of the models trained side by side: the saved model, and one per validation fold
+//	round   one exchange of all workers with the parameter servers
+//	step    the rounds in which a group of trees grows; an iteration has one or more steps
+//	column  one or several features whose bins are stored as a single integer, the code
 package boost
 
 import (
@@ -22,16 +32,16 @@ type Method struct {
 	Job *job.Job
 }
 
-// Server returns the method itself.
+// Server returns the part of the method that runs on parameter servers, which is m itself for every range.
 func (m Method) Server(param.Span) ps.Method { return m }
 
-// Worker returns the worker half.
+// Worker returns the part of the method that runs on a trainer.
 func (Method) Worker(h *trainer.Host) trainer.FullBatch { return newWorkers(h) }
 
 // Check accepts any range.
 func (Method) Check(ps.Spec) error { return nil }
 
-// Bytes is 0, since a range starts empty.
+// Bytes returns the memory that a new range needs. That is 0, since histograms are allocated on demand.
 func (Method) Bytes(ps.Spec) int64 { return 0 }
 
 // NewState returns the state of a range.

@@ -8,25 +8,27 @@ import (
 	"parley/internal/param"
 )
 
-// booster is the state machine of training. It takes the report on each round, and says what the next one computes.
+// booster is the state machine of training. It takes the ranges' report on each round, and decides what the next round
+// computes.
 //
-// An iteration, which is an epoch, adds a tree for each fit and output. It has one or more steps, whose trees grow
-// together. A step takes setup.Rounds rounds: one for the roots, many for splits, and one that updates the margins and
-// totals the derivatives for the next step. The first step of a job begins with such a round too.
+// A boosting iteration, which the coordinator sees as an epoch, adds one tree for each fit and output. It consists of
+// one or more steps, and the trees of a step grow together. A step takes setup.Rounds rounds: one for the histograms of
+// the roots, several for further splits, and one that updates the margins and sums the derivatives for the next step. A
+// job also begins with a round of that last kind.
 type booster struct {
 	*setup
 	round    param.Round
-	entry    []byte // from which the round follows
+	entry    []byte // the log entry that led to this round: the setup, or the previous round's report
 	phase    phase
 	requests []request
 
-	steps   [][]*tree // the complete ones
-	growers []*grower // of the current step
+	steps   [][]*tree // the trees of each finished step
+	growers []*grower // one for each tree of the current step
 	stopper stopper
 	done    bool
 }
 
-// replay returns the booster in the round of a log's last entry.
+// replay rebuilds a booster from a log, whose first entry is the setup and whose others are the reports of the rounds.
 func replay(log [][]byte) (*booster, error) {
 	b := &booster{setup: new(setup), phase: totaling}
 	if len(log) == 0 || json.Unmarshal(log[0], b.setup) != nil {
@@ -88,7 +90,7 @@ func (b *booster) advance(r *report, entry []byte) error {
 	return nil
 }
 
-// expects reports whether a report answers the current round.
+// expects reports whether r has as many candidates and values as the current round asked for.
 func (b *booster) expects(r *report) bool {
 	nodes, values := 0, 0
 	for _, x := range b.requests {
@@ -103,12 +105,13 @@ func (b *booster) expects(r *report) bool {
 	return len(r.candidates) == nodes && len(r.values) == values
 }
 
-// The totals of a round are the validation loss, and then the absolute gradients and the Hessians of each tree.
+// These are indexes into the sums of a totaling round. The validation loss comes first. Each growing tree then has two
+// sums, of its absolute gradients and of its Hessians, from which its fixed-point scale is chosen.
 const totalLoss, firstTreeTotal = 0, 1
 
 func (b *booster) totals() int { return firstTreeTotal + 2*len(b.growers) }
 
-// leaves returns those of the growing trees.
+// leaves returns the leaves of all growing trees.
 func (b *booster) leaves() (all []nodeID) {
 	for i, g := range b.growers {
 		for _, node := range g.leaves() {
@@ -118,6 +121,8 @@ func (b *booster) leaves() (all []nodeID) {
 	return all
 }
 
+// requestRoots handles the sums of a totaling round: it gives the validation loss to early stopping, chooses each
+// tree's fixed-point scale, and requests the histograms of the roots.
 func (b *booster) requestRoots(totals []float64) {
 	if b.beginsIteration() && b.Stop.Patience > 0 {
 		b.done = b.stopper.record(totals[totalLoss])
@@ -134,6 +139,7 @@ func (b *booster) requestRoots(totals []float64) {
 	}
 }
 
+// grow handles the best splits that a round found: it splits leaves, and requests the histograms of their children.
 func (b *booster) grow(candidates []candidate) {
 	for _, r := range b.requests {
 		for _, l := range r.nodes {
@@ -141,6 +147,7 @@ func (b *booster) grow(candidates []candidate) {
 			candidates = candidates[1:]
 		}
 	}
+	// rounds counts the calls of grow that this step has left, including this one.
 	rounds := b.Rounds - int(b.round%param.Round(b.Rounds)) - b.renewalRounds()
 	b.phase, b.requests = idle, nil
 	for i, g := range b.growers {
@@ -169,7 +176,8 @@ func (b *booster) finishStep() {
 	b.beginStep()
 }
 
-// kept returns the trees of the model, by iteration and output.
+// kept returns the trees of the saved model, ordered by iteration and output. They are those of the first fit, up to
+// the iteration that early stopping chose.
 func (b *booster) kept() []*tree {
 	steps := b.steps
 	if b.Stop.Patience > 0 {
@@ -178,25 +186,27 @@ func (b *booster) kept() []*tree {
 	return slices.DeleteFunc(slices.Concat(steps...), func(t *tree) bool { return t.fit != 0 })
 }
 
-// stopRule says when validation ends the training. It does not if Patience is 0.
+// stopRule configures early stopping, which is off if Patience is 0.
 type stopRule struct {
 	Patience int
-	MinDelta float64 // by which a score must be below the best one to replace it
-	// Tolerance is the share of the loss that Patience iterations must gain, and Significant the share of the first loss
-	// without which no trees are kept. Both are 0 for run.stop, which also keeps at least one iteration.
+	MinDelta float64 // a score becomes the best one only if it is lower by more than this
+	// Training goes on while the loss falls by the fraction Tolerance within Patience iterations. No trees are kept
+	// unless it has fallen by the fraction Significant of the initial loss. Both are 0 if the job sets run.stop, which
+	// always keeps at least one iteration.
 	Tolerance, Significant float64
-	// RowShare is the share of the first loss that one validation row has, or 0. Where a class or a count of 0 is certain,
-	// the margin grows forever and the loss falls like 1/iterations, which always gains the tolerance. So once all rows
-	// together have less loss than one had at first, the gain must also be a noticeable part of that.
+	// RowShare is 1 / the number of validation rows, or 0 to turn the following rule off. Where a class or a count of 0
+	// can be predicted with certainty, the margin grows forever and the loss falls like 1/iterations, which keeps
+	// meeting the relative Tolerance. So once all rows together have less loss than an average row had at first, an
+	// improvement must also be a noticeable fraction of that row's loss.
 	RowShare float64 `json:",omitempty"`
 }
 
 // stopper applies a stopRule to scores, of which lower ones are better.
 type stopper struct {
 	stopRule
-	scores   []float64 // by the number of iterations
+	scores   []float64 // scores[n] is the validation score after n iterations
 	best     int
-	progress int // the last iteration that has gained the tolerance
+	progress int // the last iteration that improved the score by more than leastGain
 }
 
 // record takes the next score, and reports whether training ends.
@@ -212,9 +222,12 @@ func (s *stopper) record(score float64) bool {
 	return n-s.progress >= s.Patience
 }
 
-// leastGain returns by how much a score must be below that of the last progress.
+// leastGain returns the improvement over scores[progress] that counts as progress, and so restarts the patience.
 func (s *stopper) leastGain(score float64) float64 {
-	const solved, noticeable = 1e-3, 0.02 // of the first loss, and of that of a row
+	// A loss below the fraction solved of the initial loss counts as that much, since a loss that tends to 0 would meet
+	// a relative tolerance forever. noticeable is the fraction of one row's initial loss that stopRule.RowShare
+	// requires.
+	const solved, noticeable = 1e-3, 0.02
 	gain := s.Tolerance * max(score, solved*s.scores[0])
 	if row := s.RowShare * s.scores[0]; row > 0 && score < row {
 		return max(gain, noticeable*row)

@@ -7,21 +7,22 @@ import (
 	"parley/internal/stats"
 )
 
-// column is what a block stores one code of for each row: a feature, or several with few bins. Their bins are the digits
-// of the code, so one addition to the joint histogram serves all of them.
+// column is the unit in which blocks store features, with one integer code per row. It has a single feature, or several
+// with few bins, whose bin numbers are the digits of a mixed-radix code. One addition to the column's joint histogram
+// then serves all of its features.
 type column struct {
 	digits []digit
 }
 
-// digit is a feature in its column.
+// digit describes one feature as a digit of its column's code.
 type digit struct {
 	feature, bins       int
-	stride              int // the product of the bins of the earlier digits
+	stride              int // the digit's place value: the product of the bin counts of the earlier digits
 	monotone            int
 	ordered, hasDefault bool
 }
 
-// size returns the number of codes.
+// size returns the number of distinct codes, which is the number of bins in the column's histogram.
 func (c column) size() int {
 	last := c.digits[len(c.digits)-1]
 	return last.stride * last.bins
@@ -38,12 +39,12 @@ func (c *column) code(codec *stats.Codec) {
 	codec.Require(len(c.digits) > 0)
 }
 
-// layout arranges the features in columns. It does not affect the model.
+// layout assigns the features to columns. It affects speed and memory, but not the model.
 type layout struct {
 	columns []column
-	narrow  int     // the number of columns of one byte, which come first
-	offsets []int   // of each column in a histogram, and then its size
-	places  []place // by feature
+	narrow  int     // the number of one-byte columns, which come before the two-byte columns
+	offsets []int   // where each column starts in a node's histogram, followed by the total size
+	places  []place // the column and digit of each feature
 }
 
 type place struct {
@@ -51,7 +52,8 @@ type place struct {
 	digit
 }
 
-// newLayout joins features while their column has at most so many codes.
+// newLayout packs features into columns. Features share a column only if the product of their bin counts is at most
+// codes.
 func newLayout(features []binning, codes int) *layout {
 	digits := make([]digit, len(features))
 	for i, f := range features {
@@ -59,7 +61,8 @@ func newLayout(features []binning, codes int) *layout {
 	}
 	slices.SortStableFunc(digits, func(a, b digit) int { return cmp.Compare(a.bins, b.bins) })
 	l := &layout{places: make([]place, len(features))}
-	for len(digits) > 0 { // the largest feature takes the smallest ones
+	// start a column with the feature that has the most bins, and fill it with those that have the fewest.
+	for len(digits) > 0 {
 		c := column{[]digit{digits[len(digits)-1]}}
 		for digits = digits[:len(digits)-1]; len(digits) > 0 && c.size()*digits[0].bins <= codes; digits = digits[1:] {
 			digits[0].stride = c.size()
@@ -91,10 +94,11 @@ func offsetsOf(columns []column) []int {
 // size returns the number of bins in a node's histogram.
 func (l *layout) size() int { return l.offsets[len(l.columns)] }
 
-// words returns the number of words that the narrow columns of a row take.
+// words returns the number of 64-bit words that hold one row's one-byte columns.
 func (l *layout) words() int { return (l.narrow + wordColumns - 1) / wordColumns }
 
-// divide returns the first column of each of so many ranges, and then the number of columns.
+// divide shares the columns among parameter ranges, so that each gets about equally many bins. Range i owns the columns
+// from result[i] up to result[i+1].
 func (l *layout) divide(ranges int) []int {
 	firsts := make([]int, ranges+1)
 	for i := range firsts {
@@ -103,13 +107,14 @@ func (l *layout) divide(ranges int) []int {
 	return firsts
 }
 
-// route returns the column of a split, and appends a 1 to dst for each of its codes that goes left, and else a 0.
+// route returns the column that a split tests, and appends the split's lookup table to dst. The table has one entry per
+// code: 1 if the code goes left, and 0 if it goes right.
 func (l *layout) route(dst []uint32, s *split) (column int, goesLeft []uint32) {
 	p := l.places[s.feature]
 	return p.column, p.route(dst, l.columns[p.column].size(), s)
 }
 
-// route is layout.route for a feature whose column has so many codes.
+// route appends to dst the lookup table of a split on this feature, whose column has size codes. See layout.route.
 func (d digit) route(dst []uint32, size int, s *split) []uint32 {
 	dst = append(dst, make([]uint32, size)...)
 	table := dst[len(dst)-size:]
@@ -125,6 +130,7 @@ func (d digit) route(dst []uint32, size int, s *split) []uint32 {
 	if s.defaultLeft {
 		mark(d.bins-1, d.bins)
 	}
+	// The higher digits do not affect the split, so the pattern repeats for each of their values.
 	for at := d.stride * d.bins; at < size; {
 		at += copy(table[at:], table[:at])
 	}

@@ -14,7 +14,7 @@ import (
 	"parley/internal/scaling"
 )
 
-// maxAutoTrees bounds the iterations of a job that validation stops.
+// maxAutoTrees is the limit on boosting iterations if early stopping chooses their number.
 const maxAutoTrees = 5000
 
 // isAuto reports whether the job file leaves a key out.
@@ -28,14 +28,15 @@ func givenOr[T any](j *job.Job, key string, given, auto T) T {
 	return given
 }
 
-// preset has the defaults for data of up to so many rows.
+// preset has the default hyperparameters for training sets of up to the given number of rows.
 type preset struct {
 	rows                              int64
 	leaves, minRows, bins, folds      int
 	rate, rowFraction, columnFraction float64
 }
 
-// Small data needs the variance reduction of small steps and sampling, and can afford it. Large data needs large trees.
+// presets are tuned defaults, by size of the data. Small data overfits easily and trains quickly, so it gets a low
+// learning rate, more subsampling and more validation folds. Large data needs large trees.
 var presets = []preset{
 	{500, 8, 5, 63, 5, 0.05, 0.7, 0.6},
 	{3000, 16, 5, 63, 5, 0.05, 0.7, 0.6},
@@ -45,15 +46,17 @@ var presets = []preset{
 	{math.MaxInt64, 255, 20, 255, 1, 0.1, 1, 0.8},
 }
 
-// newSetup completes the keys of a plan's job. sample has some of its training rows.
+// newSetup chooses the hyperparameters that the job leaves out. sample is a sample of the training rows.
 func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
-	const fewFeatures = 5 // without one of which a tree would lack too much
+	// With this few features, every tree gets them all, since leaving one out would lose too much information.
+	const fewFeatures = 5
 	j, m := p.Job, &p.Job.Model
 	auto := presets[slices.IndexFunc(presets, func(x preset) bool { return p.TrainRows <= x.rows })]
 	if features <= fewFeatures {
 		auto.columnFraction = 1
 	}
-	if !isAuto(j, "model.trees") { // the usual defaults of other tools, whose number of trees it may be
+	// A given number of trees may come from another library, so use the defaults that are usual there.
+	if !isAuto(j, "model.trees") {
 		auto.rate, auto.rowFraction, auto.columnFraction, auto.bins = 0.1, 1, 1, 255
 		auto.minRows = int(max(1, min(20, p.TrainRows/20)))
 	}
@@ -76,7 +79,8 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 	return s
 }
 
-// nullMargins returns those of the model without trees.
+// nullMargins returns the initial margin of each output: that of the best constant model, shifted by the logarithms of
+// the class weights.
 func nullMargins(p *plan.Plan) (bias []float32) {
 	plain := *p.Job
 	plain.Model.ClassWeight, plain.Model.Init, plain.Model.RawPenalty = "", "", false
@@ -91,7 +95,8 @@ func nullMargins(p *plan.Plan) (bias []float32) {
 	return bias
 }
 
-// medianWeight returns the weight of a typical row. The mean may be that of a few.
+// medianWeight returns the median of the nonzero row weights. Unlike the mean, it is not dominated by a few huge
+// weights.
 func medianWeight(rows *batch.CSR) float64 {
 	weights := slices.DeleteFunc(slices.Clone(rows.Weights), func(w float32) bool { return w == 0 })
 	if len(weights) == 0 {
@@ -103,10 +108,14 @@ func medianWeight(rows *batch.CSR) float64 {
 
 // regularize sets the limits on splits and leaves, so that the model does not depend on the unit of labels or weights.
 func (s *setup) regularize(p *plan.Plan) {
-	const maxStep = 1.5 // of a logarithm: Newton steps overshoot where a class or an event is rare
+	// maxStep limits leaf values on a log or logit scale, where Newton steps overshoot if a class or an event is rare.
+	// With the learning rate applied, one tree moves a margin by at most maxStep·√Rate.
+	const maxStep = 1.5
 	j, stats := p.Job, p.Train.Statistics
 	loss := j.Model.RowLoss()
-	hessian := 1.0 // of as many rows as carry one unit of information
+	// hessian is the unit of the regularization settings below. It is 1, except for count labels, where it is the sum
+	// of all Hessians divided by the number of events, since events rather than rows carry the information.
+	hessian := 1.0
 	s.MaxValue, s.GainUnit = maxStep/math.Sqrt(s.Rate), 1
 	switch {
 	case j.Model.Quantile > 0:
@@ -121,6 +130,8 @@ func (s *setup) regularize(p *plan.Plan) {
 		s.GainUnit = hessian
 	}
 	s.L2 = givenOr(j, "model.l2", j.Model.L2/s.WeightUnit, hessian)
+	// The factors 1e-3 and 10 equal LightGBM's defaults for min_sum_hessian_in_leaf and cat_smooth. The row limits for
+	// categories shrink on small data, which could otherwise have no categorical splits.
 	s.MinHessian, s.Smoothing = 1e-3*hessian, 10*hessian
 	s.CategoryRows, s.GroupRows = min(s.MinRows, 10), min(5*s.MinRows, s.Rows/50)
 }
@@ -132,12 +143,15 @@ func positive(x float64) float64 {
 	return 1
 }
 
-// validate chooses how the training ends.
+// validate configures early stopping: by run.stop if the job has it, none if model.trees is given, and otherwise by
+// validation on at most the given number of folds.
 func (s *setup) validate(p *plan.Plan, folds int) {
 	const (
-		// From largeRows on, a model of all rows is hardly better than one without the validation rows, and would double the time.
+		// From largeRows on, a single model is trained, and validationShare of the rows (at most maxValidationRows) are
+		// held out. A second model on all rows would be hardly better, and would double the time.
 		largeRows, validationShare, maxValidationRows = 400_000, 0.05, 500_000
-		// Trees on pure noise rarely gain the loss of so many rows.
+		// Trees that fit pure noise rarely lower the total validation loss by as much as noiseRows average rows have,
+		// so a smaller improvement is not significant.
 		noiseRows = 6
 	)
 	s.Folds, s.FoldShare = []int{0}, 1
@@ -148,6 +162,7 @@ func (s *setup) validate(p *plan.Plan, folds int) {
 	if !isAuto(p.Job, "model.trees") {
 		return
 	}
+	// Each fold grows trees of its own, so jobs with very large trees get fewer folds.
 	folds = min(folds, p.Train.Folds.Validating(), max(1, 4096/s.Leaves))
 	for fold := range folds {
 		s.Folds = append(s.Folds, fold+1)
@@ -156,8 +171,9 @@ func (s *setup) validate(p *plan.Plan, folds int) {
 		s.Folds, s.FoldShare = []int{1}, param.Parts*min(validationShare, maxValidationRows/float64(s.Rows))
 	}
 	rows := s.FoldShare * float64(s.Rows) * float64(folds) / param.Parts
+	// A lower learning rate needs proportionally more iterations for the same progress, so the patience is 3/Rate.
 	s.Stop = stopRule{Patience: int(max(20, min(3/s.Rate, 500))), Tolerance: 1e-3, Significant: min(0.2, noiseRows/rows)}
-	// The errors of numeric labels fall geometrically, and so end by the tolerance.
+	// Regression does not need the RowShare rule: its errors fall geometrically, so the tolerance soon ends training.
 	if p.Job.Has(compat.SolvedTrees) && p.Job.Model.RowLoss().Labels != objective.Numbers {
 		s.Stop.RowShare = 1 / rows
 	}

@@ -11,7 +11,7 @@ import (
 // deriver computes the losses and derivatives of the rows of blocks.
 type deriver struct {
 	loss   *objective.Objective
-	labels []float32 // of the classes
+	labels []float32 // the label value of each class
 	// damping multiplies the Hessians, so that a learning rate means what it does in LightGBM.
 	damping float64
 	fused   fusedLoss
@@ -20,8 +20,10 @@ type deriver struct {
 func newDeriver(loss *objective.Objective, labels []float32) *deriver {
 	d := &deriver{loss: loss, labels: labels, damping: 1, fused: fusedLoss{kind: lossKinds[loss.Name]}}
 	switch {
-	case loss.Function == nil: // the trees of all classes move at once
+	// softmax: the trees of all K classes move at once, which Friedman's factor K/(K-1) corrects for.
+	case loss.Function == nil:
 		d.damping = float64(len(labels)) / float64(len(labels)-1)
+	// For the Poisson loss, LightGBM multiplies the Hessians by exp(0.7), which is about 2.
 	case loss.Power == 1:
 		d.damping = 2
 	case loss.Labels == objective.TwoClasses:
@@ -30,10 +32,11 @@ func newDeriver(loss *objective.Objective, labels []float32) *deriver {
 	return d
 }
 
-// shardSums are the weighted sums over the rows of a shard. That of the gradients is of their absolute values.
+// shardSums are the weighted sums of the losses, the absolute gradients and the Hessians over the rows of a shard.
 type shardSums struct{ loss, gradient, hessian float64 }
 
-// derive sets the derivatives, the totals and the loss of a block. It reports whether all are finite.
+// derive computes each row's gradient and Hessian for every growing tree, and adds their sums and the losses to
+// k.totals and k.loss. It reports whether the totals are finite.
 func (d *deriver) derive(k *block, b *booster, s *scratch) bool {
 	finite := true
 	for _, shard := range k.shards {
@@ -51,7 +54,8 @@ func (d *deriver) derive(k *block, b *booster, s *scratch) bool {
 	return finite
 }
 
-// deriveShard sets the derivatives of a shard's rows for one tree. The loss of softmax is left to validate.
+// deriveShard computes the derivatives of a shard's rows for one tree, and returns their sums. For softmax it returns a
+// loss of 0, since validate computes that loss once for all classes.
 func (d *deriver) deriveShard(dst []derivatives, k *block, g *grower, shard shardRows, s *scratch) shardSums {
 	margins, labels, weights := k.marginsOf(g.tree)[shard.lo:shard.hi], k.labels[shard.lo:shard.hi], k.weightsOf(shard, s)
 	if sums, ok := d.fused.derive(dst, margins, labels, weights); ok {
@@ -64,6 +68,7 @@ func (d *deriver) deriveShard(dst []derivatives, k *block, g *grower, shard shar
 		return store(dst, gradients, hessians, weights, d.damping)
 	}
 	objective.DeriveAll(d.loss.Function, losses, gradients, hessians, labels)
+	// The quantile loss has no curvature. With Hessians of 1, splits are least-squares fits to the gradients.
 	for i := 0; g.setup.renewalRounds() > 0 && i < len(hessians); i++ {
 		hessians[i] = 1
 	}
@@ -90,7 +95,8 @@ func (k *block) weightsOf(shard shardRows, s *scratch) []float32 {
 	return s.ones[:shard.hi-shard.lo]
 }
 
-// store weights and rounds derivatives, and returns their sums.
+// store multiplies the derivatives by the row weights and the Hessians by damping, writes them to dst as float32, and
+// returns their sums.
 func store(dst []derivatives, gradients, hessians []float64, weights []float32, damping float64) (sums shardSums) {
 	dst, gradients, hessians = dst[:len(weights)], gradients[:len(weights)], hessians[:len(weights)]
 	for i, w := range weights {
@@ -102,8 +108,8 @@ func store(dst []derivatives, gradients, hessians []float64, weights []float32, 
 	return sums
 }
 
-// validate returns the loss of a fit on the rows that a shard has in its fold. For softmax it also sets the logSums, and
-// adds the training loss to the block.
+// validate returns the loss of a fit on those rows of a shard that are in its validation fold. For softmax it also
+// updates k.logSums, and adds the first fit's training loss to k.loss.
 func (d *deriver) validate(k *block, fit, fold int, shard shardRows, s *scratch) (sum float64) {
 	rows, weights := k.rowsOfFold(fold, shard, s), k.weightsOf(shard, s)
 	if k.logSums != nil {
@@ -123,7 +129,9 @@ func (d *deriver) validate(k *block, fit, fold int, shard shardRows, s *scratch)
 	}
 	objective.DeriveAll(d.loss.Function, losses, margins, hessians, s.labels)
 	for i, loss := range losses {
-		if y := float64(s.labels[i]); d.loss.Power == 1 && y > 0 { // the loss of poisson lacks these terms of the deviance
+		// The Poisson loss omits the term y·(log y - 1), which does not depend on the model. Adding it gives half the
+		// deviance, which is 0 for a perfect fit, as the relative tolerance of early stopping requires.
+		if y := float64(s.labels[i]); d.loss.Power == 1 && y > 0 {
 			loss += float64(y * (linalg.Log(y) - 1))
 		}
 		sum += float64(loss * float64(weights[rows[i]]))
@@ -131,7 +139,7 @@ func (d *deriver) validate(k *block, fit, fold int, shard shardRows, s *scratch)
 	return sum
 }
 
-// rowsOfFold returns the positions in a shard of the rows of a validation fold. Fold 0 has none.
+// rowsOfFold returns the indexes, within a shard, of the rows in a validation fold. Fold 0 means no validation.
 func (k *block) rowsOfFold(fold int, shard shardRows, s *scratch) []uint16 {
 	if fold == 0 {
 		return nil
@@ -142,7 +150,8 @@ func (k *block) rowsOfFold(fold int, shard shardRows, s *scratch) []uint16 {
 	return s.chosen[:partition(s.chosen, s.rows[:], k.folds[shard.lo:], chosen[:])]
 }
 
-// normalize sets the logSums of a shard's rows under one fit, and returns their losses.
+// normalize stores the log-sum-exp of each row's margins under one fit in k.logSums, and returns the rows' softmax
+// losses. It subtracts a row's largest margin first, so that exp cannot overflow.
 func (d *deriver) normalize(k *block, fit int, shard shardRows, s *scratch) []float64 {
 	losses, terms, sums := s.floats(shard.hi - shard.lo)
 	largest, labels := k.logSums[fit][shard.lo:shard.hi], k.labels[shard.lo:shard.hi]

@@ -11,19 +11,21 @@ import (
 // encoder converts rows to the codes of a layout. It is immutable.
 type encoder struct {
 	*layout
-	targets []target     // by column of the rows
-	edges   []*edgeIndex // by feature; nil unless it is numeric
-	absent  []uint32     // by feature: the cell of a row without a nonzero
+	targets []target     // indexed by the column of the input matrix
+	edges   []*edgeIndex // indexed by feature; nil for categorical features
+	absent  []uint32     // for each feature, the cell (see target) of a row that has no entry for it
 }
 
-// target is the feature of a column, and the cell that a nonzero gives it. The cell of a categorical feature is its bin,
-// and that of a numeric one is its sort key or missingCell.
+// target says which feature an input column belongs to, and which cell an entry in that column produces. A cell is a
+// feature's value on the way to its bin: the bin itself for a categorical feature, and the value's sortKey or
+// missingCell for a numeric one.
 type target struct {
-	feature int32 // -1 for none
+	feature int32 // -1 if the column is ignored
 	cell    uint32
 }
 
-// valueCell stands for the sort key of the nonzero. Neither constant is the sort key of a number.
+// missingCell is the cell of a missing number. In a target, valueCell means that the cell is the sortKey of the entry's
+// value. Both are sort keys of NaNs, so no number collides with them.
 const missingCell, valueCell = math.MaxUint32, math.MaxUint32 - 1
 
 func newEncoder(l *layout, features []binning, columns int64) *encoder {
@@ -47,9 +49,11 @@ func newEncoder(l *layout, features []binning, columns int64) *encoder {
 	return e
 }
 
-// encode stores the codes of some rows behind those of a block. It returns its working memory for the next call.
+// encode appends the codes of the rows listed in kept to a block. It returns its working memory for reuse.
 func (e *encoder) encode(k *block, rows *batch.CSR, kept []int, memory []uint32) []uint32 {
-	n, stride := len(kept), len(kept)|16 // which is no multiple of a page
+	// Setting this bit keeps the stride from being a multiple of the page size, which would map all features' cells to
+	// the same cache sets.
+	n, stride := len(kept), len(kept)|16
 	memory = resized(memory, (len(e.absent)+2)*stride)
 	codes, bins, cells := memory[:n], memory[stride:][:n], memory[2*stride:]
 	e.transpose(cells, stride, rows, kept)
@@ -69,7 +73,7 @@ func (e *encoder) encode(k *block, rows *batch.CSR, kept []int, memory []uint32)
 	return memory
 }
 
-// transpose sets the cells of some rows, feature by feature.
+// transpose converts sparse rows to dense cells by feature: cells[feature*stride+i] belongs to row kept[i].
 func (e *encoder) transpose(cells []uint32, stride int, rows *batch.CSR, kept []int) {
 	for feature, absent := range e.absent {
 		own := cells[feature*stride:][:len(kept)]
@@ -90,16 +94,17 @@ func (e *encoder) transpose(cells []uint32, stride int, rows *batch.CSR, kept []
 	}
 }
 
-// edgeIndex finds the bins of sort keys. A table of equal intervals leaves few steps to a binary search.
+// edgeIndex finds the bin of a number from its sortKey. It looks up an approximate bin in a table of equally wide key
+// intervals, so that only a few steps of binary search remain.
 type edgeIndex struct {
-	edges        []uint32 // sort keys, then valueCell, which only missing numbers exceed, and padding
+	edges        []uint32 // the edges' sort keys, then valueCell (which only missingCell exceeds), then padding
 	below        []uint16 // the number of edges below each interval
-	first, shift uint32   // the start of the first interval, and the logarithm of their size
-	step         uint32   // the first of the search
+	first, shift uint32   // the key at which the first interval starts, and log2 of an interval's width
+	step         uint32   // the first step size of the binary search, enough for the fullest interval
 }
 
 func newEdgeIndex(edges []float32) *edgeIndex {
-	const intervalsPerEdge = 64 // at most
+	const intervalsPerEdge = 64 // an upper bound; a larger table saves search steps but takes more cache
 	x := new(edgeIndex)
 	for _, edge := range edges {
 		x.edges = append(x.edges, sortKey(edge))
@@ -119,11 +124,12 @@ func newEdgeIndex(edges []float32) *edgeIndex {
 	return x
 }
 
-// locate sets the number of edges below each key. It takes each step for all keys, without branches.
+// locate sets bins[i] to the number of edges below keys[i], which is the key's bin. It runs each step of the binary
+// search for all keys at once, without branches, which the CPU could not predict.
 func (x *edgeIndex) locate(bins, keys []uint32) []uint32 {
 	keys = keys[:len(bins)]
 	below, first, shift := x.below, x.first, x.shift%32
-	for i, key := range keys { // a loop of its own, since the compiler would branch to compute an address
+	for i, key := range keys { // separate from the next loop, or the compiler would use branches for min and max
 		bins[i] = min((max(key, first)-first)>>shift, uint32(len(below)-1))
 	}
 	for i, interval := range bins {
@@ -132,6 +138,7 @@ func (x *edgeIndex) locate(bins, keys []uint32) []uint32 {
 	for step := x.step; step > 0; step /= 2 {
 		middles := x.edges[step-1:]
 		for i, bin := range bins {
+			// The difference wraps around if the edge is below the key, and its high half is then a mask of ones.
 			bins[i] = bin + step&uint32((uint64(middles[bin])-uint64(keys[i]))>>32)
 		}
 	}

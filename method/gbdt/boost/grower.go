@@ -8,11 +8,12 @@ import (
 	"parley/internal/linalg"
 )
 
-// tree is a tree over bins. Node 0 is its root, and split i has the children 2i+1 and 2i+2.
+// tree is a decision tree whose splits compare bins. Node 0 is the root, and split i creates the nodes 2i+1 and 2i+2.
 type tree struct {
 	fit, output int
 	splits      []nodeSplit
-	// Once the tree is complete, by node: what a leaf adds to the margin, and the number of rows.
+	// values and counts are indexed by node, and are set when the tree is finished. values has what a leaf adds to the
+	// margin, including the learning rate, and counts the number of in-bag rows.
 	values []float32
 	counts []uint32
 }
@@ -44,8 +45,10 @@ type grower struct {
 	seed   uint64
 	sample featureSample
 	nodes  []node
-	open   []int   // the leaves that can be split
-	usual  float64 // a gain that most splits of the previous tree had
+	open   []int // the leaves that have a split with a positive gain
+	// usual is the 20th percentile of the previous tree's split gains, or 0 unless that tree got all its leaves. Splits
+	// that gain less are postponed.
+	usual float64
 }
 
 type node struct {
@@ -57,7 +60,8 @@ type node struct {
 	best    candidate
 }
 
-// newGrower begins the tree of an iteration that follows previous, which is empty in the first.
+// newGrower starts the tree that follows previous for the same fit and output. In the first iteration, previous has no
+// splits.
 func newGrower(s *setup, iteration int, previous *tree) *grower {
 	g := &grower{tree: &tree{fit: previous.fit, output: previous.output}, setup: s}
 	g.seed = linalg.Mix(linalg.Mix(s.Seed) + uint64((iteration*len(s.Folds)+g.fit)*len(s.Bias)+g.output))
@@ -95,19 +99,31 @@ func (g *grower) propose(id int, c *candidate) {
 	}
 }
 
-// grow splits the best leaves, and returns the requests for their children. It can be called so many times, including
-// this one. Splitting one leaf at a time would give the best tree. To come close to it, each round leaves a part of the splits
-// to later ones, and weak splits wait while there is time.
+// grow splits the open leaves with the highest gains, and returns the histogram requests for their children. rounds is
+// the number of calls that are left for this tree, including this one.
+//
+// Best-first growth, with one split per round, would give the best tree but take too many rounds. To come close to it,
+// each round saves part of the leaf budget for better splits that may appear deeper in the tree, and postpones weak
+// splits while enough rounds remain.
 func (g *grower) grow(rounds int) (requests []request) {
 	slices.SortFunc(g.open, func(a, b int) int { return cmp.Or(cmp.Compare(g.nodes[b].best.gain, g.nodes[a].best.gain), a-b) })
 	left := g.setup.Leaves - 1 - len(g.splits)
+	// The quota is ⌈2·left/(rounds+1)⌉. That is this round's share if the remaining splits are spread over the
+	// remaining rounds in the proportions rounds : rounds-1 : … : 1, so the last round may use all that are left.
 	n := min(len(g.open), (2*left+rounds)/(rounds+1), g.setup.Width)
-	needed := max(1, 8*left>>min(rounds, 30), left-(rounds-1)*g.setup.Width/2) // for the tree to get all its leaves
+	// Weak splits are postponed only down to needed, so that the tree can still get all its leaves. Its second term is
+	// left/2^(rounds-3): a share that doubles with each round, as the number of leaves can, and postpones nothing in
+	// the last three rounds. The tuned factor 8 trades waiting for better splits against the risk of an incomplete
+	// tree, and the 30 only bounds the shift. The third term is what the later rounds could not split at half of their
+	// Width.
+	needed := max(1, 8*left>>min(rounds, 30), left-(rounds-1)*g.setup.Width/2)
 	for n > needed && g.nodes[g.open[n-1]].best.gain < g.usual {
 		n--
 	}
 	for _, id := range g.open[:n] {
 		small, large := g.split(id)
+		// The children need histograms only if the tree may grow further and the larger child can be split. Trainers
+		// build that of the smaller child, and the ranges get the other by subtracting it from the parent's.
 		if n < left && large.depth != g.setup.Depth && large.rows >= 2*g.setup.MinRows {
 			requests = append(requests, request{scale: g.scale, sample: g.sample, parent: id, nodes: []leaf{small.leaf, large.leaf}})
 		}
@@ -116,7 +132,7 @@ func (g *grower) grow(rounds int) (requests []request) {
 	return requests
 }
 
-// split adds the children of a leaf, and returns the one with fewer rows first.
+// split applies a leaf's best split, and returns the two children, the one with fewer rows first.
 func (g *grower) split(id int) (small, large *node) {
 	parent := g.nodes[id]
 	l2 := g.setup.L2
@@ -130,15 +146,16 @@ func (g *grower) split(id int) (small, large *node) {
 	}
 	g.splits = append(g.splits, nodeSplit{id, parent.best.split})
 	small, large = g.constrain(len(g.splits) - 1)
-	g.nodes[id].rows = small.rows + large.rows // of the root, they were not known before
+	g.nodes[id].rows = small.rows + large.rows // the root's row count is not known until it is split
 	if small.rows > large.rows {
 		return large, small
 	}
 	return small, large
 }
 
-// constrain gives the children of a split their bounds, and moves their values into them. The two sides of a monotone
-// feature stay on their sides of the middle.
+// constrain sets the bounds on the values of a split's children, and clamps their values to them. Children inherit the
+// parent's bounds. A split on a monotone feature also bounds each child by the midpoint of their two values, so that no
+// later split can reverse their order.
 func (g *grower) constrain(split int) (left, right *node) {
 	s := &g.splits[split]
 	parent, left, right := &g.nodes[s.node], &g.nodes[2*split+1], &g.nodes[2*split+2]
@@ -154,7 +171,7 @@ func (g *grower) constrain(split int) (left, right *node) {
 	return left, right
 }
 
-// finish completes the tree.
+// finish stores the final node values, multiplied by the learning rate, and the row counts in the tree.
 func (g *grower) finish() {
 	g.splits = slices.Clone(g.splits)
 	g.values, g.counts = make([]float32, len(g.nodes)), make([]uint32, len(g.nodes))

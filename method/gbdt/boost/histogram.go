@@ -9,8 +9,8 @@ import (
 	"parley/internal/linalg/parallel"
 )
 
-// chunkRows is the number of rows that are gathered before they are added to a histogram, a word at a time. The bins of
-// one word then stay in the first-level cache.
+// chunkRows is the number of rows that are gathered before they are added to a histogram. A chunk is added eight
+// columns (one word) at a time, so that the bins of those columns stay in the L1 cache.
 const chunkRows = 1024
 
 // scratch is the working memory of one goroutine.
@@ -27,13 +27,13 @@ type scratch struct {
 	gathered  int
 	floating  [chunkRows]derivatives
 	fixed     [chunkRows]sums
-	words     [][chunkRows + 8]uint64 // the padding spreads them over the sets of the cache
+	words     [][chunkRows + 8]uint64 // the 8 words of padding keep the arrays from mapping to the same cache sets
 	wide      [][chunkRows]uint16
 }
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
-// inParallel is parallel.Do with a scratch.
+// inParallel is like parallel.Do, but lends each call a scratch from the pool.
 func inParallel(n, work int, part func(i int, s *scratch)) {
 	parallel.Do(n, work, func(i int) {
 		s := scratches.Get().(*scratch)
@@ -44,13 +44,14 @@ func inParallel(n, work int, part func(i int, s *scratch)) {
 
 func resized[T any](x []T, n int) []T { return slices.Grow(x[:0], n)[:n] }
 
-// floats returns three vectors of n elements.
+// floats returns three temporary vectors of n elements, which are valid until the next call.
 func (s *scratch) floats(n int) (a, b, c []float64) {
 	s.memory = resized(s.memory, 3*n)
 	return s.memory[:n], s.memory[n : 2*n], s.memory[2*n:]
 }
 
-// build returns the histogram of the first node of a request, over some blocks.
+// build returns the histogram of r.nodes[0] over the in-bag rows of the given blocks. The result is valid until the
+// scratch is used again.
 func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
 	s.histogram, s.words, s.wide = resized(s.histogram, l.size()), resized(s.words, l.words()), resized(s.wide, len(l.columns)-l.narrow)
 	clear(s.histogram)
@@ -59,7 +60,7 @@ func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
 		clear(s.long)
 	}
 	s.gathered = 0
-	q, counted := r.quantizer(), 0 // the rows in s.histogram
+	q, counted := r.quantizer(), 0 // counted is the number of rows added to s.histogram since it was last emptied
 	for _, k := range blocks {
 		t := &k.trees[r.tree]
 		for rows := t.rows(r.nodes[0].node, inBag); len(rows) > 0; {
@@ -115,17 +116,19 @@ func (s *scratch) flush(l *layout, q *quantizer) {
 	s.gathered = 0
 }
 
-// piece is the work of one goroutine on a histogram.
+// piece is one goroutine's share of building histograms: the rows of one requested node in consecutive blocks.
 type piece struct {
 	request int
-	lo, hi  int // blocks
+	lo, hi  int // the piece covers blocks[lo:hi]
 	rows    int
 }
 
-// diskBlocks is the number of blocks on disk that all nodes read before any reads the next ones.
+// diskBlocks is the number of blocks in a piece if blocks are on disk. All requests then work through one such group
+// before the next, so that it is read from disk only once per round.
 const diskBlocks = 4
 
-// cutPieces divides the histograms of a round among the cores, the largest pieces first. It also returns their rows.
+// cutPieces divides the work on a round's histograms into pieces, and also returns the total number of rows to add. The
+// largest pieces come first, so that the cores finish at about the same time.
 func cutPieces(requests []request, blocks []*block) (pieces []piece, total int) {
 	rows := make([]int, len(requests))
 	for _, k := range blocks {
@@ -135,6 +138,7 @@ func cutPieces(requests []request, blocks []*block) (pieces []piece, total int) 
 		}
 	}
 	onDisk := slices.ContainsFunc(blocks, func(k *block) bool { return k.onDisk })
+	// About four pieces per core balance the load. The minimum size amortizes clearing and merging a histogram.
 	size := max(8*chunkRows, total/(4*runtime.GOMAXPROCS(0)))
 	for i, n := range rows {
 		count := max(1, min(n/size, len(blocks)))
@@ -154,7 +158,8 @@ func cutPieces(requests []request, blocks []*block) (pieces []piece, total int) 
 	return pieces, total
 }
 
-// buildHistograms sets the integers of a contribution, by range, to the histograms of the requests.
+// buildHistograms builds the histograms of a round's requests. parts[i] is the payload for range i, and receives that
+// range's columns of each histogram, in the order of the requests.
 func buildHistograms(parts [][]int64, l *layout, requests []request, blocks []*block) {
 	pieces, rows := cutPieces(requests, blocks)
 	nodes := make([]struct {

@@ -17,10 +17,11 @@ import (
 // Hooks are the kind.Hooks of gbdt.
 type Hooks struct{}
 
-// maxFeatures bounds the features, since every row has a code for each.
+// maxFeatures limits the number of sparse input columns, since binned rows are dense: each stores every feature.
 const maxFeatures = 10_000
 
-// Prepare makes the setup of a job, unless its labels do not suit it, which the coordinator then reports.
+// Prepare chooses the bins and hyperparameters from a sample, and stores this setup in found.Prepared. It does nothing
+// if the labels do not suit the loss, because the coordinator reports that error later.
 func (Hooks) Prepare(_ context.Context, sample *choice.Sample, found *plan.SampleStatistics) (err error) {
 	train := *sample.Train
 	train.Statistics = found.Statistics
@@ -50,7 +51,7 @@ func (Hooks) Prepare(_ context.Context, sample *choice.Sample, found *plan.Sampl
 	return err
 }
 
-// Shape infers the loss, and completes the job with the setup once there is one.
+// Shape infers the loss from the labels. Once Prepare has run, it also fills in the job's keys from the setup.
 func (Hooks) Shape(given *job.Job, train *plan.Manifest) (*job.Job, []choice.Decision) {
 	j := *given
 	var decisions []choice.Decision
@@ -70,9 +71,11 @@ func hasMonotone(j *job.Job) bool {
 	return slices.ContainsFunc(j.Data.Features, func(f job.Feature) bool { return f.Monotone != "" })
 }
 
-// complete sets the keys that a job has left out, and returns the reasons.
+// complete fills in the keys that the job file leaves out, and returns the main choices with their reasons.
 func (s *setup) complete(j *job.Job) []choice.Decision {
-	const rangeBins = 1 << 18 // in the histograms of a tree, for which another range is worth its messages
+	// The job gets one more parameter range for every rangeBins bins in a tree's histograms. With less work than that,
+	// a range is not worth its extra messages.
+	const rangeBins = 1 << 18
 	m := &j.Model
 	m.Trees, m.Leaves, m.MinRows, m.Bins = s.Trees, s.Leaves, int(s.MinRows), s.Bins
 	m.RowFraction, m.ColumnFraction, j.Optimizer.Rate = s.RowFraction, s.ColumnFraction, s.Rate

@@ -1,6 +1,6 @@
 package boost
 
-// wordColumns is the number of one-byte columns in a word of a row.
+// wordColumns is the number of one-byte codes that fit in a 64-bit word.
 const wordColumns = 8
 
 // quantize converts derivatives to fixed point.
@@ -17,8 +17,8 @@ func gather(dst, src []uint64, rows []uint16, stride int) {
 	}
 }
 
-// accumulate adds each value to a bin of up to wordColumns histograms, which begin at offsets. Byte j of its word selects
-// the bin of histogram j.
+// accumulate adds rows to the histograms of up to wordColumns columns. Row i adds values[i] to one bin of each column
+// j: the bin at offsets[j] plus byte j of words[i].
 func accumulate(histogram []sums, offsets []int, words []uint64, values []sums) {
 	for i := wideAccumulate(histogram, offsets, words, values); i < len(words); i++ {
 		word, value := words[i], values[i]

@@ -18,7 +18,8 @@ type loader struct {
 	host    *trainer.Host
 	setup   *setup
 	encoder *encoder
-	// The margins start as those of this model: the null model, or that of a warm start.
+	// The initial margins are the predictions of model with the parameters bias: a constant, or the earlier model in a
+	// warm start.
 	model *gbdt.Model
 	bias  []float32
 }
@@ -26,7 +27,7 @@ type loader struct {
 // workerRows are the rows of a worker.
 type workerRows struct {
 	training, validation []*block
-	counted              int64 // training rows, including those of weight 0, which no block has
+	counted              int64 // the number of training rows, including those of weight 0, which blocks leave out
 }
 
 func (l *loader) load(a trainer.Assignment) (*workerRows, error) {
@@ -39,7 +40,7 @@ func (l *loader) load(a trainer.Assignment) (*workerRows, error) {
 	return own, err
 }
 
-// loadSet returns the worker's part of a set of rows, and their number.
+// loadSet loads the worker's share of a data set into blocks. count includes the rows of weight 0, which are dropped.
 func (l *loader) loadSet(a trainer.Assignment, set plan.Set) (blocks []*block, count int64, err error) {
 	var spare batch.RowBuffer
 	var memory []uint32
@@ -91,7 +92,8 @@ func (l *loader) blocksOf(w param.Worker, set plan.Set) [][]plan.Shard {
 	return blocks
 }
 
-// addRows appends all but the features of some rows to a block.
+// addRows appends the initial margins, labels, weights and folds of the rows listed in kept to a block. encoder.encode
+// must have stored their features already.
 func (l *loader) addRows(k *block, id param.ShardID, rows *batch.CSR, kept []int) {
 	margins := l.model.Margins(rows, l.bias)
 	for _, fit := range k.margins {
@@ -119,7 +121,8 @@ func (l *loader) addRows(k *block, id param.ShardID, rows *batch.CSR, kept []int
 	k.rows += len(kept)
 }
 
-// foldOf returns the validation fold of a training row, from 1. A part of the first fold may be moved to the second.
+// foldOf returns the validation fold of a training row, counted from 1. To shrink fold 1 to setup.FoldShare of its
+// size, a hash of the row number moves the rest of its rows to fold 2.
 func (l *loader) foldOf(rows *batch.CSR, i int) uint8 {
 	fold := l.host.Plan().Part(rows, i)
 	if fold == 1 && float64(linalg.Mix(uint64(rows.FirstRow)+uint64(i))>>11) >= l.setup.FoldShare*(1<<53) {
@@ -147,13 +150,14 @@ func (l *loader) allocate(k *block, shards []plan.Shard) (err error) {
 	return nil
 }
 
-// arena divides one allocation into vectors. Without memory it only counts their bytes.
+// arena divides one allocation into vectors. While memory is nil it only counts bytes, so that a dry run gives the size
+// to allocate.
 type arena struct {
 	memory     []byte
 	rows, used int
 }
 
-// vector returns so many elements for each row.
+// vector takes a vector with perRow elements for each row from the arena, padded to whole cache lines.
 func vector[T any](a *arena, perRow int) []T {
 	const cacheLine = 64
 	var x T

@@ -6,24 +6,30 @@ import (
 	"slices"
 )
 
-// The row count and the Hessians of a bin share a word, in which twice as many rows leave a row's Hessian two bits less.
-// Large jobs therefore push and store long bins, which have a word for each. The loops over rows and over splits stay
-// those of short bins: a trainer empties its short bins before their counts overflow, and a range rounds the long bins
-// of a node to short ones of that node's own scale.
+// In a short bin (sums), the row count and the Hessians share a word. Doubling the rows costs each row's Hessian two
+// bits of precision: one goes to the count, and one to the larger sum. Large jobs therefore push and store long bins,
+// which have a word for each.
+//
+// The inner loops still work on short bins. A trainer empties its short bins into long ones before their counts
+// overflow, and a range rounds a node's long bins to short ones, in a scale chosen for that node, to search them.
 
-// longBin has the exact sums over some rows, in the units of a long scale.
+// longBin is a histogram bin with a full word for each sum. Its units are those of newLongScale.
 type longBin struct{ gradient, hessian, rows int64 }
 
 func (b longBin) plus(o longBin) longBin {
 	return longBin{b.gradient + o.gradient, b.hessian + o.hessian, b.rows + o.rows}
 }
 
-// longRows is the number of rows from which short bins would have fewer than 16 bits for the mean Hessian.
+// longRows is the number of training rows from which a job uses long bins. Short bins would then leave an average row's
+// Hessian fewer than 16 bits.
 const longRows = 1 << 23
 
-// newLongScale is newScale for long bins. The mean Hessian has at least 19 bits, like the mean gradient.
+// newLongScale is like newScale, but for long bins. Even with maxRows rows, an average row's Hessian keeps 19 bits
+// (valueBits - 31), as does its gradient.
 func newLongScale(rows int64, gradients, hessians float64) scale {
-	const rowBits = 21 // more would make trainers empty their short bins more often
+	// rowBits is the precision of an average row's Hessian. More bits would leave fewer for the count, so that trainers
+	// would have to empty their short bins more often.
+	const rowBits = 21
 	f, hessianBits := newScale(rows, gradients, hessians), min(valueBits, bits.Len64(uint64(rows))+rowBits)
 	f.hessianUnit, f.shift, f.long = math.Ldexp(hessians+tiny, -hessianBits), uint64(hessianBits+1), true
 	return f
@@ -40,8 +46,8 @@ func (f *scale) empty(dst []longBin, src []sums) {
 	clear(src)
 }
 
-// searchLong is search for long bins in the scale of a tree. The sums of the sides are not those of the rounded bins,
-// so the value of a small leaf is accurate beside a sibling of any size.
+// searchLong is like search, but for long bins. It finds the split in rounded short bins, and then sums its two sides
+// from the exact long bins, so that a small leaf's value is accurate however large its sibling is.
 func (s *searcher) searchLong(columns []column, histogram []longBin, sample featureSample) candidate {
 	best := s.search(columns, s.shorten(columns, histogram), sample)
 	for _, c := range columns {
@@ -58,8 +64,9 @@ func (s *searcher) searchLong(columns []column, histogram []longBin, sample feat
 	return best
 }
 
-// shorten rounds the histogram of a node, and changes the searcher's scale to that of the result. It rounds running sums,
-// so that all columns have the same total, and the gain of a split does not depend on which range has which columns.
+// shorten rounds a node's long bins to short ones, and sets the searcher's scale to theirs. It rounds cumulative sums
+// instead of single bins, so that all columns keep the same total, and the gain of a split does not depend on how the
+// columns are divided among ranges.
 func (s *searcher) shorten(columns []column, histogram []longBin) []sums {
 	var total longBin
 	for _, bin := range histogram[:columns[0].size()] {
@@ -80,12 +87,13 @@ func (s *searcher) shorten(columns []column, histogram []longBin) []sums {
 	return s.short
 }
 
-// side returns the form that a candidate has: the rows in the high half of a word, and the Hessians as a float32 below.
+// side packs a long bin into an element of candidate.sides, with the row count in the high half of packed, and the sum
+// of the Hessians as a float32 in the low half.
 func (b longBin) side() sums {
 	return sums{b.gradient, uint64(b.rows)<<32 | uint64(math.Float32bits(float32(b.hessian)))}
 }
 
-// ofSide decodes a side of a candidate.
+// ofSide decodes an element of candidate.sides.
 func (f *scale) ofSide(s sums) (gradient, hessian float64, rows int64) {
 	if !f.long {
 		return f.gradient(s), f.hessian(s), f.rows(s)
@@ -93,7 +101,7 @@ func (f *scale) ofSide(s sums) (gradient, hessian float64, rows int64) {
 	return f.gradient(s), float64(float64(math.Float32frombits(uint32(s.packed))) * f.hessianUnit), int64(s.packed >> 32)
 }
 
-// binWords returns the size of a bin in words.
+// binWords returns the size of a histogram bin in 64-bit words.
 func binWords(long bool) int {
 	if long {
 		return 3

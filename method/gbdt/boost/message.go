@@ -5,27 +5,27 @@ import (
 	"parley/internal/stats"
 )
 
-// phase says what the integers of a contribution are.
+// phase says what a round computes, and so what contribution.integers holds.
 type phase int
 
 const (
-	idle      phase = iota // none: the trees are complete before their last round
-	totaling               // exactSums, for the first range: see block.totals
+	idle      phase = iota // nothing, because the trees were finished before the step's last round
+	totaling               // the exactSums of block.totals, which go to the first range only
 	splitting              // a histogram for each request
-	renewing               // a residualHistogram for each leaf, for the first range
+	renewing               // a residualHistogram for each leaf (quantile loss), which go to the first range only
 	phaseCount
 )
 
-// task tells a range what to do with the sums of a round. All trainers send the same one.
+// task tells a range what to do with the sums of a round. All trainers send a range the same task.
 type task struct {
 	phase    phase
-	entry    []byte // for the log of the first range
+	entry    []byte // the entry to append to the log; only the first range gets it
 	limits   limits
-	columns  []column // of the range
+	columns  []column // the columns that this range owns
 	requests []request
 }
 
-// histogramWords returns the size of a node's histogram over the columns of a task.
+// histogramWords returns the size in 64-bit words of one node's histogram over the task's columns.
 func (t *task) histogramWords() int {
 	return binWords(len(t.requests) > 0 && t.requests[0].long) * offsetsOf(t.columns)[len(t.columns)]
 }
@@ -33,27 +33,29 @@ func (t *task) histogramWords() int {
 // nodeID is a node of one of the trees that are growing.
 type nodeID struct{ tree, node int }
 
-// request asks for the best splits of a node, whose histogram is in the contribution, and of its sibling.
+// request asks for the best splits of a node and of its sibling. Only the first node's histogram is pushed; the range
+// gets the sibling's by subtracting it from the parent's.
 type request struct {
 	scale
 	sample       featureSample
 	tree, parent int
-	nodes        []leaf // a root has no sibling
+	nodes        []leaf // the node and its sibling, or only a root
 }
 
-// leaf is a node with the bounds of the values below it.
+// leaf is a node's number, with the interval to which its value and those of its descendants are clamped.
 type leaf struct {
 	node   int
 	lo, hi float64
 }
 
-// report is the result of a round on one range, or on all.
+// report is the result of a round, either from one range or merged over all ranges.
 type report struct {
-	candidates []candidate // for the nodes of the requests, in order
-	values     []float64   // the result of another phase
+	candidates []candidate // the best split of each requested node, in the order of the requests
+	values     []float64   // the sums of a totaling round, or the leaves' quantiles in a renewing round
 }
 
-// split divides the bins of a feature. Those that go left are the ones below a bin, or a list, and perhaps the default.
+// split divides the bins of a feature into two sides. Bins with an index less than below go left, as do those listed in
+// bins. The default bin goes left if defaultLeft is set.
 type split struct {
 	feature     int32
 	below       uint16
@@ -68,7 +70,8 @@ type candidate struct {
 	sides [2]sums
 }
 
-// beats orders the candidates of different features, whichever ranges have them.
+// beats reports whether c is a better split than o. Ties go to the lower feature index, so that the winner does not
+// depend on how the features are divided among ranges.
 func (c *candidate) beats(o *candidate) bool {
 	return c.gain > o.gain || c.gain > 0 && c.gain == o.gain && c.feature < o.feature
 }
@@ -84,7 +87,7 @@ func (t *task) code(c *stats.Codec) {
 	stats.CodeList(c, &t.columns, func(x *column) { x.code(c) })
 	stats.CodeList(c, &t.requests, func(r *request) {
 		codeFloats(c, &r.gradientUnit, &r.hessianUnit)
-		const longFlag = 64 // above any shift
+		const longFlag = 64 // a shift is less than 64, so this bit of the same integer is free for r.long
 		format := r.shift
 		if r.long {
 			format += longFlag
@@ -116,7 +119,7 @@ func (r *report) code(c *stats.Codec) {
 	})
 }
 
-// merge adds the report of another range to that of the first.
+// merge keeps, for each node, the better of r's candidate and that in another range's report.
 func (r *report) merge(o *report) error {
 	if len(r.candidates) != len(o.candidates) {
 		return errMalformed
@@ -158,10 +161,10 @@ func decode(data []byte, code func(*stats.Codec)) error {
 	return nil
 }
 
-// Messages are lists of float32 words, which are only copied. They consist of sections: a length in bytes as a uint64,
-// and these bytes with zeros up to a multiple of 8.
+// The transport carries []float32, so messages use that type as a container for raw bytes. A message consists of
+// sections. A section is a length in bytes as a uint64, followed by the bytes, zero-padded to a multiple of 8.
 
-// sectionWords returns the size of a section.
+// sectionWords returns the number of float32 words in a section that holds the given number of bytes.
 func sectionWords(bytes int) int { return 2 + (bytes+7)/8*2 }
 
 func appendSection(words []float32, data []byte) []float32 {
@@ -172,7 +175,7 @@ func appendSection(words []float32, data []byte) []float32 {
 	return words
 }
 
-// cutSection returns the first section, without copying it.
+// cutSection returns the bytes of the first section, without copying them, and the words that follow it.
 func cutSection(words []float32) (data []byte, rest []float32, ok bool) {
 	all := view[uint64](words)
 	if len(all) == 0 || all[0] > uint64(8*(len(all)-1)) {
@@ -184,7 +187,7 @@ func cutSection(words []float32) (data []byte, rest []float32, ok bool) {
 // contribution is a push to one range: two sections, and then the integers that are summed over the workers.
 type contribution struct {
 	task      []byte
-	summaries []byte // of the rows of run.stop: a metric.Summary in JSON for each worker, in order
+	summaries []byte // for run.stop: each worker's validation metric.Summary in JSON, in worker order
 	integers  []int64
 }
 
@@ -195,7 +198,8 @@ func parseContribution(words []float32) (c contribution, ok bool) {
 	return c, ok
 }
 
-// newContribution returns the words of a contribution, and among them its integers, which are not initialized.
+// newContribution allocates a contribution and writes its two sections. It returns the whole message, and a view of its
+// integers, which are not initialized.
 func newContribution(task, summaries []byte, integers int, allocate func(n int) []float32) ([]float32, []int64) {
 	head := sectionWords(len(task)) + sectionWords(len(summaries))
 	words := allocate(head + 2*integers)

@@ -2,13 +2,15 @@ package boost
 
 import "math"
 
-// The quantile loss has no curvature, so its gradients only choose the splits. The value of a leaf is then the quantile of
-// its residuals (Friedman, "Greedy function approximation", 2001).
+// The quantile loss has no curvature, so its gradients only choose the splits. An extra round then replaces ("renews")
+// the value of each leaf by the quantile of its rows' residuals (Friedman, "Greedy function approximation", 2001).
 
-// residualHistogram has the weights of residuals in fixed point. Each side of the bin of 0 has four bins for each
-// power of two from leastResidual on.
+// residualHistogram sums the rows' weights, in fixed point, by residual. The middle bin has the residuals that are
+// smaller in magnitude than leastResidual. On either side of it the bins are logarithmic, four per power of two.
 type residualHistogram [2*residualBins + 1]int64
 
+// Shifting a float64 right by residualShift leaves its exponent and two bits of its mantissa, hence four bins per power
+// of two. residualBins bins thus cover magnitudes from 2⁻²⁴ to 2⁴⁰, in units of setup.Spread.
 const residualBins, leastResidual, residualShift = 256, 0x1p-24, 50
 
 func (h *residualHistogram) add(residual float64, weight int64) {
@@ -20,7 +22,7 @@ func (h *residualHistogram) add(residual float64, weight int64) {
 	h[residualBins+bin] += weight
 }
 
-// quantile interpolates within the bin that has the quantile q.
+// quantile returns the weighted q-quantile of the residuals, interpolated linearly within its bin.
 func (h *residualHistogram) quantile(q float64) float64 {
 	var total, below int64
 	for _, w := range h {
@@ -48,7 +50,9 @@ func quantiles(histograms []residualHistogram, q float64) (values []float64) {
 	return values
 }
 
-// renew sets the leaves to the leading quantiles, within the monotone constraints. It returns the other quantiles.
+// renew sets the tree's leaf values from the first elements of quantiles, and returns the elements that remain for the
+// following trees. To enforce monotone constraints, it gives each inner node the weighted mean of its children, and
+// then clamps the values from the root down.
 func (g *grower) renew(quantiles []float64) []float64 {
 	for _, id := range g.leaves() {
 		g.nodes[id].value, quantiles = quantiles[0]*g.setup.Spread, quantiles[1:]
@@ -64,7 +68,8 @@ func (g *grower) renew(quantiles []float64) []float64 {
 	return quantiles
 }
 
-// addResiduals adds the rows that a growing tree is fitted to, leaf by leaf.
+// addResiduals adds the residuals of the in-bag rows of one leaf of k.trees[slot] to a histogram. A row's weight is its
+// fixed-point Hessian, since the unweighted Hessians are all 1 for this loss.
 func (k *block) addResiduals(histogram *residualHistogram, slot int, g *grower, node int) {
 	t, margins := &k.trees[slot], k.marginsOf(g.tree)
 	q, perSpread := g.quantizer(), 1/g.setup.Spread

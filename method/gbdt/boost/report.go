@@ -7,11 +7,11 @@ import (
 	"parley/method/gbdt"
 )
 
-// The figures that Assemble measures for Report and Warnings.
+// These are indexes into the figures that Assemble returns for Report and Warnings.
 const (
-	keptIterations = iota // including those of model.init
+	keptIterations = iota // the iterations in the model, including those of a warm start
 	newSplits
-	deepestShare // of the gain, by splits whose children were too deep to be split in the rounds of their tree
+	deepestShare // the share of the total gain from splits at the greatest depth that a tree's rounds allow
 	figureCount
 )
 
@@ -41,8 +41,9 @@ func (Hooks) Report(r *artifact.Report, measured []float64, _ []byte) {
 	}
 }
 
-// Warnings tells of a model that has learned nothing, or could learn more.
+// Warnings warns if the trees have learned nothing, or if a limit on their number or depth held them back.
 func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
+	// If the deepest splits still have this share of the gain, deeper ones would probably gain much too.
 	const largeShare = 0.03
 	j, model := r.Plan.Job, "a constant"
 	if j.Model.Init != "" {

@@ -7,12 +7,14 @@ import (
 	"parley/internal/stats"
 )
 
-// limits regularize the splits. Hessians are in the unit of the rows' derivatives.
+// limits are the regularization settings of the split search. L2, MinHessian and Smoothing are in the unit of the rows'
+// weighted Hessians.
 type limits struct {
 	L2, MinHessian float64
 	MinRows        int64
-	// A category needs CategoryRows in a node to be separated, and a side GroupRows. Smoothing shrinks the mean gradients
-	// by which categories are sorted, and is added to L2 for the gain of a set of them.
+	// These apply to splits on sets of categories. A category needs CategoryRows rows in the node to join the set, and
+	// each side needs GroupRows rows. Smoothing shrinks the mean gradients by which categories are sorted, and is added
+	// to L2 for such splits, which overfit easily.
 	CategoryRows, GroupRows int64
 	Smoothing               float64
 }
@@ -22,17 +24,19 @@ func (l *limits) code(c *stats.Codec) {
 	stats.CodeInts(c, &l.MinRows, &l.CategoryRows, &l.GroupRows)
 }
 
-// featureSample is the features that a tree may split: those whose hash is at most cutoff.
+// featureSample is the random subset of features that a tree may split on: those whose hash is at most cutoff.
 type featureSample struct{ seed, cutoff uint64 }
 
 func (s featureSample) hash(feature int) uint64 { return linalg.Mix(s.seed + uint64(feature)) }
 
-// fit returns the Newton step for some rows within the bounds of a leaf, and twice the decrease of their loss.
+// fit returns the best value for a leaf with the sums s, and its gain. See step.
 func (l *leaf) fit(f *scale, s sums, l2 float64) (value, gain float64) {
 	return l.step(f.gradient(s), f.hessian(s)+l2)
 }
 
-// step is fit for the sum of the gradients, and that of the Hessians and the penalty.
+// step minimizes the second-order approximation of the loss, g·value + h·value²/2, within the leaf's bounds. g is the
+// sum of the gradients, and h that of the Hessians plus the L2 penalty. The gain is twice the decrease, which is the
+// usual g²/h unless the value was clamped.
 func (l *leaf) step(g, h float64) (value, gain float64) {
 	value = -g / h
 	if value < l.lo {
@@ -50,21 +54,22 @@ type searcher struct {
 	leaf
 	total sums
 
-	// Of the current feature:
+	// The next four fields describe the search of the current feature.
 	monotone int
 	l2       float64
-	score    float64 // the gain of both sides, which the next split must exceed
-	left     sums    // of the split with that score
+	score    float64 // the best sum of the two children's gains so far, which a split must exceed
+	left     sums    // the sums of the left child of that best split
 
 	marginal [byteBins]sums
 	keys     []uint64
-	short    []sums // see shorten
+	short    []sums // the buffer for the result of shorten
 }
 
 const (
-	// negligibleGain is the share of a node's own gain that rounding errors may add.
+	// A split must beat the unsplit node's gain by the fraction negligibleGain, as less may be rounding error.
 	negligibleGain = 1e-9
-	// Up to fewCategories, each is tried against the rest. Otherwise at most maxSetSize are separated by one split.
+	// A feature with up to fewCategories categories is split one against the rest. With more, a split separates a set
+	// of at most maxSetSize. The values equal LightGBM's max_cat_to_onehot and max_cat_threshold.
 	fewCategories, maxSetSize = 4, 32
 )
 
@@ -96,7 +101,7 @@ func (s *searcher) search(columns []column, histogram []sums, sample featureSamp
 	return best
 }
 
-// binsOf returns the histogram of a feature, given that of its column.
+// binsOf returns a feature's histogram, by summing its column's joint histogram over the other features.
 func (s *searcher) binsOf(d digit, joint []sums) []sums {
 	if d.bins == len(joint) {
 		return joint
@@ -123,7 +128,7 @@ func (s *searcher) searchFeature(d digit, bins []sums) (best split) {
 		return split{bins: s.searchCategories(bins)}
 	}
 	best.below = s.searchOrdered(bins, sums{})
-	if rest.packed == 0 { // new rows follow the majority
+	if rest.packed == 0 { // no row is in the default bin, so rows that fall into it later go to the larger child
 		best.defaultLeft = d.hasDefault && 2*s.rows(s.left) > s.rows(s.total)
 	} else if below := s.searchOrdered(bins, rest); below > 0 {
 		best.below, best.defaultLeft = below, true
@@ -131,7 +136,8 @@ func (s *searcher) searchFeature(d digit, bins []sums) (best split) {
 	return best
 }
 
-// searchOrdered returns the number of leading bins that are best added to left, or 0 if none improves the score.
+// searchOrdered finds the best threshold of an ordered feature, given the sums that are on the left in any case. It
+// returns the number of leading bins that go left, or 0 if no threshold improves s.score.
 func (s *searcher) searchOrdered(bins []sums, left sums) uint16 {
 	f, below := s.scale, 0
 	g, h := f.gradient(s.total), f.hessian(s.total)+s.l2+s.l2
@@ -142,22 +148,25 @@ func (s *searcher) searchOrdered(bins []sums, left sums) uint16 {
 		left = left.plus(bin)
 		gl, hl := f.gradient(left), f.hessian(left)+s.l2
 		gr, hr := g-gl, h-hl
-		// Bounds only lower the score, so most splits are rejected without a division.
+		// This tests gl²/hl + gr²/hr > score with the denominators multiplied out. Clamping a leaf's value only lowers
+		// its gain, so the test safely rejects most splits without a division.
 		if float64(gl*gl*hr)+float64(gr*gr*hl) > s.score*hl*hr && s.improves(left, s.MinRows) {
 			below = i + 1
 		}
 	}
+	// If empty bins follow the threshold, it moves to the middle of that gap, as a compromise for new rows.
 	next := below
 	for below > 0 && next < len(bins) && bins[next].packed == 0 {
 		next++
 	}
-	if next == len(bins) { // the split separates the default bin
+	if next == len(bins) { // all regular bins go left, so the split separates only the default bin
 		return uint16(next)
 	}
 	return uint16((below + next) / 2)
 }
 
-// improves reports whether a split is allowed and is the best of its feature so far, and then records it.
+// improves reports whether the split with the given left side satisfies the limits and the monotone constraint, and
+// beats s.score. If so, it records the split as the feature's best.
 func (s *searcher) improves(left sums, minRows int64) bool {
 	right := s.total.minus(left)
 	if s.rows(left) < minRows || s.rows(right) < minRows || s.hessian(left) < s.MinHessian || s.hessian(right) < s.MinHessian {
@@ -172,8 +181,9 @@ func (s *searcher) improves(left sums, minRows int64) bool {
 	return true
 }
 
-// searchCategories returns the best set of bins: one, or those with the lowest or the highest mean gradients (Fisher, "On
-// grouping for maximum homogeneity", 1958).
+// searchCategories returns the best set of categories to send left, or nil if none improves s.score. With few
+// categories it tries each alone. Otherwise it sorts them by mean gradient and tries the prefixes from both ends, since
+// the best partition is contiguous in that order (Fisher, "On grouping for maximum homogeneity", 1958).
 func (s *searcher) searchCategories(bins []sums) (set []uint16) {
 	if len(bins) <= fewCategories {
 		for i, bin := range bins {
@@ -204,7 +214,8 @@ func (s *searcher) searchCategories(bins []sums) (set []uint16) {
 	return set
 }
 
-// searchPrefix is searchOrdered for the bins in the low bits of some keys.
+// searchPrefix returns the length of the prefix of keys that is best sent left, or 0 if none improves s.score. The low
+// 16 bits of a key are a bin's index.
 func (s *searcher) searchPrefix(bins []sums, keys []uint64) (n int) {
 	var left sums
 	for i, key := range keys {

@@ -22,9 +22,9 @@ type server struct {
 	keys  int
 	first bool
 
-	report, previous []byte             // of this version and the one before
-	histograms       map[nodeID][]int64 // of the leaves of the growing trees, over the range's columns
-	history          history            // of the first range
+	report, previous []byte             // the encoded reports of the last round and of the one before
+	histograms       map[nodeID][]int64 // the histogram of each leaf of the growing trees, over the range's columns
+	history          history            // only the first range keeps it
 
 	free      [][]int64
 	allocated int64
@@ -64,7 +64,7 @@ func (s *server) Apply(sum *ps.Push) {
 	defer sum.Release()
 	c, _ := parseContribution(sum.Change)
 	var t task
-	_ = decode(c.task, t.code) // Accepts has done it
+	_ = decode(c.task, t.code) // Accepts has already checked that the task decodes
 	var r report
 	switch t.phase {
 	case splitting:
@@ -133,7 +133,8 @@ func (s *server) allocate(size int) (histogram []int64) {
 	return make([]int64, size)
 }
 
-// totals returns the values of the exact sums. With run.stop, the first is its metric.
+// totals converts the exact sums of a totaling round to floats. With run.stop, its metric replaces the validation loss
+// as the first value.
 func (s *server) totals(c contribution) (values []float64) {
 	totals := view[exactSum](c.integers)
 	for i := range totals {
@@ -170,7 +171,7 @@ func (s *server) stopMetric(summaries []byte) float64 {
 	return math.Ldexp(float64(float32(fraction)), exponent)
 }
 
-// stopSet returns the rows that run.stop validates on.
+// stopSet returns the data set on which run.stop validates: the test set if there is one, and otherwise the holdout.
 func stopSet(j *job.Job) plan.Set {
 	if j.Data.Test != nil {
 		return plan.SetTest

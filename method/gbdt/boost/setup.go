@@ -7,40 +7,44 @@ import (
 	"parley/internal/plan"
 )
 
-// setup is all that a job decides before its first tree. It is in the manifest, and is the first entry of the log.
-// A resumed job makes it anew, and must get the same bytes. So a new field needs omitempty and a compat.RunBehavior.
+// setup holds everything that a job decides before its first tree. It is stored as JSON in the manifest, and is the
+// first entry of the log. A resumed job computes it again and must get the same bytes, so a new field needs omitempty
+// and a compat.RunBehavior that leaves it unset in older jobs.
 type setup struct {
 	Features []binning
-	Bias     []float32 // the margins of the null model, by output
+	Bias     []float32 // the initial margin of each output, which is that of the best constant model
 	Rows     int64
 	Seed     uint64
 	Warm     *warmStart `json:",omitempty"`
 
-	// Long says that histograms have longBins. Unbiased says that Hessians are rounded to the nearest unit. A job of
-	// 0.3.0 has neither, and keeps its arithmetic when it is resumed, since its log has sums in that format.
+	// Long says that histograms consist of longBin. Unbiased says that Hessians are rounded to the nearest unit,
+	// without the extra unit of scale.padded. A job started by release 0.3.0 has neither, and keeps that arithmetic
+	// when it is resumed, since its log has sums in that format.
 	Long, Unbiased bool `json:",omitempty"`
 
 	Trees, Leaves, Depth, Bins        int
 	Rate, RowFraction, ColumnFraction float64
 	limits
-	MaxValue float64 // of a leaf, before the learning rate
+	MaxValue float64 // the limit on a leaf's absolute value, before the learning rate is applied
 
-	// WeightUnit divides the weights of the rows, and GainUnit the gains in the saved model.
+	// Row weights are divided by WeightUnit, so that a typical row weighs 1. The gains in the saved model are divided
+	// by GainUnit, so that they do not depend on the unit of the labels.
 	WeightUnit, GainUnit float64
-	// Spread is the unit of the residuals of the quantile loss, and 0 for other losses.
+	// Spread is the scale of the labels, in which the quantile loss measures residuals. It is 0 for other losses.
 	Spread float64
 
-	// A fit is a model that is trained beside the others. Folds has the fold that each validates on, and is not fitted to,
-	// or 0 for none. The first fit is the one that is saved. Fold 1 keeps only FoldShare of its rows.
+	// Several models, called fits, are trained side by side, and the first is saved. Folds[i] is the validation fold
+	// that fit i holds out, or 0 if it trains on all rows. Fold 1 is shrunk to the fraction FoldShare of its rows.
 	Folds     []int
 	FoldShare float64
 	Stop      stopRule
 
-	// A step has the trees of so many Outputs, and takes Rounds rounds. A round splits at most Width leaves of a tree.
+	// A step grows the trees of Outputs outputs (classes) together, and takes Rounds rounds. A round splits at most
+	// Width leaves of each tree.
 	Outputs, Rounds, Width int
 }
 
-// setupOf returns the result of the Prepare hook, or nil before it.
+// setupOf returns the setup that Hooks.Prepare stored in the manifest, or nil if it has not run yet.
 func setupOf(train *plan.Manifest) (s *setup) {
 	if json.Unmarshal(train.Prepared, &s) != nil {
 		return nil
@@ -50,6 +54,8 @@ func setupOf(train *plan.Manifest) (s *setup) {
 
 func (s *setup) stepsPerIteration() int { return (len(s.Bias) + s.Outputs - 1) / s.Outputs }
 
+// renewalRounds returns the number of extra rounds in which a step recomputes its leaf values: 1 for the quantile loss,
+// and otherwise 0.
 func (s *setup) renewalRounds() int {
 	if s.Spread > 0 {
 		return 1
@@ -57,20 +63,21 @@ func (s *setup) renewalRounds() int {
 	return 0
 }
 
-// layout packs features into one byte only while the histogram stays small beside the rows of a leaf.
+// layout packs several features into one byte only while their joint histogram has at most one bin for every 8 rows of
+// an average leaf. Packing saves work for each row, but adds bins that every node must clear, send and sum.
 func (s *setup) layout() *layout {
 	return newLayout(s.Features, int(min(byteBins, s.Rows/int64(8*s.Leaves))))
 }
 
 const (
-	// roundBytes bounds the histograms of a round, which may all be in one message.
+	// roundBytes limits the total size of a round's histograms, since they may all travel in one message.
 	roundBytes = 48 << 20
-	// The trees of several classes grow together while their rows and histograms are below these sizes. That saves
-	// rounds on small data, and costs memory on large data.
+	// The trees of several classes grow in the same step as long as rows × trees stays within stepRows, and their
+	// histograms within stepBytes. That saves rounds on small data, but would cost too much memory on large data.
 	stepRows, stepBytes = 1 << 19, 16 << 20
 )
 
-// schedule divides an iteration into rounds. It reports false if a single histogram of each fit is too large.
+// schedule sets Outputs, Width and Rounds. It returns false if even one histogram per fit would exceed roundBytes.
 func (s *setup) schedule() bool {
 	nodeBytes := 8 * max(len(residualHistogram{})&^1, binWords(s.Long)*s.layout().size()) * len(s.Folds)
 	s.Outputs = max(1, min(len(s.Bias), stepRows/(int(s.Rows)*len(s.Folds)), stepBytes/(nodeBytes*s.Leaves)))
@@ -78,6 +85,9 @@ func (s *setup) schedule() bool {
 	if s.Width == 0 {
 		return false
 	}
+	// A balanced tree needs one round of splits for each of its levels. Best-first trees are unbalanced, so they get
+	// about twice as many, unless Depth allows only the balanced tree. A small Width may call for more rounds still.
+	// The 1 in Rounds is the totaling round.
 	levels := bits.Len(uint(s.Leaves - 1))
 	splits := min(s.Leaves-1, max(s.Depth, 2*levels+1))
 	if s.Depth == levels {

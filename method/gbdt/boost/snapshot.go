@@ -11,10 +11,10 @@ import (
 	"parley/ps"
 )
 
-// history is all that a booster follows from.
+// history is everything needed to rebuild a booster and the model.
 type history struct {
-	prior []byte   // the tail of the parameters of model.init, or nothing
-	log   [][]byte // by round: the setup, and then the report of all ranges on the round before
+	prior []byte   // in a warm start, the encoded trees and biases of the earlier model
+	log   [][]byte // the setup, followed by the merged report of each round
 }
 
 func (h *history) code(c *stats.Codec) {
@@ -29,8 +29,9 @@ func parseHistory(result []float32) (h history, err error) {
 	return h, err
 }
 
-// Result implements ps.ResultState. The last entry of its log is the range's own report, which is that of all
-// ranges at the end of an epoch.
+// Result implements ps.ResultState, and returns the encoded history. Trainers send a round's merged report only with
+// the next round, so the range appends its own last report instead. At the end of an epoch the two are equal, since
+// only the first range reports on a totaling round.
 func (s *server) Result() []float32 {
 	h := history{s.history.prior, append(slices.Clip(s.history.log), s.report)}
 	return appendSection(nil, encode(h.code))
@@ -80,7 +81,7 @@ func (s *server) LoadUndo(words []float32) (ok bool) {
 // Bytes implements ps.PackedState.
 func (s *server) Bytes() int64 { return s.allocated }
 
-// The keys of a range hold nothing, and contributions have no floats.
+// The remaining methods have nothing to do, since this range stores no weights and its contributions have no floats.
 
 func (s *server) Read(dst []float32, _ []uint32, _ bool)    { clear(dst) }
 func (s *server) Weights(dst []float32) []float32           { return append(dst, make([]float32, s.keys)...) }

@@ -11,23 +11,28 @@ import (
 	"parley/method/gbdt"
 )
 
-// warmStart converts the trees of model.init to the columns of a job, so that they predict what they did.
+// warmStart maps the trees of the earlier model (model.init) to this job's features and categories, so that their
+// predictions stay the same.
 type warmStart struct {
-	Features   []continued // by feature of the earlier model
-	Correction float32     // that the saved model's bias will get: see plan.Correction
+	Features []continued // one for each feature of the earlier model
+	// Correction is plan.Correction, which is added to the bias when the model is saved. It is subtracted from the
+	// earlier model's bias for training.
+	Correction float32
 }
 
-// continued says what a feature of the earlier model has become.
+// continued maps a feature of the earlier model to its counterpart in this job.
 type continued struct {
 	Feature int32
-	// Imputed is what the earlier model took a missing number for, if it had no indicator.
+	// Imputed is the value that the earlier model substituted for a missing number. It is set only if the feature has
+	// since gained a missing indicator, so that the old splits must say where missing numbers go.
 	Imputed *float32 `json:",omitempty"`
-	// Added and Other are the results of feature.Span.NewCategories.
+	// Added lists the categories that are new in this job, and Other says that the earlier model treated them as its
+	// last category, "other". See feature.Span.NewCategories.
 	Added []uint32 `json:",omitempty"`
 	Other bool     `json:",omitempty"`
 }
 
-// Prior returns the tail of a model's parameters.
+// Prior returns the encoded trees and biases of a saved model, from which a warm start continues.
 func (Hooks) Prior(m *artifact.Model) ([]float32, error) {
 	file, err := m.Params()
 	if err != nil {
@@ -44,7 +49,8 @@ func (Hooks) Prior(m *artifact.Model) ([]float32, error) {
 	return tail, nil
 }
 
-// newWarmStart returns nil for a job without model.init. The features of an earlier table are the first spans.
+// newWarmStart maps the features of model.init to spans, or returns nil if the job has no earlier model. For tables,
+// the earlier model's features are the first spans, in the same order.
 func newWarmStart(sample *choice.Sample, spans []feature.Span) (*warmStart, error) {
 	earlier, err := feature.UnpackEarlier(sample.Job.Data.Earlier)
 	if earlier == nil {
@@ -71,7 +77,8 @@ func newWarmStart(sample *choice.Sample, spans []feature.Span) (*warmStart, erro
 	return w, nil
 }
 
-// initial returns the model that the job adds its trees to. prior is that of its history.
+// initial returns the model to which the job adds its trees: an empty forest with the initial margins, or in a warm
+// start the converted earlier model, which prior (history.prior) encodes.
 func (s *setup) initial(prior []byte) (forest *gbdt.Forest, bias []float32, err error) {
 	forest = &gbdt.Forest{Outputs: len(s.Bias)}
 	for _, b := range s.Features {
@@ -101,7 +108,7 @@ func (s *setup) initial(prior []byte) (forest *gbdt.Forest, bias []float32, err 
 	return forest, tail[words:], nil
 }
 
-// convert changes a split of the earlier feature.
+// convert rewrites a split of the earlier model to use this job's feature index and category numbers.
 func (c *continued) convert(n *gbdt.Node, earlier gbdt.Feature) {
 	n.Feature = c.Feature
 	if c.Imputed != nil {
@@ -111,7 +118,7 @@ func (c *continued) convert(n *gbdt.Node, earlier gbdt.Feature) {
 	if c.Other && slices.Contains(n.Categories, earlier.End-earlier.First-1) {
 		categories = slices.Clone(c.Added)
 	}
-	shift := uint32(0) // the added categories before the current one
+	shift := uint32(0) // the number of new categories that were inserted before the current one
 	for _, category := range n.Categories {
 		for int(shift) < len(c.Added) && c.Added[shift] <= category+shift {
 			shift++

@@ -6,11 +6,12 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// wide says that the AVX2 kernels are used. It is set at start and by tests. Each function below does the work of its
-// portable twin for the leading elements, and returns their number.
+// wide says whether the AVX2 kernels are used. It is set at startup and by tests. Each wideX function below does the
+// work of the portable function x for as many leading elements as fill whole vectors, and returns their number. The
+// portable code does the rest.
 var wide = cpu.X86.HasAVX2 && cpu.X86.HasBMI2 && os.Getenv("PARLEY_KERNELS") != "portable"
 
-// leading returns how many of n elements a kernel takes, in steps of a power of two.
+// leading returns n rounded down to a multiple of step, which is a power of two, or 0 if the kernels are off.
 func leading(n, step int) int {
 	if !wide {
 		return 0
@@ -45,7 +46,8 @@ func wideAccumulate(histogram []sums, offsets []int, words []uint64, values []su
 	return n
 }
 
-// partitionShuffles has the byte shuffles that move the rows of each side to the front, for each mask of eight rows.
+// partitionShuffles[mask][side] is the byte shuffle that moves the rows of one side to the front of a vector of eight
+// uint16 row indexes. Bit i of mask is the side of row i.
 var partitionShuffles = func() (shuffles [256][2][16]byte) {
 	for mask := range shuffles {
 		var next [2]int

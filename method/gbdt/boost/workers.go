@@ -18,19 +18,20 @@ import (
 	"parley/trainer"
 )
 
-// workers is the worker half of the method on one trainer. It implements trainer.FullBatch and trainer.TeamContributor.
+// workers is the trainer's side of the method, shared by all workers on one trainer. It implements trainer.FullBatch
+// and trainer.TeamContributor.
 type workers struct {
 	trainer.DenseWorkers
 	host    *trainer.Host
 	buffers trainer.BufferPool[float32]
-	rows    sync.Map // *workerRows by trainer.Assignment
+	rows    sync.Map // maps each trainer.Assignment to its *workerRows
 
 	starting sync.Mutex // guards loader until it is set
 	loader   *loader
 	deriver  *deriver
 
 	booster *booster
-	routes  []routes // of the trees of one step
+	routes  []routes // one for each tree of the step that the blocks are working on
 }
 
 func newWorkers(h *trainer.Host) *workers {
@@ -51,7 +52,8 @@ func (w *workers) Prepare(a trainer.Assignment) error {
 	return err
 }
 
-// start makes the loader, unless it exists.
+// start creates the loader on its first successful call. In a warm start it fetches the earlier model from the first
+// range, to compute the initial margins.
 func (w *workers) start(ctx context.Context) error {
 	w.starting.Lock()
 	defer w.starting.Unlock()
@@ -144,7 +146,7 @@ func (w *workers) ContributeTeam(team []trainer.Assignment) (c *trainer.Contribu
 		all.training, all.validation = append(all.training, members[i].training...), append(all.validation, members[i].validation...)
 		all.counted += members[i].counted
 	}
-	defer runtime.KeepAlive(members) // a block on disk is unmapped when it is unreachable
+	defer runtime.KeepAlive(members) // keeps blocks on disk mapped, which are unmapped once they are unreachable
 	team[0].Compute(func() {
 		var summaries []byte
 		if err = w.catchUp(team[0].Context(), &all); err != nil {
@@ -157,7 +159,8 @@ func (w *workers) ContributeTeam(team []trainer.Assignment) (c *trainer.Contribu
 	return c, err
 }
 
-// rowsOf returns the rows of a worker. They are read again if the booster has gone back behind their margins.
+// rowsOf returns the blocks of a worker. After a rollback their margins may include trees that the booster no longer
+// has, and the rows are then loaded again.
 func (w *workers) rowsOf(a trainer.Assignment) (*workerRows, error) {
 	value, ok := w.rows.Load(a)
 	if !ok {
@@ -173,7 +176,8 @@ func (w *workers) rowsOf(a trainer.Assignment) (*workerRows, error) {
 	return w.rowsOf(a)
 }
 
-// catchUp brings blocks to the state of the booster. That is one round's work, or all trees so far for a new worker.
+// catchUp updates the blocks' margins and row partitions to the booster's current state. That is normally one round's
+// work, but a worker that is new on this trainer must apply all trees so far.
 func (w *workers) catchUp(ctx context.Context, rows *workerRows) error {
 	b, blocks := w.booster, slices.Concat(rows.training, rows.validation)
 	step, work := len(b.steps), int(rows.counted)*len(b.growers)
@@ -217,7 +221,9 @@ func (w *workers) finishStep(blocks []*block, step, work int) {
 		if k.step != step {
 			return
 		}
-		if !k.begun && step == b.iterations()*b.stepsPerIteration() { // the later steps of the iteration need its normalizers
+		// The later steps of this iteration need the softmax normalizers from before its first trees were added.
+		// beginStep computes them, but a block that is catching up has skipped it.
+		if !k.begun && step == b.iterations()*b.stepsPerIteration() {
 			for fit := range k.logSums {
 				for _, shard := range k.shards {
 					w.deriver.normalize(k, fit, shard, s)
@@ -228,7 +234,7 @@ func (w *workers) finishStep(blocks []*block, step, work int) {
 	})
 }
 
-// contribution returns what some rows, which have caught up, add to the round.
+// contribution returns what the given rows add to the current round. catchUp must have been called for them.
 func (w *workers) contribution(rows *workerRows, summaries []byte) *trainer.Contribution {
 	b := w.booster
 	c, integers := w.newContribution(summaries)
@@ -248,14 +254,15 @@ func (w *workers) contribution(rows *workerRows, summaries []byte) *trainer.Cont
 			add(integers[0], integers[0], view[int64](k.totals))
 			loss += k.loss
 		}
-		if b.beginsIteration() && b.round > 0 { // the last round of an epoch
+		if b.beginsIteration() && b.round > 0 { // rows and loss are reported once per epoch, in its last round
 			c.Rows, c.Loss = rows.counted, loss*b.WeightUnit/w.Plan.Train.Statistics.MeanWeight
 		}
 	}
 	return c
 }
 
-// newContribution returns the messages of the round, and their integers by range. These are 0 unless they are histograms.
+// newContribution allocates the round's message for each range, and returns views of their integers. Those are zeroed,
+// except in a splitting round, where buildHistograms overwrites them.
 func (w *workers) newContribution(summaries []byte) (*trainer.Contribution, [][]int64) {
 	b, l, ranges := w.booster, w.loader.encoder.layout, len(w.Plan.Ranges)
 	c, integers, firsts := &trainer.Contribution{Parts: make([][]float32, ranges)}, make([][]int64, ranges), l.divide(ranges)
@@ -283,7 +290,8 @@ func (w *workers) newContribution(summaries []byte) (*trainer.Contribution, [][]
 	return c, integers
 }
 
-// summaries returns those of each worker's rows of run.stop, if the round ends an iteration.
+// summaries returns the JSON metric.Summary of each worker's validation rows, concatenated. It returns nil unless the
+// job has run.stop and the round ends an iteration.
 func (w *workers) summaries(members []*workerRows) ([]byte, error) {
 	j := w.Plan.Job
 	if j.Run.Stop == nil || w.booster.phase != totaling || !w.booster.beginsIteration() {
