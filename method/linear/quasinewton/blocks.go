@@ -9,20 +9,21 @@ import (
 	"parley/ps/optim"
 )
 
-// The slots of a key.
+// The solver stores several floats for each key (parameter), called slots. One slot of all keys forms a vector.
 const (
-	slotTrial    = iota // what workers evaluate next
+	slotTrial    = iota // the trial point, which the workers evaluate in the next pass
 	slotPoint           // the last accepted point, which is the model
-	slotGradient        // of the loss and the L2 penalty at that point
+	slotGradient        // the gradient of the loss and the L2 penalties at the accepted point
 	slotWork            // the vector of the two-loop recursion, and then the search direction
-	slotPrior           // what the L2 penalty pulls towards
-	slotMean            // of the key's column, with rows weighted by the curvature of the key's output
-	slotVariance        // likewise
-	slotHistory         // from here on: the changes of the point and of the gradient in the last steps
+	slotPrior           // the value towards which the L2 penalty pulls: 0, or the weight of a warm start
+	slotMean            // the mean of the key's column, with rows weighted by the second derivative for its output
+	slotVariance        // the variance of the key's column, with the same weights
+	slotHistory         // the first slot of the L-BFGS history, which has a pair s, y for each remembered step
 )
 
-// block is the stored keys of PathSettings.BlockColumns adjacent columns. It is a leaf of the sums over all keys, which
-// therefore do not depend on the ranges.
+// block has the stored keys of PathSettings.BlockColumns adjacent columns, at the positions lo to hi of a range's
+// vectors. Sums over all keys add the blocks in a fixed binary tree, in which leaf is this block's index, so that their
+// rounding does not depend on how the keys are divided among ranges.
 type block struct {
 	*optim.Vectors
 	leaf, lo, hi int
@@ -30,13 +31,13 @@ type block struct {
 
 func (b block) slot(s int) []float32 { return b.State[s*b.Keys:][b.lo:b.hi] }
 
-// penalized returns the part of the block that is regularized.
+// penalized returns the part of the block to which the penalties apply, which normally excludes the biases.
 func (b block) penalized() block {
 	b.hi = max(b.lo, min(b.hi, b.Penalized))
 	return b
 }
 
-// factor returns the penalty factor of the block's key i.
+// factor returns the multiplier of the job's penalties for the block's key i. It is squared for the L2 penalty.
 func (b block) factor(i int) float64 {
 	if len(b.Factors) == 0 {
 		return 1
@@ -62,7 +63,7 @@ func (v *vectors) Begin(state optim.Vectors) {
 	}
 }
 
-// keyAt returns the key at a position. Vectors.Key has only its low bits.
+// keyAt returns the full key that is stored at a position. Vectors.Key returns only its low 32 bits.
 func (v *vectors) keyAt(position int) param.Key {
 	return v.span.Lo + param.Key(v.Key(position)-uint32(v.span.Lo))
 }
@@ -73,7 +74,7 @@ func (v *vectors) find(key param.Key) (position int, found bool) {
 	return position, position < v.Keys && v.keyAt(position) == key
 }
 
-// between returns the keys at some positions.
+// between returns the positions from lo up to hi as a block.
 func (v *vectors) between(lo, hi int) block { return block{Vectors: &v.Vectors, lo: lo, hi: hi} }
 
 // each visits the blocks concurrently.
@@ -81,7 +82,8 @@ func (v *vectors) each(visit func(b block)) {
 	parallel.Do(len(v.blocks), v.Keys, func(i int) { visit(v.blocks[i]) })
 }
 
-// sum returns the range's partial sums of some terms. compute gets zeros, and is called concurrently.
+// sum computes this range's share of several sums over all keys, encoded by linalg.TreeSum.Append. compute adds one
+// block's part of each sum to terms, which start at 0. It is called concurrently.
 func (v *vectors) sum(terms int, compute func(b block, terms []float64)) []float64 {
 	leaves := make([]float64, len(v.blocks)*terms)
 	parallel.Do(len(v.blocks), v.Keys, func(i int) { compute(v.blocks[i], leaves[i*terms:][:terms]) })

@@ -7,8 +7,9 @@ import (
 	"parley/internal/linalg/gemm"
 )
 
-// packedGram is the lower triangle of the weighted Gram matrix of n head columns and a constant one. A further row counts
-// the sampled values of each column, the rows, and the values outside of the head.
+// packedGram is the lower triangle, row by row, of the weighted Gram matrix XᵀWX of the n head columns and a column of
+// ones. An extra row n+1 holds counts from the sample: the nonzeros of each head column, then the rows, then the
+// nonzeros outside the head.
 type packedGram []float64
 
 func newPackedGram(n int) packedGram { return make(packedGram, (n+2)*(n+3)/2) }
@@ -19,15 +20,15 @@ func (g packedGram) row(i int) []float64 { return g[i*(i+1)/2:][:i+1] }
 type gramSampler struct {
 	gram   packedGram
 	n      int
-	places []int16 // for each column of the rows, 1 + its index in the head, or 0
+	places []int16 // for each data column, 1 + its index in the head, or 0 if it is not a head column
 
-	index   []int     // of the current row in the head
-	values  []float64 // of the current row
-	dense   []float32 // rows with many values, which wait for a matrix product
+	index   []int     // the head indexes of the current row's nonzeros
+	values  []float64 // their values, multiplied by the square root of the row's weight
+	dense   []float32 // buffered rows with so many nonzeros that a dense matrix product is faster for them
 	product []float32
 }
 
-// denseRows is how many rows are multiplied at a time.
+// denseRows is the number of dense rows that are buffered for one matrix product.
 const denseRows = 256
 
 func (g *gramSampler) add(columns []uint32, values []float32, weight float64) {
@@ -67,6 +68,7 @@ func (g *gramSampler) addDense() {
 
 // flush adds the dense rows to the matrix.
 func (g *gramSampler) flush() {
+	// Multiplying in panels of this many matrix rows skips most of the upper triangle.
 	const panel = 96
 	width := g.n + 1
 	for lo := 0; lo < width && len(g.dense) > 0; lo += panel {

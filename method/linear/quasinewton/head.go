@@ -8,17 +8,18 @@ import (
 	"parley/internal/record"
 )
 
-// headSolver applies the part of the preconditioner that couples the most frequent columns: the inverse of their block of
-// the Hessian, scaled to a unit diagonal. All outputs share it.
+// headSolver applies the part of the preconditioner that accounts for correlations among the most frequent columns (the
+// head). It solves with their block of the Hessian, scaled to a unit diagonal. All outputs share that matrix.
 type headSolver struct {
 	n       int
-	damping float64 // that all columns have
+	damping float64 // the relative increase of the diagonal that every column gets: jitter or classDamping
 	gram    packedGram
-	// shares has the part of each diagonal element that is not the penalty, when the matrix was last factorized.
+	// shares has, for each column, the fraction of its diagonal element that comes from the data rather than the
+	// penalty, as of the last factorization. A column's correlations are scaled by the square root of its share.
 	shares []float64
-	// solution has y·P·y, and then the solved vector for each output.
+	// solution has y·P·y (see recursion.scale), followed by the solved vector of each output.
 	solution []float64
-	factor   linalg.Triangle // follows from gram and shares; nil until it is needed
+	factor   linalg.Triangle // the Cholesky factor, computed on demand from gram and shares
 }
 
 func newHeadSolver(n, outputs int) *headSolver {
@@ -39,8 +40,10 @@ func (h *headSolver) setGram(words []float32) {
 	h.factor = nil
 }
 
-// solve takes y·P·y without correlations, and the entries of the head: its shares, the recursion's vector for each output,
-// and likewise the last change y of the gradient. Both vectors are scaled like the matrix.
+// solve applies the inverse of the head's matrix to the recursion's vector, and stores the result in h.solution.
+// entries has the head's shares, then that vector for each output, and then the last change y of the gradient for each
+// output. Both vectors are scaled like the matrix. norm is y·P·y for the diagonal preconditioner, and solve corrects it
+// for the head's correlations.
 func (h *headSolver) solve(norm float64, entries []float64) {
 	shares, solved := entries[:h.n], h.solution[1:]
 	if !slices.EqualFunc(shares, h.shares, similarShares) {
@@ -62,23 +65,28 @@ func (h *headSolver) solve(norm float64, entries []float64) {
 	h.solution[0] = norm
 }
 
-// similarShares reports whether the penalty's part of a diagonal element has changed too little for a new factorization.
+// similarShares reports whether a factorization for the share a can be reused for b. It can while the penalty's part of
+// the diagonal element, 1 - share, has changed by at most a factor of 2.
 func similarShares(a, b float64) bool {
 	return (a == 0) == (b == 0) && 1+jitter-min(a, b) <= 2*(1+jitter-max(a, b))
 }
 
 const (
-	// jitter is added to the unit diagonal. It covers the rounding errors of the Gram matrix.
+	// jitter is added to the unit diagonal, so that rounding errors cannot make the Gram matrix indefinite.
 	jitter = 1e-5
-	// classDamping replaces it where classes share the correlations, although each has its own.
+	// classDamping replaces jitter in multiclass models. It is larger because one matrix serves all classes, although
+	// each has its own correlations.
 	classDamping = 0.05
-	// The correlations of a column shrink as if the sample had so many more rows with that column alone.
+	// pseudoRows shrinks the noisy correlations of rarely sampled columns, as if the sample had this many more rows in
+	// which only that column is nonzero.
 	pseudoRows = 4
-	// Those of sparse columns also shrink by this multiple of the share of all values that are outside of the head. The
-	// other columns often span what distinguishes nearly collinear head columns, so both would take the same step.
+	// tailDamping shrinks the correlations of sparse head columns in proportion to the share of nonzeros outside the
+	// head. Columns outside the head can often express the difference between nearly collinear head columns. Without
+	// damping, both groups would take the full step in that direction, and together overshoot.
 	tailDamping = 0.25
 )
 
+// factorize centers the Gram matrix, scales it to a unit diagonal with damped correlations, and factorizes it.
 func (h *headSolver) factorize() {
 	sums, counts := h.gram.row(h.n), h.gram.row(h.n+1)
 	total, scales := max(sums[h.n], math.SmallestNonzeroFloat32), make([]float64, h.n)
@@ -98,7 +106,9 @@ func (h *headSolver) factorize() {
 		row[i] = 1
 		h.factor[i] = row
 	}
-	if dependent := h.factor.Factor(0); dependent != nil { // their weights would never move, so use the diagonal alone
+	// Linearly dependent columns would get no step, and their weights would never move. Fall back to the diagonal
+	// preconditioner.
+	if dependent := h.factor.Factor(0); dependent != nil {
 		for i, row := range h.factor {
 			clear(row)
 			row[i] = 1

@@ -2,9 +2,12 @@ package quasinewton
 
 import "parley/internal/linalg"
 
-// With an L1 penalty each step stays in one orthant, where the objective is smooth, as in OWL-QN (ps/optim/orthant.go).
+// With an L1 penalty the method is OWL-QN (Andrew and Gao, 2007). No weight may change its sign within a step, so the
+// step stays in one orthant, where the objective is smooth.
 
-// pseudoGradient returns the one-sided derivative of a regularized key in which the objective falls, or 0 if there is none.
+// pseudoGradient returns the derivative of the objective, including the L1 penalty, for the block's key i. At a weight
+// of 0, where the penalty has a kink, it is the one-sided derivative in the direction that lowers the objective, or 0
+// if neither direction does.
 func (s *solver) pseudoGradient(b block, i int, weight, gradient float32) float32 {
 	switch l1 := float32(s.l1 * b.factor(i)); {
 	case weight > 0 || weight == 0 && gradient < -l1:
@@ -15,7 +18,7 @@ func (s *solver) pseudoGradient(b block, i int, weight, gradient float32) float3
 	return 0
 }
 
-// setPseudoGradient sets dst to that of the accepted point.
+// setPseudoGradient sets dst to the pseudo-gradient at the accepted point, which without L1 is just the gradient.
 func (s *solver) setPseudoGradient(dst []float32, b block) {
 	copy(dst, b.slot(slotGradient))
 	if s.l1 > 0 {
@@ -25,7 +28,7 @@ func (s *solver) setPseudoGradient(dst []float32, b block) {
 	}
 }
 
-// maskInactive clears the elements of the keys that the L1 penalty holds at 0.
+// maskInactive zeroes the elements of x whose weights the L1 penalty holds at 0.
 func (s *solver) maskInactive(b block, x []float32) {
 	gradient := b.slot(slotGradient)
 	for i, weight := range b.penalized().slot(slotPoint) {
@@ -35,10 +38,11 @@ func (s *solver) maskInactive(b block, x []float32) {
 	}
 }
 
-// setTrial takes the step against slotWork. A weight that would leave its orthant becomes 0.
+// setTrial sets the trial point to the accepted point minus stepLength times slotWork. With L1, a weight that would
+// leave its orthant becomes 0.
 func (s *solver) setTrial(b block) {
 	trial, gradient := b.slot(slotTrial), b.slot(slotGradient)
-	if s.stepLength == 0 { // the direction may not be finite
+	if s.stepLength == 0 { // avoid multiplying by 0, since the direction may be infinite or NaN
 		copy(trial, b.slot(slotPoint))
 		return
 	}

@@ -14,17 +14,20 @@ import (
 type pass struct {
 	*workers
 	*passSums
-	sums    []float64 // the gradient, and then the first and the second moments
+	// sums has the gradient. If task.refresh is set, each column's curvature-weighted sums of values and of squared
+	// values follow.
+	sums    []float64
 	sampler gramSampler
 	rows    int64
 	classes []float32
 
-	// The rows of the current shard that count: first those that are trained on, and then those that validate.
+	// selected has the current shard's rows of nonzero weight: first the training rows, and then the validation rows,
+	// which validating also lists.
 	selected, validating []int
 	labels               []float32
 	losses, nullLosses   []float64
-	squares              []float32 // of the values of a row
-	gradients, hessians  []float64 // for each output
+	squares              []float32 // the squared values of the current row
+	gradients, hessians  []float64 // one element for each selected row and output
 }
 
 func (w *workers) newPass(worker param.Worker) *pass {
@@ -40,7 +43,8 @@ func (w *workers) newPass(worker param.Worker) *pass {
 	return p
 }
 
-// add takes a shard in separate loops, so that the cache misses of successive rows overlap.
+// add adds a shard to the pass. Margins, derivatives and gradient sums each have their own loop over the rows, so that
+// the CPU can overlap the cache misses of successive rows.
 func (p *pass) add(rows *batch.CSR) {
 	outputs := p.method.Outputs
 	columns := len(p.weights)/outputs - 1
@@ -68,7 +72,7 @@ func (p *pass) add(rows *batch.CSR) {
 	}
 }
 
-// classOf returns the output of a selected row's class, or 0 if there is only one output.
+// classOf returns the class index of the row p.selected[at], or 0 if the model has a single output.
 func (p *pass) classOf(at int) (k int) {
 	if p.method.Outputs > 1 {
 		k, _ = slices.BinarySearch(p.classes, p.labels[at])
@@ -76,8 +80,9 @@ func (p *pass) classOf(at int) (k int) {
 	return k
 }
 
-// validate sums the losses of the validation rows, which are selected from a position on. In a regression, a row counts
-// at most PathSettings.MaxExcess more than under the null model: one outlier would otherwise choose the penalty alone.
+// validate sums the losses of the validation rows, which are p.selected[from:]. In a regression, a row's loss is capped
+// at its loss under the null model plus PathSettings.MaxExcess, or a single outlier could decide the choice of the
+// penalty.
 func (p *pass) validate(rows *batch.CSR, from int) {
 	p.nullLosses = resized(p.nullLosses, len(p.validating))
 	limit, null := p.method.MaxExcess, p.nullLosses
@@ -100,7 +105,7 @@ func (p *pass) validate(rows *batch.CSR, from int) {
 	}
 }
 
-// selectRows counts and selects the rows of a shard, and returns those that are trained on.
+// selectRows divides a shard's rows into training and validation rows, and returns the training rows.
 func (p *pass) selectRows(rows *batch.CSR) (trained []int) {
 	trains := p.Plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
 	all := p.Plan.TrainRows == p.Plan.Train.Rows
@@ -124,7 +129,8 @@ func (p *pass) selectRows(rows *batch.CSR) (trained []int) {
 
 func resized[T any](x []T, n int) []T { return slices.Grow(x[:0], n)[:n] }
 
-// setMargins puts the margins of the selected rows into gradients.
+// setMargins computes the margins (raw scores) of the selected rows. It stores them in p.gradients, where DeriveAll
+// replaces them by the gradients.
 func (p *pass) setMargins(rows *batch.CSR, columns int) {
 	n, outputs := len(p.selected), p.method.Outputs
 	p.labels, p.losses = resized(p.labels, n), resized(p.losses, n)
@@ -143,8 +149,9 @@ func (p *pass) setMargins(rows *batch.CSR, columns int) {
 	}
 }
 
-// measure adds a shard to the statistics of the preconditioner. The Gram matrix samples rows in proportion to their
-// curvature, since a few may have most of it.
+// measure adds a shard to the statistics of the preconditioner: the moments of the columns, and the Gram matrix of the
+// head. The latter samples rows in proportion to their curvature (second derivative), because a few rows may have most
+// of it, and weights them by the inverse of that probability.
 func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
 	m := p.method
 	first, second := p.sums[len(p.weights):], p.sums[2*len(p.weights):]
@@ -153,7 +160,10 @@ func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
 		index, values, _ := rows.Known(i, columns)
 		hessians := p.hessians[at*m.Outputs:][:m.Outputs]
 		scatter(first, index, values, hessians)
-		if m.LogLink || m.Outputs > 1 { // a row with extreme values must damp the steps before its loss explodes
+		// Under a log link or softmax, a step changes the curvature of a row with extreme values most. Such rows get a
+		// minimum curvature, which damps the steps of their columns before their loss explodes. It reaches the mean
+		// curvature when a row's sum of squares exceeds that of as many unit values by extremeSquares.
+		if m.LogLink || m.Outputs > 1 {
 			const extremeSquares = 3000
 			least := mean * (linalg.SumSquares(values) - float64(len(values))) / extremeSquares
 			for k := range hessians {
@@ -166,7 +176,7 @@ func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
 		if len(m.Head) == 0 {
 			continue
 		}
-		const stream = 0x6772616d // keeps the sample independent of the folds
+		const stream = 0x6772616d // an arbitrary salt, which keeps this hash independent of the one that assigns folds
 		draw := float64(linalg.Mix(stream^linalg.Mix(uint64(rows.FirstRow)+uint64(i)))>>11) / (1 << 53)
 		if curvature, threshold := meanOf(hessians), mean/m.SampleRate; curvature > draw*threshold {
 			p.sampler.add(index, values, max(curvature, threshold))
@@ -174,7 +184,7 @@ func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
 	}
 }
 
-// scatter adds a row's values, times a factor for each output.
+// scatter adds the outer product of a sparse row and factors, which has one element per output, to sums.
 func scatter(sums []float64, index []uint32, values []float32, factors []float64) {
 	if len(factors) == 1 {
 		linalg.ScatterAxpy(sums, index, values, factors[0])
@@ -183,13 +193,14 @@ func scatter(sums []float64, index []uint32, values []float32, factors []float64
 	}
 }
 
-// complete ends the sums after the last shard.
+// complete finishes the sums after the last shard: it adds the gradient of the biases, and the buffered dense rows.
 func (p *pass) complete() {
 	copy(p.sums[len(p.weights)-p.method.Outputs:], p.biasGradient)
 	p.sampler.flush()
 }
 
-// contribution rounds the sums. If they overflow it reports trainer.OverflowLoss, on which the ranges backtrack.
+// contribution rounds the sums to float32 for pushing. If they overflow, it reports the loss trainer.OverflowLoss,
+// which makes the ranges reject the step and backtrack.
 func (p *pass) contribution() *trainer.Contribution {
 	p.complete()
 	c := &trainer.Contribution{Rows: p.rows}

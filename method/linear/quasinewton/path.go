@@ -9,31 +9,33 @@ import (
 	"parley/ps/optim"
 )
 
-// path decides which objective the solver minimizes, and when it has converged. Its state is the same on all ranges.
+// path follows the regularization path: it decides which objective the solver minimizes, and when it has converged.
+// Every range has an identical copy.
 //
-// For each fold it lowers the L2 strength level by level, as soon as the validation loss has settled, until that no longer
-// falls. The final fit then has all rows, and descends to its strength by one level in each step.
+// A level is one of the decreasing L2 strengths in Strengths. For each validation fold, path moves to the next level as
+// soon as the validation loss has settled, until that loss no longer falls. The final fit then uses all rows. If it
+// starts from scratch, it descends one level per step until it reaches the chosen strength.
 type path struct {
 	*Method
 	task
 	passes int
-	level  int     // in Strengths
-	chosen float64 // the strength of the final fit
+	level  int     // the current index into Strengths
+	chosen float64 // the L2 strength that the search chose for the final fit
 	stalls int     // consecutive line searches that have failed
 
-	objective  float64            // at the accepted point
-	dispersion float64            // estimated from its residuals
-	gain       float64            // its decrease since the fit began
-	decrement  float64            // the decrease that the last gradient promises, by the diagonal of the Hessian
-	steps      int                // since the objective last changed
-	decreases  [maxWindow]float64 // by the last of these steps, the latest first
+	objective  float64            // the objective at the accepted point
+	dispersion float64            // the dispersion at that point, estimated as Σ gradient² / Σ second derivative
+	gain       float64            // the total decrease of the objective since the fit began
+	decrement  float64            // g·P·g/2: the decrease that a Newton step with a diagonal Hessian predicts
+	steps      int                // the steps accepted since the objective last changed
+	decreases  [maxWindow]float64 // what the most recent steps decreased the objective by, latest first
 	validation float64            // the mean validation loss at the accepted point
-	// The mean training and validation loss at the end of the level before.
+	// These are the mean training and validation losses at the end of the previous level.
 	lossBefore, validationBefore float64
 
 	losses []float64 // the mean validation loss at each level of this fold
-	totals []float64 // the summed validation loss of the completed folds
-	weight float64   // of their rows
+	totals []float64 // for each level, the validation loss summed over the completed folds
+	weight float64   // the total weight of those folds' validation rows
 }
 
 func newPath(m *Method) *path {
@@ -46,7 +48,7 @@ func (p *path) fields() record.Fields {
 		&p.decrement, &p.dispersion, &p.validation, &p.lossBefore, &p.validationBefore, p.losses, p.totals, &p.weight}
 }
 
-// strength returns the current L2 strength, in addition to the job's own.
+// strength returns the L2 strength that the path currently adds to the job's own penalties.
 func (p *path) strength() float64 {
 	if p.level < len(p.Strengths) {
 		return max(p.chosen, p.Strengths[p.level])
@@ -63,11 +65,12 @@ type action int
 
 const (
 	takeStep   action = iota
-	reevaluate        // the rows or the loss have changed, or the task is over
-	startOver         // from the prior
+	reevaluate        // evaluate the same point again, since the rows or the loss changed or training is over
+	startOver         // restart from the prior, without history
 )
 
-// advance takes an accepted point. stepped is false if it was only evaluated again.
+// advance records a newly accepted point, and decides what the solver does next. stepped is false if the pass only
+// evaluated the previous point again.
 func (p *path) advance(pass *passSums, stepped bool) action {
 	objective := p.objectiveOf(pass)
 	if stepped {
@@ -95,22 +98,28 @@ func (p *path) advance(pass *passSums, stepped bool) action {
 
 func (p *path) enter(level int) { p.level, p.steps, p.stalls = level, 0, 0 }
 
-// stuck reports whether even a step without history has failed, as it does when only rounding errors are left.
+// stuck reports whether two line searches in a row have failed. The first failure drops the history, so even a
+// preconditioned gradient step has failed, as happens when only rounding errors are left.
 func (p *path) stuck() bool { return p.stalls >= 2 }
 
 const (
-	// A fit has converged when its last steps have gained less than errorShare of the standard error of the loss. That
-	// threshold stays between leastShare and mostShare of the whole gain. Intermediate fits need only roughShare.
+	// A fit has converged when its recent steps together decreased the objective by less than errorShare of the loss's
+	// standard error, since sampling noise hides anything smaller. That threshold is clamped between leastShare and
+	// mostShare of path.scale. Intermediate fits use the looser roughShare. Smaller values cost more passes.
 	errorShare, leastShare, mostShare, roughShare = 0.04, 1e-4, 5e-4, 1e-3
-	// These steps are a third of all, so that slow convergence is not mistaken for the end.
+	// The recent steps are the last third of all steps, within these bounds. A window that grows keeps slow progress
+	// from being mistaken for convergence.
 	minWindow, maxWindow = 2, 32
-	// The mean prediction of each output may differ from the mean label by errorShare of its standard error, within these shares of it.
+	// At the optimum, each output's mean prediction equals its mean label. Convergence allows a difference of
+	// errorShare of that mean's standard error, clamped between these fractions of the mean.
 	leastBias, mostBias = 5e-4, 2.5e-3
-	// The corner of the pinball loss is narrowed in stages, down to this share of the loss or of its first width.
+	// The kink of the pinball (quantile) loss is smoothed, over a width that shrinks in stages. That ends when the
+	// width is at most lastWidth of both the objective and the initial width, or at lastStage.
 	lastWidth, lastStage = 0.02, 10
 )
 
-// converge continues the final fit.
+// converge decides the next action of the final fit. The fit descends to the chosen strength, narrows the smoothing of
+// the pinball loss if there is one, and ends when it has converged.
 func (p *path) converge(pass *passSums) action {
 	if p.strength() > p.chosen {
 		if p.steps > 0 || p.stuck() {
@@ -129,7 +138,9 @@ func (p *path) converge(pass *passSums) action {
 	case narrows:
 		p.stage++
 		p.enter(p.level)
-	case !p.stationary(): // if that stays so, the job ends with the warning that it has used all its epochs
+	// Small steps with a large gradient are a stall. If it persists, the job uses up its epochs and warns that it has
+	// not converged.
+	case !p.stationary():
 		return takeStep
 	default:
 		p.over = true
@@ -137,8 +148,9 @@ func (p *path) converge(pass *passSums) action {
 	return reevaluate
 }
 
-// stationary reports whether the gradient is small, so that small steps mean convergence and not a stall. The bound is
-// loose, since correlated columns promise the same decrease many times.
+// stationary reports whether the gradient is small enough that small steps mean convergence rather than a stall. The
+// predicted decrease must be at most 5% of the gain so far, or be explained by rounding errors. The bound is loose
+// because a diagonal Hessian counts the same decrease once for each of several correlated columns.
 func (p *path) stationary() bool {
 	const share, roundingErrors = 0.05, 1e5
 	return p.decrement <= max(share*max(p.gain, p.noise(p.objective)), roundingErrors*p.roundingError())
@@ -148,10 +160,13 @@ func (p *path) recentDecrease() float64 {
 	return linalg.Sum(p.decreases[:min(p.steps, max(minWindow, min(maxWindow, p.steps/3)))])
 }
 
-// calibrated reports whether the mean predictions are the mean labels.
+// calibrated reports whether each output's mean prediction is close to its mean label. Their difference is the gradient
+// of the bias divided by the rows' total weight.
 func (p *path) calibrated(pass *passSums) bool {
-	most := mostBias * max(1, min(8, float64(len(p.Means))/8)) // the largest of many errors is larger
+	// The worst of many classes is further off, so allow up to 8 times as much.
+	most := mostBias * max(1, min(8, float64(len(p.Means))/8))
 	for k, mean := range p.Means {
+		// A label's variance is taken as its mean times the dispersion, so the root is the mean's standard error.
 		bound := max(leastBias*mean, min(most*mean, errorShare*math.Sqrt(mean*p.noise(p.objective))))
 		if math.Abs(pass.biasGradient[k]) > bound*pass.weight {
 			return false
@@ -160,13 +175,15 @@ func (p *path) calibrated(pass *passSums) bool {
 	return true
 }
 
-// scale returns what changes of a loss are compared with: the gain, or for a nearly perfect fit what is left of the loss.
+// scale returns the quantity to which tolerances on the loss are relative. It is normally the gain, the decrease since
+// the fit began. For a nearly perfect fit the gain dwarfs the remaining loss, so it is capped at a multiple of that
+// loss; the factors are tuned, and trade passes against accuracy. It is never below the sampling noise.
 func (p *path) scale(loss float64) float64 {
 	gain := p.gain
 	switch {
 	case p.Dispersion == 0:
 		gain = min(gain, loss)
-	case p.Deviance > 0: // the loss of counts has an arbitrary constant
+	case p.Deviance > 0: // count losses have an arbitrary offset, so use the dispersion, which is Rows·noise
 		gain = min(gain, 5*p.Rows*p.noise(loss))
 	default:
 		gain = min(gain, 30*loss)
@@ -174,19 +191,26 @@ func (p *path) scale(loss float64) float64 {
 	return max(gain, p.noise(loss))
 }
 
-// negligible returns the largest decrease of the objective that does not matter.
+// negligible returns the convergence threshold: the largest decrease of the objective that counts as no progress.
 func (p *path) negligible() float64 {
+	// For normal errors, one row's loss has the standard deviation dispersion/√2, so the mean loss has the standard
+	// error dispersion/√(2·Rows), which equals noise·√(Rows/2).
 	scale, standardError := p.scale(p.objective), p.noise(p.objective)*math.Sqrt(p.Rows/2)
-	if p.Thorough || p.folds != 1 { // passes are cheap, or the job asks for one optimum
+	// Only a search with a single fold, which means large data, stops early at the sampling noise. Otherwise passes are
+	// cheap, or the job has fixed its penalty and expects that exact optimum.
+	if p.Thorough || p.folds != 1 {
 		standardError = 0
 	}
 	return max(leastShare*scale, min(mostShare*scale, errorShare*standardError), p.roundingError())
 }
 
-// roundingError returns the change of the objective that float32 weights cannot resolve.
+// roundingError returns the smallest change of the objective that float32 weights can resolve. Near the optimum the
+// objective is quadratic, so their relative precision of about 1e-7 is squared.
 func (p *path) roundingError() float64 { return 1e-14 * max(p.NullLoss, math.Abs(p.objective)) }
 
-// noise returns twice the expected decrease of a mean loss from one useless parameter.
+// noise returns dispersion / rows, the scale of the mean loss's sampling noise: by Wilks' theorem, fitting one useless
+// parameter lowers the mean training loss by half of this on average. The dispersion of the squared loss is the
+// residual variance, 2·loss. For counts it is estimated from the fit, up to that of the null model.
 func (p *path) noise(loss float64) float64 {
 	switch {
 	case p.Dispersion == 0:

@@ -7,16 +7,19 @@ import (
 	"parley/internal/param"
 )
 
-// The preconditioner approximates the inverse Hessian of the model whose columns are all centered, which separates the
-// weights from the biases. Its diagonal is a column's variance times an output's mean curvature, plus the L2 strength.
-// The head columns also have their correlations (head.go). Each output weights the rows by its own curvature.
+// The preconditioner P approximates the inverse Hessian of an equivalent model whose columns are all centered, since
+// centering decouples the weights from the biases. A diagonal element of that Hessian is the column's variance times
+// the output's mean curvature (second derivative of the loss), plus the L2 strength. For the head columns, P also
+// accounts for correlations (head.go). Means and variances weight the rows by their curvature for each output.
 
 // meanOf returns the mean of some numbers.
 func meanOf(x []float64) float64 { return linalg.Sum(x) / float64(len(x)) }
 
-// refresh takes the weighted sums of each column's values and of their squares, and the words of the Gram matrix.
+// refresh updates the preconditioner from a pass. sums has each key's curvature-weighted sum of values, followed by the
+// sums of squared values. gram is the encoded Gram matrix of the head.
 func (s *solver) refresh(sums, gram []float32) {
-	const leastVariance = 0.01 // of the squared mean, for columns that are nearly constant
+	// A variance gets this share of the squared mean added, so that a nearly constant column does not take huge steps.
+	const leastVariance = 0.01
 	scales := make([]float32, s.Outputs)
 	for k, curvature := range s.curvature {
 		scales[k] = float32(1 / max(curvature*s.weight, 1e-30))
@@ -44,7 +47,7 @@ func repeat(dst, pattern []float32) {
 	}
 }
 
-// addProducts sets dst to x plus a multiple of the products of a slot and a number for each output.
+// addProducts sets dst[i] = x[i] + scale·slot[i]·outputs[k], where k is the output to which key i belongs.
 func (s *solver) addProducts(dst, x, slot []float32, outputs []float64, scale float32) {
 	products := s.scratch.Get(len(x))
 	defer s.scratch.Put(products)
@@ -53,7 +56,7 @@ func (s *solver) addProducts(dst, x, slot []float32, outputs []float64, scale fl
 	linalg.Axpy(dst, x, products, scale)
 }
 
-// setInverse sets dst to the inverse of the diagonal.
+// setInverse sets dst to the diagonal part of the preconditioner: the reciprocals of the Hessian's diagonal.
 func (s *solver) setInverse(dst []float32, b block) {
 	strength := max(s.path.strength(), s.Damping)
 	repeat(dst, []float32{float32(strength + s.l2)})
@@ -62,7 +65,9 @@ func (s *solver) setInverse(dst []float32, b block) {
 	}
 	repeat(dst[b.penalized().hi-b.lo:], []float32{float32(s.Damping)})
 	s.addProducts(dst, dst, b.slot(slotVariance), s.curvature, 1)
-	if s.BoundSteps { // the Newton step of a rare column with a large residual would overshoot
+	// The Newton step of a rare column with a large residual would overshoot. Adding |gradient|/maxStep to the diagonal
+	// keeps gradient/diagonal below maxStep.
+	if s.BoundSteps {
 		const maxStep = 3
 		for i, gradient := range b.slot(slotGradient) {
 			dst[i] += float32(math.Float32frombits(math.Float32bits(gradient)&^(1<<31)) * (1.0 / maxStep))
@@ -74,7 +79,8 @@ func (s *solver) setInverse(dst []float32, b block) {
 	}
 }
 
-// center sets dst to the gradient x in centered coordinates, given its bias elements.
+// center converts a gradient x to centered coordinates: it subtracts each column's mean times the gradient of the bias,
+// which biases has for each output.
 func (s *solver) center(dst, x []float32, b block, biases []float64) {
 	s.addProducts(dst, x, b.slot(slotMean), biases, -1)
 }
@@ -88,14 +94,16 @@ func (s *solver) precondition(b block) {
 	linalg.Multiply(work, work, inverse)
 }
 
-// lastChange sets inverse as setInverse does, and centered to the last change of the gradient in centered coordinates.
+// lastChange sets inverse to the diagonal preconditioner, and centered to y_0, the last change of the gradient, in
+// centered coordinates.
 func (s *solver) lastChange(inverse, centered []float32, b block) {
 	_, change := s.pair(b, 0)
 	s.setInverse(inverse, b)
 	s.center(centered, change, b, s.biasChange(0))
 }
 
-// sumNorms has y·P·y of the last step, and in the final fit g·P·g, without the correlations of the head.
+// sumNorms computes a block's part of two sums with the diagonal preconditioner P: y·P·y for the last change y of the
+// gradient, which gives recursion.scale, and in the final fit g·P·g, which gives path.decrement.
 func (s *solver) sumNorms(b block, terms []float64) {
 	n := b.hi - b.lo
 	memory := s.scratch.Get(3 * n)
@@ -120,7 +128,7 @@ func (s *solver) eachHeadColumn(visit func(i int, b block)) {
 	}
 }
 
-// shareHead writes the input of headSolver.solve.
+// shareHead fills in the entries that headSolver.solve needs, for the head columns that this range stores.
 func (s *solver) shareHead(entries []float64) {
 	n, inverse, centered := len(s.Head), make([]float32, s.Outputs), make([]float32, s.Outputs)
 	shares, vector, change := entries[:n], entries[n:], entries[n*(1+s.Outputs):]
@@ -136,7 +144,8 @@ func (s *solver) shareHead(entries []float64) {
 	})
 }
 
-// applyHead takes headSolver.solution.
+// applyHead replaces the head columns' elements of the recursion's vector by those in a headSolver.solution, and sets
+// recursion.scale.
 func (s *solver) applyHead(solution []float64) {
 	inverse := make([]float32, s.Outputs)
 	s.eachHeadColumn(func(i int, b block) {

@@ -1,12 +1,14 @@
-// Package quasinewton is the default training method of linear models that are too large for the exact Hessian. It is
-// a preconditioned L-BFGS that follows the regularization path, and chooses the L2 strength on the way
-// (docs/adr/0046-quasi-newton.md).
+// Package quasinewton is the default training method for linear models that are too large for the exact Hessian. It is
+// a preconditioned L-BFGS that follows the regularization path, from strong L2 penalties to weak ones, and chooses the
+// L2 strength by validation on the way (docs/adr/0046-quasi-newton.md).
 //
-// An epoch is one pass over the rows, followed by four rounds in which the ranges compute the next direction. Ranges
-// do not talk to each other: each attaches its share of some sums to a pull, and worker 0 pushes the totals to all of
-// them. So all ranges make the same decisions.
+// An epoch is one pass over the rows, followed by four rounds in which the parameter ranges compute the next search
+// direction. Ranges do not talk to each other. To sum over all parameters, each range attaches its partial sums to the
+// response to a pull, and worker 0 pushes the totals back to all of them. All ranges thus make the same decisions.
 //
-// Package method creates a Method for a job, which is immutable.
+// The head is the set of the most frequent columns, whose correlations the preconditioner takes into account.
+//
+// Package method creates one immutable Method for each job.
 package quasinewton
 
 import (
@@ -26,7 +28,7 @@ const (
 	roundPass       = iota // workers evaluate the trial point
 	roundFirstLoop         // the first loop of the two-loop recursion, and the diagonal preconditioner
 	roundSolveHead         // the last range solves for the head columns
-	roundApplyHead         // their ranges take the solution
+	roundApplyHead         // the ranges that own head columns apply that solution
 	roundSecondLoop        // the second loop, which gives the next trial point
 	rounds
 )
@@ -36,8 +38,8 @@ type Method struct {
 	ps.SparseMethod
 	*param.NewtonSettings
 	*param.PathSettings
-	l1, l2    float64 // the job's own penalties, which have penalty factors
-	folds     int     // of the search; 0 for none
+	l1, l2    float64 // the penalties that the job sets; unlike the path's, they have a factor per column
+	folds     int     // the number of validation folds in the search for the L2 strength; 0 for no search
 	maxPasses int
 }
 
@@ -53,7 +55,7 @@ func New(j *job.Job) *Method {
 // Slots implements ps.Method.
 func (m *Method) Slots() int { return slotHistory + 2*m.History }
 
-// Pulled is 1: the trial point.
+// Pulled returns the number of slots that workers pull. They need only the first, the trial point.
 func (m *Method) Pulled() int { return 1 }
 
 // Server implements method.Method.
@@ -75,14 +77,14 @@ func (m *Method) NewState(spec ps.Spec) ps.State {
 // task is what the ranges ask of the next pass.
 type task struct {
 	over    bool
-	fold    int  // that is held out, from 1; 0 for none
-	stage   int  // of the smoothing of the pinball loss
+	fold    int  // the held-out validation fold, counted from 1; 0 in the final fit
+	stage   int  // how often the smoothing of the pinball loss has been narrowed
 	refresh bool // the pass also measures the moments of the columns, and the Gram matrix of the head
 }
 
 func (t *task) fields() record.Fields { return record.Fields{&t.over, &t.fold, &t.stage, &t.refresh} }
 
-// pushed returns the floats per key in the contribution of a pass.
+// pushed returns the number of floats that a pass pushes per key: the gradient, and with refresh two moments.
 func (t task) pushed() int {
 	if t.refresh {
 		return 3
@@ -90,15 +92,16 @@ func (t task) pushed() int {
 	return 1
 }
 
-// passSums are the scalars of a pass, which every range gets.
+// passSums are the scalar results of a pass, which are sent to every range.
 type passSums struct {
-	loss, weight     float64 // of the training rows
-	squaredGradients float64 // of their first output
+	loss, weight     float64 // the weighted loss and the total weight of the training rows
+	squaredGradients float64 // the weighted sum of the training rows' squared gradients, for the first output
 	validationWeight float64
-	clipped          float64 // what the validation losses lack: see pass.validate
+	clipped          float64 // how much the cap in pass.validate has removed from the validation losses
 	trial            [trialTerms]float64
 
-	// For each output. With several, the last two are sums over the rows of that class.
+	// These have one element per output. In a multiclass model, trainedWeights and validationLosses are sums over the
+	// rows of each class.
 	biasGradient, biasCurvature      []float64
 	trainedWeights, validationLosses []float64
 }
@@ -113,8 +116,8 @@ func (p *passSums) fields() record.Fields {
 		p.biasGradient, p.biasCurvature, p.trainedWeights, p.validationLosses}
 }
 
-// validationLoss returns the mean loss of the validation rows. Classes that the other folds lack count as 0, since their
-// biases fall without limit.
+// validationLoss returns the mean loss of the validation rows. A class without training rows counts as 0, because its
+// bias falls without limit, and its loss would dominate the choice of the penalty.
 func (p *passSums) validationLoss() (loss float64) {
 	for k, weight := range p.trainedWeights {
 		if weight > 0 {
@@ -127,12 +130,12 @@ func (p *passSums) validationLoss() (loss float64) {
 	return loss / max(p.validationWeight, math.SmallestNonzeroFloat32)
 }
 
-// share is what a range attaches for a round.
+// share is one range's part of the values that all ranges need in a round. The range attaches it to its responses.
 type share struct {
 	task
-	terms       int       // the width of partialSums
-	partialSums []float64 // over the range's keys (linalg.TreeSum.Append)
-	entries     []float64 // each is known to one range, and 0 on the others
+	terms       int       // the number of sums in partialSums
+	partialSums []float64 // the sums over this range's keys, encoded by linalg.TreeSum.Append
+	entries     []float64 // values to broadcast: one range sets each, and the others leave it 0
 }
 
 func (s share) encode() []float32 {

@@ -6,14 +6,15 @@ import (
 )
 
 // recursion is the scalar state of the two-loop recursion of L-BFGS (Nocedal, Wright, "Numerical Optimization",
-// algorithm 7.4). Each loop needs one exchange of dot products. s_i and y_i are the changes of the point and of the
-// gradient i steps ago, and g is the gradient.
+// algorithm 7.4). s_i and y_i are the changes of the point and of the gradient i steps ago, and g is the gradient. The
+// textbook form needs a dot product over all ranges for each pair. Here each loop is expanded in terms of the products
+// s_i·y_j, so that it needs only one exchange.
 type recursion struct {
-	pairs    int       // since the history was dropped; the last History of them are kept
+	pairs    int       // the pairs s, y added since the history was last dropped; the last History are kept
 	products []float64 // row i has s_i·g, and then s_i·y_j for j ≤ i
 	biases   []float64 // the bias elements of the recursion's vector, and then of each y_i
 	alpha    []float64
-	scale    float64 // of the preconditioner P: s·y / y·P·y of the last step
+	scale    float64 // the usual L-BFGS scaling of the preconditioner P: s·y / y·P·y for the last step
 }
 
 func newRecursion(m *Method) recursion {
@@ -31,7 +32,8 @@ func (r *recursion) row(i int) (sg float64, sy []float64) {
 	return row[0], row[1:]
 }
 
-// overCurvature returns x / s_i·y_i. It is 0 for a pair that rounding has left without curvature.
+// overCurvature returns x / (s_i·y_i). If rounding has made that curvature nonpositive it returns 0, which ignores the
+// pair.
 func (r *recursion) overCurvature(x float64, i int) float64 {
 	if _, sy := r.row(i); sy[i] > 0 {
 		return x / sy[i]
@@ -63,7 +65,8 @@ func (s *solver) sumFirstLoop(b block, terms []float64) {
 	}
 }
 
-// shareBiases tells all ranges the elements of the biases, which centering needs.
+// shareBiases writes the bias elements of the recursion's vector and of each y_i to entries, if this range owns the
+// biases. Every range needs them for centering.
 func (s *solver) shareBiases(entries []float64) {
 	b, has := s.biases()
 	if !has {
@@ -95,7 +98,8 @@ func (s *solver) firstLoop(totals []float64) {
 	})
 }
 
-// sumSecondLoop has the products of the preconditioned vector with each y_i, and for each output with the column means.
+// sumSecondLoop computes a block's part of the dot products that the second loop needs: those of the preconditioned
+// vector with each y_i, and then, for each output, with the column means.
 func (s *solver) sumSecondLoop(b block, terms []float64) {
 	work, means := b.slot(slotWork), b.slot(slotMean)
 	for i := range s.kept() {
@@ -118,7 +122,7 @@ func (s *solver) sumSecondLoop(b block, terms []float64) {
 // secondLoop completes the direction, and sets the next trial point.
 func (s *solver) secondLoop(totals []float64) {
 	r, shifts := &s.recursion, totals[s.History:]
-	if b, has := s.biases(); has { // undo the centering
+	if b, has := s.biases(); has { // undo the centering: each bias moves by minus the weights' product with the means
 		linalg.SubFrom(b.slot(slotWork), linalg.Singles(shifts))
 	}
 	weights := make([]float64, s.kept())
@@ -130,7 +134,7 @@ func (s *solver) secondLoop(totals []float64) {
 		}
 		weights[i] = r.alpha[i] - r.overCurvature(product, i)
 	}
-	s.stepLength = s.reach * r.scale // the direction is divided by the scale
+	s.stepLength = s.reach * r.scale // slotWork holds the direction divided by r.scale, so the step makes up for it
 	s.each(func(b block) {
 		work := b.slot(slotWork)
 		for i, weight := range weights {

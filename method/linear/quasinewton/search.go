@@ -8,21 +8,26 @@ import (
 )
 
 const (
-	// A level has settled when a step changes the losses by less than this share of what the level has changed.
+	// A level has settled when one step changes the losses by less than settledShare of what the whole level has
+	// changed the validation loss by, or after maxLevelSteps steps.
 	settledShare, maxLevelSteps = 0.25, 12
-	// A fit lags behind the path if two steps gain half of the penalty, and this share of the objective.
+	// A fit lags behind the path, that is, it is still far from the level's optimum, if its last two steps decreased
+	// the objective by more than half of the penalty term and more than lagShare of the objective.
 	lagShare = 0.01
-	// A thorough search goes on until the loss has risen by steepRise of the null model's, since nearly collinear features
-	// may have a signal that only a much weaker penalty lets through.
+	// A thorough search continues until the validation loss exceeds its minimum by steepRise times the null model's
+	// loss, since nearly collinear features may carry a signal that only a much weaker penalty lets through.
 	steepRise = 0.25
-	// A level that promises less than this share of the gain, and of the loss, is not tried.
+	// The next level is not tried if its expected improvement of the validation loss is less than littleGain of the
+	// improvement so far, or of the remaining loss if that is smaller.
 	littleGain = 0.001
-	// Levels whose total losses differ by less than tieNats are equally good. Each one beyond the usual ones has to gain
-	// weakCost, since the loss of a category without events falls for ever.
+	// Levels whose summed validation losses differ by less than tieNats nats of log-likelihood count as equally good.
+	// Each level beyond PathSettings.Usual must also gain weakCost nats, because the loss of a category without
+	// positive labels keeps falling however weak the penalty gets.
 	tieNats, weakCost = 0.3, 0.25
 )
 
-// search continues the search for the L2 strength.
+// search decides the next action while the L2 strength is being chosen: another step at this level, the next level, the
+// next fold, or the final fit.
 func (p *path) search(pass *passSums) action {
 	loss, before := pass.loss/pass.weight, p.validation
 	p.validation = pass.validationLoss()
@@ -31,12 +36,12 @@ func (p *path) search(pass *passSums) action {
 	}
 	p.losses[p.level] = p.validation
 	p.lossBefore, p.validationBefore = loss, p.validation
-	late := 3*p.passes > 2*p.maxPasses // the rest is for the final fit
+	late := 3*p.passes > 2*p.maxPasses // the last third of the passes is reserved for the final fit
 	if !late && p.triesWeaker() {
 		p.enter(p.level + 1)
 		return takeStep
 	}
-	for level := range p.totals { // levels that were not reached count as the last one
+	for level := range p.totals { // levels that this fold did not reach get the loss of its last level
 		p.totals[level] += float64(pass.validationWeight * p.losses[min(level, p.level)])
 	}
 	p.weight += pass.validationWeight
@@ -48,36 +53,44 @@ func (p *path) search(pass *passSums) action {
 	return p.endSearch(pass)
 }
 
-// penalty returns the part of the objective that the level adds.
+// penalty returns the path's L2 penalty term at the trial point.
 func (p *path) penalty(pass *passSums) float64 { return p.strength() / 2 * pass.trial[termDistance] }
 
-// underfits reports whether the level is clearly too strong: much of what the training rows have gained shows in the
-// validation rows too. The last step must not have been catching up with the path, or a slow fit would pass the best level.
+// underfits reports whether the level's penalty is clearly too strong, so that the search can move on without letting
+// the level settle. That is so if the validation loss has improved by at least the share generalizes of the training
+// loss's change. Beyond the Strong levels the fit must also be keeping up with the path, or a slow fit would run past
+// the best level.
 func (p *path) underfits(pass *passSums) bool {
-	const generalizes, onPath = 0.4, 0.6 // following the path gains up to 0.47 of the penalty for half a power of ten
+	// When the strength falls by a factor of √10, moving from the old optimum to the new one decreases the objective by
+	// at most (1 - 1/√10)² = 0.47 of the penalty term. A decrease above onPath thus means that the fit was catching up.
+	const generalizes, onPath = 0.4, 0.6
 	return p.steps > 0 && p.validationBefore-p.validation >= generalizes*math.Abs(p.lossBefore-pass.loss/pass.weight) &&
 		(p.level <= p.Strong || p.decreases[0] <= onPath*p.penalty(pass))
 }
 
-// settled reports whether the validation loss of the level is known well enough. change is that of the last step.
+// settled reports whether the level's validation loss is known well enough to move on. change is what the last step
+// changed that loss by.
 func (p *path) settled(pass *passSums, change float64) bool {
 	gain := p.validationBefore - p.validation
 	bound := max(settledShare*math.Abs(gain), roughShare*p.scale(p.validation))
 	overfits := gain < 0 && change > 0 && p.decreases[0] < p.decreases[1]
 	if recent := p.decreases[0] + p.decreases[1]; !overfits && p.Deviance == 0 && recent > max(p.penalty(pass)/2, lagShare*p.objective) {
-		return p.steps >= 4*maxLevelSteps // the loss is that of an unfinished fit, and says nothing about the level
+		return p.steps >= 4*maxLevelSteps // a lagging fit's loss says nothing about the level, so wait longer
 	}
 	return p.steps >= maxLevelSteps || p.steps >= 2 && (overfits || max(p.decreases[0], math.Abs(change)) <= bound)
 }
 
-// triesWeaker reports whether the next level is worth its passes.
+// triesWeaker reports whether the next level, with a weaker penalty, is worth its passes.
 func (p *path) triesWeaker() bool {
 	switch {
 	case p.level+1 == len(p.Strengths):
 		return false
-	case p.level < p.Usual || p.level <= lowest(p.totals): // other folds may have gone further
+	// always reach Usual, and go one level past the best one of the earlier folds.
+	case p.level < p.Usual || p.level <= lowest(p.totals):
 		return true
-	case p.Deviance > 0 && p.Rows*p.strength() > 100*p.dispersion: // Usual assumes the dispersion of the null model
+	// Usual assumes the dispersion of the null model. If the fit's is much lower, the penalty is still strong: it
+	// equals a Gaussian prior whose variance, dispersion/(Rows·strength), is below 0.01.
+	case p.Deviance > 0 && p.Rows*p.strength() > 100*p.dispersion:
 		return true
 	}
 	least := slices.Min(p.losses[1 : p.level+1])
@@ -86,7 +99,7 @@ func (p *path) triesWeaker() bool {
 	}
 	gain := p.losses[p.level-1] - p.validation
 	if before := p.losses[max(0, p.level-2)] - p.losses[p.level-1]; 0 < gain && gain < before {
-		gain *= gain / before // that of the next level
+		gain *= gain / before // extrapolate the shrinking gains geometrically to the next level
 	}
 	whole := min(max(p.losses[0], p.losses[1])-least, p.scale(p.validation))
 	if p.Deviance == 0 {
@@ -95,8 +108,8 @@ func (p *path) triesWeaker() bool {
 	return gain > littleGain*whole
 }
 
-// lowest returns the level with the least loss. Level 0 is the prior, whose biases have seen the validation rows, so it
-// only competes where level 1 is the best of the others.
+// lowest returns the level with the lowest loss. Level 0 stands for the prior, whose biases were computed with the
+// validation rows included. To offset that advantage, it wins only if level 1 is the best of the other levels.
 func lowest(losses []float64) int {
 	if best := 1 + slices.Index(losses[1:], slices.Min(losses[1:])); best > 1 || losses[1] < losses[0] {
 		return best
@@ -107,7 +120,9 @@ func lowest(losses []float64) int {
 // endSearch starts the final fit.
 func (p *path) endSearch(pass *passSums) action {
 	p.chosen, p.fold = p.bestStrength(), 0
-	// A model that nearly interpolates its rows is a bad start for more rows, and so is one that predicts worse than the prior.
+	// The final fit normally continues from the current weights. It restarts if they nearly interpolate the training
+	// rows (the validation loss is over 3 times the objective) or predict worse than the prior, since either is a bad
+	// start for fitting additional rows.
 	interpolates := p.Deviance == 0 && p.validation > 3*p.objective
 	if interpolates || !(p.validation+pass.clipped/pass.validationWeight <= p.losses[0]) {
 		p.enter(1)
@@ -117,12 +132,14 @@ func (p *path) endSearch(pass *passSums) action {
 	return reevaluate
 }
 
-// bestStrength returns the strongest penalty that the folds cannot tell from the best one, refined by a parabola.
+// bestStrength returns the strongest L2 penalty whose validation loss ties with the lowest. If its level is a local
+// minimum, the strength is refined by a parabola through that level and its two neighbors.
 func (p *path) bestStrength() float64 {
-	if p.weight == 0 { // no row validates
+	if p.weight == 0 { // the folds had no validation rows
 		return p.Strengths[p.Usual]
 	}
 	totals := slices.Clone(p.totals)
+	// nat is one nat of log-likelihood in the unit of totals.
 	nat := float64(p.noise(slices.Min(totals)/p.weight) * p.weight)
 	for level := range totals {
 		totals[level] += float64(weakCost * nat * float64(max(0, level-p.Usual)))
@@ -135,7 +152,8 @@ func (p *path) bestStrength() float64 {
 	if best == 0 || best+1 == len(totals) || p.totals[best+1] == p.totals[best] || totals[best-1] <= totals[best] {
 		return strength
 	}
-	// The slopes halfway to the two neighbours, on a logarithmic scale, are interpolated to 0.
+	// A parabola's slope is linear, and halfway between two points it equals that of their chord. So the minimum is
+	// where the interpolation of the two chords' slopes, over the logarithm of the strength, is 0.
 	up, down := linalg.Log(p.Strengths[best-1]/strength), linalg.Log(p.Strengths[best+1]/strength)
 	above, below := (totals[best-1]-totals[best])/up, min(0, (totals[best+1]-totals[best])/down)
 	return strength * linalg.Exp((up+float64((down-up)*(above/(above-below))))/2)

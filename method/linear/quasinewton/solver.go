@@ -11,24 +11,26 @@ import (
 	"parley/trainer"
 )
 
-// solver is the server half for one range. It implements ps.SparseSolver. Its objective is the mean loss, plus the job's
-// penalties, plus an L2 penalty whose strength the path sets.
+// solver is the part of the method that runs on a parameter server, for one range. It implements ps.SparseSolver. Its
+// objective is the mean loss, plus the job's penalties, plus an L2 penalty whose strength the path sets.
 type solver struct {
 	*Method
 	vectors
 	path      *path
 	recursion recursion
-	head      *headSolver // nil on all ranges but the last
+	head      *headSolver // nil except on the last range, which also owns the biases
 
-	weight     float64   // of the training rows
+	weight     float64   // the total weight of the training rows
 	curvature  []float64 // the mean second derivative of each output at the accepted point
 	age        int       // accepted points since the preconditioner was refreshed
-	stepLength float64   // of the trial point along the direction; 0 if it is the accepted point
+	stepLength float64   // how far the trial point is along the direction; 0 if it is the accepted point
 	backtracks int
-	reach      float64 // the share of the full step that is tried; it recovers gradually after a step that failed badly
-	recurses   bool    // this epoch computes a new direction
+	// reach is the fraction of the full step that a line search tries first. Backtracking shrinks it, and each accepted
+	// step lets it grow fourfold, up to 1, so that a badly failed step is not repeated at once.
+	reach    float64
+	recurses bool // whether the remaining rounds of this epoch compute a new direction
 
-	shown   optim.Progress // changes in the last round of an epoch, as a range expects
+	shown   optim.Progress // the reported progress, which ps expects to change only in an epoch's last round
 	scratch trainer.BufferPool[float32]
 }
 
@@ -59,16 +61,19 @@ func (s *solver) Penalty() float64 { return s.l2 + s.path.strength() }
 
 func (s *solver) Progress(int64) optim.Progress { return s.shown }
 
-// task refreshes the preconditioner for new rows and after a rejected step, and otherwise at growing intervals.
+// task returns the instructions for the next pass. It asks to refresh the preconditioner if the pass evaluates no new
+// step, as after a change of the rows, and soon after a rejected step. Otherwise the interval grows from 2 to 8
+// accepted points, since the curvature changes less as the fit converges.
 func (s *solver) task() task {
 	t := s.path.task
-	volatile := s.backtracks > 0 || s.Outputs > 1 && s.BoundSteps // a few rows can have all the curvature of a class
+	volatile := s.backtracks > 0 || s.Outputs > 1 && s.BoundSteps // a few rows can carry all of a class's curvature
 	stale := volatile && s.age > 0 || s.age >= min(8, 2+s.path.passes/3)
 	t.refresh = s.stepLength == 0 || stale && s.Dispersion != 0 // the squared loss has a constant curvature
 	return t
 }
 
-// relayed returns how many terms and entries the ranges exchange in a round.
+// relayed returns the size of the ranges' exchange in a round: the number of sums (terms) and of broadcast values
+// (entries). See share.
 func (s *solver) relayed(round param.Round) (terms, entries int) {
 	switch phase := round % rounds; {
 	case phase == roundPass:
@@ -143,10 +148,10 @@ func (s *solver) Step(round param.Round, sums, scalars []float32) {
 	}
 }
 
-// The terms of a trial point.
+// These index the sums over all keys that describe a trial point.
 const (
-	termDistance = iota // its squared distance from the prior
-	termPenalty         // the job's penalties
+	termDistance = iota // the squared distance from the prior
+	termPenalty         // the value of the job's own L1 and L2 penalties
 	termSlope           // the change of the objective from the accepted point, to first order
 	trialTerms
 )
@@ -170,7 +175,7 @@ func (s *solver) sumTrial(b block, terms []float64) {
 }
 
 const (
-	armijo        = 1e-4 // the fraction of the predicted decrease that a step must achieve
+	armijo        = 1e-4 // the Armijo condition: the fraction of the predicted decrease that a step must achieve
 	maxBacktracks = 20
 )
 
@@ -202,7 +207,9 @@ func (s *solver) evaluate(sums, scalars []float32) {
 	s.accept(sums[:s.Keys], pass)
 }
 
-// backtrack shortens the step by quadratic interpolation. When it is lost in rounding, the history is dropped.
+// backtrack shortens a rejected step to the minimum of the parabola with the observed change and initial slope, but to
+// between 0.1 and 0.5 of its length. After maxBacktracks tries, or once the changes are as small as rounding errors,
+// the line search fails and the L-BFGS history is dropped.
 func (s *solver) backtrack(change, slope float64) {
 	factor := 0.1
 	if rise := change - slope; rise > 0 && rise <= math.MaxFloat64 {
@@ -241,7 +248,7 @@ func (s *solver) accept(sums []float32, pass *passSums) {
 		}
 		copy(b.slot(slotPoint), b.slot(slotTrial))
 		s.changeStrength(b.penalized(), s.path.strength()-before)
-		s.setPseudoGradient(b.slot(slotWork), b) // which starts the two-loop recursion
+		s.setPseudoGradient(b.slot(slotWork), b) // the two-loop recursion starts from this vector
 	})
 	if next == startOver {
 		s.recursion.pairs = 0
@@ -250,7 +257,8 @@ func (s *solver) accept(sums []float32, pass *passSums) {
 	s.recurses, s.stepLength, s.backtracks = next == takeStep, 0, 0
 }
 
-// addPenalty adds the gradient of two L2 penalties at the trial point to a slot. The penalty factors apply to the first.
+// addPenalty adds the gradients of the two L2 penalties at the trial point to a slot. l2 is the job's own, which has a
+// factor per column, and strength is the path's, which is uniform.
 func (s *solver) addPenalty(b block, slot int, l2, strength float64) {
 	dst, prior := b.slot(slot), b.slot(slotPrior)
 	if !s.Prior && len(b.Factors) == 0 {
@@ -263,7 +271,8 @@ func (s *solver) addPenalty(b block, slot int, l2, strength float64) {
 	}
 }
 
-// changeStrength adapts the gradient and the history to a change of the L2 strength, which needs no pass.
+// changeStrength updates the gradient and the L-BFGS history for a change of the L2 strength. That needs no pass over
+// the data, since the penalty's gradient is linear: each y changes by its s times the change.
 func (s *solver) changeStrength(b block, by float64) {
 	if by == 0 {
 		return

@@ -10,21 +10,22 @@ import (
 
 // model is a linear model with any number of outputs.
 type model interface {
-	// DeriveAll sets the losses of rows and the diagonals of their Hessians, and replaces their margins by the gradients.
+	// DeriveAll computes each row's loss and the diagonal of its Hessian with respect to the margins, and overwrites
+	// the margins with the gradients.
 	DeriveAll(losses, margins, diagonals []float64, labels []float32)
 }
 
-// workers is the worker half for a host.
+// workers is the trainer's side of the method, shared by all workers on one trainer.
 type workers struct {
 	*trainer.SparseWorkers
 	method *Method
 	model  model
 
 	task    task
-	passes  bool      // the round is roundPass
-	weights []float32 // of the host's columns, and then the biases
-	totals  []float64 // of the ranges' shares
-	head    []int16   // see gramSampler.places
+	passes  bool      // whether this round is a pass over the rows (roundPass)
+	weights []float32 // the trial weights of the columns that this trainer's rows use, and then the biases
+	totals  []float64 // the sum of all ranges' shares, which worker 0 pushes back to them
+	head    []int16   // the head index of each column, in the form of gramSampler.places
 }
 
 // Worker implements method.Method.
