@@ -1,11 +1,14 @@
 // Package alstrain trains model.kind als by alternating least squares (docs/adr/0049-alternating-least-squares.md).
 //
 // Worker w owns the users whose index is w modulo the number of workers. Its trainer caches their events (group), and
-// solves their vectors anew from those of the items in the first round of each epoch. The ranges own the items
-// (itemSolver), and improve them by conjugate gradients, for which the workers sum a product in each further round.
-// A search runs the same steps in memory, on a sample of the users.
+// in the first round of each epoch solves their vectors from scratch, given the item vectors. The parameter ranges own
+// the item vectors (itemSolver), and improve them by conjugate gradients. In each further round of the epoch, the
+// workers compute one Hessian-vector product for that. The hyperparameter search runs the same steps in memory, on a
+// sample of the users.
 //
-// Vectors are padded with zeros to a multiple of lanes, which is called their width.
+// An event is one row of the data. A pair is a user and an item, with all their events added up. X and Y are the
+// matrices of the user and item vectors. For SIMD, vectors are padded with zeros to a multiple of lanes, and the padded
+// length is called their width.
 package alstrain
 
 import (
@@ -18,14 +21,14 @@ import (
 	"parley/trainer"
 )
 
-// roundsPerEpoch counts one round for the gradient of the items, and one for each step of conjugate gradients.
+// roundsPerEpoch counts one round for the gradient of the items, and one for each of two conjugate gradient steps.
 const roundsPerEpoch = 3
 
-// settings determine a fit.
+// settings are the hyperparameters of one fit.
 type settings struct {
 	als.Objective
 	Rank, Epochs int
-	Tolerance    float64 // the relative decrease of the loss in an epoch that ends the fit, or 0
+	Tolerance    float64 // training ends when an epoch lowers the loss by at most this fraction; 0 for never
 	Seed         uint64
 }
 
@@ -42,13 +45,13 @@ type Method struct {
 	Job *job.Job
 }
 
-// Server returns the method itself.
+// Server returns the part of the method that runs on parameter servers, which is m itself for every range.
 func (m Method) Server(param.Span) ps.Method { return m }
 
-// Worker returns the worker half.
+// Worker returns the part of the method that runs on a trainer.
 func (m Method) Worker(h *trainer.Host) trainer.FullBatch { return newWorkers(h) }
 
-// Check requires whole items.
+// Check returns an error if a boundary of the range cuts through an item's vector.
 func (m Method) Check(s ps.Spec) error {
 	if rank := param.Key(m.Job.Model.Rank); rank == 0 || s.Span.Lo%rank != 0 || s.Span.Hi%rank != 0 {
 		return fmt.Errorf("parameters %v are not whole vectors of rank %d", s.Span, rank)
@@ -56,7 +59,8 @@ func (m Method) Check(s ps.Spec) error {
 	return nil
 }
 
-// Bytes counts the four matrices of an itemSolver, and the previous attachment.
+// Bytes returns the memory that a range needs: five float32 matrices of its items, which are the four of an itemSolver
+// and a copy of the previous round's attachment.
 func (m Method) Bytes(s ps.Spec) int64 {
 	rank := max(1, m.Job.Model.Rank)
 	return 5 * 4 * int64(s.Span.Len()/rank*padded(rank))

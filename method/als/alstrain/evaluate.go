@@ -15,12 +15,12 @@ import (
 	"parley/trainer"
 )
 
-// evaluation has the final items, and what else the evaluation of each worker needs.
+// evaluation has the final item vectors, and the other state that the evaluations of all workers share.
 type evaluation struct {
 	*whitenedItems
 	config    *trainer.Config
-	index     *als.Index                // nil without data.holdout and data.test, of which a job has at most one
-	testPairs map[param.Worker][]uint64 // the user's position in the group, and the item
+	index     *als.Index                // nil unless the job has data.holdout or data.test (it never has both)
+	testPairs map[param.Worker][]uint64 // each pair is the user's position in its group << 32 | the item
 }
 
 // Evaluate implements trainer.Model. Hosts call EvaluateWorkers in its place.
@@ -28,7 +28,8 @@ func (*cache) Evaluate(*batch.CSR, func(int) bool, []float32, *metric.Summary) {
 	panic("alstrain: rows cannot be evaluated without the other events of their users")
 }
 
-// EvaluateWorkers implements trainer.WorkerModel. It uses up the groups.
+// EvaluateWorkers implements trainer.WorkerModel. It removes the workers' groups from the cache, and keeps their users
+// for ReadPart.
 func (c *cache) EvaluateWorkers(ctx context.Context, h *trainer.Host, workers []param.Worker, report func(param.Worker, map[plan.Set]*metric.Summary)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,7 +75,8 @@ func (o settings) newEvaluation(ctx context.Context, config *trainer.Config, wor
 	return e, err
 }
 
-// readTest collects the pairs of data.test. Unknown users belong to workers too, behind the users of their groups.
+// readTest collects the pairs of data.test for the wanted workers. Users that training has not seen are assigned to
+// workers by the same rule, and get positions beyond the end of the group.
 func (e *evaluation) readTest(ctx context.Context, wanted []param.Worker) error {
 	e.testPairs = map[param.Worker][]uint64{}
 	workers := uint32(e.config.Plan.Job.Run.Workers)
@@ -91,7 +93,8 @@ func (e *evaluation) readTest(ctx context.Context, wanted []param.Worker) error 
 	})
 }
 
-// evaluate solves a group's users, and ranks their held-out items. The saved model has solved them from these too.
+// evaluate solves a group's users, and measures how well the model ranks their held-out or test items. For the saved
+// model, it then solves them again with the held-out events included.
 func (e *evaluation) evaluate(ctx context.Context, h *trainer.Host, g *group) (map[plan.Set]*metric.Summary, *export, error) {
 	train := h.NewSummary(plan.SetTrain)
 	train.Rows, train.Weight, train.Loss = g.rows, float64(g.rows), e.finishUsers(g, finalTolerance)
@@ -113,14 +116,15 @@ func (e *evaluation) evaluate(ctx context.Context, h *trainer.Host, g *group) (m
 	return summaries, newExport(g), context.Cause(ctx)
 }
 
-// finishUsers solves a group's users in the basis of the model, and returns their loss.
+// finishUsers solves a group's users, converts them from the whitened basis to that of the saved model, and returns
+// their loss.
 func (y *whitenedItems) finishUsers(g *group, tolerance float64) float64 {
 	loss := y.solveUsers(g, tolerance).loss
 	transform(g.vectors, y.basis.transposed())
 	return loss
 }
 
-// trainOnHeld adds a group's held-out events to the others.
+// trainOnHeld merges a group's held-out events into its training events.
 func (e *evaluation) trainOnHeld(g *group) error {
 	all, err := newHistory(e.config, len(g.train.items)+len(g.held.items))
 	if err != nil {
@@ -136,7 +140,7 @@ func (e *evaluation) trainOnHeld(g *group) error {
 		}
 		all.appendUser(keys)
 	}
-	g.train, g.extra = all, all.weights // nothing needs the weights any more
+	g.train, g.extra = all, all.weights // the confidences overwrite the weights, which are no longer needed
 	return e.setExtra(g.extra, all.weights)
 }
 
@@ -169,7 +173,7 @@ func (e *evaluation) testCases(g *group) (cases []als.Case) {
 	return cases
 }
 
-// rank evaluates cases on all cores. The result is incomplete if ctx has ended.
+// rank computes the ranking metrics of the cases in parallel. The result is incomplete if ctx is canceled.
 func rank(ctx context.Context, index *als.Index, cases []als.Case) *metric.Ranking {
 	const size = 512
 	total, parts := new(metric.Ranking), make([]metric.Ranking, (len(cases)+size-1)/size)

@@ -12,8 +12,8 @@ import (
 	"parley/method/als"
 )
 
-// export is a worker's part of the saved model: the number of its users, the offsets of their items, the items, and the
-// padded vectors, all in little-endian words.
+// export is a worker's part of the saved model. Its sections are the number of users, the offsets into their lists of
+// seen items, those lists, and the padded user vectors, all as little-endian 32-bit words.
 type export struct {
 	sections [][]byte
 	memory   []*arena
@@ -55,7 +55,8 @@ func (r *partReader) read(words []uint32) []uint32 {
 	return words
 }
 
-// Gather adds the users of all workers to the files of a model.
+// Gather reads the exports of all workers, interleaves their users into index order, and adds the resulting files to a
+// model's files.
 func (Hooks) Gather(files map[string][]byte, j *job.Job, parts []io.Reader) error {
 	o, readers := settingsOf(j), make([]partReader, len(parts))
 	var users, pairs int

@@ -13,13 +13,13 @@ import (
 	"parley/trainer"
 )
 
-// arena owns memory that may be on disk. Its vectors are valid only while it is reachable.
+// arena owns allocations that may be mapped from a temporary file. They stay valid only while the arena is reachable.
 type arena struct {
 	config *trainer.Config
-	err    error // of the first allocation that has failed
+	err    error // the error of the first allocation that failed
 }
 
-// allocate returns n zeros, or nil after an error.
+// allocate returns a zeroed slice of n elements. If it fails, it returns nil and records the error in a.err.
 func allocate[T any](a *arena, n int) []T {
 	var zero T
 	memory, _, err := trainer.CacheMemory(a.config, a, n*int(unsafe.Sizeof(zero)), "the events")
@@ -35,38 +35,41 @@ func view[To, From any](x []From) []To {
 	return unsafe.Slice((*To)(unsafe.Pointer(unsafe.SliceData(x))), uintptr(len(x))*unsafe.Sizeof(from)/unsafe.Sizeof(to))
 }
 
-// group has the users of a worker. Its user u is the model's user u·workers + worker.
+// group has the events and vectors of one worker's users. Its user u is the model's user u·workers + worker.
 type group struct {
 	worker      param.Worker
-	rows        int64 // the worker's share of the training rows
+	rows        int64 // the number of training rows that belong to this worker
 	train, held history
 
-	// prepare sets the rest.
+	// The remaining fields are for training. prepare allocates them.
 	memory, tileMemory *arena
-	extra              []float32 // the confidence of each training pair, less 1
-	tiles              []tile    // by chunk
+	extra              []float32 // for each training pair, its confidence minus 1
+	tiles              []tile    // the training pairs again, with one tile for each chunk of items
 	vectors            []float32
-	// solved is 1 + the epoch that vectors are of, and rotated says that they are in its progress.userBasis.
+	// solved is 1 + the epoch in which vectors were last solved, or 0 if they never were. rotated says that they have
+	// since been multiplied by that epoch's progress.userBasis.
 	solved  int
 	rotated bool
 }
 
 func (g *group) users() int { return len(g.train.offsets) - 1 }
 
-// tile has a group's training pairs with the items of one chunk, ordered by user.
+// tile has those training pairs of a group whose items are in one chunk, ordered by user.
 type tile struct {
-	users, items []uint32 // positions in the group and in the chunk
+	users, items []uint32 // each pair's user as a position in the group, and its item as one in the chunk
 	weights      []float32
 }
 
-// chunking divides the items into chunks whose vectors fit into the processor's cache. Popular items are together, so
-// that one read of a user's vector serves several pairs. It has no effect on any sum.
+// chunking divides the items into chunks whose vectors fit in the CPU cache. Popular items share chunks, so that one
+// read of a user's vector serves several pairs. It affects only speed, since each item's sum keeps its order.
 type chunking struct {
 	chunks [][]uint32
-	places []struct{ chunk, position uint32 } // by item
+	places []struct{ chunk, position uint32 } // each item's chunk, and its position there
 }
 
 func newChunking(events []int64, width int) *chunking {
+	// A chunk has at most 128 KiB of vectors. It also ends once it has half of one core's share of the events, so that
+	// the popular items do not all fall to one goroutine.
 	const chunkFloats = 1 << 15
 	c := &chunking{places: make([]struct{ chunk, position uint32 }, len(events))}
 	order, share := byFrequency(events), linalg.Sum(events)/int64(2*runtime.GOMAXPROCS(0))
@@ -81,7 +84,7 @@ func newChunking(events []int64, width int) *chunking {
 	return c
 }
 
-// byFrequency returns the items by descending numbers of events.
+// byFrequency returns the items, ordered from the most events to the fewest.
 func byFrequency(events []int64) []uint32 {
 	order := make([]uint32, len(events))
 	for i := range order {
@@ -91,10 +94,11 @@ func byFrequency(events []int64) []uint32 {
 	return order
 }
 
-// maxConfidence is about where the rounding errors of one pair outweigh a user's other pairs.
+// maxConfidence is the largest confidence that is accepted. At about this size, the float32 rounding errors of one pair
+// outweigh all other pairs of its user.
 const maxConfidence = 1e9
 
-// setExtra converts summed weights to confidences less 1.
+// setExtra sets dst to each pair's confidence minus 1, given the summed weights of the pairs' events.
 func (o settings) setExtra(dst, weights []float32) error {
 	var last, extra float32
 	for j, weight := range weights {
@@ -110,7 +114,7 @@ func (o settings) setExtra(dst, weights []float32) error {
 	return nil
 }
 
-// prepare makes what a fit needs besides the events.
+// prepare allocates the user vectors, computes the confidences, and sorts the training pairs into tiles.
 func (g *group) prepare(config *trainer.Config, o settings, c *chunking) error {
 	g.memory, g.tileMemory = &arena{config: config}, &arena{config: config}
 	n := len(g.train.items)
@@ -143,8 +147,8 @@ func (g *group) prepare(config *trainer.Config, o settings, c *chunking) error {
 	return nil
 }
 
-// sumProducts computes addItemProducts for a team and the vectors of all items, and stores the result of each item in
-// dst(item). The groups are summed a chunk at a time, so none needs a matrix of all items.
+// sumProducts sums addItemProducts over a team's groups for all items, and stores each item's result in dst(item). It
+// works on one chunk of items at a time, so that no group needs a matrix of all items.
 func (c *chunking) sumProducts(dst func(item int) []float32, team []*group, vectors []float32, target float32) {
 	width := len(vectors) / len(c.places)
 	parallel.Do(len(c.chunks), len(vectors)+width*len(team[0].extra), func(i int) {
@@ -169,7 +173,8 @@ func (c *chunking) sumProducts(dst func(item int) []float32, team []*group, vect
 	})
 }
 
-// sumOver sums over a team along the tree of param.WorkerTeam, as ranges sum what its members push separately.
+// sumOver adds up of(g) for a team's groups, in the order of the binary tree of param.WorkerTeam. Ranges use the same
+// order for workers that push separately, so the rounding does not depend on where the workers run.
 func sumOver[T any](team []*group, of func(*group) T, add func(left, right T) T) (sum T) {
 	tree := param.NewTreeSum[T](len(team))
 	for i, g := range team {
@@ -178,7 +183,7 @@ func sumOver[T any](team []*group, of func(*group) T, add func(left, right T) T)
 	return sum
 }
 
-// popularity returns the group's part of epochStart.popularity.
+// popularity returns, for each item, how many of the group's users have a training event with it.
 func (g *group) popularity(items int) []float32 {
 	counts := make([]float32, items)
 	for _, item := range g.train.items {

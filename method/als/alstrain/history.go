@@ -16,7 +16,8 @@ import (
 	"parley/trainer"
 )
 
-// history has the distinct items of some users in ascending order, each with the summed weight of its events.
+// history is a sparse matrix of users by items, in CSR form. It has each user's distinct items in ascending order, with
+// the summed weight of the user's events for each.
 type history struct {
 	memory         *arena
 	offsets, items []uint32
@@ -26,12 +27,13 @@ type history struct {
 func (h *history) itemsOf(user int) []uint32    { return h.items[h.offsets[user]:h.offsets[user+1]] }
 func (h *history) weightsOf(user int) []float32 { return h.weights[h.offsets[user]:h.offsets[user+1]] }
 
-// eventKey orders events by item and weight, so that their sums do not depend on the order of reading.
+// eventKey packs an event into an integer that sorts by item and then by weight. Weights are summed in that order, so
+// that the sums do not depend on the order in which the rows were read.
 func eventKey(item uint32, weight float32) uint64 {
 	return uint64(item)<<32 | uint64(math.Float32bits(weight))
 }
 
-// appendUser adds a user with the events of some keys, which it sorts.
+// appendUser appends a user whose events are the given eventKeys. It sorts keys in place.
 func (h *history) appendUser(keys []uint64) {
 	slices.Sort(keys)
 	sum := 0.0
@@ -45,7 +47,7 @@ func (h *history) appendUser(keys []uint64) {
 	h.offsets = append(h.offsets, uint32(len(h.items)))
 }
 
-// newHistory returns a history without users, with room for so many pairs.
+// newHistory returns an empty history with capacity for the given number of pairs.
 func newHistory(config *trainer.Config, pairs int) (history, error) {
 	a := &arena{config: config}
 	h := history{a, []uint32{0}, allocate[uint32](a, pairs)[:0], allocate[float32](a, pairs)[:0]}
@@ -74,7 +76,7 @@ func (l *eventList) add(e event) {
 	l.last = append(l.last, e)
 }
 
-// byUser groups the events, and empties the list.
+// byUser sorts the events into a history with the given number of users, and empties the list.
 func (l *eventList) byUser(users int) (history, error) {
 	blocks, memory := append(l.full, l.last), l.memory
 	defer runtime.KeepAlive(memory)
@@ -112,16 +114,17 @@ func accumulate(counts []uint32) {
 	}
 }
 
-// usersOf returns how many of all users a worker has.
+// usersOf returns the number of users that worker w owns, if there are all users in total.
 func usersOf(w param.Worker, workers, all int) int { return (all + workers - 1 - int(w)) / workers }
 
 // groupReader collects the events of some workers from all shards of the training data.
 type groupReader struct {
 	config *trainer.Config
-	// searches leaves out the rows of data.holdout. Under data.split it holds out the latest training rows instead.
+	// searches says that the events are for the hyperparameter search, which must not see the rows of data.holdout.
+	// With data.split, the search holds out the latest fold of the training rows instead.
 	searches bool
-	lists    []*groupLists // by worker; nil for those that are not wanted
-	events   []int64       // the training events of each item in the lists
+	lists    []*groupLists // indexed by worker; nil for workers whose events are not collected
+	events   []int64       // for each item, the number of training events collected
 }
 
 type groupLists struct {
@@ -161,7 +164,7 @@ func (r *groupReader) add(rows *batch.CSR) {
 	}
 }
 
-// group returns that of a wanted worker, once all shards have been added.
+// group returns the group of one of the wanted workers. All shards must have been added.
 func (r *groupReader) group(w param.Worker) (g *group, err error) {
 	own, users := r.lists[w], usersOf(w, len(r.lists), int(r.config.Plan.Train.Users))
 	g = &group{worker: w, rows: own.rows}
@@ -176,8 +179,9 @@ type runLoader interface {
 	LoadRun(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error)
 }
 
-// eachRun loads all rows of a dataset on all cores, and calls add for one run of them at a time, in any order. Most rows
-// come from other trainers, so a run has several shards. They are read once, and so bypass the caches.
+// eachRun loads all rows of a dataset in parallel, in runs of consecutive shards. It calls add for one run at a time,
+// in any order. Most rows come from other trainers, and runs need fewer requests than single shards. They bypass the
+// row caches, since they are read only once.
 func eachRun(ctx context.Context, shards trainer.ShardLoader, m *plan.Manifest, add func(*batch.CSR)) error {
 	const runShards = 16
 	var adding sync.Mutex
@@ -198,7 +202,7 @@ func eachRun(ctx context.Context, shards trainer.ShardLoader, m *plan.Manifest, 
 	})
 }
 
-// inParallel runs n tasks on all cores, up to the first error.
+// inParallel runs n tasks on all cores. It starts no more after one has failed, and returns the first error.
 func inParallel(ctx context.Context, n int, task func(ctx context.Context, i int) error) error {
 	tasks, running := panics.WithContext(ctx)
 	tasks.SetLimit(runtime.GOMAXPROCS(0))

@@ -22,10 +22,12 @@ import (
 // Hooks are the kind.Hooks of als.
 type Hooks struct{}
 
+// maxValidatedEvents is the size up to which a job that needs no search still gets one trial: see Tune.
 const maxValidatedEvents = 500_000
 
-// Tune chooses the settings that a job leaves out, unless the coordinator is going to reject its data. If the job has all
-// settings but nothing to validate on, one trial compares them with popularity, as long as that is cheap.
+// Tune searches for the hyperparameters that the job leaves out. It does nothing if the coordinator is going to reject
+// the data. If a small job sets them all but has no test or holdout set, Tune runs a single trial, so that Warnings can
+// compare the model with recommending the most popular items.
 func (h Hooks) Tune(ctx context.Context, j *job.Job, train *plan.Manifest, config *trainer.Config) ([]byte, error) {
 	given := settingsOf(j)
 	validates := j.Data.Test == nil && j.Data.Holdout == 0 && train.Rows <= maxValidatedEvents
@@ -48,17 +50,17 @@ func (h Hooks) Tune(ctx context.Context, j *job.Job, train *plan.Manifest, confi
 	return json.Marshal(found)
 }
 
-// outcomeOf returns the result of the search, which has no trials if there was none.
+// outcomeOf returns the result of the hyperparameter search. Its Trials is 0 if no search has run.
 func outcomeOf(train *plan.Manifest) *outcome {
 	found := &outcome{Rank: 1, Objective: als.Objective{Confidence: als.Linear}}
-	_ = json.Unmarshal(train.Prepared, found) // it is empty, or Tune has written it
+	_ = json.Unmarshal(train.Prepared, found) // Prepared is either empty or valid JSON from Tune
 	return found
 }
 
-// rangeFloats bounds the vectors of a range, which are one message.
+// rangeFloats limits the floats in a range's item vectors, since they travel in a single message.
 const rangeFloats = 1 << 22
 
-// Shape completes a job with the outcome of its search.
+// Shape fills in the keys that the job leaves out with the outcome of the hyperparameter search.
 func (Hooks) Shape(given *job.Job, train *plan.Manifest) (*job.Job, []choice.Decision) {
 	j, found := *given, outcomeOf(train)
 	m, why := &j.Model, found.describe(train)
@@ -112,21 +114,24 @@ func (Hooks) Check(p *plan.Plan) error {
 	return nil
 }
 
-// WorkerModel returns the cache of a trainer.
+// WorkerModel returns a new cache for one trainer's groups.
 func (Hooks) WorkerModel(p *plan.Plan) trainer.WorkerModel {
 	return &cache{settings: settingsOf(p.Job), groups: map[param.Worker]*group{}}
 }
 
-// Measure returns the squared norm of the item vectors. The users have the same, so it bounds every score.
+// Measure returns the sum of the squared norms of the item vectors. Balancing gives the user vectors the same sum, so
+// by the Cauchy-Schwarz inequality it bounds every score.
 func (Hooks) Measure(m *artifact.Model) (measured []float64, text []byte, err error) {
 	items, err := m.Keys()
 	return []float64{linalg.SumSquares(items)}, nil, err
 }
 
-// minNorm is half of what Measure returns for a model that fits a single event.
+// minNorm is the result of Measure below which the vectors count as shrunk to 0. Fitting even a single event takes a
+// score of 1, and so a squared norm of 1.
 const minNorm = 0.5
 
-// Warnings compares the model with popularity: on the test or held-out events, or else on those of the search.
+// Warnings warns if the vectors have shrunk to 0, or if the model is no better than recommending the most popular
+// items. It compares the two on the test or holdout set, or else on the validation events of the search.
 func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 	if len(r.Measured) > 0 && r.Measured[0] < minNorm {
 		all = append(all, param.Warningf("vectors_near_zero", "model.l2 %g has shrunk all vectors nearly to 0, so the recommendations "+

@@ -9,14 +9,14 @@ import (
 	"parley/internal/record"
 )
 
-// overRelaxation lengthens the step of the items, in anticipation of the users that will follow them. Any factor below 2
-// lowers the loss.
+// overRelaxation lengthens the items' steps (successive over-relaxation), anticipating that the users will then move
+// the same way. On a quadratic, any factor between 0 and 2 still lowers the loss.
 const overRelaxation = 1.7
 
-// sums are the float64s of a contribution to the first round of an epoch.
+// sums are the float64 totals that workers push in the first round of an epoch, besides the items' gradients.
 type sums struct {
-	users square // the Gram matrix of the users, in the basis of whitenedItems
-	items square // that of the items, from worker 0
+	users square // XᵀX, the Gram matrix of the user vectors, in the basis of whitenedItems
+	items square // YᵀY, the Gram matrix of the item vectors; only worker 0 contributes it
 	loss  float64
 }
 
@@ -35,19 +35,20 @@ func (s *sums) add(other *sums) *sums {
 	return s
 }
 
-// progress follows the vectors in an attachment. It is the same on all ranges.
+// progress is the solver's state that a range sends to the trainers after its vectors. It is the same on all ranges.
 type progress struct {
 	done bool
-	// userBasis takes the users from the basis of whitenedItems to one in which their part of the Hessian, with the penalty,
-	// is the identity. That preconditions the conjugate gradients.
+	// userBasis converts user vectors from the basis of whitenedItems to one in which XᵀX + l2·I is the identity. That
+	// is the part of the Hessian that all items share, so this basis preconditions their conjugate gradients.
 	userBasis square
 }
 
 func (p *progress) fields() record.Fields { return record.Fields{&p.done, []float64(p.userBasis)} }
 
-// epochStart is the Result of a range, from which a trainer rebuilds its users in the middle of an epoch.
+// epochStart has a range's item vectors as they were at the start of an epoch. A trainer that takes over a worker in
+// the middle of the epoch fetches them as the range's Result, and solves the same users from them.
 type epochStart struct {
-	epoch      int // the last one whose first round is complete
+	epoch      int // the latest epoch whose first round is complete
 	vectors    []float32
 	popularity []float32 // the number of users of each item
 }
@@ -59,22 +60,25 @@ type itemSolver struct {
 	settings
 	progress
 	start epochStart
-	step  int     // the rounds of the epoch that are complete
-	last  bool    // no epoch follows
-	loss  float64 // at the start of the epoch
-	// Within an epoch these are in the dual of userBasis, from which modelBasis leads back.
+	step  int     // the number of completed rounds in this epoch
+	last  bool    // whether this is the last epoch
+	loss  float64 // the loss at the start of this epoch
+	// These are the state of conjugate gradients, with one row per item. During an epoch, vectors are in the basis that
+	// matches userBasis, so that scores stay the same. Multiplying by modelBasis converts them back at its end.
 	vectors, residuals, directions []float32
 	modelBasis                     square
 	sums                           *sums
 }
 
-// newItemSolver starts n items, from the first on, with random vectors.
+// newItemSolver returns the solver for the n items from index first on, with random initial vectors.
 func newItemSolver(o settings, first, n int) *itemSolver {
 	k, size := o.Rank, n*o.width()
 	s := &itemSolver{settings: o, sums: newSums(k), progress: progress{userBasis: make(square, k*k)}, modelBasis: make(square, k*k),
 		start:   epochStart{-1, make([]float32, size), make([]float32, n)},
 		vectors: make([]float32, size), residuals: make([]float32, size), directions: make([]float32, size)}
-	// The vectors are so long that the penalty does not erase the first users, and the balance then corrects that.
+	// The elements are uniform within ±√(1+l2): the shift leaves a signed 24-bit integer, which 2⁻²³ scales to ±1. With
+	// shorter vectors, a strong penalty would shrink the first epoch's users to nearly 0. balance then evens out the
+	// lengths of the two sides.
 	scale, seed := float32(math.Sqrt(1+o.L2))*0x1p-23, linalg.Mix(o.Seed)
 	for i := range n {
 		for j := range k {
@@ -100,7 +104,8 @@ func (s *itemSolver) Attachment() [][]float32 {
 	return [][]float32{s.directions, s.progress.fields().Append(nil)}
 }
 
-// Sums describes a vector for each item. The popularity follows them in the job's first round.
+// Sums returns the layout of a round's pushes: one vector per item, and in an epoch's first round the sums. In the
+// job's first round, each item's number of users follows the vectors.
 func (s *itemSolver) Sums(round param.Round) (int, record.Fields) {
 	switch {
 	case round == 0:
@@ -126,7 +131,9 @@ func (s *itemSolver) Step(_ param.Round, floats []float32) {
 	}
 }
 
-// beginEpoch starts the conjugate gradients from the events' part of the gradients.
+// beginEpoch balances the factors, changes to the preconditioned basis, and starts conjugate gradients. gradients has
+// the part of each item's gradient that is due to its events. The rest is the item's own vector, since XᵀX + l2·I is
+// the identity in that basis.
 func (s *itemSolver) beginEpoch(gradients []float32) {
 	s.start.epoch++
 	converged := s.Tolerance > 0 && s.start.epoch > 2 && s.loss-s.sums.loss <= s.Tolerance*s.sums.loss
@@ -148,10 +155,12 @@ func (s *itemSolver) beginEpoch(gradients []float32) {
 	})
 }
 
-// descend takes a step for each item, given the events' part of the product of its Hessian and its direction.
+// descend takes one conjugate gradient step for each item. products has the part of each item's Hessian-direction
+// product that is due to its events; the rest is the direction itself.
 func (s *itemSolver) descend(products []float32) {
 	width, relaxation := s.width(), float32(overRelaxation)
-	if s.start.epoch == 0 || s.last { // the random start is to be forgotten, and the result not to overshoot
+	// Over-relaxation would keep part of the random start in the first epoch, and overshoot the result in the last.
+	if s.start.epoch == 0 || s.last {
 		relaxation = 1
 	}
 	parallel.Spans(len(s.vectors)/width, blockRows, len(s.vectors), func(lo, hi int) {

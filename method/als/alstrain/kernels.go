@@ -6,19 +6,20 @@ import (
 	"parley/internal/linalg"
 )
 
-// lanes is the number of partial sums in a dot product.
+// lanes is the number of partial sums in a dot product. All kernels use the same, so that they round alike.
 const lanes = 16
 
 // padded rounds up to a multiple of lanes.
 func padded(n int) int { return (n + lanes - 1) &^ (lanes - 1) }
 
-// The kernels, which SIMD twins replace at start. Those check no bounds.
+// These kernels are replaced at startup by SIMD versions, which give the same bits but do not check bounds.
 var (
 	addUserProduct  = addUserProductPortable
 	addItemProducts = addItemProductsPortable
 )
 
-// addUserProductPortable adds weights[j]·(y·p)·y to q for the row y of each item, and stores y·p in scores.
+// addUserProductPortable adds the events' part of the product of a user's Hessian and p to q. For each items[j], with
+// its vector y in table, it adds weights[j]·(y·p)·y, and stores y·p in scores[j].
 func addUserProductPortable(q, p, table []float32, items []uint32, weights, scores []float32) {
 	for j, item := range items {
 		y := row(table, int(item), len(p))
@@ -27,9 +28,9 @@ func addUserProductPortable(q, p, table []float32, items []uint32, weights, scor
 	}
 }
 
-// addItemProductsPortable adds (weight·(x·p - target) - target)·x to q for each pair of a tile, with the user's row x of
-// table, and the item's rows of p and q. That is the pairs' part of the gradient at p if target is 1, and of the product
-// of the Hessian and p if it is 0.
+// addItemProductsPortable adds (weight·(x·p - target) - target)·x to q for each pair of a tile. x is the user's row of
+// table, and p and q stand for the item's rows. With target 1, that is the pairs' part of the gradient of half the loss
+// at the item vectors p. With target 0, it is their part of the product of the Hessian and p.
 func addItemProductsPortable(q, p, table []float32, width int, t tile, target float32) {
 	for j, user := range t.users {
 		x, sum := row(table, int(user), width), row(q, int(t.items[j]), width)
@@ -56,7 +57,7 @@ func conjugateStep(x, r, p, q []float32, rr float64, relaxation float32) (length
 	if rr < math.SmallestNonzeroFloat32 {
 		return 0, 0
 	}
-	length = float32(rr / max(rr, linalg.DotSingles(p, q))) // only rounding errors make p·q less than rr
+	length = float32(rr / max(rr, linalg.DotSingles(p, q))) // p·q ≥ rr in exact arithmetic, since A ≥ I
 	linalg.Axpy(x, x, p, relaxation*length)
 	linalg.Axpy(r, r, q, -length)
 	next = linalg.DotSingles(r, r)

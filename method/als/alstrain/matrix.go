@@ -31,7 +31,7 @@ func (a square) transposed() square {
 	return t
 }
 
-// in returns the Gram matrix of X·basis, if a is that of X.
+// in returns basisᵀ·a·basis. If a is the Gram matrix of X, that is the Gram matrix of X·basis.
 func (a square) in(basis square) square { return basis.transposed().times(a).times(basis) }
 
 func (a square) trace() (sum float64) {
@@ -41,8 +41,8 @@ func (a square) trace() (sum float64) {
 	return sum
 }
 
-// factor returns R with Rᵀ·R = a + ridge·I, and its inverse, for a Gram matrix. If rounding errors have made that
-// indefinite, the ridge grows to their size.
+// factor returns the Cholesky factor R of a Gram matrix, with Rᵀ·R = a + ridge·I, and the inverse of R. If rounding
+// errors make the factorization fail, it raises the ridge until it succeeds.
 func (a square) factor(ridge float64) (r, inverse square) {
 	for k := a.size(); ; ridge = max(10*ridge, 1e-9*a.trace()) {
 		b := slices.Clone(a)
@@ -56,8 +56,9 @@ func (a square) factor(ridge float64) (r, inverse square) {
 	}
 }
 
-// balance takes the Gram matrices of X and Y, and returns the bases that minimize ‖X·forUsers‖² + ‖Y·forItems‖² without
-// changing X·Yᵀ. The new Gram matrices are equal and diagonal. Alternating steps alone get there very slowly.
+// balance takes the Gram matrices of X and Y, and returns the changes of basis that minimize the L2 penalty,
+// ‖X·forUsers‖² + ‖Y·forItems‖², while leaving the scores X·Yᵀ unchanged. The new Gram matrices are equal and diagonal.
+// Alternating least squares alone would approach this balance very slowly.
 func balance(users, items square) (forUsers, forItems square) {
 	const floor = 1e-12 // keeps the bases invertible where the factors lack full rank
 	k := users.size()
@@ -65,6 +66,7 @@ func balance(users, items square) (forUsers, forItems square) {
 	values, vectors := linalg.NewSpectrum(users.in(r.transposed()), k).Eigen(k)
 	forUsers, forItems = r.transposed().times(vectors), inverse.times(vectors)
 	for j, value := range values {
+		// The eigenvalues are the squared singular values of X·Yᵀ, and each side gets the root of a singular value.
 		scale := math.Sqrt(math.Sqrt(max(value, floor*max(floor, values[0]))))
 		for i := range k {
 			forUsers[i*k+j] /= scale
@@ -76,16 +78,16 @@ func balance(users, items square) (forUsers, forItems square) {
 
 func row[T any](matrix []T, i, width int) []T { return matrix[i*width:][:width] }
 
-// blockRows is the number of vectors that are multiplied at a time, and summed in float32.
+// blockRows is the number of vectors in one matrix product. Sums are in float32 only within such a block.
 const blockRows = 256
 
-// negligible values become 0. The components that the penalty removes would otherwise decay to subnormal numbers, which
-// are very slow.
+// negligible is the magnitude below which flush sets a value to 0. Components that the penalty removes would otherwise
+// decay to subnormal numbers, on which arithmetic is very slow.
 const negligible = 1e-15
 
 var blockPool = sync.Pool{New: func() any { return new([]float32) }}
 
-// borrow returns n floats with any values, from blockPool.
+// borrow returns n uninitialized floats from blockPool, to which the caller must return them.
 func borrow(n int) *[]float32 {
 	block := blockPool.Get().(*[]float32)
 	*block = slices.Grow((*block)[:0], n)[:n]
@@ -112,7 +114,8 @@ func flush(values []float32) {
 	}
 }
 
-// gramOf returns Xᵀ·X for n vectors of a rank. vectors returns some of them, and is called on all cores.
+// gramOf returns the Gram matrix XᵀX of n vectors. vectors(lo, hi) returns the padded rows of X from lo up to hi, and
+// is called concurrently.
 func gramOf(n, rank int, vectors func(lo, hi int) []float32) square {
 	const mostParts = 32
 	size, width := blockRows*(1+n/blockRows/mostParts), padded(rank)
@@ -134,7 +137,7 @@ func gramOf(n, rank int, vectors func(lo, hi int) []float32) square {
 	return sum
 }
 
-// restride copies vectors to another width, by cutting them or padding them with zeros.
+// restride returns a copy of vectors in which each has the length to instead of from, truncated or padded with zeros.
 func restride(vectors []float32, from, to int) []float32 {
 	result := make([]float32, len(vectors)/from*to)
 	for i := range len(vectors) / from {

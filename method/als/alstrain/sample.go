@@ -12,25 +12,26 @@ import (
 	"parley/trainer"
 )
 
-// The bounds of a sample.
+// These limit the sample on which hyperparameters are compared. Larger samples choose better, but take longer.
 const (
-	sampleEvents     = 1 << 21 // or up to twice as many
-	thinPairs        = 1 << 18 // the same for a thinned one
+	sampleEvents     = 1 << 21 // the target number of events; a sample can have up to twice as many
+	thinPairs        = 1 << 18 // the target number of pairs in a thinned sample, with the same margin
 	sampleLeastUsers = 2000
-	sampleItems      = 1 << 14 // the most popular ones, which make up nearly all recommendations
-	// Folds are added until they have so many cases or training pairs.
+	sampleItems      = 1 << 14 // only this many of the most popular items, which get nearly all recommendations
+	// Validation folds are added until they have enoughCases users or enoughPairs training pairs in total.
 	enoughCases, enoughPairs = 8000, 200_000
 )
 
 // sample has the events on which settings are compared.
 type sample struct {
 	config *trainer.Config
-	every  int      // it has one in so many users
-	events []int64  // of each of its items, which have their own numbers
-	folds  []*group // the same users, with other pairs held out
+	every  int      // the sample has one user in this many
+	events []int64  // the number of events of each sampled item; items are renumbered by popularity
+	folds  []*group // each fold has the same users, but holds out different pairs
 }
 
-// readSample holds out the latest events if the data is split by time, and otherwise random pairs with all their events.
+// readSample reads a sample of the users, and makes its validation folds. If the data is split by time, a single fold
+// holds out the latest events. Otherwise each fold holds out random pairs, with all their events.
 func readSample(ctx context.Context, config *trainer.Config) (*sample, error) {
 	p := config.Plan
 	s := &sample{config: config, every: int(max(1, min(p.TrainRows/sampleEvents, p.Train.Users/sampleLeastUsers)))}
@@ -64,7 +65,7 @@ func readSample(ctx context.Context, config *trainer.Config) (*sample, error) {
 	return s, nil
 }
 
-// thinned returns a smaller sample, or s if it is small.
+// thinned returns a sample of about thinPairs pairs from the first fold, or s itself if it is not much larger.
 func (s *sample) thinned() *sample {
 	g := s.folds[0]
 	stride := min(len(g.train.items)/thinPairs, g.users()/sampleLeastUsers)
@@ -83,7 +84,8 @@ func (h *history) strided(stride int) history {
 	return some
 }
 
-// subset returns the pairs for which keep holds, with new numbers for the items. It drops those whose number is negative.
+// subset returns the pairs for which keep is true, with each item renumbered to numbers[item]. Items with a negative
+// number are dropped.
 func (h *history) subset(numbers []int32, keep func(user int, item uint32) bool) history {
 	some := history{offsets: []uint32{0}}
 	var keys []uint64
@@ -99,7 +101,7 @@ func (h *history) subset(numbers []int32, keep func(user int, item uint32) bool)
 	return some
 }
 
-// validate fits each fold, and ranks its held-out items.
+// validate trains a model on each fold, and returns the ranking metrics of the held-out items over all folds.
 func (s *sample) validate(ctx context.Context, o settings) (*metric.Ranking, error) {
 	total, chunks := new(metric.Ranking), newChunking(s.events, o.width())
 	for _, g := range s.folds {
@@ -109,7 +111,7 @@ func (s *sample) validate(ctx context.Context, o settings) (*metric.Ranking, err
 		items := fit(ctx, o, g, chunks)
 		index := als.NewIndex(items.Weights(), o.Rank, g.popularity(len(s.events)), nil)
 		whiten(o, items.vectors).finishUsers(g, trainingTolerance/10)
-		// No setting affects a user without training events.
+		// Users without training events get the popular items under any settings, so they cannot tell settings apart.
 		cases := slices.DeleteFunc(o.heldCases(g), func(c als.Case) bool { return len(c.Seen) == 0 })
 		var some []als.Case
 		for i := 0; i < len(cases); i += max(1, len(cases)/(2*enoughCases)) {
@@ -120,7 +122,7 @@ func (s *sample) validate(ctx context.Context, o settings) (*metric.Ranking, err
 	return total, context.Cause(ctx)
 }
 
-// fit runs the rounds of a job with one worker and one range.
+// fit trains a model in memory, by the same rounds as a job with one worker and one range.
 func fit(ctx context.Context, o settings, g *group, chunks *chunking) *itemSolver {
 	items := newItemSolver(o, 0, len(chunks.places))
 	pulled, pushed := make([]float32, len(items.vectors)), make([]float32, len(items.vectors))

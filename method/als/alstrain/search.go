@@ -13,12 +13,13 @@ import (
 	"parley/method/als"
 )
 
-// point is a candidate on a logarithmic grid, whose origin suits typical logs.
+// point is a candidate of the search, as steps on a logarithmic grid from an origin that suits typical event logs.
+// search.at converts it to settings.
 type point struct {
-	rank       int // doublings
-	alpha      int // doublings of the mean confidence, less 1
-	l2         int // quarter doublings
-	confidence int // in confidences
+	rank       int // each step doubles the rank
+	alpha      int // each step doubles the pairs' mean extra confidence, alpha·g(weight)
+	l2         int // four steps double the L2 strength
+	confidence int // an index into confidences
 }
 
 func (p point) plus(q point) point {
@@ -27,7 +28,7 @@ func (p point) plus(q point) point {
 
 var confidences = []string{als.Log, als.Binary, als.Linear}
 
-// The moves of the search. Those of a pair are alternatives.
+// These are the moves of the pattern search. The second move of a pair is tried only if the first does not help.
 var (
 	l2Moves  = [][2]point{{{l2: 2}, {l2: -2}}, {{l2: 1}, {l2: -1}}}
 	allMoves = [][2]point{l2Moves[0], {{alpha: 2}, {alpha: -2}}, {{confidence: 1}, {confidence: 2}}, l2Moves[1],
@@ -36,38 +37,43 @@ var (
 
 const (
 	originRank, maxRank = 32, 256
-	minAlpha, maxAlpha  = 1e-6, 1e6 // as in a job file
-	// Once the ranks of a sample's trials add up to this, only the rank is still raised.
+	minAlpha, maxAlpha  = 1e-6, 1e6 // the range that a job file allows for model.alpha
+	// rankBudget limits the work on one sample. Each trial costs its rank, and at least originRank. Once the budget is
+	// spent, the search only tries to raise the rank.
 	rankBudget = 32 * originRank
-	// A move must raise the NDCG by this share, and a higher rank by more, since it costs twice the time and memory.
+	// A move must raise the NDCG by the fraction leastGain. Doubling the rank must gain leastRankGain, which is more,
+	// since it costs twice the time and memory.
 	leastGain, leastRankGain = 0.001, 0.005
-	// Trials end sooner than the final fit.
+	// Trials have fewer epochs and a looser tolerance than the final fit, to save time.
 	trialEpochs, trialTolerance = 12, 0.005
-	// With fewer validated users than leastCases, the origin is a better guess than the best trial.
+	// With fewer than leastCases validation users the NDCG is too noisy to search by, so the origin is used.
 	leastCases = 30
 )
 
-// outcome is the result of a search. It is Manifest.Prepared.
+// outcome is the result of the search. It is stored as JSON in plan.Manifest.Prepared.
 type outcome struct {
 	als.Objective
 	Rank, Trials int
-	Every        int   // as in sample
-	Cases        int64 // the validated users of all folds
+	Every        int   // the sample had one user in this many
+	Cases        int64 // the number of validation users, summed over the folds
 	Metrics      map[string]float64
-	GainError    float64 // see metric.Ranking
+	GainError    float64 // the standard error of the model's NDCG gain over popularity
 }
 
 // search maximizes the NDCG of a sample by a pattern search over the settings that a job leaves out.
 type search struct {
 	*sample
 	given settings
-	means map[string]float64 // of the pairs' weights under each confidence function
-	noise float64            // about the largest singular value of as many random pairs
+	means map[string]float64 // the mean of g(weight) over the pairs, for each confidence function g
+	// noise estimates the largest singular value of a random matrix with the sample's shape and number of pairs, as
+	// √(pairs/users) + √(pairs/items). The L2 penalty removes components whose singular values are below its strength,
+	// so this is the scale at which it suppresses noise.
+	noise float64
 
 	best   point
-	trials map[settings]*metric.Ranking // on the current sample
-	spent  int                          // of rankBudget
-	count  int                          // the trials on all samples
+	trials map[settings]*metric.Ranking // the results on the current sample, so that no trial is repeated
+	spent  int                          // the part of rankBudget that has been used
+	count  int                          // the number of trials, on all samples
 	err    error
 }
 
@@ -94,7 +100,7 @@ func newSearch(s *sample, given settings) *search {
 	return x
 }
 
-// at returns the settings of a point.
+// at converts a point to settings. Values that the job sets take precedence.
 func (x *search) at(p point) settings {
 	o := x.given
 	most := min(maxRank, len(x.events), x.folds[0].users(), int(plan.MaxDenseKeys/x.config.Plan.Train.Columns))
@@ -106,6 +112,8 @@ func (x *search) at(p point) settings {
 	}
 	mean := x.means[o.Confidence]
 	o.Alpha = cmp.Or(o.Alpha, max(minAlpha, min(maxAlpha, rounded(extra/mean))))
+	// Higher confidences outweigh the penalty, so l2 grows with the mean confidence, to the tuned power 0.75. That
+	// keeps a move of alpha from needing a large move of l2.
 	exponent := float64(0.75*linalg.Log1p(float64(o.Alpha*mean))) + float64(float64(p.l2)*math.Ln2/4)
 	o.L2 = cmp.Or(o.L2, rounded(x.noise*linalg.Exp(exponent)))
 	return o
@@ -122,7 +130,8 @@ func (x *search) score(ctx context.Context, p point) float64 {
 	o := x.at(p)
 	if x.trials[o] == nil && x.err == nil {
 		scaled := o
-		if x.given.L2 > 0 { // it is meant for all users
+		// The job's l2 is meant for all users, so scale it to the sample by the default power of choose.
+		if x.given.L2 > 0 {
 			scaled.L2 /= math.Sqrt(math.Sqrt(float64(x.every)))
 		}
 		x.trials[o], x.err = x.validate(ctx, scaled)
@@ -134,7 +143,8 @@ func (x *search) score(ctx context.Context, p point) float64 {
 	return x.trials[o].Model.NDCG
 }
 
-// try makes a move if it gains enough.
+// try applies a move to the best point if that raises the NDCG by more than the fraction gain, and reports whether it
+// did.
 func (x *search) try(ctx context.Context, move point, gain float64) bool {
 	better := x.score(ctx, x.best.plus(move)) > (1+gain)*x.score(ctx, x.best)
 	if better {
@@ -143,7 +153,7 @@ func (x *search) try(ctx context.Context, move point, gain float64) bool {
 	return better
 }
 
-// climb repeats a move while it gains, and reports whether it did.
+// climb repeats a move as long as it improves the NDCG, and reports whether it moved at all.
 func (x *search) climb(ctx context.Context, move point) (moved bool) {
 	for x.spent < rankBudget && x.try(ctx, move, leastGain) {
 		moved = true
@@ -151,7 +161,8 @@ func (x *search) climb(ctx context.Context, move point) (moved bool) {
 	return moved
 }
 
-// optimize continues the search on a sample. It exhausts the moves before each doubling of the rank, while trials are cheap.
+// optimize continues the search on a sample. It tries all moves until none helps, then doubles the rank if that helps,
+// and repeats. Most trials thus run at a low rank, where they are cheap.
 func (x *search) optimize(ctx context.Context, s *sample, moves [][2]point) {
 	x.sample, x.trials, x.spent = s, map[settings]*metric.Ranking{}, 0
 	x.score(ctx, x.best)
@@ -167,10 +178,11 @@ func (x *search) optimize(ctx context.Context, s *sample, moves [][2]point) {
 	}
 }
 
-// choose searches all settings on a thinned sample, and then l2 and the rank on the whole one.
+// choose searches all settings on a thinned sample, and then refines l2 and the rank on the whole sample.
 //
-// The best l2 grows as a power of the number of users: with the root where it limits the effective rank, and not at all where
-// the rank does. The two samples give the power, by which l2 is extrapolated to all users.
+// The best l2 grows as a power of the number of users. The exponent is 0.5 where the penalty limits the model's
+// effective rank, and 0 where the rank itself does. Comparing the two samples estimates it; with only one sample it is
+// taken as 0.25. l2 is then extrapolated to all users.
 func choose(ctx context.Context, s *sample, given settings) (*outcome, error) {
 	thin, power := s.thinned(), 0.25
 	x := newSearch(thin, given)

@@ -6,23 +6,25 @@ import (
 	"parley/internal/linalg"
 )
 
-// A user's solve ends when the squared residual is this share of the squared solution. That bounds the relative excess
-// of the user's loss.
+// Conjugate gradients for a user end when ‖residual‖² ≤ tolerance·‖x‖². The Hessian is at least the identity in the
+// whitened basis, so ‖residual‖² bounds how far the user's loss is above its minimum. Training can be rough, since the
+// next epoch solves the users again.
 const (
 	trainingTolerance = 1e-2
 	finalTolerance    = 1e-7
 )
 
-// whitenedItems are the item vectors Y in a basis where YᵀY + l2·I is the identity. A user's equations then differ from
-// the identity only by the user's own events, so conjugate gradients from 0 need few steps, and no dense matrix.
+// whitenedItems are the item vectors Y in a basis where YᵀY + l2·I is the identity. The matrix of a user's normal
+// equations then differs from the identity only by the user's own events. Conjugate gradients from 0 thus need few
+// steps, and no product with a dense matrix.
 type whitenedItems struct {
 	settings
 	vectors []float32
-	gram    square // YᵀY
+	gram    square // YᵀY before whitening
 	basis   square
 }
 
-// whiten converts the vectors of all items in place.
+// whiten converts the vectors of all items to the whitened basis, in place.
 func whiten(o settings, vectors []float32) *whitenedItems {
 	y, width := &whitenedItems{settings: o, vectors: vectors}, o.width()
 	y.gram = gramOf(len(vectors)/width, o.Rank, func(lo, hi int) []float32 { return vectors[lo*width : hi*width] })
@@ -31,7 +33,8 @@ func whiten(o settings, vectors []float32) *whitenedItems {
 	return y
 }
 
-// solveUsers sets the vectors of a group's users, in the basis of the items.
+// solveUsers solves the vectors of a group's users in the whitened basis, and returns their Gram matrix and loss.
+// Worker 0 also adds the items' Gram matrix and penalty, so that those count once.
 func (y *whitenedItems) solveUsers(g *group, tolerance float64) *sums {
 	width, losses, result := y.width(), make([]float64, g.users()/blockRows+1), newSums(y.Rank)
 	result.users = gramOf(g.users(), y.Rank, func(lo, hi int) []float32 {
@@ -56,7 +59,7 @@ type userSolver struct {
 	table           []float32
 	tolerance       float64
 	r, p, q         []float32
-	scores, changes []float32 // of the user's items
+	scores, changes []float32 // for each of the user's items y: the score y·x, and its change y·p per unit step
 }
 
 func (y *whitenedItems) newUserSolver(tolerance float64) *userSolver {
@@ -76,7 +79,8 @@ func (s *userSolver) solve(x []float32, items []uint32, extra []float32) (loss f
 	confidences := linalg.SparseRows{N: 1, Step: 1, Bounds: []uint32{0, uint32(len(items))}, Index: items, Values: s.changes[:len(items)]}
 	linalg.MulRows(linalg.Strided{Data: s.r, Stride: width}, confidences, linalg.Strided{Data: s.table, Stride: width}, width)
 	copy(s.p, s.r)
-	// In the whitened basis ‖x‖² is the penalty, plus the loss if the user had no events.
+	// In the whitened basis, ‖x‖² equals the user's L2 penalty plus the squared scores of all items. That would be the
+	// whole loss of a user without events.
 	for rr, step := linalg.DotSingles(s.r, s.r), 0; rr > s.tolerance*loss && step < 4*width; step++ {
 		var length float32
 		copy(s.q, s.p)
@@ -85,6 +89,7 @@ func (s *userSolver) solve(x []float32, items []uint32, extra []float32) (loss f
 		linalg.Axpy(s.scores, s.scores, s.changes, length)
 		loss = linalg.DotSingles(x, x)
 	}
+	// For an item with events, the loss is (1+w)·miss² instead of score². The difference is w·miss² + miss - score.
 	for j, w := range extra {
 		miss := 1 - s.scores[j]
 		loss += float64(float32(w*miss*miss) + miss - s.scores[j])

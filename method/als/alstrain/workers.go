@@ -14,17 +14,17 @@ import (
 	"parley/trainer"
 )
 
-// cache has the groups of a trainer, for its rounds and then for its evaluation. It is the host's trainer.WorkerModel.
+// cache holds the groups of a trainer's workers during training and evaluation. It implements trainer.WorkerModel.
 type cache struct {
 	settings
-	exports sync.Map // *export by param.Worker
+	exports sync.Map // maps each evaluated param.Worker to its *export
 
 	mu       sync.Mutex // held while groups are loaded or used
 	groups   map[param.Worker]*group
 	chunking *chunking
 }
 
-// loadLocked reads the groups that are missing, in one pass over the data.
+// loadLocked loads the groups of those workers that are not cached yet, in a single pass over the data.
 func (c *cache) loadLocked(ctx context.Context, config *trainer.Config, workers []param.Worker) error {
 	missing := slices.Compact(slices.Sorted(slices.Values(workers)))
 	missing = slices.DeleteFunc(missing, func(w param.Worker) bool { return c.groups[w] != nil })
@@ -57,7 +57,8 @@ func (c *cache) loadLocked(ctx context.Context, config *trainer.Config, workers 
 // itemsIn returns the first item of a range, and the one after its last.
 func (o settings) itemsIn(r plan.Range) (lo, hi int) { return int(r.Lo) / o.Rank, int(r.Hi) / o.Rank }
 
-// fetchStart joins the results of all ranges. Its epoch is -1 unless they agree.
+// fetchStart fetches the epochStart of every range, and concatenates them. The result's epoch is -1 if the ranges are
+// in different epochs.
 func (o settings) fetchStart(ctx context.Context, config *trainer.Config) (*epochStart, error) {
 	items, width := int(config.Plan.Train.Columns), o.width()
 	all := &epochStart{vectors: make([]float32, items*width), popularity: make([]float32, items)}
@@ -79,14 +80,17 @@ func (o settings) fetchStart(ctx context.Context, config *trainer.Config) (*epoc
 	return all, nil
 }
 
-// workers is the worker half of the method on one trainer. It implements trainer.FullBatch and trainer.TeamContributor.
+// workers is the trainer's side of the method, shared by all workers on one trainer. It implements trainer.FullBatch
+// and trainer.TeamContributor.
 type workers struct {
 	trainer.DenseWorkers
 	*cache
 	progress
-	host    *trainer.Host
-	pulled  []float32
-	items   *whitenedItems // of the epoch; nil after its first round, until a new group needs them
+	host   *trainer.Host
+	pulled []float32
+	// items are this epoch's whitened items. They are nil after its first round, unless a worker that has moved here
+	// needs them.
+	items   *whitenedItems
 	buffers trainer.BufferPool[float32]
 }
 
@@ -95,10 +99,11 @@ func newWorkers(h *trainer.Host) *workers {
 	return &workers{DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, cache: c, host: h, progress: progress{userBasis: make(square, c.Rank*c.Rank)}}
 }
 
-// RoundBytes implements trainer.MemoryEstimator: the responses, their copies by range and whole, and a contribution.
+// RoundBytes implements trainer.MemoryEstimator. A round needs four float32 matrices of all items: the responses to the
+// pull, their copies for each range, the joined copy, and the contribution.
 func (w *workers) RoundBytes(_, _ int) int64 { return 4 * 4 * w.Plan.Train.Columns * int64(w.width()) }
 
-// Resume implements trainer.TeamContributor. Groups are rebuilt when they contribute.
+// Resume implements trainer.TeamContributor. It has nothing to do, since a group is rebuilt when it first contributes.
 func (w *workers) Resume(trainer.Assignment) error { return nil }
 
 // Read implements trainer.FullBatch.
@@ -142,7 +147,8 @@ func (w *workers) ContributeTeam(members []trainer.Assignment) (c *trainer.Contr
 	return c, err
 }
 
-// teamLocked returns the groups of some workers. It brings the cache up to date for all workers of the host at once.
+// teamLocked returns the groups of a team's members. It also drops the groups of workers that have left this trainer,
+// and loads those of all that have arrived, so that one pass over the data serves them all.
 func (w *workers) teamLocked(members []trainer.Assignment) (team []*group, err error) {
 	var hosted []param.Worker
 	for _, a := range members {
@@ -166,13 +172,15 @@ func (w *workers) solve(g *group) *sums {
 	return w.items.solveUsers(g, trainingTolerance)
 }
 
-// gradients returns the contribution to the first round of an epoch.
+// gradients solves the team's users, and returns the contribution to an epoch's first round: the events' part of the
+// items' gradients, the Gram matrices and the loss.
 func (w *workers) gradients(team []*group) *trainer.Contribution {
 	total := sumOver(team, w.solve, (*sums).add)
 	c := w.contribution(team, 1)
 	c.Loss = total.loss
 	if w.Round == 0 {
-		c.Loss -= float64(w.L2 * total.items.trace()) // the length of the random vectors is arbitrary
+		// omit the penalty of the initial vectors, whose length is arbitrary.
+		c.Loss -= float64(w.L2 * total.items.trace())
 		counts := sumOver(team, func(g *group) []float32 { return g.popularity(int(w.Plan.Train.Columns)) },
 			func(left, right []float32) []float32 {
 				linalg.AddTo(left, right)
@@ -190,7 +198,8 @@ func (w *workers) gradients(team []*group) *trainer.Contribution {
 	return c
 }
 
-// products returns the contribution to a later round. A group that has missed the first one solves its users now.
+// products returns the Hessian-vector products for a later round of an epoch. A group that was not on this trainer in
+// the epoch's first round solves its users now, from the item vectors of the epoch's start.
 func (w *workers) products(ctx context.Context, team []*group) (*trainer.Contribution, error) {
 	for _, g := range team {
 		missed := g.solved != w.epoch()+1
@@ -215,7 +224,7 @@ func (w *workers) products(ctx context.Context, team []*group) (*trainer.Contrib
 	return w.contribution(team, 0), nil
 }
 
-// contribution returns the sumProducts of the pulled vectors, divided among the ranges.
+// contribution runs sumProducts on the pulled vectors, and returns the result as one part for each range.
 func (w *workers) contribution(team []*group, target float32) *trainer.Contribution {
 	c, width := new(trainer.Contribution), w.width()
 	var firsts []int
