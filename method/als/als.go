@@ -1,9 +1,9 @@
 // Package als is the model of implicit-feedback matrix factorization (Hu, Koren and Volinsky, "Collaborative Filtering
 // for Implicit Feedback Datasets", 2008). The score of an item for a user is the dot product of their factors.
 //
-// A Solver computes a user's factors from the items', and an Index finds and evaluates the best items. Training uses
-// both, and saves Data beside the parameters. Package predict/recommend opens the result as a Model. Users and items
-// are indexes here: the feature transform has their ids.
+// A Solver computes a user's factors from those of the items, and an Index finds a user's top items and evaluates them.
+// Training saves the item factors as the model's parameters, and the users as Data. Package predict/recommend opens the
+// result as a Model. Users and items are indexes here; the feature transform maps their ids to these.
 //
 // All types are safe for concurrent use.
 package als
@@ -28,12 +28,13 @@ const (
 	objectiveFile = "objective.json"
 )
 
-// Data is what a model has beside the factors of the items.
+// Data is the part of a saved model other than the item factors: the objective, and each user's factors and items.
 type Data struct {
 	Objective Objective
-	// UserFactors is [users, rank]. They are stored because solving them costs more than finding a user's best items.
+	// UserFactors has the shape [users, rank]. They are stored because solving for a user's factors on demand would
+	// take longer than finding the user's top items.
 	UserFactors []float32
-	// User u has had the items Seen[Offsets[u]:Offsets[u+1]], which strictly ascend.
+	// User u has training events with the items Seen[Offsets[u]:Offsets[u+1]], which are in strictly ascending order.
 	Offsets, Seen []uint32
 }
 
@@ -42,7 +43,7 @@ func (d *Data) Users() int { return len(d.Offsets) - 1 }
 
 func (d *Data) seenBy(user int) []uint32 { return d.Seen[d.Offsets[user]:d.Offsets[user+1]] }
 
-// Files returns the further files for artifact.Save.
+// Files encodes d as the extra files of a model, by name, for artifact.Save.
 func (d *Data) Files() (map[string][]byte, error) {
 	objective, err := json.Marshal(d.Objective)
 	if err != nil {
@@ -69,10 +70,10 @@ type Model struct {
 	Data
 	Rank        int
 	ItemFactors []float32 // [items, rank]
-	Popularity  []float32 // for each item, the share of the users who have had it
+	Popularity  []float32 // for each item, the fraction of the users who have an event with it
 }
 
-// Open reads a model. It does not compare hashes. The error is param.Corrupt.
+// Open reads a saved model. It validates sizes and indexes, but not the files' hashes. Any error is a param.Corrupt.
 func Open(stored *artifact.Model) (*Model, error) {
 	m := &Model{Rank: stored.Sizes().Factors}
 	err := cmp.Or(m.readItems(stored), m.readUsers(stored), m.readObjective(stored))
@@ -129,7 +130,7 @@ func (m *Model) readObjective(stored *artifact.Model) error {
 	return nil
 }
 
-// check reports sizes and indexes that cannot be trusted.
+// check returns an error if the model's sizes are inconsistent, a factor is not finite, or an index is out of range.
 func (m *Model) check(items int) error {
 	switch users := m.Users(); {
 	case min(m.Rank, users, items) < 1 || len(m.UserFactors) != users*m.Rank || len(m.ItemFactors) != items*m.Rank:
@@ -148,7 +149,8 @@ func (m *Model) check(items int) error {
 	return nil
 }
 
-// User returns the query of a user. With -1, for an unknown user, it asks for the popular items.
+// User returns the query for a user's recommendations. The index -1 stands for an unknown user, whose query returns the
+// most popular items.
 func (m *Model) User(user int) Query {
 	if user < 0 {
 		return Query{}

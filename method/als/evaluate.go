@@ -9,12 +9,14 @@ import (
 // Case is a user with the items that should be recommended.
 type Case struct {
 	Query
-	// Relevant strictly ascends. Numbers beyond the model's items stand for unknown ones, which are always missed.
+	// Relevant is in strictly ascending order. An index beyond the model's items stands for an item that training has
+	// not seen, which always counts as a miss.
 	Relevant []uint32
 }
 
-// Evaluate adds users to the metrics of the model and of popularity. A seen item is not relevant, since it is never
-// recommended, and users without a relevant item are left out. It runs on one core.
+// Evaluate adds the cases to the ranking metrics of the model, and to those of the baseline that recommends the most
+// popular items. Seen items do not count as relevant, since they are never recommended, and users without a relevant
+// item are skipped. It runs on one core.
 func (x *Index) Evaluate(into *metric.Ranking, cases []Case) {
 	var queries []Query
 	var relevant [][]uint32

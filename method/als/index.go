@@ -15,7 +15,7 @@ type Query struct {
 	Seen   []uint32  // the items to leave out, ascending
 }
 
-// IsCold reports whether the vector is empty or zero, so that the query gets the popular items.
+// IsCold reports whether the user is a cold start, with an empty or zero vector. Such a query gets the popular items.
 func (q *Query) IsCold() bool {
 	return !slices.ContainsFunc(q.Vector, func(x float32) bool { return x != 0 })
 }
@@ -31,12 +31,12 @@ type Scored struct {
 	Score float32
 }
 
-// beats reports whether a ranks before b: by the higher score, and then by the lower item.
+// beats reports whether a ranks before b. The higher score wins, and in a tie the lower item index.
 func (a Scored) beats(b Scored) bool {
 	return a.Score > b.Score || a.Score == b.Score && a.Item < b.Item
 }
 
-// compareScored orders distinct items by their ranks.
+// compareScored sorts distinct items from best to worst.
 func compareScored(a, b Scored) int {
 	if a.beats(b) {
 		return -1
@@ -44,22 +44,25 @@ func compareScored(a, b Scored) int {
 	return 1
 }
 
-// panelSize is the number of items, and of queries, that are multiplied at once. Package gemm takes one core for that.
+// panelSize is the number of items in a panel, which is scored against up to as many queries by one matrix product.
+// Package gemm computes a product of that size on a single core.
 const panelSize = 64
 
-// Index finds the items with the highest scores. The search is exact. It goes through the items by descending norm, and
-// ends when by the Cauchy-Schwarz inequality no further one can be among the best. That spares most of a long tail.
+// Index finds the items with the highest scores for a query, exactly. It scans the items by descending norm, and stops
+// when ‖user‖·‖item‖, which bounds the score by the Cauchy-Schwarz inequality, falls below the k-th best score. That
+// skips most of a long tail of items with small norms.
 type Index struct {
 	rank    int
-	items   int       // of the model
-	norms   []Scored  // the candidates, by descending norm
-	panels  []float32 // their factors, as [rank, panelSize] for each panel
+	items   int       // the number of items in the model, including those that are not candidates
+	norms   []Scored  // the candidate items with their norms, in descending order
+	panels  []float32 // their factors in the same order, as a [rank, panelSize] matrix for each panel
 	popular []Scored  // the candidates, by descending popularity
 
 	quantized atomic.Pointer[quantized] // nil before PrepareSingles
 }
 
-// NewIndex returns the index of some distinct items, or of all if candidates is nil. factors is [items, rank].
+// NewIndex returns an index that recommends only the given distinct candidates, or any item if candidates is nil.
+// factors has the shape [items, rank].
 func NewIndex(factors []float32, rank int, popularity []float32, candidates []uint32) *Index {
 	x := &Index{rank: rank, items: len(popularity)}
 	if candidates == nil {
@@ -83,7 +86,8 @@ func NewIndex(factors []float32, rank int, popularity []float32, candidates []ui
 	return x
 }
 
-// PrepareSingles speeds up the calls of Top that have one query, for a quarter more memory.
+// PrepareSingles speeds up calls of Top with a single query. It adds an 8-bit copy of the factors, which takes a
+// quarter more memory, and does nothing on processors without the SIMD kernel.
 func (x *Index) PrepareSingles() {
 	if wide {
 		x.quantized.Store(quantize(x.panels, x.rank))
@@ -106,7 +110,7 @@ func (x *Index) Top(queries []Query, k int) [][]Scored {
 			group = append(group, newSelection(q, k, &results[i]))
 		}
 	}
-	for some := range slices.Chunk(group, 4*panelSize) { // whose vectors stay in the second-level cache
+	for some := range slices.Chunk(group, 4*panelSize) { // few enough queries that their vectors stay in the L2 cache
 		x.search(some)
 	}
 	for _, best := range results {
@@ -125,7 +129,8 @@ func (x *Index) mostPopular(seen []uint32, k int) []Scored {
 	return best
 }
 
-// search offers each selection all items that might enter it. It overwrites active.
+// search scans the panels, and offers each selection all items that might be among its best. It uses the slice active
+// as working memory.
 func (x *Index) search(active []*selection) {
 	rank := x.rank
 	vectors, scores := make([]float32, 0, len(active)*rank), make([]float32, min(len(active), panelSize)*panelSize)

@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// quantized has the panels of an Index rounded to 8 bits. A single query is limited by memory bandwidth, so it reads
-// these first, and a panel itself only if it may have one of the best items. The result is the same.
+// quantized has the panels of an Index rounded to 8 bits. A single query is limited by memory bandwidth, so it
+// estimates its scores from these first, and reads the exact panel only if it may contain one of the best items. The
+// estimates have a known error bound, so the result stays exact.
 type quantized struct {
 	codes []int8
-	steps []float32 // by panel: a factor is within half a step of its code times the step
+	steps []float32 // each panel's quantization step: a factor is within step/2 of code·step
 }
 
 func quantize(panels []float32, rank int) *quantized {
@@ -24,9 +25,10 @@ func quantize(panels []float32, rank int) *quantized {
 	return q
 }
 
-// filter returns a function that reports whether no item of a panel can enter a selection.
+// filter returns a function that reports whether a panel can be skipped, because its estimated scores are below the
+// selection's floor even after adding the largest possible error, codeError·step·Σ|x| for the query vector x.
 func (q *quantized) filter(s *selection) (excludes func(panel int) bool) {
-	const codeError = 0.55 // half a step, and the rounding errors of up to 3,000 factors
+	const codeError = 0.55 // in steps: 0.5 from quantizing, and a margin for float32 sums up to rank 3,000
 	slack := 0.0
 	for _, x := range s.Vector {
 		slack += float64(codeError * math.Abs(float64(x)))

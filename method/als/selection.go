@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// selection collects the best items of a query.
+// selection collects the k best items of a query.
 type selection struct {
 	Query
 	norm  float32
-	best  *[]Scored // once it has reached its capacity, a heap with the worst item first
-	floor float32   // the score of that item, and -Inf until then
+	best  *[]Scored // the best items so far; once there are k, a heap with the worst at the root
+	floor float32   // the score to beat: that of the worst of the k items, or -Inf while there are fewer
 }
 
 func newSelection(q Query, k int, result *[]Scored) *selection {
@@ -18,16 +18,16 @@ func newSelection(q Query, k int, result *[]Scored) *selection {
 	return &selection{Query: q, norm: Norm(q.Vector), best: result, floor: float32(math.Inf(-1))}
 }
 
-// underflow is the score below which bounds on rounding errors are not trusted.
+// underflow is the score below which nothing is pruned, since relative error bounds fail where float32 underflows.
 const underflow = 1e-30
 
-// excludes reports whether no item up to some norm can enter the selection.
+// excludes reports whether every item with at most the given norm must score below the selection's floor.
 func (s *selection) excludes(norm float32) bool {
-	const rounding = 1.001 // above the errors of a score of up to 16,000 factors
+	const rounding = 1.001 // covers the float32 error of a dot product, rank·2⁻²⁴, up to rank 16,000
 	return s.floor > underflow && s.norm*norm*rounding < s.floor
 }
 
-// offer takes in those of some items whose scores are among the best so far.
+// offer adds those of the items that the user has not seen and whose scores are among the best so far.
 func (s *selection) offer(items []Scored, scores []float32) {
 	for i := firstAtLeast(scores, s.floor); i < len(scores); i += 1 + firstAtLeast(scores[i+1:], s.floor) {
 		if item := items[i].Item; !contains(s.Seen, item) {
@@ -36,7 +36,7 @@ func (s *selection) offer(items []Scored, scores []float32) {
 	}
 }
 
-// firstAtLeast returns the position of the first score that reaches floor, or the number of scores.
+// firstAtLeast returns the index of the first score that is at least floor, or len(scores) if there is none.
 func firstAtLeast(scores []float32, floor float32) (i int) {
 	for ; i+8 <= len(scores); i += 8 {
 		s := scores[i : i+8 : i+8]

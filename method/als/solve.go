@@ -14,10 +14,10 @@ import (
 type Objective struct {
 	L2         float64 `json:"l2"`
 	Alpha      float64 `json:"alpha"`
-	Confidence string  `json:"confidence"` // names g
+	Confidence string  `json:"confidence"` // the name of the function g: Linear, Log or Binary
 }
 
-// The functions g of an Objective, for r > 0.
+// These are the confidence functions g(r) that an Objective can name. All have g(0) = 0.
 const (
 	Linear = "linear" // r
 	Log    = "log"    // ln(1 + r)
@@ -40,13 +40,13 @@ type Solver struct {
 	objective Objective
 	factors   []float32
 	rank      int
-	gram      []float64 // YᵀY
+	gram      []float64 // YᵀY, the Gram matrix of the item factors
 }
 
 // solveBlock is the number of items whose outer products are summed at once.
 const solveBlock = 64
 
-// NewSolver returns the solver for item factors [items, rank], which it keeps.
+// NewSolver returns a solver for item factors of the shape [items, rank]. It keeps a reference to factors.
 func NewSolver(o Objective, factors []float32, rank int) *Solver {
 	s := &Solver{objective: o, factors: factors, rank: rank, gram: make([]float64, rank*rank)}
 	var doubles []float64
@@ -57,7 +57,9 @@ func NewSolver(o Objective, factors []float32, rank int) *Solver {
 	return s
 }
 
-// Solve sets dst to the factors of a user with some distinct items and their summed weights (equation 4 of the paper).
+// Solve sets dst to the factors of a user, given the user's distinct items and the summed event weight of each. It
+// solves the normal equations (YᵀCY + L2·I)·x = YᵀCp, with the confidences on the diagonal of C (Hu, Koren and
+// Volinsky, equation 4).
 func (s *Solver) Solve(dst []float32, items []uint32, weights []float32) {
 	k := s.rank
 	matrix, x := slices.Clone(s.gram), make([]float64, k)
