@@ -10,19 +10,22 @@ import (
 
 const blockRows = 512
 
-// rowSet has a bit for each row of a block. Row r is bit r/64 of byte r%64, which is the order that transpose undoes.
+// rowSet is a bitset of the rows of a block. Row r is bit r/64 of byte r%64, so that transpose yields the rows' bytes
+// in their natural order.
 type rowSet [blockRows / 64]uint64
 
-// blockScorer finds the leaves of a block of rows with a few operations on row sets for each split. That is several
-// times faster than following each row's path, although it evaluates every split for every row.
+// blockScorer finds the leaves of a whole block of rows with a few bitset operations per split. Although it evaluates
+// every split for every row, that is several times faster than following each row's path.
 //
-// Number the leaves of a tree from left to right, and let from[k] be the rows whose leaf is k or later. A split of the
-// leaves [lo, hi) before leaf k gives
+// Number the leaves of a tree from left to right, and let from[k] be the set of rows that end in leaf k or a later one.
+// Take a split that covers the leaves [lo, hi), and whose right child begins with leaf k. A row is in from[k] if it is
+// beyond these leaves, or reaches them and does not go left:
 //
 //	from[k] = from[hi] | from[lo] &^ left
 //
-// where left is all rows that meet its condition. The Gray codes of k-1 and k differ in a single bit, so the bit planes of the
-// Gray codes of the rows' leaves take one XOR of each from[k].
+// Here left is the set of all rows that meet the split's condition. Each row's leaf number is then built up as a Gray
+// code, in bit planes: plane i is the set of rows whose code has bit i set. The Gray codes of k-1 and k differ in a
+// single bit, so each from[k] is XORed into just one plane.
 type blockScorer struct {
 	*encoder
 	outputs int
@@ -31,15 +34,17 @@ type blockScorer struct {
 }
 
 type blockTree struct {
-	// program has an instruction for each split, parents first: the positions in block.sets of from[lo], from[hi], from[k] and
-	// the bit plane, a count that is not 0, and so many codes. left is the union of their sets in block.byCode.
+	// program has one instruction per split, parents first. An instruction is the indexes in block.sets of from[lo],
+	// from[hi], from[k] and the bit plane, then a count n ≥ 1, and then n feature codes (see encoder). The set left is
+	// the union of block.byCode over those codes.
 	program []uint32
-	values  []float64 // by the Gray code of the leaf
+	values  []float64 // the leaf values, indexed by the Gray code of the leaf's number
 }
 
-const instructionHead = 5 // words before the codes
+const instructionHead = 5 // the number of words in an instruction before its codes
 
-// block.sets has the bit planes, an empty set, and from[0], from[1] and so on.
+// These are the layout of block.sets: first the bit planes, then the empty set, and then from[0] (which is all rows),
+// from[1] and so on.
 const (
 	planes  = 16
 	noRows  = planes
@@ -48,7 +53,9 @@ const (
 
 // block is the working memory for some rows.
 type block struct {
-	byCode []rowSet // the rows that have each code; an interval includes the lower ones
+	// byCode has the rows that have each feature code. For numeric intervals it is cumulative: it includes the rows of
+	// all lower intervals.
+	byCode []rowSet
 	sets   []rowSet
 	sums   [blockRows]float64
 	codes  []uint32
@@ -78,7 +85,8 @@ func (s *blockScorer) compile(program []uint32, t Tree, features []Feature) bloc
 	values := make([]float64, 1<<bits.Len(uint(t.Leaves()-1)))
 	spans := make([]struct{ leaves, lo, hi uint32 }, len(t)) // lo and hi are positions in block.sets
 	for i := len(t) - 1; i >= 0; i-- {
-		spans[i].leaves = max(1, spans[t[i].Left].leaves+spans[t[i].Right].leaves) // the root has none yet
+		// A leaf has 0 for both children, and spans[0] is still 0, so it counts as 1.
+		spans[i].leaves = max(1, spans[t[i].Left].leaves+spans[t[i].Right].leaves)
 	}
 	spans[0].lo, spans[0].hi = allRows, noRows
 	for i := range t {
@@ -104,7 +112,7 @@ func (s *blockScorer) appendCondition(program []uint32, n *Node, x Feature) []ui
 	case x.Numeric:
 		return append(program, 1, s.lastLeft(n))
 	case len(n.Categories) == 0:
-		return append(program, 1, 0) // no row has the code 0
+		return append(program, 1, 0) // code 0 is unused, so no row goes left
 	}
 	program = append(program, uint32(len(n.Categories)))
 	for _, category := range n.Categories {
@@ -113,7 +121,8 @@ func (s *blockScorer) appendCondition(program []uint32, n *Node, x Feature) []ui
 	return program
 }
 
-// addMargins adds the leaves of at most blockRows rows, from first on, to their margins, in the order of the trees.
+// addMargins scores one block of at most blockRows rows, which starts at row first. It adds the leaf values to the
+// margins in the order of the trees, so that the sums round as those of walker do.
 func (s *blockScorer) addMargins(margins []float64, rows *batch.CSR, first int) {
 	b, n := s.blocks.Get().(*block), len(margins)/s.outputs
 	defer s.blocks.Put(b)
@@ -134,7 +143,7 @@ func (s *blockScorer) addMargins(margins []float64, rows *batch.CSR, first int) 
 	}
 }
 
-// load sets b.byCode to n rows.
+// load encodes the n rows from first on, and fills b.byCode with them.
 func (s *blockScorer) load(b *block, rows *batch.CSR, first, n int) {
 	clear(b.byCode)
 	for r := range n {

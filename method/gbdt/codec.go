@@ -7,18 +7,18 @@ import (
 	"parley/internal/stats"
 )
 
-// wordBytes is the number of bytes in a word. They form an integer, which is exact as a float32, so that no tool that
-// copies or checks tensors meets a NaN.
+// wordBytes is the number of bytes that are stored in each float32 of the tensor. They form a 24-bit integer, which a
+// float32 holds exactly. Raw bytes could spell a NaN, which tools that copy or check tensors may alter or reject.
 const wordBytes = 3
 
 // maxLeaves is the limit of model.leaves.
 const maxLeaves = 4096
 
-// Words returns the tensor trees of a model file. docs/formats/model.md describes it.
+// Words encodes the forest as the model file's tensor named "trees". docs/formats/model.md describes the format.
 func (f *Forest) Words() []float32 {
 	c := stats.NewEncoder(nil)
 	f.code(c)
-	data := append(c.Encoded(), 1, 0, 0) // the 1 marks the end
+	data := append(c.Encoded(), 1, 0, 0) // the 1 marks the end of the data, and the zeros pad the last word
 	words := make([]float32, len(data)/wordBytes)
 	for i := range words {
 		b := data[wordBytes*i:]
@@ -27,7 +27,8 @@ func (f *Forest) Words() []float32 {
 	return words
 }
 
-// Decode is the inverse of Words. It checks all that the types of this package promise. The error is param.Corrupt.
+// Decode is the inverse of Words. It checks every invariant that Forest, Feature and Node document, and returns a
+// param.Corrupt error if one is violated.
 func Decode(words []float32) (*Forest, error) {
 	data := make([]byte, 0, wordBytes*len(words))
 	for i, word := range words {
@@ -107,7 +108,8 @@ func (f *Forest) codeNode(c *stats.Codec, n *Node, nodes int64) {
 	})
 }
 
-// codeInt codes an integer from least to most by its distance from least. A decoder that fails leaves it unchanged.
+// codeInt encodes or decodes an integer in [least, most], stored as its distance from least. If decoding fails, *x is
+// left unchanged.
 func codeInt[T int | int32 | uint32](c *stats.Codec, x *T, least, most int64) {
 	n := least + c.Count(int64(*x)-least)
 	c.Require(n <= most)
@@ -152,7 +154,8 @@ func (t Tree) isConnected() bool {
 	return true
 }
 
-// sumRows sets the rows of the splits. It reports false if they overflow.
+// sumRows sets each split's Rows to the sum of its children's, since only leaves store theirs. It returns false if a
+// sum overflows.
 func (t Tree) sumRows() bool {
 	for i := len(t) - 1; i >= 0; i-- {
 		if n := &t[i]; !n.IsLeaf() {

@@ -5,24 +5,26 @@ import (
 	"slices"
 )
 
-// encoder converts a row to one code for each feature, which says all that the splits of a forest can ask. The features
-// have consecutive runs of codes. The first of a run is for a missing number, or a category that no split lists. The others
-// are for the intervals between the thresholds, or the listed categories, in ascending order.
+// encoder converts a row to one integer code per feature, which is enough to decide every split of a forest. Each
+// feature has its own consecutive range of codes. The first code of a range means a missing number, or a category that
+// no split lists. The others stand for the intervals between the feature's thresholds, or for the listed categories, in
+// ascending order.
 type encoder struct {
-	targets    []target    // by column
-	thresholds [][]float32 // by feature, ascending
-	first      []uint32    // the first code of each feature, and then the number of codes
-	absent     []uint32    // the codes of a row without nonzeros
+	targets    []target    // indexed by input column
+	thresholds [][]float32 // the distinct split thresholds of each feature, ascending
+	first      []uint32    // the first code of each feature, followed by the end of the last range
+	absent     []uint32    // each feature's code in a row that has no entry for it
 }
 
-// target is the feature of a column, and the code that a 1 gives it. Of a number it is that of the lowest interval.
+// target says which feature an input column belongs to, and which code a 1 in that column gives the feature. For the
+// column of a number, code is that of the lowest interval.
 type target struct {
 	feature, code uint32 // the code is 0 if no split depends on the column
 	number        bool
 }
 
-// maxCategories bounds the listed categories of a feature, and so the size of a split's bitset. Each job of a series of
-// warm starts may list another 4,095.
+// maxCategories limits the categories of one feature that splits may list, and so the size of a split's bitset. It is
+// far above the 4,095 that one job can list, since each warm start may add as many again.
 const maxCategories = 1 << 17
 
 func newEncoder(f *Forest) (*encoder, error) {
@@ -68,7 +70,7 @@ func (f *Forest) splitPoints() (thresholds []map[float32]bool, listed []bool) {
 	return thresholds, listed
 }
 
-// codes returns a bound on the codes.
+// codes returns a number greater than every code, for sizing tables that are indexed by code.
 func (e *encoder) codes() int { return int(e.first[len(e.first)-1]) }
 
 // lastLeft returns the code of the highest interval that goes left in a numeric split.
@@ -76,11 +78,11 @@ func (e *encoder) lastLeft(n *Node) uint32 {
 	return e.first[n.Feature] + 1 + countBelow(e.thresholds[n.Feature], n.Threshold)
 }
 
-// encode returns the codes of a row, in the memory of dst.
+// encode returns the code of each feature of a sparse row. It reuses the memory of dst.
 func (e *encoder) encode(dst, columns []uint32, values []float32) []uint32 {
 	dst = append(dst[:0], e.absent...)
 	for i, column := range columns {
-		if int(column) >= len(e.targets) { // the offset, or unknown to the model
+		if int(column) >= len(e.targets) { // the remaining columns are data.offset, or unknown to the model
 			break
 		}
 		switch t := &e.targets[column]; {
@@ -93,7 +95,8 @@ func (e *encoder) encode(dst, columns []uint32, values []float32) []uint32 {
 	return dst
 }
 
-// countBelow returns the number of thresholds below x, by a binary search that has no branch on x. There must be one.
+// countBelow returns the number of thresholds that are less than x. Its binary search has no branch that depends on x,
+// which the CPU could not predict. thresholds must not be empty.
 func countBelow(thresholds []float32, x float32) uint32 {
 	var at uint
 	for n := uint(len(thresholds)); n > 1; n -= n / 2 {

@@ -4,10 +4,11 @@ package gbdt
 
 import "slices"
 
-// Feature is an input of the trees: the columns of the rows from First up to End.
+// Feature is an input of the trees. It occupies the columns of the data from First up to, but excluding, End.
 //
-// A numeric feature has its value in column First. If it has a second column, a 1 there marks the value as missing.
-// The category of another feature is the column, counted from First, in which the row has a 1. A row may have none.
+// A numeric feature has its value in column First. If it has a second column, a 1 there marks the value as missing. A
+// categorical feature is one-hot encoded: its category is the offset from First of the column in which the row has a 1.
+// A row may have no category.
 type Feature struct {
 	First, End uint32
 	Numeric    bool
@@ -21,11 +22,12 @@ type Node struct {
 	// A number goes left if it is at most Threshold, and a missing one if MissingLeft is set.
 	Threshold   float32
 	MissingLeft bool
-	// Categories go left, and are ascending. All others go right, as do rows without a category.
+	// Categories lists the categories that go left, in ascending order. All others go right, as do rows without a
+	// category.
 	Categories []uint32
-	Gain       float32 // the decrease of the loss by a split, in a unit that all trees of one job share
+	Gain       float32 // how much the split lowered the loss, in a unit common to one job's trees
 	Value      float32 // what a leaf adds to the margin
-	Rows       uint32  // that the node was fitted to; at least 1, and the sum over its children
+	Rows       uint32  // the training rows in the node: at least 1, and in a split the children's sum
 }
 
 // IsLeaf reports whether the node has no children.
@@ -40,7 +42,7 @@ func (t Tree) Leaves() int { return (len(t) + 1) / 2 }
 // Forest is an ensemble of trees. Tree i adds to the margin of output i mod Outputs.
 type Forest struct {
 	Outputs  int
-	Features []Feature // by ascending columns
+	Features []Feature // in ascending order of their columns
 	Trees    []Tree
 }
 
@@ -63,7 +65,7 @@ func (f *Forest) Leaves() (n int) {
 	return n
 }
 
-// Depth returns the greatest number of splits above a leaf.
+// Depth returns the depth of the deepest tree: the most splits on a path from a root to a leaf.
 func (f *Forest) Depth() (depth int) {
 	for _, t := range f.Trees {
 		depths := make([]int, len(t))
@@ -90,7 +92,7 @@ func (f *Forest) Means() []float64 {
 	return means
 }
 
-// columns returns the end of the last feature.
+// columns returns the number of input columns that the features span.
 func (f *Forest) columns() int64 {
 	if len(f.Features) == 0 {
 		return 0

@@ -20,7 +20,8 @@ func runSplits(sets, byCode []rowSet, program []uint32) {
 	}
 }
 
-// union has a variable for each word, because an array would not stay in registers.
+// union returns the rows that have any of the codes. It keeps each word in a variable of its own, because the compiler
+// would not keep an array in registers.
 func union(byCode []rowSet, codes []uint32) rowSet {
 	var w0, w1, w2, w3, w4, w5, w6, w7 uint64
 	for _, code := range codes {
@@ -31,7 +32,8 @@ func union(byCode []rowSet, codes []uint32) rowSet {
 	return rowSet{w0, w1, w2, w3, w4, w5, w6, w7}
 }
 
-// addLeaves adds to the sum of each row the value whose index is in the bit planes. The rows are a multiple of 8.
+// addLeaves adds each row's leaf value to its sum. The bit planes in indexes hold each row's index into values.
+// len(sums) must be a multiple of 8.
 func addLeaves(sums []float64, indexes *[planes]rowSet, values []float64) {
 	low, high := (*[8]rowSet)(indexes[:8]), (*[8]rowSet)(indexes[8:])
 	transpose(low)
@@ -67,7 +69,7 @@ func transpose(s *[8]rowSet) {
 	}
 }
 
-// swapBits exchanges the odd groups of so many bits in x with the even ones in y.
+// swapBits divides x and y into groups of width bits, and exchanges the odd groups of x with the even groups of y.
 func swapBits(x, y, width uint64) (uint64, uint64) {
 	even := (1<<64 - 1) / (uint64(1)<<width + 1)
 	differing := (x>>width ^ y) & even

@@ -10,10 +10,11 @@ import (
 	"parley/trainer"
 )
 
-// Model predicts with a forest, which Compile gives it. Of the weights that its methods get it reads only the biases.
+// Model predicts with a forest. Compile decodes the forest from the model's parameters, so the other methods read only
+// the biases from their argument weights.
 type Model struct {
 	Loss    *objective.Objective
-	Labels  []float32 // of the classes, ascending
+	Labels  []float32 // the label value of each class, ascending
 	Columns int64
 	Offset  bool // the last column is data.offset
 	scorer  *scorer
@@ -85,7 +86,7 @@ func (m *Model) PredictClasses(dst []int, rows *batch.CSR, weights []float32) []
 	return dst
 }
 
-// Probabilities appends those of all classes for each row to dst.
+// Probabilities appends each row's probabilities of all classes to dst.
 func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32) []float32 {
 	for row := range slices.Chunk(m.Margins(rows, weights), m.Outputs()) {
 		linalg.Softmax(row, row)
@@ -96,7 +97,7 @@ func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32)
 	return dst
 }
 
-// SHAP implements models.SHAPExplainer. The offset is its own contribution.
+// SHAP implements models.SHAPExplainer. With data.offset, the row's offset is reported as a separate contribution.
 func (m *Model) SHAP(dst []batch.Contribution, row *batch.CSR, weights []float32) (_ []batch.Contribution, output int, expected float64) {
 	margins := m.Margins(row, weights)
 	output = linalg.Largest(margins)
@@ -125,7 +126,8 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 	m.Observe(into, &kept, m.Margins(&kept, weights))
 }
 
-// Observe adds rows to a summary. It does not read their features, and overwrites their margins.
+// Observe adds rows to a summary of metrics, given their margins, which it overwrites. It does not read the rows'
+// features.
 func (m *Model) Observe(into *metric.Summary, rows *batch.CSR, margins []float64) {
 	if m.Loss.Function != nil {
 		m.Loss.Observe(into, &objective.Scored{Margins: margins, Labels: rows.Labels, Weights: rows.Weights, Exposure: rows.Exposure})

@@ -8,7 +8,8 @@ import (
 	"parley/internal/batch"
 )
 
-// scorer predicts with a forest. It builds each of its forms when that is first needed. All give the same bits.
+// scorer predicts with a forest. It has a walker for single rows and a blockScorer for many, which give identical
+// results. Each is built when it is first needed.
 type scorer struct {
 	*Forest
 	encoder      *encoder
@@ -16,7 +17,7 @@ type scorer struct {
 	blocks       func() *blockScorer
 	quadrature   func() []point
 	depth        int
-	minBlockRows int // from which a block is faster than its single rows
+	minBlockRows int // the number of rows from which blocks is faster than walker
 }
 
 func newScorer(f *Forest) (*scorer, error) {
@@ -32,7 +33,9 @@ func newScorer(f *Forest) (*scorer, error) {
 	}, nil
 }
 
-// minBlockRows compares the costs of a block and of a single row, in cycles. BenchmarkMargins measures both.
+// minBlockRows estimates the number of rows from which scoring a block is faster than walking each row. It divides the
+// fixed cost of a block by the cost of one walk. The constants are CPU cycles, except withoutSIMD, which is a factor;
+// BenchmarkMargins measures both paths.
 func minBlockRows(f *Forest, e *encoder) int {
 	const perCode, perTree, perSplit, perCategory, perLevel, withoutSIMD = 25, 300, 12, 3, 24, 3
 	block, row := 0, 1
@@ -48,7 +51,7 @@ func minBlockRows(f *Forest, e *encoder) int {
 	return 2 + (block+perCode*e.codes()+perTree*len(f.Trees))/row
 }
 
-// addMargins adds the leaves of each row to its consecutive margins.
+// addMargins adds the trees' leaf values to margins, which has Outputs consecutive elements for each row.
 func (s *scorer) addMargins(margins []float64, rows *batch.CSR) {
 	var codes []uint32
 	next := 0

@@ -2,24 +2,26 @@ package gbdt
 
 import "slices"
 
-// shap computes the SHAP values of one row. A feature that is left out follows both children of its splits, in
-// proportion to their training rows. This is the path-dependent TreeSHAP of Lundberg et al. (2020).
+// shap computes the SHAP values of one row by the path-dependent TreeSHAP of Lundberg et al. (2020). If a feature is
+// left out, the row follows both children of each split on it, in proportion to their training rows.
 //
-// On the path to a leaf, let q[j] be the factor by which knowing feature j changes the probability of the path: 0 if the
-// row leaves it at a split on j, and else the inverse of the shares of those splits. A leaf with the value v and the share
-// p of the rows then gives feature i the Shapley value
+// For the path to a leaf, let q[j] be the factor by which knowing feature j changes the probability of that path. It is
+// 0 if the row leaves the path at a split on j, and otherwise the product of the inverse shares of the training rows
+// that the splits on j send along the path. A leaf with the value v and the share p of the training rows then
+// contributes this to the Shapley value of feature i:
 //
 //	v·p·(q[i]-1) · ∫₀¹ ∏ (1 + (q[j]-1)·t) dt, with the product over all j ≠ i.
 //
-// The integrand is a polynomial, so Gaussian quadrature is exact. Leaves share the factors of their ancestors, so a tree
-// takes time in proportion to its nodes times its depth, where the original algorithm takes the square of the depth.
+// This holds because Shapley's weights equal those of including each other feature independently with a probability t
+// that is uniform on [0, 1]. The integrand is a polynomial, so Gaussian quadrature is exact. Leaves share the factors
+// of their ancestors, so a tree takes O(nodes·depth) time, against O(nodes·depth²) for the original algorithm.
 type shap struct {
 	*walker
 	points []point
 	codes  []uint32
 	tree   Tree
-	q      []float64 // by feature, on the path to the current node
-	values []float64 // by feature
+	q      []float64 // each feature's factor q on the path to the current node
+	values []float64 // the SHAP value of each feature so far
 }
 
 // shapValues returns the contribution of each feature to one margin of a row.
@@ -39,12 +41,14 @@ func (s *scorer) shapValues(columns []uint32, values []float32, output int) []fl
 
 // integrand is the state of a node at one point of the quadrature.
 type integrand struct {
-	product float64 // of the factors of all features on the path, and the point's weight, divided by the rows of the tree
-	sum     float64 // of value · rows · product over the leaves below the node
+	// product is the product of point.factor over the features on the path, times the point's weight, divided by the
+	// tree's training rows.
+	product float64
+	sum     float64 // the sum of value · rows · product over the leaves below the node
 }
 
-// visit sets the sums of a node, which are at the start of the stack, and credits the features of the splits below it.
-// at is the node's position in the walker.
+// visit adds the contributions of the subtree at n to x.values. The stack starts with the node's integrands, whose sums
+// it updates, and the rest is working memory. at is the node's index in walker.steps.
 func (x *shap) visit(n *Node, at int32, stack []integrand) {
 	own, below := stack[:len(x.points)], stack[len(x.points):]
 	if n.IsLeaf() {
@@ -56,7 +60,7 @@ func (x *shap) visit(n *Node, at int32, stack []integrand) {
 	}
 	s, before := &x.steps[at], x.q[n.Feature]
 	for side, child := range [2]*Node{&x.tree[n.Right], &x.tree[n.Left]} {
-		if before == 0 { // the row has already left the path by this feature, whose factor stays
+		if before == 0 { // an earlier split on this feature has made its q 0, which cannot change again
 			x.visit(child, s.next[side], stack)
 			continue
 		}
@@ -69,7 +73,9 @@ func (x *shap) visit(n *Node, at int32, stack []integrand) {
 		}
 		x.q[n.Feature] = after
 		x.visit(child, s.next[side], below)
-		// Each split on a feature replaces the credit of the one before: (after-1)/factor(after) - (before-1)/factor(before).
+		// A leaf credits the feature with (q-1)/factor(q) times its product, for the last q on its path. So each split
+		// adds the change (after-1)/factor(after) - (before-1)/factor(before), which simplifies to
+		// (after-before)/(factor(after)·factor(before)).
 		var integral float64
 		for k, p := range x.points {
 			own[k].sum += below[k].sum
@@ -85,14 +91,15 @@ type point struct{ t, weight float64 }
 
 func (p point) factor(q float64) float64 { return 1 + float64((q-1)*p.t) }
 
-// gaussLegendre returns the rule of n points, which is exact for polynomials of a degree below 2n. It finds the roots of
-// the Legendre polynomial by Newton's method with deflation. Unlike gonum's rule, it has the same bits on all processors.
+// gaussLegendre returns the n-point Gauss-Legendre rule, which is exact for polynomials of a degree below 2n. It finds
+// the roots of the Legendre polynomial by Newton's method with deflation. Unlike gonum's rule, it gives the same bits
+// on all processors.
 func gaussLegendre(n int) (points []point) {
 	const iterations = 40
 	var roots []float64
 	x := 1.0
 	for range n {
-		x -= 1 / float64(n*n+1) // less than the distance to the next root
+		x -= 1 / float64(n*n+1) // start just below the last root, but still above the next one
 		for range iterations {
 			value, slope := legendre(n, x)
 			for _, root := range roots {

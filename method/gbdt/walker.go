@@ -7,19 +7,21 @@ import "slices"
 type walker struct {
 	roots  []int32
 	steps  []step
-	values []float32 // of the leaves
-	// bitsets has those of the steps. It begins with a 1 for every code and a 0, whose ends serve all numeric splits.
+	values []float32 // the values of all trees' leaves
+	// bitsets holds the bitsets of all steps. It starts with a long run of ones followed by a zero. Numeric splits need
+	// no bitset of their own, since each can use the last size ones of that run.
 	bitsets []uint64
 }
 
-// step is a split. Its bitset has a 1 for each of the size codes from first on that goes left, and then a 0 for all others.
+// step is a split in the form of a bitset test. Bit i says whether the code first+i goes left, for i < size. Bit size
+// is 0, and stands for all codes outside of that range.
 type step struct {
 	feature, first, size uint32
-	next                 [2]int32 // right and left: the position of a step, or the complement of that of a value
-	bitset               uint     // the position of its first bit
+	next                 [2]int32 // the right and the left child: an index into steps, or ^index into values
+	bitset               uint     // the index of the bitset's first bit in walker.bitsets
 }
 
-// cursor is a node of a tree, as in step.next.
+// cursor is the current node in one tree, encoded as in step.next.
 type cursor struct{ tree, node int32 }
 
 func newWalker(f *Forest, e *encoder) *walker {
@@ -62,14 +64,15 @@ func (w *walker) addBitset(s *step, categories []uint32, targets []target) {
 	}
 }
 
-// side returns the index in s.next that a row takes.
+// side returns 1 if a row with these codes goes left at s, and 0 if it goes right.
 func (w *walker) side(s *step, codes []uint32) int {
 	excess := int64(codes[s.feature]-s.first) - int64(s.size)
-	bit := s.bitset + uint(s.size) + uint(excess&(excess>>63)) // min would branch, since a load depends on it
+	// This is bitset + min(code-first, size). The compiler would use a branch for min, since a load depends on it.
+	bit := s.bitset + uint(s.size) + uint(excess&(excess>>63))
 	return int(w.bitsets[bit/64] >> (bit % 64) & 1)
 }
 
-// addMargins adds the leaves of a row to its margins, in the order of the trees.
+// addMargins adds the leaf values of a row with these codes to its margins, in the order of the trees.
 func (w *walker) addMargins(margins []float64, codes []uint32) {
 	const group = 128
 	var active [group]cursor

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// wide says that the AVX2 kernels are used. It is set at start and by tests. Each function below reports whether it has
-// done the work of its portable twin.
+// wide says whether the AVX2 kernels are used. It is set at startup and by tests. Each wideX function below returns
+// true if it has done the work of the portable function x, and false if the caller must do it.
 var wide = cpu.X86.HasAVX2 && os.Getenv("PARLEY_KERNELS") != "portable"
 
 func wideRunSplits(sets, byCode []rowSet, program []uint32) bool {
