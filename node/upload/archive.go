@@ -18,7 +18,8 @@ import (
 	"parley/internal/param"
 )
 
-// The upload of an input is an index and then the contents of its files: see docs/formats/upload.md.
+// An input is uploaded as one archive: the length of a JSON index in lengthBytes bytes, the index, and then the
+// contents of the files. See docs/formats/upload.md.
 const lengthBytes, maxIndexBytes = 8, 256 << 20
 
 type indexEntry struct {
@@ -27,7 +28,8 @@ type indexEntry struct {
 	Size int64  `json:"size"`
 }
 
-// archive is the local files of an input, at the versions that were listed.
+// archive describes the local files of an input. It records their state at the time of listing, so that write can
+// detect a change.
 type archive struct {
 	header []byte
 	files  []string
@@ -43,12 +45,12 @@ func newArchive(path string, files []string) (*archive, error) {
 		if err != nil {
 			return nil, param.Errorf(param.Invalid, "%w", err)
 		}
-		name, _ := filepath.Rel(path, file) // both are absolute
+		name, _ := filepath.Rel(path, file) // cannot fail, since both paths are absolute
 		index = append(index, indexEntry{[]byte(name), info.Size()})
 		a.listed = append(a.listed, info)
 		a.size += info.Size()
 	}
-	text, _ := json.Marshal(index) // plain values
+	text, _ := json.Marshal(index) // cannot fail for these types
 	if len(text) > maxIndexBytes {
 		return nil, param.Errorf(param.Full, "its %d files are too many: %s", len(files), sharedStorage)
 	}
@@ -68,7 +70,7 @@ func (a *archive) write(w io.Writer) error {
 			return param.Errorf(param.Invalid, "%w", err)
 		}
 		err = copyAll(w, io.NewSectionReader(f, 0, a.listed[i].Size()))
-		f.Close() // read only
+		f.Close() // the error does not matter, since the file was only read
 		if err != nil {
 			return err
 		}
@@ -121,7 +123,7 @@ func (c *Client) Open(ctx context.Context, u job.Upload) (*datashard.Uploaded, e
 	return &datashard.Uploaded{Upload: u, Files: files}, nil
 }
 
-// readIndex also returns the offset of the first file.
+// readIndex reads an archive's index, and returns it with the offset at which the first file's contents start.
 func readIndex(r *io.SectionReader) (index []indexEntry, offset int64, err error) {
 	var length int64
 	if err := binary.Read(r, binary.LittleEndian, &length); err != nil {
@@ -140,7 +142,7 @@ func readIndex(r *io.SectionReader) (index []indexEntry, offset int64, err error
 	return index, lengthBytes + length, nil
 }
 
-// Model copies an uploaded model to a temporary directory of this node, which end removes.
+// Model copies an uploaded model to a temporary directory on this node. The caller must call end to remove it.
 func (c *Client) Model(ctx context.Context, u job.Upload) (dir string, end func(), err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

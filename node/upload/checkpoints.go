@@ -6,13 +6,14 @@ import (
 	"time"
 )
 
-// checkpointAge is how long a server keeps its own checkpoints of a job that has failed or was stopped.
+// checkpointAge is how long a parameter server keeps the checkpoints of a failed or stopped job on its own disk.
 const checkpointAge = 30 * 24 * time.Hour
 
-// CheckpointDir returns the directory of this node for the name in job.Uploads. It removes those that have expired.
+// CheckpointDir returns the directory on this node for the checkpoints that job.Uploads.Checkpoints names. It also
+// removes other jobs' checkpoints that are older than checkpointAge.
 func (c *Client) CheckpointDir(name string) string {
 	root := c.Own.Store.path("checkpoints")
-	entries, _ := os.ReadDir(root) // it may not exist yet
+	entries, _ := os.ReadDir(root) // the directory may not exist yet
 	for _, e := range entries {
 		info, err := e.Info()
 		if err == nil && e.Name() != name && time.Since(info.ModTime()) > checkpointAge {

@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// copies is the number of trainers that store an upload, if the cluster has so many.
+	// copies is the number of trainers that store each upload, unless the cluster has fewer.
 	copies = 2
-	// The retries outlast the restart of a node.
+	// A request to an unavailable node is retried for retryTimeout, which is long enough for the node to restart.
 	retryTimeout, retryInterval = 30 * time.Second, time.Second
 	// routeTimeout bounds the attempt to reach a trainer at one of its addresses.
 	routeTimeout = 2 * time.Second
@@ -28,17 +28,19 @@ const (
 // Client stores and reads uploads. Its fields must not change while it is in use.
 type Client struct {
 	Network rpc.Network
-	// Entry returns the address of the node that surveys the others, and relays to those that are out of reach.
+	// Entry returns the address of the entry node. That node queries all others on the client's behalf
+	// (Service.Survey), and relays data to those that the client cannot reach.
 	Entry func() string
 	// Failover, if set, is called before a retry, and may change the entry node. Its error ends the retries.
 	Failover func(context.Context) error
-	// Own is the service of the node that this client runs on, nil in a command.
+	// Own is the service of the node on which this client runs. It is nil in a command-line client.
 	Own *Service
 
-	routes sync.Map // from the name of a node to the address at which it has responded, or ""
+	routes sync.Map // caches route: maps a node's name to its reachable address, or to ""
 }
 
-// retry calls try until it no longer fails for a node that is unavailable.
+// retry calls try with the entry node's address. It repeats the call for up to retryTimeout, as long as the error says
+// that a node is unavailable.
 func (c *Client) retry(ctx context.Context, try func(entry string) error) error {
 	err := try(c.Entry())
 	for failed := time.Now(); param.IsUnavailable(err) && time.Since(failed) < retryTimeout; err = try(c.Entry()) {
@@ -64,7 +66,8 @@ func (c *Client) survey(ctx context.Context, entry string, r *parleyv1.SurveyReq
 	return parleyv1.NewUploadsClient(conn).Survey(ctx, r)
 }
 
-// trainers returns the trainers' reports on an upload, in an order that depends on its name.
+// trainers asks all trainers whether they have an upload, or room for size bytes. It orders their reports by a hash of
+// the upload's and the node's name (rendezvous hashing), which spreads uploads evenly over the trainers.
 func (c *Client) trainers(ctx context.Context, entry, name string, size int64) ([]*parleyv1.NodeReport, error) {
 	probe := &parleyv1.SurveyRequest_Upload{Upload: &parleyv1.UploadProbe{Name: name, Size: size}}
 	reply, err := c.survey(ctx, entry, &parleyv1.SurveyRequest{Subject: probe})
@@ -81,8 +84,8 @@ func withRole(nodes []*parleyv1.NodeReport, role string) []*parleyv1.NodeReport 
 	return filter(nodes, func(n *parleyv1.NodeReport) bool { return slices.Contains(n.Roles, role) })
 }
 
-// route returns an address at which a node responds to this machine, or "". On another network, its address may be
-// that of another node.
+// route returns an address at which this machine can reach a node, or "" if there is none. It checks the name of
+// whoever responds, since outside of the cluster's network the same address may belong to a different node.
 func (c *Client) route(ctx context.Context, entry string, n *parleyv1.NodeReport) (address string) {
 	if c.Own != nil {
 		return n.Addresses[0]
@@ -105,7 +108,7 @@ func (c *Client) route(ctx context.Context, entry string, n *parleyv1.NodeReport
 
 var errDisabled = param.Errorf(param.Full, "the trainers take no uploads. Start them with --max-uploads, or %s", sharedStorage)
 
-// place chooses the holders of an upload: the trainers that have it, and then those with room.
+// place chooses the trainers that will hold an upload. It prefers those that already have it to those that have room.
 func place(trainers []*parleyv1.NodeReport) ([]*parleyv1.NodeReport, error) {
 	if len(trainers) == 0 {
 		return nil, param.Errorf(param.Retryable, "no trainer responds")
@@ -130,18 +133,18 @@ func place(trainers []*parleyv1.NodeReport) ([]*parleyv1.NodeReport, error) {
 	return holders[:min(len(holders), copies)], nil
 }
 
-// content is what put stores.
+// content describes the data that put stores as an upload.
 type content struct {
 	name, hash string
 	size       int64
-	write      func(io.Writer) error // called once for each attempt that needs the data
+	write      func(io.Writer) error // writes the data; called again for each attempt that must send it
 }
 
 // receipt says how an upload was stored.
 type receipt struct {
-	*sender // pins the upload until it is closed
+	*sender // the open stream, which keeps the upload from being evicted until it is closed
 	copies  int
-	relayed bool // by the entry node
+	relayed bool // the data went through the entry node, since the first holder was unreachable
 }
 
 func (r receipt) destination() string {
@@ -155,7 +158,8 @@ func (r receipt) destination() string {
 	return text
 }
 
-// put returns when all copies of an upload are stored. If a trainer fails, it starts over with others.
+// put stores an upload, and returns once all copies are stored. If a trainer fails, it chooses the holders again and
+// starts over.
 func (c *Client) put(ctx context.Context, data content) (r receipt, err error) {
 	err = c.retry(ctx, func(entry string) error {
 		trainers, err := c.trainers(ctx, entry, data.name, data.size)
@@ -201,7 +205,8 @@ func (c *Client) send(ctx context.Context, address string, holders []*parleyv1.N
 	return s, nil
 }
 
-// discard removes an upload, or the results of a job. After a failure they are left to eviction.
+// discard asks the trainers to remove an upload, or the results of a job. It ignores errors, since the files will be
+// evicted eventually.
 func (c *Client) discard(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()

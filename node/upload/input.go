@@ -22,13 +22,14 @@ import (
 
 // input is a path that a job reads.
 type input struct {
-	key    string // in job.Uploads
-	role   string // of the nodes that read it
+	key    string // the job key that names the path, which is also its key in job.Uploads.Inputs
+	role   string // the role of the nodes that read it
 	source datashard.Source
 	model  bool
 }
 
-// inputsOf returns the inputs of a job that are not URLs. models are those of its task.
+// inputsOf returns the inputs of a job that are local paths rather than URLs. For a scoring job, models are the opened
+// models of j.Task.
 func inputsOf(j *job.Job, models []*artifact.Model) (all []input, err error) {
 	all = append(all, input{"model.init", server, datashard.Source{Path: j.Model.Init}, true})
 	for i, from := range []*job.Source{&j.Data.Train, j.Data.Test} {
@@ -60,18 +61,18 @@ func (in input) list(ctx context.Context) (u job.Upload, files []string, err err
 		return u, nil, err
 	}
 	for _, name := range m.FileNames() {
-		if file := filepath.Join(m.Dir(), name); hasFiles(file) { // a model predicts without some of its files
+		if file := filepath.Join(m.Dir(), name); hasFiles(file) { // some of a model's files are optional
 			files = append(files, file)
 		}
 	}
 	return job.Upload{Path: in.source.Path}, files, nil
 }
 
-// A fingerprint covers so many files of an input, and so many bytes of each.
+// A fingerprint covers up to sampleFiles files of an input, and the first sampleBytes of each.
 const sampleFiles, sampleBytes = 64, 4 << 10
 
-// probe returns the question whether a node sees these files. A sample tells shared storage from a copy, and spares
-// the nodes a listing.
+// probe returns a request that asks each node whether it sees these very files. It names only an evenly spaced sample
+// of them, which is enough to tell shared storage from a copy, and saves the nodes from listing the input.
 func (in input) probe(files []string) *parleyv1.SurveyRequest {
 	p := &parleyv1.InputProbe{Path: in.source.Path, Model: in.model}
 	n := min(len(files), sampleFiles)
@@ -79,12 +80,13 @@ func (in input) probe(files []string) *parleyv1.SurveyRequest {
 		p.Files = append(p.Files, []byte(files[i*(len(files)-1)/max(n-1, 1)]))
 	}
 	if n > 0 {
-		p.Fingerprint, _ = fingerprint(p.Files, nil) // the upload reports a file that cannot be read
+		p.Fingerprint, _ = fingerprint(p.Files, nil) // an unreadable file is reported later, when it is uploaded
 	}
 	return &parleyv1.SurveyRequest{Subject: &parleyv1.SurveyRequest_Input{Input: p}}
 }
 
-// fingerprint hashes the versions and the first bytes of files.
+// fingerprint hashes the size, timestamps and first bytes of each file. Two machines get the same result only if they
+// share the storage: see version.
 func fingerprint(files [][]byte, policy *permit.Policy) (string, error) {
 	hash := xxh3.New()
 	for _, file := range files {
@@ -98,7 +100,7 @@ func fingerprint(files [][]byte, policy *permit.Policy) (string, error) {
 		}
 		fmt.Fprintln(hash, version(info))
 		err = copyAll(hash, io.NewSectionReader(f, 0, sampleBytes))
-		f.Close() // read only
+		f.Close() // the error does not matter, since the file was only read
 		if err != nil {
 			return "", err
 		}
@@ -106,7 +108,8 @@ func fingerprint(files [][]byte, policy *permit.Policy) (string, error) {
 	return sum(hash), nil
 }
 
-// version returns a file's size, mtime and ctime, which all machines that mount it agree on. No copy keeps the ctime.
+// version returns a file's size, mtime and ctime. All machines that mount the file agree on them, but a copy differs,
+// since no tool can preserve the ctime.
 func version(info fs.FileInfo) [3]int64 {
 	return [3]int64{info.Size(), info.ModTime().UnixNano(), datashard.StampOf(info).Changed}
 }

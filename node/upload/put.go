@@ -18,18 +18,20 @@ import (
 )
 
 const (
-	// pieceBytes is the size of a message. It stays in the processor's cache while it is hashed, written and sent on.
+	// pieceBytes is the amount of data in one message. It is small enough to stay in the CPU cache while it is hashed,
+	// written to disk and forwarded.
 	pieceBytes = 256 << 10
-	// closeTimeout bounds the wait for a chain to release an upload, or to remove its partial copies.
+	// closeTimeout limits the wait for the holders to unpin an upload, or to remove their partial copies.
 	closeTimeout = 5 * time.Second
 )
 
-// sender is the calling side of Put. The connection's keepalive ends its waits if the peer vanishes.
+// sender is the client side of a Put stream. Its calls need no timeouts, since the connection's keepalive ends them if
+// the peer vanishes.
 type sender struct {
 	conn   rpc.Conn
 	stream parleyv1.Uploads_PutClient
 	cancel context.CancelFunc
-	needed bool // the chain asks for the data
+	needed bool // the receiver has asked for the data, because it has no copy to supply it from
 }
 
 // newSender sends the header, and takes ownership of the connection.
@@ -38,7 +40,7 @@ func newSender(ctx context.Context, conn rpc.Conn, h *parleyv1.PutHeader) (*send
 	stream, err := parleyv1.NewUploadsClient(conn).Put(ctx)
 	var reply *parleyv1.PutReply
 	if err == nil {
-		_ = stream.Send(&parleyv1.PutRequest{Header: h}) // Recv has the cause
+		_ = stream.Send(&parleyv1.PutRequest{Header: h}) // if Send fails, Recv returns the actual error
 		reply, err = stream.Recv()
 	}
 	if err != nil {
@@ -49,7 +51,7 @@ func newSender(ctx context.Context, conn rpc.Conn, h *parleyv1.PutHeader) (*send
 	return &sender{conn: conn, stream: stream, cancel: cancel, needed: reply.GetSend()}, nil
 }
 
-// send does nothing unless the chain has asked for the data.
+// send sends a message on the stream, unless the receiver has said that it does not need the data.
 func (s *sender) send(r *parleyv1.PutRequest) error {
 	if !s.needed {
 		return nil
@@ -78,7 +80,7 @@ func (s *sender) awaitStored() error {
 	return err
 }
 
-// close releases the upload, or aborts it if it was not committed.
+// close ends the stream. That unpins a committed upload, and aborts one that was not committed.
 func (s *sender) close() {
 	defer time.AfterFunc(closeTimeout, s.cancel).Stop()
 	_ = s.stream.CloseSend()
@@ -87,16 +89,18 @@ func (s *sender) close() {
 	s.conn.Close()
 }
 
-// receiver is one node of a chain. It has a copy, makes one, or only relays.
+// receiver is one node's side of a Put. Uploads use chain replication: each node forwards the data to the next holder.
+// A node in the chain already has a copy, is writing one, or only relays.
 type receiver struct {
 	stream parleyv1.Uploads_PutServer
 	header *parleyv1.PutHeader
-	stored *os.File // the copy that is here already, or nil
-	copy   *partial // the copy that is being made, or nil
+	stored *os.File // this node's existing copy, or nil
+	copy   *partial // the new copy that this node is writing, or nil
 	next   *sender  // nil at the end of the chain
 }
 
-// Put stores an upload if this node is its first holder, and passes it on to the others.
+// Put receives an upload. It stores a copy if this node is the first of the header's holders, and forwards the data to
+// the remaining holders.
 func (s *Service) Put(stream parleyv1.Uploads_PutServer) error {
 	first, err := stream.Recv()
 	if err != nil {
@@ -153,7 +157,8 @@ func (r *receiver) open(ctx context.Context, s *Service) (err error) {
 	return err
 }
 
-// transfer passes the data from the caller or the stored copy to those that need it, and verifies its hash.
+// transfer tells the caller whether it must send the data. It then copies the data, from the caller or from this node's
+// existing copy, to the new copy and the next node, and verifies its hash.
 func (r *receiver) transfer() error {
 	needed := r.stored == nil && (r.copy != nil || r.next.needed)
 	err := r.stream.Send(&parleyv1.PutReply{Send: needed})
@@ -202,13 +207,14 @@ func (r *receiver) receive(w io.Writer) error {
 	}
 }
 
-// commit keeps this node's copy once the rest of the chain has, so that a refusal leaves nothing behind.
+// commit makes this node's copy permanent, but only after the rest of the chain has committed, so that a failure
+// further down leaves nothing behind here.
 func (r *receiver) commit() (err error) {
 	if r.next != nil {
 		err = r.next.commit()
 	}
 	if r.copy != nil && err == nil {
-		err = r.copy.Sync() // while the next node does the same
+		err = r.copy.Sync() // overlaps with the next node's sync
 	}
 	if r.next != nil && err == nil {
 		err = r.next.awaitStored()

@@ -13,16 +13,16 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// readBytes bounds the range of one request.
+// readBytes is the most data that one Read request returns.
 const readBytes = 1 << 20
 
-// reader reads an upload from one of its holders, and from another if that fails.
+// reader reads an upload from one of its holders (the trainers that store it), and fails over to another.
 type reader struct {
-	ctx    context.Context // bounds its reads and its connections
+	ctx    context.Context // canceling it ends the reads and closes the connections
 	client *Client
 	name   string
 
-	mu     sync.Mutex // held during the search for a holder, so that there is one for all reads that have failed
+	mu     sync.Mutex // held while a new holder is found, so that concurrent failed reads share one search
 	holder *holder
 	lost   error
 }
@@ -42,21 +42,24 @@ func (c *Client) open(ctx context.Context, name string) (*io.SectionReader, erro
 	return io.NewSectionReader(r, 0, h.Size), nil
 }
 
-// holderAfter returns the current holder, unless that is the one that has failed.
+// holderAfter returns the holder to read from. If the current one is failed, it first looks for another. Passing nil
+// finds the first holder.
 func (r *reader) holderAfter(failed *holder) (*holder, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.holder == failed && r.lost == nil {
 		r.lost = r.client.retry(r.ctx, r.findLocked)
 	}
-	if param.IsUnavailable(r.lost) { // no other trainer would find it either
+	// The job must fail, since retrying on another trainer would not find the upload either.
+	if param.IsUnavailable(r.lost) {
 		r.lost = param.Errorf(param.Corrupt, "the upload is not available (%v). Start the trainers that had it, "+
 			"or run the command again on the machine that has the files", r.lost)
 	}
 	return r.holder, r.lost
 }
 
-// findLocked prefers this node as the holder, and avoids the one that has failed.
+// findLocked chooses a trainer that has the upload: this node if possible, and otherwise a random one. It avoids the
+// current holder, which has failed, unless there is no other.
 func (r *reader) findLocked(entry string) error {
 	c := r.client
 	nodes, err := c.trainers(r.ctx, entry, r.name, 0)
@@ -105,7 +108,8 @@ func (r *reader) readPiece(p []byte, offset int64) (err error) {
 			return err
 		}
 	}
-	return param.Errorf(param.Corrupt, "cannot read the upload from trainer %s: %v", h.Node, err) // not io.EOF
+	// %v rather than %w, so that callers cannot mistake the error for io.EOF.
+	return param.Errorf(param.Corrupt, "cannot read the upload from trainer %s: %v", h.Node, err)
 }
 
 func (r *reader) readFrom(h *holder, p []byte, offset int64) error {
@@ -119,8 +123,9 @@ func (r *reader) readFrom(h *holder, p []byte, offset int64) error {
 	return nil
 }
 
-// copyAll copies a section with as few requests as possible.
+// copyAll copies a section with a large buffer, since each read of a remote upload is a request.
 func copyAll(dst io.Writer, src *io.SectionReader) error {
-	_, err := io.CopyBuffer(struct{ io.Writer }{dst}, src, make([]byte, min(src.Size()+1, readBytes))) // without ReadFrom
+	// The wrapper hides dst's ReadFrom method, which would bypass the buffer.
+	_, err := io.CopyBuffer(struct{ io.Writer }{dst}, src, make([]byte, min(src.Size()+1, readBytes)))
 	return err
 }

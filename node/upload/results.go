@@ -10,13 +10,14 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Results is the files that the trainers keep for the client of one job. It implements scoring.Spool.
+// Results are the output files of one scoring job, which trainers keep until the client downloads them. It implements
+// scoring.Spool.
 type Results struct {
 	client *Client
 	name   string
 }
 
-// Results returns the results with the name in job.Uploads.
+// Results returns the results that a job stores under the name in its job.Uploads.Results.
 func (c *Client) Results(name string) Results { return Results{c, name} }
 
 func (r Results) nameOf(file string) string { return r.name + "." + digest(file) }
@@ -24,7 +25,7 @@ func (r Results) nameOf(file string) string { return r.name + "." + digest(file)
 // Write stores a file. Only a node may call it.
 func (r Results) Write(ctx context.Context, file string, write func(io.Writer) error) error {
 	own := r.client.Own
-	spool, err := own.Store.createTemp() // the holders need the size in advance
+	spool, err := own.Store.createTemp() // buffer on disk, since the holders need the size in advance
 	if err != nil {
 		return explainFull(own.Node, err)
 	}

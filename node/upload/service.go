@@ -20,7 +20,7 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// memberTimeout bounds the wait for one node, when all are asked.
+// memberTimeout limits how long askAll waits for the nodes to respond.
 const memberTimeout = 10 * time.Second
 
 // Service implements the gRPC service Uploads. Its fields must not change while it is in use.
@@ -33,7 +33,8 @@ type Service struct {
 	Members func() []*parleyv1.Member
 }
 
-// dial connects to a member. Requests name nodes and not addresses, so that they cannot make this node dial others.
+// dial connects to the cluster member with the given name. Requests carry names instead of addresses, so that a caller
+// cannot make this node connect to arbitrary hosts.
 func (s *Service) dial(node string) (rpc.Conn, error) {
 	for _, m := range s.Members() {
 		if m.GetNode() == node {
@@ -60,7 +61,8 @@ func (s *Service) askAll(ctx context.Context, ask func(context.Context, *parleyv
 	group.Wait()
 }
 
-// Survey collects the reports of the nodes. Those that have failed, or run an earlier release, are left out.
+// Survey asks every node about an input, an output directory or an upload, and returns their reports. With r.Local only
+// this node reports. Nodes that do not respond, or whose release has no uploads, are left out.
 func (s *Service) Survey(ctx context.Context, r *parleyv1.SurveyRequest) (*parleyv1.SurveyReply, error) {
 	if name := r.GetUpload().GetName(); name != "" {
 		if err := Authorize(pki.CallerOf(ctx), name); err != nil {
@@ -76,12 +78,15 @@ func (s *Service) Survey(ctx context.Context, r *parleyv1.SurveyRequest) (*parle
 	s.askAll(ctx, func(ctx context.Context, m *parleyv1.Member, c parleyv1.UploadsClient) {
 		var from peer.Peer
 		own, err := c.Survey(ctx, &parleyv1.SurveyRequest{Local: true, Subject: r.GetSubject()}, grpc.Peer(&from))
-		if err != nil || len(own.GetNodes()) != 1 || own.Nodes[0].GetNode() != m.GetNode() { // it may have been restarted
+		// A restarted node responds at the same address under a new name.
+		if err != nil || len(own.GetNodes()) != 1 || own.Nodes[0].GetNode() != m.GetNode() {
 			return
 		}
 		n := own.Nodes[0]
 		n.Roles, n.Addresses = m.GetRoles(), []string{m.GetBind()}
-		if from.Addr != nil { // the host of containers may reach their IP addresses, but does not know their names
+		// Offer the resolved IP address first: a machine that hosts containers can often reach their addresses, but
+		// cannot resolve their names.
+		if from.Addr != nil {
 			n.Addresses = slices.Compact([]string{from.Addr.String(), m.GetBind()})
 		}
 		mu.Lock()
@@ -116,7 +121,7 @@ func (s *Service) reportInput(n *parleyv1.NodeReport, p *parleyv1.InputProbe) {
 		policy = policy.ForModels()
 	}
 	if policy.Read(p.GetPath()) != nil {
-		n.Fault = rpc.Fault(s.Permit.Read(p.GetPath())) // whose error lists only --data-roots
+		n.Fault = rpc.Fault(s.Permit.Read(p.GetPath())) // this policy's message lists only --data-roots
 		return
 	}
 	own, err := fingerprint(p.GetFiles(), policy)
@@ -140,7 +145,7 @@ func hasFiles(path string) bool {
 
 func (s *Service) sharesOutput(p *parleyv1.OutputProbe) bool {
 	c, dir := claim.Claim{Dir: filepath.Clean(p.GetClaimDir()), Written: true}, p.GetDir()
-	if s.Permit.Write(dir) != nil { // the caller must not learn which directories exist there
+	if s.Permit.Write(dir) != nil { // skip a forbidden directory, or the caller could learn whether it exists
 		dir = c.Dir
 	}
 	return c.Shared(dir, p.GetRun())
@@ -176,7 +181,8 @@ func (s *Service) Read(ctx context.Context, r *parleyv1.ReadUploadRequest) (*par
 	return parleyv1.NewUploadsClient(conn).Read(ctx, r)
 }
 
-// errRestarted rejects a relayed request for the node that had this one's address. Relaying it again would never end.
+// errRestarted rejects a relayed request that was meant for an earlier node at this address. Relaying it again would
+// loop forever.
 var errRestarted = param.Errorf(param.Retryable, "the trainer has been restarted")
 
 // Discard removes an upload from the nodes that respond. The others evict it when they need the room.

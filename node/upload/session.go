@@ -40,10 +40,12 @@ type Session struct {
 	*Client
 	observer  Observer
 	namespace string
-	inputs    map[string]job.Upload // by key, path and format; without a name if the nodes read the path themselves
+	// inputs caches the result of provide by key, path and format. An Upload without a Name means that the nodes read
+	// the path directly.
+	inputs    map[string]job.Upload
 	pins      []*sender
-	temporary []string // the names that Close discards
-	gaveUp    bool     // waiting for nodes to join
+	temporary []string // the uploads and results that Close discards
+	gaveUp    bool     // the session no longer waits for nodes to join
 }
 
 // NewSession returns a session, which the caller closes.
@@ -51,7 +53,8 @@ func NewSession(c *Client, o Observer) *Session {
 	return &Session{Client: c, observer: o, inputs: map[string]job.Upload{}}
 }
 
-// Close releases the uploads. It removes the results of the jobs, and what was uploaded for a job that was refused.
+// Close unpins the session's uploads. It removes the results of its jobs, and the new uploads of any job whose Prepare
+// failed.
 func (s *Session) Close(ctx context.Context) {
 	for _, pin := range s.pins {
 		pin.close()
@@ -61,8 +64,8 @@ func (s *Session) Close(ctx context.Context) {
 	}
 }
 
-// Prepare uploads the inputs of a job that the nodes do not see, and sets its Uploads. models are those of its task.
-// A stream is left alone, since its files keep coming.
+// Prepare uploads those inputs of a job that the nodes cannot see, and records them in j.Uploads. For a scoring job,
+// models are the opened models of j.Task. Nothing is uploaded for a stream job, since its files keep arriving.
 func (s *Session) Prepare(ctx context.Context, j *job.Job, models ...*artifact.Model) error {
 	if j.IsStream() || !j.Has(compat.Uploads) {
 		return nil
@@ -91,8 +94,9 @@ func (s *Session) Prepare(ctx context.Context, j *job.Job, models ...*artifact.M
 	return s.redirectCheckpoints(ctx, j)
 }
 
-// redirectCheckpoints keeps the servers from creating a directory of this machine on their disks. A job that uploads
-// nothing and names its own location is taken to name one of the cluster.
+// redirectCheckpoints makes the parameter servers keep checkpoints in their own data directories if they do not share
+// the job's checkpoint directory. They would otherwise create that client-side path on their disks. A job that uploads
+// nothing and sets its own location is assumed to mean a path on the cluster, and is left alone.
 func (s *Session) redirectCheckpoints(ctx context.Context, j *job.Job) error {
 	c := j.Run.Checkpoint
 	if c.Interval() == 0 || c.To != job.DefaultCheckpoints(j.Output) && j.Uploads.Inputs == nil {
@@ -105,7 +109,8 @@ func (s *Session) redirectCheckpoints(ctx context.Context, j *job.Job) error {
 	return err
 }
 
-// RedirectResults has the trainers keep the scores of a job, unless they share the directory of its output.
+// RedirectResults makes the trainers keep a scoring job's output for download, unless they all share its output
+// directory dir with this machine.
 func (s *Session) RedirectResults(ctx context.Context, j *job.Job, dir string) error {
 	trainers, err := s.probeOutput(ctx, dir, trainer)
 	if !slices.ContainsFunc(trainers, lacks) {
@@ -121,7 +126,8 @@ func (s *Session) RedirectResults(ctx context.Context, j *job.Job, dir string) e
 
 func lacks(n *parleyv1.NodeReport) bool { return !n.Has }
 
-// probeOutput asks nodes whether they share a directory. It asks none about a location that this user cannot write to.
+// probeOutput asks the nodes with a role whether they share a directory with this machine, by writing a marker file for
+// them to look for. It returns no reports if dir is not a local path, or this user cannot write there.
 func (s *Session) probeOutput(ctx context.Context, dir, role string) ([]*parleyv1.NodeReport, error) {
 	if !filepath.IsAbs(dir) {
 		return nil, nil
@@ -138,8 +144,9 @@ func (s *Session) probeOutput(ctx context.Context, dir, role string) ([]*parleyv
 
 var errNoNodes = param.Errorf(param.Retryable, "no node has the role")
 
-// ask returns the reports of the nodes with a role. If none has joined yet, it may wait for one, unless the
-// coordinator sees the path. It returns none if the cluster runs an earlier release, or is going to deny the job.
+// ask surveys the cluster, and returns the reports of the nodes with a role. If wait is set and no such node has joined
+// yet, it waits for one, unless the coordinator sees the path. It returns no reports and no error if the wait times
+// out, if the cluster's release has no uploads, or if access is denied, which submitting the job will report.
 func (s *Session) ask(ctx context.Context, r *parleyv1.SurveyRequest, role string, wait bool) (nodes []*parleyv1.NodeReport, err error) {
 	wait = wait && !s.gaveUp
 	announce := sync.OnceFunc(func() { s.observer.Note("waiting for a node with the role " + role) })
@@ -162,7 +169,8 @@ func (s *Session) ask(ctx context.Context, r *parleyv1.SurveyRequest, role strin
 	return nodes, err
 }
 
-// provide uploads an input if a node that reads it does not see the files of this machine.
+// provide uploads an input unless every node that reads it sees the same files as this machine. The result has an empty
+// Name if nothing was uploaded.
 func (s *Session) provide(ctx context.Context, in input) (job.Upload, error) {
 	path := in.source.Path
 	u, files, unlisted := in.list(ctx)
@@ -172,7 +180,8 @@ func (s *Session) provide(ctx context.Context, in input) (job.Upload, error) {
 		return u, err
 	}
 	for _, n := range nodes {
-		if err := rpc.FromFault(n.Fault); param.KindOf(err) == param.Denied { // the job's errors would quote a secret
+		// refuse here, or the job's error messages could quote a forbidden file.
+		if err := rpc.FromFault(n.Fault); param.KindOf(err) == param.Denied {
 			return u, fmt.Errorf("node %s: %w", n.Node, err)
 		}
 	}
@@ -181,7 +190,7 @@ func (s *Session) provide(ctx context.Context, in input) (job.Upload, error) {
 		if len(without) > 0 && !in.model && hasFiles(path) {
 			return u, unlisted
 		}
-		return u, nil // it is a path of the cluster, or the job will report it
+		return u, nil // either the path exists only on the cluster, or the job will report the error
 	}
 	u.Name, err = s.upload(ctx, path, files)
 	if err != nil {
@@ -193,8 +202,9 @@ func (s *Session) provide(ctx context.Context, in input) (job.Upload, error) {
 	return u, nil
 }
 
-// explain words the failure of an upload, given the nodes that have nothing at its path. If all have their own copy, a
-// refusal is only a warning: copies are a way to distribute large data.
+// explain turns the failure of an upload into an error for the user. without lists the nodes that have nothing at the
+// input's path. If there are none, a lack of room or permission is only a warning, and the job reads the nodes' own
+// copies: copying files to each node is a valid way to distribute large data.
 func (s *Session) explain(err error, in input, without []*parleyv1.NodeReport) error {
 	path, full := in.source.Path, param.KindOf(err) == param.Full
 	switch {
@@ -245,7 +255,7 @@ func (s *Session) upload(ctx context.Context, path string, files []string) (stri
 	return name, nil
 }
 
-// checkLimits refuses an input that is beyond the limits of all trainers, before it is read.
+// checkLimits fails early if an input exceeds --max-uploads on every trainer, before time is spent on hashing it.
 func (s *Session) checkLimits(ctx context.Context, size int64) error {
 	return s.retry(ctx, func(entry string) error {
 		trainers, err := s.trainers(ctx, entry, "", size)
@@ -256,7 +266,7 @@ func (s *Session) checkLimits(ctx context.Context, size int64) error {
 	})
 }
 
-// meter reports the bytes that are written to it, and fails when its context has ended.
+// meter is a writer that only reports progress. It fails once ctx is canceled, which stops the copy.
 type meter struct {
 	ctx    context.Context
 	report func(done Size)

@@ -17,26 +17,27 @@ import (
 
 const (
 	partialPattern = "partial-*"
-	// downloadTime is how long results stay after their last use, although their job has ended.
+	// downloadTime is how long after their last use a job's results are safe from eviction, so that the client can
+	// download them after the job has ended.
 	downloadTime = time.Hour
-	// maxDiskReserve caps the twentieth of a disk that uploads leave free for models and temporary files.
+	// Uploads leave 5% of the disk free for models and temporary files, but no more than maxDiskReserve bytes.
 	maxDiskReserve = 1 << 30
 )
 
-// StoreConfig says where a node keeps uploads, and how many.
+// StoreConfig says where a node keeps uploads, and how much space they may take.
 type StoreConfig struct {
 	Dir   string // created with the first upload
-	Limit int64  // in bytes; with 0 the node takes none
-	// Disk returns the total and available bytes of the file system. After an error only Limit applies.
+	Limit int64  // the most bytes to store; 0 turns uploads off on this node
+	// Disk returns the total and available bytes of the file system. If it fails, only Limit is enforced.
 	Disk func() (size, free int64, err error)
-	// InUse asks the coordinator for the uploads of the jobs that have not ended.
+	// InUse asks the coordinator for the names of the uploads that unfinished jobs use.
 	InUse func(context.Context) ([]string, error)
 }
 
 // Store is a node's directory of uploads. It has no other persistent state: a file's modification time is its last use.
 type Store struct {
 	config StoreConfig
-	// mu is also held while files are counted, renamed or removed, so that the count is exact.
+	// mu is also held while files are listed, renamed or removed, so that the space accounting is exact.
 	mu struct {
 		sync.Mutex
 		pins     map[string]int
@@ -46,7 +47,7 @@ type Store struct {
 
 // NewStore returns the store, and removes the partial files that an earlier process has left in it.
 func NewStore(config StoreConfig) *Store {
-	leftovers, _ := fs.Glob(os.DirFS(config.Dir), partialPattern) // the pattern is valid
+	leftovers, _ := fs.Glob(os.DirFS(config.Dir), partialPattern) // cannot fail, since the pattern is valid
 	s := &Store{config: config}
 	s.mu.pins, s.mu.reserved = map[string]int{}, map[*partial]int64{}
 	for _, name := range leftovers {
@@ -65,7 +66,7 @@ func (s *Store) pin(name string) (release func()) {
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		_ = os.Chtimes(s.path(name), time.Time{}, time.Now()) // it may not have arrived
+		_ = os.Chtimes(s.path(name), time.Time{}, time.Now()) // record the use; this fails if the upload never arrived
 		s.mu.pins[name]--
 		if s.mu.pins[name] == 0 {
 			delete(s.mu.pins, name)
@@ -80,14 +81,14 @@ func (s *Store) readAt(p []byte, name string, offset int64) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close() // read only
+	defer f.Close() // the error does not matter, since the file was only read
 	_, err = f.ReadAt(p, offset)
 	return err
 }
 
 // listLocked returns the uploads, the least recently used first.
 func (s *Store) listLocked() (files []fs.FileInfo) {
-	entries, _ := os.ReadDir(s.config.Dir) // it may not exist yet
+	entries, _ := os.ReadDir(s.config.Dir) // the directory may not exist yet
 	for _, e := range entries {
 		info, err := e.Info()
 		if err == nil && validName.MatchString(e.Name()) {
@@ -98,7 +99,8 @@ func (s *Store) listLocked() (files []fs.FileInfo) {
 	return files
 }
 
-// usage is what the coordinator has said of the uploads. With the zero value, all count as used.
+// usage is the coordinator's list of the uploads in use, with the time of asking. Under the zero value, every upload
+// counts as in use.
 type usage struct {
 	names []string
 	asked time.Time
@@ -113,14 +115,15 @@ func (s *Store) askUsage(ctx context.Context) (usage, error) {
 	return usage{names, asked}, nil
 }
 
-// unusedLocked reports whether an upload may be removed. One that was pinned after the coordinator was asked may
-// belong to a newer job.
+// unusedLocked reports whether an upload may be removed. One that was used after the coordinator was asked must stay,
+// since it may belong to a job that was submitted since.
 func (s *Store) unusedLocked(f fs.FileInfo, u usage) bool {
 	listed, _ := nameInJob(f.Name())
 	return s.mu.pins[f.Name()] == 0 && f.ModTime().Before(u.asked) && !slices.Contains(u.names, listed)
 }
 
-// findRoom calls doLocked with the uploads that have to go so that size more bytes fit. The error is Full if they cannot.
+// findRoom chooses the uploads to evict so that size more bytes fit, and calls doLocked with them while holding s.mu.
+// It asks the coordinator only if something must be evicted. It returns a param.Full error if the bytes cannot fit.
 func (s *Store) findRoom(ctx context.Context, size int64, doLocked func(victims []string)) error {
 	try := func(u usage) error {
 		s.mu.Lock()
@@ -147,11 +150,13 @@ func (s *Store) findRoom(ctx context.Context, size int64, doLocked func(victims 
 func (s *Store) victimsLocked(size int64, u usage) (victims []string, err error) {
 	files := s.listLocked()
 	quota, disk := s.config.Limit, s.config.Limit
-	var unwritten int64 // is counted before the free space, so that a write in between cannot be missed
+	// unwritten is the reserved space that has not been written yet. It is measured before the free space, so that a
+	// concurrent write is counted twice rather than not at all.
+	var unwritten int64
 	for p, reserved := range s.mu.reserved {
 		quota -= reserved
 		unwritten += reserved
-		if info, err := p.Stat(); err == nil { // what has arrived is missing from the free space already
+		if info, err := p.Stat(); err == nil { // the bytes already written are no longer in the free space
 			unwritten -= min(info.Size(), reserved)
 		}
 	}
@@ -225,7 +230,7 @@ func (s *Store) createTemp() (*partial, error) {
 	return &partial{File: f, store: s}, err
 }
 
-// commit makes the file an upload.
+// commit renames the file to the upload's name, and syncs the directory so that the rename is durable.
 func (p *partial) commit(name string) error {
 	s := p.store
 	s.mu.Lock()
@@ -251,7 +256,7 @@ func (p *partial) close() {
 	delete(p.store.mu.reserved, p)
 }
 
-// explainFull gives the error of a full disk the kind Full.
+// explainFull converts a disk-full error to one of the kind param.Full, and returns other errors unchanged.
 func explainFull(node string, err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return noRoom(node, param.Errorf(param.Full, "there is no space left on its disk"))

@@ -1,9 +1,9 @@
-// Package upload moves files between a client and the trainers of a cluster that does not share its disk.
+// Package upload moves files between a client and the trainers of a cluster that does not share the client's disk.
 //
-// An upload is an immutable file in the [Store] of two trainers: the files of one input of a job, or a piece of its
-// scores. Every node runs the [Service]. A [Client] stores and reads uploads, for a node or for a command, whose
-// [Session] decides what has to be uploaded and records that in the job. No node keeps a list of where the uploads
-// are: whoever needs one asks all trainers. See docs/adr/0047-uploads.md.
+// An upload is an immutable file in the [Store] of two trainers, its holders. It contains either the files of one input
+// of a job, or a piece of a scoring job's output. Every node runs the [Service]. A [Client] stores and reads uploads,
+// on a node or in a command. A command's [Session] decides what must be uploaded, and records that in the job. No node
+// keeps a catalog of the uploads: whoever needs one asks all trainers. See docs/adr/0047-uploads.md.
 //
 // All types but Session are safe for concurrent use.
 package upload
@@ -31,7 +31,8 @@ const sharedStorage = "use shared storage that all nodes see, or a URL"
 // validName matches NAMESPACE-HASH, the name of an input, and NAMESPACE-RUN.FILE, that of a result.
 var validName = regexp.MustCompile(`^[0-9a-f]{32}-[0-9a-f]{32}(\.[0-9a-f]{32})?$`)
 
-// nameInJob returns the name under which a job lists an upload.
+// nameInJob returns the name under which a job lists an upload: the full name of an input, or the NAMESPACE-RUN that
+// all files of a result share.
 func nameInJob(name string) (listed string, isResult bool) {
 	listed, _, isResult = strings.Cut(name, ".")
 	return listed, isResult
@@ -39,10 +40,12 @@ func nameInJob(name string) (listed string, isResult bool) {
 
 func digest(text string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(text))) }
 
-// sum returns the content hash. It need not resist attacks, since each token has its own namespace.
+// sum returns the content hash in hexadecimal. It need not be cryptographic: each access token has its own namespace,
+// so a forged collision could only replace the forger's own uploads.
 func sum(h *xxh3.Hasher) string { return fmt.Sprintf("%x", h.Sum128().Bytes()) }
 
-// namespace returns the prefix of the names of a token's uploads. by is nil in a cluster without authentication.
+// namespace returns the prefix of the names of all uploads made with the caller's access token. by is nil in a cluster
+// without authentication.
 func namespace(by *pki.Caller) string {
 	if by == nil {
 		return digest("") + "-"
