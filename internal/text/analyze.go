@@ -7,7 +7,7 @@ import (
 
 // characters emits the character n-grams of a normalized text.
 func (s *tokenizer) characters(text []byte) {
-	var starts [maxWords]int // of the last characters, the latest first
+	var starts [maxWords]int // where the most recent characters start, latest first
 	for i, seen := 0, 1; i < len(text); seen++ {
 		copy(starts[1:], starts[:])
 		starts[0] = i
@@ -22,17 +22,16 @@ func (s *tokenizer) characters(text []byte) {
 // A token is a word, a space, or one character with its combining marks.
 type token struct {
 	start int
-	class uint8 // classLetter for all words
+	class uint8 // every word has classLetter, whatever its script
 }
 
 // tokens emits the terms of a normalized text under the word analyzer.
 //
-// Where words cannot be told apart, n-grams of tokens stand in for them. Texts with such a
-// script, or with a Brahmic one, also keep their punctuation and words of one letter: a
-// single letter is a syllable there, and the character n-grams that are the usual way to
-// classify these languages lose 1 to 2 points of accuracy without them.
+// In scripts without spaces between words, n-grams of tokens stand in for words. Texts with such a script, or with a
+// Brahmic one, also keep their punctuation and one-letter words. A single letter is a syllable there, and the character
+// n-grams that usually classify these languages lose 1 to 2 points of accuracy without them.
 func (s *tokenizer) tokens(text []byte) {
-	var last [maxGram]token // the latest first
+	var last [maxGram]token // the most recent tokens, latest first
 	classes, keepAll := classes(), s.normal.scripts
 	for i, seen := 0, 1; i < len(text); seen++ {
 		class, end, points := nextToken(classes, text, i)
@@ -42,9 +41,9 @@ func (s *tokenizer) tokens(text []byte) {
 		}
 		switch {
 		case longestGram[class] > 0:
-			s.buf, s.starts = s.buf[:0], s.starts[:0] // no run of words goes across it
+			s.buf, s.starts = s.buf[:0], s.starts[:0] // no word n-gram spans an unspaced character
 			if n := s.lexicon.unspacedStop(text[i:]); n > 0 {
-				end, seen = i+n, 0 // nor an n-gram across a stop word
+				end, seen = i+n, 0 // skip the stop word, and let no n-gram span it
 			} else {
 				s.emitGram(text[i:end])
 			}
@@ -66,14 +65,15 @@ func (s *tokenizer) tokens(text []byte) {
 	s.release()
 }
 
-// emitGram emits a term that is not made of words.
+// emitGram emits a term that is a symbol or an n-gram of tokens, rather than words, unless the lexicon drops it.
 func (s *tokenizer) emitGram(gram []byte) {
 	if s.lexicon == noLexicon || s.lexicon.Pending != PairSurvey && !s.drops(bytes.TrimSpace(gram)) {
 		s.emit(gram)
 	}
 }
 
-// grams emits the n-grams of two or more tokens that end the text.
+// grams emits the n-grams of two or more tokens that end at the end of text. last has the most recent tokens, latest
+// first. An n-gram is emitted only if longestGram allows its length for one of its tokens.
 func (s *tokenizer) grams(text []byte, last []token) {
 	longest := 0
 	for i, t := range last {
@@ -112,7 +112,7 @@ func nextToken(classes *charClassTable, text []byte, i int) (class uint8, end, p
 		return class, i + size, 1
 	case classBrahmic:
 		class = classLetter
-	case classMark: // without a base character
+	case classMark: // a combining mark without a base character counts as a symbol
 		class = classSymbol
 	}
 	for end, points = i+size, 1; end < len(text); end, points = end+size, points+1 {

@@ -5,11 +5,11 @@ import (
 	"unicode/utf8"
 )
 
-// The classes of code points, by which the analyzers cut text. testdata/unicode.py has the
-// same numbers, and the scripts of each class.
+// These are the classes of code points by which the analyzers split text. testdata/unicode.py lists the scripts of each
+// class, and must use the same numbers.
 const (
 	classSymbol    = iota // punctuation, emoji and all else
-	classLetter           // \w, in scripts that have no class below
+	classLetter           // word characters (\w) of the scripts that have no class below
 	classSpace            // white space and control characters
 	classMark             // combining marks, which belong to the character before them
 	classInvisible        // format characters such as ZWJ, ZWNJ and the soft hyphen; variation selectors
@@ -18,7 +18,7 @@ const (
 	classBrahmic          // Devanagari, Tamil and others: words between spaces
 )
 
-// classes is built on first use.
+// classes returns the table of each code point's class, which it builds on first use.
 var classes = sync.OnceValue(func() *charClassTable {
 	flat, kinds := make([]uint8, utf8.MaxRune+1), kinds()
 	for c := range flat {
@@ -29,21 +29,21 @@ var classes = sync.OnceValue(func() *charClassTable {
 	return newCharClassTable(flat, classRanges)
 })
 
-// longestGram is, by class, the length of the longest n-gram that such a character is part
-// of under the word analyzer. experiments/text has the measurements behind it.
+// longestGram gives, for each class, the length of the longest n-gram that the word analyzer forms with such a
+// character. experiments/text has the measurements behind these lengths.
 var longestGram = [8]int{classIdeograph: 2, classSyllable: maxGram}
 
 const maxGram = 3
 
-// Unspaced counts the characters of text in scripts that are written without spaces between
-// words, for those who estimate how many words it has.
+// Unspaced counts the characters of text that belong to scripts written without spaces between words. Callers use it to
+// estimate the number of words.
 func Unspaced(text []byte) (n int64) {
 	if isPlain(text) {
 		return 0
 	}
 	classes := classes()
 	for _, c := range string(text) {
-		if longestGram[classes.of(c)] > 0 && (c < '가' || c > '힣') { // Korean has spaces
+		if longestGram[classes.of(c)] > 0 && (c < '가' || c > '힣') { // skip Hangul, since Korean is written with spaces
 			n++
 		}
 	}

@@ -14,51 +14,50 @@ import (
 type inputKind uint8
 
 const (
-	nothing   inputKind = iota // no document yet
-	documents                  // terms, by dictionary
-	hashed                     // columns that terms hash to
-	bags                       // columns of bags of words
+	nothing   inputKind = iota // no document has been counted yet
+	documents                  // text documents, counted by term
+	hashed                     // text documents, counted by the column to which a term hashes
+	bags                       // ready-made bags of words, counted by column
 )
 
-// Counter counts what a fit must know: of each term, or of each column where
-// terms are hashed or the documents are bags of words, how many documents have it
-// and how often it occurs. The zero value serves UnmarshalBinary alone.
+// Counter collects the statistics that fitting a Vectorizer needs: each term's document frequency and total count. With
+// hashing, or for bags of words, it counts columns instead of terms. The zero value is only good for UnmarshalBinary.
 //
-// A term of its own documents takes about 70 bytes and the term itself. Merged and decoded counts are kept
-// as sorted runs, where it takes 4 bytes and what it does not share with the term before. A term may be as
-// long as a document, as in scikit-learn.
+// A term that the Counter has seen in its own documents takes about 70 bytes plus its length. Merged and decoded counts
+// are kept as sorted runs, where a term takes about 4 bytes plus the part that it does not share with the previous
+// term. As in scikit-learn, a term may be as long as a document.
 type Counter struct {
 	options   Options
 	documents uint64
 	source    inputKind
-	terms     *dictionary.Dictionary // a column is the term of its columnKey
-	counts    []termCount            // by number of the term
-	runs      []sortedRun            // further counts; each run is less than half as long as the one before
+	terms     *dictionary.Dictionary // hashed and bag-of-words columns are stored under columnKey(column)
+	counts    []termCount            // indexed by the term's number in terms
+	runs      []sortedRun            // merged and decoded counts; each run has under half the terms of the one before
 	scanner   *tokenizer
-	queued    dictionary.List // terms of the current document that are not counted yet: see cachedTerms
+	queued    dictionary.List // the current document's terms that await a batched lookup; see cachedTerms
 }
 
 type termCount struct {
 	documents uint64
-	total     uint64 // occurrences; in bags of words, times bagUnit
-	last      uint64 // the last document that has it, from 1
+	total     uint64 // the number of occurrences; for bags of words, in units of 1/bagUnit
+	last      uint64 // the number of the last document that had the term, counted from 1
 }
 
-// bagUnit is what a count of a bag of words is multiplied with: counts may be
-// fractions, but only sums of integers do not depend on their order.
+// bagUnit converts the counts in a bag of words to fixed point. They may be fractions, and only integer sums are
+// independent of the order of addition.
 const bagUnit = 1 << 16
 
-// mostTotal is where totals saturate.
+// mostTotal is the value at which totals saturate. It is low enough that adding two of them cannot overflow.
 const mostTotal = math.MaxUint64 / 2
 
 func (c *termCount) note(document, n uint64) {
-	c.documents += min(c.last^document, 1) // a branch would be mispredicted, after waiting for memory
+	// Add 1 if this is a new document. A branch here would often be mispredicted, and only after a cache miss.
+	c.documents += min(c.last^document, 1)
 	c.last = document
 	c.total = min(c.total+n, mostTotal)
 }
 
-// NewCounter returns a Counter that has seen no document, or an Invalid error if
-// the options make no sense.
+// NewCounter returns an empty Counter, or a param.Invalid error if the options are invalid.
 func NewCounter(o Options) (*Counter, error) {
 	if err := o.check(); err != nil {
 		return nil, err
@@ -69,8 +68,7 @@ func NewCounter(o Options) (*Counter, error) {
 	return &Counter{options: o, terms: new(dictionary.Dictionary)}, nil
 }
 
-// Add counts one document in UTF-8. Bytes that are no UTF-8 separate words. It
-// panics after AddCounts.
+// Add counts one UTF-8 document. Invalid bytes act as word separators. It panics if AddCounts has been called.
 func (c *Counter) Add(doc []byte) { c.AddFields([]Field{{Text: doc}}) }
 
 // AddFields is Add for a document of several fields.
@@ -96,8 +94,8 @@ func (o Options) source() inputKind {
 	return documents
 }
 
-// AddCounts counts one document of a bag of words: the columns and how often
-// they occur. Columns with 0 are not in the document. It panics after Add.
+// AddCounts counts one document that is given as a bag of words: its columns and their counts. A column with the count
+// 0 is treated as absent. It panics if Add has been called.
 func (c *Counter) AddCounts(columns []uint32, values []float32) {
 	c.begin(bags)
 	for i, column := range columns {
@@ -158,8 +156,7 @@ func (c *Counter) id(term []byte) int {
 	return id
 }
 
-// columnKey returns the bytes that a column is in a dictionary. Their order is
-// that of the columns.
+// columnKey encodes a column as a dictionary key. It is big-endian, so that keys sort in the order of the columns.
 func columnKey(column uint32) (key [4]byte) {
 	binary.BigEndian.PutUint32(key[:], column)
 	return key
@@ -167,19 +164,17 @@ func columnKey(column uint32) (key [4]byte) {
 
 func columnOf(key []byte) uint32 { return binary.BigEndian.Uint32(key) }
 
-// hash returns the column of a term and its sign, as scikit-learn's
-// FeatureHasher with alternate_sign.
+// hash returns the column and the sign of a term, as scikit-learn's FeatureHasher does with alternate_sign=True.
 func hash(term []byte, bits int) (column uint32, sign int32) {
 	h := int32(murmur3.Sum32(term))
 	if h < 0 {
-		return -uint32(h) & (1<<bits - 1), -1 // of -2³¹ too
+		return -uint32(h) & (1<<bits - 1), -1 // negating as unsigned gives |h| even for -2³¹
 	}
 	return uint32(h) & (1<<bits - 1), 1
 }
 
-// Merge adds what d counted, of other documents and by the same options. The
-// order of merging has no effect on a fit. d may not be used any more. The
-// error is Invalid.
+// Merge adds the counts of d, which must have counted other documents with the same options. The order of merging does
+// not affect the result. d must not be used afterwards. Any error is a param.Invalid.
 func (c *Counter) Merge(d *Counter) error {
 	switch {
 	case c.options.withoutLexicon() != d.options.withoutLexicon():

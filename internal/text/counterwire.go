@@ -18,8 +18,7 @@ const counterVersion = "parley text counts 1\n"
 // mostDocuments is above any real count, but low enough that sums of corrupt counts do not overflow.
 const mostDocuments = 1 << 48
 
-// MarshalBinary returns c in a form that depends only on what was counted, not
-// on its order.
+// MarshalBinary encodes c. The result depends only on what was counted, and not on the order of the documents.
 func (c *Counter) MarshalBinary() ([]byte, error) {
 	options, err := json.Marshal(c.options.withoutLexicon())
 	if err != nil {
@@ -33,7 +32,7 @@ func (c *Counter) MarshalBinary() ([]byte, error) {
 	if c.source == documents {
 		return append(b, all.data...), nil
 	}
-	next := uint64(0) // a column is written as the number of columns between it and the last one
+	next := uint64(0) // columns are delta-coded: each is written as the gap after the previous one
 	for key, count := range all.each {
 		column := uint64(columnOf(key))
 		b, next = count.append(binary.AppendUvarint(dictionary.Grow(b, 3*binary.MaxVarintLen64), column-next)), column+1
@@ -41,8 +40,8 @@ func (c *Counter) MarshalBinary() ([]byte, error) {
 	return b, nil
 }
 
-// UnmarshalBinary overwrites c, except its lexicon, with what MarshalBinary wrote. The
-// error is Corrupt; c is then as it was. It keeps none of data.
+// UnmarshalBinary replaces c, except for its lexicon, by the Counter that MarshalBinary encoded. It keeps no reference
+// to data. On invalid data it returns a param.Corrupt error, and leaves c unchanged.
 func (c *Counter) UnmarshalBinary(data []byte) error {
 	r := countsReader{rest: data}
 	d := r.counter()
@@ -91,7 +90,7 @@ func (r *countsReader) bytes(n uint64) []byte {
 	return b
 }
 
-// counter returns nil or what it has read when there is a fault.
+// counter decodes a Counter. If it sets r.fault, the result is nil or incomplete.
 func (r *countsReader) counter() *Counter {
 	if version := r.bytes(uint64(len(counterVersion))); string(version) != counterVersion {
 		r.fail("unknown format or version")
@@ -119,7 +118,7 @@ func (r *countsReader) counts(d *Counter, n uint64) {
 		return
 	}
 	var key []byte
-	end := uint64(1 << 32) // of columns
+	end := uint64(1 << 32) // all columns must be below this
 	if d.source == hashed {
 		end = 1 << d.options.HashBits
 	}
@@ -133,7 +132,8 @@ func (r *countsReader) counts(d *Counter, n uint64) {
 	d.addRun(w.sortedRun)
 }
 
-// termCounts checks the counts of terms, which are a run already.
+// termCounts validates n term counts. They arrive sorted and in the encoding of a sortedRun, so their bytes are then
+// copied as they are.
 func (r *countsReader) termCounts(d *Counter, n uint64) {
 	var term []byte
 	all := r.rest
@@ -170,7 +170,8 @@ func (r *countsReader) term(last []byte) []byte {
 	return term
 }
 
-// column returns the key of the column behind last, which is below end.
+// column reads the next delta-coded column, and returns its key. last is the previous column's key, or nil. The column
+// must be less than end.
 func (r *countsReader) column(last []byte, end uint64) []byte {
 	next := uint64(0)
 	if last != nil {
@@ -193,7 +194,7 @@ func (r *countsReader) count(d *Counter) termCount {
 	return n
 }
 
-// plausible reports that options, source and documents of c are possible.
+// plausible reports whether c's options, kind of input and number of documents are consistent with each other.
 func (c *Counter) plausible() bool {
 	counted := c.documents > 0 && c.documents <= mostDocuments
 	switch c.source {

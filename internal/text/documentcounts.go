@@ -6,13 +6,13 @@ import (
 	"parley/internal/radix"
 )
 
-// documentCounts counts by column within one document. It is small, so it stays in the
-// processor's cache where an array over all columns would not.
+// documentCounts is a hash table that counts the columns of one document. It is small enough to stay in the CPU cache,
+// which an array over all columns would not.
 type documentCounts struct {
-	slots   []documentCountSlot // a power of two, at most half full
-	shift   int                 // 32 less the logarithm of len(slots)
-	epoch   uint32              // a slot is filled when its stamp equals this
-	touched []uint64            // column<<32 | position of its slot
+	slots   []documentCountSlot // open addressing; the length is a power of two, and at most half are used
+	shift   int                 // 32 - log2(len(slots)), which reduces a 32-bit hash to a slot
+	epoch   uint32              // a slot is in use if its stamp equals epoch, so incrementing it clears the table
+	touched []uint64            // column<<32 | slot index, for each slot in use
 	sorter  radix.Sorter
 }
 
@@ -21,7 +21,8 @@ type documentCountSlot struct {
 	count         int32
 }
 
-// mostIdle is how many slots are kept from one document to the next.
+// mostIdle is the largest size, in slots or bytes, of a buffer that is kept from one document to the next. Larger ones
+// are freed, so that one huge document does not hold on to memory.
 const mostIdle = 1 << 20
 
 func (t *documentCounts) reset() {
@@ -53,6 +54,7 @@ func (t *documentCounts) insert(s documentCountSlot) {
 
 func (t *documentCounts) probe(column uint32) int {
 	mask := len(t.slots) - 1
+	// This is Fibonacci hashing: the multiplier is close to 2³² divided by the golden ratio.
 	i := int(column * 0x9E3779B1 >> t.shift)
 	for t.slots[i].stamp == t.epoch && t.slots[i].column != column {
 		i = (i + 1) & mask

@@ -8,19 +8,19 @@ import (
 	"parley/internal/linalg"
 )
 
-// Encoder turns documents into rows. It keeps its memory between documents, so
-// that one allocates nothing once the largest has passed.
+// Encoder turns documents into sparse rows. It reuses its buffers, so it allocates nothing for a document that is no
+// larger than an earlier one.
 type Encoder struct {
 	v       *Vectorizer
-	numbers *dictionary.Dictionary // of v
+	numbers *dictionary.Dictionary // the result of v.numbers, which maps a term to its index
 	scanner *tokenizer
 	counts  documentCounts
-	queued  dictionary.List // terms that are not looked up yet
-	logs    [64]float64     // ln of small counts
-	row     []float64       // weights of the row
-	factors []float64       // of the columns of the row
-	entries []uint64        // of several fields: column<<32 | bits of the value
-	// Terms counts the terms of documents that were looked up in a vocabulary, and Dropped those that it lacks.
+	queued  dictionary.List // terms that await a batched lookup; see cachedTerms
+	logs    [64]float64     // logs[n] is ln n, precomputed for small counts
+	row     []float64       // the weights of the current row, before normalization
+	factors []float64       // the IDF factor of each column of the current row
+	entries []uint64        // the entries of all fields of a document, as column<<32 | float32 bits
+	// Terms counts the term occurrences that were looked up in the vocabulary, and Dropped those that were not found.
 	Terms, Dropped int64
 }
 
@@ -73,10 +73,10 @@ func (e *Encoder) addQueued() {
 
 func (e *Encoder) addHash(term []byte) { e.counts.add(hash(term, e.v.options.HashBits)) }
 
-// Append appends the columns of a document in UTF-8, strictly ascending, and
-// their values. A document without known terms appends nothing. A hashed column
-// whose terms cancel out is left out, or has 1 where weights are binary, as in
-// scikit-learn. A Vectorizer of bags of words knows no terms.
+// Append vectorizes a UTF-8 document, and appends its columns, in strictly ascending order, and their values. A
+// document without known terms appends nothing, as does any document if the Vectorizer was fitted to bags of words. A
+// hashed column whose signed counts cancel out is omitted, except with binary weights, where it is 1 as in
+// scikit-learn.
 func (e *Encoder) Append(columns []uint32, values []float32, doc []byte) ([]uint32, []float32) {
 	return e.appendField(columns, values, Field{Text: doc})
 }
@@ -123,7 +123,7 @@ func (e *Encoder) appendField(columns []uint32, values []float32, f Field) ([]ui
 	e.row = e.row[:0]
 	sorted := e.counts.sorted()
 	factors := slices.Grow(e.factors[:0], len(sorted))[:len(sorted)]
-	for i, touched := range sorted { // apart from the weights, so that cache misses overlap
+	for i, touched := range sorted { // a separate loop, so that the cache misses of the lookups overlap
 		factors[i] = e.factor(uint32(touched >> 32))
 	}
 	e.factors = factors
@@ -133,10 +133,9 @@ func (e *Encoder) appendField(columns []uint32, values []float32, f Field) ([]ui
 	return columns, e.finish(values)
 }
 
-// Weigh turns the counts of one row of a bag of words into weights, in place,
-// and returns what is left of the row: columns keep their numbers, those that
-// the fit removed and those with count 0 are dropped. It panics if the
-// Vectorizer was fitted to documents.
+// Weigh converts the counts of one bag-of-words row to weights, in place, and returns the shortened row. Columns keep
+// their numbers, but those that the fit removed and those with the count 0 are dropped. It panics if the Vectorizer was
+// fitted to text documents.
 func (e *Encoder) Weigh(columns []uint32, values []float32) ([]uint32, []float32) {
 	if e.v.source == documents || e.v.source == hashed {
 		panic("text: a bag of words for a Vectorizer of documents")
@@ -151,7 +150,7 @@ func (e *Encoder) Weigh(columns []uint32, values []float32) ([]uint32, []float32
 	return kept, e.finish(values[:0])
 }
 
-// add adds a column with a count to the row, unless it weighs nothing.
+// add appends a column to columns and its weight to e.row, unless the weight is 0.
 func (e *Encoder) add(columns []uint32, column uint32, tf, factor float64) []uint32 {
 	w := e.weight(tf, factor)
 	if w == 0 {
@@ -161,8 +160,8 @@ func (e *Encoder) add(columns []uint32, column uint32, tf, factor float64) []uin
 	return append(columns, column)
 }
 
-// weight returns what a term that occurs tf times weighs before the row is
-// normalised. Hashed counts may be negative: those keep their sign.
+// weight returns the weight of a term that occurs tf times, before the row is normalized. With hashing, tf may be
+// negative, and sublinear scaling keeps its sign.
 func (e *Encoder) weight(tf, factor float64) float64 {
 	switch {
 	case e.v.options.Weight == "binary":
@@ -182,8 +181,8 @@ func (e *Encoder) log(tf float64) float64 {
 	return linalg.Log(tf)
 }
 
-// finish appends the weights of the row, normalised if so asked. The squares are
-// added in the order of the columns.
+// finish appends the row's weights to values, scaled to unit L2 norm if Options.Normalize is set. It sums the squares
+// in column order, so that the rounding is reproducible.
 func (e *Encoder) finish(values []float32) []float32 {
 	norm := 1.0
 	if e.v.options.Normalize {
@@ -201,7 +200,7 @@ func (e *Encoder) finish(values []float32) []float32 {
 	return values
 }
 
-// factor returns what a column's count is multiplied with; 0 removes it.
+// factor returns the multiplier of a column's count: its IDF, 1 without tf-idf, or 0 if the column is removed.
 func (e *Encoder) factor(column uint32) float64 {
 	v := e.v
 	if v.source == documents {

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// Extend is Finish for a warm start. All terms of an earlier Vectorizer stay, with their idf. New
-// terms must pass min_df and max_df in the counted documents, and fill the room that max_terms
-// leaves. Their idf is over the documents of both fits, so that it is on the scale of the others.
-// column says where the earlier columns of bags of words are now.
+// Extend is like Finish, but for a warm start. All terms of the earlier Vectorizer are kept, with their IDF. New terms
+// must pass min_df and max_df in the counted documents, and may fill the room that max_terms leaves. Their IDF uses the
+// number of documents of both fits, so that it is on the same scale as the others. For bags of words, column maps an
+// earlier column number to the current one.
 func (c *Counter) Extend(earlier *Vectorizer, column func(uint32) uint32) (*Vectorizer, error) {
 	if earlier.source != c.source {
 		return c.Finish()
@@ -30,7 +30,7 @@ func (c *Counter) Extend(earlier *Vectorizer, column func(uint32) uint32) (*Vect
 	return v, nil
 }
 
-// factorsByKey returns the factors by term, or by the key of a column.
+// factorsByKey returns v's IDF factors, keyed by term or by columnKey. column renumbers the columns of bags of words.
 func (v *Vectorizer) factorsByKey(column func(uint32) uint32) map[string]float64 {
 	factors := make(map[string]float64, len(v.factors))
 	for i, term := range v.terms.Strings() {
@@ -46,10 +46,11 @@ func (v *Vectorizer) factorsByKey(column func(uint32) uint32) map[string]float64
 	return factors
 }
 
-// newTerms returns the filter for the counted terms that have no factor above 0, or nil if none is to be kept.
+// newTerms returns a filter that accepts the terms to add in a warm start, or nil if there are none. Terms with a
+// positive factor are already in the vocabulary.
 func (c *Counter) newTerms(all sortedRun, factors map[string]float64) termFilter {
 	f, err := c.selection(all)
-	if err != nil { // none is within the bounds, and the earlier terms are enough
+	if err != nil { // no term passes min_df and max_df, which is fine, since the earlier terms remain
 		return nil
 	}
 	fresh := func(term []byte, count termCount) bool { return f.admits(term, count) && factors[string(term)] == 0 }

@@ -11,8 +11,8 @@ import (
 	"parley/internal/param"
 )
 
-// Finish returns the Vectorizer of all that was counted. The error is Invalid if
-// there is no document, or no term is left.
+// Finish fits a Vectorizer to the counts. It returns a param.Invalid error if there are no documents, or if no term
+// passes the filters.
 func (c *Counter) Finish() (*Vectorizer, error) {
 	if c.documents == 0 {
 		return nil, param.Errorf(param.Invalid, "no documents: text features need at least one to build a vocabulary")
@@ -36,7 +36,7 @@ func (c *Counter) Finish() (*Vectorizer, error) {
 	for term, count := range all.each {
 		if keep(term, count) {
 			v.add(term, idf(count.documents))
-		} else if c.source != documents { // a column that was seen is not an unseen one
+		} else if c.source != documents { // record the removed column, or it would get the factor of unseen ones
 			v.add(term, 0)
 		}
 	}
@@ -44,7 +44,7 @@ func (c *Counter) Finish() (*Vectorizer, error) {
 	return v, nil
 }
 
-// add appends a term, or the column of a key.
+// add appends a term and its factor to the vocabulary. For hashed terms and bags of words, term is a columnKey.
 func (v *Vectorizer) add(term []byte, factor float64) {
 	if v.source == documents {
 		v.terms.Append(term)
@@ -59,14 +59,14 @@ type termFilter func(term []byte, count termCount) bool
 
 // termSelection describes the terms that min_df and max_df admit.
 type termSelection struct {
-	low, high    float64 // numbers of documents
+	low, high    float64 // the least and the greatest admitted document frequency
 	kept, bytes  int
 	wordsOnly    bool
-	rare, common int // terms below low and above high
+	rare, common int // the numbers of terms rejected for being below low, and above high
 
-	// These are set with Options.AutoLimits.
+	// documents and long are set only with Options.AutoLimits, and are used by isSubject.
 	documents float64
-	long      bool // the documents are so long that each may mention every subject
+	long      bool // the documents are so long that even topic words may occur in all of them
 }
 
 func (f *termSelection) admits(term []byte, count termCount) bool {
@@ -74,12 +74,15 @@ func (f *termSelection) admits(term []byte, count termCount) bool {
 	return f.low <= df && (df <= f.high || f.isSubject(count)) && (!f.wordsOnly || IsWordLike(term))
 }
 
-// longDocument is the mean number of terms from which documents are long.
+// longDocument is the mean number of terms per document from which a corpus counts as having long documents.
 const longDocument = 500
 
-// isSubject reports whether a frequent term is concentrated in some documents, or is repeated within long ones.
-// If a term is spread evenly over documents of exponentially distributed lengths, its counts are geometric, and their
-// mean equals the odds that a document has it. The mean of a subject is well above that.
+// isSubject reports whether a frequent term is a topic word rather than a stop word: it is bursty (concentrated in some
+// documents), or in a corpus of long documents it occurs more than twice per document that has it.
+//
+// If a term is spread evenly over documents of exponentially distributed lengths, its count per document is geometric,
+// and the mean count equals the odds df/(documents-df) that a document has it. A bursty term exceeds that mean by the
+// factor burstiness.
 func (f *termSelection) isSubject(count termCount) bool {
 	if f.documents == 0 {
 		return false
@@ -103,7 +106,8 @@ func (f *termSelection) tally(all sortedRun) {
 	}
 }
 
-// IsWordLike reports whether a term, without the prefix of its field, has several characters that all belong to words.
+// IsWordLike reports whether a term, without its field's prefix, has at least two characters and no punctuation or
+// symbols.
 func IsWordLike(term []byte) bool {
 	term = term[bytes.IndexByte(term, ':')+1:]
 	table, characters := classes(), 0
@@ -149,7 +153,7 @@ func (c *Counter) selection(all sortedRun) (*termSelection, error) {
 	return f, nil
 }
 
-// share returns a bound as a number of documents.
+// share converts min_df or max_df to a number of documents. fraction says that bound is a fraction of all documents.
 func share(bound float64, fraction bool, documents float64) float64 {
 	if fraction {
 		return bound * documents
@@ -157,19 +161,20 @@ func share(bound float64, fraction bool, documents float64) float64 {
 	return bound
 }
 
-// mostFrequent narrows a filter that admits up to n terms to the most frequent ones, at most most of them (0 is no
-// limit). Ties go to the first. The result must be called once for each term, in order.
+// mostFrequent narrows the filter admits, which accepts up to n terms, to the most frequent of them. most is the number
+// to keep, or 0 for all. Ties go to the term that sorts first. The returned filter has state, so it must be called
+// exactly once for each term, in order.
 func mostFrequent(all sortedRun, n, most int, admits termFilter) termFilter {
 	if most == 0 || most >= n {
 		return admits
 	}
-	terms := map[uint64]int{} // by their total; few totals are distinct
+	terms := map[uint64]int{} // the number of terms with each total count; few totals are distinct
 	for term, count := range all.each {
 		if admits(term, count) {
 			terms[count.total]++
 		}
 	}
-	least, ties := uint64(0), most // how many terms with the least total are kept
+	least, ties := uint64(0), most // the lowest total that is kept, and how many terms with that total fit
 	for _, total := range slices.Backward(slices.Sorted(maps.Keys(terms))) {
 		if terms[total] >= ties {
 			least = total
@@ -188,7 +193,8 @@ func mostFrequent(all sortedRun, n, most int, admits termFilter) termFilter {
 	}
 }
 
-// idfOf returns idf for n documents. It remembers the factors of rare terms, which most terms are.
+// idfOf returns the function from document frequency to IDF for a corpus of n documents. It precomputes the values for
+// low frequencies, which most terms have.
 func (o Options) idfOf(n uint64) func(df uint64) float64 {
 	var rare [64]float64
 	for df := range rare {
@@ -202,8 +208,8 @@ func (o Options) idfOf(n uint64) func(df uint64) float64 {
 	}
 }
 
-// idf returns the factor of a term in df of n documents, 1 where the weights
-// have none. A plain one is 0 for a term that is in no document.
+// idf returns the inverse document frequency of a term that occurs in df of n documents, or 1 unless the weighting is
+// tf-idf. The plain IDF of a term in no document would be infinite, and is 0 instead.
 func (o Options) idf(df, n float64) float64 {
 	switch {
 	case o.Weight != "tfidf":

@@ -10,23 +10,24 @@ import (
 	"parley/internal/dictionary"
 )
 
-// The arrays of terms and factors are written and read here. Package json takes ten times as long, allocates
-// a string for each term, and grows its buffers by copies that cannot be preempted (see dictionary.Grow).
+// This file writes and reads the JSON arrays of a Vectorizer's terms and factors by hand. Package json takes ten times
+// as long, allocates a string for each term, and grows its buffers by huge copies during which the goroutine cannot be
+// preempted (see dictionary.Grow).
 const (
 	termsKey   = `,"terms":[`
 	factorsKey = `,"factors":[`
 	unseenKey  = `,"unseen":`
 )
 
-// mostRemembered bounds the factors whose texts are remembered. Terms with the same document frequency
-// have the same factor, so there are few distinct ones.
+// mostRemembered limits the caches that map factors to their JSON text and back. Caching pays because terms with the
+// same document frequency have the same factor, so that few factors are distinct.
 const mostRemembered = 1 << 16
 
-// numberTexts formats factors. The zero value is ready for use.
+// numberTexts formats factors as JSON, and caches the results. The zero value is ready for use.
 type numberTexts struct {
-	known map[uint64][]byte // by the bits of the number
+	known map[uint64][]byte // the cached texts, keyed by math.Float64bits
 	last  uint64
-	text  []byte // of last
+	text  []byte // the text of last, the most recently formatted number
 }
 
 // of returns the JSON of a finite number.
@@ -45,11 +46,12 @@ func (t *numberTexts) of(x float64) []byte {
 	return t.text
 }
 
-// lastMember matches the end of a Vectorizer's JSON. What is before it is a member of the outermost object.
+// lastMember matches the final member of a Vectorizer's JSON. An array directly before it must be in the outermost
+// object, and so cannot be part of a nested one.
 var lastMember = regexp.MustCompile(`^` + unseenKey + `[0-9.e+-]+}$`)
 
-// cutArrays parses the terms and factors of a Vectorizer's JSON, and returns the JSON without them. It
-// leaves all to package json unless they are laid out as MarshalJSON does it.
+// cutArrays parses the arrays of terms and factors in a Vectorizer's JSON, and returns the remaining JSON as rest. If
+// they are not laid out exactly as MarshalJSON writes them, it returns data unchanged, for package json to parse.
 func cutArrays(data []byte) (terms dictionary.List, factors []float64, rest []byte) {
 	head, list, found := bytes.Cut(data, []byte("]"+factorsKey))
 	list, tail, _ := bytes.Cut(list, []byte("]"))

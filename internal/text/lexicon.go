@@ -17,30 +17,32 @@ import (
 // Survey is a preliminary pass over the documents, whose counts complete a Lexicon.
 type Survey string
 
-// The surveys, in their order.
+// These are the surveys, in the order in which they run.
 const (
-	WordSurvey Survey = "words" // counts single words, for the language and the forms of stems
-	PairSurvey Survey = "pairs" // counts words and adjacent pairs of them, for the phrases
+	WordSurvey Survey = "words" // counts words, to detect the language and choose a word for each stem
+	PairSurvey Survey = "pairs" // counts words and adjacent pairs, to detect phrases
 )
 
-// Lexicon says which words are dropped, stemmed and joined. Package lexicon builds it. A model stores it whole, and
-// so does not depend on the word lists of the program that applies it. It must not change after its first use.
+// Lexicon says which words are dropped as stop words, stemmed, or joined into phrases. Package lexicon builds it. A
+// model stores all of it, so that predictions do not depend on the word lists of the release that makes them. It must
+// not change after its first use.
 type Lexicon struct {
-	Pending   Survey   `json:",omitempty"` // empty if the lexicon is complete
-	Languages []string `json:",omitempty"` // that were detected, the main one first
-	Stop      []string `json:",omitempty"` // as Words returns them
+	Pending   Survey   `json:",omitempty"` // the survey that must run next; empty if the lexicon is complete
+	Languages []string `json:",omitempty"` // the detected languages, the main one first
+	Stop      []string `json:",omitempty"` // the stop words, normalized by Words
 	NoNumbers bool     `json:",omitempty"`
-	Stemmer   string   `json:",omitempty"` // a language
-	// Letters maps letters to those that replace them in documents, so that two spellings of a word are one term.
+	Stemmer   string   `json:",omitempty"` // the language of the stemmer; empty for no stemming
+	// Letters maps a letter to its replacement in documents, so that two spellings of a word become one term.
 	Letters map[string]string `json:",omitempty"`
-	// A word with the stem Stems[i] becomes Forms[i]. Other words become their stems.
+	// A word whose stem is Stems[i] is replaced by the readable word Forms[i]. Other words are replaced by their stems.
 	Stems, Forms []string `json:",omitempty"`
-	Phrases      []string `json:",omitempty"` // two words with a space between them
+	Phrases      []string `json:",omitempty"` // word pairs that count as one word, each written with a space
 
 	once, lettersOnce    sync.Once
 	stop, stems, phrases *dictionary.Dictionary
 	letters              *strings.Replacer // nil without Letters
-	// unspaced has the length in bytes of the longest stop word that is cut out of text, by its first character.
+	// unspaced indexes the stop words of scripts without spaces, which must be found inside running text. It maps a
+	// first character to the length in bytes of the longest such word that starts with it.
 	unspaced map[rune]int
 }
 
@@ -61,7 +63,7 @@ func (l *Lexicon) index() {
 	})
 }
 
-// Respell returns a text with the Letters replaced. They must not change afterwards.
+// Respell applies the replacements in l.Letters to a text. Letters must not change after the first call.
 func (l *Lexicon) Respell(text string) string {
 	if len(l.Letters) == 0 {
 		return text
@@ -110,7 +112,8 @@ func (s *tokenizer) drops(word []byte) bool {
 
 func isNumber(word []byte) bool { return len(bytes.TrimLeftFunc(word, unicode.IsDigit)) == 0 }
 
-// unspacedStop returns the length of the longest stop word without word boundaries that text begins with, or 0.
+// unspacedStop returns the length in bytes of the longest stop word of an unspaced script at the start of text, or 0 if
+// there is none.
 func (l *Lexicon) unspacedStop(text []byte) int {
 	first, _ := utf8.DecodeRune(text)
 	for n := min(l.unspaced[first], len(text)); n > 0; n-- {
@@ -135,7 +138,7 @@ func (s *tokenizer) join(word []byte) {
 	s.held = append(s.held, word...)
 }
 
-// release passes on the word that is held back, where no phrase can continue.
+// release emits the word that join is holding back. It is called wherever a phrase cannot continue.
 func (s *tokenizer) release() {
 	if len(s.held) > 0 {
 		s.appendWord(s.held)
@@ -143,16 +146,18 @@ func (s *tokenizer) release() {
 	}
 }
 
-// Lexicon returns the lexicon by which c counts, or nil.
+// Lexicon returns the lexicon that c applies to documents, or nil.
 func (c *Counter) Lexicon() *Lexicon { return c.options.Lexicon }
 
-// Totals yields the terms in bytewise order, and how often they occur. A term is valid until the next one.
+// Totals iterates over the terms in bytewise order, with their total counts. A term's bytes are valid only until the
+// next iteration.
 func (c *Counter) Totals(yield func(term []byte, total uint64) bool) {
 	c.merged().each(func(term []byte, count termCount) bool { return yield(term, count.total) })
 }
 
-// Adopt turns the counts of a WordSurvey into those under a complete lexicon, if removing its stop words is all that
-// this takes. That saves a pass. The documents must have one field, and the features be single words, not hashed.
+// Adopt converts the counts of a WordSurvey to those that the complete lexicon l would give, which saves a pass over
+// the data. That is possible only if l does nothing but drop words; otherwise Adopt returns false. The caller must
+// ensure that documents have a single field, and that the terms are single words and not hashed.
 func (c *Counter) Adopt(l *Lexicon) bool {
 	l.index()
 	if c.Lexicon().pending() != WordSurvey || l.Pending != "" || l.Stemmer != "" || len(l.unspaced)+len(l.Letters) > 0 {

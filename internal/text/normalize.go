@@ -8,20 +8,19 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// A normalizer gives all spellings of a text the same bytes. It keeps its memory between
-// documents.
+// A normalizer converts equivalent Unicode spellings of a text to the same bytes. It reuses its buffers from one
+// document to the next.
 type normalizer struct {
 	folded, composed []byte
-	scripts          bool // the last text has characters of classIdeograph or above
-	joinHyphens      bool // see Options
+	scripts          bool // the last text had characters of an unspaced or a Brahmic script
+	joinHyphens      bool // see Options.JoinHyphens
 }
 
-// of returns doc in NFC, without invisible characters, with single spaces for white space and
-// for bytes that are not UTF-8, and in lower case if so asked. The result is valid until the
-// next call.
+// of returns doc in Unicode normalization form C (NFC), without invisible characters, and in lower case if toLower is
+// set. Each run of white space or invalid bytes becomes one space. The result is valid until the next call.
 //
-// Full NFKC would also turn ™, ² and … into letters, digits and dots, and so change the words of
-// English text. It is applied to ligatures, presentation forms and width variants alone.
+// Compatibility normalization (NFKC) is applied only to ligatures, presentation forms and width variants. In full, it
+// would also turn ™, ² and … into letters, digits and dots, and so change the words of English text.
 func (n *normalizer) of(doc []byte, toLower bool) []byte {
 	if cap(n.folded) > mostIdle {
 		n.folded, n.composed = nil, nil
@@ -35,10 +34,12 @@ func (n *normalizer) of(doc []byte, toLower bool) []byte {
 	return n.folded
 }
 
-// The blocks from Alphabetic Presentation Forms to Halfwidth and Fullwidth Forms.
+// These bound the Unicode blocks from Alphabetic Presentation Forms to Halfwidth and Fullwidth Forms, which are the
+// only ones that get compatibility normalization.
 const firstVariant, lastVariant = 0xFB00, 0xFFEF
 
-// fold writes n.folded: all that of does before NFC.
+// fold does the steps of normalization that precede NFC, and leaves the result in n.folded. It collapses white space,
+// removes invisible characters, and decomposes compatibility variants.
 func (n *normalizer) fold(doc []byte) {
 	out, classes, highest := n.folded[:0], classes(), uint8(0)
 	for len(doc) > 0 {
@@ -66,7 +67,7 @@ func (n *normalizer) fold(doc []byte) {
 	n.folded, n.scripts = out, highest >= classIdeograph
 }
 
-// lineBreak returns the length of the white space that text begins with, or 0 if no line ends in it.
+// lineBreak returns the length of the white space at the start of text if it contains a line break, and otherwise 0.
 func lineBreak(text []byte) int {
 	const lineEnds = "\n\r\f\u0085\u2028"
 	n := len(text) - len(bytes.TrimLeft(text, " \t"+lineEnds))
@@ -85,7 +86,7 @@ func appendLower(dst, text []byte) []byte {
 		case kinds.of(c)&kindUpper == 0:
 		case size == 1:
 			c += 'a' - 'A'
-		case c == 'İ': // without a combining dot, so that İzmir and izmir are one word
+		case c == 'İ': // omit the combining dot of Unicode's mapping, so that İzmir and izmir are one word
 			c = 'i'
 		case c == 'Σ':
 			c = kinds.sigma(text, i)
@@ -97,8 +98,8 @@ func appendLower(dst, text []byte) []byte {
 	return dst
 }
 
-// isPlain reports whether scikit-learn's pattern gives the terms of the word analyzer, which is three
-// times as fast: text has only Latin and Cyrillic letters without combining marks, and common symbols.
+// isPlain reports whether text has only Latin and Cyrillic letters without combining marks, and common symbols. For
+// such text, scikit-learn's token pattern gives the same terms as the word analyzer, and is three times as fast.
 func isPlain(text []byte) bool {
 	for len(text) > 0 {
 		if len(text) >= 8 && binary.LittleEndian.Uint64(text)&0x8080808080808080 == 0 {

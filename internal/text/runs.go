@@ -10,15 +10,16 @@ import (
 // mostShared bounds the prefix shared with the previous term, so that a few corrupt bytes cannot claim much memory.
 const mostShared = 255
 
-// sortedRun holds the counts of distinct terms in bytewise order, encoded as in the binary form of a
-// Counter of documents. Merging runs reads memory in sequence, where a hash table of millions of terms
-// would miss the cache for each, take ten times the memory, and have to be sorted in the end.
+// sortedRun holds the counts of distinct terms in bytewise order, front-coded: each term is stored as the length of the
+// prefix that it shares with the previous term, and the remaining suffix. A marshaled Counter uses the same encoding.
+// Merging runs reads memory sequentially. A hash table of millions of terms would miss the cache for each, take ten
+// times the memory, and still have to be sorted in the end.
 type sortedRun struct {
 	terms int
 	data  []byte
 }
 
-// each yields the terms and their counts. A term is valid until the next one.
+// each iterates over the terms and their counts. A term's bytes are valid only until the next iteration.
 func (r sortedRun) each(yield func([]byte, termCount) bool) {
 	var term []byte
 	for c := (runCursor{rest: r.data}); c.next(); {
@@ -28,7 +29,7 @@ func (r sortedRun) each(yield func([]byte, termCount) bool) {
 	}
 }
 
-// runCursor reads a run. Its term is suffix after the first shared bytes of the term before.
+// runCursor reads a sortedRun. The current term is the first shared bytes of the previous term, followed by suffix.
 type runCursor struct {
 	rest   []byte
 	shared int
@@ -74,10 +75,10 @@ type runWriter struct {
 	last []byte
 }
 
-// mostNumbers is the most bytes that the numbers of a term take in a run.
+// mostNumbers is the most bytes that a term's four varints take in a run: two lengths and two counts.
 const mostNumbers = 4 * binary.MaxVarintLen64
 
-// newRunWriter returns a writer with room for about so many bytes.
+// newRunWriter returns a writer whose initial capacity is about size bytes.
 func newRunWriter(size int) *runWriter {
 	return &runWriter{sortedRun: sortedRun{data: make([]byte, 0, size+2*mostNumbers)}}
 }
@@ -88,7 +89,7 @@ func (w *runWriter) add(term []byte, count termCount) {
 	w.last = append(w.last[:shared], term[shared:]...)
 }
 
-// put appends the term of a cursor, whose shared prefix must be that with the last term of the run.
+// put appends a cursor's current term to the run. c.shared must be relative to the run's last term.
 func (r *sortedRun) put(c *runCursor) {
 	b := binary.AppendUvarint(dictionary.Grow(r.data, len(c.suffix)+mostNumbers), uint64(c.shared))
 	r.data = c.count.append(append(binary.AppendUvarint(b, uint64(len(c.suffix))), c.suffix...))
@@ -106,8 +107,9 @@ func (c termCount) append(b []byte) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, c.documents), c.total)
 }
 
-// mergeRuns returns the sum of two runs. The prefixes of both cursors are kept relative to the term that was
-// written last, so the one that shares more comes first, and no term is put together (Ng and Kakehi, 2008).
+// mergeRuns merges two runs, adding the counts of equal terms. It keeps both cursors' shared prefixes relative to the
+// term written last. The cursor that shares more then has the smaller term, so most comparisons read no bytes, and no
+// term is ever reassembled (Ng and Kakehi, 2008).
 func mergeRuns(x, y sortedRun) sortedRun {
 	sum := newRunWriter(len(x.data) + len(y.data)).sortedRun
 	a, b := &runCursor{rest: x.data}, &runCursor{rest: y.data}
@@ -120,7 +122,7 @@ func mergeRuns(x, y sortedRun) sortedRun {
 			if n < len(a.suffix) && (n == len(b.suffix) || a.suffix[n] > b.suffix[n]) {
 				a, b = b, a
 			}
-			if n == len(b.suffix) { // the same term
+			if n == len(b.suffix) { // both runs have this term
 				a.count.add(&b.count)
 				inB = b.next()
 			} else {
@@ -139,7 +141,8 @@ func mergeRuns(x, y sortedRun) sortedRun {
 	return sum
 }
 
-// addRun adds counts. It merges runs of similar length, so that a term is copied a logarithmic number of times.
+// addRun adds a run to c's counts. It merges runs of similar length, as a log-structured merge tree does, so that each
+// term is copied only a logarithmic number of times.
 func (c *Counter) addRun(r sortedRun) {
 	if r.terms == 0 {
 		return

@@ -44,10 +44,11 @@ func Stem(language, word string) string {
 	return env.Current()
 }
 
-// The Romanian stemmer knows s and t only with a cedilla, and not with today's comma below.
+// The Romanian stemmer expects ş and ţ with a cedilla, whereas modern spelling has a comma below. These replacers
+// convert between the two.
 var withCedillas, withCommas = strings.NewReplacer("ș", "ş", "ț", "ţ"), strings.NewReplacer("ş", "ș", "ţ", "ț")
 
-// Stem returns the stem of a word that Respell has returned. The lexicon must have a Stemmer.
+// Stem returns the stem of a word, which must already have passed through Respell. l.Stemmer must not be empty.
 func (l *Lexicon) Stem(word string) string {
 	if l.Stemmer == "romanian" && len(l.Letters) > 0 {
 		return withCommas.Replace(Stem(l.Stemmer, withCedillas.Replace(word)))

@@ -30,10 +30,10 @@ whereas whereby wherein whereupon wherever whether which while whither who whoev
 with within without would yet you your yours yourself yourselves
 `
 
-// EnglishStopWords returns the words of stop: english.
+// EnglishStopWords returns the words that the job setting "stop: english" removes.
 func EnglishStopWords() []string { return strings.Fields(englishWords) }
 
-// englishStop is built on first use.
+// englishStop returns the English stop words as a dictionary, which it builds on first use.
 var englishStop = sync.OnceValue(func() *dictionary.Dictionary {
 	return dictionary.Of(EnglishStopWords())
 })

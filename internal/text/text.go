@@ -1,13 +1,13 @@
-// Package text vectorizes text: it tokenizes documents, and counts and weights their terms, like
-// scikit-learn's CountVectorizer, TfidfVectorizer and HashingVectorizer.
+// Package text vectorizes text: it tokenizes documents, and counts and weights their terms, like scikit-learn's
+// CountVectorizer, TfidfVectorizer and HashingVectorizer.
 //
-// A Counter counts the terms of some training documents. Counters are serialized, merged in any order,
-// and finished into one Vectorizer, which is part of the model. An Encoder of the Vectorizer then
-// turns a document into columns and values. Bags of words, whose columns are terms already, take the
-// same steps (AddCounts, Weigh).
+// A Counter counts the terms of some training documents. Counters can be serialized and merged in any order, and Finish
+// fits a Vectorizer to the result, which becomes part of the model. An Encoder of that Vectorizer then turns a document
+// into a sparse row. Bags of words, which are rows of ready-made term counts, take the same steps through AddCounts and
+// Weigh.
 //
-// internal/feature calls this package. It starts no goroutines. A Vectorizer is safe for concurrent
-// use; a Counter and an Encoder are not.
+// internal/feature calls this package. It starts no goroutines. A Vectorizer is safe for concurrent use; a Counter and
+// an Encoder are not.
 package text
 
 import (
@@ -18,31 +18,32 @@ import (
 
 // Options say how documents become rows. The fields are those of job.Text.
 type Options struct {
-	Lowercase bool    // fold letters before words are cut
-	Stop      string  // words that are left out: "none" or "english"; no effect with a Lexicon
-	NGramMin  int     // least number of words or characters in a term, from 1
-	NGramMax  int     // largest number, up to 8
-	MinDF     float64 // documents a term must be in: a fraction below 1, else a count
-	MaxDF     float64 // documents a term may be in: a fraction up to 1, else a count
-	MaxTerms  int     // keep those that occur most; 0 for all
+	Lowercase bool    // convert to lower case before tokenizing
+	Stop      string  // the stop word list: "none" or "english"; ignored with a Lexicon
+	NGramMin  int     // the fewest words or characters in a term, at least 1
+	NGramMax  int     // the most words or characters in a term, at most 8
+	MinDF     float64 // the minimum document frequency: a fraction if below 1, else a count
+	MaxDF     float64 // the maximum document frequency: a fraction if at most 1, else a count
+	MaxTerms  int     // keep only this many of the most frequent terms; 0 keeps all
 	Weight    string  // "count", "binary" or "tfidf"
 	IDF       string  // "smooth": ln((1+N)/(1+df))+1, or "plain": ln(N/df)
 	Sublinear bool    // 1+ln(tf) in place of tf
-	Normalize bool    // rows of L2 norm 1
-	HashBits  int     // columns are 2^HashBits hashes; 0: a dictionary
-	// Analyzer is "word", "char", or "" for scikit-learn's word pattern in all scripts and
-	// without Unicode normalization.
+	Normalize bool    // scale each row to an L2 norm of 1
+	HashBits  int     // hash terms to 2^HashBits columns; 0 builds a vocabulary instead
+	// Analyzer is "word", "char" or "". The empty string applies scikit-learn's token pattern to all scripts, without
+	// Unicode normalization.
 	Analyzer string `json:",omitempty"`
 	// WordsOnly keeps single characters, and terms with punctuation or symbols, out of a dictionary.
 	WordsOnly bool `json:",omitempty"`
 	// LimitsFrom is the number of documents below which MinDF and MaxDF are ignored.
 	LimitsFrom int `json:",omitempty"`
-	// AutoLimits exempts the subjects of documents from MaxDF, and ignores limits that leave too few terms.
+	// AutoLimits exempts topic words (see termSelection.isSubject) from MaxDF, and ignores MinDF and MaxDF if they
+	// would leave too few terms.
 	AutoLimits bool `json:",omitempty"`
-	MinTerms   int  `json:",omitempty"` // fewer are too few for AutoLimits
+	MinTerms   int  `json:",omitempty"` // with AutoLimits, the fewest terms that the limits may leave
 	// JoinHyphens joins the parts of a word that a soft hyphen breaks at the end of a line.
 	JoinHyphens bool `json:",omitempty"`
-	// Lexicon is nil if Stop is all that happens to words.
+	// Lexicon has the stop words, stems and phrases. If it is nil, only Stop applies.
 	Lexicon *Lexicon `json:",omitempty"`
 }
 
@@ -58,8 +59,8 @@ const (
 	maxHashBits = param.MaxHashBits
 )
 
-// check returns what is wrong with the options. Sublinear has no effect on
-// binary weights, nor IDF on others than tfidf; both may be set.
+// check returns an error if the options are invalid. It accepts options that have no effect, such as Sublinear with
+// binary weights, or IDF without tf-idf.
 func (o Options) check() error {
 	switch l := o.Lexicon; {
 	case l != nil && (len(l.Stems) != len(l.Forms) || l.Stemmer != "" && !HasStemmer(l.Stemmer)):
@@ -86,22 +87,21 @@ func (o Options) check() error {
 	return nil
 }
 
-// NeedsFit reports whether documents must be counted before they can be
-// encoded. Hashed counts and hashed binary weights need none, unless terms are
-// left out by how often they occur.
+// NeedsFit reports whether documents must be counted before any can be encoded. Hashing with count or binary weights
+// needs no fit, unless terms are filtered by frequency or the lexicon is incomplete.
 func (o Options) NeedsFit() bool {
 	return o.HashBits == 0 || o.CountsNeedFit() || o.Lexicon.pending() != ""
 }
 
-// CountsNeedFit is NeedsFit for bags of words, which need no dictionary.
+// CountsNeedFit is like NeedsFit, but for bags of words, which need no vocabulary.
 func (o Options) CountsNeedFit() bool {
 	return o.Weight == "tfidf" || !o.keepsRare() || o.MaxDF != 1
 }
 
-// keepsRare reports that a term is kept however rare it is.
+// keepsRare reports whether the options keep every term, however rare.
 func (o Options) keepsRare() bool { return (o.MinDF == 0 || o.MinDF == 1) && o.MaxTerms == 0 }
 
-// withoutLexicon returns the options that are sent and compared with counts. A lexicon is too large for that.
+// withoutLexicon returns the options without their lexicon, which is too large to send and compare with every Counter.
 func (o Options) withoutLexicon() Options {
 	o.Lexicon = nil
 	return o

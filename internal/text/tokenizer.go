@@ -7,37 +7,38 @@ import (
 	"parley/internal/dictionary"
 )
 
-// A tokenizer cuts documents into terms: runs of two or more word characters, as
-// the pattern (?u)\b\w\w+\b finds them, less the stop words, and runs of those
-// joined by a space. That is all there is to plain text (see isPlain), and to any text without
-// Options.Analyzer. The rest is in analyze.go.
+// A tokenizer splits documents into terms. A word is a run of two or more word characters, as in scikit-learn's pattern
+// (?u)\b\w\w+\b. Stop words are dropped, and a term is an n-gram of the remaining words, joined by spaces. That covers
+// plain text (see isPlain), and any text without Options.Analyzer. analyze.go handles the rest.
 type tokenizer struct {
-	fold     *[256]byte // what a byte becomes; space between words, high from 0x80
+	fold     *[256]byte // maps a byte to itself or its lower case, or to between or high
 	lower    bool
-	stop     *dictionary.Dictionary // nil: none
-	least    int                    // words in a term
+	stop     *dictionary.Dictionary // the stop words, or nil
+	least    int                    // a term has from least to most words (or characters)
 	most     int
 	kinds    *charClassTable
-	buf      []byte // words of the document, each with a space behind it
-	starts   []int  // where the last words begin in buf, as many as most
-	compact  int    // length of buf from which words that are done with are dropped
+	buf      []byte // the document's recent words, each followed by a space
+	starts   []int  // the offsets in buf of the last s.most words
+	compact  int    // the length of buf at which drop discards the words no longer needed
 	emit     func(term []byte)
 	document []byte
 	analyzer string
 	normal   normalizer
 
 	lexicon       *Lexicon          // never nil
-	foldStop      bool              // stop words match in any case, although the text keeps its own
-	forms         map[string][]byte // see form
-	held          []byte            // see join
+	foldStop      bool              // match stop words case-insensitively, although the text keeps its case
+	forms         map[string][]byte // the cache of form, by word
+	held          []byte            // the word that join holds back, since it may start a phrase
 	lowered, pair []byte            // scratch space
 
-	// While a field with a prefix is scanned, emit is prefixed, which hands on to emitTerm.
+	// While a field with a prefix is scanned, emit is set to prefixed, which prepends the prefix and calls emitTerm,
+	// the original emit.
 	prefixed, emitTerm func(term []byte)
-	term               []byte // the prefix, with room behind it
+	term               []byte // the field's prefix; its spare capacity holds the prefixed term
 }
 
-// high marks bytes that are no character by themselves. It is no word's byte.
+// In a fold table, between marks an ASCII byte that separates words, and high marks a byte of a multi-byte character.
+// Neither value is a word character.
 const (
 	between = ' '
 	high    = 0xFF
@@ -64,8 +65,7 @@ func foldTable(lower bool) *[256]byte {
 
 var noLexicon = new(Lexicon)
 
-// newScanner returns a scanner that gives each term to emit, which must not keep
-// it.
+// newScanner returns a tokenizer that calls emit for each term. emit must not retain the slice.
 func newScanner(o Options, emit func(term []byte)) *tokenizer {
 	s := &tokenizer{fold: keepCase, lower: o.Lowercase, least: o.NGramMin, most: o.NGramMax, kinds: kinds(), compact: 1 << 16, emit: emit, analyzer: o.Analyzer}
 	s.prefixed = func(term []byte) {
@@ -87,9 +87,9 @@ func newScanner(o Options, emit func(term []byte)) *tokenizer {
 	return s
 }
 
-// field emits the terms of a field, each behind its prefix.
+// field emits the terms of a field, each with the field's prefix prepended.
 func (s *tokenizer) field(f Field) {
-	if f.Prefix == "" || s.lexicon.Pending != "" { // all fields share the lexicon
+	if f.Prefix == "" || s.lexicon.Pending != "" { // a survey omits prefixes, since all fields share one lexicon
 		s.scan(f.Text)
 		return
 	}
@@ -119,7 +119,7 @@ func (s *tokenizer) scan(doc []byte) {
 	}
 }
 
-// words emits the terms of scikit-learn's pattern.
+// words emits the terms of doc, with words as scikit-learn's token pattern finds them.
 func (s *tokenizer) words(doc []byte) {
 	s.document = doc
 	for i := 0; i < len(doc); {
@@ -155,7 +155,7 @@ func (s *tokenizer) word(doc []byte, i int) (next, points int) {
 		c, size := utf8.DecodeRune(doc[i:])
 		kind := s.kinds.of(c)
 		if s.lower && kind&kindUpper != 0 {
-			if c == 'İ' { // becomes i and a combining dot, which ends the word
+			if c == 'İ' { // Python lowers İ to i and a combining dot, which is not \w and so ends the word
 				s.buf = append(s.buf, 'i')
 				return i + size, points + 1
 			}
@@ -202,8 +202,7 @@ func (s *tokenizer) terms(start int) {
 	}
 }
 
-// drop forgets the words that no later term has, so that a long document needs
-// little memory.
+// drop removes from s.buf the words that no later n-gram needs, so that a long document takes little memory.
 func (s *tokenizer) drop() {
 	first := s.starts[0]
 	s.buf = s.buf[:copy(s.buf, s.buf[first:])]

@@ -12,9 +12,9 @@ import (
 // The property bits of a code point.
 const (
 	kindWord      = 1 << iota // \w: letters, numbers and the underscore
-	kindCased                 // has a case, for the rule of the final sigma
-	kindIgnorable             // is passed over by that rule; never together with kindCased
-	kindUpper                 // has another lower case
+	kindCased                 // is a cased letter, which matters for lowercasing a final sigma
+	kindIgnorable             // is case-ignorable, so skipped by the sigma rule; never with kindCased
+	kindUpper                 // changes when it is lowercased
 )
 
 type charClassRange struct {
@@ -22,7 +22,7 @@ type charClassRange struct {
 	kind        uint8
 }
 
-// lowerRange says that first, first+step, ... last have the lower case c+delta.
+// lowerRange says that each code point c among first, first+step, ..., last has the lower case c+delta.
 type lowerRange struct{ first, last, step, delta rune }
 
 const pageBits = 8
@@ -37,7 +37,8 @@ func (t *charClassTable) of(c rune) uint8 {
 	return t.pages[t.page[c>>pageBits]][c&(1<<pageBits-1)]
 }
 
-// kinds is made when the first document comes: most processes need none.
+// kinds returns the table of each code point's property bits. It is built on first use, since most processes never
+// handle text.
 var kinds = sync.OnceValue(func() *charClassTable {
 	flat := make([]uint8, utf8.MaxRune+1)
 	for c := range rune(utf8.RuneSelf) {
@@ -46,8 +47,7 @@ var kinds = sync.OnceValue(func() *charClassTable {
 	return newCharClassTable(flat, kindRanges)
 })
 
-// newCharClassTable returns the table of flat, which has a value for each code point, after the
-// ranges were written into it.
+// newCharClassTable writes the ranges into flat, which has one value per code point, and compresses it into a table.
 func newCharClassTable(flat []uint8, ranges []charClassRange) *charClassTable {
 	for _, r := range ranges {
 		for c := r.first; c <= r.last; c++ {
@@ -82,15 +82,15 @@ func asciiKind(c rune) uint8 {
 	return 0
 }
 
-// lower returns the lower case of a code point of kindUpper from U+0080, but for
-// U+0130 and U+03A3.
+// lower returns the lower case of a non-ASCII code point that has kindUpper. The caller must handle İ (U+0130) and Σ
+// (U+03A3) itself.
 func lower(c rune) rune {
 	i := sort.Search(len(lowerRanges), func(i int) bool { return lowerRanges[i].last >= c })
 	return c + lowerRanges[i].delta
 }
 
-// sigma returns the lower case of the capital sigma at doc[i:i+2]: the final
-// form behind a cased letter unless one follows, wherever words begin and end.
+// sigma returns the lower case of the capital sigma at doc[i:i+2], by Unicode's Final_Sigma rule: ς if a cased letter
+// precedes it and none follows, and otherwise σ. The rule ignores the tokenizer's word boundaries.
 func (t *charClassTable) sigma(doc []byte, i int) rune {
 	if !t.casedBefore(doc[:i]) || t.casedAfter(doc[i+2:]) {
 		return 'σ'

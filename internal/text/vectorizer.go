@@ -10,20 +10,20 @@ import (
 // Vectorizer holds the vocabulary and its weights. It is immutable.
 type Vectorizer struct {
 	options   Options
-	source    inputKind // nothing: without a fit
+	source    inputKind // what it was fitted to; the constant nothing if it needed no fit
 	documents uint64
-	terms     dictionary.List // of documents: by column, sorted
-	columns   []uint32        // else: the columns seen by the fit, ascending
-	factors   []float64       // of terms or columns; 0 for columns that were removed
-	unseen    float64         // factor of columns that the fit has not seen; 0 removes them
+	terms     dictionary.List // for text without hashing: the sorted vocabulary, indexed by column
+	columns   []uint32        // for hashed text and bags of words: the columns that the fit saw, ascending
+	factors   []float64       // the IDF of each element of terms or columns; 0 for removed columns
+	unseen    float64         // the IDF of columns that the fit did not see; 0 removes them
 
-	// numbers gives the position in terms or columns. It is built on first use: the coordinator only
-	// saves a Vectorizer.
+	// numbers returns a dictionary from a term or a columnKey to its index in terms or columns. It is built on first
+	// use, since the coordinator only saves a Vectorizer and never needs it.
 	numbers func() *dictionary.Dictionary
 }
 
-// NewVectorizer returns a Vectorizer without a fit. The error is Invalid if the
-// options are, or if they need a fit both for documents and for bags of words.
+// NewVectorizer returns a Vectorizer that has not been fitted. It returns a param.Invalid error if the options are
+// invalid, or if even bags of words would need a fit under them (see Options.CountsNeedFit).
 func NewVectorizer(o Options) (*Vectorizer, error) {
 	if err := o.check(); err != nil {
 		return nil, err
@@ -48,9 +48,8 @@ func (v *Vectorizer) prepare() {
 	})
 }
 
-// Columns returns how many columns rows of documents have: the terms, or all
-// hashes. For bags of words it is 1 more than the largest column that the fit
-// has seen, and 0 without a fit.
+// Columns returns the number of columns in the rows that v produces: the size of the vocabulary, or of the hash space.
+// For bags of words it is 1 more than the largest column that the fit saw, or 0 without a fit.
 func (v *Vectorizer) Columns() int64 {
 	switch {
 	case v.source == documents:
@@ -63,8 +62,8 @@ func (v *Vectorizer) Columns() int64 {
 	return int64(v.columns[len(v.columns)-1]) + 1
 }
 
-// Terms returns the terms by column, sorted by their bytes; nil for hashed
-// columns and bags of words.
+// Terms returns the term of each column, which is in bytewise order. It returns nil for hashed columns and for bags of
+// words.
 func (v *Vectorizer) Terms() []string { return v.terms.Strings() }
 
 // Vocabulary is Terms without a copy. The caller must not change it.
@@ -76,5 +75,5 @@ func (v *Vectorizer) Lexicon() *Lexicon { return v.options.Lexicon }
 // TakesDocuments reports whether encoders of v support Append. Check it for a Vectorizer of unknown origin.
 func (v *Vectorizer) TakesDocuments() bool { return v.source != bags }
 
-// TakesBags reports whether encoders of v may Weigh.
+// TakesBags reports whether encoders of v support Weigh.
 func (v *Vectorizer) TakesBags() bool { return v.source != documents && v.source != hashed }

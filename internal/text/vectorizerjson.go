@@ -18,7 +18,7 @@ const vectorizerVersion = 1
 type vectorizerHead struct {
 	Version   int      `json:"version"`
 	Options   Options  `json:"options"`
-	Of        string   `json:"of"` // names of source
+	Of        string   `json:"of"` // the kind of input, as in sourceNames
 	Documents uint64   `json:"documents"`
 	Columns   []uint32 `json:"columns,omitempty"`
 }
@@ -36,8 +36,8 @@ var sourceNames = [...]string{nothing: "nothing", documents: "documents", hashed
 // MarshalJSON returns v with its options.
 func (v *Vectorizer) MarshalJSON() ([]byte, error) { return v.JSONBetween(nil, nil) }
 
-// JSONBetween returns the JSON of v between two texts, in one allocation. It is what package json makes
-// of a vectorizerJSON.
+// JSONBetween returns before, the JSON of v, and after, concatenated in a single allocation. The JSON is the same as
+// package json would write for a vectorizerJSON.
 func (v *Vectorizer) JSONBetween(before, after []byte) ([]byte, error) {
 	head, err := json.Marshal(vectorizerHead{vectorizerVersion, v.options, sourceNames[v.source], v.documents, v.columns})
 	if err != nil {
@@ -49,7 +49,8 @@ func (v *Vectorizer) JSONBetween(before, after []byte) ([]byte, error) {
 		size += len(numbers.of(factor)) + 1
 	}
 	size += v.terms.Bytes() + 3*v.terms.Len()
-	b := append(append(make([]byte, 0, size+size/64), before...), head[:len(head)-1]...) // with room for escapes
+	// size/64 leaves room for escaped characters.
+	b := append(append(make([]byte, 0, size+size/64), before...), head[:len(head)-1]...)
 	if v.terms.Len() > 0 {
 		b = append(b, termsKey...)
 		for i := range v.terms.Len() {
@@ -69,8 +70,8 @@ func (v *Vectorizer) JSONBetween(before, after []byte) ([]byte, error) {
 	return append(append(b, '}'), after...), nil
 }
 
-// UnmarshalJSON overwrites v with what MarshalJSON wrote. The error is Corrupt;
-// v is then as it was.
+// UnmarshalJSON replaces v by the Vectorizer that MarshalJSON encoded. On invalid data it returns a param.Corrupt
+// error, and leaves v unchanged.
 func (v *Vectorizer) UnmarshalJSON(data []byte) error {
 	terms, factors, rest := cutArrays(data)
 	var s vectorizerJSON
@@ -97,7 +98,8 @@ func (v *Vectorizer) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// fault returns what is wrong with s, which is in v, and sets v.source.
+// fault validates s and the Vectorizer v that was built from it, and sets v.source. It returns a description of the
+// first problem, or "".
 func (s *vectorizerJSON) fault(v *Vectorizer) string {
 	named := slices.Index(sourceNames[:], s.Of)
 	switch {
@@ -121,7 +123,7 @@ func (s *vectorizerJSON) fault(v *Vectorizer) string {
 	return ""
 }
 
-// plausible reports that v has what its source asks for, and nothing else.
+// plausible reports whether v has exactly the fields that its kind of input (v.source) requires.
 func (v *Vectorizer) plausible() bool {
 	fits := (v.documents > 0) == (v.source != nothing)
 	switch v.source {
