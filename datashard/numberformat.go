@@ -30,14 +30,13 @@ func (s *ScanResult) detectLocale(ctx context.Context) error {
 // DetectLocale sets the manifest's Locale from the first rows of a csv or tsv file. It looks at all columns, so that a
 // column means the same whichever others a job uses.
 func (s *ScanResult) DetectLocale(ctx context.Context) error {
-	const sampleCells = 50_000
 	if !s.isDelimited() {
 		return nil
 	}
 	m := s.Manifest
 	want, r := table.FirstColumns(len(s.schema.names)), s.schema.newRowParser(m)
 	profiles := make([]coltype.Profile, len(want))
-	rows := min(m.Rows, int64(max(100, sampleCells/max(1, len(want)))), 2000)
+	rows := min(m.Rows, int64(localeRows(len(want))))
 	err := s.locator.runs(ctx, 0, rows, &r.buffer, func(run rowRun) error {
 		if err := r.cells(run, want); err != nil {
 			return err
@@ -50,6 +49,12 @@ func (s *ScanResult) DetectLocale(ctx context.Context) error {
 	})
 	m.Locale = string(coltype.LocaleOf(profiles, s.schema.separator == ';'))
 	return err
+}
+
+// localeRows returns how many rows of a file with so many columns are examined for its decimal mark.
+func localeRows(columns int) int {
+	const sampleCells = 50_000
+	return min(max(100, sampleCells/max(1, columns)), 2000)
 }
 
 // isDelimited reports whether there are rows, and they are those of csv or tsv files.

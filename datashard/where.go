@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -11,6 +12,9 @@ import (
 	"parley/datashard/format/jsonl"
 	"parley/datashard/lake"
 	"parley/datashard/lake/condition"
+	"parley/internal/cell"
+	"parley/internal/coltype"
+	"parley/internal/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/table"
@@ -61,6 +65,7 @@ func noSuchColumn(path, name string, columns []string) error {
 type rowFilter struct {
 	*condition.Matcher
 	filterCounts
+	names  []string  // of the columns of the condition, as the file spells them
 	want   []int     // the positions in the file of those columns of the condition that it has
 	fixed  []*string // by column of the condition: its value in all rows, noValue for none; nil if it is read
 	cells  []table.Column
@@ -90,8 +95,14 @@ func (d *decoder) newRowFilter(file *fileLocation, columns []string) *rowFilter 
 		f.Has = append(f.Has, at >= 0)
 		f.fixed = append(f.fixed, value)
 	}
-	f.Matcher = d.listing.where.Matcher(names, condition.Notation{Missing: d.source.Spec.Missing, Read: d.source.Spec.Read, NoNull: d.listing.stored.quotes})
+	f.names = names
+	f.Matcher = d.matcher(names, d.source.Spec.Read)
 	return f
+}
+
+// matcher returns the Matcher of the condition for columns with these names and notations.
+func (d *decoder) matcher(names []string, read map[string]cell.Reading) *condition.Matcher {
+	return d.listing.where.Matcher(names, condition.Notation{Missing: d.source.Spec.Missing, Read: read, NoNull: d.listing.stored.quotes})
 }
 
 // pass returns the rows of a batch that match, given its columns of want. Bad rows pass, so that they are
@@ -232,6 +243,9 @@ func (t *textFilter) prepareJSON(file *fileLocation) {
 func (t *textFilter) copy(ctx context.Context, w *bufio.Writer, cuts []int64) error {
 	f, sizes := t.from.data, t.d.listing.sizes
 	return f.eachChunk(ctx, plan.SplitID{Parts: 1}, cuts, sizes, func(chunk lineRange) error {
+		if t.csv != nil && t.lines == t.from.header.Lines && t.d.source.rules().Has(compat.SharedNotation) {
+			t.followDecimalCommas(chunk.text)
+		}
 		if err := t.copyChunk(w, chunk.text); err != nil {
 			return err
 		}
@@ -241,6 +255,33 @@ func (t *textFilter) copy(ctx context.Context, w *bufio.Writer, cuts []int64) er
 		t.d.listing.options.Progress()
 		return nil
 	})
+}
+
+// followDecimalCommas makes the condition read the numbers of a column with decimal commas if the first rows of the
+// file show that it has them. Otherwise it would compare 1.042 as about 1, where the features have 1042.
+func (t *textFilter) followDecimalCommas(text []byte) {
+	all := csv.Parser{Dialect: t.csv.Dialect, Columns: t.csv.Columns, Want: table.FirstColumns(t.csv.Columns)}
+	var rows table.Batch
+	all.Parse(&rows, new(table.RowOffsets), text)
+	rows.Rows = min(rows.Rows, localeRows(all.Columns))
+	profiles := make([]coltype.Profile, all.Columns)
+	for i := range profiles {
+		profiles[i].AddColumn(&rows, i)
+	}
+	locale := coltype.LocaleOf(profiles, all.Comma == ';')
+	read, columns := map[string]cell.Reading{}, t.csv.Want
+	for i, name := range t.names {
+		if t.fixed[i] != nil {
+			continue
+		}
+		p := &profiles[columns[0]]
+		p.Locale, p.Commas, columns = locale, all.Comma == ',', columns[1:]
+		if p.Decide(cell.Undecided, coltype.CategoryStats{}) == cell.CommaNumber {
+			read[name] = cell.CommaNumber
+		}
+	}
+	maps.Copy(read, t.d.source.Spec.Read)
+	t.Matcher = t.d.matcher(t.names, read)
 }
 
 // copyChunk writes the rows of whole lines that match. w keeps its errors.

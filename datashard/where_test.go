@@ -84,3 +84,12 @@ func TestWhereErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestWhereFollowsDecimalCommas(t *testing.T) {
+	dir := write(t, "a.csv", "y;x;rent\n1;0,5;850\n2;1,25;1.042\n3;2,5;990\n4;0,75;1.500\n")
+	for where, want := range map[string]string{"rent < 1000": "[1 3] 2", "x > 1 and rent > 1000": "[2] 3", "x = '0,5'": "[1] 3"} {
+		if got, err := filtered(t, Source{Path: dir + "/a.csv", Format: "csv", Where: where}); got != want || err != nil {
+			t.Errorf("%s: %s, %v, want %s", where, got, err, want)
+		}
+	}
+}
