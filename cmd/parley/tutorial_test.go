@@ -13,15 +13,43 @@ func TestTutorial(t *testing.T) { runPage(t, "tutorial.md", 10) }
 
 func TestRecommendationsPage(t *testing.T) { runPage(t, "recommendations.md", 2) }
 
-// runPage runs the bash blocks of a page of the manual in order. The text block after
-// a bash block is its expected standard output.
+// TestReadme runs the bash blocks of README.md, and the first of them twice. The commands
+// that install and test are in sh blocks, which are not run.
+func TestReadme(t *testing.T) {
+	longTest(t)
+	// The binary of the tests stands in for go run, which would compile the command again.
+	page := strings.ReplaceAll(readFile(t, "../../README.md"), "go run ./cmd/parley ", "parley ")
+	steps := pageSteps(t, page, 5)
+	s := newTutorialShell(t)
+	// The commands write beside their inputs, so they run on a copy of those.
+	s.run(`mkdir -p ~/clone/experiments/a9a ~/clone/examples
+cp experiments/a9a/job.yaml experiments/a9a/*.zst ~/clone/experiments/a9a
+cp -r examples/churn ~/clone/examples
+cd ~/clone
+`)
+	s.runSteps(append([][]string{steps[0]}, steps...))
+}
+
+// runPage runs the bash blocks of a page of the manual in order.
 func runPage(t *testing.T, page string, leastSteps int) {
 	longTest(t)
-	steps := tutorialStep.FindAllStringSubmatch(readFile(t, "../../docs/"+page), -1)
-	if len(steps) < leastSteps {
+	steps := pageSteps(t, readFile(t, "../../docs/"+page), leastSteps)
+	newTutorialShell(t).runSteps(steps)
+}
+
+// pageSteps returns the matches of tutorialStep in a page: each bash block, and the text
+// block after it, which is its expected standard output.
+func pageSteps(t *testing.T, page string, least int) [][]string {
+	steps := tutorialStep.FindAllStringSubmatch(page, -1)
+	if len(steps) < least {
 		t.Fatalf("found only %d bash blocks", len(steps))
 	}
-	s := newTutorialShell(t)
+	return steps
+}
+
+// runSteps runs the steps in order, checks their output, and stops the servers that they started.
+func (s *tutorialShell) runSteps(steps [][]string) {
+	t := s.t
 	for _, step := range steps {
 		script, want := step[1], step[2]
 		if want == "" {
@@ -43,6 +71,7 @@ func runPage(t *testing.T, page string, leastSteps int) {
 var (
 	tutorialStep    = regexp.MustCompile("(?s)```bash\n(.*?)```\n(?:\n```text\n(.*?)```)?")
 	loopbackAddress = regexp.MustCompile(`127\.0\.0\.1:\d+`)
+	httpAddress     = regexp.MustCompile(`(?:--http |http://)(127\.0\.0\.1:\d+)`)
 	lastNodePID     = regexp.MustCompile(`(?s).*pid (\d+)`)
 )
 
@@ -123,14 +152,14 @@ func (s *tutorialShell) run(script string) string {
 	return o.stdout
 }
 
-// startServer starts a command on a free port, and returns its standard output once that
+// startServer starts a command on free ports, and returns its standard output once that
 // matches ready. If it prints process ids, the last one becomes $PID.
 func (s *tutorialShell) startServer(script string, ready *regexp.Regexp) string {
 	documented := loopbackAddress.FindString(script)
 	if documented == "" {
 		s.t.Fatalf("there is no address to replace by a free port in:\n%s", script)
 	}
-	b := s.start("exec " + strings.Replace(script, documented, "127.0.0.1:0", 1))
+	b := s.start("exec " + loopbackAddress.ReplaceAllString(script, "127.0.0.1:0"))
 	s.servers = append(s.servers, b)
 	for deadline := time.After(time.Minute); !ready.MatchString(b.out.String()); {
 		select {
@@ -143,6 +172,11 @@ func (s *tutorialShell) startServer(script string, ready *regexp.Regexp) string 
 	}
 	out := b.out.String()
 	s.addresses[documented] = loopbackAddress.FindString(out)
+	// parley dev has a second address, for HTTP, which it prints as a URL.
+	flag, url := httpAddress.FindStringSubmatch(script), httpAddress.FindStringSubmatch(out)
+	if flag != nil && url != nil {
+		s.addresses[flag[1]] = url[1]
+	}
 	if pid := lastNodePID.FindStringSubmatch(out); pid != nil {
 		s.env = append(s.env, "PID="+pid[1])
 	}
