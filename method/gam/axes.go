@@ -13,16 +13,17 @@ import (
 )
 
 const (
-	// maxCurves bounds the numeric features that get an axis, and maxKnots the knots of all of them. Further
-	// features stay linear.
+	// maxCurves limits the number of numeric features that get a curve, and maxKnots the total of their knots. The
+	// remaining features stay linear.
 	maxCurves, maxKnots = 256, 12_000
-	// rawShare is the part of the distance between two values that their difference makes. The rest is by rank.
+	// The distance between two values of a feature is a blend: the fraction rawShare comes from their difference, and
+	// the rest from the difference of their ranks. Ranks make it robust to skew and outliers.
 	rawShare = 0.2
 )
 
-// columnIndex has the nonzeros of some rows by column.
+// columnIndex has the nonzeros of a sparse matrix ordered by column (CSC form).
 type columnIndex struct {
-	ends   []int // of each column's nonzeros
+	ends   []int // where each column's nonzeros end in rows and values
 	rows   []uint32
 	values []float32
 }
@@ -45,7 +46,7 @@ func indexColumns(rows *batch.CSR, columns int) *columnIndex {
 	return x
 }
 
-// column returns the rows that have a column, and their values.
+// column returns the rows in which a column is nonzero, and its values there.
 func (x *columnIndex) column(c uint32) ([]uint32, []float32) {
 	first := 0
 	if c > 0 {
@@ -59,18 +60,19 @@ func (x *columnIndex) count(c uint32) int {
 	return len(rows)
 }
 
-// axisChooser makes the axes of a sample's features.
+// axisChooser chooses the axes (basis.Axis) of the features from a sample.
 type axisChooser struct {
 	*columnIndex
 	rows        int
-	gam         bool // all numeric features get a curve
+	gam         bool // every numeric feature gets a curve, not only those that the job names
 	pairs       bool
-	knots       int    // of a curve
-	splitColumn string // of data.split.time
+	knots       int    // the most knots that a curve gets by default
+	splitColumn string // the column named by data.split.time, or ""
 }
 
-// chooseAxes returns a basis with all axes that the search may use, a curve for each numeric feature, and
-// groups for the other columns. Shares and penalties are still to be set. times have a forecast, datetimes first.
+// chooseAxes returns a basis with every axis that the search may use, a curve for each numeric feature, and groups for
+// the other columns. Its shares and penalties are not set yet. times lists the features that get a forecast, with
+// datetimes first.
 func (s *Sample) chooseAxes() (b *basis.Basis, times []*feature.Span) {
 	m, columns := &s.Plan.Job.Model, uint32(s.Plan.Train.Columns)
 	c := &axisChooser{columnIndex: indexColumns(s.Rows, int(columns)), rows: s.Rows.Rows(), gam: m.GAM, pairs: m.GAM && (m.Interactions == nil || *m.Interactions > 0)}
@@ -104,7 +106,8 @@ func (s *Sample) chooseAxes() (b *basis.Basis, times []*feature.Span) {
 	return b, times
 }
 
-// frequentColumns returns as numeric features those columns of sparse data that enough rows have.
+// frequentColumns returns the columns of sparse input that are nonzero in at least 1% of the rows, and in at least 5,
+// as numeric features. Rarer columns have too few rows for a curve.
 func (c *axisChooser) frequentColumns(columns uint32) (spans []feature.Span) {
 	for column := range columns {
 		if c.count(column) >= max(5, c.rows/100) {
@@ -114,8 +117,9 @@ func (c *axisChooser) frequentColumns(columns uint32) (spans []feature.Span) {
 	return spans
 }
 
-// limitCurves returns the spans with no more numeric ones than may have an axis, and sets their knots. Those
-// that the job asks for come first, and then those that say most of the label.
+// limitCurves returns a copy of spans in which only the features that may have a curve are still numeric, and sets
+// c.knots. Features for which the job asks for a curve always keep it. The others are ranked by their relevance to the
+// label.
 func (c *axisChooser) limitCurves(sample *Sample, spans []feature.Span) []feature.Span {
 	spans = slices.Clone(spans)
 	var optional []*feature.Span
@@ -137,7 +141,7 @@ func (c *axisChooser) limitCurves(sample *Sample, spans []feature.Span) []featur
 	return spans
 }
 
-// axesOf returns the axes of a feature: that of its curve, if it has one, and those of its pairs.
+// axesOf returns the axes of a feature: one for its curve, if it has one, followed by the coarser ones for pairs.
 func (c *axisChooser) axesOf(s *feature.Span) []basis.Axis {
 	if !s.Numeric {
 		if !c.pairs || !s.OneHot || s.End-s.First < 2 {
@@ -151,13 +155,13 @@ func (c *axisChooser) axesOf(s *feature.Span) []basis.Axis {
 	}
 	curve := basis.Axis{First: s.First, End: s.End, Monotone: s.Monotone, Trend: s.Trend}
 	knots := cmp.Or(s.Spline, c.knots)
-	if !c.gam && s.Spline == 0 && s.Monotone == 0 { // it stays the straight line that it is in a linear model
+	if !c.gam && s.Spline == 0 && s.Monotone == 0 { // no curve was asked for, so two knots keep the feature linear
 		knots, curve.Trend = 2, true
 	}
 	values, ranks = spread(values, ranks, knots)
 	curve.Knots = values
 	axes := []basis.Axis{curve}
-	if c.pairs && s.Monotone == 0 { // a pair could undo the order
+	if c.pairs && s.Monotone == 0 { // a monotone feature is in no pair, which could break the constraint
 		for _, n := range c.pairKnots(len(values)) {
 			if knots, _ := spread(values, ranks, n); len(knots) < len(values) {
 				axes = append(axes, basis.Axis{First: s.First, End: s.End, Knots: knots})
@@ -173,19 +177,22 @@ func (c *axisChooser) axesOf(s *feature.Span) []basis.Axis {
 	return axes
 }
 
-// pairKnots returns the knots that pairs have of a curve's, in each resolution.
+// pairKnots returns the number of knots that a feature has in pairs, given the number that its curve has. That is the
+// cube root of the rows, between 5 and 24, so that the cells of a pair's table keep enough rows. It returns nil if
+// pairs use the curve's own knots.
 func (c *axisChooser) pairKnots(curve int) []int {
 	n := 5
 	for n < 24 && n*n*n < c.rows {
 		n++
 	}
-	if curve <= 24 && c.rows >= 2000 { // such as hours, each of which may be special
+	if curve <= 24 && c.rows >= 2000 { // keep all of a few values, such as hours, since each may have its own effect
 		return nil
 	}
 	return []int{n}
 }
 
-// distinct returns the distinct values of a numeric feature, ascending, and their positions from 0 to 1.
+// distinct returns the distinct values of a numeric feature in ascending order, and the position of each between 0 and
+// 1, which is mostly its rank (see rawShare).
 func (c *axisChooser) distinct(s *feature.Span) (values []float32, ranks []float64) {
 	rows, all := c.column(s.First)
 	present, missing := c.rows, []uint32(nil)
@@ -204,7 +211,7 @@ func (c *axisChooser) distinct(s *feature.Span) (values []float32, ranks []float
 		sorted = append(sorted, 0)
 	}
 	slices.Sort(sorted)
-	// A frequent value counts as no more than two knots' worth of rows, which leaves knots for the others.
+	// A frequent value counts for at most two knots' worth of rows, so that enough knots remain for the other values.
 	most, rank, before := max(1, 2*present/c.knots), 0, 0
 	for i := 0; i < len(sorted); {
 		x, n := sorted[i], 0
@@ -226,7 +233,8 @@ func (c *axisChooser) distinct(s *feature.Span) (values []float32, ranks []float
 	return values, ranks
 }
 
-// spread returns up to n of the values, with the first and the last, whose positions are evenly spaced.
+// spread chooses up to n of the values as knots, including the first and the last, so that their ranks are about evenly
+// spaced. It also returns the ranks of the knots.
 func spread(values []float32, ranks []float64, n int) (knots []float32, at []float64) {
 	if len(values) <= n {
 		return values, ranks
@@ -248,7 +256,8 @@ func spread(values []float32, ranks []float64, n int) (knots []float32, at []flo
 	return append(knots, values[last]), append(at, ranks[last])
 }
 
-// categorical returns the axis of a feature's most frequent categories, or of those that have an order.
+// categorical returns the axis of a categorical feature. Its nodes are the categories in their natural order if they
+// have one and are few, and otherwise the most frequent categories.
 func (c *axisChooser) categorical(s *feature.Span) basis.Axis {
 	a, most := basis.Axis{First: s.First, End: s.End}, min(max(8, c.rows/30), basis.MaxNodes-1)
 	if len(s.Order) > 0 && len(s.Order) <= 64 {
@@ -260,14 +269,16 @@ func (c *axisChooser) categorical(s *feature.Span) basis.Axis {
 		slices.SortStableFunc(a.Levels, func(x, y uint32) int { return c.count(s.First+y) - c.count(s.First+x) })
 		a.Levels = slices.Clone(a.Levels[:min(len(a.Levels), most)])
 	}
-	if s.End-s.First == 2 && len(a.Levels) == 2 { // only their difference matters
+	// two categories count as ordered, so that only their difference is penalized.
+	if s.End-s.First == 2 && len(a.Levels) == 2 {
 		a.Ordered = 2
 	}
 	a.Shares = make([]float32, min(len(a.Levels)+1, int(s.End-s.First)))
 	return a
 }
 
-// setShares sets those of the axes from the rows.
+// setShares sets each axis's Shares: the fraction of the rows' weight at each node. A row between two knots is divided
+// between them.
 func setShares(b *basis.Basis, d *design) {
 	for i := range b.Axes {
 		sums, total := make([]float64, b.Axes[i].Nodes()+1), 0.0

@@ -7,11 +7,12 @@ import (
 	"parley/internal/linalg"
 )
 
-// converge takes up to so many sweeps, until one gains less than little, and then prunes the pairs.
+// converge runs at most the given number of backfitting sweeps, until one lowers the objective by less than little, and
+// then prunes the pairs. With learn, the sweeps also update the penalties.
 //
-// Backfitting alone creeps where parts are correlated or classes are nearly separable, and the validation loss
-// would then judge a model far from the one that is trained in the end. So each sweep is followed by a step
-// along the last two (the method of parallel tangents).
+// Backfitting alone is very slow where parts are correlated or classes are nearly separable, and the validation loss
+// would then judge a model far from the one that is finally trained. So each sweep is followed by a line search along
+// the combined change of the last two sweeps (the method of parallel tangents).
 func (f *fit) converge(ctx context.Context, most int, learn bool, little float64) {
 	var earlier, last point
 	for i := 0; i < most && ctx.Err() == nil; i++ {
@@ -32,7 +33,7 @@ func (f *fit) converge(ctx context.Context, most int, learn bool, little float64
 	}
 }
 
-// point has copies of the vectors of a fit, by the address of their first element.
+// point is a snapshot of a fit's vectors. Each copy is keyed by the address of the original's first element.
 type point map[*float64][]float64
 
 // vectors returns the margins and the parameters of all outputs.
@@ -54,8 +55,8 @@ func (f *fit) point() point {
 	return p
 }
 
-// extrapolate takes ever longer steps away from an earlier point while they lower the objective, and returns
-// by how much they do. It changes from.
+// extrapolate moves the fit further away from the earlier point from, in doubling steps, as long as that lowers the
+// objective. It returns the decrease, and overwrites from.
 func (f *fit) extrapolate(from point) (gain float64) {
 	const first, longest = 0.3, 20
 	vectors := f.vectors()
@@ -83,7 +84,7 @@ func (f *fit) extrapolate(from point) (gain float64) {
 	return gain
 }
 
-// objective returns the loss of the fit's own rows, and the penalties.
+// objective returns the loss of the fit's training rows plus the penalties.
 func (f *fit) objective() (sum float64) {
 	for i, weight := range f.weights {
 		if weight != 0 {

@@ -6,16 +6,16 @@ import (
 	"parley/internal/linalg"
 )
 
-// design has training rows in the form that the loops over them need.
+// design holds training rows in the form that the kernels need, with each row's position on every axis precomputed.
 type design struct {
 	labels           []float32
 	weights, offsets []float64
-	places           [][]basis.Place // by axis
-	// plain has the nonzeros of the columns that have weights, which are those of no numeric axis.
+	places           [][]basis.Place // places[axis][row] is the row's position on the axis
+	// plain has the nonzeros of the columns that have ordinary linear weights, which are all but those of numeric axes.
 	plain batch.CSR
 }
 
-// add appends the rows for which keep holds and that have a weight. curved says which columns numeric axes read.
+// add appends the rows for which keep is true and whose weight is not 0. curved marks the columns of numeric axes.
 func (d *design) add(l *basis.Locator, curved []bool, rows *batch.CSR, keep func(i int) bool) {
 	if d.places == nil {
 		d.places, d.plain.Offsets = make([][]basis.Place, len(l.Axes)), []uint32{0}
@@ -30,7 +30,7 @@ func (d *design) add(l *basis.Locator, curved []bool, rows *batch.CSR, keep func
 		d.labels, d.weights, d.offsets = append(d.labels, label), append(d.weights, weight), append(d.offsets, linalg.WithExposure(0, rows.Exposure, i))
 		l.Locate(places, columns, values)
 		for a, p := range places {
-			if p == basis.Nowhere { // a category that data.split keeps out of the dictionary
+			if p == basis.Nowhere { // a category that only the validation rows of data.split have goes to the last node
 				p = basis.Place(l.Axes[a].Nodes()-1) << 24
 			}
 			d.places[a] = append(d.places[a], p)
@@ -55,10 +55,10 @@ func (d *design) reset() {
 
 func (d *design) rows() int { return len(d.labels) }
 
-// bytes is about the memory of the rows.
+// bytes estimates the memory that the rows take.
 func (d *design) bytes() int { return d.rows()*(24+4*len(d.places)) + 8*len(d.plain.Columns) }
 
-// row returns the plain nonzeros of a row.
+// row returns the columns and values of row i of d.plain.
 func (d *design) row(i int) ([]uint32, []float32) {
 	lo, hi := d.plain.Offsets[i], d.plain.Offsets[i+1]
 	return d.plain.Columns[lo:hi], d.plain.Values[lo:hi]

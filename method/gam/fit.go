@@ -7,29 +7,31 @@ import (
 	"parley/internal/linalg"
 )
 
-// class is a kind of part. Held-out rows choose a factor for the penalties of each.
+// class is a category of parts (not of labels). Validation chooses one multiplier for the penalties of each class.
 type class int
 
 const (
-	linearParts class = iota // slopes and groups
+	linearParts class = iota // the slopes of the curves, and the groups of ordinary weights
 	curveParts
 	pairParts
 	classes
 )
 
 const (
-	// staleShare is by how much curvatures may be off before the Hessians are summed again.
+	// staleShare is the relative change of the rows' second derivatives beyond which the terms' Hessians are computed
+	// again. Reusing them until then saves most of the work of a sweep.
 	staleShare = 0.2
 	// leastFreedom is the effective degrees of freedom below which a pair is removed.
 	leastFreedom = 0.3
 )
 
-// part is some parameters of an output that have one penalty.
+// part is a block of one output's parameters that shares a penalty strength, and that backfitting solves for at once.
 type part struct {
 	class   class
-	w, old  []float64 // now, and before the sweep
-	penalty float64   // that maximizes the marginal likelihood; 0 before it is known
-	// The effective degrees of freedom of the solution for that penalty, and its roughness.
+	w, old  []float64 // the parameters now, and before the current sweep
+	penalty float64   // the strength that maximizes the marginal likelihood; 0 until it is estimated
+	// These are the effective degrees of freedom and the roughness (the unscaled penalty) of the solution at that
+	// strength.
 	freedom, ownRoughness float64
 }
 
@@ -37,42 +39,45 @@ type part struct {
 type term struct {
 	part
 	*shape
-	curve   int       // its number, or -1
-	pair    *pair     // or nil
-	hessian []stencil // of the output's curvatures; nil if it is not known
+	curve   int       // the index of the curve, or -1 for a pair
+	pair    *pair     // nil for a curve
+	hessian []stencil // the term's Hessian under output.hessians; nil if it must be recomputed
 }
 
-// output is the model of one margin. Copies share the slices that are only ever replaced.
+// output is the additive model of one margin (raw score). A multiclass model has one per class. Clones share the slices
+// hessians and gram, which are replaced but never modified.
 type output struct {
 	margins    []float64
-	hessians   []float64 // of the rows' losses, at some earlier margins
+	hessians   []float64 // each row's second derivative of the loss, as of the last fit.refresh
 	lines      part      // the bias, and the slope of each curve
-	gram       []float64 // the Hessian of lines; nil if it is not known
-	columns    []float64 // weights, which the groups have parts of
+	gram       []float64 // the Hessian of lines; nil if it must be recomputed
+	columns    []float64 // the ordinary weight of each column; the groups' parameters are subslices of it
 	groups     []part
 	terms      []*term
 	dispersion float64
 }
 
-// fit is a model of some rows of a problem, fitted by backfitting: each step solves for one part, given the others.
+// fit is a model of a problem's rows, except for those of one validation fold. It is trained by backfitting: each step
+// solves for one part while the others stay fixed.
 type fit struct {
 	*problem
-	weights []float64 // of the rows; 0 for those that are held out
+	weights []float64 // the weight of each row; 0 for validation rows
 	held    []int
 	factors [classes]float64
 	outputs []*output
-	exps    [][]float64 // of the margins of a multinomial model
-	// underdispersed lets a likelihood's dispersion fall below 1. Where classes are nearly separable, residuals
-	// are smaller than it expects, and would show no pair.
+	exps    [][]float64 // for a multinomial model, exp(margin) by output and row
+	// underdispersed lets a classifier's estimated dispersion fall below 1. Where classes are nearly separable, the
+	// residuals are smaller than the likelihood expects, and no pair would look significant.
 	underdispersed bool
 	*scratch
 }
 
-// scratch is the memory of a sweep.
+// scratch is the working memory of a sweep.
 type scratch struct {
-	// gradients are the derivatives of the quadratic model of the rows' losses, and change what the sweep has added to the margins.
+	// These have one element per row. gradients are those of the quadratic approximation of the loss, fresh the current
+	// second derivatives, change what the sweep has added to the margins so far, and step what the current part adds.
 	gradients, fresh, change, step []float64
-	rest, trial                    []float64 // of a multinomial model: see setRest and lossAt
+	rest, trial                    []float64 // used by multinomial models: see setRest and lossAt
 	cells                          [][4]float64
 	moments                        [][9]float64
 	factor                         factor
@@ -82,7 +87,7 @@ func newScratch(n int) *scratch {
 	return &scratch{gradients: make([]float64, n), fresh: make([]float64, n), change: make([]float64, n), step: make([]float64, n), rest: make([]float64, n), trial: make([]float64, n)}
 }
 
-// newFit returns the null model of the rows that are not in a fold.
+// newFit returns a fit that holds out the given fold, or no rows if fold is 0. It starts as the null model.
 func (p *problem) newFit(fold uint8) *fit {
 	n := p.rows()
 	f := &fit{problem: p, weights: slices.Clone(p.design.weights), factors: [classes]float64{1, 1, 1}, scratch: newScratch(n)}
@@ -148,7 +153,8 @@ func (o *output) freedom() (sum float64) {
 	return sum
 }
 
-// strength returns the penalty that a part is fitted with.
+// strength returns the penalty strength with which a part is fitted: the job's own for linear parts if it sets one, and
+// otherwise the estimated strength times the multiplier of the part's class.
 func (f *fit) strength(p *part) float64 {
 	if p.class == linearParts && f.l2 > 0 {
 		return f.l2
@@ -156,7 +162,7 @@ func (f *fit) strength(p *part) float64 {
 	return float64(p.penalty * f.factors[p.class])
 }
 
-// penalty returns that of an output's parameters, or of their old values.
+// penalty returns the total penalty of an output's parameters. With old, it uses their values before the sweep.
 func (f *fit) penalty(o *output, old bool) (sum float64) {
 	of := func(p *part) []float64 {
 		if old {
@@ -198,8 +204,9 @@ func (f *fit) sweep(learn bool) (gain float64) {
 	return gain
 }
 
-// refresh takes over the fresh curvatures if they differ enough from those that the Hessians are of, or if the old
-// ones would give a row with a large residual far more than maxNewtonStep.
+// refresh replaces an output's second derivatives by the fresh ones, and invalidates its cached Hessians. It does so
+// only if they differ by more than staleShare, or if the old ones would give a row with a large residual a step far
+// beyond maxNewtonStep.
 func (f *fit) refresh(o *output) {
 	var off, total float64
 	overshoots := false
@@ -218,7 +225,9 @@ func (f *fit) refresh(o *output) {
 	}
 }
 
-// accept halves the change of a sweep until it lowers the objective, and returns by how much it does.
+// accept halves the sweep's change until the objective is at most before, and applies it. It returns the decrease
+// divided by the fraction of the change that was applied, so that a shortened sweep does not look like convergence. If
+// no fraction helps, it undoes the sweep and returns 0.
 func (f *fit) accept(k int, before float64) float64 {
 	o, share := f.outputs[k], 1.0
 	const halvings = 20
@@ -242,7 +251,7 @@ func (f *fit) accept(k int, before float64) float64 {
 	return 0
 }
 
-// prune removes the pairs of an output that their penalty has left nothing of.
+// prune removes those pairs of an output that their penalty has shrunk to fewer than leastFreedom degrees of freedom.
 func (f *fit) prune(k int) {
 	o, before := f.outputs[k], len(f.outputs[k].terms)
 	o.terms = slices.DeleteFunc(o.terms, func(t *term) bool {
@@ -260,14 +269,14 @@ func (f *fit) prune(k int) {
 	}
 }
 
-// addTerm adds a term with some effects to the margins of the rows.
+// addTerm adds the value of a term with the effects w to each row's margin.
 func (f *fit) addTerm(margins []float64, s *shape, w []float64) {
 	f.cells = zeros(f.cells, s.size)
 	s.toCells(f.cells, w)
 	s.addTo(margins, f.design, f.cells)
 }
 
-// zeros returns n zero values in the memory of x.
+// zeros returns a zeroed slice of length n, which reuses the memory of x.
 func zeros[T any](x []T, n int) []T {
 	x = slices.Grow(x[:0], n)[:n]
 	clear(x)

@@ -10,21 +10,29 @@ import (
 	"parley/internal/linalg"
 )
 
-// timeAxes changes the axes of a feature that is time into those of its curve, its forecast and two kinds of pairs.
+// timeAxes takes the axes of a time feature, and returns four in their place: the curve's, the forecast's, and two for
+// pairs. The first of those keeps its last value beyond the training range, and the second may be Bounded. fit.beside
+// chooses between them.
 func (c *axisChooser) timeAxes(s *feature.Span, axes []basis.Axis) []basis.Axis {
-	const before, after = 50, 200 // knots of the forecast, which reaches as far as the training range is long
+	// The forecast has this many knots before and after the training range, and reaches about as far as that range is
+	// long.
+	const before, after = 50, 200
 	first, last := s.Range()
 	curve, pairs := axes[0], axes[len(axes)-1]
-	if knots := curve.Knots; s.Column == c.splitColumn && s.Spline == 0 { // passing events would only blur the other terms
+	// If the data is split by this time, use only three knots. A finer curve would fit transient events, which would
+	// only distort the other terms.
+	if knots := curve.Knots; s.Column == c.splitColumn && s.Spline == 0 {
 		curve.Knots = []float32{first, knots[len(knots)*2/5], last}
 		pairs = curve
 	}
-	curve.Knots[0], curve.Knots[len(curve.Knots)-1] = first, last // the sample may lack the extremes
+	curve.Knots[0], curve.Knots[len(curve.Knots)-1] = first, last // the sample may lack the earliest and latest rows
 	pairs.Knots[0], pairs.Knots[len(pairs.Knots)-1] = first, last
 	quartile := len(axes[0].Knots) / 4
-	reach := min(last-first, 4*(axes[0].Knots[3*quartile]-axes[0].Knots[quartile])) // a stray date must not thin the knots out
+	// Limit the reach to four interquartile ranges, so that a stray date cannot spread the knots thin.
+	reach := min(last-first, 4*(axes[0].Knots[3*quartile]-axes[0].Knots[quartile]))
 	bounded := pairs
-	curve.Trend, curve.Bounded, bounded.Bounded = false, true, len(curve.Knots) > 24 // coarser pairs end at a level that lasts
+	// A pair with a coarse axis averages over enough time that its last value can be extrapolated.
+	curve.Trend, curve.Bounded, bounded.Bounded = false, true, len(curve.Knots) > 24
 	knots := []float32{math.Nextafter32(first, -math.MaxFloat32), first, last, math.Nextafter32(last, math.MaxFloat32)}
 	for i := float32(1); i <= after; i++ {
 		knots = append(knots, first-reach*min(i, before)/before, last+reach*i*i/(after*after))
@@ -33,17 +41,23 @@ func (c *axisChooser) timeAxes(s *feature.Span, axes []basis.Axis) []basis.Axis 
 	return []basis.Axis{curve, {First: s.First, End: s.End, Knots: slices.Compact(knots), Forecast: true}, pairs, bounded}
 }
 
-// timeline is the rows of the sample by period.
+// timeline divides the rows of the sample into periods of time.
 type timeline struct {
 	*feature.Span
-	values     []float32 // of the rows
-	index      []int     // of each row's period; len(periods) if it has none
-	periods    []period  // without their values
-	latest     int       // the periods that validate a slope: a fifth of the whole range, of which periods may be only the end
-	unit, year float64   // a period in the unit of the data, and a year in periods or 0
+	values  []float32 // each row's value of the feature
+	index   []int     // each row's period, or len(periods) if the row is in none
+	periods []period  // newTimeline leaves their values unset, and forecast fills them in
+	// latest is the number of final periods on which a slope is validated. It is a fifth of the periods in the whole
+	// range, of which the field periods may keep only the most recent.
+	latest int
+	// unit is the length of a period in the data's unit. year is the number of periods in a year, or 0 if there is no
+	// yearly season.
+	unit, year float64
 }
 
-// newTimeline divides the rows at some places of a curve's axis into periods. Over a year these are parts of months.
+// newTimeline divides rows into periods, given their places on the axis of a curve. It aims at the usual number of
+// periods, and keeps only the latest most. If the data spans about a year or more, the periods are months or equal
+// parts of months.
 func newTimeline(s *feature.Span, a *basis.Axis, places []basis.Place, weights []float64) *timeline {
 	const usual, most, daysOfYear = 48, 120, 365.2425
 	end := len(a.Knots) - 1
@@ -80,7 +94,8 @@ func newTimeline(s *feature.Span, a *basis.Axis, places []basis.Place, weights [
 
 func (t *timeline) at(x float32) period { return period{time: t.Raw(x) / t.unit, month: t.Month(x)} }
 
-// periodOf numbers the period of a value. Periods stay within calendar months, whose lengths differ from the mean.
+// periodOf returns the number of the period that contains x. A period never crosses the boundary of a calendar month,
+// although months differ from their mean length.
 func (t *timeline) periodOf(x float32) int {
 	p := t.at(x)
 	number, parts := int(math.Floor(p.time)), int(t.year)/12
@@ -92,8 +107,9 @@ func (t *timeline) periodOf(x float32) int {
 	return max(first, min(number, first+parts-1))
 }
 
-// atValidationLevel returns a copy of the fit whose biases suit its validation rows. A forecast will supply the level
-// of later rows, so a shift of it must not count against the other terms, whose penalties would rise to hide it.
+// atValidationLevel returns a copy of the fit whose biases are refitted to its validation rows. A forecast will supply
+// the level of later rows, so a shift of that level must not count against the other terms, whose penalties would
+// otherwise rise to hide it.
 func (f *fit) atValidationLevel() *fit {
 	c := f.clone()
 	c.weights = make([]float64, f.rows())
@@ -106,8 +122,10 @@ func (f *fit) atValidationLevel() *fit {
 	return c
 }
 
-// forecast sets the effects of a forecast among all parameters, for an output whose finished parameters are w. It
-// puts the forecast into the margins in place of the bounded terms, so that one of another time does not repeat it.
+// forecast fits a time series model to the effect of time on output k, and writes its predictions to the effects of the
+// forecast term in all. w are that output's parameters after layout.finishOutput. It also replaces the bounded terms in
+// the margins by the series, so that the forecast of a second time feature does not count the same trend again. It
+// reports whether the forecast continues with a slope.
 func (f *fit) forecast(l *layout, t *timeline, term, k int, all, w []float64) (continues bool) {
 	n := len(t.periods)
 	effects, offsets := make([]float64, f.rows()), f.fitOffsets(k, t.index, n+1)
@@ -135,8 +153,9 @@ func (f *fit) forecast(l *layout, t *timeline, term, k int, all, w []float64) (c
 	return model.continues
 }
 
-// replace exchanges some effects in the margins for the lasting part of a series. Without its spells a margin gives
-// another mean or quantile, so it returns the shift that makes up for them.
+// replace substitutes the lasting part of a series, without its autocorrelated noise, for the given effects in the
+// margins. Removing that noise changes the mean or quantile that the margins predict, so it returns the constant shift
+// that compensates.
 func (f *fit) replace(k int, t *timeline, effects []float64, lasting series) float64 {
 	var levels []float64
 	lasting.spells = 0
@@ -152,8 +171,9 @@ func (f *fit) replace(k int, t *timeline, effects []float64, lasting series) flo
 	return f.fitOffsets(k, make([]int, f.rows()), 1)[0]
 }
 
-// fitOffsets adds to an output's margins the best offset for each of n groups of rows, and returns these. It bisects,
-// since the pinball loss has no curvature. They stay within ±3, since a group without events has no finite one.
+// fitOffsets finds the offset that minimizes the loss of each of n groups of rows, adds it to their margins, and
+// returns the offsets. It uses bisection, since the pinball loss has no curvature for Newton's method. Offsets stay
+// within ±3, since the optimum of a group without events is infinite.
 func (f *fit) fitOffsets(k int, group []int, n int) []float64 {
 	offsets := make([]float64, n)
 	for step := 1.5; step > 1e-4; step /= 2 {
@@ -173,7 +193,8 @@ func (f *fit) fitOffsets(k int, group []int, n int) []float64 {
 	return offsets
 }
 
-// setForecasts sets the effects of all forecasts, and describes them. Their penalties are 0, so training keeps them.
+// setForecasts sets the effects of all forecast terms, and returns a description for the user. These terms have the
+// penalty 0, which makes training leave them unchanged.
 func (f *fit) setForecasts(l *layout, all, finished []float64) (summary string) {
 	for _, s := range f.times {
 		term := slices.IndexFunc(l.shapes, func(x *shape) bool { return l.Axes[x.inner].Forecast && l.Axes[x.inner].First == s.First })

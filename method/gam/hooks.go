@@ -8,16 +8,17 @@ import (
 	"parley/internal/plan"
 )
 
-// Hooks are the kind.Hooks of a linear kind with curves.
+// Hooks are the kind.Hooks of a linear model kind whose job asks for curves.
 type Hooks struct{}
 
-// Prepare chooses the terms, unless the labels do not suit the job, which the coordinator then rejects.
+// Prepare runs Search on a sample. It does nothing if the labels do not suit the loss, because the coordinator reports
+// that error later.
 func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleStatistics) (err error) {
 	j, train := *s.Job, *s.Train
 	if !s.SuitsLoss() {
 		return nil
 	}
-	j.Model.Basis = nil // a job that is resumed from its checkpoints alone has the basis, but not the starting point
+	j.Model.Basis = nil // always search again: a job resumed from its checkpoints has the basis, but no starting point
 	train.Statistics = found.Statistics
 	p, sample := plan.New(&j, &train), s.Sample
 	if rows := SampleRows(p); sample.Offset != nil || rows != s.MaxRows && min(rows, s.MaxRows) < int(p.TrainRows) {

@@ -2,12 +2,13 @@ package gam
 
 import "parley/internal/basis"
 
-// The loops over rows work on cells. A cell lies between the nodes i and i+1 of a term's outer axis, and j
-// and j+1 of its inner one. A row has the shares u and v of the later nodes, and within a cell the term is
-// c[0] + c[1]·v + u·(c[2] + c[3]·v). A curve has no outer axis.
+// The loops over rows work on cells. A cell is the rectangle between the nodes i and i+1 of a term's outer axis, and j
+// and j+1 of its inner axis. Within it, a row is at the fractions u and v of the way to the later nodes, and the term's
+// value is the bilinear c[0] + c[1]·v + u·(c[2] + c[3]·v). A curve has no outer axis, so its u is 0.
 
-// stencil is a row of a symmetric matrix over the nodes of a term, from the diagonal on: the entries of node
-// (i, j) with itself, (i, j+1), (i+1, j-1), (i+1, j) and (i+1, j+1).
+// stencil is one row of a sparse symmetric matrix over the nodes of a term, from the diagonal on. It has the entries of
+// node (i, j) with itself, (i, j+1), (i+1, j-1), (i+1, j) and (i+1, j+1), the only later nodes with which it shares a
+// cell.
 type stencil [5]float64
 
 // toCells sets the coefficients of the cells from the values at the nodes.
@@ -108,7 +109,8 @@ func (s *shape) sumHessians(sums [][9]float64, d *design, h []float64) {
 
 // toHessian returns the Hessian at the nodes from the sums of sumHessians.
 func (s *shape) toHessian(sums [][9]float64) []stencil {
-	// products turns the sums of 1, x and x² into those of (1-x)², (1-x)·x and x².
+	// products converts the sums of 1, x and x² to the sums of (1-x)², (1-x)·x and x², which are the products of the
+	// interpolation weights.
 	products := func(a, b, c float64) (float64, float64, float64) { return a - b - (b - c), b - c, c }
 	h := make([]stencil, s.size+s.width+1)
 	for node := range s.size {

@@ -7,20 +7,21 @@ import (
 	"parley/internal/linalg"
 )
 
-// layout says where the parameters of a model are during training. Those of one output follow each other:
-// a weight for each column, the effects of the terms, and the bias. The column of a numeric axis has the
-// slope of its curve's line, and the curve's effects are what it adds to that line. A layout is immutable.
+// layout describes the parameter vector during training. Each output's parameters are contiguous: a weight for each
+// column, the effects of the terms, and the bias. The weight of a curve's column is the slope of its line, and the
+// curve's effects are what it adds to that line. A layout is immutable.
 type layout struct {
 	*basis.Locator
 	outputs    int
-	each       int // parameters of an output
+	each       int // the number of parameters of each output
 	shapes     []*shape
-	lines      []line // of the curves, which are the first terms
-	curved     []bool // by column: a numeric axis reads it
+	lines      []line // the line of each curve; the curves are the first terms
+	curved     []bool // whether each column belongs to a numeric axis
 	evenLevels bool   // see pairShares
 }
 
-// newLayout returns that of a basis. raw says that slopes are in the units of their columns.
+// newLayout returns the layout of a basis. With raw, slopes are per unit of their columns instead of per standard
+// deviation.
 func newLayout(b *basis.Basis, outputs int, raw bool) *layout {
 	l := &layout{Locator: basis.NewLocator(b), outputs: outputs, each: int(b.Columns) + b.Effects() + 1, curved: make([]bool, b.Columns)}
 	for _, t := range b.Terms {
@@ -35,18 +36,19 @@ func newLayout(b *basis.Basis, outputs int, raw bool) *layout {
 
 func (l *layout) parameters() int { return l.outputs * l.each }
 
-// output returns the parameters of one output among those of all.
+// output returns the part of the parameter vector all that belongs to output k.
 func (l *layout) output(all []float64, k int) []float64 { return all[k*l.each:][:l.each] }
 
-// effects returns those of a term among the parameters of an output.
+// effects returns the part of one output's parameters w that belongs to a term.
 func (l *layout) effects(w []float64, term int) []float64 {
 	return w[int(l.Columns)+l.First(term):][:l.shapes[term].size]
 }
 
-// axis returns that of a curve.
+// axis returns the axis of a curve.
 func (l *layout) axis(curve int) *basis.Axis { return &l.Axes[l.shapes[curve].inner] }
 
-// finish turns the parameters of training into those of the saved model, by key. It changes all.
+// finish converts the parameters of training to those of the saved model, in which the outputs are interleaved. It
+// overwrites all.
 func (l *layout) finish(all []float64) []float32 {
 	keys := make([]float32, len(all))
 	for k := range l.outputs {
@@ -59,8 +61,9 @@ func (l *layout) finish(all []float64) []float32 {
 	return keys
 }
 
-// finishOutput makes the terms readable without changing the margins. A pair keeps only what its two features
-// do not explain alone, and each curve gets its line, and the mean 0.
+// finishOutput makes the terms interpretable without changing any margin ("purification"). It moves the main effects of
+// each pair to its two features, adds each curve's line to the curve unless it is a trend, and moves each curve's mean
+// to the bias.
 func (l *layout) finishOutput(w []float64) {
 	for term := len(l.lines); term < len(l.shapes) && !l.axis(term).Forecast; term++ {
 		s, effects := l.shapes[term], l.effects(w, term)
@@ -82,20 +85,22 @@ func (l *layout) finishOutput(w []float64) {
 	}
 }
 
-// pairShares returns the weights of an axis's nodes under which a pair gets the mean 0. With evenLevels all categories
-// count alike, as in their main effect. An unseen one, which gets nothing from pairs, is then their average.
+// pairShares returns the weights of an axis's nodes under which a pair is centered. They are normally the shares of the
+// rows. With evenLevels, all categories count equally, as they do in their main effect. An unseen category, which gets
+// nothing from pairs, then behaves like their average.
 func (l *layout) pairShares(axis int) []float32 {
 	a := &l.Axes[axis]
 	if a.Numeric() || !l.evenLevels {
 		return a.Shares
 	}
 	shares := slices.Repeat([]float32{1 / float32(a.End-a.First)}, a.Nodes())
-	shares[a.Nodes()-1] *= float32(int(a.End-a.First) - a.Nodes() + 1) // the last node has all other categories
+	// The last node stands for all remaining categories.
+	shares[a.Nodes()-1] *= float32(int(a.End-a.First) - a.Nodes() + 1)
 	return shares
 }
 
-// takeMeans subtracts from each line of a table its mean, and returns the means. Element j of line i is at
-// i·lines + j·elements.
+// takeMeans centers each row or each column of a table, and returns the means, which are weighted by shares. lines and
+// elements are strides: element j of line i is table[i*lines+j*elements].
 func takeMeans(table []float64, lines, elements int, shares []float32) []float64 {
 	means := make([]float64, len(table)/len(shares))
 	for i := range means {
@@ -109,8 +114,8 @@ func takeMeans(table []float64, lines, elements int, shares []float32) []float64
 	return means
 }
 
-// addToFeature adds values at the nodes of a pair's axis to the curve or the weights of the axis's feature.
-// The knots of the curve include those of the pair.
+// addToFeature adds a main effect, given by its values at the nodes of a pair's axis, to the curve or the weights of
+// that axis's feature. This is exact, since the curve's knots include the pair's.
 func (l *layout) addToFeature(w []float64, axis int, values []float64) {
 	a := &l.Axes[axis]
 	if !a.Numeric() {

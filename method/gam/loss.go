@@ -7,7 +7,8 @@ import (
 	"parley/internal/objective"
 )
 
-// exponentiate updates the exps of an output, if the model has them.
+// exponentiate updates f.exps after the margins of output k have changed. It does nothing unless the model is
+// multinomial.
 func (f *fit) exponentiate(k int) {
 	if !f.multinomial {
 		return
@@ -17,10 +18,12 @@ func (f *fit) exponentiate(k int) {
 	}
 }
 
-// bounded keeps the exp of a margin finite. A loss must bound all its margins alike, or it would fall without end.
+// bounded clamps a margin so that its exp stays finite. A loss must clamp a margin everywhere it uses it, or the loss
+// could fall without limit.
 func bounded(margin float64) float64 { return max(-300, min(margin, 300)) }
 
-// label returns that of a row for an output. With the others given, a class has a logistic loss.
+// label returns the label of row i for output k. In a multiclass model that is 1 for the row's class and otherwise 0,
+// since each class has a logistic loss while the others are held fixed.
 func (p *problem) label(i, k int) float32 {
 	switch {
 	case p.classLabels == nil:
@@ -31,7 +34,7 @@ func (p *problem) label(i, k int) float32 {
 	return 0
 }
 
-// setRest sets the sum of the other classes' exps, in a multinomial model.
+// setRest sets f.rest to each row's sum of exp(margin) over all classes but k. It matters only in a multinomial model.
 func (f *fit) setRest(k int) {
 	clear(f.rest)
 	for other, e := range f.exps {
@@ -41,8 +44,8 @@ func (f *fit) setRest(k int) {
 	}
 }
 
-// at returns the loss of a row and its derivatives by an output's margin. In a multinomial model the loss is
-// counted from its present value, which saves the logarithms.
+// at returns the loss of row i, and its first and second derivatives with respect to the margin of output k. In a
+// multinomial model, losses are measured relative to the current one, which is thus 0 and needs no logarithm.
 func (f *fit) at(i, k int) (loss, gradient, hessian float64) {
 	if !f.multinomial {
 		return f.loss.Derivatives(f.outputs[k].margins[i], f.label(i, k))
@@ -55,12 +58,13 @@ func (f *fit) at(i, k int) (loss, gradient, hessian float64) {
 	return 0, p, float64(p * others)
 }
 
-// maxNewtonStep bounds the Newton step of a single row, as in LogitBoost (Friedman, Hastie and Tibshirani, 2000). A row
-// that is far on the wrong side has a gradient but no Hessian. Its step would be huge, would make its term look rough,
-// which weakens the penalty, and would have the whole sweep halved until nothing is left of it.
+// maxNewtonStep bounds the Newton step of a single row, as in LogitBoost (Friedman, Hastie and Tibshirani, 2000). A
+// badly misclassified row has a gradient but almost no curvature, so its step would be huge. That would make its term
+// look rough, which weakens the estimated penalty, and the line search would halve the whole sweep to nothing.
 const maxNewtonStep = 5
 
-// derive sets the gradients, the fresh Hessians and the dispersion of an output, and returns the loss.
+// derive computes each row's gradient and second derivative for output k, estimates the output's dispersion, and
+// returns the loss.
 func (f *fit) derive(k int) (loss float64) {
 	o := f.outputs[k]
 	f.setRest(k)
@@ -83,11 +87,15 @@ func (f *fit) derive(k int) (loss float64) {
 			f.fresh[i] = max(f.fresh[i], math.Abs(g)/maxNewtonStep)
 		}
 	}
-	if f.smoothing > 0 { // few rows are near the corner, and the others have next to no curvature
+	// Under the smoothed pinball loss, only the few rows near the kink have curvature. Blend in the mean curvature to
+	// keep the steps stable.
+	if f.smoothing > 0 {
 		for i, weight := range f.weights {
 			f.fresh[i] = f.fresh[i]/4 + float64(weight*total)/rows
 		}
 	}
+	// A classifier's dispersion is the mean row weight. Other losses estimate it as Σg²/Σh, with the usual correction
+	// n/(n - degrees of freedom), which is capped at 4.
 	if o.dispersion = max(variance/(total+1e-100), f.leastDispersion); !f.likelihood {
 		o.dispersion *= rows / max(rows-o.freedom(), rows/4)
 	} else if f.underdispersed {
@@ -96,8 +104,8 @@ func (f *fit) derive(k int) (loss float64) {
 	return loss
 }
 
-// lossAt returns the loss, counted as by derive, with a share of the sweep's change. In a multinomial model it
-// leaves the output's exps there in trial.
+// lossAt returns the loss, on the same scale as derive, if the fraction share of the sweep's change is applied. In a
+// multinomial model, it leaves the exp of the resulting margins in f.trial.
 func (f *fit) lossAt(k int, share float64) (loss float64) {
 	for i, m := range f.outputs[k].margins {
 		change := float64(share * f.change[i])

@@ -8,24 +8,25 @@ import (
 	"parley/internal/linalg"
 )
 
-// maxPaired bounds the features that pairs are made of.
+// maxPaired limits the number of features among which pairs are sought, since the work grows with its square.
 const maxPaired = 64
 
-// pairFeature is a feature that can be in pairs. Its rows are put into a few bins, in which pairs are screened.
+// pairFeature is a feature that can be in pairs. To screen candidate pairs quickly, its values are grouped into a few
+// bins.
 type pairFeature struct {
 	axis    int
-	bins    []uint8 // of the rows
+	bins    []uint8 // the bin of each row
 	count   int
-	ordered int // leading bins that are neighbours
+	ordered int // the number of leading bins that are ordered; the others are unordered categories
 }
 
-// pair is two features whose table some output has, or may get.
+// pair is two features whose interaction is a term of some output, or a candidate for one.
 type pair struct {
 	a, b  *pairFeature
 	shape *shape // nil until it is needed
 }
 
-// newPairFeature returns the feature of an axis.
+// newPairFeature bins the rows by their places on an axis. Ordered nodes are merged into bins of about equal weight.
 func newPairFeature(a *basis.Axis, axis int, places []basis.Place) *pairFeature {
 	const orderedBins, otherBins = 8, 32
 	f, bins, before := &pairFeature{axis: axis, bins: make([]uint8, len(places))}, make([]uint8, a.Nodes()+1), float32(0)
@@ -40,12 +41,13 @@ func newPairFeature(a *basis.Axis, axis int, places []basis.Place) *pairFeature 
 		bins[node], before = uint8(f.count-1), before+a.Shares[node]
 	}
 	for i, p := range places {
+		// Adding half of a node's width rounds the place to the nearest node.
 		f.bins[i] = bins[(p + 1<<23).Node()]
 	}
 	return f
 }
 
-// allPairs returns the pairs of the features that matter most to a fit.
+// allPairs returns the candidate pairs: all those among the maxPaired features with the largest effects.
 func (f *fit) allPairs() (pairs []*pair) {
 	var axes []int
 	for i := range f.Axes {
@@ -58,7 +60,7 @@ func (f *fit) allPairs() (pairs []*pair) {
 		slices.SortStableFunc(axes, func(a, b int) int { return cmp.Compare(sizes[f.Axes[b].First], sizes[f.Axes[a].First]) })
 		axes = axes[:maxPaired]
 	}
-	// The outer axis of a pair is the one that makes the band narrowest.
+	// Order the axes so that each pair's outer axis is the one that gives its Hessian the narrowest band.
 	slices.SortStableFunc(axes, func(i, j int) int {
 		a, b := &f.Axes[i], &f.Axes[j]
 		return cmp.Or(min(a.Chain(), 2)/2-min(b.Chain(), 2)/2, b.Nodes()-a.Nodes())
@@ -76,8 +78,10 @@ func (f *fit) allPairs() (pairs []*pair) {
 	return pairs
 }
 
-// beside returns a feature as it is in a pair with another. With a time, each category keeps its last level. Ordered
-// features such as months and temperatures fit passing events instead, so a coarse time has no pair with them (nil).
+// beside returns the form that feature p takes in a pair with other, which differs only if p is a time. Paired with a
+// categorical feature, a time uses the axis on which each category keeps its last level beyond the training range.
+// Paired with an ordered feature, such as a month or a temperature, it would fit transient events, so a time with only
+// three knots gets no such pair, and beside returns nil.
 func (f *fit) beside(p, other *pairFeature) *pairFeature {
 	if timed := p.axis > 1 && f.Axes[p.axis-2].Forecast; timed && other.ordered <= 2 {
 		return &pairFeature{p.axis - 1, p.bins, p.count, p.ordered}
@@ -87,7 +91,7 @@ func (f *fit) beside(p, other *pairFeature) *pairFeature {
 	return p
 }
 
-// effectSizes returns about the variance of each feature's effects, by its first column.
+// effectSizes estimates the variance of each feature's main effect. The result is keyed by the feature's first column.
 func (f *fit) effectSizes() map[uint32]float64 {
 	sizes := map[uint32]float64{}
 	for _, o := range f.outputs {
@@ -115,8 +119,9 @@ func (f *fit) effectSizes() map[uint32]float64 {
 	return sizes
 }
 
-// promise estimates the log of the Bayes factor of a pair from the gradients and Hessians of rows, summed in its
-// bins (Lou, Caruana, Gehrke and Hooker, 2013). Neighbouring bins are merged too, which finds weak smooth effects.
+// promise estimates the log Bayes factor in favor of adding the pair, from the rows' gradients and Hessians summed in a
+// table of its features' bins (Lou, Caruana, Gehrke and Hooker, 2013). It also tries coarser tables, which reveal weak
+// but smooth effects, and returns the best result. sums is working memory.
 func (p *pair) promise(sums [][2]float64, rows [][2]float64, dispersion float64) (best float64) {
 	a, b := *p.a, *p.b
 	clear(sums[:a.count*b.count])
@@ -136,8 +141,10 @@ func (p *pair) promise(sums [][2]float64, rows [][2]float64, dispersion float64)
 			inverse := 1 / (c[1] + float64(0.05*total)/float64(len(cells)) + 1e-100)
 			chiSquare, freedom = chiSquare+float64(float64(c[0]*c[0])*inverse), freedom+float64(c[1]*inverse)
 		}
-		freedom = float64(freedom*float64((a.count-1)*(b.count-1))) / float64(len(cells)) // the rest is the features' own
+		// subtract the degrees of freedom of the two main effects.
+		freedom = float64(freedom*float64((a.count-1)*(b.count-1))) / float64(len(cells))
 		if chiSquare /= dispersion; freedom > 0 && chiSquare > freedom {
+			// This is the log Bayes factor of a χ² statistic under the normal prior whose variance suits it best.
 			best = max(best, (chiSquare-freedom-float64(freedom*linalg.Log(chiSquare/freedom)))/2)
 		}
 		if a.ordered <= 2 && b.ordered <= 2 {
@@ -147,7 +154,7 @@ func (p *pair) promise(sums [][2]float64, rows [][2]float64, dispersion float64)
 	}
 }
 
-// halve merges neighbouring bins in place, and returns the features with their new bins.
+// halve merges each two adjacent ordered bins of a table, in place, and returns the features with their new bin counts.
 func halve(cells [][2]float64, a, b pairFeature) (pairFeature, pairFeature) {
 	bin := func(f *pairFeature, i int) int {
 		switch {
@@ -173,13 +180,14 @@ func halve(cells [][2]float64, a, b pairFeature) (pairFeature, pairFeature) {
 	return a, b
 }
 
-// proposal is a pair that an output may get.
+// proposal is a pair that screening suggests for one output.
 type proposal struct {
 	pair, output int
 	promise      float64
 }
 
-// screen returns the most promising pairs that the outputs lack, up to so many of each, the best first.
+// screen returns the most promising pairs that the outputs do not have yet, best first. It returns at most each pairs
+// per output.
 func (f *fit) screen(pairs []*pair, each int) (all []proposal) {
 	sums, rows := make([][2]float64, 64*64), make([][2]float64, f.rows())
 	for k, o := range f.outputs {
@@ -205,8 +213,8 @@ func (f *fit) screen(pairs []*pair, each int) (all []proposal) {
 
 func byPromise(a, b proposal) int { return cmp.Compare(b.promise, a.promise) }
 
-// propose gives the outputs new pairs, which the next sweep accepts or rejects. The model has no more than
-// limit distinct pairs then.
+// propose adds the proposed pairs to their outputs on trial; the next sweep keeps or rejects them. It skips those that
+// would give the model more than limit distinct pairs, or more than maxEffects effects.
 func (f *fit) propose(pairs []*pair, proposals []proposal, limit int) {
 	has, effects := map[*pair]bool{}, f.Effects()
 	for _, p := range f.pairs() {
@@ -225,7 +233,7 @@ func (f *fit) propose(pairs []*pair, proposals []proposal, limit int) {
 	}
 }
 
-// pairs returns those that some output has.
+// pairs returns the distinct pairs that are in at least one output.
 func (f *fit) pairs() (pairs []*pair) {
 	for _, o := range f.outputs {
 		for _, t := range o.terms {

@@ -15,16 +15,18 @@ import (
 )
 
 const (
-	// maxWeights and maxEffects bound the two kinds of parameters over all outputs, so that a round is one message.
+	// maxWeights and maxEffects limit the linear weights and the effects of all outputs together, so that a round's
+	// parameters fit in one message.
 	maxWeights, maxEffects = 1 << 21, 1 << 19
-	// maxOutputs bounds the classes, and maxPenalties their terms, which keeps the job below its size limit.
+	// maxOutputs limits the classes, and maxPenalties the terms of all classes together. The job stores a penalty for
+	// each, and must stay below its size limit.
 	maxOutputs, maxPenalties = 128, 40_000
-	// maxSampleValues bounds the rows of the sample times its curves.
+	// maxSampleValues limits the sample's rows times its curves, and so the memory of the search.
 	maxSampleValues = 1 << 24
 )
 
-// SampleRows returns how many rows the search needs of a plan's data. Rare labels need more, and its memory grows
-// with rows times outputs.
+// SampleRows returns the number of rows that Search should sample. If a class or an event is rare, it takes more,
+// aiming at 30,000 informative rows. With many outputs it takes fewer, since memory grows with rows times outputs.
 func SampleRows(p *plan.Plan) int {
 	const usual, most, informative = 1 << 17, 1 << 19, 30_000
 	s, share := p.Train.Statistics, 1.0
@@ -39,42 +41,45 @@ func SampleRows(p *plan.Plan) int {
 
 // Sample is what the search works on.
 type Sample struct {
-	// Plan is that of the job before the search. Its manifest has the statistics.
+	// Plan is the job's plan before the search. Its manifest must have the statistics.
 	Plan *plan.Plan
-	// Rows are training rows in their own units, with their folds under data.split.
+	// Rows are unscaled training rows. With data.split, they have their folds.
 	Rows *batch.CSR
-	// Spans are the features of a table. Raw says that rows are sparse, and any column may be a number.
+	// Spans are the features of a table. Raw says that the input is sparse instead, so that any column may be a numeric
+	// feature.
 	Spans []feature.Span
 	Raw   bool
 }
 
-// problem is the sample as all fits see it. They do not change it.
+// problem is the prepared sample, which all fits share and none of them changes.
 type problem struct {
 	*design
-	*layout     // with all axes, and the curves
+	*layout     // has every candidate axis, but only the curves as terms
 	byColumn    *columnIndex
-	lineColumns [][]float64 // ones, and the line of each curve at the rows
+	lineColumns [][]float64 // a column of ones for the bias, then each curve's line at each row
 	folds       []uint8
-	times       []*feature.Span // that get a forecast
+	times       []*feature.Span // the time features that get a forecast
 	loss        objective.Function
-	measure     objective.Function // the same without smoothing
-	smoothing   float64            // of loss; only the search changes it, between its steps
-	null        []float64          // margins of the null model
-	classLabels []float32          // nil for one output
+	measure     objective.Function // loss without smoothing, by which fits are compared
+	smoothing   float64            // the smoothing width of the pinball loss, which search.sharpen narrows
+	null        []float64          // the margin of each output under the null model
+	classLabels []float32          // the label of each output's class; nil if there is one output
 	multinomial bool
-	// forecastsSplit says that the validation rows are the latest of a datetime that gets a forecast.
+	// forecastsSplit says that the data is split by a datetime that gets a forecast, so that the validation rows are
+	// the latest.
 	forecastsSplit bool
-	// likelihood says that the loss is a negative log-likelihood without a dispersion of its own.
+	// likelihood says that the loss is a classifier's negative log-likelihood, which has no dispersion to estimate.
 	likelihood bool
-	// vanishingCurvature says that the loss has next to no curvature far from its minimum.
+	// vanishingCurvature says that the second derivative of the loss tends to 0 far from its minimum. See
+	// maxNewtonStep.
 	vanishingCurvature bool
 	leastDispersion    float64
-	l2                 float64 // the penalty of linearParts if the job gives one, else 0
+	l2                 float64 // the penalty strength of linearParts if the job sets one, and otherwise 0
 }
 
-// Search chooses the terms of an additive model and their penalties. If they predict held-out rows no better
-// than a linear model, and the job asks for none by name, and no datetime needs a forecast, the basis has no terms.
-// The error is that of ctx, or param.Invalid.
+// Search chooses the terms of an additive model and their penalties. If they predict the validation rows no better than
+// a linear model, the basis has no terms, unless the job asks for a specific curve or a datetime needs a forecast. Any
+// error is that of ctx, or a param.Invalid.
 func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 	byName := slices.ContainsFunc(s.Spans, func(x feature.Span) bool { return x.Spline != 0 || x.Monotone != 0 })
 	plain := &plan.AdditiveSearch{Basis: &basis.Basis{Columns: uint32(s.Plan.Train.Columns)}}
@@ -100,12 +105,12 @@ func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 	if found.Basis.HasTerms() && (helps || byName || len(p.times) > 0 && p.times[0].Time) {
 		return found, nil
 	}
-	plain.Basis.Axes = found.Basis.Axes // for their shares
+	plain.Basis.Axes = found.Basis.Axes // keep the axes, whose shares describe the data
 	plain.Summary = "the model is linear, since curves and pairs do not clearly lower the validation loss"
 	return plain, nil
 }
 
-// problem returns nil if there is nothing to search.
+// problem prepares the sample for the search. It returns nil if no feature can have a curve or be in a pair.
 func (s *Sample) problem() *problem {
 	j := *s.Plan.Job
 	b, times := s.chooseAxes()
@@ -120,7 +125,7 @@ func (s *Sample) problem() *problem {
 		p.forecastsSplit = slices.ContainsFunc(times, func(t *feature.Span) bool { return t.Time && t.Column == split.Time })
 	}
 	p.vanishingCurvature = p.likelihood || loss.Labels == objective.Counts
-	draft := newLayout(b, s.Plan.Width, false) // its lines and shapes lack the shares
+	draft := newLayout(b, s.Plan.Width, false) // only for locating the rows; the real layout needs their shares
 	p.add(draft.Locator, draft.curved, rows, func(int) bool { return true })
 	setShares(b, p.design)
 	p.layout, p.byColumn, p.folds = newLayout(b, s.Plan.Width, j.Model.RawPenalty), indexColumns(&p.plain, int(b.Columns)), s.folds(rows)
@@ -135,7 +140,7 @@ func (s *Sample) problem() *problem {
 	return p
 }
 
-// weighted returns the rows with the weights of their classes.
+// weighted returns the rows, with each row's weight multiplied by the weight of its class.
 func (s *Sample) weighted() *batch.CSR {
 	rows, weights, labels := *s.Rows, s.Plan.ClassWeights(), s.Plan.Train.LabelValues()
 	if weights == nil {
@@ -150,7 +155,8 @@ func (s *Sample) weighted() *batch.CSR {
 	return &rows
 }
 
-// folds returns those of the rows that have a weight. Without data.split each run of rows has one of every fold.
+// folds returns the validation fold of each row whose weight is not 0. Without data.split, each run of param.Parts
+// consecutive rows gets every fold once, from a random start, which keeps the folds balanced on sorted data.
 func (s *Sample) folds(rows *batch.CSR) (folds []uint8) {
 	seed := linalg.Mix(s.Plan.Job.Run.Seed)
 	for i := range rows.Rows() {
@@ -183,7 +189,7 @@ func (p *problem) setLoss(of *plan.Plan) {
 		loss = objective.Of("logistic").New(objective.Settings{PositiveLabel: 1})
 	}
 	if loss.Margins {
-		p.leastDispersion = 0.1 // rows beyond the margin have no gradient
+		p.leastDispersion = 0.1 // with a hinge loss, most rows have no gradient, so the estimate could be near 0
 	}
 	p.smoothing = of.Scaling.Smoothing
 	p.measure = loss.Smoothed(objective.Smoothing{})

@@ -8,12 +8,14 @@ import (
 	"parley/internal/objective"
 )
 
-// relevance measures how much single columns say of the label, whatever the shape of their effect.
+// relevance measures how much a single column says about the label, whatever the shape of its effect.
 type relevance struct {
 	*columnIndex
-	outputs         []uint8   // of the rows: their class, or 0
-	weights, values []float64 // of the rows; a value is the weighted label, or the weight of a class's row
-	totals          []float64 // of the values by output, and then of the weights
+	outputs []uint8 // each row's class, or 0 if the model has one output
+	// weights has each row's weight times its exposure. values has its weighted label, or in a multiclass model its
+	// weight.
+	weights, values []float64
+	totals          []float64 // the sum of the values for each output, followed by the sum of the weights
 }
 
 func (s *Sample) newRelevance(columns *columnIndex) *relevance {
@@ -25,7 +27,8 @@ func (s *Sample) newRelevance(columns *columnIndex) *relevance {
 			label = 1
 		}
 		value := float64(weight * float64(label))
-		weight = float64(weight * linalg.Exp(linalg.WithExposure(0, s.Rows.Exposure, i))) // the exposure
+		// multiply by the row's exposure.
+		weight = float64(weight * linalg.Exp(linalg.WithExposure(0, s.Rows.Exposure, i)))
 		r.outputs, r.weights, r.values = append(r.outputs, uint8(k)), append(r.weights, weight), append(r.values, value)
 		r.totals[k] += value
 		r.totals[s.Plan.Width] += weight
@@ -33,7 +36,8 @@ func (s *Sample) newRelevance(columns *columnIndex) *relevance {
 	return r
 }
 
-// of returns the sum of squares that a few bins of a column explain. Its zeros are one of them.
+// of returns the sum of squares of the label that a column explains, as in a one-way analysis of variance. The groups
+// are a few quantile bins of its nonzeros, and one more for its zeros.
 func (r *relevance) of(column uint32) (squares float64) {
 	const bins, sampled = 8, 256
 	rows, values := r.column(column)

@@ -13,14 +13,15 @@ import (
 	"parley/internal/plan"
 )
 
-// result returns the basis and the parameters of the fit to all rows.
+// result returns the basis and the parameters of the fit to all rows of the sample.
 func (s *search) result() *plan.AdditiveSearch {
 	f := s.fits[0]
 	pairs := f.pairs()
 	b, axes := f.basisWith(pairs)
-	b.Unit, b.Smoothing = float64(rounded(s.unit())), f.smoothing/8 // the start is near, so the corner can be sharp
+	// Training starts near the optimum, so it can afford a sharper kink in the pinball loss than the search.
+	b.Unit, b.Smoothing = float64(rounded(s.unit())), f.smoothing/8
 	l := newLayout(b, len(f.outputs), s.plan.Job.Model.RawPenalty)
-	l.evenLevels = s.plan.Job.Has(compat.EvenPairLevels) // as in training: forecasts build on the finished terms
+	l.evenLevels = s.plan.Job.Has(compat.EvenPairLevels) // as in New, since the forecasts build on the purified terms
 	all := make([]float64, l.parameters())
 	for k, o := range f.outputs {
 		w := l.output(all, k)
@@ -41,13 +42,13 @@ func (s *search) result() *plan.AdditiveSearch {
 			b.Terms[index].Penalties[k] = rounded(f.strength(&t.part))
 		}
 	}
-	for i, a := range axes { // the search is over, so the rows take the axes of the result
+	for i, a := range axes { // renumber the rows' places in place, since the search no longer needs its own axes
 		f.places[i] = f.places[a]
 	}
 	finished := slices.Clone(all)
 	l.setImportance(finished, f.design, s.plan.Scaling.LabelScale)
 	summary := s.summary(len(l.lines), len(pairs)) + f.setForecasts(l, all, finished)
-	start, _ := binary.Append(nil, binary.LittleEndian, linalg.Singles(all)) // of float32s it never fails
+	start, _ := binary.Append(nil, binary.LittleEndian, linalg.Singles(all)) // cannot fail for a []float32
 	return &plan.AdditiveSearch{Basis: b, Start: start, Summary: summary}
 }
 
@@ -61,8 +62,8 @@ func (s *search) summary(curves, pairs int) string {
 	return text
 }
 
-// basisWith returns the basis of the curves, some pairs and the forecasts, and where its axes are among those of the search.
-// It keeps the categorical ones, whose shares describe the data.
+// basisWith returns the basis that has the curves, the given pairs and the forecasts. axes maps each of its axes to the
+// index of that axis in the search. Unused categorical axes are kept too, since their shares describe the data.
 func (f *fit) basisWith(pairs []*pair) (b *basis.Basis, axes []int) {
 	var terms [][]int
 	for _, t := range f.Terms {
@@ -90,8 +91,9 @@ func (f *fit) basisWith(pairs []*pair) (b *basis.Basis, axes []int) {
 	return b, axes
 }
 
-// setImportance sets that of the terms and groups, from the first rows of a sample. unit is that of
-// the margins. It finishes all.
+// setImportance sets the importance of each term and group: the mean absolute deviation of its contribution to the
+// margin, over the first rows of the sample. unit converts margins to the unit of the labels. It applies finishOutput
+// to all, in place.
 func (l *layout) setImportance(all []float64, d *design, unit float64) {
 	values := make([]float64, min(d.rows(), 1<<13))
 	terms, groups := make([]float64, len(l.Terms)), make([]float64, len(l.Groups))
@@ -100,7 +102,7 @@ func (l *layout) setImportance(all []float64, d *design, unit float64) {
 		l.finishOutput(w)
 		for i, s := range l.shapes {
 			effects, cells := l.effects(w, i), make([][4]float64, s.size)
-			if i < len(l.lines) { // of a trend
+			if i < len(l.lines) { // a trend keeps its slope outside of its effects, so add it back
 				linalg.AddScaled(effects, l.lines[i].values, w[l.axis(i).First]*l.lines[i].scale)
 			}
 			clear(values)
@@ -139,8 +141,8 @@ func meanDeviation(values, weights []float64) (deviation float64) {
 	return deviation / total
 }
 
-// rounded returns a number with four digits, which keeps a basis short. A positive one stays so, and
-// within the range of float32. Others become 0.
+// rounded rounds x to four significant digits, which keeps the JSON of a basis short. A positive x stays positive and
+// within the range of float32. Anything else becomes 0.
 func rounded(x float64) float32 {
 	if !(x > 0) {
 		return 0

@@ -12,29 +12,31 @@ import (
 )
 
 const (
-	// Gains in the mean loss, as shares of search.unit: below negligible, sweeps and tuning end, and below worthwhile
-	// no further pairs are sought.
+	// These are thresholds on a gain in the mean loss, as fractions of search.unit. Sweeps and tuning end when they
+	// gain less than negligible, and the search for pairs ends when a round gains less than worthwhile.
 	negligible, worthwhile = 2e-3, 1e-2
-	// With fewer than fewRows, a gain is often chance, so the criterion alone is not enough.
+	// With fewer than fewRows rows, a gain is often chance, so the information criterion alone is not trusted.
 	fewRows = 400
-	// Each of up to maxRounds proposes so many pairs for each output. With model.interactions auto, the model has up to maxPairs.
+	// Pairs are added in up to maxRounds rounds, each of which tries at most proposed pairs per output. With
+	// model.interactions auto, the model has at most maxPairs.
 	maxRounds, proposed, maxPairs = 6, 12, 200
 )
 
-// search fits one model to all rows, and in the same steps one without each validation fold. The loss of the
-// rows that those leave out decides which steps are kept.
+// search fits one model to all rows of the sample and, in the same steps, one for each validation fold without that
+// fold's rows. Their validation loss decides which steps are kept.
 type search struct {
 	ctx       context.Context
 	plan      *plan.Plan
-	fits      []*fit // the first has all rows
+	fits      []*fit // the fit to all rows, followed by one for each validation fold
 	nullLoss  float64
-	validated int // rows
+	validated int // the number of validation rows in all folds
 }
 
 func newSearch(ctx context.Context, p *problem, of *plan.Plan) *search {
-	const enough = 700 // validation rows
+	const enough = 700 // folds are added until there are this many validation rows
 	s := &search{ctx: ctx, plan: of, fits: []*fit{p.newFit(0)}}
-	// An even number of fits keeps two cores busy.
+	// Add another fold if the number of fits is odd, since two cores run it at no extra cost. With data.split, aim at
+	// ten times as many validation rows.
 	for fold := 1; fold <= of.Train.Folds.Validating() && (s.validated < enough || len(s.fits)%2 == 1 || of.Train.Folds != nil && s.validated < 10*enough); fold++ {
 		if f := p.newFit(uint8(fold)); len(f.held) > 0 && len(f.held) < p.rows() {
 			s.fits, s.validated = append(s.fits, f), s.validated+len(f.held)
@@ -44,7 +46,7 @@ func newSearch(ctx context.Context, p *problem, of *plan.Plan) *search {
 	return s
 }
 
-// meanLoss returns that of all rows.
+// meanLoss returns the mean loss over all rows of the sample, including the fit's validation rows.
 func (f *fit) meanLoss() (loss float64) {
 	for i := range f.rows() {
 		loss += f.rowLoss(f.measure, i)
@@ -52,8 +54,9 @@ func (f *fit) meanLoss() (loss float64) {
 	return loss / float64(f.rows())
 }
 
-// unit returns the loss of a row that gains are measured by: what the model has gained over the null model, or
-// what it has left to gain, if that is less.
+// unit returns the scale by which gains in the mean loss are judged: what the model has gained over the null model, or
+// the remaining loss if that is less. It is at least 1% of the remaining loss, so that a model that has gained nothing
+// still has a threshold.
 func (s *search) unit() float64 {
 	f := s.fits[0]
 	loss := f.meanLoss()
@@ -77,7 +80,8 @@ func clones(fits []*fit) (all []*fit) {
 	return all
 }
 
-// sweeps has the fits take up to so many, until one gains little.
+// sweeps runs at most the given number of sweeps on each fit, until one gains a negligible amount. With learn, the
+// sweeps also update the penalties.
 func (s *search) sweeps(fits []*fit, most int, learn bool) {
 	little := negligible * s.unit() * float64(fits[0].rows())
 	each(fits, func(_ int, f *fit) { f.converge(s.ctx, most, learn, little) })
@@ -96,7 +100,8 @@ func heldOut(fits []*fit) (losses []float64) {
 	return losses
 }
 
-// advantage returns by how much the mean of some losses is below that of others, also in standard errors.
+// advantage compares two models by their losses on the same rows. It returns the mean amount by which losses are lower
+// than others, and the z-score of that paired difference.
 func advantage(losses, others []float64) (mean, z float64) {
 	var squares float64
 	for i, x := range losses {
@@ -110,7 +115,9 @@ func advantage(losses, others []float64) (mean, z float64) {
 func (s *search) run() (helps bool) {
 	s.sweeps(s.fits, 3, true)
 	s.sharpen()
-	early := clones(s.fits) // converged slopes can separate classes, and leave the curves nothing to explain
+	// The curves will start from here, since fully converged slopes can separate the classes and leave the curves
+	// nothing to explain.
+	early := clones(s.fits)
 	s.sweeps(s.fits, 20, true)
 	s.tune(linearParts)
 	straight, before, factor := heldOut(s.fits), s.criterion(), s.fits[0].factors[linearParts]
@@ -126,15 +133,20 @@ func (s *search) run() (helps bool) {
 	return s.beats(straight, before)
 }
 
-// beats reports whether the fits are clearly better than those that had some validation losses and a criterion.
+// beats reports whether the current fits are clearly better than earlier ones, given those fits' validation losses and
+// information criterion. The thresholds on z and on the gain are tuned, and ask for more evidence on fewer rows: they
+// trade keeping curves that fit noise against missing real ones.
 func (s *search) beats(losses []float64, criterion float64) bool {
 	mean, z := advantage(heldOut(s.fits), losses)
 	rows, gain := s.fits[0].rows(), criterion-s.criterion()
-	// A few outliers can hide a real gain from the validation loss. The criterion assumes independent rows.
+	// A few outliers can hide a real gain from the validation loss, so a large gain in the criterion is enough. That
+	// does not hold with data.split, since the criterion assumes independent rows.
 	if rows >= fewRows && z > -1 && gain > 40 && s.plan.Train.Folds == nil {
 		return true
 	}
-	if s.fits[0].likelihood { // the criterion asks too much of pooled curves: it counts the freedom that they share once for each
+	// The criterion is too strict for a classifier's pooled curves, since it counts their shared degrees of freedom
+	// once for each curve.
+	if s.fits[0].likelihood {
 		return s.nats(mean) > 5 && (z > 2.6 || z > 1.1 && rows >= 200 || z > 0.5 && rows >= 1000)
 	}
 	if rows < fewRows {
@@ -143,14 +155,16 @@ func (s *search) beats(losses []float64, criterion float64) bool {
 	return z > 2 || z > 0.5 && gain > 10
 }
 
-// nats returns a mean gain in a classifier's validation loss as that of the log-likelihood of all validation rows.
-// Where classes are nearly separable, many tiny gains are significant, and still less than one unseen error would cost.
+// nats converts a mean gain in a classifier's validation loss to the total gain in log-likelihood over all validation
+// rows. A z-score is not enough where classes are nearly separable: many tiny gains can be significant, and still add
+// up to less than one unseen error would cost.
 func (s *search) nats(mean float64) float64 {
 	weights := s.fits[0].weights
 	return mean * float64(s.validated) * float64(len(weights)) / linalg.Sum(weights)
 }
 
-// sharpen keeps the corner of the pinball loss narrow beside the residuals, as these shrink, and fits again.
+// sharpen narrows the smoothing of the pinball loss's kink as the residuals shrink, and then refits. The width follows
+// the median absolute residual, and falls by at most a factor of 10 per call.
 func (s *search) sharpen() {
 	f, q := s.fits[0], s.plan.Job.Model.Quantile
 	if f.smoothing == 0 {
@@ -166,7 +180,9 @@ func (s *search) sharpen() {
 	s.sweeps(s.fits, 3, true)
 }
 
-// criterion returns half of Akaike's information criterion of the fit to all rows, for its present dispersion.
+// criterion returns half of Akaike's information criterion (AIC) of the fit to all rows: the negative log-likelihood
+// plus the effective degrees of freedom. If the dispersion is estimated, the former is n/2·log(dispersion), up to a
+// constant.
 func (s *search) criterion() float64 {
 	f := s.fits[0]
 	n := float64(f.rows())
@@ -183,15 +199,17 @@ func (s *search) criterion() float64 {
 func (f *fit) addCurves() {
 	for _, o := range f.outputs {
 		for curve := range f.lines {
-			if s := f.shapes[curve]; s.size > 2 || s.monotone != 0 || f.axis(curve).Chain() < 2 { // else it is its line
+			// A curve of only two knots adds nothing to its line.
+			if s := f.shapes[curve]; s.size > 2 || s.monotone != 0 || f.axis(curve).Chain() < 2 {
 				o.terms = append(o.terms, &term{part: part{class: curveParts, w: make([]float64, s.size)}, shape: s, curve: curve})
 			}
 		}
 	}
 }
 
-// tune multiplies the penalties of a class by the power of a factor that has the least validation loss. Weaker
-// ones need more evidence. Those of the slopes fall with those of the curves, which keeps the two in balance.
+// tune multiplies the penalties of a class of parts by step or 1/step, repeatedly, as long as the validation loss
+// falls. Weakening them takes more evidence than strengthening, since it risks overfitting. If the curves' penalties
+// fall, those of the slopes fall too, which keeps the two in balance.
 func (s *search) tune(c class) {
 	const step, mostSteps = 3.0, 8
 	best, steps := s.fits[1:], 0

@@ -7,31 +7,34 @@ import (
 	"parley/internal/linalg"
 )
 
-// period is a point of a series. Its time counts periods, and weights have the mean 1.
+// period is one observation of a time series. time is measured in periods, and the weights of a series have the mean 1.
 type period struct {
 	time, value, weight float64
 	month               int
 }
 
-// ramp rises with time between two times, and is constant elsewhere. One with two finite ends is a shift of the level.
+// ramp is a trend component that rises linearly between two times, and is constant outside of them. With two finite
+// ends it is a level shift, and with an infinite end a slope.
 type ramp struct{ from, to float64 }
 
-// series is a structural time series model (Harvey, 1989) as a Gaussian process. Its parts are chosen by the
-// marginal likelihood, which scores the prediction of each period from the earlier ones.
+// series is a structural time series model (Harvey, 1989) in the form of a Gaussian process. Its components are chosen
+// by the marginal likelihood, which scores how well each period is predicted from the earlier ones.
 type series struct {
-	periods []period // ascending
-	year    float64  // in periods; 0 without a season
-	// spells is the share of the noise that is correlated, over about so many periods as memory says.
+	periods []period // in ascending order of time
+	year    float64  // the number of periods in a year; 0 if there is no seasonal component
+	// spells is the fraction of the noise variance that is autocorrelated, with a correlation that decays as
+	// exp(-distance/memory).
 	spells, memory float64
-	// The variances of a smooth season, of single months and of a random walk's step, where noise has 1.
+	// These are the variances of a smooth yearly season, of each calendar month's own effect and of one step of a
+	// random walk, relative to a noise variance of 1.
 	season, months, walk float64
 	ramps                []ramp
-	continues            bool      // ramps go on beyond the periods
-	dual                 []float64 // the inverse covariance times the values
+	continues            bool      // slopes are extrapolated beyond the observed periods
+	dual                 []float64 // the inverse covariance matrix times the values, which gives predictions
 }
 
-// fitSeries returns the most probable model of some periods. It may have a slope that continues, if so many of the
-// latest periods bear it out. With latest 0 it has none.
+// fitSeries returns the most probable model of the periods, by a grid search over the variances. The model may have a
+// slope that continues into the future, if the last latest periods confirm it. With latest 0 it has none.
 func fitSeries(periods []period, year float64, latest int) (best *series) {
 	seasons, least := [][2]float64{{0, 0}, {0.7, 0}, {5, 0}, {100, 0}, {0.2, 0.7}, {2, 4}, {20, 50}}, 0.0
 	if year == 0 {
@@ -55,7 +58,7 @@ func fitSeries(periods []period, year float64, latest int) (best *series) {
 	return best
 }
 
-// at returns the expected value at the time and in the month of p.
+// at returns the model's prediction (the posterior mean) for the time and the month of p.
 func (s *series) at(p period) (value float64) {
 	for i, q := range s.periods {
 		value += float64(s.dual[i] * s.covariance(p, q))
@@ -64,10 +67,11 @@ func (s *series) at(p period) (value float64) {
 }
 
 func (s *series) covariance(p, q period) float64 {
-	const diffuse = 1e6 // the variance of the level and of a ramp's height
+	const diffuse = 1e6 // a nearly flat prior variance for the level and for each ramp's height
 	distance, walked := math.Abs(p.time-q.time), max(0, min(p.time, q.time)-s.periods[0].time)
 	c := diffuse + float64(s.walk*walked) + float64(s.spells*linalg.Exp(-distance/s.memory))
-	if _, d := math.Modf(distance / s.year); s.season > 0 { // a periodic cubic spline
+	// The covariance function of a periodic cubic spline, scaled to variance 1.
+	if _, d := math.Modf(distance / s.year); s.season > 0 {
 		c += float64(s.season * (1 - float64(30*d*d*(1-d)*(1-d))))
 	}
 	if p.month == q.month {
@@ -79,7 +83,7 @@ func (s *series) covariance(p, q period) float64 {
 	return c
 }
 
-// height returns that of a ramp, which rises by 1 between the first and the last period.
+// height returns the value of a ramp at a time, scaled so that it rises by 1 between the first and the last period.
 func (s *series) height(r ramp, time float64) float64 {
 	within := ramp{max(r.from, s.periods[0].time), min(r.to, s.periods[len(s.periods)-1].time)}
 	if !s.continues {
@@ -88,7 +92,7 @@ func (s *series) height(r ramp, time float64) float64 {
 	return (max(r.from, min(time, r.to)) - within.from) / (within.to - within.from)
 }
 
-// solve sets dual, and returns the Cholesky factor of the periods' covariance, and their values whitened by it.
+// solve sets s.dual. It returns the Cholesky factor L of the periods' covariance matrix, and the whitened values L⁻¹·y.
 func (s *series) solve() (factor, values []float64) {
 	n := len(s.periods)
 	factor, noise := make([]float64, n*n), make([]float64, n)
@@ -106,7 +110,8 @@ func (s *series) solve() (factor, values []float64) {
 	return factor, values
 }
 
-// chooseRamps adds up to three by forward selection, and returns the negative log of the posterior, up to a constant.
+// chooseRamps adds up to three ramps by forward selection, and returns the model's negative log posterior, up to a
+// constant. Unless sloped is set, no ramp may continue into the future.
 func (s *series) chooseRamps(sloped bool) float64 {
 	n, end := len(s.periods), math.Inf(1)
 	factor, rest := s.solve()
@@ -114,7 +119,7 @@ func (s *series) chooseRamps(sloped bool) float64 {
 	complexity := float64(logN*min(1, math.Ceil(s.walk))) + min(1, math.Ceil(s.season))
 	for i, p := range s.periods {
 		if complexity += linalg.Log(factor[i*n+i]); s.walk == 0 && 1 < i && i < n-1 {
-			begun := s.periods[i*2/3].time // a slope that goes on has lasted for a third of the series
+			begun := s.periods[i*2/3].time // a slope must have lasted for a third of the series to be extrapolated
 			ramps = append(ramps, ramp{s.periods[i-1].time, p.time}, ramp{-end, begun}, ramp{begun, end})
 		}
 	}
@@ -129,7 +134,9 @@ func (s *series) chooseRamps(sloped bool) float64 {
 	for {
 		squares, best, bestPrice := linalg.Dot(rest, rest), -1, 0.0
 		least := misfit(squares)
-		for j, column := range columns { // all but the straight line also pay for the choice of their time
+		// A ramp must gain more than its price, a BIC-like penalty with tuned constants. All but the straight line (j =
+		// 0) pay a further log n for the choice of their time.
+		for j, column := range columns {
 			size, product := linalg.Dot(column, column), linalg.Dot(column, rest)
 			price := float64(logN*(0.4+float64(min(j, 1)))) + float64(0.5*linalg.Log1p(float64(10*size)))
 			if cost := misfit(squares-product*product/size) + price; size > 1e-9 && (sloped || ramps[j].to < end) && cost < least {
@@ -147,8 +154,9 @@ func (s *series) chooseRamps(sloped bool) float64 {
 	}
 }
 
-// slopeHolds validates the slope by time: fitted without so many of the latest periods, it must not predict them
-// clearly worse than the level at which it then stood. Season and shifts are taken as known.
+// slopeHolds backtests the slope. It refits the trend without the last latest periods, and reports whether
+// extrapolating it predicts them with less than 1.5 times the squared error of holding the level constant. The season
+// and the level shifts are taken as known.
 func (s *series) slopeHolds(latest int) bool {
 	early, periods := *s, slices.Clone(s.periods)
 	early.season, early.months = 0, 0
@@ -158,7 +166,8 @@ func (s *series) slopeHolds(latest int) bool {
 	}
 	early.periods = periods[:len(periods)-latest]
 	end := early.periods[len(early.periods)-1].time
-	if slices.ContainsFunc(early.ramps, func(r ramp) bool { return r.from >= end }) { // the slope is too recent for that
+	// The slope begins within the held-out periods, so hold out fewer.
+	if slices.ContainsFunc(early.ramps, func(r ramp) bool { return r.from >= end }) {
 		return latest > 1 && s.slopeHolds(latest/2)
 	}
 	early.solve()

@@ -23,20 +23,20 @@ const (
 // optimizer is L-BFGS, preconditioned by the Hessians of the terms. It implements ps.Solver.
 type optimizer struct {
 	Method
-	objective  float64         // at the best point
-	stepLength float64         // of the trial point, as a multiple of the direction
-	backtracks int             // since the last accepted step
-	iterations int             // accepted steps
-	gains      [window]float64 // the last decreases of the objective
+	objective  float64         // the objective at the best point so far
+	stepLength float64         // the trial point is the best point plus this multiple of the direction
+	backtracks int             // the rejected trials since the last accepted step
+	iterations int             // the number of accepted steps
+	gains      [window]float64 // what the most recent steps decreased the objective by
 	done       bool
 
 	best, gradient, direction []float64
-	trial                     []float64          // the point of the next round
-	steps, changes            [history][]float64 // of the point and of its gradient, by iteration modulo history
+	trial                     []float64          // the point that the next round evaluates
+	steps, changes            [history][]float64 // the L-BFGS pairs s and y, indexed by iteration modulo history
 	hessians                  []float64
 
-	totals  totals   // of the current round
-	factors []factor // a cache, by output and term
+	totals  totals   // the loss and weight of the current round
+	factors []factor // the cached factorization of each term's Hessian, by output and term
 }
 
 // NewState implements ps.FullBatch.
@@ -93,7 +93,7 @@ func (s *optimizer) Step(round param.Round, sums []float32) {
 	s.setTrial()
 }
 
-// Progress implements ps.ProgressReporter. Sample weights have the mean 1, so the rows stand for their sum.
+// Progress implements ps.ProgressReporter. Row weights have the mean 1, so the number of rows stands in for their sum.
 func (s *optimizer) Progress(rows int64) optim.Progress {
 	return optim.Progress{Objective: s.objective, Measure: linalg.Sum(s.gains[:]), Threshold: s.tolerance * s.Unit * float64(rows)}
 }
@@ -112,7 +112,9 @@ func (s *optimizer) accept(objective float64, gradient []float64, first bool) {
 	copy(s.gradient, gradient)
 	s.objective, s.stepLength, s.backtracks = objective, 1, 0
 	s.setDirection()
-	if first { // each term would correct the whole error by itself
+	// The preconditioner treats the terms as independent, so each would correct the whole error by itself. Without
+	// history to make up for that, shorten the first step.
+	if first {
 		s.stepLength = 1 / math.Sqrt(float64(1+len(s.shapes)+len(s.Groups)))
 	}
 }
@@ -134,7 +136,7 @@ func (s *optimizer) setTrial() {
 	copy(point, s.best)
 	linalg.AddScaled(point, s.direction, s.stepLength)
 	for curve := range s.lines {
-		makeMonotone(s.axis(curve), s.effects(point, curve)) // such models have one output
+		makeMonotone(s.axis(curve), s.effects(point, curve)) // a model with monotone curves has only one output
 	}
 	for i, x := range point {
 		point[i] = float64(float32(x))
@@ -175,7 +177,7 @@ func (s *optimizer) setDirection() {
 	}
 }
 
-// eachWeight calls visit with each column of an output that has a weight or a slope, and its penalty.
+// eachWeight calls visit for each column that has an ordinary weight or a slope, with its penalty strength in output k.
 func (l *layout) eachWeight(k int, visit func(column uint32, penalty float64)) {
 	for _, g := range l.Groups {
 		for c := g.First; c < g.End; c++ {
@@ -189,8 +191,8 @@ func (l *layout) eachWeight(k int, visit func(column uint32, penalty float64)) {
 	}
 }
 
-// penalize returns the penalty of a point, and adds its gradient. It clears the gradient of the terms that
-// an output lacks, and of fixed groups.
+// penalize returns the penalty at a point, and adds the penalty's gradient to gradient. It zeroes the gradient of fixed
+// groups and of terms with the penalty 0, which must not change.
 func (l *layout) penalize(gradient, point []float64) (penalty float64) {
 	for k := range l.outputs {
 		g, w := l.output(gradient, k), l.output(point, k)
@@ -219,8 +221,8 @@ func (l *layout) penalize(gradient, point []float64) (penalty float64) {
 	return penalty / 2
 }
 
-// precondition multiplies x by the inverse of the Hessian at the start, without its entries between different
-// terms and weights.
+// precondition multiplies x by the inverse of a block-diagonal approximation of the Hessian at the starting point. Each
+// term is a block, and each weight is a block of its own.
 func (s *optimizer) precondition(x []float64) {
 	for k := range s.outputs {
 		own, packed := s.output(x, k), s.hessians[k*s.layout.hessians():][:s.layout.hessians()]
@@ -238,8 +240,8 @@ func (s *optimizer) precondition(x []float64) {
 	}
 }
 
-// factorize sets the factors of a term from the Hessians of an output. It also fills in the diagonal element
-// for the slope of a curve.
+// factorize factorizes a term's penalized Hessian into f. packed has the Hessians of one output, in the format of
+// layout.hessians. For a curve, it also fills in the diagonal element of the slope in packed.
 func (s *optimizer) factorize(f *factor, packed []float64, term int, strength float64) {
 	shape := s.shapes[term]
 	f.shape = shape

@@ -8,25 +8,27 @@ import (
 	"parley/internal/linalg"
 )
 
-// shape is the geometry of a term, and its penalty. It is immutable.
+// shape is the geometry of a term and its penalty matrix. It is immutable.
 //
-// The penalty of a curve is the sum of its squared differences between neighbouring nodes, each divided by
-// their distance: the prior of a random walk. That of a pair is the Kronecker product of two such matrices.
-// So Hessian and penalty are band matrices of the same form.
+// The penalty of a curve is the sum of the squared differences between adjacent nodes, each divided by their distance,
+// which corresponds to a random-walk prior. The penalty of a pair is the Kronecker product of two such matrices. The
+// Hessian and the penalty are thus band matrices with the same structure.
 type shape struct {
-	outer, inner int // axes; a curve has the outer axis -1
-	size, width  int // nodes of the term, and of its inner axis
-	band         int // diagonals above the main one
+	outer, inner int // the indexes of the axes; outer is -1 for a curve
+	size, width  int // the number of nodes of the term, and of its inner axis
+	band         int // the number of nonzero diagonals above the main one
 	prior        []stencil
-	// own is the prior without its anchors, and has this rank. It does not penalize what other parts can express
-	// too: the level of a curve, and the main effects in a pair. The strength of the penalty is estimated with it.
+	// own is the penalty matrix prior without its anchors, and rank is its rank. It leaves unpenalized what other parts
+	// can also express: the level of a curve, and the main effects of a pair. The penalty's strength is estimated with
+	// it.
 	own      []stencil
 	rank     int
 	monotone int
 }
 
-// The variances of the prior at the median node of an axis, where a walk along all of it has 1. A pair is
-// small along its medians, which leaves main effects to the curves. A curve's level is nearly free.
+// An anchor pins the random walk at the median node of an axis. These are its prior variances there, relative to a
+// variance of 1 for a walk along the whole axis. A pair is held near 0 along its medians, which leaves main effects to
+// the curves. A curve's level is nearly free.
 const pairAnchor, curveAnchor = 0.1, 100.0
 
 func newShape(b *basis.Basis, axes []int) *shape {
@@ -48,10 +50,11 @@ func newShape(b *basis.Basis, axes []int) *shape {
 	return s
 }
 
-// chain is the tridiagonal penalty of one axis.
+// chain is the tridiagonal penalty matrix of one axis. Its leading, ordered nodes form a random walk, and each other
+// node has an independent ridge penalty.
 type chain struct {
 	diagonal, next []float64
-	median, rank   int // the median is -1 if no nodes are neighbours
+	median, rank   int // the median node, or -1 if no nodes are ordered; the rank of the matrix
 }
 
 func chainOf(a *basis.Axis) chain {
@@ -83,21 +86,21 @@ func kronecker(outer, inner chain) []stencil {
 	return product
 }
 
-// distance returns that between the nodes j and j+1, where the whole axis has 1. Knots are near quantiles, so
-// it is mostly one of ranks, which no skew affects.
+// distance returns the distance between the nodes j and j+1, as a fraction of the whole axis. Knots are near quantiles,
+// so it is mostly a difference of ranks, which skew does not affect.
 func distance(a *basis.Axis, j int) float64 {
 	steps := float64(a.Chain() - 1)
 	switch {
 	case !a.Numeric():
 		return 1 / steps
-	case a.Trend && steps == 1: // a straight line, which is all in its slope
+	case a.Trend && steps == 1: // the feature is linear: a huge penalty leaves its whole effect to the slope
 		return 1e-6
 	}
 	gap := (float64(a.Knots[j+1]) - float64(a.Knots[j])) / (float64(a.Knots[len(a.Knots)-1]) - float64(a.Knots[0]))
 	return (1-rawShare)/steps + float64(rawShare*gap)
 }
 
-// median returns the node in the middle of the rows that are on a chain.
+// median returns the weighted median of an axis's ordered nodes.
 func median(a *basis.Axis) int {
 	rest := 0.0
 	for _, x := range a.Shares[:a.Chain()] {
@@ -112,7 +115,7 @@ func median(a *basis.Axis) int {
 	return 0
 }
 
-// offsets returns how many nodes later the entries of a stencil are.
+// offsets returns, for each entry of a stencil, how far its column is to the right of the diagonal.
 func (s *shape) offsets() [5]int { return [5]int{0, 1, s.width - 1, s.width, s.width + 1} }
 
 // times sets dst to the product of a matrix and x.
@@ -136,21 +139,22 @@ func (s *shape) roughness(prior []stencil, x []float64) float64 {
 	return linalg.Dot(product, x)
 }
 
-// factor is L·D·Lᵀ of a band matrix. Row i has element i of D, and then column i of L below its diagonal.
+// factor is the L·D·Lᵀ factorization of a band matrix. Row i of rows has D[i], followed by column i of L below the
+// diagonal.
 type factor struct {
 	*shape
 	rows []float64
 }
 
-// factorize sets f to the factors of hessian + penalty·prior. Where tied holds of a node, a very large penalty
-// keeps the next one equal to it.
+// factorize factorizes hessian + penalty·prior into f. If tied[i] is set, a very large penalty keeps node i+1 equal to
+// node i.
 func (f *factor) factorize(s *shape, hessian, prior []stencil, penalty float64, tied []bool) {
 	n, offsets := s.band+1, s.offsets()
 	f.shape, f.rows = s, slices.Grow(f.rows[:0], (s.size+n)*n)[:(s.size+n)*n]
 	clear(f.rows)
 	ridge, stiff := 0.0, 0.0
 	for i := range hessian {
-		ridge += float64(1e-10 * hessian[i][0]) // for nodes that neither rows nor the prior say anything of
+		ridge += float64(1e-10 * hessian[i][0]) // keeps the matrix definite if a node has no rows and no prior
 	}
 	for i := range hessian {
 		row := f.rows[i*n:][:n]
@@ -167,7 +171,7 @@ func (f *factor) factorize(s *shape, hessian, prior []stencil, penalty float64, 
 	}
 	for i := range s.size {
 		row := f.rows[i*n:][:n]
-		row[0] = max(row[0], float64(1e-12*hessian[i][0])+1e-100) // which only rounding breaks
+		row[0] = max(row[0], float64(1e-12*hessian[i][0])+1e-100) // only rounding errors can make a pivot this small
 		inverse := 1 / row[0]
 		for d := 1; d < n; d++ {
 			l, from := float64(row[d]*inverse), row[d:]
@@ -198,7 +202,7 @@ func (f *factor) solve(x []float64) {
 	}
 }
 
-// logDeterminant returns that of the factorized matrix.
+// logDeterminant returns the logarithm of the determinant of the factorized matrix.
 func (f *factor) logDeterminant() (sum float64) {
 	for i := range f.size {
 		sum += linalg.Log(f.rows[i*(f.band+1)])
@@ -206,8 +210,8 @@ func (f *factor) logDeterminant() (sum float64) {
 	return sum
 }
 
-// trace returns that of the inverse times a matrix. It needs only the band of the inverse (Takahashi, Fagan and
-// Chen, 1973), which replaces the factors.
+// trace returns trace(A⁻¹·m), where A is the factorized matrix. That needs only the band of A⁻¹ (Takahashi, Fagan and
+// Chen, 1973), which overwrites the factorization.
 func (f *factor) trace(m []stencil) (trace float64) {
 	n, offsets := f.band+1, f.offsets()
 	var space [2 * (basis.MaxNodes + 2)]float64
@@ -237,7 +241,8 @@ func (f *factor) trace(m []stencil) (trace float64) {
 	return trace
 }
 
-// ties says of each node of a monotone curve whether the next one fails to go on in its direction. It is nil for other terms.
+// ties reports for each node of a monotone curve whether the constraint to the next node is active, that is, whether
+// the curve is flat there or goes the wrong way. It returns nil for other terms.
 func (s *shape) ties(a *basis.Axis, w []float64) (tied []bool) {
 	for j := 0; s.monotone != 0 && j+1 < a.Chain(); j++ {
 		tied = append(tied, float64(s.monotone)*(w[j+1]-w[j]) <= 0)
@@ -245,7 +250,7 @@ func (s *shape) ties(a *basis.Axis, w []float64) (tied []bool) {
 	return tied
 }
 
-// makeMonotone moves a curve to the nearest monotone one, by pooling adjacent violators.
+// makeMonotone projects a curve onto the monotone ones, by weighted isotonic regression (pool adjacent violators).
 func makeMonotone(a *basis.Axis, w []float64) {
 	type pool struct {
 		mean, weight float64
@@ -266,14 +271,14 @@ func makeMonotone(a *basis.Axis, w []float64) {
 	}
 }
 
-// line is the straight part of a curve with the slope 1: its values at the nodes are (knot - center) / scale.
-// A monotone curve has none.
+// line is the linear component of a curve for a slope of 1: its value at a knot is (knot - center) / scale. For a
+// monotone curve it is all zeros.
 type line struct {
 	values        []float64
 	center, scale float64
 }
 
-// lineOf returns the line of a numeric axis. Its slope is in standard deviations, unless raw is set.
+// lineOf returns the line of a numeric axis. Its scale is the feature's standard deviation, or 1 if raw is set.
 func lineOf(a *basis.Axis, raw bool) line {
 	l := line{values: make([]float64, a.Nodes()), scale: 1}
 	var total, squares float64

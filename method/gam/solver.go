@@ -6,31 +6,31 @@ import (
 	"parley/internal/linalg"
 )
 
-// solver takes the steps of one sweep over the parts of an output. Each minimizes the quadratic model of the
+// solver runs one backfitting sweep over the parts of an output. Each step minimizes a quadratic approximation of the
 // loss, so the loss itself is computed only before and after the sweep.
 //
-// A part's penalty is MacKay's update (1992) towards the maximum of the marginal likelihood, with the other
-// parts taken as known: freedom · dispersion / roughness.
+// A part's penalty strength follows MacKay's update (1992), degrees of freedom · dispersion / roughness. Its fixed
+// point maximizes the marginal likelihood, with the other parts taken as known.
 type solver struct {
 	*fit
 	*output
 	learn bool
-	total float64 // of the curvatures
+	total float64 // the sum of the rows' second derivatives, which sets the scale of the penalties
 }
 
 // leastEvidence is the log Bayes factor that a new pair must reach.
 const leastEvidence = 0.5
 
-// tempering multiplies the dispersion in the marginal likelihood of each class. Taking the other parts as known
-// counts the freedom that parts share once for each, which would make the penalties too strong.
+// tempering multiplies the dispersion in the marginal likelihood, for each class of parts. Taking the other parts as
+// known counts their shared degrees of freedom once for each part, which would make the penalties too strong.
 var tempering = [classes]float64{1, 0.7, 0.6}
 
-// firstPenalty is the share of the total curvature that a penalty begins with.
+// firstPenalty is the initial penalty strength of a part, as a fraction of solver.total.
 const firstPenalty = 1e-3
 
 // pooledFreedom is the weight, in degrees of freedom, of a hyperprior that pulls the penalties of a classifier's curves
-// towards their common one. Labels say little, so that each curve's own evidence would keep a few curves by chance and
-// flatten the others.
+// towards a common value. Class labels carry little information, so each curve's own evidence would keep a few curves
+// by chance and flatten the others.
 const pooledFreedom = 0.7
 
 // meanRoughness returns the roughness per degree of freedom, over all curves of the output.
@@ -44,7 +44,8 @@ func (s *solver) meanRoughness() float64 {
 	return roughness / (freedom + 1e-3)
 }
 
-// update sets the penalty of a part from its solution.
+// update applies MacKay's update to a part's penalty, given the degrees of freedom and the roughness of its solution.
+// For stability, the penalty changes by at most a factor of 30 at a time.
 func (s *solver) update(p *part, freedom, roughness float64) {
 	p.freedom, p.ownRoughness = max(0, freedom), roughness
 	if s.likelihood && p.class == curveParts {
@@ -54,7 +55,8 @@ func (s *solver) update(p *part, freedom, roughness float64) {
 	p.penalty = max(1e-10*s.total, p.penalty/30, min(next, 30*p.penalty, 10*s.total))
 }
 
-// updates returns how many times the penalty of a part is to be updated, and gives it a first one.
+// updates returns how many times to update a part's penalty in this sweep. A new part gets an initial penalty and three
+// updates.
 func (s *solver) updates(p *part) int {
 	if p.penalty == 0 {
 		p.penalty = float64(firstPenalty * s.total)
@@ -66,7 +68,7 @@ func (s *solver) updates(p *part) int {
 	return 0
 }
 
-// move adds the step to the change of the margins, and updates the gradients.
+// move adds s.step to the sweep's change of the margins, updates the gradients to match, and clears s.step.
 func (s *solver) move() {
 	change, gradients, hessians := s.change[:len(s.step)], s.gradients[:len(s.step)], s.hessians[:len(s.step)]
 	for i, x := range s.step {
@@ -98,7 +100,7 @@ func (s *solver) solveLines() {
 	s.move()
 }
 
-// gramOf returns the weighted products of columns. It takes some rows at a time, which stay in the cache.
+// gramOf returns the weighted Gram matrix XᵀWX of the columns. It works on blocks of rows that fit in the CPU cache.
 func gramOf(columns [][]float64, weights []float64) []float64 {
 	const together = 512
 	n := len(columns)
@@ -118,8 +120,8 @@ func gramOf(columns [][]float64, weights []float64) []float64 {
 	return gram
 }
 
-// solveRidge solves a system with a penalty on all but the first element. If asked, it returns the degrees of
-// freedom of those.
+// solveRidge solves (gram + penalty·I)·w = target, except that the first element, the bias, has no penalty. If
+// withFreedom is set, it also returns the effective degrees of freedom of the penalized elements.
 func solveRidge(gram, target []float64, penalty float64, withFreedom bool) (w []float64, freedom float64) {
 	n := len(target)
 	l, least := slices.Clone(gram), make([]float64, n)
@@ -133,7 +135,8 @@ func solveRidge(gram, target []float64, penalty float64, withFreedom bool) (w []
 	w = slices.Clone(target)
 	linalg.SolveFactor(l, w)
 	linalg.SolveTransposed(l, w)
-	for j := 1; j < n && withFreedom; j++ { // element j of the inverse's diagonal is the squared norm of L⁻¹·eⱼ
+	// Element j adds 1 - penalty·(A⁻¹)ⱼⱼ for the penalized matrix A = L·Lᵀ, and (A⁻¹)ⱼⱼ is the squared norm of L⁻¹·eⱼ.
+	for j := 1; j < n && withFreedom; j++ {
 		x := least[:n-j]
 		x[0] = 1 / l[j*n+j]
 		for i := 1; i < len(x); i++ {
@@ -144,7 +147,8 @@ func solveRidge(gram, target []float64, penalty float64, withFreedom bool) (w []
 	return w, freedom
 }
 
-// solveGroup solves for the weights of a group, one column after the other. That is exact for categories.
+// solveGroup updates the weights of a group by one pass of coordinate descent. That is exact for one-hot columns, which
+// share no rows.
 func (s *solver) solveGroup(index int) {
 	p, g := &s.groups[index], &s.Groups[index]
 	updates, strength := s.updates(p), s.strength(p)
@@ -177,9 +181,10 @@ func (s *solver) solveGroup(index int) {
 	}
 }
 
-// solveTerms solves for each term. New pairs come last, and stay only with enough evidence.
+// solveTerms solves for each term in turn. Newly proposed pairs come last, and are kept only with enough evidence.
 func (s *solver) solveTerms() {
-	const mostRejected = 4 // in a row, after which the remaining ones promise too little
+	// After this many rejections in a row, the remaining, less promising pairs are dropped untried.
+	const mostRejected = 4
 	rejected := 0
 	s.terms = slices.DeleteFunc(s.terms, func(t *term) bool {
 		if rejected < mostRejected && s.solveTerm(t) {
@@ -227,14 +232,14 @@ func (s *solver) solveTerm(t *term) bool {
 	return true
 }
 
-// evidence solves for a term, and returns the log of the marginal likelihood up to a constant.
+// evidence solves for a term with the given penalty, and returns the log marginal likelihood, up to a constant.
 func (s *solver) evidence(w []float64, t *term, target []float64, penalty float64) float64 {
 	s.solveFor(w, t, t.own, target, penalty)
 	return (linalg.Dot(target, w)/(s.dispersion*tempering[t.class]) - s.factor.logDeterminant() + float64(float64(t.rank)*linalg.Log(penalty))) / 2
 }
 
-// solveFor sets w to the solution for a penalty. For a monotone curve it ties the nodes that are out of order,
-// and releases those that pull apart, until the ties stay the same.
+// solveFor sets w to a term's solution for the given penalty. For a monotone curve it is an active-set method: it ties
+// adjacent nodes that violate the order, and releases those that pull apart, until the ties stop changing.
 func (s *solver) solveFor(w []float64, t *term, prior []stencil, target []float64, penalty float64) {
 	const mostTries = 50
 	a := &s.Axes[t.inner]
@@ -254,8 +259,8 @@ func (s *solver) solveFor(w []float64, t *term, prior []stencil, target []float6
 	}
 }
 
-// straighten moves a curve's level to the bias, and as much of its line to the slope as makes their penalties
-// least. That changes no margin, and would take backfitting many sweeps.
+// straighten moves a curve's level to the bias, and moves the amount of its linear trend to the slope that minimizes
+// their combined penalty. This changes no margin, but backfitting would take many sweeps to get there.
 func (s *solver) straighten(t *term) {
 	lines, line := &s.output.lines, s.problem.lines[t.curve].values
 	center, along := median(&s.Axes[t.inner]), make([]float64, t.size)

@@ -17,30 +17,31 @@ import (
 )
 
 const (
-	// cacheBytes is the memory in which a host keeps its workers' rows between passes.
+	// cacheBytes is the memory in which a trainer keeps its workers' rows between passes.
 	cacheBytes = 256 << 20
-	// blockRows is about how many rows go through the loops together, which stay in the processor's cache.
+	// blockRows is the approximate number of rows that are processed together, few enough to stay in the CPU cache.
 	blockRows = 2048
 )
 
-// workers is the worker half, for all workers of a host. It implements trainer.FullBatch.
+// workers is the trainer's side of the method, shared by all workers on one trainer. It implements trainer.FullBatch.
 type workers struct {
 	Method
 	trainer.DenseWorkers
-	single  objective.Function // the loss, unless classes is
+	single  objective.Function // the loss of a model with one output; nil if classes is set
 	classes *softmax.Model
 	point   []float32
-	cells   [][][4]float64 // of each output's terms at the point; nil for those that it lacks
-	caches  sync.Map       // of param.Worker to *rowCache
+	cells   [][][4]float64 // the cell coefficients at point, by output and term; nil for unused terms
+	caches  sync.Map       // maps each param.Worker to its *rowCache
 }
 
-// rowCache has the first blocks of a worker's rows. The others are loaded in each pass.
+// rowCache has as many of a worker's first blocks as fit in the cache. The others are loaded again in each pass.
 type rowCache struct {
 	blocks []block
 	shards int // the number of shards in the blocks
 }
 
-// block is the rows of some shards. trained includes those of weight 0.
+// block has the rows of some shards. trained counts their training rows, including those of weight 0, which design
+// omits.
 type block struct {
 	*design
 	trained int64
@@ -74,7 +75,7 @@ func (w *workers) Prepare(a trainer.Assignment) error {
 	return nil
 }
 
-// load fills d with the next block of some shards, and returns how many of them it used.
+// load fills d with a block of rows from the first of the shards, and returns the number of shards that it used.
 func (w *workers) load(a trainer.Assignment, d *design, shards []param.ShardID, spare *batch.RowBuffer) (b block, n int, err error) {
 	d.reset()
 	for b.design = d; n < len(shards) && d.rows() < blockRows; n++ {
@@ -93,7 +94,7 @@ func (w *workers) load(a trainer.Assignment, d *design, shards []param.ShardID, 
 	return b, n, nil
 }
 
-// Read takes the trial point. The first round starts from the result of the search.
+// Read takes the trial point from the range's attachment. The first round uses the result of Search instead.
 func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 	n := w.parameters()
 	attachment := make([]float32, n+1)
@@ -130,11 +131,13 @@ type pass struct {
 	*workers
 	trained int64
 	totals
-	// gradient and diagonal are of the columns and the bias. cellGradients and moments are like cells.
+	// gradient and diagonal (of the Hessian) are summed for the columns and the bias. cellGradients and moments are the
+	// sums of sumGradients and sumHessians, and are indexed like cells.
 	gradient, diagonal []float64
 	cellGradients      [][][4]float64
 	moments            [][][9]float64
-	margins, hessians  []float64 // of a block, by output; margins become derivatives
+	// For the current block, by output and row. derive overwrites the margins with the gradients.
+	margins, hessians []float64
 }
 
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
@@ -219,7 +222,7 @@ func (p *pass) setMargins(margins []float64, d *design, k int) {
 	}
 }
 
-// derive adds the loss of a block, and sets its weighted derivatives.
+// derive adds a block's loss to the totals, and sets each row's weighted gradient and second derivative.
 func (p *pass) derive(d *design) {
 	n, g, h := d.rows(), make([]float64, p.outputs), make([]float64, p.outputs)
 	for i, weight := range d.weights {

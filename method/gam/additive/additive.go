@@ -1,8 +1,8 @@
-// Package additive has the model of a job with curves and pairs. It expands rows by its basis.Basis, and
-// leaves the rest to the linear or softmax model, whose weights are those of the columns, then the effects,
-// and then the biases. Package method/gam trains it.
+// Package additive is the model of a job with curves and pairs. It expands each row into the basis functions of its
+// basis.Basis, and leaves the rest to the linear or softmax model. That model's weights are those of the original
+// columns, then the terms' effects, and then the biases. Package method/gam trains it.
 //
-// A Model holds no parameters; any number of goroutines may use it at once.
+// A Model holds no parameters, and is safe for concurrent use.
 package additive
 
 import (
@@ -15,7 +15,8 @@ import (
 	"parley/method/softmax"
 )
 
-// Model evaluates and predicts. One of Single and Classes is set, and only its methods may be called.
+// Model evaluates and predicts. Exactly one of Single and Classes is set, and only the methods that delegate to that
+// one may be called.
 type Model struct {
 	Single  *linear.Model
 	Classes *softmax.Model
@@ -23,13 +24,13 @@ type Model struct {
 	buffers sync.Pool // of *buffer
 }
 
-// buffer is the memory of some expanded rows.
+// buffer is the reusable memory for expanded rows.
 type buffer struct {
 	rows   batch.CSR
 	places []basis.Place
 }
 
-// expanded calls use with the expansion of some rows.
+// expanded calls use with the rows expanded into basis functions. Rows for which keep is false stay empty.
 func (m *Model) expanded(rows *batch.CSR, keep func(i int) bool, use func(*batch.CSR)) {
 	b, _ := m.buffers.Get().(*buffer)
 	if b == nil {
@@ -60,19 +61,19 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 	})
 }
 
-// Predict is that of linear.Model.
+// Predict expands the rows, and calls linear.Model.Predict.
 func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []float32 {
 	m.expanded(rows, nil, func(rows *batch.CSR) { dst = m.Single.Predict(dst, rows, weights) })
 	return dst
 }
 
-// PredictClasses is that of softmax.Model.
+// PredictClasses expands the rows, and calls softmax.Model.PredictClasses.
 func (m *Model) PredictClasses(dst []int, rows *batch.CSR, weights []float32) []int {
 	m.expanded(rows, nil, func(rows *batch.CSR) { dst = m.Classes.PredictClasses(dst, rows, weights) })
 	return dst
 }
 
-// Probabilities is that of softmax.Model.
+// Probabilities expands the rows, and calls softmax.Model.Probabilities.
 func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32) []float32 {
 	m.expanded(rows, nil, func(rows *batch.CSR) { dst = m.Classes.Probabilities(dst, rows, weights) })
 	return dst

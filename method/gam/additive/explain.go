@@ -7,8 +7,8 @@ import (
 	"parley/internal/batch"
 )
 
-// Explain appends the parts of a row's margin by feature, for a model with one output.
-// A numeric feature has its first column, and half of each pair goes to each of its features.
+// Explain appends each feature's contribution to a row's margin, for a model with one output. A numeric feature is
+// identified by its first column. A pair's effect is divided equally between its two features.
 func (m *Model) Explain(dst []batch.Contribution, columns []uint32, values, weights []float32) []batch.Contribution {
 	l := m.Locator
 	add := func(column uint32, x float32) {
