@@ -7,9 +7,10 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/encoding"
 	"github.com/parquet-go/parquet-go/encoding/bitpacked"
+	"github.com/parquet-go/parquet-go/encoding/bytestreamsplit"
+	plainencoding "github.com/parquet-go/parquet-go/encoding/plain"
 	"github.com/parquet-go/parquet-go/encoding/rle"
 	"github.com/parquet-go/parquet-go/format"
 
@@ -30,27 +31,27 @@ type pageDecoder struct {
 
 // decode returns n values of a file. It may overwrite data.
 func (d *pageDecoder) decode(in *inputFile, encoded format.Encoding, column *schemaNode, data []byte, n int) (v parquetValues, err error) {
-	kind := parquet.Kind(column.Type.V)
+	kind := column.Type.V
 	isDeltaString := encoded == format.DeltaLengthByteArray || encoded == format.DeltaByteArray
 	if n == 0 { // writers differ in what such a page holds
 		encoded, data = format.Plain, nil
 	}
 	switch {
-	case encoded == format.Plain && kind == parquet.ByteArray:
+	case encoded == format.Plain && kind == format.ByteArray:
 		return d.plainStrings(data, n)
 	case encoded == format.Plain || encoded == format.ByteStreamSplit:
 		return d.decodePlain(encoded, column, data, n)
-	case encoded == format.RLE && kind == parquet.Boolean:
+	case encoded == format.RLE && kind == format.Boolean:
 		return d.runBooleans(data, n)
-	case encoded == format.DeltaBinaryPacked && kind == parquet.Int32:
+	case encoded == format.DeltaBinaryPacked && kind == format.Int32:
 		d.ints, _, err = decodeDeltas(d.ints, data, n)
 		return encoding.Int32Values(d.ints), err
-	case encoded == format.DeltaBinaryPacked && kind == parquet.Int64:
+	case encoded == format.DeltaBinaryPacked && kind == format.Int64:
 		d.longs, _, err = decodeDeltas(d.longs, data, n)
 		return encoding.Int64Values(d.longs), err
-	case isDeltaString && kind == parquet.ByteArray:
+	case isDeltaString && kind == format.ByteArray:
 		return d.deltaStrings(in, encoded, data, n)
-	case isDeltaString && kind == parquet.FixedLenByteArray:
+	case isDeltaString && kind == format.FixedLenByteArray:
 		if v, err = d.deltaStrings(in, encoded, data, n); err != nil {
 			return v, err
 		}
@@ -113,32 +114,35 @@ func (d *pageDecoder) plainStrings(data []byte, n int) (v parquetValues, err err
 // decodePlain has the library decode PLAIN or BYTE_STREAM_SPLIT, whose values are no larger than
 // their data.
 func (d *pageDecoder) decodePlain(encoded format.Encoding, column *schemaNode, data []byte, n int) (v parquetValues, err error) {
-	codec := parquet.LookupEncoding(encoded)
+	var codec encoding.Encoding = new(plainencoding.Encoding)
+	if encoded == format.ByteStreamSplit {
+		codec = new(bytestreamsplit.Encoding)
+	}
 	dst := d.values
 	if codec.CanDecodeInPlace() {
 		dst = data
 	}
 	there := 0
-	switch kind := parquet.Kind(column.Type.V); kind {
-	case parquet.Boolean:
+	switch kind := column.Type.V; kind {
+	case format.Boolean:
 		v, err = encoding.DecodeBoolean(encoding.BooleanValues(dst), data, codec)
 		there = 8 * len(v.Boolean())
-	case parquet.Int32:
+	case format.Int32:
 		v, err = encoding.DecodeInt32(encoding.Int32ValuesFromBytes(dst), data, codec)
 		there = len(v.Int32())
-	case parquet.Int64:
+	case format.Int64:
 		v, err = encoding.DecodeInt64(encoding.Int64ValuesFromBytes(dst), data, codec)
 		there = len(v.Int64())
-	case parquet.Int96:
+	case format.Int96:
 		v, err = encoding.DecodeInt96(encoding.Int96ValuesFromBytes(dst), data, codec)
 		there = len(v.Int96())
-	case parquet.Float:
+	case format.Float:
 		v, err = encoding.DecodeFloat(encoding.FloatValuesFromBytes(dst), data, codec)
 		there = len(v.Float())
-	case parquet.Double:
+	case format.Double:
 		v, err = encoding.DecodeDouble(encoding.DoubleValuesFromBytes(dst), data, codec)
 		there = len(v.Double())
-	case parquet.FixedLenByteArray:
+	case format.FixedLenByteArray:
 		size := int(column.TypeLength.V)
 		if size <= 0 {
 			return v, corruptf("byte strings of %d bytes", size)
@@ -175,7 +179,7 @@ func (d *pageDecoder) dictionaryIndices(data []byte, n, size int) ([]int32, erro
 	if err != nil {
 		return nil, err
 	}
-	d.places, err = parquet.RLEDictionary.DecodeInt32(d.places[:0], held)
+	d.places, err = new(rle.DictionaryEncoding).DecodeInt32(d.places[:0], held)
 	if err == nil && len(d.places) < n {
 		err = corruptf("a page has %d values, expected %d", len(d.places), n)
 	}

@@ -3,7 +3,6 @@ package columnar
 import (
 	"io"
 
-	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/format"
 
@@ -178,11 +177,11 @@ func (l *listReader[T]) load() error {
 // parquetSparseType returns which of a sparse file's types a column has.
 func parquetSparseType(c *schemaNode) int {
 	switch {
-	case c.isLeaf() && !c.repeated() && plain(c.SchemaElement) && parquet.Kind(c.Type.V) == parquet.Float:
+	case c.isLeaf() && !c.repeated() && plain(c.SchemaElement) && c.Type.V == format.Float:
 		return float32Type
-	case isListOf(c, parquet.Float) && plain(c.children[0].children[0].SchemaElement):
+	case isListOf(c, format.Float) && plain(c.children[0].children[0].SchemaElement):
 		return float32ListType
-	case isListOf(c, parquet.Int32) && typeIsUint32(c.children[0].children[0].SchemaElement):
+	case isListOf(c, format.Int32) && typeIsUint32(c.children[0].children[0].SchemaElement):
 		return uint32ListType
 	}
 	return otherType

@@ -1,9 +1,5 @@
 package columnar
 
-import (
-	"github.com/parquet-go/parquet-go"
-)
-
 // Stored makes a Parquet column of an unsupported type readable as it is stored, such as a UUID as
 // its 16 bytes. Such values can be compared, but are no features. It
 // returns the position of an added field, or the given one if that is supported or is no plain column.
@@ -16,7 +12,7 @@ func (f *File) Stored(field int) int {
 	if !c.isLeaf() || c.repeated() {
 		return field
 	}
-	kind, values := physical(parquet.Kind(c.Type.V))
+	kind, values := physical(c.Type.V)
 	s.addField(Field{Name: c.Name, Kind: kind, Type: f.schema.Fields[field].Type, Unsupported: values == nil}, parquetColumn{schemaNode: c, values: values})
 	s.open = append(s.open, nil)
 	return len(s.columns) - 1

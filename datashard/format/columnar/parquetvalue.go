@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/encoding"
 	"github.com/parquet-go/parquet-go/format"
@@ -31,15 +30,15 @@ func parquetType(c *schemaNode) (kind table.Kind, name string, make func(parquet
 	}
 	kind, make = annotated(e)
 	if make == nil && plain(e) {
-		kind, make = physical(parquet.Kind(e.Type.V))
+		kind, make = physical(e.Type.V)
 	}
 	return kind, typeName(e), make
 }
 
 // maybeBytes reports whether a column has byte strings of which nothing says that they are text.
 func maybeBytes(c *schemaNode) bool {
-	kind := parquet.Kind(c.Type.V)
-	return c.isLeaf() && !c.repeated() && (kind == parquet.ByteArray || kind == parquet.FixedLenByteArray) && c.LogicalType.Value == nil && !c.ConvertedType.Valid
+	kind := c.Type.V
+	return c.isLeaf() && !c.repeated() && (kind == format.ByteArray || kind == format.FixedLenByteArray) && c.LogicalType.Value == nil && !c.ConvertedType.Valid
 }
 
 // typeName is the type in Parquet's words, integers in Go's.
@@ -99,26 +98,26 @@ func plain(e *format.SchemaElement) bool {
 }
 
 // physical returns the values of types that say no more than how they are kept.
-func physical(kind parquet.Kind) (table.Kind, func(parquetValues) valueAccessors) {
+func physical(kind format.Type) (table.Kind, func(parquetValues) valueAccessors) {
 	switch kind {
-	case parquet.Boolean:
+	case format.Boolean:
 		return table.Text, func(v parquetValues) valueAccessors {
 			bits := v.Boolean()
 			return booleans(func(i int) bool { return bits[i/8]>>(i%8)&1 == 1 })
 		}
-	case parquet.Int32:
+	case format.Int32:
 		return table.Number, func(v parquetValues) valueAccessors { return numbers(v.Int32()) }
-	case parquet.Int64:
+	case format.Int64:
 		return table.Number, func(v parquetValues) valueAccessors { return int64Values(v.Int64()) }
-	case parquet.Int96:
+	case format.Int96:
 		return table.Time, func(v parquetValues) valueAccessors { return sparkTimes(v.Int96()) }
-	case parquet.Float:
+	case format.Float:
 		return table.Number, func(v parquetValues) valueAccessors { return numbers(v.Float()) }
-	case parquet.Double:
+	case format.Double:
 		return table.Number, func(v parquetValues) valueAccessors { return numbers(v.Double()) }
-	case parquet.ByteArray:
+	case format.ByteArray:
 		return table.Text, func(v parquetValues) valueAccessors { return packedTexts(v.ByteArray()) }
-	case parquet.FixedLenByteArray:
+	case format.FixedLenByteArray:
 		return table.Text, func(v parquetValues) valueAccessors { return texts(byteStrings(v)) }
 	}
 	return table.Text, nil
@@ -127,7 +126,7 @@ func physical(kind parquet.Kind) (table.Kind, func(parquetValues) valueAccessors
 // annotated returns the values of types with an annotation that changes how they
 // are read; nil if there is none, or one that is not supported.
 func annotated(e *format.SchemaElement) (table.Kind, func(parquetValues) valueAccessors) {
-	kind := parquet.Kind(e.Type.V)
+	kind := e.Type.V
 	switch t := e.LogicalType.Value.(type) {
 	case nil:
 		return converted(e)
@@ -160,7 +159,7 @@ func converted(e *format.SchemaElement) (table.Kind, func(parquetValues) valueAc
 	if !e.ConvertedType.Valid {
 		return table.Text, nil
 	}
-	kind := parquet.Kind(e.Type.V)
+	kind := e.Type.V
 	switch e.ConvertedType.V {
 	case deprecated.Uint8, deprecated.Uint16, deprecated.Uint32, deprecated.Uint64:
 		return unsigned(kind)
@@ -180,31 +179,31 @@ func converted(e *format.SchemaElement) (table.Kind, func(parquetValues) valueAc
 	return table.Text, nil
 }
 
-func unsigned(kind parquet.Kind) (table.Kind, func(parquetValues) valueAccessors) {
+func unsigned(kind format.Type) (table.Kind, func(parquetValues) valueAccessors) {
 	switch kind {
-	case parquet.Int32:
+	case format.Int32:
 		return table.Number, func(v parquetValues) valueAccessors { return numbers(v.Uint32()) }
-	case parquet.Int64:
+	case format.Int64:
 		return table.Number, func(v parquetValues) valueAccessors { return int64Values(v.Uint64()) }
 	}
 	return table.Text, nil
 }
 
-func instants(kind parquet.Kind, unit int64) (table.Kind, func(parquetValues) valueAccessors) {
+func instants(kind format.Type, unit int64) (table.Kind, func(parquetValues) valueAccessors) {
 	switch kind {
-	case parquet.Int32:
+	case format.Int32:
 		return table.Time, func(v parquetValues) valueAccessors { return times(v.Int32(), unit) }
-	case parquet.Int64:
+	case format.Int64:
 		return table.Time, func(v parquetValues) valueAccessors { return times(v.Int64(), unit) }
 	}
 	return table.Text, nil
 }
 
-func clockTimes(kind parquet.Kind, unit int64) (table.Kind, func(parquetValues) valueAccessors) {
+func clockTimes(kind format.Type, unit int64) (table.Kind, func(parquetValues) valueAccessors) {
 	switch kind {
-	case parquet.Int32:
+	case format.Int32:
 		return table.Text, func(v parquetValues) valueAccessors { return timesOfDay(v.Int32(), unit) }
-	case parquet.Int64:
+	case format.Int64:
 		return table.Text, func(v parquetValues) valueAccessors { return timesOfDay(v.Int64(), unit) }
 	}
 	return table.Text, nil
@@ -257,7 +256,7 @@ func byteStrings(v parquetValues) func(i int) []byte {
 	return func(i int) []byte { return data[offsets[i]:offsets[i+1]] }
 }
 
-func parquetDecimals(kind parquet.Kind, precision, scale int) (table.Kind, func(parquetValues) valueAccessors) {
+func parquetDecimals(kind format.Type, precision, scale int) (table.Kind, func(parquetValues) valueAccessors) {
 	if precision < 1 || scale < 0 || scale > maxScale {
 		return table.Text, nil
 	}
@@ -266,7 +265,7 @@ func parquetDecimals(kind parquet.Kind, precision, scale int) (table.Kind, func(
 		as = table.Number
 	}
 	switch kind {
-	case parquet.Int32, parquet.Int64, parquet.ByteArray, parquet.FixedLenByteArray:
+	case format.Int32, format.Int64, format.ByteArray, format.FixedLenByteArray:
 		return as, func(v parquetValues) valueAccessors {
 			switch v.Kind() {
 			case encoding.Int32:

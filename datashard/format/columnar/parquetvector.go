@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/format"
 
 	"parley/internal/batch"
 	"parley/internal/table"
@@ -43,16 +43,16 @@ func isVector(c *schemaNode) bool {
 			return false
 		}
 	}
-	return isListOf(c.children[2], parquet.Int32) && isListOf(c.children[3], parquet.Double)
+	return isListOf(c.children[2], format.Int32) && isListOf(c.children[3], format.Double)
 }
 
 // isListOf reports whether a column is a list of three levels, of values of a type.
-func isListOf(c *schemaNode, kind parquet.Kind) bool {
+func isListOf(c *schemaNode, kind format.Type) bool {
 	if c.isLeaf() || c.repeated() || len(c.children) != 1 || !c.children[0].repeated() || len(c.children[0].children) != 1 {
 		return false
 	}
 	e := c.children[0].children[0]
-	return e.isLeaf() && !e.repeated() && parquet.Kind(e.Type.V) == kind
+	return e.isLeaf() && !e.repeated() && e.Type.V == kind
 }
 
 // addVector adds the columns of a vector.

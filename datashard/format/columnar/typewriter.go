@@ -10,7 +10,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
-	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/deprecated"
+	"github.com/parquet-go/parquet-go/format"
 
 	"parley/internal/table"
 )
@@ -20,8 +21,7 @@ var (
 		8: {arrow.PrimitiveTypes.Int8, arrow.PrimitiveTypes.Uint8}, 16: {arrow.PrimitiveTypes.Int16, arrow.PrimitiveTypes.Uint16},
 		32: {arrow.PrimitiveTypes.Int32, arrow.PrimitiveTypes.Uint32}, 64: {arrow.PrimitiveTypes.Int64, arrow.PrimitiveTypes.Uint64},
 	}
-	arrowUnits   = map[time.Duration]arrow.TimeUnit{time.Second: arrow.Second, time.Millisecond: arrow.Millisecond, time.Microsecond: arrow.Microsecond, time.Nanosecond: arrow.Nanosecond}
-	parquetUnits = map[time.Duration]parquet.TimeUnit{time.Millisecond: parquet.Millisecond, time.Microsecond: parquet.Microsecond, time.Nanosecond: parquet.Nanosecond}
+	arrowUnits = map[time.Duration]arrow.TimeUnit{time.Second: arrow.Second, time.Millisecond: arrow.Millisecond, time.Microsecond: arrow.Microsecond, time.Nanosecond: arrow.Nanosecond}
 )
 
 func (t Type) arrow() arrow.DataType {
@@ -48,38 +48,32 @@ func (t Type) arrow() arrow.DataType {
 }
 
 // parquet returns the column's type in Parquet.
-func (t *writeColumn) parquet() parquet.Type {
+func (t *writeColumn) parquet() format.SchemaElement {
 	switch t.ID {
 	case BinaryType, HexType:
-		return parquet.ByteArrayType
+		return plainType(format.ByteArray)
 	case BoolType:
-		return parquet.BooleanType
+		return plainType(format.Boolean)
 	case DecimalType:
-		physical := parquet.FixedLenByteArrayType(16)
-		if t.Digits <= maxInt32Digits {
-			physical = parquet.Int32Type
-		} else if t.Digits <= maxInt64Digits {
-			physical = parquet.Int64Type
+		return decimalType(int32(t.Digits), int32(t.Scale))
+	case IntType, UintType:
+		if t.ID == IntType && t.field.Exact == nil {
+			e := plainType(format.Int64)
+			e.LogicalType.Value = &format.IntType{BitWidth: 64, IsSigned: true}
+			return e
 		}
-		return parquet.Decimal(t.Scale, t.Digits, physical).Type()
-	case IntType:
-		if t.field.Exact == nil {
-			return parquet.Int64Type
-		}
-		return parquet.Int(t.Bits).Type()
-	case UintType:
-		return parquet.Uint(t.Bits).Type()
+		return integerType(t.Bits, t.ID == IntType)
 	case FloatType:
 		if t.Bits == 32 {
-			return parquet.FloatType
+			return plainType(format.Float)
 		}
-		return parquet.DoubleType
+		return plainType(format.Double)
 	case DateType:
-		return parquet.Date().Type()
+		return annotatedType(format.Int32, new(format.DateType), deprecated.Date)
 	case TimestampType:
-		return parquet.TimestampAdjusted(parquetUnits[t.Unit], t.Zone != "").Type()
+		return timestampType(t.Unit, t.Zone != "")
 	}
-	return parquet.String().Type()
+	return annotatedType(format.ByteArray, new(format.StringType), deprecated.UTF8)
 }
 
 // arrowSchema returns the metadata "ARROW:schema" of a Parquet file, from which pandas and Polars take time zones. It is
