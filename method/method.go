@@ -1,12 +1,12 @@
-// Package method joins the two halves of each training method: how a range applies the contributions to a
-// round (ps.Method), and how workers compute them. Packages ps and trainer do not import each other, so a
-// method with its own code on both sides is a package below this one, like the model kinds.
+// Package method joins the two halves of each training method: how a parameter range applies a round's contributions
+// (ps.Method), and how workers compute them. Packages ps and trainer do not import each other, so a method with its own
+// code on both sides lives in a package below this one, as the model kinds do.
 //
-// A new method is such a package, an entry in the table of internal/kind, and a line in constructors.
+// A new method needs such a package, an entry in the table of internal/kind, and a line in constructors.
 // docs/adr/0036-training-methods.md has the steps.
 //
-// node/agent calls New for the ranges and the trainer of a job. Nodes pass the result of HooksOf to the
-// packages that call hooks. Methods and hooks are immutable.
+// node/agent calls New for the ranges and the trainer of a job. Nodes pass the result of HooksOf to the packages that
+// call hooks. Methods and hooks are immutable.
 package method
 
 import (
@@ -33,23 +33,23 @@ import (
 type Method interface {
 	// Pulled returns the number of floats that workers pull for each parameter.
 	Pulled() int
-	// Server returns the server half for the range of some parameters.
+	// Server returns the part of the method that runs on a parameter server, for the range with the given keys.
 	Server(param.Span) ps.Method
-	// Worker returns the worker half for a host. It is nil for a mini-batch method, whose
+	// Worker returns the part of the method that runs on a trainer. It returns nil for a mini-batch method, whose
 	// contributions come from the model (trainer.Learner).
 	Worker(*trainer.Host) trainer.FullBatch
 }
 
-// Settings are what a method is made from. Servers know no more than this of the plan.
+// Settings are the inputs of New. They are all that parameter servers know of a job's plan.
 type Settings struct {
 	Job      *job.Job
 	Layers   plan.Layers // nil unless the model is a network
 	PerEpoch param.Round
-	// Penalized is the end of the parameters that are regularized. The biases follow.
+	// Penalized is the end of the regularized parameters. The keys from there on are the biases.
 	Penalized param.Key
 }
 
-// constructors has a line for each kind.Method, by name.
+// constructors maps the name of each kind.Method to its constructor.
 var constructors = map[string]func(Settings) (Method, error){
 	"minibatch": newMinibatch,
 	"lbfgs":     newFullBatch,
@@ -71,7 +71,7 @@ var constructors = map[string]func(Settings) (Method, error){
 // New returns the training method of a job. The error is param.Invalid.
 func New(s Settings) (Method, error) { return constructors[s.Job.Method().Name](s) }
 
-// hooks has a line for each kind with hooks.
+// hooks maps the name of a model kind to its hooks, if it has any.
 var hooks = map[string]kind.Hooks{
 	"logistic":  linear.Hooks{},
 	"linear":    linear.Hooks{},

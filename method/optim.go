@@ -9,13 +9,15 @@ import (
 	"parley/trainer"
 )
 
-// minibatch is training by an update rule.
+// minibatch is the Method of mini-batch training with an update rule such as SGD or AdaGrad. Models take local steps
+// with rule, and ranges apply server, which may wrap rule with averaging or momentum.
 type minibatch struct{ rule, server optim.Rule }
 
 func newMinibatch(s Settings) (Method, error) {
 	settings := s.optim()
 	rule, err := optim.New(settings)
-	if kind := s.Job.Optimizer.Kind; err == nil && s.Job.IsStream() && kind != "ftrl" { // whose zeros an average would lose
+	// Streams publish an average of the weights, except with FTRL, whose exact zeros the average would lose.
+	if kind := s.Job.Optimizer.Kind; err == nil && s.Job.IsStream() && kind != "ftrl" {
 		return minibatch{rule, optim.Endless(rule, kind == "adagrad", s.Job.Model.Init != "")}, nil
 	}
 	if err == nil && rule.Local() && s.needsServerMomentum() {
@@ -24,8 +26,8 @@ func newMinibatch(s Settings) (Method, error) {
 	return minibatch{rule, rule}, err
 }
 
-// needsServerMomentum reports whether averaging local steps would cost accuracy. With a few workers
-// that happens only on large data, which has few epochs.
+// needsServerMomentum reports whether simply averaging the workers' local steps would cost accuracy, which momentum on
+// the server makes up for. With few workers that happens only on large data, which gets few epochs.
 func (s Settings) needsServerMomentum() bool {
 	const fewWorkers, largeRows = 8, 500_000
 	r := &s.Job.Run
@@ -45,7 +47,8 @@ func Rule(m Method) optim.Rule {
 	return steps.rule
 }
 
-// OwnState returns what turns the pulled state of a round into that of Rule, or nil if they are the same.
+// OwnState returns a function that extracts the state of Rule from a round's pulled state, which also has the server's
+// additions. It returns nil if the two are the same.
 func OwnState(m Method) func(pulled []float32) ([]float32, int) {
 	steps, ok := m.(minibatch)
 	if !ok || steps.rule.Pulled() == steps.server.Pulled() {
@@ -56,7 +59,7 @@ func OwnState(m Method) func(pulled []float32) ([]float32, int) {
 	}
 }
 
-// fullBatch is training by a full-batch optimizer.
+// fullBatch is the Method of a full-batch optimizer from package optim.
 type fullBatch struct{ optim.FullBatch }
 
 func newFullBatch(s Settings) (Method, error) {
@@ -78,7 +81,8 @@ func (s Settings) optim() optim.Settings {
 	width, _ := j.Model.FactorWidth()
 	schedule := optim.Schedule{Kind: o.Schedule, Warmup: o.Warmup * float64(each), Rounds: each * int64(j.Run.Epochs),
 		Every: each * int64(o.StepEvery), Factor: o.StepFactor}
-	if o.Schedule == "cooldown" && j.Run.Stop != nil { // any epoch may be the last
+	// with early stopping any epoch may be the last, so cool down in each.
+	if o.Schedule == "cooldown" && j.Run.Stop != nil {
 		schedule.Every = each
 	}
 	settings := optim.Settings{Kind: o.Kind, Rate: o.Rate, L2: j.Model.L2, L1: j.Model.L1, Block: width, Outputs: j.Model.Outputs,

@@ -9,14 +9,15 @@ import (
 	"parley/internal/param"
 )
 
-// AccumulateBlocks adds the negative gradient and the diagonal Hessian block of some columns, for methods that
-// solve for each column separately. A row's margin is linear in the parameters of one column, with the derivatives
+// AccumulateBlocks adds the negative gradient and the diagonal Hessian block of some columns to sums, for methods that
+// solve for each column separately. A row's margin is linear in one column's weight and factors, with the derivatives
 //
 //	h = x·(1, Σ over the other columns i of v_i·x_i)
 //
-// so the sums are those of descent·h and hessian·h·hᵀ, where hessian is that of objective.Bounded. If a row has
-// several of the columns, they are updated together. To keep the combined step safe, hessian is then multiplied
-// by their number, and the products of their factors are bounded by their squares.
+// So it sums descent·h and hessian·h·hᵀ, where descent is the negative derivative of the loss and hessian is the bound
+// of objective.Bounded. If a row has several of the columns, they are all updated at once. To keep that combined step
+// from overshooting, hessian is multiplied by their number, and the products of their factors are bounded by their
+// squares.
 func (m *Model) AccumulateBlocks(rows *batch.CSR, keep func(i int) bool, point []float32, places []uint32, sums []float64) (n int64, loss float64) {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
@@ -65,7 +66,7 @@ func (m *Model) AccumulateBlocks(rows *batch.CSR, keep func(i int) bool, point [
 			}
 			at := sums[int(places[c])*width:]
 			linalg.AddCurvature(at, stride, x, twice, descent, float64(hessian*together))
-			if together > 1 { // the products of the columns' own factors change too
+			if together > 1 { // bound the interaction between the factors of columns that move together
 				own := float64(math.Abs(descent) * float64(float64(x*x)*(together-1)))
 				for f := range factors {
 					at[2*stride+1+f] += own

@@ -9,11 +9,10 @@ import (
 	"parley/internal/objective"
 )
 
-// This file has what differs for the softmax loss, where each class has a factorization machine
-// of its own.
+// This file has the code for the softmax loss, under which each class has its own factorization machine.
 
-// margins sets s.margins to those of a row, one for each output, and returns its nonzeros. It leaves
-// the sums of the factors in s.
+// margins computes the margins of row i, one per output, into s.margins, and returns the row's nonzeros. It leaves the
+// sums of the factors in s.sums and s.squares.
 func (m *Model) margins(s *scratch, rows *batch.CSR, i int, parameters []float32) (index []uint32, values []float32, unknown int) {
 	d := len(parameters)/m.width - 1
 	index, values, unknown = rows.Known(i, d)
@@ -22,8 +21,8 @@ func (m *Model) margins(s *scratch, rows *batch.CSR, i int, parameters []float32
 	return index, values, unknown
 }
 
-// marginsOf is margins for some nonzeros, with the biases at a key. linalg.FactorSums takes all
-// weights but the first one for factors, and so sums them up too.
+// marginsOf is like margins, but takes a row's nonzeros, and the key of the first bias. linalg.FactorSums treats every
+// key of a column after the first as a factor, so s.sums also gets the linear terms of the other classes.
 func (m *Model) marginsOf(s *scratch, index []uint32, values, parameters []float32, bias int) {
 	linear := linalg.FactorSums(s.sums, s.squares, index, values, parameters)
 	for c := range s.margins {
@@ -34,7 +33,7 @@ func (m *Model) marginsOf(s *scratch, index []uint32, values, parameters []float
 	}
 }
 
-// ofOutput returns the part of a scratch's sums or squares that is of an output's factors.
+// ofOutput returns the part of scratch.sums or scratch.squares that belongs to the factors of output c.
 func (m *Model) ofOutput(sums []float32, c int) []float32 {
 	return sums[m.outputs-1+c*m.settings.Rank:][:m.settings.Rank]
 }
@@ -45,7 +44,7 @@ func (m *Model) class(label float32) int {
 	return min(c, m.outputs-1)
 }
 
-// learnClasses is learn for several classes.
+// learnClasses is the multiclass version of learn.
 func (m *Model) learnClasses(b *batch.Block, i int, state []float32, n int, s *scratch) float64 {
 	index, values, bias := m.row(b, i)
 	parameters, weight := s.before, batch.Weight(b.Weights, i)
@@ -84,7 +83,7 @@ func (m *Model) learnClasses(b *batch.Block, i int, state []float32, n int, s *s
 	return loss
 }
 
-// evaluateClasses is Evaluate for several classes.
+// evaluateClasses is the multiclass version of Evaluate.
 func (m *Model) evaluateClasses(s *scratch, rows *batch.CSR, keep func(i int) bool, parameters []float32, into *metric.Summary) {
 	var seen metric.MulticlassRows
 	var expected []float64
@@ -106,7 +105,7 @@ func (m *Model) evaluateClasses(s *scratch, rows *batch.CSR, keep func(i int) bo
 	}
 }
 
-// expected returns the mean of the labels under the probabilities of their classes.
+// expected returns the expected label: the mean of the class labels, weighted by their probabilities.
 func (m *Model) expected(probabilities []float64) (mean float64) {
 	for c, p := range probabilities {
 		mean += float64(p * float64(m.settings.Labels[c]))
@@ -126,7 +125,7 @@ func (m *Model) PredictClasses(dst []int, rows *batch.CSR, parameters []float32)
 	return dst
 }
 
-// Probabilities appends those of all classes for each row to dst. It is for the softmax loss.
+// Probabilities appends each row's probabilities of all classes to dst. It is for the softmax loss.
 func (m *Model) Probabilities(dst []float32, rows *batch.CSR, parameters []float32) []float32 {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)

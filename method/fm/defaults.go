@@ -13,26 +13,30 @@ import (
 )
 
 const (
-	// A factorization machine goes over all rows hundreds of times, unless they are more than
-	// mostSampled, or at least largeRows with more than mostPairWork operations in a pass.
+	// By default a factorization machine is trained by hundreds of passes. It gets only a few if the data has more than
+	// mostSampled rows, or has at least largeRows rows and takes more than mostPairWork operations per pass.
 	mostSampled, largeRows, mostPairWork = 10_000_000, 1_000_000, 2e9
-	// largeBatch is the batch of adagrad on many rows.
+	// largeBatch is the batch size of AdaGrad on large data.
 	largeBatch = 8192
-	// maxBatchKeys bounds the parameters of a wide model's batch, of which a trainer has several copies.
+	// maxBatchKeys limits the parameters that one batch of a wide model touches, since a trainer keeps several copies
+	// of them.
 	maxBatchKeys = 1 << 21
-	// Ratings have two categories with manyValues each, in rows of at most fewValues nonzeros.
+	// Data looks like ratings if it has two categorical features with at least manyValues categories each, and rows
+	// have at most fewValues nonzeros.
 	manyValues, fewValues = 64, 16
-	// evenClasses is how many times as frequent as another a class code may be. Counts fall off faster.
+	// Integer labels count as class codes only if none is over evenClasses times as frequent as another. The
+	// frequencies of count labels fall off faster than that.
 	evenClasses = 10
 )
 
-// Shape settles the loss and the outputs of a factorization machine by its labels.
+// Shape infers the loss and the number of outputs from the labels.
 func (Hooks) Shape(open *job.Job, train *plan.Manifest) (*job.Job, []choice.Decision) {
 	j := *open
 	var all []choice.Decision
 	if j.Model.OpenLoss != nil {
 		loss, why := factorLoss(&j, train)
-		// Numeric labels had the squared loss before any was inferred, so predictions stay on their scale.
+		// Earlier releases gave all numeric labels the squared loss. For compatibility, an inferred classification loss
+		// still predicts on the labels' scale.
 		j.SetLoss(loss, objective.Of(loss).Labels.AreClasses() && !areStrings(train.Labels) && !namesClasses(&j))
 		if why != "" {
 			all = []choice.Decision{choice.Decide("model.loss", loss, why+expectedLabel(&j.Model, train.Labels))}
@@ -44,12 +48,15 @@ func (Hooks) Shape(open *job.Job, train *plan.Manifest) (*job.Job, []choice.Deci
 	return &j, all
 }
 
-// factorLoss returns the loss for the labels, and why. Labels that can only be numbers need no reason.
+// factorLoss returns the loss that suits the labels, and the reason to show the user. The reason is empty if the labels
+// can only be a regression target.
 func factorLoss(j *job.Job, train *plan.Manifest) (loss, why string) {
 	n := len(train.Labels)
 	classes := areStrings(train.Labels) || namesClasses(j)
 	switch {
-	case classes && (n <= 2 && !train.MoreLabels || j.Samples()): // gibbs has no softmax: the check of the labels refuses more
+	// Gibbs sampling has no softmax, so it gets the logistic loss, and the check of the labels later rejects more than
+	// two classes.
+	case classes && (n <= 2 && !train.MoreLabels || j.Samples()):
 		return "logistic", "the labels are two classes"
 	case classes:
 		return "softmax", fmt.Sprintf("the labels are %d classes", n)
@@ -72,7 +79,8 @@ func namesClasses(j *job.Job) bool {
 
 func areStrings(labels []plan.Label) bool { return len(labels) > 0 && labels[0].Name != "" }
 
-// expectedLabel tells what a prediction is, where that is neither a probability nor a class.
+// expectedLabel returns a note for the user if predictions are expected labels rather than probabilities or classes,
+// and otherwise "".
 func expectedLabel(m *job.Model, labels []plan.Label) string {
 	if !m.ExpectedLabel || len(labels) == 2 && labels[0].Value == 0 && labels[1].Value == 1 {
 		return ""
@@ -95,9 +103,10 @@ func areClassCodes(labels []plan.Label) bool {
 	return plan.Balanced(labels, evenClasses)
 }
 
-// areRatings reports whether rows are pairs of categories with many values, such as a user and an
-// item. If the labels are a few grades there may be some more features. With other labels, which may
-// have little noise, gibbs fits further features worse than a linear model does.
+// areRatings reports whether the data looks like ratings: rows of two categorical features with many values, such as a
+// user and an item. If the labels are a few grades, rows may have some further features. With other labels they may
+// not, because those can have little noise, and Gibbs sampling then fits further features worse than a linear model
+// does.
 func areRatings(j *job.Job, m *plan.Manifest) bool {
 	s, large := m.Statistics, largeCategories(m)
 	if s == nil || j.Data.Text != nil || j.Data.Hash != nil || m.Hashed || large < 2 {
@@ -109,7 +118,8 @@ func areRatings(j *job.Job, m *plan.Manifest) bool {
 	return s.Nonzeros <= float64(min(large, fewValues))
 }
 
-// largeCategories counts the features with many columns. Of rows without fields it guesses up to two.
+// largeCategories counts the features with at least manyValues columns. For sparse input, whose features are unknown,
+// it guesses up to two from the number of columns.
 func largeCategories(m *plan.Manifest) (n int) {
 	if len(m.Fields) == 0 {
 		return int(min(2, m.Columns/manyValues))
@@ -159,14 +169,17 @@ func defaultStagewise(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	return stagewise(j, p), []choice.Decision{choice.Decide("optimizer.kind", "stagewise", why)}
 }
 
-// stagewise gives its runs of newton the settings that a linear model of the same data has.
+// stagewise selects the optimizer stagewise, and gives its Newton solves the settings that a linear model of the same
+// data would get.
 func stagewise(j *job.Job, p *plan.Plan) *job.Job {
 	twin := *j
 	twin.Model.Kind = cmp.Or(choice.LinearKind(j.Model.Loss), "linear")
 	twin.Model.Loss, twin.Model.Rank, twin.Model.Outputs = "", 0, 0
 	choice.SetNewton(j, p.For(&twin))
 	for _, f := range p.Train.Fields {
-		if f.Trend { // its pairs fit passing events, which validation rows share and later rows do not
+		// Keep a trend out of interactions. They would fit transient events, which the validation rows share but future
+		// rows do not.
+		if f.Trend {
 			j.Model.Unpaired = append(j.Model.Unpaired, f.First)
 		}
 	}
@@ -174,7 +187,7 @@ func stagewise(j *job.Job, p *plan.Plan) *job.Job {
 	return j
 }
 
-// fewPasses is for data that is too large for full-batch methods.
+// fewPasses selects a few epochs of AdaGrad, for data that is too large for full-batch methods.
 func fewPasses(j *job.Job, p *plan.Plan, why string) (*job.Job, []choice.Decision) {
 	rows, auto := p.TrainRows, p.Job.AutoWorkers
 	j.Optimizer = job.Optimizer{Kind: "adagrad", Rate: 0.1}
@@ -190,7 +203,7 @@ func fewPasses(j *job.Job, p *plan.Plan, why string) (*job.Job, []choice.Decisio
 		j.Run.Workers = 8
 	}
 	j.Run.Epochs, j.Run.Batch = 5, 1024
-	if p.Wide() && j.Run.Consistency != "bsp" { // which cannot have a penalty
+	if p.Wide() && j.Run.Consistency != "bsp" { // a wide model supports a penalty only with synchronous rounds
 		return j, all
 	}
 	j.Model.L2 = 10 / float64(rows)

@@ -1,21 +1,18 @@
-// Package fm has factorization machines of degree two (Rendle, "Factorization machines",
-// ICDM 2010). Beside its weight, every column has a vector of k factors. The margin of a
-// row is
+// Package fm has factorization machines of degree two (Rendle, "Factorization machines", ICDM 2010). Besides its weight
+// w, every column has a vector v of k factors. The margin (raw score) of a row is
 //
 //	bias + Σ w_j·x_j + Σ over pairs i < j of ⟨v_i, v_j⟩·x_i·x_j
 //
-// which takes k·n operations for n nonzeros (linalg.Pairs). With the softmax loss there is
-// a margin for each class. The objective is the mean of the row losses +
-// l2/2·(‖w‖² + ‖V‖²). It is not convex, so the result depends on the first values of the
-// factors, which the servers draw.
+// which takes k·n operations for n nonzeros (linalg.Pairs). With the softmax loss there is a margin for each class. The
+// objective is the mean loss plus l2/2·(‖w‖² + ‖V‖²). It is not convex, so the result depends on the random initial
+// factors, which the parameter servers draw.
 //
-// A column has 1+k consecutive keys: its weight, and then its factors. The bias is the
-// weight of one more column, behind the last one. The factors of that column are always
-// 0. With C classes a column has C weights, and then the k factors of each class.
+// A column has 1+k consecutive keys: its weight, and then its factors. The bias is the weight of an extra column after
+// the last one, whose factors are always 0. With C classes a column has C weights, and then the k factors of each
+// class.
 //
-// Package trainer gives a Model blocks to learn from, and data shards to evaluate.
-// Prediction calls Predict. Sums of factors are float32, and the rest of a margin is
-// float64.
+// Package trainer gives a Model blocks to learn from, and data shards to evaluate. Prediction calls Predict. Sums of
+// factors are in float32, and the rest of a margin is in float64.
 package fm
 
 import (
@@ -28,25 +25,24 @@ import (
 	"parley/internal/param"
 )
 
-// Stepper is an update rule as a model sees it. State is slot-major: slot s of
-// key i of n is at s*n+i, and slot 0 is the parameter.
+// Stepper is the interface to an update rule such as SGD or AdaGrad. Its state has several floats (slots) for each of n
+// keys: slot s of key i is state[s*n+i], and slot 0 is the parameter itself.
 type Stepper interface {
-	// Local reports that workers take steps; else they contribute the gradient.
+	// Local reports whether workers take steps on their own copy. Otherwise they contribute the gradient.
 	Local() bool
-	// Pulled returns the number of floats per parameter of the state that Learn is given: 1,
-	// the parameter, where steps are not local.
+	// Pulled returns the number of slots in the state that Learn gets. It is 1 unless steps are local.
 	Pulled() int
-	// Step takes one step for keys whose derivatives are gradient * values.
+	// Step takes one step for the keys in index. The derivative for index[j] is gradient·values[j].
 	Step(state []float32, n int, index []uint32, values []float32, gradient float32)
-	// StepFactors takes one for the weights and factors of a row's columns.
+	// StepFactors takes one step for the weights and factors of a row's columns.
 	StepFactors(state []float32, n int, index []uint32, values, sums []float32, gradient float32)
 }
 
 // AdaptiveStepper is a Stepper whose step sizes depend on the whole mini-batch.
 type AdaptiveStepper interface {
-	// BeginFactors returns a function that takes the step of row i, whose loss has the derivative
-	// gradient with respect to its margin. Offsets, index and values are those of a
-	// batch.Block of the round, and typical is a typical squared gradient.
+	// BeginFactors starts a mini-batch, and returns a function that takes the step of its row i, given the derivative
+	// of the row's loss with respect to its margin. offsets, index and values are those of the round's batch.Block, and
+	// typical is the size of a typical squared gradient.
 	BeginFactors(state []float32, n, rank int, offsets, index []uint32, values []float32, round int64,
 		typical float64) (step func(i int, sums []float32, gradient float32))
 }
@@ -56,21 +52,22 @@ type scheduledStepper interface {
 	StepRowsIn(round int64) func(state []float32, n int, index []uint32, values, gradients []float32)
 }
 
-// initialSquaredGradient is what adagrad assumes for a new column. It is the maximum of the logistic loss,
-// so that rare columns take small steps.
+// initialSquaredGradient is the squared gradient that AdaGrad assumes for a new column. It is the largest that the
+// logistic loss can have, so that rare columns take small steps.
 const initialSquaredGradient = 1
 
 // Settings are the hyperparameters and labels of a factorization machine.
 type Settings struct {
 	Loss *objective.Objective
-	Rank int // k
-	// Labels are those of the classes, ascending, for softmax.
+	Rank int // the number of factors per column, k
+	// Labels has the label value of each class in ascending order, for softmax.
 	Labels []float32
-	// Absent are the classes that no training row has: a warm start leaves them out of softmax's loss.
+	// Absent lists the classes of a warm start's earlier model that no training row has. The softmax loss leaves them
+	// out.
 	Absent []int
-	// Clip is the least and the greatest prediction of the squared loss, nil for no bounds.
-	// With another loss it is the range of numeric labels, and asks for predictions on their
-	// scale: the expected label. Learning does not look at it.
+	// Clip is the lowest and the highest prediction under the squared loss, or nil for no bounds. With a classification
+	// loss it is the range of the numeric labels, and makes the model predict the expected label. It does not affect
+	// training.
 	Clip []float32
 }
 
@@ -78,25 +75,25 @@ type Settings struct {
 // may use it at once.
 type Model struct {
 	settings  Settings
-	smooth    objective.Function  // the loss in sums over all rows
-	canonical objective.Canonical // nil for other losses
-	outputs   int                 // margins of a row
-	width     int                 // keys of a column
-	step      Stepper             // nil where contributions are gradients
+	smooth    objective.Function  // the loss, smoothed if necessary, for full-batch sums
+	canonical objective.Canonical // the loss, if it has a canonical link; otherwise nil
+	outputs   int                 // the number of margins per row
+	width     int                 // the number of keys per column
+	step      Stepper             // nil if workers contribute gradients instead of local steps
 	scratch   sync.Pool           // of *scratch
 }
 
 // scratch is the reusable memory of one call.
 type scratch struct {
 	before                       []float32 // the state as it was pulled
-	sums, squares                []float32 // of a row's values times each key of their columns but the first
-	margins, gradients, hessians []float64 // of a row, one for each output
+	sums, squares                []float32 // for each key of a column but the first: Σ x·v and Σ (x·v)² over a row
+	margins, gradients, hessians []float64 // the current row's values, one for each output
 	keys                         []uint32
 	values                       []float32 // one for each of keys
 }
 
-// New returns a model. Learn takes the rule's local steps; with a rule that has
-// none, or with nil, it computes gradients. The error is Invalid.
+// New returns a model. Learn takes local steps with the rule, or computes gradients if the rule is nil or not local.
+// Any error is a param.Invalid.
 func New(s Settings, rule Stepper) (*Model, error) {
 	switch {
 	case s.Loss.Labels == objective.Classes && len(s.Labels) < 2:
@@ -129,8 +126,8 @@ func newUnchecked(s Settings, rule Stepper) *Model {
 	return m
 }
 
-// Learn implements trainer.Learner. With local steps it takes one for each row, and contributes the change of the
-// state. Otherwise it contributes the gradient. The loss is progressive: that of each row before its step.
+// Learn implements trainer.Learner. With local steps it takes one step per row, and contributes the change of the
+// state. Otherwise it contributes the gradient. The loss is progressive: each row's is measured before its own step.
 func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, loss float64) {
 	n, pulled := len(b.Columns)*m.width, 1
 	if m.step != nil {
@@ -161,7 +158,7 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 	return state, loss
 }
 
-// one is the value that each row has in the column of the bias.
+// one is the value of the bias column in every row.
 var one = []float32{1}
 
 // stepFunc returns a function that takes the step of a row, or adds its gradient to the state.
@@ -187,7 +184,7 @@ func (m *Model) row(b *batch.Block, i int) (index []uint32, values []float32, bi
 	return b.Index[lo:hi], b.Values[lo:hi], b.Index[hi] * uint32(m.width)
 }
 
-// learn learns from a row.
+// learn computes the loss and the derivative of row i, and passes the latter to take.
 func (m *Model) learn(b *batch.Block, i int, state []float32, n int, s *scratch, take func(i int, sums []float32, gradient float32)) (loss float64) {
 	index, values, bias := m.row(b, i)
 	parameters := s.before
@@ -232,8 +229,8 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []fl
 	}
 }
 
-// Predict appends a prediction a row to dst: the probability of the positive class,
-// the expected label, or the mean, clipped. Parameters are as in Evaluate.
+// Predict appends one prediction per row to dst: the probability of the positive class, the expected label, or the
+// clipped mean. Parameters are as in Evaluate.
 func (m *Model) Predict(dst []float32, rows *batch.CSR, parameters []float32) []float32 {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
@@ -249,7 +246,7 @@ func (m *Model) Predict(dst []float32, rows *batch.CSR, parameters []float32) []
 	return dst
 }
 
-// prediction returns that of a model with one output.
+// prediction converts the margin of a model with one output to its prediction.
 func (m *Model) prediction(margin float64) float64 {
 	mean := m.settings.Loss.Link.Inverse(margin)
 	if m.settings.Clip == nil {
@@ -262,8 +259,8 @@ func (m *Model) prediction(margin float64) float64 {
 	return min(max(mean, least), greatest)
 }
 
-// margin returns the margin of a model with one output for a row, and the number of its unknown
-// columns, which are the last ones.
+// margin returns the margin of row i for a model with one output, and the number of the row's nonzeros in columns that
+// the model does not know.
 func (m *Model) margin(s *scratch, rows *batch.CSR, i int, parameters []float32) (margin float64, unknown int) {
 	_, _, unknown = m.margins(s, rows, i, parameters)
 	return s.margins[0], unknown

@@ -8,17 +8,17 @@ import (
 	"parley/internal/objective"
 )
 
-// This file has the sums over all rows that the optimizer stagewise asks for. Gradients are of all
-// parameters. Products with the Hessian are of the weights and biases, with the factors fixed.
+// This file has the full-batch sums that the optimizer stagewise needs. Gradients cover all parameters. Hessians and
+// their products cover only the weights and biases, with the factors held fixed.
 
 // Smooth implements trainer.Smoother.
 func (m *Model) Smooth(width float64) {
 	m.smooth = m.settings.Loss.Smoothed(objective.Smoothing{Width: width})
 }
 
-// derive sets s.gradients and s.hessians to the first and second derivatives of a row's loss with respect to
-// s.margins, and returns the loss. All are times the row's weight. It replaces s.margins by what
-// Product needs: the probabilities of several classes, or the second derivative.
+// derive sets s.gradients and s.hessians to the first and second derivatives of a row's loss with respect to s.margins,
+// and returns the loss, all multiplied by the row's weight. It overwrites s.margins with what Product needs: the class
+// probabilities, or for one output the unweighted second derivative.
 func (m *Model) derive(s *scratch, label float32, weight float64) (loss float64) {
 	if m.outputs == 1 {
 		var g float64
@@ -65,14 +65,15 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, point []float
 			}
 			m.scatterAdd(diagonal, index, s.values, bias, s.hessians)
 		}
-		if slices.Max(s.squares[m.outputs-1:]) > 0 { // else the row's factors are 0, and so are their derivatives
+		if slices.Max(s.squares[m.outputs-1:]) > 0 { // if all of the row's factors are 0, so are their derivatives
 			m.accumulateFactors(s, index, values, point, gradient, diagonal)
 		}
 	}
 	return n, loss
 }
 
-// scatterAdd adds a number for each output, times the row's values, to the sums of its weights and biases.
+// scatterAdd adds byOutput[c] times the row's values to the sums of output c's weights, and byOutput[c] itself to that
+// of its bias.
 func (m *Model) scatterAdd(sums []float64, index []uint32, values []float32, bias int, byOutput []float64) {
 	for c, y := range byOutput {
 		sums[bias+c] += y

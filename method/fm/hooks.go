@@ -15,9 +15,9 @@ import (
 // Hooks are the kind.Hooks of fm.
 type Hooks struct{}
 
-// Prepare chooses the penalty of a regression by a pilot fit.
+// Prepare chooses the L2 strength of a least-squares model by a pilot fit to the sample.
 func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStatistics) error {
-	const minShare = 1.0 / 3 // of the rows: a smaller sample cannot tell whether factors overfit
+	const minShare = 1.0 / 3 // a sample with a smaller share of the rows cannot tell whether factors overfit
 	m, stats := &s.Job.Model, found.Statistics
 	if m.RowLoss().IsLeastSquares() && float64(stats.Rows) >= minShare*float64(s.Train.Expanded().Rows) {
 		pilot := choice.Pilot{Rank: m.Rank, Rate: 0.1, Candidates: []float64{0, 8, 24}}
@@ -47,7 +47,7 @@ func (Hooks) Init(j *job.Job, _ plan.Layers, penalized param.Key) func(values []
 	}
 	drawn := plan.NewFactorInitializer(j.Run.Seed)
 	return func(values []float32, lo param.Key) {
-		at := int(lo % param.Key(width)) // in its column, whose weights come first
+		at := int(lo % param.Key(width)) // the key's position within its column, whose weights precede its factors
 		for i := range values {
 			values[i] = 0
 			if key := lo + param.Key(i); key < bias && at >= weights {
@@ -64,8 +64,8 @@ func (Hooks) Init(j *job.Job, _ plan.Layers, penalized param.Key) func(values []
 // Describe adds the bounds of the predictions to model.json.
 func (Hooks) Describe(m *artifact.Model, p *plan.Plan) { m.Clip = Clip(p.Job, p.Train) }
 
-// Clip returns the least and the greatest label if the labels are a few numbers, such as ratings, and else nil.
-// Predictions with the squared loss are clipped to them. Expected labels are between them anyway.
+// Clip returns the lowest and the highest label if the labels are a few distinct numbers, such as ratings, and
+// otherwise nil. Predictions under the squared loss are clipped to this range, and expected labels are scaled to it.
 func Clip(j *job.Job, train *plan.Manifest) []float32 {
 	m := &j.Model
 	var labels []float32
@@ -77,12 +77,13 @@ func Clip(j *job.Job, train *plan.Manifest) []float32 {
 	if m.ExpectedLabel && len(labels) > 0 {
 		return []float32{labels[0], labels[len(labels)-1]}
 	}
-	offset := train.Statistics != nil && train.Statistics.Offset != nil // which may move a prediction anywhere
+	// An offset can move a prediction out of the labels' range.
+	offset := train.Statistics != nil && train.Statistics.Offset != nil
 	if !m.RowLoss().IsLeastSquares() || offset || len(labels) == 0 || len(labels) > param.FewLabels {
 		return nil
 	}
 	clip := []float32{labels[0], labels[len(labels)-1]}
-	if e := train.Earlier; e != nil { // a few new rows need not have all labels
+	if e := train.Earlier; e != nil { // in a warm start, the new rows may lack some of the earlier labels
 		if len(e.Clip) != 2 {
 			return nil
 		}

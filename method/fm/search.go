@@ -15,34 +15,37 @@ import (
 	"parley/internal/plan"
 )
 
-// This file decides by short trials of adagrad whether stagewise is worth its hundreds of passes
-// (docs/adr/0025-gibbs-sampling.md#trials-before-stagewise). Every unclear result leads to stagewise.
+// This file uses short trials of AdaGrad to decide whether the optimizer stagewise is worth its hundreds of passes
+// (docs/adr/0025-gibbs-sampling.md#trials-before-stagewise). Any unclear result selects stagewise.
 
 const (
-	// Below minTrialWork operations in a pass, stagewise is cheap enough.
+	// With fewer than minTrialWork operations per pass, stagewise is cheap enough to run without trials.
 	minTrialWork = 1e8
-	// A sparse row has less than maxDensity of the columns. In more than maxValues nonzeros, the noise of the initial
-	// factors would look like overfitting.
+	// Trials need sparse rows, with less than the fraction maxDensity of the columns. With more than maxValues nonzeros
+	// per row, the noise of the initial factors would look like overfitting.
 	maxDensity, maxValues = 0.01, 100
-	// Factors take about trialSteps rows to grow from their initial values. Fewer than minTrialRows leave too few.
+	// Factors need about trialSteps row updates to grow from their initial values. With fewer than minTrialRows rows,
+	// maxTrialEpochs epochs are too few for that.
 	trialSteps, maxTrialEpochs, minTrialRows = 1e6, 8, 50_000
-	// A trial has at least trialRounds rounds, in which workers exchange what they have learned.
+	// A trial has at least trialRounds rounds, so that workers exchange what they have learned often enough.
 	trialRounds = 50
 
-	// Shares of the validation loss.
-	noticeable    = 0.001 // a change that counts
-	slightOverfit = 0.003 // hides no interaction of consequence
-	nearLinear    = 0.005 // what adagrad without factors may lose against the linear model
-	largeGain     = 0.03  // deserves the tuning of stagewise
+	// These are relative changes of the validation loss.
+	noticeable    = 0.001 // the smallest change that counts
+	slightOverfit = 0.003 // overfitting this small cannot hide an important interaction
+	nearLinear    = 0.005 // how much worse than the linear model AdaGrad without factors may be
+	largeGain     = 0.03  // a gain this large makes the better tuning of stagewise worthwhile
 
 	advice = "; set optimizer.kind to stagewise for a slower, more thorough search for interactions"
 )
 
-// precisions are the values of model.l2 times the rows that are tried, until the factors stop overfitting.
+// precisions are the penalties that trials try in turn until the factors stop overfitting. Each is model.l2 times the
+// number of rows, which is the precision of a Gaussian prior.
 var precisions = []float64{30, 100, 300, 1000}
 
-// needsTrials reports whether stagewise is expensive, and adagrad finds the interactions that stagewise would. That
-// takes long sparse rows: in short ones stagewise also finds those of rare columns. On text adagrad misses strong ones.
+// needsTrials reports whether stagewise would be expensive, and AdaGrad can be trusted to find the same interactions.
+// That requires long sparse rows that are not text: in short rows stagewise also finds the interactions of rare
+// columns, and on text AdaGrad misses strong ones.
 func needsTrials(j *job.Job, p *plan.Plan, x *choice.Problem) bool {
 	if !j.Has(compat.FactorTrials) || j.Model.Init != "" || p.Train.Expansion != nil || j.Data.Text != nil || x.Documents {
 		return false
@@ -52,12 +55,13 @@ func needsTrials(j *job.Job, p *plan.Plan, x *choice.Problem) bool {
 	return longAndSparse && large && p.Keys <= choice.MaxEmbeddedKeys
 }
 
-// factorSearch replays the trials of a job from their scores.
+// factorSearch runs the decision procedure from the start, with the scores of the trials that have finished. The first
+// trial without a score is the one to run next.
 type factorSearch struct {
-	choice.SearchStep // its Job is the first trial without a score
+	choice.SearchStep // Job is set to the first trial that has no score yet
 	plan              *plan.Plan
 	problem           *choice.Problem
-	scores            []float64 // those not yet replayed
+	scores            []float64 // the scores that the procedure has not consumed yet
 }
 
 // Search implements choice.Searcher.
@@ -70,11 +74,12 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 	return s.SearchStep
 }
 
-// choose returns the job that trains on all rows, provided that no score is missing.
+// choose returns the final job, which trains on all rows. The result is meaningful only if no trial is pending.
 func (s *factorSearch) choose() (*job.Job, []choice.Decision) {
 	without, with := s.compare(precisions[0])
 	switch gain := 1 - with/without; {
-	case gain < -noticeable && s.onlyOverfits(): // equal losses would only show that the factors have not moved
+	// require worse, since equal losses may only mean that the factors have not moved.
+	case gain < -noticeable && s.onlyOverfits():
 		j, more := linearTwin(s.plan, nil)
 		const why = "factors do not lower the validation loss in short trials, so the saved fm has factors of 0"
 		return j, append([]choice.Decision{choice.Decide("model", "linear", why+advice)}, more...)
@@ -91,7 +96,7 @@ func (s *factorSearch) choose() (*job.Job, []choice.Decision) {
 	return defaultStagewise(&j, s.plan)
 }
 
-// onlyOverfits reports whether a stronger penalty ends the overfitting of the factors without revealing a gain.
+// onlyOverfits reports whether the factors are useless: a stronger penalty ends their overfitting, but reveals no gain.
 func (s *factorSearch) onlyOverfits() bool {
 	for _, precision := range precisions[1:] {
 		without, with := s.compare(precision)
@@ -102,19 +107,21 @@ func (s *factorSearch) onlyOverfits() bool {
 	return false
 }
 
-// compare returns the validation losses of adagrad without and with factors. Against a converged linear model,
-// the errors of adagrad itself would hide weak interactions.
+// compare returns the validation losses of AdaGrad without and with factors. Comparing with a converged linear model
+// instead would let AdaGrad's own optimization error hide weak interactions.
 func (s *factorSearch) compare(precision float64) (without, with float64) {
 	j := s.adagrad(precision)
 	j.Run.Validation = &job.TrialFold{Folds: param.Parts}
 	control := *j
-	control.Model.Rank, control.Model.InitScale = 1, math.SmallestNonzeroFloat64 // factors of 0 have no gradient
+	// factors that start at 0 have no gradient, and stay 0.
+	control.Model.Rank, control.Model.InitScale = 1, math.SmallestNonzeroFloat64
 	name := fmt.Sprintf("%d epochs with l2 %.3g", j.Run.Epochs, j.Model.L2)
 	return s.score(name+" and no factors", &control), s.score(name+" and factors", j)
 }
 
-// adagradSuffices reports whether the untuned settings of the trials suit the data: without factors they come close to the
-// linear model. Only stagewise keeps trends out of pairs, and fits the mean of a regression.
+// adagradSuffices reports whether the untuned settings of the trials suit the data, which they do if AdaGrad without
+// factors comes close to the linear model. It is false for trends and for anything but two classes, since only
+// stagewise keeps trends out of interactions, and fits the mean of a regression exactly.
 func (s *factorSearch) adagradSuffices(without, with float64) bool {
 	hasTrend := slices.ContainsFunc(s.plan.Train.Fields, func(f batch.Field) bool { return f.Trend })
 	if hasTrend || s.plan.Job.Model.RowLoss().Labels != objective.TwoClasses {
@@ -141,7 +148,7 @@ func (s *factorSearch) score(name string, trial *job.Job) float64 {
 	return loss
 }
 
-// adagrad returns the job of a few regularized epochs.
+// adagrad returns the job of a trial: a few epochs of AdaGrad with the given penalty (see precisions).
 func (s *factorSearch) adagrad(precision float64) *job.Job {
 	const softmaxRate, softmaxDamping = 2, 3
 	j, x := *s.plan.Job, s.problem

@@ -13,8 +13,8 @@ func linearTwin(p *plan.Plan, v *job.TrialFold) (*job.Job, []choice.Decision) {
 	return j, decisions
 }
 
-// TwinEvaluator returns the model that evaluates a linear twin as the saved fm predicts: with clipped predictions or
-// expected labels. Its rank is 0, so its keys are those of the linear model.
+// TwinEvaluator returns the model that evaluates the result of linearTwin as the saved fm will predict, with clipped
+// predictions or expected labels. Its rank is 0, so it has the same keys as the linear model.
 func TwinEvaluator(p *plan.Plan) *Model {
 	m, labels := &p.Job.Model, p.Train.LabelValues()
 	return newUnchecked(Settings{Loss: m.Objective(labels), Labels: labels, Clip: m.Clip}, nil)

@@ -12,8 +12,9 @@ import (
 	"parley/internal/plan"
 )
 
-// involved names the columns that have more than a share of the largest component of a direction, in their order.
-// A category's components are relative to their median, since the reference level has none of its own.
+// involved returns the names of the columns whose component of a direction exceeds the fraction share of the largest
+// one. The components of a categorical feature are first centered on their median, since its reference level has no
+// column of its own.
 func involved(p *plan.Plan, direction []float64, share float64) (names []string) {
 	train, t := p.Train, new(feature.Transform)
 	direction = slices.Clone(direction[:train.Columns])
@@ -70,7 +71,7 @@ func collinearity(p *plan.Plan, dependence []float64) error {
 	return param.Errorf(param.Invalid, "model.inference: %s cannot be estimated; %sremove a feature from data.features, or set model.l2", what, hint)
 }
 
-// separation returns the error for a direction in which the likelihood grows without end.
+// separation returns the error for separated data, given a direction in which the likelihood keeps growing.
 func separation(p *plan.Plan, direction []float64) error {
 	what := "predict the class of some rows perfectly"
 	if p.Job.Model.VariancePower() > 0 {

@@ -10,10 +10,10 @@ type family struct {
 	objective.Family
 	binary          bool
 	normal          bool
-	canonical       bool    // the Hessian is the Fisher information
+	canonical       bool    // the link is canonical, so the Hessian equals the Fisher information
 	fixedDispersion bool    // the dispersion is 1
-	separable       bool    // the likelihood may have no maximum
-	power           float64 // of the variance, with the log link
+	separable       bool    // the data can be separated, so that the likelihood has no maximum
+	power           float64 // the variance is proportional to mean^power; for families with the log link
 }
 
 func familyOf(m *job.Model) family {
@@ -25,7 +25,8 @@ func familyOf(m *job.Model) family {
 		normal:          loss.IsLeastSquares(),
 		canonical:       canonical,
 		fixedDispersion: loss.FixedDispersion,
-		separable:       loss.Link != objective.Identity && loss.Accepts(0), // the label 0 has the margin -∞
-		power:           m.VariancePower(),
+		// A label of 0 is fitted perfectly only by the margin -∞.
+		separable: loss.Link != objective.Identity && loss.Accepts(0),
+		power:     m.VariancePower(),
 	}
 }

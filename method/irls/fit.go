@@ -26,7 +26,7 @@ func (m *Method) Fit(result []float64) (*inference.Fit, error) {
 	f := &inference.Fit{Columns: parameters[1:], Rows: int64(t.rows), Deviance: 2 * t.loss, NullDeviance: 2 * t.nullLoss,
 		Dispersion: s.estimateDispersion(n), Likelihood: t.likelihood, Parameters: float64(n),
 		Pearson: t.pearson, Combination: s.combination(parameters)}
-	if m.normal { // at the maximum likelihood estimate of the variance
+	if m.normal { // add the terms that depend on the variance, at its maximum likelihood estimate
 		f.Likelihood -= float64(t.rows / 2 * (linalg.LogTwoPi + 1 + linalg.Log(f.Deviance/t.rows)))
 	}
 	for _, i := range parameters {
@@ -35,7 +35,8 @@ func (m *Method) Fit(result []float64) (*inference.Fit, error) {
 	return f, s.covariances(f, parameters)
 }
 
-// combination returns Fit.Combination. It regresses a column on those of the parameters.
+// combination returns the function for inference.Fit.Combination, which regresses a column on the columns of the
+// estimated parameters.
 func (s *solver) combination(parameters []int) func(column int) []float64 {
 	factor := sync.OnceValue(func() linalg.Triangle {
 		t := s.matrices[hessian].pick(parameters)
@@ -52,8 +53,8 @@ func (s *solver) combination(parameters []int) func(column int) []float64 {
 	}
 }
 
-// covariances sets the model-based and the robust covariance. The bread of the sandwich is the Hessian, which is right whatever the
-// true distribution is.
+// covariances sets the model-based and the robust (sandwich) covariance. The bread of the sandwich is the observed
+// Hessian rather than the Fisher information, since that is valid even if the assumed distribution is wrong.
 func (s *solver) covariances(f *inference.Fit, parameters []int) error {
 	n := len(parameters)
 	invert := func(matrix task) ([]float64, error) {

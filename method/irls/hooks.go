@@ -34,7 +34,7 @@ func (Hooks) Check(p *plan.Plan) error {
 	return nil
 }
 
-// Defaults puts the reference levels into the job, from which servers learn them.
+// Defaults stores the columns' roles, such as reference levels, in the job, from which parameter servers read them.
 func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	if p.Job.Open == nil {
 		return j, nil

@@ -1,14 +1,14 @@
-// Package irls is the training method of model.inference: Newton's method for a generalized linear model
-// (iteratively reweighted least squares), with all sums and solves in float64.
+// Package irls is the training method of model.inference: Newton's method for a generalized linear model (iteratively
+// reweighted least squares), with all sums and solves in float64.
 //
-// One range has all parameters. A round is a pass, in which workers sum the gradient and a matrix XᵀWX over
-// their rows. A matrix that is too large for a message takes several rounds, each for a band of its rows.
-// The first matrix tells which columns are collinear. After convergence, one more has the Fisher information
-// where that differs from the Hessian, and a last one the squared scores for the sandwich estimator. The
+// A single range has all parameters. A round is one pass, in which workers sum the gradient and a matrix XᵀWX over
+// their rows. A matrix that is too large for one message takes several rounds, each for a band of its rows. The first
+// Hessian also reveals which columns are collinear. After convergence, one more pass sums the Fisher information if
+// that differs from the Hessian, and a last one sums the outer products of the scores for the sandwich estimator. The
 // null model is fitted in the same passes.
 //
-// Package method constructs a Method for the servers and trainers. The node that saves the model calls Fit.
-// A Method is immutable.
+// Package method constructs a Method for the servers and trainers. The node that saves the model calls Fit. A Method is
+// immutable.
 package irls
 
 import (
@@ -26,12 +26,12 @@ type Method struct {
 	ps.DenseMethod
 	family
 	l2    float64
-	roles string // of the columns
-	n     int    // parameters: the columns, and then the bias
-	bands []int  // the first row of each band of a matrix, and n
+	roles string // the param.ColumnRole of each column, one byte each
+	n     int    // the number of parameters: one per column, followed by the bias
+	bands []int  // the first row of each band of a matrix, followed by n
 }
 
-// bandSize bounds the float64s of a band, which is 16 MB.
+// bandSize limits the number of float64 values in a band, to a message of 16 MB.
 const bandSize = 1 << 21
 
 // New returns the method of a completed job whose model has the given number of columns. The error is param.Invalid.
@@ -56,7 +56,8 @@ func (m *Method) cut(size int) {
 	m.bands = append(m.bands, m.n)
 }
 
-// task is what the next rounds compute, or why the method has ended. The first three name a matrix.
+// task says what the next rounds compute, or why the method has ended. Each of the first three values names the matrix
+// that is summed.
 type task int
 
 const (
@@ -76,12 +77,12 @@ func (m *Method) matrixTasks() []task {
 	return []task{hessian, scores, information}
 }
 
-// order is what workers pull.
+// order is the solver's instruction for the next round, which workers pull.
 type order struct {
 	task        task
 	band        int
 	nullBias    float64 // the only parameter of the null model
-	dispersion  float64 // for the likelihood
+	dispersion  float64 // the estimate with which the last pass computes the likelihood
 	point, step []float64
 }
 
@@ -93,13 +94,13 @@ func (o *order) fields() record.Fields {
 	return record.Fields{&o.task, &o.band, &o.nullBias, &o.dispersion, o.point, o.step}
 }
 
-// totals are sums over a pass. Losses are half deviances, and all sums are weighted unless they count rows.
+// totals are the scalar sums of a pass. Losses are half deviances. All sums are weighted, except the counts of rows.
 type totals struct {
 	loss, pearson float64
-	likelihood    float64 // only in the pass for the scores
+	likelihood    float64 // the log-likelihood; summed only in the pass for the scores
 	weight        float64
-	rows          float64 // with a positive weight
-	runaways      float64 // rows whose margin the last step has moved far towards a perfect prediction
+	rows          float64 // the number of rows with a positive weight
+	runaways      float64 // the rows that the last step moved towards a perfect prediction by over runaway
 
 	nullLoss, nullGradient, nullHessian float64
 }
@@ -125,15 +126,15 @@ func (s *sums) fields() record.Fields {
 	return record.Fields{s.totals.fields(), s.gradient, s.counts, s.squares, s.band}
 }
 
-// bandBounds returns the position of a band in a packed matrix.
+// bandBounds returns where a band starts and ends in a packed triangle.
 func (m *Method) bandBounds(band int) (from, to int) {
 	return packed(m.bands[band]), packed(m.bands[band+1])
 }
 
-// Server returns the server half.
+// Server returns the part of the method that runs on the parameter server, which is m itself.
 func (m *Method) Server(param.Span) ps.Method { return m }
 
-// Worker returns the worker half for a host.
+// Worker returns the part of the method that runs on a trainer.
 func (m *Method) Worker(h *trainer.Host) trainer.FullBatch {
 	return &workers{Method: m, DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, order: m.newOrder()}
 }

@@ -13,21 +13,21 @@ import (
 	"parley/trainer"
 )
 
-// solver is the server half. It implements ps.Solver.
+// solver is the part of the method that runs on the parameter server. It implements ps.Solver.
 type solver struct {
 	*Method
 	order
-	iterations int     // accepted points
-	objective  float64 // at the accepted point
-	decrement  float64 // the squared Newton decrement there
+	iterations int     // the number of accepted points
+	objective  float64 // the objective at the accepted point
+	decrement  float64 // the squared Newton decrement gᵀH⁻¹g at the accepted point
 	stepLength float64 // the fraction of the Newton step that is tried
-	firstLoss  float64 // at the first point
-	totals     totals  // of the last complete pass
+	firstLoss  float64 // the loss at the starting point, which sets the scale of tolerances
+	totals     totals  // the totals of the last complete pass
 	accepted   []float64
 	sizes      []float64 // the root mean square of the nonzeros of each column
-	estimated  []bool    // false for the parameters that are left out
+	estimated  []bool    // false for the parameters that are fixed at 0
 	matrices   [scores + 1]triangle
-	sums       sums // of the current round
+	sums       sums // the sums of the current round
 }
 
 func (m *Method) newSolver() *solver {
@@ -54,7 +54,8 @@ func (s *solver) Memory() record.Fields {
 	return fields
 }
 
-// Sums has the band stored directly in its matrix. After the end there is no band.
+// Sums describes the round's sums, and has the band decoded directly into its matrix. Once the method has ended there
+// is no band.
 func (s *solver) Sums(param.Round) (int, record.Fields) {
 	s.sums.band = nil
 	if s.task <= scores {
@@ -73,19 +74,21 @@ func (s *solver) Progress(int64) optim.Progress {
 }
 
 const (
-	// A column is collinear if less than this share of its sum of squares is independent of those before it.
-	// Below that, the rounding of its values to float32 would show in the estimates.
+	// A column is collinear if the earlier columns explain all but this fraction of its sum of squares. Below that,
+	// rounding its values to float32 would visibly affect the estimates.
 	collinearShare = 1e-10
-	// singularShare is the same for later passes, whose weights may differ by many orders of magnitude.
+	// singularShare is the same threshold for later passes. It is lower, because the rows' weights in those may differ
+	// by many orders of magnitude.
 	singularShare = 1e-14
-	// The method has converged at a squared Newton decrement of this share of the deviance of a row. The step
-	// is then about a ten-thousandth of a standard error.
+	// The method has converged when the squared Newton decrement is at most this fraction of the mean loss. The
+	// decrement measures the step in standard errors, so the step is then about 1/10,000 of one.
 	tolerance = 1e-8
-	// If margins still run away at this share of the null deviance of a row, the data is separated.
+	// The data is separated if margins still run away when the decrement is below this fraction of the initial mean
+	// loss.
 	separationTolerance = 1e-7
 )
 
-// Step sets the next order.
+// Step takes the sums of a round, and sets the order for the next one.
 func (s *solver) Step(param.Round, []float32) {
 	if s.task > scores {
 		return
@@ -120,7 +123,8 @@ func (s *solver) value(x sums) float64 {
 	return x.totals.loss + float64(s.penalty(x.totals)/2*linalg.Dot(s.point[:s.n-1], s.point[:s.n-1]))
 }
 
-// improves reports whether the point is accepted. Near the optimum, differences of losses are lost in rounding.
+// improves reports whether the trial point is accepted. Near the optimum any finite loss is, since differences of
+// losses are then lost in rounding.
 func (s *solver) improves(x sums) bool {
 	return s.iterations == 0 || s.value(x) <= s.objective || x.totals.loss < trainer.OverflowLoss && s.decrement <= float64(1e-10*s.firstLoss)
 }
@@ -136,7 +140,8 @@ func (s *solver) backtrack(x sums) {
 	}
 }
 
-// begin decides which parameters are estimated. It ends the method if a Required one is collinear.
+// begin decides from the first Hessian which parameters are estimated, and drops collinear columns. It ends the method
+// if a param.Required column is collinear and there is no penalty.
 func (s *solver) begin(x sums) {
 	s.firstLoss = x.totals.loss
 	candidates := []int{s.n - 1}
@@ -163,7 +168,8 @@ func (s *solver) begin(x sums) {
 	}
 }
 
-// fail ends the method. Workers get a direction of some parameters, in units of the margin.
+// fail ends the method with an error. It puts the direction that causes it into the order, scaled by the columns'
+// sizes, so that workers can name the columns involved.
 func (s *solver) fail(why task, parameters []int, direction []float64) {
 	s.task = why
 	clear(s.step)
@@ -183,7 +189,8 @@ func (s *solver) parameters() []int {
 	return all
 }
 
-// factorize returns the Cholesky factor of a matrix with the penalty, and its dependent rows.
+// factorize returns the Cholesky factor of a matrix plus the L2 penalty, restricted to the given parameters, and the
+// rows that are linearly dependent.
 func (s *solver) factorize(matrix task, parameters []int) (linalg.Triangle, []int) {
 	t := s.matrices[matrix].pick(parameters)
 	for i := 1; i < len(parameters); i++ {
@@ -236,8 +243,8 @@ func (s *solver) advance(x sums) {
 	}
 }
 
-// advanceNull takes a Newton step of the null model, and reports whether that has converged. No curvature changes
-// by more than the factor e within 1, so a step up to that length always descends.
+// advanceNull takes a Newton step for the null model's bias, and reports whether it has converged. Over a distance of 1
+// the curvature changes by at most a factor of e, so a step that is limited to that length always descends.
 func (s *solver) advanceNull(totals totals) bool {
 	step := -totals.nullGradient / max(totals.nullHessian, math.SmallestNonzeroFloat64)
 	if !s.normal {

@@ -5,7 +5,7 @@ import "parley/internal/linalg"
 // triangle is the lower triangle of a matrix, row by row.
 type triangle []float64
 
-// packed returns the number of elements in a triangle of n rows, which is where row n begins.
+// packed returns the number of elements in a triangle of n rows, which is also the index at which row n starts.
 func packed(n int) int { return n * (n + 1) / 2 }
 
 // at returns an element of a symmetric matrix.

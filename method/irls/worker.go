@@ -8,7 +8,7 @@ import (
 	"parley/trainer"
 )
 
-// workers is the worker half, for all workers of a host. It implements trainer.FullBatch.
+// workers is the trainer's side of the method, shared by all workers on one trainer. It implements trainer.FullBatch.
 type workers struct {
 	*Method
 	trainer.DenseWorkers
@@ -32,9 +32,9 @@ func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 type pass struct {
 	*workers
 	sums
-	start    float64 // the null model's margin, which the parameters are relative to
+	start    float64 // the initial margin, to which the bias is relative
 	positive float32 // the label of the positive class
-	reported float64 // the loss as evaluations define it
+	reported float64 // the loss to report, which for Poisson omits a constant of the deviance
 	index    []uint32
 	values   []float64
 }
@@ -74,11 +74,11 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 
 // add adds row i to the sums.
 func (p *pass) add(data *batch.CSR, i int) {
-	w := float64(batch.Weight(data.Weights, i) * p.Plan.Scaling.Weight) // as the data has it
+	w := float64(batch.Weight(data.Weights, i) * p.Plan.Scaling.Weight) // undo the normalization of the weights
 	if w == 0 {
 		return
 	}
-	n, each := 1.0, w // the row stands for n rows of this weight
+	n, each := 1.0, w // the row stands for n observations, each with the weight each
 	if p.Plan.Train.Counted {
 		w = math.Round(w)
 		n, each = w, 1
@@ -119,10 +119,12 @@ func (p *pass) add(data *batch.CSR, i int) {
 	p.scatter(float64(w*gradient), float64(w*curvature))
 }
 
-// runaway is a change of a margin that counts as far. Under separation, each step changes some by at least 1.
+// runaway is the change of a margin in one step that suggests separation. Under separation, each Newton step changes
+// some margins by at least 1.
 const runaway = 0.3
 
-// load reads the nonzeros of row i and the bias, and returns their products with the point and the last step.
+// load reads the nonzeros of row i, and a 1 for the bias. It returns their dot products with the point and with the
+// last step.
 func (p *pass) load(data *batch.CSR, i int) (margin, moved float64) {
 	index, values, _ := data.Known(i, p.n-1)
 	p.index = append(append(p.index[:0], index...), uint32(p.n-1))
@@ -141,7 +143,7 @@ func (p *pass) addNull(base, y, w float64) {
 	p.totals.nullHessian += float64(w * curvature)
 }
 
-// scatter adds a multiple of the row to the gradient, and of its outer product to the band.
+// scatter adds gradient times the loaded row to the gradient sum, and curvature times its outer product to the band.
 func (p *pass) scatter(gradient, curvature float64) {
 	b := p.order.band
 	first, end, dense := p.bands[b], p.bands[b+1], 0
@@ -153,7 +155,7 @@ func (p *pass) scatter(gradient, curvature float64) {
 			p.squares[column] += float64(x * x)
 		}
 		if int(column) == a {
-			dense++ // the leading columns are all there
+			dense++ // count the leading columns without a gap, which can use a dense kernel
 		}
 		if int(column) < first || int(column) >= end {
 			continue

@@ -12,7 +12,7 @@ import (
 // Hooks are the kind.Hooks of logistic and linear regression.
 type Hooks struct{}
 
-// Prepare chooses the penalty by a pilot fit.
+// Prepare chooses the L2 strength by a pilot fit to the sample.
 func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStatistics) error {
 	if s.Job.Model.RowLoss().Labels == objective.Numbers || len(s.Labels) == 2 {
 		found.Statistics.Precision = choice.LinearPilot.Precision(s.Job, s.Sample, found.Statistics)

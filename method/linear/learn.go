@@ -5,8 +5,8 @@ import (
 	"parley/internal/linalg"
 )
 
-// Learn implements trainer.Learner. With local steps it takes one for each row, and contributes the change of the
-// state. Otherwise it contributes the gradient. The loss is progressive: that of each row before its step.
+// Learn implements trainer.Learner. With local steps it takes one step per row, and contributes the change of the
+// state. Otherwise it contributes the gradient. The loss is progressive: each row's is measured before its own step.
 func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, loss float64) {
 	pulled := 1
 	if m.step != nil {
@@ -36,7 +36,7 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 	return state, loss
 }
 
-// steps takes a step a row and returns the progressive loss.
+// steps takes one local step per row, and returns the progressive loss.
 func (m *Model) steps(b *batch.Block, state []float32) (loss float64) {
 	n := len(b.Columns)
 	for i := range b.Labels {
@@ -55,7 +55,8 @@ func (m *Model) gradient(b *batch.Block, weights, sum []float32) (loss float64) 
 		index, values := row(b, i)
 		l, gradient := m.at(b, i, linalg.GatherDot(index, values, weights))
 		loss += l
-		linalg.ScatterSGD(sum, index, values, gradient, -1) // sum -= -gradient·x: it is added, to the bit
+		// An SGD step with the rate -1 adds gradient·x to sum exactly.
+		linalg.ScatterSGD(sum, index, values, gradient, -1)
 	}
 	return loss
 }
@@ -65,8 +66,7 @@ func row(b *batch.Block, i int) (index []uint32, values []float32) {
 	return b.Index[lo:hi], b.Values[lo:hi]
 }
 
-// at returns the loss of row i at a margin and its derivative, times the row's
-// weight.
+// at returns the loss of row i at a margin, and its derivative, both multiplied by the row's weight.
 func (m *Model) at(b *batch.Block, i int, margin float64) (loss float64, gradient float32) {
 	loss, g := m.loss.Gradient(b.Margin(i, margin), b.Labels[i])
 	if b.Weights != nil {

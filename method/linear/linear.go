@@ -13,13 +13,12 @@ import (
 	"parley/internal/objective"
 )
 
-// Stepper is an update rule as a model sees it. State is slot-major, slot s of
-// key i of n at s*n+i, and slot 0 is the weight.
+// Stepper is the interface to an update rule such as SGD or AdaGrad. Its state has several floats (slots) for each of n
+// keys: slot s of key i is state[s*n+i], and slot 0 is the weight itself.
 type Stepper interface {
-	// Local reports that workers take steps; else they contribute the gradient.
+	// Local reports whether workers take steps on their own copy. Otherwise they contribute the gradient.
 	Local() bool
-	// Pulled returns the number of floats per parameter of the state that Learn is given:
-	// 1, the weight, where steps are not local.
+	// Pulled returns the number of slots in the state that Learn gets. It is 1 unless steps are local.
 	Pulled() int
 	// Step takes one step for a sparse row whose loss has the derivative
 	// gradient with respect to its margin.
@@ -28,9 +27,9 @@ type Stepper interface {
 
 // AdaptiveStepper is a Stepper whose step sizes depend on the whole mini-batch.
 type AdaptiveStepper interface {
-	// LearnRows takes a step for each row, and replaces the state with what they changed. Offsets, index
-	// and values are those of a batch.Block of the round. gradient returns the derivative of row i's loss at
-	// a margin, and typical is the square of a typical derivative, or 0.
+	// LearnRows takes a step for each row, and replaces the state by its change. offsets, index and values are those of
+	// the round's batch.Block. gradient returns the derivative of row i's loss at a margin, and typical is the square
+	// of a typical derivative, or 0.
 	LearnRows(state []float32, offsets, index []uint32, values []float32, round int64, typical float64, gradient func(i int, margin float64) float32)
 }
 
@@ -38,13 +37,13 @@ type AdaptiveStepper interface {
 // may use it at once.
 type Model struct {
 	loss    *objective.Objective
-	smooth  objective.Function // the loss in sums over all rows
-	step    Stepper            // nil where contributions are gradients
-	scratch sync.Pool          // of *[]float32: the state as it was pulled
+	smooth  objective.Function // the loss, smoothed if necessary, for full-batch sums
+	step    Stepper            // nil if workers contribute gradients instead of local steps
+	scratch sync.Pool          // *[]float32 buffers for a copy of the pulled state
 }
 
-// New returns a model with a loss of one margin. Learn takes the rule's local steps; with a rule that has none,
-// or with nil, it computes gradients.
+// New returns a model for a loss with one margin per row. Learn takes local steps with the rule, or computes gradients
+// if the rule is nil or not local.
 func New(loss *objective.Objective, rule Stepper) *Model {
 	m := &Model{loss: loss, smooth: loss.Smoothed(objective.Smoothing{})}
 	if rule != nil && rule.Local() {
@@ -54,7 +53,7 @@ func New(loss *objective.Objective, rule Stepper) *Model {
 	return m
 }
 
-// Sharpen selects objective.Smoothing.Sharp for sums over all rows. Call it before the model is used.
+// Sharpen makes full-batch sums use the loss with objective.Smoothing.Sharp set. Call it before the model is used.
 func (m *Model) Sharpen() { m.smooth = m.loss.Smoothed(objective.Smoothing{Sharp: true}) }
 
 // Smooth implements trainer.Smoother.

@@ -38,7 +38,8 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 	})
 }
 
-// accumulate is Accumulate that calls visit, unless it is nil, with each row, its margin and its weighted Hessian.
+// accumulate adds the rows' gradients to gradient, and returns their number and loss. Unless visit is nil, it calls it
+// with each row, its margin and its weighted second derivative.
 func (m *Model) accumulate(rows *batch.CSR, keep func(i int) bool, weights []float32, gradient []float64,
 	visit func(i int, columns []uint32, values []float32, margin, h float64)) (n int64, loss float64) {
 	d := len(weights) - 1
@@ -65,10 +66,10 @@ func (m *Model) accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 	return n, loss
 }
 
-// RowHessianSize is 1: the second derivative of the row's loss at its margin, times its weight.
+// RowHessianSize returns 1: a row's Hessian is a single number, the weighted second derivative of its loss.
 func (m *Model) RowHessianSize() int { return 1 }
 
-// RowHessians sets the rowHessians of all rows at a point.
+// RowHessians stores each row's weighted second derivative at a point in rowHessians.
 func (m *Model) RowHessians(rowHessians []float64, rows *batch.CSR, point []float32) {
 	for i := range rows.Labels {
 		margin, _ := marginOf(rows, i, point)
@@ -125,8 +126,7 @@ func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []flo
 	return dst
 }
 
-// marginOf returns a row's margin and the number of its unknown columns, which
-// are the last ones.
+// marginOf returns the margin of row i, and the number of its nonzeros in columns that the model does not know.
 func marginOf(rows *batch.CSR, i int, weights []float32) (margin float64, unknown int) {
 	d := len(weights) - 1
 	index, values, unknown := rows.Known(i, d)

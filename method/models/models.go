@@ -20,7 +20,7 @@ import (
 	"parley/trainer"
 )
 
-// Predictor is a model with one number for each row.
+// Predictor is a model that predicts one number for each row.
 type Predictor interface {
 	// Predict appends a probability, a mean or a margin for each row to dst. weights are all parameters in key order.
 	Predict(dst []float32, rows *batch.CSR, weights []float32) []float32
@@ -30,7 +30,7 @@ type Predictor interface {
 type Classifier interface {
 	// PredictClasses appends the number of the most probable class of each row to dst.
 	PredictClasses(dst []int, rows *batch.CSR, weights []float32) []int
-	// Probabilities appends those of all classes for each row to dst.
+	// Probabilities appends each row's probabilities of all classes to dst.
 	Probabilities(dst []float32, rows *batch.CSR, weights []float32) []float32
 }
 
@@ -51,12 +51,12 @@ type Explainer interface {
 
 // SHAPExplainer is a model that attributes a margin to whole features, whether a row has them or not.
 type SHAPExplainer interface {
-	// SHAP appends the SHAP value of each feature of a single row to dst, with the feature's first column. With expected
-	// they add up to the row's largest margin, which is that of output.
+	// SHAP appends the SHAP value of each feature of a single row to dst, identifying a feature by its first column. It
+	// explains the output with the largest margin. The values plus expected add up to that margin.
 	SHAP(dst []batch.Contribution, row *batch.CSR, weights []float32) (_ []batch.Contribution, output int, expected float64)
 }
 
-// Rule is an update rule as the models of all kinds see it.
+// Rule is an update rule that serves the models of all kinds.
 type Rule interface {
 	linear.Stepper
 	softmax.Stepper
@@ -67,11 +67,11 @@ type Rule interface {
 type Settings struct {
 	Model   job.Model
 	Columns int64
-	Layers  []int         // units from the inputs to the outputs
-	Fields  []batch.Field // of the columns, for embeddings
-	Labels  []float32     // of the classes, ascending
+	Layers  []int         // the number of units in each layer of a network, inputs first
+	Fields  []batch.Field // how the columns group into features, for embeddings
+	Labels  []float32     // the label value of each class, ascending
 	Absent  []int         // classes of an earlier model that no training row has
-	Shares  []float64     // of the classes among the rows, where each is balanced against the rest
+	Shares  []float64     // each class's share of the rows, for balanced one-vs-rest
 	Clip    []float32     // the least and the greatest prediction, nil for no bounds
 	Offset  bool          // the last column is data.offset
 	// MaxGradient clips the gradient of each row; 0 for no bound.
@@ -99,8 +99,8 @@ var constructors = map[string]func(s *Settings) (trainer.Model, error){
 	"nmf":       func(s *Settings) (trainer.Model, error) { return nmf.New(s.Model.Topics, s.Model.L1, s.Model.L2), nil },
 }
 
-// New returns a model of the kind that its job names. A network learns only when mlp.New has
-// added its gradients. The error is param.Invalid.
+// New returns a model of the kind that s.Model names. A network from New can only predict; to train it, mlp.New must
+// add the gradients. Any error is a param.Invalid.
 func New(s Settings) (trainer.Model, error) {
 	of := constructors[s.Model.Kind]
 	if of == nil {

@@ -30,7 +30,7 @@ func ForPlan(p *plan.Plan, rule Rule) (trainer.Model, error) {
 	return model, err
 }
 
-// Evaluator returns the model that computes the metrics of a plan, or nil if that is the one that it trains.
+// Evaluator returns the model that computes a plan's metrics, or nil if the model that it trains does so itself.
 func Evaluator(p *plan.Plan) trainer.Model {
 	if p.Job.Model.Clip == nil {
 		return nil
@@ -38,7 +38,7 @@ func Evaluator(p *plan.Plan) trainer.Model {
 	return fm.TwinEvaluator(p)
 }
 
-// Open returns the model that predicts with the parameters of a saved one, which job j has trained.
+// Open returns the model that predicts with a saved model's parameters. j is the job that trained it.
 func Open(stored *artifact.Model, j *job.Job) (_ trainer.Model, err error) {
 	if stored.Kind != j.Model.Kind {
 		return nil, fmt.Errorf("%s: the model has kind %q, but its job has kind %q: copy the model again", stored.Dir(), stored.Kind, j.Model.Kind)

@@ -1,8 +1,8 @@
-// Package nmf is non-negative matrix factorization: X ≈ W·H, where X has a row for each document and a
-// column for each term, and W and H have no negative element. The model is H, which package method/nmf/hals
-// finds. A document's row of W is the solution of a non-negative least squares problem.
+// Package nmf is non-negative matrix factorization: X ≈ W·H, where X has a row for each document and a column for each
+// term, and W and H have no negative element. The model is H, which package method/nmf/hals trains. A document's row of
+// W is the solution of a non-negative least squares problem.
 //
-// The parameters are the K numbers of each term, and then the K column sums of W.
+// For K topics, the parameters are the K elements of each term's column of H, followed by the K column sums of W.
 package nmf
 
 import (
@@ -20,16 +20,16 @@ type Model struct {
 	topics int
 	l1, l2 float64
 	mu     sync.Mutex
-	of     *float32  // the weights that gram is of. They must not change.
+	of     *float32  // identifies the weights for which gram is cached; they must not change
 	gram   []float64 // H·Hᵀ
 }
 
-// New returns a model of so many topics. l1 and l2 are those of the job.
+// New returns a model with the given number of topics, and the job's penalties l1 and l2.
 func New(topics int, l1, l2 float64) *Model { return &Model{topics: topics, l1: l1, l2: l2} }
 
-// AddGram adds AᵀA to gram, for a matrix A with rows of k numbers.
+// AddGram adds AᵀA to gram, for a row-major matrix A with k columns.
 func AddGram(gram []float64, a []float32, k int) {
-	const rows = 1024 // that are summed in float32
+	const rows = 1024 // only this many rows are summed in float32, to limit rounding errors
 	product := make([]float32, k*k)
 	for some := range slices.Chunk(a, rows*k) {
 		gemm.Float32(gemm.Transposed, gemm.AsIs, k, k, len(some)/k, some, k, some, k, product, k)
@@ -45,7 +45,7 @@ type solver struct {
 	gram        []float64
 	terms       int
 	l1, l2      float64
-	b, w, slack []float64 // slack is b - gram·w
+	b, w, slack []float64 // for a document x: b = H·x, its row w of W, and slack = b - gram·w
 }
 
 func (m *Model) solver(weights []float32) *solver {
@@ -61,7 +61,8 @@ func (m *Model) solver(weights []float32) *solver {
 		b: make([]float64, k), w: make([]float64, k), slack: make([]float64, k)}
 }
 
-// solve sets w for a row, by coordinate descent. It returns the number of nonzeros in unknown columns.
+// solve sets s.w to the topic weights of row i, by coordinate descent. It returns the number of the row's nonzeros in
+// unknown columns.
 func (s *solver) solve(rows *batch.CSR, i int) (unknown int) {
 	const sweeps, tolerance = 500, 1e-5
 	index, values, unknown := rows.Known(i, s.terms)
@@ -92,7 +93,7 @@ func (s *solver) solve(rows *batch.CSR, i int) (unknown int) {
 	return unknown
 }
 
-// Evaluate adds the rows for which keep holds to a summary: their squared lengths and errors.
+// Evaluate adds the squared norm and the squared reconstruction error of each row for which keep is true to a summary.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
 	s := m.solver(weights)
 	for i := range rows.Rows() {
@@ -113,7 +114,7 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 // Dim returns the number of topics.
 func (m *Model) Dim() int { return m.topics }
 
-// Transform appends the row of W of each row to dst.
+// Transform appends each document's topic weights, its row of W, to dst.
 func (m *Model) Transform(dst []float64, rows *batch.CSR, weights []float32) []float64 {
 	s := m.solver(weights)
 	for i := range rows.Rows() {

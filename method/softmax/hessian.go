@@ -16,7 +16,8 @@ func (m *Model) RowHessians(rowHessians []float64, rows *batch.CSR, point []floa
 	for i := range rows.Labels {
 		p := rowHessians[i*len(m.labels):][:len(m.labels)]
 		m.margins(p, rows, i, point)
-		y, _ := slices.BinarySearch(m.labels, rows.Labels[i]) // rows that are skipped may have any label
+		// not m.class, which panics: rows that are not trained on may have any label.
+		y, _ := slices.BinarySearch(m.labels, rows.Labels[i])
 		m.loss.PrepareHessian(p, y)
 	}
 }
@@ -44,7 +45,7 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []fl
 func (m *Model) DampedHessian(rows *batch.CSR, keep func(i int) bool, point []float32, damping float64, gradient []float64,
 	hessian *gram.Sum) (n int64, loss float64) {
 	classes := len(m.labels)
-	d, width := len(point)/classes-1, (classes+3)&^3 // the vector kernels take four classes at a time
+	d, width := len(point)/classes-1, (classes+3)&^3 // pad the classes to a multiple of 4 for the SIMD kernels
 	weights, sums := make([]float32, (d+1)*width), make([]float64, (d+1)*width)
 	for j := range d + 1 {
 		copy(weights[j*width:], point[j*classes:][:classes])
@@ -106,8 +107,8 @@ func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32,
 	return n, loss
 }
 
-// Derive returns the loss of a row at its margins, and replaces them by the loss's derivatives. It sets
-// diagonal to that of the Hessian.
+// Derive returns the loss of a row, and overwrites its margins with the gradient. It sets diagonal to the diagonal of
+// the Hessian.
 func (m *Model) Derive(margins, diagonal []float64, label float32) (loss float64) {
 	class := m.class(label)
 	loss = m.loss.Gradient(margins, class)

@@ -25,8 +25,8 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 	into.AddClasses(seen)
 }
 
-// PredictClasses appends the number of the most probable class of each row to dst, the
-// lower one of two that are equal. Weights are as in Evaluate.
+// PredictClasses appends the index of each row's most probable class to dst. A tie goes to the lower index. Weights are
+// as in Evaluate.
 func (m *Model) PredictClasses(dst []int, rows *batch.CSR, weights []float32) []int {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)

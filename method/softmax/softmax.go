@@ -21,16 +21,15 @@ import (
 	"parley/internal/param"
 )
 
-// Stepper is an update rule as a model sees it. State is slot-major: slot s of
-// key i of n is at s*n+i, and slot 0 is the weight.
+// Stepper is the interface to an update rule such as SGD or AdaGrad. Its state has several floats (slots) for each of n
+// keys: slot s of key i is state[s*n+i], and slot 0 is the weight itself.
 type Stepper interface {
-	// Local reports that workers take steps; else they contribute the gradient.
+	// Local reports whether workers take steps on their own copy. Otherwise they contribute the gradient.
 	Local() bool
-	// Pulled returns the number of floats per parameter of the state that Learn is given:
-	// 1, the weight, where steps are not local.
+	// Pulled returns the number of slots in the state that Learn gets. It is 1 unless steps are local.
 	Pulled() int
-	// StepRows takes one step for a sparse row of columns with len(gradients) keys
-	// each, whose loss has the derivatives gradients with respect to its margins.
+	// StepRows takes one step for a sparse row. gradients has the derivative of the row's loss with respect to each
+	// class's margin, and each column has one key per class.
 	StepRows(state []float32, n int, index []uint32, values, gradients []float32)
 }
 
@@ -42,38 +41,38 @@ type ScheduledStepper interface {
 // Model learns and predicts. It holds no parameters; any number of goroutines
 // may use it at once.
 type Model struct {
-	labels  []float32 // of the classes, ascending
+	labels  []float32 // the label value of each class, ascending
 	loss    objective.Multiclass
-	step    Stepper   // nil where contributions are gradients
+	step    Stepper   // nil if workers contribute gradients instead of local steps
 	scratch sync.Pool // of *scratch
 	pooled  bool      // see PoolDiagonal
 }
 
-// PoolDiagonal makes Accumulate give all classes their mean curvature, for a preconditioner that is never
-// updated. At the null model a rare class has hardly any, and far more once its rows are fitted. Call it before
-// the model is used.
+// PoolDiagonal makes Accumulate use the mean curvature of all classes for each class's diagonal. That suits a
+// preconditioner that is never updated: a rare class has hardly any curvature at the null model, but far more once its
+// rows are fitted. Call it before the model is used.
 func (m *Model) PoolDiagonal() { m.pooled = true }
 
 // scratch is the reusable memory of one call.
 type scratch struct {
 	before    []float32 // the state as it was pulled
-	margins   []float64 // then probabilities, then the loss's derivatives
+	margins   []float64 // a row's margins, which are overwritten by its gradient
 	gradients []float32
 }
 
 // Settings are the classes and the loss of a model.
 type Settings struct {
-	Labels         []float32 // of the classes: two or more, ascending
+	Labels         []float32 // the label value of each class: two or more, ascending
 	OneAgainstRest bool
-	// Shares are those of the classes among the rows where each is balanced against the
-	// rest, else nil.
+	// Shares has each class's share of the rows if one-vs-rest balances each class against the others. Otherwise it is
+	// nil.
 	Shares []float64
 	// Absent are the classes of an earlier model that no training row has.
 	Absent []int
 }
 
-// New returns a model. Learn takes the rule's local steps; with a rule that has none,
-// or with nil, it computes gradients. The error is Invalid.
+// New returns a model. Learn takes local steps with the rule, or computes gradients if the rule is nil or not local.
+// Any error is a param.Invalid.
 func New(s Settings, rule Stepper) (*Model, error) {
 	labels := s.Labels
 	if len(labels) < 2 {
@@ -107,8 +106,8 @@ func (m *Model) class(label float32) int {
 	return k
 }
 
-// Learn implements trainer.Learner. With local steps it takes one for each row, and contributes the change of the
-// state. Otherwise it contributes the gradient. The loss is progressive: that of each row before its step.
+// Learn implements trainer.Learner. With local steps it takes one step per row, and contributes the change of the
+// state. Otherwise it contributes the gradient. The loss is progressive: each row's is measured before its own step.
 func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, loss float64) {
 	n, pulled := len(b.Columns)*len(m.labels), 1
 	if m.step != nil {
@@ -139,7 +138,8 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 		if m.step != nil {
 			step(state, n, index, values, s.gradients)
 		} else {
-			linalg.ScatterRowsSGD(state, index, values, s.gradients, -1) // sum -= -gradient·x: it is added, to the bit
+			// An SGD step with the rate -1 adds gradient·x exactly.
+			linalg.ScatterRowsSGD(state, index, values, s.gradients, -1)
 		}
 	}
 	if m.step != nil {
@@ -194,8 +194,8 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 	return n, loss
 }
 
-// margins sets dst to the margins of a row and returns its nonzeros without those
-// of unknown columns, which are the last ones, and the number of these.
+// margins sets dst to the margins of row i. It returns the row's nonzeros in known columns, and the number of those in
+// columns that the model does not know.
 func (m *Model) margins(dst []float64, rows *batch.CSR, i int, weights []float32) (index []uint32, values []float32, unknown int) {
 	d := len(weights)/len(m.labels) - 1
 	index, values, unknown = rows.Known(i, d)
@@ -209,7 +209,7 @@ func (m *Model) margins(dst []float64, rows *batch.CSR, i int, weights []float32
 
 // hessianDiagonal replaces a row's weighted gradient by the diagonal of its weighted Hessian.
 func (m *Model) hessianDiagonal(derivatives []float64, label float32, weight float64) {
-	if !(weight > 0) { // and they are all 0
+	if !(weight > 0) { // the weighted derivatives are already all 0
 		return
 	}
 	for k := range derivatives {

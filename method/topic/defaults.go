@@ -8,7 +8,7 @@ import (
 	"parley/internal/plan"
 )
 
-// Defaults reports the keys below data.text that have the defaults of topic models.
+// Defaults reports to the user which keys of data.text got the special defaults of topic models, and why.
 func (Hooks) Defaults(j *job.Job, p *plan.Plan) (_ *job.Job, chosen []choice.Decision) {
 	auto, t := j.AutoTopics, j.Data.Text
 	if auto == nil {

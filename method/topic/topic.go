@@ -10,7 +10,7 @@ import (
 	"parley/internal/report/explain"
 )
 
-// Hooks are the kind.Hooks of a topic model whose topics have shares of the data.
+// Hooks are the kind.Hooks of a topic model that reports each topic's share of the data.
 type Hooks struct{}
 
 // Check rejects data without features.
@@ -21,7 +21,8 @@ func (Hooks) Check(p *plan.Plan) error {
 	return nil
 }
 
-// Measure returns the shares of the topics, or their singular values and then their residuals, and their heaviest terms as JSON.
+// Measure returns each topic's share of the data, or for lsi all singular values followed by their residuals. text has
+// each topic's top terms as JSON.
 func (Hooks) Measure(m *artifact.Model) (measured []float64, text []byte, err error) {
 	const reportedTerms = 10
 	topics, err := explain.Topics(m, reportedTerms)
@@ -46,7 +47,8 @@ func (Hooks) Measure(m *artifact.Model) (measured []float64, text []byte, err er
 // Report lists the topics with their shares and terms.
 func (Hooks) Report(r *artifact.Report, shares []float64, text []byte) {
 	var terms [][]artifact.Term
-	if err := json.Unmarshal(text, &terms); err != nil || len(terms) != len(shares) { // from a node of another version
+	// A node of another release may send other text.
+	if err := json.Unmarshal(text, &terms); err != nil || len(terms) != len(shares) {
 		terms = make([][]artifact.Term, len(shares))
 	}
 	for i := range shares {

@@ -38,7 +38,9 @@ func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 	return append(all, selfcheck.UnknownFeatures(r)...)
 }
 
-// hasNormalizedRows recognizes them by the predicted half of their tokens, which for counts is a whole number.
+// hasNormalizedRows reports whether the documents seem to have normalized weights instead of counts. train.Weight is
+// the half of all tokens that document completion predicts. It is a whole number for counts, whereas normalized rows
+// sum to exactly 1, or to a small fractional number.
 func hasNormalizedRows(p *plan.Plan, train *metric.Summary) bool {
 	const leastRows, fewTokens = 20, 20
 	tokens := 2 * train.Weight / float64(train.Rows)

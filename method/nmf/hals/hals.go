@@ -28,13 +28,13 @@ type Method struct {
 
 func (m Method) topics() int { return m.Job.Model.Topics }
 
-// updates reports whether the job has a prior.
+// updates reports whether the job updates an earlier model, whose documents a prior then stands for.
 func (m Method) updates() bool {
 	return m.Job.Model.Init != "" && m.Job.Run.Rules.Has(compat.NMFUpdates)
 }
 
-// penalties returns l1 and l2 of a round. They are 0 in the first rounds, which bring W and H to one scale:
-// a penalty on random factors would erase them.
+// penalties returns the l1 and l2 of a round. They are 0 in the first rounds, which bring W and H to the same scale,
+// since a penalty would shrink the random initial factors to 0.
 func (m Method) penalties(round param.Round) (l1, l2 float64) {
 	if m.balances(round) {
 		return 0, 0
@@ -50,10 +50,10 @@ func (m Method) balances(round param.Round) bool {
 type sums struct {
 	gram    []float64 // WᵀW
 	totals  []float64 // the column sums of W
-	norms   []float64 // the squared norms of the rows of H, from worker 0
+	norms   []float64 // the squared norms of the rows of H; only worker 0 contributes them
 	weight  float64   // the total sample weight
 	loss    float64
-	penalty float64 // the penalty of H per unit of sample weight, from worker 0
+	penalty float64 // the penalty of H per unit of sample weight; only from worker 0
 }
 
 func newSums(k int) sums {
@@ -64,18 +64,18 @@ func (s *sums) fields() record.Fields {
 	return record.Fields{s.gram, s.totals, s.norms, &s.weight, &s.loss, &s.penalty}
 }
 
-// progress is the state besides H. It is the same on all ranges.
+// progress is the solver's state other than H. It is the same on all ranges.
 type progress struct {
-	objective float64 // after the last round
+	objective float64 // the objective measured in the last round
 	done      bool
 }
 
 func (p *progress) fields() record.Fields { return record.Fields{&p.objective, &p.done} }
 
-// Server returns the server half, which is the same for all ranges.
+// Server returns the part of the method that runs on parameter servers, which is m itself for every range.
 func (m Method) Server(param.Span) ps.Method { return m }
 
-// Worker returns the worker half for a host.
+// Worker returns the part of the method that runs on a trainer.
 func (m Method) Worker(h *trainer.Host) trainer.FullBatch {
 	return &workers{Method: m, DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}}
 }
@@ -83,7 +83,8 @@ func (m Method) Worker(h *trainer.Host) trainer.FullBatch {
 // Bytes implements ps.FullBatch.
 func (m Method) Bytes(spec ps.Spec) int64 { return 2 * m.pulledWords() * spec.FullBytes() }
 
-// pulledWords returns the float32s that a parameter has in an attachment.
+// pulledWords returns the number of float32 words that workers pull per parameter: one for H, and in an update two more
+// for the prior's float64.
 func (m Method) pulledWords() int64 {
 	if m.updates() {
 		return 3

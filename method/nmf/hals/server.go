@@ -18,11 +18,11 @@ import (
 type solver struct {
 	Method
 	progress
-	columns int       // terms in the range
+	columns int       // the number of terms in the range
 	h       []float32 // their columns of H; in the last range the column sums of W follow
 	sums    sums
 	prior   prior
-	hessian []float64 // of the last round, as in prior
+	hessian []float64 // the last round's WᵀW + n·l2·I, which is saved for later updates
 }
 
 // NewState implements ps.FullBatch. H starts with random numbers.
@@ -47,7 +47,7 @@ func (s *solver) Memory() record.Fields                 { return record.Fields{s
 func (s *solver) Attachment() [][]float32               { return [][]float32{s.h, s.pulled().Append(nil)} }
 func (s *solver) Sums(param.Round) (int, record.Fields) { return len(s.h), s.sums.fields() }
 
-// pulled lists what follows H in an attachment.
+// pulled returns the fields that workers pull after H.
 func (s *solver) pulled() record.Fields {
 	return record.Fields{s.progress.fields(), s.prior.hessian, s.prior.h}
 }
@@ -95,7 +95,8 @@ func (s *solver) Progress(int64) optim.Progress {
 	return optim.Progress{Objective: s.objective, Threshold: s.Job.Model.Tolerance * s.objective}
 }
 
-// scales returns factors for the rows of H with which W and H have equal penalties, or ones.
+// scales returns a multiplier for each row of H. In the first rounds it equalizes that topic's L2 penalties in W and H,
+// which minimizes their sum: m·‖w‖²/s² = n·s²·‖h‖² gives a fourth root. Later it is 1.
 func (s *solver) scales(round param.Round) []float32 {
 	k := s.topics()
 	scales := slices.Repeat([]float32{1}, k)
@@ -107,7 +108,8 @@ func (s *solver) scales(round param.Round) []float32 {
 	return scales
 }
 
-// toLanes transposes up to topicmath.Lanes rows of k numbers, and subtracts a number. Other lanes become 0.
+// toLanes transposes up to topicmath.Lanes rows of k numbers into one SIMD lane each, and subtracts less from every
+// element. Unused lanes become 0.
 func toLanes(lanes, rows []float32, k int, less float32) {
 	if len(rows) < len(lanes) {
 		clear(lanes)

@@ -14,10 +14,11 @@ import (
 	"parley/method/topic"
 )
 
-// prior stands for the earlier documents in an update (model.init). With their W fixed, their objective around its
-// minimum H₀ is about ½·tr((H - H₀)ᵀ·G·(H - H₀)), for the Hessian G = WᵀW + n·l2·I. In other jobs a prior is empty.
+// prior stands for the earlier model's documents in a warm start (model.init). With their W fixed, their objective near
+// its minimum H₀ is about ½·tr((H - H₀)ᵀ·G·(H - H₀)), with the Hessian G = WᵀW + n·l2·I. In other jobs the prior is
+// empty.
 type prior struct {
-	hessian []float64 // G
+	hessian []float64 // the k×k matrix G
 	h       []float64 // the earlier parameters: H₀, and then the column sums of W
 }
 
@@ -29,7 +30,7 @@ func (m Method) newPrior(keys int) prior {
 	return prior{make([]float64, m.topics()*m.topics()), make([]float64, keys)}
 }
 
-// addPrior adds the earlier documents to the sums of a pass whose table has been flushed.
+// addPrior adds the prior to a pass's sums, as if the earlier documents had been read. p.table must have been flushed.
 func (p *pass) addPrior() {
 	k, h := p.topics(), linalg.Singles(p.prior.h[:p.Tail])
 	gemm.Float32(gemm.AsIs, gemm.AsIs, len(h)/k, k, k, h, k, linalg.Singles(p.prior.hessian), k, p.table, k)
@@ -42,7 +43,8 @@ func (p *pass) addPrior() {
 	p.loss += float64(linalg.Dot(moved, p.prior.hessian) / 2)
 }
 
-// hessianFile has G. It is not among the parameters, so that earlier releases can use the model.
+// hessianFile is the model's file for the Hessian G of prior. It is separate from the parameters, so that earlier
+// releases can still use the model.
 const hessianFile = "hessian.safetensors"
 
 // Hooks are the kind.Hooks of nmf.
@@ -60,13 +62,13 @@ func (Hooks) Finish(files map[string][]byte, j *job.Job, _ artifact.ModelDescrip
 	if err != nil {
 		return err
 	}
-	_ = w.Float32(linalg.Singles(linalg.FromWords(nil, words))) // Close returns its error
+	_ = w.Float32(linalg.Singles(linalg.FromWords(nil, words))) // Close returns this error too
 	_, err = w.Close()
 	files[hessianFile] = out.Bytes()
 	return err
 }
 
-// Prior returns the Hessian of a model.
+// Prior returns a saved model's Hessian G, for a warm start.
 func (Hooks) Prior(m *artifact.Model) ([]float32, error) {
 	if m.Files[hessianFile] == "" {
 		return estimateHessian(m)
@@ -83,9 +85,9 @@ func (Hooks) Prior(m *artifact.Model) ([]float32, error) {
 	return hessian, file.ReadFloat32(hessian, "hessian", 0)
 }
 
-// estimateHessian returns a diagonal Hessian for the model of an earlier release. The first rounds of training gave a
-// topic h and its column w of W the same root mean square. If one document in k has the topic, its weight there is
-// ‖h‖·√(k/terms), and ‖w‖² is that times the sum of w.
+// estimateHessian approximates G by a diagonal matrix, for a model from a release that did not save it. The first
+// rounds of training gave each topic h and its column w of W the same root mean square. If one document in k has the
+// topic, its weight in that document is then ‖h‖·√(k/terms), and ‖w‖² is that weight times the sum of w.
 func estimateHessian(m *artifact.Model) ([]float32, error) {
 	keys, err := m.Keys()
 	if err != nil {

@@ -13,11 +13,11 @@ import (
 	"parley/trainer"
 )
 
-// workers is the worker half, for all workers of a host. It implements trainer.FullBatch.
+// workers is the trainer's side of the method, shared by all workers on one trainer. It implements trainer.FullBatch.
 type workers struct {
 	Method
 	trainer.DenseWorkers
-	h      []float32 // all parameters, and padding
+	h      []float32 // all parameters, followed by padding for SIMD loads
 	gram   []float64 // H·Hᵀ
 	prior  prior
 	solver *topicmath.LeastSquares
@@ -25,8 +25,9 @@ type workers struct {
 	tables trainer.BufferPool[float32]
 }
 
-// RoundBytes implements trainer.MemoryEstimator. H exists three times: in the replies, by range, and whole. Each
-// running worker has a table and its parts, and a partial sum waits on each level of the tree.
+// RoundBytes implements trainer.MemoryEstimator. H is in memory three times: in the responses, split by range, and
+// joined. Each running worker also has a table and a contribution of that size, and one partial sum may wait on each
+// level of the reduction tree.
 func (w *workers) RoundBytes(workers, concurrent int) int64 {
 	sums := min(workers, concurrent+bits.Len(uint(workers-1)))
 	return 4 * int64(w.Plan.Keys) * (3*w.pulledWords() + int64(concurrent+sums))
@@ -59,12 +60,12 @@ func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
 type pass struct {
 	*workers
 	sums
-	l1, l2  float64 // of W
+	l1, l2  float64 // the penalties of W, multiplied by the number of terms
 	out     *trainer.Contribution
-	table   []float32 // XᵀW since the last flush
+	table   []float32 // the sum XᵀW over the rows since the last flush
 	terms   [topicmath.Lanes]topicmath.Terms
 	weights []float32 // the sample weights of the pending rows
-	b, x    []float32 // their X·Hᵀ and W, in lanes
+	b, x    []float32 // the pending rows' X·Hᵀ - l1 and their W, one row per SIMD lane
 	rows, w []float32
 }
 
@@ -87,7 +88,7 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 	return p.out, nil
 }
 
-// flushRows is the number of rows that are summed in float32 before the sum is set aside.
+// flushRows is the number of rows after which the float32 table is flushed, which limits its rounding errors.
 const flushRows = 1 << 16
 
 func (p *pass) add(rows *batch.CSR, trains func(i int) bool) {
@@ -119,7 +120,7 @@ func (p *pass) add(rows *batch.CSR, trains func(i int) bool) {
 	}
 }
 
-// solve finds W of the pending rows, and adds them to the sums.
+// solve finds the rows of W for the pending documents, and adds them to the sums.
 func (p *pass) solve() {
 	k := p.topics()
 	clear(p.x)
@@ -143,7 +144,7 @@ func (p *pass) solve() {
 	clear(p.b)
 }
 
-// flush moves the table to the parts of the contribution.
+// flush adds the table to the contribution's parts, one per range, and clears it.
 func (p *pass) flush() {
 	for i, span := range p.Plan.Ranges {
 		if own := p.table[span.Lo:span.Hi]; i < len(p.out.Parts) {
