@@ -7,29 +7,36 @@ import (
 	"parley/internal/linalg/topicmath"
 )
 
-// The E-step of a training document has two parts. A few EM steps with all topics select those that it uses. Sweeps of
-// collapsed inference then divide its tokens among these, at a cost that does not depend on the number of topics.
+// The E-step of a training document has two parts. A few EM steps over all topics select those that the document uses.
+// Sweeps of collapsed variational inference (CVB0) then divide its tokens among these, at a cost that does not depend
+// on the total number of topics.
 //
-// EM alone would let each token keep a topic to itself. On short documents the topics are then arbitrary groups of
-// terms. So a document takes one EM step for every tokensPerStep tokens, and at least one. Two sweeps replace each step less.
+// EM alone would let each token keep a topic to itself, which on short documents makes the topics arbitrary groups of
+// terms. So a document gets one EM step for every tokensPerStep tokens, from 1 up to mostDenseSteps. It gets
+// leastSweeps sweeps, and two more for each EM step that it goes without.
 const mostDenseSteps, tokensPerStep, leastSweeps = 3, 16, 2
 
-// The discount of a topic's count is one token, and less for fewer topics or tokens than these.
+// selectTopics shrinks a topic's count n to n²/(n+discount). The discount is one token, and proportionally less for
+// models of fewer than discountTopics topics, or documents of fewer than discountTokens tokens.
 const discountTopics, discountTokens = 200, 50
 
-// A topic is pruned if its count is below both limits: so many tokens, and a share of the largest count.
+// A topic is pruned from a document if its count is below both prunedTokens and the fraction prunedShare of the largest
+// count.
 const prunedTokens, prunedShare = 0.1, 1.0 / 300
 
-// pruned is a document with only the topics that it uses. The vectors are padded with zeros.
+// pruned is a document restricted to the topics that it uses. Its vectors are padded with zeros for SIMD.
 type pruned struct {
 	topicmath.Selection
-	counts, prior []float32 // of those topics
-	// table and shares have a row for each term: its probabilities in the topics, and how they divide its tokens.
+	counts, prior []float32 // the document's token count and the prior of each selected topic
+	// table and shares have a row for each term of the document. table has the term's probability in each selected
+	// topic, and shares the fraction of its tokens that is assigned to each.
 	table, shares []float32
-	weights       []float32 // the probability of each term, times the sum of the other tokens and the prior
+	// weights has each term's predicted probability in the document, without the division by the sum of the other
+	// tokens and the prior.
+	weights []float32
 }
 
-// learn adds the expected counts of a document.
+// learn runs the E-step of a document, and adds its expected term-topic counts to the batch's.
 func (s *step) learn(index []uint32, values []float32, weight float32) {
 	p, d := &s.training, &s.pruned
 	steps := s.selectTopics(index, values)
@@ -54,8 +61,9 @@ func (s *step) learn(index []uint32, values []float32, weight float32) {
 	}
 }
 
-// selectTopics estimates the counts of all topics. Each step discounts small counts, so that few topics stay. A model of
-// few topics does without most of that, since they should be broad.
+// selectTopics estimates the document's counts of all topics by EM, and returns the number of steps taken. Each step
+// discounts small counts, so that few topics remain. The discount is small in a model of few topics, since those should
+// be broad.
 func (s *step) selectTopics(index []uint32, values []float32) (steps int) {
 	p, tokens := &s.training, linalg.Sum(values)
 	discount := max(1e-6, min(1, float32(s.topics)/discountTopics, tokens/discountTokens))
@@ -76,7 +84,8 @@ func (s *step) selectTopics(index []uint32, values []float32) (steps int) {
 	return steps
 }
 
-// prune keeps the topics with large counts, and copies their part of the table. The counts are the prior of the first sweep.
+// prune selects the topics with large counts, and copies their part of the table. The counts are added to the prior for
+// the first sweep.
 func (d *pruned) prune(document *topicmath.Terms, terms int, counts []float32, p *priors) {
 	d.Set(counts, p.scale, min(prunedTokens, prunedShare*largest(counts)))
 	width := topicmath.Padded(len(d.Topics))
@@ -89,7 +98,7 @@ func (d *pruned) prune(document *topicmath.Terms, terms int, counts []float32, p
 	d.Pack(d.table, p.rows, document, terms, p.eta)
 }
 
-// largest returns the maximum of numbers that are not negative. It is several times faster than slices.Max, which looks for NaN.
+// largest returns the maximum of nonnegative numbers. It is several times faster than slices.Max, which checks for NaN.
 func largest(x []float32) (most float32) {
 	for _, n := range x {
 		if n > most {
@@ -99,5 +108,5 @@ func largest(x []float32) (most float32) {
 	return most
 }
 
-// zeros returns n zeros, in the memory of x if they fit.
+// zeros returns a zeroed slice of length n, which reuses the memory of x if it fits.
 func zeros(x []float32, n int) []float32 { return append(x[:0], make([]float32, n)...) }

@@ -1,9 +1,10 @@
-// Package lda is latent Dirichlet allocation (Blei, Ng and Jordan, 2003). Model infers the topics of
-// documents and measures perplexity. Learner also computes the expected counts of a mini-batch, which
-// package method/lda/onlineem averages (docs/adr/0037-topic-models.md).
+// Package lda is latent Dirichlet allocation (Blei, Ng and Jordan, 2003). Model infers the topics of documents and
+// measures perplexity. Learner also computes the expected counts of a mini-batch, which package method/lda/onlineem
+// averages (docs/adr/0037-topic-models.md).
 //
-// The parameters are K numbers for each term, and then a Tail. In a saved model they are the
-// probabilities of the term in each topic. On the servers they are expected counts (see Finish).
+// For K topics, the parameters are K numbers for each term, followed by a Tail. In a saved model they are the
+// probabilities of the term in each topic. On the parameter servers they are expected counts (see Finish). alpha is the
+// Dirichlet prior of a document's topics, and eta that of a topic's terms.
 package lda
 
 import (
@@ -23,7 +24,7 @@ type Model struct {
 	scratch sync.Pool // of *document
 }
 
-// New returns a model of so many topics.
+// New returns a model with the given number of topics.
 func New(topics int) *Model {
 	m := &Model{topics: topics}
 	m.scratch.New = func() any {
@@ -33,25 +34,26 @@ func New(topics int) *Model {
 	return m
 }
 
-// document is the memory for inference on one document.
+// document is the working memory for inference on one document.
 type document struct {
 	topics         int
 	observed, held topicmath.Terms
-	// theta has the topic counts plus alpha, times the scale of the table.
+	// counts has the document's tokens in each topic, and theta is (counts + alpha) times table.scale. sums is the
+	// result of expect.
 	theta, sums, counts []float32
 	index               [2][]uint32
 	values              [2][]float32
 	pruned              pruned
 }
 
-// table is the probabilities of terms in topics, as (row + eta) * scale.
+// table gives the probability of each term in each topic k, as (the term's row[k] + eta) * scale[k].
 type table struct {
-	rows, scale []float32 // scale is nil for ones
+	rows, scale []float32 // a nil scale means all ones
 	eta         float32
 }
 
-// infer estimates the topic counts of the observed terms by EM, from equal shares. It ends after so many
-// steps, or when they move at most a share of the tokens to other topics.
+// infer estimates the topic counts of the observed terms by EM, starting from equal counts. It ends after the given
+// number of steps, or when a step moves less than the fraction tolerance of the tokens to other topics.
 func (d *document) infer(t *table, alpha []float32, steps int, tolerance float32) {
 	for k := range d.counts {
 		d.counts[k] = 1
@@ -87,8 +89,9 @@ func (d *document) setTheta(t *table, alpha []float32) {
 	}
 }
 
-// expect sets the ratios of some terms to their counts over their probabilities, which lack the factor
-// 1/Σtheta. It returns the sum of the ratios.
+// expect is the core of an E-step. It sets terms.Ratios to each term's count divided by its probability under d.theta,
+// which is not normalized by Σtheta. It sets d.sums to the sum of the terms' rows times their ratios, and returns the
+// sum of the ratios.
 func (d *document) expect(terms *topicmath.Terms, t *table) float32 {
 	clear(d.sums)
 	shift := float32(0)
@@ -107,8 +110,8 @@ func sum(x []float32) float32 {
 	return (a + b) + (c + d)
 }
 
-// split divides the tokens of a document, in the order of their columns: every second one is held out, and
-// the others are observed. A count that is no whole number is halved.
+// split divides a document's tokens for document completion. In column order, every second token is held out and the
+// others are observed. A fractional count is halved.
 func (d *document) split(index []uint32, values []float32) {
 	for part := range 2 {
 		d.index[part], d.values[part] = d.index[part][:0], d.values[part][:0]
@@ -130,8 +133,8 @@ func (d *document) split(index []uint32, values []float32) {
 	d.held.Set(d.index[1], d.values[1], d.topics)
 }
 
-// heldLoss returns the negative log-likelihood of the held-out tokens, their number, and the sum of the
-// topic counts and alpha. It leaves the ratios of the held-out terms.
+// heldLoss returns the negative log-likelihood of the held-out tokens, their number, and the sum of the topic counts
+// and alpha. It leaves the results of expect for the held-out terms in d.
 func (d *document) heldLoss(t *table, alpha []float32) (loss, tokens, mass float64) {
 	for k, n := range d.counts {
 		mass += float64(n + alpha[k])
@@ -144,7 +147,7 @@ func (d *document) heldLoss(t *table, alpha []float32) (loss, tokens, mass float
 	return loss, tokens, mass
 }
 
-// The limits of inference with a finished model.
+// These limit the EM steps that infer a document's topics under a finished model (folding in).
 const (
 	foldInSteps     = 50
 	foldInTolerance = 1e-4
@@ -156,8 +159,8 @@ func (m *Model) saved(weights []float32) (t *table, alpha []float32, terms int) 
 	return &table{rows: weights}, tail.Alpha, (len(weights) - TailSize(m.topics)) / m.topics
 }
 
-// Evaluate measures perplexity by document completion. Half of the tokens of a row are predicted, from the
-// topics of the others.
+// Evaluate measures perplexity by document completion: it infers a document's topics from half of its tokens, and
+// predicts the other half.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
 	d := m.scratch.Get().(*document)
 	defer m.scratch.Put(d)
@@ -178,8 +181,7 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 // Dim returns the number of topics.
 func (m *Model) Dim() int { return m.topics }
 
-// Transform appends the shares of the topics in each row to dst. A row without known terms has those of
-// the prior.
+// Transform appends each row's topic proportions to dst. A row without known terms gets those of the prior.
 func (m *Model) Transform(dst []float64, rows *batch.CSR, weights []float32) []float64 {
 	d := m.scratch.Get().(*document)
 	defer m.scratch.Put(d)

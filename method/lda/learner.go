@@ -17,23 +17,23 @@ type Learner struct {
 	job      *job.Job
 	terms    int64
 	perEpoch int64
-	// heldShare is the share of the documents that judge the priors and convergence.
+	// heldShare is the fraction of the documents that are held out, to learn the priors and to detect convergence.
 	heldShare float64
-	memories  chan *sparseBatch // one for each core; dense counts use only its expected
+	memories  chan *sparseBatch // a pool with one buffer per core; dense counts use only its field expected
 }
 
 // judgingSteps is the number of EM steps for a held-out document.
 const judgingSteps = 20
 
-// cachedFloats is how many numbers are copied and then cleared at once, while they are in the cache.
+// cachedFloats is the number of floats that are copied and then cleared together, while they are in the CPU cache.
 const cachedFloats = 4096
 
-// initialEta is the eta that auto starts with.
+// initialEta is the starting value of eta if the job lets it be learned.
 const initialEta = 0.01
 
-// NewLearner returns the model of a job on so many rows and terms.
+// NewLearner returns the model for a job with the given numbers of rows, terms and rounds per epoch.
 func NewLearner(j *job.Job, rows, terms, perEpoch int64) *Learner {
-	const heldRows = 2000 // at most
+	const heldRows = 2000 // hold out about this many documents at most
 	l := &Learner{Model: New(j.Model.Topics), job: j, terms: terms, perEpoch: perEpoch, heldShare: min(1.0/32, heldRows/float64(rows)),
 		memories: make(chan *sparseBatch, runtime.GOMAXPROCS(0))}
 	for range cap(l.memories) {
@@ -42,13 +42,14 @@ func NewLearner(j *job.Job, rows, terms, perEpoch int64) *Learner {
 	return l
 }
 
-// Priors returns alpha and eta: those of the job, else those that were learned so far, else the initial ones.
+// Priors returns alpha and eta. Each is the job's value if it sets one, else the value learned so far, else the initial
+// value.
 func Priors(m *job.Model, t Tail) (alpha, eta float32) {
 	return cmp.Or(float32(m.Alpha), t.Alpha[0], 1/float32(m.Topics)), cmp.Or(float32(m.Eta), *t.Eta, initialEta)
 }
 
-// Withholds reports whether held-out documents are left out of the counts in a pass. The last pass learns from
-// them. With run.stop any pass may be the last.
+// Withholds reports whether the held-out documents are left out of the counts in a pass. The last pass trains on them
+// too. With run.stop any pass may be the last, so none withholds them.
 func Withholds(j *job.Job, pass int64, t Tail) bool {
 	return j.Run.Stop == nil && t.Progress[Phase] == Converging && pass+1 < int64(j.Run.Epochs)
 }
@@ -58,26 +59,26 @@ func (l *Learner) Stopped(state []float32) bool {
 	return TailOf(state, l.topics).Progress[Phase] == Done
 }
 
-// priors are a table and the alpha that goes with it.
+// priors is a table of term probabilities, which includes eta, together with an alpha.
 type priors struct {
 	table
 	alpha []float32
-	terms float32 // of the vocabulary
+	terms float32 // the size of the vocabulary
 }
 
-// step is the work on one batch.
+// step is the state of the work on one batch.
 type step struct {
 	*document
 	training, judging priors
-	sparse            *sparseBatch // nil for dense counts
-	expected          []float32    // the expected counts of each term with a dense row
-	totals            []float32    // the expected tokens of each topic
-	evidence          *evidence    // nil unless the round gathers it
-	overlaps          *overlaps    // of the documents; nil unless the worker reorganizes the topics
+	sparse            *sparseBatch // nil if the counts are dense
+	expected          []float32    // the batch's expected counts by topic, for each term that has a dense row
+	totals            []float32    // the batch's expected tokens in each topic
+	evidence          *evidence    // nil unless this round gathers evidence for merging and splitting topics
+	overlaps          *overlaps    // the topics' overlaps in documents; nil unless this worker chooses the moves
 	stats             [EtaExpected + 1]float64
 }
 
-// Learn replaces dense counts by the expected counts of a batch.
+// Learn overwrites the pulled dense counts in state with the expected counts of a batch.
 func (l *Learner) Learn(b *batch.Block, state []float32) (change []float32, loss float64) {
 	tail, n := TailOf(state, l.topics), len(state)-TailSize(l.topics)
 	memory := <-l.memories
@@ -99,7 +100,7 @@ func (l *Learner) Learn(b *batch.Block, state []float32) (change []float32, loss
 	return state, s.finish(tail, b.Rows())
 }
 
-// atLeast returns a buffer of at least n numbers. A new one has zeros.
+// atLeast returns *buffer, after replacing it by a larger, zeroed one if it has fewer than n elements.
 func atLeast(buffer *[]float32, n int) []float32 {
 	if len(*buffer) < n {
 		*buffer = make([]float32, n+n/8)
@@ -119,7 +120,9 @@ func (l *Learner) learnBatch(s *step, b *batch.Block, tail Tail) {
 		if s.sparse != nil {
 			rows = s.sparse.expand(index, values)
 		}
-		if isHeld { // the order of the terms decides which tokens are predicted, so it must be the same in each pass
+		// Use the document's own order of terms. The order decides which tokens are predicted, which must not change
+		// from pass to pass.
+		if isHeld {
 			s.judge(rows, values, weight)
 		}
 		if isHeld && withholds || weight == 0 {
@@ -142,8 +145,8 @@ func (l *Learner) learnBatch(s *step, b *batch.Block, tail Tail) {
 	s.seed(toSeed, candidates)
 }
 
-// finish replaces the tail by the contribution to it. The loss is the number of rows times the log of the perplexity of
-// the held-out documents so far in this pass.
+// finish overwrites the tail with the batch's contribution to it. It returns the loss to report: the number of rows
+// times the log perplexity of this pass's held-out documents so far.
 func (s *step) finish(tail Tail, rows int) (loss float64) {
 	before := *tail.Progress
 	clear(tail.Alpha)
@@ -153,12 +156,13 @@ func (s *step) finish(tail Tail, rows int) (loss float64) {
 	for i, x := range s.stats {
 		tail.Progress[i] = float32(x)
 	}
-	// The previous pass counts as one token, so that there is a value before the first held-out document.
+	// The previous pass's mean counts as one token, so that the loss is defined before the first held-out document.
 	loss = s.stats[HeldLoss] + float64(before[HeldLoss]) + float64(before[PreviousLoss])
 	return float64(rows) * loss / (s.stats[HeldTokens] + float64(before[HeldTokens]) + 1)
 }
 
-// isHeld reports whether a document is held out. That depends only on its terms, so it is the same in each pass.
+// isHeld reports whether a document is held out. It decides by a hash of the document's terms, so the result is the
+// same in each pass.
 func (l *Learner) isHeld(b *batch.Block, index []uint32, values []float32) bool {
 	seed := l.job.Run.Seed
 	for j, at := range index {
@@ -167,7 +171,7 @@ func (l *Learner) isHeld(b *batch.Block, index []uint32, values []float32) bool 
 	return float64(linalg.Mix(seed)>>11) < l.heldShare*(1<<53)
 }
 
-// newStep returns a step for a table of counts. Its document is from the model's scratch.
+// newStep returns a step for a table of counts. The caller must return its document to l.scratch.
 func (l *Learner) newStep(counts []float32, tail Tail) *step {
 	s, m := &step{document: l.scratch.Get().(*document), totals: make([]float32, l.topics)}, &l.job.Model
 	with := func(alpha, eta float32) priors {
@@ -181,13 +185,14 @@ func (l *Learner) newStep(counts []float32, tail Tail) *step {
 	}
 	alpha, eta := Priors(m, tail)
 	s.judging = with(alpha, eta)
-	// The priors that predict best do not train best. A small alpha makes topics more distinct,
-	// and with a tiny eta a term could never enter a topic that lacks it.
+	// Training uses other priors than the learned ones, which predict best but do not train best. A small alpha makes
+	// topics more distinct, and with a tiny eta a term could never enter a topic that lacks it.
 	s.training = with(cmp.Or(float32(m.Alpha), 1/float32(l.topics)), cmp.Or(float32(m.Eta), max(eta, initialEta)))
 	return s
 }
 
-// judge completes a held-out document. It adds the loss, and the terms of an EM step for the priors.
+// judge evaluates a held-out document by document completion. It adds its loss to s.stats, along with the statistics of
+// an EM step for alpha and eta (see AlphaUsed).
 func (s *step) judge(index []uint32, values []float32, weight float64) {
 	p := &s.judging
 	s.split(index, values)

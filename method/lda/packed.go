@@ -9,10 +9,11 @@ import (
 	"parley/internal/param"
 )
 
-// PackedBytes implements trainer.PackedLearner: an estimate for two tables and the copies of the messages.
+// PackedBytes implements trainer.PackedLearner. It estimates the memory of two tables and the copies of the messages.
 func (*Learner) PackedBytes(words int) int64 { return 4 * 8 * int64(words) }
 
-// LearnPacked implements trainer.PackedLearner. The last range is the tail, which is dense and has two slots.
+// LearnPacked implements trainer.PackedLearner, and is Learn for sparse counts. The last range holds the Tail, which is
+// dense and has a second slot for evidence, moves and WeightSums.
 func (l *Learner) LearnPacked(b *batch.Block, offsets [][]uint32, pulled [][]float32, allocate func(int) []float32) ([][]float32, float64, error) {
 	last, size := len(pulled)-1, TailSize(l.topics)
 	if len(pulled[last]) != 2*size {
@@ -44,11 +45,12 @@ func (l *Learner) LearnPacked(b *batch.Block, offsets [][]uint32, pulled [][]flo
 	return x.contribution(offsets[:last], moves, pulled[last], allocate), loss, nil
 }
 
-// WeightSums numbers end the second slot of the tail: the sample weights of the first pass, and how many were not 0.
+// WeightSums is the number of floats at the end of the tail's second slot. They are the sum of the sample weights in
+// the first pass, and the number of those weights that were positive.
 const WeightSums = 2
 
-// withRelativeWeights divides the sample weights by their mean, since the priors are in tokens. It replaces the sums by
-// the batch's contribution to them.
+// withRelativeWeights returns the batch with its sample weights divided by their mean so far, since the priors are
+// measured in unweighted tokens. It overwrites sums with the batch's contribution to them.
 func (l *Learner) withRelativeWeights(b *batch.Block, sums *[WeightSums]float32) *batch.Block {
 	var weight, rows float64
 	for i := range b.Rows() {
@@ -69,7 +71,7 @@ func (l *Learner) withRelativeWeights(b *batch.Block, sums *[WeightSums]float32)
 	return &relative
 }
 
-// drawSparse replaces the counts by those of the random topics.
+// drawSparse replaces the pulled counts by the random initial ones.
 func (l *Learner) drawSparse(x *sparseBatch, columns []uint32) {
 	x.counts = x.counts[:0]
 	row := make([]float32, RandomTopics(l.topics))
@@ -79,8 +81,9 @@ func (l *Learner) drawSparse(x *sparseBatch, columns []uint32) {
 	}
 }
 
-// learnAndReorganize is learnBatch for sparse counts. It replaces the second slot of the tail by the batch's evidence,
-// or by the length of the moves and these.
+// learnAndReorganize is like learnBatch, but also does its round's part of reorganizing the topics. It overwrites slot,
+// the tail's second, with the batch's evidence or, in a round that reorganizes, with the length of the moves followed
+// by the moves.
 func (l *Learner) learnAndReorganize(s *step, b *batch.Block, tail Tail, slot []float32) (moves Moves) {
 	gathered := evidenceOf(slices.Clone(slot), l.topics)
 	clear(slot)

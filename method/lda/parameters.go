@@ -2,22 +2,23 @@ package lda
 
 import "parley/internal/kind"
 
-// Tail is a view of the parameters behind the last term, or of a contribution to them.
+// Tail is a view of the parameters that follow the last term's, or of a contribution to them.
 type Tail struct {
-	Alpha  []float32 // the prior of a document's topics
-	Totals []float32 // the tokens of each topic
-	Eta    *float32  // the prior of a topic's terms
-	// Progress is not saved. The constants below are its indices.
+	Alpha  []float32 // the Dirichlet prior of a document's topic proportions
+	Totals []float32 // the number of tokens in each topic
+	Eta    *float32  // the Dirichlet prior of a topic's term probabilities
+	// Progress is the state of training, indexed by the constants below. It is zero in a saved model.
 	Progress *[kind.TrainingState]float32
 }
 
-// Workers push these sums over their held-out documents. The servers keep HeldLoss and HeldTokens of the
-// current pass.
+// These index Tail.Progress. Workers push the first six as sums over their held-out documents. The servers accumulate
+// HeldLoss and HeldTokens over the current pass.
 const (
 	HeldLoss = iota
 	HeldTokens
-	// AlphaUsed is how many tokens the prior explains, in place of the document's own counts. AlphaExpected
-	// is how many it would explain if it had the right size.
+	// AlphaUsed is the number of held-out tokens that the prior alpha explains, rather than the document's own counts.
+	// AlphaExpected is the number that it would explain if it had the right size, so their ratio is an EM update.
+	// EtaUsed and EtaExpected are the same for eta.
 	AlphaUsed
 	AlphaExpected
 	EtaUsed
@@ -43,8 +44,8 @@ func TailOf(parameters []float32, topics int) Tail {
 	return Tail{Alpha: t[:topics], Totals: t[topics : 2*topics], Eta: &t[2*topics], Progress: (*[kind.TrainingState]float32)(t[2*topics+1:])}
 }
 
-// Finish turns the parameters of the servers into those of a saved model. It smooths the counts with eta,
-// and divides them by the sum of their topic.
+// Finish converts the servers' counts to the probabilities of a saved model, in place. It adds eta to each count, and
+// normalizes each topic to sum to 1.
 func (m *Model) Finish(parameters []float32) {
 	tail, counts := TailOf(parameters, m.topics), parameters[:len(parameters)-TailSize(m.topics)]
 	sums, eta := make([]float64, m.topics), float64(*tail.Eta)
@@ -64,8 +65,8 @@ func (m *Model) Finish(parameters []float32) {
 	clear(tail.Progress[:])
 }
 
-// Unfinish is the inverse of Finish for some whole columns of a saved model, given its tail and the number
-// of its terms.
+// Unfinish is the inverse of Finish, for the parameters of some whole terms of a saved model. It needs the model's tail
+// and its total number of terms.
 func (m *Model) Unfinish(columns, tail []float32, terms int64) {
 	t := TailOf(tail, m.topics)
 	eta := float64(*t.Eta)

@@ -9,17 +9,21 @@ import (
 	"parley/internal/linalg/topicmath"
 )
 
-// EM ends in local optima where one subject has two topics or a topic has none, while another topic has two subjects. So
-// worker 0 periodically merges redundant topics into others, and splits mixed topics into the freed ones.
+// EM ends in local optima in which one real subject has two topics, or a topic has no subject, while another topic
+// mixes two subjects. So worker 0 periodically merges redundant topics into others, and splits mixed topics into the
+// freed ones.
 //
-// Both are recognized by the top terms of a topic, which occur too often to be overfitted. A topic whose top terms
-// have less than leastTopShare of its tokens is too flat to be judged, and is left as it is.
+// Both cases are recognized by a topic's top terms: those with a probability of at least topProbability, which occur
+// too often to be overfitted. A topic whose top terms have less than leastTopShare of its tokens is too flat to judge,
+// and is left alone.
 const topProbability, leastTopShare = 0.002, 0.05
 
-// So many reorganizations follow the seeding. All workers gather evidence in the last rounds before each.
+// After seeding, the topics are reorganized up to reorganizations times, every reorganizeEvery rounds. All workers
+// gather evidence in the evidenceRounds rounds before each time.
 const reorganizations, reorganizeEvery, evidenceRounds = 4, 24, 16
 
-// Schedule reports whether a round gathers evidence, and whether it uses and clears it. Topics of model.init keep their numbers.
+// Schedule reports whether a round gathers evidence, and whether it reorganizes the topics and clears the evidence. A
+// warm start never reorganizes, so that its topics keep their numbers.
 func Schedule(j *job.Job, perEpoch, round int64) (gathers, reorganizes bool) {
 	since := round - SeedingRounds(j, perEpoch)
 	if j.Model.Init != "" || since <= 0 || since > reorganizations*reorganizeEvery || round+reorganizeEvery >= perEpoch*int64(j.Run.Epochs) {
@@ -28,13 +32,15 @@ func Schedule(j *job.Job, perEpoch, round int64) (gathers, reorganizes bool) {
 	return since%reorganizeEvery >= reorganizeEvery-evidenceRounds, since%reorganizeEvery == 0
 }
 
-// evidence is the second slot of the tail. Its sums are in tokens of each topic's top terms.
+// evidence has the statistics that reveal redundant and mixed topics, one element per topic. It is stored in the tail's
+// second slot, and counts only the tokens of each topic's top terms.
 type evidence struct {
-	// cohesion counts those that follow the first in their document. It is near 0 for a topic of unrelated terms.
+	// cohesion counts the tokens that follow another top-term token of the topic in the same document. It is near 0 for
+	// a topic of unrelated terms.
 	cohesion []float32
-	// dispersion weights these by how often they repeat a term. It equals cohesion if all documents draw from the
-	// same distribution, and is twice that for two subjects without common terms. That is after multiplying it
-	// by the probability of all top terms.
+	// dispersion is the same count, but only for tokens that repeat a term, each weighted by the inverse of its
+	// probability. Once multiplied by the total probability of the top terms, it equals cohesion if all documents draw
+	// from one distribution, and is twice as large for two subjects without common terms.
 	dispersion []float32
 }
 
@@ -42,7 +48,7 @@ func evidenceOf(slot []float32, topics int) *evidence {
 	return &evidence{slot[:topics], slot[topics : 2*topics]}
 }
 
-// add takes a document that has been learned from.
+// add adds the evidence of a document whose E-step has just run.
 func (e *evidence) add(d *pruned, values []float32) {
 	width := topicmath.Padded(len(d.Topics))
 	for q, k := range d.Topics {
@@ -69,7 +75,7 @@ type overlaps struct {
 
 func newOverlaps(topics int) *overlaps { return &overlaps{topics, make([]float32, topics*topics)} }
 
-// add takes the counts of one term or document.
+// add adds one term's or one document's counts in the given topics.
 func (o *overlaps) add(topics []uint32, counts []float32) {
 	for i, a := range topics {
 		for j, b := range topics {
@@ -80,12 +86,13 @@ func (o *overlaps) add(topics []uint32, counts []float32) {
 
 func (o *overlaps) total(k int) float64 { return float64(o.sums[k*o.topics+k]) }
 
-// distance is 0 for equal distributions, and 1 for disjoint ones. A pseudo-count is added to both, as if disjoint.
+// distance returns 1 minus the Bhattacharyya coefficient of two topics: 0 for equal distributions, and 1 for disjoint
+// ones. Each topic gets pseudoCount of mass that the other lacks, so that little data cannot make them look close.
 func (o *overlaps) distance(a, b int, pseudoCount float64) float64 {
 	return 1 - float64(o.sums[a*o.topics+b])/math.Sqrt((o.total(a)+pseudoCount)*(o.total(b)+pseudoCount))
 }
 
-// termOverlaps returns those of the top terms in a batch.
+// termOverlaps returns the overlaps of the topics over their top terms, among the terms of a batch.
 func termOverlaps(rows topicmath.SparseRows, scale []float32) *overlaps {
 	o := newOverlaps(len(scale))
 	var topics []uint32
@@ -102,7 +109,8 @@ func termOverlaps(rows topicmath.SparseRows, scale []float32) *overlaps {
 	return o
 }
 
-// Moves has three topics for each move: the first is merged into the second, and then gets half of the third.
+// Moves lists changes to the topics, each as three topic numbers. The first topic is merged into the second, and is
+// then refilled with a part of the third.
 type Moves []float32
 
 // Valid reports whether the moves are well formed.
@@ -110,7 +118,7 @@ func (m Moves) Valid(topics int) bool {
 	return len(m)%3 == 0 && !slices.ContainsFunc(m, func(k float32) bool { return !(k >= 0 && k < float32(topics)) })
 }
 
-// Apply makes the moves in the counts of all topics. half is the share that is split off.
+// Apply applies the moves to a vector with one count per topic. half is the fraction of a split topic that is moved.
 func (m Moves) Apply(counts []float32, half float32) {
 	for ; len(m) > 0; m = m[3:] {
 		freed, merged, split := int(m[0]), int(m[1]), int(m[2])
@@ -119,20 +127,22 @@ func (m Moves) Apply(counts []float32, half float32) {
 	}
 }
 
-// rating says what merging a topic into the nearest one would lose, and what splitting it would gain.
+// rating says what merging a topic into its nearest larger topic would lose, and what splitting it would gain.
 type rating struct {
 	topic, nearest int
-	loss, gain     float64 // in tokens
-	relativeLoss   float64 // over its tokens
+	loss, gain     float64 // both are measured in tokens
+	relativeLoss   float64 // loss divided by the topic's tokens
 }
 
-// rate rates the topics that have enough top terms. Two are near if they share either their terms or their documents.
+// rate rates the topics that have enough top terms. Two topics are near each other if they share either their terms or
+// their documents.
 func (e *evidence) rate(totals []float32, terms, documents *overlaps, documentTokens float64) (all []rating) {
 	ratios := make([]float64, len(totals))
 	for k := range ratios {
 		ratios[k] = terms.total(k) * float64(e.dispersion[k]/max(1, e.cohesion[k]))
 	}
-	usual := max(1, slices.Sorted(slices.Values(ratios))[(len(ratios)-1)/2]) // real documents repeat their terms in any topic
+	// compare with the median topic, since real documents repeat terms in every topic.
+	usual := max(1, slices.Sorted(slices.Values(ratios))[(len(ratios)-1)/2])
 	for k, total := range totals {
 		if terms.total(k) < leastTopShare {
 			continue
@@ -143,7 +153,7 @@ func (e *evidence) rate(totals []float32, terms, documents *overlaps, documentTo
 				r.nearest, least = other, distance
 			}
 		}
-		cohesion := max(0, float64(e.cohesion[k])) / terms.total(k) // extrapolated to all of its terms
+		cohesion := max(0, float64(e.cohesion[k])) / terms.total(k) // extrapolate from the top terms to all terms
 		r.loss, r.gain = least*cohesion, (min(2, ratios[k]/usual)-1)*cohesion
 		r.relativeLoss = r.loss / float64(total)
 		all = append(all, r)
@@ -151,7 +161,8 @@ func (e *evidence) rate(totals []float32, terms, documents *overlaps, documentTo
 	return all
 }
 
-// A topic is redundant if its relative loss is below this share of the upper quartile. A split must gain leastGain times that loss.
+// A topic is redundant if its relative loss is below redundantShare times the upper quartile of all topics. It is
+// merged only if splitting another topic gains more than leastGain times its loss.
 const redundantShare, leastGain = 0.6, 2
 
 // chooseMoves pairs the most redundant topics with the most mixed ones. Several may be merged into one, but otherwise a

@@ -9,26 +9,29 @@ import (
 	"parley/internal/linalg"
 )
 
-// Training starts with a few random topics. The others are added over the first rounds, each from the document that the
-// topics so far explain worst, as in k-means++. With random topics only, a frequent subject gets several and a rare one none.
+// Training starts with some random topics. The others are seeded over the first rounds, each from the document that the
+// existing topics explain worst, as in k-means++. With only random topics, a frequent subject would get several topics
+// and a rare one none.
 
-// RandomTopics returns how many topics start at random. For a few dozen topics of real text, random ones end up broader
-// and more coherent than those of single documents.
+// RandomTopics returns how many of the topics start at random: 90% of a small model's, and just one from about 100
+// topics on. With a few dozen topics on real text, random ones end up broader and more coherent than those seeded from
+// single documents.
 func RandomTopics(topics int) int { return max(1, min(9*topics/10, 100-topics)) }
 
-// SeedingRounds returns the number of rounds in which topics are added: two passes within limits, and at most a third of all.
+// SeedingRounds returns the number of initial rounds over which topics are seeded. It aims at two passes, within fixed
+// limits, and takes at most a third of all rounds.
 func SeedingRounds(j *job.Job, perEpoch int64) int64 {
-	if j.IsStream() { // which may end after a few
+	if j.IsStream() { // a stream may end after only a few rounds
 		return 16
 	}
 	most := int64(128)
-	if j.SparseCounts() { // topics are also split later, and large rounds need fewer
+	if j.SparseCounts() { // with sparse counts topics can still be split later, so large rounds need fewer
 		most = min(max(1<<18/int64(j.Run.Batch*j.Run.Workers), 32), most)
 	}
 	return min(max(int64(j.Run.Epochs)*perEpoch/3, 1), max(2*perEpoch, 32), most)
 }
 
-// startsAtRandom reports whether there are no counts yet. It then sets the totals of the random topics.
+// startsAtRandom reports whether the model has no counts yet. If so, it sets the totals of the random topics in tail.
 func (l *Learner) startsAtRandom(tail Tail) bool {
 	if slices.Max(tail.Totals) > 0 {
 		return false
@@ -39,7 +42,8 @@ func (l *Learner) startsAtRandom(tail Tail) bool {
 	return true
 }
 
-// draw sets a term's counts in the random topics, to the same numbers for all workers.
+// draw sets a term's initial counts in the random topics. They depend only on the seed and the term, so all workers
+// draw the same numbers.
 func (l *Learner) draw(row []float32, column uint32) {
 	first := linalg.Mix(l.job.Run.Seed) + uint64(column)*uint64(l.topics)
 	for k := range RandomTopics(l.topics) {
@@ -47,8 +51,8 @@ func (l *Learner) draw(row []float32, column uint32) {
 	}
 }
 
-// toSeed returns the empty topics that the worker of a batch seeds. Few workers seed in a round, since they do not see
-// each other's choices. A topic that loses all its tokens is seeded again, except in the last pass.
+// toSeed returns the empty topics that this batch's worker is to seed. Few workers seed in a round, since they cannot
+// see each other's choices. A topic that has lost all its tokens is seeded again, except in the last pass.
 func (l *Learner) toSeed(b *batch.Block, tail Tail) (topics []int) {
 	run, due := &l.job.Run, l.topics
 	if rounds, random := SeedingRounds(l.job, l.perEpoch), RandomTopics(l.topics); b.Round < rounds {
@@ -80,7 +84,7 @@ type candidate struct {
 	novelty           float64
 }
 
-// candidateOf describes the document that learn has just been called for.
+// candidateOf returns the candidate for the document on which learn has just run.
 func (s *step) candidateOf(index []uint32, values []float32, weight float32) *candidate {
 	c := &candidate{index: slices.Clone(index), values: slices.Clone(values), tokens: linalg.Sum(values), weight: weight, novelty: math.Inf(1)}
 	c.predicted = slices.Clone(s.pruned.weights)
@@ -88,8 +92,9 @@ func (s *step) candidateOf(index []uint32, values []float32, weight float32) *ca
 	return c
 }
 
-// rate sets the novelty: the deviance of the document's repeated terms from the counts that its topics or a new seed
-// predict. Single occurrences count little, since rare terms are in any document. Long documents are preferred.
+// rate sets the document's novelty: the Poisson deviance of its repeated terms from the counts that its topics, or a
+// seed of this round, predict. Single occurrences count little, since any document has rare terms. Adding shortTokens
+// to the length by which it divides favors long documents.
 func (c *candidate) rate(seeded map[uint32]float32) {
 	const singleWeight, leastCount, shortTokens = 0.02, 0.1, 500
 	deviance := 0.0
@@ -105,13 +110,14 @@ func (c *candidate) rate(seeded map[uint32]float32) {
 	c.novelty = deviance / float64(c.tokens+shortTokens)
 }
 
-// seed gives each topic the tokens of the most novel document that its topics do not predict.
+// seed starts each of the topics from the most novel candidate, with those of its tokens that the existing topics do
+// not predict.
 func (s *step) seed(topics []int, candidates []*candidate) {
-	seeded := map[uint32]float32{} // the largest share of each term in a seed
+	seeded := map[uint32]float32{} // each term's largest share in any of this round's seeds
 	for _, k := range topics {
 		best := &candidate{}
 		for _, c := range candidates {
-			if c.novelty > best.novelty { // novelty only falls
+			if c.novelty > best.novelty { // rating again can only lower the novelty, so skip candidates that cannot win
 				c.rate(seeded)
 				if c.novelty > best.novelty {
 					best = c

@@ -9,19 +9,20 @@ import (
 	"parley/internal/linalg/topicmath"
 )
 
-// leastShare is the part of a token to which smaller expected counts are rounded.
+// leastShare is the fraction of a token below which expected counts are rounded stochastically, to it or to 0.
 const leastShare = 0.02
 
-// sparseBatch lets the dense kernels work on sparse counts. Frequent terms have a row in table for the whole batch. The
-// others are expanded behind these, for one document at a time.
+// sparseBatch lets the dense kernels work on sparse counts. A batch's frequent terms get a dense row in table for the
+// whole batch. The other terms are expanded into the rows after those, one document at a time.
 type sparseBatch struct {
 	topics          int
 	seed            uint64
 	terms           []batchTerm
-	counts          topicmath.SparseRows // as they were pulled
+	counts          topicmath.SparseRows // the pulled counts; contribution reuses the memory for the result
 	denseRows       uint32
-	table, expected []float32 // expected has zeros between batches
-	// The other expected counts have a row in added for each occurrence of a term. Those of a term are a linked list.
+	table, expected []float32 // the dense rows of counts and of expected counts; expected is zero between batches
+	// A term without a dense row gets its expected counts as one sparse row in added for each occurrence. occurrences
+	// links those of a term into a list.
 	added       topicmath.SparseRows
 	occurrences []occurrence
 
@@ -29,15 +30,15 @@ type sparseBatch struct {
 	index, rows []uint32
 	values      []float32
 	denseTerms  int
-	starts      []uint32 // of the other terms' counts
+	starts      []uint32 // where the rows of its other terms start in counts
 	givenRows   []uint32
 }
 
 type batchTerm struct {
-	row    uint32  // in the table, or none
-	start  uint32  // of its row in counts
-	last   uint32  // of its occurrences, or none
-	tokens float32 // in the batch, with the documents' weights
+	row    uint32  // the term's dense row in table, or none
+	start  uint32  // where the term's sparse row starts in counts
+	last   uint32  // the index of the term's latest occurrence, or none
+	tokens float32 // the term's tokens in the batch, weighted by their documents
 }
 
 type occurrence struct{ start, previous uint32 }
@@ -46,7 +47,7 @@ const none = math.MaxUint32
 
 // begin locates the counts of a batch's terms, and fills the dense rows.
 func (x *sparseBatch) begin(b *batch.Block, terms int) {
-	x.terms = append(x.terms[:0], make([]batchTerm, terms+1)...) // and the bias
+	x.terms = append(x.terms[:0], make([]batchTerm, terms+1)...) // one more for the bias column
 	documents, longest := make([]uint32, terms+1), uint32(0)
 	for i := range b.Rows() {
 		lo, hi, weight := b.Offsets[i], b.Offsets[i+1], float32(batch.Weight(b.Weights, i))
@@ -59,7 +60,9 @@ func (x *sparseBatch) begin(b *batch.Block, terms int) {
 	x.terms, x.added, x.occurrences, x.starts = x.terms[:terms], x.added[:0], x.occurrences[:0], x.starts[:0]
 	x.seed, x.denseRows = b.Seed, 0
 	for i, rest := 0, x.counts; i < terms; i++ {
-		const rowCost = 24 // of an expansion, in entries
+		// A term gets a dense row if expanding it for each further document would cost more than one. rowCost is the
+		// fixed cost of an expansion, measured in sparse entries.
+		const rowCost = 24
 		t := &x.terms[i]
 		t.row, t.start, t.last = none, uint32(len(x.counts)-len(rest)), none
 		if int(documents[i]-1)*(len(rest.Next())+rowCost) > x.topics {
@@ -81,7 +84,8 @@ func (x *sparseBatch) rowOf(table []float32, row uint32) []float32 {
 	return table[int(row)*x.topics:][:x.topics]
 }
 
-// expand makes a document the current one. It returns the rows of its terms in the table, in their given order.
+// expand makes a document the current one, and expands the counts of its terms that have no dense row. It returns each
+// term's row in the table, in the order of index.
 func (x *sparseBatch) expand(index []uint32, values []float32) []uint32 {
 	n, stale := len(index), x.table[int(x.denseRows)*x.topics:][:len(x.starts)*x.topics]
 	x.index, x.rows, x.values = slices.Grow(x.index[:0], n)[:n], slices.Grow(x.rows[:0], n)[:n], slices.Grow(x.values[:0], n)[:n]
@@ -105,13 +109,13 @@ func (x *sparseBatch) expand(index []uint32, values []float32) []uint32 {
 	return x.givenRows
 }
 
-// rounding returns a new one for the expected counts of a term.
+// rounding returns the stochastic rounding for a term's expected counts, with a fresh seed.
 func (x *sparseBatch) rounding(t *batchTerm, scale float32) topicmath.Rounding {
 	x.seed++
 	return topicmath.Rounding{Scale: scale, Least: leastShare * min(1, t.tokens), Seed: uint32(linalg.Mix(x.seed))}
 }
 
-// add divides so many tokens of a term among some topics.
+// add records an occurrence of a term, whose tokens are divided among the topics by shares.
 func (x *sparseBatch) add(term uint32, tokens float32, topics []uint32, shares []float32) {
 	t := &x.terms[term]
 	x.occurrences = append(x.occurrences, occurrence{uint32(len(x.added)), t.last})
@@ -139,7 +143,8 @@ func (x *sparseBatch) appendExpected(t *batchTerm) {
 	x.counts.AppendDense(sum, x.rounding(t, 1))
 }
 
-// contribution returns the expected counts of each range's terms with the moves, and then the tail.
+// contribution returns the part for each range: the expected counts of its terms, followed by the moves. The last part
+// is the tail.
 func (x *sparseBatch) contribution(offsets [][]uint32, moves Moves, tail []float32, allocate func(int) []float32) (parts [][]float32) {
 	x.counts = x.counts[:0]
 	terms, bounds := x.terms, []int{0}

@@ -14,7 +14,8 @@ import (
 	"parley/trainer"
 )
 
-// sparseMethod is the server half for a range of terms with sparse counts. It implements ps.FullBatch.
+// sparseMethod is the part of the method that runs on a parameter server, for a range of terms with sparse counts. It
+// implements ps.FullBatch.
 type sparseMethod struct {
 	ps.PackedMethod
 	method Method
@@ -46,7 +47,7 @@ func (m sparseMethod) NewState(spec ps.Spec) ps.State {
 // table has a sparse row for each term of a range.
 type table struct {
 	rows   topicmath.SparseRows
-	starts []uint32 // of each row, and of the end
+	starts []uint32 // where each row starts, followed by the end of the last
 }
 
 func (t *table) entries(term uint32) []float32 { return t.rows[t.starts[term]+1 : t.starts[term+1]] }
@@ -54,18 +55,20 @@ func (t *table) entries(term uint32) []float32 { return t.rows[t.starts[term]+1 
 // counts is the moving average of the expected counts. It implements ps.PackedState.
 type counts struct {
 	method            Method
-	first             uint64 // the number of its first term
+	first             uint64 // the index of the range's first term
 	topics, terms     int
 	current, previous table
-	earlier           table     // the counts of model.init, which never decay
-	sum               []float32 // of one term; zeros in between
+	earlier           table     // in a warm start, the earlier model's counts, which never decay
+	sum               []float32 // one term's dense counts while they are summed; otherwise all zeros
 	buffers           trainer.BufferPool[float32]
 }
 
-// Counts are rounded to the lower of two limits, or to 0: so many tokens, and a share of the term's tokens.
+// Small counts are rounded stochastically, to 0 or to a limit, which keeps the table sparse. The limit is the lower of
+// leastCount tokens and the fraction leastShare of the term's tokens.
 const leastCount, leastShare = 0.02, 0.005
 
-// leastOf returns that limit for a multiple of some counts. They may be entries, whose topics hardly change their values.
+// leastOf returns the rounding limit for a term whose counts are multiplied by scale. counts may be sparse entries,
+// since the topic number in an entry's low bits hardly changes its value.
 func leastOf(counts []float32, scale float32) (least float32) {
 	for _, n := range counts {
 		if least += float32(leastShare * scale * n); least >= leastCount {
@@ -75,7 +78,8 @@ func leastOf(counts []float32, scale float32) (least float32) {
 	return least
 }
 
-// rounding does not depend on where the ranges are cut.
+// rounding returns the stochastic rounding of a term in a round. Its seed uses the term's global index, so the result
+// does not depend on how the terms are divided among ranges.
 func (c *counts) rounding(term uint32, round param.Round, scale, least float32) topicmath.Rounding {
 	return topicmath.Rounding{Scale: scale, Least: least, Seed: uint32(linalg.Mix(uint64(round)<<32 + c.first + uint64(term)))}
 }
@@ -119,7 +123,8 @@ func (p *pushedRows) nextTerm() uint32 {
 	return p.terms[0]
 }
 
-// take returns the entries of a term. It must be called for all of its terms, in order.
+// take returns the entries of a term, or nil if the contribution lacks it. Calls must be in ascending order of terms,
+// and skip none that the contribution has.
 func (p *pushedRows) take(term uint32) []float32 {
 	if p.nextTerm() != term {
 		return nil
@@ -146,7 +151,8 @@ func (c *counts) Join(left, right *ps.Push) (offsets []uint32, change []float32,
 			rows.AppendDense(c.sum, c.rounding(term, left.Round, 1, 0))
 		}
 	}
-	return offsets, append(rows, a.rows...), func() { c.buffers.Put(memory) } // only worker 0 has moves
+	// The moves follow the left rows, since only worker 0 sends any.
+	return offsets, append(rows, a.rows...), func() { c.buffers.Put(memory) }
 }
 
 func (c *counts) Apply(p *ps.Push) {
@@ -169,7 +175,9 @@ func (c *counts) Apply(p *ps.Push) {
 			topicmath.AddEntries(c.sum, old, kept)
 			topicmath.AddEntries(c.sum, added, gained)
 			topicmath.AddEntries(c.sum, earlier, float32(rate))
-			moves.Apply(c.sum, float32(128+by.Seed%256)/512) // the halves must differ, or EM could not separate them
+			// Each term gives a random 25% to 75% of its count to the new topic. The halves must differ, or EM could
+			// not separate them.
+			moves.Apply(c.sum, float32(128+by.Seed%256)/512)
 			c.current.rows.AppendDense(c.sum, by)
 		}
 		c.current.starts[term+1] = uint32(len(c.current.rows))

@@ -23,13 +23,15 @@ func (Hooks) Learner(p *plan.Plan, _ trainer.Model) trainer.Model {
 // Conversion returns the conversion between the counts on the servers and the probabilities of a saved model.
 func (Hooks) Conversion(j *job.Job) trainer.Finisher { return lda.New(j.Model.Topics) }
 
-// A pass of lda has topicRounds rounds, unless these would have fewer or more rows than the bounds. A
-// worker's batch may be larger, since its cost on the wire grows only with its distinct terms.
+// By default a pass has topicRounds rounds. It has fewer if a round would have under leastRoundRows rows, and more if a
+// worker's batch would exceed mostTopicBatchRows. With few workers or a large corpus a batch may be larger, since its
+// network cost grows only with its distinct terms.
 const (
 	topicRounds        = 16
 	leastRoundRows     = 128
 	mostTopicBatchRows = 512
-	// Beyond so many documents, rounds grow with the square root of the corpus, and the tolerance with the cost of a pass.
+	// Beyond smallCorpus documents, the size of a round grows with the square root of the corpus, and the tolerance
+	// grows with the cost of a pass.
 	smallCorpus = 1 << 15
 )
 
@@ -51,7 +53,8 @@ func (h Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) 
 		most := max(mostTopicBatchRows, int64(smallCorpus/topicRounds*math.Sqrt(growth))/max(workers, 4))
 		shard := plan.ShardRows(p.Train.Rows)
 		shards := (int64(len(p.Train.Shards)) + workers - 1) / workers
-		rows := max(1, min(shards*shard, p.Train.Rows)*p.TrainRows/p.Train.Rows) // of the worker with the most
+		// The training rows of the worker that has the most.
+		rows := max(1, min(shards*shard, p.Train.Rows)*p.TrainRows/p.Train.Rows)
 		rounds := max(1, min(topicRounds, p.TrainRows/leastRoundRows), (rows+most-1)/most)
 		j.Run.Batch = int((rows + rounds - 1) / rounds)
 		often := fmt.Sprintf("about %d times", rounds)

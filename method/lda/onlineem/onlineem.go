@@ -25,7 +25,8 @@ type Method struct {
 	Tail     param.Key // the first parameter after the last term
 }
 
-// Pulled is 1 for dense counts, and 0 for a trainer.PackedLearner.
+// Pulled returns the floats that workers pull per parameter: 1 for dense counts, and 0 for sparse counts, which a
+// trainer.PackedLearner pulls in packed form.
 func (m Method) Pulled() int {
 	if m.Job.SparseCounts() {
 		return 0
@@ -47,10 +48,10 @@ func (m Method) Server(span param.Span) ps.Method {
 	return sparseMethod{method: m}
 }
 
-// rule has a slot for the counts. With a warm start a second one has those of the earlier model, which
-// never decay.
+// rule is the update rule for dense counts. It has one slot for the counts. In a warm start, a second slot has the
+// earlier model's counts, which never decay.
 type rule struct {
-	optim.Rule // nil: workers take no steps
+	optim.Rule // always nil, since workers take no local steps
 	method     Method
 	tail       bool
 }
@@ -94,8 +95,8 @@ func (r rule) Combine(dst, src, change []float32, _ []uint32, round optim.RoundI
 	}
 }
 
-// sparseTail is the rule of the tail beside sparse counts. It inserts a second slot, which sums the evidence on which
-// topics to merge and split, and the sample weights.
+// sparseTail is the update rule of the tail's range if the counts are sparse. It inserts a second slot, which sums the
+// evidence for merging and splitting topics, and the sample weights.
 type sparseTail struct{ rule }
 
 func (r sparseTail) Slots() int { return r.rule.Slots() + 1 }
@@ -116,11 +117,12 @@ func (r sparseTail) Combine(dst, src, change []float32, _ []uint32, round optim.
 	}
 }
 
-// rate returns the weight of a round in the moving average. High rates at first let topics reorganize, but
-// make them forget rare terms unless each topic sees enough documents in a round. Later the average is of the
-// last few percent of all rounds, and at most of about a pass.
+// rate returns the weight of a round in the moving average of the counts. Early on it falls like 1/√t. High rates let
+// the topics reorganize, but make them forget rare terms unless each topic sees enough documents in a round, so the
+// rate also grows with the documents per topic. Later it falls like 1/t, which averages the last few percent of all
+// rounds. It never falls below 0.7 per pass, so the average spans about a pass at most.
 func (m Method) rate(round int64) float64 {
-	if round == 0 || m.PerEpoch == 1 { // a round of all rows needs no average
+	if round == 0 || m.PerEpoch == 1 { // a round that has all rows needs no averaging
 		return 1
 	}
 	t, run := float64(round+1), &m.Job.Run
@@ -128,14 +130,15 @@ func (m Method) rate(round int64) float64 {
 	return min(1, max(1/t, min(math.Sqrt(early/t), 14*m.patience()/t), 0.7/float64(m.PerEpoch)))
 }
 
-// patience stretches the schedule, since random topics take longer to settle than seeded ones.
+// patience returns the factor by which the schedule is stretched. It grows with the number of random topics, since
+// those take longer to settle than seeded ones.
 func (m Method) patience() float64 { return float64(64+lda.RandomTopics(m.Job.Model.Topics)) / 64 }
 
-// streamDocuments is about how many of its latest documents the topics of a stream stand for, at most.
+// streamDocuments is about the largest number of recent documents over which a stream's topics are averaged.
 const streamDocuments = 1 << 17
 
-// streamRate is rate for a stream, whose rounds differ in size. It also returns how many such rounds the
-// counts stand for. The average is of the last third of the rounds, since no later pass brings rare terms back.
+// streamRate is like rate, but for a stream, whose rounds differ in size. It also returns how many rounds of this size
+// the counts stand for. The average spans the last third of the rounds, since no later pass brings back rare terms.
 func (m Method) streamRate(round optim.RoundInfo) (rate, rounds float64) {
 	if round.Steps == 0 { // no rows
 		return 0, 0
@@ -146,12 +149,13 @@ func (m Method) streamRate(round optim.RoundInfo) (rate, rounds float64) {
 	return min(1, max(1/t, min(math.Sqrt(early/t), 3/t), rows/streamDocuments)), min(seen, streamDocuments) / rows
 }
 
-// advance sets the priors and the progress after a round.
+// advance updates the priors and the training progress in the tail after a round.
 func (m Method) advance(next, before, pushed lda.Tail, round int64) {
 	model, pass := &m.Job.Model, round/m.PerEpoch
 	withheld := lda.Withholds(m.Job, pass, before)
 	alpha, eta := lda.Priors(model, before)
-	if round >= lda.SeedingRounds(m.Job, m.PerEpoch)*3/2 && (withheld || pass == 0) { // otherwise the counts already include these documents
+	// Learn the priors only after seeding has settled, and only while the counts do not include the held-out documents.
+	if round >= lda.SeedingRounds(m.Job, m.PerEpoch)*3/2 && (withheld || pass == 0) {
 		if model.Alpha == 0 {
 			alpha = adapt(alpha, pushed.Progress[lda.AlphaUsed], pushed.Progress[lda.AlphaExpected])
 		}
@@ -179,13 +183,14 @@ func (m Method) advance(next, before, pushed lda.Tail, round int64) {
 	p[lda.PreviousLoss], p[lda.HeldLoss], p[lda.HeldTokens] = loss, 0, 0
 }
 
-// minRounds returns the round before which training does not stop: the last topics need time after they were seeded.
+// minRounds returns the first round at which training may stop. The last topics need time after they are seeded.
 func (m Method) minRounds() int64 {
 	const rounds, passes = 128, 30
 	return lda.SeedingRounds(m.Job, m.PerEpoch) + min(int64(rounds*m.patience()), passes*m.PerEpoch)
 }
 
-// adapt takes a damped EM step for a prior. Pseudo-counts keep it steady on small data.
+// adapt takes a damped EM step for a prior: it multiplies it by (used/expected)^step. Pseudo-counts keep the ratio
+// steady on small data.
 func adapt(prior, used, expected float32) float32 {
 	const pseudoCount, step = 10, 0.3
 	ratio := (float64(used) + pseudoCount) / (float64(expected) + pseudoCount)
