@@ -1,15 +1,14 @@
-// Package lsi has the model that finds topics: latent semantic indexing (Deerwester et
-// al., "Indexing by latent semantic analysis", 1990). It is the truncated singular value
-// decomposition A ≈ U·Σ·Vᵀ of the matrix A of all rows, with a row for each document and
-// a column for each term. Package method/lsi/lanczos finds V and Σ.
-// This package uses the result: it finds the topics of documents.
+// Package lsi is the model of latent semantic indexing (Deerwester et al., "Indexing by latent semantic analysis",
+// 1990). It is the truncated singular value decomposition A ≈ U·Σ·Vᵀ of the matrix A, which has a row for each document
+// and a column for each term. Package method/lsi/lanczos finds V and Σ, and this package uses them to project documents
+// onto the topics.
 //
-// The weights of a model are V, with the K topics of a column next to each other. Behind
-// the last column come the K singular values and the K residuals. In topic space a
-// document x is the vector Vᵀ·x. If x is a row of A, this is its row of U·Σ.
+// The weights of a model are V, with the K topics of each term next to each other. After the last term come the K
+// singular values and the K residuals. In topic space, a document x is the vector Vᵀ·x. If x is a row of A, this is its
+// row of U·Σ.
 //
-// With model.center it is a principal component analysis. Each column then has its mean μ behind
-// its topics, and the vector is Vᵀ·x - Vᵀ·μ, so that x stays sparse.
+// With model.center the model is a principal component analysis. Each term's mean μ then follows its K topics, and the
+// vector is computed as Vᵀ·x - Vᵀ·μ, so that x stays sparse.
 package lsi
 
 import (
@@ -22,16 +21,16 @@ import (
 	"parley/internal/param"
 )
 
-// MaxTopics bounds K.
+// MaxTopics is the largest supported number of topics, K.
 const MaxTopics = 2000
 
 // Model evaluates and transforms. It holds no parameters, and is safe for concurrent use.
 type Model struct {
 	topics int
-	stride int // the parameters of a column
+	stride int // the number of parameters per column
 	mu     struct {
 		sync.Mutex
-		of     *float32 // the weights that center is of. They must not change.
+		of     *float32 // identifies the weights for which center is cached; they must not change
 		center []float64
 	}
 }
@@ -79,7 +78,7 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 		length := linalg.SumSquares(rows.Values[rows.Offsets[i]:rows.Offsets[i+1]])
 		if center != nil { // ‖x - μ‖² = ‖x‖² - ‖μ‖² - 2·μᵀ(x - μ)
 			length -= center[k] + float64(2*y[k])
-			if length < 1e-6*center[k] { // too many digits have cancelled
+			if length < 1e-6*center[k] { // cancellation has left too few digits, so compute it directly
 				length = m.distance(rows, i, weights)
 			}
 		}
@@ -116,7 +115,8 @@ func (m *Model) Transform(dst []float64, rows *batch.CSR, weights []float32) []f
 	return dst
 }
 
-// transform sets y to Vᵀ·x of a row, or to Vᵀ·(x - μ) and μᵀ(x - μ). It returns the nonzeros of unknown columns.
+// transform sets y to Vᵀ·x for row i. In a centered model it sets y to Vᵀ·(x - μ), followed by μᵀ(x - μ). It returns
+// the number of the row's nonzeros in unknown columns.
 func (m *Model) transform(y []float64, rows *batch.CSR, i int, weights []float32, center []float64) (unknown int) {
 	index, values, unknown := rows.Known(i, len(weights)/m.stride-2)
 	clear(y)

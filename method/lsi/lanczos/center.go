@@ -7,14 +7,15 @@ import (
 	"parley/trainer"
 )
 
-// centering turns a worker's product with its sparse rows A into one with A - 1·μᵀ:
+// centering corrects a worker's product with its sparse rows A, so that it equals the product with the centered rows A
+// - 1·μᵀ, which are never formed:
 //
-//	Y = A·P - 1·(μᵀP),   W = AᵀY - μ·(1ᵀY)
+//	Y = A·P - 1·(μᵀP),  W = AᵀY - μ·(1ᵀY)
 //
-// Both differences are taken in float64. Subtracting n·μ·μᵀP from the float32 products on the ranges would be
-// simpler, but loses all digits of a column whose mean is thousands of times its standard deviation.
+// Both differences are taken in float64. Subtracting n·μ·μᵀP from the float32 products on the ranges would be simpler,
+// but loses all digits of a column whose mean is thousands of times its standard deviation.
 type centering struct {
-	mean  []float32 // μ; empty without model.center, and then the others are too
+	mean  []float32 // the column means μ; without model.center all three fields are empty
 	shift []float64 // -μᵀP
 	total []float64 // -1ᵀY of the rows so far
 }
@@ -33,7 +34,7 @@ func newCentering(mean, panel []float32, n int) centering {
 	return c
 }
 
-// observe takes the next rows of Y.
+// observe subtracts further rows of Y from c.total.
 func (c centering) observe(y []float32) {
 	for n := len(c.total); n > 0 && len(y) > 0; y = y[n:] {
 		for j, x := range y[:n] {
@@ -62,8 +63,8 @@ func (p *hostWorkers) sumColumns(a trainer.Assignment) (*trainer.Contribution, e
 	return c, err
 }
 
-// setMean takes the totals of sumColumns. In an update the diagonal of D follows them, and the mean is that of the
-// earlier and the new rows.
+// setMean computes the column means from the totals of sumColumns. In an update (see update.go), the totals are
+// followed by the diagonal of D, and the mean is over both the earlier and the new rows.
 func (t *rangeState) setMean(totals []float64) {
 	k, rows, earlierRows := t.method.Topics, totals[t.rows], 0.0
 	if t.method.Update {

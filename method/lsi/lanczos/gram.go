@@ -12,28 +12,29 @@ import (
 	"parley/trainer"
 )
 
-// gramMultiplier multiplies panels by the Gram matrix AᵀA of a worker's rows A. It caches as many of the last
-// shards as fit in memory, by row and by column. For these each row of the product is summed in place, while
-// the other shards scatter over the whole product.
+// gramMultiplier multiplies panels by the Gram matrix AᵀA of a worker's rows A. It caches as many of the last shards as
+// fit in memory, both by row and by column. For those it can sum each row of the product in place, whereas the other
+// shards must scatter their additions over the whole product.
 type gramMultiplier struct {
 	plan    *plan.Plan
-	shards  []param.ShardID // that are not cached
+	shards  []param.ShardID // the shards that are not cached
 	rows    linalg.Rows     // the training rows of the cached shards
 	columns linalg.Rows     // the same, transposed
 	found   []float32       // A·P of the cached shards
 	center  centering       // of the current product
 }
 
-// cachedRowBytes is the memory of a host for cached rows. Their transpose takes as much again.
+// cachedRowBytes is a trainer's memory for cached rows. Their transpose takes as much again.
 const cachedRowBytes = 32 << 20
 
-// With more than maxCachedColumns, a panel exceeds the processor's cache. Scattering is then faster, since it prefetches.
+// With more than maxCachedColumns columns no rows are cached. A panel then exceeds the CPU cache, and scattering is
+// faster because it prefetches.
 const maxCachedColumns = 1 << 16
 
 // newGramMultiplier reads and caches shards, up to most bytes.
 func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMultiplier, error) {
 	g := &gramMultiplier{plan: p, shards: p.Pass(a.Worker())}
-	var last []*batch.CSR // in reverse order
+	var last []*batch.CSR // the cached shards, in reverse order
 	for n := len(g.shards); n > 0; n-- {
 		rows, err := a.Load(g.shards[n-1], nil)
 		if err != nil {
@@ -59,7 +60,7 @@ func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMul
 	return g, nil
 }
 
-// add appends the training rows among some rows.
+// add appends those of the rows that belong to the training set.
 func (g *gramMultiplier) add(to, rows *batch.CSR) {
 	trains := g.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
 	for i := range rows.Rows() {
@@ -70,12 +71,13 @@ func (g *gramMultiplier) add(to, rows *batch.CSR) {
 	}
 }
 
-// multiply computes AᵀA·P for a panel of n columns, and stores it in parts, starting at column from. A·P is rounded to
-// float32, and sums are in float64. A is centered unless mean is empty. It returns the number of training rows.
+// multiply computes AᵀA·P for a panel P of n columns. It stores the result in parts, one per range, whose rows have
+// width columns, starting at column from. A·P is rounded to float32, and sums are in float64. A is centered unless mean
+// is empty. It returns the number of training rows.
 func (g *gramMultiplier) multiply(a trainer.Assignment, mean, panel []float32, n int, parts [][]float32, from, width int,
 	sums *trainer.BufferPool[float64]) (rows int64, err error) {
 	g.center = newCentering(mean, panel, n)
-	var sum []float64 // of the shards that are not cached
+	var sum []float64 // the product of the shards that are not cached
 	if len(g.shards) > 0 {
 		sum = sums.Get(len(panel))
 		defer sums.Put(sum)
@@ -120,7 +122,7 @@ func (g *gramMultiplier) scatter(a trainer.Assignment, panel []float32, n int, s
 // sumBuffer holds the float64 sums of a few rows, which stay in the CPU cache until they are rounded.
 type sumBuffer [1 << 10]float64
 
-// rows returns the sums of rows lo to hi-1, of n columns, where hi is at most end.
+// rows returns zeroed sums for as many rows of n columns as fit in the buffer: those from lo up to hi, with hi ≤ end.
 func (b *sumBuffer) rows(n, lo, end int) (sums []float64, hi int) {
 	hi = min(end, lo+max(1, len(b)/n))
 	sums = slices.Grow(b[:0], (hi-lo)*n)[:(hi-lo)*n]

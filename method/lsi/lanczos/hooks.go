@@ -13,7 +13,8 @@ import (
 // Hooks are the kind.Hooks of lsi.
 type Hooks struct{ topic.Hooks }
 
-// Check rejects more topics than the matrix of the rows has singular values. An update has enough.
+// Check rejects more topics than the data matrix has singular values. An update is exempt, since the earlier model
+// supplies enough.
 func (Hooks) Check(p *plan.Plan) error {
 	if topics, most := p.Job.Model.Topics, min(p.TrainRows, p.Train.Columns); int64(topics) > most && p.Job.Model.Init == "" {
 		return fmt.Errorf("model.topics %d: a matrix of %d rows and %d columns has no more than %d singular values: set it to that or less",

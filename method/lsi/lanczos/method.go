@@ -1,9 +1,9 @@
-// Package lanczos is the training method of model.kind lsi: a truncated singular value
-// decomposition by block Lanczos (docs/adr/0017-block-lanczos.md).
+// Package lanczos is the training method of model.kind lsi: a truncated singular value decomposition by block Lanczos
+// (docs/adr/0017-block-lanczos.md).
 //
-// Lanczos has the settings and the small dense algebra (solver.go). Each range holds some rows of
-// the basis (rangeState, a ps.State). Workers multiply panels by AᵀA of their rows, and worker 0
-// decides what the ranges do next (workers, a trainer.FullBatch).
+// Lanczos has the settings and the small dense algebra, and its comment explains the algorithm and its notation. Each
+// parameter range holds some rows of the basis (rangeState, a ps.State). Workers multiply a panel, which is a block of
+// vectors, by AᵀA of their rows, and worker 0 decides what the ranges do next (hostWorkers, a trainer.FullBatch).
 package lanczos
 
 import (
@@ -22,10 +22,10 @@ func ForJob(j *job.Job) (*Lanczos, error) {
 		Together: job.MeasuredTogether, Seed: j.Run.Seed, Center: m.Center, Update: m.Init != ""})
 }
 
-// Server returns the server half, which is the same for all ranges.
+// Server returns the part of the method that runs on parameter servers, which is l itself for every range.
 func (l *Lanczos) Server(param.Span) ps.Method { return l }
 
-// Worker returns the worker half for a host.
+// Worker returns the part of the method that runs on a trainer.
 func (l *Lanczos) Worker(h *trainer.Host) trainer.FullBatch {
 	p := &hostWorkers{DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, solver: l}
 	if l.Center {
@@ -34,7 +34,7 @@ func (l *Lanczos) Worker(h *trainer.Host) trainer.FullBatch {
 	return p
 }
 
-// Pulled is 1, although pulls name no parameters.
+// Pulled returns 1. The value is unused, since workers get panels as attachments and pull no parameters.
 func (l *Lanczos) Pulled() int { return 1 }
 
 // Check implements ps.FullBatch.
@@ -53,5 +53,6 @@ func (l *Lanczos) Bytes(spec ps.Spec) int64 {
 	if spec.Span.Lo > 0 {
 		return spec.FullBytes()
 	}
-	return spec.FullBytes() + 8*int64(l.Basis*(l.Basis+l.Block)) // T and H of workerState
+	// The first range also has the matrices T and H of workerState.
+	return spec.FullBytes() + 8*int64(l.Basis*(l.Basis+l.Block))
 }

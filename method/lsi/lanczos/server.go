@@ -10,56 +10,59 @@ import (
 	"parley/ps"
 )
 
-// rangeState implements ps.State. It is no ps.DenseState, because worker 0 has messages of its own, and panels are too
-// large to copy. Row i of the matrices belongs to the keys i·stride to (i+1)·stride-1. Its attachment is:
+// rangeState is the state of one range, in the notation of Lanczos. It implements ps.State directly instead of using
+// ps.DenseState, because worker 0 gets messages of its own, and panels are too large to copy. Row i of its matrices
+// belongs to the keys from i·stride up to (i+1)·stride. Its attachment to a pull has:
 //
-//	always:                          position.header
-//	in phase 0:                      the range's rows of the mean, if any, and of the panel
-//	for worker 0, if there are sums: the length of the partial sums, the sums, and from the first range forWorker0
+//	always:        position.header
+//	in phase 0:    the range's rows of the mean, if any, and of the panel
+//	for worker 0:  the length of the partial sums and the sums, if any, and from the first range forWorker0
 //
-// In phase 0 all workers push AᵀA·P, after it worker 0 pushes Lanczos.answer
-// and the others nothing.
+// In phase 0 all workers push AᵀA·P. In the other phases worker 0 pushes Lanczos.answer, and the others push nothing.
 type rangeState struct {
 	method  *Lanczos
-	rows    int // of the matrices
-	columns int // the leading rows that belong to columns of the data; the others stay 0
-	values  int // the row of the singular values, if it is one of the range's
-	lowest  int // the first row's number
+	rows    int // the number of rows of the range's matrices
+	columns int // how many leading rows belong to columns of the data; the rest stay 0
+	values  int // the row that stores the singular values; out of bounds if another range has it
+	lowest  int // the global index of the range's first row
 	first   bool
 
 	position
-	basis       []float32 // V: consecutive blocks of rows × Block, of which m/Block are used
-	work        []float32 // W: rows × Block; when measuring, rows × Topics
-	release     func()    // releases the contribution whose memory work uses, or is nil
-	vectors     []float32 // rows × Topics: X
-	mean        []float32 // with Center: rows × 1; the row of the singular values has the number of documents
-	earlier     []float32 // with Update: rows × stride: E, and the tail of the earlier model
+	basis   []float32 // V, as consecutive blocks of rows × Block, of which m/Block are in use
+	work    []float32 // W, which is rows × Block, or rows × Topics in stageMeasure
+	release func()    // releases the contribution whose memory work uses, or is nil
+	vectors []float32 // the Ritz vectors X, rows × Topics
+	// With Center, mean has the mean of each row's data column. The row of the singular values has the number of
+	// documents instead.
+	mean        []float32
+	earlier     []float32 // with Update: the earlier model's parameters, rows × stride; E in update.go
 	measured    []singularValue
-	solverState workerState // of worker 0, in the first range
-	decision    decision    // worker 0's in phase 2
+	solverState workerState // worker 0's state, which only the first range keeps
+	decision    decision    // what worker 0 decided in phase 2
 	pushed      []float64   // the rest of worker 0's contribution to the round
 
 	// Reused buffers.
 	tree      linalg.TreeSum
-	treeParts []float64                 // its parts
-	sums      [maxPendingSums][]float64 // parts of neighbouring leaves
-	scratch   sync.Pool                 // of *leaf
+	treeParts []float64                 // the encoding of tree, which parts returns
+	sums      [maxPendingSums][]float64 // the encoded sums of groups of adjacent leaves
+	scratch   sync.Pool                 // a pool of *leafScratch
 
 	version     param.Version
-	attachments [2]panelAttachment // of the version, and of the one before
+	attachments [2]panelAttachment // the attachments of this version and of the previous one
 }
 
-// workerState is what worker 0 needs from earlier rounds. The first range keeps it, so that
-// the worker can move to another trainer at any time.
+// workerState is what worker 0 needs from earlier rounds. The first range stores it, so that the worker can move to
+// another trainer at any time.
 type workerState struct {
-	h        []float64 // Basis × Block: H of phase 1, of which m rows are used
-	r        []float64 // R of phase 1
-	t        []float64 // Basis × Basis, of which m columns and rows are used
+	h        []float64 // the coefficients H of phase 1: Basis × Block, of which m rows are in use
+	r        []float64 // the Cholesky factor R of phase 1
+	t        []float64 // T = VᵀAᵀAV: Basis × Basis, of which m rows and columns are in use
 	largest  float64   // the largest diagonal element of T
 	progress convergenceProgress
 }
 
-// sent lists what worker 0 pulls in a phase, if n elements of H are in use. T follows when convergence is checked.
+// sent returns the fields that worker 0 pulls in a phase, if n elements of H are in use. When convergence is checked, T
+// follows them.
 func (s *workerState) sent(phase, n int) record.Fields {
 	if phase == 1 {
 		return record.Fields{&s.largest}
@@ -70,8 +73,8 @@ func (s *workerState) sent(phase, n int) record.Fields {
 // panelAttachment is the response to pulls of one version.
 type panelAttachment struct {
 	head  []float32
-	panel []float32 // for all workers; it may alias the basis, which keeps it intact for one more version
-	sums  []float32 // for worker 0
+	panel []float32 // For all workers. It may alias the basis, whose block stays intact for one more version.
+	sums  []float32 // the partial sums, for worker 0 only
 }
 
 // NewState implements ps.FullBatch.
@@ -218,7 +221,7 @@ func (t *rangeState) decodeAnswer(words []float32) bool {
 		!slices.ContainsFunc(t.pushed, func(x float64) bool { return !linalg.FiniteScalar(x) })
 }
 
-// answerLength returns the length that pushed must have.
+// answerLength returns the number of values that worker 0 must push in this round, or -1 if its decision is invalid.
 func (t *rangeState) answerLength() int {
 	b, k, m := t.method.Block, t.method.Topics, t.m
 	n := 2*m*b + b*b
@@ -246,7 +249,7 @@ func (t *rangeState) add(p *ps.Push) {
 	}
 	switch {
 	case t.phase() > 0:
-		t.decodeAnswer(p.Change) // Accepts has checked it
+		t.decodeAnswer(p.Change) // Accepts has already checked that it decodes
 	case t.stage == stageMean:
 		t.setMean(linalg.FromWords(nil, p.Change))
 	case t.stage == stageMeasure:

@@ -31,18 +31,18 @@ import (
 // their singular values and residuals (phase 1). Rounding to float32 can mix large components into small ones. If a
 // residual exceeds the tolerance, X is refined by Rayleigh-Ritz (phase 2) and measured again.
 type Lanczos struct {
-	Topics    int     // singular triplets that are wanted
-	Block     int     // columns of a panel
-	Basis     int     // columns of V, at most
-	Tolerance float64 // of a triplet: ‖Aᵀu - σv‖/σ₁
-	Passes    int     // over the rows, at most; the last ones measure
-	Together  int     // columns of X that a pass measures; a panel of all of them could dominate the memory
-	Seed      uint64  // of the first panel
-	Center    bool    // A is centered, after a pass that finds its mean: see centering
-	Update    bool    // A also has the rows of an earlier model: see update.go
+	Topics    int     // the number of singular values and vectors wanted
+	Block     int     // the number of columns in a panel
+	Basis     int     // the most columns that V may have
+	Tolerance float64 // the largest accepted residual ‖Aᵀu - σv‖/σ₁ of a singular triplet
+	Passes    int     // the most passes over the rows, including those that measure the result
+	Together  int     // the columns of X measured per pass; all at once could dominate the memory
+	Seed      uint64  // the seed of the random first panel
+	Center    bool    // center A, after an extra pass that finds its mean; see centering
+	Update    bool    // A also includes the rows of an earlier model; see update.go
 }
 
-// PhaseRounds is the number of rounds of an epoch of Lanczos.
+// PhaseRounds is the number of rounds in an epoch. A round's phase is its number modulo PhaseRounds.
 const PhaseRounds = 3
 
 type stage int
@@ -51,20 +51,21 @@ const (
 	stageIterate stage = iota
 	stageMeasure
 	stageDone
-	stageMean // precedes stageIterate, with Center
+	stageMean // with Center, this stage comes first and computes the column means
 )
 
 // position is how far the method has come. It is the same on all ranges.
 type position struct {
 	stage stage
-	// In stageIterate, V has m columns, of which the last near form N. In stageMeasure, m columns of X are to be
-	// refined, and near have been multiplied.
+	// In stageIterate, V has m columns, of which the last near form N. In stageMeasure, near is the number of columns
+	// of X that have been multiplied so far, and m is Topics if X is to be refined and otherwise 0.
 	m, near int
 }
 
 func (p *position) fields() record.Fields { return record.Fields{&p.stage, &p.m, &p.near} }
 
-// header returns the record that an attachment begins with. Its first field repeats whether the stage is stageDone.
+// header returns the fields at the start of an attachment. The first is redundant: it says whether the stage is
+// stageDone.
 func (p *position) header() record.Fields {
 	return record.Fields{new(p.stage == stageDone), p.fields()}
 }
@@ -86,8 +87,8 @@ type decision struct {
 
 func (d *decision) fields() record.Fields { return record.Fields{&d.action, d.progress.fields()} }
 
-// leafRows is the number of rows of the basis that are summed as one leaf of linalg.TreeSum.
-// Ranges begin at multiples of it.
+// leafRows is the number of rows of the basis that are summed as one leaf of a linalg.TreeSum. Ranges start at
+// multiples of it, so that sums do not depend on how the rows are divided among ranges.
 const leafRows = 256
 
 // New returns the method with the given settings; Basis follows from the
@@ -105,7 +106,7 @@ func New(l Lanczos) (*Lanczos, error) {
 	case l.Passes < MinPasses:
 		return nil, param.Errorf(param.Invalid, "model.passes %d: must be at least %d", l.Passes, MinPasses)
 	}
-	l.Basis = (2*l.Topics + 4*l.Block) / l.Block * l.Block // a larger one takes no fewer passes
+	l.Basis = (2*l.Topics + 4*l.Block) / l.Block * l.Block // a larger basis would not save any passes
 	return &l, nil
 }
 
@@ -124,7 +125,8 @@ func (l *Lanczos) stride() int {
 	return l.Topics
 }
 
-// Slots returns the floats per parameter, rounded up, that hold the earlier model, the mean, V (later X) and W.
+// Slots returns the number of floats per parameter, rounded up, that the earlier model, the mean, V (later X) and W
+// take together.
 func (l *Lanczos) Slots() int {
 	floats := l.stride() - l.Topics + l.Basis + l.Block
 	if l.Update {
@@ -147,7 +149,7 @@ func (l *Lanczos) width(p position) int {
 	return l.Block
 }
 
-// terms returns the number of float64s that are summed over all ranges before a round of a phase.
+// terms returns the number of float64 values that are summed over all ranges for a round of the given phase.
 func (l *Lanczos) terms(p position, phase int) int {
 	b := l.Block
 	switch {
@@ -204,14 +206,15 @@ func (l *Lanczos) factor(h, g []float64, largest float64) (r, s []float64, rank 
 	return linalg.Cholesky(rest, b, float64(largest*noise)*float64(largest*noise))
 }
 
-// noise is the rounding error of AᵀA·P, relative to the largest eigenvalue.
+// noise is the rounding error of AᵀA·P relative to the largest eigenvalue. A direction of W that is smaller than that
+// counts as linearly dependent.
 const noise = 1e-9
 
 // convergenceProgress is the result of worker 0's last convergence check. Eigendecompositions are expensive,
 // so checks are scheduled for when convergence may be near.
 type convergenceProgress struct {
-	epoch    int     // of the last check, or 0
-	residual float64 // at the last check, or 1
+	epoch    int     // the epoch of the last check, or 0
+	residual float64 // the largest residual at the last check, or 1
 	next     int     // the epoch of the next check, or 0
 }
 
@@ -226,14 +229,14 @@ func (l *Lanczos) checkIsDue(m, epoch, next int) bool {
 	return m > 0 && (due || m+l.Block > l.Basis || l.last(epoch))
 }
 
-// last reports whether all passes after an epoch are needed for measuring.
+// last reports whether the iteration must end with this epoch, because all remaining passes are needed for measuring.
 func (l *Lanczos) last(epoch int) bool { return epoch+1+l.measuring() >= l.Passes }
 
 // longestSkip bounds the epochs between convergence checks. Restarts also check.
 const longestSkip = 32
 
-// afterCheck schedules the next check by extrapolating the residual geometrically. Convergence accelerates, so far from
-// the tolerance it skips only a part of the predicted epochs.
+// afterCheck schedules the next check, by extrapolating the residual geometrically to the tolerance. Convergence tends
+// to accelerate, so if many epochs are predicted it skips only about a quarter of them.
 func (p convergenceProgress) afterCheck(epoch int, residual, tolerance float64) convergenceProgress {
 	next := convergenceProgress{epoch, residual, epoch + longestSkip}
 	if p.epoch > 0 && residual < p.residual && residual > 0 {
@@ -244,8 +247,8 @@ func (p convergenceProgress) afterCheck(epoch int, residual, tolerance float64) 
 	return next
 }
 
-// decide returns the contribution of phase 2: a decision, H', S' and the panel's columns of T. For restart and
-// finish, the eigenvectors of T and their eigenvalues follow. h and g are H' and G'.
+// decide returns worker 0's contribution in phase 2: a decision, H', S' and the panel's columns of T = VᵀAᵀAV. For
+// restart and finish, the eigenvectors of T and their eigenvalues follow. h and g are H' and G' (see Lanczos).
 func (l *Lanczos) decide(m, epoch int, h, g []float64, state workerState) (answer record.Fields, residual float64, err error) {
 	b := l.Block
 	// Undo the scaling of phase 1, so that columns which are only rounding errors can be recognized.
@@ -277,8 +280,8 @@ func (l *Lanczos) decide(m, epoch int, h, g []float64, state workerState) (answe
 	return record.Fields{d.fields(), h, second, columns, ritz}, d.progress.residual, err
 }
 
-// checkConvergence decomposes T, which has m rows, and chooses the next action; with end that is always finish.
-// ritz has the eigenvectors and then the eigenvalues that the action needs.
+// checkConvergence computes the eigendecomposition of the m×m matrix T, and chooses the next action, which is always
+// finish if end is set. ritz has the eigenvectors that the action needs, followed by their eigenvalues.
 func (l *Lanczos) checkConvergence(t, r []float64, m int, end bool) (next action, ritz []float64, residual float64, err error) {
 	full := m+l.Block > l.Basis
 	rows := l.Block // residuals need only the last rows of the eigenvectors
@@ -347,8 +350,8 @@ func (l *Lanczos) restartSize() int {
 	return min(l.Basis-l.Block, l.Topics+(l.Basis-l.Topics)/4) / l.Block * l.Block
 }
 
-// residual returns the largest ‖Aᵀu - σv‖/σ₁ of the wanted triplets. It is
-// ‖R·y‖/(σ·σ₁) for the last elements y of the eigenvector of T.
+// residual returns the largest ‖Aᵀu - σv‖/σ₁ among the wanted triplets. By the Lanczos relation it equals ‖R·y‖/(σ·σ₁),
+// where y is the last block of the triplet's eigenvector of T, so it needs no pass over the data.
 func (l *Lanczos) residual(values, ends, r []float64, m int) (largest float64) {
 	if m < l.Topics {
 		return 1
@@ -370,8 +373,8 @@ func (l *Lanczos) residual(values, ends, r []float64, m int) (largest float64) {
 	return largest
 }
 
-// rayleighRitz returns the Z for which the columns of X·Z are orthonormal and those
-// of A·X·Z orthogonal, in descending order, from XᵀW and XᵀX.
+// rayleighRitz returns the matrix Z for which the columns of X·Z are orthonormal and those of A·X·Z are orthogonal, in
+// descending order of length. totals has XᵀW followed by XᵀX.
 func (l *Lanczos) rayleighRitz(totals []float64) ([]float64, error) {
 	k := l.Topics
 	a, g := totals[:k*k], totals[k*k:]
@@ -388,8 +391,8 @@ func (l *Lanczos) rayleighRitz(totals []float64) ([]float64, error) {
 	return z, nil
 }
 
-// improves reports whether to refine X after it was measured: it misses the tolerance, an earlier refinement has halved
-// the residual, and enough passes are left.
+// improves reports whether to refine X after measuring it. That requires that X misses the tolerance, that the previous
+// refinement, if any, has halved the residual, and that enough passes are left.
 func (l *Lanczos) improves(epoch int, before, now []singularValue) bool {
 	worst := func(x []singularValue) (r float64) {
 		for _, t := range x {
@@ -404,8 +407,9 @@ func (l *Lanczos) improves(epoch int, before, now []singularValue) bool {
 // singularValue is a singular value with the residual ‖Aᵀu - σv‖/σ₁ of its vectors.
 type singularValue struct{ Value, Residual float64 }
 
-// measured returns the triplets from the sums of x², x·w, w² and x³ over each column of X. signs are the factors of
-// the vectors: -1 for those with a negative sum of cubes, so that the heaviest terms become positive.
+// measured computes the singular values and residuals from the sums of x², x·w, w² and x³ over each column x of X and w
+// of W. signs has -1 for each vector whose sum of cubes is negative, and otherwise 1. Multiplying by it makes the
+// heaviest terms positive.
 func (l *Lanczos) measured(totals []float64) (triplets []singularValue, signs []float32) {
 	k := l.Topics
 	signs = slices.Repeat([]float32{1}, k)
@@ -414,7 +418,7 @@ func (l *Lanczos) measured(totals []float64) (triplets []singularValue, signs []
 	first := math.Sqrt(theta(0))
 	for i := range k {
 		value := math.Sqrt(theta(i))
-		// ‖W - θx‖² of vectors of length 1
+		// For a unit vector x with the Rayleigh quotient θ, the squared residual ‖w - θx‖² equals ‖w‖² - θ².
 		square := max(ww[i]/xx[i]-float64(theta(i)*theta(i)), 0)
 		triplets = append(triplets, singularValue{value, math.Sqrt(square) / float64(value*first)})
 		if cubes[i] < 0 {

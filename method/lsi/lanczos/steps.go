@@ -13,7 +13,7 @@ import (
 type leafScratch struct {
 	w, product []float64 // the leaf's rows of W, before and after a multiplication
 	singles    []float32
-	terms      []float64 // of a leaf
+	terms      []float64 // the sums over the rows of one leaf
 	tree       linalg.TreeSum
 }
 
@@ -44,7 +44,7 @@ func (t *rangeState) project() {
 	})
 }
 
-// scale sets rows to W times a b×b matrix.
+// scale sets rows to the product of x.w and the b×b matrix s.
 func (x *leafScratch) scale(rows []float32, s []float64, b int) {
 	x.product = slices.Grow(x.product[:0], len(x.w))[:len(x.w)]
 	clear(x.product)
@@ -121,7 +121,7 @@ func (t *rangeState) subtract(h, s []float64) {
 func (t *rangeState) combine(y []float64, n int, put func(lo, hi, column int, part []float32)) {
 	b := t.method.Block
 	parts := (n + b - 1) / b
-	weights := make([]float32, parts*t.m*b) // by part; columns beyond n are 0
+	weights := make([]float32, parts*t.m*b) // y in parts of Block columns; columns beyond n are 0
 	for i := range t.m {
 		for j, x := range y[i*n : (i+1)*n] {
 			weights[(j/b*t.m+i)*b+j%b] = float32(x)
@@ -156,8 +156,8 @@ func (t *rangeState) restart(rest []float64) {
 	t.m = n
 }
 
-// measure stores the singular values and residuals of X in phase 1, and normalizes its signs if it is final. In phase 2
-// it refines X, or ends the method.
+// measure handles phases 1 and 2 of stageMeasure. In phase 1 it stores the singular values and residuals of X, and
+// normalizes the signs of X if it is final. In phase 2 it refines X, or ends the method.
 func (t *rangeState) measure() {
 	switch {
 	case t.phase() == 1:
@@ -181,7 +181,7 @@ func (t *rangeState) measure() {
 	}
 }
 
-// improve replaces X by X·Z.
+// improve replaces X by X·Z, for the Z of Lanczos.rayleighRitz.
 func (t *rangeState) improve() {
 	k := t.method.Topics
 	t.leaves(func(_ *leafScratch, lo, hi int) {

@@ -9,8 +9,8 @@ import (
 	"parley/internal/record"
 )
 
-// leavesPerTask is how many neighbouring leaves one goroutine adds up, and maxPendingSums how many of
-// these sums are in memory at the same time.
+// leavesPerTask is the number of adjacent leaves that one goroutine adds up, and maxPendingSums the number of these
+// sums that are in memory at the same time.
 const (
 	leavesPerTask  = 4
 	maxPendingSums = 32
@@ -38,7 +38,7 @@ func (t *rangeState) parts(panel []float32) []float64 {
 		})
 		for _, some := range t.sums[:n] {
 			if err := t.tree.Merge(some); err != nil {
-				panic(err) // Append wrote them
+				panic(err) // cannot happen, since TreeSum.Append wrote them
 			}
 		}
 	}
@@ -46,7 +46,7 @@ func (t *rangeState) parts(panel []float32) []float64 {
 	return t.treeParts
 }
 
-// addTerms adds the terms of rows lo to hi-1.
+// addTerms adds the share of rows lo to hi-1 in this phase's sums to s.terms.
 func (t *rangeState) addTerms(s *leafScratch, panel []float32, lo, hi int) {
 	b, square, terms := t.method.Block, t.method.Block*t.method.Block, s.terms
 	if t.phase() == 0 {
@@ -75,7 +75,8 @@ func (t *rangeState) addTerms(s *leafScratch, panel []float32, lo, hi int) {
 	linalg.AddMulTransposed(terms, s.w, b, b, s.w, b)
 }
 
-// addMeasured adds the x², x·w, w² and x³ of each column of X, or XᵀW and XᵀX.
+// addMeasured adds the share of rows lo to hi-1 in the sums of stageMeasure. In phase 1 those are x², x·w, w² and x³
+// for each column of X, and in phase 2 they are XᵀW and XᵀX.
 func (t *rangeState) addMeasured(terms []float64, lo, hi int) {
 	k := t.method.Topics
 	if t.phase() == 2 {

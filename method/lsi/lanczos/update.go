@@ -6,20 +6,20 @@ import (
 	"parley/trainer"
 )
 
-// An update (model.init) appends the earlier Σ·Vᵀ to the rows A, so it decomposes AᵀA + E·D·Eᵀ with E = V and D = Σ².
-// With centering, E has one more column, the earlier mean minus the new one, and D the number of earlier rows (Ross,
-// Lim, Lin, Yang, "Incremental learning for robust visual tracking", 2008).
+// An update (model.init) appends the earlier model's Σ·Vᵀ to the rows A, so it decomposes AᵀA + E·D·Eᵀ with E = V and D
+// = Σ². With centering, E has one more column, the earlier mean minus the new one, whose element of D is the number of
+// earlier rows (Ross, Lim, Lin, Yang, "Incremental learning for robust visual tracking", 2008).
 //
-// E stays on the ranges. They attach their partial sums of EᵀP to the panel P, and worker 0 returns the totals behind
-// its product. Only one range has the diagonal of D, so that is passed along in the same way.
+// E stays on the ranges. They attach their partial sums of EᵀP to the panel P, and worker 0 pushes the totals back
+// after its product. Only one range has the diagonal of D, so that is passed to the others in the same way.
 
-// SetWeights takes the earlier model.
+// SetWeights stores the parameters of the earlier model.
 func (t *rangeState) SetWeights(w []float32) {
 	copy(t.earlier, w)
 	t.attachments[0] = t.attachment(nil)
 }
 
-// addEarlierTerms adds what rows lo to hi-1 have of the diagonal of D, and then of EᵀP.
+// addEarlierTerms adds the share of rows lo to hi-1 in the diagonal of D, and then in EᵀP, to s.terms.
 func (t *rangeState) addEarlierTerms(s *leafScratch, panel []float32, lo, hi int) {
 	stride, n := t.method.stride(), t.method.width(t.position)
 	if lo <= t.values && t.values < hi {
@@ -28,7 +28,7 @@ func (t *rangeState) addEarlierTerms(s *leafScratch, panel []float32, lo, hi int
 			s.terms[i] = value * value
 		}
 	}
-	if n > 0 { // the panel is 0 in the rows of the tail
+	if n > 0 { // the rows of the singular values and residuals add nothing, since the panel is 0 there
 		s.w = linalg.AppendDoubles(s.w[:0], panel[lo*n:hi*n])
 		linalg.AddMulTransposed(s.terms[stride:], t.earlier[lo*stride:hi*stride], stride, stride, s.w, n)
 	}

@@ -9,14 +9,14 @@ import (
 	"parley/trainer"
 )
 
-// hostWorkers is the worker half of Lanczos, for all workers of a host.
+// hostWorkers is the trainer's side of the method, shared by all workers on one trainer.
 type hostWorkers struct {
 	trainer.DenseWorkers
 	position
 	solver      *Lanczos
-	panel       []float32   // in phase 0, stripe by stripe
-	mean        []float32   // with Center, for each row of the panel
-	attachments [][]float32 // by range, from their partial sums on
+	panel       []float32   // the panel of phase 0, stored stripe by stripe; see sumsAtOnce
+	mean        []float32   // with Center, the mean of the data column of each row of the panel
+	attachments [][]float32 // each range's attachment, from its partial sums on
 	sums        trainer.BufferPool[float64]
 	parts       trainer.BufferPool[float32]
 	grams       sync.Map // of param.Worker to *gramMultiplier
@@ -57,11 +57,11 @@ func (p *hostWorkers) Prepare(a trainer.Assignment) error {
 	return err
 }
 
-// sumsAtOnce bounds the float64 sums of a worker. The wide panel of the last passes would dominate its memory, so it is
-// multiplied in stripes of at least Block columns. The rows are read again for each stripe.
+// sumsAtOnce limits the number of float64 sums that a worker holds. The wide panel of the last passes would dominate
+// its memory, so it is multiplied in stripes of at least Block columns. The rows are read again for each stripe.
 const sumsAtOnce = 2 << 20
 
-// rows returns the number of rows of panels.
+// rows returns the number of rows in a panel.
 func (p *hostWorkers) rows() int { return int(p.Plan.Keys) / p.Plan.Width }
 
 // setPanelRows copies the rows of a range into the panel, starting at row first.
@@ -116,7 +116,8 @@ func (p *hostWorkers) Contribute(a trainer.Assignment) (_ *trainer.Contribution,
 	return &trainer.Contribution{
 		Parts:   slices.Repeat([][]float32{answer.Append(nil)}, len(p.Plan.Ranges)),
 		Scalars: answer.Len(),
-		Loss:    float64(residual * float64(p.Plan.TrainRows)), // reports divide it by the number of rows
+		// report the residual as the loss, which reports divide by the rows.
+		Loss: float64(residual * float64(p.Plan.TrainRows)),
 	}, err
 }
 
