@@ -11,12 +11,13 @@ import (
 	"parley/internal/plan"
 )
 
-// A network is kept if it beats the linear model by a log likelihood ratio of clearRatio on the
-// validation rows, or has at most clearShare of its loss: a few dozen rows never reach that ratio.
+// A network is preferred to the linear model if it wins by a log-likelihood ratio of clearRatio on the validation rows,
+// or has at most clearShare of its loss. The second test is for a few dozen rows, which never reach that ratio.
 const clearRatio, clearShare = 10, 0.5
 
-// againstBaseline tries the linear model, and returns its job if the best network is not clearly better.
-// On large data that is worth its passes only with the exact Hessian.
+// againstBaseline runs a trial of the linear model, and returns its job unless the best network is clearly better. On
+// large data it does so only if the linear model can use the exact Hessian, since it would take too many passes
+// otherwise.
 func (s *networkSearch) againstBaseline(p *plan.Plan, best candidate) (*job.Job, []choice.Decision) {
 	if !s.open.Baseline || s.keys > choice.MaxEmbeddedKeys || choice.LinearKind(p.Job.Model.Loss) == "" {
 		return nil, nil
@@ -43,11 +44,12 @@ func hiddenKey(m *job.Model) string {
 	return "model.hidden"
 }
 
-// likelihoodRatio returns the log likelihood ratio of two models with the given validation losses. It
-// does not depend on the units of labels and weights.
+// likelihoodRatio returns the log-likelihood ratio in favor of the model with the validation loss loss, against the one
+// with other. It does not depend on the units of labels and weights.
 func (s *networkSearch) likelihoodRatio(x *choice.Problem, loss, other float64) float64 {
 	labels := s.job.Model.RowLoss().Labels
-	if labels == objective.Counts && x.Deviance > 0 { // the dispersion falls with the deviance, as in newton
+	// scale the null model's dispersion by the share of the deviance that is left.
+	if labels == objective.Counts && x.Deviance > 0 {
 		left := loss / float64(x.MeanWeight*s.validationRows()) / x.Deviance
 		return float64((other-loss)/x.MeanWeight) * x.Effective / float64(x.Dispersion*min(1, left))
 	}
@@ -57,8 +59,8 @@ func (s *networkSearch) likelihoodRatio(x *choice.Problem, loss, other float64) 
 	return float64(s.validationRows()*x.Effective) / 2 * linalg.Log(other/loss)
 }
 
-// SavedAs returns the job that describes a linear model which is saved as the network of a plan
-// (FromLinear). An mlp needs two hidden units for each output.
+// SavedAs returns the job that describes a linear model once FromLinear has converted it to the plan's network. An mlp
+// needs two hidden units for each output to represent it.
 func (Hooks) SavedAs(network *plan.Plan, linear *job.Job) *job.Job {
 	j := *network.Job
 	j.Search, j.Data, j.Model.L2 = nil, linear.Data, linear.Model.L2

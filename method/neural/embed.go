@@ -8,24 +8,23 @@ import (
 	"parley/internal/linalg/parallel"
 )
 
-// Embedding is the first layer of wide_deep (Cheng et al., "Wide & deep learning for
-// recommender systems", DLRS 2016). Each column has K+dim parameters: a weight of the
-// linear wide part for each of the network's K outputs, and an embedding. Columns are grouped into fields.
-// The input of the hidden layers is the concatenation of each field's weighted sum of embeddings, plus a bias:
+// Embedding is the first layer of wide_deep (Cheng et al., "Wide & deep learning for recommender systems", DLRS 2016).
+// Each column c has K+dim parameters: a weight w_c of the linear wide part for each of the network's K outputs, and an
+// embedding E_c. Columns are grouped into fields, such as the categories of one feature. The input x of the hidden
+// layers is the concatenation of each field's weighted sum of embeddings, plus a bias:
 //
 //	x_f = Σ_{c in f} value·E_c + b_f        outputs = layers(x) + Σ value·w_c
 //
-// A field that is a number has one unit, the value and a bias. With pairs the only output has
-// those of a factorization machine too, all columns with one another (Guo et al.,
-// "DeepFM", IJCAI 2017):
+// A numeric field has a single unit instead, which is its value plus a bias. With pairs, the single output also gets
+// the interactions of a factorization machine between all columns (Guo et al., "DeepFM", IJCAI 2017):
 //
 //	Σ_{c<d} value_c·value_d·⟨E_c, E_d⟩
 type Embedding struct {
 	dim    int
-	wide   int // K
+	wide   int // the number of wide weights per column, K
 	pairs  bool
 	fields []batch.Field
-	starts []int // of the fields' units, and their end
+	starts []int // the first unit of each field, followed by the total number of units
 }
 
 // newEmbedding returns the embedding layer of a network.
@@ -55,11 +54,11 @@ func newEmbedding(s *Settings) (*Embedding, error) {
 // Outputs returns the number of units.
 func (e *Embedding) Outputs() int { return e.starts[len(e.fields)] }
 
-// The kernels take one field of embedRows rows at a time, or of embedColumns columns.
+// The forward pass works on embedRows rows at a time, and the backward pass on embedColumns columns, field by field.
 const embedRows, embedColumns = 64, 1024
 
-// Forward sets x [rows, outputs] and wide [rows, K] for the embeddings [columns, K+dim].
-// sums, if not nil, become those of the rows' embeddings [rows, dim], with pairs.
+// Forward computes the layer's units x [rows, outputs] and the wide part's outputs wide [rows, K], from the embeddings
+// [columns, K+dim]. With pairs, it also sets sums [rows, dim] to each row's sum of embeddings, unless sums is nil.
 func (e *Embedding) Forward(x, wide, sums []float32, in *LayerInput, embeddings, bias []float32) {
 	table, units := linalg.Strided{Data: embeddings, Stride: e.wide + e.dim}, linalg.Strided{Data: x, Stride: e.Outputs()}
 	parallel.Spans(in.rows.rows(), embedRows, len(in.rows.values)*(1+e.dim/16), func(lo, hi int) {
@@ -107,8 +106,8 @@ func (e *Embedding) addPairs(wide, sums []float32, rows *csrMatrix, lo, hi int, 
 	}
 }
 
-// Gradient sets d [columns, K+dim], which has the embeddings at first, to the derivative for
-// that of x and of wide; sums are those of Forward. It returns scratch, which is memory for the next call.
+// Gradient overwrites the embeddings in d [columns, K+dim] with their gradient, given the gradients dx and dwide of
+// Forward's outputs, and Forward's sums. It returns scratch, for reuse in the next call.
 func (e *Embedding) Gradient(d, dx, dwide, sums []float32, in *LayerInput, scratch []float32) []float32 {
 	transposed := &in.transposed
 	table, gradients := linalg.Strided{Data: d, Stride: e.wide + e.dim}, linalg.Strided{Data: dx, Stride: e.Outputs()}
@@ -140,8 +139,8 @@ func (e *Embedding) Gradient(d, dx, dwide, sums []float32, in *LayerInput, scrat
 	return scratch
 }
 
-// pairGradients sets gradients [rows, fields, dim] to the derivatives for the embeddings of each field, through the
-// layers and through the pairs.
+// pairGradients sets gradients [rows, fields, dim] to the derivative with respect to each field's sum of embeddings,
+// both through the layers and through the pairs.
 func (e *Embedding) pairGradients(gradients, dx, dwide, sums []float32) {
 	ofPairs := make([]float32, e.dim)
 	for r, gradient := range dwide {

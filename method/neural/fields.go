@@ -8,12 +8,12 @@ import (
 
 // fieldBounds says which columns of a batch, and which nonzeros of each row, belong to each field.
 type fieldBounds struct {
-	columns  []uint32 // field f has the columns from columns[f] to columns[f+1]
-	nonzeros []uint32 // of F fields, row r has those of field f from nonzeros[r*F+f] to the next element
+	columns []uint32 // field f has the columns from columns[f] to columns[f+1]
+	// With F fields, the nonzeros of field f in row r start at nonzeros[r*F+f], and end at the next element.
+	nonzeros []uint32
 }
 
-// build finds the fields of a batch. names are the model's columns that those of the batch stand for, or nil if
-// they are the same.
+// build finds the fields in a batch. names maps the batch's columns to the model's, or is nil if they are the same.
 func (p *fieldBounds) build(e *Embedding, rows *csrMatrix, names []uint32) {
 	p.columns = p.columns[:0]
 	for _, f := range e.fields {

@@ -26,7 +26,8 @@ func (Hooks) Check(p *plan.Plan) error {
 	case p.Keys > p.MaxKeys():
 		return fmt.Errorf("model.layers %v would have %d parameters, but the limit is %d: use smaller layers (model.layers, model.dim) or fewer columns (data.hash.bits, data.text.max_terms)",
 			layers, p.Keys, p.MaxKeys())
-	case multiclass && classes >= 2 && !train.MoreLabels && classes != last: // other labels are rejected for every kind
+	// other problems with the labels are reported by the checks that all kinds share.
+	case multiclass && classes >= 2 && !train.MoreLabels && classes != last:
 		return fmt.Errorf("model.layers %v end with %d units, but the data has %d classes, %s: end with %[3]d", layers, last, classes, train.DescribeLabels())
 	}
 	return nil
@@ -70,10 +71,10 @@ func initialBound(l plan.Layers, i int, initial string) float64 {
 	return math.Sqrt(6 / float64(l[i]))
 }
 
-// FromLinear returns the parameters of a network that computes a linear model, whose keys are the
-// weights of each column and then the biases. wide_deep has it as its wide part. An mlp, which must have
-// one hidden layer with relu, has each output z as relu(z) - relu(-z). All other units keep their drawn
-// weights and are not connected to the outputs, so that a warm start can still learn them.
+// FromLinear returns the parameters of a network that computes a given linear model, whose keys are the weights of each
+// column followed by the biases. In wide_deep, the linear model becomes the wide part. An mlp must have one hidden
+// layer with relu, and computes each output z as relu(z) - relu(-z). All other units keep their random weights but are
+// not connected to the outputs, so that a warm start can still train them.
 func (h Hooks) FromLinear(j *job.Job, l plan.Layers, linear []float32) []float32 {
 	dim := j.Model.Dim
 	last, width := l.Count()-1, l.Width(dim)

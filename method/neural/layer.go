@@ -13,14 +13,14 @@ import (
 // csrMatrix is a matrix in compressed sparse row form.
 type csrMatrix struct {
 	columns int
-	offsets []uint32 // rows + 1
-	index   []uint32 // columns
+	offsets []uint32 // where each row starts in index and values, followed by the end
+	index   []uint32 // the column of each nonzero
 	values  []float32
 }
 
 func (s *csrMatrix) rows() int { return len(s.offsets) - 1 }
 
-// full reports whether the matrix is dense enough for a dense product.
+// full reports whether more than half of the matrix is nonzero, so that a dense product is faster.
 func (s *csrMatrix) full() bool { return 2*len(s.values) > s.rows()*s.columns }
 
 // rowPart is how many rows of a sparse matrix are multiplied at a time.
@@ -46,7 +46,7 @@ func (s *csrMatrix) mul(dst []float32, weights []float32, width int) {
 func (s *csrMatrix) dense(x []float32) {
 	for r := range s.rows() {
 		row, lo, hi := x[r*s.columns:(r+1)*s.columns], s.offsets[r], s.offsets[r+1]
-		if int(hi-lo) == s.columns { // they ascend
+		if int(hi-lo) == s.columns { // all columns are present, and in ascending order
 			copy(row, s.values[lo:hi])
 			continue
 		}
@@ -71,7 +71,7 @@ func (s *csrMatrix) transpose(t *csrMatrix) {
 	for c, n := range next {
 		next[c], begin = begin, begin+n
 	}
-	for r := range uint32(s.rows()) { // next[c] becomes the end of c, which is the start of c+1
+	for r := range uint32(s.rows()) { // this advances next[c] to the end of column c, which is t.offsets[c+1]
 		lo, hi := s.offsets[r], s.offsets[r+1]
 		row := s.values[lo:hi]
 		for q, c := range s.index[lo:hi] {
@@ -81,7 +81,7 @@ func (s *csrMatrix) transpose(t *csrMatrix) {
 	}
 }
 
-// resize returns n elements, of any values, in the memory of s if they fit.
+// resize returns a slice of n elements with arbitrary values, which reuses the memory of s if it fits.
 func resize[T any](s []T, n int) []T {
 	return slices.Grow(s[:0], n)[:n]
 }
@@ -89,12 +89,12 @@ func resize[T any](s []T, n int) []T {
 // LayerInput is a batch as the first layer needs it: sparse rows with their transpose, or dense rows.
 type LayerInput struct {
 	rows, transposed csrMatrix
-	x                []float32   // the rows, if they are full
-	fields           fieldBounds // of wide_deep
+	x                []float32   // the dense form of the rows, if rows.full()
+	fields           fieldBounds // used only by wide_deep
 }
 
-// load makes the input of a block of so many columns. The bias, the last nonzero of
-// each row, is left out.
+// load sets the input to a block with the given number of columns. It leaves out the bias, which is the last nonzero of
+// each row.
 func (in *LayerInput) load(b *batch.Block, columns int, embedded bool) {
 	m := &in.rows
 	m.columns, m.offsets = columns, append(m.offsets[:0], 0)
@@ -122,8 +122,8 @@ func (in *LayerInput) prepare(gradient bool) {
 	}
 }
 
-// Forward sets z [rows, width] to x·W + b for the weights W [columns, width]. Both
-// ways have the same bits, as 0·w changes no sum.
+// Forward sets z [rows, width] to x·W + b for the weights W [columns, width]. The dense and the sparse product give the
+// same bits, since adding 0·w changes no sum.
 func (in *LayerInput) Forward(z, weights, bias []float32) {
 	n, width := in.rows.rows(), len(bias)
 	if in.rows.full() {
@@ -177,9 +177,8 @@ func addBias(z, bias []float32) {
 	}
 }
 
-// activation is a function f of each unit's sum: value sets y to f(z), and gradient dz to
-// dy·f'(z), from z or y. All slices have the same length. cost is
-// about how many operations an element takes.
+// activation is an element-wise activation function f. value sets y to f(z). gradient sets dz to dy·f'(z), computed
+// from z or y. All slices have the same length. cost is the approximate number of operations per element.
 type activation interface {
 	value(y, z []float32)
 	gradient(dz, dy, z, y []float32)
@@ -188,11 +187,10 @@ type activation interface {
 
 var activations = map[string]activation{"relu": relu{}, "tanh": tanh{}, "gelu": gelu{}}
 
-// elements is how many elements of a matrix are activated at a time.
+// elements is the number of elements in one parallel task of an element-wise operation.
 const elements = 4096
 
-// each calls part with consecutive chunks of n elements, of which each takes
-// about so many operations.
+// each calls part for consecutive chunks of n elements, in parallel if that pays. operations is the cost per element.
 func each(n, operations int, part func(lo, hi int)) { parallel.Spans(n, elements, n*operations, part) }
 
 // Activate sets y to the activation of z.

@@ -1,18 +1,17 @@
-// Package neural has neural networks with fully connected layers. There is an activation
-// function after each layer but the last:
+// Package neural has neural networks with fully connected layers. An activation function follows each layer but the
+// last:
 //
 //	z_i = x_i·W_iᵀ + b_i        x_{i+1} = activation(z_i)
 //
-// The outputs of the last layer are the margins of the loss (package objective): one, or one for each
-// class. With embeddings in front, the model is wide_deep (embed.go).
+// The outputs of the last layer are the margins (raw scores) of the loss in package objective: one, or one for each
+// class. With an embedding layer in front, the model is wide_deep (embed.go).
 //
-// layer.go has what a layer computes: in float32, with sums in one order. So the bits are
-// the same on every machine and with any number of cores. Package mlp finds the gradients.
-// It is separate, so that programs that only predict do not link gorgonia.
+// layer.go has the layers' computations. They are in float32 with a fixed order of summation, so the results are
+// bit-identical on every machine and with any number of cores. Package mlp computes the gradients. It is separate so
+// that programs that only predict do not link gorgonia.
 //
-// Rows are sparse. The first layer multiplies only their nonzeros, unless more than half
-// of the values are nonzero. plan.Layers says which keys the parameters have. Package
-// trainer gives a Model data shards to evaluate. Prediction
+// Rows are sparse. The first layer multiplies only their nonzeros, unless more than half of the values are nonzero.
+// plan.Layers gives the keys of the parameters. Package trainer gives a Model data shards to evaluate, and prediction
 // calls Predict and Probabilities.
 package neural
 
@@ -29,12 +28,12 @@ import (
 
 // Settings are the architecture, loss and labels of a network.
 type Settings struct {
-	Layers     plan.Layers // units from the inputs to the outputs
+	Layers     plan.Layers // the number of units in each layer, inputs first
 	Activation string      // relu, tanh or gelu
 	Loss       *objective.Objective
 	Dropout    float64   // the rate for the hidden units, in [0, 1)
-	Labels     []float32 // of softmax's classes, ascending
-	Absent     []int     // softmax's classes that no training row has: a warm start leaves them out of its loss
+	Labels     []float32 // for softmax: the label value of each class, ascending
+	Absent     []int     // for softmax in a warm start: classes without training rows, which the loss omits
 	// Offset says that the last column is data.offset (see scaling.RowOffset).
 	Offset bool
 	// Dim is the embedding dimension of wide_deep, and 0 for mlp. Layers[1] then has Dim units for each of
@@ -44,7 +43,7 @@ type Settings struct {
 	Pairs  bool
 }
 
-// Width returns the parameters of a column.
+// Width returns the number of first-layer parameters per input column.
 func (s *Settings) Width() int { return s.Layers.Width(s.Dim) }
 
 // Activated reports whether a layer has an activation. The last one and the embedding layer have none.
@@ -54,7 +53,7 @@ func (s *Settings) Activated(i int) bool { return i+1 < s.Layers.Count() && (i >
 // it at once.
 type Model struct {
 	settings  Settings
-	embedding *Embedding // of wide_deep, else nil
+	embedding *Embedding // nil unless the model is wide_deep
 }
 
 // New returns a model. The error is Invalid.
@@ -83,7 +82,7 @@ func New(s Settings) (*Model, error) {
 	return m, nil
 }
 
-// Settings returns those of New. The caller must not change them.
+// Settings returns the settings that were passed to New. The caller must not change them.
 func (m *Model) Settings() *Settings { return &m.settings }
 
 // Embedding returns the first layer of wide_deep, and nil for other networks.
@@ -92,14 +91,14 @@ func (m *Model) Embedding() *Embedding { return m.embedding }
 // Classes returns the number of classes of the softmax loss.
 func (m *Model) Classes() int { return len(m.settings.Labels) }
 
-// Prepare makes the block's input of the first layer.
+// Prepare converts a block to the first layer's input, and stores that in b.Ready.
 func (m *Model) Prepare(b *batch.Block) {
 	in, ok := b.Ready.(*LayerInput)
 	if !ok {
 		in = new(LayerInput)
 		b.Ready = in
 	}
-	columns := len(b.Columns) - 1 // without the bias's, which is the last one
+	columns := len(b.Columns) - 1 // the last column is the bias, which the first layer does not use
 	if b.Columns == nil {
 		columns = m.settings.Layers[0]
 	}
@@ -113,8 +112,7 @@ func (m *Model) Prepare(b *batch.Block) {
 	}
 }
 
-// Locate names the layer of which a gradient holds NaN or an infinity, "" if none
-// does.
+// Locate returns the name of the last layer whose gradient has a NaN or an infinity, or "" if all are finite.
 func (m *Model) Locate(gradient []float32) string {
 	if linalg.Finite(gradient) {
 		return ""
@@ -141,9 +139,8 @@ func (s *Settings) classOf(label float32) int {
 	return k
 }
 
-// RowLoss sets gradient to the derivative of the loss of row i with respect to its
-// outputs, and returns the loss; both times the row's weight. p is room for as many
-// float64s as there are outputs.
+// RowLoss returns the loss of row i, and sets gradient to its derivative with respect to the row's outputs, both
+// multiplied by the row's weight. p is working memory with one element per output.
 func (s *Settings) RowLoss(gradient, outputs []float32, p []float64, b *batch.Block, i int) (loss float64) {
 	label := b.Labels[i]
 	weight := batch.Weight(b.Weights, i)
@@ -167,7 +164,7 @@ func (s *Settings) RowLoss(gradient, outputs []float32, p []float64, b *batch.Bl
 // usesExposure reports whether the logarithm of a row's exposure is part of its margin.
 func (s *Settings) usesExposure() bool { return s.Loss.Link == objective.Log || s.Offset }
 
-// widen copies src to dst.
+// widen converts src to float64 in dst.
 func widen(dst []float64, src []float32) {
 	for i, x := range src {
 		dst[i] = float64(x)

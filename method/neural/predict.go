@@ -12,8 +12,8 @@ import (
 // predictBatchRows is how many rows are predicted at a time.
 const predictBatchRows = 256
 
-// outputs calls each with the outputs of every row for which keep holds. Parameters are of all keys; nonzeros in
-// columns that they do not have are ignored and counted.
+// outputs runs the network on every row for which keep is true, and calls each with the row's outputs. parameters has
+// all keys of the model. Nonzeros in unknown columns are ignored, and their number is returned.
 func (m *Model) outputs(rows *batch.CSR, keep func(i int) bool, parameters []float32, each func(i int, z []float32)) (unknown int64) {
 	kept := make([]int, 0, rows.Rows())
 	for i := range rows.Rows() {
@@ -41,13 +41,14 @@ func (m *Model) outputs(rows *batch.CSR, keep func(i int) bool, parameters []flo
 	return unknown
 }
 
-// forwardPass is the memory of the prediction of a batch.
+// forwardPass is the working memory for predicting a batch.
 type forwardPass struct {
 	in         LayerInput
 	x, z, wide []float32 // the inputs and outputs of a layer, and the outputs of the wide part
 }
 
-// forward sets p.z to the outputs for the rows in p.in. names are those of batch.CSR.
+// forward sets p.z to the network's outputs for the rows in p.in. names maps their columns to the model's, as in
+// batch.CSR.
 func (m *Model) forward(p *forwardPass, names []uint32, parameters []float32) {
 	layers, e := m.settings.Layers, m.embedding
 	rows := p.in.rows.rows()
@@ -106,7 +107,7 @@ func (m *Model) evaluateClasses(rows *batch.CSR, keep func(i int) bool, paramete
 	into.AddClasses(seen)
 }
 
-// margin returns that of row i, given the only output of the last layer.
+// margin returns the margin of row i, given the single output of the last layer. It adds the row's offset and exposure.
 func (m *Model) margin(rows *batch.CSR, i int, output float32) float64 {
 	margin := float64(output)
 	if s := &m.settings; s.Offset && s.Layers.LacksLinearPart(s.Dim) {
@@ -126,8 +127,8 @@ func (m *Model) Predict(dst []float32, rows *batch.CSR, parameters []float32) []
 	return dst
 }
 
-// PredictClasses appends the number of the most probable class of each row to dst, the
-// lower one of two that are equal. Parameters are as in Evaluate.
+// PredictClasses appends the index of each row's most probable class to dst. A tie goes to the lower index. Parameters
+// are as in Evaluate.
 func (m *Model) PredictClasses(dst []int, rows *batch.CSR, parameters []float32) []int {
 	m.outputs(rows, all, parameters, func(_ int, z []float32) { dst = append(dst, linalg.Largest(z)) })
 	return dst

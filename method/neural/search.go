@@ -12,15 +12,17 @@ import (
 	"parley/internal/plan"
 )
 
-// Search implements choice.Searcher. It goes through the search from its beginning each time, until it needs a
-// score that is not there.
+// Search implements choice.Searcher. Each call replays the search from its start with the scores of the finished
+// trials, and returns the first trial that has no score yet, or else the final job.
 func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 	s := &networkSearch{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, keys: p.Keys, split: p.Train.Folds, scores: scores}
 	s.job.Search, s.fixedFolds = nil, p.Train.HasFolds()
 	decisions := s.setSteps()
 	best := s.first()
 	s.singleRows = s.rows
-	if p.Train.Expansion != nil { // train as long as for an epoch of the single rows, up to a bound
+	// If rows stand for several counted rows each, take as many epochs as equal one epoch over the expanded rows, up to
+	// a limit.
+	if p.Train.Expansion != nil {
 		s.singleRows = p.Train.Expansion.TrainRows
 		best.epochs = max(best.epochs, int((min(s.singleRows, mostSearched)+s.rows/2)/s.rows))
 	}
@@ -36,7 +38,7 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 	}
 	best = s.bestEpochs(best)
 	if s.job.Model.Init != "" && best.epochs > 1 {
-		// A warm start moves no further than the new rows clearly ask for.
+		// A warm start takes more than one epoch only if that is clearly better on the new rows.
 		if once := s.try(candidate{epochs: 1}); !best.beats(once, s.noise()) {
 			best = once
 		}
@@ -52,49 +54,49 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 }
 
 const (
-	// Fewer rows than leastSearched say nothing when they are divided, and more than mostSearched
-	// are learned in one epoch.
+	// There is no search with fewer than leastSearched rows, which are too few to split for validation, or with more
+	// than mostSearched, for which one epoch is enough.
 	leastSearched, mostSearched = 20, 5_000_000
-	// Up to so many rows and parameters every fold is the validation set in turn.
+	// Up to these numbers of rows and parameters, the search uses cross-validation instead of a single fold.
 	crossValidatedRows, crossValidatedKeys = 2000, 1 << 17
-	// With a penalty every parameter takes part in every round, which bounds their number. More than
-	// mostPenalizedRows need no other regularization than few epochs.
+	// An L2 penalty makes every round update every parameter, so it is used only up to mostPenalizedKeys of them. With
+	// more than mostPenalizedRows rows, few epochs are enough regularization.
 	mostPenalizedKeys, mostPenalizedRows = 1 << 23, kind.FewNetworkRows
-	// firstSteps is how many updates a penalized model gets at first, and mostSteps how many any may
-	// get by doubling its epochs.
+	// firstSteps is the number of updates in a penalized model's first trial. mostSteps is the most that doubling the
+	// epochs may reach.
 	firstSteps, mostSteps = 300, 8000
-	// workerBatch is the batch of a worker on large data: smaller ones are not worth their messages.
+	// workerBatch is a worker's batch size on large data. Smaller batches are not worth their messages.
 	workerBatch = 256
-	// leastGain is the share by which the validation loss has to fall for the search to go on.
+	// leastGain is the fraction by which the validation loss must fall for the search to continue.
 	leastGain = 0.003
-	// The penalty begins at firstPenalty, or lower for the small values of texts, and stays between
-	// weakest and strongest.
+	// These are values of candidate.penalty, which is a log10. The search starts at firstPenalty, or at textPenalty for
+	// text, whose feature values are small. It stays between weakest and strongest.
 	firstPenalty, textPenalty, weakest, strongest = 1, -1, -4, 5
 )
 
-// networkSearch is one pass through the search.
+// networkSearch is the state of one replay of the search.
 type networkSearch struct {
-	job    job.Job // with all that no trial changes
+	job    job.Job // the job, with the settings that all trials share
 	open   job.Search
 	rows   int64
 	keys   param.Key
-	split  *plan.Folds // of data.split, or nil
-	scores []float64   // that have not been used yet
+	split  *plan.Folds // the folds of data.split, or nil
+	scores []float64   // the scores that the replay has not consumed yet
 	next   *job.Job    // the first trial without a score
 	tried  []string
 
-	fixedFolds bool  // the rows come with their folds
-	singleRows int64 // that the rows stand for
+	fixedFolds bool  // the data determines each row's fold
+	singleRows int64 // the number of rows after expanding counted rows
 }
 
-// candidate is what trials differ in.
+// candidate has the settings in which trials differ, and its result.
 type candidate struct {
 	epochs  int
 	penalty float64 // log10 of l2 times the rows: the precision of a Gaussian prior
-	loss    float64 // of the validation rows; +Inf if it is unknown, or no number
+	loss    float64 // the summed validation loss; +Inf if the trial is pending or diverged
 }
 
-// setSteps sets the size of a round and of its step.
+// setSteps chooses the workers, the batch size, the learning rate and its schedule, unless the job sets them.
 func (s *networkSearch) setSteps() (all []choice.Decision) {
 	j := &s.job
 	if s.open.Workers && s.open.Batch && s.rows <= mostPenalizedRows {
@@ -106,7 +108,7 @@ func (s *networkSearch) setSteps() (all []choice.Decision) {
 	}
 	if s.open.Batch {
 		round := min(max(s.rows/32, 128), 1024)
-		if s.open.Workers && s.rows > mostPenalizedRows { // rounds grow with the workers, and these with the data
+		if s.open.Workers && s.rows > mostPenalizedRows { // large data has more workers, and each gets a full batch
 			round = workerBatch * int64(j.Run.Workers)
 		}
 		j.Run.Batch = max(1, int(round)/j.Run.Workers)
@@ -128,14 +130,14 @@ func (s *networkSearch) setSteps() (all []choice.Decision) {
 	return all
 }
 
-// steps returns the updates of an epoch.
+// steps returns the number of updates in an epoch.
 func (s *networkSearch) steps() int {
 	round := int64(s.job.Run.Batch) * int64(s.job.Run.Workers)
 	return int((s.rows + round - 1) / round)
 }
 
-// evenBatch returns the batch with which an epoch of so many rows has as many updates as one of all
-// rows. The last batch is not left with a few rows then, whose noise would get a whole step.
+// evenBatch returns the batch size with which an epoch over the given rows has as many updates as one over all rows.
+// The batches are then about equal. A last batch of only a few rows would give their noise a full step.
 func (s *networkSearch) evenBatch(rows int64) int {
 	batches := int64(s.steps()) * int64(s.job.Run.Workers)
 	return int((rows + batches - 1) / batches)
@@ -144,7 +146,7 @@ func (s *networkSearch) evenBatch(rows int64) int {
 // first returns the candidate that the search begins with. A penalized model is trained until it has
 // nearly converged. Any other is regularized by stopping early, so it begins with few updates.
 func (s *networkSearch) first() candidate {
-	warm := s.job.Model.Init != "" // a penalty would pull its weights to 0
+	warm := s.job.Model.Init != "" // a warm start gets no penalty, which would pull its weights to 0
 	s.open.L2 = s.open.L2 && !warm && s.keys <= mostPenalizedKeys && s.rows <= mostPenalizedRows
 	steps := firstSteps
 	if penalized := s.open.L2 || s.job.Model.L2 > 0; warm || !penalized && s.rows >= leastSearched {
@@ -169,7 +171,7 @@ func (s *networkSearch) with(c candidate) *job.Job {
 	return &j
 }
 
-// folds returns into how many parts the rows are divided, and how many of them are scored.
+// folds returns the number of folds into which the rows are divided, and how many of them are used for validation.
 func (s *networkSearch) folds() (folds, scored int) {
 	if s.rows <= crossValidatedRows && s.keys <= crossValidatedKeys {
 		return param.Parts, s.split.Validating()
@@ -186,7 +188,7 @@ func (s *networkSearch) validationRows() float64 {
 	return float64(s.rows) * float64(scored) / float64(folds)
 }
 
-// try returns a candidate with its loss.
+// try returns the candidate with its validation loss filled in.
 func (s *networkSearch) try(c candidate) candidate {
 	c.loss = s.score(fmt.Sprintf("%d epochs with l2 %.3g", c.epochs, s.with(c).Model.L2), func(v *job.TrialFold) *job.Job {
 		j := s.with(c)
@@ -199,8 +201,8 @@ func (s *networkSearch) try(c candidate) candidate {
 	return c
 }
 
-// score returns the validation loss of a model over its folds, +Inf if it is unknown or no number. If
-// the score of a fold is missing, its trial is the next one.
+// score returns a model's validation loss, summed over its folds, or +Inf if a trial is pending or has diverged. The
+// first pending trial becomes s.next.
 func (s *networkSearch) score(name string, trial func(*job.TrialFold) *job.Job) (loss float64) {
 	folds, scored := s.folds()
 	for fold := range scored {
@@ -223,10 +225,11 @@ func (s *networkSearch) score(name string, trial func(*job.TrialFold) *job.Job) 
 	return loss
 }
 
-// beats reports whether a candidate's loss is below another's by more than a share.
+// beats reports whether c's loss is lower than other's by more than the fraction share.
 func (c candidate) beats(other candidate, share float64) bool { return c.loss < other.loss*(1-share) }
 
-// noise returns the share of the validation loss by which it may differ by chance.
+// noise returns the relative difference of validation losses that may be due to chance, which falls with the square
+// root of the validation rows.
 func (s *networkSearch) noise() float64 { return max(leastGain, 0.5/math.Sqrt(s.validationRows())) }
 
 // bestPenalty moves the penalty by factors of 10 while the loss falls, and then tries the vertex of the
@@ -244,7 +247,7 @@ func (s *networkSearch) bestPenalty(best candidate) candidate {
 	if !rose {
 		first := best
 		for weaker = moved(best, -1); weaker.penalty > weakest; stronger, best, weaker = best, weaker, moved(weaker, -1) {
-			// Penalties that are far too strong all give the null model.
+			// Penalties that are far too strong all give the null model, so keep going across such a plateau.
 			plateau := !best.beats(first, s.noise()) && !best.beats(weaker, leastGain)
 			if !plateau && !weaker.beats(best, s.noise()) {
 				break
@@ -277,13 +280,14 @@ func (s *networkSearch) bestEpochs(best candidate) candidate {
 	return best
 }
 
-// mostSteps bounds the updates of a candidate, over all of its folds.
+// mostSteps returns the limit on the updates of one trial, so that all folds of a candidate together stay within the
+// constant mostSteps.
 func (s *networkSearch) mostSteps() int {
 	_, scored := s.folds()
 	return mostSteps / scored
 }
 
-// found tells the result of a search.
+// found returns the decisions that report the result of a search to the user.
 func (s *networkSearch) found(c candidate) []choice.Decision {
 	all := []choice.Decision{choice.Decide("run.epochs", c.epochs, "early stopping: further epochs gain nothing on a validation split of the training rows")}
 	if s.open.L2 {
@@ -292,7 +296,7 @@ func (s *networkSearch) found(c candidate) []choice.Decision {
 	return all
 }
 
-// untried tells what was chosen without a search.
+// untried returns the decisions that report what was chosen without a search.
 func (s *networkSearch) untried(c candidate) []choice.Decision {
 	why := fmt.Sprintf("%d rows are too few for a validation split", s.rows)
 	if s.singleRows > mostSearched {

@@ -6,8 +6,8 @@ import (
 	"parley/internal/linalg"
 )
 
-// embed is the node of the embedding layer, which computes the wide part too. Their parameters share one table,
-// so its gradient, the last to be computed, includes that of the wide part.
+// embed returns the node of the embedding layer, which also computes the wide part. Their parameters share one table,
+// so its gradient, which is computed last, includes that of the wide part.
 func (g *graph) embed() *graphOp {
 	e, out := g.embedding, g.embedding.Outputs()
 	x := newTensorView(1, out)
@@ -19,15 +19,15 @@ func (g *graph) embed() *graphOp {
 		diff: func(in gorgonia.Nodes, _, dx *gorgonia.Node) gorgonia.Nodes {
 			de := newTensorView(in[0].Shape()...)
 			embeddings := &graphOp{name: "dE", inputs: []int{2}, output: 2, out: de, do: func(in [][]float32) {
-				de.data = g.weights[0].data // in place: the embeddings are not read again
+				de.data = g.weights[0].data // overwrite the embeddings, which are not read again
 				g.scratch = e.Gradient(de.data, in[0], g.dwide, g.sums, g.input, g.scratch)
 			}}
 			return gorgonia.Nodes{g.apply(embeddings, dx), g.apply(biasGradient(0, out), dx)}
 		}}
 }
 
-// addWide is the node that adds the linear part to the outputs. Its derivative is
-// that of the outputs.
+// addWide returns the node that adds the wide part to the outputs. The gradient passes through it unchanged, and is
+// also saved in g.dwide for the embedding layer.
 func (g *graph) addWide() *graphOp {
 	outputs := len(g.p)
 	z := newTensorView(1, outputs)

@@ -15,23 +15,22 @@ import (
 	"parley/method/neural"
 )
 
-// graph is the loss of a batch as an expression of the parameters, which gorgonia has
-// differentiated. It runs one batch after another, of any number of rows and columns:
-// the shapes that gorgonia is told are those of one row, and the nodes take them from
-// what they are given. Nodes reuse their output buffers.
+// graph is the loss of a batch as an expression of the parameters, which gorgonia has differentiated symbolically. One
+// graph runs batch after batch, of any number of rows and columns: gorgonia is told the shapes of a single row, and the
+// nodes take the real sizes from their inputs. Nodes reuse their output buffers.
 //
-// The nodes are run in the order in which they were made, which is a topological
-// order. Gorgonia's tape machine gives the same bits, but starts a goroutine and
-// locks a thread for each run, which takes longer than a small network's step.
+// The nodes run in the order in which they were created, which is a topological order. Gorgonia's tape machine gives
+// the same bits, but starts a goroutine and locks a thread for each run, which takes longer than a small network's
+// step.
 type graph struct {
 	settings  *neural.Settings
-	embedding *neural.Embedding // of wide_deep, else nil
+	embedding *neural.Embedding // nil unless the model is wide_deep
 	expr      *gorgonia.ExprGraph
 	tape      []tapeStep
-	values    map[*gorgonia.Node]*tensorView // of all nodes
+	values    map[*gorgonia.Node]*tensorView // the output of each node
 	weights   []*tensorView                  // by layer
 	biases    []*tensorView
-	gradients []*tensorView // of the weights, then of the biases
+	gradients []*tensorView // the gradients of each layer's weights, and then of its biases
 
 	block *batch.Block
 	rows  int
@@ -39,18 +38,18 @@ type graph struct {
 	loss  float64
 	p     []float64 // scratch, one element for each output
 
-	wide, dwide, scratch []float32 // of wide_deep
-	sums                 []float32 // of its pairs
+	wide, dwide, scratch []float32 // for wide_deep: the wide outputs, their gradient, and working memory
+	sums                 []float32 // for wide_deep with pairs: each row's sum of embeddings
 }
 
 // tapeStep is one operation of the forward or backward pass, with its inputs.
 type tapeStep struct {
 	op  *graphOp
-	in  [][]float32 // the data of arg, at the time of the call
+	in  [][]float32 // the current data of each element of arg
 	arg []*tensorView
 }
 
-// building guards what gorgonia shares among graphs while they are made.
+// building serializes the construction of graphs, since gorgonia has global state that they share.
 var building sync.Mutex
 
 // newGraph returns the graph of a model.
@@ -105,7 +104,7 @@ func newGraph(s *neural.Settings, e *neural.Embedding) *graph {
 	return g
 }
 
-// apply makes a node and a step of the tape.
+// apply adds an operation to the graph and to the tape, and returns its node.
 func (g *graph) apply(o *graphOp, inputs ...*gorgonia.Node) *gorgonia.Node {
 	n := gorgonia.Must(gorgonia.ApplyOp(o, inputs...))
 	g.values[n] = o.out
@@ -117,8 +116,7 @@ func (g *graph) apply(o *graphOp, inputs ...*gorgonia.Node) *gorgonia.Node {
 	return n
 }
 
-// run sets the state, the parameters, to the gradient for a block, and returns the
-// loss.
+// run computes a block's gradient at the parameters in state, overwrites state with it, and returns the loss.
 func (g *graph) run(b *batch.Block, state []float32) (loss float64) {
 	layers := g.settings.Layers
 	g.block, g.rows, g.loss = b, b.Rows(), 0
@@ -131,7 +129,7 @@ func (g *graph) run(b *batch.Block, state []float32) (loss float64) {
 		s.op.do(s.in)
 	}
 	for i := range layers.Count() {
-		if i > 0 { // the first layer's are in their place
+		if i > 0 { // the first layer's weight gradient was written in place
 			from, _ := layers.Weights(i)
 			copy(state[tail+from:], g.gradients[i].data)
 		}
@@ -141,7 +139,8 @@ func (g *graph) run(b *batch.Block, state []float32) (loss float64) {
 	return g.loss
 }
 
-// bindParameters points the nodes at the parameters, and returns where their tail begins.
+// bindParameters points the parameter nodes at their parts of state. It returns the index at which the tail starts,
+// which has all parameters but the first layer's weights.
 func (g *graph) bindParameters(state []float32) (tail int) {
 	layers := g.settings.Layers
 	tail = len(state) - layers.Tail()
@@ -160,12 +159,12 @@ func (g *graph) bindParameters(state []float32) (tail int) {
 // graphOp is a node of the graph. It implements gorgonia.Op and gorgonia.SDOp.
 type graphOp struct {
 	name   string
-	inputs []int // dimensions of each
-	output int   // dimensions; 0 for the loss
+	inputs []int // the number of dimensions of each input
+	output int   // the number of dimensions of the output; 0 for the scalar loss
 	out    *tensorView
 	do     func(in [][]float32) // sets the data of out
-	// diff returns the derivatives of the loss with respect to the inputs, from the
-	// inputs, the output and the derivative with respect to it; nil in the backward pass.
+	// diff builds the nodes for the loss's derivatives with respect to the inputs, given the inputs, the output and the
+	// derivative with respect to the output. It is nil for the nodes of the backward pass.
 	diff func(in gorgonia.Nodes, output, gradient *gorgonia.Node) gorgonia.Nodes
 }
 
@@ -201,7 +200,7 @@ func (o *graphOp) Do(values ...gorgonia.Value) (gorgonia.Value, error) {
 	return o.out, nil
 }
 
-// The memory of nodes is their own: gorgonia is neither to allocate nor to reuse it.
+// Nodes own their memory, so the next three methods tell gorgonia neither to allocate it nor to reuse it.
 
 func (o *graphOp) ReturnsPtr() bool { return false }
 
@@ -230,10 +229,10 @@ func (o *graphOp) SymDiff(inputs gorgonia.Nodes, output, gradient *gorgonia.Node
 	return o.diff(inputs, output, gradient), nil
 }
 
-// tensorView presents a slice of ours to gorgonia as a matrix or vector. Its shape is the one that the graph
-// was built with, whatever the length of the data.
+// tensorView presents a slice to gorgonia as a matrix or a vector. Its shape stays the one with which the graph was
+// built, whatever the length of the data.
 type tensorView struct {
-	*tensor.Dense // for the other methods of gorgonia.Value
+	*tensor.Dense // a dummy that supplies the other methods of gorgonia.Value
 	shape         tensor.Shape
 	data          []float32
 }
@@ -255,8 +254,8 @@ func (v *tensorView) resize(n int) []float32 {
 	return v.data
 }
 
-// The nodes. In what they are given, z, x and y are [rows, units], W is [out, in], or
-// of the first layer [columns, out], and b is [out]; a gradient has the shape of its variable.
+// The functions below create the nodes. z, x and y have the shape [rows, units], and b has [out]. W has [out, in], or
+// [columns, out] in the first layer. A gradient has the shape of its variable.
 
 func (g *graph) first() *graphOp {
 	out := g.settings.Layers[1]
@@ -266,7 +265,7 @@ func (g *graph) first() *graphOp {
 		diff: func(in gorgonia.Nodes, _, dz *gorgonia.Node) gorgonia.Nodes {
 			dw := newTensorView(in[0].Shape()...)
 			weights := &graphOp{name: "dW0", inputs: []int{2}, output: 2, out: dw, do: func(in [][]float32) {
-				dw.data = g.weights[0].data // in place: the weights are not read again
+				dw.data = g.weights[0].data // overwrite the weights, which are not read again
 				g.input.Gradient(dw.data, in[0], out)
 			}}
 			return gorgonia.Nodes{g.apply(weights, dz), g.apply(biasGradient(0, out), dz)}
@@ -323,7 +322,7 @@ func (g *graph) dropout(i int) *graphOp {
 	return o
 }
 
-// lossOf is the sum of the rows' losses. It computes their gradients too.
+// lossOf returns the node that sums the rows' losses. It computes their gradients at the same time.
 func (g *graph) lossOf() *graphOp {
 	out := g.settings.Layers[g.settings.Layers.Count()]
 	loss, gradient := newTensorView(), newTensorView(1, out)

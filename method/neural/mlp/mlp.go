@@ -19,16 +19,15 @@ import (
 type Model struct {
 	*neural.Model
 	mu     sync.Mutex
-	graphs []*graph // idle ones
+	graphs []*graph // the graphs that no goroutine is using
 }
 
 // New returns the learner of a network.
 func New(network *neural.Model) *Model { return &Model{Model: network} }
 
-// Learn returns the gradient of the sum of a block's row losses, each times its row's
-// weight, at the parameters, in their memory, and the sum of the losses. The
-// parameters are those of the block's columns but for the bias's, or of all where the
-// block has no list of them, and of the tail.
+// Learn returns the weighted sum of a block's row losses, and its gradient, which overwrites the parameters in state.
+// state has the first-layer weights of the block's columns except the bias column, or of all columns if the block lists
+// none, followed by the parameters of the other layers.
 func (m *Model) Learn(b *batch.Block, state []float32) (gradient []float32, loss float64) {
 	if b.Rows() == 0 {
 		clear(state)
@@ -39,7 +38,7 @@ func (m *Model) Learn(b *batch.Block, state []float32) (gradient []float32, loss
 	return state, g.run(b, state)
 }
 
-// graph returns a graph that is idle.
+// graph takes an idle graph, or builds a new one if there is none.
 func (m *Model) graph() *graph {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -57,7 +56,7 @@ func (m *Model) releaseGraph(g *graph) {
 	m.graphs = append(m.graphs, g)
 }
 
-// resize returns n elements, of any values, in the memory of s if they fit.
+// resize returns a slice of n elements with arbitrary values, which reuses the memory of s if it fits.
 func resize(s []float32, n int) []float32 { return slices.Grow(s[:0], n)[:n] }
 
 // Hooks are the kind.Hooks of mlp and wide_deep.
