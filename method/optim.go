@@ -81,7 +81,7 @@ func (s Settings) optim() optim.Settings {
 	width, _ := j.Model.FactorWidth()
 	schedule := optim.Schedule{Kind: o.Schedule, Warmup: o.Warmup * float64(each), Rounds: each * int64(j.Run.Epochs),
 		Every: each * int64(o.StepEvery), Factor: o.StepFactor}
-	// with early stopping any epoch may be the last, so cool down in each.
+	// With early stopping any epoch may be the last, so cool down in each.
 	if o.Schedule == "cooldown" && j.Run.Stop != nil {
 		schedule.Every = each
 	}

@@ -71,7 +71,7 @@ func NewCounter(o Options) (*Counter, error) {
 // Add counts one UTF-8 document. Invalid bytes act as word separators. It panics if AddCounts has been called.
 func (c *Counter) Add(doc []byte) { c.AddFields([]Field{{Text: doc}}) }
 
-// AddFields is Add for a document of several fields.
+// AddFields is like Add, but for a document with several fields.
 func (c *Counter) AddFields(doc []Field) {
 	if c.scanner == nil {
 		emit := c.addTerm

@@ -9,7 +9,7 @@ import (
 // Letters and case mappings follow Unicode 14, as in Python 3.11, and not package unicode: a model's columns must match
 // scikit-learn's, and not change with the version of Go.
 
-// The property bits of a code point.
+// These are the property bits of a code point, as the table kinds stores them.
 const (
 	kindWord      = 1 << iota // \w: letters, numbers and the underscore
 	kindCased                 // is a cased letter, which matters for lowercasing a final sigma

@@ -22,7 +22,7 @@ import (
 	"parley/internal/param"
 )
 
-// The files that a model has beside its parameters. docs/formats/model.md describes them.
+// These are the files that a saved model has besides its parameters. docs/formats/model.md describes them.
 const (
 	usersFile     = "users.safetensors"
 	objectiveFile = "objective.json"
@@ -98,7 +98,7 @@ func (m *Model) readItems(stored *artifact.Model) error {
 	if err != nil {
 		return err
 	}
-	defer file.Close() // read only
+	defer file.Close() // the error does not matter, since the file was only read
 	m.ItemFactors, err = file.Float32("factors")
 	return err
 }
@@ -108,7 +108,7 @@ func (m *Model) readUsers(stored *artifact.Model) error {
 	if err != nil {
 		return err
 	}
-	defer file.Close() // read only
+	defer file.Close() // the error does not matter, since the file was only read
 	if m.UserFactors, err = file.Float32("factors"); err != nil {
 		return err
 	}

@@ -78,7 +78,7 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 func (s *factorSearch) choose() (*job.Job, []choice.Decision) {
 	without, with := s.compare(precisions[0])
 	switch gain := 1 - with/without; {
-	// require worse, since equal losses may only mean that the factors have not moved.
+	// Require worse, since equal losses may only mean that the factors have not moved.
 	case gain < -noticeable && s.onlyOverfits():
 		j, more := linearTwin(s.plan, nil)
 		const why = "factors do not lower the validation loss in short trials, so the saved fm has factors of 0"
@@ -113,7 +113,7 @@ func (s *factorSearch) compare(precision float64) (without, with float64) {
 	j := s.adagrad(precision)
 	j.Run.Validation = &job.TrialFold{Folds: param.Parts}
 	control := *j
-	// factors that start at 0 have no gradient, and stay 0.
+	// Factors that start at 0 have no gradient, and stay 0.
 	control.Model.Rank, control.Model.InitScale = 1, math.SmallestNonzeroFloat64
 	name := fmt.Sprintf("%d epochs with l2 %.3g", j.Run.Epochs, j.Model.L2)
 	return s.score(name+" and no factors", &control), s.score(name+" and factors", j)

@@ -269,7 +269,7 @@ func (c *axisChooser) categorical(s *feature.Span) basis.Axis {
 		slices.SortStableFunc(a.Levels, func(x, y uint32) int { return c.count(s.First+y) - c.count(s.First+x) })
 		a.Levels = slices.Clone(a.Levels[:min(len(a.Levels), most)])
 	}
-	// two categories count as ordered, so that only their difference is penalized.
+	// Two categories count as ordered, so that only their difference is penalized.
 	if s.End-s.First == 2 && len(a.Levels) == 2 {
 		a.Ordered = 2
 	}

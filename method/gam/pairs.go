@@ -141,7 +141,7 @@ func (p *pair) promise(sums [][2]float64, rows [][2]float64, dispersion float64)
 			inverse := 1 / (c[1] + float64(0.05*total)/float64(len(cells)) + 1e-100)
 			chiSquare, freedom = chiSquare+float64(float64(c[0]*c[0])*inverse), freedom+float64(c[1]*inverse)
 		}
-		// subtract the degrees of freedom of the two main effects.
+		// Subtract the degrees of freedom of the two main effects.
 		freedom = float64(freedom*float64((a.count-1)*(b.count-1))) / float64(len(cells))
 		if chiSquare /= dispersion; freedom > 0 && chiSquare > freedom {
 			// This is the log Bayes factor of a χ² statistic under the normal prior whose variance suits it best.

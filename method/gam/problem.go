@@ -39,7 +39,7 @@ func SampleRows(p *plan.Plan) int {
 	return min(int(max(usual, min(most, informative/share))), max(1<<14, 1<<20/p.Width))
 }
 
-// Sample is what the search works on.
+// Sample is the input of Search: a sample of the training rows, with the job's plan.
 type Sample struct {
 	// Plan is the job's plan before the search. Its manifest must have the statistics.
 	Plan *plan.Plan

@@ -27,7 +27,7 @@ func (s *Sample) newRelevance(columns *columnIndex) *relevance {
 			label = 1
 		}
 		value := float64(weight * float64(label))
-		// multiply by the row's exposure.
+		// Multiply by the row's exposure.
 		weight = float64(weight * linalg.Exp(linalg.WithExposure(0, s.Rows.Exposure, i)))
 		r.outputs, r.weights, r.values = append(r.outputs, uint8(k)), append(r.weights, weight), append(r.values, value)
 		r.totals[k] += value

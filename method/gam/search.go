@@ -87,7 +87,7 @@ func (s *search) sweeps(fits []*fit, most int, learn bool) {
 	each(fits, func(_ int, f *fit) { f.converge(s.ctx, most, learn, little) })
 }
 
-// heldOut returns the loss of each validation row.
+// heldOut returns the loss of each validation row of each fit.
 func heldOut(fits []*fit) (losses []float64) {
 	for _, f := range fits {
 		if f.forecastsSplit && f.held != nil {

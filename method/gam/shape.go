@@ -132,7 +132,7 @@ func (s *shape) times(dst []float64, m []stencil, x []float64) {
 	}
 }
 
-// roughness returns x·prior·x.
+// roughness returns xᵀ·prior·x, which is a term's penalty before it is multiplied by its strength.
 func (s *shape) roughness(prior []stencil, x []float64) float64 {
 	product := make([]float64, len(x))
 	s.times(product, prior, x)

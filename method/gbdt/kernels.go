@@ -51,7 +51,8 @@ func addLeaves(sums []float64, indexes *[planes]rowSet, values []float64) {
 	}
 }
 
-// transpose turns eight bit planes into a byte for each row: it exchanges bit i of each byte of set j with bit j of set i.
+// transpose turns eight bit planes into one byte per row. Within each byte position, it exchanges bit i of set j with
+// bit j of set i.
 func transpose(s *[8]rowSet) {
 	for w := range s[0] {
 		a, b := swapBits(s[0][w], s[1][w], 1)

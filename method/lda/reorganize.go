@@ -141,7 +141,7 @@ func (e *evidence) rate(totals []float32, terms, documents *overlaps, documentTo
 	for k := range ratios {
 		ratios[k] = terms.total(k) * float64(e.dispersion[k]/max(1, e.cohesion[k]))
 	}
-	// compare with the median topic, since real documents repeat terms in every topic.
+	// Compare with the median topic, since real documents repeat terms in every topic.
 	usual := max(1, slices.Sorted(slices.Values(ratios))[(len(ratios)-1)/2])
 	for k, total := range totals {
 		if terms.total(k) < leastTopShare {

@@ -48,7 +48,7 @@ func hiddenKey(m *job.Model) string {
 // with other. It does not depend on the units of labels and weights.
 func (s *networkSearch) likelihoodRatio(x *choice.Problem, loss, other float64) float64 {
 	labels := s.job.Model.RowLoss().Labels
-	// scale the null model's dispersion by the share of the deviance that is left.
+	// Scale the null model's dispersion by the share of the deviance that is left.
 	if labels == objective.Counts && x.Deviance > 0 {
 		left := loss / float64(x.MeanWeight*s.validationRows()) / x.Deviance
 		return float64((other-loss)/x.MeanWeight) * x.Effective / float64(x.Dispersion*min(1, left))

@@ -26,7 +26,7 @@ func (Hooks) Check(p *plan.Plan) error {
 	case p.Keys > p.MaxKeys():
 		return fmt.Errorf("model.layers %v would have %d parameters, but the limit is %d: use smaller layers (model.layers, model.dim) or fewer columns (data.hash.bits, data.text.max_terms)",
 			layers, p.Keys, p.MaxKeys())
-	// other problems with the labels are reported by the checks that all kinds share.
+	// Other problems with the labels are reported by the checks that all kinds share.
 	case multiclass && classes >= 2 && !train.MoreLabels && classes != last:
 		return fmt.Errorf("model.layers %v end with %d units, but the data has %d classes, %s: end with %[3]d", layers, last, classes, train.DescribeLabels())
 	}

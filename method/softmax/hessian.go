@@ -16,7 +16,7 @@ func (m *Model) RowHessians(rowHessians []float64, rows *batch.CSR, point []floa
 	for i := range rows.Labels {
 		p := rowHessians[i*len(m.labels):][:len(m.labels)]
 		m.margins(p, rows, i, point)
-		// not m.class, which panics: rows that are not trained on may have any label.
+		// Avoid m.class, which panics: rows that are not trained on may have any label.
 		y, _ := slices.BinarySearch(m.labels, rows.Labels[i])
 		m.loss.PrepareHessian(p, y)
 	}

@@ -1,4 +1,5 @@
-// Package topic has the hooks that lsi, lda and nmf share: their part of the report, and their warnings. It keeps no state.
+// Package topic has the hooks that lsi, lda and nmf share: their part of the report, and their warnings. It keeps no
+// state.
 package topic
 
 import (

@@ -126,7 +126,7 @@ func (s *Service) Put(stream parleyv1.Uploads_PutServer) error {
 	if err != nil {
 		return explainFull(s.Node, err)
 	}
-	_, _ = stream.Recv() // the pin lasts until the caller closes the stream
+	_, _ = stream.Recv() // keep the upload pinned until the caller closes the stream
 	return nil
 }
 

@@ -29,10 +29,10 @@ type reader struct {
 
 type holder struct {
 	*parleyv1.NodeReport
-	remote parleyv1.UploadsClient // nil if it is this node
+	remote parleyv1.UploadsClient // nil if the holder is this node
 }
 
-// open returns a reader of an upload. The caller ends ctx to release it.
+// open returns a reader of an upload. The caller must cancel ctx to close its connections.
 func (c *Client) open(ctx context.Context, name string) (*io.SectionReader, error) {
 	r := &reader{ctx: ctx, client: c, name: name}
 	h, err := r.holderAfter(nil)

@@ -180,7 +180,7 @@ func (s *Session) provide(ctx context.Context, in input) (job.Upload, error) {
 		return u, err
 	}
 	for _, n := range nodes {
-		// refuse here, or the job's error messages could quote a forbidden file.
+		// Refuse here, or the job's error messages could quote a forbidden file.
 		if err := rpc.FromFault(n.Fault); param.KindOf(err) == param.Denied {
 			return u, fmt.Errorf("node %s: %w", n.Node, err)
 		}

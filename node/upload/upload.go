@@ -23,7 +23,7 @@ import (
 // DefaultLimit is the default of --max-uploads, in bytes.
 const DefaultLimit = 20 << 30
 
-// The roles of nodes.
+// These are the names of the roles that a node can have.
 const coordinator, server, trainer = "coordinator", "ps", "trainer"
 
 const sharedStorage = "use shared storage that all nodes see, or a URL"

@@ -97,7 +97,7 @@ func (o *outcome) describe(train *plan.Manifest) string {
 	return fmt.Sprintf("the best of %d trials, with %s %.4f (popularity: %.4f) on %s", o.Trials, ndcg, o.Metrics[ndcg], o.Metrics[metric.PopularityPrefix+ndcg], on)
 }
 
-// maxL2 keeps the initial vectors far within the range of float32.
+// maxL2 is the largest accepted model.l2. The initial vectors grow with √l2, and must stay well within float32's range.
 const maxL2 = 1e15
 
 // Check rejects data and settings that are too large.

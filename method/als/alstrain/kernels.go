@@ -50,8 +50,8 @@ func dot(x, y []float32) float32 {
 	return ((s[0] + s[1]) + (s[2] + s[3])) + ((s[4] + s[5]) + (s[6] + s[7]))
 }
 
-// conjugateStep takes a step of conjugate gradients for A·x = b, where A - I is positive semidefinite. It updates the
-// residual r, whose squared norm is rr, and the direction p, given q = A·p. x moves relaxation times as far as the step.
+// conjugateStep takes a step of conjugate gradients for A·x = b, where A - I is positive semidefinite. Given q = A·p,
+// it updates the direction p and the residual r, whose squared norm is rr. x moves relaxation times as far as the step.
 // It returns the length of the step, and the new rr.
 func conjugateStep(x, r, p, q []float32, rr float64, relaxation float32) (length float32, next float64) {
 	if rr < math.SmallestNonzeroFloat32 {

@@ -119,7 +119,7 @@ func (x *search) at(p point) settings {
 	return o
 }
 
-// rounded keeps three digits, so that a job with the printed settings gives the same model.
+// rounded rounds x to three significant digits, so that a job with the printed settings gives the same model.
 func rounded(x float64) float64 {
 	x, _ = strconv.ParseFloat(strconv.FormatFloat(x, 'g', 3, 64), 64)
 	return x

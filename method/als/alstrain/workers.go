@@ -179,7 +179,7 @@ func (w *workers) gradients(team []*group) *trainer.Contribution {
 	c := w.contribution(team, 1)
 	c.Loss = total.loss
 	if w.Round == 0 {
-		// omit the penalty of the initial vectors, whose length is arbitrary.
+		// Omit the penalty of the initial vectors, whose length is arbitrary.
 		c.Loss -= float64(w.L2 * total.items.trace())
 		counts := sumOver(team, func(g *group) []float32 { return g.popularity(int(w.Plan.Train.Columns)) },
 			func(left, right []float32) []float32 {

@@ -142,7 +142,7 @@ func sortKey(x float32) uint32 {
 	return bits ^ (uint32(int32(bits)>>31) | 1<<31)
 }
 
-// without subtracts rows from the count of a value.
+// without subtracts rows from the count of one value, and removes the values that have no rows left.
 func without(distinct []valueCount, value float32, rows int) []valueCount {
 	if i := slices.IndexFunc(distinct, func(v valueCount) bool { return v.value == value }); i >= 0 {
 		distinct[i].rows -= rows

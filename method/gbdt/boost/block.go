@@ -35,8 +35,8 @@ type block struct {
 	trees []blockTree // one for each tree that grows in the next step to be added
 	// begun says that beginStep has run for that step. Only then are totals and loss valid.
 	begun  bool
-	totals []exactSum
-	loss   float64 // the training loss of the first fit, which is the model that is saved
+	totals []exactSum // the sums for the totaling round, indexed by totalLoss and firstTreeTotal
+	loss   float64    // the training loss of the first fit, which is the model that is saved
 }
 
 // shardRows are the consecutive rows of a block that come from one shard. Floating-point sums and random numbers are
@@ -176,7 +176,7 @@ func addToRows(margins []float64, rows []uint16, value float64) {
 	}
 }
 
-// beginStep computes the derivatives for the booster's growing trees, and puts the rows into their roots.
+// beginStep computes the derivatives for the booster's growing trees, and puts all rows into each tree's root.
 func (k *block) beginStep(b *booster, d *deriver, s *scratch) error {
 	k.totals = slices.Grow(k.totals[:0], b.totals())[:b.totals()]
 	clear(k.totals)

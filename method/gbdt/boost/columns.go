@@ -61,7 +61,7 @@ func newLayout(features []binning, codes int) *layout {
 	}
 	slices.SortStableFunc(digits, func(a, b digit) int { return cmp.Compare(a.bins, b.bins) })
 	l := &layout{places: make([]place, len(features))}
-	// start a column with the feature that has the most bins, and fill it with those that have the fewest.
+	// Start a column with the feature that has the most bins, and fill it with those that have the fewest.
 	for len(digits) > 0 {
 		c := column{[]digit{digits[len(digits)-1]}}
 		for digits = digits[:len(digits)-1]; len(digits) > 0 && c.size()*digits[0].bins <= codes; digits = digits[1:] {

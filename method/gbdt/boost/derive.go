@@ -20,7 +20,7 @@ type deriver struct {
 func newDeriver(loss *objective.Objective, labels []float32) *deriver {
 	d := &deriver{loss: loss, labels: labels, damping: 1, fused: fusedLoss{kind: lossKinds[loss.Name]}}
 	switch {
-	// softmax: the trees of all K classes move at once, which Friedman's factor K/(K-1) corrects for.
+	// Softmax: the trees of all K classes move at once, which Friedman's factor K/(K-1) corrects for.
 	case loss.Function == nil:
 		d.damping = float64(len(labels)) / float64(len(labels)-1)
 	// For the Poisson loss, LightGBM multiplies the Hessians by exp(0.7), which is about 2.

@@ -21,7 +21,7 @@ func (b *booster) measure(forest *gbdt.Forest) []float64 {
 	var gain, deepest float64
 	for _, t := range b.kept() {
 		figures[newSplits] += float64(len(t.splits))
-		depths := []int{0} // by node
+		depths := []int{0} // the depth of each node
 		for _, s := range t.splits {
 			depth := depths[s.node] + 1
 			depths, gain = append(depths, depth, depth), gain+s.gain

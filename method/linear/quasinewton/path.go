@@ -64,9 +64,9 @@ func (p *path) objectiveOf(pass *passSums) float64 {
 type action int
 
 const (
-	takeStep   action = iota
-	reevaluate        // evaluate the same point again, since the rows or the loss changed or training is over
-	startOver         // restart from the prior, without history
+	takeStep   action = iota // compute a new search direction
+	reevaluate               // evaluate the same point again, since the rows or the loss changed or training is over
+	startOver                // restart from the prior, without history
 )
 
 // advance records a newly accepted point, and decides what the solver does next. stepped is false if the pass only

@@ -23,7 +23,7 @@ import (
 	"parley/trainer"
 )
 
-// The rounds of an epoch.
+// These are the rounds of an epoch, in order. Only the first reads the data.
 const (
 	roundPass       = iota // workers evaluate the trial point
 	roundFirstLoop         // the first loop of the two-loop recursion, and the diagonal preconditioner

@@ -41,10 +41,10 @@ func (r *recursion) overCurvature(x float64, i int) float64 {
 	return 0
 }
 
-// kept returns the number of pairs in the history.
+// kept returns the number of pairs s, y in the L-BFGS history.
 func (s *solver) kept() int { return min(s.recursion.pairs, s.History) }
 
-// pair returns s_i and y_i.
+// pair returns a block's part of s_i and y_i: the changes of the point and of the gradient i steps ago.
 func (s *solver) pair(b block, i int) (step, change []float32) {
 	slot := slotHistory + 2*((s.recursion.pairs-i)%s.History)
 	return b.slot(slot), b.slot(slot + 1)

@@ -85,7 +85,7 @@ func (p *path) triesWeaker() bool {
 	switch {
 	case p.level+1 == len(p.Strengths):
 		return false
-	// always reach Usual, and go one level past the best one of the earlier folds.
+	// Always reach Usual, and go one level past the best one of the earlier folds.
 	case p.level < p.Usual || p.level <= lowest(p.totals):
 		return true
 	// Usual assumes the dispersion of the null model. If the fit's is much lower, the penalty is still strong: it

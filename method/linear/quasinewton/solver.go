@@ -182,7 +182,7 @@ const (
 // evaluate takes the sums of a pass, and accepts the trial point or shortens the step.
 func (s *solver) evaluate(sums, scalars []float32) {
 	pass := newPassSums(s.Outputs)
-	gram, _ := pass.fields().Cut(scalars) // Sums has fixed the length
+	gram, _ := pass.fields().Cut(scalars) // cannot fail, since Sums has fixed the length
 	if s.path.passes == 0 && s.Prior {
 		s.each(func(b block) { copy(b.slot(slotPrior), b.slot(slotTrial)) })
 		clear(pass.trial[:])

@@ -34,7 +34,7 @@ func (l *Lanczos) Worker(h *trainer.Host) trainer.FullBatch {
 	return p
 }
 
-// Pulled returns 1. The value is unused, since workers get panels as attachments and pull no parameters.
+// Pulled returns 1, although workers pull no parameters: they get the panels as attachments.
 func (l *Lanczos) Pulled() int { return 1 }
 
 // Check implements ps.FullBatch.

@@ -116,7 +116,7 @@ func (p *hostWorkers) Contribute(a trainer.Assignment) (_ *trainer.Contribution,
 	return &trainer.Contribution{
 		Parts:   slices.Repeat([][]float32{answer.Append(nil)}, len(p.Plan.Ranges)),
 		Scalars: answer.Len(),
-		// report the residual as the loss, which reports divide by the rows.
+		// Report the residual as the loss, which reports divide by the rows.
 		Loss: float64(residual * float64(p.Plan.TrainRows)),
 	}, err
 }
