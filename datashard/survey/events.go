@@ -189,8 +189,15 @@ func (e *eventLog) notes(given *job.Data) (notes []string) {
 	}
 	if i := slices.IndexFunc(e.others, isAction); i >= 0 && e.strength == nil {
 		c := e.others[i]
-		notes = append(notes, fmt.Sprintf(`All events count alike, whatever column %s says. To weight them, add 'data.weight={column: %s, map: {%s: 1, "*": 5}}'.`,
-			c.Name, scalar(c.Name), scalar(c.Top[0].Text)))
+		var weights []string
+		for _, v := range c.Top {
+			weights = append(weights, scalar(v.Text)+": 1")
+		}
+		if c.Distinct > int64(len(c.Top)) {
+			weights = append(weights, `"*": 1`)
+		}
+		notes = append(notes, fmt.Sprintf("All events count alike, whatever column %s says. To weight them, add 'data.weight={column: %s, map: {%s}}', "+
+			"with larger numbers for stronger events, and 0 for those to ignore.", c.Name, scalar(c.Name), strings.Join(weights, ", ")))
 	}
 	verdict := e.rating
 	if i := slices.IndexFunc(e.others, (*Column).isYesOrNo); i >= 0 && verdict == nil {

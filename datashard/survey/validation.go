@@ -19,29 +19,30 @@ import (
 // little about new ones.
 type rowGroups struct {
 	column *Column
-	// heldOut says that whole groups are held out. That is certainly right if all rows of a group have the same label,
+	// heldOut says that whole groups are held out. That is certainly right if the rows of a group have the same label,
 	// since only new groups are then worth predicting. Otherwise only the user knows which ones the model will meet.
 	heldOut bool
 }
 
 // entityWords name things that often have several rows.
 var entityWords = strings.Fields("customer client user member subscriber account patient subject participant person student " +
-	"employee household device session speaker")
+	"employee household device session speaker volunteer proband kunde pid")
 
-// findGroups sets d.groups to the input whose rows agree most in their labels, if there is such a column.
+// findGroups sets d.groups to the input that is most clearly a column of groups, if there is one.
 func (d *jobDraft) findGroups() {
-	const similar, equal = 0.5, 0.98
+	const equal = 0.98 // the agreement from which the labels of a group count as the same
 	if d.survey.Sparse != nil || d.ratings != nil || d.given.Data.Split != nil || d.holdout() == 0 {
 		return
 	}
-	most := similar
+	most := 0.0
 	for _, c := range d.inputs {
 		if !c.mayBeGroup() {
 			continue
 		}
-		pairs := c.sample.equalPairs()
-		if a := d.survey.Label.Values.agreement(pairs); a > most && (c.namesEntity() || d.attributes(c, pairs) >= 3) {
-			most, d.groups = a, rowGroups{column: c, heldOut: a >= equal && c.namesEntity() && c.Values >= 2*c.Distinct}
+		pairs, named := c.sample.equalPairs(), c.namesEntity() || coltype.IsIDName(c.Name, feature.Rules)
+		agreement := d.survey.Label.Values.agreement(pairs)
+		if agreement > most && d.isGroup(c, pairs, agreement) {
+			most, d.groups = agreement, rowGroups{column: c, heldOut: agreement >= equal && named && c.Values >= 2*c.Distinct && c.Distinct >= coltype.MinValues}
 		}
 	}
 	others := slices.DeleteFunc(slices.Clone(d.inputs), func(c *Column) bool { return c == d.groups.column })
@@ -51,21 +52,36 @@ func (d *jobDraft) findGroups() {
 	}
 }
 
-// mayBeGroup reports whether nearly all rows have one of many values in the column, none of which is common.
+// isGroup reports whether the labels agree enough within the values of a column. The less its name and the other
+// columns suggest customers or the like, the more it takes, so that ordinary categories and numbers are not reported.
+func (d *jobDraft) isGroup(c *Column, pairs [][2]int, agreement float64) bool {
+	const somewhat, similar, alike = 0.2, 0.5, 0.9
+	switch {
+	case c.namesEntity():
+		return agreement > somewhat
+	case agreement <= similar || c.Distinct < coltype.MinValues:
+		return false
+	case coltype.IsIDName(c.Name, feature.Rules):
+		return true
+	}
+	attributes := d.attributes(c, pairs)
+	return attributes >= 3 || agreement > alike && c.Values >= 3*c.Distinct && (c.Type == Category || attributes > 0)
+}
+
+// mayBeGroup reports whether nearly all rows have a value in the column, and none of these is common.
 func (c *Column) mayBeGroup() bool {
 	if c.Type != Category && c.Type != Integer || checkColumnName(c.Name) != "" {
 		return false
 	}
-	return c.Distinct >= coltype.MinValues && 20*c.Missing <= c.Values && (len(c.Top) == 0 || 10*c.Top[0].Rows <= c.Values)
+	return 20*c.Missing <= c.Values && (len(c.Top) == 0 || 7*c.Top[0].Rows <= c.Values)
 }
 
-// namesEntity reports whether the column is named like an id, or like a customer without saying what of one it is.
+// namesEntity reports whether the column is named like a customer or its id, and not like a property of one.
 func (c *Column) namesEntity() bool {
 	words := slices.DeleteFunc(wordsOf(c.Name), func(w string) bool {
-		return slices.Contains([]string{"no", "nr", "nbr", "num", "number", "name", "code"}, w)
+		return slices.Contains([]string{"id", "no", "nr", "nbr", "num", "number", "name", "code"}, w)
 	})
-	return coltype.IsIDName(c.Name, feature.Rules) ||
-		len(words) == 1 && slices.Contains(entityWords, strings.TrimSuffix(words[0], "id"))
+	return len(words) == 1 && (slices.Contains(entityWords, words[0]) || slices.Contains(entityWords, strings.TrimSuffix(words[0], "id")))
 }
 
 // attributes counts the other numeric inputs that are constant within the groups of a column, as a customer's age is.
@@ -134,7 +150,7 @@ func (g rowGroups) note() string {
 	}
 	name := oneLine(g.column.Name)
 	if g.heldOut {
-		return fmt.Sprintf("All rows of one %s have the same label, so whole groups of them are held out (data.split.group), and the column is not a feature.", name)
+		return fmt.Sprintf("The rows of one %s have nearly the same label, so whole groups of them are held out (data.split.group), and the column is not a feature.", name)
 	}
 	return fmt.Sprintf("The rows of one %s have similar labels, so the holdout score is that of known values of it. For that of new ones, add data.split.group=%s.",
 		name, scalar(g.column.Name))

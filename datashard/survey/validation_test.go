@@ -33,7 +33,9 @@ func TestDraftFindsGroups(t *testing.T) {
 		{"customer_id", 0, false, true, true},
 		{"subject#", 0.4, false, false, true},
 		{"who", 0.4, true, false, true},
-		{"title", 0, false, false, false},
+		{"Subject", 1.3, false, false, true},
+		{"name", 0.1, true, false, true},
+		{"year", 0, false, false, false},
 		{"customer_id", 3, true, false, false},
 	} {
 		s := generate(t, c.column+",a,b,c,y", 1500, func(r dice) []any {

@@ -162,3 +162,28 @@ func TestAmbiguousNumbersAreReported(t *testing.T) {
 		}
 	}
 }
+
+// A comma-separated file without any decimal comma is unlikely to have the notation of a file with them.
+func TestCommasBetweenCellsSpeakForDecimalPoints(t *testing.T) {
+	s := Spec{Rules: Rules, Read: map[string]cell.Reading{"x": cell.CommaNumber}}
+	tr := (&data{columns: []string{"x"}, rows: [][]string{{"1,5"}, {"1.042"}}}).transform(t, s)
+	fresh := &data{columns: []string{"x"}, rows: [][]string{{"2.125"}}}
+	for commas, want := range map[bool]cell.Reading{true: cell.PointNumber, false: cell.CommaNumber} {
+		restyled, notes := tr.Restyled(fresh.batch([]int{0}, fresh.all()), []string{"x"}, commas)
+		if got := restyled.config.Read["x"]; got != want || (notes != nil) != commas {
+			t.Errorf("commas %v: read as %s, with the notes %q", commas, got, notes)
+		}
+	}
+}
+
+func TestInfinitiesAreNotCountedAsFar(t *testing.T) {
+	d := &data{columns: []string{"x"}, rows: [][]string{{"1"}, {"2"}, {"inf"}}}
+	tr := d.transform(t, Spec{Rules: Rules, Trees: true, Features: []job.Feature{{Numeric: "x"}}})
+	d.rows = append(d.rows, []string{"50"})
+	rows, _ := d.apply(t, tr)
+	unseen := tr.NewUnseen()
+	for row := range rows.Rows() {
+		unseen.Add(rows, row)
+	}
+	same(t, unseen.List(true), "1 of x")
+}

@@ -3,6 +3,7 @@ package feature
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"parley/internal/cell"
 	"parley/internal/coltype"
@@ -39,6 +40,10 @@ func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (
 		default:
 			locale = coltype.DecimalPoint
 		}
+	}
+	hasCommas := func(p coltype.Profile) bool { return p.Comma > p.Point }
+	if commas && t.config.Rules.Has(compat.SharedNotation) && !slices.ContainsFunc(profiles, hasCommas) {
+		locale = coltype.DecimalPoint // comma-separated files rarely have decimal commas, and this one shows none
 	}
 	for i, name := range names {
 		profiles[i].Locale = locale

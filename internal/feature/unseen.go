@@ -24,6 +24,8 @@ type CountedColumn struct {
 	Numeric    bool
 	first, end uint32  // the model's columns of the number, or of the known categories
 	low, high  float32 // values at or beyond these bounds are counted
+	// infinite has the values that stand for -inf and inf, which are not counted. It may be empty.
+	infinite []float32
 }
 
 // NewUnseen returns an empty counter. It skips hashed features, and those without any frequent category. t may be nil.
@@ -38,7 +40,11 @@ func (t *Transform) NewUnseen() *UnseenCounter {
 		} else if b.Range != nil && t.config.HashBits == 0 {
 			const far = 0.2
 			low, high := b.bounds(f, far)
-			u.Columns = append(u.Columns, CountedColumn{f.Column, true, b.base, b.base + 1, low, high})
+			c := CountedColumn{Name: f.Column, Numeric: true, first: b.base, end: b.base + 1, low: low, high: high}
+			for _, x := range b.Infinities {
+				c.infinite = append(c.infinite, float32(b.value(f, x)))
+			}
+			u.Columns = append(u.Columns, c)
 		}
 	}
 	u.Counts = make([]int64, len(u.Columns))
@@ -56,7 +62,7 @@ func (u *UnseenCounter) Add(rows *batch.CSR, row int) {
 		if at < end && rows.Columns[at] < c.end {
 			x = rows.Values[at]
 		}
-		if c.Numeric && (x <= c.low || x >= c.high) || !c.Numeric && x == 0 {
+		if c.Numeric && (x <= c.low || x >= c.high) && !slices.Contains(c.infinite, x) || !c.Numeric && x == 0 {
 			u.Counts[i]++
 		}
 	}

@@ -53,8 +53,13 @@ func (t *Tuner) checkMetric() error {
 
 // commonMetric returns the default metric of the baseline that the most variants share with it.
 func (t *Tuner) commonMetric(baseline *artifact.Metrics) string {
-	best, most := "", -1
-	for _, name := range defaultMetrics {
+	best, most, names := "", -1, defaultMetrics
+	if t.job.Model.ClassWeight != "" {
+		// The unweighted loss would favor the trials that overfit until the weights have no effect. The AUC, and the mean
+		// recall of several classes, do not depend on how common each class is.
+		names = slices.Concat([]string{"auc", "recall"}, names)
+	}
+	for _, name := range names {
 		sharing := 0
 		for _, j := range t.variants {
 			if slices.Contains(metricsOf(j), name) && !t.redefines(j, name) {

@@ -151,6 +151,8 @@ func TestTrialsShareTheirMetric(t *testing.T) {
 	}
 	for args, want := range map[string]string{
 		"model.kind=logistic,hinge":                              "auc",
+		"model.class_weight=balanced model.l2=1,2":               "auc",
+		"model=softmax model.class_weight=balanced model.l2=1,2": "recall",
 		"model.kind=logistic,fm":                                 "logloss",
 		"model.kind=logistic,linear":                             "logloss",
 		"model=linear model.kind=linear,poisson":                 "mae",
