@@ -58,6 +58,17 @@ func TestSearchFindsTheBestSplit(t *testing.T) {
 	}
 }
 
+// A side without curvature would get a value of any size.
+func TestSidesNeedAHessian(t *testing.T) {
+	for _, hessians := range [][2]float32{{1e-4, 1}, {1, 1e-4}, {1e-2, 1}} {
+		f, bins := quantized([]derivatives{{1, hessians[0]}, {-1, hessians[1]}})
+		s := searcher{limits: limits{MinHessian: 1e-3, MinRows: 1}, scale: f, leaf: leaf{lo: -9, hi: 9}, total: bins[0].plus(bins[1])}
+		if got := s.searchOrdered(bins, sums{}) > 0; got != (hessians[0] == 1e-2) {
+			t.Errorf("rows with the Hessians %v are split: %t", hessians, got)
+		}
+	}
+}
+
 func TestStopper(t *testing.T) {
 	auto := stopRule{Patience: 2, Tolerance: 0.01, Significant: 0.1}
 	for name, c := range map[string]struct {
@@ -69,6 +80,7 @@ func TestStopper(t *testing.T) {
 		"small gains":    {auto, []float64{10, 8, 7.99, 7.98}, 3},
 		"noise":          {auto, []float64{10, 9.5, 9.6, 9.7}, 0},
 		"solved":         {stopRule{Patience: 2, Tolerance: 0.01, RowShare: 0.1}, []float64{10, 0.1, 0.05, 0.04, 0.035}, 4},
+		"min_delta":      {stopRule{Patience: 2, MinDelta: 0.5}, []float64{10, 9, 8, 7.7, 7.6}, 2},
 		"explicit rules": {stopRule{Patience: 2}, []float64{10, 11, 12, 13}, 1},
 	} {
 		s := stopper{stopRule: c.rule}
