@@ -84,7 +84,14 @@ func newFit(t *testing.T, rows *batch.CSR, overrides ...string) *fit {
 		t.Fatal(err)
 	}
 	f := &fit{t: t, rows: rows, workers: workers{SparseWorkers: &trainer.SparseWorkers{Plan: p}, method: New(j), model: learner.(model)}}
-	f.head = make([]int16, allColumns)
+	f.start()
+	return f
+}
+
+// start makes new solvers, for the current settings of the method.
+func (f *fit) start() {
+	p := f.Plan
+	f.head, f.solvers = make([]int16, allColumns), nil
 	for i, column := range f.method.Head {
 		f.head[column] = int16(i + 1)
 	}
@@ -94,24 +101,29 @@ func newFit(t *testing.T, rows *batch.CSR, overrides ...string) *fit {
 			Key: func(i int) uint32 { return uint32(r.Lo) + uint32(i) }})
 		f.solvers = append(f.solvers, s)
 	}
-	return f
+}
+
+// step runs a round, unless the solver has ended. It reports whether it has.
+func (f *fit) step(round param.Round) (over bool) {
+	check(f.t, f.addShares(func(id param.RangeID) []float32 { return f.solvers[id].Attachment(param.Version(round)) }))
+	switch {
+	case round%rounds != roundPass:
+		for _, s := range f.solvers {
+			s.Step(round, nil, linalg.AppendWords(nil, f.totals))
+		}
+	case f.task.over:
+		return true
+	default:
+		f.pass(round)
+	}
+	return false
 }
 
 // run returns the model and the number of passes.
 func (f *fit) run() (weights []float32, passes int) {
 	for round := range param.Round(300 * rounds) {
-		if err := f.addShares(func(id param.RangeID) []float32 { return f.solvers[id].Attachment(param.Version(round)) }); err != nil {
-			f.t.Fatal(err)
-		}
-		switch {
-		case round%rounds != roundPass:
-			for _, s := range f.solvers {
-				s.Step(round, nil, linalg.AppendWords(nil, f.totals))
-			}
-		case f.task.over:
+		if f.step(round) {
 			return f.gather(slotPoint), int(round / rounds)
-		default:
-			f.pass(round)
 		}
 		for _, s := range f.solvers {
 			if f.stall && s.path.passes > 1 {
