@@ -155,6 +155,9 @@ func TestSearchEndsAtALocalOptimum(t *testing.T) {
 	if origin := x.score(t.Context(), point{}); best < 1.03*origin {
 		t.Errorf("%+v has the score %g, and the origin %g", x.at(x.best), best, origin)
 	}
+	if x.trials[x.at(x.best.plus(point{rank: 1}))] == nil {
+		t.Error("the search has not tried twice the best rank")
+	}
 	for _, move := range []point{{l2: 1}, {l2: -1}, {l2: 2}, {l2: -2}, {alpha: 2}, {alpha: -2}, {confidence: 1}, {confidence: 2}, {rank: -1}} {
 		if score := x.score(t.Context(), x.best.plus(move)); score > 1.001*best {
 			t.Errorf("the move %+v raises the score from %g to %g", move, best, score)

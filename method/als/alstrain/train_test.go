@@ -232,6 +232,21 @@ func TestToleranceEndsTheFit(t *testing.T) {
 	}
 }
 
+// The first epochs start from random items, so their small gains say nothing.
+func TestToleranceAppliesFromTheFourthEpoch(t *testing.T) {
+	c := newCluster(t, parseJob(t, "rank: 4, l2: 2, alpha: 3, passes: 50, tolerance: 0.5"), newEventLog(2, 60, 16, 400), nil)
+	if epochs := len(c.train().ranges[0].Tallies()); epochs != 4 {
+		t.Errorf("the fit has %d epochs", epochs)
+	}
+}
+
+func TestHugeConfidenceIsRejected(t *testing.T) {
+	o := settings{Objective: als.Objective{Alpha: 1000, Confidence: als.Linear}}
+	if err := o.setExtra(make([]float32, 2), []float32{1, 2e6}); param.KindOf(err) != param.Invalid {
+		t.Errorf("a confidence of 2e9 gives the error %v", err)
+	}
+}
+
 // The search fits in memory, and must judge the same model as a job would train.
 func TestSameItemsOnAnyRangesAndInTheSearch(t *testing.T) {
 	log := newEventLog(3, 60, 80, 600)
