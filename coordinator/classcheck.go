@@ -1,9 +1,9 @@
 package coordinator
 
 import (
-	"parley/internal/kind"
-	"parley/internal/metric"
-	"parley/internal/objective"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

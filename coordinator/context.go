@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"parley/internal/job"
-	"parley/internal/kind"
-	"parley/internal/objective"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

@@ -5,12 +5,12 @@ import (
 	"math"
 	"strconv"
 
-	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // earlyStopping decides in which round training ends. With run.stop the model is evaluated after each

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

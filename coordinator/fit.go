@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/datastats"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/plan"
 )

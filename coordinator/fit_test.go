@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/datastats"
 	"parley/internal/feature"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"

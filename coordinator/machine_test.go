@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"parley/internal/job"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/method"

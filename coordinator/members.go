@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 )
 

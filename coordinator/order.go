@@ -14,10 +14,10 @@
 package coordinator
 
 import (
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/stream/streamjob"
 )
 
 // Member is a live node. The driver knows it by its session.

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/choice"
-	"parley/internal/coltype"
-	"parley/internal/datastats"
 	"parley/internal/feature"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/parse/coltype"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // jobData holds the manifests and the plan of a job, from Preparing on.

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/stream/streamjob"
 )
 
 // publishStage is how far a publication has come. Training waits in all stages but the first and the last.

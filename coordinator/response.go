@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

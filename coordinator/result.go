@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/choice"
-	"parley/internal/metric"
+	"parley/internal/diagnostics/selfcheck"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/selfcheck"
+	"parley/internal/plan/choice"
 )
 
 // Result is the input of the report of a finished job.

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/param"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
 )
 
 // running is a job of two servers and two trainers in training.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/choice"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // startSampling has one trainer compute the statistics by which rows are standardized, and another the

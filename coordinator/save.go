@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"parley/internal/choice"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // modelSaver holds the final evaluation, and has the model written.

@@ -10,7 +10,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/stream/streamjob"
 )
 
 // streamWorkflow trains on a stream (docs/adr/0041-streams.md). A trainer cuts segments ahead of training, and they

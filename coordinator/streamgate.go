@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/diagnostics/require"
 	"parley/internal/job"
-	"parley/internal/require"
 )
 
 // checkAdaptation marks a model that passes the requirements if it has adapted. It also marks the successors of such a

@@ -8,8 +8,8 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/segment"
-	"parley/internal/streamjob"
+	"parley/internal/stream/segment"
+	"parley/internal/stream/streamjob"
 )
 
 // streamHistory says how a lineage began. All its checkpoints have the same.

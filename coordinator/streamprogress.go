@@ -9,16 +9,16 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/choice"
-	"parley/internal/compat"
-	"parley/internal/drift"
+	"parley/internal/diagnostics/drift"
 	"parley/internal/job"
-	"parley/internal/metric"
-	"parley/internal/outlier"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/segment"
-	"parley/internal/streamjob"
+	"parley/internal/plan/choice"
+	"parley/internal/stream/outlier"
+	"parley/internal/stream/segment"
+	"parley/internal/stream/streamjob"
 )
 
 // streamCursor is the beginning of a segment.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/metric"
+	"parley/internal/diagnostics/selfcheck"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
-	"parley/internal/selfcheck"
-	"parley/internal/streamjob"
+	"parley/internal/stream/streamjob"
 )
 
 func (s *streamWorkflow) status() *artifact.Stream {

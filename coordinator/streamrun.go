@@ -10,7 +10,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/stream/streamjob"
 )
 
 // streamRun is the position of a stream job: the logged segments, what was learned from them, and what the checkpoints

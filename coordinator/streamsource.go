@@ -6,8 +6,8 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/segment"
-	"parley/internal/streamjob"
+	"parley/internal/stream/segment"
+	"parley/internal/stream/streamjob"
 )
 
 const (

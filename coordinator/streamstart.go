@@ -9,10 +9,10 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/stream/streamjob"
 )
 
 // A job without an end begins when its stream has enoughHeadRows, or has had some rows for run.publish.every or

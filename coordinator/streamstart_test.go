@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"parley/internal/artifact"
+	"parley/internal/diagnostics/require"
 	"parley/internal/param"
-	"parley/internal/require"
-	"parley/internal/segment"
-	"parley/internal/streamjob"
+	"parley/internal/stream/segment"
+	"parley/internal/stream/streamjob"
 )
 
 var testLineage = time.Unix(1e8, 0).UTC()

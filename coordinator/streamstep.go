@@ -6,7 +6,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/stream/streamjob"
 )
 
 // streamStep is the step in progress.

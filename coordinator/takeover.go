@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

@@ -3,9 +3,9 @@ package coordinator
 import (
 	"slices"
 
-	"parley/internal/choice"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // trialSearch is the hyperparameter search of a job that does not set run.epochs (job.Search). Each trial

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

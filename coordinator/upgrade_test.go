@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 )
 

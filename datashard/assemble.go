@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"parley/internal/datastats"
+	"parley/internal/feature/datastats"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

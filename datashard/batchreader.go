@@ -8,11 +8,11 @@ import (
 	"slices"
 	"sort"
 
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // Batch is consecutive rows of a dataset, as a trained model reads them.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"parley/datashard/format/libsvm"
-	"parley/internal/batch"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // benchText returns libsvm text of so many rows of 30 features.

@@ -11,11 +11,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/shardcache"
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 var _ BlockCache = (*shardcache.Cache)(nil)

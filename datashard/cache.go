@@ -6,7 +6,7 @@ import (
 	"errors"
 	"sync"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // shardCache is an LRU cache of parsed shards, bounded in bytes. It is safe for concurrent use.

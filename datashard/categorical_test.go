@@ -3,9 +3,9 @@ package datashard
 import (
 	"testing"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
 	"parley/internal/feature"
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
 )
 
 // TestPandasCategorical: integers with the categorical dtype are categories, except for jobs that were

@@ -6,7 +6,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Cells calls each with the wanted columns (positions in Schema.Columns) of all rows, as text and in order. first is

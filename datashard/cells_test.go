@@ -14,15 +14,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/batch"
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/parse/zone"
 	"parley/internal/plan"
-	"parley/internal/table"
-	"parley/internal/zone"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // linesOf returns a text of so many lines below a header.

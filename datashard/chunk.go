@@ -6,7 +6,7 @@ import (
 	"parley/datashard/format/csv"
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // sizeLimits are the sizes that bound reading. Only tests use other values than defaultLimits.

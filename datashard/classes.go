@@ -11,7 +11,7 @@ import (
 
 	"parley/datashard/format/bow"
 	"parley/internal/feature"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // numberLabel returns a function that converts a label from a separate label file to a number, or

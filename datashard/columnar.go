@@ -12,14 +12,14 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
 	"parley/datashard/format/libsvm"
-	"parley/internal/batch"
-	"parley/internal/cell"
-	"parley/internal/compat"
-	"parley/internal/datastats"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // openColumnar decodes a split of an Arrow or Parquet file. Sparse rows become libsvm text.

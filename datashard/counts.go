@@ -6,11 +6,11 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"parley/internal/batch"
-	"parley/internal/datastats"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // Counts are detected in a sample of countsSampleRows. More than maxDetectedRows are not expanded unasked, since

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"parley/datashard/format/csv"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // csvLines renders typed rows as csv for the data hash, so its output must never change. It works by column: the inner

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/datashard/format/csv"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // TestCSVLines compares with writing one cell after another.

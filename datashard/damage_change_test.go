@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/datastats"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"

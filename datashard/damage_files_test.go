@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 //go:embed testdata/damage

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 
 	"parley/datashard/format/bow"
-	"parley/internal/datafile"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/storage/datafile"
 )
 
 // decoder opens splits. It decompresses, transcodes and filters their files, so that the rest of the package sees only

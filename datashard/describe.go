@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"parley/internal/datastats"
+	"parley/internal/feature/datastats"
 	"parley/internal/plan"
 )
 

@@ -21,10 +21,10 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"parley/datashard/format/libsvm"
-	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // layouts are ways to store the same rows.

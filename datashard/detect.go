@@ -6,8 +6,8 @@ import (
 	"context"
 	"io"
 
-	"parley/internal/datafile"
 	"parley/internal/job"
+	"parley/internal/storage/datafile"
 )
 
 // FormatOf detects the format of the data at a path: from the file names, else from the first file's content, else from

@@ -7,9 +7,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/rows/batch"
 )
 
 // TestFirstBytesTell reads files whose names do not say how they are written.

@@ -6,7 +6,7 @@
 //   - A [Listing] has the files, and divides them into splits.
 //   - A [Scanner] decodes splits, and finds and hashes their rows. Trainers share this work with ScanUnit, and one of
 //     them assembles the [ScanResult], whose manifest cuts the rows into shards.
-//   - A [Fitter] reads units of that manifest. From its statistics internal/datastats builds the final manifest.
+//   - A [Fitter] reads units of that manifest. From its statistics internal/feature/datastats builds the final manifest.
 //   - A [Loader] returns the shards of a manifest as batch.CSR, and samples of its rows.
 //
 // In one process, [Open] and [Scanner.Describe] lead to the Loader. This package knows nothing of parameters, sockets or

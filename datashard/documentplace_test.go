@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"parley/internal/datastats"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/plan"
 )

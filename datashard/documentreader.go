@@ -13,10 +13,10 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/datafile"
-	"parley/internal/panics"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/process/panics"
+	"parley/internal/rows/table"
+	"parley/internal/storage/datafile"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/datafile"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/storage/datafile"
 )
 
 // In the format documents a file is a row. Consecutive files form a group, which the rest of the package treats as

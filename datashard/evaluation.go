@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"sync"
 
-	"parley/internal/drift"
+	"parley/internal/diagnostics/drift"
 	"parley/internal/feature"
 	"parley/internal/linalg"
 	"parley/internal/param"

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 func eventSpec() feature.Spec {

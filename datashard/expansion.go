@@ -6,9 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // featureNamer tells which features have made the hashed columns of a batch's rows. Only feature extraction knows that, and

@@ -10,9 +10,9 @@ import (
 	"runtime"
 	"slices"
 
-	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
 )
 
 // textFile gives random access to the bytes of one data file, which are either in mem or read through at.

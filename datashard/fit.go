@@ -6,14 +6,14 @@ import (
 	"slices"
 	"time"
 
-	"parley/internal/batch"
-	"parley/internal/datastats"
 	"parley/internal/feature"
+	"parley/internal/feature/datastats"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // Fitter computes the statistics that turn the manifest of a scan into the final one. Its units may be read by any
-// process and in any order; internal/datastats merges their results.
+// process and in any order; internal/feature/datastats merges their results.
 type Fitter struct {
 	rows *Loader
 	plan *feature.Plan

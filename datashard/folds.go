@@ -6,10 +6,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"parley/internal/batch"
-	"parley/internal/datastats"
+	"parley/internal/feature/datastats"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // CountKeys reads the column of data.split in one unit, for the pass of a datastats.FoldSearch that made the manifest.

@@ -11,7 +11,7 @@ import (
 	"parley/datashard/format/jsonl"
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // formatSpec describes an input format: how its rows are found, or how its files are decoded.

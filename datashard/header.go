@@ -14,8 +14,8 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
-	"parley/internal/cell"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 	"parley/internal/plan"
 )
 

@@ -7,7 +7,7 @@ import (
 	"parley/datashard/format/jsonl"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // head reads the first headBytes of a file, or the whole first line of jsonl if that is longer.

@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"parley/datashard/format/jsonl"
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
 	"parley/internal/feature"
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // unreadKinds maps the reason why a JSON field is skipped to its kind in the manifest.

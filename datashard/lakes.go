@@ -11,10 +11,10 @@ import (
 	"parley/datashard/lake"
 	"parley/datashard/lake/delta"
 	"parley/datashard/lake/iceberg"
-	"parley/internal/datafile"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/table"
+	"parley/internal/storage/datafile"
 )
 
 // lakeDir is the root directory of a Delta or Iceberg table.

@@ -19,7 +19,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // lakes are the tables that testdata/lakes/generate.py has made.

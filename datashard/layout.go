@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/cell"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 )
 
 // absent is the position of a column that a file does not have.

@@ -12,7 +12,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // numbersFile is a Parquet file of columns of numbers, given as name, two cells, name, … A cell

@@ -11,7 +11,7 @@ import (
 	"parley/datashard/format/csv"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // This file serves jobs that were submitted to release 0.2.0 or earlier (Source.Legacy). They resume

@@ -11,8 +11,8 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/libsvm"
-	"parley/internal/batch"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // legacyHash is the data hash of legacy jobs and of staged data: SHA-256 over the 128-bit XXH3 hashes of

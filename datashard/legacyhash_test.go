@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/batch"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // TestHashParts: the hash of several files is that of the dataset, however the rows are cut.

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"parley/internal/cell"
 	"parley/internal/feature"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 )
 
 // likeFields returns the jsonl fields of Source.Like, which replace those that the rows have.

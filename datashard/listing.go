@@ -8,12 +8,12 @@ import (
 	"sync"
 
 	"parley/datashard/lake/condition"
-	"parley/internal/compat"
-	"parley/internal/datafile"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/table"
+	"parley/internal/storage/datafile"
 )
 
 // Listing holds the files of a source and their format. It is immutable. NewScanner takes ownership of its files.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // Load returns the rows of a shard. They are shared, must not be changed, and stay valid after eviction from the cache.

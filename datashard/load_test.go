@@ -12,9 +12,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // TestUseElsewhere loads from a copy of the data with a manifest that went over

@@ -16,8 +16,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"go.uber.org/goleak"
 
-	"parley/internal/batch"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/batch"
 	"parley/internal/feature"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // errNeedsLoader stands for the errors that a Loader explains.

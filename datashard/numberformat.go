@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/json"
 
-	"parley/internal/coltype"
-	"parley/internal/compat"
 	"parley/internal/feature"
+	"parley/internal/job/compat"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // NumberFormatWarning is the code of the manifest's warning that numbers are not written as in a model's training data.

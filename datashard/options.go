@@ -6,9 +6,9 @@ import (
 	"os"
 	"time"
 
-	"parley/internal/batch"
 	"parley/internal/param"
-	"parley/internal/permit"
+	"parley/internal/rows/batch"
+	"parley/internal/storage/permit"
 )
 
 // Options limit the memory of a dataset, and connect it to caches and URLs. The zero

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // withoutOutliers replaces the values that plan.Manifest.Absurd reports by 0, in a copy of the rows.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // TestWithoutErrors: absurd values become 0 in a copy, and only where the manifest knows of some.

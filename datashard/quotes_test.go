@@ -9,7 +9,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // cellsOf returns the texts of the first column, as a dataset reads it that was given the

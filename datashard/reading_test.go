@@ -11,12 +11,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/cell"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // namesOf returns the columns that the features of a manifest make.

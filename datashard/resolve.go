@@ -13,9 +13,9 @@ import (
 	"unicode/utf8"
 
 	"parley/datashard/lake"
-	"parley/internal/datafile"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
+	"parley/internal/storage/datafile"
 )
 
 // fileLocation says where a file of a dataset is, and what its partition values are.

@@ -7,11 +7,11 @@ import (
 	"parley/datashard/format/jsonl"
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
-	"parley/internal/batch"
-	"parley/internal/compat"
 	"parley/internal/feature"
+	"parley/internal/job/compat"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // rowParser parses the text of a dataset. Only one goroutine at a time may use it.

@@ -9,7 +9,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // rowRun holds consecutive rows of one file: lines of text, or a block of typed rows.

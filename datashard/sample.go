@@ -7,11 +7,11 @@ import (
 	"runtime"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/linalg/parallel"
 	"parley/internal/plan"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
+	"parley/internal/rows/batch"
 )
 
 // SampleRows and sampleNonzeros bound a sample. Feature scales need not be exact: they affect convergence and the

@@ -10,10 +10,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // TestScanOnce: files that have not changed are not read again, and any change of them or of

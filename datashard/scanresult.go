@@ -4,17 +4,17 @@ import (
 	"context"
 	"slices"
 
-	"parley/internal/compat"
-	"parley/internal/datastats"
 	"parley/internal/feature"
+	"parley/internal/feature/datastats"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // ScanResult is a dataset whose rows are counted, hashed and cut into shards.
 type ScanResult struct {
-	// Manifest is final unless NeedsFit: then internal/datastats completes it from the results of a Fitter.
+	// Manifest is final unless NeedsFit: then internal/feature/datastats completes it from the results of a Fitter.
 	Manifest *plan.Manifest
 
 	source  *Source

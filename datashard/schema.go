@@ -4,11 +4,11 @@ import (
 	"maps"
 	"slices"
 
-	"parley/internal/coltype"
-	"parley/internal/datastats"
 	"parley/internal/feature"
+	"parley/internal/feature/datastats"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // Schema describes the columns of a dataset, merged from the headers of all its files. It is immutable.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

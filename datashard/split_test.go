@@ -16,10 +16,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/parquet-go/parquet-go"
 
-	"parley/internal/compat"
-	"parley/internal/datastats"
 	"parley/internal/feature"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

@@ -11,9 +11,9 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
-	"parley/internal/panics"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/process/panics"
+	"parley/internal/rows/table"
 )
 
 // blockRows is the most rows of a block. The rows of Parquet and Arrow tables are decoded once, and kept

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"parley/datashard/lake"
-	"parley/internal/datafile"
 	"parley/internal/job"
+	"parley/internal/storage/datafile"
 )
 
 // ListUpload returns the local files that another machine needs to read a source's path, and what it cannot tell from

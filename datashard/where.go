@@ -12,12 +12,12 @@ import (
 	"parley/datashard/format/jsonl"
 	"parley/datashard/lake"
 	"parley/datashard/lake/condition"
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Source.Where filters the rows of files while they are decoded. Everything after that sees only the rows

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/plan"
-	"parley/internal/scaling"
+	"parley/internal/plan/choice"
+	"parley/internal/plan/scaling"
 	"parley/method/neural"
 )
 

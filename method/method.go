@@ -2,7 +2,7 @@
 // (ps.Method), and how workers compute them. Packages ps and trainer do not import each other, so a method with its own
 // code on both sides lives in a package below this one, as the model kinds do.
 //
-// A new method needs such a package, an entry in the table of internal/kind, and a line in constructors.
+// A new method needs such a package, an entry in the table of internal/job/kind, and a line in constructors.
 // docs/adr/0036-training-methods.md has the steps.
 //
 // node/agent calls New for the ranges and the trainer of a job. Nodes pass the result of HooksOf to the packages that
@@ -11,7 +11,7 @@ package method
 
 import (
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/method/als/alstrain"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/ps"

@@ -1,8 +1,8 @@
 package method
 
 import (
-	"parley/internal/compat"
-	"parley/internal/objective"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/ps"
 	"parley/ps/optim"

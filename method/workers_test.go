@@ -5,12 +5,12 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 	"parley/method/linear"
 	"parley/ps/optim"
 )

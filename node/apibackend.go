@@ -12,11 +12,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"parley/internal/clock"
 	"parley/internal/job"
+	"parley/internal/net/protocol"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/protocol"
-	"parley/internal/rpc"
+	"parley/internal/process/clock"
 	"parley/node/httpapi"
 	parleyv1 "parley/proto/parley/v1"
 )

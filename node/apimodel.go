@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

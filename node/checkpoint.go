@@ -3,7 +3,7 @@ package node
 import (
 	"strings"
 
-	"parley/internal/checkpoint"
+	"parley/internal/storage/checkpoint"
 )
 
 // Checkpoints returns the checkpoint store that a job names: a directory, or a prefix of S3 as s3://bucket/prefix.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"parley/datashard"
-	"parley/internal/source"
+	"parley/internal/storage/source"
 )
 
 // Remote gives access to remote storage: datasets, checkpoints and models at URLs.

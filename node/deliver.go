@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"parley/internal/source"
+	"parley/internal/storage/source"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/rpc"
-	"parley/internal/source"
+	"parley/internal/net/rpc"
+	"parley/internal/storage/source"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )

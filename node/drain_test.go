@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 	"parley/node/client"
 )
 

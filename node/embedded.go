@@ -11,8 +11,8 @@ import (
 
 	"parley/coordinator"
 	"parley/datashard"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	"parley/node/agent"
 )
 

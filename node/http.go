@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"parley/datashard/shardcache"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 	"parley/node/httpapi"
 )
 

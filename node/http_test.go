@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"parley/internal/artifact"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 	"parley/node/httpapi"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/pki"
+	"parley/internal/net/pki"
 )
 
 // tokenOf makes a token and returns the header that shows it.

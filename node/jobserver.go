@@ -10,8 +10,8 @@ import (
 
 	"parley/coordinator/coordserver"
 	"parley/internal/job"
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 )

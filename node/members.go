@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"parley/internal/net/protocol"
 	"parley/internal/param"
-	"parley/internal/protocol"
 	"parley/node/gossip"
 	parleyv1 "parley/proto/parley/v1"
 )

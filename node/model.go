@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/source"
+	"parley/internal/storage/source"
 )
 
 // Model returns the local directory of a model: a directory is returned as it is; the

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 )
 
 // TestSearchSameHash: a network that finds its loss and its epochs by itself is the same on clusters of

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"parley/internal/artifact"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	"parley/node/client"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 )
 
 // distinctRows writes 4,000 rows of 30 features, no two of which are the same.

@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"parley/internal/clock"
+	"parley/internal/process/clock"
 )
 
 const (

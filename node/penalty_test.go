@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 )
 
 // prices writes 400 rows with a year, a column of small values and a label in some unit. It returns the file, and the

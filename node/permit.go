@@ -7,7 +7,7 @@ import (
 
 	"parley/coordinator/coordserver"
 	"parley/internal/param"
-	"parley/internal/permit"
+	"parley/internal/storage/permit"
 	"parley/node/rafthost"
 )
 

@@ -14,7 +14,7 @@ import (
 	"parley/coordinator/coordserver"
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 	"parley/node/client"
 	"parley/node/httpapi"
 	parleyv1 "parley/proto/parley/v1"

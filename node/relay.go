@@ -11,9 +11,9 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/internal/artifact"
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/pki"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

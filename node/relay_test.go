@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/grpc"
 
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	"parley/node/agent"
 	parleyv1 "parley/proto/parley/v1"
 )

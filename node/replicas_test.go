@@ -8,7 +8,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/artifact"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 )
 
 // TestReplicas: with run.replicas=2 the death of a server sends nobody back, whichever server it is, and

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"time"
 
-	"parley/internal/clock"
+	"parley/internal/process/clock"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -15,10 +15,10 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
+	"parley/internal/net/wire"
 	"parley/internal/param"
-	"parley/internal/pki"
-	"parley/internal/rpc"
-	"parley/internal/wire"
 	"parley/ps/psserver"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"parley/internal/pki"
-	"parley/internal/rpc"
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
 )
 
 // authority makes the credentials of a cluster in a directory.

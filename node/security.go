@@ -10,9 +10,9 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/pki"
-	"parley/internal/rpc"
 	"parley/node/gossip"
 	parleyv1 "parley/proto/parley/v1"
 )

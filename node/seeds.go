@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
+	"parley/internal/net/pki"
+	"parley/internal/net/protocol"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/pki"
-	"parley/internal/protocol"
-	"parley/internal/rpc"
 	"parley/node/gossip"
 	parleyv1 "parley/proto/parley/v1"
 )

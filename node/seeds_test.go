@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 )
 
 // fakeDNS plays a name server that knows one name. Its addresses may change.

@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"parley/internal/fieldtest"
+	"parley/internal/testing/fieldtest"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"parley/internal/artifact"
+	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
-	"parley/internal/rpc"
-	"parley/internal/warmstart"
+	"parley/internal/net/rpc"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )

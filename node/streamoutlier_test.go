@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"parley/internal/artifact"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 )
 
 // writeCounts appends rows whose label is a count that depends on x. edit may change x, y and the weight of each.

@@ -10,9 +10,9 @@ import (
 	"slices"
 
 	"parley/internal/artifact"
-	"parley/internal/checkpoint"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/storage/checkpoint"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"parley/internal/job"
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 	parleyv1 "parley/proto/parley/v1"
 )
 

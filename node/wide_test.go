@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/batch"
+	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
-	"parley/internal/rpc"
-	"parley/internal/warmstart"
+	"parley/internal/net/rpc"
+	"parley/internal/rows/batch"
 	"parley/predict"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"parley/internal/feature"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // inputContract is the input format that clients rely on. A new model version inherits it from the version

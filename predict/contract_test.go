@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/cell"
 	"parley/internal/job"
+	"parley/internal/parse/cell"
 )
 
 func homes(t *testing.T, change func(*Model)) *Model {

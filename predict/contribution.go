@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 	"parley/method/models"
 )
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // Cell is a value of a raw row.

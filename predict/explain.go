@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 	"parley/method/models"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"parley/internal/feature"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // fieldBuffer is the state of a RowEncoder for models with named input fields.

@@ -3,8 +3,8 @@ package predict
 import (
 	"slices"
 
-	"parley/internal/batch"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
+	"parley/internal/rows/batch"
 )
 
 // Outcomes appends what evaluation finds in each labelled row to dst, by the code that evaluates a model after

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"parley/internal/artifact"
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // parameters are those of a model: in memory or, of a large one, in its mapped files.

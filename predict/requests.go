@@ -4,10 +4,10 @@ import (
 	"math"
 	"strconv"
 
-	"parley/internal/decimal"
-	"parley/internal/dictionary"
 	"parley/internal/feature"
-	"parley/internal/table"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/dictionary"
+	"parley/internal/rows/table"
 	"parley/predict/recommend"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/batch"
 	"parley/internal/feature"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
+	"parley/internal/rows/batch"
 	"parley/method/models"
 )
 

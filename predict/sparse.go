@@ -11,9 +11,9 @@ import (
 
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
-	"parley/internal/batch"
-	"parley/internal/decimal"
-	"parley/internal/table"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // sparseBuffer is the state of a RowEncoder for models with sparse input (libsvm, vw, bag of words). Each row

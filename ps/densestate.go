@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // Solver is the server half of a full-batch method whose ranges hold all of their parameters, and whose

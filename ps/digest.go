@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/checksum"
+	"parley/internal/storage/checksum"
 )
 
 // digestColumns is how many columns Digest reads at a time.

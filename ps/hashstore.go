@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"slices"
 
-	"parley/internal/radix"
+	"parley/internal/numeric/radix"
 )
 
 // keyStore is a sparse row store for single parameters: a pagedStore or a hashStore.

@@ -2,7 +2,7 @@ package ps
 
 import (
 	"parley/internal/param"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
 	"parley/ps/optim"
 )
 

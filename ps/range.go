@@ -20,7 +20,7 @@ import (
 	"fmt"
 
 	"parley/internal/param"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
 )
 
 // ConsistencyMode says how stale the parameters may be that a worker computes with.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 	"parley/ps/optim"
 )
 

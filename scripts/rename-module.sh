@@ -18,7 +18,7 @@ replace() { git ls-files -z -- "${@:2}" | xargs -0 perl -pi -e "$1"; }
 # parley/v1 is a folder of messages, and no package of Go.
 replace 's{"\Q$ENV{OLD}\E/(?!v1/)}{"$ENV{NEW}/}g' '*.go' '*.proto' '*.md'
 replace 's{^(module |replace |require |\t)\Q$ENV{OLD}\E(?=[/\s])}{$1$ENV{NEW}}' '*go.mod'
-replace 's{^const module = .*}{const module = "$ENV{NEW}"}' internal/layers/table_test.go
+replace 's{^const module = .*}{const module = "$ENV{NEW}"}' internal/testing/layers/table_test.go
 git ls-files -z -- '*.go' | xargs -0 gofmt -w
 scripts/generate.sh
 echo "the module is called $NEW now: commit the changes"

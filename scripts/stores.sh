@@ -85,7 +85,7 @@ jars() {
 
 tests() {
 	local what=("./datashard/store/$name")
-	[[ $name =~ ^(hdfs|azure|google)$ ]] && what=(-run TestReal ./internal/source)
+	[[ $name =~ ^(hdfs|azure|google)$ ]] && what=(-run TestReal ./internal/storage/source)
 	(cd "$repo" && go test -count=1 -v "${what[@]}")
 }
 

@@ -21,9 +21,9 @@ has_cgo=$(go env CGO_ENABLED) || exit
 export CGO_ENABLED=0
 
 # The tests of these packages depend on real time. They run one package at a time, so that they always find a free core.
-real_time=(./node/... ./serve/... ./ps/ps... ./internal/duplex ./internal/pki ./internal/rpc)
+real_time=(./node/... ./serve/... ./ps/ps... ./internal/net/duplex ./internal/net/pki ./internal/net/rpc)
 # These are CPU-bound and many times slower under the race detector, which sees their code in their callers' tests.
-cpu_bound=(./sim ./ps ./internal/linalg ./internal/plan ./internal/text ./internal/wire ./datashard/format/columnar ./datashard/survey)
+cpu_bound=(./sim ./ps ./internal/linalg ./internal/plan ./internal/text ./internal/net/wire ./datashard/format/columnar ./datashard/survey)
 # The same holds for these tests of the other packages. Shorter tests take their concurrent code through the race detector.
 cpu_bound_tests='Test(ClassesOptimum|ManyClasses|LinearBaseline|ManySubmissions'
 cpu_bound_tests+='|Jobs|Simulated|Optimum|Search|Naive|Huge|HugeInputCostsLittle|Where|FaultAtEachOperation|Marks|HashParts|ReplicasOfAllKinds'
@@ -123,7 +123,7 @@ run_staticcheck() {
 # if its code or its tests start goroutines or synchronize.
 other_packages() {
 	local dir kind covered
-	covered=$(go list -f '{{.Dir}}' "${real_time[@]}" "${cpu_bound[@]}" ./cmd/parley ./internal/layers) || return
+	covered=$(go list -f '{{.Dir}}' "${real_time[@]}" "${cpu_bound[@]}" ./cmd/parley ./internal/testing/layers) || return
 	go list -f '{{.Dir}}' ./... | grep -vxF "$covered" | while read -r dir; do
 		kind=sequential
 		if grep -qE '^\s*go [a-z]|"sync(/atomic)?"|/errgroup"|/linalg/parallel"' "$dir"/*.go; then
@@ -202,7 +202,7 @@ go_background() {
 	step "Kubernetes manifests" nested deploy/kubernetes/test
 	step "Go example" nested examples/go
 	step "build the tools' tests" test_tools -list '^$'
-	step "build the S3 tests" nested internal/source/s3test -list '^$'
+	step "build the S3 tests" nested internal/storage/source/s3test -list '^$'
 	step "build the browser tests" nested node/httpapi/browsertest -list '^$'
 }
 
@@ -213,7 +213,7 @@ build_background() {
 
 other_modules() {
 	step "tools" test_tools
-	step "S3" nested internal/source/s3test
+	step "S3" nested internal/storage/source/s3test
 	step "browser" nested node/httpapi/browsertest
 }
 
@@ -224,7 +224,7 @@ fi
 
 step "gofmt" check_format
 step "go vet" go vet ./...
-step "layers" go_test ./internal/layers
+step "layers" go_test ./internal/testing/layers
 step "go test -short" go_test -short ./...
 [ $# = 1 ] || finish
 echo "the quick run took $SECONDS s"

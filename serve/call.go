@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 	"parley/predict"
 	"parley/serve/decode"
 )

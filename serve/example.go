@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/cell"
-	"parley/internal/drift"
+	"parley/internal/diagnostics/drift"
 	"parley/internal/feature"
+	"parley/internal/parse/cell"
 )
 
 // baselineOf returns the histograms of a model's training data by column. Earlier models have none.

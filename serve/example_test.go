@@ -3,7 +3,7 @@ package serve
 import (
 	"testing"
 
-	"parley/internal/drift"
+	"parley/internal/diagnostics/drift"
 	"parley/internal/feature"
 )
 

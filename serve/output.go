@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"parley/datashard/format/csv"
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 	"parley/predict"
 )
 

@@ -8,7 +8,7 @@ import (
 	"math"
 	"time"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 	"parley/predict"
 )
 

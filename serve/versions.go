@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/internal/batch"
+	"parley/internal/diagnostics/require"
 	"parley/internal/param"
-	"parley/internal/require"
+	"parley/internal/rows/batch"
 	"parley/predict"
 )
 

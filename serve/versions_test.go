@@ -14,7 +14,7 @@ import (
 	"time"
 	"weak"
 
-	"parley/internal/require"
+	"parley/internal/diagnostics/require"
 )
 
 // put copies a model over what is in a folder, file by file.

@@ -2,8 +2,8 @@ package sim
 
 import (
 	"parley/coordinator"
-	"parley/internal/exchange"
 	"parley/internal/linalg"
+	"parley/internal/net/exchange"
 	"parley/internal/param"
 	"parley/ps"
 	"parley/ps/optim"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/ps"
 	"parley/ps/optim"

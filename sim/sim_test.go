@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/eventqueue"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/testing/eventqueue"
 )
 
 func TestMain(m *testing.M) {

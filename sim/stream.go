@@ -9,8 +9,8 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/segment"
-	"parley/internal/streamjob"
+	"parley/internal/stream/segment"
+	"parley/internal/stream/streamjob"
 	"parley/ps"
 )
 

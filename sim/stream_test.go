@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/eventqueue"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/testing/eventqueue"
 )
 
 // operated is a run with a random selection of all faults, outages and those of storage among them.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/exchange"
+	"parley/internal/net/exchange"
 	"parley/internal/param"
 	"parley/ps"
 	"parley/trainer"

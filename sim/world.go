@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/eventqueue"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/testing/eventqueue"
 )
 
 // Config specifies the cluster and the faults to inject. The zero value injects none.

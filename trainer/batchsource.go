@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 
-	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // batchSource cuts a worker's stream of rows into mini-batches. A batch is a function of plan, worker and

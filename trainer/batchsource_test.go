@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // reference is a worker's rows of an epoch, by position, in the order in which

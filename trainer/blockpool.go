@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // blockPool lends a bounded number of blocks to a host's workers, so that its memory follows its cores and not

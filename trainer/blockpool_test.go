@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"parley/internal/exchange"
+	"parley/internal/net/exchange"
 	"parley/internal/param"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // columnGroups partitions the columns into the groups that the Gibbs sampler updates together (param.Blocks).

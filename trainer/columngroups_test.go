@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // singleShard has one data shard.

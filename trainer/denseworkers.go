@@ -1,9 +1,9 @@
 package trainer
 
 import (
-	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // DenseWorkers is the common part of the worker halves whose messages list no keys, such as those of a

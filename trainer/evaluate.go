@@ -6,11 +6,11 @@ import (
 	"runtime"
 	"slices"
 
-	"parley/internal/batch"
-	"parley/internal/metric"
-	"parley/internal/panics"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
+	"parley/internal/rows/batch"
 )
 
 // Evaluate evaluates units and reports each. It returns when all are done or one

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/exchange"
-	"parley/internal/panics"
+	"parley/internal/net/exchange"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // fullBatchDriver drives the FullBatchGroup of a host until it has no members.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"parley/internal/exchange"
 	"parley/internal/linalg"
+	"parley/internal/net/exchange"
 	"parley/internal/param"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/exchange"
+	"parley/internal/net/exchange"
 	"parley/internal/param"
 )
 

@@ -3,11 +3,11 @@ package trainer
 import (
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/linalg/gram"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // DampedHessian is a linear model that supports param.NewtonSettings.Damped.

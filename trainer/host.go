@@ -7,13 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/internal/exchange"
-	"parley/internal/kind"
-	"parley/internal/metric"
-	"parley/internal/panics"
+	"parley/internal/job/kind"
+	"parley/internal/net/exchange"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
+	"parley/internal/process/panics"
 )
 
 // Config has what a Host needs for one job.

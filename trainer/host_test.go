@@ -10,11 +10,11 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"parley/internal/batch"
-	"parley/internal/exchange"
-	"parley/internal/metric"
+	"parley/internal/net/exchange"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // hostFixture is a host over fake servers, in a bubble where all goroutines are known to

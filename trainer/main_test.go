@@ -7,12 +7,12 @@ import (
 
 	"go.uber.org/goleak"
 
-	"parley/internal/batch"
-	"parley/internal/exchange"
 	"parley/internal/job"
-	"parley/internal/metric"
+	"parley/internal/net/exchange"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"math"
 
-	"parley/internal/batch"
-	"parley/internal/exchange"
 	"parley/internal/linalg"
+	"parley/internal/net/exchange"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // minibatchLoop runs the rounds of one worker under a mini-batch method.

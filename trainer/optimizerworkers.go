@@ -3,10 +3,10 @@ package trainer
 import (
 	"math"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // optimizerWorkers is the worker half of an optim.FullBatchOptimizer. Its rounds come in pairs: the first is

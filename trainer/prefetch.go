@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // batchPrefetcher builds a worker's next batch while the worker waits for the servers, since building batches

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
+	"parley/internal/rows/batch"
 )
 
 // evaluationModel is the model as it would be saved, which is what evaluations measure.

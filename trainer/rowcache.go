@@ -4,10 +4,10 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/batch"
-	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
+	"parley/internal/rows/batch"
 )
 
 // hostRowCache caches the rows of a host's workers under a full-batch method, renumbered to the columns that

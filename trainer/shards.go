@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // mappedShards applies a function to the rows that a ShardLoader returns. The function may use the memory of spare.

@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // SparseWorkers is the common part of the worker halves whose passes pull and push only the columns of the host's rows, and

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // epochData is the plan and the training rows that batches are built from: those of the job, or of one step of a stream.

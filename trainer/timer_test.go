@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parley/internal/exchange"
+	"parley/internal/net/exchange"
 	"parley/internal/param"
 )
 

@@ -15,10 +15,10 @@ package trainer
 import (
 	"context"
 
-	"parley/internal/batch"
-	"parley/internal/exchange"
-	"parley/internal/metric"
+	"parley/internal/net/exchange"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // ShardLoader loads the rows of a dataset by shard.

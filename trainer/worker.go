@@ -3,9 +3,9 @@ package trainer
 import (
 	"slices"
 
-	"parley/internal/exchange"
+	"parley/internal/net/exchange"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // Worker is the state machine of one worker under one term. In each round it pulls the

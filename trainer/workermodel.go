@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

@@ -18,9 +18,9 @@ import (
 
 	"parley/coordinator"
 	"parley/coordinator/coordserver"
-	"parley/internal/display"
-	"parley/internal/pki"
-	"parley/internal/rpc"
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
+	"parley/internal/report/display"
 	"parley/node"
 	"parley/node/upload"
 )

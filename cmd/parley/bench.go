@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard/parsebench"
-	"parley/internal/display"
+	"parley/internal/report/display"
 )
 
 func benchCommand() *cobra.Command {

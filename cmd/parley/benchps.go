@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/display"
+	"parley/internal/report/display"
 	"parley/ps/psbench"
 )
 

@@ -15,12 +15,12 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/stage"
-	"parley/internal/coltype"
-	"parley/internal/datastats"
-	"parley/internal/display"
 	"parley/internal/feature"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
+	"parley/internal/parse/coltype"
 	"parley/internal/plan"
+	"parley/internal/report/display"
 )
 
 // checkOptions are the flags of parley data check.

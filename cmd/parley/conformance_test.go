@@ -21,7 +21,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/model"
 )
 

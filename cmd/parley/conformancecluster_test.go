@@ -20,7 +20,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"

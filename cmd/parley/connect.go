@@ -14,11 +14,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/clock"
 	"parley/internal/job"
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/pki"
-	"parley/internal/rpc"
+	"parley/internal/process/clock"
 	"parley/node"
 	"parley/node/client"
 )

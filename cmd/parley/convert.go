@@ -16,9 +16,9 @@ import (
 	"parley/datashard/convert"
 	"parley/datashard/stage"
 	"parley/internal/artifact"
-	"parley/internal/display"
 	"parley/internal/job"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
+	"parley/internal/report/display"
 	"parley/predict/offline"
 )
 

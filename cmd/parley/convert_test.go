@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/datastats"
+	"parley/internal/feature/datastats"
 )
 
 // peopleData is a small dataset with columns; the first row misses a cell.

@@ -11,7 +11,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/convert"
 	"parley/datashard/stage"
-	"parley/internal/display"
+	"parley/internal/report/display"
 	"parley/node"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/survey"
-	"parley/internal/display"
 	"parley/internal/job"
+	"parley/internal/report/display"
 )
 
 // profileOptions are the flags of parley data profile.

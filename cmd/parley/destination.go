@@ -14,8 +14,8 @@ import (
 	"github.com/google/renameio/v2"
 
 	"parley/internal/artifact"
-	"parley/internal/chart"
-	"parley/internal/source"
+	"parley/internal/report/chart"
+	"parley/internal/storage/source"
 	"parley/predict/scoring"
 )
 

@@ -17,10 +17,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/clock"
-	"parley/internal/display"
-	"parley/internal/pki"
-	"parley/internal/rpc"
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
+	"parley/internal/process/clock"
+	"parley/internal/report/display"
 	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"

@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
-	"parley/internal/display"
+	"parley/internal/diagnostics/require"
 	"parley/internal/job"
-	"parley/internal/require"
+	"parley/internal/report/display"
 	"parley/predict"
 	"parley/predict/evaluate"
 	"parley/predict/offline"

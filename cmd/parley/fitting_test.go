@@ -11,7 +11,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -11,12 +11,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/internal/checkpoint"
 	"parley/internal/job"
+	"parley/internal/net/protocol"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/protocol"
-	"parley/internal/rpc"
+	"parley/internal/storage/checkpoint"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/checkpoint"
-	"parley/internal/display"
 	"parley/internal/job"
+	"parley/internal/report/display"
+	"parley/internal/storage/checkpoint"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/inference"
+	"parley/internal/artifact/inference"
 )
 
 // glmPlace has 40 rows of the group a and 60 of b. In a the amounts are 1, 2, 3, 4, 10 in turn, and in b three

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/display"
+	"parley/internal/report/display"
 )
 
 // healthTimeout is the timeout of parley health.

@@ -17,8 +17,8 @@ import (
 
 	"parley/datashard/stage"
 	"parley/datashard/store"
-	"parley/internal/datafile"
 	"parley/internal/job"
+	"parley/internal/storage/datafile"
 )
 
 // stdinName is how messages name rows that come from standard input.

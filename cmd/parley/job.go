@@ -12,8 +12,8 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/artifact"
-	"parley/internal/display"
 	"parley/internal/job"
+	"parley/internal/report/display"
 	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/display"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
+	"parley/internal/report/display"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )

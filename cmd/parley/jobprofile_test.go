@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"parley/coordinator"
-	"parley/internal/fieldtest"
+	"parley/internal/testing/fieldtest"
 	parleyv1 "parley/proto/parley/v1"
 )
 

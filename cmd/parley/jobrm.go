@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/display"
+	"parley/internal/report/display"
 	"parley/node/client"
 )
 

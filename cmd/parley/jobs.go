@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/display"
+	"parley/internal/report/display"
 	"parley/node"
 	"parley/node/client"
 	"parley/node/httpapi"

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/display"
-	"parley/internal/pki"
+	"parley/internal/net/pki"
+	"parley/internal/report/display"
 )
 
 func keysCommand() *cobra.Command {

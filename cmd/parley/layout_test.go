@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"parley/datashard/shardcache"
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // layoutData is a dataset whose rows are laid out in many ways.

@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"parley/internal/display"
-	"parley/internal/pki"
+	"parley/internal/net/pki"
+	"parley/internal/report/display"
 )
 
 // loginsPath is the file with the tokens of parley login, by the address of their cluster.

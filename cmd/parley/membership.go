@@ -14,11 +14,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/clock"
-	"parley/internal/display"
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/pki"
-	"parley/internal/rpc"
+	"parley/internal/process/clock"
+	"parley/internal/report/display"
 	"parley/node"
 )
 

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/display"
 	"parley/internal/param"
 	"parley/internal/report/comparison"
+	"parley/internal/report/display"
 	"parley/node"
 	"parley/node/mlflow"
 )

@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
-	"parley/internal/display"
 	"parley/internal/param"
+	"parley/internal/report/display"
 )
 
 // verifyResult is what parley model verify --json prints.

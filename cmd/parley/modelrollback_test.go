@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/checkpoint"
 	"parley/internal/param"
+	"parley/internal/storage/checkpoint"
 )
 
 // clickStream is a directory with a stream job, to which a test adds files.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/display"
-	"parley/internal/inference"
+	"parley/internal/artifact/inference"
 	"parley/internal/param"
+	"parley/internal/report/display"
 )
 
 func modelSummaryCommand() *cobra.Command {

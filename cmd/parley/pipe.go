@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
-	"parley/internal/batch"
-	"parley/internal/display"
+	"parley/internal/report/display"
+	"parley/internal/rows/batch"
 	"parley/predict"
 	"parley/predict/scoring"
 )

@@ -14,8 +14,8 @@ import (
 	"time"
 	"unicode"
 
-	"parley/internal/display"
 	"parley/internal/param"
+	"parley/internal/report/display"
 )
 
 // printJSON writes a value as indented JSON.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )

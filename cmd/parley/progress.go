@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/display"
 	"parley/internal/job"
 	"parley/internal/report/comparison"
+	"parley/internal/report/display"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/display"
+	"parley/internal/report/display"
 )
 
 // Messages are built by wrapping, as "key: file: problem: advice". Logs and pipes get that one line. This file lays it

@@ -7,10 +7,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/artifact"
-	"parley/internal/cell"
-	"parley/internal/choice"
-	"parley/internal/coltype"
 	"parley/internal/feature"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/plan/choice"
 	"parley/node/httpapi"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/dictionary"
+	"parley/internal/rows/dictionary"
 	"parley/predict"
 	"parley/predict/offline"
 	"parley/predict/recommend"

@@ -11,7 +11,7 @@ import (
 	"parley/datashard"
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/source"
+	"parley/internal/storage/source"
 	"parley/node"
 	"parley/node/client"
 	"parley/predict"

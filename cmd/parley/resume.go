@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
-	"parley/internal/checkpoint"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/storage/checkpoint"
 	"parley/node/client"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/coltype"
+	"parley/internal/parse/coltype"
 )
 
 // cars is a table whose columns the rules of version 1 read in another way than those of

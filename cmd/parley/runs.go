@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
-	"parley/internal/chart"
-	"parley/internal/display"
 	"parley/internal/param"
+	"parley/internal/report/chart"
 	"parley/internal/report/comparison"
+	"parley/internal/report/display"
 	"parley/node/mlflow"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/pki"
+	"parley/internal/net/pki"
 	"parley/node"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/display"
-	"parley/internal/pki"
-	"parley/internal/rpc"
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
+	"parley/internal/report/display"
 	"parley/node"
 	"parley/serve"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"parley/datashard/shardcache"
+	"parley/internal/diagnostics/require"
 	"parley/internal/job"
-	"parley/internal/require"
 	"parley/node"
 	"parley/serve"
 	"parley/serve/loader"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/display"
+	"parley/internal/report/display"
 	"parley/internal/report/explain"
 	"parley/predict"
 	"parley/predict/corpus"

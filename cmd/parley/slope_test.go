@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/inference"
+	"parley/internal/artifact/inference"
 )
 
 // slopePlace has lines of y with the slope 2 in the city a, which has most rows, and 3 in b. The noise cancels.

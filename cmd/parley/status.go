@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/display"
+	"parley/internal/report/display"
 	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 
 	"parley/internal/artifact"
-	"parley/internal/display"
 	"parley/internal/job"
-	"parley/internal/source"
+	"parley/internal/report/display"
+	"parley/internal/storage/source"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -11,7 +11,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/versions"
+	"parley/internal/stream/versions"
 	"parley/node/client"
 	"parley/predict/scoring"
 )

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/term"
 	"golang.org/x/text/width"
 
-	"parley/internal/display"
+	"parley/internal/report/display"
 )
 
 // terminalWidth returns the columns of standard output, or 0 if it is not a terminal.

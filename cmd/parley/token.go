@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/display"
-	"parley/internal/pki"
+	"parley/internal/net/pki"
+	"parley/internal/report/display"
 	"parley/node"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/pki"
+	"parley/internal/net/pki"
 )
 
 // TestTokens: each role may do what it is for, only with its own jobs, and only until its token is

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/batch"
 	"parley/internal/report/explain"
 	"parley/internal/report/topics"
+	"parley/internal/rows/batch"
 	"parley/predict"
 	"parley/predict/corpus"
 	"parley/predict/offline"

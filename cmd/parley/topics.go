@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
-	"parley/internal/batch"
-	"parley/internal/display"
+	"parley/internal/report/display"
 	"parley/internal/report/explain"
+	"parley/internal/rows/batch"
 	"parley/predict/offline"
 	"parley/predict/scoring"
 )

@@ -16,10 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
-	"parley/internal/checkpoint"
+	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
-	"parley/internal/kind"
-	"parley/internal/warmstart"
+	"parley/internal/job/kind"
+	"parley/internal/storage/checkpoint"
 	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"parley/internal/display"
+	"parley/internal/report/display"
 	"parley/internal/tune"
 )
 

@@ -12,13 +12,13 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/protocol"
+	"parley/internal/net/protocol"
 )
 
 // nextBuild builds Parley with the next version of the protocol between nodes.
 func nextBuild(t *testing.T) string {
 	t.Helper()
-	path, err := filepath.Abs("../../internal/protocol/protocol.go")
+	path, err := filepath.Abs("../../internal/net/protocol/protocol.go")
 	if err != nil {
 		t.Fatal(err)
 	}

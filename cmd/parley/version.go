@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/display"
 	"parley/internal/linalg"
-	"parley/internal/protocol"
+	"parley/internal/net/protocol"
+	"parley/internal/report/display"
 )
 
 // buildInfo is what parley version prints.

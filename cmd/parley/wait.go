@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
-	"parley/internal/clock"
-	"parley/internal/display"
 	"parley/internal/job"
+	"parley/internal/process/clock"
+	"parley/internal/report/display"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )

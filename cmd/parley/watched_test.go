@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 	"parley/node/client"
 )
 

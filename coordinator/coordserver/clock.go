@@ -3,7 +3,7 @@ package coordserver
 import (
 	"time"
 
-	"parley/internal/protocol"
+	"parley/internal/net/protocol"
 )
 
 // pausableClock is a clock that excludes the time during which the coordinator's process was suspended or

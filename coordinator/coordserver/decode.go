@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

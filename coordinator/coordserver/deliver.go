@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/display"
 	"parley/internal/job"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
+	"parley/internal/report/display"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -6,11 +6,11 @@ import (
 
 	"parley/coordinator"
 	"parley/coordinator/report"
-	"parley/internal/checkpoint"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
-	"parley/internal/streamjob"
+	"parley/internal/storage/checkpoint"
+	"parley/internal/stream/streamjob"
 	parleyv1 "parley/proto/parley/v1"
 )
 

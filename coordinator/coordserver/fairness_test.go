@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 	parleyv1 "parley/proto/parley/v1"
 )
 

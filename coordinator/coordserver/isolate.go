@@ -7,8 +7,8 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/job"
-	"parley/internal/panics"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -5,10 +5,10 @@ import (
 	"context"
 	"time"
 
-	"parley/internal/display"
 	"parley/internal/job"
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
+	"parley/internal/report/display"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -16,9 +16,9 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/artifact"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

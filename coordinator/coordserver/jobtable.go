@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"parley/internal/job"
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 	parleyv1 "parley/proto/parley/v1"
 )
 

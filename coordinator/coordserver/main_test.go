@@ -17,11 +17,11 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/job"
-	"parley/internal/metric"
+	"parley/internal/net/protocol"
+	"parley/internal/net/rpc"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/protocol"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

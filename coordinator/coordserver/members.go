@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/net/protocol"
 	"parley/internal/param"
-	"parley/internal/protocol"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"parley/coordinator/report"
 	"parley/internal/artifact"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
+	"parley/internal/net/rpc"
 	"parley/internal/plan"
-	"parley/internal/rpc"
 )
 
 // packedManifests caches the large, serialized parts of orders that derive from a job's manifests. Each is

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"parley/internal/artifact"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 )
 
 // TestLargeTransform: it is compressed once for all orders, and comes back from the job store and in the model's files.

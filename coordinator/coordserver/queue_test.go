@@ -13,8 +13,8 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/job"
+	"parley/internal/net/protocol"
 	"parley/internal/param"
-	"parley/internal/protocol"
 	parleyv1 "parley/proto/parley/v1"
 )
 

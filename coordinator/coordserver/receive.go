@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

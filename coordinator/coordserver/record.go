@@ -11,7 +11,7 @@ import (
 	"parley/coordinator/report"
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
 	parleyv1 "parley/proto/parley/v1"

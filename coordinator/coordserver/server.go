@@ -21,7 +21,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/clock"
+	"parley/internal/net/pki"
+	"parley/internal/net/protocol"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/pki"
-	"parley/internal/protocol"
-	"parley/internal/rpc"
+	"parley/internal/process/clock"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"parley/internal/job"
+	"parley/internal/net/protocol"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/protocol"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

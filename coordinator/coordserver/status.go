@@ -12,10 +12,10 @@ import (
 	"parley/coordinator"
 	"parley/coordinator/report"
 	"parley/internal/artifact"
-	"parley/internal/clock"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/clock"
 	parleyv1 "parley/proto/parley/v1"
 )
 

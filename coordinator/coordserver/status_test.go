@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/fieldtest"
+	"parley/internal/testing/fieldtest"
 	parleyv1 "parley/proto/parley/v1"
 )
 

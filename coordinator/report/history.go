@@ -11,7 +11,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/artifact"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/plan"
 )
 

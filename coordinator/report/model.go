@@ -5,12 +5,12 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/artifact"
-	"parley/internal/dictionary"
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/linalg"
 	"parley/internal/plan"
+	"parley/internal/rows/dictionary"
 )
 
 // Describer is the hook of a kind with keys of its own in model.json.

@@ -10,10 +10,10 @@ import (
 	"parley/coordinator"
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/linalg"
-	"parley/internal/metric"
-	"parley/internal/objective"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

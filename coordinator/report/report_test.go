@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/coordinator"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/plan"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // TableWriter writes rows of raw columns. Close completes the output.

@@ -10,9 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard"
-	"parley/internal/cell"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/parse/cell"
 )
 
 // cellTargets hold columns of cells.

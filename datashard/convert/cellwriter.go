@@ -5,9 +5,9 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/jsonl"
-	"parley/internal/cell"
-	"parley/internal/decimal"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 // appendJSON appends a cell as JSON. Numbers and booleans get no quotes, and markers such as NA among numbers become null.

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/decimal"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 // outputColumn describes how a column is written to the new file.

@@ -10,8 +10,8 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/format/columnar"
-	"parley/internal/cell"
 	"parley/internal/feature"
+	"parley/internal/parse/cell"
 )
 
 // typesOf returns the types of the columns of an arrow or parquet file, and the columns of

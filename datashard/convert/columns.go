@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // columns infers the output types in one pass over all cells, and a second one if there are datetimes.

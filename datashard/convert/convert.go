@@ -20,8 +20,8 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/format/columnar"
-	"parley/internal/coltype"
 	"parley/internal/param"
+	"parley/internal/parse/coltype"
 	"parley/internal/plan"
 )
 

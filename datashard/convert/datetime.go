@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"math"
 
-	"parley/internal/cell"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 )
 
 // zoneKind says whether a datetime value has no time zone, UTC, or another offset.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // rowWriter writes sparse rows.

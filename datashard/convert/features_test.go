@@ -14,10 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard"
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // sparseSources are sources whose rows are features.

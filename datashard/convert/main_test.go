@@ -12,10 +12,10 @@ import (
 	"go.uber.org/goleak"
 
 	"parley/datashard"
-	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // partWriter returns the writer of these columns: to a single file, or to several.

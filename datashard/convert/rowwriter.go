@@ -9,9 +9,9 @@ import (
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/npz"
 	"parley/datashard/format/vw"
-	"parley/internal/batch"
-	"parley/internal/decimal"
 	"parley/internal/param"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/batch"
 )
 
 // maxDense limits the columns of dense output, so that the jsonl reader's limit on fields is not exceeded.

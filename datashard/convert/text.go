@@ -5,7 +5,7 @@ import (
 
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // flushBytes is how much text is buffered before it is compressed or written.

@@ -16,12 +16,12 @@ import (
 	"parley/datashard"
 	"parley/datashard/stage"
 	"parley/datashard/stream"
-	"parley/internal/datastats"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
-	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/process/panics"
+	"parley/internal/stream/streamjob"
 )
 
 // Feed reads the stream of a job. Close ends its use.

@@ -10,15 +10,15 @@ import (
 	"parley/datashard"
 	"parley/datashard/lake/avro"
 	"parley/datashard/stream"
-	"parley/internal/cell"
-	"parley/internal/coltype"
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 	"parley/internal/plan"
-	"parley/internal/segment"
-	"parley/internal/streamjob"
+	"parley/internal/stream/segment"
+	"parley/internal/stream/streamjob"
 )
 
 // HeadRows bounds the rows of the head. It is the size of the sample that other jobs are standardized by.

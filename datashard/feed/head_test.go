@@ -11,7 +11,7 @@ import (
 	"parley/datashard/stream"
 	"parley/internal/job"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/stream/streamjob"
 )
 
 func TestHeadSpansSegmentsWithFewRows(t *testing.T) {

@@ -2,7 +2,7 @@ package feed
 
 import (
 	"parley/datashard/stream"
-	"parley/internal/streamjob"
+	"parley/internal/stream/streamjob"
 )
 
 // A segment may have few rows or none: in a compacted topic, in a closed shard, or because of a condition. The head

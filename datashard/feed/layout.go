@@ -9,13 +9,13 @@ import (
 
 	"parley/datashard/lake/avro"
 	"parley/datashard/stream"
-	"parley/internal/datastats"
 	"parley/internal/feature"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/segment"
-	"parley/internal/streamjob"
+	"parley/internal/stream/segment"
+	"parley/internal/stream/streamjob"
 )
 
 // cut cuts a segment that is read with the layout of its stream.

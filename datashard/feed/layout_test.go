@@ -19,7 +19,7 @@ import (
 	"parley/datashard/stream"
 	"parley/internal/job"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/stream/streamjob"
 )
 
 // topicJob is a job on the topic rows of a fake broker.

@@ -7,16 +7,16 @@ import (
 	"slices"
 
 	"parley/datashard"
-	"parley/internal/batch"
-	"parley/internal/choice"
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/linalg"
-	"parley/internal/objective"
-	"parley/internal/outlier"
+	"parley/internal/numeric/objective"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/plan/choice"
+	"parley/internal/rows/batch"
+	"parley/internal/stream/outlier"
+	"parley/internal/stream/streamjob"
 )
 
 // SchemaOf describes the rows of a job whose loss is settled. t may be nil.

@@ -6,9 +6,9 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/stream"
-	"parley/internal/panics"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/process/panics"
+	"parley/internal/stream/streamjob"
 )
 
 type panickingSource struct{ stream.Source }

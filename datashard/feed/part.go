@@ -9,16 +9,16 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/stream"
-	"parley/internal/batch"
-	"parley/internal/drift"
+	"parley/internal/diagnostics/drift"
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/kind"
-	"parley/internal/objective"
-	"parley/internal/outlier"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/rows/batch"
+	"parley/internal/stream/outlier"
+	"parley/internal/stream/streamjob"
 )
 
 // rowFormat is what all segments of a job have in common.

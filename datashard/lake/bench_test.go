@@ -12,7 +12,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/lake"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 const benchRows = 200_000

@@ -11,7 +11,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // EqualityDeletes deletes all rows whose values in some columns equal those of a row of a delete

@@ -10,7 +10,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"parley/datashard/lake"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // keyed writes a row for each number, with a UUID and a time of day that are made of it.

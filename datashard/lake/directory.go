@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/panics"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // Directory gives access to the files of a table.

@@ -17,7 +17,7 @@ import (
 
 	"parley/datashard/lake/condition"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Table is one version of a table.

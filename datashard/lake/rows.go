@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // RowReader reads the rows of a data file in order, with the table's schema and without deleted

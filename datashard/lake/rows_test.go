@@ -13,7 +13,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/lake"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // numbered writes a file with the columns id, 0, 1, 2, …, and rest, which is id%7 or none.

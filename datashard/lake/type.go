@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/decimal"
-	"parley/internal/table"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 // Type is the type of a column, named as columnar.Field names it for a Parquet file.

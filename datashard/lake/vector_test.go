@@ -11,8 +11,8 @@ import (
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
 	"parley/datashard/lake"
-	"parley/internal/fuzztest"
 	"parley/internal/param"
+	"parley/internal/testing/fuzztest"
 )
 
 // The cookies that begin a 32-bit Roaring bitmap without and with run containers.

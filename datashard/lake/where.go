@@ -5,7 +5,7 @@ import (
 
 	"parley/datashard/lake/condition"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // ColumnStats are the statistics of a column in a data file, from the table's metadata. The zero

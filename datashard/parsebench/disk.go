@@ -11,10 +11,10 @@ import (
 	"parley/datashard"
 	"parley/datashard/format/libsvm"
 	"parley/datashard/shardcache"
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // blocks of a cache that is written and read: of some hundred KB each, as

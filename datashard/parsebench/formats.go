@@ -14,9 +14,9 @@ import (
 	"parley/datashard/format/csv"
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
-	"parley/internal/batch"
-	"parley/internal/decimal"
-	"parley/internal/table"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 	"parley/internal/text"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // featureType is that of a row's nonzeros. A list of structs has one array of

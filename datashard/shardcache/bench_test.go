@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // benchShapes are those of a usual shard and of the smallest.

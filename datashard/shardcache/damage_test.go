@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // replant makes a file of a cache anew.

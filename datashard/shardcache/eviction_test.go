@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // shards puts shards first to last-1 of a key and returns the bytes of each file.

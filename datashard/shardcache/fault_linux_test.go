@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // disk mounts a file system of so many bytes for the duration of the test.

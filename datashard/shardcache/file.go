@@ -12,8 +12,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/internal/batch"
-	"parley/internal/checksum"
+	"parley/internal/rows/batch"
+	"parley/internal/storage/checksum"
 )
 
 // errDamaged says that a file is not what writeFile writes for the shard.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"sync"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // shardIdentity says which shard of which dataset a cache file holds.

@@ -13,7 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // A file is what arrow-go writes, byte for byte, though only one file of each

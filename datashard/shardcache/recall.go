@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"parley/internal/checksum"
+	"parley/internal/storage/checksum"
 )
 
 // minFileAge is how long files must have been left alone for a text about them to be kept:

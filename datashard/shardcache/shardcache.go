@@ -33,8 +33,8 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // Version is that of the files' layout. It belongs into what a key is the hash

@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // clock is a time that tests set.

@@ -19,8 +19,8 @@ import (
 	"parley/datashard/store/mongodb"
 	"parley/datashard/store/neo4j"
 	"parley/datashard/store/postgres"
-	"parley/internal/checkpoint"
 	"parley/internal/param"
+	"parley/internal/storage/checkpoint"
 )
 
 // readers open the tables of stores, by the scheme of their address.

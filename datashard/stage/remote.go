@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/checkpoint"
-	"parley/internal/datafile"
-	"parley/internal/panics"
 	"parley/internal/param"
+	"parley/internal/process/panics"
+	"parley/internal/storage/checkpoint"
+	"parley/internal/storage/datafile"
 )
 
 // NewRemoteOutputDir begins a directory in an object store, which holds what lies below its URL. The

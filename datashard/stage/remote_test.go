@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"parley/datashard/store"
-	"parley/internal/checkpoint"
-	"parley/internal/datafile"
+	"parley/internal/storage/checkpoint"
+	"parley/internal/storage/datafile"
 )
 
 // bucket is an object store in a folder, of which writes of some names fail.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"parley/datashard/store"
-	"parley/internal/checkpoint"
-	"parley/internal/datafile"
+	"parley/internal/storage/checkpoint"
+	"parley/internal/storage/datafile"
 )
 
 // usedFile is beside the rows of a directory in a remote Area, and tells its usage: an object store

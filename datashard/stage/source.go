@@ -6,7 +6,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/lake/catalog"
 	"parley/datashard/store"
-	"parley/internal/datastats"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/plan"
 )

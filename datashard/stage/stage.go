@@ -18,10 +18,10 @@ import (
 	"parley/datashard"
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
-	"parley/internal/checkpoint"
-	"parley/internal/panics"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/process/panics"
+	"parley/internal/rows/table"
+	"parley/internal/storage/checkpoint"
 )
 
 // ManifestFile is the name of the manifest in a directory.

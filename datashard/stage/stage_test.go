@@ -13,7 +13,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
 	"parley/internal/job"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // counted is a store of the numbers from 0, whose parts are runs of them.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // AddressOf returns an address without its possible secrets: the user, the password and the query

@@ -7,7 +7,7 @@ import (
 	"context"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Request says which rows to read from a store.

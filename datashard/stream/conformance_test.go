@@ -15,8 +15,8 @@ import (
 	"parley/datashard"
 	"parley/internal/feature"
 	"parley/internal/param"
-	"parley/internal/segment"
-	"parley/internal/table"
+	"parley/internal/rows/table"
+	"parley/internal/stream/segment"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

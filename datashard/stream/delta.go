@@ -12,7 +12,7 @@ import (
 	"parley/datashard/lake"
 	"parley/datashard/lake/delta"
 	"parley/internal/param"
-	"parley/internal/segment"
+	"parley/internal/stream/segment"
 )
 
 // deltaTable is a Source for a Delta table: a snapshot of the version at which reading began, and then the

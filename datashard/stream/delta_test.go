@@ -11,7 +11,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // testTable is a Delta table with the column id and the partition column day.

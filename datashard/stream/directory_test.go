@@ -17,7 +17,7 @@ import (
 
 	"parley/datashard"
 	"parley/internal/param"
-	"parley/internal/permit"
+	"parley/internal/storage/permit"
 )
 
 // testDir is a directory with a clock of its own, which dates its files.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"parley/datashard"
-	"parley/internal/datafile"
 	"parley/internal/param"
+	"parley/internal/storage/datafile"
 )
 
 // rotationTries is how often the directory is listed if files move while they are examined.

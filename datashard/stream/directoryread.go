@@ -7,8 +7,8 @@ import (
 	"io/fs"
 
 	"parley/datashard"
-	"parley/internal/datafile"
 	"parley/internal/param"
+	"parley/internal/storage/datafile"
 )
 
 func (d *directory) Read(ctx context.Context, s Segment) (*Data, error) {

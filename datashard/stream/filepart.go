@@ -12,8 +12,8 @@ import (
 	"slices"
 
 	"parley/datashard"
-	"parley/internal/datafile"
 	"parley/internal/job"
+	"parley/internal/storage/datafile"
 )
 
 // fileMark is an Offset in a file.

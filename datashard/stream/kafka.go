@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"parley/datashard/store"
-	"parley/internal/panics"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // kafka is a Source for a topic. It belongs to no consumer group and commits nothing. It sends its own

@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"parley/internal/param"
-	"parley/internal/permit"
+	"parley/internal/storage/permit"
 )
 
 // testTopic is a topic of a fake broker, or of the real one at PARLEY_TEST_KAFKA (HOST:PORT).

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"parley/internal/param"
-	"parley/internal/segment"
+	"parley/internal/stream/segment"
 )
 
 func TestKafkaSeek(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/panics"
 	"parley/internal/param"
-	"parley/internal/segment"
+	"parley/internal/process/panics"
+	"parley/internal/stream/segment"
 )
 
 // kinesis is a Source for a stream of Amazon Kinesis, whose partitions are its shards. Sequence numbers are

@@ -18,7 +18,7 @@ import (
 
 	"parley/datashard/store"
 	"parley/internal/param"
-	"parley/internal/source"
+	"parley/internal/storage/source"
 )
 
 // kinesisAPI calls the four operations of Kinesis that reading needs, with the credentials and the signer of

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"parley/internal/clock"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 )
 
 // idleProgress is how often the position of an idle shard records that nothing has arrived. Without that, a

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"parley/datashard"
-	"parley/internal/datafile"
 	"parley/internal/param"
+	"parley/internal/storage/datafile"
 )
 
 // fileOrder orders the files of a directory: by modification time in nanoseconds, then by name.

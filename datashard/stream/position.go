@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"parley/internal/param"
-	"parley/internal/segment"
+	"parley/internal/stream/segment"
 )
 
 // These types are defined in package segment, because the coordinator needs them too.

@@ -17,7 +17,7 @@ import (
 	"parley/datashard/lake/avro"
 	"parley/datashard/store"
 	"parley/internal/param"
-	"parley/internal/source"
+	"parley/internal/storage/source"
 )
 
 // registry is a client of the REST API of Confluent's schema registry. It is safe for concurrent use.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"parley/datashard"
-	"parley/internal/datafile"
 	"parley/internal/param"
+	"parley/internal/storage/datafile"
 )
 
 // bucket serves a directory as s3://bucket/.

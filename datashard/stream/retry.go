@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"parley/internal/clock"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 )
 
 // retry calls try until it succeeds, fails with an error that is not Retryable, or the timeout has passed.

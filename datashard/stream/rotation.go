@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"parley/datashard"
-	"parley/internal/datafile"
+	"parley/internal/storage/datafile"
 )
 
 // rotation finds the files in which the marks of a position are now, after files were renamed, compressed, or copied

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"parley/internal/datafile"
 	"parley/internal/param"
-	"parley/internal/segment"
+	"parley/internal/storage/datafile"
+	"parley/internal/stream/segment"
 )
 
 // badStart is the error of a start that a source does not have.

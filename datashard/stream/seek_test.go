@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"parley/internal/param"
-	"parley/internal/segment"
+	"parley/internal/stream/segment"
 )
 
 func (r *reader) startAt(start segment.Start) *reader {

@@ -28,7 +28,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/lake/delta"
 	"parley/internal/param"
-	"parley/internal/segment"
+	"parley/internal/stream/segment"
 )
 
 // Source is a stream of rows in partitions. Rows are ordered within a partition.

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 )
 
 // labelClasses are the values of a column as a label, in which Yes equals yes, and 1 equals 1.0.

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/decimal"
 	"parley/internal/feature"
-	"parley/internal/stats"
-	"parley/internal/table"
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 // Column is the profile of one column. Bad rows are excluded.

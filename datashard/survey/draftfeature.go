@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
 	"parley/internal/feature"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 )
 
 // features writes data.features and data.text. Excluded columns appear as comments, with the reason.

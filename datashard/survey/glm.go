@@ -6,16 +6,16 @@ import (
 	"gonum.org/v1/gonum/floats"
 	"gonum.org/v1/gonum/stat"
 
-	"parley/internal/batch"
-	"parley/internal/glm"
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
+	"parley/internal/numeric/smallfit"
+	"parley/internal/rows/batch"
 )
 
 // A sampleModel is a generalized linear model of the sampled rows. The draft asks it which of two
 // forms of a job fits the data better.
 type sampleModel struct {
-	*glm.Fit
+	*smallfit.Fit
 	residuals  []float64 // prediction minus label
 	dispersion float64   // how much more the labels vary than the loss assumes
 }
@@ -36,7 +36,7 @@ func fitModel(lossName string, x [][]float64, y, exposure []float64) *sampleMode
 		meanExposure := stat.Mean(exposure, nil)
 		labels.Rate /= meanExposure
 	}
-	problem := glm.Problem{Loss: loss, Rows: rows, Offset: loss.NullMargin(labels), L2: slices.Repeat([]float64{ridge}, len(x)),
+	problem := smallfit.Problem{Loss: loss, Rows: rows, Offset: loss.NullMargin(labels), L2: slices.Repeat([]float64{ridge}, len(x)),
 		Converged: func(before, after float64) bool { return !(before-after > 0.05) }}
 	problem.L2[0] = 0
 	m := &sampleModel{Fit: problem.Minimize(len(x)), residuals: make([]float64, len(y)), dispersion: 1}

@@ -3,7 +3,7 @@ package survey
 import (
 	"math"
 
-	"parley/internal/stats"
+	"parley/internal/numeric/stats"
 )
 
 // maxBins bounds the bars of a histogram.

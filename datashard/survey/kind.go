@@ -3,8 +3,8 @@ package survey
 import (
 	"strings"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 )
 
 // Type is the inferred type of a column.

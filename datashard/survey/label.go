@@ -6,10 +6,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"parley/internal/coltype"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/parse/coltype"
 )
 
 // Common names of labels, the most reliable first. Amounts are features as often as labels, and traits hardly ever

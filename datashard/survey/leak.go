@@ -3,7 +3,7 @@ package survey
 import (
 	"strconv"
 
-	"parley/internal/leakage"
+	"parley/internal/diagnostics/leakage"
 )
 
 // These limits are looser than those of the warning in training, since a profile only suggests what to look at.

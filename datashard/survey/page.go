@@ -5,7 +5,7 @@ import (
 	"io"
 	"path"
 
-	"parley/internal/chart"
+	"parley/internal/report/chart"
 )
 
 // WritePage writes the survey as a self-contained HTML page.

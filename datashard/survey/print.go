@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"parley/internal/display"
 	"parley/internal/feature"
+	"parley/internal/report/display"
 )
 
 // Width is the number of columns of a terminal that Print needs to show everything.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"parley/internal/job"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 )
 

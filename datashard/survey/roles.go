@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode"
 
-	"parley/internal/datastats"
-	"parley/internal/objective"
+	"parley/internal/feature/datastats"
+	"parley/internal/numeric/objective"
 )
 
 // The names of columns with a role, as plainName has them, and words in such names.

@@ -6,8 +6,8 @@ import (
 
 	"gonum.org/v1/gonum/stat"
 
-	"parley/internal/cell"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 )
 
 // The sample has as many rows as make sampleCells cells, within these bounds.

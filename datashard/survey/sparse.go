@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"parley/datashard"
-	"parley/internal/batch"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // SparseStats describe a dataset of sparse rows.

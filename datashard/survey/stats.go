@@ -9,7 +9,7 @@ import (
 
 	"gonum.org/v1/gonum/stat"
 
-	"parley/internal/stats"
+	"parley/internal/numeric/stats"
 )
 
 // cellStats counts cells by type, and accumulates their lengths and moments.

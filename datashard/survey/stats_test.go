@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/stats"
+	"parley/internal/numeric/stats"
 )
 
 // TestEstimates fills the room of a column, so that the rest is estimated.

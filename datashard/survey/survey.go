@@ -21,12 +21,12 @@ import (
 	"slices"
 
 	"parley/datashard"
-	"parley/internal/cell"
-	"parley/internal/coltype"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Survey is the profile of a dataset.

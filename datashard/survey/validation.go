@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/coltype"
 	"parley/internal/feature"
+	"parley/internal/parse/coltype"
 	"parley/internal/plan"
 )
 

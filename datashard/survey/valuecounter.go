@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"parley/internal/stats"
+	"parley/internal/numeric/stats"
 )
 
 // maxDistinct is the number of distinct values per column that are counted exactly.

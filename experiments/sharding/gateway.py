@@ -89,8 +89,8 @@ def listens(port: int) -> bool:
 
 @contextmanager
 def serve(work: Path) -> Iterator[Proxy]:
-    """Runs the versitygw that the tests of internal/source use. The first call compiles it."""
-    module = ROOT / "internal/source/s3test"
+    """Runs the versitygw that the tests of internal/storage/source use. The first call compiles it."""
+    module = ROOT / "internal/storage/source/s3test"
     binary = subprocess.check_output(["go", "-C", str(module), "tool", "-n", "versitygw"], text=True).strip()
     objects, metadata, port = work / "objects", work / "metadata", free_port()
     objects.mkdir()

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Trains whole jobs with TLS over internal/duplex and over grpc-go, between two network namespaces. One has the
+# Trains whole jobs with TLS over internal/net/duplex and over grpc-go, between two network namespaces. One has the
 # coordinator and the server, the other the trainer. It needs Linux, root, ip and tc.
 #
 #   experiments/wire/links.sh PARLEY [PAIRS [RATE...]]

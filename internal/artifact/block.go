@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 )
 

@@ -4,7 +4,7 @@ import (
 	"io"
 	"slices"
 
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
 )
 
 // Centers returns those of the earlier model, by the columns of the new one.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/feature"
-	"parley/internal/kind"
-	"parley/internal/objective"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/objective"
+	"parley/internal/rows/batch"
 )
 
 // TensorsOf returns the tensors of a parameter file, for a model with a layout.

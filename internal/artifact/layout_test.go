@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sort"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

@@ -21,11 +21,11 @@ import (
 	"path/filepath"
 	"slices"
 
-	"parley/internal/dictionary"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
+	"parley/internal/rows/dictionary"
 )
 
 // Names within an output directory.

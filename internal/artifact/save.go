@@ -13,8 +13,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/panics"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // Save writes a model to output/model atomically, and returns it with its hashes set. fill writes the values of

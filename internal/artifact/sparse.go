@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/plan"
 )
 

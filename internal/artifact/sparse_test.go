@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 )
 

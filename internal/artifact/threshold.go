@@ -1,6 +1,6 @@
 package artifact
 
-import "parley/internal/kind"
+import "parley/internal/job/kind"
 
 // DecisionThreshold returns the value above which a binary classifier's prediction stands for the positive
 // class. It is a probability, or a margin for hinge. Without model.threshold it is 0.5, or 0 for hinge.

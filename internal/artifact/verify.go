@@ -14,8 +14,8 @@ import (
 	"runtime"
 	"slices"
 
-	"parley/internal/panics"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // Verify opens a model as Open does and checks all of it: the SHA-256 of every

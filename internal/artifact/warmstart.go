@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 )
 

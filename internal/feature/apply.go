@@ -3,10 +3,10 @@ package feature
 import (
 	"fmt"
 
-	"parley/internal/batch"
-	"parley/internal/coltype"
-	"parley/internal/compat"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 	"parley/internal/text"
 )
 

@@ -3,7 +3,7 @@ package feature
 import (
 	"slices"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // noColumn is the column of a row without a nonzero in a slot.

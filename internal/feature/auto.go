@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
 	"parley/internal/param"
-	"parley/internal/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 const (

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // benchmarkData is the excerpt of flights, over and over, as a format's parser

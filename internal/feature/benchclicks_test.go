@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 const clickBlocks, clickRows, clickIntegers, clickIDs = 64, 512, 13, 26

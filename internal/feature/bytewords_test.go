@@ -8,12 +8,12 @@ import (
 
 	"github.com/twmb/murmur3"
 
-	"parley/internal/batch"
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/decimal"
 	"parley/internal/job"
-	"parley/internal/stats"
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/batch"
 )
 
 // shortCells returns a column of random cells that resemble numbers, ids, amounts and booleans.

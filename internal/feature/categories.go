@@ -3,8 +3,8 @@ package feature
 import (
 	"math"
 
-	"parley/internal/cell"
-	"parley/internal/dictionary"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/dictionary"
 )
 
 // categoryCounts counts how often each category occurs. Once it exceeds its limit of distinct values or of bytes, it is

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/linalg"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // columnBinding is a featureConfig with the positions of its columns in a batch. Absent columns have -1.

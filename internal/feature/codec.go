@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/murmur3"
 
-	"parley/internal/cell"
-	"parley/internal/dictionary"
+	"parley/internal/numeric/stats"
 	"parley/internal/param"
-	"parley/internal/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/dictionary"
 )
 
 // A marshaled Fit consists of fitMagic, which ends with the format's version, the plan's fingerprint, the values that

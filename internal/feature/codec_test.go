@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/cell"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 )
 
 // sealed returns a Fit's bytes with their checksum made right.

@@ -3,8 +3,8 @@ package feature
 import (
 	"math"
 
-	"parley/internal/stats"
-	"parley/internal/table"
+	"parley/internal/numeric/stats"
+	"parley/internal/rows/table"
 )
 
 // The values of a dictionary-encoded column are parsed, profiled, hashed and looked up once, by the

@@ -9,10 +9,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/batch"
-	"parley/internal/compat"
 	"parley/internal/job"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // encoded returns the wanted columns of all rows dictionary-encoded, with repeated and unused values.

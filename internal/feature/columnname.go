@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/batch"
-	"parley/internal/cell"
-	"parley/internal/dictionary"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/dictionary"
 )
 
 // TakesSparse reports whether the input rows are sparse, as in libsvm, rather than a table.

@@ -7,12 +7,12 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/compat"
-	"parley/internal/display"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/report/display"
+	"parley/internal/rows/table"
 	"parley/internal/text"
 )
 

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/linalg"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // features compiles data.features. If that lists no features, the remaining columns are left to type inference.

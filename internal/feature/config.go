@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
 	"parley/internal/job"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // featureConfig is the part of a Transform that comes from the job rather than from the data, with

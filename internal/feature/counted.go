@@ -1,8 +1,8 @@
 package feature
 
 import (
-	"parley/internal/batch"
-	"parley/internal/stats"
+	"parley/internal/numeric/stats"
+	"parley/internal/rows/batch"
 )
 
 // findCounts sets how many rows each row of a batch stands for, if the weights are counts. Labels, dictionaries,

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
-	"parley/internal/stats"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
 )
 
 // maxFine is the number of combinations up to which a cross with bins counts exact numbers. Beyond it, they are rounded

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
-	"parley/internal/stats"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 )
 
 // clockParts are the datetime parts that an inferred column may get as features.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"math"
 
-	"parley/internal/stats"
-	"parley/internal/table"
+	"parley/internal/numeric/stats"
+	"parley/internal/rows/table"
 )
 
 // Most columns have far fewer distinct values than rows. So a Fit first counts the values of a batch,

@@ -3,12 +3,12 @@ package feature
 import (
 	"fmt"
 
-	"parley/internal/batch"
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
-	"parley/internal/dictionary"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/dictionary"
 )
 
 // Events describes rows that are events: a user has had an item, with a weight (see batch.CSR.Event). Unlike

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/internal/numeric/stats"
 	"parley/internal/param"
-	"parley/internal/stats"
 )
 
 // Model rows have float32 labels, which cannot tell 43211503 from 43211504. A Transform therefore recodes labels that

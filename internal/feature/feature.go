@@ -13,7 +13,7 @@
 // Sparse formats (libsvm, vw, bags of words) arrive as batch.CSR, and are counted, hashed, scaled and weighted here
 // too. Package cell parses single values, coltype infers column types, and stats has the mergeable statistics.
 //
-// datashard calls this package, and internal/datastats merges the Fits. A Plan and a Transform are
+// datashard calls this package, and internal/feature/datastats merges the Fits. A Plan and a Transform are
 // immutable and safe for concurrent use. A Fit and an Applier are not.
 package feature
 
@@ -21,12 +21,12 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 	"parley/internal/text"
 )
 

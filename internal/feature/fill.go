@@ -5,7 +5,7 @@ import (
 	"math"
 	"strconv"
 
-	"parley/internal/cell"
+	"parley/internal/parse/cell"
 )
 
 // fill computes the slots of a feature. What they hold for bad rows is undefined.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/compat"
-	"parley/internal/dictionary"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/rows/dictionary"
 )
 
 // Finish returns the fitted Transform. An Invalid error names the feature that cannot be built, and says why.

@@ -3,12 +3,12 @@ package feature
 import (
 	"math"
 
-	"parley/internal/batch"
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
-	"parley/internal/stats"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 	"parley/internal/text"
 )
 

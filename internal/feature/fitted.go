@@ -5,8 +5,8 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
 )
 
 // Fitted describes a feature of a Transform, for code that computes it in another language. Its fields are

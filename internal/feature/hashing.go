@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/murmur3"
 
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // fillHashes sets the hashed column of each row's category of feature i.

@@ -1,10 +1,10 @@
 package feature
 
 import (
-	"parley/internal/batch"
-	"parley/internal/cell"
+	"parley/internal/parse/cell"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // Features are fitted to the training rows alone. If held-out rows helped to choose a dictionary, a rare category would

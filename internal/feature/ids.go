@@ -4,11 +4,11 @@ import (
 	"math/bits"
 	"strconv"
 
-	"parley/internal/batch"
-	"parley/internal/compat"
-	"parley/internal/dictionary"
-	"parley/internal/stats"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/dictionary"
+	"parley/internal/rows/table"
 )
 
 // A small id is the usual spelling of an integer from 0 to below smallIDs. Most logs have only these. They index a

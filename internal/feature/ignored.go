@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
 	"parley/internal/param"
-	"parley/internal/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 )
 
 // Reasons for which columns are ignored.

@@ -3,11 +3,11 @@ package feature
 import (
 	"cmp"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
-	"parley/internal/stats"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // profileMode says whether a Fit profiles a column, and whether as numbers or as datetimes.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
 )
 
 // With compat.Infinities, numeric and binned features take inf and -inf, which a division by zero leaves in a table. Such

@@ -3,9 +3,9 @@ package feature
 import (
 	"slices"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 )
 
 // Input is a column that the model reads for prediction.

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
-	"parley/internal/dictionary"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/dictionary"
 	"parley/internal/text"
 )
 

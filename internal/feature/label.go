@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 )
 
 // badLabel is the error code of rows without a usable label.

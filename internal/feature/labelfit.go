@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // labelStats counts labels. If there are too many distinct ones (param.TooManyLabels), it drops the

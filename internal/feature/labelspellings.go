@@ -3,11 +3,11 @@ package feature
 import (
 	"fmt"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // classesOfLabels returns the class of each label of all rows, or nil if each is a class of its own. A warm start keeps

@@ -3,7 +3,7 @@ package feature
 import (
 	"math"
 
-	"parley/internal/stats"
+	"parley/internal/numeric/stats"
 )
 
 // LargestValue is the value of largest magnitude in sparse data, and where it is.

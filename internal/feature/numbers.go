@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
-	"parley/internal/decimal"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 // numericCells are the cells of a column parsed as numbers.

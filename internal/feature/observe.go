@@ -1,9 +1,9 @@
 package feature
 
 import (
-	"parley/internal/cell"
-	"parley/internal/compat"
-	"parley/internal/stats"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
 )
 
 // ForEvaluation tells the Applier that its rows measure a trained model. Labels are read as in ForTraining, and rows

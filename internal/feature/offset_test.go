@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // TestVacateColumn: a feature that is hashed to the offset's column collides with the column before. The row in front stays.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/stats"
+	"parley/internal/numeric/stats"
 )
 
 // TestFarNumbers: a few enormous numbers leave mean and deviation as they are without them,

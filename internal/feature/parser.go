@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
-	"parley/internal/decimal"
-	"parley/internal/dictionary"
+	"parley/internal/job/compat"
 	"parley/internal/linalg"
-	"parley/internal/stats"
-	"parley/internal/table"
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/dictionary"
+	"parley/internal/rows/table"
 )
 
 // cellState says whether a cell that must be a number or a datetime is present, missing or invalid.

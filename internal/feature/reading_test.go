@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/batch"
-	"parley/internal/cell"
-	"parley/internal/coltype"
 	"parley/internal/job"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/batch"
 )
 
 // inferred fits d twice, as training does when the first pass has found the types of the columns.

@@ -4,11 +4,11 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
-	"parley/internal/cell"
-	"parley/internal/decimal"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // labelCoding says how a Transform recodes labels. The zero value leaves them unchanged.

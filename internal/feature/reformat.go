@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // NumericInputs returns the numeric input columns whose notation can be inferred.

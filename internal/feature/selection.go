@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 )
 
 // featureEntry is an item of data.features for a single column, after lists and patterns are expanded.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 )
 
 // numberOf returns the position of the numeric feature of a column, or -1.

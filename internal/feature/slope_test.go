@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
 	"parley/internal/job"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 )
 
 var slopeByC = job.Feature{Cross: []string{"x", "c"}, Slope: true}

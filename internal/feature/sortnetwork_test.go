@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/batch"
 	"parley/internal/job"
+	"parley/internal/rows/batch"
 )
 
 func TestMergeExchange(t *testing.T) {

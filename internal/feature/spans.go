@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/cell"
 	"parley/internal/linalg"
+	"parley/internal/parse/cell"
 )
 
 // Span describes the columns of one feature, from First up to End, for additive models.

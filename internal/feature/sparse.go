@@ -1,9 +1,9 @@
 package feature
 
 import (
-	"parley/internal/batch"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // ApplySparse transforms sparse rows in place: it weights term counts, scales values and hashes columns. It adds rows

@@ -6,9 +6,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 func csr(labels []float32, rows ...map[uint32]float32) *batch.CSR {

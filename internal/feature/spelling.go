@@ -5,10 +5,10 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
-	"parley/internal/decimal"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 // category returns a cell as a category, which is valid until the next call. With compat.UnicodeNFC it is normalized,

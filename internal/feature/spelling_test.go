@@ -3,10 +3,10 @@ package feature
 import (
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/compat"
 	"parley/internal/job"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // TestNamesSpeltOtherwise: the same name counts in a file that another program has written.

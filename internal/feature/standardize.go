@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/compat"
-	"parley/internal/stats"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
 )
 
 // Ranges of numbers relative to their magnitude, below which a feature is centered before it is rounded to float32.

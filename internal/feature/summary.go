@@ -3,7 +3,7 @@ package feature
 import (
 	"fmt"
 
-	"parley/internal/cell"
+	"parley/internal/parse/cell"
 )
 
 // Summary is what a Fit reports about the data.

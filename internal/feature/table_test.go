@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // data is a table of cells for tests; "" is missing.

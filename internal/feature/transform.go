@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/compat"
-	"parley/internal/dictionary"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/rows/dictionary"
 	"parley/internal/text"
 )
 

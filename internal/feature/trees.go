@@ -7,10 +7,10 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 )
 
 // This file has what differs under Spec.Trees.

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"parley/internal/cell"
+	"parley/internal/parse/cell"
 )
 
 func trendOf(column string) featureSpec {

@@ -5,9 +5,9 @@ import (
 	"math"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 func typedBatch() *table.Batch {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/murmur3"
 
-	"parley/internal/cell"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 )
 
 // maxUnique is the number of rows up to which uniqueness is checked.

@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
-	"parley/internal/cell"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // UnseenCounter counts the values that a model was not trained on: categories that the training data lacked or had

@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
 	"parley/internal/param"
-	"parley/internal/stats"
+	"parley/internal/parse/cell"
 	"parley/internal/text"
 )
 

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/cell"
-	"parley/internal/coltype"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
 	"parley/internal/param"
-	"parley/internal/stats"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // CategoryWarnings warns of doubtful categorical features in t, the result of Finish.

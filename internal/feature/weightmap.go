@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"parley/internal/coltype"
-	"parley/internal/table"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // mapKey returns the key of data.label.map or data.weight.map that a cell matches: itself, another spelling of it, or *.

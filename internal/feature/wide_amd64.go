@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"parley/internal/linalg"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // wide says that the AVX2 kernels are used. Tests change it.

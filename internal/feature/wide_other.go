@@ -2,7 +2,7 @@
 
 package feature
 
-import "parley/internal/table"
+import "parley/internal/rows/table"
 
 func (murmurPrefix) hashWide([]uint32, *table.Column, uint32) int { return 0 }
 

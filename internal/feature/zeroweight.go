@@ -1,9 +1,9 @@
 package feature
 
 import (
-	"parley/internal/batch"
-	"parley/internal/compat"
-	"parley/internal/stats"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
+	"parley/internal/rows/batch"
 )
 
 // With compat.SkipsZeroWeights, only the label of a row of weight 0 is read, since the row keeps its position. Its

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
-	"parley/internal/stats"
-	"parley/internal/table"
-	"parley/internal/zone"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/zone"
+	"parley/internal/rows/table"
 )
 
 // Datetime features follow the local clock. So that an instant gives the same features in whatever zone it is written,

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/basis"
-	"parley/internal/objective"
+	"parley/internal/numeric/basis"
+	"parley/internal/numeric/objective"
 )
 
 // AdditiveOptions holds the keys that make a linear kind an additive model.

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"slices"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // ALSOptions are the keys that only als has.

@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 )
 
 // The values of Job.AutoLoss.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // data checks the constraints of the data section that tags cannot express.

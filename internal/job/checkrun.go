@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/kind"
-	"parley/internal/objective"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/objective"
 )
 
 // train checks the constraints of model, optimizer and run that tags cannot express.

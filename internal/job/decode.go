@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // decoder decodes a tree of yamlNodes into a Job, and applies the defaults.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // applyDefaults applies the defaults that depend on other keys, after all keys are decoded.

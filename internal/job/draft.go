@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // draftName stands for the file of a drafted job, in messages and as a file of the working directory.

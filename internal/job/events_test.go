@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // withKind returns the overrides that give the minimal job a model kind.

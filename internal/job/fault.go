@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"parley/internal/display"
 	"parley/internal/param"
+	"parley/internal/report/display"
 )
 
 // Fault is one error in a job.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/kind"
-	"parley/internal/objective"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/objective"
 )
 
 // FMOptions holds the keys of a factorization machine.

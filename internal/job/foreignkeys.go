@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // foreignKey maps parameter names of other tools to a job key.

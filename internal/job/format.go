@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/datafile"
+	"parley/internal/storage/datafile"
 )
 
 // Documents is the format in which each file is one row.

@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 )
 
 // TreeOptions holds the keys of gbdt. Those that are 0 are chosen from the data.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"reflect"
 
-	"parley/internal/kind"
-	"parley/internal/objective"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/objective"
 )
 
 // Objective returns the loss with the model's settings. labels are those of the classes, ascending, or nil.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // keySpec describes one key of a mapping, as read from its struct tags.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // allKinds is how messages list the kinds of models.

@@ -1,8 +1,8 @@
 package job
 
 import (
-	"parley/internal/compat"
-	"parley/internal/kind"
+	"parley/internal/job/compat"
+	"parley/internal/job/kind"
 )
 
 // LDAOptions holds the keys of lda.

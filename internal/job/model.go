@@ -3,8 +3,8 @@ package job
 import (
 	"slices"
 
-	"parley/internal/kind"
-	"parley/internal/objective"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/objective"
 )
 
 // Model holds the model kind, its architecture and its regularization. Keys that several kinds share are its own

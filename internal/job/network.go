@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 )
 
 // NetworkOptions holds the keys of mlp and wide_deep. Streams of other kinds take MinCount and TTL too.

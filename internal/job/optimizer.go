@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // Optimizer says how the parameters are updated. The keys of other optimizers than Kind are 0 (see optimizerKeys).

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 )
 

@@ -1,6 +1,6 @@
 package job
 
-import "parley/internal/compat"
+import "parley/internal/job/compat"
 
 // Has reports whether the job's version of the training rules has a behavior.
 func (j *Job) Has(b compat.RunBehavior) bool { return j.Run.Rules.Has(b) }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/invopop/jsonschema"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // Schema returns the JSON Schema (2020-12) of the job file. Constraints between keys are left to Validate.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"parley/internal/segment"
-	"parley/internal/table"
+	"parley/internal/rows/table"
+	"parley/internal/stream/segment"
 )
 
 // Start says where a new stream job begins: earliest, latest, a time, or a JSON object with an offset for each

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/kind"
-	"parley/internal/objective"
-	"parley/internal/require"
+	"parley/internal/diagnostics/require"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/objective"
 )
 
 // Publish says when a stream job publishes its model.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/kind"
-	"parley/internal/objective"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/objective"
 )
 
 // enumFault returns the message for a value that is not among the allowed ones.

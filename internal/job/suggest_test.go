@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // faultsOf returns the error of the minimal job with a model kind and overrides, or "".

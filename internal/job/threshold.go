@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 )
 
 // Threshold says how the decision threshold of a binary classifier is chosen. Exactly one of its fields

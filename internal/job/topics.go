@@ -3,7 +3,7 @@ package job
 import (
 	"cmp"
 
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // AutoMaxTerms is the default of data.text.max_terms for topic models.

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/internal/compat"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/compat"
+	"parley/internal/job/kind"
 	"parley/internal/linalg"
 	"parley/internal/param"
 )

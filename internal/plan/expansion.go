@@ -3,9 +3,9 @@ package plan
 import (
 	"math"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // Expansion says how rows whose weights are counts become the rows that a job trains on

@@ -4,8 +4,8 @@ import (
 	"math"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/job"
+	"parley/internal/rows/batch"
 )
 
 func TestCopiesKeepCounts(t *testing.T) {

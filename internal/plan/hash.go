@@ -9,8 +9,8 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 )
 
 // Hash returns the SHA-256 of the data and the settings that determine the model. It excludes placement and paths,

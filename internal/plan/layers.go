@@ -1,9 +1,9 @@
 package plan
 
 import (
-	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
+	"parley/internal/rows/batch"
 )
 
 // Layers are the sizes of a network's layers: layer i has Layers[i] inputs and Layers[i+1] outputs.

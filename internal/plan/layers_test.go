@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // TestLayersTile: the parts of the tail follow each other without gaps.

@@ -14,12 +14,12 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
-	"parley/internal/compat"
-	"parley/internal/outlier"
+	"parley/internal/job/compat"
 	"parley/internal/param"
-	"parley/internal/scaling"
-	"parley/internal/segment"
+	"parley/internal/plan/scaling"
+	"parley/internal/rows/batch"
+	"parley/internal/stream/outlier"
+	"parley/internal/stream/segment"
 )
 
 // Manifest describes a dataset, as it was found in its files. It does not depend on

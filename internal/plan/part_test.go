@@ -3,8 +3,8 @@ package plan
 import (
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/job"
+	"parley/internal/rows/batch"
 )
 
 func TestTrialUnderSplitHasRowsInItsFirstPart(t *testing.T) {

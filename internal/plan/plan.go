@@ -4,12 +4,12 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/compat"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/compat"
+	"parley/internal/job/kind"
 	"parley/internal/linalg"
 	"parley/internal/param"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
 )
 
 // Plan is the work of a job. It does not say which node does what.

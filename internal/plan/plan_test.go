@@ -8,10 +8,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/batch"
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // manifest is that of a dataset of so many rows.

@@ -1,10 +1,10 @@
 package plan
 
 import (
-	"parley/internal/batch"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // Random numbers of a plan come from (seed, purpose, position), never from a

@@ -3,8 +3,8 @@ package plan
 import (
 	"cmp"
 
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 )
 

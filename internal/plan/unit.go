@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"parley/internal/basis"
+	"parley/internal/numeric/basis"
 	"parley/internal/param"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
 )
 
 // Set names the rows that an evaluation is about.

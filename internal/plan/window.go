@@ -3,10 +3,10 @@ package plan
 import (
 	"slices"
 
-	"parley/internal/batch"
-	"parley/internal/compat"
-	"parley/internal/objective"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // A worker learns from rows in random order within a window of shards, and holds that window in memory.

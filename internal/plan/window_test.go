@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 )
 

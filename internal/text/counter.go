@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/murmur3"
 
-	"parley/internal/dictionary"
 	"parley/internal/param"
+	"parley/internal/rows/dictionary"
 )
 
 // inputKind says whether documents, hashed terms or bags of words were counted.

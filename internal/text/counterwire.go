@@ -8,8 +8,8 @@ import (
 	"math"
 	"unicode/utf8"
 
-	"parley/internal/dictionary"
 	"parley/internal/param"
+	"parley/internal/rows/dictionary"
 )
 
 // counterVersion begins the binary form of a Counter; docs/formats/text.md describes it.

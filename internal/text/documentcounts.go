@@ -3,7 +3,7 @@ package text
 import (
 	"math/bits"
 
-	"parley/internal/radix"
+	"parley/internal/numeric/radix"
 )
 
 // documentCounts is a hash table that counts the columns of one document. It is small enough to stay in the CPU cache,

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/dictionary"
 	"parley/internal/linalg"
+	"parley/internal/rows/dictionary"
 )
 
 // Encoder turns documents into sparse rows. It reuses its buffers, so it allocates nothing for a document that is no

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"parley/internal/dictionary"
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/rows/dictionary"
 )
 
 // Finish fits a Vectorizer to the counts. It returns a param.Invalid error if there are no documents, or if no term

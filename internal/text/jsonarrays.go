@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"slices"
 
-	"parley/internal/dictionary"
+	"parley/internal/rows/dictionary"
 )
 
 // This file writes and reads the JSON arrays of a Vectorizer's terms and factors by hand. Package json takes ten times

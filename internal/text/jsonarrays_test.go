@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/dictionary"
+	"parley/internal/rows/dictionary"
 )
 
 // TestJSONArrays: the bytes are those of package json, and every layout of them is read back.

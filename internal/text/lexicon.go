@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"parley/internal/dictionary"
+	"parley/internal/rows/dictionary"
 )
 
 // Survey is a preliminary pass over the documents, whose counts complete a Lexicon.

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"parley/internal/dictionary"
+	"parley/internal/rows/dictionary"
 )
 
 // mostShared bounds the prefix shared with the previous term, so that a few corrupt bytes cannot claim much memory.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"sync"
 
-	"parley/internal/dictionary"
+	"parley/internal/rows/dictionary"
 )
 
 // englishWords are the stop words of scikit-learn, from the Glasgow Information

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"unicode/utf8"
 
-	"parley/internal/dictionary"
+	"parley/internal/rows/dictionary"
 )
 
 // A tokenizer splits documents into terms. A word is a run of two or more word characters, as in scikit-learn's pattern

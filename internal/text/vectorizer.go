@@ -3,8 +3,8 @@ package text
 import (
 	"sync"
 
-	"parley/internal/dictionary"
 	"parley/internal/param"
+	"parley/internal/rows/dictionary"
 )
 
 // Vectorizer holds the vocabulary and its weights. It is immutable.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/dictionary"
 	"parley/internal/param"
+	"parley/internal/rows/dictionary"
 )
 
 const vectorizerVersion = 1

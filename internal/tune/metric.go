@@ -9,7 +9,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // defaultMetrics are those of the losses, followed by those that several losses share, in the order of preference.

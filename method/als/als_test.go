@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 )
 
 // randomFactors returns rows whose norms differ by up to the factor spread. They are coarse, so that scores tie.

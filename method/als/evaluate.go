@@ -3,7 +3,7 @@ package als
 import (
 	"slices"
 
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 )
 
 // Case is a user with the items that should be recommended.

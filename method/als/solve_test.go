@@ -12,7 +12,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 )
 

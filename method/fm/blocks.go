@@ -3,10 +3,10 @@ package fm
 import (
 	"math"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // AccumulateBlocks adds the negative gradient and the diagonal Hessian block of some columns to sums, for methods that

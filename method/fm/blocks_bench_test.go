@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // ratings are rows with a user and an item each, sorted by user.

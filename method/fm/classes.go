@@ -3,10 +3,10 @@ package fm
 import (
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
-	"parley/internal/objective"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
+	"parley/internal/rows/batch"
 )
 
 // This file has the code for the softmax loss, under which each class has its own factorization machine.

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 
-	"parley/internal/choice"
-	"parley/internal/compat"
 	"parley/internal/job"
-	"parley/internal/objective"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 const (

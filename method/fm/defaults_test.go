@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/plan"
-	"parley/internal/scaling"
+	"parley/internal/plan/choice"
+	"parley/internal/plan/scaling"
+	"parley/internal/rows/batch"
 )
 
 // completed returns the job that an fm is trained as.

@@ -18,11 +18,11 @@ package fm
 import (
 	"sync"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
-	"parley/internal/objective"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // Stepper is the interface to an update rule such as SGD or AdaGrad. Its state has several floats (slots) for each of n

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/metric"
-	"parley/internal/objective"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 	"parley/ps/optim"
 )
 

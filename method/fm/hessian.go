@@ -3,9 +3,9 @@ package fm
 import (
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
+	"parley/internal/rows/batch"
 )
 
 // This file has the full-batch sums that the optimizer stagewise needs. Gradients cover all parameters. Hessians and

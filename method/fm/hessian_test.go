@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
+	"parley/internal/rows/batch"
 	"parley/ps/optim"
 )
 

@@ -5,11 +5,11 @@ import (
 	"fmt"
 
 	"parley/internal/artifact"
-	"parley/internal/choice"
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // Hooks are the kind.Hooks of fm.

@@ -6,13 +6,13 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
-	"parley/internal/choice"
-	"parley/internal/compat"
 	"parley/internal/job"
-	"parley/internal/objective"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
+	"parley/internal/rows/batch"
 )
 
 // This file uses short trials of AdaGrad to decide whether the optimizer stagewise is worth its hundreds of passes

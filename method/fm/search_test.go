@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 func clicks() *plan.Manifest {

@@ -1,9 +1,9 @@
 package fm
 
 import (
-	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // linearTwin returns the linear job that is trained in place of an fm whose factors do not help.

@@ -5,11 +5,11 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/basis"
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/linalg/parallel"
+	"parley/internal/numeric/basis"
+	"parley/internal/rows/batch"
 )
 
 const (

@@ -1,9 +1,9 @@
 package gam
 
 import (
-	"parley/internal/basis"
-	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/numeric/basis"
+	"parley/internal/rows/batch"
 )
 
 // design holds training rows in the form that the kernels need, with each row's position on every axis precomputed.

@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/basis"
 	"parley/internal/feature"
 	"parley/internal/linalg"
+	"parley/internal/numeric/basis"
 )
 
 // timeAxes takes the axes of a time feature, and returns four in their place: the curve's, the forecast's, and two for

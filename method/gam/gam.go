@@ -21,10 +21,10 @@ package gam
 import (
 	"fmt"
 
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 	"parley/ps"
 	"parley/trainer"
 )

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/basis"
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/basis"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 	"parley/ps"
 )
 

@@ -3,9 +3,9 @@ package gam
 import (
 	"context"
 
-	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // Hooks are the kind.Hooks of a linear model kind whose job asks for curves.

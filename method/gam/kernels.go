@@ -1,6 +1,6 @@
 package gam
 
-import "parley/internal/basis"
+import "parley/internal/numeric/basis"
 
 // The loops over rows work on cells. A cell is the rectangle between the nodes i and i+1 of a term's outer axis, and j
 // and j+1 of its inner axis. Within it, a row is at the fractions u and v of the way to the later nodes, and the term's

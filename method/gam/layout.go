@@ -3,8 +3,8 @@ package gam
 import (
 	"slices"
 
-	"parley/internal/basis"
 	"parley/internal/linalg"
+	"parley/internal/numeric/basis"
 )
 
 // layout describes the parameter vector during training. Each output's parameters are contiguous: a weight for each

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 )
 
 // exponentiate updates f.exps after the margins of output k have changed. It does nothing unless the model is

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"parley/internal/basis"
 	"parley/internal/linalg"
+	"parley/internal/numeric/basis"
 )
 
 // maxPaired limits the number of features among which pairs are sought, since the work grows with its square.

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/basis"
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/basis"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 const (

@@ -3,9 +3,9 @@ package gam
 import (
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
+	"parley/internal/rows/batch"
 )
 
 // relevance measures how much a single column says about the label, whatever the shape of its effect.

@@ -4,9 +4,9 @@ import (
 	"math"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // TestRelevance: the groups have the weights 4, 2 and 2, and the means 4, 8 and 0, so ANOVA gives 2·4² + 2·4².

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/basis"
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/linalg"
+	"parley/internal/numeric/basis"
 	"parley/internal/plan"
 )
 

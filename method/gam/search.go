@@ -7,7 +7,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/plan"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 	"parley/ps"
 	"parley/ps/optim"
 )

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/basis"
 	"parley/internal/linalg"
+	"parley/internal/numeric/basis"
 )
 
 // shape is the geometry of a term and its penalty matrix. It is immutable.

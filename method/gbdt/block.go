@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 const blockRows = 512

@@ -3,8 +3,8 @@ package gbdt
 import (
 	"math"
 
+	"parley/internal/numeric/stats"
 	"parley/internal/param"
-	"parley/internal/stats"
 )
 
 // wordBytes is the number of bytes that are stored in each float32 of the tensor. They form a 24-bit integer, which a

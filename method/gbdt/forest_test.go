@@ -10,10 +10,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/batch"
-	"parley/internal/fuzztest"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
+	"parley/internal/testing/fuzztest"
 )
 
 var testFeatures = []Feature{{0, 1, true}, {1, 3, true}, {3, 6, false}, {8, 150, false}, {150, 152, true}, {152, 153, false}}

@@ -3,10 +3,10 @@ package gbdt
 import (
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
-	"parley/internal/objective"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
+	"parley/internal/rows/batch"
 	"parley/trainer"
 )
 

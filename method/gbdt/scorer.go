@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // scorer predicts with a forest. It has a walker for single rows and a blockScorer for many, which give identical

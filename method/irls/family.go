@@ -2,7 +2,7 @@ package irls
 
 import (
 	"parley/internal/job"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 )
 
 // family is the distribution of the labels, with its link. Binary labels are 0 and 1.

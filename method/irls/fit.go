@@ -3,7 +3,7 @@ package irls
 import (
 	"sync"
 
-	"parley/internal/inference"
+	"parley/internal/artifact/inference"
 	"parley/internal/linalg"
 	"parley/internal/param"
 )

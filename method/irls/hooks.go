@@ -5,15 +5,15 @@ import (
 	"fmt"
 
 	"parley/internal/artifact"
-	"parley/internal/choice"
+	"parley/internal/artifact/inference"
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/feature"
-	"parley/internal/inference"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/selfcheck"
+	"parley/internal/plan/choice"
 )
 
 // Hooks are the kind.Hooks of a linear kind with model.inference.

@@ -16,7 +16,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 	"parley/ps"
 	"parley/trainer"
 )

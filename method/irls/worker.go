@@ -3,8 +3,8 @@ package irls
 import (
 	"math"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/rows/batch"
 	"parley/trainer"
 )
 

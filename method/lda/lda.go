@@ -12,10 +12,10 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/linalg/topicmath"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
+	"parley/internal/rows/batch"
 )
 
 // Model evaluates and transforms. It holds no parameters, and is safe for concurrent use.

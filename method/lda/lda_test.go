@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
+	"parley/internal/rows/batch"
 )
 
 // counted returns parameters as the servers have them, with random counts.

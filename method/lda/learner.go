@@ -6,9 +6,9 @@ import (
 	"runtime"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/rows/batch"
 )
 
 // Learner is the Model of a job that is being trained.

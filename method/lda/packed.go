@@ -3,10 +3,10 @@ package lda
 import (
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // PackedBytes implements trainer.PackedLearner. It estimates the memory of two tables and the copies of the messages.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/linalg/topicmath"
+	"parley/internal/rows/batch"
 )
 
 // zipfBlock returns documents with both frequent and rare terms.

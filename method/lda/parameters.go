@@ -1,6 +1,6 @@
 package lda
 
-import "parley/internal/kind"
+import "parley/internal/job/kind"
 
 // Tail is a view of the parameters that follow the last term's, or of a contribution to them.
 type Tail struct {

@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/rows/batch"
 )
 
 // Training starts with some random topics. The others are seeded over the first rounds, each from the document that the

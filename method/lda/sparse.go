@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/linalg/topicmath"
+	"parley/internal/rows/batch"
 )
 
 // leastShare is the fraction of a token below which expected counts are rounded stochastically, to it or to 0.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 	"parley/method/linear"
 	"parley/ps/optim"
 )

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // gradientStepper is a Stepper whose steps are the servers', and which reads so much.

@@ -3,10 +3,10 @@ package linear
 import (
 	"context"
 
-	"parley/internal/batch"
-	"parley/internal/choice"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
+	"parley/internal/rows/batch"
 )
 
 // Hooks are the kind.Hooks of logistic and linear regression.

@@ -1,8 +1,8 @@
 package linear
 
 import (
-	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/rows/batch"
 )
 
 // Learn implements trainer.Learner. With local steps it takes one step per row, and contributes the change of the

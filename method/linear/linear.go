@@ -10,7 +10,7 @@ package linear
 import (
 	"sync"
 
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 )
 
 // Stepper is the interface to an update rule such as SGD or AdaGrad. Its state has several floats (slots) for each of n

@@ -8,10 +8,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"parley/internal/batch"
-	"parley/internal/kind"
-	"parley/internal/metric"
-	"parley/internal/objective"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
+	"parley/internal/rows/batch"
 )
 
 // plainStepper is a Stepper with a second slot, so that a test sees what Learn asks of it.

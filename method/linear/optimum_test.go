@@ -11,11 +11,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"parley/internal/batch"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/linalg"
-	"parley/internal/metric"
-	"parley/internal/objective"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
+	"parley/internal/rows/batch"
 	"parley/method/linear"
 	"parley/ps/optim"
 )

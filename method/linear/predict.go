@@ -1,11 +1,11 @@
 package linear
 
 import (
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/linalg/gram"
-	"parley/internal/metric"
-	"parley/internal/objective"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
+	"parley/internal/rows/batch"
 )
 
 // Evaluate implements trainer.Model. Nonzeros in unknown columns are ignored, and counted.

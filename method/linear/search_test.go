@@ -5,10 +5,10 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 	"parley/method/linear"
 	"parley/ps/optim"
 )

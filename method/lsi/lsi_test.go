@@ -4,10 +4,10 @@ import (
 	"math"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // small has three rows, one of them empty, and a column that the model lacks.

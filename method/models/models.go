@@ -4,10 +4,10 @@
 package models
 
 import (
-	"parley/internal/basis"
-	"parley/internal/batch"
 	"parley/internal/job"
+	"parley/internal/numeric/basis"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 	"parley/method/fm"
 	"parley/method/gam/additive"
 	"parley/method/gbdt"

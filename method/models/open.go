@@ -4,11 +4,11 @@ import (
 	"fmt"
 
 	"parley/internal/artifact"
-	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/method/fm"
 	"parley/method/linear"
 	"parley/method/softmax"

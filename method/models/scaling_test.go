@@ -6,11 +6,11 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/plan"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
+	"parley/internal/rows/batch"
 	"parley/method/neural"
 )
 

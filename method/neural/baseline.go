@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"math"
 
-	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // A network is preferred to the linear model if it wins by a log-likelihood ratio of clearRatio on the validation rows,

@@ -3,9 +3,9 @@ package neural
 import (
 	"fmt"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
+	"parley/internal/rows/batch"
 )
 
 // Embedding is the first layer of wide_deep (Cheng et al., "Wide & deep learning for recommender systems", DLRS 2016).

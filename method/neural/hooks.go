@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"parley/internal/job"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

@@ -4,10 +4,10 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/linalg/gemm"
 	"parley/internal/linalg/parallel"
+	"parley/internal/rows/batch"
 )
 
 // csrMatrix is a matrix in compressed sparse row form.

@@ -19,11 +19,11 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // Settings are the architecture, loss and labels of a network.

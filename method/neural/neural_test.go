@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/plan"
 )
 

@@ -3,10 +3,10 @@ package neural
 import (
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
-	"parley/internal/objective"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
+	"parley/internal/rows/batch"
 )
 
 // predictBatchRows is how many rows are predicted at a time.

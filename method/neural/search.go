@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"math"
 
-	"parley/internal/choice"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // Search implements choice.Searcher. Each call replays the search from its start with the scores of the finished

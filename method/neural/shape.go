@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // Shape sets the loss and the layer sizes that a job leaves to its data.

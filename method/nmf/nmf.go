@@ -9,10 +9,10 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/linalg/gemm"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
+	"parley/internal/rows/batch"
 )
 
 // Model evaluates and transforms. It is safe for concurrent use.

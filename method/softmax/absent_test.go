@@ -3,8 +3,8 @@ package softmax
 import (
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
+	"parley/internal/rows/batch"
 )
 
 func TestAbsentClassesAreMeasuredButNotLearned(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
+	"parley/internal/rows/batch"
 	"parley/ps/optim"
 )
 

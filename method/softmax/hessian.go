@@ -3,9 +3,9 @@ package softmax
 import (
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/linalg/gram"
+	"parley/internal/rows/batch"
 )
 
 // RowHessianSize implements trainer.HessianMultiplier.

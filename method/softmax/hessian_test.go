@@ -6,8 +6,8 @@ import (
 
 	"gonum.org/v1/gonum/floats"
 
-	"parley/internal/batch"
 	"parley/internal/linalg/gram"
+	"parley/internal/rows/batch"
 )
 
 // TestDampedHessian: without damping it equals Hessian. Damping raises the diagonal, except for an absent class, and

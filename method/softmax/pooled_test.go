@@ -3,7 +3,7 @@ package softmax
 import (
 	"testing"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 func TestPoolDiagonal(t *testing.T) {

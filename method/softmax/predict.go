@@ -1,9 +1,9 @@
 package softmax
 
 import (
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
+	"parley/internal/rows/batch"
 )
 
 // Evaluate implements trainer.Model. Nonzeros in unknown columns are ignored, and counted.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 	"parley/ps/optim"
 )
 

@@ -3,9 +3,9 @@ package topic
 import (
 	"strings"
 
-	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // Defaults reports to the user which keys of data.text got the special defaults of topic models, and why.

@@ -3,11 +3,11 @@ package topic
 import (
 	"math"
 
-	"parley/internal/kind"
-	"parley/internal/metric"
+	"parley/internal/diagnostics/selfcheck"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/selfcheck"
 )
 
 // Warnings warns of a model that has not converged, has learned nothing, or does not suit its data.

@@ -24,10 +24,10 @@ import (
 	"parley/datashard"
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/net/protocol"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/protocol"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psserver"
 )

@@ -14,11 +14,11 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"parley/internal/checkpoint"
 	"parley/internal/job"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
-	"parley/internal/versions"
+	"parley/internal/storage/checkpoint"
+	"parley/internal/stream/versions"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )

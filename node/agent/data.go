@@ -10,13 +10,13 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/stage"
-	"parley/internal/compat"
-	"parley/internal/datastats"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
-	"parley/internal/panics"
+	"parley/internal/job/compat"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
+	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/trainer"
 )

@@ -6,7 +6,7 @@ import (
 	"weak"
 
 	"parley/datashard"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 )
 
 // DatasetCache shares open datasets between the agents of one process, so that an embedded cluster with

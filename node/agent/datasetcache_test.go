@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"parley/datashard"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 )
 
 // TestDecodeOnce: a transform that is in use is not decoded again, and another one is not taken for it.

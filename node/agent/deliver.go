@@ -1,9 +1,9 @@
 package agent
 
 import (
-	"parley/internal/panics"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
+	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 )
 

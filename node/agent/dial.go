@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 )
 
 // dialer shares connections: one for each address and class.

@@ -6,11 +6,11 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
 	"parley/method"
 	"parley/ps/psclient"
 	"parley/trainer"

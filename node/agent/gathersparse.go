@@ -10,10 +10,10 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/linalg"
-	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
+	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psclient"
 )

@@ -5,10 +5,10 @@ import (
 	"io"
 
 	"parley/internal/artifact"
-	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 	"parley/method"
 	"parley/method/models"
 	parleyv1 "parley/proto/parley/v1"

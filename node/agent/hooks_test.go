@@ -17,10 +17,10 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/artifact"
-	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/metric"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
+	"parley/internal/numeric/metric"
+	"parley/internal/rows/batch"
 	"parley/method/linear"
 	"parley/node"
 	"parley/node/agent"

@@ -9,9 +9,9 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
 	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"

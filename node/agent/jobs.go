@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/net/protocol"
 	"parley/internal/param"
-	"parley/internal/protocol"
 	parleyv1 "parley/proto/parley/v1"
 )
 

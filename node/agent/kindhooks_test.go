@@ -6,10 +6,10 @@ import (
 
 	core "parley/coordinator"
 	"parley/coordinator/report"
-	"parley/internal/choice"
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
-	"parley/internal/kind"
-	"parley/internal/selfcheck"
+	"parley/internal/job/kind"
+	"parley/internal/plan/choice"
 	"parley/method"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/method"
 	"parley/ps/optim"
 	"parley/trainer"

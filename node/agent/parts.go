@@ -5,8 +5,8 @@ import (
 	"io"
 	"slices"
 
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/trainer"
 )

@@ -8,7 +8,7 @@ import (
 	"parley/datashard"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/permit"
+	"parley/internal/storage/permit"
 )
 
 const sharedStorageHint = "it was not uploaded, so check the path, or use a URL or shared storage that all nodes see"

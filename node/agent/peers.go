@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"parley/datashard"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

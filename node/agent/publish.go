@@ -8,8 +8,8 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/streamjob"
-	"parley/internal/versions"
+	"parley/internal/stream/streamjob"
+	"parley/internal/stream/versions"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -10,10 +10,10 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/internal/job"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
 	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"

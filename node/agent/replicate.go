@@ -3,8 +3,8 @@ package agent
 import (
 	"context"
 
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psclient"
 	"parley/ps/psserver"

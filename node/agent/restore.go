@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"slices"
 
-	"parley/internal/checkpoint"
-	"parley/internal/panics"
 	"parley/internal/param"
+	"parley/internal/process/panics"
+	"parley/internal/storage/checkpoint"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )

@@ -13,11 +13,11 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/internal/artifact"
-	"parley/internal/clock"
 	"parley/internal/job"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
+	"parley/internal/process/clock"
 	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psclient"

@@ -5,11 +5,11 @@ import (
 	"fmt"
 
 	"parley/datashard"
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"parley/internal/panics"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"google.golang.org/grpc"
 
+	"parley/internal/net/protocol"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/protocol"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"parley/internal/clock"
+	"parley/internal/process/clock"
 )
 
 // Slow makes all that the node's trainer computes take so many times as long, for experiments with stragglers.

@@ -12,10 +12,10 @@ import (
 	"parley/datashard/stage"
 	"parley/datashard/stream"
 	"parley/internal/job"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
-	"parley/internal/streamjob"
+	"parley/internal/stream/streamjob"
 	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -11,15 +11,15 @@ import (
 	"time"
 
 	"parley/datashard/feed"
-	"parley/internal/batch"
-	"parley/internal/clock"
 	"parley/internal/linalg"
-	"parley/internal/metric"
-	"parley/internal/outlier"
-	"parley/internal/panics"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/streamjob"
+	"parley/internal/process/clock"
+	"parley/internal/process/panics"
+	"parley/internal/rows/batch"
+	"parley/internal/stream/outlier"
+	"parley/internal/stream/streamjob"
 	"parley/trainer"
 )
 

@@ -15,7 +15,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/versions"
+	"parley/internal/stream/versions"
 	"parley/predict"
 	"parley/predict/evaluate"
 	"parley/predict/offline"

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/internal/clock"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 	"parley/ps/psserver"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 )
 
 // TestFullTrainer: when memory fills up gradually, the largest job fails and heartbeats say so. The next one has

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 	"parley/node"
 	"parley/node/raftgroup"
 )

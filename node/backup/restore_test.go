@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 )
 
 // archive returns a tar file. entries alternates between names and contents.

@@ -14,8 +14,8 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/permit"
-	"parley/internal/source"
+	"parley/internal/storage/permit"
+	"parley/internal/storage/source"
 	parleyv1 "parley/proto/parley/v1"
 )
 

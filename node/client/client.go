@@ -14,11 +14,11 @@ import (
 	"slices"
 	"time"
 
-	"parley/internal/clock"
 	"parley/internal/job"
+	"parley/internal/net/protocol"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/protocol"
-	"parley/internal/rpc"
+	"parley/internal/process/clock"
 	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -17,8 +17,8 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

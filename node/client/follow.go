@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"parley/internal/artifact"
-	"parley/internal/clock"
+	"parley/internal/net/protocol"
 	"parley/internal/param"
-	"parley/internal/protocol"
+	"parley/internal/process/clock"
 	parleyv1 "parley/proto/parley/v1"
 )
 

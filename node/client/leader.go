@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/clock"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
+	"parley/internal/process/clock"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/internal/job"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

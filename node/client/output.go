@@ -13,7 +13,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/param"
-	"parley/internal/source"
+	"parley/internal/storage/source"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/grpc"
 
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

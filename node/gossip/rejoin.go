@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"parley/internal/clock"
+	"parley/internal/process/clock"
 )
 
 // aloneRetryInterval caps RejoinEvery for a node without peers, which may have started before them or their DNS records.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"parley/internal/clock"
+	"parley/internal/process/clock"
 )
 
 // maxPacket is the largest datagram that UDP carries.

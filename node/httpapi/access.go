@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 )
 
 // accessLevel is the permission that a route requires. Without authentication all routes are open.

@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 )
 
 // routeCodes has a request for each route, and the codes of its answers to the holders of all kinds of tokens. A job

@@ -13,7 +13,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // The first page lists jobsPerPage jobs, and the firstNodes nodes that need attention most.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"sync"
 
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 )
 
 // eventFeed buffers the events of one job for all event streams that follow it on this node, so that the

@@ -18,8 +18,8 @@ import (
 
 	"parley/datashard/shardcache"
 	"parley/internal/job"
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 )
 
 // StatusReporter reports the state of the node and its cluster.

@@ -12,9 +12,9 @@ import (
 	"parley/coordinator"
 	"parley/coordinator/report"
 	"parley/internal/artifact"
-	"parley/internal/chart"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
+	"parley/internal/report/chart"
 )
 
 // line returns a series, with dots if they are few.

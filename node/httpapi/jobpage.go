@@ -10,9 +10,9 @@ import (
 	"parley/coordinator"
 	"parley/coordinator/report"
 	"parley/internal/artifact"
-	"parley/internal/chart"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/report/chart"
 	"parley/predict/evaluate"
 	"parley/predict/scoring"
 )

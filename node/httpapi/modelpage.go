@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/chart"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
+	"parley/internal/report/chart"
 	"parley/internal/report/effects"
 	"parley/internal/report/explain"
 	"parley/internal/report/topics"

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync"
 
-	"parley/internal/chart"
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
+	"parley/internal/report/chart"
 	"parley/internal/report/topics"
 )
 

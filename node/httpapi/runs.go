@@ -15,8 +15,8 @@ import (
 	"parley/coordinator"
 	"parley/coordinator/report"
 	"parley/internal/artifact"
-	"parley/internal/chart"
 	"parley/internal/param"
+	"parley/internal/report/chart"
 	"parley/internal/report/comparison"
 )
 

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"parley/internal/drift"
+	"parley/internal/diagnostics/drift"
 )
 
 func streamDesc(name, help string, labels ...string) *prometheus.Desc {

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/chart"
-	"parley/internal/drift"
+	"parley/internal/diagnostics/drift"
 	"parley/internal/param"
+	"parley/internal/report/chart"
 )
 
 // shownWindows is how many windows of a stream its page lists.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"parley/internal/clock"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 )
 
 // Logged says where a job's run is.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/clock"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 	"parley/internal/report/comparison"
 	parleyv1 "parley/proto/parley/v1"
 )

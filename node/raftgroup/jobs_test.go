@@ -8,7 +8,7 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"parley/internal/eventqueue"
+	"parley/internal/testing/eventqueue"
 	"parley/sim"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 
-	"parley/internal/clock"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 )
 
 // updateLeader records the current leader. This member counts as the leader only after it has applied an entry

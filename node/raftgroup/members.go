@@ -9,8 +9,8 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"parley/internal/clock"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 )
 
 // Member is a coordinator as seen through gossip.

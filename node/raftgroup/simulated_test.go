@@ -13,8 +13,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 
-	"parley/internal/eventqueue"
 	"parley/internal/param"
+	"parley/internal/testing/eventqueue"
 )
 
 // simGroup is a group of coordinators in simulated time. Each takes turns as Run lets it, and everything else is

@@ -7,7 +7,7 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"parley/internal/eventqueue"
+	"parley/internal/testing/eventqueue"
 )
 
 // TestSimulated: whatever happens to coordinators, their disks and the network, there is one leader a term, it

@@ -22,8 +22,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"parley/coordinator/coordserver"
-	"parley/internal/clock"
-	"parley/internal/rpc"
+	"parley/internal/net/rpc"
+	"parley/internal/process/clock"
 	"parley/node/agent"
 	"parley/node/gossip"
 	"parley/node/raftgroup"

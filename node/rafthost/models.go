@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"parley/coordinator/coordserver"
-	"parley/internal/clock"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 	"parley/node/client"
 	"parley/node/raftgroup"
 	parleyv1 "parley/proto/parley/v1"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	"parley/node/raftgroup"
 	parleyv1 "parley/proto/parley/v1"
 )

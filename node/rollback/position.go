@@ -14,7 +14,7 @@ import (
 	"parley/datashard/stream"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/segment"
+	"parley/internal/stream/segment"
 )
 
 // countWithin bounds the counting of skipped rows, during which the bad model is still served.

@@ -17,10 +17,10 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/artifact"
-	"parley/internal/checkpoint"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/versions"
+	"parley/internal/storage/checkpoint"
+	"parley/internal/stream/versions"
 	"parley/node"
 )
 

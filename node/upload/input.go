@@ -15,7 +15,7 @@ import (
 	"parley/datashard/stage"
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/permit"
+	"parley/internal/storage/permit"
 	"parley/predict/offline"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -11,9 +11,9 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/pki"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -11,12 +11,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
 
-	"parley/internal/claim"
-	"parley/internal/panics"
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/permit"
-	"parley/internal/pki"
-	"parley/internal/rpc"
+	"parley/internal/process/panics"
+	"parley/internal/storage/claim"
+	"parley/internal/storage/permit"
 	parleyv1 "parley/proto/parley/v1"
 )
 

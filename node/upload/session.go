@@ -19,11 +19,11 @@ import (
 	"google.golang.org/grpc/status"
 
 	"parley/internal/artifact"
-	"parley/internal/claim"
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
+	"parley/internal/storage/claim"
 	parleyv1 "parley/proto/parley/v1"
 )
 

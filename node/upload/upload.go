@@ -16,8 +16,8 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 )
 
 // DefaultLimit is the default of --max-uploads, in bytes.

@@ -13,10 +13,10 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/internal/job"
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/permit"
-	"parley/internal/pki"
-	"parley/internal/rpc"
+	"parley/internal/storage/permit"
 	parleyv1 "parley/proto/parley/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 	"parley/predict/offline"
 	"parley/predict/scoring"
 )

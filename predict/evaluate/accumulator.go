@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/gob"
 
-	"parley/internal/drift"
-	"parley/internal/metric"
+	"parley/internal/diagnostics/drift"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 	"parley/predict/offline"
 )
 

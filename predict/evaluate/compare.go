@@ -9,7 +9,7 @@ import (
 	"gonum.org/v1/gonum/stat/distuv"
 
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 )
 
 // Comparison is a paired comparison with another model on the same rows.

@@ -15,12 +15,12 @@ import (
 	"slices"
 
 	"parley/internal/artifact"
-	"parley/internal/drift"
-	"parley/internal/kind"
-	"parley/internal/objective"
+	"parley/internal/diagnostics/drift"
+	"parley/internal/diagnostics/require"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
-	"parley/internal/require"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 	"parley/predict"
 	"parley/predict/offline"
 )

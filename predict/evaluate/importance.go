@@ -9,10 +9,10 @@ import (
 	"gonum.org/v1/gonum/stat"
 
 	"parley/datashard"
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 	"parley/predict/offline"
 )
 

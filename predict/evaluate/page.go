@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"parley/internal/artifact"
-	"parley/internal/chart"
-	"parley/internal/drift"
+	"parley/internal/diagnostics/drift"
+	"parley/internal/report/chart"
 )
 
 // The page draws so many columns at most. Its tables have all.

@@ -3,7 +3,7 @@ package evaluate
 import (
 	"math"
 
-	"parley/internal/radix"
+	"parley/internal/numeric/radix"
 )
 
 // Level has the rows with one score.

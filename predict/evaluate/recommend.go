@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/drift"
-	"parley/internal/metric"
+	"parley/internal/diagnostics/drift"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/predict"

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/decimal"
-	"parley/internal/drift"
-	"parley/internal/metric"
-	"parley/internal/objective"
+	"parley/internal/diagnostics/drift"
+	"parley/internal/diagnostics/require"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
-	"parley/internal/require"
+	"parley/internal/parse/decimal"
 )
 
 // Result is the evaluation of a model. Its JSON is the output of parley evaluate --json, which docs/evaluation.md

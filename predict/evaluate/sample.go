@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"parley/datashard"
-	"parley/internal/batch"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 	"parley/predict/offline"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 )
 
 // Confusion counts rows by their class (outer list) and the predicted one, as in report.json.

@@ -2,7 +2,7 @@ package evaluate
 
 import (
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 )
 
 // Tally has the sufficient statistics of the metrics of some rows.

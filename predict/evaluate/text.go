@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"parley/internal/artifact"
-	"parley/internal/drift"
+	"parley/internal/diagnostics/drift"
 )
 
 // Table is a part of a Result, formatted for people. The terminal and the HTML report show the same tables.

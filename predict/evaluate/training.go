@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"parley/internal/artifact"
-	"parley/internal/chart"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
+	"parley/internal/report/chart"
 )
 
 // TrainingCharts returns those charts of [Result.Page] that follow from the evaluation at the end of a training job:

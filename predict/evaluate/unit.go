@@ -5,11 +5,11 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/predict/offline"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 )
 
 func TestCalibrationWithWeights(t *testing.T) {

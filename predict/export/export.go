@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/predict/export/lightgbm"
 	"parley/predict/export/onnx"

@@ -15,7 +15,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
 )

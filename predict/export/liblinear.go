@@ -9,8 +9,8 @@ import (
 	"strconv"
 
 	"parley/internal/artifact"
-	"parley/internal/kind"
-	"parley/internal/objective"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"parley/datashard/format/npz"
 	"parley/internal/artifact"
-	"parley/internal/dictionary"
 	"parley/internal/param"
+	"parley/internal/rows/dictionary"
 	"parley/predict/recommend"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/decimal"
 	"parley/internal/param"
+	"parley/internal/parse/decimal"
 )
 
 // table writes csv (RFC 4180): a line of names, the bias, then a line a column in

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"parley/datashard"
-	"parley/internal/dictionary"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/dictionary"
+	"parley/internal/rows/table"
 	"parley/predict/recommend"
 )
 

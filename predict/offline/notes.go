@@ -8,10 +8,10 @@ import (
 	"parley/datashard"
 	"parley/internal/artifact"
 	"parley/internal/feature"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Notes count what is unusual about some rows. They can be encoded as JSON, and [Dataset.Merge] adds them up.

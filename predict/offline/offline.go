@@ -17,10 +17,10 @@ import (
 
 	"parley/datashard"
 	"parley/internal/artifact"
-	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 	"parley/predict"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard"
-	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 	"parley/predict"
 )
 

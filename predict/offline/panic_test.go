@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"parley/internal/panics"
+	"parley/internal/process/panics"
 )
 
 func TestInOrderPassesPanicsOn(t *testing.T) {

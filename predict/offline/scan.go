@@ -4,7 +4,7 @@ import (
 	"context"
 	"runtime"
 
-	"parley/internal/panics"
+	"parley/internal/process/panics"
 )
 
 // Scan reads units on all cores. Each unit starts with the zero value of T, and add is called with its batches in

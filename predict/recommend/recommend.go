@@ -14,9 +14,9 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 	"parley/method/als"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/chart"
+	"parley/internal/report/chart"
 	"parley/method/als"
 )
 

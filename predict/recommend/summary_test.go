@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"testing"
 
-	"parley/internal/dictionary"
 	"parley/internal/feature"
+	"parley/internal/rows/dictionary"
 	"parley/method/als"
 )
 

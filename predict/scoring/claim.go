@@ -1,8 +1,8 @@
 package scoring
 
 import (
-	"parley/internal/claim"
 	"parley/internal/param"
+	"parley/internal/storage/claim"
 )
 
 // LocalDir returns the directory that the output is written in, or "" for an object store.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/decimal"
-	"parley/internal/table"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/format/columnar"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 	"parley/predict/offline"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"parley/datashard/format/jsonl"
-	"parley/internal/display"
 	"parley/internal/feature"
 	"parley/internal/plan"
+	"parley/internal/report/display"
 	"parley/predict"
 	"parley/predict/offline"
 )

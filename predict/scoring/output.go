@@ -16,9 +16,9 @@ import (
 	"syscall"
 
 	"parley/datashard/stage"
-	"parley/internal/checkpoint"
-	"parley/internal/datafile"
 	"parley/internal/param"
+	"parley/internal/storage/checkpoint"
+	"parley/internal/storage/datafile"
 )
 
 // Output is a file or a directory of parts, in a file system or an object store, that several nodes write together.

@@ -9,9 +9,9 @@ import (
 	"regexp"
 	"strings"
 
-	"parley/internal/checkpoint"
-	"parley/internal/claim"
 	"parley/internal/param"
+	"parley/internal/storage/checkpoint"
+	"parley/internal/storage/claim"
 )
 
 // resultNames matches what a training job writes to its output.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/checkpoint"
+	"parley/internal/storage/checkpoint"
 )
 
 func TestProtectedObjects(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/dictionary"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/dictionary"
+	"parley/internal/rows/table"
 	"parley/predict/offline"
 	"parley/predict/recommend"
 )

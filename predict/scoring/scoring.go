@@ -19,10 +19,10 @@ import (
 	"slices"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/claim"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/report/explain"
+	"parley/internal/storage/claim"
 	"parley/predict"
 	"parley/predict/offline"
 )

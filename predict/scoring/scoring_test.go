@@ -15,7 +15,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 	"parley/predict"
 	"parley/predict/offline"
 )

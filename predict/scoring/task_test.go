@@ -12,8 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/checkpoint"
 	"parley/internal/plan"
+	"parley/internal/storage/checkpoint"
 	"parley/predict/offline"
 )
 

@@ -9,7 +9,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/jsonl"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 	"parley/predict/offline"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"parley/internal/chart"
+	"parley/internal/report/chart"
 )
 
 // maxRanked is the number of features that a page shows.

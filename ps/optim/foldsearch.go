@@ -6,7 +6,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // FoldSearch cross-validates the penalty with the exact Hessian, and then trains on all rows as a glmNewton. The models of

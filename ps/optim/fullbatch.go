@@ -3,7 +3,7 @@ package optim
 import (
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // FullBatchOptimizer is an optimizer that uses all rows in each step, such as Newton's method or L-BFGS. Its

@@ -7,7 +7,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // gibbsSampler estimates the posterior mean of a factorization machine, so it needs no penalty, learning rate or number

@@ -5,7 +5,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // glmNewton is Newton's method for the linear kinds. It solves for a step with the exact Hessian

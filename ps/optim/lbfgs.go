@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // lbfgs is the limited-memory BFGS method (Liu, Nocedal, "On the limited memory

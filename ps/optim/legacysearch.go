@@ -5,7 +5,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // legacyL2Search is newton with a search for the L2 regularization strength, for legacy jobs;

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // newton is a truncated Newton method: from the accepted point w, conjugate gradients

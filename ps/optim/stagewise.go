@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // stagewiseFM trains a factorization machine as a linear model first, and adds pairs only if

@@ -13,9 +13,9 @@ import (
 
 	"google.golang.org/grpc"
 
-	"parley/internal/exchange"
+	"parley/internal/net/exchange"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	"parley/ps/psclient"
 )
 

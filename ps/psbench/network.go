@@ -3,8 +3,8 @@ package psbench
 import (
 	"context"
 
-	"parley/internal/pki"
-	"parley/internal/rpc"
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
 )
 
 // network returns the transport of a process: TLS with the credentials in dir, or plain TCP if dir is empty.

@@ -18,8 +18,8 @@ import (
 	"sync"
 	"time"
 
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 )
 
 // Config says what to measure with.

@@ -13,8 +13,8 @@ import (
 
 	"go.uber.org/goleak"
 
+	"parley/internal/net/pki"
 	"parley/internal/param"
-	"parley/internal/pki"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -10,8 +10,8 @@ import (
 
 	"google.golang.org/grpc"
 
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	"parley/ps"
 	"parley/ps/optim"
 	"parley/ps/psserver"

@@ -15,10 +15,10 @@ import (
 
 	"google.golang.org/grpc"
 
-	"parley/internal/exchange"
-	"parley/internal/panics"
+	"parley/internal/net/exchange"
+	"parley/internal/net/wire"
 	"parley/internal/param"
-	"parley/internal/wire"
+	"parley/internal/process/panics"
 )
 
 // Config says where a job's ranges are.

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/exchange"
+	"parley/internal/net/exchange"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	"parley/ps/psclient"
 )
 

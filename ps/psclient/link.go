@@ -11,12 +11,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"parley/internal/clock"
-	"parley/internal/exchange"
-	"parley/internal/panics"
+	"parley/internal/net/exchange"
+	"parley/internal/net/rpc"
+	"parley/internal/net/wire"
 	"parley/internal/param"
-	"parley/internal/rpc"
-	"parley/internal/wire"
+	"parley/internal/process/clock"
+	"parley/internal/process/panics"
 )
 
 // serverLink is the stream to one server, with the requests that await its responses.

@@ -9,10 +9,10 @@ import (
 
 	"google.golang.org/grpc/status"
 
-	"parley/internal/clock"
-	"parley/internal/panics"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rpc"
+	"parley/internal/process/clock"
+	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 )
 

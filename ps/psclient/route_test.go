@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/exchange"
+	"parley/internal/net/exchange"
+	"parley/internal/net/rpc"
+	"parley/internal/net/wire"
 	"parley/internal/param"
-	"parley/internal/rpc"
-	"parley/internal/wire"
 	"parley/ps"
 	"parley/ps/psclient"
 )

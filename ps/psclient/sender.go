@@ -5,9 +5,9 @@ import (
 
 	"google.golang.org/grpc"
 
-	"parley/internal/exchange"
+	"parley/internal/net/exchange"
+	"parley/internal/net/wire"
 	"parley/internal/param"
-	"parley/internal/wire"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"parley/internal/exchange"
-	"parley/internal/wire"
+	"parley/internal/net/exchange"
+	"parley/internal/net/wire"
 )
 
 // TestWindow: pushes beyond the window wait for answers, one alone never does, and

@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"parley/internal/panics"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // maxQueuedBytes bounds the queued requests of a stream and their responses. Beyond it the stream is not

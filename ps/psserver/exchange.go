@@ -10,10 +10,10 @@ import (
 
 	"google.golang.org/grpc"
 
-	"parley/internal/panics"
+	"parley/internal/net/rpc"
+	"parley/internal/net/wire"
 	"parley/internal/param"
-	"parley/internal/rpc"
-	"parley/internal/wire"
+	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )

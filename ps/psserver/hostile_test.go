@@ -14,9 +14,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/mem"
 
+	"parley/internal/net/rpc"
+	"parley/internal/net/wire"
 	"parley/internal/param"
-	"parley/internal/rpc"
-	"parley/internal/wire"
 )
 
 // rawCodec is a codec that sends bytes as they are; what comes back is a frame.

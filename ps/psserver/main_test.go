@@ -10,9 +10,9 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 
+	"parley/internal/net/rpc"
+	"parley/internal/net/wire"
 	"parley/internal/param"
-	"parley/internal/rpc"
-	"parley/internal/wire"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 	"parley/ps/optim"

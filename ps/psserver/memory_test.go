@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/net/rpc"
+	"parley/internal/net/wire"
 	"parley/internal/param"
-	"parley/internal/rpc"
-	"parley/internal/wire"
 	"parley/ps"
 	"parley/ps/optim"
 )

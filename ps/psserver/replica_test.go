@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/net/wire"
 	"parley/internal/param"
-	"parley/internal/wire"
 	"parley/ps"
 )
 

@@ -3,7 +3,7 @@ package psserver
 import (
 	"context"
 
-	"parley/internal/exchange"
+	"parley/internal/net/exchange"
 	"parley/internal/param"
 	"parley/ps"
 )

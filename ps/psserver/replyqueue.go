@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/grpc"
 
-	"parley/internal/rpc"
-	"parley/internal/wire"
+	"parley/internal/net/rpc"
+	"parley/internal/net/wire"
 )
 
 // maxReplyQueueBytes bounds what waits to be sent over a stream: beyond it no request of

@@ -14,9 +14,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"parley/internal/panics"
+	"parley/internal/net/wire"
 	"parley/internal/param"
-	"parley/internal/wire"
+	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"testing"
 
+	"parley/internal/net/rpc"
+	"parley/internal/net/wire"
 	"parley/internal/param"
-	"parley/internal/rpc"
-	"parley/internal/wire"
 	parleyv1 "parley/proto/parley/v1"
 )
 

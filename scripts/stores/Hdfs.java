@@ -4,7 +4,7 @@ import org.apache.hadoop.hdfs.HdfsConfiguration;
 import org.apache.hadoop.hdfs.MiniDFSCluster;
 
 /**
- * HDFS for the tests of internal/source: a namenode and two datanodes in one process, on loopback. Arguments: a
+ * HDFS for the tests of internal/storage/source: a namenode and two datanodes in one process, on loopback. Arguments: a
  * folder, the port of the namenode and that of WebHDFS.
  */
 public class Hdfs {

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/decimal"
+	"parley/internal/parse/decimal"
 	"parley/predict"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 	"parley/predict"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/shardcache"
+	"parley/internal/diagnostics/require"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/report/explain"
-	"parley/internal/require"
 	"parley/predict"
 	"parley/predict/corpus"
 	"parley/predict/evaluate"

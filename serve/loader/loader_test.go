@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"parley/datashard"
+	"parley/internal/diagnostics/require"
 	"parley/internal/param"
-	"parley/internal/require"
 )
 
 const testdata = "../../model/testdata/"

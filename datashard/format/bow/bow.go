@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/decimal"
 	"parley/internal/param"
+	"parley/internal/parse/decimal"
 )
 
 // maxDocuments bounds the rows that a header can ask for: documents without

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"parley/internal/decimal"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 // maxClasses bounds the names that labels may have.

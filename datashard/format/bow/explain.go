@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 var isWhole = regexp.MustCompile(`^[0-9]+$`)

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/decimal"
 	"parley/internal/param"
+	"parley/internal/parse/decimal"
 )
 
 // naive converts the simple way: what Convert must equal.

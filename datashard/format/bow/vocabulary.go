@@ -4,7 +4,7 @@ import (
 	"io"
 
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // ReadVocabulary reads a vocabulary, one word a line, and returns the words: that

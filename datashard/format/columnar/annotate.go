@@ -8,7 +8,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // applyPandasMetadata marks the columns that were the index of a data frame, or had the categorical dtype.

@@ -6,7 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // arrowKind returns as what the cells of a type are given; ok is false if they

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // BenchmarkTable reads a table of a number, a text, a whole number and a time.

@@ -3,7 +3,7 @@ package columnar
 import (
 	"bytes"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // truthsKey is the metadata of a table that has Schema.Truths.

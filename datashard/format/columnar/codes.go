@@ -3,7 +3,7 @@ package columnar
 import (
 	"slices"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // KeepCodes makes NextTable return batches of at most so many rows, whose columns are

@@ -10,7 +10,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 func TestKeepCodes(t *testing.T) {

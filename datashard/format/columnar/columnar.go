@@ -14,9 +14,9 @@ import (
 	"io"
 	"strings"
 
-	"parley/internal/batch"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // Schema says what a file holds. A sparse file has the columns label (float32; in Arrow also float64),

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // valueAccessors give access to the values of a vector, whatever their type. text is always set,

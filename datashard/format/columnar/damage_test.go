@@ -12,10 +12,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/parquet-go/parquet-go"
 
-	"parley/internal/batch"
-	"parley/internal/fuzztest"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
+	"parley/internal/testing/fuzztest"
 )
 
 // samples are small files of a format, of tables and of sparse rows.

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"parley/internal/decimal"
+	"parley/internal/parse/decimal"
 )
 
 // TestShortDecimals: what is read fast is what the big numbers say.

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // inputFile is what a file is read from. It keeps the first I/O error, so that a failing disk is

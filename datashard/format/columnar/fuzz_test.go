@@ -12,7 +12,7 @@ import (
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
 
-	"parley/internal/fuzztest"
+	"parley/internal/testing/fuzztest"
 )
 
 // fuzzPage is what the metadata of a file and the header of a page say of its bytes.

@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 const (

@@ -3,7 +3,7 @@ package columnar
 import (
 	"math/big"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // cellWriter appends a cell, which is not missing, to the chunk of its column. It reports whether the cell

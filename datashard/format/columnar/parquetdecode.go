@@ -15,7 +15,7 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // pageDecoder decodes the values and levels of pages. Its results are valid until it is used again.

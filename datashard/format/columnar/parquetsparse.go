@@ -6,7 +6,7 @@ import (
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/format"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // listReaders are the two lists of a sparse file, within a row group.

@@ -11,8 +11,8 @@ import (
 	"github.com/parquet-go/parquet-go/encoding"
 	"github.com/parquet-go/parquet-go/format"
 
-	"parley/internal/decimal"
-	"parley/internal/table"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 // parquetValues are the values of a page or a dictionary.

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/parquet-go/parquet-go"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // TestOthersRead: a library that did not write the file finds the same cells in it, and bounds

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"strconv"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // The metadata of a sparse file.

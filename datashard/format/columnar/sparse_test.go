@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // randomSparse makes rows of up to twelve nonzeros.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // TypeID is a family of column types.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Int returns a cell of a type that is stored as an integer: also dates (in days), timestamps (in their unit), and booleans.

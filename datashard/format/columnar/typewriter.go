@@ -13,7 +13,7 @@ import (
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/format"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 var (

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/decimal"
 	"parley/internal/linalg"
+	"parley/internal/parse/decimal"
 )
 
 // maxExactInt is the largest integer up to which float64 has them all.

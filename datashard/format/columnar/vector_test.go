@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/parquet-go/parquet-go"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 type sparkVector struct {

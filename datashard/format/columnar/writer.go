@@ -6,9 +6,9 @@ import (
 	"math"
 	"strconv"
 
-	"parley/internal/batch"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // Writer writes a file, a batch at a time. Table is for tables and Sparse for

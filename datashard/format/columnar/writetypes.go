@@ -7,8 +7,8 @@ import (
 	"math/big"
 	"time"
 
-	"parley/internal/cell"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 )
 
 // What a Writer makes of columns, as their Field.Type says. Without one of these, numbers

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 const zonesKey = "parley.zones"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 func TestZonesOfPandas(t *testing.T) {

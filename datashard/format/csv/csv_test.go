@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 const none = "\x00missing" // no cell has a NUL byte

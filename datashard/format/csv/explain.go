@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // accept counts the row whose cells have been filled in, if its bytes are those

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // longest is the number of bytes that the first record may reach to.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Layout is the dialect and the columns of a file, as inferred from its beginning.

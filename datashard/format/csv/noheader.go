@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/cell"
-	"parley/internal/decimal"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/decimal"
 )
 
 // columnStats summarizes one column of the sampled rows.

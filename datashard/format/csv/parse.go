@@ -5,7 +5,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Parser splits records into cells. The fields are set before its first use.

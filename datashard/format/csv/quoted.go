@@ -1,6 +1,6 @@
 package csv
 
-import "parley/internal/table"
+import "parley/internal/rows/table"
 
 // quoted adds the record at text[i], which has quotes, and returns where the next
 // one begins.

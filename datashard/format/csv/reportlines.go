@@ -5,10 +5,10 @@ import (
 	"regexp"
 	"strings"
 
-	"parley/internal/cell"
-	"parley/internal/decimal"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 // checkReportLines returns an error if lines belong to a report and not to its table: a title above

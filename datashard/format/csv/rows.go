@@ -3,7 +3,7 @@ package csv
 import (
 	"bytes"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // CompleteLength returns the length of the whole records that text begins with, each with

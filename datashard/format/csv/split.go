@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 const (

@@ -7,12 +7,12 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/cell"
-	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/table"
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 var (

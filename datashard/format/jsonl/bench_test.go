@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // benchText returns lines of about 2 MB: documents of some 200 words with a line

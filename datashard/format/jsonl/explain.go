@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // wrongType returns what is wrong with the wanted fields, or "".

@@ -17,7 +17,7 @@ package jsonl
 import (
 	"bytes"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Rows notes in at where the lines begin that Parse makes rows of: all that are not

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 const missing = "\xffmissing" // no cell is invalid UTF-8

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Parser extracts fields into columns.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // explain returns why a line, without its newline, is not a row: a code and a

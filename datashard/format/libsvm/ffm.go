@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // libffm and xLearn write features as field:id:value. Ids are those of all fields together, so

@@ -3,9 +3,9 @@ package libsvm
 import (
 	"math"
 
-	"parley/internal/batch"
-	"parley/internal/decimal"
 	"parley/internal/param"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/batch"
 )
 
 // hashed parses the features at text[i] into hashed columns, and does what row

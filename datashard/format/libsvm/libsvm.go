@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/batch"
-	"parley/internal/decimal"
+	"parley/internal/parse/decimal"
 	"parley/internal/plan"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // Base says which feature id the first column has.

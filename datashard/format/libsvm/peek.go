@@ -3,8 +3,8 @@ package libsvm
 import (
 	"bytes"
 
-	"parley/internal/decimal"
-	"parley/internal/table"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 // RowPreview holds what a scan reads from the beginning of each row: its label and first id.

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/cpu"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // wide and wider say that the kernels for AVX2 and for AVX-512 are used. They are set at start and by tests.

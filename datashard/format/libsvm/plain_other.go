@@ -2,7 +2,7 @@
 
 package libsvm
 
-import "parley/internal/batch"
+import "parley/internal/rows/batch"
 
 type plainScratch struct{}
 

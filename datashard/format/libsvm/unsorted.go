@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
-	"parley/internal/decimal"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/batch"
 )
 
 // unsortedFeature is a feature of a row whose ids are not in ascending order.

@@ -3,8 +3,8 @@ package libsvm
 import (
 	"strconv"
 
-	"parley/internal/batch"
-	"parley/internal/decimal"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/batch"
 )
 
 // Append appends row i of rows as a line; weights and exposures are not part of

@@ -15,8 +15,8 @@ import (
 	"io"
 	"math"
 
-	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // Writer writes one .npz file.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // read returns the arrays of a file: header without padding, and the elements as

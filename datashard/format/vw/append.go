@@ -3,8 +3,8 @@ package vw
 import (
 	"strconv"
 
-	"parley/internal/batch"
-	"parley/internal/decimal"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/batch"
 )
 
 // Append appends one row to dst as a line of vw text: the label, the importance

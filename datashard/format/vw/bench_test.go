@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/murmur3"
 
-	"parley/internal/batch"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // benchTexts are vw text of three kinds, a few MB each: one-hot features of

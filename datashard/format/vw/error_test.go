@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/table"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 func TestReasons(t *testing.T) {

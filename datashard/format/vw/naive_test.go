@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/murmur3"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // naive parses text the simple way: what Parser.Parse must equal. bad has the

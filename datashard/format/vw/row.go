@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
-	"parley/internal/decimal"
 	"parley/internal/param"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/batch"
 )
 
 // row parses the line whose first byte that is not blank is text[i] and returns

@@ -7,10 +7,10 @@ package vw
 import (
 	"bytes"
 
-	"parley/internal/batch"
-	"parley/internal/decimal"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // DefaultBits is what vw hashes to when it is not told.

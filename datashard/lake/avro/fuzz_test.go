@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/fuzztest"
 	"parley/internal/param"
+	"parley/internal/testing/fuzztest"
 )
 
 func appendSized(dst, b []byte) []byte { return append(binary.AppendVarint(dst, int64(len(b))), b...) }

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/decimal"
 	"parley/internal/param"
+	"parley/internal/parse/decimal"
 )
 
 // Schema is the schema of single records, as in messages. It is safe for concurrent use.

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"parley/internal/segment"
+	"parley/internal/stream/segment"
 )
 
 // Merge returns the fields of some versions of a schema, as in segment.Layout. A field that was renamed is there

@@ -17,9 +17,9 @@ import (
 
 	"parley/datashard/lake"
 	"parley/datashard/store/rest"
-	"parley/internal/datafile"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
+	"parley/internal/storage/datafile"
 )
 
 // The environment has the login, under the names that pyiceberg has for it.

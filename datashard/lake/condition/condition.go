@@ -14,7 +14,7 @@ package condition
 import (
 	"bytes"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Condition is a parsed row filter.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 var columns = []Column{{"n", Exact}, {"amount", Exact}, {"f", Float}, {"city name", Text}, {"day", Date}, {"at", Time}, {"ok", Bool}, {"raw", Bytes}, {"list", ""}, {"local", LocalTime}}

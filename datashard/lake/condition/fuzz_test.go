@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/fuzztest"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
+	"parley/internal/testing/fuzztest"
 )
 
 // parseBounded reads any text with memory in proportion to its length.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Kind is how the values of a column compare.

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Column is a column that a condition may name.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/cell"
-	"parley/internal/table"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 )
 
 // untyped is the kind of columns whose cells are compared as what their literal is.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parley/datashard/lake"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // columnStats returns what the log says of the columns of a file. Rows that were deleted since only make

@@ -9,7 +9,7 @@ import (
 
 	"parley/datashard/lake"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // supportedFeatures are the features of tables that readers must know, and that this one does.

@@ -10,7 +10,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/lake"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // deleteIndex holds the delete files of a snapshot. Each is read once, under the context of the

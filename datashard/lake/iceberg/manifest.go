@@ -9,9 +9,9 @@ import (
 
 	"parley/datashard/lake"
 	"parley/datashard/lake/avro"
-	"parley/internal/decimal"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 // The fields of lists of manifests and of manifests, by the numbers that the format gives them.

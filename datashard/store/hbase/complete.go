@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // When a scanner fails, such as at a corrupt file or at a region that stays offline, the gateway

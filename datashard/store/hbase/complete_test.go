@@ -9,7 +9,7 @@ import (
 
 	"parley/datashard/store"
 	"parley/datashard/store/storetest"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // filled returns a gateway with the rows 10 to 99, and a request for them.

@@ -21,9 +21,9 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
 	"parley/datashard/store/rest"
-	"parley/internal/clock"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/process/clock"
+	"parley/internal/rows/table"
 )
 
 const (

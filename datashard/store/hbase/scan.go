@@ -21,7 +21,7 @@ import (
 	"parley/datashard/store"
 	"parley/datashard/store/protobuf"
 	"parley/datashard/store/rest"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Read implements [store.Table].

@@ -11,7 +11,7 @@ import (
 	"parley/datashard/store"
 	"parley/datashard/store/rest"
 	"parley/datashard/store/storetest"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // real is a real gateway, on which tests make their tables.

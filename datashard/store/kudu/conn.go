@@ -15,8 +15,8 @@ import (
 
 	"parley/datashard/store"
 	"parley/datashard/store/protobuf"
-	"parley/internal/clock"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 )
 
 const (

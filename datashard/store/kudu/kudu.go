@@ -21,7 +21,7 @@ import (
 	"parley/datashard/store"
 	"parley/datashard/store/protobuf"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // masterPort is where masters listen unless they are set otherwise.

@@ -11,7 +11,7 @@ import (
 	"parley/datashard/store"
 	"parley/datashard/store/storetest"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 var opener = storetest.Opener(Open)

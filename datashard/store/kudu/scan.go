@@ -11,7 +11,7 @@ import (
 
 	"parley/datashard/store"
 	"parley/datashard/store/protobuf"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // How many bytes a server is to send at a time, from all tablets of a part together, and from one

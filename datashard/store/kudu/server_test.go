@@ -12,7 +12,7 @@ import (
 
 	"parley/datashard/store"
 	"parley/datashard/store/storetest"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // realServer returns the address of a real Kudu, in which scripts/stores/Kudu.java has made tables.

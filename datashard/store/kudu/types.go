@@ -13,8 +13,8 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
 	"parley/datashard/store/protobuf"
-	"parley/internal/decimal"
-	"parley/internal/table"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 )
 
 // column is a column that is read.

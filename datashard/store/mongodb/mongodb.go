@@ -26,7 +26,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // connectTimeout is the time until a server answers.

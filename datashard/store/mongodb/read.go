@@ -8,7 +8,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
 	"parley/datashard/store"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Read implements [store.Table].

@@ -17,7 +17,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
 	"parley/datashard/store/rest"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 const defaultDatabase = "neo4j"

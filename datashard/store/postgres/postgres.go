@@ -19,7 +19,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // connectTimeout bounds the time until a server answers.

@@ -13,7 +13,7 @@ import (
 	"parley/datashard/store/postgres/postgrestest"
 	"parley/datashard/store/storetest"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 func open(t testing.TB, r store.Request) store.Table {

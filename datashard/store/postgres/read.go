@@ -11,7 +11,7 @@ import (
 
 	"parley/datashard/store"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Read implements [store.Table]. A part has a connection of its own if it can. Otherwise it waits

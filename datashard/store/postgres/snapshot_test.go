@@ -15,7 +15,7 @@ import (
 	"parley/datashard/store"
 	"parley/datashard/store/postgres/postgrestest"
 	"parley/datashard/store/storetest"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // session returns a connection that has run sql, and stays open until the test ends.

@@ -10,7 +10,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // column is a column of the result.

@@ -17,7 +17,7 @@ import (
 
 	"parley/datashard/store"
 	"parley/internal/param"
-	"parley/internal/source"
+	"parley/internal/storage/source"
 )
 
 // idleTimeout is how long a server may neither send nor take anything. It may sort many rows before

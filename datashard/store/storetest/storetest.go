@@ -14,7 +14,7 @@ import (
 
 	"parley/datashard/store"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 // Rows returns all rows of a table as texts, in the order of its parts, which it reads at once.

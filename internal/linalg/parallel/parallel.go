@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"sync/atomic"
 
-	"parley/internal/panics"
+	"parley/internal/process/panics"
 )
 
 // worthwhile is the work, in nanoseconds or so, below which another goroutine costs

@@ -15,10 +15,10 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/choice"
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/plan/choice"
 )
 
 // Run is a job with its results.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/chart"
+	"parley/internal/report/chart"
 )
 
 // maxCurvePoints is about how many points of a curve are drawn.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 )
 
 // Effective returns the run with only those settings that a job file can have and that its training method has

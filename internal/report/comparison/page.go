@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/internal/chart"
+	"parley/internal/report/chart"
 )
 
 // sideBySide is how many runs a page shows as columns, and in one chart.

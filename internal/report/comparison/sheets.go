@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/internal/chart"
 	"parley/internal/job"
+	"parley/internal/report/chart"
 )
 
 // line is a property of some runs: a row of the table that has them as columns, and a column of their ranking.

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/basis"
-	"parley/internal/drift"
+	"parley/internal/diagnostics/drift"
 	"parley/internal/feature"
+	"parley/internal/numeric/basis"
 	"parley/internal/param"
 	"parley/internal/report/explain"
 )

@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"time"
 
-	"parley/internal/basis"
-	"parley/internal/chart"
 	"parley/internal/feature"
-	"parley/internal/kind"
-	"parley/internal/objective"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/basis"
+	"parley/internal/numeric/objective"
+	"parley/internal/report/chart"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/drift"
+	"parley/internal/diagnostics/drift"
 	"parley/internal/param"
 )
 

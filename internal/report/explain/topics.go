@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"parley/internal/artifact"
-	"parley/internal/batch"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // Topic is a topic of a model. It has a Triplet if the model is lsi, and else a Share.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/rows/batch"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/rows/batch"
 )
 
 func tableOf(weights [][]float32, shares []float64, signed bool) *termTable {

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/batch"
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/selfcheck"
+	"parley/internal/rows/batch"
 	"parley/method/als"
 	"parley/trainer"
 )

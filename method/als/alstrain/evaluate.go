@@ -6,11 +6,11 @@ import (
 	"runtime"
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg/parallel"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/method/als"
 	"parley/trainer"
 )

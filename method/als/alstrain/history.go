@@ -9,10 +9,10 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/batch"
-	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
+	"parley/internal/rows/batch"
 	"parley/trainer"
 )
 

@@ -8,13 +8,13 @@ import (
 	"math"
 
 	"parley/internal/artifact"
-	"parley/internal/choice"
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/selfcheck"
+	"parley/internal/plan/choice"
 	"parley/method/als"
 	"parley/trainer"
 )

@@ -6,7 +6,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // overRelaxation lengthens the items' steps (successive over-relaxation), anticipating that the users will then move

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/method/als"
 	"parley/trainer"

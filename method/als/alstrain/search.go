@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"parley/internal/linalg"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/plan"
 	"parley/method/als"
 )

@@ -7,7 +7,7 @@ import (
 
 	"gonum.org/v1/gonum/mat"
 
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/plan"
 	"parley/method/als"
 	"parley/trainer"

@@ -3,9 +3,9 @@ package alstrain
 import (
 	"testing"
 
-	"parley/internal/metric"
+	"parley/internal/diagnostics/selfcheck"
+	"parley/internal/numeric/metric"
 	"parley/internal/plan"
-	"parley/internal/selfcheck"
 )
 
 func TestGainWithinNoiseWarns(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/exchange"
 	"parley/internal/linalg"
+	"parley/internal/net/exchange"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/trainer"

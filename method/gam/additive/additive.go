@@ -8,9 +8,9 @@ package additive
 import (
 	"sync"
 
-	"parley/internal/basis"
-	"parley/internal/batch"
-	"parley/internal/metric"
+	"parley/internal/numeric/basis"
+	"parley/internal/numeric/metric"
+	"parley/internal/rows/batch"
 	"parley/method/linear"
 	"parley/method/softmax"
 )

@@ -3,8 +3,8 @@ package additive
 import (
 	"slices"
 
-	"parley/internal/basis"
-	"parley/internal/batch"
+	"parley/internal/numeric/basis"
+	"parley/internal/rows/batch"
 )
 
 // Explain appends each feature's contribution to a row's margin, for a model with one output. A numeric feature is

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/method/gbdt"
 )
 

@@ -5,11 +5,11 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
-	"parley/internal/choice"
 	"parley/internal/feature"
 	"parley/internal/linalg/parallel"
-	"parley/internal/radix"
+	"parley/internal/numeric/radix"
+	"parley/internal/plan/choice"
+	"parley/internal/rows/batch"
 	"parley/method/gbdt"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"parley/internal/exchange"
+	"parley/internal/net/exchange"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/method/gbdt"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"parley/internal/stats"
+	"parley/internal/numeric/stats"
 )
 
 // column is the unit in which blocks store features, with one integer code per row. It has a single feature, or several

@@ -4,14 +4,14 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/batch"
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
+	"parley/internal/rows/batch"
 )
 
 // maxAutoTrees is the limit on boosting iterations if early stopping chooses their number.

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 )
 

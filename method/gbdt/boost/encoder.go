@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 )
 
 // encoder converts rows to the codes of a layout. It is immutable.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 )
 
 func generate[T any](n int, next func() T) []T {

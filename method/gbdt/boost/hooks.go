@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/choice"
 	"parley/internal/job"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 )
 
 // Hooks are the kind.Hooks of gbdt.

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"unsafe"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/method/gbdt"
 	"parley/ps"
 	"parley/trainer"

@@ -1,8 +1,8 @@
 package boost
 
 import (
+	"parley/internal/numeric/stats"
 	"parley/internal/param"
-	"parley/internal/stats"
 )
 
 // phase says what a round computes, and so what contribution.integers holds.

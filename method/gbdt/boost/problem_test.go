@@ -11,14 +11,14 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/choice"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/scaling"
-	"parley/internal/table"
+	"parley/internal/plan/choice"
+	"parley/internal/plan/scaling"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // recipe describes a random table and a job on it.

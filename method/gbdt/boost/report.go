@@ -2,8 +2,8 @@ package boost
 
 import (
 	"parley/internal/artifact"
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/param"
-	"parley/internal/selfcheck"
 	"parley/method/gbdt"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
-	"parley/internal/stats"
+	"parley/internal/numeric/stats"
 )
 
 // limits are the regularization settings of the split search. L2, MinHessian and Smoothing are in the unit of the rows'

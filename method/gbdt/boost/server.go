@@ -7,11 +7,11 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/linalg/parallel"
-	"parley/internal/metric"
+	"parley/internal/numeric/metric"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 	"parley/ps"
 	"parley/trainer"
 )

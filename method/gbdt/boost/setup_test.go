@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/plan"
-	"parley/internal/scaling"
+	"parley/internal/plan/scaling"
+	"parley/internal/rows/batch"
 )
 
 func setupFor(rules compat.RunRules, rows int64) *setup {

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/numeric/stats"
 	"parley/internal/param"
-	"parley/internal/stats"
 	"parley/ps"
 )
 

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"parley/internal/artifact"
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/selfcheck"
 	"parley/method/gbdt"
 	"parley/trainer"
 )

@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"parley/internal/artifact"
-	"parley/internal/choice"
 	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 	"parley/method/gbdt"
 )
 

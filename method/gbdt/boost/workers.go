@@ -9,11 +9,11 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/batch"
-	"parley/internal/exchange"
-	"parley/internal/metric"
+	"parley/internal/net/exchange"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/method/gbdt"
 	"parley/trainer"
 )

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"math"
 
-	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 	"parley/method/lda"
 	"parley/method/topic"
 	"parley/trainer"

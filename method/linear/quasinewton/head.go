@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // headSolver applies the part of the preconditioner that accounts for correlations among the most frequent columns (the

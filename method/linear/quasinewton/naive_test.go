@@ -9,9 +9,9 @@ import (
 	"gonum.org/v1/gonum/floats"
 	"gonum.org/v1/gonum/mat"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // naive is the solver as a textbook would write it: whole vectors of float64, on one machine. A wrong preconditioner or

@@ -13,13 +13,13 @@ import (
 	"strconv"
 	"testing"
 
-	"parley/internal/batch"
-	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/scaling"
+	"parley/internal/plan/choice"
+	"parley/internal/plan/scaling"
+	"parley/internal/rows/batch"
 )
 
 // reference is a case of testdata/optima.py, with its rows. It implements trainer.ShardLoader.

@@ -3,10 +3,10 @@ package quasinewton
 import (
 	"slices"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/trainer"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 func near(got, want, tolerance float64) bool { return math.Abs(got-want) <= tolerance*math.Abs(want) }

@@ -18,7 +18,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 	"parley/ps"
 	"parley/trainer"
 )

@@ -2,7 +2,7 @@ package quasinewton
 
 import (
 	"parley/internal/linalg"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // recursion is the scalar state of the two-loop recursion of L-BFGS (Nocedal, Wright, "Numerical Optimization",

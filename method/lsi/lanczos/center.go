@@ -1,9 +1,9 @@
 package lanczos
 
 import (
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/record"
+	"parley/internal/rows/batch"
+	"parley/internal/storage/record"
 	"parley/trainer"
 )
 

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"sort"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/trainer"
 )
 

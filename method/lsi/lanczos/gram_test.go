@@ -7,10 +7,10 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/trainer"
 )
 

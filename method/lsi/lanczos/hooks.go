@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"parley/internal/artifact"
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/selfcheck"
 	"parley/method/topic"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"parley/internal/record"
+	"parley/internal/storage/record"
 	"parley/ps"
 )
 

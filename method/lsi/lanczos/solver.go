@@ -6,7 +6,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // Lanczos finds the largest singular values and right singular vectors of the matrix

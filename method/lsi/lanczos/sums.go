@@ -6,7 +6,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 )
 
 // leavesPerTask is the number of adjacent leaves that one goroutine adds up, and maxPendingSums the number of these

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 	"parley/trainer"
 )
 

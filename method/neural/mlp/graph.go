@@ -11,7 +11,7 @@ import (
 	"gorgonia.org/gorgonia"
 	"gorgonia.org/tensor"
 
-	"parley/internal/batch"
+	"parley/internal/rows/batch"
 	"parley/method/neural"
 )
 

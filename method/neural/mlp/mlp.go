@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/batch"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/method/neural"
 	"parley/trainer"
 )

@@ -10,11 +10,11 @@ import (
 
 	"gorgonia.org/gorgonia"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/metric"
-	"parley/internal/objective"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	"parley/method/neural"
 )
 

@@ -10,11 +10,11 @@ package hals
 import (
 	"fmt"
 
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 	"parley/ps"
 	"parley/trainer"
 )

@@ -4,12 +4,12 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/compat"
+	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/storage/record"
 	"parley/ps"
 	"parley/ps/optim"
 )

@@ -4,11 +4,11 @@ import (
 	"math"
 	"math/bits"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
-	"parley/internal/record"
+	"parley/internal/rows/batch"
+	"parley/internal/storage/record"
 	"parley/method/nmf"
 	"parley/trainer"
 )

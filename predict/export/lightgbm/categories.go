@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/internal/cell"
 	"parley/internal/feature"
+	"parley/internal/parse/cell"
 	"parley/method/gbdt"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"unicode"
 
-	"parley/internal/cell"
 	"parley/internal/feature"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 	"parley/method/gbdt"
 )
 

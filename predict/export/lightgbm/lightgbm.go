@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/kind"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/method/gbdt"
 	"parley/predict/trees"

@@ -1,8 +1,8 @@
 package onnx
 
 import (
-	"parley/internal/basis"
 	"parley/internal/linalg"
+	"parley/internal/numeric/basis"
 )
 
 // effects returns the slots of the curves and pairs of an additive model, as basis.Locator expands a row. b may be nil.

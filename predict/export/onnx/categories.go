@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/cell"
 	"parley/internal/feature"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 )
 
 // category returns the position of a row's category. The known ones are followed by the patterns of the feature's

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/cell"
-	"parley/internal/compat"
 	"parley/internal/feature"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 )
 
 // featureGraph builds the nodes from the raw columns to the features. All values have the shape [rows, 1], and missing

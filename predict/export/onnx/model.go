@@ -8,7 +8,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/linalg"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/method/models"
 )

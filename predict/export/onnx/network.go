@@ -4,10 +4,10 @@ import (
 	"fmt"
 
 	"parley/internal/artifact"
-	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/objective"
+	"parley/internal/numeric/objective"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // networkGraph builds the graph of a network. Its constants have the names of the model's tensors.

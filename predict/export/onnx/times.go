@@ -5,8 +5,8 @@ import (
 	"sort"
 	"time"
 
-	"parley/internal/cell"
-	"parley/internal/zone"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/zone"
 )
 
 // localSeconds returns a datetime input as whole seconds since 1970 on the clock of the training data.

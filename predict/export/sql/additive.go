@@ -5,9 +5,9 @@ import (
 	"strconv"
 
 	"parley/internal/artifact"
-	"parley/internal/basis"
 	"parley/internal/feature"
 	"parley/internal/linalg"
+	"parley/internal/numeric/basis"
 )
 
 // basisOf returns the terms of an additive model, and nil for a linear one.

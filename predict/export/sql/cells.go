@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/cell"
+	"parley/internal/parse/cell"
 )
 
 func (q *query) source(column string) term {

@@ -9,8 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"parley/internal/compat"
 	"parley/internal/feature"
+	"parley/internal/job/compat"
 )
 
 // effect returns what a feature adds to a margin, given the weights of its columns.

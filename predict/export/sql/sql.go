@@ -13,10 +13,10 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/basis"
 	"parley/internal/feature"
-	"parley/internal/kind"
-	"parley/internal/objective"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/basis"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 )
 

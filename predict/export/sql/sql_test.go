@@ -14,7 +14,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/table"
+	"parley/internal/rows/table"
 )
 
 var update = flag.Bool("update", false, "rewrite the statements in testdata; check them with experiments/sql")

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/cell"
+	"parley/internal/parse/cell"
 )
 
 // Patterns of datetimes in lower case. A date has three groups, and clock has the hour, minute, second, am or pm,

@@ -2479,7 +2479,7 @@ func (x *Evaluated) GetFault() *Fault {
 	return nil
 }
 
-// Summary is internal/metric.Summary.
+// Summary is internal/numeric/metric.Summary.
 type Summary struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`

@@ -1,0 +1,156 @@
+// Package warmstart prepares a job that starts from the parameters of an earlier model (model.init).
+//
+// [Model.Apply] rejects a job whose kind or features are incompatible with that model, and records in the job
+// what the nodes need to check the rest against the data. The command line calls it before it submits a job.
+// A Model is immutable, and may be applied to any number of jobs.
+package warmstart
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/job/compat"
+	"parley/internal/param"
+)
+
+// Model is the model that a job starts from. A nil Model stands for a job without model.init.
+type Model struct {
+	stored *artifact.Model // only its metadata is used, so its files may be gone
+	packed string          // the value of job.Data.Earlier
+}
+
+// Open reads the model in a local directory, which is not needed afterwards.
+func Open(dir string) (*Model, error) {
+	stored, err := artifact.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	packed, err := packEarlier(stored)
+	if err != nil {
+		return nil, err
+	}
+	return &Model{stored, packed}, nil
+}
+
+// Apply returns an Invalid error if the job is incompatible with the model. Otherwise it records in the job the
+// SHA-256 of the model's parameters, its columns and its labels. They are compared with the data once that has
+// been read, and each parameter server opens the model itself.
+func (m *Model) Apply(j *job.Job) error {
+	if m == nil {
+		return nil
+	}
+	if err := adopt(m.stored, j); err != nil {
+		return param.Errorf(param.Invalid, "model.init: %w", err)
+	}
+	j.Model.InitSHA256, j.Data.Earlier = m.stored.SHA256(), m.packed
+	return nil
+}
+
+// packEarlier returns the encoded description of a model that is stored in the job. It omits the transform and the
+// vocabulary if they are too large.
+func packEarlier(m *artifact.Model) (string, error) {
+	e, err := m.Earlier()
+	if err != nil {
+		return "", err
+	}
+	packed, err := e.Pack()
+	if err != nil || len(packed) <= job.MaxEarlier {
+		return packed, err
+	}
+	e.Transform, e.Words, e.Omitted = nil, nil, true
+	return e.Pack()
+}
+
+// adopt checks that the job has the model's kind and compatible features, and makes the job use the model's
+// network, loss and rules for reading columns.
+func adopt(m *artifact.Model, j *job.Job) error {
+	name := j.Model.Init
+	if m.Kind != j.Model.Kind {
+		return param.Errorf(param.Invalid, "%s is a %s model, but model.kind is %s: change the kind, or use another model", name, m.Kind, j.Model.Kind)
+	}
+	var earlier job.Job
+	if err := json.Unmarshal(m.Job, &earlier); err != nil {
+		return param.Errorf(param.Corrupt, "the job of %s: %w", name, err)
+	}
+	j.ContinueModel(&earlier.Model)
+	if j.Model.OpenLoss != nil {
+		j.SetLoss(earlier.Model.Loss, earlier.Model.ExpectedLabel)
+	}
+	j.Model.ContinueLoss(&earlier.Model)
+	if a, b := earlier.Model.RowLoss(), j.Model.RowLoss(); j.Model.About().Trees && a.Labels != b.Labels {
+		return param.Errorf(param.Invalid, "%s has the loss %s, whose trees mean something else under the job's loss %s: set model.loss to %[2]s, or use another model", name, a.Name, b.Name)
+	}
+	was, is := &earlier.Data, &j.Data
+	if is.Hash == nil && (j.IsStream() || earlier.IsStream()) { // streams hash by default, so neither job need say it
+		is.Hash = was.Hash
+	}
+	if was.Text != nil && is.Text != nil {
+		continueText(was.Text, is.Text)
+	}
+	for _, x := range []struct {
+		key  string
+		same bool
+	}{
+		{"data.hash", reflect.DeepEqual(was.Hash, is.Hash)},
+		{"data.text", reflect.DeepEqual(tokenization(was.Text), tokenization(is.Text))},
+		{"data.scale", was.Scale == is.Scale},
+	} {
+		if !x.same {
+			return param.Errorf(param.Invalid, "%s was trained with a different %s, so its columns differ: use the same setting, or another model", name, x.key)
+		}
+	}
+	if len(is.Read) == 0 || was.Rules.Has(compat.TypeInference) { // version 1 has no data.read
+		is.Rules = was.Rules // other rules would give different columns
+	}
+	return checkFeatures(name, was.Features, is.Features)
+}
+
+// continueText makes a job tokenize as the model did, where their settings may differ by their defaults alone.
+func continueText(was, is *job.Text) {
+	if was.Analyzer == "" && is.Analyzer == "word" {
+		is.Analyzer = ""
+	}
+	if is.Stop.Is("auto") || was.Stop.Is("auto") && is.Stop.Is("none", "english") {
+		is.Stop = was.Stop
+	}
+}
+
+// tokenization returns the settings that define terms and their weights. It omits those that only select terms,
+// which the model's vocabulary overrides.
+func tokenization(t *job.Text) job.Text {
+	if t == nil {
+		return job.Text{}
+	}
+	u := *t
+	u.Label, u.MinDF, u.MaxDF, u.MaxTerms, u.LimitsFrom, u.WordsOnly = "", 0, 0, 0, 0, false
+	u.AutoLimits, u.MinTerms, u.Numbers = false, 0, new(!t.DropsNumbers())
+	if len(u.Field) < 2 { // the terms of a single column do not carry its name
+		u.Field = nil
+	}
+	return u
+}
+
+// checkFeatures rejects a feature that is computed from the same columns as in the model, but differently. New
+// features are allowed, and start with zero weights.
+func checkFeatures(name string, was, is []job.Feature) error {
+	for i, f := range is {
+		for _, g := range was {
+			if inputsOf(f) == inputsOf(g) && !sameFeature(f, g) {
+				return param.Errorf(param.Invalid, "%s was trained with a different data.features[%d] (%s): use the same setting, or another model", name, i, inputsOf(f))
+			}
+		}
+	}
+	return nil
+}
+
+func inputsOf(f job.Feature) string {
+	return fmt.Sprint(append([]string{f.Numeric + f.Category + f.Time + f.Ignore}, f.Cross...))
+}
+
+func sameFeature(f, g job.Feature) bool {
+	return f.Numeric == g.Numeric && slices.Equal(f.Transform, g.Transform) && f.Scale == g.Scale && f.Bins == g.Bins && f.Missing == g.Missing
+}

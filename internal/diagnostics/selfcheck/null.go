@@ -1,0 +1,96 @@
+package selfcheck
+
+import (
+	"math"
+
+	"parley/internal/linalg"
+	"parley/internal/numeric/metric"
+	"parley/internal/plan"
+)
+
+// nullComparison has the mean losses of a model and of the null model on some rows. Both are 0 for
+// perfect predictions.
+type nullComparison struct {
+	model, loss float64
+	// noise is by how much the null model may be better by chance. It was fitted to these very rows,
+	// and the model was not, unless they are its training rows.
+	noise  float64
+	metric string
+	shown  float64 // the metric is so many times a loss
+}
+
+func (c nullComparison) gain() float64 { return c.loss - c.model }
+
+// nullOf compares a model with the best constant prediction for the rows of a summary. It is false
+// where that is not known, or is perfect.
+func nullOf(p *plan.Plan, set plan.Set, s *metric.Summary) (c nullComparison, ok bool) {
+	c = nullComparison{model: s.MeanLoss(), metric: "logloss", shown: 1}
+	share, unit := s.LabelSum/s.Weight, 1.0
+	switch s.Kind {
+	case metric.Regression:
+		c.loss, c.metric, c.shown = s.M2/s.Weight/2, "mse", 2
+		unit = 2 * c.loss
+	case metric.Counts:
+		c.model, c.loss = s.Deviance/s.Weight/2, s.NullDeviance()/s.Weight/2
+		c.metric, c.shown, unit = "poisson_deviance", 2*s.Weight/s.Exposure, max(1, 2*c.loss)
+	case metric.Amounts:
+		c.loss, c.metric, c.shown = s.NullLoss()/s.Weight, s.DevianceName(), 2
+		unit = 2 * c.loss
+	case metric.Quantiles: // the labels' quantile is not known, but their variance bounds its loss (Scarf, 1958)
+		c.loss, c.metric = math.Sqrt(s.Shape*(1-s.Shape)*s.M2/s.Weight), "pinball_loss"
+		unit = 2 * c.loss
+	case metric.Classification:
+		c.loss = entropy([]float64{share, 1 - share})
+	case metric.MarginClassification:
+		c.loss, c.metric = 2*min(share, 1-share), "hinge_loss"
+		c.noise = 0.05 // the solvers round the corner of this loss, where the null model has most rows
+	case metric.Multiclass:
+		shares := classShares(p, set, s)
+		c.model, c.loss, unit = s.Deviance/s.Weight/2, entropy(shares), float64(len(shares))
+	}
+	if set != plan.SetTrain {
+		c.noise += 5 * unit / float64(s.Rows)
+		if p.Job.Model.ClassWeight != "" { // its probabilities are those of balanced classes
+			return c, false
+		}
+	}
+	return c, c.loss > 0 && !math.IsNaN(c.model)
+}
+
+// classShares returns those of the classes by weight, or nil if they are not known.
+func classShares(p *plan.Plan, set plan.Set, s *metric.Summary) []float64 {
+	shares, stats := make([]float64, len(p.Train.Labels)), p.Train.Statistics
+	switch {
+	case p.Job.Model.ClassWeight.ByClass() != nil && stats != nil:
+		shares = stats.Shares(p.Train.LabelRows())
+		for k, w := range p.ClassWeights() {
+			shares[k] *= float64(w)
+		}
+	case p.Job.Model.ClassWeight != "":
+		for k := range shares {
+			shares[k] = 1 / float64(len(shares))
+		}
+	case s.Weight == float64(s.Rows):
+		counts := make([]int64, len(shares)+1) // the last one is for classes that training lacks
+		for pair, n := range s.Confusion {
+			counts[min(int(pair/metric.MaxClasses), len(shares))] += n
+		}
+		for k := range shares {
+			shares[k] = float64(counts[k]) / s.Weight
+		}
+	case stats != nil && set == plan.SetTrain:
+		return stats.Shares(nil)
+	default:
+		return nil
+	}
+	return shares
+}
+
+func entropy(shares []float64) (nats float64) {
+	for _, p := range shares {
+		if p > 0 {
+			nats -= float64(p * linalg.Log(p))
+		}
+	}
+	return nats
+}

@@ -1,0 +1,98 @@
+package datastats
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	"github.com/zeebo/xxh3"
+
+	"parley/internal/param"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/batch"
+)
+
+// Grouping tells whether weighted rows are the result of a GROUP BY over their features and label.
+type Grouping struct {
+	Rows    int    // with a positive weight
+	Invalid string // a weight that cannot be a count, or ""
+
+	// The keys are hashes. A cell is the rows with equal features, and a pair those with an equal label too.
+	labelsOfCell        map[uint64]int
+	pairs, distinctRows map[uint64]bool
+	mixedCells          int // with several labels
+	// heavyRows have a weight above 1.
+	heavyRows   int
+	heavyLabels map[uint64]bool
+	least, most float64 // weights
+}
+
+// GroupedRow has the text of a row's cells.
+type GroupedRow struct{ Features, Label, Weight []byte }
+
+// NewGrouping returns a Grouping of no rows.
+func NewGrouping() *Grouping {
+	return &Grouping{labelsOfCell: map[uint64]int{}, pairs: map[uint64]bool{}, distinctRows: map[uint64]bool{},
+		heavyLabels: map[uint64]bool{}, least: batch.MaxCount}
+}
+
+// Add counts a row if it has a positive weight.
+func (g *Grouping) Add(r GroupedRow) {
+	w, ok := decimal.Float64(r.Weight)
+	if !ok || !(w > 0) {
+		return
+	}
+	if w != float64(batch.Count(w)) {
+		g.Invalid = string(r.Weight)
+	}
+	cell := xxh3.Hash(r.Features)
+	pair := xxh3.HashSeed(r.Label, cell)
+	if !g.pairs[pair] {
+		g.labelsOfCell[cell]++
+		if g.labelsOfCell[cell] == 2 {
+			g.mixedCells++
+		}
+	}
+	g.pairs[pair], g.distinctRows[pair+uint64(batch.Count(w))] = true, true
+	g.Rows++
+	g.least = min(g.least, w)
+	g.most = max(g.most, w)
+	if w > 1 {
+		g.heavyRows++
+		g.heavyLabels[xxh3.Hash(r.Label)] = true
+	}
+}
+
+// Whole reports whether the weights are whole numbers, and not all equal.
+func (g *Grouping) Whole() bool { return g.Invalid == "" && g.least < g.most }
+
+// Unique reports whether equal features occur with different labels, but hardly ever with the same one, as they
+// would in single rows.
+func (g *Grouping) Unique() bool {
+	conflicts, repeats := len(g.pairs)-len(g.labelsOfCell), g.Rows-len(g.pairs)
+	return conflicts > min(20, g.Rows/20) && 100*repeats <= conflicts
+}
+
+// Aggregated reports whether the weights look like counts. Rows that were also grouped by a column that is
+// not read are not Unique, but differ in their weights. Labels that never recur are the means of groups.
+func (g *Grouping) Aggregated() bool {
+	stacked := 10*g.mixedCells >= 9*len(g.labelsOfCell) && 10*len(g.distinctRows) >= 9*g.Rows
+	return g.Whole() && 2*len(g.heavyLabels) <= g.heavyRows && (g.Unique() || stacked)
+}
+
+// WarnOfCounts warns if the weights of sparse rows look like counts, which only tables can have.
+func WarnOfCounts(rows *batch.CSR) []param.Warning {
+	g := NewGrouping()
+	for i := 0; i < len(rows.Weights) && g.Invalid == ""; i++ {
+		r := GroupedRow{Label: fmt.Append(nil, rows.Labels[i]), Weight: fmt.Append(nil, rows.Weights[i])}
+		for j := rows.Offsets[i]; j < rows.Offsets[i+1]; j++ {
+			r.Features = binary.LittleEndian.AppendUint64(r.Features, uint64(rows.Columns[j])<<32|uint64(math.Float32bits(rows.Values[j])))
+		}
+		g.Add(r)
+	}
+	if !g.Aggregated() || !g.Unique() {
+		return nil
+	}
+	return []param.Warning{param.Warningf("sparse_counts", "the sample weights look like counts of equal rows, but with vw and matrices only their ratios matter, "+
+		"so automatic regularization may be far too strong: give the rows as a table (csv, Parquet, a DataFrame), or set model.l2")}
+}

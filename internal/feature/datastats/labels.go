@@ -1,0 +1,112 @@
+package datastats
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"parley/internal/feature"
+	"parley/internal/job"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/objective"
+	"parley/internal/param"
+	"parley/internal/parse/coltype"
+	"parley/internal/plan"
+)
+
+// SpecFor is SpecOf for the rows that a job trains on, whose labels are kept exact.
+func SpecFor(j *job.Job) feature.Spec {
+	s := SpecOf(&j.Data)
+	s.Target, s.Inference, s.Trees = targetOf(j), j.Model.Inference, j.Model.About().Trees
+	s.FitsTrainingRows = j.Has(compat.FitsTrainingRows)
+	return s
+}
+
+func targetOf(j *job.Job) feature.LabelUse {
+	switch labels := j.Model.RowLoss().Labels; {
+	case !j.Has(compat.LabelInference) || labels == objective.Ignored:
+		return feature.NoTarget
+	case j.AutoLoss == job.AnyLoss:
+		return feature.ForAny
+	case j.Model.ClassWeight != "":
+		return feature.ForClasses
+	case labels == objective.Counts:
+		return feature.ForCounts
+	case labels == objective.Numbers:
+		return feature.ForNumbers
+	}
+	return feature.ForClasses
+}
+
+func manifestLabels(labels []feature.Label) (all []plan.Label) {
+	for _, l := range labels {
+		all = append(all, plan.Label{Value: l.Value, Name: l.Name, Rows: l.Rows, File: l.File, Line: l.Line})
+	}
+	return all
+}
+
+// recode makes the labels of a manifest those of the rows that a transform makes.
+func (f *Collector) recode(m *plan.Manifest, codes bool, offset float64) {
+	m.LabelCodes, m.LabelOffset = codes, offset
+	switch {
+	case codes:
+		labels, more := f.total().AllRows().Codes()
+		m.Labels, m.MoreLabels, m.Least = manifestLabels(labels), more, nil
+	case offset != 0 && m.Least != nil: // they were counted after rounding
+		m.Labels, m.MoreLabels = nil, true
+		m.Least.Value = float32(float64(m.Least.Value) - offset)
+	}
+}
+
+// nameLabels gives the classes of test data the values that they have in the training data, and
+// feature.UnseenClass to those that it lacks.
+func nameLabels(m, like *plan.Manifest) error {
+	values := map[string]float32{}
+	for _, l := range like.Labels {
+		if l.Name != "" {
+			values[l.Name] = l.Value
+		}
+	}
+	classes := coltype.NewSpellings(slices.Collect(maps.Keys(values)))
+	for i := range m.Labels {
+		l := &m.Labels[i]
+		if l.Name != "" && like.Rules.Has(compat.LabelSpellings) {
+			l.Name, _ = classes.Find(l.Name)
+		}
+		switch value, known := values[l.Name]; {
+		case like.MoreLabels || l.Name == "" && len(values) == 0:
+		case l.Name == "" && m.Classes != nil: // a file of labels, whose other names were not kept
+			l.Name = "(other)"
+		case known:
+			l.Value = value
+		case len(values) == 0:
+			return param.Errorf(param.Invalid, "%s: label %q is a string, but the training labels are numbers: correct the labels",
+				locationIn(m)(l.File, l.Line), l.Name)
+		default:
+			l.Name, l.Value = l.Text(), feature.UnseenClass
+		}
+	}
+	return nil
+}
+
+// UnmatchedKeys returns the warning about keys of data.label.map that no row of a dataset has.
+func UnmatchedKeys(path string, keys []string) []param.Warning {
+	if len(keys) == 0 {
+		return nil
+	}
+	return []param.Warning{param.Warningf("label_map_unmatched", "%s: no row has the label %s of data.label.map: its keys must match the labels of this dataset exactly", path, someOf(keys))}
+}
+
+// someOf quotes the first of some labels.
+func someOf(labels []string) string {
+	const shown = 5
+	var quoted []string
+	for _, label := range labels[:min(len(labels), shown)] {
+		quoted = append(quoted, fmt.Sprintf("%q", label))
+	}
+	if len(labels) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(labels)-shown)
+	}
+	return strings.Join(quoted, ", ")
+}

@@ -1,0 +1,180 @@
+// Package kind is the registry of model kinds (Kind) and training methods (Method). The job file takes its
+// settings and defaults from it, the coordinator the label type that a kind requires, and plans and model
+// files its tensors.
+//
+// CONTRIBUTING.md has the steps for adding a kind. The tables are read-only and safe for concurrent use.
+package kind
+
+import (
+	"slices"
+	"strings"
+
+	"parley/internal/numeric/objective"
+)
+
+// Kind describes one value of model.kind. Its zero value stands for an unknown kind.
+type Kind struct {
+	// Name is the value of model.kind.
+	Name string
+	// For completes "use this kind for …". Kinds with the same text are listed together.
+	For string
+	// Losses names the losses that model.loss chooses from, the default first. An unsupervised kind has none.
+	Losses []string
+	// Keys are the kind's own keys below model, with their defaults as text. A key with the default "" is required,
+	// or follows from other keys.
+	Keys map[string]string
+
+	// Optimizer is the default of optimizer.kind; "" is adagrad.
+	Optimizer string
+	// Rates overrides the default learning rates, by optimizer.kind.
+	Rates map[string]float64
+	// Batch and Workers override the defaults of run.batch and run.workers.
+	Batch, Workers int
+	// FewRows is the number of rows up to which run.workers is not raised automatically.
+	FewRows int64
+	// Adapts names the losses with which adagrad scales its steps by the frequency and magnitude of each feature.
+	Adapts []string
+	// Refuses explains why an optimizer.kind is rejected. The text follows the optimizer's name, and names an alternative.
+	Refuses map[string]string
+	// Gradients reports that workers always push gradients, and never take local steps.
+	Gradients bool
+	// AutoTraining reports that the optimizer and the regularization are chosen from the data, unless
+	// the job sets them.
+	AutoTraining bool
+	// Streams reports that the model can be trained on a stream, in one pass that has no end.
+	Streams bool
+	// Method names the kind's own training method. With "", optimizer.kind selects one (see MethodFor).
+	Method string
+
+	// TrainingKeys lists the keys of kinds with a loss, such as model.l2, that a kind without one has too.
+	TrainingKeys []string
+	// Metrics are those of a kind without a loss, as in Loss.
+	Metrics []string
+	// Values says what the values of the rows must be.
+	Values ValueType
+	// MeasuredRows roughly bounds the evaluated training rows, if evaluation costs far more than training.
+	MeasuredRows int64
+
+	// SupportsGibbs reports that the model can be trained by Gibbs sampling, which needs no tuning.
+	SupportsGibbs bool
+
+	// Component names the parts of a model that consists of several alike, such as "topic". Its first tensor
+	// has a row for each, and its vectors have an element for each.
+	Component string
+	// EmptyVector describes the vector of a row without known features, if that is not 0.
+	EmptyVector string
+	// Dense says that the model is used as a whole, so it is never stored sparsely or mapped.
+	Dense bool
+	// VariableSize says that training decides the size of the tail (ModelSizes.Words), which is the whole model. The
+	// kind's Assemble hook makes it.
+	VariableSize bool
+	// Trees says that the model splits its features, so that only the order of numbers matters (feature.Spec.Trees). It
+	// keeps monotone constraints itself, without becoming an additive model.
+	Trees bool
+	// Events says that the rows are events (feature.Events), and that the model recommends items to users.
+	Events bool
+	// Space has the arguments of parley tune for a command without any.
+	Space []string
+	// RandomInit says that a mini-batch method starts from random parameters, so that unused ones are not 0.
+	RandomInit bool
+	// OwnTail says that the parameters behind the last column have a range of their own, which every
+	// round of a mini-batch method pulls and pushes.
+	OwnTail bool
+	// OverfitsTrends says that the model would fit one-off events with the weak trend of a datetime feature.
+	OverfitsTrends bool
+	// EagerL2Keys is the size up to which a round touches most parameters, and LegacyMaxKeys the limit on the size
+	// before compat.WideModels. 0 selects the defaults of package plan.
+	EagerL2Keys, LegacyMaxKeys uint64
+
+	// tensors lists the parameters in key order: first those of the columns, then the tail. nil is a linear model.
+	tensors func(ModelSizes) []Tensor
+}
+
+// Hooks is the code with which a kind takes part in the life cycle of a job: a value with any of the methods that
+// docs/adr/0036-training-methods.md lists, or nil. Each package that calls a hook declares an interface for it.
+// method.HooksOf returns the hooks of a job.
+type Hooks any
+
+// ValueType is the type of feature values that a model kind requires.
+type ValueType int
+
+// The types of feature values.
+const (
+	AnyValues ValueType = iota
+	Nonnegative
+	TermCounts // not negative, and not weighted by default
+)
+
+// Optional is the default of a key that may be left out of the job file.
+const Optional = "-"
+
+// Of returns a kind by its name, and the zero value for one that does not exist.
+func Of(name string) *Kind {
+	for i := range kinds {
+		if kinds[i].Name == name {
+			return &kinds[i]
+		}
+	}
+	return &Kind{}
+}
+
+// Names returns the names of the kinds for which a condition holds, in the order of the list.
+func Names(holds func(*Kind) bool) (names []string) {
+	for i := range kinds {
+		if holds(&kinds[i]) {
+			names = append(names, kinds[i].Name)
+		}
+	}
+	return names
+}
+
+// All is the condition of Names that holds for every kind.
+func All(*Kind) bool { return true }
+
+// Key returns the default of one of the kind's own keys below model, and whether it has that key.
+func (k *Kind) Key(key string) (fallback string, has bool) {
+	if key == "loss" && len(k.Losses) > 1 {
+		return k.Losses[0], true
+	}
+	if k.HasLoss(func(l objective.Loss) bool { return key != "" && l.Key == key }) { // the loss has the default
+		return Optional, true
+	}
+	fallback, has = k.Keys[key]
+	return fallback, has
+}
+
+// With returns the sorted names of the kinds that have a key below model, or nil if all kinds share the key.
+func With(key string) []string {
+	names := Names(func(k *Kind) bool {
+		_, has := k.Key(key)
+		return has
+	})
+	slices.Sort(names)
+	return names
+}
+
+// Supervised reports whether the kind learns from labels.
+func (k *Kind) Supervised() bool { return len(k.Losses) > 0 }
+
+// HasTopics reports whether the components of the model are topics, which have terms.
+func (k *Kind) HasTopics() bool { return k.Component == "topic" }
+
+// IsConvex reports whether the loss is convex in the parameters, so that newton and lbfgs can minimize it.
+func (k *Kind) IsConvex() bool { return k.Supervised() && k.Method == "" && k.Refuses["newton"] == "" }
+
+// Guide says in one sentence what each kind is for.
+func Guide() string {
+	var uses, parts []string
+	names := map[string][]string{}
+	for _, k := range kinds {
+		if names[k.For] == nil {
+			uses = append(uses, k.For)
+		}
+		names[k.For] = append(names[k.For], k.Name)
+	}
+	for _, use := range uses {
+		parts = append(parts, strings.Join(names[use], " or ")+" for "+use)
+	}
+	last := len(parts) - 1
+	return strings.Join(parts[:last], ", ") + " or " + parts[last] + "."
+}

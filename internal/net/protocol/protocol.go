@@ -1,0 +1,75 @@
+// Package protocol defines the version of the protocol between nodes, and which builds of Parley are
+// compatible in one cluster.
+package protocol
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"parley/internal/job/compat"
+	"parley/internal/param"
+)
+
+// Version is the version of the messages between nodes and of the Raft log's entries.
+//
+// Builds of neighbouring versions work together, so that the nodes of a cluster can be replaced one
+// after the other while jobs run. Raise it for a change that an older build would misunderstand. The
+// new build must leave this change out as long as it speaks with nodes of the version before.
+const Version = 3
+
+// Splits is the version from which nodes run jobs that are not legacy jobs, and encode data statistics as they do now.
+// Earlier nodes get no such work.
+const Splits = 3
+
+// OrphanAge is how long nodes go on with their work without a coordinator. A restart takes seconds, so one that is gone for
+// longer has given the job up. Coordinators count on this, and commands wait as long for the majority of a group.
+const OrphanAge = 2 * time.Minute
+
+// Build identifies the release and the protocol version that a node runs.
+type Build struct {
+	Node    string
+	Release string // such as 0.2.0
+	Version uint32 // 0 for releases that do not send it
+}
+
+// Own returns the build of this process.
+func Own(node param.NodeID, release string) Build {
+	return Build{Node: string(node), Release: release, Version: Version}
+}
+
+// Of returns the build of a message's sender.
+func Of(m interface {
+	GetNode() string
+	GetVersion() string
+	GetProtocol() uint32
+}) Build {
+	return Build{Node: m.GetNode(), Release: m.GetVersion(), Version: m.GetProtocol()}
+}
+
+// Check returns an error unless a node can work with all others.
+func Check(node Build, others ...Build) error {
+	for _, o := range others {
+		if o.Version == 0 || node.Version == 0 || o.Version > node.Version+1 || node.Version > o.Version+1 {
+			return param.Errorf(param.Invalid, "%v, and %v: these versions are incompatible. Install the same version on all nodes", node, o)
+		}
+	}
+	return nil
+}
+
+// String describes the build for error messages.
+func (b Build) String() string {
+	return fmt.Sprintf("%s runs Parley %s (protocol %d)", cmp.Or(b.Node, "a node"), cmp.Or(b.Release, "of a version before 0.2.0"), b.Version)
+}
+
+// RulesOf returns the newest version of the training rules (job.RunRules) that the sender of a message knows. A node
+// would train a job with newer rules incorrectly. Releases up to 0.2.1 do not send the version.
+func RulesOf(m interface {
+	GetProtocol() uint32
+	GetRules() uint32
+}) compat.RunRules {
+	if m.GetProtocol() < Splits {
+		return 1
+	}
+	return max(2, compat.RunRules(m.GetRules()))
+}

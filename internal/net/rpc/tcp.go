@@ -1,0 +1,216 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/experimental"
+	"google.golang.org/grpc/keepalive"
+
+	"parley/internal/net/wire"
+)
+
+// gRPC's codec for protobuf only uses the default pool. gRPC's own clears a buffer of 1 MiB for each
+// message above 32 KiB, such as the rows that trainers get from each other.
+func init() { experimental.SetDefaultBufferPool(&wire.Buffers) }
+
+// TCP is the Network of separate processes: gRPC over TCP. The zero value is ready, and
+// sends plain text (see CheckBind).
+type TCP struct {
+	// Security, if set, lets nobody but members of the cluster connect, and encrypts all
+	// that is sent. A pki.Identity does.
+	Security Security
+	// Callee, if set, verifies the server before each call. An error prevents the call.
+	Callee func(server net.Conn, method string) error
+}
+
+// Security authenticates and encrypts new connections.
+type Security interface {
+	// Client secures an outgoing connection, within ctx.
+	Client(ctx context.Context, conn net.Conn) (net.Conn, error)
+	// Server secures an incoming connection, whose deadline the caller sets. It returns nil if it has served the
+	// connection itself.
+	Server(conn net.Conn) (net.Conn, error)
+}
+
+const (
+	// dataWindow is the static flow-control window for Data. gRPC's own estimate
+	// of bandwidth × delay starts at 64 KB and settles too low on loopback; it
+	// is a limit on what is in flight, not memory taken in advance.
+	dataWindow = 64 << 20
+	// controlWindow holds some hundred control messages.
+	controlWindow = 1 << 20
+	// dataBuffer makes one system call of what would be 16 with gRPC's 32 KB.
+	dataBuffer    = 512 << 10
+	controlBuffer = 32 << 10
+	// serverBuffer is what a server writes at a time. Each connection that has something to write takes one, even for a few bytes.
+	// So a coordinator that is late with 1,000 heartbeats needs 1,000 at once.
+	serverBuffer = 64 << 10
+
+	connectTimeout = 2 * time.Second
+	unansweredFor  = 1500 * time.Millisecond // allows for one retransmitted SYN
+	redialFirst    = 50 * time.Millisecond
+	redialMax      = time.Second
+
+	// A client pings an idle connection after pingAfter, gRPC's minimum. Heartbeats detect failures sooner; this only
+	// closes connections to vanished machines eventually.
+	pingAfter   = 10 * time.Second
+	pingTimeout = 10 * time.Second
+)
+
+// Listen takes a TCP address.
+func (t TCP) Listen(addr string) (Listener, error) {
+	lis, err := net.Listen("tcp", addr)
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return nil, fmt.Errorf("listen on %s: %w: stop the process that uses it or choose another address", addr, ErrInUse)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("listen on %s: %w", addr, err)
+	}
+	return &tcpListener{lis: lis, security: t.Security}, nil
+}
+
+// Vanished reports whether connecting to addr is refused or times out. The kernel still accepts for a busy or stopped process.
+func (TCP) Vanished(addr string) bool {
+	conn, err := net.DialTimeout("tcp", addr, unansweredFor)
+	if err == nil {
+		_ = conn.Close()
+		return false
+	}
+	if name := new(net.DNSError); errors.As(err, &name) {
+		return false
+	}
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// Dial returns a connection that dials at the first call and whenever the last
+// one broke. addr is "host:port"; names are looked up at every attempt.
+func (t TCP) Dial(addr string, class Class) (Conn, error) {
+	cc, err := grpc.NewClient("passthrough:///"+addr, t.dialOptions(class)...)
+	if err != nil {
+		return nil, fmt.Errorf("dial %s: %w", addr, err)
+	}
+	c := &tcpConn{ClientConn: cc, network: t, addr: addr}
+	c.life, c.end = context.WithCancel(context.Background())
+	return &errorMappingConn{Conn: c}, nil
+}
+
+func (t TCP) dialOptions(class Class) []grpc.DialOption {
+	window, buffer := int32(controlWindow), controlBuffer
+	if class == Data {
+		window, buffer = dataWindow, dataBuffer
+	}
+	return []grpc.DialOption{
+		grpc.WithTransportCredentials(connRecordingCredentials{insecure.NewCredentials()}), // connect does the TLS handshake
+		grpc.WithPerRPCCredentials(serverCheck(t.Callee)),
+		grpc.WithNoProxy(), // peers are addressed directly, whatever the environment says
+		grpc.WithDisableServiceConfig(),
+		grpc.WithIdleTimeout(0),
+		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
+		grpc.WithReadBufferSize(buffer), grpc.WithWriteBufferSize(buffer),
+		experimental.WithBufferPool(&wire.Buffers), // gRPC's pool zeroes its buffers
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessage), grpc.MaxCallSendMsgSize(MaxMessage)),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff:           backoff.Config{BaseDelay: redialFirst, Multiplier: 1.6, Jitter: 0.2, MaxDelay: redialMax},
+			MinConnectTimeout: connectTimeout,
+		}),
+		grpc.WithContextDialer(t.connect),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingAfter, Timeout: pingTimeout}),
+	}
+}
+
+// connect bounds an attempt: without it gRPC waits up to 20 s for a SYN that
+// nobody answers.
+func (t TCP) connect(ctx context.Context, addr string) (net.Conn, error) {
+	d := net.Dialer{Timeout: connectTimeout}
+	conn, err := d.DialContext(ctx, "tcp", addr)
+	if err != nil || t.Security == nil {
+		return conn, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	secured, err := t.Security.Client(ctx, conn)
+	if err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return secured, nil
+}
+
+type tcpListener struct {
+	lis      net.Listener
+	security Security // nil for plain text
+	once     sync.Once
+	err      error
+}
+
+func (l *tcpListener) Addr() string { return l.lis.Addr().String() }
+
+func (l *tcpListener) Close() error {
+	l.once.Do(func() { l.err = l.lis.Close() })
+	return l.err
+}
+
+// engine makes a grpc.Server. Connections of both classes arrive at the same
+// port, so it has the windows of Data. Its buffers are small, since a coordinator has a connection for each node of its
+// cluster. Pulls and pushes do not go through them.
+func (l *tcpListener) engine(in interceptors) serverEngine {
+	x := newExchangeAcceptor(in, l.security)
+	return &tcpEngine{lis: l.lis, exchanges: x, Server: grpc.NewServer(
+		grpc.Creds(x),
+		grpc.UnaryInterceptor(in.unary), grpc.StreamInterceptor(in.stream),
+		grpc.StaticStreamWindowSize(dataWindow), grpc.StaticConnWindowSize(dataWindow),
+		grpc.ReadBufferSize(controlBuffer), grpc.WriteBufferSize(serverBuffer),
+		experimental.BufferPool(&wire.Buffers), grpc.ForceServerCodecV2(bufferedCodec),
+		grpc.MaxRecvMsgSize(MaxMessage), grpc.MaxSendMsgSize(MaxMessage),
+		grpc.WaitForHandlers(true),
+		grpc.ConnectionTimeout(connectTimeout),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingAfter / 2, PermitWithoutStream: true}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 2 * pingAfter, Timeout: pingTimeout}),
+	)}
+}
+
+// tcpEngine is a grpc.Server, beside which exchanges has the connections of the data
+// plane.
+type tcpEngine struct {
+	*grpc.Server
+	lis       net.Listener
+	exchanges *exchangeAcceptor
+}
+
+// RegisterService implements grpc.ServiceRegistrar.
+func (e *tcpEngine) RegisterService(desc *grpc.ServiceDesc, impl any) {
+	if desc == &exchangeService {
+		e.exchanges.exchanger = impl.(Exchanger)
+		return
+	}
+	e.Server.RegisterService(desc, impl)
+}
+
+func (e *tcpEngine) serve() error {
+	err := e.Serve(e.lis)
+	if errors.Is(err, grpc.ErrServerStopped) || errors.Is(err, net.ErrClosed) {
+		return nil
+	}
+	return err
+}
+
+func (e *tcpEngine) stop() {
+	e.exchanges.refuse()
+	e.GracefulStop()
+	e.exchanges.group.Wait()
+}
+
+func (e *tcpEngine) kill() {
+	e.exchanges.kill()
+	e.Stop()
+	e.exchanges.group.Wait()
+}

@@ -1,0 +1,78 @@
+// Package wire encodes pulls and pushes. Requests go to parameter servers in frames, and replies come
+// back in frames. docs/formats/wire.md describes the format.
+//
+// The main types are Sender and Receiver. Each belongs to one direction of one stream and is not safe
+// for concurrent use. They cache job names and lists of parameter indices, so that each is sent once.
+// psclient and psserver own them, and internal/net/duplex carries the frames between processes. Within one
+// process, frames are copied without encoding.
+//
+// Malformed input makes a Receiver return an error, and it allocates at most a small multiple of the
+// bytes received.
+package wire
+
+import "parley/internal/param"
+
+const (
+	// MaxMessage bounds the bytes of one frame, in either direction.
+	MaxMessage = 64 << 20
+	// MaxList bounds the keys of one list: values of one byte for all of them make
+	// the largest message.
+	MaxList = MaxMessage
+	// CacheBytes bounds the key lists that are remembered for a stream.
+	CacheBytes = 64 << 20
+	// maxNames and maxName bound the number and length of the job names that a Receiver caches.
+	maxNames = 1024
+	maxName  = 512
+)
+
+// Request is a pull or a push.
+type Request struct {
+	ID       uint64 // chosen by the sender, unique on the stream
+	Job      param.JobID
+	Range    param.RangeID
+	Worker   param.Worker
+	Term     param.Term
+	Others   []param.Term // in a combined push, the terms of the workers after the first
+	Round    param.Round
+	Push     bool
+	Encoding Encoding // of the values of a push, or of those that a pull asks for
+	Rows     int64
+	Loss     float64
+	// Offsets are keys relative to the range's first. They must be strictly ascending and never change, since they are
+	// not copied within a process. Receiver.Keys sets those of a received request.
+	Offsets []uint32
+	Values  []float32 // of a push, slot-major
+	// Done, unless it is nil, is called at most once, when Values are not read any more. Within a process they
+	// are then lent to the receiver, which must not change them.
+	Done ReleaseFunc
+	// Whole sends the list itself although the peer should know it.
+	Whole bool
+	// Failed is set by the Sender to what is wrong with a request that it has left
+	// out.
+	Failed error
+
+	keys  packedKeys
+	hold  *BufferRef
+	local bool // passed within the process, without encoding
+}
+
+// Reply is the answer to the request of the same ID.
+type Reply struct {
+	ID       uint64
+	Encoding Encoding
+	Values   []float32 // of a pull, slot-major
+	// Home takes Values back when they have been sent: &Buffers if they came from Floats
+	// and nobody else uses them, a ReleaseFunc, or nil.
+	Home BufferOwner
+	// Unknown says that the request named a key list that the server does not have
+	// (any more): it is to be sent again with the list.
+	Unknown bool
+	Refused error // of a kind of package param
+	hold    *BufferRef
+}
+
+// Hold returns the reference to a received request's memory, which the receiver must release. It may be nil.
+func (r *Request) Hold() *BufferRef { return r.hold }
+
+// Hold returns the reference to the memory of a received reply's values.
+func (r *Reply) Hold() *BufferRef { return r.hold }

@@ -1,0 +1,251 @@
+package coltype
+
+import (
+	"slices"
+
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
+)
+
+// A column counts as numeric or datetime if at most one in strayShare of its values is something else.
+const strayShare = 20
+
+// A mostly numeric column is categorical if at least fewStrays non-numeric values recur, as with the diagnosis codes
+// 250 and V57.
+const fewStrays = 4
+
+// MinValues is the number of values that it takes to tell ids from categories.
+const MinValues = 20
+
+// nearly reports whether some is nearly all. Even a short column may have one exception.
+func nearly(some, all int64) bool {
+	strays := all - some
+	return some > 0 && (strays*strayShare <= all || strays == 1 && all >= 8)
+}
+
+// Decide infers the type and notation of a column. kind is its type in the file's schema, or Undecided for text
+// formats.
+func (p *Profile) Decide(kind cell.Reading, names CategoryStats) cell.Reading {
+	if finite := p.finite(); finite != p {
+		if r := finite.Decide(kind, names); r.IsNumber() {
+			return r
+		}
+	}
+	values := p.Values()
+	switch {
+	case kind.WhyUnsupported() != "":
+		return cell.AsIgnored
+	case values == 0:
+		return cell.AsIgnored
+	case p.isTimeOfDay(names):
+		return cell.TimeOfDay
+	case kind == cell.AsCategory && p.has(compat.MoreNotations):
+		return p.ofStrings()
+	case kind != cell.AsTime && p.hasCodes(names):
+		return cell.AsCategory
+	case kind != cell.Undecided:
+		return kind
+	}
+	if r := p.numberFormat(); r != cell.Undecided {
+		return r
+	}
+	strays := values - p.Numbers
+	switch {
+	case p.Padded > 0 && p.Padded*1000 >= values && p.Fractions == 0:
+		return cell.AsCategory
+	case strays == 0 && names.IDName && p.Fractions == 0 && !names.RowNumbers && values >= MinValues:
+		return cell.AsCategory
+	case strays == 0:
+		return cell.AsNumber
+	case nearly(p.Times, values):
+		return cell.AsTime
+	case nearly(max(p.DayFirst, p.MonthFirst)+p.Times, values):
+		return p.dateOrder()
+	case nearly(p.Numbers, values) && names.Recurring < fewStrays:
+		return cell.AsNumber
+	}
+	return cell.AsCategory
+}
+
+// finite returns the profile without the infinite cells, or p itself if there are none.
+func (p *Profile) finite() *Profile {
+	if p.Infinite == [2]int64{} {
+		return p
+	}
+	finite := *p
+	finite.Others, finite.Infinite = p.Strays(), [2]int64{}
+	return &finite
+}
+
+// Strays returns the number of cells that a numeric feature with plain numbers rejects.
+func (p *Profile) Strays() int64 { return p.Others - p.Infinite[0] - p.Infinite[1] }
+
+// HasClocks reports whether nearly all values are times without a date.
+func (p *Profile) HasClocks() bool { return nearly(p.Clocks, p.Values()) }
+
+// isTimeOfDay reports whether all values are times without a date, and predict better as such than as categories. The
+// few slots of a schedule do not. Durations that mix 59:10 with 1:02:03 would be put in the wrong order.
+func (p *Profile) isTimeOfDay(names CategoryStats) bool {
+	const slots = 100 // a day has 96 quarters of an hour
+	many := names.Distinct > slots || names.Distinct >= MinValues && p.Clocks < MinValues*names.Distinct
+	mixed := p.Long > 0 && 0 < p.WithSeconds && p.WithSeconds < p.Clocks
+	return p.Clocks == p.Values() && many && !mixed && !names.RatioName
+}
+
+// hasCodes reports whether a column is named like a code, and has mostly integers.
+func (p *Profile) hasCodes(names CategoryStats) bool {
+	return names.CodeName && !names.RowNumbers && p.Fractions == 0 && p.Numbers >= MinValues && p.Numbers > p.Others
+}
+
+// numberFormat returns the format of a column's numbers, or Undecided if they are plain digits.
+func (p *Profile) numberFormat() cell.Reading {
+	values, best, settled := p.Values(), max(p.Point, p.Comma), p.followsDecimalCommas()
+	comma := settled || p.Comma > p.Point
+	if best == 0 && !settled || !nearly(p.Numbers+best, values) {
+		return cell.Undecided
+	}
+	percents, currencies := p.Units[cell.Percent], 0
+	for _, rows := range p.Units[cell.FirstCurrency:] {
+		if rows > 0 {
+			currencies++
+		}
+	}
+	switch {
+	case currencies > 1 || currencies > 0 && percents > 0 || percents > 0 && !nearly(percents, p.Numbers+best):
+		return cell.AsNumber // the units are inconsistent, so the formatted cells become bad rows
+	case settled:
+	case p.Point == p.Comma && p.Ambiguous > 0 && p.Numbers == 0 && currencies > 0 && p.has(compat.MoreNotations):
+		return p.ofAmounts()
+	case p.Point == p.Comma && p.Ambiguous > 0 && p.Numbers == 0 && !p.Commas && p.Locale != DecimalPoint:
+		return cell.AsNumber // 1,234 is ambiguous
+	case comma && (p.ThreeDecimals > best || (p.Fractions-p.ThreeDecimals)*strayShare > values):
+		return cell.AsNumber // most values have a decimal point
+	}
+	switch {
+	case comma && percents > 0:
+		return cell.CommaPercent
+	case comma:
+		return cell.CommaNumber
+	case percents > 0:
+		return cell.PointPercent
+	}
+	return cell.PointNumber
+}
+
+// dateOrder returns cell.DayFirst or cell.MonthFirst, or cell.AsIgnored if both fit equally well.
+func (p *Profile) dateOrder() cell.Reading {
+	switch {
+	case p.DayFirst > p.MonthFirst:
+		return cell.DayFirst
+	case p.MonthFirst > p.DayFirst:
+		return cell.MonthFirst
+	}
+	return cell.AsIgnored
+}
+
+// IsText reports whether a column's values are documents: they have several words, and are long or mostly distinct.
+func IsText(n CategoryStats, values int64) bool {
+	return n.Words >= 4*values && (2*n.Distinct > values || n.Bytes >= 80*values)
+}
+
+// ofAmounts chooses the notation of amounts whose separators are all ambiguous. Next to 975 €, 1.825 € means 1825.
+func (p *Profile) ofAmounts() cell.Reading {
+	if p.Dotted == p.Ambiguous && p.Ambiguous < p.Point {
+		return cell.CommaNumber
+	}
+	return cell.PointNumber
+}
+
+// ofStrings infers the type of a string column in a typed file. Plain digits were stored as strings on purpose, as
+// codes are. Amounts and dates are merely unparsed, and are read as in csv if that makes no row bad.
+func (p *Profile) ofStrings() cell.Reading {
+	values := p.Values()
+	switch r := p.numberFormat(); {
+	case r.IsFormattedNumber() && p.allRead(r):
+		return r
+	case p.Times == values:
+		return cell.AsTime
+	case max(p.DayFirst, p.MonthFirst)+p.Times == values && p.dateOrder() != cell.AsIgnored:
+		return p.dateOrder()
+	}
+	return cell.AsCategory
+}
+
+// allRead reports whether all values parse in the notation r, a result of numberFormat.
+func (p *Profile) allRead(r cell.Reading) bool {
+	switch values := p.Values(); r {
+	case cell.PointNumber:
+		return p.Point+p.Numbers == values && p.Padded == 0
+	case cell.CommaNumber:
+		return p.Comma+p.Numbers == values && p.Padded == 0 && p.Fractions == p.ThreeDecimals
+	default:
+		return max(p.Point, p.Comma) == values && p.Units[cell.Percent] == values
+	}
+}
+
+// Restyle returns the notation for new cells of a column, given that of the training data. It changes only on evidence,
+// which 1,234 alone is not. Percentages and other numbers differ in their unit, so neither becomes the other.
+func (p *Profile) Restyle(trained cell.Reading) cell.Reading {
+	found := p.finite().numberFormat()
+	ambiguous := p.Locale == DecimalPoint && p.Grouped+p.Ambiguous > 0
+	point := p.Point > p.Comma || (p.Fractions > p.ThreeDecimals || ambiguous) && p.Point == p.Comma
+	switch {
+	case trained == cell.CommaNumber && point && (found == cell.PointNumber || found == cell.Undecided):
+		return cell.PointNumber
+	case trained == cell.CommaPercent && point && found == cell.PointPercent,
+		trained == cell.PointPercent && found == cell.CommaPercent,
+		trained == cell.PointNumber && found == cell.CommaNumber,
+		!trained.HasFormat() && (found == cell.PointNumber || found == cell.CommaNumber):
+		return found
+	}
+	return trained
+}
+
+// TrendPart is the part of a time that is a numeric feature: the time itself, standardized.
+const TrendPart = "trend"
+
+// TimeFeatures returns the parts that become features for datetimes from first to last, in seconds: the hour if clock
+// says that some are not at midnight, and the weekday, month and trend if the range is long enough.
+func TimeFeatures(first, last int64, clock bool) (parts []string) {
+	const day = cell.SecondsPerDay
+	if clock {
+		parts = append(parts, "hour")
+	}
+	if last-first >= 6*day {
+		parts = append(parts, "weekday")
+	}
+	if last-first >= 330*day {
+		parts = append(parts, "month")
+	}
+	if hasTrend(last-first, parts) {
+		parts = append(parts, TrendPart)
+	}
+	return parts
+}
+
+// ClockFeatures is TimeFeatures for times without a date. Their trend is the time itself, which tells the minutes of an
+// hour apart. Values far beyond 24:00 are durations, whose hour means nothing.
+func ClockFeatures(first, last int64) (parts []string) {
+	if first/3600 < last/3600 && last < 36*3600 {
+		parts = append(parts, "hour")
+	}
+	if first < last {
+		parts = append(parts, TrendPart)
+	}
+	return parts
+}
+
+// hasTrend reports whether a trend can be told from the other parts of times with a span, in
+// seconds. Within a single cycle it cannot: the fit would divide one effect between the trend and
+// the hours, weekdays or months at random, and the two would not add up in the next cycle.
+func hasTrend(span int64, parts []string) bool {
+	switch {
+	case slices.Contains(parts, "month"):
+		return span >= 395*cell.SecondsPerDay
+	case slices.Contains(parts, "weekday"):
+		return span >= 13*cell.SecondsPerDay
+	case slices.Contains(parts, "hour"):
+		return span >= 2*cell.SecondsPerDay
+	}
+	return span > 0
+}

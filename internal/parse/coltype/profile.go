@@ -1,0 +1,320 @@
+// Package coltype infers the type and notation of a column from its cells and its name.
+//
+// A [Profile] counts what the cells look like. Its Decide method returns a [cell.Reading], and a [Decision] explains
+// that to the user. Training (package feature) and parley data profile (package survey) both use it, so they agree.
+// A Profile is not safe for concurrent use.
+package coltype
+
+import (
+	"bytes"
+	"math"
+
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
+	"parley/internal/text"
+)
+
+// Profile counts what the cells of a column look like, for type inference. Profiles of different
+// rows merge in any order, and Decide returns the column's type. Training and parley data profile both
+// use it, so that they infer the same types.
+type Profile struct {
+	Missing int64                             // empty cells, which the caller counts
+	Spelled [len(cell.MissingSpellings)]int64 // cells such as NA, by spelling
+
+	Numbers       int64 // plain decimal numbers, which the next fields describe
+	Padded        int64 // integers with a leading zero, as codes have
+	Fractions     int64 // numbers that are not integers
+	ThreeDecimals int64 // those with three decimals, whose point may be a thousands separator
+	Grouped       int64 // numbers such as 1.042 and 5.000, whose only mark may as well separate thousands
+	Unambiguous   int64 // all other numbers with a mark or an exponent
+	Magnitudes    stats.MagnitudeHistogram
+	Tails         stats.Tails
+
+	Others               int64                    // all remaining cells, which the next fields describe
+	Large                int64                    // numbers beyond the range of float32
+	Point, Comma         int64                    // formatted numbers that are valid with this decimal separator
+	Ambiguous            int64                    // those whose value depends on that choice, such as 1,234
+	Dotted               int64                    // ambiguous ones with a point, such as 1.234
+	Units                [len(cell.Symbols)]int64 // formatted numbers by unit
+	Times                int64                    // datetimes in an unambiguous notation
+	DayFirst, MonthFirst int64                    // dates such as 3/4/2024 that are valid in this order
+	Infinite             [2]int64                 // -inf and inf
+	// Clocks counts times without a date, such as 18:34. The next fields count those with seconds, and from 24:00 on.
+	Clocks, WithSeconds, Long int64
+
+	// Commas says that the file is comma-separated. Such files rarely have decimal commas, so 1,234 means 1234.
+	Commas bool
+	Locale Locale           // of the file
+	Rules  compat.DataRules // 0 stands for the current ones
+}
+
+// has reports whether the rules of p have a behavior.
+func (p *Profile) has(b compat.DataBehavior) bool { return p.Rules == 0 || p.Rules.Has(b) }
+
+// Values returns the number of cells that are neither empty nor a spelling of a missing value.
+func (p *Profile) Values() int64 { return p.Numbers + p.Others }
+
+// SpelledMissing returns the number of cells such as NA, which are missing unless the column is categorical.
+func (p *Profile) SpelledMissing() (n int64) {
+	for _, rows := range p.Spelled {
+		n += rows
+	}
+	return n
+}
+
+// Add counts n cells with the same text.
+func (p *Profile) Add(text []byte, n int64) {
+	x, ok := decimal.Float64(text)
+	if ok {
+		p.AddNumber(text, x, n)
+		return
+	}
+	if i := cell.MissingSpelling(text); i >= 0 {
+		p.Spelled[i] += n
+		return
+	}
+	p.AddOther(text, n)
+}
+
+// AddColumn counts the cells of a plain column of a batch, except missing ones and those of bad rows.
+func (p *Profile) AddColumn(b *table.Batch, column int) {
+	var text []byte
+	for row := range b.Rows {
+		if c := &b.Columns[column]; !c.IsMissing(row) && !b.Bad.Has(row) {
+			text = c.AppendText(text[:0], row)
+			p.Add(text, 1)
+		}
+	}
+}
+
+// AddNumber is Add for a text that has been parsed as the plain number x. Without a text, the notation is not counted.
+func (p *Profile) AddNumber(text []byte, x float64, n int64) {
+	if cell.TooLarge(x) {
+		p.Others += n
+		p.Large += n
+		return
+	}
+	p.Numbers += n
+	p.Magnitudes.Add(x, n)
+	p.Tails.Add(x, n)
+	if text != nil {
+		p.AddNotation(text, x, n)
+	}
+}
+
+// AddNumbers is AddNumber for values without a text. If they are typed, they have the notation of table.AppendNumber.
+func (p *Profile) AddNumbers(values []stats.ValueCount, typed bool) {
+	for _, v := range values {
+		if p.Tails.Between(v.Value) {
+			p.Numbers += v.Rows
+			p.Magnitudes.Add(v.Value, v.Rows)
+		} else {
+			p.AddNumber(nil, v.Value, v.Rows)
+		}
+		if typed && v.Value != math.Trunc(v.Value) {
+			p.addFraction(v.Value, v.Rows)
+		}
+	}
+}
+
+// AddNotation counts how n cells write the number x.
+func (p *Profile) AddNotation(text []byte, x float64, n int64) {
+	if cell.IsPadded(text) {
+		p.Padded += n
+	}
+	if x != math.Trunc(x) {
+		p.Fractions += n
+		if hasThreeDecimals(text) {
+			p.ThreeDecimals += n
+		}
+	}
+	switch {
+	case mayBeGrouped(text):
+		p.Grouped += n
+	case x != math.Trunc(x) || math.Abs(x) < 1e15 && bytes.ContainsAny(text, ".,eE"):
+		p.Unambiguous += n
+	}
+}
+
+func hasThreeDecimals(text []byte) bool { return len(text) >= 5 && text[len(text)-4] == '.' }
+
+// addFraction is AddNotation for the text that table.AppendNumber gives x, which is not whole. From a
+// million on that has an exponent.
+func (p *Profile) addFraction(x float64, n int64) {
+	p.Fractions += n
+	thousandths, size := math.RoundToEven(x*1e3), math.Abs(x)
+	three := size < 1e6 && thousandths/1e3 == x && int64(thousandths)%10 != 0
+	if three {
+		p.ThreeDecimals += n
+	}
+	if three && 1 < size && size < 1000 {
+		p.Grouped += n
+	} else {
+		p.Unambiguous += n
+	}
+}
+
+// AddOther is Add for a text that is neither a plain number nor a spelling of a missing value.
+func (p *Profile) AddOther(text []byte, n int64) {
+	p.Others += n
+	if !p.MayBeFormatted(text) || isAddress(text) { // 192.168.100.200 has no thousands separators
+		return
+	}
+	if sign := cell.Infinity(text); sign != 0 && p.has(compat.Infinities) {
+		p.Infinite[max(0, sign)] += n
+		return
+	}
+	x, s, point := cell.ParseAmount(text, false, !p.has(compat.MoreNotations))
+	y, t, comma := cell.ParseAmount(text, true, !p.has(compat.MoreNotations))
+	if point {
+		p.Point += n
+	}
+	if comma {
+		p.Comma += n
+		s = t
+	}
+	if point && comma && x != y {
+		p.Ambiguous += n
+		if bytes.IndexByte(text, '.') >= 0 {
+			p.Dotted += n
+		}
+	}
+	if point || comma {
+		p.Units[s] += n
+		return
+	}
+	p.addTime(text, n)
+}
+
+// addTime is AddOther for a text that is no number in any notation.
+func (p *Profile) addTime(text []byte, n int64) {
+	if seconds, ok := cell.TimeOfDay.Time(text); ok && p.has(compat.TimesOfDay) {
+		p.Clocks += n
+		p.WithSeconds += n * int64(bytes.Count(text, []byte(":"))-1)
+		if seconds >= cell.SecondsPerDay {
+			p.Long += n
+		}
+		return
+	}
+	dayFirst, monthFirst := cell.DateOrders(text)
+	if dayFirst {
+		p.DayFirst += n
+	}
+	if monthFirst {
+		p.MonthFirst += n
+	}
+	if dayFirst || monthFirst || !p.has(compat.BasicISOTimes) && cell.IsBasicISO(text) {
+		return
+	}
+	if _, ok := cell.ParseTime(text, cell.AsTime); ok {
+		p.Times += n
+	}
+}
+
+// MayBeFormatted reports whether a cell may be a time, an infinity, or a number with separators or a unit.
+func (p *Profile) MayBeFormatted(text []byte) bool {
+	return cell.MayBeNumberOrTime(text) || p.has(compat.MoreNotations) && cell.MayBeAmount(text) || cell.Infinity(text) != 0
+}
+
+// isAddress reports whether a text looks like an IPv4 address.
+func isAddress(text []byte) bool {
+	points, n := 0, 0
+	for _, c := range text {
+		switch {
+		case c == '.':
+			points++
+			n = 0
+		case c-'0' <= 9:
+			n = 10*n + int(c-'0')
+		default:
+			return false
+		}
+		if n > 255 {
+			return false
+		}
+	}
+	return points == 3
+}
+
+// Merge adds the counts of m.
+func (p *Profile) Merge(m *Profile) {
+	to, from := p.counts(), m.counts()
+	for i := range to {
+		*to[i] += *from[i]
+	}
+	p.Magnitudes.Merge(&m.Magnitudes)
+	p.Tails.Merge(&m.Tails)
+}
+
+// counts returns all counters, in the order in which they are encoded.
+func (p *Profile) counts() []*int64 {
+	all := []*int64{&p.Missing, &p.Numbers, &p.Padded, &p.Fractions, &p.ThreeDecimals, &p.Others, &p.Large, &p.Point,
+		&p.Comma, &p.Ambiguous, &p.Dotted, &p.Times, &p.DayFirst, &p.MonthFirst}
+	for i := range p.Spelled {
+		all = append(all, &p.Spelled[i])
+	}
+	for i := range p.Units {
+		all = append(all, &p.Units[i])
+	}
+	if p.has(compat.SharedNotation) { // the statistics of older jobs keep their encoding
+		all = append(all, &p.Grouped, &p.Unambiguous, &p.Infinite[0], &p.Infinite[1], &p.Clocks, &p.WithSeconds, &p.Long)
+	}
+	return all
+}
+
+// Code encodes or decodes the counts, without the settings.
+func (p *Profile) Code(c *stats.Codec) {
+	c.Counts(p.counts()...)
+	p.Magnitudes.Code(c)
+	p.Tails.Code(c)
+}
+
+// NonNumeric returns the number of non-empty cells that are not plain numbers.
+func (p *Profile) NonNumeric() int64 { return p.Others + p.SpelledMissing() }
+
+// CategoryStats describes the values of a column as categories.
+type CategoryStats struct {
+	Recurring  int64 // distinct non-numeric values that occur more than once
+	Distinct   int64 // 0: not known
+	Words      int64 // of all cells
+	Bytes      int64
+	RowNumbers bool // the column numbers the rows, from 0 or 1
+	IDName     bool // see IsIDName
+	CodeName   bool // see IsCodeName
+	RatioName  bool // see IsRatioName
+}
+
+// Add counts a distinct value that occurs in a number of rows. The text may be truncated; size is its full length.
+func (n *CategoryStats) Add(text []byte, size, rows int64) {
+	n.Distinct++
+	n.Bytes += size * rows
+	n.Words += Words(text) * rows
+	if rows > 1 && isName(text) {
+		n.Recurring++
+	}
+}
+
+// isName reports whether a cell is neither a number nor known to mark a missing value.
+func isName(text []byte) bool {
+	if x, ok := decimal.Float64(text); ok {
+		return cell.TooLarge(x)
+	}
+	return cell.MissingSpelling(text) < 0
+}
+
+// Words counts the whitespace-separated words of a text. In scripts without spaces, two characters count as one.
+func Words(raw []byte) (n int64) {
+	blank := true
+	for _, b := range raw {
+		if now := b == ' ' || b == '\t' || b == '\n'; now != blank {
+			blank = now
+			if !now {
+				n++
+			}
+		}
+	}
+	return n + (text.Unspaced(raw)-1)/2
+}

@@ -1,0 +1,157 @@
+package choice
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+
+	"parley/internal/job"
+	"parley/internal/job/compat"
+	"parley/internal/linalg"
+	"parley/internal/numeric/objective"
+	"parley/internal/plan"
+)
+
+const (
+	// wantedRounds is how many rounds a run of adagrad should have. Workers exchange what they have
+	// learned only between rounds, so a few large batches leave each alone with its own rows.
+	wantedRounds, smallestBatch = 100, 8
+	// Up to oneWorkerRows there is one worker: averaging would divide the few steps among several.
+	oneWorkerRows = 4096
+	// Softmax on text has a worker for so many documents. Averaging shortens the steps of frequent terms
+	// but not those of rare ones, which overfits a small corpus.
+	workerDocuments = 1 << 15
+	// With far fewer than enoughSteps rows in all epochs, the rate grows by up to maxBoost.
+	enoughSteps, maxBoost = 2e5, 4
+	// The rate of softmax is softmaxRate over the mean squared norm of a row.
+	softmaxRate, softmaxDamping = 20, 3
+	// On normalized documents it is documentRate times the logarithm of the classes, of which up to manyClasses count.
+	documentRate, manyClasses = 10, 20
+	// Other features are far larger than terms. Beside them, rate and damping are divided by mixedDivisor, which
+	// shortens their steps and keeps those of rare terms.
+	mixedDivisor = 8
+	// A warm start with fewer than warmRows takes smaller steps.
+	warmRows = 20_000
+	// MaxPenalizedKeys bounds a penalized model that is not wide, since every parameter takes part in every round.
+	MaxPenalizedKeys = 1 << 20
+	// From largeRows on, many workers need fewer rounds.
+	largeRows = 1_000_000
+	// sparsePrecision over the rows is the default penalty for sparse data. It suits weak signals, such as clicks.
+	sparsePrecision = 8
+)
+
+// adagrad chooses what a job of a linear kind leaves open of adagrad, and says which key selected it.
+func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all []Decision) {
+	if open.SelectedBy != "" {
+		all = append(all, Decision{"optimizer.kind", "adagrad", fmt.Sprintf("%s selects it; without that key, newton trains until the model has converged", open.SelectedBy)})
+	}
+	if open.Workers && open.Batch && j.Run.Consistency == "bsp" {
+		all = append(all, x.limitWorkers(j, p)...)
+	}
+	rounds := wantedRounds
+	if j.Run.Workers > 4 && x.TrainRows >= largeRows { // with server momentum fewer do as well, and larger batches are faster
+		rounds /= 2
+	}
+	batch := max(smallestBatch, int(x.TrainRows)*j.Run.Epochs/(j.Run.Workers*rounds))
+	if open.Batch && 2*batch <= j.Run.Batch {
+		j.Run.Batch = batch
+		all = append(all, Decision{"run.batch", batch, fmt.Sprintf("so that %.0f rows give enough updates", x.TrainRows)})
+	}
+	if j.Model.Init != "" { // large steps, or a penalty, would make it forget
+		if open.Rate && x.weightedRows() < warmRows {
+			root := math.Sqrt(x.weightedRows() / warmRows)
+			j.Optimizer.Rate *= float64(root * math.Sqrt(root))
+			all = append(all, Decision{"optimizer.rate", j.Optimizer.Rate,
+				fmt.Sprintf("a small learning rate keeps %.0f rows from overwriting model.init", x.TrainRows)})
+		}
+		return all
+	}
+	if open.Rate {
+		all = append(all, x.chooseRate(j, p.Train)...)
+	}
+	if l2 := x.overfitPenalty(j); open.L2 && l2 > 0 && j.Run.Epochs > 1 && (p.Keys <= MaxPenalizedKeys || p.Wide() && j.Run.Consistency == "bsp") {
+		j.Model.L2 = l2
+		all = append(all, Decision{"model.l2", l2, fmt.Sprintf("%.0f parameters would overfit %.0f rows in several epochs (in standardized units)", x.keys, x.TrainRows)})
+	}
+	return all
+}
+
+// limitWorkers lowers the default number of workers on small data.
+func (x *Problem) limitWorkers(j *job.Job, p *plan.Plan) []Decision {
+	if x.weightedRows() <= oneWorkerRows {
+		j.Run.Workers = 1
+		return []Decision{{"run.workers", 1, fmt.Sprintf("%.0f rows are too few for several workers", x.TrainRows)}}
+	}
+	text := x.loss.Labels == objective.Classes && (x.Documents || j.Data.Text != nil) && j.Has(compat.DampedTextSteps)
+	raised := j.Run.Workers > p.Job.Run.Workers // by chooseWorkers, for very long documents
+	n := int(math.Ceil(x.weightedRows() / workerDocuments))
+	if !text || raised || j.Model.Init != "" || n >= j.Run.Workers {
+		return nil
+	}
+	j.Run.Workers = n
+	return []Decision{{"run.workers", n, fmt.Sprintf("more workers would learn less from %.0f documents", x.TrainRows)}}
+}
+
+// weightedRows returns the number of training rows whose weight is not 0.
+func (x *Problem) weightedRows() float64 { return float64(x.TrainRows * (1 - x.Weightless)) }
+
+func (x *Problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
+	o := &j.Optimizer
+	switch steps := x.weightedRows() * float64(j.Run.Epochs); {
+	case x.loss.Labels == objective.Classes && x.documents(j):
+		o.Rate, o.Damping = x.documentSteps(j)
+		return []Decision{{"optimizer.rate", o.Rate, "it suits normalized documents"}}
+	case x.loss.Labels == objective.Classes:
+		if j.Model.RawPenalty && !j.HasPenaltyFactors() && train.Sparse || hasUnscaledTerms(j) { // of unknown norm
+			return nil
+		}
+		o.Rate, o.Damping = min(softmaxRate/(x.Nonzeros+1), softmaxRate/4), softmaxDamping
+		if j.Run.Epochs > 1 { // with few rows for each parameter, large steps fit the noise
+			o.Rate = float64(o.Rate * max(0.7, min(1.5, math.Sqrt(x.weightedRows()/(4*x.keys)))))
+		}
+		return []Decision{{"optimizer.rate", o.Rate, "it suits the norm of the rows, and decays to 0 over the run"}}
+	case steps < enoughSteps/4 && !x.sparse():
+		o.Rate = float64(o.Rate * min(maxBoost, linalg.Exp(linalg.Log(enoughSteps/steps)/3)))
+		return []Decision{{"optimizer.rate", o.Rate, fmt.Sprintf("a larger learning rate makes up for only %.0f updates", steps)}}
+	}
+	return nil
+}
+
+// documentSteps returns the rate and damping of softmax on normalized documents. Without damping, a term's first
+// gradient moves its weights by the whole rate however small it is, so rare terms memorize their documents. With it,
+// they take the steps of plain SGD, which regularize like an L2 penalty. More epochs then need smaller steps.
+func (x *Problem) documentSteps(j *job.Job) (rate, damping float64) {
+	if !j.Has(compat.DampedTextSteps) {
+		return 1, 0
+	}
+	rate = documentRate * linalg.Log(max(2, min(x.width, manyClasses))) / math.Sqrt(float64(j.Run.Epochs))
+	if t := j.Data.Text; t != nil {
+		rate /= float64(max(1, len(t.Field))) // each column has the norm 1
+		if len(j.Data.Features) > 0 {
+			return rate / mixedDivisor, float64(softmaxDamping) / mixedDivisor
+		}
+	}
+	return rate, softmaxDamping
+}
+
+// hasUnscaledTerms reports whether the terms of documents that are not normalized may be far from 1. Most counts are 1.
+func hasUnscaledTerms(j *job.Job) bool {
+	return j.Data.Text != nil && (j.Data.Text.Weight == "tfidf" || !j.Has(compat.DampedTextSteps))
+}
+
+// overfitPenalty returns a typical penalty for data with few rows for each parameter, and 0 for
+// other data. Terms of normalized documents are small, so stopping is regularization enough.
+func (x *Problem) overfitPenalty(j *job.Job) float64 {
+	unit := 1 / (x.TrainRows * x.Effective)
+	if x.loss.Labels == objective.Counts {
+		unit *= x.Dispersion
+	}
+	switch columns := float64(x.Used); {
+	case x.documents(j) || j.Data.Text != nil:
+	case x.sparse() && x.informative() < 20*columns:
+		return cmp.Or(x.Precision, sparsePrecision) * unit
+	case x.informative() < 5*columns:
+		return unit
+	}
+	return 0
+}

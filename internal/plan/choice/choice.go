@@ -1,0 +1,71 @@
+// Package choice picks the hyperparameters that a job leaves unset (job.Open): optimizer, epochs,
+// regularization, loss, layers and the number of workers. Of takes the plan of such a job, and returns a
+// complete job with the decisions and their reasons. The coordinator calls it once the data is known. This
+// package has the rules for linear models and those that all kinds share; other kinds add theirs by hooks.
+//
+// The choice follows from job and data alone, so it is the same on any number of nodes, and
+// when the job is restarted.
+package choice
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"parley/internal/job"
+	"parley/internal/job/kind"
+	"parley/internal/plan"
+)
+
+// Decision records an automatic setting and its reason, for the report.
+type Decision struct {
+	Key   string `json:"key"`
+	Value any    `json:"value"`
+	Why   string `json:"why"`
+}
+
+// Decide returns a Decision.
+func Decide(key string, value any, why string) Decision { return Decision{key, value, why} }
+
+// String formats the decision as one line.
+func (d Decision) String() string {
+	if x, ok := d.Value.(float64); ok {
+		return fmt.Sprintf("%s: %.3g: %s", d.Key, x, d.Why)
+	}
+	return fmt.Sprintf("%s: %v: %s", d.Key, d.Value, d.Why)
+}
+
+// JSON is the decision as reports have it.
+func (d Decision) JSON() json.RawMessage {
+	text, err := json.Marshal(d)
+	if err != nil { // numbers and texts alone
+		panic("choice: " + err.Error())
+	}
+	return text
+}
+
+// Of returns a plan's job with its unset hyperparameters filled in, and the reasons. A job that has
+// none is returned as it is.
+func Of(hooks kind.Hooks, p *plan.Plan) (*job.Job, []Decision) {
+	if p.Job.IsStream() {
+		return stream(p)
+	}
+	if p.Job.Open == nil && !p.Job.AutoWorkers && p.Job.AutoTopics == nil {
+		return p.Job, nil
+	}
+	j := *p.Job
+	workers := chooseWorkers(&j, p)
+	j.Open, j.AutoWorkers = nil, false
+	complete, method := chooseMethod(hooks, &j, p)
+	if workers == nil && p.Job.AutoWorkers && complete.FollowsPath() {
+		workers = pathWorkers(complete, NewProblem(p))
+	}
+	return complete, append(method, workers...)
+}
+
+// chooseMethod fills in the optimizer settings that the plan's job leaves unset.
+func chooseMethod(hooks kind.Hooks, j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
+	if h, ok := hooks.(Defaulter); ok {
+		return h.Defaults(j, p)
+	}
+	return Linear(j, p)
+}

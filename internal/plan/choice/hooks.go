@@ -1,0 +1,85 @@
+package choice
+
+import (
+	"parley/internal/feature"
+	"parley/internal/job"
+	"parley/internal/job/kind"
+	"parley/internal/numeric/objective"
+	"parley/internal/plan"
+	"parley/internal/plan/scaling"
+)
+
+// Shaper is the hook of a kind whose loss or sizes follow from the data.
+type Shaper interface {
+	// Shape returns the job with them set. It does not change j.
+	Shape(j *job.Job, train *plan.Manifest) (*job.Job, []Decision)
+}
+
+// Shape calls a kind's Shaper, if it has one. It precedes the check of the labels and Of, since both need a plan.
+func Shape(hooks kind.Hooks, j *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
+	if h, ok := hooks.(Shaper); ok {
+		return h.Shape(j, train)
+	}
+	return j, nil
+}
+
+// Defaulter is the hook of a kind that chooses its training settings by other rules than Linear.
+type Defaulter interface {
+	// Defaults completes j, which is a copy of the plan's job.
+	Defaults(j *job.Job, p *plan.Plan) (*job.Job, []Decision)
+}
+
+// Searcher is the hook of a kind that tunes its settings by trial runs (job.Search).
+type Searcher interface {
+	// Search returns the next step, given the scores of the trials so far. It keeps no state, so the scores are
+	// all that a checkpoint has to store.
+	Search(p *plan.Plan, scores []float64) SearchStep
+	// SavedAs returns the job that describes the saved model, if the search has chosen a linear model.
+	SavedAs(p *plan.Plan, linear *job.Job) *job.Job
+}
+
+// MaxEmbeddedKeys bounds a model that is made of its Baseline, since it is in one node's memory while it is saved.
+const MaxEmbeddedKeys = 1 << 26
+
+// Baseline returns the default job of the linear kind on the rows of another kind's plan, without those
+// of a validation fold if there is one.
+func Baseline(p *plan.Plan, v *job.TrialFold) (*job.Job, []Decision) {
+	j, m := *p.Job, &p.Job.Model
+	j.Model = job.Model{Kind: LinearKind(m.Loss), LinearOptions: m.LinearOptions, ClassWeight: m.ClassWeight, Threshold: m.Threshold}
+	j.Search, j.Open, j.Run.Validation = nil, &job.AutoSettings{Rules: job.OpenRules, L2: true}, v
+	return Of(nil, p.For(&j))
+}
+
+// SearchStep is how far the search of a job has come (job.Search).
+type SearchStep struct {
+	// Job is what to train next. With Run.Validation it is a trial, whose score is the summed loss of
+	// its validation rows. Without, the search is over, and it is the job that trains on all rows.
+	Job *job.Job
+	// Tried describes each candidate whose trials are complete, with its loss.
+	Tried []string
+	// Decisions are those of a search that is over.
+	Decisions []Decision
+}
+
+// Sample is what a kind's Prepare hook gets, on the trainer that has sampled the training rows.
+type Sample struct {
+	*scaling.Sample          // with the offsets of the rows removed
+	Job             *job.Job // after Shape
+	Train           *plan.Manifest
+	Transform       *feature.Transform
+	// MaxRows is the size that was asked for. Resample draws a sample of another size, whose rows keep their offsets.
+	MaxRows  int
+	Resample func(rows int) (*scaling.Sample, error)
+}
+
+// SuitsLoss reports whether the loss of the job is defined for the labels. The coordinator rejects other data.
+func (s *Sample) SuitsLoss() bool {
+	switch loss, classes := s.Job.Model.RowLoss(), len(s.Train.Labels); loss.Labels {
+	case objective.TwoClasses:
+		return classes == 2
+	case objective.Classes:
+		return classes >= 2
+	default:
+		return s.Train.Least == nil || loss.Accepts(s.Train.Least.Value)
+	}
+}

@@ -1,0 +1,106 @@
+package choice
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/job"
+	"parley/internal/numeric/objective"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// followPath has the quasi-Newton method train a job that has its solver and its folds.
+func (x *Problem) followPath(j *job.Job, p *plan.Plan) {
+	const blocks, minBlockColumns, maxBlockKeys = 1024, 256, 1 << 22
+	s := &param.PathSettings{Columns: p.Train.Columns, Outputs: p.Width, History: 8, AllKeys: !p.Train.Sparse && !p.Hashed() && !p.Wide()}
+	s.BlockColumns = max(1, min(max(minBlockColumns, int(s.Columns/blocks)), maxBlockKeys/s.Outputs))
+	if x.keys > 1<<17 { // the history would take longer than the rows
+		s.History = 4
+	}
+	if j.Run.Parts == 1 && x.informative() < 3000 && x.PassWork() <= 2*smallPassWork { // one fold would be noisy
+		j.Run.Parts = x.folds.Validating()
+	}
+	solver := j.Run.Solver
+	switch {
+	case j.Model.PenalizeBias || solver.Mean == 0:
+	case x.loss.Labels == objective.Classes:
+		s.Means = x.shares
+	default:
+		s.Means = []float64{solver.Mean}
+	}
+	if !x.loss.Labels.AreClasses() {
+		s.MaxExcess = 50 * x.typicalLoss(solver)
+	}
+	if x.loss.Labels == objective.Counts && x.Deviance > 0 { // Pearson's estimate explodes on rows with a tiny mean
+		solver.Dispersion = min(solver.Dispersion, s.MaxExcess)
+	}
+	x.setStrengths(s, j)
+	s.LogLink = x.loss.Labels == objective.Counts
+	s.BoundSteps = !x.documents(j) && !x.loss.IsLeastSquares()
+	// Terms are hardly correlated, and with L1 each class would need a matrix for its own nonzero weights.
+	if !x.documents(j) && (j.Model.L1 == 0 || s.Outputs == 1) {
+		x.setHead(s)
+	}
+	solver.Path = s
+}
+
+// typicalLoss returns that of a row of a regression under the null model. Of counts it is that of a row with an event.
+func (x *Problem) typicalLoss(s *param.NewtonSettings) float64 {
+	if x.loss.Labels == objective.Counts {
+		return x.Deviance * float64(x.Rows) / float64(max(1, x.Events))
+	}
+	return s.NullLoss
+}
+
+// setStrengths sets the regularization path. It has powers of ten, and half of them where the best strength usually is.
+func (x *Problem) setStrengths(s *param.PathSettings, j *job.Job) {
+	solver := j.Run.Solver
+	unit := penaltyUnit(solver)
+	first, usual := x.penaltyRange(j)
+	s.Damping = 1e-7 * usual
+	strength, last := 100*usual, min(1e-6*unit, 1e-8*solver.NullLoss)/2
+	switch {
+	case j.Run.Parts > 0:
+		for strength < min(first, 1e5*unit)/2 {
+			strength *= 10
+		}
+		s.Strengths = []float64{100 * strength}           // it stands for the prior itself
+		if x.documents(j) && x.loss.Labels.AreClasses() { // they are separated by then, and would only get overconfident
+			last = 1e-3 * unit / 2
+		}
+	case j.Model.Init != "":
+		return
+	default: // the path only leads to the job's own penalty
+		if x.loss.Labels != objective.Counts { // whose dispersion may fall far below that of the null model
+			s.Damping = 1e-3 * usual
+		}
+		last = 2 * max(j.Model.L2, s.Damping)
+	}
+	for strength > last && len(s.Strengths) < 2*param.MaxLevels {
+		if strength > 2*usual {
+			s.Usual = len(s.Strengths) + 1
+		}
+		if strength > 20*usual {
+			s.Strong = len(s.Strengths) + 1
+		}
+		s.Strengths = append(s.Strengths, strength)
+		if strength > 20*usual || strength < usual/500 || j.Run.Parts == 0 && !x.documents(j) {
+			strength /= 10
+		} else {
+			strength /= math.Sqrt(10)
+		}
+	}
+}
+
+// setHead chooses as many head columns and sampled rows as cost a fraction of the passes.
+func (x *Problem) setHead(s *param.PathSettings) {
+	const maxEntries = 1 << 15
+	n := float64(min(len(x.Frequent), maxEntries/s.Outputs))
+	for n > thoroughKeys && n*n*n > 4*x.PassWork() {
+		n--
+	}
+	s.Head = slices.Sorted(slices.Values(x.Frequent[:int(n)]))
+	rowWork := max(1, min(x.Squares/2, n*n/32))
+	s.SampleRate = max(16*n, min(64*n, x.PassWork()/rowWork)) / max(1, x.TrainRows)
+}

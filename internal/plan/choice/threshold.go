@@ -1,0 +1,89 @@
+package choice
+
+import (
+	"fmt"
+
+	"parley/internal/job"
+	"parley/internal/numeric/metric"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// Threshold is the decision threshold of a trained model, and what there is to say about it.
+type Threshold struct {
+	Value     *float64 // nil without model.threshold
+	Decisions []Decision
+	Warnings  []param.Warning
+}
+
+// ApplyThreshold settles model.threshold from the evaluation of a model, and changes the summaries to count
+// the classes that the saved model predicts, which is corrected for data.negative_rate.
+func ApplyThreshold(j *job.Job, sums map[plan.Set]*metric.Summary) (t Threshold) {
+	for set, s := range sums {
+		if set != plan.SetTest && j.Data.Downsampled() { // the test data was evaluated with the correction
+			s.NegativeRate = j.Data.NegativeRate
+		}
+	}
+	at := 0.5
+	switch want := j.Model.Threshold; {
+	case want == nil && !j.Data.Downsampled():
+		return t
+	case want == nil:
+	case want.Value != nil:
+		at, t.Value = *want.Value, want.Value
+	default:
+		t = chooseThreshold(want, sums)
+		if t.Value == nil {
+			return t
+		}
+		at = *t.Value
+	}
+	for _, s := range sums {
+		s.Decide(at)
+	}
+	return t
+}
+
+// chooseThreshold chooses on the rows that were not trained on, unless none of them is positive.
+func chooseThreshold(want *job.Threshold, sums map[plan.Set]*metric.Summary) (t Threshold) {
+	goal, better := goalOf(want)
+	for _, set := range []plan.Set{plan.SetHoldout, plan.SetTest, plan.SetTrain} {
+		if sums[set] == nil {
+			continue
+		}
+		cut, ok := sums[set].BestCut(better)
+		if !ok {
+			continue
+		}
+		rows := map[plan.Set]string{plan.SetHoldout: "holdout rows", plan.SetTest: "test rows", plan.SetTrain: "training rows"}[set]
+		found := fmt.Sprintf("precision %.4f, recall %.4f, f1 %.4f", cut.Precision, cut.Recall, cut.F1())
+		why := fmt.Sprintf("%s on the %s (%s)", goal, rows, found)
+		if cut.Precision < want.Precision {
+			why = fmt.Sprintf("it has the highest precision on the %s (%s)", rows, found)
+			t.Warnings = []param.Warning{param.Warningf("threshold_not_reached", "no threshold has a precision of %g on the %s, so the model has the one that comes closest, with %s: lower model.threshold.precision, or improve the model", want.Precision, rows, found)}
+		}
+		if set == plan.SetTrain {
+			why += "; new rows may do worse: choose it on held-out rows with data.holdout"
+		}
+		t.Value, t.Decisions = &cut.Threshold, []Decision{{"model.threshold", cut.Threshold, why}}
+		return t
+	}
+	t.Warnings = []param.Warning{param.Warningf("threshold_not_reached", "no threshold can be chosen without positive rows, so the model has the default one: add positive rows, or set model.threshold to a number")}
+	return t
+}
+
+// goalOf returns what a threshold is chosen for, and the order of thresholds by that.
+func goalOf(want *job.Threshold) (goal string, better func(a, b metric.Cut) bool) {
+	switch {
+	case want.Precision > 0:
+		return fmt.Sprintf("it has the highest recall with a precision of at least %g", want.Precision), func(a, b metric.Cut) bool {
+			if min(a.Precision, b.Precision) >= want.Precision || a.Precision == b.Precision {
+				return a.Recall > b.Recall
+			}
+			return a.Precision > b.Precision
+		}
+	case want.Recall > 0:
+		return fmt.Sprintf("it is the highest with a recall of at least %g", want.Recall), func(_, b metric.Cut) bool { return b.Recall < want.Recall }
+	}
+	return "it has the highest f1", func(a, b metric.Cut) bool { return a.F1() > b.F1() }
+}

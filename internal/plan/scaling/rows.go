@@ -1,0 +1,184 @@
+package scaling
+
+import (
+	"slices"
+
+	"parley/internal/rows/batch"
+)
+
+// RowScaler standardizes rows. A nil RowScaler leaves them unchanged.
+type RowScaler struct {
+	columns  []Column
+	centered []Column // those of columns that have a center
+	// The inverse scales of the first columns are in pages. All pages without a scale of their own are
+	// the same one, so the table of a hashed model stays in the processor's cache.
+	tabled   uint32
+	pages    []uint16
+	inverses [][pageColumns]float64
+	rest     float64
+
+	labelCenter, labelScale, weight float64
+	lossScale                       float64
+	offset                          *RowOffset
+}
+
+// maxTabled bounds the columns whose scales are in a table. Others are searched for.
+const maxTabled, pageColumns = 1 << 22, 256
+
+// Rows returns the scaler of the training rows.
+func (s *Scaling) Rows() *RowScaler {
+	if s == nil {
+		return nil
+	}
+	r := newRows(s.Columns, s.Rest)
+	r.labelCenter = s.LabelCenter
+	r.labelScale = s.LabelScale
+	r.weight = s.Weight
+	r.offset = s.Offset
+	r.lossScale = s.LossScale
+	return r
+}
+
+// Centering returns a scaler that subtracts the centers of a saved model, which must be sorted by column.
+func Centering(centers []Center) *RowScaler {
+	if len(centers) == 0 {
+		return nil
+	}
+	columns := make([]Column, len(centers))
+	for i, c := range centers {
+		columns[i] = Column{Column: c.Column, Center: c.Value, Scale: 1}
+	}
+	return newRows(columns, 1)
+}
+
+func newRows(columns []Column, rest float64) *RowScaler {
+	r := &RowScaler{columns: columns, rest: rest, labelScale: 1, weight: 1}
+	if len(columns) > 0 {
+		r.tabled = min(maxTabled, columns[len(columns)-1].Column+1)
+	}
+	r.pages, r.inverses = make([]uint16, r.tabled/pageColumns+1), make([][pageColumns]float64, 1)
+	for i := range pageColumns {
+		r.inverses[0][i] = 1 / rest
+	}
+	for _, c := range columns {
+		if c.Column < r.tabled {
+			page := &r.pages[c.Column/pageColumns]
+			if *page == 0 {
+				*page = uint16(len(r.inverses))
+				r.inverses = append(r.inverses, r.inverses[0])
+			}
+			r.inverses[*page][c.Column%pageColumns] = 1 / c.Scale
+		}
+		if c.Center != 0 {
+			r.centered = append(r.centered, c)
+		}
+	}
+	return r
+}
+
+// Apply returns the standardized rows. They share with rows what does not change.
+func (r *RowScaler) Apply(rows *batch.CSR) *batch.CSR { return r.ApplyIn(nil, rows) }
+
+// ApplyIn is Apply that reuses the memory of spare, unless that is nil. The result is valid until
+// spare is used again.
+func (r *RowScaler) ApplyIn(spare *batch.RowBuffer, rows *batch.CSR) *batch.CSR {
+	if r == nil {
+		return rows
+	}
+	memory := new(batch.CSR)
+	if spare != nil {
+		memory = &spare.Scaled
+	}
+	center := r.labelCenter
+	if r.offset != nil {
+		rows = r.offset.apply(rows, center)
+		center = 0
+	}
+	out := *rows
+	if center != 0 || r.labelScale != 1 {
+		out.Labels = standardize(rows.Labels, center, r.labelScale)
+	}
+	if rows.Weights != nil && r.weight != 1 {
+		out.Weights = standardize(rows.Weights, 0, r.weight)
+	}
+	if r.lossScale > 0 {
+		if out.Weights == nil {
+			out.Weights = slices.Repeat([]float32{1}, rows.Rows())
+		}
+		out.Weights = standardize(out.Weights, 0, r.lossScale)
+	}
+	switch {
+	case len(r.centered) > 0:
+		r.center(memory, rows)
+		out.Offsets, out.Columns, out.Values = memory.Offsets, memory.Columns, memory.Values
+	case len(r.columns) > 0 || r.rest != 1:
+		memory.Values = slices.Grow(memory.Values[:0], len(rows.Values))[:len(rows.Values)]
+		r.scaleAll(memory.Values, rows.Columns, rows.Values)
+		out.Values = memory.Values
+	}
+	return &out
+}
+
+func standardize(values []float32, center, scale float64) []float32 {
+	out := make([]float32, len(values))
+	for i, x := range values {
+		out[i] = float32((float64(x) - center) / scale)
+	}
+	return out
+}
+
+// scaleAll sets dst to the values, each divided by the scale of its column.
+func (r *RowScaler) scaleAll(dst []float32, columns []uint32, values []float32) {
+	dst, values = dst[:len(columns)], values[:len(columns)]
+	taken := r.wideScale(dst, columns, values)
+	dst, columns, values = dst[taken:], columns[taken:], values[taken:]
+	tabled, pages, inverses := r.tabled, r.pages, r.inverses
+	for i, c := range columns {
+		if c < tabled {
+			dst[i] = float32(float64(values[i]) * inverses[pages[c/pageColumns]][c%pageColumns])
+		} else if r.rest == 1 && tabled < maxTabled {
+			dst[i] = values[i]
+		} else {
+			dst[i] = r.scale(c, float64(values[i]))
+		}
+	}
+}
+
+func (r *RowScaler) scale(column uint32, x float64) float32 {
+	switch {
+	case column < r.tabled:
+		return float32(x * r.inverses[r.pages[column/pageColumns]][column%pageColumns])
+	case r.tabled < maxTabled:
+		return float32(x / r.rest)
+	}
+	return float32(x / find(r.columns, r.rest, column).Scale)
+}
+
+// center merges the centered columns into each row: where they were 0, they no longer are.
+func (r *RowScaler) center(out, rows *batch.CSR) {
+	room := len(rows.Values) + len(r.centered)*(1+rows.Rows()/8)
+	offsets := append(slices.Grow(out.Offsets[:0], len(rows.Offsets)), 0)
+	columns := slices.Grow(out.Columns[:0], room)
+	values := slices.Grow(out.Values[:0], room)
+	var scaled []float32 // of a row
+	for i := range rows.Rows() {
+		own := rows.Columns[rows.Offsets[i]:rows.Offsets[i+1]]
+		raw := rows.Values[rows.Offsets[i]:rows.Offsets[i+1]]
+		scaled = slices.Grow(scaled[:0], len(own))[:len(own)]
+		r.scaleAll(scaled, own, raw)
+		at := 0
+		for _, c := range r.centered {
+			for ; at < len(own) && own[at] < c.Column; at++ {
+				columns, values = append(columns, own[at]), append(values, scaled[at])
+			}
+			x := 0.0
+			for ; at < len(own) && own[at] == c.Column; at++ {
+				x += float64(raw[at])
+			}
+			columns, values = append(columns, c.Column), append(values, r.scale(c.Column, x-c.Center))
+		}
+		columns, values = append(columns, own[at:]...), append(values, scaled[at:]...)
+		offsets = append(offsets, uint32(len(columns)))
+	}
+	out.Offsets, out.Columns, out.Values = offsets, columns, values
+}

@@ -1,0 +1,234 @@
+package scaling
+
+import (
+	"cmp"
+	"slices"
+
+	"parley/internal/linalg"
+	"parley/internal/numeric/stats"
+	"parley/internal/rows/batch"
+)
+
+// Statistics describe a sample of the training rows. Means are weighted, so rows of weight 0
+// count for nothing.
+type Statistics struct {
+	// Rows is the size of the sample. Effective is Kish's effective sample size as a share of it,
+	// which is above 1 if a training row stands for several.
+	Rows       int64
+	Effective  float64
+	MeanWeight float64
+	Weighted   bool
+	Weightless float64 `json:",omitempty"` // the share of rows of weight 0
+
+	LabelMean, LabelDeviation float64
+	// Rate is the sum of the labels over that of the exposures. Dispersion is the Pearson dispersion of a Poisson model
+	// with that constant rate, and Deviance half its mean deviance. Events counts the rows with a positive label.
+	Rate, Dispersion, Deviance float64
+	Events                     int64
+	// For gamma and tweedie they are of that family, and Curvature is the mean Fisher information of a margin.
+	Curvature float64 `json:",omitempty"`
+	// For quantile regression, LabelQuantile is the null model, Spread the median distance of the other labels
+	// from it, and Deviance its loss in units of Spread.
+	LabelQuantile float64    `json:",omitempty"`
+	Spread        float64    `json:",omitempty"`
+	Offset        *RowOffset `json:",omitempty"`
+	// Roles are those of param.NewtonSettings.
+	Roles string `json:",omitempty"`
+	// Classes is the weight of each distinct label, in rows, where the labels are listed.
+	Classes []float64 `json:",omitempty"`
+
+	// Used counts the columns that the sample has. Nonzeros is the mean number of values of a
+	// row, and Squares the mean of its square.
+	Used              int64
+	Nonzeros, Squares float64
+	// Columns are those that need a center or another scale than Rest, ascending.
+	Columns []Column `json:",omitempty"`
+	Rest    float64
+	// Documents says that the rows look like normalized documents, and are scaled as a whole.
+	Documents bool `json:",omitempty"`
+	// Imprecise are the columns whose spread is near the resolution of float32.
+	Imprecise  []uint32     `json:",omitempty"`
+	Categories []ColumnSpan `json:",omitempty"`
+	// WeakTrends is the result of the function of that name.
+	WeakTrends []uint32 `json:",omitempty"`
+	// Frequent is the result of Sample.Frequent.
+	Frequent []uint32 `json:",omitempty"`
+	// Precision is the result of choice.Pilot.
+	Precision float64 `json:",omitempty"`
+	// Optimum bounds the share of the null model's loss that a converged linear model leaves; 0 if it
+	// is not known. Package selfcheck sets it.
+	Optimum float64 `json:",omitempty"`
+}
+
+// Sample is some rows of a dataset, and what is known of their columns.
+type Sample struct {
+	// Rows has no rows that are held out or bad. Rows of weight 0 have no values.
+	Rows    *batch.CSR
+	Columns int64
+	Labels  []float32 // the distinct ones, ascending; nil if there are too many
+	// Raw says that any column may be in any unit. Otherwise only Numbers are, and the others are
+	// one-hot, terms or standardized already.
+	Raw        bool
+	Numbers    []uint32
+	Categories []ColumnSpan // one-hot features of which each row has exactly one column
+	// Power and Quantile are the variance power and the quantile of the job's model, or 0.
+	Power, Quantile float64
+	Offset          *RowOffset // see RemoveOffset
+	// Expanded says that the rows are single rows of counted data. Their weight is how many of these a training row stands for.
+	Expanded bool
+
+	index        *batch.ColumnIndex
+	used, places []uint32
+}
+
+// Used returns the distinct columns of the rows, ascending. The first call of Used or Places computes its result, and
+// must not be concurrent with another. The rows must not change afterwards.
+func (s *Sample) Used() []uint32 {
+	if s.index == nil {
+		s.index = batch.NewColumnIndex(s.Columns)
+		for some := range slices.Chunk(s.Rows.Columns, 1<<20) { // a list has several copies of what it sorts at a time
+			s.index.Mark(some)
+		}
+		s.used = s.index.Number()
+	}
+	return s.used
+}
+
+// Places returns the position in Used of each nonzero's column, or len(Used()) for a column beyond the model's.
+func (s *Sample) Places() []uint32 {
+	s.Used()
+	if s.places == nil {
+		s.places = s.index.Of(make([]uint32, 0, len(s.Rows.Columns)), s.Rows.Columns)
+	}
+	return s.places
+}
+
+// Frequent returns up to 1,024 columns that the most rows have, the most frequent first.
+func (s *Sample) Frequent() []uint32 {
+	const most, leastRows = 1024, 8
+	used := s.Used()
+	counts := make([]uint32, len(used)+1)
+	for _, place := range s.Places() {
+		counts[place]++
+	}
+	var places []uint32
+	for place, n := range counts[:len(used)] {
+		if n >= leastRows {
+			places = append(places, uint32(place))
+		}
+	}
+	slices.SortFunc(places, func(a, b uint32) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b)) })
+	var columns []uint32
+	for _, place := range places[:min(most, len(places))] {
+		columns = append(columns, used[place])
+	}
+	return columns
+}
+
+// MeasureBytes estimates the memory that Measure takes beside Used and Places.
+func (s *Sample) MeasureBytes() int64 {
+	if !s.Raw && len(s.Numbers) == 0 {
+		return 0
+	}
+	used := len(s.Used())
+	columns, varying := momentTableSize(used, len(s.Rows.Columns))
+	return constantMomentBytes*int64(columns) + varyingMomentBytes*int64(varying) + 8*int64(used)
+}
+
+// Measure returns the statistics of a sample, or nil if its rows have no weight.
+func Measure(sample *Sample) *Statistics {
+	s := &Statistics{Rows: int64(sample.Rows.Rows()), Weighted: sample.Rows.Weights != nil, Rest: 1, Categories: sample.Categories, Offset: sample.Offset}
+	if !s.measureRows(sample.Rows) {
+		return nil
+	}
+	if sample.Expanded {
+		s.Effective, s.Weighted = s.MeanWeight, false
+	}
+	s.measureLabels(sample.Rows, sample.Labels)
+	if sample.Power > 1 {
+		s.measureAmounts(sample.Rows, sample.Power)
+	} else if sample.Quantile > 0 {
+		s.measureQuantile(sample.Rows, sample.Quantile)
+	}
+	s.measureColumns(sample)
+	return s
+}
+
+func (s *Statistics) measureRows(rows *batch.CSR) (weighs bool) {
+	var sum, squares float64
+	for i := range rows.Rows() {
+		w, n := batch.Weight(rows.Weights, i), float64(rows.Offsets[i+1]-rows.Offsets[i])
+		sum += w
+		squares += float64(w * w)
+		s.Nonzeros += n
+		s.Squares += float64(n * n)
+		if w == 0 {
+			s.Weightless++
+		}
+	}
+	if !(sum > 0) {
+		return false
+	}
+	n := float64(s.Rows)
+	s.Weightless /= n
+	s.MeanWeight = sum / n
+	s.Effective = float64(sum*sum) / squares / n
+	s.Nonzeros /= n
+	s.Squares /= n
+	return true
+}
+
+func (s *Statistics) measureLabels(rows *batch.CSR, labels []float32) {
+	class := make(map[float32]int, len(labels))
+	for k, l := range labels {
+		class[l] = k
+	}
+	s.Classes = make([]float64, len(labels))
+	var m stats.Moments
+	var counted, exposed, pearson, logs float64
+	for i, label := range rows.Labels {
+		w, y, e := batch.Weight(rows.Weights, i)/s.MeanWeight, float64(label), batch.Weight(rows.Exposure, i)
+		if w == 0 {
+			continue
+		}
+		m.Add(y, w)
+		if k, ok := class[label]; ok {
+			s.Classes[k] += w
+		}
+		exposed += float64(w * e)
+		if y > 0 {
+			s.Events++
+			counted += float64(w * y)
+			pearson += float64(w*y) * y / e
+			logs += float64(float64(w*y) * linalg.Log(y/e))
+		}
+	}
+	s.LabelMean, s.LabelDeviation = m.MeanDeviation()
+	s.Rate, s.Dispersion = 0.5/exposed, 1
+	if counted > 0 {
+		s.Rate = counted / exposed
+		s.Dispersion = max(pearson/s.Rate-counted, 1e-9*counted) / m.Weight
+		s.Deviance = max(0, logs-float64(counted*linalg.Log(s.Rate))) / m.Weight
+	}
+}
+
+// Shares returns the positive share of each class. For unweighted rows it prefers labels, the row counts of the classes
+// in the whole dataset.
+func (s *Statistics) Shares(labels []int64) []float64 {
+	counted := !s.Weighted && len(labels) == len(s.Classes) && len(labels) > 0 && labels[0] > 0
+	shares, total := make([]float64, len(s.Classes)), 0.0
+	for k, n := range s.Classes {
+		if counted {
+			n = float64(labels[k])
+		}
+		if n == 0 {
+			n = 0.5
+		}
+		shares[k] = n
+		total += n
+	}
+	for k := range shares {
+		shares[k] /= total
+	}
+	return shares
+}

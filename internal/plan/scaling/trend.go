@@ -1,0 +1,91 @@
+package scaling
+
+import (
+	"cmp"
+	"slices"
+
+	"parley/internal/job"
+	"parley/internal/numeric/stats"
+	"parley/internal/rows/batch"
+)
+
+const (
+	// weakTrend is the squared correlation with the label below which a time trend is weak.
+	weakTrend = 0.005
+	// withheld is the scale of a column that training does not see: its values and its saved weights round to 0.
+	withheld = 1e300
+)
+
+// WeakTrends returns the time trends among some fields that hardly correlate with the label. classes says
+// that the labels are classes.
+func WeakTrends(sample *Sample, fields []batch.Field, classes bool) (columns []uint32) {
+	for _, f := range fields {
+		if f.Trend && squaredCorrelation(sample.Rows, f.First, classes) < weakTrend {
+			columns = append(columns, f.First)
+		}
+	}
+	return columns
+}
+
+// squaredCorrelation returns the share of a column's variance that the label explains, by a line or by
+// the means of the classes.
+func squaredCorrelation(rows *batch.CSR, column uint32, classes bool) float64 {
+	var x, y stats.Moments
+	var product float64
+	var groups []stats.Moments
+	group := map[float32]int{}
+	for i, label := range rows.Labels {
+		w, value, lo := batch.Weight(rows.Weights, i), 0.0, rows.Offsets[i]
+		if w == 0 {
+			continue
+		}
+		if at := slices.Index(rows.Columns[lo:rows.Offsets[i+1]], column); at >= 0 {
+			value = float64(rows.Values[int(lo)+at])
+		}
+		x.Add(value, w)
+		y.Add(float64(label), w)
+		product += float64(float64(w*(value-x.First)) * (float64(label) - y.First))
+		if classes {
+			if _, seen := group[label]; !seen {
+				group[label] = len(groups)
+				groups = append(groups, stats.Moments{})
+			}
+			groups[group[label]].Add(value, w)
+		}
+	}
+	mean, deviation := x.MeanDeviation()
+	if !classes {
+		labelMean, labelDeviation := y.MeanDeviation()
+		r := (product/x.Weight - float64((mean-x.First)*(labelMean-y.First))) / float64(deviation*labelDeviation)
+		return r * r
+	}
+	between := 0.0
+	for _, g := range groups {
+		m, _ := g.MeanDeviation()
+		between += float64(g.Weight * float64((m-mean)*(m-mean)))
+	}
+	return between / x.Weight / float64(deviation*deviation)
+}
+
+// Withheld returns the columns that a job's model is trained without: the weak trends, for a new network.
+// It would use them to fit passing events, such as a day of bad weather. Validation rows share these
+// events, so no search notices, and later rows get the last slope extrapolated.
+func (s *Statistics) Withheld(m *job.Model) []uint32 {
+	if s == nil || !m.About().OverfitsTrends || m.Init != "" {
+		return nil
+	}
+	return s.WeakTrends
+}
+
+// withhold returns the columns, with some more that training does not see.
+func withhold(columns []Column, more []uint32) []Column {
+	if len(more) == 0 {
+		return columns
+	}
+	columns = slices.DeleteFunc(slices.Clone(columns), func(c Column) bool { return slices.Contains(more, c.Column) })
+	for _, c := range more {
+		columns = append(columns, Column{Column: c, Scale: withheld})
+	}
+	slices.SortFunc(columns, func(a, b Column) int { return cmp.Compare(a.Column, b.Column) })
+	return columns
+}

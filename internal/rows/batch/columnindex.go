@@ -1,0 +1,129 @@
+package batch
+
+import (
+	"math/bits"
+	"slices"
+
+	"parley/internal/numeric/radix"
+)
+
+// ColumnIndex is a set of columns, each with its rank in the set. It is a bitmap or, where that would be
+// too large, a sorted list.
+type ColumnIndex struct {
+	words bitmap // nil if it is a list
+	count int
+
+	limit   int64    // of the columns
+	sorted  []uint32 // distinct
+	pending []uint64 // marked since the list was sorted
+	starts  []uint32 // where in sorted the columns with each value of the leading bits begin
+	shift   int      // that leaves these bits
+}
+
+// maxBitmapColumns bounds a bitmap to 16 MB.
+const maxBitmapColumns = 1 << 26
+
+// NewColumnIndex returns the empty set, of columns below n.
+func NewColumnIndex(n int64) *ColumnIndex {
+	if n > maxBitmapColumns {
+		return &ColumnIndex{limit: n}
+	}
+	return &ColumnIndex{words: make(bitmap, (n+63)/64)}
+}
+
+// Mark adds columns, ignoring those out of range.
+func (p *ColumnIndex) Mark(columns []uint32) {
+	if p.words != nil {
+		p.words.mark(columns)
+		return
+	}
+	for _, c := range columns {
+		if int64(c) < p.limit {
+			p.pending = append(p.pending, uint64(c))
+		}
+	}
+	if len(p.pending) > max(1<<16, len(p.sorted)/4) {
+		p.sortPending()
+	}
+}
+
+func (p *ColumnIndex) sortPending() {
+	if len(p.pending) > 0 {
+		new(radix.Sorter).Sort(p.pending, 0, bits.Len64(uint64(p.limit-1)))
+		p.sorted, p.pending = union(p.sorted, slices.Compact(p.pending)), p.pending[:0]
+	}
+}
+
+// union merges two ascending lists of distinct columns into a new one.
+func union[T uint32 | uint64](a []uint32, b []T) []uint32 {
+	both := make([]uint32, 0, len(a)+len(b))
+	for len(a) > 0 && len(b) > 0 {
+		x, y := a[0], uint32(b[0])
+		both = append(both, min(x, y))
+		if x <= y {
+			a = a[1:]
+		}
+		if y <= x {
+			b = b[1:]
+		}
+	}
+	for _, c := range b {
+		both = append(both, uint32(c))
+	}
+	return append(both, a...)
+}
+
+// Join adds the columns of another set with the same limit.
+func (p *ColumnIndex) Join(other *ColumnIndex) {
+	if p.words == nil {
+		other.sortPending()
+		p.sorted, other.pending = union(p.sorted, other.sorted), nil
+	}
+	for i := range p.words {
+		p.words[i].present |= other.words[i].present
+	}
+}
+
+// Number computes the ranks, and returns the columns in ascending order.
+func (p *ColumnIndex) Number() []uint32 {
+	if p.words == nil {
+		return p.numberList()
+	}
+	p.count = 0
+	for i := range p.words {
+		p.count += bits.OnesCount64(p.words[i].present)
+	}
+	columns := make([]uint32, p.count+listRoom)
+	return columns[:p.words.list(columns)]
+}
+
+func (p *ColumnIndex) numberList() []uint32 {
+	p.sortPending()
+	p.count, p.pending = len(p.sorted), nil
+	p.shift = max(0, bits.Len64(uint64(p.limit))-bits.Len(uint(p.count/4)))
+	p.starts = make([]uint32, p.limit>>p.shift+2)
+	for _, c := range p.sorted {
+		p.starts[uint64(c)>>p.shift+1]++
+	}
+	for i := range p.starts[1:] {
+		p.starts[i+1] += p.starts[i]
+	}
+	return append([]uint32{}, p.sorted...)
+}
+
+// Of appends the ranks of columns in the set. Columns out of range get the rank after the last.
+func (p *ColumnIndex) Of(dst, columns []uint32) []uint32 {
+	n := len(dst)
+	dst = slices.Grow(dst, len(columns))[:n+len(columns)]
+	if p.words != nil {
+		p.words.rank(dst[n:], columns, uint32(p.count))
+		return dst
+	}
+	for i, c := range columns {
+		bucket := min(int64(c), p.limit) >> p.shift
+		lo := p.starts[bucket]
+		at, _ := slices.BinarySearch(p.sorted[lo:p.starts[bucket+1]], c)
+		dst[n+i] = lo + uint32(at)
+	}
+	return dst
+}

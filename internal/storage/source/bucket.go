@@ -1,0 +1,154 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/internal/param"
+	"parley/internal/storage/datafile"
+)
+
+// maxListed bounds how many keys a listing looks at.
+const maxListed = 1 << 20
+
+// listableStore is a store whose objects can be listed.
+type listableStore interface {
+	store
+	// pages lists the objects whose keys have a prefix. Unless deep is set, it may omit those with a / after the prefix.
+	pages(at location, prefix string, deep bool) listPager
+}
+
+// listPager returns the next objects of a listing, and whether there may be more. Objects may come together with an
+// error. After a transient error, the next call resumes the listing.
+type listPager func(ctx context.Context) (found []listEntry, more bool, err error)
+
+type listEntry struct {
+	key      string
+	size     int64
+	tag      string
+	encoding string // Content-Encoding, if the listing tells it
+	modified time.Time
+}
+
+// listBucket returns the objects of a URL of a bucket. A key that exists is taken as it
+// is, even if it holds characters of a glob.
+func (r *Remote) listBucket(ctx context.Context, s listableStore, at location) ([]Object, error) {
+	if at.key == "" || strings.HasSuffix(at.key, "/") && !isGlob(at.key) {
+		return r.below(ctx, s, at)
+	}
+	o, err := r.probe(ctx, s, at)
+	switch {
+	case err == nil:
+		return []Object{o}, nil
+	case isGlob(at.key) && ctx.Err() == nil: // a missing key may be denied, not missing
+		return r.matching(ctx, s, at)
+	}
+	return nil, err
+}
+
+func isGlob(key string) bool { return strings.ContainsAny(key, "*?[") }
+
+// below returns the objects under a prefix, except hidden ones.
+func (r *Remote) below(ctx context.Context, s listableStore, at location) ([]Object, error) {
+	table, unfinished := "", false
+	objects, err := r.list(ctx, s, at, at.key, true, func(key string) bool {
+		rest := strings.TrimPrefix(key, at.key)
+		table = cmp.Or(table, datafile.TableOf(rest))
+		unfinished = unfinished || path.Base(key) == datafile.Unfinished
+		return !datafile.IsSidecar(rest)
+	})
+	if err == nil && table != "" {
+		err = datafile.RefuseTable(at.name, table)
+	}
+	if err == nil && unfinished {
+		err = refuseUnfinished(at.name)
+	}
+	if err == nil && len(objects) == 0 {
+		err = missing("%s: there are no objects under it (those with a path segment that begins with . or _ are ignored): correct the URL", at.name)
+	}
+	return objects, err
+}
+
+func refuseUnfinished(name string) error {
+	return param.Errorf(param.Invalid, "%s: is incomplete, because it is being written or its writer was interrupted: wait, or write it again", name)
+}
+
+// matching returns the objects that match a glob; hidden ones only if the pattern's
+// last part begins as they do.
+func (r *Remote) matching(ctx context.Context, s listableStore, at location) ([]Object, error) {
+	if _, err := path.Match(at.key, ""); err != nil {
+		return nil, param.Errorf(param.Invalid, "%s: malformed glob: close every [ and do not leave the brackets empty", at.name)
+	}
+	prefix := at.key[:strings.IndexAny(at.key, `*?[\`)]
+	deep := strings.Contains(at.key[len(prefix):], "/")
+	shown := path.Base(at.key)[:1]
+	tables := map[string]string{} // table formats by root directory
+	unfinished := map[string]bool{}
+	objects, err := r.list(ctx, s, at, prefix, deep, func(key string) bool {
+		if kind := datafile.TableOf(key); kind != "" {
+			tables[datafile.TableRoot(key)] = kind
+		}
+		matched, _ := path.Match(at.key, key)
+		folder, base := path.Split(key)
+		unfinished[folder] = unfinished[folder] || base == datafile.Unfinished
+		return matched && (!datafile.IsSidecar(base) || strings.HasPrefix(base, shown))
+	})
+	if folder, base := path.Split(prefix); base != "" && !deep && len(objects) > 0 { // the listing has not covered the marker file
+		_, missing := r.probe(ctx, s, at.with(folder+datafile.Unfinished))
+		unfinished[folder] = missing == nil
+	}
+	for _, o := range objects {
+		if folder, _ := path.Split(strings.TrimPrefix(o.Name, at.with("").name)); unfinished[folder] {
+			return nil, refuseUnfinished(at.name)
+		}
+	}
+	for folder, kind := range tables {
+		if slices.ContainsFunc(objects, func(o Object) bool { return strings.HasPrefix(o.Name, at.with(folder).name) }) {
+			return nil, datafile.RefuseTable(at.name, kind)
+		}
+	}
+	if err == nil && len(objects) == 0 {
+		err = missing("%s: no object matches: correct the pattern, in which * does not match /", at.name)
+	}
+	return objects, err
+}
+
+// list returns the objects with a prefix whose key is wanted, sorted by name; if
+// it is not deep, only those without a / after the prefix.
+func (r *Remote) list(ctx context.Context, s listableStore, at location, prefix string, deep bool, wanted func(key string) bool) ([]Object, error) {
+	var objects []Object
+	next, seen, a := s.pages(at, prefix, deep), 0, r.attempts(at.name)
+	for more := true; more; {
+		var found []listEntry
+		var err error
+		found, more, err = next(ctx)
+		for _, e := range found {
+			seen++
+			if seen > maxListed {
+				return nil, param.Errorf(param.Invalid, "%s: there are more than %d objects to list: give a longer prefix", at.name, maxListed)
+			}
+			a.progress()
+			if strings.HasSuffix(e.key, "/") || !deep && strings.Contains(e.key[len(prefix):], "/") || !wanted(e.key) {
+				continue
+			}
+			here := at.with(e.key)
+			packed, err := isPacked(here.name, e.encoding)
+			if err != nil {
+				return nil, err
+			}
+			objects = append(objects, Object{Name: here.name, Size: e.size, Tag: e.tag, Modified: e.modified, Sequential: packed, Packed: packed, address: here.name})
+		}
+		if err != nil {
+			if err := a.waitToRetry(ctx, err); err != nil {
+				return nil, err
+			}
+			more = true
+		}
+	}
+	slices.SortFunc(objects, func(a, b Object) int { return strings.Compare(a.Name, b.Name) })
+	return objects, nil
+}

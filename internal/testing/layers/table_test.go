@@ -1,0 +1,232 @@
+package layers
+
+import "slices"
+
+// module is the path of this module, and what its own imports start with.
+const module = "parley"
+
+// floors are the top-level folders, the lowest first. No import between them runs
+// upwards, and folders of one floor do not know each other.
+var floors = [][]string{
+	{"proto"},
+	{"internal"},
+	{"ps", "trainer", "datashard", "coordinator"},
+	{"method"},
+	{"predict"},
+	{"node", "sim", "serve", "model"},
+	{"cmd"},
+}
+
+// order has every package of the module, the lowest rows first. A package imports
+// those of the rows above its own alone, so that packages of one row do not know each
+// other. A new package needs an entry: put it as low as its imports allow.
+var order = [][]string{
+	{"proto/parley/v1"},
+
+	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
+	{"internal/process/panics", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim"},
+	{"internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/rows/table", "internal/parse/zone", "internal/tune/search", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
+	{"internal/storage/datafile", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
+	{"internal/linalg", "internal/parse/cell"},
+	{"internal/numeric/stats", "internal/rows/batch", "internal/storage/record", "internal/net/exchange", "internal/storage/checkpoint", "internal/storage/source", "internal/net/pki"},
+	{"internal/numeric/metric", "internal/net/wire"},
+	{"internal/numeric/objective"},
+	{"internal/job/kind", "internal/numeric/smallfit"},
+	{"internal/job"},
+	{"internal/plan/scaling"},
+	{"internal/diagnostics/leakage", "internal/stream/outlier"},
+	{"internal/linalg/gemm", "internal/linalg/gram", "internal/linalg/topicmath", "internal/storage/permit", "internal/plan", "internal/text", "internal/net/duplex"},
+	{"internal/parse/coltype", "internal/text/lexicon"},
+	{"internal/feature", "internal/net/rpc"},
+	{"internal/diagnostics/drift"},
+	{"internal/artifact", "internal/feature/datastats", "internal/plan/choice", "internal/diagnostics/selfcheck"},
+	{"internal/report/comparison", "internal/report/explain", "internal/artifact/inference", "internal/tune", "internal/artifact/warmstart", "internal/stream/streamjob", "internal/stream/versions"},
+	{"internal/report/topics", "internal/report/effects"},
+
+	// The wings: parameters, models, data, and the one who says what happens next.
+	{"ps/optim",
+		"datashard/format/libsvm", "datashard/format/vw", "datashard/format/csv", "datashard/format/jsonl", "datashard/format/bow", "datashard/format/idx",
+		"datashard/format/columnar", "datashard/format/npz", "datashard/format/gunzip", "datashard/shardcache", "datashard/lake/avro", "datashard/lake/condition"},
+	{"datashard/lake", "datashard/store"},
+	{"datashard/lake/delta", "datashard/lake/iceberg", "datashard/lake/laketest", "datashard/store/protobuf", "datashard/store/rest", "datashard/store/storetest", "datashard/store/postgres/postgrestest"},
+	{"datashard/store/postgres", "datashard/store/kudu", "datashard/store/hbase", "datashard/store/mongodb", "datashard/store/neo4j", "datashard/lake/catalog"},
+	{"ps", "trainer", "datashard", "coordinator"},
+	{"ps/psserver", "ps/psclient", "datashard/convert", "datashard/survey", "datashard/parsebench", "datashard/stage", "datashard/stream", "coordinator/report"},
+	{"ps/psbench", "datashard/feed", "coordinator/coordserver"},
+
+	// Model kinds and training methods, which join code for servers and for trainers.
+	{"method/linear", "method/softmax", "method/fm", "method/neural", "method/lsi", "method/lda", "method/nmf", "method/topic", "method/gbdt", "method/als"},
+	{"method/neural/mlp", "method/gam/additive"},
+	{"method/models"},
+	{"method/lsi/lanczos", "method/lda/onlineem", "method/nmf/hals", "method/irls", "method/linear/quasinewton", "method/gam", "method/gbdt/boost", "method/als/alstrain"},
+	{"method"},
+
+	// What has trained models answer.
+	{"predict/trees", "predict/recommend"},
+	{"predict/export/sql", "predict/export/onnx", "predict/export/lightgbm"},
+	{"predict", "predict/export"},
+	{"predict/offline", "model", "serve/decode"},
+	{"predict/evaluate", "predict/scoring"},
+	{"predict/corpus"},
+	{"serve"},
+	{"serve/loader"},
+
+	// What puts nodes together, and simulated clusters.
+	{"node/upload"},
+	{"node/gossip", "node/raftgroup", "node/client", "node/agent", "node/httpapi", "node/mlflow", "sim"},
+	{"node/rafthost"},
+	{"node"},
+	{"node/backup", "node/rollback"},
+	{"cmd/parley"},
+}
+
+// drivers own time, network and goroutines. All other packages are cores: they are
+// stepped or called, without sockets, clocks and chance.
+var drivers = below("internal/process/clock", "internal/net/duplex", "internal/net/pki", "internal/storage/permit", "internal/net/rpc", "internal/storage/source", "internal/storage/checkpoint", "internal/stream/versions",
+	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/stream", "datashard/lake/catalog", "node", "serve", "cmd")
+
+// wired are the packages that may know gRPC and its messages.
+var wired = but(below("proto", "internal/net/rpc", "ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "node", "cmd"),
+	below("node/gossip", "node/httpapi"))
+
+// messaged are the packages that may use the module of protobuf. datashard/store/protobuf takes its
+// encoding alone.
+var messaged = not(but(not(wired), below("datashard/store/protobuf", "datashard/store/kudu", "predict/export")))
+
+// A ban keeps imports out of packages although floors and order would allow them.
+// Paths of this module are written without its name. Each path, of what is imported
+// and of who is banned, stands for the folder with all packages below it.
+type ban struct {
+	imports string
+	banned  scope
+	reason  string
+}
+
+var bans = []ban{
+	{"proto", not(wired), "generated types stay at the edge: a core has types of its own, its driver converts"},
+	{"google.golang.org/grpc", not(wired), "gRPC belongs to drivers and to internal/net/rpc"},
+	{"google.golang.org/protobuf", not(messaged), "protobuf belongs to drivers and to internal/net/rpc"},
+	{"net", not(drivers), "a core is stepped: its driver owns the network"},
+	{"internal/process/clock", not(drivers), "a core is stepped: its driver owns the clock and passes the time in"},
+	{"os/signal", not(below("cmd")), "only the command line handles signals; everything else has a context"},
+	{"math/rand", but(not(drivers), below("sim", "internal/tune/search", "internal/testing/eventqueue")), "chance comes from (seed, purpose, position), as in internal/plan"},
+	{"golang.org/x/sync/errgroup", below("ps", "trainer", "datashard", "predict", "method", "internal/artifact", "node/agent"),
+		"a panic in its goroutines would end the node with all jobs: use internal/process/panics"},
+	{"C", everywhere, "the binary is static: no cgo"},
+
+	// The simulation drives cores under one event heap.
+	{"internal/net/rpc", below("sim"), "the simulation has a network of its own"},
+	{"ps/psserver", below("sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
+	{"ps/psclient", below("sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
+	{"ps/psbench", below("sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
+	{"coordinator/coordserver", below("sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
+	{"datashard", below("sim"), "the simulation makes its rows: files would make it slow and less repeatable"},
+}
+
+// A use of a name that packages may not mention.
+type forbidden struct {
+	importPath string
+	names      []string
+	banned     scope
+	reason     string
+}
+
+var forbiddenUses = []forbidden{
+	{"time", []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick"}, not(drivers),
+		"a core is stepped: its driver owns the clock and passes the time in"},
+	{"os", []string{"Exit"}, not(below("cmd")), "only the command line ends the process: return an error"},
+	{"fmt", []string{"Print", "Printf", "Println", "Fprint", "Fprintf", "Fprintln"}, below("cmd"),
+		"users' text must not reach a terminal raw: print with internal/report/display, which escapes its operands"},
+	{"log", []string{"Fatal", "Fatalf", "Fatalln"}, everywhere, "only the command line ends the process: return an error"},
+}
+
+// excepted lists the uses that are right where they are, as "package name", and
+// why. A line that is not needed any more is a fault.
+var excepted = map[string]string{
+	"datashard/parsebench time.Now":   "a benchmark measures time",
+	"datashard/parsebench time.Since": "a benchmark measures time",
+}
+
+// A third-party module, the folders that may import it, and why it is there at all.
+// docs/adr/0001-dependencies.md says more.
+type dependency struct {
+	path   string
+	users  scope
+	reason string
+}
+
+var dependencies = []dependency{
+	{"github.com/hashicorp/memberlist", below("node/gossip"), "gossip membership, behind one package"},
+	{"go.etcd.io/raft/v3", below("node/raftgroup"), "coordinators that agree, behind one package"},
+	{"google.golang.org/grpc", wired, "all that is between processes"},
+	{"google.golang.org/protobuf", messaged, "the messages of gRPC, and of stores that speak protobuf"},
+	{"google.golang.org/genproto/googleapis/rpc", below("internal/net/rpc"), "error details that carry a kind over the wire"},
+	{"github.com/spf13/cobra", below("cmd/parley"), "subcommands and flags"},
+	{"github.com/spf13/pflag", below("cmd/parley"), "the flags of cobra"},
+	{"golang.org/x/term", below("cmd/parley"), "is this a terminal, and how wide"},
+	{"go.yaml.in/yaml", below("internal/job", "cmd/parley"), "the job file with line numbers"},
+	{"github.com/invopop/jsonschema", below("internal/job"), "the schema of the job file from its types"},
+	{"github.com/klauspost/compress", below("datashard", "internal/net/rpc", "internal/storage/checkpoint", "internal/storage/source"), "zstd, and a faster gzip"},
+	{"github.com/google/renameio", below("internal/artifact", "internal/storage/checkpoint", "coordinator/coordserver", "cmd/parley"), "files that are replaced in one step"},
+	{"github.com/zeebo/xxh3", below("datashard", "internal/net/wire", "internal/feature", "internal/feature/datastats", "node/upload"), "hashes rows, key lists and uploads at memory speed"},
+	{"golang.org/x/text", below("internal/text", "internal/feature", "internal/feature/datastats", "datashard", "cmd/parley"), "Unicode normalization, Windows-1252 and display widths"},
+	{"github.com/blevesearch/snowballstem", below("internal/text"), "stemmers"},
+	{"github.com/blevesearch/bleve/v2", below("internal/text/lexicon"), "stop word lists, which prediction must not link"},
+	{"github.com/zoomio/stopwords", below("internal/text/lexicon"), "more stop word lists"},
+	{"github.com/twmb/murmur3", below("internal/text", "internal/feature", "internal/feature/datastats", "datashard"), "the hash of features that scikit-learn and Vowpal Wabbit use"},
+	{"github.com/apache/arrow-go/v18", below("datashard/format/columnar", "datashard/shardcache"), "Arrow IPC files"},
+	{"github.com/andybalholm/brotli", below("datashard/format/columnar"), "Parquet pages"},
+	{"github.com/pierrec/lz4/v4", below("datashard/format/columnar"), "Parquet pages"},
+	{"github.com/RoaringBitmap/roaring/v2", below("datashard/lake"), "deletion vectors"},
+	{"github.com/parquet-go/parquet-go", below("datashard/format/columnar"), "Parquet files"},
+	{"github.com/jackc/pgx/v5", below("datashard/store/postgres"), "the protocol of PostgreSQL"},
+	{"go.mongodb.org/mongo-driver/v2", below("datashard/store/mongodb"), "the protocol of MongoDB"},
+	{"github.com/minio/minio-go/v7", below("internal/storage/source"), "objects in S3"},
+	{"github.com/twmb/franz-go", below("datashard/stream"), "the protocol of Kafka"},
+	{"github.com/aws/aws-sdk-go-v2", below("datashard/stream", "internal/storage/source"), "Kinesis, and the credential chain of AWS"},
+	{"github.com/aws/smithy-go", below("internal/storage/source"), "the logger of the AWS SDK"},
+	{"github.com/colinmarc/hdfs/v2", below("internal/storage/source"), "files in HDFS, by its own protocol"},
+	{"golang.org/x/oauth2", below("internal/storage/source"), "logs in to Google as its own clients do"},
+	{"gorgonia.org/gorgonia", below("method/neural/mlp"), "differentiates the expression of a network"},
+	{"gorgonia.org/tensor", below("method/neural/mlp"), "shapes and types of gorgonia's values"},
+	{"github.com/chewxy/hm", below("method/neural/mlp"), "types of gorgonia's operations"},
+	{"gonum.org/v1/gonum", below("internal/numeric/smallfit", "internal/tune", "internal/artifact/inference", "internal/diagnostics/selfcheck", "internal/diagnostics/leakage",
+		"datashard/survey", "predict/evaluate"), "statistics and linear algebra on which no model hash depends"},
+	{"github.com/prometheus/client_golang", below("node/httpapi", "serve"), "metrics, and what the Go runtime and the process say of themselves"},
+	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
+	{"golang.org/x/net", below("internal/net/duplex"), "http2/hpack, the heads of a gRPC call"},
+	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/process/panics"))), "groups of goroutines that end together"},
+	{"golang.org/x/sys", below("internal/artifact", "internal/rows/batch", "internal/storage/checksum", "internal/linalg", "internal/numeric/radix", "internal/plan/scaling", "datashard/format/libsvm", "method/gbdt", "method/als"), "renames that exchange, and what the processor can do"},
+}
+
+// testDependencies may be imported by tests of any package, beside what the
+// package itself may.
+var testDependencies = []string{
+	"github.com/google/go-cmp",
+	"github.com/cockroachdb/datadriven",
+	"go.uber.org/goleak",
+	"gorgonia.org/gorgonia",
+	"gonum.org/v1/gonum",
+	"github.com/santhosh-tekuri/jsonschema",
+}
+
+// scope is a choice of packages.
+type scope func(pkg string) bool
+
+// mentioned has the folders that the scopes above name. One without a package is a fault.
+var mentioned []string
+
+// below chooses folders with all packages below them.
+func below(folders ...string) scope {
+	mentioned = append(mentioned, folders...)
+	return func(pkg string) bool {
+		return slices.ContainsFunc(folders, func(f string) bool { return within(pkg, f) })
+	}
+}
+
+func not(s scope) scope { return func(pkg string) bool { return !s(pkg) } }
+
+// but chooses what s does, without what others does.
+func but(s, others scope) scope { return func(pkg string) bool { return s(pkg) && !others(pkg) } }
+
+func everywhere(string) bool { return true }
