@@ -94,3 +94,14 @@ func TestDraftKeepsCategoriesOfSingleRowsIfTheyAreMost(t *testing.T) {
 		t.Errorf("the draft is\n%s", text)
 	}
 }
+
+func TestRowsThatAreSortedByTheirLabelHaveNoGroups(t *testing.T) {
+	y := 0
+	s := generate(t, "store_id,a,y", 2000, func(r dice) []any {
+		y++
+		return []any{r.IntN(30), r.Float64(), float64(y) / 7}
+	})
+	if _, notes := draftWithNotes(t, s, "y"); strings.Contains(notes, "data.split.group") {
+		t.Errorf("the notes are %q", notes)
+	}
+}
