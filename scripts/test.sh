@@ -24,6 +24,7 @@ export CGO_ENABLED=0
 real_time=(./node/... ./serve/... ./ps/ps... ./internal/net/duplex ./internal/net/pki ./internal/net/rpc)
 # These are CPU-bound and many times slower under the race detector, which sees their code in their callers' tests.
 cpu_bound=(./sim ./ps ./internal/linalg ./internal/plan ./internal/text ./internal/net/wire ./datashard/format/columnar ./datashard/survey)
+cpu_bound+=(./method/linear/quasinewton)
 # The same holds for these tests of the other packages. Shorter tests take their concurrent code through the race detector.
 cpu_bound_tests='Test(ClassesOptimum|ManyClasses|LinearBaseline|ManySubmissions'
 cpu_bound_tests+='|Jobs|Simulated|Optimum|Search|Naive|Huge|HugeInputCostsLittle|Where|FaultAtEachOperation|Marks|HashParts|ReplicasOfAllKinds'

@@ -5,7 +5,6 @@ import re
 from pathlib import Path
 
 import numpy as np
-import pandas as pd
 import pytest
 
 pytestmark = pytest.mark.usefixtures("short_processes")
@@ -31,15 +30,17 @@ def test_recipe(command, pytestconfig, heading, model, file):
     random = np.random.default_rng(0)
     choices = np.column_stack([random.integers(len(values), size=400) for values in COLUMNS.values()])
     rows = [[*(values[i] for values, i in zip(COLUMNS.values(), row, strict=True)), row.sum()] for row in choices]
-    Path("customers.csv").write_text("".join(",".join(map(str, row)) + "\n" for row in [[*COLUMNS, "y"], *rows]))
+    header, data = [*COLUMNS, "y"], {"train": "customers.csv", "label": "y"}
     if heading == "LightGBM":  # rare categories beside missing ones, and a datetime part that the user has derived
-        table = pd.read_csv("customers.csv", dtype=str, keep_default_na=False, skipinitialspace=True)
-        table.loc[:9, "marker"] = [f"rare{i}" for i in range(10)]
-        table["at"] = [f"2024-01-01 {int(y):02}:30" for y in table["y"]]
-        table.assign(**{"at.hour": table["y"]}).to_csv("customers.csv", index=False)
-    job = {"data": {"train": "customers.csv", "label": "y"}, "model": model, "output": "out"}
-    if heading == "LightGBM":
-        job["data"]["features"] = [{"ignore": "at.hour"}]
+        header += ["at", "at.hour"]
+        for i, row in enumerate(rows):
+            row += [f"2024-01-01 {row[-1]:02}:30", row[-1]]
+            row[0] = f"rare{i}" if i < 40 else row[0]
+            row[-3] += 9 * (i < 40)
+        categories = {"category": ["marker", "zip", "padded", "flag"], "min_count": 2}
+        data["features"] = [categories, {"numeric": "number"}, {"time": "at", "parts": ["hour"]}]
+    Path("customers.csv").write_text("".join(",".join(map(str, row)) + "\n" for row in [header, *rows]))
+    job = {"data": data, "model": model, "output": "out"}
     Path("job.yaml").write_text(json.dumps(job))
     command("train", "job.yaml", *(["model.loss=mse"] if heading == "LightGBM" else []))
     notes = command("model", "export", "out", f"--to={heading.lower()}", f"--out={file}").stderr
