@@ -63,7 +63,7 @@ func (j *earlyStopping) epochs() int { return int(j.target() / j.data.plan.PerEp
 
 // scoreEpoch records the validation score of an epoch, then starts the next epoch or keeps the best one.
 func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
-	j, stop, set := &t.stopping, t.job.Run.Stop, t.data.plan.StopSet()
+	j, stop, set := &t.stopping, t.job.Run.Stop, plan.StopSet(t.job)
 	weighted := sums[plan.SetWeighted]
 	delete(sums, plan.SetWeighted)
 	choice.ApplyThreshold(t.job, sums)

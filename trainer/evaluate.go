@@ -132,7 +132,7 @@ func (h *Host) weightsFor(ctx context.Context, model evaluationModel, set plan.S
 func (h *Host) dataOf(set plan.Set) (*plan.Manifest, ShardLoader) {
 	switch p := h.config.Plan; set {
 	case plan.SetWeighted:
-		manifest, shards := h.dataOf(p.StopSet())
+		manifest, shards := h.dataOf(plan.StopSet(p.Job))
 		return manifest, withClassWeights(shards, p.Train.LabelValues(), p.ClassWeights())
 	case plan.SetTest:
 		return h.config.Held, h.config.Test
@@ -156,7 +156,7 @@ func (h *Host) NewSummary(set plan.Set) *metric.Summary {
 // plan says so.
 func (h *Host) LoadSet(a Assignment, set plan.Set, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, func(i int) bool, error) {
 	_, shards := h.dataOf(set)
-	if p := h.config.Plan; set == p.StopSet() && p.WeighsStop() {
+	if p := h.config.Plan; set == plan.StopSet(p.Job) && p.WeighsStop() {
 		_, shards = h.dataOf(plan.SetWeighted)
 	}
 	rows, err := a.(*activeWorker).loadFrom(shards, id, spare)

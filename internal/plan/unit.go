@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"parley/internal/job"
 	"parley/internal/numeric/basis"
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
@@ -19,13 +20,13 @@ const (
 	SetTest    Set = "test"
 	// SetValidation are the training rows that a trial is scored on. No report has them.
 	SetValidation Set = "validation"
-	// SetWeighted are the rows of Plan.StopSet, weighted by their classes. No report has them.
+	// SetWeighted are the rows of StopSet, weighted by their classes. No report has them.
 	SetWeighted Set = "weighted"
 )
 
 // StopSet returns the rows that run.stop validates on.
-func (p *Plan) StopSet() Set {
-	if p.Job.Data.Test != nil {
+func StopSet(j *job.Job) Set {
+	if j.Data.Test != nil {
 		return SetTest
 	}
 	return SetHoldout
@@ -34,7 +35,7 @@ func (p *Plan) StopSet() Set {
 // RowsOf returns the set that has the same rows as another one, without class weights.
 func (p *Plan) RowsOf(set Set) Set {
 	if set == SetWeighted {
-		return p.StopSet()
+		return StopSet(p.Job)
 	}
 	return set
 }

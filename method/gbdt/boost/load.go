@@ -35,7 +35,7 @@ func (l *loader) load(a trainer.Assignment) (*workerRows, error) {
 	var err error
 	own.training, own.counted, err = l.loadSet(a, plan.SetTrain)
 	if err == nil && j.Run.Stop != nil {
-		own.validation, _, err = l.loadSet(a, stopSet(j))
+		own.validation, _, err = l.loadSet(a, plan.StopSet(j))
 	}
 	return own, err
 }

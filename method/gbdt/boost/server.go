@@ -159,7 +159,7 @@ func (s *server) stopMetric(summaries []byte) float64 {
 			total = part
 		}
 	}
-	choice.ApplyThreshold(s.job, map[plan.Set]*metric.Summary{stopSet(s.job): total})
+	choice.ApplyThreshold(s.job, map[plan.Set]*metric.Summary{plan.StopSet(s.job): total})
 	x, ok := total.Metrics()[s.job.Run.Stop.Metric]
 	switch {
 	case !ok:
@@ -169,14 +169,6 @@ func (s *server) stopMetric(summaries []byte) float64 {
 	}
 	fraction, exponent := math.Frexp(x)
 	return math.Ldexp(float64(float32(fraction)), exponent)
-}
-
-// stopSet returns the data set on which run.stop validates: the test set if there is one, and otherwise the holdout.
-func stopSet(j *job.Job) plan.Set {
-	if j.Data.Test != nil {
-		return plan.SetTest
-	}
-	return plan.SetHoldout
 }
 
 // Pack implements ps.PackedState.

@@ -299,7 +299,7 @@ func (w *workers) summaries(members []*workerRows) ([]byte, error) {
 	}
 	texts, errs := make([][]byte, len(members)), make([]error, len(members))
 	inParallel(len(members), 10*int(w.Plan.TrainRows), func(i int, s *scratch) {
-		sum := w.host.NewSummary(stopSet(j))
+		sum := w.host.NewSummary(plan.StopSet(j))
 		for _, k := range members[i].validation {
 			w.observe(sum, k, s)
 		}
@@ -314,7 +314,7 @@ func (w *workers) summaries(members []*workerRows) ([]byte, error) {
 func (w *workers) observe(into *metric.Summary, k *block, s *scratch) {
 	rows := &batch.CSR{Labels: k.labels[:k.rows], Weights: k.weights[:min(k.rows, len(k.weights))], Exposure: k.exposure[:min(k.rows, len(k.exposure))]}
 	outputs, correction := k.margins[0], 0.0
-	if stopSet(w.Plan.Job) == plan.SetTest {
+	if plan.StopSet(w.Plan.Job) == plan.SetTest {
 		correction = float64(plan.Correction(w.Plan.Job))
 	}
 	s.memory = resized(s.memory, k.rows*len(outputs))
