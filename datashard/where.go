@@ -10,7 +10,6 @@ import (
 
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
-	"parley/datashard/lake"
 	"parley/datashard/lake/condition"
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -171,7 +170,7 @@ func (t *filteredTable) NextTable(dst *table.Batch, want []int) error {
 		dst.Rows = len(passed)
 		dst.Columns = append(dst.Columns[:0], t.read.Columns[:len(want)]...)
 		for i := range dst.Columns {
-			lake.KeepRows(&dst.Columns[i], passed)
+			dst.Columns[i].Select(&dst.Columns[i], passed)
 		}
 		return nil
 	}

@@ -198,7 +198,7 @@ func (r *RowReader) NextTable(dst *table.Batch, want []int) error {
 			}
 			c := r.read.Columns[column]
 			if column++; kept {
-				KeepRows(&c, r.keep)
+				c.Select(&c, r.keep)
 			}
 			fit(&c, r.table.Columns[of].Type, dst.Rows)
 			dst.Columns = append(dst.Columns, c)
@@ -215,26 +215,6 @@ func (r *RowReader) cellOf(column int) Scalar {
 		}
 	}
 	return r.table.Columns[column].Default
-}
-
-// KeepRows leaves the cells of some rows, which ascend, in a column.
-func KeepRows(c *table.Column, rows []int) {
-	if c.Codes != nil {
-		c.Codes = chosen(c.Codes, rows)
-		return
-	}
-	c.Numbers, c.Times = chosen(c.Numbers, rows), chosen(c.Times, rows)
-	c.Start, c.End, c.Missing = chosen(c.Start, rows), chosen(c.End, rows), chosen(c.Missing, rows)
-}
-
-func chosen[T any](cells []T, rows []int) []T {
-	if len(cells) == 0 {
-		return cells
-	}
-	for i, row := range rows {
-		cells[i] = cells[row]
-	}
-	return cells[:len(rows)]
 }
 
 // fit writes the cells of a column as its type in the table has them. The type in the file may be

@@ -21,7 +21,7 @@ type BatchOrigin struct {
 	File int               // index into the dataset's files
 	Line func(i int) int64 // number of row i's line, from 1; nil: unknown, 0
 
-	rows []int32 // if the batch is a selection, the number that each row has in the whole batch
+	rows []int // if the batch is a selection, the number that each row has in the whole batch
 }
 
 // position returns the position of a row in the dataset.

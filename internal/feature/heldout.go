@@ -20,7 +20,7 @@ func (s *Spec) HoldsOut() bool { return s.Split != nil || s.holdsOutAtRandom() }
 
 // rowSelection is the memory for some rows of a batch.
 type rowSelection struct {
-	rows  []int32
+	rows  []int
 	batch table.Batch
 }
 
@@ -52,7 +52,7 @@ func (f *Fit) AddSplit(b *table.Batch, first BatchOrigin, trains func(row int) b
 		if trains(row) {
 			some = &f.some
 		}
-		some.rows = append(some.rows, int32(row))
+		some.rows = append(some.rows, row)
 	}
 	f.addSelected(b, first)
 	f.held.addSelected(b, first)
@@ -67,7 +67,7 @@ func (f *Fit) addSelected(b *table.Batch, first BatchOrigin) {
 	first.rows = f.some.rows
 	f.add(&f.some.batch, first)
 	for _, bad := range f.some.batch.Bad {
-		b.Bad.Mark(int(f.some.rows[bad.Row]), bad.Code, bad.Reason)
+		b.Bad.Mark(f.some.rows[bad.Row], bad.Code, bad.Reason)
 	}
 }
 

@@ -2,26 +2,28 @@ package table
 
 // Select sets b to some rows of src, whose numbers must ascend. b reuses its memory, and shares texts and dictionaries
 // with src, so it is valid only as long as src is.
-func (b *Batch) Select(src *Batch, rows []int32) {
+func (b *Batch) Select(src *Batch, rows []int) {
 	b.Rows, b.Bad = len(rows), b.Bad[:0]
 	if len(b.Columns) != len(src.Columns) {
 		b.Columns = make([]Column, len(src.Columns))
 	}
 	for i := range src.Columns {
-		b.Columns[i].selectFrom(&src.Columns[i], rows)
+		b.Columns[i].Select(&src.Columns[i], rows)
 	}
 	for i := 0; i < len(rows) && len(src.Bad) > 0; i++ {
-		if at := src.Bad.find(int(rows[i])); at < len(src.Bad) && src.Bad[at].Row == int(rows[i]) {
+		if at := src.Bad.find(rows[i]); at < len(src.Bad) && src.Bad[at].Row == rows[i] {
 			b.Bad = append(b.Bad, BadRow{i, src.Bad[at].Code, src.Bad[at].Reason})
 		}
 	}
 }
 
-func (c *Column) selectFrom(src *Column, rows []int32) {
+// Select sets c to the cells of some rows of src, whose numbers must ascend. c may be src itself.
+func (c *Column) Select(src *Column, rows []int) {
 	c.Kind, c.Zone, c.Text, c.Values = src.Kind, src.Zone, src.Text, src.Values
+	isCoded := src.Codes != nil
 	c.Codes = pick(c.Codes, src.Codes, rows)
 	switch {
-	case src.Codes != nil:
+	case isCoded:
 		return
 	case src.Kind == Number:
 		c.Numbers = pick(c.Numbers, src.Numbers, rows)
@@ -33,9 +35,9 @@ func (c *Column) selectFrom(src *Column, rows []int32) {
 	c.Missing, c.Plain = pick(c.Missing, src.Missing, rows), pick(c.Plain, src.Plain, rows)
 }
 
-// pick returns the values of some rows in the memory of dst, or nil if values is nil.
-func pick[T any](dst, values []T, rows []int32) []T {
-	if values == nil {
+// pick returns the values of some rows in the memory of dst, or nil if there are no values.
+func pick[T any](dst, values []T, rows []int) []T {
+	if len(values) == 0 {
 		return nil
 	}
 	dst = resize(dst, len(rows))
