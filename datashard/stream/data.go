@@ -98,6 +98,7 @@ type Place struct {
 	Name      string // both, with the stream, as messages give them
 }
 
+// String returns the name of the place.
 func (p Place) String() string { return p.Name }
 
 func placeInFile(file string, line int64) Place {

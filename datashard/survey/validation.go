@@ -190,7 +190,8 @@ func (d *jobDraft) split() {
 }
 
 // trainingRows returns the sampled rows that have a label and are not held out, at random or as the latest ones. Only
-// their labels may help to choose the features and the kind of model.
+// their labels may help to choose the features and the kind of model. Under a split by group, or one that the user gives,
+// the held-out rows are not known before the job runs, so all labeled rows are returned.
 func (d *jobDraft) trainingRows() []int {
 	rows, share := d.survey.Label.Values.sample.present(), d.holdout()
 	if share > 0 && d.given.Data.Holdout > 0 {

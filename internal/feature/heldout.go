@@ -44,7 +44,7 @@ func (f *Fit) Add(b *table.Batch, first BatchOrigin) {
 	})
 }
 
-// AddSplit is Add for a batch of which only the rows are trained on for which trains holds.
+// AddSplit is Add with a given split: trains reports whether a row of the batch is a training row.
 func (f *Fit) AddSplit(b *table.Batch, first BatchOrigin, trains func(row int) bool) {
 	f.some.rows, f.held.some.rows = f.some.rows[:0], f.held.some.rows[:0]
 	for row := range b.Rows {
@@ -106,7 +106,7 @@ func (f *Fit) AllRows() *Fit {
 	return f.all
 }
 
-// describeBoth gives a the description of a column's categories in the training rows and the held-out rows. If the
+// describeBoth sets the receiver's category statistics to those of the training and held-out rows together. If the
 // training rows have very many, a few more would not change the column's type, so their description is enough.
 func (a *inferredColumnStats) describeBoth(train, held *inferredColumnStats) {
 	const mostCopied = 10_000
@@ -121,8 +121,9 @@ func (a *inferredColumnStats) describeBoth(train, held *inferredColumnStats) {
 	}
 }
 
-// ReadingsOfAllRows is Readings, changed where a random holdout could not be read with those: a column of numbers or
-// datetimes has the type and notation that all of its cells suggest. It also reports whether there is such a change.
+// ReadingsOfAllRows returns the column types of Readings, adjusted so that the rows of a random holdout can be parsed too.
+// A column that is numeric or a datetime in the training rows gets the type and notation that all of its cells suggest.
+// changed reports whether any column was adjusted.
 func (f *Fit) ReadingsOfAllRows() (readings map[string]cell.Reading, changed bool) {
 	readings = f.Readings()
 	if readings == nil || !f.plan.spec.holdsOutAtRandom() {
@@ -136,7 +137,7 @@ func (f *Fit) ReadingsOfAllRows() (readings map[string]cell.Reading, changed boo
 	return readings, changed
 }
 
-// numbersRows reports whether a column has the numbers of the rows. A random holdout leaves gaps in these.
+// numbersRows reports whether a column is a row counter. A random holdout leaves gaps in one, so all rows are examined.
 func (f *Fit) numbersRows(column int) bool {
 	c := &f.columns[column]
 	if f.held != nil && f.plan.spec.holdsOutAtRandom() {

@@ -23,6 +23,7 @@ type Requirement struct {
 	Bound    float64
 }
 
+// String returns the requirement as text, for messages.
 func (r Requirement) String() string {
 	return r.Metric + r.Operator + strconv.FormatFloat(r.Bound, 'g', -1, 64)
 }

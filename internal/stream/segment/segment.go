@@ -112,6 +112,7 @@ type GoneError struct {
 	Message string `json:"message"`
 }
 
+// Error returns the message.
 func (e *GoneError) Error() string { return e.Message }
 
 // Unwrap gives the error its kind.
