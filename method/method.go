@@ -52,10 +52,10 @@ type Settings struct {
 // constructors maps the name of each kind.Method to its constructor.
 var constructors = map[string]func(Settings) (Method, error){
 	"minibatch": newMinibatch,
-	"lbfgs":     newFullBatch,
-	"newton":    newFullBatch,
-	"gibbs":     newFullBatch,
-	"stagewise": newFullBatch,
+	"lbfgs":     newNewton,
+	"newton":    newNewton,
+	"gibbs":     newGibbs,
+	"stagewise": newStagewise,
 	"irls":      func(s Settings) (Method, error) { return irls.New(s.Job, int(s.Penalized)) },
 	"additive":  func(s Settings) (Method, error) { return gam.New(s.Job), nil },
 	"lanczos":   func(s Settings) (Method, error) { return lanczos.ForJob(s.Job) },

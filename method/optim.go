@@ -2,7 +2,6 @@ package method
 
 import (
 	"parley/internal/job/compat"
-	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/ps"
 	"parley/ps/optim"
@@ -59,36 +58,16 @@ func OwnState(m Method) func(pulled []float32) ([]float32, int) {
 	}
 }
 
-// fullBatch is the Method of a full-batch optimizer from package optim.
-type fullBatch struct{ optim.FullBatch }
-
-func newFullBatch(s Settings) (Method, error) {
-	p, err := optim.NewFullBatch(s.optim())
-	return fullBatch{p}, err
-}
-
-func (p fullBatch) Server(span param.Span) ps.Method {
-	return ps.OptimizerMethod{FullBatch: p.On(int(span.Lo), span.Len())}
-}
-
-func (p fullBatch) Worker(h *trainer.Host) trainer.FullBatch {
-	return trainer.NewOptimizerWorkers(h, p.Terms())
-}
-
-// optim returns the settings of the job's update rule or optimizer.
+// optim returns the settings of the job's update rule.
 func (s Settings) optim() optim.Settings {
 	j, o, each := s.Job, s.Job.Optimizer, int64(s.PerEpoch)
-	width, _ := j.Model.FactorWidth()
 	schedule := optim.Schedule{Kind: o.Schedule, Warmup: o.Warmup * float64(each), Rounds: each * int64(j.Run.Epochs),
 		Every: each * int64(o.StepEvery), Factor: o.StepFactor}
 	// With early stopping any epoch may be the last, so cool down in each.
 	if o.Schedule == "cooldown" && j.Run.Stop != nil {
 		schedule.Every = each
 	}
-	settings := optim.Settings{Kind: o.Kind, Rate: o.Rate, L2: j.Model.L2, L1: j.Model.L1, Block: width, Outputs: j.Model.Outputs,
-		Unpaired: j.Model.Unpaired, Refit: j.Has(compat.RevisedSolvers), Seed: j.Run.Seed,
-		Classes: j.Model.RowLoss().Labels != objective.Numbers, Workers: j.Run.Workers, Tolerance: j.Run.Tolerance,
-		Parts: j.Run.Parts, Solver: j.Run.Solver, Damping: o.Damping, Passes: j.Run.Epochs,
+	settings := optim.Settings{Kind: o.Kind, Rate: o.Rate, L2: j.Model.L2, L1: j.Model.L1, Workers: j.Run.Workers, Damping: o.Damping,
 		Gradient: j.Model.About().Gradients, Adaptive: j.Model.Adapts(), Decay: j.Model.WeightDecay, Schedule: schedule,
 		Momentum: o.Momentum, Nesterov: o.Nesterov, Beta1: o.Beta1, Beta2: o.Beta2, Epsilon: o.Epsilon, Beta: o.Beta}
 	settings.SparseStream = j.IsStream() && j.Data.HasSparseRows()

@@ -6,6 +6,9 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/method/fm/gibbs"
+	"parley/method/fm/stagewise"
+	"parley/method/linear/newton"
 	"parley/ps/optim"
 )
 
@@ -15,31 +18,40 @@ func TestOptimizerLayouts(t *testing.T) {
 	type solver = param.NewtonSettings
 	for _, c := range []struct {
 		name     string
-		settings optim.Settings
+		settings newton.Settings
 		lo       int // a legacy newton holds the Hessian if this is 0
 		want     uint32
 	}{
-		{"lbfgs", optim.Settings{Kind: "lbfgs"}, 0, 0xc5381116},
-		{"owlqn", optim.Settings{Kind: "lbfgs", L1: 0.05}, 0, 0xf567e5c0},
-		{"legacy", optim.Settings{Kind: "newton"}, 256, 0xc19a109c},
-		{"legacy exact", optim.Settings{Kind: "newton"}, 0, 0x27d0561f},
-		{"legacy holdout", optim.Settings{Kind: "newton", Parts: 1}, 256, 0x99b7525c},
-		{"legacy folds", optim.Settings{Kind: "newton", Parts: 5}, 0, 0x35a121b8},
-		{"holdout", optim.Settings{Kind: "newton", Parts: 1, Solver: &solver{Prior: true}}, 0, 0x14138db},
-		{"folds", optim.Settings{Kind: "newton", Parts: 5, Solver: &solver{Exact: true, Thorough: true}}, 0, 0x1a4bf650},
-		{"criterion", optim.Settings{Kind: "newton", Solver: &solver{Exact: true, Criterion: true}}, 0, 0x438bf8fa},
-		{"counts", optim.Settings{Kind: "newton", Parts: 2, Solver: &solver{Dispersion: 2, Deviance: 9}}, 0, 0x455e4911},
-		{"quantile", optim.Settings{Kind: "newton", Parts: 1, Solver: &solver{Exact: true, Smoothing: 1}}, 0, 0xd2fbd7c4},
-		{"stagewise", optim.Settings{Kind: "stagewise", Parts: 1, Solver: &solver{Prior: true}}, 0, 0x7d4a4af4},
-		{"stagewise exact", optim.Settings{Kind: "stagewise", Solver: &solver{Exact: true, Criterion: true}}, 0, 0x98ef3fac},
-		{"gibbs", optim.Settings{Kind: "gibbs", Refit: true}, 0, 0x42caccdb},
+		{"lbfgs", newton.Settings{Kind: "lbfgs"}, 0, 0xc5381116},
+		{"owlqn", newton.Settings{Kind: "lbfgs", L1: 0.05}, 0, 0xf567e5c0},
+		{"legacy", newton.Settings{Kind: "newton"}, 256, 0xc19a109c},
+		{"legacy exact", newton.Settings{Kind: "newton"}, 0, 0x27d0561f},
+		{"legacy holdout", newton.Settings{Kind: "newton", Parts: 1}, 256, 0x99b7525c},
+		{"legacy folds", newton.Settings{Kind: "newton", Parts: 5}, 0, 0x35a121b8},
+		{"holdout", newton.Settings{Kind: "newton", Parts: 1, Solver: &solver{Prior: true}}, 0, 0x14138db},
+		{"folds", newton.Settings{Kind: "newton", Parts: 5, Solver: &solver{Exact: true, Thorough: true}}, 0, 0x1a4bf650},
+		{"criterion", newton.Settings{Kind: "newton", Solver: &solver{Exact: true, Criterion: true}}, 0, 0x438bf8fa},
+		{"counts", newton.Settings{Kind: "newton", Parts: 2, Solver: &solver{Dispersion: 2, Deviance: 9}}, 0, 0x455e4911},
+		{"quantile", newton.Settings{Kind: "newton", Parts: 1, Solver: &solver{Exact: true, Smoothing: 1}}, 0, 0xd2fbd7c4},
+		{"stagewise", newton.Settings{Kind: "stagewise", Parts: 1, Solver: &solver{Prior: true}}, 0, 0x7d4a4af4},
+		{"stagewise exact", newton.Settings{Kind: "stagewise", Solver: &solver{Exact: true, Criterion: true}}, 0, 0x98ef3fac},
+		{"gibbs", newton.Settings{Kind: "gibbs"}, 0, 0x42caccdb},
 	} {
 		s := c.settings
-		s.L2, s.Tolerance, s.Passes, s.Block = 0.1, 1e-4, 1000, layoutWidth
+		s.L2, s.Tolerance, s.Passes = 0.1, 1e-4, 1000
 		if s.Solver != nil {
 			s.Solver.Rows, s.Solver.NullLoss, s.Solver.Levels = layoutRows, 5, 6
 		}
-		optimizer, err := optim.NewFullBatch(s)
+		var optimizer optim.FullBatch
+		var err error
+		switch s.Kind {
+		case "gibbs":
+			optimizer, err = gibbs.New(gibbs.Settings{Block: layoutWidth, Refit: true})
+		case "stagewise":
+			optimizer, err = stagewise.New(stagewise.Settings{Linear: s, Block: layoutWidth})
+		default:
+			optimizer, err = newton.New(s)
+		}
 		if err != nil {
 			t.Fatal(err)
 		}

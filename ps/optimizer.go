@@ -60,7 +60,7 @@ func (t *optimizerSolver) Step(round param.Round, sums, words []float32) {
 	case round%2 == 1:
 		t.Move(scalars)
 	case t.Task().Folds() > 0:
-		t.FullBatchOptimizer.(*optim.FoldSearch).GatherFolds(sums, scalars)
+		t.FullBatchOptimizer.(optim.FoldGatherer).GatherFolds(sums, scalars)
 	default:
 		t.Gather(sums, scalars[0], scalars[1])
 	}

@@ -8,7 +8,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
-	"parley/ps/optim"
+	"parley/method/linear/newton"
 )
 
 // quadratic is what the workers of a test minimise: the sum over keys of
@@ -18,7 +18,7 @@ const quadraticKeys = 40
 func programSpecs(t testing.TB, kind string, workers int) []Spec {
 	t.Helper()
 	method, _, _ := strings.Cut(kind, ",")
-	p, err := optim.NewFullBatch(optim.Settings{Kind: method, L2: 0.01, Tolerance: 1e-6})
+	p, err := newton.New(newton.Settings{Kind: method, L2: 0.01, Tolerance: 1e-6})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
+	"parley/method/linear/newton"
 	"parley/ps"
 	"parley/ps/optim"
 	"parley/trainer"
@@ -27,7 +28,7 @@ func newFullBatchDriver(t *trainerNode) *fullBatchDriver {
 }
 
 func (w *World) program() optim.FullBatch {
-	return must(optim.NewFullBatch(optim.Settings{Kind: "lbfgs", L2: w.config.Job.Model.L2, Tolerance: w.config.Job.Run.Tolerance}))
+	return must(newton.New(newton.Settings{Kind: "lbfgs", L2: w.config.Job.Model.L2, Tolerance: w.config.Job.Run.Tolerance}))
 }
 
 func (c *fullBatchDriver) assign(list []coordinator.Assignment) {

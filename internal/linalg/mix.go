@@ -8,3 +8,11 @@ func Mix(z uint64) uint64 {
 	z = (z ^ (z >> 27)) * 0x94D049BB133111EB
 	return z ^ (z >> 31)
 }
+
+// HashedNormal returns an approximately standard normal number for a key and a pass: the scaled sum of four
+// uniform ones.
+func HashedNormal(seed, round uint64, key uint32) float64 {
+	z := Mix(Mix(seed+round<<32) ^ uint64(key))
+	sum := z&0xffff + z>>16&0xffff + z>>32&0xffff + z>>48
+	return float64((float64(sum) - 2*0xffff) * (1.7320508075688772 / 0x10000))
+}

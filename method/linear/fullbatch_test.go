@@ -13,6 +13,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/method/linear"
+	"parley/method/linear/newton"
 	"parley/ps/optim"
 )
 
@@ -32,8 +33,8 @@ func TestFullBatchOptimum(t *testing.T) {
 		for _, m := range []struct {
 			name, kind string
 			lo, most   int // of the range that the program takes its keys for, and passes
-		}{{"lbfgs", "lbfgs", 0, 60}, {"newton", "newton", optim.ExactHessianKeys, 60}, {"newton, whole", "newton", 0, 9}} {
-			program := must(optim.NewFullBatch(optim.Settings{Kind: m.kind, L2: p.L2, Tolerance: 1e-6})).On(m.lo, n)
+		}{{"lbfgs", "lbfgs", 0, 60}, {"newton", "newton", newton.ExactHessianKeys, 60}, {"newton, whole", "newton", 0, 9}} {
+			program := must(newton.New(newton.Settings{Kind: m.kind, L2: p.L2, Tolerance: 1e-6})).On(m.lo, n)
 			point, passes := solve(program, model, data, p.Columns)
 			s := metric.NewSummary(int64(data.Rows()))
 			model.Evaluate(data, every, point, s)
@@ -64,7 +65,7 @@ func TestSparseOptimum(t *testing.T) {
 	for _, c := range optima {
 		labels := map[string][]float32{"logistic": p.Classes, "linear": p.Numbers}[c.Model]
 		model, data := modelOf(c.Model, nil), p.csr(labels)
-		program := must(optim.NewFullBatch(optim.Settings{Kind: "lbfgs", L1: c.L1, L2: c.L2, Tolerance: 1e-5}))
+		program := must(newton.New(newton.Settings{Kind: "lbfgs", L1: c.L1, L2: c.L2, Tolerance: 1e-5}))
 		point, passes := solve(program, model, data, p.Columns)
 		s := metric.NewSummary(int64(data.Rows()))
 		model.Evaluate(data, every, point, s)

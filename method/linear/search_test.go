@@ -10,6 +10,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/method/linear"
+	"parley/method/linear/newton"
 	"parley/ps/optim"
 )
 
@@ -40,8 +41,8 @@ func TestSearch(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 6))
 	data, others := noisy(rng, 300, columns), noisy(rng, 5000, columns)
 	model := modelOf("logistic", nil)
-	measure := func(s optim.Settings, lo int) (loss, l2 float64) {
-		program := must(optim.NewFullBatch(s)).On(lo, columns+1)
+	measure := func(s newton.Settings, lo int) (loss, l2 float64) {
+		program := must(newton.New(s)).On(lo, columns+1)
 		point, l2 := searched(program, model, data)
 		sum := metric.NewSummary(int64(others.Rows()))
 		model.Evaluate(others, every, point, sum)
@@ -49,15 +50,15 @@ func TestSearch(t *testing.T) {
 	}
 	best := math.Inf(1)
 	for l2 := 1e-5; l2 < 100; l2 *= 2 {
-		loss, _ := measure(optim.Settings{Kind: "newton", L2: l2, Tolerance: 1e-4}, optim.ExactHessianKeys) // conjugate gradients are cheaper here
+		loss, _ := measure(newton.Settings{Kind: "newton", L2: l2, Tolerance: 1e-4}, newton.ExactHessianKeys) // conjugate gradients are cheaper here
 		best = min(best, loss)
 	}
-	for _, lo := range []int{0, optim.ExactHessianKeys} { // with and without the whole Hessian
+	for _, lo := range []int{0, newton.ExactHessianKeys} { // with and without the whole Hessian
 		for _, parts := range []int{1, param.Parts} {
 			if testing.Short() && lo == 0 && parts > 1 {
 				continue
 			}
-			loss, l2 := measure(optim.Settings{Kind: "newton", L2: 3, Tolerance: 0.01, Parts: parts, Passes: 2000}, lo)
+			loss, l2 := measure(newton.Settings{Kind: "newton", L2: 3, Tolerance: 0.01, Parts: parts, Passes: 2000}, lo)
 			t.Logf("%d parts: l2 %.3g, loss %.4f, the best has %.4f", parts, l2, loss, best)
 			if lost := (loss - best) / (math.Ln2 - best); !(lost < 0.15) {
 				t.Errorf("%d parts: l2 %v has the loss %v, the best %v", parts, l2, loss, best)

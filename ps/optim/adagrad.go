@@ -46,7 +46,7 @@ func (r adagrad) Combine(dst, src, change []float32, touched []uint32, round Rou
 	linalg.Add(dst[n:2*n], src[n:2*n], change[n:2*n])
 	if p := r.penalty; p.rate > 0 {
 		round.Factors.eachRun(penalized, func(lo, hi int) {
-			linalg.ShrinkAdaGrad(dst[lo:hi], dst[n+lo:n+hi], touched[lo:hi], round.Factors.squareTimes(lo, round.Steps*p.rate), r.epsilon, p.shares)
+			linalg.ShrinkAdaGrad(dst[lo:hi], dst[n+lo:n+hi], touched[lo:hi], round.Factors.SquareTimes(lo, round.Steps*p.rate), r.epsilon, p.shares)
 		})
 	}
 }

@@ -197,7 +197,7 @@ func (r normalizedAdaGrad) Combine(dst, src, change []float32, touched []uint32,
 	if p := r.penalty; p.rate > 0 {
 		amount := round.Steps * p.rate / unitRoot * r.decay(float64(round.Turn)+0.5)
 		round.Factors.eachRun(penalized, func(lo, hi int) {
-			linalg.ShrinkAdaGrad(dst[lo:hi], dst[n+lo:n+hi], touched[lo:hi], round.Factors.squareTimes(lo, amount), adaptiveEpsilon, p.shares)
+			linalg.ShrinkAdaGrad(dst[lo:hi], dst[n+lo:n+hi], touched[lo:hi], round.Factors.SquareTimes(lo, amount), adaptiveEpsilon, p.shares)
 		})
 	}
 }

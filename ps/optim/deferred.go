@@ -102,7 +102,7 @@ func (DeferredL2) Lazy() bool { return true }
 
 // Tick returns the clock after a round.
 func (r DeferredL2) Tick(clock float64, round RoundInfo) float64 {
-	return min(clock+float64(r.idle.amount(round)), maxSetting)
+	return min(clock+float64(r.idle.amount(round)), MaxSetting)
 }
 
 // Combine implements Rule. src must have been caught up, and round.Clock is the result of Tick.
@@ -125,7 +125,7 @@ func (r DeferredL2) CatchUp(state []float32, clock float64, factors PenaltyFacto
 		if then == 0 || then >= now {
 			continue
 		}
-		z := float32(factors.squareTimes(i, float64(now-then)))
+		z := float32(factors.SquareTimes(i, float64(now-then)))
 		if r.idle.accumulator > 0 {
 			if !(squares[i] > 0) {
 				continue

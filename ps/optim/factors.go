@@ -4,16 +4,16 @@ package optim
 // L2 penalty by f² (see scaling.Penalty). Without elements, all factors are 1.
 type PenaltyFactors []float32
 
-// times returns x times the factor of key i.
-func (f PenaltyFactors) times(i int, x float64) float64 {
+// Times returns x times the factor of key i.
+func (f PenaltyFactors) Times(i int, x float64) float64 {
 	if len(f) == 0 {
 		return x
 	}
 	return float64(float64(f[i]) * x)
 }
 
-// squareTimes returns x times the squared factor of key i.
-func (f PenaltyFactors) squareTimes(i int, x float64) float64 { return f.times(i, f.times(i, x)) }
+// SquareTimes returns x times the squared factor of key i.
+func (f PenaltyFactors) SquareTimes(i int, x float64) float64 { return f.Times(i, f.Times(i, x)) }
 
 // eachRun divides the first n keys into runs with equal factors, and visits the keys lo to hi-1 of each.
 func (f PenaltyFactors) eachRun(n int, visit func(lo, hi int)) {

@@ -42,7 +42,7 @@ func (r ftrl) Combine(dst, src, change []float32, touched []uint32, round RoundI
 	}
 	update(penalized, n)
 	round.Factors.eachRun(penalized, func(lo, hi int) {
-		step.L1, step.L2 = float32(round.Factors.times(lo, r.l1)), float32(round.Factors.squareTimes(lo, r.l2))
+		step.L1, step.L2 = float32(round.Factors.Times(lo, r.l1)), float32(round.Factors.SquareTimes(lo, r.l2))
 		update(lo, hi)
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"parley/internal/storage/record"
 )
 
-// FullBatchOptimizer is an optimizer that uses all rows in each step, such as Newton's method or L-BFGS. Its
+// FullBatchOptimizer is an optimizer that uses all rows in each step, such as Newton's method. Its
 // rounds come in pairs. In the first, each worker pulls the leading slots and pushes what Task asks for.
 // Gather takes the sum of these contributions, and Sum computes the range's share of the global quantities
 // that the next step needs, such as dot products: the terms. In the second round the terms of all ranges are
@@ -15,7 +15,8 @@ import (
 //
 // An optimizer belongs to one range. Only Sum may be called concurrently.
 type FullBatchOptimizer interface {
-	shape() shape
+	// Shape returns the size of the state and of the messages, which never changes.
+	Shape() Shape
 	// Begin gives the optimizer its vectors, which are all zeros. It is called again if they are reallocated.
 	Begin(Vectors)
 	// Memory lists the scalar state, which is the same on all ranges.
@@ -40,6 +41,12 @@ type FullBatchOptimizer interface {
 	Move(totals []float64)
 }
 
+// FoldGatherer is a FullBatchOptimizer that has the task param.FoldHessians.
+type FoldGatherer interface {
+	// GatherFolds is Gather for that task, with all of its scalars.
+	GatherFolds(sums []float32, scalars []float64)
+}
+
 // Vectors is the state that a FullBatchOptimizer has for each key of its range.
 type Vectors struct {
 	State     []float32 // slot-major, as for a Rule
@@ -52,82 +59,71 @@ type Vectors struct {
 
 // The first slots of every FullBatchOptimizer.
 const (
-	slotTrialPoint = iota // what workers evaluate next
-	slotPoint             // the last accepted point, which is the model
+	SlotTrialPoint = iota // what workers evaluate next
+	SlotPoint             // the last accepted point, which is the model
 )
 
 // Begin implements FullBatchOptimizer.
 func (v *Vectors) Begin(vectors Vectors) { *v = vectors }
 
-func (v *Vectors) slot(s int) []float32 { return v.State[s*v.Keys : (s+1)*v.Keys] }
+// Slot returns the values of all keys in one slot of the state.
+func (v *Vectors) Slot(s int) []float32 { return v.State[s*v.Keys : (s+1)*v.Keys] }
 
 // LeafKeys is the number of neighbouring keys whose terms are summed as one leaf of
 // linalg.TreeSum; ranges of an optimizer's keys are cut at multiples of it.
 const LeafKeys = 16
 
-// parallelSpans calls part with spans that cover n keys, from several goroutines if there are many.
-func parallelSpans(n int, part func(lo, hi int)) { parallel.Spans(n, 1<<13, 2*n, part) }
+// ParallelSpans calls part with spans that cover n keys, from several goroutines if there are many.
+func ParallelSpans(n int, part func(lo, hi int)) { parallel.Spans(n, 1<<13, 2*n, part) }
 
-// meanGradient sets dst to sums·scale. Unless x is nil, it adds l2·x for the regularized keys.
-func (v *Vectors) meanGradient(dst, sums []float32, scale float64, x []float32, l2 float64) {
+// MeanGradient sets dst to sums·scale. Unless x is nil, it adds l2·x for the regularized keys.
+func (v *Vectors) MeanGradient(dst, sums []float32, scale float64, x []float32, l2 float64) {
 	penalized, factors := min(v.Penalized, len(x)), v.Factors
-	parallelSpans(len(dst), func(lo, hi int) {
+	ParallelSpans(len(dst), func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			g := float64(float64(sums[i]) * scale)
 			if i < penalized {
-				g += float64(factors.squareTimes(i, l2) * float64(x[i]))
+				g += float64(factors.SquareTimes(i, l2) * float64(x[i]))
 			}
 			dst[i] = float32(g)
 		}
 	})
 }
 
-// FullBatch is the configuration of a FullBatchOptimizer. It is immutable.
-type FullBatch struct {
-	shape
-	settings Settings
-	lo, n    int // the range
+// Shape is the size of an optimizer's state and messages.
+type Shape struct {
+	Slots  int // the floats that a range stores for each key
+	Pulled int // the number of leading slots that workers read
+	Terms  int // the number of terms
 }
 
-type shape struct{ slots, pulled, terms int }
+// FullBatch creates the FullBatchOptimizer of a range. It is immutable.
+type FullBatch struct {
+	create func(lo, n int) FullBatchOptimizer
+	lo, n  int // the range
+	shape  Shape
+}
 
-// Slots returns the floats that a range stores for each key.
-func (s shape) Slots() int { return s.slots }
-
-// Pulled returns the number of leading slots that workers read.
-func (s shape) Pulled() int { return s.pulled }
-
-// Terms returns the number of terms.
-func (s shape) Terms() int { return s.terms }
-
-// NewFullBatch checks the settings of a full-batch optimizer. Its errors are Invalid and name the setting.
-func NewFullBatch(s Settings) (FullBatch, error) {
-	if err := s.checkFullBatch(); err != nil {
-		return FullBatch{}, err
-	}
-	return FullBatch{settings: s}.On(0, 0), nil
+// NewFullBatch takes the constructor of an optimizer for the range of n keys that starts at lo.
+func NewFullBatch(create func(lo, n int) FullBatchOptimizer) FullBatch {
+	return FullBatch{create: create}.On(0, 0)
 }
 
 // On returns the configuration for the range of n keys that starts at lo.
 func (f FullBatch) On(lo, n int) FullBatch {
 	f.lo, f.n = lo, n
-	f.shape = f.New().shape()
+	f.shape = f.New().Shape()
 	return f
 }
 
 // New returns an optimizer in its initial state.
-func (f FullBatch) New() FullBatchOptimizer {
-	switch s := f.settings; {
-	case s.Kind == "lbfgs":
-		return &lbfgs{l1: s.L1, l2: s.L2, tolerance: s.Tolerance}
-	case s.Kind == "gibbs":
-		return newGibbs(s)
-	case s.Kind == "stagewise":
-		return newStagewise(s, f.n)
-	case s.Solver != nil && s.Solver.Damped && s.Parts > 0:
-		return newFoldSearch(s, f.n)
-	case s.Solver != nil:
-		return newGLMNewton(s, f.n)
-	}
-	return newLegacyNewton(f.settings, f.lo, f.n)
-}
+func (f FullBatch) New() FullBatchOptimizer { return f.create(f.lo, f.n) }
+
+// Slots returns the floats that a range stores for each key.
+func (f FullBatch) Slots() int { return f.shape.Slots }
+
+// Pulled returns the number of leading slots that workers read.
+func (f FullBatch) Pulled() int { return f.shape.Pulled }
+
+// Terms returns the number of terms.
+func (f FullBatch) Terms() int { return f.shape.Terms }

@@ -1,8 +1,8 @@
 // Package optim has the optimizers. A Rule is a mini-batch update rule, such as SGD, AdaGrad,
 // Adam or FTRL. Within a round, a worker takes steps on its own copy of the parameters (Step),
 // and then the server combines the workers' changes (Combine). Models call Step through their
-// own interface, and package ps calls Combine. A FullBatchOptimizer, such as Newton's method or
-// L-BFGS, uses all rows in each step.
+// own interface, and package ps calls Combine. A FullBatchOptimizer uses all rows in each step. This package
+// has only its interface: the implementations are below package method.
 //
 // A Rule is immutable and safe for concurrent use. The caller owns the state of each parameter (key): its weight,
 // followed by its accumulators.

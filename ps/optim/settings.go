@@ -6,15 +6,13 @@ import (
 	"parley/internal/param"
 )
 
-// Settings are the hyperparameters of an update rule or a full-batch optimizer. Default returns the defaults
-// of a kind.
+// Settings are the hyperparameters of an update rule. Default returns the defaults of a kind.
 type Settings struct {
 	Kind string // the value of optimizer.kind
 	// The objective is the mean loss plus L1·‖w‖₁ + L2/2·‖w‖². For ftrl they are the λ1 and λ2 of the paper. Only
-	// lbfgs and ftrl support L1.
+	// ftrl supports L1.
 	L1, L2 float64
 
-	// Update rules.
 	Rate         float64 // the learning rate; for adagrad the size of a key's first step, for ftrl α
 	Schedule     Schedule
 	Momentum     float64 // the momentum coefficient, in [0, 1)
@@ -33,20 +31,6 @@ type Settings struct {
 	// Gradient rules.
 	Decay float64 // decoupled weight decay (Loshchilov, Hutter, ICLR 2019)
 	Clip  float64 // the largest norm of the mean gradient of the loss, or 0; Combine must then get all keys
-
-	// Full-batch optimizers.
-	Tolerance float64               // of the stopping rule, in (0, 1)
-	Parts     int                   // the folds with which newton cross-validates L2; 0 keeps L2
-	Passes    int                   // the job's limit, which bounds that search
-	Solver    *param.NewtonSettings // nil selects the newton of legacy jobs
-
-	// Factorization machines.
-	Block    int // the parameters of a column
-	Outputs  int // how many of them are weights, for stagewise; 0 stands for 1
-	Seed     uint64
-	Classes  bool     // the labels are classes, not numbers
-	Refit    bool     // gibbs ends by refitting the bias and frequent weights; false in legacy jobs
-	Unpaired []uint32 // the columns whose factors stagewise does not change
 }
 
 // Default returns the settings of a kind that a job has where it does not say
@@ -55,13 +39,13 @@ func Default(kind string) Settings {
 	return Settings{Kind: kind, Momentum: 0.9, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-8, Beta: 1}
 }
 
-// maxSetting bounds what is converted to float32.
-const maxSetting = 1e30
+// MaxSetting bounds what is converted to float32.
+const MaxSetting = 1e30
 
 // check returns an Invalid error for the first setting of a Rule that is out of bounds, even if the kind ignores it.
 func (s Settings) check() error {
 	return cmp.Or(
-		require(float32(s.Rate) > 0 && float64(float32(s.Rate)) <= maxSetting,
+		require(float32(s.Rate) > 0 && float64(float32(s.Rate)) <= MaxSetting,
 			"learning rate (optimizer.rate) %v: must be above 0 and finite", s.Rate),
 		nonnegative("l2", s.L2),
 		nonnegative("l1", s.L1),
@@ -70,36 +54,13 @@ func (s Settings) check() error {
 		nonnegative("weight decay", s.Decay),
 		nonnegative("gradient clipping norm", s.Clip),
 		require(s.Workers >= 0, "workers %d: must be at least 0", s.Workers),
-		require(s.Epsilon == 0 || s.Epsilon >= 1/maxSetting && s.Epsilon <= maxSetting,
+		require(s.Epsilon == 0 || s.Epsilon >= 1/MaxSetting && s.Epsilon <= MaxSetting,
 			"optimizer epsilon %v: must be above 0 and finite", s.Epsilon),
 		nonnegative("optimizer beta", s.Beta),
 		fraction("momentum", s.Momentum),
 		fraction("beta1", s.Beta1),
 		fraction("beta2", s.Beta2),
 		require(!s.Nesterov || s.Momentum > 0, "optimizer nesterov: needs a momentum above 0"),
-	)
-}
-
-// checkFullBatch is check for a FullBatchOptimizer.
-func (s Settings) checkFullBatch() error {
-	const noFactors = "optimizer %s requires a model with latent factors, not %d parameters per column"
-	switch s.Kind {
-	case "gibbs":
-		return require(s.Block >= 2, noFactors, s.Kind, s.Block)
-	case "stagewise":
-		return cmp.Or(
-			require(s.Block > max(1, s.Outputs), noFactors, s.Kind, s.Block),
-			require(s.Solver != nil, "optimizer stagewise has no Newton solver settings: the job's defaults were not filled in"),
-			s.linearStages().checkFullBatch(),
-		)
-	}
-	return cmp.Or(
-		require(s.Kind == "lbfgs" || s.Kind == "newton", "unknown full-batch optimizer %q", s.Kind),
-		nonnegative("l2", s.L2),
-		nonnegative("l1", s.L1),
-		require(s.L1 == 0 || s.Kind == "lbfgs",
-			"l1 %v with optimizer %s, which needs a smooth objective: use lbfgs, or set l1 to 0", s.L1, s.Kind),
-		require(s.Tolerance > 0 && s.Tolerance < 1, "tolerance %v: must be above 0 and below 1", s.Tolerance),
 	)
 }
 
@@ -111,7 +72,7 @@ func require(ok bool, format string, args ...any) error {
 }
 
 func nonnegative(name string, x float64) error {
-	return require(x >= 0 && x <= maxSetting, "%s %v: must be at least 0 and finite", name, x)
+	return require(x >= 0 && x <= MaxSetting, "%s %v: must be at least 0 and finite", name, x)
 }
 
 func fraction(name string, x float64) error {

@@ -33,7 +33,7 @@ func (r sgd) Combine(dst, src, change []float32, touched []uint32, round RoundIn
 	linalg.AddMean(dst, src, change, touched)
 	if p := r.penalty; p.rate > 0 {
 		round.Factors.eachRun(penalized, func(lo, hi int) {
-			linalg.Shrink(dst[lo:hi], touched[lo:hi], round.Factors.squareTimes(lo, round.Steps*p.rate), p.shares)
+			linalg.Shrink(dst[lo:hi], touched[lo:hi], round.Factors.SquareTimes(lo, round.Steps*p.rate), p.shares)
 		})
 	}
 }

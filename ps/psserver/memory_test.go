@@ -12,8 +12,8 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/net/wire"
 	"parley/internal/param"
+	"parley/method/linear/newton"
 	"parley/ps"
-	"parley/ps/optim"
 )
 
 // limitedServer is a server with 20 MB, of which it may use 18, and a stream to it. Its process uses what its
@@ -122,7 +122,7 @@ func TestEvictionOfOne(t *testing.T) {
 // TestFirstRoundOfProgram: a full-batch method is refused before it allocates the state for the keys of the data.
 func TestFirstRoundOfProgram(t *testing.T) {
 	l, s := newLimited(t), spec(t, 0, 1)
-	program, err := optim.NewFullBatch(optim.Settings{Kind: "lbfgs", L2: 1, Workers: 1, Passes: 5, Tolerance: 0.01})
+	program, err := newton.New(newton.Settings{Kind: "lbfgs", L2: 1, Passes: 5, Tolerance: 0.01})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -90,7 +90,7 @@ var methods = []Method{
 	{Name: "minibatch", Loss: "progressive loss", LossMetric: "progressive_loss"},
 
 	optimizer(Method{Name: "lbfgs", Epochs: 500, Tolerance: 1e-6, AlignKeys: 16}),
-	// A model of optim.ExactHessianKeys parameters has one range.
+	// A model of newton.ExactHessianKeys parameters has one range.
 	optimizer(Method{Name: "newton", Epochs: 500, Tolerance: 1e-6, AlignKeys: 256}),
 	// A sweep takes a pass for each group of columns.
 	optimizer(Method{Name: "gibbs", Epochs: 10_000, Stochastic: true, SelfTuning: true, AlignColumns: 16}),

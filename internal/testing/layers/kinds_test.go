@@ -48,7 +48,6 @@ var kindExceptions = map[string]string{
 	"predict/export":               "a foreign format holds certain kinds, each in its own way, and rejects the others",
 	"datashard/survey":             "it recommends a kind, and drafts a job for it",
 	"method/als/alstrain/hooks.go": "als has model.rank too, which is 0 until it is chosen",
-	"ps/optim":                     "it implements newton, lbfgs, gibbs and stagewise, and selects among them",
 	"internal/job/runrules.go":     "what earlier releases did for certain methods, which never changes",
 	"internal/feature/finish.go":   "model.inference is an option of the features too: it drops their reference levels",
 	"cmd/parley/modelshow.go":      viewReason,
@@ -60,6 +59,8 @@ var kindExceptions = map[string]string{
 var kindReaders = map[string][]string{
 	module + "/method/gbdt": {"predict/trees", "predict/export/lightgbm"},
 	module + "/method/als":  {"predict/recommend"},
+
+	module + "/method/linear/newton": {"sim"}, // its example of a full-batch method
 }
 
 const viewReason = "it selects the view of weights, effects or topics, and has a general one for other kinds"

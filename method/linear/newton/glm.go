@@ -1,4 +1,4 @@
-package optim
+package newton
 
 import (
 	"math"
@@ -6,17 +6,18 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/storage/record"
+	"parley/ps/optim"
 )
 
-// glmNewton is Newton's method for the linear kinds. It solves for a step with the exact Hessian
+// GLM is Newton's method for the linear kinds. It solves for a step with the exact Hessian
 // (exact.go) or by the conjugate gradients of newton, and can choose its own L2 penalty, by
-// cross-validation (crossvalidate.go, or FoldSearch) or by an information criterion (criterion.go).
+// cross-validation (crossvalidate.go, or foldSearch) or by an information criterion (criterion.go).
 //
 // It stops in units of the loss: when the decrease that a step predicts, half the squared Newton
 // decrement (Boyd, Vandenberghe, "Convex Optimization", 9.5.1), is below tolerance² of what the
 // model has gained, and the gradient of the biases is zero. Unlike the gradient norm, this does not
 // depend on the units of any column.
-type glmNewton struct {
+type GLM struct {
 	newton
 	param.NewtonSettings
 	folds      int     // of the cross-validation; 0 for none
@@ -42,8 +43,9 @@ type glmState struct {
 	heldOutLoss   [param.MaxLevels]float64 // the summed loss of the completed folds at each level
 }
 
-func newGLMNewton(s Settings, keys int) *glmNewton {
-	g := &glmNewton{newton: newton{l2: s.L2, tolerance: s.Tolerance}, NewtonSettings: *s.Solver,
+// NewGLM returns the optimizer of a range with the given number of keys. The settings must have a Solver.
+func NewGLM(s Settings, keys int) *GLM {
+	g := &GLM{newton: newton{l2: s.L2, tolerance: s.Tolerance}, NewtonSettings: *s.Solver,
 		folds: min(s.Parts, param.Parts), maxPasses: s.Passes}
 	if g.Exact {
 		g.hessianKeys = keys
@@ -52,11 +54,11 @@ func newGLMNewton(s Settings, keys int) *glmNewton {
 	return g
 }
 
-func (g *glmNewton) shape() shape {
-	return shape{slots: slotExact + g.hessianKeys, pulled: 2, terms: newtonTerms}
+func (g *GLM) Shape() optim.Shape {
+	return optim.Shape{Slots: slotExact + g.hessianKeys, Pulled: 2, Terms: newtonTerms}
 }
 
-func (g *glmNewton) Memory() record.Fields {
+func (g *GLM) Memory() record.Fields {
 	fields := record.Fields{g.newton.Memory(), &g.passes, &g.begun, &g.level, &g.firstResidual, &g.selections,
 		&g.foldsDone, &g.heldOutWeight, &g.depth, g.path[:], g.heldOutLoss[:]}
 	if g.Smoothing > 0 {
@@ -68,7 +70,7 @@ func (g *glmNewton) Memory() record.Fields {
 	return fields
 }
 
-func (g *glmNewton) Part() int {
+func (g *GLM) Part() int {
 	return param.WithStage(g.fold(), param.WithDamping(g.smoothingStage, g.damping))
 }
 
@@ -90,16 +92,16 @@ const (
 	forcing, thoroughForcing = 0.1, 1e-4
 )
 
-func (g *glmNewton) Penalty() float64 { return timesPowerOfTen(g.l2, g.level) }
+func (g *GLM) Penalty() float64 { return timesPowerOfTen(g.l2, g.level) }
 
 func timesPowerOfTen(x, power float64) float64 {
 	return float64(x * linalg.Exp(float64(power*math.Ln10)))
 }
 
-func (g *glmNewton) Gather(sums []float32, loss, weight float64) {
+func (g *GLM) Gather(sums []float32, loss, weight float64) {
 	g.passes++
 	if g.passes == 1 && g.Prior {
-		copy(g.slot(slotStart), g.slot(slotTrialPoint))
+		copy(g.Slot(slotStart), g.Slot(optim.SlotTrialPoint))
 	}
 	switch task := g.Task(); task {
 	case param.ValidationLoss:
@@ -109,32 +111,32 @@ func (g *glmNewton) Gather(sums []float32, loss, weight float64) {
 	default:
 		g.gather(sums, loss, weight, g.Penalty())
 		if task != param.Product && g.Prior {
-			gradient := g.slot(slotResidual)
-			g.meanGradient(gradient, gradient, 1, g.slot(slotStart), -g.Penalty())
+			gradient := g.Slot(slotResidual)
+			g.MeanGradient(gradient, gradient, 1, g.Slot(slotStart), -g.Penalty())
 		}
 	}
 }
 
-func (g *glmNewton) Sum(dst []float64, lo, hi int) {
+func (g *GLM) Sum(dst []float64, lo, hi int) {
 	g.newton.Sum(dst, lo, hi)
 	if g.task == param.Product {
 		return
 	}
-	x, start, gradient := g.slot(slotTrialPoint), g.slot(slotStart), g.slot(slotResidual)
+	x, start, gradient := g.Slot(optim.SlotTrialPoint), g.Slot(slotStart), g.Slot(slotResidual)
 	dst[termDistance] = 0
 	for i := lo; i < hi; i++ {
 		if d, r := float64(x[i])-float64(start[i]), float64(gradient[i]); i < g.Penalized {
-			dst[termDistance] += g.Factors.squareTimes(i, float64(d*d))
+			dst[termDistance] += g.Factors.SquareTimes(i, float64(d*d))
 		} else {
 			dst[termBiases] += float64(r * r)
 		}
 	}
 }
 
-func (g *glmNewton) Move(totals []float64) {
+func (g *GLM) Move(totals []float64) {
 	g.dispersion = g.Dispersion
 	if g.begun {
-		g.dispersion = g.residualDispersion()
+		g.dispersion = g.ResidualDispersion()
 	}
 	switch g.Task() {
 	case param.Over:
@@ -155,9 +157,9 @@ func (g *glmNewton) Move(totals []float64) {
 	}
 }
 
-// residualDispersion returns the null model's dispersion. For counts it is reduced by the share of the deviance
+// ResidualDispersion returns the null model's dispersion. For counts it is reduced by the share of the deviance
 // that the features explain.
-func (g *glmNewton) residualDispersion() float64 {
+func (g *GLM) ResidualDispersion() float64 {
 	if g.Deviance > 0 {
 		return float64(g.Dispersion * max(1e-4, min(1, 1-(g.initial-g.objective)/g.Deviance)))
 	}
@@ -165,7 +167,7 @@ func (g *glmNewton) residualDispersion() float64 {
 }
 
 // evaluateTrial accepts the trial point and begins the next step, or backtracks.
-func (g *glmNewton) evaluateTrial(totals []float64) {
+func (g *GLM) evaluateTrial(totals []float64) {
 	objective := g.loss/g.weight + float64(g.Penalty()/2*totals[termDistance])
 	best, first := g.objective, g.iterations == 0
 	if !g.accepts(objective, g.linearChange(), totals[termGradient]) {
@@ -194,7 +196,7 @@ func (g *glmNewton) evaluateTrial(totals []float64) {
 }
 
 // converged reports whether a decrease of the objective is negligible, and the biases are right.
-func (g *glmNewton) converged(decrease, biases float64) bool {
+func (g *GLM) converged(decrease, biases float64) bool {
 	if g.smoothingStage > 0 {
 		return decrease <= float64(centered*g.smoothingWidth())
 	}
@@ -205,7 +207,7 @@ func (g *glmNewton) converged(decrease, biases float64) bool {
 }
 
 // threshold returns the largest decrease of the objective that is negligible.
-func (g *glmNewton) threshold() float64 {
+func (g *GLM) threshold() float64 {
 	tolerance := g.tolerance
 	if g.fold() > 0 {
 		tolerance = max(tolerance, searchTolerance)
@@ -219,7 +221,7 @@ func (g *glmNewton) threshold() float64 {
 }
 
 // noise returns twice the expected decrease of a mean loss from one useless parameter.
-func (g *glmNewton) noise(loss float64) float64 {
+func (g *GLM) noise(loss float64) float64 {
 	if g.Dispersion == 0 {
 		return 2 * loss / g.Rows
 	}
@@ -227,7 +229,7 @@ func (g *glmNewton) noise(loss float64) float64 {
 }
 
 // conjugate takes a step of conjugate gradients, and ends them if it was enough.
-func (g *glmNewton) conjugate(totals []float64) {
+func (g *GLM) conjugate(totals []float64) {
 	gain, next := g.conjugateStep(totals)
 	share := forcing
 	if g.Thorough {
@@ -237,4 +239,18 @@ func (g *glmNewton) conjugate(totals []float64) {
 	if solved || next == 0 || g.cgSteps >= maxCGSteps {
 		g.startLineSearch()
 	}
+}
+
+func (g *GLM) Progress() optim.Progress {
+	p := g.newton.Progress()
+	p.Fold = g.fold()
+	if p.Fold > 0 || g.Smoothing > 0 { // more models or stages follow
+		return p
+	}
+	g.dispersion = g.ResidualDispersion()
+	p.Threshold = g.threshold()
+	if g.Exact {
+		p.Measure = -g.predicted
+	}
+	return p
 }

@@ -1,10 +1,12 @@
-package optim
+package stagewise
 
 import (
 	"math"
 
 	"parley/internal/param"
 	"parley/internal/storage/record"
+	"parley/method/linear/newton"
+	"parley/ps/optim"
 )
 
 // stagewiseFM trains a factorization machine as a linear model first, and adds pairs only if
@@ -25,10 +27,10 @@ import (
 // Workers' Hessian products are of the weights alone too.
 type stagewiseFM struct {
 	settings Settings
-	width    int        // keys of a column: its weights, then its factors
-	outputs  int        // weights of a column
-	linear   *glmNewton // its vectors are part of slotWeights
-	Vectors
+	width    int         // keys of a column: its weights, then its factors
+	outputs  int         // weights of a column
+	linear   *newton.GLM // its vectors are part of slotWeights
+	optim.Vectors
 
 	stage                stage
 	begun                bool    // slotOrigin is set
@@ -48,7 +50,7 @@ func (m *stagewiseFM) Memory() record.Fields {
 		&m.stepScale, &m.baselineLoss, &m.bestLoss, &m.bestL2, &m.trials, &m.failures, m.linear.Memory()}
 }
 
-// The slots after slotPoint.
+// The slots after SlotPoint.
 const (
 	slotOrigin       = 2 + iota // the parameters before the first round
 	slotBest                    // the point with the least validation loss
@@ -79,27 +81,14 @@ func (s stage) isLinear() bool { return s == stageSearch || s == stageBaseline |
 // validationPart is the fold that validates the pairs.
 const validationPart = 1
 
-// linearStages returns the settings of newton within stagewise.
-func (s Settings) linearStages() Settings {
-	s.Kind = "newton"
-	s.Passes = param.LinearPasses(s.Passes)
-	return s
-}
-
-func newStagewise(s Settings, keys int) *stagewiseFM {
-	m := &stagewiseFM{settings: s, width: s.Block, outputs: max(1, s.Outputs)}
-	m.linear = newGLMNewton(s.linearStages(), m.weightsBelow(keys))
-	return m
-}
-
-func (m *stagewiseFM) shape() shape {
-	perColumn := m.linear.shape().slots*m.outputs + 1
-	return shape{slots: slotWeights + (perColumn+m.width-1)/m.width, pulled: 2, terms: max(pairTerms, newtonTerms)}
+func (m *stagewiseFM) Shape() optim.Shape {
+	perColumn := m.linear.Shape().Slots*m.outputs + 1
+	return optim.Shape{Slots: slotWeights + (perColumn+m.width-1)/m.width, Pulled: 2, Terms: max(pairTerms, m.linear.Shape().Terms)}
 }
 
 func (m *stagewiseFM) Loss() float64 { return m.loss }
 
-// Penalty implements [FullBatchOptimizer]: it is that of the weights.
+// Penalty implements [optim.FullBatchOptimizer]: it is that of the weights.
 func (m *stagewiseFM) Penalty() float64 {
 	if m.stage == stageSearch {
 		return m.linear.Penalty()
@@ -108,11 +97,9 @@ func (m *stagewiseFM) Penalty() float64 {
 }
 
 // newton returns the optimizer of the weights, configured for the stage: after the search its penalty is fixed.
-func (m *stagewiseFM) newton() *glmNewton {
-	if g := m.linear; m.stage != stageSearch {
-		g.l2 = m.weightsL2
-		g.folds, g.Criterion = 0, false
-		g.Prior = g.Prior && g.Exact // the prior is the origin, not where conjugate gradients begin
+func (m *stagewiseFM) newton() *newton.GLM {
+	if m.stage != stageSearch {
+		m.linear.FixPenalty(m.weightsL2)
 	}
 	return m.linear
 }
@@ -142,7 +129,7 @@ func (m *stagewiseFM) Part() int {
 	case stage < stageAllRows:
 		return validationPart
 	case stage == stageWeights: // earlier stages keep the first smoothing, so that their losses are comparable
-		return param.WithStage(0, m.linear.smoothingStage)
+		return param.WithStage(0, m.linear.SmoothingStage())
 	}
 	return 0
 }
@@ -158,11 +145,11 @@ func (m *stagewiseFM) columnKeys() []float32 {
 	return m.State[slotWeights*m.Keys+len(m.linear.State):][:m.Keys/m.width]
 }
 
-func (m *stagewiseFM) Begin(v Vectors) {
+func (m *stagewiseFM) Begin(v optim.Vectors) {
 	m.Vectors = v
 	weights := m.weightsBelow(v.Keys)
-	state := v.State[slotWeights*v.Keys:][:m.linear.shape().slots*weights]
-	m.linear.Begin(Vectors{State: state, Keys: weights, Penalized: m.weightsBelow(v.Penalized)})
+	state := v.State[slotWeights*v.Keys:][:m.linear.Shape().Slots*weights]
+	m.linear.Begin(optim.Vectors{State: state, Keys: weights, Penalized: m.weightsBelow(v.Penalized)})
 	keys := m.columnKeys()
 	for i := range keys {
 		keys[i] = math.Float32frombits(v.Key(i * m.width))
@@ -172,7 +159,7 @@ func (m *stagewiseFM) Begin(v Vectors) {
 func (m *stagewiseFM) Gather(sums []float32, loss, weight float64) {
 	if !m.begun {
 		m.begun = true
-		copy(m.slot(slotOrigin), m.slot(slotTrialPoint))
+		copy(m.Slot(slotOrigin), m.Slot(optim.SlotTrialPoint))
 	}
 	m.passes++
 	task := m.Task()
@@ -183,7 +170,7 @@ func (m *stagewiseFM) Gather(sums []float32, loss, weight float64) {
 		m.newton().Gather(m.weightSums(task, sums, m.linear.Keys), loss, weight)
 	} else if task != param.ValidationLoss {
 		m.gatherPairs(sums)
-		m.eachUnpaired(func(lo, hi int) { clear(m.slot(slotNewGradient)[lo:hi]) })
+		m.eachUnpaired(func(lo, hi int) { clear(m.Slot(slotNewGradient)[lo:hi]) })
 	}
 }
 
@@ -234,7 +221,7 @@ func (m *stagewiseFM) enterStage(stage stage) {
 func (m *stagewiseFM) moveWeights(totals []float64) {
 	m.newton().Move(totals)
 	task := m.linear.Task()
-	ended := task == param.Over || m.passes >= m.linear.maxPasses
+	ended := task == param.Over || m.passes >= m.settings.Linear.Passes
 	switch stage := m.stage; {
 	case stage == stageSearch && (ended || m.linear.Part() == 0 && !m.linear.Criterion):
 		m.weightsL2 = m.linear.Penalty()
@@ -248,30 +235,18 @@ func (m *stagewiseFM) moveWeights(totals []float64) {
 	}
 }
 
-// beginWeights starts newton anew, with the factors of the accepted point. Conjugate gradients also keep its
-// weights: under a weak penalty they would take hundreds of passes from the origin.
+// beginWeights starts newton anew, from the weights and with the factors of the accepted point.
 func (m *stagewiseFM) beginWeights(stage stage) {
-	g := m.linear
-	begun, initial := g.begun, g.initial
-	clear(g.State)
-	g.newtonState, g.glmState = newtonState{}, glmState{}
-	if !g.Exact {
-		g.begun, g.initial = begun, initial // convergence is measured by the gain over the origin
-		point, origin, changes := m.slot(slotPoint), m.slot(slotOrigin), m.linear.slot(slotPoint)
-		for i := range changes {
-			at := m.weightKey(i)
-			changes[i] = point[at] - origin[at]
-		}
-		copy(m.linear.slot(slotTrialPoint), changes)
-	}
+	point, origin := m.Slot(optim.SlotPoint), m.Slot(slotOrigin)
+	m.linear.Reset(func(i int) float32 { return point[m.weightKey(i)] - origin[m.weightKey(i)] })
 	m.publishWeights(param.Over)
 	m.enterStage(stage)
 }
 
 // publishWeights copies newton's points to the slots that workers pull for a task.
 func (m *stagewiseFM) publishWeights(task param.FullBatchTask) {
-	trial, point, start := m.slot(slotTrialPoint), m.slot(slotPoint), m.slot(slotOrigin)
-	for i, change := range m.linear.slot(slotPoint) {
+	trial, point, start := m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint), m.Slot(slotOrigin)
+	for i, change := range m.linear.Slot(optim.SlotPoint) {
 		at := m.weightKey(i)
 		point[at] = start[at] + change
 	}
@@ -279,11 +254,16 @@ func (m *stagewiseFM) publishWeights(task param.FullBatchTask) {
 	if task == param.Over {
 		return
 	}
-	for i, x := range m.linear.slot(slotTrialPoint) {
+	for i, x := range m.linear.Slot(optim.SlotTrialPoint) {
 		at := m.weightKey(i)
 		trial[at] = x
 		if task != param.Product { // else it is a direction
 			trial[at] += start[at]
 		}
 	}
+}
+
+func (m *stagewiseFM) Progress() optim.Progress {
+	return optim.Progress{Objective: m.objective + m.linear.Objective(), Fold: m.Part(), Weight: m.weight,
+		Auxiliary: optim.Auxiliary(m.Task())}
 }

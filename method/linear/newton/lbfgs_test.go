@@ -1,4 +1,4 @@
-package optim
+package newton
 
 import (
 	"math"
@@ -8,24 +8,25 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/ps/optim"
 )
 
 // descend runs a program on an objective: the sum of the rows' losses and its
 // gradient at a point. The keys are held in ranges cut at the given keys. It returns
 // the accepted point of each range after each pair of rounds, and the optimizer of the first.
-func descend(t *testing.T, p FullBatch, keys, penalized int, cuts []int, at func(x []float32) (loss, weight float64, gradient, diagonal []float64), most int) (point []float32, o FullBatchOptimizer, rounds int) {
+func descend(t *testing.T, p optim.FullBatch, keys, penalized int, cuts []int, at func(x []float32) (loss, weight float64, gradient, diagonal []float64), most int) (point []float32, o optim.FullBatchOptimizer, rounds int) {
 	t.Helper()
 	type held struct {
 		lo, hi int
 		state  []float32
-		o      FullBatchOptimizer
+		o      optim.FullBatchOptimizer
 	}
 	var ranges []*held
 	lo := 0
 	for _, hi := range append(slices.Clone(cuts), keys) {
 		ranges = append(ranges, &held{lo, hi, make([]float32, (hi-lo)*p.Slots()), p.New()})
 		r := ranges[len(ranges)-1]
-		r.o.Begin(Vectors{State: r.state, Keys: hi - lo, Penalized: min(hi-lo, max(0, penalized-lo))})
+		r.o.Begin(optim.Vectors{State: r.state, Keys: hi - lo, Penalized: min(hi-lo, max(0, penalized-lo))})
 		lo = hi
 	}
 	x := make([]float32, keys)
@@ -39,9 +40,9 @@ func descend(t *testing.T, p FullBatch, keys, penalized int, cuts []int, at func
 			n := r.hi - r.lo
 			r.o.Gather(linalg.Singles(slices.Concat(gradient[r.lo:r.hi], diagonal[r.lo:r.hi])), loss, weight)
 			leaf := make([]float64, p.Terms())
-			for lo := 0; lo < n; lo += LeafKeys {
-				r.o.Sum(leaf, lo, min(n, lo+LeafKeys))
-				all.Add((r.lo+lo)/LeafKeys, leaf)
+			for lo := 0; lo < n; lo += optim.LeafKeys {
+				r.o.Sum(leaf, lo, min(n, lo+optim.LeafKeys))
+				all.Add((r.lo+lo)/optim.LeafKeys, leaf)
 			}
 		}
 		totals := slices.Clone(all.Total())
@@ -83,7 +84,7 @@ func problem(rows, columns int) func(x []float32) (loss, weight float64, gradien
 
 func TestLBFGSFindsOptimum(t *testing.T) {
 	const columns, l2 = 50, 1e-3
-	p, err := NewFullBatch(Settings{Kind: "lbfgs", L2: l2, Tolerance: 1e-5})
+	p, err := New(Settings{Kind: "lbfgs", L2: l2, Tolerance: 1e-5})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +115,7 @@ func TestLBFGSFindsOptimum(t *testing.T) {
 func TestLBFGSRanges(t *testing.T) {
 	const columns = 100
 	for _, l1 := range []float64{0, 0.01} {
-		p, err := NewFullBatch(Settings{Kind: "lbfgs", L1: l1, L2: 1e-3, Tolerance: 1e-4})
+		p, err := New(Settings{Kind: "lbfgs", L1: l1, L2: 1e-3, Tolerance: 1e-4})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +132,7 @@ func TestLBFGSRanges(t *testing.T) {
 
 // TestLBFGSInfinite begins with steps that leave the numbers.
 func TestLBFGSInfinite(t *testing.T) {
-	p, err := NewFullBatch(Settings{Kind: "lbfgs", Tolerance: 1e-6})
+	p, err := New(Settings{Kind: "lbfgs", Tolerance: 1e-6})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,11 +152,8 @@ func TestLBFGSInfinite(t *testing.T) {
 func TestNewProgramErrors(t *testing.T) {
 	for _, s := range []Settings{{L2: -1, Tolerance: 0.1}, {L2: math.NaN(), Tolerance: 0.1}, {}, {Tolerance: 1}, {Tolerance: math.NaN()}, {L1: -1, Tolerance: 0.1}} {
 		s.Kind = "lbfgs"
-		if _, err := NewFullBatch(s); err == nil {
+		if _, err := New(s); err == nil {
 			t.Errorf("%+v is taken", s)
 		}
-	}
-	if p, err := NewFullBatch(Settings{Kind: "sgd"}); err == nil {
-		t.Errorf("%v, %v", p, err)
 	}
 }

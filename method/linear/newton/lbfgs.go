@@ -1,10 +1,11 @@
-package optim
+package newton
 
 import (
 	"math"
 
 	"parley/internal/param"
 	"parley/internal/storage/record"
+	"parley/ps/optim"
 )
 
 // lbfgs is the limited-memory BFGS method (Liu, Nocedal, "On the limited memory
@@ -21,7 +22,7 @@ import (
 // the pairs.
 type lbfgs struct {
 	l1, l2, tolerance float64
-	Vectors
+	optim.Vectors
 	lineSearch
 	done      bool
 	pairs     int     // in the history
@@ -39,7 +40,7 @@ const historySize = 10
 
 // The slots: trial point, accepted point, their gradients, direction, the pairs.
 const (
-	slotTrialGradient = slotPoint + 1 + iota
+	slotTrialGradient = optim.SlotPoint + 1 + iota
 	slotGradient
 	slotDirection
 	slotScale // the diagonal of P
@@ -70,7 +71,7 @@ const (
 	maxStalls = 20
 )
 
-func (*lbfgs) shape() shape { return shape{slots: slotCount, pulled: 1, terms: termCount} }
+func (*lbfgs) Shape() optim.Shape { return optim.Shape{Slots: slotCount, Pulled: 1, Terms: termCount} }
 
 func (l *lbfgs) Memory() record.Fields {
 	fields := record.Fields{&l.done, &l.loss, &l.weight, &l.iterations, &l.pairs, &l.next, &l.objective, &l.slope,
@@ -100,19 +101,19 @@ func (l *lbfgs) Penalty() float64 { return l.l2 }
 func (l *lbfgs) Gather(sums []float32, loss, weight float64) {
 	l.loss, l.weight = loss, weight
 	scale := 1 / max(weight, math.SmallestNonzeroFloat64)
-	l.meanGradient(l.slot(slotTrialGradient), sums, scale, l.slot(slotTrialPoint), l.l2)
+	l.MeanGradient(l.Slot(slotTrialGradient), sums, scale, l.Slot(optim.SlotTrialPoint), l.l2)
 	if l.iterations > 0 {
 		return
 	}
-	p := l.slot(slotScale)
+	p := l.Slot(slotScale)
 	for i, sum := range sums[l.Keys:] {
 		v := float64(float64(sum) * scale)
 		if i < l.Penalized {
-			v += l.Factors.squareTimes(i, l.l2)
+			v += l.Factors.SquareTimes(i, l.l2)
 		}
 		p[i] = 1 // of a column without values, which never moves
 		if v > 0 {
-			p[i] = float32(min(1/v, maxSetting))
+			p[i] = float32(min(1/v, optim.MaxSetting))
 		}
 	}
 }
@@ -121,17 +122,17 @@ func (l *lbfgs) Gather(sums []float32, loss, weight float64) {
 func (l *lbfgs) Sum(dst []float64, lo, hi int) {
 	state, n := l.State, l.Keys
 	clear(dst)
-	x, point := l.slot(slotTrialPoint)[lo:hi], l.slot(slotPoint)[lo:hi]
-	g, before := l.slot(slotTrialGradient)[lo:hi], l.slot(slotGradient)[lo:hi]
-	scale := l.slot(slotScale)[lo:hi]
+	x, point := l.Slot(optim.SlotTrialPoint)[lo:hi], l.Slot(optim.SlotPoint)[lo:hi]
+	g, before := l.Slot(slotTrialGradient)[lo:hi], l.Slot(slotGradient)[lo:hi]
+	scale := l.Slot(slotScale)[lo:hi]
 	kept := l.pairs
 	for i := range x {
 		xi, gi := float64(x[i]), float64(g[i])
 		si, yi := float64(x[i]-point[i]), float64(g[i]-before[i])
 		if lo+i < l.Penalized {
-			dst[termXX] += l.Factors.squareTimes(lo+i, float64(xi*xi))
+			dst[termXX] += l.Factors.SquareTimes(lo+i, float64(xi*xi))
 			if l.l1 > 0 {
-				dst[termX1] += l.Factors.times(lo+i, math.Abs(xi))
+				dst[termX1] += l.Factors.Times(lo+i, math.Abs(xi))
 				gi = l.pseudoGradient(gi, xi, lo+i)
 			}
 		}
@@ -188,8 +189,8 @@ func (l *lbfgs) accept(totals []float64, objective float64) {
 	if !first && totals[termSY] > float64(1e-10*totals[termYY]) {
 		l.keepPair(totals)
 	}
-	copy(l.slot(slotPoint), l.slot(slotTrialPoint))
-	copy(l.slot(slotGradient), l.slot(slotTrialGradient))
+	copy(l.Slot(optim.SlotPoint), l.Slot(optim.SlotTrialPoint))
+	copy(l.Slot(slotGradient), l.Slot(slotTrialGradient))
 	l.iterations++
 	l.stalls++
 	if !(objective >= l.objective-l.roundingError()) {
@@ -220,10 +221,10 @@ func (l *lbfgs) gradientProducts(totals []float64) {
 // keepPair replaces the oldest pair by that of the accepted step.
 func (l *lbfgs) keepPair(totals []float64) {
 	h, kept := l.next, l.pairs
-	x, point := l.slot(slotTrialPoint), l.slot(slotPoint)
-	g, before := l.slot(slotTrialGradient), l.slot(slotGradient)
-	s, y := l.slot(slotS+h), l.slot(slotY+h)
-	parallelSpans(l.Keys, func(lo, hi int) {
+	x, point := l.Slot(optim.SlotTrialPoint), l.Slot(optim.SlotPoint)
+	g, before := l.Slot(slotTrialGradient), l.Slot(slotGradient)
+	s, y := l.Slot(slotS+h), l.Slot(slotY+h)
+	optim.ParallelSpans(l.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			s[i], y[i] = x[i]-point[i], g[i]-before[i]
 		}
@@ -303,9 +304,9 @@ func (l *lbfgs) twoLoopRecursion() *[basisSize]float64 {
 // combine sets the direction to a combination of the basis.
 func (l *lbfgs) combine(weights *[basisSize]float64) {
 	state, n := l.State, l.Keys
-	d, g, scale := l.slot(slotDirection), l.slot(slotGradient), l.slot(slotScale)
-	point := l.slot(slotPoint)
-	parallelSpans(n, func(lo, hi int) {
+	d, g, scale := l.Slot(slotDirection), l.Slot(slotGradient), l.Slot(slotScale)
+	point := l.Slot(optim.SlotPoint)
+	optim.ParallelSpans(n, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			gradient := float64(g[i])
 			if l.l1 > 0 {
@@ -326,13 +327,13 @@ func (l *lbfgs) combine(weights *[basisSize]float64) {
 
 // step sets the trial point.
 func (l *lbfgs) step() {
-	x, point, d := l.slot(slotTrialPoint), l.slot(slotPoint), l.slot(slotDirection)
+	x, point, d := l.Slot(optim.SlotTrialPoint), l.Slot(optim.SlotPoint), l.Slot(slotDirection)
 	if l.done {
 		copy(x, point)
 		return
 	}
 	length := l.stepLength
-	parallelSpans(l.Keys, func(lo, hi int) {
+	optim.ParallelSpans(l.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			x[i] = float32(float64(point[i]) + float64(length*float64(d[i])))
 			if l.l1 > 0 && i < l.Penalized && leavesOrthant(point[i], d[i], x[i]) {
@@ -340,4 +341,8 @@ func (l *lbfgs) step() {
 			}
 		}
 	})
+}
+
+func (l *lbfgs) Progress() optim.Progress {
+	return optim.Progress{Objective: l.objective, Measure: math.Sqrt(l.gradientNorm), Threshold: l.tolerance * math.Sqrt(l.firstNorm)}
 }

@@ -1,4 +1,4 @@
-package optim
+package gibbs
 
 import (
 	"math"
@@ -7,35 +7,24 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/ps/optim"
 )
 
 // TestGibbsNormal: what is drawn has the mean 0 and the variance 1, and neighbours have nothing to
 // do with each other.
-func TestGibbsNormal(t *testing.T) {
-	const n = 200_000
-	var sum, squares, products, last float64
-	for i := range uint32(n) {
-		x := normal(3, uint64(i%7), i)
-		sum, squares, products, last = sum+x, squares+x*x, products+x*last, x
-	}
-	if math.Abs(sum/n) > 0.01 || math.Abs(squares/n-1) > 0.01 || math.Abs(products/n) > 0.01 {
-		t.Errorf("mean %v, variance %v, covariance of neighbours %v", sum/n, squares/n, products/n)
-	}
-}
-
 // sampled runs gibbs on labels that each hang on one of some columns, and returns the weights and the
 // bias.
 func sampled(t *testing.T, labels []float64, of []int, columns int, seed uint64) (weights []float64, bias float64) {
 	t.Helper()
 	const width = 3
-	p, err := NewFullBatch(Settings{Kind: "gibbs", Block: width, Seed: seed})
+	p, err := New(Settings{Block: width, Seed: seed})
 	if err != nil {
 		t.Fatal(err)
 	}
 	keys := (columns + 1) * width
 	penalized := columns * width
 	state, o := make([]float32, keys*p.Slots()), p.New()
-	o.Begin(Vectors{State: state, Keys: keys, Penalized: penalized, Key: func(place int) uint32 { return uint32(place) }})
+	o.Begin(optim.Vectors{State: state, Keys: keys, Penalized: penalized, Key: func(place int) uint32 { return uint32(place) }})
 	for round := 0; o.Task() != param.Over; round++ {
 		if round > 1000 {
 			t.Fatal("it does not end")
@@ -60,9 +49,9 @@ func sampled(t *testing.T, labels []float64, of []int, columns int, seed uint64)
 		}
 		o.Gather(sums, loss, float64(len(labels)))
 		all, leaf := linalg.NewTreeSum(p.Terms()), make([]float64, p.Terms())
-		for lo := 0; lo < keys; lo += LeafKeys {
-			o.Sum(leaf, lo, min(keys, lo+LeafKeys))
-			all.Add(lo/LeafKeys, leaf)
+		for lo := 0; lo < keys; lo += optim.LeafKeys {
+			o.Sum(leaf, lo, min(keys, lo+optim.LeafKeys))
+			all.Add(lo/optim.LeafKeys, leaf)
 		}
 		o.Move(append([]float64{}, all.Total()...))
 	}

@@ -1,4 +1,4 @@
-package optim
+package newton
 
 import (
 	"math"
@@ -6,6 +6,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/storage/record"
+	"parley/ps/optim"
 )
 
 // legacyL2Search is newton with a search for the L2 regularization strength, for legacy jobs;
@@ -55,8 +56,8 @@ const (
 	searchTerms
 )
 
-func (s *legacyL2Search) shape() shape {
-	return shape{slots: slotHessian + s.hessianKeys, pulled: 2, terms: searchTerms}
+func (s *legacyL2Search) Shape() optim.Shape {
+	return optim.Shape{Slots: slotHessian + s.hessianKeys, Pulled: 2, Terms: searchTerms}
 }
 
 func (s *legacyL2Search) Sum(dst []float64, lo, hi int) {
@@ -65,7 +66,7 @@ func (s *legacyL2Search) Sum(dst []float64, lo, hi int) {
 	if s.scaled {
 		return
 	}
-	for _, inverse := range s.slot(slotInverse)[lo:hi] {
+	for _, inverse := range s.Slot(slotInverse)[lo:hi] {
 		if inverse < 1 {
 			dst[termLogs] -= linalg.Log(float64(inverse))
 		}
@@ -119,8 +120,8 @@ func (s *legacyL2Search) Move(totals []float64) {
 	if s.Task() == param.ValidationLoss {
 		s.recordFoldLoss()
 		if s.folds > 1 { // otherwise the next fold would be validated on rows that the model has seen
-			clear(s.slot(slotTrialPoint))
-			clear(s.slot(slotPoint))
+			clear(s.Slot(optim.SlotTrialPoint))
+			clear(s.Slot(optim.SlotPoint))
 		}
 		s.initial = 0
 		s.restart()
@@ -188,4 +189,10 @@ func (s *legacyL2Search) vertex(nextLoss float64) float64 {
 func (s *legacyL2Search) finish(level float64) {
 	s.level = level
 	s.trials = maxL2Trials + 1
+}
+
+func (s *legacyL2Search) Progress() optim.Progress {
+	p := s.newton.Progress()
+	p.Fold = s.Part()
+	return p
 }

@@ -1,4 +1,4 @@
-package optim
+package newton
 
 import (
 	"math"
@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/ps/optim"
 )
 
 // leastSquares is a dense regression. The last column is that of the bias.
@@ -73,33 +74,33 @@ func (p *leastSquares) foldSums(folds int, state []float32) (sums []float32, sca
 	return sums, append(scalars[:2:2], scalars...)
 }
 
-// train runs glmNewton on one range, from some weights or zeros.
+// train runs GLM on one range, from some weights or zeros.
 func (p *leastSquares) train(t *testing.T, s Settings, start []float32) (weights []float64, l2 float64, passes int) {
 	t.Helper()
 	s.Kind, s.Passes = "newton", 5000
 	s.Solver.Rows, s.Solver.NullLoss, s.Solver.Mean = float64(len(p.y)), 0.5, 1
-	program, err := NewFullBatch(s)
+	program, err := New(s)
 	if err != nil {
 		t.Fatal(err)
 	}
 	n := len(p.x[0])
 	program = program.On(0, n)
 	state, o, terms := make([]float32, n*program.Slots()), program.New(), make([]float64, program.Terms())
-	o.Begin(Vectors{State: state, Keys: n, Penalized: n - 1})
+	o.Begin(optim.Vectors{State: state, Keys: n, Penalized: n - 1})
 	copy(state, start)
 	for ; o.Task() != param.Over; passes++ {
 		if passes == s.Passes {
 			t.Fatal("it does not end")
 		}
 		if folds := o.Task().Folds(); folds > 0 {
-			o.(*FoldSearch).GatherFolds(p.foldSums(folds, state))
+			o.(*foldSearch).GatherFolds(p.foldSums(folds, state))
 		} else {
 			sums, loss, weight := p.sums(o.Task(), o.Part(), linalg.Doubles(state[:n]))
 			o.Gather(linalg.Singles(sums), loss, weight)
 		}
 		memory := o.Memory().Append(nil) // the range moves in the middle of each step
 		o = program.New()
-		o.Begin(Vectors{State: state, Keys: n, Penalized: n - 1})
+		o.Begin(optim.Vectors{State: state, Keys: n, Penalized: n - 1})
 		if err := o.Memory().Decode(memory); err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package optim
+package stagewise
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/ps/optim"
 )
 
 // This file has the stages of stagewise that move the factors.
@@ -62,9 +63,9 @@ func (m *stagewiseFM) penalties() (weights, factors float64) {
 // change of the loss's gradient instead, which approximates a Hessian product.
 func (m *stagewiseFM) gatherPairs(sums []float32) {
 	scale := 1 / max(m.weight, math.SmallestNonzeroFloat32)
-	gradient, previous := m.slot(slotNewGradient), m.slot(slotOldGradient)
+	gradient, previous := m.Slot(slotNewGradient), m.Slot(slotOldGradient)
 	if m.stage == stageProbe {
-		m.meanGradient(gradient, sums, scale, nil, 0)
+		m.MeanGradient(gradient, sums, scale, nil, 0)
 		if m.passes == 1 {
 			copy(previous, gradient)
 		}
@@ -73,9 +74,9 @@ func (m *stagewiseFM) gatherPairs(sums []float32) {
 		}
 		return
 	}
-	trial, start, inverse := m.slot(slotTrialPoint), m.slot(slotOrigin), m.slot(slotPrecondition)
+	trial, start, inverse := m.Slot(optim.SlotTrialPoint), m.Slot(slotOrigin), m.Slot(slotPrecondition)
 	ofWeights, ofFactors := m.penalties()
-	parallelSpans(m.Keys, func(lo, hi int) {
+	optim.ParallelSpans(m.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			g, h, l2 := float64(float64(sums[i])*scale), float64(float64(sums[m.Keys+i])*scale), ofWeights
 			if m.isFactor(i) {
@@ -84,7 +85,7 @@ func (m *stagewiseFM) gatherPairs(sums []float32) {
 			if i < m.Penalized {
 				g += float64(l2 * float64(trial[i]-start[i]))
 			}
-			gradient[i], inverse[i] = float32(g), float32(min(1/(h+l2), maxSetting))
+			gradient[i], inverse[i] = float32(g), float32(min(1/(h+l2), optim.MaxSetting))
 		}
 	})
 }
@@ -100,7 +101,7 @@ func (m *stagewiseFM) sumPairs(dst []float64, lo, hi int) {
 		} else if i < m.Penalized {
 			dst[pairWeights] += float64(far * far)
 		}
-		s, y := x-float64(state[slotPoint*n+i]), g-float64(state[slotOldGradient*n+i])
+		s, y := x-float64(state[optim.SlotPoint*n+i]), g-float64(state[slotOldGradient*n+i])
 		py := float64(float64(state[slotPrecondition*n+i]) * y)
 		dst[pairSY] += float64(s * y)
 		dst[pairSG] += float64(s * g)
@@ -111,7 +112,7 @@ func (m *stagewiseFM) sumPairs(dst []float64, lo, hi int) {
 
 // powerIteration takes a step of the power iteration, and begins the path after the last one.
 func (m *stagewiseFM) powerIteration(totals []float64) {
-	trial, point := m.slot(slotTrialPoint), m.slot(slotPoint)
+	trial, point := m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint)
 	length := math.Sqrt(totals[pairGG])
 	switch {
 	case m.passes == 1:
@@ -119,7 +120,7 @@ func (m *stagewiseFM) powerIteration(totals []float64) {
 	case !(length > 0 && totals[pairFactors] > 0): // no row has a pair, or nothing is left to explain
 		m.withoutPairs()
 	case m.passes <= probes:
-		for i, g := range m.slot(slotNewGradient) {
+		for i, g := range m.Slot(slotNewGradient) {
 			if m.isFactor(i) {
 				trial[i] = point[i] + float32(float64(g)*(probeNorm/length))
 			}
@@ -133,14 +134,14 @@ func (m *stagewiseFM) powerIteration(totals []float64) {
 
 // jitterFactors sets the trial point to the accepted one, with noise on the factors.
 func (m *stagewiseFM) jitterFactors() {
-	trial, keys := m.slot(slotTrialPoint), m.columnKeys()
-	copy(trial, m.slot(slotPoint))
+	trial, keys := m.Slot(optim.SlotTrialPoint), m.columnKeys()
+	copy(trial, m.Slot(optim.SlotPoint))
 	for at := 0; at < m.Penalized; at += m.width {
 		for f := m.outputs; f < m.width; f++ {
-			trial[at+f] += float32(jitter * normal(m.settings.Seed, uint64(m.trials), math.Float32bits(keys[at/m.width])+uint32(f)))
+			trial[at+f] += float32(jitter * linalg.HashedNormal(m.settings.Seed, uint64(m.trials), math.Float32bits(keys[at/m.width])+uint32(f)))
 		}
 	}
-	m.eachUnpaired(func(lo, hi int) { copy(trial[lo:hi], m.slot(slotPoint)[lo:hi]) })
+	m.eachUnpaired(func(lo, hi int) { copy(trial[lo:hi], m.Slot(optim.SlotPoint)[lo:hi]) })
 }
 
 // eachUnpaired calls visit with the places of the factors of each held column that has no pairs.
@@ -164,7 +165,7 @@ func (m *stagewiseFM) nextPenalty() {
 
 // descend accepts the trial point and takes the next step, or tries a shorter one.
 func (m *stagewiseFM) descend(totals []float64) {
-	trial, point := m.slot(slotTrialPoint), m.slot(slotPoint)
+	trial, point := m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint)
 	ofWeights, ofFactors := m.penalties()
 	value := m.loss/m.weight + (float64(ofWeights*totals[pairWeights])+float64(ofFactors*totals[pairFactors]))/2
 	if m.passes == 1 || value <= m.objective {
@@ -199,9 +200,9 @@ func (m *stagewiseFM) quasiNewtonStep(totals []float64) {
 		gamma, c = min(1, 2*gamma), 1
 	}
 	m.stepScale = gamma
-	trial, point, inverse := m.slot(slotTrialPoint), m.slot(slotPoint), m.slot(slotPrecondition)
-	gradient, previous := m.slot(slotNewGradient), m.slot(slotOldGradient)
-	parallelSpans(m.Keys, func(lo, hi int) {
+	trial, point, inverse := m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint), m.Slot(slotPrecondition)
+	gradient, previous := m.Slot(slotNewGradient), m.Slot(slotOldGradient)
+	optim.ParallelSpans(m.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			x, g := float64(trial[i]), float64(gradient[i])
 			q := g - float64(a*(g-float64(previous[i])))
@@ -223,14 +224,14 @@ func (m *stagewiseFM) recordValidationLoss() {
 	}
 	if loss < least {
 		m.bestLoss, m.bestL2 = loss, m.factorsL2
-		copy(m.slot(slotBest), m.slot(slotPoint))
+		copy(m.Slot(slotBest), m.Slot(optim.SlotPoint))
 	}
 	switch {
 	case m.failures < 2 && m.trials < pathLength:
 		m.nextPenalty()
 	case m.pairsHelp():
 		m.factorsL2 = m.bestL2
-		copy(m.slot(slotTrialPoint), m.slot(slotBest))
+		copy(m.Slot(optim.SlotTrialPoint), m.Slot(slotBest))
 		m.enterStage(stageAllRows)
 	default:
 		m.withoutPairs()
@@ -241,7 +242,7 @@ func (m *stagewiseFM) recordValidationLoss() {
 func (m *stagewiseFM) pairsHelp() bool {
 	baseline, least := m.baselineLoss, m.bestLoss
 	if m.linear.Deviance > 0 { // counts, which may be overdispersed
-		return baseline-least > float64(evidence*m.linear.residualDispersion())
+		return baseline-least > float64(evidence*m.linear.ResidualDispersion())
 	}
 	if m.settings.Classes {
 		return baseline-least > evidence
@@ -251,7 +252,7 @@ func (m *stagewiseFM) pairsHelp() bool {
 }
 
 func (m *stagewiseFM) withoutPairs() {
-	copy(m.slot(slotPoint), m.slot(slotOrigin))
+	copy(m.Slot(optim.SlotPoint), m.Slot(slotOrigin))
 	m.publishWeights(param.Over) // those of the baseline
 	m.beginWeights(stageWeights)
 }

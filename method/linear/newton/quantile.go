@@ -1,8 +1,8 @@
-package optim
+package newton
 
 import "parley/internal/param"
 
-// The pinball loss has no curvature, so glmNewton follows the central path of an interior point method. Workers round
+// The pinball loss has no curvature, so GLM follows the central path of an interior point method. Workers round
 // the corner of the loss. The first stage has a wide corner, and chooses the penalty. Each further stage narrows the
 // corner, and starts from the optimum of the stage before.
 
@@ -16,10 +16,10 @@ const (
 	centered = 1e-3
 )
 
-func (g *glmNewton) smoothingWidth() float64 { return param.SmoothingAt(g.Smoothing, g.smoothingStage) }
+func (g *GLM) smoothingWidth() float64 { return param.SmoothingAt(g.Smoothing, g.smoothingStage) }
 
 // nextSmoothingStage continues after a stage has converged, unless the corner is narrow enough.
-func (g *glmNewton) nextSmoothingStage() {
+func (g *GLM) nextSmoothingStage() {
 	share := iterativeWidth
 	if g.Thorough {
 		share = exactWidth

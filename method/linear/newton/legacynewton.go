@@ -1,4 +1,4 @@
-package optim
+package newton
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/ps/optim"
 )
 
 // legacyNewton is the newton of legacy jobs. It stops by the gradient norm, ignores penalty factors, and runs
@@ -20,7 +21,7 @@ const (
 	stopShare = 0.1
 )
 
-func newLegacyNewton(s Settings, lo, n int) FullBatchOptimizer {
+func newLegacyNewton(s Settings, lo, n int) optim.FullBatchOptimizer {
 	m := legacyNewton{newton{l2: s.L2, tolerance: s.Tolerance}}
 	if lo == 0 && n < ExactHessianKeys {
 		m.hessianKeys = n
@@ -31,11 +32,11 @@ func newLegacyNewton(s Settings, lo, n int) FullBatchOptimizer {
 	return &m
 }
 
-func (m *legacyNewton) shape() shape {
-	return shape{slots: slotHessian + m.hessianKeys, pulled: 2, terms: newtonTerms}
+func (m *legacyNewton) Shape() optim.Shape {
+	return optim.Shape{Slots: slotHessian + m.hessianKeys, Pulled: 2, Terms: newtonTerms}
 }
 
-func (m *legacyNewton) Begin(v Vectors) {
+func (m *legacyNewton) Begin(v optim.Vectors) {
 	v.Factors = nil
 	m.Vectors = v
 }
@@ -50,9 +51,9 @@ func (m *legacyNewton) Move(totals []float64) { m.move(totals, m.l2, m.tolerance
 func (m *legacyNewton) gather(sums []float32, loss, weight, l2 float64) {
 	m.newton.gather(sums, loss, weight, l2)
 	if m.Task() == param.Hessian {
-		m.meanGradient(m.State[slotHessian*m.Keys:], sums[m.Keys:], 1/m.weight, nil, 0)
+		m.MeanGradient(m.State[slotHessian*m.Keys:], sums[m.Keys:], 1/m.weight, nil, 0)
 		for j := range m.Penalized {
-			m.slot(slotHessian + j)[j] += float32(l2)
+			m.Slot(slotHessian + j)[j] += float32(l2)
 		}
 	}
 }
@@ -76,12 +77,12 @@ func (m *legacyNewton) move(totals []float64, l2, tolerance float64) {
 // multiply computes the product with the stored Hessian.
 func (m *legacyNewton) multiply() {
 	product := make([]float64, m.Keys)
-	for j, d := range m.slot(slotTrialPoint) {
-		for i, h := range m.slot(slotHessian + j) {
+	for j, d := range m.Slot(optim.SlotTrialPoint) {
+		for i, h := range m.Slot(slotHessian + j) {
 			product[i] += float64(float64(h) * float64(d))
 		}
 	}
-	linalg.Round(m.slot(slotProduct), product)
+	linalg.Round(m.Slot(slotProduct), product)
 }
 
 // evaluateTrial accepts the trial point or backtracks.

@@ -1,4 +1,4 @@
-package optim
+package newton
 
 // With an l1 penalty the objective has a corner where a weight is 0, and lbfgs is OWL-QN
 // (Andrew, Gao, "Scalable training of L1-regularized log-linear models", ICML 2007). It
@@ -13,7 +13,7 @@ package optim
 
 // pseudoGradient returns the pseudo-gradient of key i, from its weight x and the gradient g of the smooth part.
 func (l *lbfgs) pseudoGradient(g, x float64, i int) float64 {
-	switch l1 := l.Factors.times(i, l.l1); {
+	switch l1 := l.Factors.Times(i, l.l1); {
 	case i >= l.Penalized:
 		return g
 	case x > 0 || x == 0 && g < -l1:

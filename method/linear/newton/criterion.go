@@ -1,4 +1,4 @@
-package optim
+package newton
 
 import (
 	"math"
@@ -23,7 +23,7 @@ const (
 )
 
 // shouldSelectPenalty reports whether it is time to choose a penalty.
-func (g *glmNewton) shouldSelectPenalty(decrease float64) bool {
+func (g *GLM) shouldSelectPenalty(decrease float64) bool {
 	gain := max(g.initial-g.objective, g.noise(g.objective))
 	small := nearlyQuadratic * gain
 	if g.Barrier > 0 {
@@ -33,7 +33,7 @@ func (g *glmNewton) shouldSelectPenalty(decrease float64) bool {
 }
 
 // selectPenalty sets the penalty that the criterion prefers, and reports whether it has changed.
-func (g *glmNewton) selectPenalty(totals []float64) bool {
+func (g *GLM) selectPenalty(totals []float64) bool {
 	loss := g.loss / g.weight
 	path := g.newRidgePath(loss)
 	level, least := g.level, math.Inf(1)
@@ -67,9 +67,9 @@ type ridgePath struct {
 	eigenvalues, gradient, distances []float64
 }
 
-func (g *glmNewton) newRidgePath(loss float64) *ridgePath {
+func (g *GLM) newRidgePath(loss float64) *ridgePath {
 	n, penalized := g.Keys, g.Penalized
-	h, gradient := g.hessian(hessianJitter), linalg.Doubles(g.slot(slotProduct))
+	h, gradient := g.hessian(hessianJitter), linalg.Doubles(g.Slot(slotProduct))
 	for b := n - 1; b >= penalized; b-- { // Gaussian elimination of the biases
 		pivot := h[b*n+b]
 		if !(pivot > 0) {

@@ -1,4 +1,4 @@
-package optim
+package newton
 
 import (
 	"math"
@@ -7,18 +7,19 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/storage/record"
+	"parley/ps/optim"
 )
 
-// FoldSearch cross-validates the penalty with the exact Hessian, and then trains on all rows as a glmNewton. The models of
+// foldSearch cross-validates the penalty with the exact Hessian, and then trains on all rows as a GLM. The models of
 // all folds follow the regularization path together, and a pass (param.FoldHessians) gives each a Newton step. It also
 // gives the gradient of the held-out rows, which predicts their loss after that step. So a level needs no pass at its
 // optimum, and one that hardly changes the models needs none at all.
 //
-// Until the search ends, slotTrialPoint keeps the initial parameters, and the folds' models are changes of them. The folds
+// Until the search ends, SlotTrialPoint keeps the initial parameters, and the folds' models are changes of them. The folds
 // use the other slots of the final model meanwhile. One range has all keys.
-type FoldSearch struct {
-	*glmNewton
-	models []*glmNewton // their heldOutLoss[0] and heldOutWeight are those of the last pass
+type foldSearch struct {
+	*GLM
+	models []*GLM // their heldOutLoss[0] and heldOutWeight are those of the last pass
 }
 
 const (
@@ -31,25 +32,25 @@ const (
 // uncertainty must be below bestShare of the whole gain.
 const trustedShare, trustedNats, bestShare = 0.3, 0.1, 0.03
 
-func newFoldSearch(s Settings, keys int) *FoldSearch {
-	search := &FoldSearch{glmNewton: newGLMNewton(s, keys)}
+func newFoldSearch(s Settings, keys int) *foldSearch {
+	search := &foldSearch{GLM: NewGLM(s, keys)}
 	for range search.folds {
-		search.models = append(search.models, newGLMNewton(s, keys))
+		search.models = append(search.models, NewGLM(s, keys))
 	}
 	return search
 }
 
 // modelSlot returns the first slot of a fold's model.
-func (s *FoldSearch) modelSlot(k int) int {
-	return slotMeans + param.MaxLevels + k*s.glmNewton.shape().slots
+func (s *foldSearch) modelSlot(k int) int {
+	return slotMeans + param.MaxLevels + k*s.GLM.Shape().Slots
 }
 
-func (s *FoldSearch) shape() shape {
-	return shape{slots: s.modelSlot(s.folds), pulled: param.FoldSlot + s.folds, terms: newtonTerms}
+func (s *foldSearch) Shape() optim.Shape {
+	return optim.Shape{Slots: s.modelSlot(s.folds), Pulled: param.FoldSlot + s.folds, Terms: newtonTerms}
 }
 
-// Begin implements FullBatchOptimizer.
-func (s *FoldSearch) Begin(v Vectors) {
+// Begin implements optim.FullBatchOptimizer.
+func (s *foldSearch) Begin(v optim.Vectors) {
 	s.Vectors = v
 	for k, m := range s.models {
 		v.State = s.State[s.modelSlot(k)*v.Keys:]
@@ -57,25 +58,25 @@ func (s *FoldSearch) Begin(v Vectors) {
 	}
 }
 
-// Memory implements FullBatchOptimizer.
-func (s *FoldSearch) Memory() record.Fields {
-	fields := s.glmNewton.Memory()
+// Memory implements optim.FullBatchOptimizer.
+func (s *foldSearch) Memory() record.Fields {
+	fields := s.GLM.Memory()
 	for _, m := range s.models {
 		fields = append(fields, m.Memory())
 	}
 	return fields
 }
 
-// Task implements FullBatchOptimizer.
-func (s *FoldSearch) Task() param.FullBatchTask {
+// Task implements optim.FullBatchOptimizer.
+func (s *foldSearch) Task() param.FullBatchTask {
 	if s.fold() > 0 {
 		return param.FoldHessians(s.folds)
 	}
-	return s.glmNewton.Task()
+	return s.GLM.Task()
 }
 
 // GatherFolds is Gather for the task FoldHessians, with all of its scalars.
-func (s *FoldSearch) GatherFolds(sums []float32, scalars []float64) {
+func (s *foldSearch) GatherFolds(sums []float32, scalars []float64) {
 	n := s.Keys
 	s.passes++
 	s.loss, s.weight = scalars[0], scalars[1]
@@ -83,7 +84,7 @@ func (s *FoldSearch) GatherFolds(sums []float32, scalars []float64) {
 		own, x := sums[k*n*(n+2):], scalars[2+4*k:]
 		m.heldOutLoss[0], m.heldOutWeight = x[2], x[3]
 		m.gatherExact(own, x[0], x[1])
-		copy(m.slot(slotHeldOut), own[n+n*n:])
+		copy(m.Slot(slotHeldOut), own[n+n*n:])
 	}
 	if s.passes == 1 {
 		s.begun = true
@@ -91,13 +92,13 @@ func (s *FoldSearch) GatherFolds(sums []float32, scalars []float64) {
 	}
 }
 
-// Move implements FullBatchOptimizer.
-func (s *FoldSearch) Move(totals []float64) {
+// Move implements optim.FullBatchOptimizer.
+func (s *foldSearch) Move(totals []float64) {
 	if s.fold() == 0 {
-		s.glmNewton.Move(totals)
+		s.GLM.Move(totals)
 		return
 	}
-	var accepted []*glmNewton
+	var accepted []*GLM
 	for _, m := range s.models {
 		if m.acceptOrBacktrack() {
 			accepted = append(accepted, m)
@@ -120,18 +121,18 @@ func (s *FoldSearch) Move(totals []float64) {
 		s.lowerDamping()
 	}
 	for k, m := range s.models {
-		copy(s.slot(param.FoldSlot+k), m.slot(slotTrialPoint))
+		copy(s.Slot(param.FoldSlot+k), m.Slot(optim.SlotTrialPoint))
 	}
 }
 
 // acceptOrBacktrack accepts the trial point of a fold's model, or shortens its step and returns false. It tolerates a
 // negligible rise, because a model that has converged goes on while the others have not.
-func (g *glmNewton) acceptOrBacktrack() bool {
+func (g *GLM) acceptOrBacktrack() bool {
 	objective := g.trialObjective()
 	if g.iterations == 0 {
 		g.initial, g.objective = objective, objective
 	}
-	g.dispersion = g.residualDispersion()
+	g.dispersion = g.ResidualDispersion()
 	if !(objective <= g.objective+float64(0.1*g.threshold())) {
 		g.backtrack(objective)
 		return false
@@ -141,15 +142,15 @@ func (g *glmNewton) acceptOrBacktrack() bool {
 }
 
 // trialObjective returns the objective at the trial point of the last pass.
-func (g *glmNewton) trialObjective() float64 {
-	return g.loss/g.weight + float64(g.Penalty()/2*linalg.SumSquares(g.slot(slotTrialPoint)[:g.Penalized]))
+func (g *GLM) trialObjective() float64 {
+	return g.loss/g.weight + float64(g.Penalty()/2*linalg.SumSquares(g.Slot(optim.SlotTrialPoint)[:g.Penalized]))
 }
 
 // solveFolds moves the trial points of some models by a Newton step for the current level, from the points that they have
 // just accepted. It returns the mean of the predicted decreases.
-func (s *FoldSearch) solveFolds(models []*glmNewton) (decrease float64) {
+func (s *foldSearch) solveFolds(models []*GLM) (decrease float64) {
 	for _, m := range models {
-		copy(m.slot(slotTrialPoint), m.slot(slotPoint))
+		copy(m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint))
 		m.level = s.level
 		m.objective = m.trialObjective()
 		m.predicted = -m.solve(m.Penalty())
@@ -162,11 +163,11 @@ func (s *FoldSearch) solveFolds(models []*glmNewton) (decrease float64) {
 
 // recordLevel records the validation loss that the steps predict, and reports whether that is certain enough. The
 // training rows' curvature stands for that of the held-out rows. visited says that the last pass was for this level.
-func (s *FoldSearch) recordLevel(visited bool) bool {
+func (s *foldSearch) recordLevel(visited bool) bool {
 	var loss, weight, decrease, change, negligible float64
 	for _, m := range s.models {
-		step, w := m.slot(slotStep), m.heldOutWeight
-		linear := linalg.Dot(linalg.Doubles(m.slot(slotHeldOut)), linalg.Doubles(step))
+		step, w := m.Slot(slotStep), m.heldOutWeight
+		linear := linalg.Dot(linalg.Doubles(m.Slot(slotHeldOut)), linalg.Doubles(step))
 		quadratic := -m.predicted - float64(m.Penalty()/2*linalg.SumSquares(step[:m.Penalized]))
 		loss += m.heldOutLoss[0] + linear + float64(w*quadratic)
 		weight += w
@@ -184,24 +185,24 @@ func (s *FoldSearch) recordLevel(visited bool) bool {
 		return false
 	}
 	for _, m := range s.models {
-		linalg.AddTo(s.slot(slotMeans+s.depth), m.slot(slotTrialPoint))
+		linalg.AddTo(s.Slot(slotMeans+s.depth), m.Slot(optim.SlotTrialPoint))
 	}
-	linalg.Scale(s.slot(slotMeans+s.depth), 1/float32(s.folds))
+	linalg.Scale(s.Slot(slotMeans+s.depth), 1/float32(s.folds))
 	s.path[s.depth], s.heldOutLoss[s.depth], s.heldOutWeight = mean, loss, weight
 	s.depth++
 	return true
 }
 
 // beginFinalModel ends the search. Training on all rows starts from the mean of the folds' models at the best level.
-func (s *FoldSearch) beginFinalModel() {
+func (s *foldSearch) beginFinalModel() {
 	best := s.bestLevel()
 	s.level, s.foldsDone = -best, s.folds
-	clear(s.slot(slotStart))
+	clear(s.Slot(slotStart))
 	if s.Prior {
-		copy(s.slot(slotStart), s.slot(slotTrialPoint))
+		copy(s.Slot(slotStart), s.Slot(optim.SlotTrialPoint))
 	}
-	point, fraction := linalg.Doubles(s.slot(slotTrialPoint)), best-math.Floor(best)
-	linalg.AddScaled(point, linalg.Doubles(s.slot(slotMeans+int(best))), 1-fraction)
-	linalg.AddScaled(point, linalg.Doubles(s.slot(slotMeans+int(math.Ceil(best)))), fraction)
-	linalg.Round(s.slot(slotTrialPoint), point)
+	point, fraction := linalg.Doubles(s.Slot(optim.SlotTrialPoint)), best-math.Floor(best)
+	linalg.AddScaled(point, linalg.Doubles(s.Slot(slotMeans+int(best))), 1-fraction)
+	linalg.AddScaled(point, linalg.Doubles(s.Slot(slotMeans+int(math.Ceil(best)))), fraction)
+	linalg.Round(s.Slot(optim.SlotTrialPoint), point)
 }

@@ -1,10 +1,11 @@
-package optim
+package newton
 
 import (
 	"math"
 
 	"parley/internal/param"
 	"parley/internal/storage/record"
+	"parley/ps/optim"
 )
 
 // newton is a truncated Newton method: from the accepted point w, conjugate gradients
@@ -19,19 +20,19 @@ import (
 // rows. Where one range has all keys, and they are few, workers send H itself, so that
 // only trial points cost a pass.
 //
-// The objective is that of lbfgs. This type has the conjugate gradients and the line search. glmNewton and
+// The objective is that of lbfgs. This type has the conjugate gradients and the line search. GLM and
 // legacyNewton add their stopping rules, and implement FullBatchOptimizer.
 type newton struct {
 	l2, tolerance float64
 	hessianKeys   int // the number of keys if workers send H itself, else 0
-	Vectors
+	optim.Vectors
 	newtonState
 }
 
 type newtonState struct {
 	lineSearch
 	task param.FullBatchTask
-	// initial is the reference of the stopping rule, taken at the first point: the objective for glmNewton, and
+	// initial is the reference of the stopping rule, taken at the first point: the objective for GLM, and
 	// the squared gradient norm for legacyNewton.
 	initial   float64
 	predicted float64 // q(s), which is half the directional derivative along s
@@ -52,7 +53,7 @@ func (s *newtonState) restart() {
 // linearChange returns the first-order prediction for the change of the objective at the trial point.
 func (s *newtonState) linearChange() float64 { return float64(s.stepLength * 2 * s.predicted) }
 
-// The slots after slotPoint. During conjugate gradients slotTrialPoint holds their direction d.
+// The slots after SlotPoint. During conjugate gradients SlotTrialPoint holds their direction d.
 const (
 	slotResidual = 2 + iota // the gradient of a trial point, then -g - H·s
 	slotStep                // s
@@ -75,7 +76,7 @@ const (
 	termDistance = iota // the squared distance of the regularized keys from the prior
 	termGradient        // the squared norm of the gradient
 	termResidual        // the same, weighted by the preconditioner
-	termBiases          // the squared norm of the gradient of the keys without a penalty; only of glmNewton
+	termBiases          // the squared norm of the gradient of the keys without a penalty; only of GLM
 )
 
 const (
@@ -95,19 +96,19 @@ func (m *newton) Task() param.FullBatchTask {
 // gather takes the gradient at a trial point with the diagonal of H, or a product with H.
 func (m *newton) gather(sums []float32, loss, weight, l2 float64) {
 	if m.task == param.Product {
-		m.meanGradient(m.slot(slotProduct), sums, 1/m.weight, m.slot(slotTrialPoint), l2)
+		m.MeanGradient(m.Slot(slotProduct), sums, 1/m.weight, m.Slot(optim.SlotTrialPoint), l2)
 		return
 	}
 	m.loss, m.weight = loss, max(weight, math.SmallestNonzeroFloat64)
 	scale := 1 / m.weight
-	m.meanGradient(m.slot(slotResidual), sums, scale, m.slot(slotTrialPoint), l2)
-	inverse := m.slot(slotInverse)
+	m.MeanGradient(m.Slot(slotResidual), sums, scale, m.Slot(optim.SlotTrialPoint), l2)
+	inverse := m.Slot(slotInverse)
 	diagonal, stride := sums[m.Keys:], 1+m.hessianKeys
-	parallelSpans(m.Keys, func(lo, hi int) {
+	optim.ParallelSpans(m.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			v := float64(float64(diagonal[i*stride]) * scale)
 			if i < m.Penalized {
-				v += m.Factors.squareTimes(i, l2)
+				v += m.Factors.SquareTimes(i, l2)
 			}
 			inverse[i] = precondition(v)
 		}
@@ -126,14 +127,14 @@ func precondition(v float64) float32 {
 		root := math.Sqrt(v)
 		v = float64(root * math.Sqrt(math.Sqrt(math.Sqrt(v))))
 	}
-	return float32(min(1/v, maxSetting))
+	return float32(min(1/v, optim.MaxSetting))
 }
 
 // Sum adds up in float64, key by key.
 func (m *newton) Sum(dst []float64, lo, hi int) {
 	var s0, s1, s2, s3 float64
-	trial := m.slot(slotTrialPoint)[lo:hi]
-	r, inverse := m.slot(slotResidual)[lo:hi][:len(trial)], m.slot(slotInverse)[lo:hi][:len(trial)]
+	trial := m.Slot(optim.SlotTrialPoint)[lo:hi]
+	r, inverse := m.Slot(slotResidual)[lo:hi][:len(trial)], m.Slot(slotInverse)[lo:hi][:len(trial)]
 	if m.task != param.Product {
 		for i, x := range trial {
 			if lo+i < m.Penalized {
@@ -146,7 +147,7 @@ func (m *newton) Sum(dst []float64, lo, hi int) {
 		dst[termDistance], dst[termGradient], dst[termResidual], dst[termBiases] = s0, s1, s2, 0
 		return
 	}
-	h := m.slot(slotProduct)[lo:hi][:len(trial)]
+	h := m.Slot(slotProduct)[lo:hi][:len(trial)]
 	for i, d := range trial {
 		ri, hd, p := float64(r[i]), float64(h[i]), float64(inverse[i])
 		z := float64(p * ri)
@@ -160,8 +161,8 @@ func (m *newton) Sum(dst []float64, lo, hi int) {
 
 // beginConjugate begins conjugate gradients at the accepted point, whose gradient is in slotResidual.
 func (m *newton) beginConjugate() {
-	trial, r, s, inverse := m.slot(slotTrialPoint), m.slot(slotResidual), m.slot(slotStep), m.slot(slotInverse)
-	parallelSpans(m.Keys, func(lo, hi int) {
+	trial, r, s, inverse := m.Slot(optim.SlotTrialPoint), m.Slot(slotResidual), m.Slot(slotStep), m.Slot(slotInverse)
+	optim.ParallelSpans(m.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			g := r[i]
 			r[i], s[i] = -g, 0
@@ -176,7 +177,7 @@ func (m *newton) beginConjugate() {
 func (m *newton) accept(objective, gradientNorm float64) {
 	m.iterations++
 	m.objective, m.gradientNorm = objective, gradientNorm
-	copy(m.slot(slotPoint), m.slot(slotTrialPoint))
+	copy(m.Slot(optim.SlotPoint), m.Slot(optim.SlotTrialPoint))
 }
 
 // backtrack shortens the step after a rejected trial point, or gives up.
@@ -191,14 +192,14 @@ func (m *newton) backtrack(value float64) {
 }
 
 func (m *newton) end() {
-	copy(m.slot(slotTrialPoint), m.slot(slotPoint))
+	copy(m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint))
 	m.task = param.Over
 }
 
 func (m *newton) setTrialPoint() {
-	x, point, s := m.slot(slotTrialPoint), m.slot(slotPoint), m.slot(slotStep)
+	x, point, s := m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint), m.Slot(slotStep)
 	length := m.stepLength
-	parallelSpans(m.Keys, func(lo, hi int) {
+	optim.ParallelSpans(m.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			x[i] = float32(float64(point[i]) + float64(length*float64(s[i])))
 		}
@@ -217,9 +218,9 @@ func (m *newton) conjugateStep(totals []float64) (gain, next float64) {
 	gain = float64(length*rr) / 2
 	next = max(0, rr-float64(2*float64(length*totals[termZH]))+float64(float64(length*length)*totals[termHH]))
 	beta := next / rr
-	parallelSpans(m.Keys, func(lo, hi int) {
-		d, r, s := m.slot(slotTrialPoint)[lo:hi], m.slot(slotResidual)[lo:hi], m.slot(slotStep)[lo:hi]
-		h, inverse := m.slot(slotProduct)[lo:hi], m.slot(slotInverse)[lo:hi]
+	optim.ParallelSpans(m.Keys, func(lo, hi int) {
+		d, r, s := m.Slot(optim.SlotTrialPoint)[lo:hi], m.Slot(slotResidual)[lo:hi], m.Slot(slotStep)[lo:hi]
+		h, inverse := m.Slot(slotProduct)[lo:hi], m.Slot(slotInverse)[lo:hi]
 		for i := range d {
 			di := float64(d[i])
 			s[i] = float32(float64(s[i]) + float64(length*di))
@@ -246,4 +247,8 @@ func (m *newton) startLineSearch() {
 	}
 	m.stepLength, m.backtracks = 1, 0
 	m.setTrialPoint()
+}
+
+func (m *newton) Progress() optim.Progress {
+	return optim.Progress{Objective: m.objective, Weight: m.weight, Auxiliary: optim.Auxiliary(m.Task())}
 }

@@ -1,9 +1,10 @@
-package optim
+package newton
 
 import (
 	"math"
 
 	"parley/internal/linalg"
+	"parley/ps/optim"
 )
 
 // hessianJitter is the relative increase of the exact Hessian's diagonal. It covers the float32 rounding errors, which
@@ -12,32 +13,32 @@ const hessianJitter = 1.0 / (1 << 22)
 
 // gatherExact takes the gradient of a trial point and the Hessian. slotProduct gets the gradient
 // of the loss alone, and slotResidual that of the objective.
-func (g *glmNewton) gatherExact(sums []float32, loss, weight float64) {
+func (g *GLM) gatherExact(sums []float32, loss, weight float64) {
 	g.loss, g.weight = loss, max(weight, math.SmallestNonzeroFloat64)
 	scale := 1 / g.weight
-	g.meanGradient(g.slot(slotProduct), sums, scale, nil, 0)
-	g.meanGradient(g.State[slotExact*g.Keys:][:g.Keys*g.Keys], sums[g.Keys:], scale, nil, 0)
-	linalg.Round(g.slot(slotResidual), g.penalizedGradient(g.Penalty()))
+	g.MeanGradient(g.Slot(slotProduct), sums, scale, nil, 0)
+	g.MeanGradient(g.State[slotExact*g.Keys:][:g.Keys*g.Keys], sums[g.Keys:], scale, nil, 0)
+	linalg.Round(g.Slot(slotResidual), g.penalizedGradient(g.Penalty()))
 }
 
 // penalizedGradient returns the gradient of the objective at the trial point.
-func (g *glmNewton) penalizedGradient(l2 float64) []float64 {
-	gradient := linalg.Doubles(g.slot(slotProduct))
+func (g *GLM) penalizedGradient(l2 float64) []float64 {
+	gradient := linalg.Doubles(g.Slot(slotProduct))
 	for i, distance := range g.fromPrior() {
-		gradient[i] += float64(g.Factors.squareTimes(i, l2) * distance)
+		gradient[i] += float64(g.Factors.SquareTimes(i, l2) * distance)
 	}
 	return gradient
 }
 
 // fromPrior returns how far the penalized keys of the trial point are from the prior.
-func (g *glmNewton) fromPrior() []float64 {
-	distance := linalg.Doubles(g.slot(slotTrialPoint)[:g.Penalized])
-	linalg.AddScaled(distance, linalg.Doubles(g.slot(slotStart)[:g.Penalized]), -1)
+func (g *GLM) fromPrior() []float64 {
+	distance := linalg.Doubles(g.Slot(optim.SlotTrialPoint)[:g.Penalized])
+	linalg.AddScaled(distance, linalg.Doubles(g.Slot(slotStart)[:g.Penalized]), -1)
 	return distance
 }
 
 // hessian returns the Hessian of the loss, with its diagonal raised by a relative margin.
-func (g *glmNewton) hessian(margin float64) []float64 {
+func (g *GLM) hessian(margin float64) []float64 {
 	n := g.Keys
 	h := linalg.Doubles(g.State[slotExact*n:][:n*n])
 	for i := range n {
@@ -47,7 +48,7 @@ func (g *glmNewton) hessian(margin float64) []float64 {
 }
 
 // stepExactly takes an exact Newton step from the point that was just accepted.
-func (g *glmNewton) stepExactly(totals []float64) {
+func (g *GLM) stepExactly(totals []float64) {
 	decrease := g.solve(g.Penalty())
 	// Where the damping dominates the Hessian, the decrease that is left may be as large as the geometric mean.
 	left := max(decrease, math.Sqrt(decrease*g.damping))
@@ -73,15 +74,15 @@ func (g *glmNewton) stepExactly(totals []float64) {
 // least, unless the decrease has fallen so far that the convergence is quadratic.
 const dampingShare, dampingRise, dampingFall = 0.05, 3, 0.3
 
-func (g *glmNewton) targetDamping() float64 { return dampingShare * min(g.NullLoss, -g.predicted) }
+func (g *GLM) targetDamping() float64 { return dampingShare * min(g.NullLoss, -g.predicted) }
 
-func (g *glmNewton) raiseDamping() {
+func (g *GLM) raiseDamping() {
 	if g.Barrier > 0 {
 		g.damping = min(g.NullLoss, dampingRise*max(g.damping, g.targetDamping()))
 	}
 }
 
-func (g *glmNewton) lowerDamping() {
+func (g *GLM) lowerDamping() {
 	if g.Barrier > 0 {
 		harmless := min(dampingFall*g.threshold(), 0.01/g.Rows) // all rows together get a fraction of one row's curvature
 		g.damping = max(min(dampingFall*g.damping, dampingRise*-g.predicted), g.targetDamping(), harmless)
@@ -89,7 +90,7 @@ func (g *glmNewton) lowerDamping() {
 }
 
 // solve sets slotStep to the Newton step, and returns the decrease that it predicts.
-func (g *glmNewton) solve(l2 float64) float64 {
+func (g *GLM) solve(l2 float64) float64 {
 	n := g.Keys
 	var factor []float64
 	for margin := hessianJitter; ; margin *= 8 {
@@ -99,7 +100,7 @@ func (g *glmNewton) solve(l2 float64) float64 {
 		factor = g.hessian(margin)
 		for i := range n {
 			if at := &factor[i*n+i]; i < g.Penalized && l2 > 0 {
-				*at += g.Factors.squareTimes(i, l2)
+				*at += g.Factors.SquareTimes(i, l2)
 			} else if *at == 0 { // a column without values, which never moves
 				*at = 1
 			}
@@ -114,7 +115,7 @@ func (g *glmNewton) solve(l2 float64) float64 {
 	decrease := linalg.Dot(step, step) / 2
 	linalg.SolveTransposed(factor, step)
 	for i, x := range step {
-		g.slot(slotStep)[i] = float32(-x)
+		g.Slot(slotStep)[i] = float32(-x)
 	}
 	return decrease
 }

@@ -1,13 +1,14 @@
-package optim
+package newton
 
 import (
 	"math"
 	"slices"
 
 	"parley/internal/param"
+	"parley/ps/optim"
 )
 
-// Cross-validation of the penalty. For each fold, glmNewton follows the regularization path: it begins
+// Cross-validation of the penalty. For each fold, GLM follows the regularization path: it begins
 // at the strongest penalty, divides it by ten from level to level, and starts each model from the
 // one before. The task ValidationLoss gives the loss of the fold's held-out rows. The level with the least
 // sum of these, refined by a parabola, is then trained on all rows. All ranges get the same losses,
@@ -28,7 +29,7 @@ const (
 )
 
 // fold returns the fold that is held out, from 1, or 0 when all rows are trained on.
-func (g *glmNewton) fold() int {
+func (g *GLM) fold() int {
 	if g.foldsDone < g.folds {
 		return g.foldsDone + 1
 	}
@@ -36,7 +37,7 @@ func (g *glmNewton) fold() int {
 }
 
 // recordFoldLoss takes the loss of the held-out rows, and begins the next model.
-func (g *glmNewton) recordFoldLoss() {
+func (g *GLM) recordFoldLoss() {
 	level, weight := int(-g.level), g.weight
 	path := g.path[:level+1]
 	path[level] = g.loss / max(weight, math.SmallestNonzeroFloat64)
@@ -58,17 +59,17 @@ func (g *glmNewton) recordFoldLoss() {
 		g.foldsDone = g.folds
 	}
 	if g.folds > 1 { // the next fold's rows were trained on
-		copy(g.slot(slotTrialPoint), g.slot(slotStart))
-		copy(g.slot(slotPoint), g.slot(slotStart))
+		copy(g.Slot(optim.SlotTrialPoint), g.Slot(slotStart))
+		copy(g.Slot(optim.SlotPoint), g.Slot(slotStart))
 		g.begun = false
 	}
 }
 
 // late reports whether the remaining passes are needed for the final model.
-func (g *glmNewton) late() bool { return 3*g.passes > 2*g.maxPasses }
+func (g *GLM) late() bool { return 3*g.passes > 2*g.maxPasses }
 
 // tryWeakerPenalty reports whether a weaker penalty is worth trying after a path of losses.
-func (g *glmNewton) tryWeakerPenalty(path []float64) bool {
+func (g *GLM) tryWeakerPenalty(path []float64) bool {
 	level, least := len(path)-1, slices.Min(path)
 	last, sums := path[level], g.heldOutLoss[:g.depth]
 	switch {
@@ -88,7 +89,7 @@ func (g *glmNewton) tryWeakerPenalty(path []float64) bool {
 }
 
 // bestLevel returns the level, with its fraction, that the folds prefer.
-func (g *glmNewton) bestLevel() float64 {
+func (g *GLM) bestLevel() float64 {
 	sums, weight := slices.Clone(g.heldOutLoss[:g.depth]), g.heldOutWeight
 	nat := float64(g.noise(slices.Min(sums)/max(weight, math.SmallestNonzeroFloat64)) * weight)
 	for level := range sums {

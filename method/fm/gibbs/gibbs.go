@@ -1,4 +1,4 @@
-package optim
+package gibbs
 
 import (
 	"math"
@@ -8,6 +8,7 @@ import (
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/storage/record"
+	"parley/ps/optim"
 )
 
 // gibbsSampler estimates the posterior mean of a factorization machine, so it needs no penalty, learning rate or number
@@ -27,7 +28,7 @@ type gibbsSampler struct {
 	seed   uint64
 	binary bool // the precision of the labels is 1, as for two classes
 	refits bool // see Settings.Refit
-	Vectors
+	optim.Vectors
 
 	loss, rows float64 // of the last pass
 	passes     int
@@ -50,7 +51,7 @@ const (
 	firstFactors = 0.1
 )
 
-// The slots after slotTrialPoint, which has the last draw, and slotPoint, which has the average.
+// The slots after SlotTrialPoint, which has the last draw, and SlotPoint, which has the average.
 const (
 	slotColumn = 2 + iota // of a column: the bits of its first key, and the mean square of its values
 	slotSums              // what the workers have pushed
@@ -65,14 +66,9 @@ const (
 	termRotation         // the products of all factors now and their means, summed over all columns
 )
 
-func newGibbs(s Settings) *gibbsSampler {
-	return &gibbsSampler{width: s.Block, seed: s.Seed, binary: s.Classes, refits: s.Refit,
-		groupMeans: make([]float64, param.MostGroups*s.Block)}
-}
-
-func (m *gibbsSampler) shape() shape {
+func (m *gibbsSampler) Shape() optim.Shape {
 	rank := m.width - 1
-	return shape{slots: slotSums + param.Blocks(m.width).Pushed(0), pulled: 1, terms: 2*m.width + termRotation + rank*rank}
+	return optim.Shape{Slots: slotSums + param.Blocks(m.width).Pushed(0), Pulled: 1, Terms: 2*m.width + termRotation + rank*rank}
 }
 
 func (m *gibbsSampler) Memory() record.Fields {
@@ -86,19 +82,19 @@ func (m *gibbsSampler) Task() param.FullBatchTask {
 	return param.Blocks(m.width)
 }
 
-// Part implements [FullBatchOptimizer]: all rows count in each round.
+// Part implements [optim.FullBatchOptimizer]: all rows count in each round.
 func (m *gibbsSampler) Part() int { return 0 }
 
-// Penalty implements [FullBatchOptimizer]: each group of columns has its own, which is drawn with them.
+// Penalty implements [optim.FullBatchOptimizer]: each group of columns has its own, which is drawn with them.
 func (m *gibbsSampler) Penalty() float64 { return 0 }
 
 func (m *gibbsSampler) Loss() float64 { return m.loss }
 
 // Begin stores the first key of each column, which seeds its random numbers.
-func (m *gibbsSampler) Begin(v Vectors) {
+func (m *gibbsSampler) Begin(v optim.Vectors) {
 	m.Vectors = v
 	for at := 0; at < m.Keys; at += m.width {
-		m.slot(slotColumn)[at] = math.Float32frombits(v.Key(at))
+		m.Slot(slotColumn)[at] = math.Float32frombits(v.Key(at))
 	}
 }
 
@@ -129,7 +125,7 @@ func (m *gibbsSampler) Sum(dst []float64, lo, hi int) {
 			_, square := m.column(i - f)
 			now := float64(float64(state[i]) * square)
 			products := more[termRotation+(f-1)*(m.width-1):]
-			for g, mean := range m.slot(slotPoint)[i-f+1 : i-f+m.width] {
+			for g, mean := range m.Slot(optim.SlotPoint)[i-f+1 : i-f+m.width] {
 				products[g] += float64(now * float64(mean))
 			}
 		}
@@ -190,7 +186,7 @@ func (m *gibbsSampler) Move(totals []float64) {
 func (m *gibbsSampler) refit(more []float64) {
 	state, n := m.State, m.Keys
 	sweep, begins := m.sweeps-burnInSweeps-meanSweeps, more[termCurvature] > 0
-	trial, point := m.slot(slotTrialPoint), m.slot(slotPoint)
+	trial, point := m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint)
 	switch {
 	case !m.refits:
 		m.done = true
@@ -243,7 +239,7 @@ func (m *gibbsSampler) initialize(more []float64) {
 		state[slotColumn*n+at+1] = squares / values
 		key, square := m.column(at)
 		for f := 1; f < m.width; f++ {
-			state[at+f] = float32(size * normal(m.seed, 0, key+uint32(f)) / math.Sqrt(square))
+			state[at+f] = float32(size * linalg.HashedNormal(m.seed, 0, key+uint32(f)) / math.Sqrt(square))
 		}
 	}
 }
@@ -328,7 +324,7 @@ func (m *gibbsSampler) sampleColumns(totals []float64, shift float64) {
 			key, square := m.column(at)
 			for f := range lambda {
 				d.priorPrecision[f], d.center[f] = float64(lambda[f]*square), means[f]/math.Sqrt(square)
-				d.noise[f] = normal(m.seed, uint64(m.passes), key+uint32(f))
+				d.noise[f] = linalg.HashedNormal(m.seed, uint64(m.passes), key+uint32(f))
 			}
 			now := state[at : at+m.width]
 			d.sample(now, state[slotSums*n+at:], n, precision, shift)
@@ -393,9 +389,11 @@ func (d *columnSampler) sample(now, sums []float32, n int, precision, shift floa
 	}
 }
 
-// normal returns an approximately standard normal number for a key and a pass: the scaled sum of four uniform ones.
-func normal(seed, round uint64, key uint32) float64 {
-	z := linalg.Mix(linalg.Mix(seed+round<<32) ^ uint64(key))
-	sum := z&0xffff + z>>16&0xffff + z>>32&0xffff + z>>48
-	return float64((float64(sum) - 2*0xffff) * (1.7320508075688772 / 0x10000))
+// Progress implements [optim.FullBatchOptimizer]. Every draw is accepted, so their count stands for the objective.
+func (m *gibbsSampler) Progress() optim.Progress {
+	sweeps := float64(burnInSweeps + meanSweeps + 1)
+	if m.refits {
+		sweeps += refitSweeps
+	}
+	return optim.Progress{Objective: float64(m.passes), Done: min(1, float64(m.sweeps)/sweeps)}
 }

@@ -1,0 +1,51 @@
+package method
+
+import (
+	"parley/internal/job/compat"
+	"parley/internal/numeric/objective"
+	"parley/internal/param"
+	"parley/method/fm/gibbs"
+	"parley/method/fm/stagewise"
+	"parley/method/linear/newton"
+	"parley/ps"
+	"parley/ps/optim"
+	"parley/trainer"
+)
+
+// fullBatch is the Method of an optim.FullBatchOptimizer.
+type fullBatch struct{ optim.FullBatch }
+
+func (p fullBatch) Server(span param.Span) ps.Method {
+	return ps.OptimizerMethod{FullBatch: p.On(int(span.Lo), span.Len())}
+}
+
+func (p fullBatch) Worker(h *trainer.Host) trainer.FullBatch {
+	return trainer.NewOptimizerWorkers(h, p.Terms())
+}
+
+func newNewton(s Settings) (Method, error) {
+	p, err := newton.New(s.newton())
+	return fullBatch{p}, err
+}
+
+func newStagewise(s Settings) (Method, error) {
+	m := &s.Job.Model
+	width, _ := m.FactorWidth()
+	p, err := stagewise.New(stagewise.Settings{Linear: s.newton(), Block: width, Outputs: m.Outputs, Seed: s.Job.Run.Seed,
+		Classes: m.RowLoss().Labels != objective.Numbers, Unpaired: m.Unpaired})
+	return fullBatch{p}, err
+}
+
+func newGibbs(s Settings) (Method, error) {
+	m := &s.Job.Model
+	width, _ := m.FactorWidth()
+	p, err := gibbs.New(gibbs.Settings{Block: width, Seed: s.Job.Run.Seed,
+		Classes: m.RowLoss().Labels != objective.Numbers, Refit: s.Job.Has(compat.RevisedSolvers)})
+	return fullBatch{p}, err
+}
+
+func (s Settings) newton() newton.Settings {
+	j := s.Job
+	return newton.Settings{Kind: j.Optimizer.Kind, L1: j.Model.L1, L2: j.Model.L2, Tolerance: j.Run.Tolerance,
+		Parts: j.Run.Parts, Passes: j.Run.Epochs, Solver: j.Run.Solver}
+}
