@@ -67,7 +67,7 @@ func TestImage(t *testing.T) {
 	})
 	t.Run("has the notices of code and data within modules", func(t *testing.T) {
 		notices := extract(t, layer, "licenses/parley")
-		for _, want := range []string{"Moshier", "Gene Diaz", "Savoy", "scikit-learn", "Martin Porter",
+		for _, want := range []string{"Moshier", "Gene Diaz", "Savoy", "Lucene", "scikit-learn", "Martin Porter",
 			"https://proxy.golang.org/github.com/hashicorp/memberlist/@v/", "ca-certificates.crt"} {
 			if !bytes.Contains(notices, []byte(want)) {
 				t.Errorf("the licenses do not mention %s", want)

@@ -1,65 +1,44 @@
 package lexicon
 
 import (
+	"embed"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
-	"github.com/blevesearch/bleve/v2/analysis/lang/ar"
-	"github.com/blevesearch/bleve/v2/analysis/lang/cs"
-	"github.com/blevesearch/bleve/v2/analysis/lang/da"
-	"github.com/blevesearch/bleve/v2/analysis/lang/de"
-	"github.com/blevesearch/bleve/v2/analysis/lang/es"
-	"github.com/blevesearch/bleve/v2/analysis/lang/fi"
-	"github.com/blevesearch/bleve/v2/analysis/lang/fr"
-	"github.com/blevesearch/bleve/v2/analysis/lang/hu"
-	"github.com/blevesearch/bleve/v2/analysis/lang/id"
-	"github.com/blevesearch/bleve/v2/analysis/lang/it"
-	"github.com/blevesearch/bleve/v2/analysis/lang/nl"
-	"github.com/blevesearch/bleve/v2/analysis/lang/no"
-	"github.com/blevesearch/bleve/v2/analysis/lang/pt"
-	"github.com/blevesearch/bleve/v2/analysis/lang/ro"
-	"github.com/blevesearch/bleve/v2/analysis/lang/ru"
-	"github.com/blevesearch/bleve/v2/analysis/lang/sv"
-	"github.com/blevesearch/bleve/v2/analysis/lang/tr"
 	"github.com/zoomio/stopwords"
 
 	"parley/internal/text"
 )
 
+// bundledLists has a file of stop words for each of most languages. Comments name the authors and the license.
+//
+//go:embed stopwords/*.txt
+var bundledLists embed.FS
+
 // stopLists has the core stop words of each language, by which it is detected.
 var stopLists = sync.OnceValue(func() map[string][]string {
-	return map[string][]string{
-		"arabic":     parseList(ar.ArabicStopWords),
-		"chinese":    parseList([]byte(stopwords.StopWordsZh)),
-		"czech":      parseList(cs.CzechStopWords),
-		"danish":     parseList(da.DanishStopWords),
-		"dutch":      parseList(nl.DutchStopWords),
-		"english":    text.EnglishStopWords(),
-		"finnish":    parseList(fi.FinnishStopWords),
-		"french":     parseList(fr.FrenchStopWords),
-		"german":     parseList(de.GermanStopWords),
-		"hindi":      parseList([]byte(stopwords.StopWordsHi)),
-		"hungarian":  parseList(hu.HungarianStopWords),
-		"indonesian": parseList(id.IndonesianStopWords),
-		"italian":    parseList(it.ItalianStopWords),
-		"japanese":   parseList([]byte(stopwords.StopWordsJa)),
-		"korean":     parseList([]byte(stopwords.StopWordsKo)),
-		"norwegian":  parseList(no.NorwegianStopWords),
-		"portuguese": parseList(pt.PortugueseStopWords),
-		"romanian":   parseList(ro.RomanianStopWords),
-		"russian":    parseList(ru.RussianStopWords),
-		"spanish":    parseList(es.SpanishStopWords),
-		"swedish":    parseList(sv.SwedishStopWords),
-		"turkish":    parseList(tr.TurkishStopWords),
+	lists := map[string][]string{
+		"chinese":  parseList(stopwords.StopWordsZh),
+		"english":  text.EnglishStopWords(),
+		"hindi":    parseList(stopwords.StopWordsHi),
+		"japanese": parseList(stopwords.StopWordsJa),
+		"korean":   parseList(stopwords.StopWordsKo),
 	}
+	files, _ := bundledLists.ReadDir("stopwords") // embedded files can always be read
+	for _, file := range files {
+		list, _ := bundledLists.ReadFile("stopwords/" + file.Name())
+		lists[strings.TrimSuffix(file.Name(), ".txt")] = parseList(string(list))
+	}
+	return lists
 })
 
-func parseList(list []byte) []string {
+// parseList returns the words of a list, in which | and # begin comments.
+func parseList(list string) []string {
 	comments := regexp.MustCompile(`[|#].*`)
-	return text.Words(strings.Fields(comments.ReplaceAllString(string(list), "")))
+	return text.Words(strings.Fields(comments.ReplaceAllString(list, "")))
 }
 
 // longLists add adverbs, numerals and general verbs, which the core lists lack, and which would lead topics too.
@@ -128,7 +107,7 @@ func lettersOf(languages []string) map[string]string {
 func stopWords(languages ...string) (words []string) {
 	kept := strings.Fields(subjects)
 	for _, language := range languages {
-		more := slices.DeleteFunc(parseList([]byte(longLists[language])), func(w string) bool { return slices.Contains(kept, w) })
+		more := slices.DeleteFunc(parseList(longLists[language]), func(w string) bool { return slices.Contains(kept, w) })
 		words = slices.Concat(words, stopLists()[language], more)
 	}
 	return words
