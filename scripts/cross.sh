@@ -4,11 +4,11 @@
 #   scripts/cross.sh [CHECK...]    by default all but the last:
 #     neon       builds the kernels for linux/arm64, and tests them if qemu-aarch64 is installed (Debian: qemu-user)
 #     windows    builds the package model and its tests for windows/amd64
-#     darwin     builds the command for darwin/arm64, and the kernels for darwin/amd64. Checks that darwin/amd64 and
-#                linux/arm64 have no file of this module that neither darwin/arm64 nor linux/amd64 compiles
+#     darwin     builds the command for darwin/arm64, and the kernels for darwin/amd64
 #     rest       builds the command for darwin/amd64 and linux/arm64, and the package model for windows/arm64
 #
-# With an empty build cache, each build of the command takes minutes. scripts/same-bits.sh compares whole models on arm64.
+# With an empty build cache, each build of the command takes minutes. So scripts/test.sh --all runs only neon, and checks
+# the types of the other builds (TestOtherPlatforms). scripts/same-bits.sh compares whole models on arm64.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export CGO_ENABLED=0 LC_ALL=C
@@ -17,24 +17,6 @@ export CGO_ENABLED=0 LC_ALL=C
 go_for() {
 	echo "$1: go ${*:2}"
 	GOOS=${1%/*} GOARCH=${1#*/} go "$2" -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' "${@:3}"
-}
-
-# sources OS/ARCH... prints this module's files that the command has on some of the targets.
-sources() {
-	local target files='{{range .GoFiles}}{{println $.Dir .}}{{end}}{{range .SFiles}}{{println $.Dir .}}{{end}}'
-	for target; do
-		GOOS=${target%/*} GOARCH=${target#*/} go list -deps -f "{{if and .Module .Module.Main}}$files{{end}}" ./cmd/parley || exit
-	done | sort -u
-}
-
-check_sources() {
-	local compiled others
-	compiled=$(sources linux/amd64 darwin/arm64)
-	others=$(sources linux/arm64 darwin/amd64)
-	if grep -vxFf <(echo "$compiled") <<<"$others"; then
-		echo "only the check rest compiles the files above: add their packages to the script" >&2
-		exit 1
-	fi
 }
 
 test_neon() {
@@ -59,7 +41,6 @@ for check; do
 	darwin)
 		go_for darwin/arm64 build -o /dev/null ./cmd/parley
 		go_for darwin/amd64 build ./internal/linalg/...
-		check_sources
 		;;
 	rest)
 		go_for darwin/amd64 build -o /dev/null ./cmd/parley

@@ -2,9 +2,9 @@
 # Runs the checks and tests. Each step prints its time. A failed step does not stop the others: the failed steps are
 # listed at the end, and the exit code is 1.
 #
-#   scripts/test.sh         the quick run: gofmt, vet, layers, and go test -short of every package. Needs only Go.
-#   scripts/test.sh --all   the quick run, then the full tests, the race detector, staticcheck, generated code, Python,
-#                           the nested modules and the builds for other platforms.
+#   scripts/test.sh         the quick run: gofmt, vet, and go test -short of every package. Needs only Go.
+#   scripts/test.sh --all   the same checks with the full tests, the race detector, staticcheck, generated code, Python,
+#                           the nested modules, the NEON kernels, and the types of the builds for other platforms.
 #
 # --all skips what the machine cannot run: the race detector without a C compiler, Python without python3, the browser
 # tests without Chromium, and a nested module whose dependencies cannot be downloaded.
@@ -130,7 +130,7 @@ other_packages() {
 		if grep -qE '^\s*go [a-z]|"sync(/atomic)?"|/errgroup"|/linalg/parallel"' "$dir"/*.go; then
 			kind=concurrent
 		elif ! grep -qE 'testing\.Short\(|/eventqueue"|/postgrestest"' "$dir"/*.go; then
-			continue # the quick run has all its tests
+			continue # -short leaves out none of its tests
 		fi
 		if [ "$kind" = "$1" ]; then echo ".${dir#"$PWD"}"; fi
 	done
@@ -144,6 +144,17 @@ test_others() {
 	"${@:2}" $packages
 }
 
+# test_short_only runs the short tests of the packages that no other step of --all tests in full. It includes those with
+# tests that the race detector turns off.
+test_short_only() {
+	local full packages
+	full=$(other_packages concurrent && other_packages sequential)
+	full=$(go list -f '{{.Dir}}' "${real_time[@]}" "${cpu_bound[@]}" ./internal/testing/layers && sed "s|^\.|$PWD|" <<<"$full")
+	packages=$(go list -f '{{.Dir}}' ./... | grep -vxF "$full" && grep -rlE --include='*_test.go' '^//go:build !race' "$PWD" | xargs dirname)
+	# shellcheck disable=SC2046
+	go_test -short $(sort -u <<<"$packages")
+}
+
 # test_cpu_bound runs the tests that the race detector has skipped. Only the packages that have one are linked.
 test_cpu_bound() {
 	local dir dirs packages=()
@@ -154,7 +165,7 @@ test_cpu_bound() {
 	go_test -p 1 -run "^$cpu_bound_tests\$" "${packages[@]}"
 }
 
-# test_binary runs the tests of the command that the quick run has skipped or shortened. They mostly wait for timeouts,
+# test_binary runs the tests of the command that -short has skipped or shortened. They mostly wait for timeouts,
 # so one more of them runs than there are cores.
 test_binary() {
 	local names
@@ -209,7 +220,8 @@ go_background() {
 
 build_background() {
 	step "Python lint, types and wheel" scripts/python.sh --or-skip --no-tests
-	step "other platforms" scripts/cross.sh
+	step "layers and other platforms" go_test ./internal/testing/layers
+	step "NEON kernels" scripts/cross.sh neon
 }
 
 other_modules() {
@@ -218,17 +230,16 @@ other_modules() {
 	step "browser" nested node/httpapi/browsertest
 }
 
-if [ $# = 1 ]; then
-	export PARLEY_SHORTENED=$work/shortened
-	mkdir "$PARLEY_SHORTENED"
-fi
-
 step "gofmt" check_format
 step "go vet" go vet ./...
-step "layers" go_test ./internal/testing/layers
-step "go test -short" go_test -short ./...
-[ $# = 1 ] || finish
-echo "the quick run took $SECONDS s"
+if [ $# = 0 ]; then
+	step "go test -short" go_test -short ./...
+	finish
+fi
+
+export PARLEY_SHORTENED=$work/shortened
+mkdir "$PARLEY_SHORTENED"
+step "short tests of the command and of the simple packages" test_short_only
 
 start_background 19 go_background
 start_background 19 build_background

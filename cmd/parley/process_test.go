@@ -62,7 +62,7 @@ func skipIfShort(t *testing.T) {
 }
 
 // isShort stands for testing.Short in this package. It also records the test as a file in the directory
-// PARLEY_SHORTENED, so that scripts/test.sh --all repeats only the tests that the quick run has shortened or skipped.
+// PARLEY_SHORTENED, so that scripts/test.sh --all repeats only the tests that -short has shortened or skipped.
 func isShort(t *testing.T) bool {
 	if dir := os.Getenv("PARLEY_SHORTENED"); dir != "" && testing.Short() {
 		name, _, _ := strings.Cut(t.Name(), "/")
