@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/job/kind"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
@@ -233,15 +234,15 @@ func singleClassHint(rows job.Source) string {
 const maxTransform, maxLegacyTransform = 500_000_000, 300_000_000
 
 // checkTransform rejects dictionaries before training that could not be saved after it.
-func checkTransform(train *plan.Manifest, legacy bool) error {
+func checkTransform(j *job.Job, train *plan.Manifest) error {
 	limit := maxTransform
-	if legacy {
+	if !j.Has(compat.SplitScan) {
 		limit = maxLegacyTransform
 	}
 	if len(train.Transform) <= limit {
 		return nil
 	}
-	if train.Users > 0 {
+	if j.Model.About().IDsOnly {
 		return param.Errorf(param.Invalid, "%s: the ids of %d users and %d items take %d MB, and the limit is %d MB: use shorter ids, or leave out inactive users",
 			train.Files[0].Path, train.Users, train.Columns, len(train.Transform)/1e6, limit/1_000_000)
 	}

@@ -94,7 +94,7 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 	t.enter(Saving)
 	t.planner.recordL2()
 	t.model.record(sums)
-	if t.job.Model.About().Events { // the first units are those of the training rows
+	if t.job.Model.About().PartsOnWorkers { // the first units are those of the training rows
 		t.model.trainers = nil
 		for _, u := range t.units.list[:t.job.Run.Workers] {
 			t.model.trainers = append(t.model.trainers, u.address)

@@ -94,7 +94,7 @@ func (t *trainingWorkflow) work() (done, whole float64, limit bool) {
 // converges reports whether the job may end before its last epoch.
 func (t *trainingWorkflow) converges() bool {
 	j := t.job
-	return j.Run.Stop != nil || j.Method().FullBatch() && !j.Model.FixedTrees() && !j.Model.About().Events || j.Model.Tolerance > 0
+	return j.Run.Stop != nil || j.Method().Optimizer || j.Model.Tolerance > 0 || j.Model.ChoosesEpochs()
 }
 
 func (t *trainingWorkflow) describe(o *Status, now time.Time) {

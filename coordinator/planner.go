@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 
 	"parley/internal/feature"
@@ -142,23 +141,9 @@ func (x *planner) emitDecisions(all []json.RawMessage) {
 	}
 }
 
-func describeRows(m *plan.Manifest) string {
-	text := fmt.Sprintf("%d rows, %d columns", m.Rows, m.Columns)
-	if m.Users > 0 {
-		text = fmt.Sprintf("%d events, %d users, %d items", m.Rows, m.Users, m.Columns)
-	}
-	if m.Nonzeros > 0 {
-		text += fmt.Sprintf(", %d nonzeros", m.Nonzeros)
-	}
-	if m.Filtered > 0 {
-		text += fmt.Sprintf(", without %d rows that where excludes", m.Filtered)
-	}
-	return text
-}
-
 // profileEvent describes the data that a node has scanned.
 func profileEvent(by param.NodeID, train, test *plan.Manifest) Event {
-	text := describeRows(train)
+	text := train.Describe()
 	if train.Table != nil {
 		text += ", " + train.Table.String()
 	}

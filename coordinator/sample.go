@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
@@ -15,7 +14,7 @@ import (
 // baseline for drift. It is the last step of fitting, since it needs the final manifest.
 func (x *fitter) startSampling(train, test *plan.Manifest) {
 	x.begin(&featureFit{trainScan: train, testScan: test, concluding: true})
-	if !x.job.Model.About().Events {
+	if !x.job.Model.About().IDsOnly { // drift is that of features
 		x.units.push(plan.SetBaseline, 0, 0)
 	}
 	x.units.push(plan.SetSample, 0, 0)
@@ -74,7 +73,7 @@ func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 
 // planJob plans the job over its final manifests.
 func (x *fitter) planJob(train, test *plan.Manifest) {
-	if err := checkTransform(train, !x.job.Has(compat.SplitScan)); err != nil {
+	if err := checkTransform(x.job, train); err != nil {
 		x.fail(err)
 		return
 	}

@@ -32,7 +32,8 @@ func (o *modelSaver) record(sums map[plan.Set]*metric.Summary) {
 func (o *modelSaver) save(epochs int) {
 	metrics := o.metrics()
 	for _, set := range []plan.Set{plan.SetTrain, plan.SetTest, plan.SetHoldout} {
-		if metrics[set] != nil && (len(metrics[set]) > 0 || !o.job.Model.About().Events) {
+		// Rankings leave out the items that a user has had, so the training rows, and possibly others, have no metrics.
+		if metrics[set] != nil && (len(metrics[set]) > 0 || !o.job.Model.About().Recommends) {
 			o.emit(Event{Kind: "evaluation", Epoch: epochs, Set: set, Metrics: metrics[set], Message: describeMetrics(set, metrics[set])})
 		}
 	}

@@ -117,7 +117,7 @@ func (s *streamWorkflow) prepare(from *member, head *plan.Manifest) {
 	}
 	s.source.headFault = ""
 	profile := profileEvent(from.Node, head, nil)
-	profile.Message = "the head of the stream, which fixes the features and their scales: " + describeRows(head)
+	profile.Message = "the head of the stream, which fixes the features and their scales: " + head.Describe()
 	if !s.planner.planFor(head, nil, nil, profile) {
 		return
 	}

@@ -51,9 +51,8 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	}
 	l.cache = newShardCache(limit)
 	l.shardsPerBlock = l.shardsOfBlock(text, blockBytes)
-	// Trees and als read their rows once, and typed rows are converted faster than they are cached, unless shards are tiny.
-	once := l.source.Spec.Trees || l.source.Spec.User != ""
-	if once && l.schema.format == typedFormat && plan.ShardRows(l.manifest.Rows) >= blockRows/2 {
+	// For a single pass, typed rows are converted faster than they are cached, unless shards are tiny.
+	if l.source.ReadOnce && l.schema.format == typedFormat && plan.ShardRows(l.manifest.Rows) >= blockRows/2 {
 		l.disk, l.bypassCache, l.shardsPerBlock = nil, true, 1
 	}
 }

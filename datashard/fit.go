@@ -43,12 +43,11 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 const maxCachedUnits = 1024
 
 // MergedUnits returns how many units one call of FitEncoded may take. Their size is bounded, since dictionaries can be
-// as large as the data. The statistics of data.split describe a single unit. Only text and events are worth merging: the
-// values of a large categorical column rarely recur.
+// as large as the data. The statistics of data.split describe a single unit. Merging pays only if values recur.
 func (f *Fitter) MergedUnits() int {
 	const mostUnits, mostBytes = 16, 128 << 20
 	m := f.rows.manifest
-	if m.Folds != nil || f.rows.source.Spec.Text == nil && f.rows.source.Spec.User == "" {
+	if m.Folds != nil || !f.rows.source.Spec.ValuesRecur() {
 		return 1
 	}
 	fitting := mostBytes * int64(plan.Units(len(m.Shards))) / max(1, f.rows.textBytes())

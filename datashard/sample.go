@@ -54,7 +54,7 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 }
 
 // loadSample yields all rows, in the order in which they join a sample of some size. Whole shards suffice for scales, and
-// are cached for training. But the bins of trees must cover sorted data, which takes many short runs.
+// are cached for training. But quantiles must cover sorted data, which takes Source.ShortRuns.
 func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CSR, error] {
 	const mostRuns, leastSpacing = 4096, 256 // each run takes reading a block
 	m := l.manifest
@@ -63,7 +63,7 @@ func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CS
 		width = max(width, int64(l.transform.Features()))
 	}
 	size = min(size, sampleNonzeros/width)
-	if !l.source.Spec.Trees || m.Rows <= size {
+	if !l.source.ShortRuns || m.Rows <= size {
 		return l.loadEach(ctx, plan.SampleOrder(m))
 	}
 	return loadGroups(ctx, spreadRuns(m.Rows, 1+size/min(mostRuns, 1+m.Rows/leastSpacing)), l.LoadRun)

@@ -36,7 +36,7 @@ func TestSampleOfSortedRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := openAs(t, Source{Path: write(t, "x.csv", "y,x\n"+text.String()), Spec: datastats.SpecFor(j)}, Options{})
+	d := openAs(t, Source{Path: write(t, "x.csv", "y,x\n"+text.String()), Spec: datastats.SpecFor(j), ShortRuns: true}, Options{})
 	manifestOf(t, d)
 	s, err := d.last.SampleOf(t.Context(), &j.Data, nil, size)
 	if err != nil || s.Rows.Rows() > 2*size {

@@ -36,6 +36,8 @@ type Source struct {
 	Classes string
 	// Spec defines the features and the label.
 	Spec feature.Spec
+	// ReadOnce says that training reads each row only once. ShortRuns asks for samples of many short runs of rows.
+	ReadOnce, ShortRuns bool
 	// Fitted, if not nil, has a trained model's preprocessing, which is applied instead of fitting Spec.
 	Fitted *FittedInput
 	// Like, if not nil, is the manifest of the head of a stream that these rows belong to. Spec is that of its job. Scan

@@ -56,7 +56,7 @@ func NewScorer(stored *artifact.Model) (*Scorer, error) {
 		return nil, err
 	}
 	s := &Scorer{Stored: stored, Job: j, Classes: stored.Classes(), Threshold: stored.Threshold, centers: scaling.Centering(stored.Centers)}
-	if kind.Of(stored.Kind).Events {
+	if kind.Of(stored.Kind).Recommends {
 		s.Output = Items
 		s.Recommender, err = recommend.Open(stored)
 		return s, err

@@ -212,7 +212,7 @@ func (o convertOptions) source(path string) (s datashard.Source, labels objectiv
 	case o.bits != 0:
 		s.Spec.Hash = &job.Hash{Bits: o.bits}
 	}
-	if model.About().Events {
+	if model.About().IDsOnly {
 		return s, labels, usageErrorf("model.kind %s has no features: convert the events without --job and --model, or get the vectors with parley model export --to npz", model.Kind)
 	}
 	labels = model.RowLoss().Labels

@@ -99,13 +99,13 @@ func (m *shownModel) read(top int, file string, draw bool) (err error) {
 	if err != nil {
 		return err
 	}
-	if kind.Of(m.Kind).Trees {
+	if m.Kind == "gbdt" {
 		if m.Summary, err = trees.Summarize(m.Model); err != nil || !draw {
 			return err
 		}
 		return m.writePage(file, "Trees of ", m.Summary.Parts())
 	}
-	if kind.Of(m.Kind).Events {
+	if kind.Of(m.Kind).Recommends {
 		if m.Recommender, err = recommend.Summarize(m.Model, top); err != nil || !draw {
 			return err
 		}
@@ -162,7 +162,7 @@ func (m shownModel) printOverview(out io.Writer, j *job.Job, top, columns int) e
 // describeModel returns a phrase such as "a binary classifier (logistic) that predicts churned".
 func describeModel(j *job.Job) string {
 	m, name := &j.Model, j.Model.Kind
-	if m.About().Events {
+	if m.About().Recommends {
 		return fmt.Sprintf("a recommender (%s) for the users in %q and the items in %q", name, j.Data.User, j.Data.Item)
 	}
 	if !m.About().Supervised() {
@@ -190,9 +190,9 @@ func describeModel(j *job.Job) string {
 // describeHoldout returns a space and a sentence about the rows on which a model is measured, or "".
 func describeHoldout(j *job.Job) string {
 	switch d := &j.Data; {
-	case d.Test != nil || j.IsStream() || !j.Model.About().Supervised() && !j.Model.About().Events:
+	case d.Test != nil || j.IsStream() || j.Model.About().HasTopics():
 		return ""
-	case d.Holdout == 0 && j.Model.About().Events:
+	case d.Holdout == 0 && j.Model.About().Recommends:
 		return " No events were held out (data.holdout), so there are no metrics."
 	case d.Holdout == 0:
 		return " No rows were held out (data.holdout), so expect worse metrics on new rows."

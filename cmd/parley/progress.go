@@ -303,7 +303,7 @@ func printNextCommands(out io.Writer, j *job.Job, model string) {
 	switch k := j.Model.About(); {
 	case k.HasTopics():
 		use, show = "transform", "topics"
-	case k.Events:
+	case k.Recommends:
 		use, arguments = "recommend", "--out top10.csv"
 	}
 	display.Fprintf(out, "\nnext: parley %s %s %s\n      parley %s %s\n", use, model, arguments, show, model)

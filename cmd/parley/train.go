@@ -165,10 +165,10 @@ func train(ctx context.Context, o trainOptions, path string, overrides []string)
 	return launch(ctx, o, j, false)
 }
 
-// printJob prints a job for --dry-run. That of trees holds placeholders, which are shown as auto or left out.
+// printJob prints a job for --dry-run. If it has placeholders, they are shown as auto or left out.
 func printJob(j *job.Job) error {
-	text := j.Public().Canonical()
-	if !j.Model.About().Trees {
+	text, placeholders := j.Public().Canonical(), j.Model.About().Placeholders
+	if placeholders == nil {
 		return printJSON(os.Stdout, json.RawMessage(text))
 	}
 	var shown map[string]any
@@ -185,7 +185,7 @@ func printJob(j *job.Job) error {
 		section, name := locate(key)
 		section[name] = "auto"
 	}
-	for _, key := range []string{"model.auto_keys", "model.penalize_bias", "optimizer.kind", "run.epochs", "run.batch"} {
+	for _, key := range placeholders {
 		section, name := locate(key)
 		delete(section, name)
 	}

@@ -73,9 +73,10 @@ func trainOnData(ctx context.Context, o trainOptions, path string, overrides []s
 	}
 	o.jobFile = filepath.Join(dir, draftFile)
 	err = launchDraft(ctx, o, j, text)
-	if d := &j.Data; err == nil && j.Model.About().Trees && d.Holdout > 0 && d.Split != nil && d.Split.Time != "" && j.Run.Stop == nil {
-		warnf("The latest rows were held out, and trees do not extrapolate. Before you predict later rows, fit all of them with: "+
-			"parley train %s --force data.holdout=null", quoted(o.jobFile))
+	d, flat := &j.Data, j.Model.About().FlatOutside
+	if err == nil && flat != "" && d.Holdout > 0 && d.Split != nil && d.Split.Time != "" && j.Run.Stop == nil {
+		warnf("The latest rows were held out, and %s do not extrapolate. Before you predict later rows, fit all of them with: "+
+			"parley train %s --force data.holdout=null", flat, quoted(o.jobFile))
 	}
 	return err
 }
@@ -88,7 +89,7 @@ func mayMeanDocuments(given *job.Job, overrides []string) bool {
 		return false
 	}
 	label := given.Data.Label.Column
-	topics := given.Model.Kind != "" && !given.Model.About().Supervised() && !given.Model.About().Events
+	topics := given.Model.Kind != "" && !given.Model.About().Supervised() && !given.Model.About().IDsOnly
 	return (label == "folder" || topics) && job.HoldsDocumentsWith(given.Data.Train.Path, cmp.Or(label, "text"))
 }
 

@@ -29,7 +29,7 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 	if r.packed != nil && r.packed.of == train {
 		return r.packed
 	}
-	transform, legacy := r.compressedTransform(train), !r.job.Has(compat.SplitScan)
+	transform, legacy, about := r.compressedTransform(train), !r.job.Has(compat.SplitScan), r.job.Model.About()
 	r.packed = &packedManifests{of: train, transform: transform,
 		manifests: sync.OnceValues(func() ([]byte, []byte) {
 			switch packed := rpc.PackManifest(train, transform()); {
@@ -41,9 +41,9 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 				return packed, rpc.PackManifest(test, transform())
 			}
 		}),
-		files: sync.OnceValue(func() []byte { return packFiles(report.ModelFiles(train), transform(), legacy) }),
+		files: sync.OnceValue(func() []byte { return packFiles(report.ModelFiles(about, train), transform(), legacy) }),
 		vocabulary: sync.OnceValue(func() []byte {
-			if names, ok := report.ModelFiles(train)[artifact.VocabularyFile]; ok {
+			if names, ok := report.ModelFiles(about, train)[artifact.VocabularyFile]; ok {
 				return rpc.Pack(names)
 			}
 			return nil

@@ -43,8 +43,8 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 }
 
 // ModelFiles returns the other files of a model by name: the feature transform and the vocabulary.
-func ModelFiles(train *plan.Manifest) map[string][]byte {
-	if train.Users > 0 { // events have no vocabulary, and their ids are slow to decode
+func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
+	if k.IDsOnly { // ids are no vocabulary, and are slow to decode
 		return map[string][]byte{artifact.TransformFile: train.Transform}
 	}
 	files := map[string][]byte{}

@@ -118,7 +118,7 @@ func (d *jobDraft) findEvents() error {
 	s, given := d.survey, d.given
 	e, open := s.eventRoles(&given.Data), given.Model.Kind == ""
 	switch {
-	case given.Model.About().Events, open && given.Data.User+given.Data.Item != "":
+	case given.Model.About().IDsOnly, open && given.Data.User+given.Data.Item != "":
 		mayBeID := func(c *Column) bool { return c.Distinct > 2 && (c.Type == Integer || c.Type == Category) }
 		e.guess(&e.user, mayBeID)
 		e.guess(&e.item, mayBeID)

@@ -27,7 +27,7 @@ func (s *Survey) DraftFor(given *job.Job, richest TableModel) (text []byte, note
 	d := &jobDraft{survey: s, given: given, direct: true, curves: given.Model.Kind == "" && richest >= AdditiveModel}
 	// For trees and fm, model.l2 would mean something else than the user expects.
 	d.mayFactorize = d.curves && richest == TreeModel && given.Model.L2 == 0
-	d.trees = given.Model.About().Trees || d.mayFactorize && s.SuitsTrees()
+	d.trees = given.Model.About().OrderOnly || d.mayFactorize && s.SuitsTrees()
 	if err := d.prepare(); err != nil {
 		return nil, nil, err
 	}

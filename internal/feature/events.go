@@ -48,6 +48,10 @@ func (t *Transform) Events() *Events { return t.events }
 // hasEvents reports whether the rows are events.
 func (r *featureConfig) hasEvents() bool { return r.User != "" }
 
+// ValuesRecur reports whether the large dictionaries of different rows overlap much. That is so for terms and for the
+// ids of events, but the values of a large categorical column rarely recur.
+func (s *Spec) ValuesRecur() bool { return s.Text != nil || s.User != "" }
+
 // events compiles data.user and data.item.
 func (c *planCompiler) events() {
 	c.has("data.user", c.spec.User)

@@ -40,7 +40,7 @@ func (j *Job) additiveKey() string {
 	switch {
 	case j.Model.GAM:
 		return "model.gam"
-	case i < 0 || j.Model.About().Trees:
+	case i < 0 || j.Model.About().Monotone:
 		return ""
 	case j.Data.Features[i].Spline != 0:
 		return join(itemOf("data.features", i), "spline")

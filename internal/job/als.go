@@ -42,11 +42,11 @@ func (c *checker) events(j *Job) {
 	if c.isBad("model.kind") {
 		return
 	}
-	name, wanted := j.Model.Kind, j.Model.About().Events
+	name, wanted := j.Model.Kind, j.Model.About().IDsOnly
 	for _, key := range []string{"user", "item"} {
 		switch path, column := join("data", key), fieldOf(reflect.ValueOf(j.Data), key).String(); {
 		case !wanted && column != "":
-			kinds := kind.Names(func(k *kind.Kind) bool { return k.Events })
+			kinds := kind.Names(func(k *kind.Kind) bool { return k.IDsOnly })
 			c.faultOr(setting("model.kind", kinds...), path, "does nothing for model.kind %s, only for %s; remove it, or set the kind", name, orList(kinds))
 		case !wanted:
 		case column == "":

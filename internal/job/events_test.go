@@ -9,7 +9,7 @@ import (
 
 // withKind returns the overrides that give the minimal job a model kind.
 func withKind(name string) []string {
-	if kind.Of(name).Events {
+	if kind.Of(name).IDsOnly {
 		return []string{"model.kind=" + name, "data.train.format=csv", "data.user=u", "data.item=i"}
 	}
 	return []string{"model.kind=" + name}

@@ -136,11 +136,11 @@ var foreignValues = map[string]string{
 
 // foreignKeysFor returns the rows that have a name, first those of the tools that are like the kind.
 func foreignKeysFor(k *kind.Kind, name string) []foreignKey {
-	if rows := foreignKeysNamed(foreignALSKeys, name); rows != nil && k.Events {
+	if rows := foreignKeysNamed(foreignALSKeys, name); rows != nil && k.Name == "als" {
 		return rows
 	}
 	general, trees := foreignKeysNamed(foreignKeys, name), foreignKeysNamed(foreignTreeKeys, name)
-	if general == nil || k.Trees {
+	if general == nil || k.Name == "gbdt" {
 		return append(trees, general...)
 	}
 	return general

@@ -33,9 +33,8 @@ func (o *TreeOptions) applyDefaults(d *decoder, j *Job) {
 	}
 }
 
-// FixedTrees reports whether the job file sets model.trees.
-func (o *TreeOptions) FixedTrees() bool {
-	return o.Trees > 0 && !slices.Contains(o.AutoKeys, "model.trees")
+func (o *TreeOptions) choosesEpochs() bool {
+	return o.Trees == 0 || slices.Contains(o.AutoKeys, "model.trees")
 }
 
 func (o *TreeOptions) check(c *checker, j *Job) {

@@ -67,10 +67,18 @@ type (
 	defaulter interface{ applyDefaults(*decoder, *Job) }
 	// validator is also called for jobs that were not parsed, and so have no defaults.
 	validator interface{ check(*checker, *Job) }
+	// epochChooser implements Model.ChoosesEpochs.
+	epochChooser interface{ choosesEpochs() bool }
 )
 
 // About returns the model's entry in the table of kinds.
 func (m *Model) About() *kind.Kind { return kind.Of(m.Kind) }
+
+// ChoosesEpochs reports whether the job leaves the number of epochs to the kind's own validation.
+func (m *Model) ChoosesEpochs() bool {
+	o, ok := m.options().(epochChooser)
+	return ok && o.choosesEpochs()
+}
 
 // RowLoss returns the loss that training minimizes.
 func (m *Model) RowLoss() objective.Loss {

@@ -76,9 +76,9 @@ func applies(k *kind.Kind, path string) bool {
 	case path == "data.exposure":
 		return k.HasLoss(func(l objective.Loss) bool { return l.Labels == objective.Counts })
 	case path == "data.user" || path == "data.item":
-		return k.Events
-	case k.Events && (path == "model.init" || path == "run.epochs"):
-		return path == "run.epochs"
+		return k.IDsOnly
+	case path == "model.init":
+		return !k.NoWarmStart
 	case path == "data.offset":
 		return takesOffset(k)
 	case path == "run.tolerance" || path == "model.l1" || path == "model.gam" || path == "model.interactions":

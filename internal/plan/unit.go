@@ -80,9 +80,10 @@ const (
 )
 
 // evaluatesByWorker reports whether each unit of a set's evaluation has shards of one worker, whose trainer has
-// parsed them already. Otherwise units have consecutive shards. A unit of events has all users of one worker.
+// parsed them already. Otherwise units have consecutive shards. With kind.Kind.PartsOnWorkers a set has one
+// unit for each worker.
 func (p *Plan) evaluatesByWorker(set Set) bool {
-	return p.RowsOf(set) != SetTest && !p.redeals() || p.Job.Model.About().Events
+	return p.RowsOf(set) != SetTest && !p.redeals() || p.Job.Model.About().PartsOnWorkers
 }
 
 // EvaluationUnits returns the number of units in which a set is evaluated. m is the manifest of its data.
@@ -91,7 +92,7 @@ func (p *Plan) EvaluationUnits(set Set, m *Manifest) int {
 		return Units(len(m.Shards))
 	}
 	workers := p.Job.Run.Workers
-	if p.Job.Model.About().Events {
+	if p.Job.Model.About().PartsOnWorkers {
 		return workers
 	}
 	return len(m.Shards)/(workers*UnitShards)*workers + min(workers, len(m.Shards)%(workers*UnitShards))
@@ -121,8 +122,8 @@ func (p *Plan) evaluationShards(u Unit, m *Manifest) (shards []Shard) {
 }
 
 // Measured returns the shards of a unit that are evaluated: all, or a stratified sample. The sample is random, since
-// neighboring shards are often alike, and dated rows are periodic. That of trees is small, so it has only a run of rows
-// from each of more shards.
+// neighboring shards are often alike, and dated rows are periodic. With kind.Kind.ShortRuns it has only a run of
+// rows from each of more shards.
 func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 	shards, share := p.evaluationShards(u, m), 1
 	few := p.Job.Model.About().MeasuredRows
@@ -135,7 +136,7 @@ func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 		return shards
 	}
 	parts := int64(1)
-	if p.Job.Model.About().Trees {
+	if p.Job.Model.About().ShortRuns {
 		parts = int64(min(share, 16))
 		share /= int(parts)
 	}

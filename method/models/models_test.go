@@ -18,7 +18,7 @@ import (
 func TestEveryKind(t *testing.T) {
 	for _, name := range kind.Names(kind.All) {
 		k := kind.Of(name)
-		if k.Events { // it predicts no rows, and predict/recommend opens it
+		if k.Recommends { // it predicts no rows, and predict/recommend opens it
 			continue
 		}
 		losses := k.Losses

@@ -129,6 +129,7 @@ func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found *
 		}
 		s := stage.DatasetSource(source, data)
 		s.Spec, s.Legacy = datastats.SpecFor(j), !j.Has(compat.SplitScan)
+		s.ReadOnce, s.ShortRuns = j.Method().ReadsOnce, j.Model.About().ShortRuns
 		if s.Legacy {
 			return datashard.Open(w.ctx, s, options)
 		}

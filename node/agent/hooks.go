@@ -24,7 +24,7 @@ type (
 		Prepare(ctx context.Context, sample *choice.Sample, found *plan.SampleStatistics) error
 	}
 	tuner interface {
-		// Tune replaces the sample of a job on events, and returns its Manifest.Prepared. config has the rows, but no plan.
+		// Tune replaces the sample of a job, and returns its Manifest.Prepared. config has the rows, but no plan.
 		Tune(ctx context.Context, j *job.Job, train *plan.Manifest, config *trainer.Config) ([]byte, error)
 	}
 	initializer interface {

@@ -33,6 +33,7 @@ type allHooks interface {
 	measurer
 	report.Reporter
 	selfcheck.Warner
+	selfcheck.Adviser
 }
 
 // Hooks are optional, so one with a wrong name or signature would compile and never be called.
@@ -40,7 +41,7 @@ func TestEveryHookHasACaller(t *testing.T) {
 	models := append(kind.Names(kind.All), "{kind: linear, gam: true}", "{kind: linear, inference: true}")
 	for _, model := range models {
 		data := "a.csv"
-		if kind.Of(model).Events {
+		if kind.Of(model).IDsOnly {
 			data = "{train: a.csv, user: u, item: i}"
 		}
 		j, err := job.Parse("job.yaml", []byte("{data: "+data+", model: "+model+", output: out}"), nil)

@@ -81,9 +81,9 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 				"take the logarithm, or use data.exposure for a duration or a size", least, greatest, greatest-least)
 		}
 	}
-	trees := j.Model.About().Trees
-	if trees {
-		sample.Numbers = nil // which need no scales
+	scaled := !j.Method().RawRows
+	if !scaled {
+		sample.Numbers = nil
 	}
 	if err := w.requireForSample(sample); err != nil {
 		return found, err
@@ -96,10 +96,10 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 	if s == nil {
 		return found, nil
 	}
-	if !trees {
+	if scaled {
 		s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == objective.Classes)
 	}
-	if j.Has(compat.QuasiNewton) && !j.IsStream() && !trees {
+	if j.Has(compat.QuasiNewton) && !j.IsStream() && scaled {
 		s.Frequent = sample.Frequent()
 	}
 	s.Optimum = selfcheck.Optimum(shaped, sample, s)

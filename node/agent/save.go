@@ -130,8 +130,7 @@ func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save) (*parameterWriter
 	g := &parameterWriter{job: j, described: described, client: client, ranges: len(m.GetRanges()), layout: model.Layout(),
 		scaling: described.Scaling, finisher: conversionOf(j), correction: plan.Correction(j)}
 	// The penalties of ftrl are not on the scale of a mean loss, and a prior is not on the servers any more.
-	// The loss of events includes their penalty.
-	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && !j.Model.About().Events && (solver == nil || !solver.Prior) {
+	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && !j.Method().LossHasPenalty && (solver == nil || !solver.Prior) {
 		g.factors = g.scaling.Penalty(param.Key(g.layout.Keys()))
 		g.l1, g.l2 = g.factors.L1(j.Model.L1), j.Model.L2
 	}

@@ -10,6 +10,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -46,7 +47,8 @@ func (w *jobData) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
-	train.Manifest.Unsampled = j.Has(compat.Standardization) && j.Model.About().Supervised() || j.Model.About().Events
+	_, tunes := method.HooksOf(j).(tuner)
+	train.Manifest.Unsampled = j.Has(compat.Standardization) && j.Model.About().Supervised() || tunes
 	response := &parleyv1.Scanned{Train: rpc.Pack(train.Manifest), Fit: train.NeedsFit()}
 	if w.test == nil {
 		return response, nil

@@ -170,7 +170,7 @@ var causeNoise = regexp.MustCompile(`^node \S+: +(?:/\S+/)?|(^| )/\S+/`)
 func (j *Job) ShortCause() string { return causeNoise.ReplaceAllString(j.Cause, "$1") }
 
 // Recommends reports whether the model of a job ranks items.
-func (j *Job) Recommends() bool { return kind.Of(j.Kind).Events }
+func (j *Job) Recommends() bool { return kind.Of(j.Kind).Recommends }
 
 // Model names the kind of a job's model and its method, or what a task does.
 func (j *Job) Model() string {

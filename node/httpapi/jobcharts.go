@@ -89,7 +89,7 @@ func (p *jobView) lossCurves() (note string, series []chart.Series) {
 	note = "At the last accepted step, without the penalty. It can rise when the regularization changes."
 	if p.Method().Stochastic {
 		note = "Each epoch draws new parameters, so the loss does not fall steadily."
-	} else if p.Job.Recommends() {
+	} else if p.Method().LossHasPenalty {
 		note = "At the start of each epoch, with the penalty."
 	}
 	return note, []chart.Series{line("final fit", final[first:]), line("tuning, on part of the rows", search), line("first fit", final[:first])}

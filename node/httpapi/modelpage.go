@@ -124,14 +124,14 @@ func (a *api) copyModel(ctx context.Context, id, dir string) (*artifact.Model, e
 }
 
 func (v *modelView) draw(m *artifact.Model) error {
-	if kind.Of(m.Kind).Trees {
+	if m.Kind == "gbdt" {
 		summary, err := trees.Summarize(m)
 		if err == nil {
 			v.Effects = summary.Parts()
 		}
 		return err
 	}
-	if kind.Of(m.Kind).Events {
+	if kind.Of(m.Kind).Recommends {
 		summary, err := recommend.Summarize(m, shownItems)
 		if err == nil {
 			v.Effects = summary.Parts()

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/predict/export/lightgbm"
 	"parley/predict/export/onnx"
@@ -81,10 +80,10 @@ func Find(name string) (Format, error) {
 // Write writes m to w. A model that the format has no place for is rejected with
 // param.Invalid before anything is written; damage is param.Corrupt.
 func (f Format) Write(w io.Writer, m *artifact.Model) error {
-	if kind.Of(m.Kind).Trees && f.Name != "lightgbm" && f.Name != "npz" && f.Name != "safetensors" {
+	if m.Kind == "gbdt" && f.Name != "lightgbm" && f.Name != "npz" && f.Name != "safetensors" {
 		return param.Errorf(param.Invalid, "%s is not for the trees of %s: choose lightgbm, or score with parley predict or parley serve", f.Name, m.Kind)
 	}
-	if kind.Of(m.Kind).Events {
+	if m.Kind == "als" {
 		if f.Name != "npz" {
 			return param.Errorf(param.Invalid, "%s has no place for the users and items of %s: choose npz, or use parley recommend or parley serve", f.Name, m.Kind)
 		}

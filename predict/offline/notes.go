@@ -116,8 +116,8 @@ func (n Notes) ValueWarnings(m *artifact.Model, t *feature.Transform) (lines []s
 	}
 	if counts := unseen.List(true); counts != "" {
 		effect := "whose predictions are extrapolated"
-		if kind.Of(m.Kind).Trees {
-			effect = "which trees predict like the nearest values within it"
+		if flat := kind.Of(m.Kind).FlatOutside; flat != "" {
+			effect = "which " + flat + " predict like the nearest values within it"
 		}
 		lines = append(lines, "values far outside the training range, "+effect+": "+counts)
 	}

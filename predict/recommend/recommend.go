@@ -20,7 +20,7 @@ import (
 	"parley/method/als"
 )
 
-// Model is a model of kind.Kind.Events in memory.
+// Model is an als model in memory.
 type Model struct {
 	*feature.Events
 	saved      *als.Model

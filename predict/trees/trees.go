@@ -24,7 +24,7 @@ type Model struct {
 	Spans     []feature.Span     // by feature; of sparse rows they have only a name
 }
 
-// Read decodes a model of kind.Kind.Trees. It does not compare hashes.
+// Read decodes a gbdt model. It does not compare hashes.
 func Read(stored *artifact.Model) (*Model, error) {
 	j, err := stored.MadeBy()
 	if err != nil {
@@ -87,7 +87,7 @@ type Importance struct {
 	Splits  int     `json:"splits"`
 }
 
-// Summarize returns the summary of a model of kind.Kind.Trees.
+// Summarize returns the summary of a gbdt model.
 func Summarize(stored *artifact.Model) (*Summary, error) {
 	m, err := Read(stored)
 	if err != nil {

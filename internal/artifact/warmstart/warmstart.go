@@ -81,8 +81,8 @@ func adopt(m *artifact.Model, j *job.Job) error {
 		j.SetLoss(earlier.Model.Loss, earlier.Model.ExpectedLabel)
 	}
 	j.Model.ContinueLoss(&earlier.Model)
-	if a, b := earlier.Model.RowLoss(), j.Model.RowLoss(); j.Model.About().Trees && a.Labels != b.Labels {
-		return param.Errorf(param.Invalid, "%s has the loss %s, whose trees mean something else under the job's loss %s: set model.loss to %[2]s, or use another model", name, a.Name, b.Name)
+	if a, b, frozen := earlier.Model.RowLoss(), j.Model.RowLoss(), j.Model.About().FrozenParts; frozen != "" && a.Labels != b.Labels {
+		return param.Errorf(param.Invalid, "%s has the loss %s, whose %s mean something else under the job's loss %s: set model.loss to %[2]s, or use another model", name, a.Name, frozen, b.Name)
 	}
 	was, is := &earlier.Data, &j.Data
 	if is.Hash == nil && (j.IsStream() || earlier.IsStream()) { // streams hash by default, so neither job need say it

@@ -53,6 +53,14 @@ type Warner interface {
 	Warnings(*Result) []param.Warning
 }
 
+// Adviser is the hook of a kind to which the general advice on the optimizer and on model.l2 does not apply.
+type Adviser interface {
+	// TrainingAdvice says what may help a model that does not fit its training rows.
+	TrainingAdvice() string
+	// OverfitAdvice returns a clause that begins with ", or" and says what may help against overfitting, or "".
+	OverfitAdvice(*job.Job) string
+}
+
 // OfResult returns the warnings about a trained model: those of all supervised models, and then those of its kind.
 func OfResult(r *Result) (all []param.Warning) {
 	train := r.Summaries[plan.SetTrain]
@@ -164,9 +172,9 @@ func worseThanNull(r *Result, train *metric.Summary) *param.Warning {
 		if !ok || !(-null.gain() > max(aboveNull*null.loss, null.noise)) {
 			continue
 		}
-		name, advice := map[plan.Set]string{plan.SetTrain: "training"}[set], trainingAdvice(r.Plan.Job)
+		name, advice := map[plan.Set]string{plan.SetTrain: "training"}[set], r.trainingAdvice()
 		if name == "" {
-			name, advice = string(set), "the model overfits, or these rows differ from the training rows; "+overfitAdvice(r.Plan.Job)
+			name, advice = string(set), "the model overfits, or these rows differ from the training rows; "+r.overfitAdvice()
 		}
 		bound := map[metric.Kind]string{metric.Quantiles: "at most "}[s.Kind]
 		return warning("worse_than_null", "the %s %s is %.4g, worse than the null model, a constant prediction, which has %s%.4g: %s", name, null.metric, null.model*null.shown, bound, null.loss*null.shown, advice)
@@ -175,10 +183,11 @@ func worseThanNull(r *Result, train *metric.Summary) *param.Warning {
 }
 
 // trainingAdvice says what may help a model that does not fit its own training rows.
-func trainingAdvice(j *job.Job) string {
-	switch {
-	case j.Model.About().Trees:
-		return "set a larger model.trees, or if the training loss has risen a lower optimizer.rate"
+func (r *Result) trainingAdvice() string {
+	j := r.Plan.Job
+	switch h, ok := r.Hooks.(Adviser); {
+	case ok:
+		return h.TrainingAdvice()
 	case j.Model.RawPenalty && j.Method().Optimizer:
 		return "lower model.l2 or model.l1, or leave them out"
 	case j.Method().Optimizer:
@@ -189,11 +198,12 @@ func trainingAdvice(j *job.Job) string {
 	return "lower optimizer.rate or raise run.epochs"
 }
 
-func overfitAdvice(j *job.Job) string {
-	switch {
-	case j.Model.FixedTrees():
-		return "compare them with parley data profile, or leave model.trees out, so that validation chooses it"
-	case j.Method().SelfTuning || j.Model.About().Trees:
+func (r *Result) overfitAdvice() string {
+	j := r.Plan.Job
+	switch h, ok := r.Hooks.(Adviser); {
+	case ok:
+		return "compare them with parley data profile" + h.OverfitAdvice(j)
+	case j.Method().SelfTuning:
 		return "compare them with parley data profile"
 	case j.Method().Optimizer:
 		return "compare them with parley data profile, or set a larger model.l2"
@@ -223,7 +233,7 @@ func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
 		}
 	}
 	if off := s.Excess / s.Weight; m.ClassWeight == "" && !m.PenalizeBias && unit > 0 && math.Abs(off) > farMean*unit {
-		return warning("mean_prediction", "the mean prediction on the training rows is %.6g, and the mean label is %.6g, so predictions are biased: %s", label+off, label, trainingAdvice(r.Plan.Job))
+		return warning("mean_prediction", "the mean prediction on the training rows is %.6g, and the mean label is %.6g, so predictions are biased: %s", label+off, label, r.trainingAdvice())
 	}
 	return nil
 }
@@ -243,7 +253,7 @@ func wrongClassShares(r *Result, s *metric.Summary) *param.Warning {
 	for k, share := range shares {
 		if off := s.ClassExcess[k] / s.Weight; limit > 0 && math.Abs(off) > limit {
 			return warning("mean_prediction", "a class with %.3g of the training rows has the mean probability %.3g, so predictions are biased: %s",
-				share, share+off, trainingAdvice(r.Plan.Job))
+				share, share+off, r.trainingAdvice())
 		}
 	}
 	return nil
@@ -266,7 +276,7 @@ func wrongCoverage(r *Result, s *metric.Summary) *param.Warning {
 	if math.Abs(covered-s.Shape) <= 4*farMean*min(s.Shape, 1-s.Shape)+tied {
 		return nil
 	}
-	return warning("mean_prediction", "%.3g of the training labels are at most their prediction, but model.quantile is %g, so predictions are biased: %s", covered, s.Shape, trainingAdvice(p.Job))
+	return warning("mean_prediction", "%.3g of the training labels are at most their prediction, but model.quantile is %g, so predictions are biased: %s", covered, s.Shape, r.trainingAdvice())
 }
 
 func savedWorse(r *Result, train *metric.Summary) *param.Warning {

@@ -18,7 +18,7 @@ import (
 // SpecFor is SpecOf for the rows that a job trains on, whose labels are kept exact.
 func SpecFor(j *job.Job) feature.Spec {
 	s := SpecOf(&j.Data)
-	s.Target, s.Inference, s.Trees = targetOf(j), j.Model.Inference, j.Model.About().Trees
+	s.Target, s.Inference, s.Trees = targetOf(j), j.Model.Inference, j.Model.About().OrderOnly
 	s.FitsTrainingRows = j.Has(compat.FitsTrainingRows)
 	return s
 }

@@ -54,6 +54,12 @@ type Kind struct {
 	Values ValueType
 	// MeasuredRows roughly bounds the evaluated training rows, if evaluation costs far more than training.
 	MeasuredRows int64
+	// ShortRuns says that samples take many short runs of rows instead of whole shards, so that they cover sorted data.
+	ShortRuns bool
+	// IDsOnly says that the kind learns from the ids in data.user and data.item, and has no features.
+	IDsOnly bool
+	// OrderOnly says that only the order of a feature's numbers matters, which selects the encoding feature.Spec.Trees.
+	OrderOnly bool
 
 	// SupportsGibbs reports that the model can be trained by Gibbs sampling, which needs no tuning.
 	SupportsGibbs bool
@@ -68,11 +74,21 @@ type Kind struct {
 	// VariableSize says that training decides the size of the tail (ModelSizes.Words), which is the whole model. The
 	// kind's Assemble hook makes it.
 	VariableSize bool
-	// Trees says that the model splits its features, so that only the order of numbers matters (feature.Spec.Trees). It
-	// keeps monotone constraints itself, without becoming an additive model.
-	Trees bool
-	// Events says that the rows are events (feature.Events), and that the model recommends items to users.
-	Events bool
+	// PartsOnWorkers says that each worker holds a part of the model, such as the vectors of its users. Only that worker
+	// can evaluate its rows, and the parts are gathered when the model is saved.
+	PartsOnWorkers bool
+	// Recommends says that the model ranks items for a user, and makes no predictions for rows.
+	Recommends bool
+	// Monotone says that the model keeps monotone constraints itself, without becoming an additive model.
+	Monotone bool
+	// FlatOutside names the model in warnings, if its prediction stays constant outside the range of the training data.
+	FlatOutside string
+	// NoWarmStart says that the kind has no model.init. FrozenParts names what a warm start keeps unchanged, if anything.
+	// Such parts are valid only for the same type of labels.
+	NoWarmStart bool
+	FrozenParts string
+	// Placeholders are keys of the completed job that mean nothing for the kind, and that --dry-run leaves out.
+	Placeholders []string
 	// Space has the arguments of parley tune for a command without any.
 	Space []string
 	// RandomInit says that a mini-batch method starts from random parameters, so that unused ones are not 0.

@@ -39,12 +39,15 @@ var kinds = []Kind{
 		Keys: map[string]string{"trees": Optional, "leaves": Optional, "depth": Optional, "min_rows": Optional, "bins": Optional,
 			"row_fraction": Optional, "column_fraction": Optional, "class_weight": Optional, "threshold": Optional},
 		Method: "boosting", TrainingKeys: []string{"model.l2", "optimizer.rate", "run.stop"}, Rates: map[string]float64{"adagrad": 0.1},
-		Dense: true, VariableSize: true, Trees: true, MeasuredRows: 1 << 16,
-		Space: []string{"model.leaves=4..512", "model.min_rows=2..200", "model.l2=0.1..100", "model.column_fraction=0.3..1"}},
+		Dense: true, VariableSize: true, MeasuredRows: 1 << 16, ShortRuns: true, OrderOnly: true, Monotone: true,
+		FlatOutside: "trees", FrozenParts: "trees",
+		Placeholders: []string{"model.auto_keys", "model.penalize_bias", "optimizer.kind", "run.epochs", "run.batch"},
+		Space:        []string{"model.leaves=4..512", "model.min_rows=2..200", "model.l2=0.1..100", "model.column_fraction=0.3..1"}},
 
-	{Name: "als", For: "recommendations", Events: true, Method: "als", tensors: itemTensors,
+	{Name: "als", For: "recommendations", Method: "als", tensors: itemTensors,
+		IDsOnly: true, Recommends: true, PartsOnWorkers: true, NoWarmStart: true,
 		Keys:         map[string]string{"rank": Optional, "alpha": Optional, "confidence": Optional, "tolerance": Optional, "passes": "50"},
-		TrainingKeys: []string{"model.l2"}, Workers: 4, Dense: true, Metrics: []string{"ndcg_at_10", "recall_at_10", "coverage"},
+		TrainingKeys: []string{"model.l2", "run.epochs"}, Workers: 4, Dense: true, Metrics: []string{"ndcg_at_10", "recall_at_10", "coverage"},
 		Space: []string{"model.rank=8..256", "model.l2=1..1000", "model.alpha=0.1..100"}},
 
 	{Name: "lsi", For: "topics", Component: "topic", Dense: true, Method: "lanczos", tensors: topicTensors,
@@ -102,10 +105,10 @@ var methods = []Method{
 		AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss"},
 
 	{Name: "additive", Optimizer: true, Rounds: 1, Tolerance: 1e-3, AlignKeys: 1 << 30, Loss: "training loss", LossMetric: "loss"}, // it has one range
-	{Name: "boosting", Rounds: 1, RawRows: true, Validates: true, Loss: "training loss", LossMetric: "loss"},                       // see job.ResolvedRun.Rounds
+	{Name: "boosting", Rounds: 1, RawRows: true, ReadsOnce: true, Validates: true, Loss: "training loss", LossMetric: "loss"},      // see job.ResolvedRun.Rounds
 	{Name: "lanczos", Rounds: 3, AlignColumns: 256, Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
 	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss", StreamBatch: BatchGrowth{Min: 32, Divisor: 128}},
-	{Name: "als", Rounds: 3, RawRows: true, AlignColumns: 16, Loss: "training loss", LossMetric: "loss"},
+	{Name: "als", Rounds: 3, RawRows: true, ReadsOnce: true, AlignColumns: 16, Loss: "training loss", LossMetric: "loss", LossHasPenalty: true},
 	{Name: "hals", Rounds: 1, AlignColumns: 64, Loss: "training loss", LossMetric: "loss"},
 }
 

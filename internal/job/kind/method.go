@@ -18,6 +18,8 @@ type Method struct {
 	Unscaled bool
 	// RawRows says that the method does not depend on units, so rows and labels are not standardized at all.
 	RawRows bool
+	// ReadsOnce says that workers keep their rows in a form of their own, so the shard cache would serve no second pass.
+	ReadsOnce bool
 	// Validates says that the method implements run.stop in its rounds.
 	Validates bool
 	// StreamBatch keeps the first batches of a stream small, for a method that learns only between rounds.
@@ -42,6 +44,8 @@ type Method struct {
 	LossAtEnd bool
 	// LossIsResidual says that training ends when this number is below model.tolerance.
 	LossIsResidual bool
+	// LossHasPenalty says that the training loss includes the penalty, in the final evaluation too.
+	LossHasPenalty bool
 }
 
 // BatchGrowth bounds a batch by the rows that its worker has learned over Divisor, but not below Min.

@@ -51,9 +51,9 @@ func RequireTopics(m *artifact.Model) error {
 	return nil
 }
 
-// RefuseRecommender returns an Invalid error for a model of events, which has neither predictions nor topics.
+// RefuseRecommender returns an Invalid error for a model that ranks items, and so has neither predictions nor topics.
 func RefuseRecommender(m *artifact.Model) error {
-	if !kind.Of(m.Kind).Events {
+	if !kind.Of(m.Kind).Recommends {
 		return nil
 	}
 	return param.Errorf(param.Invalid, "%s is an %s model, which ranks items: use parley recommend, with --like for similar items, "+

@@ -35,8 +35,16 @@ var families = []family{
 	{names: []string{"mlp", "wide_deep"},
 		marks:  []string{"Dim != 0", "Layers != nil", "Hidden != nil", "FM", "IsNetwork()"},
 		places: []string{"method/neural", "internal/job/network.go", "internal/plan/layers.go"}},
-	{names: []string{"als"}, places: []string{"method/als", "internal/job/als.go"}},
-	{names: []string{"gbdt", "boosting"}, places: []string{"method/gbdt", "internal/job/gbdt.go"}},
+	// internal/feature implements the encodings of events and of trees, which kind.Kind.IDsOnly and OrderOnly select.
+	{names: []string{"als"},
+		marks: []string{"Events", "Events()", "Users != 0", `Model.Confidence != ""`, "Recommender != nil",
+			`Data.User != ""`, `Data.Item != ""`, `Spec.User != ""`, `Spec.Item != ""`},
+		places: []string{"method/als", "internal/job/als.go", "internal/feature", "internal/plan/describe.go",
+			"internal/numeric/metric/ranking.go", "predict/recommend", "predict/evaluate/recommend.go", "predict/evaluate/text.go"}},
+	{names: []string{"gbdt", "boosting"},
+		marks: []string{"Trees", "Trees != 0", "Trees != nil", "Leaves != 0", "MinRows != 0", "RowFraction != 0",
+			"ColumnFraction != 0", "AutoKeys != nil", "FixedTrees()"},
+		places: []string{"method/gbdt", "internal/job/gbdt.go", "internal/feature"}},
 	{names: []string{"lsi", "lda", "nmf", "lanczos", "online_em", "hals"},
 		marks: []string{"Topics != 0", "Components != 0", "HasTopics()"},
 		places: []string{"method/topic", "method/lsi", "method/lda", "method/nmf",
@@ -49,6 +57,7 @@ var kindExceptions = map[string]string{
 	"datashard/survey":             "it recommends a kind, and drafts a job for it",
 	"method/als/alstrain/hooks.go": "als has model.rank too, which is 0 until it is chosen",
 	"internal/job/runrules.go":     "what earlier releases did for certain methods, which never changes",
+	"internal/job/foreignkeys.go":  "a key of another tool, such as alpha, has a different meaning for each kind",
 	"internal/feature/finish.go":   "model.inference is an option of the features too: it drops their reference levels",
 	"cmd/parley/modelshow.go":      viewReason,
 	"cmd/parley/progress.go":       viewReason,
@@ -71,7 +80,10 @@ type kindCheck struct{ word, where string }
 var (
 	kindNames = slices.Concat(kind.Names(kind.All), kind.MethodNames())
 	// Names are also those of losses and other things, so they count only beside an operand like this.
-	kindOperand = regexp.MustCompile(`(?i)kind|method|About\(\)`)
+	kindOperand = regexp.MustCompile(`(?i)kind|method|About\(\)|^k\.Name$`)
+	// kindEntry matches an entry of the table of kinds. Reading a field of it is a check even outside a condition,
+	// since the value can be tested later under another name.
+	kindEntry = regexp.MustCompile(`About\(\)$|^kind\.Of\(|^k$`)
 )
 
 // kindWords returns the names and the possible marks that a node of the syntax tree tests.
@@ -83,6 +95,10 @@ func kindWords(n ast.Node) (words []string) {
 		}
 		if n.Op.Precedence() == token.EQL.Precedence() {
 			return append(compared(n.X, n.Y), compared(n.Y, n.X)...)
+		}
+	case *ast.SelectorExpr:
+		if kindEntry.MatchString(types.ExprString(n.X)) {
+			return []string{n.Sel.Name}
 		}
 	case *ast.IfStmt:
 		return fieldNames(n.Cond)
@@ -114,8 +130,13 @@ func compared(operand ast.Expr, values ...ast.Expr) (words []string) {
 		if call, ok := operand.(*ast.CallExpr); ok && text == "0" && types.ExprString(call.Fun) == "len" {
 			return compared(call.Args[0], ast.NewIdent("nil"))
 		}
+		if sum, ok := operand.(*ast.BinaryExpr); ok && sum.Op == token.ADD {
+			return append(compared(sum.X, values...), compared(sum.Y, values...)...)
+		}
 		if s, ok := operand.(*ast.SelectorExpr); ok && (text == "0" || text == "nil") {
 			words = append(words, s.Sel.Name+" != "+text)
+		} else if ok && text == `""` { // the owner of the field tells Data.User from the user of a URL
+			words = append(words, strings.Join(fieldNames(s.X, s), ".")+" != "+text)
 		}
 		if name := strings.Trim(text, `"`); name != text && slices.Contains(kindNames, name) && kindOperand.MatchString(types.ExprString(operand)) {
 			words = append(words, name)
@@ -179,7 +200,7 @@ func checkKinds(packages []*pkg, exceptions map[string]string) (faults []string)
 		faults = append(faults, fmt.Sprintf("%s checks for no kind any more: remove it from kindExceptions", place))
 	}
 	slices.Sort(faults)
-	return faults
+	return slices.Compact(faults)
 }
 
 func TestCheckFindsKinds(t *testing.T) {
@@ -194,6 +215,11 @@ func TestCheckFindsKinds(t *testing.T) {
 		{"ps", `_ = m.Rank > 0 || len(m.Layers) == 0 || m.Basis != nil`, 3},
 		{"ps", `if !m.GAM {}; switch { case m.Inference: }`, 2},
 		{"ps", `_ = b.HasTerms()`, 1},
+		{"ps", `if j.Model.About().Trees {}`, 1},
+		{"ps", `events := kind.Of(m.Kind).Events`, 1},
+		{"ps", `_ = l.Spec.Trees || j.Model.Leaves > 0 || r.Trees != nil || j.Model.FixedTrees()`, 4},
+		{"ps", `_ = j.Data.User+j.Data.Item != "" || train.Users > 0 || k.Name == "als"`, 4},
+		{"ps", `_ = j.User != "" || j.Model.About().Dense`, 0},
 		{"ps", `_ = m.Loss == "softmax" || m.Rank > n`, 0},
 		{"method/fm", `_ = m.Rank > 0`, 0},
 		{"method/fm", `_ = m.Topics > 0`, 1},

@@ -3,6 +3,7 @@ package boost
 import (
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/selfcheck"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/method/gbdt"
 )
@@ -39,6 +40,19 @@ func (Hooks) Report(r *artifact.Report, measured []float64, _ []byte) {
 	if len(measured) == figureCount {
 		r.Trees = new(int(measured[keptIterations]))
 	}
+}
+
+// TrainingAdvice implements selfcheck.Adviser.
+func (Hooks) TrainingAdvice() string {
+	return "set a larger model.trees, or if the training loss has risen a lower optimizer.rate"
+}
+
+// OverfitAdvice implements selfcheck.Adviser.
+func (Hooks) OverfitAdvice(j *job.Job) string {
+	if j.Model.ChoosesEpochs() {
+		return ""
+	}
+	return ", or leave model.trees out, so that validation chooses it"
 }
 
 // Warnings warns if the trees have learned nothing, or if a limit on their number or depth held them back.

@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
-	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/method/gbdt"
 	"parley/predict/trees"
@@ -32,7 +31,7 @@ type exporter struct {
 // Write writes a model. The notes say what its user must do, beyond passing the raw columns, to get the predictions of
 // parley predict. A model that LightGBM cannot compute is rejected with param.Invalid before anything is written.
 func Write(w io.Writer, stored *artifact.Model) (notes []string, err error) {
-	if !kind.Of(stored.Kind).Trees {
+	if stored.Kind != "gbdt" {
 		return nil, param.Errorf(param.Invalid, "lightgbm is for gbdt, not for %s: choose another format, such as npz", stored.Kind)
 	}
 	e := new(exporter)

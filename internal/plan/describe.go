@@ -1,0 +1,18 @@
+package plan
+
+import "fmt"
+
+// Describe returns the size of the data for the log, such as "100 rows, 5 columns".
+func (m *Manifest) Describe() string {
+	text := fmt.Sprintf("%d rows, %d columns", m.Rows, m.Columns)
+	if m.Users > 0 {
+		text = fmt.Sprintf("%d events, %d users, %d items", m.Rows, m.Users, m.Columns)
+	}
+	if m.Nonzeros > 0 {
+		text += fmt.Sprintf(", %d nonzeros", m.Nonzeros)
+	}
+	if m.Filtered > 0 {
+		text += fmt.Sprintf(", without %d rows that where excludes", m.Filtered)
+	}
+	return text
+}
