@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
@@ -87,7 +88,7 @@ func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 
 // readLabels fills a.labels, and marks rows without a valid label as bad.
 func (a *Applier) readLabels(in *batchParser) {
-	a.labels = resized(a.labels, in.b.Rows)
+	a.labels = buffer.Resize(a.labels, in.b.Rows)
 	clear(a.labels)
 	if a.binding.label < 0 {
 		return

@@ -3,6 +3,7 @@ package feature
 import (
 	"math"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/dictionary"
 )
@@ -93,7 +94,7 @@ func (d *categoryCounts) idsOf(in *batchParser, column int, rows frequencies, fi
 	if filter != onlyNumbers { // which are few
 		in.prefetch(&d.names, column)
 	}
-	in.ids = resized(in.ids, in.b.Rows)
+	in.ids = buffer.Resize(in.ids, in.b.Rows)
 	ids, first, verbatim := in.ids, in.repeats(column), in.verbatim(column)
 	for row, bad := range in.bad {
 		switch {

@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/job/compat"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
@@ -122,7 +123,7 @@ func (b *columnBinding) prepare(in *batchParser, i int) {
 		b.prepared[i] = table.Gather(b.prepared[i], b.preparedValues[i], in.coded[column].codes)
 		return
 	}
-	b.prepared[i] = f.prepare(in, column, resized(b.prepared[i], in.b.Rows))
+	b.prepared[i] = f.prepare(in, column, buffer.Resize(b.prepared[i], in.b.Rows))
 }
 
 // signRule restricts the sign of a number, in the words of error messages.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/murmur3"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -211,7 +212,7 @@ func (u *uniquenessCheck) code(c *stats.Codec) {
 	u.overflow = c.Flag(u.overflow)
 	n := c.Len(len(u.codes), 1)
 	c.Require(n <= maxUnique && (n == 0 || !u.overflow))
-	u.codes = resized(u.codes, min(n, maxUnique))
+	u.codes = buffer.Resize(u.codes, min(n, maxUnique))
 	previous := uint64(0)
 	for i, code := range u.codes {
 		u.codes[i] = previous + c.Uvarint(code-previous)

@@ -3,6 +3,7 @@ package feature
 import (
 	"math"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/rows/table"
 )
@@ -22,7 +23,7 @@ type columnCodes struct {
 // beginCodes notes which columns are dictionary-encoded, and gives their values to in.values.
 func (in *batchParser) beginCodes() {
 	columns := len(in.b.Columns)
-	in.coded = resized(in.coded, columns)
+	in.coded = buffer.Resize(in.coded, columns)
 	for i := range columns {
 		c, coded := &in.b.Columns[i], &in.coded[i]
 		coded.codes = c.Codes
@@ -35,8 +36,8 @@ func (in *batchParser) beginCodes() {
 		}
 		v := in.values
 		v.binding = in.binding
-		v.b.Columns = resized(v.b.Columns, columns)
-		v.numbers = resized(v.numbers, columns)
+		v.b.Columns = buffer.Resize(v.b.Columns, columns)
+		v.numbers = buffer.Resize(v.numbers, columns)
 		v.b.Columns[i], v.numbers[i].fresh, coded.values = *c.Values, false, c.Values.Len()
 	}
 }
@@ -155,7 +156,7 @@ func (f *featureSpec) prepareValues(in *batchParser, column int, out []float64) 
 		return out[:0]
 	}
 	n := values.number(column)
-	out = resized(out, len(n.states))
+	out = buffer.Resize(out, len(n.states))
 	if !n.scaled(out, f.Scale) {
 		return out[:0]
 	}

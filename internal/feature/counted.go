@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/rows/batch"
 )
@@ -11,7 +12,7 @@ func (f *Fit) findCounts(in *batchParser, first BatchOrigin) {
 	if !f.plan.spec.Counted || in.binding.weight < 0 {
 		return
 	}
-	in.counts = resized(in.counts, in.b.Rows)
+	in.counts = buffer.Resize(in.counts, in.b.Rows)
 	for row, w := range in.number(in.binding.weight).values[:in.b.Rows] {
 		in.counts[row] = max(1, batch.Count(w))
 		if f.held != nil && f.plan.spec.holdsOutAtRandom() { // a part of the row may be held out

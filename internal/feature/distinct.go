@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/rows/table"
 )
@@ -33,8 +34,8 @@ func counterSlot(bits uint64) uint64 {
 
 // count returns the values with their counts, in the memory of dst.
 func (c *valueCounter) count(dst []stats.ValueCount, chosen []float64) []stats.ValueCount {
-	c.slots = resized(c.slots, 1<<counterBits)
-	slots, dst, n := (*[1 << counterBits]uint32)(c.slots), resized(dst, len(chosen)), 0
+	c.slots = buffer.Resize(c.slots, 1<<counterBits)
+	slots, dst, n := (*[1 << counterBits]uint32)(c.slots), buffer.Resize(dst, len(chosen)), 0
 	for _, x := range chosen {
 		b := math.Float64bits(x)
 		slot := &slots[counterSlot(b)]
@@ -64,7 +65,7 @@ func (in *batchParser) countAll(column int) *valueCounts {
 	n.all.wrong = int64(bytes.Count(n.states, []byte{wrong}))
 	chosen := n.values
 	if n.all.absent+n.all.wrong > 0 {
-		c.chosen = resized(c.chosen, len(n.states))
+		c.chosen = buffer.Resize(c.chosen, len(n.states))
 		chosen = choosePresent(c.chosen, n.values, n.states)
 	}
 	n.all.values = c.count(n.all.values, chosen)
@@ -104,7 +105,7 @@ func (in *batchParser) count(column int) *valueCounts {
 // countPrepared is count for the prepared numbers of a feature, of which NaN is missing. It leaves out infinities.
 func (in *batchParser) countPrepared(prepared []float64) (values []stats.ValueCount, missing int64) {
 	c := &in.counter
-	c.chosen = resized(c.chosen, len(prepared))
+	c.chosen = buffer.Resize(c.chosen, len(prepared))
 	chosen, size := c.chosen, 0
 	for row, x := range prepared {
 		good, known := 1-bit(in.bad[row]), bit(x == x)
@@ -123,7 +124,7 @@ func (in *batchParser) repeats(column int) []int32 {
 	if c.Kind != table.Number {
 		return nil
 	}
-	counter.slots, counter.first = resized(counter.slots, 1<<counterBits), resized(counter.first, in.b.Rows)
+	counter.slots, counter.first = buffer.Resize(counter.slots, 1<<counterBits), buffer.Resize(counter.first, in.b.Rows)
 	for row, x := range c.Numbers[:in.b.Rows] {
 		counter.first[row] = int32(row)
 		if in.bad[row] || c.IsMissing(row) {

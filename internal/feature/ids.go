@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/dictionary"
@@ -40,7 +41,7 @@ type idCells struct {
 }
 
 func (ids *idCells) set(c *table.Column, rows int, rules compat.DataRules) {
-	ids.small, ids.rows = resized(ids.small, rows), ids.rows[:0]
+	ids.small, ids.rows = buffer.Resize(ids.small, rows), ids.rows[:0]
 	ids.others.Reset()
 	for row := range rows {
 		var id []byte
@@ -76,7 +77,7 @@ func (s *idSet) add(ids *idCells, bad []bool) {
 			continue
 		}
 		if int(n/64) >= len(s.small) {
-			s.small = resized(s.small, int(n/64)+1)
+			s.small = buffer.Resize(s.small, int(n/64)+1)
 		}
 		s.small[n/64] |= 1 << (n % 64)
 	}
@@ -89,7 +90,7 @@ func (s *idSet) add(ids *idCells, bad []bool) {
 }
 
 func (s *idSet) merge(other *idSet) {
-	s.small = resized(s.small, max(len(s.small), len(other.small)))
+	s.small = buffer.Resize(s.small, max(len(s.small), len(other.small)))
 	for i, word := range other.small {
 		s.small[i] |= word
 	}
@@ -146,7 +147,7 @@ func newIDIndex(all *dictionary.Dictionary) idIndex {
 
 // find returns for each row the position of its id, or else its batch.UnknownID.
 func (x *idIndex) find(ids *idCells) []int32 {
-	ids.found = resized(ids.found, len(ids.small))
+	ids.found = buffer.Resize(ids.found, len(ids.small))
 	for row, n := range ids.small {
 		if uint(n) < uint(len(x.small)) && x.small[n] > 0 {
 			ids.found[row] = x.small[n] - 1

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -233,7 +234,7 @@ func (f *Fit) addLabels(in *batchParser) {
 }
 
 func (f *Fit) addLabel(in *batchParser, row int) {
-	f.values, f.numeric = resized(f.values, in.b.Rows), resized(f.numeric, in.b.Rows)
+	f.values, f.numeric = buffer.Resize(f.values, in.b.Rows), buffer.Resize(f.numeric, in.b.Rows)
 	f.values[row], f.numeric[row] = f.binding.labelValue(in, row)
 }
 

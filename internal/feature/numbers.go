@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/decimal"
 	"parley/internal/rows/table"
@@ -34,7 +35,7 @@ func (in *batchParser) number(column int) *numericCells {
 
 func (in *batchParser) parseNumbers(column int) *numericCells {
 	n, r := &in.numbers[column], in.binding.readings[column]
-	n.values, n.states, n.unusual = resized(n.values, in.b.Rows), resized(n.states, in.b.Rows), n.unusual[:0]
+	n.values, n.states, n.unusual = buffer.Resize(n.values, in.b.Rows), buffer.Resize(n.states, in.b.Rows), n.unusual[:0]
 	n.fresh, n.typed = true, false
 	if r.IsTime() && in.binding.Rules.Has(compat.NumericTimes) {
 		return in.timeNumbers(n, column)

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/job/compat"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/decimal"
@@ -71,12 +72,12 @@ func (in *batchParser) begin(b *table.Batch, of *columnBinding) {
 	in.b = b
 	in.binding = of
 	in.weightless, in.mapped.fresh = in.weightless[:0], false
-	in.bad = resized(in.bad, b.Rows)
+	in.bad = buffer.Resize(in.bad, b.Rows)
 	clear(in.bad)
 	for _, bad := range b.Bad {
 		in.bad[bad.Row] = true
 	}
-	in.numbers, in.times = resized(in.numbers, columns), resized(in.times, columns)
+	in.numbers, in.times = buffer.Resize(in.numbers, columns), buffer.Resize(in.times, columns)
 	in.beginCodes()
 	for i := range columns {
 		in.numbers[i].fresh, in.numbers[i].counted, in.times[i].fresh = false, false, false
@@ -108,14 +109,6 @@ func (in *batchParser) markMissing(column int) {
 	}
 }
 
-// resized returns s with length n. It keeps the elements up to the capacity of s, so that their memory is reused.
-func resized[T any](s []T, n int) []T {
-	if cap(s) < n {
-		return append(s[:cap(s)], make([]T, n-cap(s))...)
-	}
-	return s[:n]
-}
-
 // allGood reports whether no row of the batch is bad or hidden so far.
 func (in *batchParser) allGood() bool { return len(in.b.Bad) == 0 && len(in.weightless) == 0 }
 
@@ -132,8 +125,8 @@ func (in *batchParser) time(column int) *datetimeCells {
 		return t
 	}
 	t.fresh = true
-	t.values = resized(t.values, in.b.Rows)
-	t.states = resized(t.states, in.b.Rows)
+	t.values = buffer.Resize(t.values, in.b.Rows)
+	t.states = buffer.Resize(t.states, in.b.Rows)
 	c, dated := in.column(column), in.binding.readings[column] != cell.TimeOfDay
 	for i := range in.b.Rows {
 		t.states[i] = absent

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 )
 
@@ -17,7 +18,7 @@ func days(seconds int64) float64 { return float64(seconds) / cell.SecondsPerDay 
 // timeNumbers fills n with the times of a column as numbers.
 func (in *batchParser) timeNumbers(n *numericCells, column int) *numericCells {
 	t := in.time(column)
-	n.values = resized(n.values, in.b.Rows)
+	n.values = buffer.Resize(n.values, in.b.Rows)
 	n.states = append(n.states[:0], t.states...)
 	for row, state := range t.states {
 		if state == present {

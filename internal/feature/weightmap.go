@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
 )
@@ -34,7 +35,7 @@ func (in *batchParser) weights() *numericCells {
 	if n.fresh {
 		return n
 	}
-	n.fresh, n.values, n.states = true, resized(n.values, in.b.Rows), resized(n.states, in.b.Rows)
+	n.fresh, n.values, n.states = true, buffer.Resize(n.values, in.b.Rows), buffer.Resize(n.states, in.b.Rows)
 	in.skipAbsent(n.states, in.column(b.weight))
 	for row, state := range n.states {
 		if state == absent {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/rows/batch"
 )
@@ -113,7 +114,7 @@ func (e *Embedding) Gradient(d, dx, dwide, sums []float32, in *LayerInput, scrat
 	table, gradients := linalg.Strided{Data: d, Stride: e.wide + e.dim}, linalg.Strided{Data: dx, Stride: e.Outputs()}
 	if e.pairs {
 		gradients.Stride = len(e.fields) * e.dim
-		scratch = resize(scratch, len(d)+len(dwide)*gradients.Stride)
+		scratch = buffer.Resize(scratch, len(d)+len(dwide)*gradients.Stride)
 		gradients.Data = scratch[copy(scratch, d):]
 		e.pairGradients(gradients.Data, dx, dwide, sums)
 	}

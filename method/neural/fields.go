@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 )
 
 // fieldBounds says which columns of a batch, and which nonzeros of each row, belong to each field.
@@ -24,7 +25,7 @@ func (p *fieldBounds) build(e *Embedding, rows *csrMatrix, names []uint32) {
 		p.columns = append(p.columns, uint32(min(first, rows.columns)))
 	}
 	p.columns = append(p.columns, uint32(rows.columns))
-	p.nonzeros = resize(p.nonzeros, 1+rows.rows()*len(e.fields))
+	p.nonzeros = buffer.Resize(p.nonzeros, 1+rows.rows()*len(e.fields))
 	p.nonzeros[0] = 0
 	for r := range rows.rows() {
 		at, index, ends := int(rows.offsets[r]), rows.index[:rows.offsets[r+1]], p.nonzeros[1+r*len(e.fields):]

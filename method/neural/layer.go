@@ -2,9 +2,9 @@ package neural
 
 import (
 	"math"
-	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/gemm"
 	"parley/internal/linalg/parallel"
 	"parley/internal/rows/batch"
@@ -60,8 +60,8 @@ func (s *csrMatrix) dense(x []float32) {
 // transpose sets t to the transposed matrix.
 func (s *csrMatrix) transpose(t *csrMatrix) {
 	t.columns = s.rows()
-	t.offsets = resize(t.offsets, s.columns+1)
-	t.index, t.values = resize(t.index, len(s.index)), resize(t.values, len(s.values))
+	t.offsets = buffer.Resize(t.offsets, s.columns+1)
+	t.index, t.values = buffer.Resize(t.index, len(s.index)), buffer.Resize(t.values, len(s.values))
 	next, index, values := t.offsets[1:], t.index, t.values
 	clear(t.offsets)
 	for _, c := range s.index {
@@ -79,11 +79,6 @@ func (s *csrMatrix) transpose(t *csrMatrix) {
 			index[at], values[at], next[c] = r, row[q], at+1
 		}
 	}
-}
-
-// resize returns a slice of n elements with arbitrary values, which reuses the memory of s if it fits.
-func resize[T any](s []T, n int) []T {
-	return slices.Grow(s[:0], n)[:n]
 }
 
 // LayerInput is a batch as the first layer needs it: sparse rows with their transpose, or dense rows.
@@ -115,7 +110,7 @@ func (in *LayerInput) load(b *batch.Block, columns int, embedded bool) {
 func (in *LayerInput) prepare(gradient bool) {
 	switch {
 	case in.rows.full():
-		in.x = resize(in.x, in.rows.rows()*in.rows.columns)
+		in.x = buffer.Resize(in.x, in.rows.rows()*in.rows.columns)
 		in.rows.dense(in.x)
 	case gradient:
 		in.rows.transpose(&in.transposed)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/numeric/objective"
 	"parley/internal/rows/batch"
@@ -56,13 +57,13 @@ func (m *Model) forward(p *forwardPass, names []uint32, parameters []float32) {
 	tail := parameters[len(first):]
 	for i := range layers.Count() {
 		from, to := layers.Biases(i)
-		p.z = resize(p.z, rows*layers[i+1])
+		p.z = buffer.Resize(p.z, rows*layers[i+1])
 		switch {
 		case i > 0:
 			lo, hi := layers.Weights(i)
 			Forward(p.z, p.x, tail[lo:hi], tail[from:to])
 		case e != nil:
-			p.wide = resize(p.wide, rows*e.wide)
+			p.wide = buffer.Resize(p.wide, rows*e.wide)
 			p.in.fields.build(e, &p.in.rows, names)
 			e.Forward(p.z, p.wide, nil, &p.in, first, tail[from:to])
 			p.x, p.z = p.z, p.x // embeddings have no activation
@@ -71,7 +72,7 @@ func (m *Model) forward(p *forwardPass, names []uint32, parameters []float32) {
 			p.in.Forward(p.z, first, tail[from:to])
 		}
 		if m.settings.Activated(i) {
-			p.x = resize(p.x, len(p.z))
+			p.x = buffer.Resize(p.x, len(p.z))
 			m.settings.Activate(p.x, p.z)
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"unsafe"
 
 	"parley/datashard/shardcache"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/predict"
 	"parley/predict/offline"
@@ -129,7 +129,7 @@ func (c *Corpus) loadVectors(f func([]float64), skip func(block int) bool) (bloc
 		if entry == nil {
 			return blocks
 		}
-		f(view[float64](entry))
+		f(buffer.View[float64](entry))
 	}
 }
 
@@ -139,15 +139,9 @@ func (c *Corpus) computeVectors(ctx context.Context, block int, f func([]float64
 		return offline.Notes{}, err
 	}
 	return c.data.Vectors(ctx, c.Model, c.data.Units(offline.BatchRows)[block:], func(vectors []float64) {
-		c.Cache.Store(c.rowsKey, fmt.Sprint("vectors-", block), view[byte](vectors))
-		c.Cache.Store(c.rowsKey, fmt.Sprint("sketch-", block), view[byte](sketch(vectors, c.Model.Dim)))
+		c.Cache.Store(c.rowsKey, fmt.Sprint("vectors-", block), buffer.View[byte](vectors))
+		c.Cache.Store(c.rowsKey, fmt.Sprint("sketch-", block), buffer.View[byte](sketch(vectors, c.Model.Dim)))
 		block++
 		f(vectors)
 	})
-}
-
-// view returns the memory of a slice as another type. Entries have the byte order of the machine, as cached rows do.
-func view[To, From byte | uint16 | float64](s []From) []To {
-	size := uintptr(len(s)) * unsafe.Sizeof(From(0))
-	return unsafe.Slice((*To)(unsafe.Pointer(unsafe.SliceData(s))), size/unsafe.Sizeof(To(0)))
 }

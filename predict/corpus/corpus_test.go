@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/shardcache"
+	"parley/internal/linalg/buffer"
 	"parley/predict"
 	"parley/predict/offline"
 )
@@ -107,8 +108,8 @@ func TestSketches(t *testing.T) {
 			all[i] = mean + random.NormFloat64()
 		}
 		for block, vectors := range slices.Collect(slices.Chunk(all, k*offline.BatchRows)) {
-			cache.Store(c.rowsKey, fmt.Sprint("vectors-", block), view[byte](vectors))
-			cache.Store(c.rowsKey, fmt.Sprint("sketch-", block), view[byte](sketch(vectors, k)))
+			cache.Store(c.rowsKey, fmt.Sprint("vectors-", block), buffer.View[byte](vectors))
+			cache.Store(c.rowsKey, fmt.Sprint("sketch-", block), buffer.View[byte](sketch(vectors, k)))
 		}
 		for query := range slices.Chunk(all[:10*k], k) {
 			want := predict.NewSearch(query, top)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/predict"
 	"parley/predict/offline"
 )
@@ -55,7 +56,7 @@ func (c *Corpus) bestCosines(query []float64) (best []float64) {
 		if entry == nil {
 			return best
 		}
-		halves := view[uint16](entry)
+		halves := buffer.View[uint16](entry)
 		rows := len(halves) / len(query)
 		cosines := make([]float64, rows)
 		for j, x := range query {

@@ -1,5 +1,7 @@
 package table
 
+import "parley/internal/linalg/buffer"
+
 // MaxCodes is the most values that a dictionary-encoded column has: a code is one byte.
 const MaxCodes = 256
 
@@ -44,7 +46,7 @@ func (b *Batch) Expand() {
 
 // Gather returns the value of each code, in the memory of dst.
 func Gather[T any](dst, values []T, codes []byte) []T {
-	dst = resize(dst, len(codes))
+	dst = buffer.Resize(dst, len(codes))
 	for i, code := range codes {
 		dst[i] = values[code]
 	}

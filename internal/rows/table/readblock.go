@@ -4,7 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
+
+	"parley/internal/linalg/buffer"
 )
 
 var errMalformedBlock = errors.New("a block of rows is malformed")
@@ -27,7 +28,7 @@ func (b *Batch) ReadBlock(block []byte, want []int, from, to int) error {
 	if from < 0 || from > to || to > rows {
 		return fmt.Errorf("a block of %d rows does not have the rows %d to %d", rows, from, to)
 	}
-	b.Columns = resize(b.Columns, len(want))
+	b.Columns = buffer.Resize(b.Columns, len(want))
 	for i, column := range want {
 		if column < 0 || column >= columns {
 			return fmt.Errorf("a block of %d columns does not have column %d", columns, column)
@@ -61,9 +62,6 @@ func (b *Batch) markNotUTF8(c *Column, position int) {
 	}
 }
 
-// resize returns s with n elements, whose values are undefined.
-func resize[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
-
 // readColumn reads the rows [from, to) of a column of a block, and returns the flags of its cells. It is
 // false if the column is malformed.
 func (b *Batch) readColumn(c *Column, data []byte, rows, from, to int) (flags byte, ok bool) {
@@ -92,10 +90,10 @@ func (b *Batch) readColumn(c *Column, data []byte, rows, from, to int) (flags by
 	case c.Kind == Text && (width == 1 || width == 4):
 		return flags, b.readTexts(c, data[:width*to], data[width*rows:], width, from)
 	case c.Kind == Number:
-		c.Numbers = resize(c.Numbers, to-from)
+		c.Numbers = buffer.Resize(c.Numbers, to-from)
 		return flags, readNumbers(c.Numbers, values, width, flags)
 	case c.Kind == Time && width == 8:
-		c.Times = resize(c.Times, to-from)
+		c.Times = buffer.Resize(c.Times, to-from)
 		for i := range c.Times {
 			c.Times[i] = int64(le.Uint64(values[8*i:]))
 		}
@@ -143,7 +141,7 @@ var bitsOfByte = func() (all [256][8]bool) {
 
 func readBitmap(dst []bool, bitmap []byte, from, to int) []bool {
 	bitmap = bitmap[from/8 : (to+7)/8]
-	dst = resize(dst, 8*len(bitmap))
+	dst = buffer.Resize(dst, 8*len(bitmap))
 	for i, b := range bitmap {
 		*(*[8]bool)(dst[8*i:]) = bitsOfByte[b]
 	}
@@ -184,7 +182,7 @@ func readNumbers(dst []float64, values []byte, width int, flags byte) bool {
 // readTexts reads the cells that have these lengths, except for the first skip of them.
 func (b *Batch) readTexts(c *Column, lengths, text []byte, width, skip int) bool {
 	rows := len(lengths) / width
-	starts, ends := resize(c.Start, rows-skip), resize(c.End, rows-skip)
+	starts, ends := buffer.Resize(c.Start, rows-skip), buffer.Resize(c.End, rows-skip)
 	var before, size uint64
 	if width == 1 {
 		for _, n := range lengths[:skip] {

@@ -1,5 +1,7 @@
 package table
 
+import "parley/internal/linalg/buffer"
+
 // Select sets b to some rows of src, whose numbers must ascend. b reuses its memory, and shares texts and dictionaries
 // with src, so it is valid only as long as src is.
 func (b *Batch) Select(src *Batch, rows []int) {
@@ -40,7 +42,7 @@ func pick[T any](dst, values []T, rows []int) []T {
 	if len(values) == 0 {
 		return nil
 	}
-	dst = resize(dst, len(rows))
+	dst = buffer.Resize(dst, len(rows))
 	for i, row := range rows {
 		dst[i] = values[row]
 	}

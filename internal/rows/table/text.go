@@ -1,13 +1,17 @@
 package table
 
-import "slices"
+import (
+	"slices"
+
+	"parley/internal/linalg/buffer"
+)
 
 // Begin makes b a batch of so many Text columns and no rows, and keeps its
 // memory. A parser then takes room for rows with Reserve, fills the cells, counts
 // Rows, and calls End.
 func (b *Batch) Begin(columns int) {
 	b.Rows, b.Bad = 0, b.Bad[:0]
-	b.Columns = resize(b.Columns, columns)
+	b.Columns = buffer.Resize(b.Columns, columns)
 	for i := range b.Columns {
 		c := &b.Columns[i]
 		c.Kind, c.Text, c.Codes = Text, nil, nil

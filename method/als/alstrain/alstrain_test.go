@@ -11,6 +11,7 @@ import (
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -153,7 +154,7 @@ func TestSuccessorsContributeTheSame(t *testing.T) {
 		got := r.contribute(t, r.newTrainer(), round, 0)
 		linalg.AddMixed(got, r.contribute(t, r.newTrainer(), round, 1), floats)
 		linalg.AddMixed(got, r.contribute(t, r.newTrainer(), round, 2), floats)
-		if !slices.Equal(view[uint32](got), view[uint32](want)) {
+		if !slices.Equal(buffer.View[uint32](got), buffer.View[uint32](want)) {
 			t.Errorf("round %d differs", round)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"runtime"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/method/als"
 )
@@ -21,7 +22,7 @@ type export struct {
 
 func newExport(g *group) *export {
 	h := &g.train
-	return &export{[][]byte{view[byte]([]uint32{uint32(g.users())}), view[byte](h.offsets), view[byte](h.items), view[byte](g.vectors)},
+	return &export{[][]byte{buffer.View[byte]([]uint32{uint32(g.users())}), buffer.View[byte](h.offsets), buffer.View[byte](h.items), buffer.View[byte](g.vectors)},
 		[]*arena{h.memory, g.memory}}
 }
 
@@ -50,7 +51,7 @@ type partReader struct {
 
 func (r *partReader) read(words []uint32) []uint32 {
 	if r.err == nil {
-		_, r.err = io.ReadFull(r, view[byte](words))
+		_, r.err = io.ReadFull(r, buffer.View[byte](words))
 	}
 	return words
 }
@@ -78,7 +79,7 @@ func (Hooks) Gather(files map[string][]byte, j *job.Job, parts []io.Reader) erro
 	}
 	vector := make([]uint32, o.width())
 	for u := range users {
-		copy(row(d.UserFactors, u, o.Rank), view[float32](readers[u%len(parts)].read(vector)))
+		copy(row(d.UserFactors, u, o.Rank), buffer.View[float32](readers[u%len(parts)].read(vector)))
 	}
 	own, err := d.Files()
 	maps.Copy(files, own)

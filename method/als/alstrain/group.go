@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/ps"
@@ -24,15 +25,8 @@ func allocate[T any](a *arena, n int) []T {
 	var zero T
 	memory, _, err := trainer.CacheMemory(a.config, a, n*int(unsafe.Sizeof(zero)), "the events")
 	a.err = cmp.Or(a.err, err)
-	ps.AdviseHugePages(view[float32](memory))
-	return view[T](memory)
-}
-
-// view returns the same memory with another element type.
-func view[To, From any](x []From) []To {
-	var to To
-	var from From
-	return unsafe.Slice((*To)(unsafe.Pointer(unsafe.SliceData(x))), uintptr(len(x))*unsafe.Sizeof(from)/unsafe.Sizeof(to))
+	ps.AdviseHugePages(buffer.View[float32](memory))
+	return buffer.View[T](memory)
 }
 
 // group has the events and vectors of one worker's users. Its user u is the model's user u·workers + worker.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -84,7 +85,7 @@ func (p *pass) classOf(at int) (k int) {
 // at its loss under the null model plus PathSettings.MaxExcess, or a single outlier could decide the choice of the
 // penalty.
 func (p *pass) validate(rows *batch.CSR, from int) {
-	p.nullLosses = resized(p.nullLosses, len(p.validating))
+	p.nullLosses = buffer.Resize(p.nullLosses, len(p.validating))
 	limit, null := p.method.MaxExcess, p.nullLosses
 	if limit > 0 {
 		margins, bias := p.gradients[from:], []float32{0}
@@ -127,14 +128,12 @@ func (p *pass) selectRows(rows *batch.CSR) (trained []int) {
 	return trained
 }
 
-func resized[T any](x []T, n int) []T { return slices.Grow(x[:0], n)[:n] }
-
 // setMargins computes the margins (raw scores) of the selected rows. It stores them in p.gradients, where DeriveAll
 // replaces them by the gradients.
 func (p *pass) setMargins(rows *batch.CSR, columns int) {
 	n, outputs := len(p.selected), p.method.Outputs
-	p.labels, p.losses = resized(p.labels, n), resized(p.losses, n)
-	p.gradients, p.hessians = resized(p.gradients, n*outputs), resized(p.hessians, n*outputs)
+	p.labels, p.losses = buffer.Resize(p.labels, n), buffer.Resize(p.losses, n)
+	p.gradients, p.hessians = buffer.Resize(p.gradients, n*outputs), buffer.Resize(p.hessians, n*outputs)
 	biases := linalg.Doubles(p.weights[columns*outputs:])
 	for at, i := range p.selected {
 		p.labels[at] = rows.Labels[i]
@@ -170,7 +169,7 @@ func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
 				hessians[k] = max(hessians[k], least)
 			}
 		}
-		p.squares = resized(p.squares, len(values))
+		p.squares = buffer.Resize(p.squares, len(values))
 		linalg.Multiply(p.squares, values, values)
 		scatter(second, index, p.squares, hessians)
 		if len(m.Head) == 0 {

@@ -4,6 +4,7 @@ import (
 	"gorgonia.org/gorgonia"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 )
 
 // embed returns the node of the embedding layer, which also computes the wide part. Their parameters share one table,
@@ -13,7 +14,7 @@ func (g *graph) embed() *graphOp {
 	x := newTensorView(1, out)
 	return &graphOp{name: "x0", inputs: []int{2, 1}, output: 2, out: x,
 		do: func(in [][]float32) {
-			g.wide, g.sums = resize(g.wide, g.rows*len(g.p)), resize(g.sums, g.rows*g.settings.Dim)
+			g.wide, g.sums = buffer.Resize(g.wide, g.rows*len(g.p)), buffer.Resize(g.sums, g.rows*g.settings.Dim)
 			e.Forward(x.resize(g.rows*out), g.wide, g.sums, g.input, in[0], in[1])
 		},
 		diff: func(in gorgonia.Nodes, _, dx *gorgonia.Node) gorgonia.Nodes {

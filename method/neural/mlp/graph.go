@@ -11,6 +11,7 @@ import (
 	"gorgonia.org/gorgonia"
 	"gorgonia.org/tensor"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/batch"
 	"parley/method/neural"
 )
@@ -250,7 +251,7 @@ func (v *tensorView) Data() any { return v.data }
 
 // resize returns the memory for n elements.
 func (v *tensorView) resize(n int) []float32 {
-	v.data = resize(v.data, n)
+	v.data = buffer.Resize(v.data, n)
 	return v.data
 }
 

@@ -5,7 +5,6 @@
 package mlp
 
 import (
-	"slices"
 	"sync"
 
 	"parley/internal/plan"
@@ -55,9 +54,6 @@ func (m *Model) releaseGraph(g *graph) {
 	defer m.mu.Unlock()
 	m.graphs = append(m.graphs, g)
 }
-
-// resize returns a slice of n elements with arbitrary values, which reuses the memory of s if it fits.
-func resize(s []float32, n int) []float32 { return slices.Grow(s[:0], n)[:n] }
 
 // Hooks are the kind.Hooks of mlp and wide_deep.
 type Hooks struct{ neural.Hooks }

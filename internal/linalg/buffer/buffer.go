@@ -1,0 +1,23 @@
+// Package buffer has the helpers with which hot loops reuse the memory of slices.
+package buffer
+
+import (
+	"slices"
+	"unsafe"
+)
+
+// Resize returns a slice of length n, which is x if that has the capacity. It keeps all elements up to the capacity of
+// x, so those beyond its length may be left over from an earlier use.
+func Resize[T any](x []T, n int) []T { return slices.Grow(x[:0], n)[:n] }
+
+// View returns the memory of a slice as elements of another type, in the byte order of the machine. Neither type may
+// contain pointers. It returns nil if the memory is too small for one element.
+func View[To, From any](x []From) []To {
+	var to To
+	var from From
+	n := uintptr(len(x)) * unsafe.Sizeof(from) / unsafe.Sizeof(to)
+	if n == 0 {
+		return nil
+	}
+	return unsafe.Slice((*To)(unsafe.Pointer(&x[0])), n)
+}
