@@ -11,7 +11,7 @@ import (
 	"parley/trainer"
 )
 
-// fullBatchDriver drives a trainer's workers under a full-batch method, which minimizes the sum over keys k of
+// fullBatchDriver drives a trainer's workers under newton with conjugate gradients. It minimizes the sum over keys k of
 // (k+1)/2·(x-k)². Each worker's gradient has noise that depends on all pulled values.
 type fullBatchDriver struct {
 	node   *trainerNode
@@ -24,11 +24,12 @@ type fullBatchDriver struct {
 func newFullBatchDriver(t *trainerNode) *fullBatchDriver {
 	w := t.world
 	ranges := trainer.NewPartitioner(w.planned.Ranges)
-	return &fullBatchDriver{node: t, ranges: ranges, group: trainer.NewFullBatchGroup(w.config.Job.Run.Workers, ranges, 1)}
+	return &fullBatchDriver{node: t, ranges: ranges, group: trainer.NewFullBatchGroup(w.config.Job.Run.Workers, ranges, w.program().Pulled())}
 }
 
 func (w *World) program() optim.FullBatch {
-	return must(newton.New(newton.Settings{Kind: "lbfgs", L2: w.config.Job.Model.L2, Tolerance: w.config.Job.Run.Tolerance}))
+	j := w.config.Job
+	return must(newton.New(newton.Settings{L2: j.Model.L2, Tolerance: j.Run.Tolerance, Solver: j.Run.Solver}))
 }
 
 func (c *fullBatchDriver) assign(list []coordinator.Assignment) {
@@ -109,9 +110,11 @@ func (c *fullBatchDriver) receive(r *exchange.Request, a ps.PullResponse) {
 func (c *fullBatchDriver) compute() {
 	members, over := c.group.Present()
 	totals := linalg.NewTreeSum(c.node.world.program().Terms())
+	var task param.FullBatchTask
 	for id := range c.node.world.planned.Ranges {
 		if attachment := linalg.FromWords(nil, c.group.Front().Attachment(param.RangeID(id))); !over {
-			over = param.FullBatchTask(attachment[0]) == param.Over
+			task, _ = param.TaskIn(int(attachment[0]))
+			over = task == param.Over
 			if err := totals.Merge(attachment[2:]); err != nil {
 				panic(err)
 			}
@@ -121,7 +124,7 @@ func (c *fullBatchDriver) compute() {
 		if over {
 			c.end(m, coordinator.WorkerEnded{})
 		} else {
-			c.group.Add(m, c.contribution(m, totals.Total()))
+			c.group.Add(m, c.contribution(m, task, totals.Total()))
 		}
 	}
 	c.ticks++
@@ -131,7 +134,7 @@ func (c *fullBatchDriver) compute() {
 	c.begin()
 }
 
-func (c *fullBatchDriver) contribution(m *trainer.GroupMember, totals []float64) *trainer.Contribution {
+func (c *fullBatchDriver) contribution(m *trainer.GroupMember, task param.FullBatchTask, totals []float64) *trainer.Contribution {
 	w := c.node.world
 	off := 0.0
 	if w.disowned(m.ID, m.Term) { // what it does now must not count
@@ -146,14 +149,18 @@ func (c *fullBatchDriver) contribution(m *trainer.GroupMember, totals []float64)
 	}
 	x, share := c.group.Front().State(), 1/float64(w.config.Job.Run.Workers)
 	all, loss := digest(x), off
+	x = x[:w.planned.Keys] // the trial point, or the direction of a Hessian product
 	gradient := make([]float32, len(x))
 	for k, v := range x {
 		d := float64(v) - float64(k)
+		if task == param.Product {
+			d = float64(v)
+		}
 		noise := float64(hash(uint64(m.ID), uint64(m.Round), uint64(k), all)%1000) * 1e-9
 		loss += float64(k+1) / 2 * d * d * share
 		gradient[k] = float32(float64(k+1)*d*share + noise + off)
 	}
-	if m.Round == 0 {
+	if task == param.Diagonal {
 		for k := range x {
 			gradient = append(gradient, float32(float64(k+1)*share))
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/testing/eventqueue"
 )
@@ -23,6 +24,10 @@ func small(t testing.TB, overrides ...string) (*job.Job, *plan.Manifest) {
 	j, m, err := Small(overrides...)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if j.Method().FullBatch() { // three ranges need more columns, and conjugate gradients in place of the exact Hessian
+		m.Columns = 520
+		j.Open, j.Run.Solver = nil, &param.NewtonSettings{Rows: float64(m.Rows), NullLoss: 0.5, Thorough: true}
 	}
 	return j, m
 }
@@ -46,8 +51,7 @@ func TestSameBits(t *testing.T) {
 // together where they are on one trainer, and ranges that move in mid-round.
 func TestSameBitsTogether(t *testing.T) {
 	t.Parallel()
-	j, m := small(t, "optimizer={kind: lbfgs}", "run={epochs: 12, workers: 7, ranges: 3}", "model.l2=0.001")
-	m.Columns = 40
+	j, m := small(t, "optimizer={kind: newton}", "run={epochs: 12, workers: 7, ranges: 3}", "model.l2=0.001")
 	total := sameBits(t, j, m, 400, func(j *job.Job, m *plan.Manifest, seed uint64) Config {
 		c := faulty(j, m, seed)
 		c.ServerJoins, c.Drains = int(seed%2), int(seed/2%2)
@@ -109,7 +113,7 @@ func TestCoordinators(t *testing.T) {
 	for name, overrides := range map[string][]string{
 		"one":  {"run={epochs: 12, batch: 16, workers: 5, ranges: 3}"},
 		"two":  {"run={epochs: 12, batch: 16, workers: 5, ranges: 3, replicas: 2}"},
-		"full": {"optimizer={kind: lbfgs}", "run={epochs: 12, workers: 7, ranges: 3, replicas: 2}", "model.l2=0.001"},
+		"full": {"optimizer={kind: newton}", "run={epochs: 12, workers: 7, ranges: 3, replicas: 2}", "model.l2=0.001"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -135,14 +139,11 @@ func TestReplicas(t *testing.T) {
 	t.Parallel()
 	for name, overrides := range map[string][]string{
 		"adagrad": {"run={epochs: 12, batch: 16, workers: 5, ranges: 3, replicas: 2}"},
-		"lbfgs":   {"optimizer={kind: lbfgs}", "run={epochs: 12, workers: 7, ranges: 3, replicas: 2}", "model.l2=0.001"},
+		"newton":  {"optimizer={kind: newton}", "run={epochs: 12, workers: 7, ranges: 3, replicas: 2}", "model.l2=0.001"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			j, m := small(t, append(overrides, "run.checkpoint.every=1s")...)
-			if name == "lbfgs" {
-				m.Columns = 40
-			}
 			t.Run("all", func(t *testing.T) {
 				total := sameBits(t, j, m, 300, func(j *job.Job, m *plan.Manifest, seed uint64) Config {
 					c := faulty(j, m, seed)
