@@ -72,7 +72,7 @@ func printCoefficients(out io.Writer, s *inference.Summary) error {
 	}
 	for _, c := range s.Coefficients {
 		display.Fprintf(w, "\n%s\t%.6g\t%.4g\t%s\t%s\t%.6g\t%.6g",
-			printable(cmp.Or(c.Of, c.Name)), c.Estimate, c.StdError, digits(c.Z, 3), digits(c.P, 2), c.Low, c.High)
+			display.Printable(cmp.Or(c.Of, c.Name)), c.Estimate, c.StdError, digits(c.Z, 3), digits(c.P, 2), c.Low, c.High)
 		if s.RatioName() != "" {
 			display.Fprintf(w, "\t%s\t%s\t%s", digits(c.Ratio, 5), digits(c.RatioLow, 5), digits(c.RatioHigh, 5))
 		}
@@ -103,7 +103,7 @@ func printFitStatistics(out io.Writer, s *inference.Summary) error {
 
 func someNames(names []string) string {
 	const shown = 20
-	text := printable(strings.Join(names[:min(len(names), shown)], ", "))
+	text := display.Printable(strings.Join(names[:min(len(names), shown)], ", "))
 	if len(names) > shown {
 		text += fmt.Sprintf(" and %d more", len(names)-shown)
 	}

@@ -14,6 +14,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/report/comparison"
 	"parley/internal/report/display"
+	"parley/predict/view"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -225,19 +226,17 @@ func timeLeft(seconds float64) string {
 
 // printResult prints the metrics, the location of the model, and suggested next commands.
 func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jobFile string) error {
-	columns, hashOn := terminalWidth(), "  "
+	columns, hashOn, words := terminalWidth(), "  ", view.Of(j.Model.Kind).Words(j, r)
 	if columns > 0 {
 		hashOn = "\n  "
-		text := fmt.Sprintf("Trained %s, on %d rows in %.1f s.%s", describeModel(j), r.Rows, r.Seconds.Total, describeHoldout(j))
-		if r.Trees != nil {
-			text += fmt.Sprintf(" Trees kept: %d.", *r.Trees)
-		}
+		text := fmt.Sprintf("Trained %s, on %d rows in %.1f s.%s", words.Model, r.Rows, r.Seconds.Total, describeHoldout(j, words))
+		text += words.SizeSentence
 		if rows, sampled := r.Metrics.Train["rows"]; sampled {
 			text += fmt.Sprintf(" The training metrics are of a sample of %.0f rows.", rows)
 		}
 		display.Fprintf(out, "\n%s\n\n", display.Raw(wrap(display.Escape(text), "", columns)))
 	} else {
-		printThroughput(out, j, r, resumed)
+		printThroughput(out, j, r, words, resumed)
 	}
 	if err := printMetrics(out, &r.Metrics); err != nil {
 		return err
@@ -267,7 +266,8 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jo
 	if jobFile != "" {
 		display.Fprintf(out, "job     %s\n", jobFile)
 	}
-	printNextCommands(out, j, quoted(output))
+	model, arguments := quoted(output), cmp.Or(words.Arguments, quoted(shortPath(job.Shown(testPath(j)))))
+	display.Fprintf(out, "\nnext: parley %s %s %s\n      parley %s %s\n", words.Use, model, arguments, words.Show, model)
 	return nil
 }
 
@@ -298,33 +298,16 @@ func describeRareClass(r *artifact.Report) string {
 	return text
 }
 
-func printNextCommands(out io.Writer, j *job.Job, model string) {
-	use, arguments, show := "predict", quoted(shortPath(job.Shown(testPath(j)))), "model show"
-	switch k := j.Model.About(); {
-	case k.HasTopics():
-		use, show = "transform", "topics"
-	case k.Recommends:
-		use, arguments = "recommend", "--out top10.csv"
-	}
-	display.Fprintf(out, "\nnext: parley %s %s %s\n      parley %s %s\n", use, model, arguments, show, model)
-}
-
-func printThroughput(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) {
+func printThroughput(out io.Writer, j *job.Job, r *artifact.Report, words view.Words, resumed bool) {
 	epochs := fmt.Sprintf("%d epochs", r.Epochs)
 	if resumed { // the time covers only the resumed epochs
 		epochs = fmt.Sprintf("on to epoch %d", r.Epochs)
 	}
-	if r.Trees != nil {
-		epochs = fmt.Sprintf("%d trees kept, %s", *r.Trees, epochs)
-	}
+	epochs = words.SizePhrase + epochs
 	if r.Stream != nil {
 		epochs = fmt.Sprintf("%d new rows", r.Stream.NewRows)
 	}
-	columns := "columns"
-	if j.Data.Item != "" {
-		columns = "items"
-	}
-	display.Fprintf(out, "%s: %s on %d rows, %d %s: %s in %.2f s (%s rows/s), %sB pushed, %sB pulled\n\n", r.Job, j.Model.Kind, r.Rows, r.Columns, columns,
+	display.Fprintf(out, "%s: %s on %d rows, %d %s: %s in %.2f s (%s rows/s), %sB pushed, %sB pulled\n\n", r.Job, j.Model.Kind, r.Rows, r.Columns, words.Columns,
 		epochs, r.Seconds.Train, formatCount(r.RowsPerSecond), formatCount(float64(r.Bytes.Pushed)), formatCount(float64(r.Bytes.Pulled)))
 }
 

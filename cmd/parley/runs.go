@@ -160,7 +160,7 @@ func printRuns(out io.Writer, runs []*comparison.Run) error {
 	for _, row := range rows {
 		display.Fprintf(w, "%s", row.Title)
 		for _, cell := range row.Cells {
-			text := []rune(printable(cell.Text))
+			text := []rune(display.Printable(cell.Text))
 			if len(text) > width {
 				text = append(text[:width-1], '…')
 			}

@@ -168,7 +168,7 @@ func printTopics(out io.Writer, topics []explain.Topic, coherence bool) error {
 			if i > 0 {
 				display.Fprintf(w, ", ")
 			}
-			display.Fprintf(w, weight, term.Weight, printable(term.Feature))
+			display.Fprintf(w, weight, term.Weight, display.Printable(term.Feature))
 		}
 		display.Fprintln(w)
 	}
@@ -206,7 +206,7 @@ func showTopics(out io.Writer, width int, topics []explain.Topic, coherence bool
 func wrapTerms(terms []explain.Weight, width int) (lines []string) {
 	line := ""
 	for i, term := range terms {
-		word := printable(term.Feature)
+		word := display.Printable(term.Feature)
 		if term.Weight < 0 {
 			word = "-" + word
 		}

@@ -7,19 +7,13 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/internal/report/chart"
-	"parley/internal/report/effects"
-	"parley/internal/report/explain"
-	"parley/internal/report/topics"
-	"parley/predict/recommend"
-	"parley/predict/trees"
+	"parley/predict/view"
 )
 
 // modelView shows what a model has learned. One of its fields is set.
@@ -45,7 +39,7 @@ const (
 	// A node does not draw models above maxViewedBytes, nor for longer than viewTimeout.
 	maxViewedBytes, viewTimeout = 256 << 20, time.Minute
 	cachedViews                 = 4
-	shownTerms, shownItems      = 10, 30
+	shownItems                  = 30
 )
 
 var errTooLarge = errors.New("the model is too large to be drawn here: download it, and run parley model show or parley topics")
@@ -81,21 +75,21 @@ func (a *api) viewOf(ctx context.Context, j *Job) (*modelView, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	view := new(modelView)
+	shown := new(modelView)
 	switch m, err := a.copyModel(ctx, j.ID, dir); {
 	case errors.Is(err, errTooLarge):
-		view.Lacking = errTooLarge.Error()
+		shown.Lacking = errTooLarge.Error()
 	case err != nil:
 		return nil, err
 	default:
-		if err := view.draw(m); param.KindOf(err) == param.Invalid {
-			view.Lacking = err.Error()
+		if err := shown.draw(m); param.KindOf(err) == param.Invalid {
+			shown.Lacking = err.Error()
 		} else if err != nil {
 			return nil, err
 		}
 	}
-	cache.latest = append(cache.latest[max(0, len(cache.latest)-cachedViews+1):], cachedView{j.ID, view})
-	return view, nil
+	cache.latest = append(cache.latest[max(0, len(cache.latest)-cachedViews+1):], cachedView{j.ID, shown})
+	return shown, nil
 }
 
 func (a *api) copyModel(ctx context.Context, id, dir string) (*artifact.Model, error) {
@@ -123,38 +117,12 @@ func (a *api) copyModel(ctx context.Context, id, dir string) (*artifact.Model, e
 	})
 }
 
-func (v *modelView) draw(m *artifact.Model) error {
-	if m.Kind == "gbdt" {
-		summary, err := trees.Summarize(m)
-		if err == nil {
-			v.Effects = summary.Parts()
-		}
+func (v *modelView) draw(m *artifact.Model) (err error) {
+	if b, ok := view.Of(m.Kind).(view.Browser); ok {
+		v.Topics, err = b.Browse(m, "/web/topics")
 		return err
 	}
-	if kind.Of(m.Kind).Recommends {
-		summary, err := recommend.Summarize(m, shownItems)
-		if err == nil {
-			v.Effects = summary.Parts()
-		}
-		return err
-	}
-	if !kind.Of(m.Kind).HasTopics() {
-		effects, err := effects.Read(m)
-		if err == nil {
-			v.Effects = effects.Parts()
-		}
-		return err
-	}
-	list, err := explain.Topics(m, shownTerms)
-	if err != nil {
-		return err
-	}
-	page, err := topics.New(m, list)
-	if err != nil {
-		return err
-	}
-	var text strings.Builder
-	err = page.WriteLinked(&text, "/web/topics")
-	v.Topics = text.String()
+	learned, err := view.Of(m.Kind).Read(m, shownItems, true)
+	v.Effects = learned.Page
 	return err
 }

@@ -100,6 +100,14 @@ func escapeAll(values []any) []any {
 	return escaped
 }
 
+// Printable quotes a string from the data if it has unprintable characters.
+func Printable(text string) string {
+	if strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return strconv.Quote(text)
+	}
+	return text
+}
+
 // Fprintf is fmt.Fprintf with escaped operands.
 func Fprintf(w io.Writer, format string, values ...any) (int, error) {
 	if false {

@@ -15,7 +15,7 @@ import (
 )
 
 // kindTables may tell all kinds apart. Here and below a place is a file, or a folder with all below it.
-var kindTables = []string{"internal/job/kind", "internal/job/model.go", "method/method.go", "method/models"}
+var kindTables = []string{"internal/job/kind", "internal/job/model.go", "method/method.go", "method/models", "predict/view"}
 
 // A family is the kinds and methods that share code. Only its places may check for it, by a name or by a mark: a
 // size that is compared with 0, a pointer or a list that is tested for presence, an option, or a predicate.
@@ -59,9 +59,6 @@ var kindExceptions = map[string]string{
 	"internal/job/runrules.go":     "what earlier releases did for certain methods, which never changes",
 	"internal/job/foreignkeys.go":  "a key of another tool, such as alpha, has a different meaning for each kind",
 	"internal/feature/finish.go":   "model.inference is an option of the features too: it drops their reference levels",
-	"cmd/parley/modelshow.go":      viewReason,
-	"cmd/parley/progress.go":       viewReason,
-	"node/httpapi/modelpage.go":    viewReason,
 }
 
 // kindReaders lists the packages that are for one kind alone, whose files only the kind's own package can decode.
@@ -71,8 +68,6 @@ var kindReaders = map[string][]string{
 
 	module + "/method/linear/newton": {"sim"}, // its example of a full-batch method
 }
-
-const viewReason = "it selects the view of weights, effects or topics, and has a general one for other kinds"
 
 // A kindCheck is a name or a mark by which code tells kinds apart.
 type kindCheck struct{ word, where string }

@@ -64,7 +64,7 @@ var order = [][]string{
 	// What has trained models answer.
 	{"predict/trees", "predict/recommend"},
 	{"predict/export/sql", "predict/export/onnx", "predict/export/lightgbm"},
-	{"predict", "predict/export"},
+	{"predict", "predict/export", "predict/view"},
 	{"predict/offline", "model", "serve/decode"},
 	{"predict/evaluate", "predict/scoring"},
 	{"predict/corpus"},

@@ -1,0 +1,76 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/numeric/objective"
+	"parley/internal/report/display"
+	"parley/internal/report/effects"
+	"parley/internal/report/explain"
+)
+
+// general shows the weights of a linear model and the effects of an additive one. The other views build on it.
+type general struct{}
+
+func (general) Words(j *job.Job, _ *artifact.Report) Words {
+	return Words{Model: describeModel(j), Columns: "columns", Use: "predict", Show: "model show",
+		NoHoldout: "No rows were held out (data.holdout), so expect worse metrics on new rows."}
+}
+
+func describeModel(j *job.Job) string {
+	m, name := &j.Model, j.Model.Kind
+	if m.Basis.Effects() != 0 {
+		name += ", additive"
+	}
+	nouns := map[objective.LabelType]string{objective.TwoClasses: "binary classifier", objective.Classes: "multiclass classifier"}
+	text := fmt.Sprintf("a %s (%s)", cmp.Or(nouns[m.RowLoss().Labels], "regression model"), name)
+	l := j.Data.Label
+	if l == nil || l.Column == "" {
+		return text
+	}
+	text += " that predicts " + l.Column
+	if l.Above != nil {
+		text += fmt.Sprintf(" > %v", *l.Above)
+	} else if len(l.Map) == 2 {
+		values := slices.Sorted(maps.Keys(l.Map))
+		text += fmt.Sprintf(" (%s is %v, %s is %v)", values[0], l.Map[values[0]], values[1], l.Map[values[1]])
+	}
+	return text
+}
+
+func (general) Read(m *artifact.Model, top int, draw bool) (l Learned, err error) {
+	if m.IsLinear() {
+		l.Heaviest, err = explain.Heaviest(m, top)
+	}
+	for _, o := range l.Heaviest {
+		table, title := l.newTable(), "heaviest weights"
+		if o.Class != "" {
+			title += " of class " + display.Printable(o.Class)
+		}
+		display.Fprintf(table, "\n%s (bias %+.6g)\n", title, o.Bias)
+		for _, weight := range slices.Concat(o.Positive, o.Negative) {
+			display.Fprintf(table, "  %+.6g\t%s\n", weight.Weight, display.Printable(weight.Feature))
+		}
+	}
+	if err != nil || !draw && !m.IsAdditive() {
+		return l, err
+	}
+	read, err := effects.Read(m)
+	if err == nil && draw {
+		l.Subject, l.Page = "Effects", read.Parts()
+	}
+	if err == nil && m.IsAdditive() {
+		l.Effects = read.Effects
+		table := l.newTable()
+		display.Fprintf(table, "\nimportance (mean absolute effect)\n")
+		for _, e := range l.Effects[:min(len(l.Effects), 2*top)] {
+			display.Fprintf(table, "  %.4g\t%s\t%s\n", e.Importance, e.Type, display.Printable(e.Name))
+		}
+	}
+	return l, err
+}

@@ -1,0 +1,75 @@
+// Package view presents models to people. parley train, parley model show and the web UI get a View from Of, and so
+// need not know the kinds. Views have no state, and are safe for concurrent use.
+package view
+
+import (
+	"io"
+	"strings"
+
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/job/kind"
+	"parley/internal/report/chart"
+	"parley/internal/report/effects"
+	"parley/internal/report/explain"
+	"parley/predict/recommend"
+	"parley/predict/trees"
+)
+
+// A View presents the models of one or more kinds.
+type View interface {
+	// Words returns the phrases that describe a job's model. The report of its training may be nil.
+	Words(*job.Job, *artifact.Report) Words
+	// Read returns what a model has learned, in lists whose length follows top. With draw it also returns a page, or
+	// a param.Invalid error if the model has nothing to draw.
+	Read(m *artifact.Model, top int, draw bool) (Learned, error)
+}
+
+// A Browser is a View that has an interactive document for the web UI, in place of a page.
+type Browser interface {
+	// Browse returns the document, which loads its script and styles from the URL path assets.
+	Browse(m *artifact.Model, assets string) (string, error)
+}
+
+// Of returns the view of a kind. Kinds without one of their own get a general view.
+func Of(name string) View {
+	switch {
+	case name == "gbdt":
+		return treeView{}
+	case name == "als":
+		return itemView{}
+	case kind.Of(name).HasTopics():
+		return topicView{}
+	}
+	return general{}
+}
+
+// Words are the parts of messages that depend on the kind of a model.
+type Words struct {
+	Model   string // such as "a binary classifier (logistic) that predicts churned"
+	Columns string // the plural noun for its columns
+	// NoHoldout is the sentence for a job that holds out no rows. If it is empty, the holdout is never mentioned.
+	NoHoldout string
+	// SizeSentence and SizePhrase give the size of the model, if training has chosen it. Each includes its separator.
+	SizeSentence, SizePhrase string
+	// Use and Show are the commands that apply and display the model. Use takes Arguments, or else a data file.
+	Use, Arguments, Show string
+}
+
+// Learned is what a model has learned. parley model show --json prints it.
+type Learned struct {
+	Heaviest    []explain.OutputWeights `json:"heaviest,omitempty"` // of a linear model, in the order of its classes
+	Effects     []effects.Effect        `json:"effects,omitempty"`  // of an additive model, the most important first
+	Recommender *recommend.Summary      `json:"recommender,omitempty"`
+	*trees.Summary
+
+	Features int64              `json:"-"` // their number, or 0 if each column counts as one
+	Tables   []*strings.Builder `json:"-"` // each with lines of tab-separated cells, which are escaped already
+	Subject  string             `json:"-"` // of the page, such as "Effects"
+	Page     []chart.HTML       `json:"-"`
+}
+
+func (l *Learned) newTable() io.Writer {
+	l.Tables = append(l.Tables, new(strings.Builder))
+	return l.Tables[len(l.Tables)-1]
+}
