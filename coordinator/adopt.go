@@ -194,6 +194,8 @@ func (m *Machine) startOver(mode takeoverMode) {
 	if mode == replayLog {
 		text = "the coordinator was away: the job repeats its segments since the last checkpoint"
 		m.recovery.restarts++
+	} else if m.checkpoints.resume {
+		text = "the coordinator was away: the job reads its data again, and continues from its last checkpoint"
 	}
 	m.emit(Event{Kind: "recovery", Message: text})
 	for _, x := range m.members {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/job/kind"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
@@ -230,22 +229,18 @@ func singleClassHint(rows job.Source) string {
 }
 
 // maxTransform bounds the bytes of a job's dictionaries. Every trainer gets them in one order, and the
-// order to save the model has their names twice: for legacy jobs, in base64.
-const maxTransform, maxLegacyTransform = 500_000_000, 300_000_000
+// order to save the model has their names twice.
+const maxTransform = 500_000_000
 
 // checkTransform rejects dictionaries before training that could not be saved after it.
 func checkTransform(j *job.Job, train *plan.Manifest) error {
-	limit := maxTransform
-	if !j.Has(compat.SplitScan) {
-		limit = maxLegacyTransform
-	}
-	if len(train.Transform) <= limit {
+	if len(train.Transform) <= maxTransform {
 		return nil
 	}
 	if j.Model.About().IDsOnly {
 		return param.Errorf(param.Invalid, "%s: the ids of %d users and %d items take %d MB, and the limit is %d MB: use shorter ids, or leave out inactive users",
-			train.Files[0].Path, train.Users, train.Columns, len(train.Transform)/1e6, limit/1_000_000)
+			train.Files[0].Path, train.Users, train.Columns, len(train.Transform)/1e6, maxTransform/1_000_000)
 	}
 	return param.Errorf(param.Invalid, "%s: the dictionaries of categories and terms take %d MB for %d columns, and the limit is %d MB: hash the features (data.hash.bits), or keep fewer of them (data.features[].min_count, data.text.max_terms)",
-		train.Files[0].Path, len(train.Transform)/1e6, train.Columns, limit/1_000_000)
+		train.Files[0].Path, len(train.Transform)/1e6, train.Columns, maxTransform/1_000_000)
 }

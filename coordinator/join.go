@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -18,7 +19,8 @@ func (m *Machine) Join(now time.Time, nodes ...Member) {
 		if m.members.find(x.Node) != nil {
 			continue
 		}
-		if !x.knowsRules(m.job.Run.Rules) {
+		if x.OtherRules || m.job.Run.Rules > job.RunRules { // a leader of a later release may have accepted the job
+			x.OtherRules = true
 			x.Trainer, x.Server = false, false
 		}
 		m.members.add(x)

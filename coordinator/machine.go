@@ -22,7 +22,7 @@ type Machine struct {
 	wait      waitReason
 	timeline  timelineRecorder
 	finished  finishedJob
-	upgrading bool // the job has waited for nodes that needed an upgrade
+	upgrading time.Time // when the job last waited for nodes that needed an upgrade; zero if it never did
 }
 
 // New returns the machine of a submitted job. Join tells it which nodes are there.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"parley/internal/job/compat"
 	"parley/internal/param"
 )
 
@@ -70,15 +69,6 @@ func (ms memberList) any(keep func(*member) bool) bool { return slices.ContainsF
 
 func isServer(x *member) bool  { return x.Server }
 func isTrainer(x *member) bool { return x.Trainer }
-
-// knowsRules reports whether the node's release has a version of the training rules.
-func (x Member) knowsRules(version compat.RunRules) bool { return x.Rules == 0 || x.Rules >= version }
-
-// fitRules is the first version of the training rules whose releases encode data statistics as this one does.
-const fitRules = compat.RunRules(compat.FitsTrainingRows)
-
-// canFit says that a node is a trainer whose data statistics this coordinator can decode.
-func canFit(x *member) bool { return x.Trainer && x.knowsRules(fitRules) }
 
 // couldTrain says that a node is a trainer, or may become one when it has opened the data.
 func couldTrain(x *member) bool { return x.Trainer && x.trainer != excluded }

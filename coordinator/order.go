@@ -14,7 +14,6 @@
 package coordinator
 
 import (
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/stream/streamjob"
@@ -26,8 +25,9 @@ type Member struct {
 	Bind    string
 	Trainer bool
 	Server  bool
-	Home    bool            // this is the coordinator's own node
-	Rules   compat.RunRules // the newest version of the training rules that it knows; 0 stands for job.RunRules
+	Home    bool // this is the coordinator's own node
+	// OtherRules says that the node runs a release with another job.RunRules than the coordinator's. It gets no work.
+	OtherRules bool
 }
 
 // Order tells a node what to do. Exactly one of its fields is set, beside To and Ranges.

@@ -57,7 +57,7 @@ func (p *Placement) trainers() []param.NodeID {
 
 // readers returns the trainers that scan and fit.
 func (p *Placement) readers() []param.NodeID {
-	return limitNodes(p.bounds.Trainers, p.members.filter(canFit), p.loads(), p.otherWorkers)
+	return limitNodes(p.bounds.Trainers, p.members.filter(isTrainer), p.loads(), p.otherWorkers)
 }
 
 // TrainerAddresses returns the addresses of the trainers that may be asked for rows.
@@ -76,7 +76,7 @@ func (p *Placement) checkTrainers() {
 	needed := p.phase == Fitting || p.phase == Scoring || p.phase == Preparing || p.phase == Training || p.phase == Evaluating
 	able := couldTrain
 	if p.phase == Fitting {
-		able = canFit
+		able = isTrainer
 	}
 	waited := since(&p.trainerless, needed && !p.members.any(able), p.now)
 	if waited > p.limits.Trainer && (!p.isEndless() || p.members.any(isTrainer)) {

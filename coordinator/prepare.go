@@ -87,7 +87,7 @@ func (m *Machine) checkStart() {
 		return
 	}
 	if m.placement.upgradeHint() != "" {
-		m.upgrading = true
+		m.upgrading = m.now
 	}
 	limit := m.limits.Start
 	_, begun := m.times[Scanning]
@@ -95,8 +95,11 @@ func (m *Machine) checkStart() {
 	if m.isEndless() && (begun || restarted) {
 		return
 	}
-	if m.upgrading || restarted {
+	if !m.upgrading.IsZero() || restarted {
 		limit = m.limits.Trainer
+	}
+	if restarted && m.now.Sub(m.upgrading) <= limit { // a job from before a rolling upgrade outlasts it, however long it takes
+		return
 	}
 	if m.now.Sub(m.times[Waiting]) > limit {
 		_, why := m.waitsFor()
@@ -142,7 +145,7 @@ func (c CreateRangesResponse) apply(m *Machine, from *member) {
 	default:
 		m.logf("failure", from.Node, "the checkpoint of round %d cannot be used: %v; falling back to the previous one",
 			checkpoint.Version, m.errorAt(from.Node, c.Err))
-		m.checkpoints.drop(checkpoint.Version - 1)
+		m.checkpoints.done = m.checkpoints.done[:len(m.checkpoints.done)-1]
 		m.checkpoints.retries = 0
 		if m.checkpoints.newest() == nil && m.recovery.outlived > 0 && !m.checkpoints.required { // the list may be from a backup
 			m.fail(fmt.Errorf("the cluster was restarted, and its earlier checkpoints are missing: parley job resume %s looks for others", m.id))

@@ -123,7 +123,7 @@ const unreported = -1
 // begin places the ranges, and has them restored from a checkpoint, or initialized if from is nil. The totals of
 // earlier epochs are kept. told selects the servers that get ranges or may have stale ones.
 func (r *rangeSet) begin(on []param.NodeID, from *Checkpoint, told func(*member) bool) {
-	if from != nil && from.Version == 0 { // see StreamCheckpoint.WarmStart
+	if from != nil && from.Version == 0 && r.job.IsStream() { // see StreamCheckpoint.WarmStart
 		from = nil
 	}
 	r.servers = Place(r.id, on, r.servers, r.otherRanges)

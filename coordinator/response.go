@@ -42,6 +42,12 @@ type FoundCheckpoint struct {
 	Optional bool           // of another run, or of a finished one: a different plan is no error
 	Stream   []byte         // as in CommitCheckpointOrder
 	Head     *plan.Manifest // of a stream job
+
+	// These are as in checkpoint.Manifest. They identify a checkpoint of an earlier release, whose plan has another hash.
+	Spec     []byte
+	DataHash string
+	Keys     param.Key
+	Rounds   param.Round
 }
 
 // SnapshotResponse is the response to SnapshotOrder.

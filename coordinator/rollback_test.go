@@ -329,7 +329,8 @@ func TestResume(t *testing.T) {
 	hash := probe.Plan().Hash()
 	f := newFixture(t, j, manifest(200, 1, 2))
 	f.Resume()
-	f.found = []FoundCheckpoint{{Checkpoint{"a", 3}, hash, nil, false, nil, nil}, {Checkpoint{"b", 5}, hash, nil, false, nil, nil}, {Checkpoint{"c", 7}, "another", nil, false, nil, nil}}
+	f.found = []FoundCheckpoint{{Checkpoint: Checkpoint{"a", 3}, PlanHash: hash}, {Checkpoint: Checkpoint{"b", 5}, PlanHash: hash},
+		{Checkpoint: Checkpoint{"c", 7}, PlanHash: "another"}}
 	f.join("s1", false, true)
 	f.join("t1", true, false)
 	f.run(Training)

@@ -73,6 +73,7 @@ func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 
 // planJob plans the job over its final manifests.
 func (x *fitter) planJob(train, test *plan.Manifest) {
+	x.job = x.job.Renewed()
 	if err := checkTransform(x.job, train); err != nil {
 		x.fail(err)
 		return

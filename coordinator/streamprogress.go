@@ -11,7 +11,6 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -164,7 +163,7 @@ func metricsOf(s *metric.Summary) map[string]float64 {
 type streamMark struct {
 	Lineage  time.Time
 	Settings map[string]string // job.Job.StreamSettings
-	Rules    compat.RunRules   `json:",omitempty"` // job.Run.Rules; 0 stands for firstStreamRules
+	Rules    int               `json:",omitempty"` // job.Run.Rules; 0 stands for firstStreamRules
 	Progress streamProgress
 	History  streamHistory `json:",omitzero"`
 }

@@ -16,6 +16,7 @@ import (
 // nodes report everything else when they reconnect (docs/adr/0015-coordinator-state.md).
 type PersistentState struct {
 	Phase    Phase
+	Rules    int `json:",omitempty"` // the training rules of a training job's plan; releases up to 0.3.0 have none
 	Era      int
 	Servers  []param.NodeID // by range
 	Trainers []param.NodeID

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -16,10 +17,13 @@ type trainingWorkflow struct {
 	stopping earlyStopping
 	trials   trialSearch
 	pace     pace
+
+	submitted *job.Job   // before it was renewed and completed
+	seed      *plan.Seed // see migrate
 }
 
 func newTrainingWorkflow(p jobParts) *trainingWorkflow {
-	t := &trainingWorkflow{jobParts: p, stopping: earlyStopping{data: &p.data}}
+	t := &trainingWorkflow{jobParts: p, stopping: earlyStopping{data: &p.data}, submitted: p.job}
 	t.fitter = fitter{jobContext: p.jobContext, units: p.units, placement: p.placement, done: t.prepare}
 	return t
 }
@@ -85,15 +89,23 @@ func (t *trainingWorkflow) progress() progress {
 	return p
 }
 
-func (t *trainingWorkflow) lose(param.NodeID)          {}
-func (t *trainingWorkflow) rewind()                    { t.model.sums = nil }
-func (t *trainingWorkflow) persist(s *PersistentState) { s.Scores, s.Trial = t.scores(), t.inTrial() }
-func (t *trainingWorkflow) release()                   { t.trials, t.fitter.fitting = trialSearch{}, nil }
+func (t *trainingWorkflow) lose(param.NodeID) {}
+func (t *trainingWorkflow) rewind()           { t.model.sums = nil }
+func (t *trainingWorkflow) release()          { t.trials, t.fitter.fitting = trialSearch{}, nil }
+
+func (t *trainingWorkflow) persist(s *PersistentState) {
+	s.Rules, s.Scores, s.Trial = t.job.Run.Rules, t.scores(), t.inTrial()
+}
 
 func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode {
+	if s.Rules != job.RunRules { // this release would not make the same plan, so only the checkpoints are of use
+		t.checkpoints.resume = s.Resume || len(s.Checkpoints) > 0
+		return startOver
+	}
 	if data.train == nil || s.Trial || !slices.Contains([]Phase{Training, Recovering, Evaluating, Saving}, s.Phase) {
 		return startOver
 	}
+	t.job = t.job.Renewed()
 	t.data = jobData{train: data.train, test: data.test, plan: t.planner.complete(t.planner.shape(data.train, data.plan))}
 	t.openSearch(s.Scores) // the last coordinator has logged its decisions
 	t.stopping.restore(s.Scores, param.Version(t.data.plan.Rounds))
@@ -143,7 +155,8 @@ func (t *trainingWorkflow) probed(from *member, p ProbeStorageResponse) {
 	}
 }
 
-// chooseCheckpoints takes the checkpoints that a job is resumed from: those of the same plan.
+// chooseCheckpoints takes the checkpoints that a job is resumed from: those of the same plan, or else
+// those that an earlier release has written for the job.
 func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 	for _, d := range p.Damaged {
 		t.emit(Event{Kind: "failure", Message: "skipping a corrupt checkpoint: " + d})
@@ -163,6 +176,10 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 	}
 	switch {
 	case len(b.done) > 0:
+	case t.migrate(p.Found):
+		if len(b.done) == 0 {
+			return
+		}
 	case others > 0:
 		t.fail(param.Errorf(param.Invalid, "no checkpoint to resume from in %s: the %d found belong to a different plan, because the data or settings have changed; use parley train to start from scratch", t.job.Run.Checkpoint.To, others))
 		return

@@ -107,7 +107,8 @@ func TestSearchDisturbed(t *testing.T) {
 	}
 	f := newFixture(t, parse(t, "model.kind=mlp", "run.epochs=null"), manifest(200, 1, 2))
 	f.Resume()
-	f.found = []FoundCheckpoint{{Checkpoint{"a", 3}, want, calm.training().scores(), false, nil, nil}, {Checkpoint{"b", 5}, want, calm.training().scores(), false, nil, nil}}
+	f.found = []FoundCheckpoint{{Checkpoint: Checkpoint{"a", 3}, PlanHash: want, Scores: calm.training().scores()},
+		{Checkpoint: Checkpoint{"b", 5}, PlanHash: want, Scores: calm.training().scores()}}
 	f.join("s1", false, true)
 	f.join("t1", true, false)
 	if f.run(Training); f.Plan().Hash() != want || f.ranges.version() != 5 || len(f.planner.chosen) != len(calm.planner.chosen) {

@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/job/compat"
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
 // joinOlder adds a server and trainer of an earlier release.
-func (f *fixture) joinOlder(rules compat.RunRules) {
+func (f *fixture) joinOlder() {
 	f.rules["old"] = &node{terms: map[param.Worker]param.Term{}, begun: map[param.Worker]param.Round{}}
 	f.names = append(f.names, "old")
-	f.Join(f.now, Member{Node: "old", Bind: "old:1", Trainer: true, Server: true, Rules: rules})
+	f.Join(f.now, Member{Node: "old", Bind: "old:1", Trainer: true, Server: true, OtherRules: true})
 	f.route()
 }
 
@@ -29,7 +29,7 @@ func (f *fixture) wantUpgradeHint(phase Phase) {
 func TestNewJobOnOlderNodes(t *testing.T) {
 	for _, replaced := range []bool{false, true} {
 		f := start(t, parse(t), 0, 0)
-		f.joinOlder(2)
+		f.joinOlder()
 		f.pass(2 * testLimits.Start)
 		f.wantUpgradeHint(Waiting)
 		if replaced {
@@ -43,45 +43,31 @@ func TestNewJobOnOlderNodes(t *testing.T) {
 		}
 	}
 	f := start(t, parse(t), 0, 0)
-	f.joinOlder(1)
+	f.joinOlder()
 	f.pass(testLimits.Trainer + time.Second)
 	f.failed("gave up after 5m", "upgrade them")
 }
 
-// TestLegacyJobOnOlderNodes: it runs there, except for the fit.
-func TestLegacyJobOnOlderNodes(t *testing.T) {
-	begin := func() *fixture {
-		j := parse(t)
-		j.Run.Rules = 0
-		f := start(t, j, 0, 0)
-		f.joinOlder(1)
-		return f
+// TestTakeoverFromOtherRules: the job leaves its old nodes, outlasts a slow upgrade, and looks for its checkpoints on the
+// new nodes.
+func TestTakeoverFromOtherRules(t *testing.T) {
+	f := running(t)
+	state, j, train := f.State(), f.Job(), f.Manifest()
+	state.Rules, state.Checkpoints = job.RunRules-1, []Checkpoint{{Dir: "last", Version: 3}}
+	f = start(t, j, 0, 0)
+	f.Machine = Recover(f.id, j, f.hooks, testLimits, f.now, state, train, nil)
+	f.joinOlder()
+	f.Step(f.now, "old", NodeInventory{Any: true, Ranges: []param.RangeID{0}, Prepared: true})
+	f.pass(2 * testLimits.Trainer)
+	f.wantUpgradeHint(Waiting)
+	if len(f.sent) != 1 || f.sent[0].End == nil || !f.State().Resume {
+		t.Fatalf("the older node got %+v; resume: %v", f.sent, f.State().Resume)
 	}
-	begin().done()
-
-	fitting := func() *fixture {
-		f := begin()
-		f.manifest.Sparse, f.rules["old"].inbox = true, nil
-		f.Step(f.now, "old", ScanResponse{Train: f.manifest, Fit: true})
-		f.pass(time.Minute)
-		f.wantUpgradeHint(Fitting)
-		return f
-	}
-	f := fitting()
-	f.join("new", true, false)
-	if old, fresh := f.rules["old"].inbox, f.rules["new"].inbox; len(old) > 0 || len(fresh) != 1 || len(fresh[0].Fit) != len(f.units.list) {
-		t.Errorf("the older node has the orders %+v, and the other %+v", old, fresh)
-	}
-	f = fitting()
-	f.pass(testLimits.Trainer)
-	f.failed("no trainer", "upgrade them")
-}
-
-// TestJobOf225cd29OnItsNodes: a job keeps the nodes of the release that submitted it.
-func TestJobOf225cd29OnItsNodes(t *testing.T) {
-	j := parse(t)
-	j.Run.Rules = 2
-	f := start(t, j, 0, 0)
-	f.joinOlder(2)
+	f.leave("old")
+	f.pass(testLimits.Trainer - time.Second)
+	f.join("new", true, true)
 	f.done()
+	if !slices.ContainsFunc(f.sent, func(o Order) bool { return o.Probe != nil && o.Probe.Find }) {
+		t.Error("the job has not looked for checkpoints")
+	}
 }

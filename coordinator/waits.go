@@ -54,16 +54,12 @@ func (m *Machine) waitsFor() (owner, why string) {
 	return owner, why
 }
 
-// upgradeHint says that there are nodes whose release is too old for what the job has to do, or is "".
+// upgradeHint says that there are nodes whose release cannot work on the job, or is "".
 func (p *Placement) upgradeHint() string {
-	needed := p.job.Run.Rules
-	if p.phase == Fitting {
-		needed = max(needed, fitRules)
-	}
-	if !p.members.any(func(x *member) bool { return !x.knowsRules(needed) }) {
+	if !p.members.any(func(x *member) bool { return x.OtherRules }) {
 		return ""
 	}
-	return "; nodes of an earlier release cannot run this job: upgrade them"
+	return "; nodes of another release cannot run this job: upgrade them"
 }
 
 func (m *Machine) waitsForInPhase() (owner, why string) {

@@ -52,11 +52,6 @@ func (sc *Scanner) finish(ctx context.Context, m *plan.Manifest) (*ScanResult, e
 	m.Warnings = append(sc.schema.warnings(), datastats.UnmatchedKeys(sc.source.Labels, sc.decoder.unmatchedKeys())...)
 	m.Table = sc.listing.lake.planTable()
 	s := &ScanResult{Manifest: m, source: sc.source, schema: sc.schema, locator: locator}
-	if sc.source.Legacy {
-		if err := s.toLegacy(ctx); err != nil {
-			return nil, err
-		}
-	}
 	return s, s.addColumns(ctx)
 }
 

@@ -82,24 +82,17 @@ func TestBlocksOfLayouts(t *testing.T) {
 // TestUseOfDamage: a manifest comes over the wire. One that cannot be right is
 // refused, and does not end the process when a data shard is loaded.
 func TestUseOfDamage(t *testing.T) {
-	d := openLegacy(t, write(t, "x", generate(100, 2)), Options{})
+	d := open(t, write(t, "x", generate(100, 2)), Options{})
 	good := manifestOf(t, d)
 	for name, damage := range map[string]func(m *plan.Manifest){
-		"first row":     func(m *plan.Manifest) { m.Shards[1].FirstRow = 90 },
-		"negative rows": func(m *plan.Manifest) { m.Shards[0].FirstRow = -1 },
-		"order of pieces": func(m *plan.Manifest) {
-			m.Shards[0].Pieces, m.Shards[1].Pieces = m.Shards[1].Pieces, m.Shards[0].Pieces
-		},
-		"rows without text": func(m *plan.Manifest) {
-			m.Shards[6].Rows = math.MaxInt64 / 2
-			m.Shards[6].Pieces[0].Rows = math.MaxInt64 / 2
-		},
+		"first row":         func(m *plan.Manifest) { m.Shards[1].FirstRow = 90 },
+		"negative rows":     func(m *plan.Manifest) { m.Shards[0].FirstRow = -1 },
+		"rows without text": func(m *plan.Manifest) { m.Shards[6].Rows = math.MaxInt64 / 2 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := *good
 			m.Shards = nil
 			for _, s := range good.Shards {
-				s.Pieces = append([]plan.ShardPiece(nil), s.Pieces...)
 				m.Shards = append(m.Shards, s)
 			}
 			damage(&m)

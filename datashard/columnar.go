@@ -56,10 +56,6 @@ func (d *decoder) openTable(ctx context.Context, c columnSource, id plan.SplitID
 	if err != nil {
 		return nil, err
 	}
-	if d.source.Legacy {
-		u.Format = "csv"
-		return d.convertToText(ctx, path, size, func(w io.Writer) (unpackedInfo, error) { return u, writeCSV(ctx, c, names, want, w) })
-	}
 	s := &openSplit{header: &fileHeader{Names: names, Cells: len(want), Unpacked: u}}
 	t := &tableWriter{header: s.header}
 	if d.source.LocalHash || d.source.Spec.Rules.Has(compat.BinaryNumbers) {

@@ -4,9 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/hex"
 	"fmt"
-	"hash/crc32"
 	"math/big"
 	"os"
 	"path/filepath"
@@ -55,18 +53,16 @@ func TestLayoutsAgree(t *testing.T) {
 		dir := write(t, files...)
 		for _, chunk := range []int64{77, defaultLimits.chunk} {
 			for _, options := range []Options{{}, {MemoryLimit: 1000, CacheBytes: -1, TempDir: t.TempDir()}} {
-				for legacy, sum := range map[bool]string{false: hashOf(text), true: legacyHashOf(text)} {
-					d := openAs(t, Source{Path: dir, Format: "libsvm", Legacy: legacy}, options)
-					d.listing.sizes.chunk = chunk
-					m := manifestOf(t, d)
-					if m.SHA256 != sum || m.Rows != 200 || m.Nonzeros != int64(len(want.Columns)) {
-						t.Fatalf("%s: %d rows, %d nonzeros, SHA-256 %s", name, m.Rows, m.Nonzeros, m.SHA256)
-					}
-					checkPieces(t, d, m)
-					checkRows(t, want, loadAll(t, d))
-					d.last.cache = newShardCache(-1) // parse again
-					checkRows(t, want, loadAll(t, d))
+				d := open(t, dir, options)
+				d.listing.sizes.chunk = chunk
+				m := manifestOf(t, d)
+				if m.SHA256 != hashOf(text) || m.Rows != 200 || m.Nonzeros != int64(len(want.Columns)) {
+					t.Fatalf("%s: %d rows, %d nonzeros, SHA-256 %s", name, m.Rows, m.Nonzeros, m.SHA256)
 				}
+				checkShards(t, m)
+				checkRows(t, want, loadAll(t, d))
+				d.last.cache = newShardCache(-1) // parse again
+				checkRows(t, want, loadAll(t, d))
 			}
 		}
 	}
@@ -91,17 +87,6 @@ func hashOf(text string) string {
 	return fmt.Sprintf("%x", sha256.Sum256(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, rows), sum.Uint64())))
 }
 
-// legacyHashOf is hashOf for legacy jobs.
-func legacyHashOf(text string) string {
-	whole := sha256.New()
-	lines := strings.SplitAfter(text, "\n")
-	for i := 0; i < len(lines)-1; i += hashRows {
-		sum := xxh3.HashString128(strings.Join(lines[i:min(i+hashRows, len(lines))], "")).Bytes()
-		whole.Write(sum[:])
-	}
-	return hex.EncodeToString(whole.Sum(nil))
-}
-
 // checkRows compares the shards, one behind the other, with all rows.
 func checkRows(t *testing.T, want *batch.CSR, shards []*batch.CSR) {
 	t.Helper()
@@ -122,8 +107,8 @@ func dataOf(d *Scanner, file int) *textFile {
 	return d.splits.state(plan.SplitID{File: file, Parts: 1}).opened.data
 }
 
-// checkPieces checks the shards' sizes, and the pieces against their bytes.
-func checkPieces(t *testing.T, d *Scanner, m *plan.Manifest) {
+// checkShards checks the shards' sizes.
+func checkShards(t *testing.T, m *plan.Manifest) {
 	t.Helper()
 	row := int64(0)
 	for i, s := range m.Shards {
@@ -131,22 +116,6 @@ func checkPieces(t *testing.T, d *Scanner, m *plan.Manifest) {
 			t.Fatalf("shard %d: %+v", i, s)
 		}
 		row += s.Rows
-		if d.source.Legacy != (s.Pieces != nil) {
-			t.Fatalf("shard %d has the pieces %+v", i, s.Pieces)
-		}
-		for _, p := range s.Pieces {
-			text, err := dataOf(d, p.File).view(new([]byte), p.Offset, p.Offset+p.Bytes)
-			if err != nil {
-				t.Fatal(err)
-			}
-			before, err := dataOf(d, p.File).view(new([]byte), 0, p.Offset)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if crc32.Checksum(text, castagnoli) != p.CRC32C || int64(strings.Count(string(before), "\n"))+1 != p.Line {
-				t.Fatalf("shard %d: piece %+v does not fit %.40q", i, p, text)
-			}
-		}
 	}
 	if row != m.Rows {
 		t.Fatalf("the shards have %d rows of %d", row, m.Rows)
@@ -172,23 +141,22 @@ func TestSameOnAnyCores(t *testing.T) {
 	}
 }
 
-// TestLegacyManifest: trainers of earlier releases read the manifests of legacy jobs.
-func TestLegacyManifest(t *testing.T) {
+// TestManifestOfAwkwardText has a byte order mark, comments, empty lines and no final newline.
+func TestManifestOfAwkwardText(t *testing.T) {
 	dir := write(t, "a", "\xEF\xBB\xBF# head\r\n2 3:1 7:2\r\n\r\n-1\n", "b", "0 1:1 # x\n-0 2:2\n2 5:1")
 	want := &plan.Manifest{
 		Rows: 5, Columns: 7, Nonzeros: 5,
 		SHA256: "", // below
 		Labels: []plan.Label{{Value: -1, Rows: 1, File: 0, Line: 4}, {Value: 0, Rows: 2, File: 1, Line: 1}, {Value: 2, Rows: 2, File: 0, Line: 2}},
 		Least:  &plan.Label{Value: -1, File: 0, Line: 4}, Largest: &plan.FeatureValue{Value: 2, Column: 6, Line: 2},
-		Files: []plan.File{{Path: filepath.Join(dir, "a"), Bytes: 27, Rows: 2}, {Path: filepath.Join(dir, "b"), Bytes: 22, Rows: 3}},
-		Shards: []plan.Shard{{Rows: 5, Pieces: []plan.ShardPiece{
-			{File: 0, Offset: 11, Bytes: 16, Line: 2, Rows: 2}, {File: 1, Offset: 0, Bytes: 22, Line: 1, Rows: 3}}}},
+		Files:  []plan.File{{Path: filepath.Join(dir, "a"), Bytes: 27, Rows: 2}, {Path: filepath.Join(dir, "b"), Bytes: 22, Rows: 3}},
+		Shards: []plan.Shard{{Rows: 5}},
 	}
-	want.Sparse, want.SHA256 = true, legacyHashOf("2 3:1 7:2\n-1\n0 1:1 # x\n-0 2:2\n2 5:1\n")
+	want.Sparse, want.SHA256 = true, hashOf("2 3:1 7:2\n-1\n0 1:1 # x\n-0 2:2\n2 5:1\n")
 	for _, chunk := range []int64{1, 5, defaultLimits.chunk} {
-		d := openLegacy(t, dir, Options{})
+		d := open(t, dir, Options{})
 		d.listing.sizes.chunk = chunk
-		if diff := cmp.Diff(want, manifestOf(t, d), cmpopts.IgnoreFields(plan.ShardPiece{}, "CRC32C")); diff != "" {
+		if diff := cmp.Diff(want, manifestOf(t, d), cmpopts.IgnoreFields(plan.Manifest{}, "Splits", "Headers"), cmpopts.IgnoreFields(plan.File{}, "Stored")); diff != "" {
 			t.Errorf("chunks of %d bytes: (-want +got)\n%s", chunk, diff)
 		}
 	}

@@ -27,7 +27,7 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	parts := slices.Repeat([]int{1}, len(l.files))
 	var large []int
 	for i, f := range l.files {
-		if f.stored > max(size, total/dividedShare) && !l.source.Legacy && f.documents == nil {
+		if f.stored > max(size, total/dividedShare) && f.documents == nil {
 			large = append(large, i)
 		}
 	}
@@ -57,7 +57,7 @@ func (l *Listing) storedBytes() (n int64) {
 
 // WorthSharing reports whether several trainers should share the scan.
 func (l *Listing) WorthSharing() bool {
-	if l.source.Legacy || l.source.Labels != "" { // a file of labels is read as a whole
+	if l.source.Labels != "" { // a file of labels is read as a whole
 		return false
 	}
 	return l.storedBytes() >= smallBytes || slices.ContainsFunc(l.files, func(f fileLocation) bool { return f.stored == 0 && !f.empty })

@@ -9,7 +9,6 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/plan"
 	"parley/internal/rows/batch"
 )
 
@@ -39,30 +38,5 @@ func TestFolderOfHadoop(t *testing.T) {
 		if diff := cmp.Diff(&batch.CSR{Labels: []float32{1, 0}, Offsets: []uint32{0, 2, 5}, Columns: []uint32{0, 1, 0, 1, 2}, Values: []float32{2, 7, 3, 7, 1}}, all(t, d)); diff != "" {
 			t.Errorf("%s: %s", path, diff)
 		}
-	}
-}
-
-// TestManifestWithEmptyFiles uses a manifest of an earlier version, which counts _SUCCESS
-// and parts without a byte among the files.
-func TestManifestWithEmptyFiles(t *testing.T) {
-	dir := folder(t, "_SUCCESS", "", "part-0.svm", "1 1:2\n", "part-1.svm", "", "part-2.svm", "0 1:3\n")
-	d := openLegacy(t, dir, Options{})
-	manifestOf(t, d)
-	want, old := all(t, d), *d.last.Manifest()
-	old.Files = []plan.File{{Path: "_SUCCESS"}, old.Files[0], {Path: "part-1.svm"}, old.Files[1]}
-	old.Shards = append(plan.Shards(nil), old.Shards...)
-	for i := range old.Shards {
-		pieces := append([]plan.ShardPiece(nil), old.Shards[i].Pieces...)
-		for k := range pieces {
-			pieces[k].File = 1 + 2*pieces[k].File
-		}
-		old.Shards[i].Pieces = pieces
-	}
-	again := openLegacy(t, dir, Options{})
-	if err := use(again, &old); err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(want, all(t, again)); diff != "" {
-		t.Error(diff)
 	}
 }

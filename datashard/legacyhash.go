@@ -15,7 +15,7 @@ import (
 	"parley/internal/rows/table"
 )
 
-// legacyHash is the data hash of legacy jobs and of staged data: SHA-256 over the 128-bit XXH3 hashes of
+// legacyHash is the data hash of staged data, as release 0.2.0 defined it: SHA-256 over the 128-bit XXH3 hashes of
 // every 1024 rows.
 type legacyHash struct {
 	rows int // in part

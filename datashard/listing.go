@@ -121,7 +121,7 @@ func (l *Listing) checkFiles(m *plan.Manifest) error {
 		return param.Errorf(param.Invalid, "%s: the manifest has a split outside the files", l.source.Path)
 	}
 	for i, f := range l.files {
-		if want := m.Files[i]; !l.source.Legacy && (want.Stored != f.stored || filepath.Base(want.Path) != filepath.Base(f.path)) {
+		if want := m.Files[i]; want.Stored != f.stored || filepath.Base(want.Path) != filepath.Base(f.path) {
 			return otherFile(f.path, f.stored, want.Path, want.Stored)
 		}
 	}

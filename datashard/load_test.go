@@ -71,19 +71,14 @@ func TestUseDifferent(t *testing.T) {
 }
 
 func TestUseMalformed(t *testing.T) {
-	d := openLegacy(t, write(t, "a", generate(100, 1)), Options{})
+	d := open(t, write(t, "a", generate(100, 1)), Options{})
 	m := manifestOf(t, d)
 	for i, harm := range []func(s *plan.Shard){
 		func(s *plan.Shard) { s.ID++ },
-		func(s *plan.Shard) { s.Rows++ },
-		func(s *plan.Shard) { s.Pieces[0].File = 1 },
-		func(s *plan.Shard) { s.Pieces[0].Offset = -1 },
-		func(s *plan.Shard) { s.Pieces[0].Bytes = 1 << 62 },
-		func(s *plan.Shard) { s.Pieces[0].Offset = 1 << 62 },
+		func(s *plan.Shard) { s.Rows = m.Rows + 1 },
 	} {
 		bad := *m
 		s := m.Shards[0]
-		s.Pieces = []plan.ShardPiece{s.Pieces[0]}
 		harm(&s)
 		bad.Shards = []plan.Shard{s}
 		if err := use(d, &bad); param.KindOf(err) != param.Invalid {
@@ -95,7 +90,7 @@ func TestUseMalformed(t *testing.T) {
 func TestLoadChanged(t *testing.T) {
 	text := generate(100, 4)
 	dir := write(t, "a", text)
-	d := openLegacy(t, dir, Options{CacheBytes: -1})
+	d := open(t, dir, Options{CacheBytes: -1})
 	d.listing.sizes.block = 1 // a block is a shard
 	m := manifestOf(t, d)
 	path := filepath.Join(dir, "a")
@@ -104,16 +99,13 @@ func TestLoadChanged(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	at := m.Shards[2].Pieces[0]
-	overwrite(text[:at.Offset+1] + "7" + text[at.Offset+2:])
-	if _, err := d.last.Load(t.Context(), 1, nil); err != nil {
-		t.Error(err)
-	}
+	at := len(strings.Join(strings.SplitAfter(text, "\n")[:m.Shards[2].FirstRow], ""))
+	overwrite(text[:at+1] + "7" + text[at+2:])
 	_, err := d.last.Load(t.Context(), 2, nil)
-	if want := path + ":33: the file has changed since it was scanned, in the 16 rows from here on: do not modify it while a job reads it, and restart the job"; err == nil || err.Error() != want || param.KindOf(err) != param.Corrupt {
+	if want := path + ":1: the file has changed since it was scanned, in the 100 rows from here on: do not modify it while a job reads it, and restart the job"; err == nil || err.Error() != want || param.KindOf(err) != param.Corrupt {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	overwrite(text[:at.Offset])
+	overwrite(text[:at])
 	_, err = d.last.Load(t.Context(), 2, nil)
 	if want := path + ": was truncated after it was opened: do not modify it while a job reads it, and restart the job"; err == nil || err.Error() != want || param.KindOf(err) != param.Corrupt {
 		t.Errorf("got %v, want %s", err, want)

@@ -43,9 +43,6 @@ func (sc *Scanner) Loader(ctx context.Context, m *plan.Manifest, t *DecodedTrans
 			return nil, fmt.Errorf("%s: %w", sc.source.Path, err)
 		}
 	}
-	if sc.source.Legacy {
-		m = withoutEmpty(m, len(sc.listing.files))
-	}
 	if err := sc.checkManifest(ctx, m); err != nil {
 		return nil, err
 	}

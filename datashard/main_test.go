@@ -49,12 +49,6 @@ func open(t testing.TB, path string, options Options) *Scanner {
 	return d
 }
 
-// openLegacy is open for a legacy job, whose manifest has pieces.
-func openLegacy(t testing.TB, path string, options Options) *Scanner {
-	t.Helper()
-	return openAs(t, Source{Path: path, Format: "libsvm", Legacy: true}, options)
-}
-
 func manifestOf(t testing.TB, d *Scanner) *plan.Manifest {
 	t.Helper()
 	m, err := described(d.Describe(context.Background()))

@@ -34,28 +34,19 @@ type rowLocator struct {
 	splits  []plan.Split
 	first   []int64 // position of each split's first row
 	rows    int64
-	indexed []*decodedSplit // by split, for a legacy manifest, which has the row index
 }
 
 // locate returns the locator of a manifest.
 func (sc *Scanner) locate(m *plan.Manifest) (*rowLocator, error) {
 	l := &rowLocator{store: sc.splits, files: sc.listing.files, layouts: sc.schema.layouts}
-	if sc.source.Legacy && m.Splits == nil {
-		return l, sc.locatePieces(l, m)
-	}
 	for _, s := range m.Splits {
-		l.add(s)
+		l.splits, l.first = append(l.splits, s), append(l.first, l.rows)
+		l.rows += s.Rows
 	}
 	if l.rows != m.Rows {
 		return nil, param.Errorf(param.Invalid, "%s: the manifest has %d rows, but its splits have %d", sc.source.Path, m.Rows, l.rows)
 	}
 	return l, nil
-}
-
-func (l *rowLocator) add(s plan.Split) {
-	l.splits = append(l.splits, s)
-	l.first = append(l.first, l.rows)
-	l.rows += s.Rows
 }
 
 // runs calls each with the rows [first, first+rows), in order. A run is valid during the call.
@@ -65,7 +56,7 @@ func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *[]byte
 			return context.Cause(ctx)
 		}
 		i := sort.Search(len(l.first), func(i int) bool { return l.first[i] > first }) - 1
-		e, err := l.extent(ctx, i, first-l.first[i], min(end-l.first[i], l.splits[i].Rows), buffer)
+		e, err := l.store.extent(ctx, l.splits[i], first-l.first[i], min(end-l.first[i], l.splits[i].Rows), buffer)
 		if err != nil {
 			return err
 		}
@@ -85,13 +76,6 @@ func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *[]byte
 		first += e.Rows
 	}
 	return nil
-}
-
-func (l *rowLocator) extent(ctx context.Context, split int, from, to int64, buffer *[]byte) (*Extent, error) {
-	if l.indexed != nil {
-		return l.store.readExtent(l.indexed[split], ExtentRequest{From: from, To: to}, buffer)
-	}
-	return l.store.extent(ctx, l.splits[split], from, to, buffer)
 }
 
 func (r *rowRun) typed() bool { return r.layout.Unpacked.Format == typedFormat.name }

@@ -54,8 +54,6 @@ type Source struct {
 	LocalHash bool `json:"-"`
 	// ShowTypes includes columns of unsupported types, such as lists. Their cells hold the type's name.
 	ShowTypes bool
-	// Legacy reads the data of a job that an earlier release submitted: see legacy.go. It requires Open.
-	Legacy bool
 }
 
 // FittedInput describes the input that a model was trained on, so that new data is read the same way.

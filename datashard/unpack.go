@@ -14,7 +14,7 @@ import (
 
 // unpackedInfo describes a binary file that was decoded or converted to text.
 type unpackedInfo struct {
-	Format    string            `json:",omitempty"` // of the result: libsvm, typed, or csv for legacy jobs
+	Format    string            `json:",omitempty"` // of the result: libsvm or typed
 	ZeroBased bool              `json:",omitempty"` // of libsvm text
 	Weighted  bool              `json:",omitempty"` // libsvm text with a weight after the label
 	Columns   int64             `json:",omitempty"` // the declared width of sparse rows, or 0

@@ -1,7 +1,6 @@
 package method
 
 import (
-	"parley/internal/job/compat"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/method/fm/gibbs"
@@ -40,7 +39,7 @@ func newGibbs(s Settings) (Method, error) {
 	m := &s.Job.Model
 	width, _ := m.FactorWidth()
 	p, err := gibbs.New(gibbs.Settings{Block: width, Seed: s.Job.Run.Seed,
-		Classes: m.RowLoss().Labels != objective.Numbers, Refit: s.Job.Has(compat.RevisedSolvers)})
+		Classes: m.RowLoss().Labels != objective.Numbers})
 	return fullBatch{p}, err
 }
 

@@ -30,7 +30,7 @@ func TestHalvesMatchTheTable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if j.Optimizer.Kind == "stagewise" { // as package choice completes it
+		if j.Optimizer.Kind == "stagewise" || j.Optimizer.Kind == "newton" { // as package choice completes it
 			j.Run.Solver = &param.NewtonSettings{Rows: 10}
 		}
 		p := plan.New(j, &plan.Manifest{Rows: 10, Columns: 1001, Shards: []plan.Shard{{Rows: 10}}})

@@ -1,7 +1,6 @@
 package method
 
 import (
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/ps"
 	"parley/ps/optim"
@@ -30,7 +29,7 @@ func newMinibatch(s Settings) (Method, error) {
 func (s Settings) needsServerMomentum() bool {
 	const fewWorkers, largeRows = 8, 500_000
 	r := &s.Job.Run
-	if !s.Job.Has(compat.ScaledWorkers) || s.Job.IsStream() || r.Consistency != "bsp" || r.Workers <= optim.PlainMeanWorkers {
+	if s.Job.IsStream() || r.Consistency != "bsp" || r.Workers <= optim.PlainMeanWorkers {
 		return false
 	}
 	return r.Workers > fewWorkers || int64(s.PerEpoch)*int64(r.Batch)*int64(r.Workers) >= largeRows

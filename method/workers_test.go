@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
@@ -28,20 +27,17 @@ func TestWhoHasServerMomentum(t *testing.T) {
 	for _, c := range []struct {
 		overrides []string
 		perEpoch  int
-		rules     compat.RunRules
 		want      bool
 	}{
-		{[]string{"run.workers=4"}, 1000, job.RunRules, false},
-		{[]string{"run.workers=8"}, 4, job.RunRules, false},
-		{[]string{"run.workers=8"}, 30, job.RunRules, true},
-		{[]string{"run.workers=9"}, 4, job.RunRules, true},
-		{[]string{"run.workers=64", "optimizer.kind=sgd"}, 30, job.RunRules, true},
-		{[]string{"run.workers=64"}, 30, 0, false},
-		{[]string{"run.workers=64", "run.consistency=ssp"}, 30, job.RunRules, false},
-		{[]string{"run.workers=64", "optimizer.kind=adam"}, 30, job.RunRules, false},
+		{[]string{"run.workers=4"}, 1000, false},
+		{[]string{"run.workers=8"}, 4, false},
+		{[]string{"run.workers=8"}, 30, true},
+		{[]string{"run.workers=9"}, 4, true},
+		{[]string{"run.workers=64", "optimizer.kind=sgd"}, 30, true},
+		{[]string{"run.workers=64", "run.consistency=ssp"}, 30, false},
+		{[]string{"run.workers=64", "optimizer.kind=adam"}, 30, false},
 	} {
 		j := parse(t, c.overrides...)
-		j.Run.Rules = c.rules
 		m, err := New(Settings{Job: j, PerEpoch: param.Round(c.perEpoch)})
 		if err != nil {
 			t.Fatal(err)

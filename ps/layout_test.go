@@ -19,23 +19,18 @@ func TestOptimizerLayouts(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		settings newton.Settings
-		lo       int // a legacy newton holds the Hessian if this is 0
 		want     uint32
 	}{
-		{"lbfgs", newton.Settings{Kind: "lbfgs"}, 0, 0xc5381116},
-		{"owlqn", newton.Settings{Kind: "lbfgs", L1: 0.05}, 0, 0xf567e5c0},
-		{"legacy", newton.Settings{Kind: "newton"}, 256, 0xc19a109c},
-		{"legacy exact", newton.Settings{Kind: "newton"}, 0, 0x27d0561f},
-		{"legacy holdout", newton.Settings{Kind: "newton", Parts: 1}, 256, 0x99b7525c},
-		{"legacy folds", newton.Settings{Kind: "newton", Parts: 5}, 0, 0x35a121b8},
-		{"holdout", newton.Settings{Kind: "newton", Parts: 1, Solver: &solver{Prior: true}}, 0, 0x14138db},
-		{"folds", newton.Settings{Kind: "newton", Parts: 5, Solver: &solver{Exact: true, Thorough: true}}, 0, 0x1a4bf650},
-		{"criterion", newton.Settings{Kind: "newton", Solver: &solver{Exact: true, Criterion: true}}, 0, 0x438bf8fa},
-		{"counts", newton.Settings{Kind: "newton", Parts: 2, Solver: &solver{Dispersion: 2, Deviance: 9}}, 0, 0x455e4911},
-		{"quantile", newton.Settings{Kind: "newton", Parts: 1, Solver: &solver{Exact: true, Smoothing: 1}}, 0, 0xd2fbd7c4},
-		{"stagewise", newton.Settings{Kind: "stagewise", Parts: 1, Solver: &solver{Prior: true}}, 0, 0x7d4a4af4},
-		{"stagewise exact", newton.Settings{Kind: "stagewise", Solver: &solver{Exact: true, Criterion: true}}, 0, 0x98ef3fac},
-		{"gibbs", newton.Settings{Kind: "gibbs"}, 0, 0x42caccdb},
+		{"lbfgs", newton.Settings{Kind: "lbfgs"}, 0xc5381116},
+		{"owlqn", newton.Settings{Kind: "lbfgs", L1: 0.05}, 0xf567e5c0},
+		{"holdout", newton.Settings{Kind: "newton", Parts: 1, Solver: &solver{Prior: true}}, 0x14138db},
+		{"folds", newton.Settings{Kind: "newton", Parts: 5, Solver: &solver{Exact: true, Thorough: true}}, 0x1a4bf650},
+		{"criterion", newton.Settings{Kind: "newton", Solver: &solver{Exact: true, Criterion: true}}, 0x438bf8fa},
+		{"counts", newton.Settings{Kind: "newton", Parts: 2, Solver: &solver{Dispersion: 2, Deviance: 9}}, 0x455e4911},
+		{"quantile", newton.Settings{Kind: "newton", Parts: 1, Solver: &solver{Exact: true, Smoothing: 1}}, 0xd2fbd7c4},
+		{"stagewise", newton.Settings{Kind: "stagewise", Parts: 1, Solver: &solver{Prior: true}}, 0x7d4a4af4},
+		{"stagewise exact", newton.Settings{Kind: "stagewise", Solver: &solver{Exact: true, Criterion: true}}, 0x98ef3fac},
+		{"gibbs", newton.Settings{Kind: "gibbs"}, 0x42caccdb},
 	} {
 		s := c.settings
 		s.L2, s.Tolerance, s.Passes = 0.1, 1e-4, 1000
@@ -46,7 +41,7 @@ func TestOptimizerLayouts(t *testing.T) {
 		var err error
 		switch s.Kind {
 		case "gibbs":
-			optimizer, err = gibbs.New(gibbs.Settings{Block: layoutWidth, Refit: true})
+			optimizer, err = gibbs.New(gibbs.Settings{Block: layoutWidth})
 		case "stagewise":
 			optimizer, err = stagewise.New(stagewise.Settings{Linear: s, Block: layoutWidth})
 		default:
@@ -56,7 +51,7 @@ func TestOptimizerLayouts(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, moves := range []bool{false, true} {
-			if got := layoutChecksum(t, OptimizerMethod{FullBatch: optimizer.On(c.lo, layoutKeys)}, s.Kind, moves); got != c.want {
+			if got := layoutChecksum(t, OptimizerMethod{FullBatch: optimizer.On(0, layoutKeys)}, s.Kind, moves); got != c.want {
 				t.Errorf("%s, moves %v: checksum %#x, want %#x", c.name, moves, got, c.want)
 			}
 		}

@@ -18,7 +18,8 @@ const quadraticKeys = 40
 func programSpecs(t testing.TB, kind string, workers int) []Spec {
 	t.Helper()
 	method, _, _ := strings.Cut(kind, ",")
-	p, err := newton.New(newton.Settings{Kind: method, L2: 0.01, Tolerance: 1e-6})
+	solver := &param.NewtonSettings{Exact: kind == "newton, whole", Thorough: true, Rows: 1, NullLoss: 1, Mean: 1, Dispersion: 1}
+	p, err := newton.New(newton.Settings{Kind: method, L2: 0.01, Tolerance: 1e-6, Solver: solver})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -221,8 +221,7 @@ func (s share) manifest() []byte {
 		Labels: []plan.Label{{Value: -1, Rows: all / 2}, {Value: 1, Rows: all / 2}}}
 	for row := int64(0); row < all; row += plan.ShardRows(all) {
 		rows := min(plan.ShardRows(all), all-row)
-		m.Shards = append(m.Shards, plan.Shard{ID: param.ShardID(len(m.Shards)), FirstRow: row, Rows: rows,
-			Pieces: []plan.ShardPiece{{Offset: row * 300, Bytes: rows * 300, Line: row + 1, Rows: rows, CRC32C: uint32(row * 2654435761)}}})
+		m.Shards = append(m.Shards, plan.Shard{ID: param.ShardID(len(m.Shards)), FirstRow: row, Rows: rows})
 	}
 	return rpc.Pack(m)
 }

@@ -39,6 +39,9 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		m.Body, fill = &parleyv1.CoordinatorMessage_Prepare{Prepare: p}, func() { p.Train, p.Test = packed.manifests() }
 	case o.Create != nil:
 		c := r.create(o.Create)
+		if seed := r.machine.Seed(); seed != nil && c.From == nil {
+			c.Seed = rpc.Pack(seed)
+		}
 		m.Body, fill = &parleyv1.CoordinatorMessage_Create{Create: c}, r.fillCreate(c)
 	case o.Probe != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{Job: id, Spec: spec(), Write: o.Probe.Write, Find: o.Probe.Find, Restart: o.Probe.Restart}}

@@ -6,7 +6,6 @@ import (
 
 	"parley/coordinator/report"
 	"parley/internal/artifact"
-	"parley/internal/job/compat"
 	"parley/internal/net/rpc"
 	"parley/internal/plan"
 )
@@ -29,7 +28,7 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 	if r.packed != nil && r.packed.of == train {
 		return r.packed
 	}
-	transform, legacy, about := r.compressedTransform(train), !r.job.Has(compat.SplitScan), r.job.Model.About()
+	transform, about := r.compressedTransform(train), r.job.Model.About()
 	r.packed = &packedManifests{of: train, transform: transform,
 		manifests: sync.OnceValues(func() ([]byte, []byte) {
 			switch packed := rpc.PackManifest(train, transform()); {
@@ -41,7 +40,7 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 				return packed, rpc.PackManifest(test, transform())
 			}
 		}),
-		files: sync.OnceValue(func() []byte { return packFiles(report.ModelFiles(about, train), transform(), legacy) }),
+		files: sync.OnceValue(func() []byte { return packFiles(report.ModelFiles(about, train), transform()) }),
 		vocabulary: sync.OnceValue(func() []byte {
 			if names, ok := report.ModelFiles(about, train)[artifact.VocabularyFile]; ok {
 				return rpc.Pack(names)
@@ -65,10 +64,7 @@ func (r *jobRecord) compressedTransform(train *plan.Manifest) func() []byte {
 }
 
 // packFiles packs the further files of a model, of which the transform may be compressed already.
-func packFiles(files map[string][]byte, transform []byte, legacy bool) []byte {
-	if legacy { // a node of an earlier release may save them
-		return rpc.Pack(files)
-	}
+func packFiles(files map[string][]byte, transform []byte) []byte {
 	for name, text := range files {
 		files[name] = transform
 		if name != artifact.TransformFile || transform == nil {

@@ -34,9 +34,4 @@ func TestLargeTransform(t *testing.T) {
 	if files, err := rpc.UnpackFiles(packed.files()); err != nil || !bytes.Equal(files[artifact.TransformFile], train.Transform) {
 		t.Errorf("the model gets another transform; error %v", err)
 	}
-	r.job.Run.Rules, r.packed = 0, nil
-	var files map[string][]byte
-	if err := rpc.Unpack(r.packedOf(&train, nil).files(), &files); err != nil || !bytes.Equal(files[artifact.TransformFile], train.Transform) {
-		t.Errorf("a node of an earlier release cannot save a legacy job: %v", err)
-	}
 }

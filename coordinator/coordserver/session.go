@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/job"
 	"parley/internal/net/pki"
 	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
@@ -156,7 +157,7 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 	x := &session{build: protocol.Of(hello), version: hello.GetVersion(), roles: hello.GetRoles(), cancel: cancel}
 	x.member = coordinator.Member{Node: param.NodeID(hello.GetNode()), Bind: hello.GetBind(),
 		Trainer: slices.Contains(x.roles, "trainer"), Server: slices.Contains(x.roles, "ps"),
-		Home: hello.GetNode() == string(s.config.Node), Rules: protocol.RulesOf(hello)}
+		Home: hello.GetNode() == string(s.config.Node), OtherRules: hello.GetRules() != job.RunRules}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.shuttingDownLocked() {

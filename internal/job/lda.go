@@ -1,10 +1,5 @@
 package job
 
-import (
-	"parley/internal/job/compat"
-	"parley/internal/job/kind"
-)
-
 // LDAOptions holds the keys of lda.
 type LDAOptions struct {
 	// Alpha and Eta are 0 for auto.
@@ -19,11 +14,6 @@ type AutoTopics struct {
 	Tolerance bool `json:"tolerance,omitempty"`
 	// Text lists the keys below data.text whose defaults are those of the model kind.
 	Text []string `json:"text,omitempty"`
-}
-
-// SparseCounts reports whether the parameters are counts that are stored and sent as topicmath.SparseRows.
-func (j *Job) SparseCounts() bool {
-	return j.Model.About().Values == kind.TermCounts && j.Has(compat.SparseCounts) && !j.IsStream()
 }
 
 // ldaTolerance is the default of model.tolerance for lda: the share by which a pass must lower the perplexity.

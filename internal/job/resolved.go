@@ -49,16 +49,15 @@ type ResolvedRun struct {
 	Validation *TrialFold `json:"validation,omitempty" jsonschema:"-"`
 	// Rounds replaces kind.Method.Rounds, for a method whose rounds follow from the job and the data.
 	Rounds int `json:"rounds,omitempty" jsonschema:"-"`
-	// Solver configures newton, from compat.RevisedSolvers on.
+	// Solver configures newton.
 	Solver *param.NewtonSettings `json:"solver,omitempty" jsonschema:"-"`
-	// Rules is the version of the training rules that the job began with, and resumes with.
-	Rules compat.RunRules `json:"rules,omitempty" jsonschema:"-"`
+	// Rules is the version of the training rules that the job began with: see RunRules.
+	Rules int `json:"rules,omitempty" jsonschema:"-"`
 }
 
 // The versions of the rules that new jobs have. Package compat names what they change.
 const (
 	Rules     = 6 // Data.Rules, for vw and the formats with columns
-	RunRules  = 4 // Run.Rules
 	OpenRules = 1 // AutoSettings.Rules
 )
 

@@ -1,28 +1,86 @@
 package job
 
-import "parley/internal/job/compat"
+import "parley/internal/job/kind"
 
-// Has reports whether the job's version of the training rules has a behavior.
-func (j *Job) Has(b compat.RunBehavior) bool { return j.Run.Rules.Has(b) }
+// RunRules is the version of this release's training rules: its arithmetic, its division of the work, and the messages
+// of a job. Raise it when any of these changes, and keep no code for the earlier version. Nodes of different versions
+// then never work on the same job, and interrupted jobs are migrated (docs/adr/0050-one-implementation.md).
+const RunRules = 5
 
-// PoolsCurvature reports whether the preconditioner of the job is the same for all classes.
-func (j *Job) PoolsCurvature() bool {
-	return j.Has(compat.PooledCurvature) && j.Method().Name == "lbfgs"
-}
+// Run.Rules never selects an algorithm. The methods below say only what the checkpoints of earlier versions mean: which
+// rows and features their parameters belong to, and in which units and layout they are stored. Version 1 is written as 0.
 
-// HasPenaltyFactors reports whether the job's explicit penalty is solved in standardized units, with a factor for
-// each parameter. Before version 3 of the training rules such jobs trained on unscaled rows, as the solvers of
-// inference and additive models do.
-func (j *Job) HasPenaltyFactors() bool {
-	return j.Model.RawPenalty && j.Has(compat.PenaltyFactors) && !j.Model.Inference && !j.Additive()
-}
+// RoundsLabels reports whether labels are only rounded to float32, instead of being read as the loss needs them.
+func (j *Job) RoundsLabels() bool { return j.Run.Rules < 2 }
 
-// FitsPilot reports whether the job leaves the penalty of adagrad to a pilot fit on a sample (choice.Pilot).
-func (j *Job) FitsPilot() bool {
-	return j.Has(compat.PilotFit) && j.Open != nil && j.Open.Given && j.Open.L2
-}
+// FitsHeldOutRows reports whether the rows of a random holdout count in the statistics of the features.
+func (j *Job) FitsHeldOutRows() bool { return j.Run.Rules < 4 }
 
 // MayHaveCounts reports whether the job has weights, and could treat them as counts.
 func (j *Job) MayHaveCounts() bool {
-	return j.Data.Weight != nil && j.Has(compat.WeightsAsCounts) && j.Task == nil && !j.IsStream() && len(j.Model.About().Losses) > 0
+	return j.Data.Weight != nil && j.Run.Rules >= 3 && j.Task == nil && !j.IsStream() && len(j.Model.About().Losses) > 0
+}
+
+// HasRawUnits reports whether the parameters are those of raw rows, whatever the method and the penalty.
+func (j *Job) HasRawUnits() bool { return j.Run.Rules < 2 }
+
+// HasPenaltyFactors reports whether the job's explicit penalty is solved in standardized units, with a factor for
+// each parameter. Otherwise its rows are not scaled, as in the solvers of inference and additive models.
+func (j *Job) HasPenaltyFactors() bool {
+	return j.Model.RawPenalty && j.Run.Rules >= 3 && !j.Model.Inference && !j.Additive()
+}
+
+// SparseCounts reports whether the parameters are counts that are stored and sent as topicmath.SparseRows. Streams
+// have dense counts.
+func (j *Job) SparseCounts() bool {
+	return j.Model.About().Values == kind.TermCounts && j.Run.Rules >= 3 && !j.IsStream()
+}
+
+// MayHaveShortState reports whether checkpoints may lack the state that ranges have gained since release 0.2.1.
+func (j *Job) MayHaveShortState() bool { return j.Run.Rules < 3 }
+
+// Renewed returns the job under this release's training rules. A job is renewed once its features are fitted.
+func (j *Job) Renewed() *Job {
+	if j.Run.Rules == RunRules {
+		return j
+	}
+	renewed := *j
+	renewed.Run.Rules = RunRules
+	if j.HasRawUnits() { // these releases left out what the parser derives today
+		renewed.Model.RawPenalty = j.Model.L1 != 0 || j.Model.L2 != 0
+		if j.Open == nil && j.Optimizer.Kind == "newton" {
+			renewed.Open = &AutoSettings{Rules: OpenRules, Given: true}
+		}
+	}
+	return &renewed
+}
+
+// HasRetiredSolver reports whether a completed job was trained by a solver that this release does not have: the first
+// lbfgs, or newton without settings or with an undamped Hessian. Only the weights of its checkpoints are of use.
+func (j *Job) HasRetiredSolver() bool {
+	s := j.Run.Solver
+	return j.Method().Name == "lbfgs" || j.Method().Name == "newton" && (s == nil || s.Exact && !s.Damped)
+}
+
+// Continuing returns the completed job of a checkpoint, with the data, the locations and the limits on nodes of j.
+func (j *Job) Continuing(completed *Job) *Job {
+	next := *completed
+	next.Name, next.Output, next.Data, next.Uploads, next.Model.Init = j.Name, j.Output, j.Data, j.Uploads, j.Model.Init
+	next.Run.Checkpoint, next.Run.MaxServers, next.Run.MaxTrainers = j.Run.Checkpoint, j.Run.MaxServers, j.Run.MaxTrainers
+	return &next
+}
+
+// MayComplete reports whether a completed job can have come from j. It compares the main settings that j does not
+// leave open, since the choices of an earlier release cannot be repeated.
+func (j *Job) MayComplete(completed *Job) bool {
+	m, c := &j.Model, &completed.Model
+	if j.Run.Rules != completed.Run.Rules || j.Run.Seed != completed.Run.Seed || m.InitSHA256 != c.InitSHA256 {
+		return false
+	}
+	if j.Search != nil || completed.Run.Validation != nil || len(m.AutoKeys) > 0 {
+		return completed.Run.Validation == nil // a search may end with another kind, and may choose any of the rest
+	}
+	samePenalty := m.L1 == c.L1 && (m.L2 == c.L2 || m.L2 == 0)
+	sameSteps := j.Open != nil || j.AutoTopics != nil || j.Optimizer == completed.Optimizer && j.Run.Epochs == completed.Run.Epochs
+	return samePenalty && sameSteps
 }

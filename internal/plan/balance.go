@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/job/kind"
 	"parley/internal/linalg"
 	"parley/internal/param"
@@ -40,7 +39,7 @@ func (p *Plan) ClassWeights() []float32 {
 // keeps falling while overfitting undoes the weights, so it would stop far too late. Other metrics are never weighted.
 func (p *Plan) WeighsStop() bool {
 	j := p.Job
-	if j.Run.Stop == nil || !j.Has(compat.WeightedStop) || j.Model.ClassWeight == "" {
+	if j.Run.Stop == nil || j.Model.ClassWeight == "" {
 		return false
 	}
 	return j.Run.Stop.Metric == j.Model.RowLoss().Metrics[0] && p.ClassWeights() != nil

@@ -10,7 +10,6 @@ import (
 	"unicode/utf8"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 )
 
 // Hash returns the SHA-256 of the data and the settings that determine the model. It excludes placement and paths,
@@ -100,9 +99,9 @@ func (p *Plan) hashedSettings() []byte {
 		Stop         *job.EarlyStopping `json:",omitempty"`
 		ShardRows    int64
 		Window       int
-		Rules        compat.RunRules `json:",omitempty"`
-		Split        *job.Split      `json:",omitempty"`
-		NegativeRate float64         `json:",omitempty"`
+		Rules        int        `json:",omitempty"`
+		Split        *job.Split `json:",omitempty"`
+		NegativeRate float64    `json:",omitempty"`
 	}{
 		p.Job.Data.Holdout, p.Job.Data.Fold, model, p.Job.Optimizer,
 		p.Job.Run.Epochs, p.Job.Run.Batch, p.Job.Run.Workers, p.Job.Run.Seed, p.Job.Run.Consistency,

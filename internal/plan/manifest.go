@@ -54,7 +54,7 @@ type Manifest struct {
 	Largest *FeatureValue `json:",omitempty"`
 	Files   []File
 	// Splits say where the rows are, in order. Headers are the distinct headers of the files, as
-	// package datashard encodes them. Manifests of legacy jobs have neither: their shards have Pieces.
+	// package datashard encodes them.
 	Splits  []Split         `json:",omitempty"`
 	Headers json.RawMessage `json:",omitempty"`
 	Shards  Shards
@@ -247,17 +247,6 @@ type Shard struct {
 	ID       param.ShardID
 	FirstRow int64
 	Rows     int64
-	Pieces   []ShardPiece // only for legacy jobs
-}
-
-// ShardPiece is the part of a shard that lies in one file: whole lines.
-type ShardPiece struct {
-	File   int   // index into Manifest.Files
-	Offset int64 // in the decompressed bytes
-	Bytes  int64
-	Line   int64  // number of the first line, from 1
-	Rows   int64  // rows in the piece (lines that are blank or comments are no rows)
-	CRC32C uint32 // of the piece's bytes: a reader checks that it sees the same data
 }
 
 // ShardRows returns the shard size for a dataset: a power of two from 16 to 1024. All but small datasets get over a

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/job/kind"
 	"parley/internal/linalg"
 	"parley/internal/param"
@@ -63,7 +62,7 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 	m := &j.Model
 	p.Layout = m.Layout(train.Columns, max(1, len(train.Labels)), p.Layers)
 	p.Width = p.Layout.Width
-	if !j.Method().RawRows {
+	if !j.Method().RawRows && !j.HasRawUnits() {
 		p.Scaling = scaling.New(j, train.Statistics, scaling.ShapeOf(p.Layout, train.Fields, m.FM), train.LabelRows())
 	}
 	p.Whole = p.Layers.whole(m)
@@ -193,7 +192,7 @@ func (p *Plan) Position(r param.Round) (epoch int, step int64) {
 // rows better, and every trainer can afford to parse them all.
 const redealtRows = 1 << 16
 
-func (p *Plan) redeals() bool { return !p.Job.Has(compat.StableShards) || p.Train.Rows <= redealtRows }
+func (p *Plan) redeals() bool { return p.Train.Rows <= redealtRows }
 
 // shardsOf returns a worker's data shards in the order of an epoch. It has every w-th shard of a
 // permutation. It keeps those of the first epoch and only reorders them, so that its trainer fetches,

@@ -9,7 +9,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 )
@@ -254,14 +253,14 @@ func TestMeasured(t *testing.T) {
 	}
 }
 
-// TestMeasuredRuns: the sample of trees has a few rows of every shard.
+// TestMeasuredRuns: the sample of trees has a few rows of every shard. The first unit has those of the first worker.
 func TestMeasuredRuns(t *testing.T) {
 	m, j := manifest(largeRows), newJob(2, 100, 0)
 	j.Model.Kind = "gbdt"
 	p := &Plan{Job: j, Train: m, TrainRows: m.Rows}
 	runs := p.Measured(Unit{Set: SetTrain}, m)
-	for i, s := range m.Shards[:UnitShards] {
-		if r := runs[i]; r.ID != s.ID || r.Rows != s.Rows/16 || r.FirstRow < s.FirstRow || r.FirstRow+r.Rows > s.FirstRow+s.Rows {
+	for i, r := range runs[:UnitShards] {
+		if s := m.Shards[2*i]; r.ID != s.ID || r.Rows != s.Rows/16 || r.FirstRow < s.FirstRow || r.FirstRow+r.Rows > s.FirstRow+s.Rows {
 			t.Errorf("shard %v has the run %v", s, r)
 		}
 	}
@@ -302,15 +301,13 @@ func TestEvaluationUnits(t *testing.T) {
 }
 
 // TestWorkersKeepShards: of a large dataset a worker has the same shards in every epoch, in another order.
-// Those of small datasets and of legacy jobs are dealt anew.
+// Those of small datasets are dealt anew.
 func TestWorkersKeepShards(t *testing.T) {
 	for _, c := range []struct {
 		rows  int64
-		rules compat.RunRules
 		keeps bool
-	}{{redealtRows + 1, job.RunRules, true}, {redealtRows, job.RunRules, false}, {redealtRows + 1, 0, false}} {
+	}{{redealtRows + 1, true}, {redealtRows, false}} {
 		j := newJob(5, 100, 0)
-		j.Run.Rules = c.rules
 		p := New(j, manifest(c.rows))
 		var all []param.ShardID
 		for w := range param.Worker(5) {

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
@@ -91,7 +90,7 @@ func (p *Plan) Part(rows *batch.CSR, i int) int {
 		return randomPart(p.Job.Run.Seed, rows.FirstRow+int64(i))
 	}
 	fold := int(rows.Folds[i])
-	if trial := p.trialFold(); 0 < trial && trial < fold && p.Job.Has(compat.NestedFolds) {
+	if trial := p.trialFold(); 0 < trial && trial < fold {
 		return fold - 1
 	}
 	return fold

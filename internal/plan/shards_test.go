@@ -25,11 +25,7 @@ func TestShardsJSON(t *testing.T) {
 	for n := range cases {
 		want := Manifest{Shards: make(Shards, n%20)}
 		for i := range want.Shards {
-			s := Shard{ID: param.ShardID(some()), FirstRow: some(), Rows: some()}
-			for range rng.IntN(3) {
-				s.Pieces = append(s.Pieces, ShardPiece{int(some()), some(), some(), some(), some(), rng.Uint32()})
-			}
-			want.Shards[i] = s
+			want.Shards[i] = Shard{ID: param.ShardID(some()), FirstRow: some(), Rows: some()}
 		}
 		text, err := json.Marshal(want)
 		if err != nil {

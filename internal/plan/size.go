@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/param"
 )
 
@@ -28,13 +27,6 @@ const (
 	wideRangeKeys, mostWideRanges = 1 << 31, 2048
 )
 
-func (p *Plan) maxDenseKeys() param.Key {
-	if limit := p.Job.Model.About().LegacyMaxKeys; limit > 0 && !p.Job.Has(compat.WideModels) {
-		return param.Key(limit)
-	}
-	return MaxDenseKeys + 1 // and a bias
-}
-
 // MaxTopicKeys bounds the parameters of the terms of a topic model. With sparse counts only its file is dense.
 func (p *Plan) MaxTopicKeys() param.Key {
 	if p.Job.SparseCounts() {
@@ -44,22 +36,20 @@ func (p *Plan) MaxTopicKeys() param.Key {
 }
 
 // MaxKeys returns how many parameters the model may have.
-func (p *Plan) MaxKeys() param.Key {
-	if !p.Job.Has(compat.WideModels) {
-		return p.maxDenseKeys()
-	}
-	return MaxKeys + param.Key(p.Layout.Tail)
-}
+func (p *Plan) MaxKeys() param.Key { return MaxKeys + param.Key(p.Layout.Tail) }
 
 // Wide reports whether the model is too large for dense storage. It is saved in the sparse format.
-func (p *Plan) Wide() bool { return p.Keys > p.maxDenseKeys() && !p.Job.Model.About().Dense }
+func (p *Plan) Wide() bool {
+	const bias = 1
+	return p.Keys > MaxDenseKeys+bias && !p.Job.Model.About().Dense
+}
 
 // MaySaveSparse reports whether the model is saved in the sparse format if most of it is 0. That needs
 // parameters that begin at 0, unless it is wide.
 func (p *Plan) MaySaveSparse() bool {
 	k := p.Job.Model.About()
 	zeros := !k.Dense && (!k.RandomInit || p.Job.Method().FullBatch())
-	return p.Wide() || zeros && p.Job.Has(compat.WideModels) && p.Bias() > MaxSmallKeys
+	return p.Wide() || zeros && p.Bias() > MaxSmallKeys
 }
 
 // SparseSave says how a model is saved in the sparse format.
@@ -113,5 +103,5 @@ func (p *Plan) leastRanges(end param.Key, times int64) int {
 // read, for a mini-batch method whose penalty is on so many.
 func DefersL2(j *job.Job, penalized param.Key) bool {
 	least := param.Key(cmp.Or(j.Model.About().EagerL2Keys, 1<<20+1))
-	return j.Has(compat.WideModels) && j.Run.Consistency == "bsp" && penalized > least
+	return j.Run.Consistency == "bsp" && penalized > least
 }

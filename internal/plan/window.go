@@ -3,7 +3,6 @@ package plan
 import (
 	"slices"
 
-	"parley/internal/job/compat"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
@@ -38,7 +37,7 @@ type ShuffleWindow struct {
 // classes of a sorted dataset, so multiclass models keep larger windows.
 func (p *Plan) WindowIsBatch() bool {
 	run := &p.Job.Run
-	return p.Job.Has(compat.StratifiedWindows) && !p.Job.Method().FullBatch() && run.Batch >= minWindowRows && run.Workers >= manyWorkers &&
+	return !p.Job.Method().FullBatch() && run.Batch >= minWindowRows && run.Workers >= manyWorkers &&
 		p.Train.Rows > fewRows && p.Job.Model.RowLoss().Labels != objective.Classes
 }
 
@@ -47,7 +46,7 @@ func (p *Plan) windowSize() int {
 	switch {
 	case p.WindowIsBatch():
 		return 0
-	case !p.Job.Has(compat.StratifiedWindows) || p.Job.Method().FullBatch() || p.Train.Rows <= allWindowRows:
+	case p.Job.Method().FullBatch() || p.Train.Rows <= allWindowRows:
 		return windowRows
 	}
 	return min(windowRows, max(minWindowRows, allWindowRows/p.Job.Run.Workers))
@@ -68,7 +67,7 @@ func (p *Plan) Stream(epoch int, w param.Worker) []ShuffleWindow {
 		windows[n].Shards = append(windows[n].Shards, id)
 		windows[n].Rows += p.kept[id]
 	}
-	if size < windowRows || count > 1 && p.Job.Has(compat.StratifiedWindows) {
+	if size < windowRows || count > 1 {
 		stratify(own, count, newGenerator(p.Job.Run.Seed, forWindows, uint64(epoch), uint64(w)), add)
 		return windows
 	}

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/param"
 )
 
@@ -16,22 +14,20 @@ func TestWindowsOfManyWorkers(t *testing.T) {
 	const rows = 3_000_000
 	for _, c := range []struct {
 		kind           string
-		rules          compat.RunRules
 		workers, batch int
 		isBatch        bool
 		shards         int // of a window, or up to a quarter more or less
 	}{
-		{"logistic", job.RunRules, 8, 8192, false, 32},
-		{"logistic", job.RunRules, 16, 8192, true, 8},
-		{"logistic", job.RunRules, 16, 20480, true, 20},
-		{"logistic", job.RunRules, 16, 1024, false, 32},
-		{"softmax", job.RunRules, 16, 8192, false, 32},
-		{"softmax", job.RunRules, 32, 1024, false, 16},
-		{"softmax", job.RunRules, 128, 1024, false, 9},
-		{"logistic", 0, 32, 8192, false, 40},
+		{"logistic", 8, 8192, false, 32},
+		{"logistic", 16, 8192, true, 8},
+		{"logistic", 16, 20480, true, 20},
+		{"logistic", 16, 1024, false, 32},
+		{"softmax", 16, 8192, false, 32},
+		{"softmax", 32, 1024, false, 16},
+		{"softmax", 128, 1024, false, 9},
 	} {
 		j := newJob(c.workers, c.batch, 0)
-		j.Model.Kind, j.Run.Rules = c.kind, c.rules
+		j.Model.Kind = c.kind
 		p := New(j, manifest(rows))
 		if p.WindowIsBatch() != c.isBatch {
 			t.Fatalf("%+v: a window is a batch: %v", c, !c.isBatch)
@@ -50,7 +46,7 @@ func TestWindowsOfManyWorkers(t *testing.T) {
 				front, _ := slices.BinarySearch(slices.Sorted(slices.Values(window.Shards)), param.ShardID(len(p.Train.Shards)/4))
 				least, most, all = min(least, front), max(most, front), append(all, window.Shards...)
 			}
-			if c.rules > 0 && most > least+1 {
+			if most > least+1 {
 				t.Errorf("%+v: windows have %d to %d shards of the first quarter", c, least, most)
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -147,11 +146,10 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 		return j, []choice.Decision{choice.Decide("model.l2", j.Model.L2, "without it, the factors overfit a sample of the rows (in standardized units)")}
 	case j.Stagewise():
 		return stagewise(j, p), nil
-	case rows > mostSampled, j.Has(compat.RevisedSolvers) && x.TrainRows >= largeRows && x.PassWork() > mostPairWork:
+	case rows > mostSampled, x.TrainRows >= largeRows && x.PassWork() > mostPairWork:
 		return fewPasses(j, p, fmt.Sprintf("%d rows are too many for hundreds of passes", rows))
 	case choice.TooWideForFullBatch(p) != "":
 		return fewPasses(j, p, choice.TooWideForFullBatch(p))
-	case !j.Has(compat.RevisedSolvers):
 	case j.Model.RowLoss().IsLeastSquares() && j.Model.Init == "" && areRatings(j, p.Train):
 		j.Optimizer = job.Optimizer{Kind: "gibbs", Rate: 1}
 		j.Run.Epochs = j.Method().Epochs
@@ -199,7 +197,7 @@ func fewPasses(j *job.Job, p *plan.Plan, why string) (*job.Job, []choice.Decisio
 		}
 		return j, append(all, choice.Decide("run.epochs", 1, "further passes over so many rows gain little"))
 	}
-	if !j.Has(compat.ScaledWorkers) || auto && j.Run.Workers < 8 {
+	if auto && j.Run.Workers < 8 {
 		j.Run.Workers = 8
 	}
 	j.Run.Epochs, j.Run.Batch = 5, 1024

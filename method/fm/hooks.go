@@ -6,7 +6,6 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
@@ -70,7 +69,7 @@ func Clip(j *job.Job, train *plan.Manifest) []float32 {
 	m := &j.Model
 	var labels []float32
 	for _, l := range train.Labels { // a label that only held-out rows have must not widen the bounds
-		if l.Held == 0 || l.Held < l.Rows || m.ExpectedLabel || !j.Has(compat.FitsTrainingRows) {
+		if l.Held == 0 || l.Held < l.Rows || m.ExpectedLabel {
 			labels = append(labels, l.Value)
 		}
 	}

@@ -22,7 +22,6 @@ import (
 	"fmt"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/storage/record"
 	"parley/ps"
@@ -39,9 +38,7 @@ type Method struct {
 // New returns the method of a job.
 func New(j *job.Job) Method {
 	b := j.Model.Basis
-	l := newLayout(b, len(b.Slopes), j.Model.RawPenalty)
-	l.evenLevels = j.Has(compat.EvenPairLevels)
-	return Method{layout: l, tolerance: j.Run.Tolerance}
+	return Method{layout: newLayout(b, len(b.Slopes), j.Model.RawPenalty), tolerance: j.Run.Tolerance}
 }
 
 // totals are the float64 values at the end of a contribution. Before them comes the gradient. In the first round, the

@@ -12,12 +12,11 @@ import (
 // curve's effects are what it adds to that line. A layout is immutable.
 type layout struct {
 	*basis.Locator
-	outputs    int
-	each       int // the number of parameters of each output
-	shapes     []*shape
-	lines      []line // the line of each curve; the curves are the first terms
-	curved     []bool // whether each column belongs to a numeric axis
-	evenLevels bool   // see pairShares
+	outputs int
+	each    int // the number of parameters of each output
+	shapes  []*shape
+	lines   []line // the line of each curve; the curves are the first terms
+	curved  []bool // whether each column belongs to a numeric axis
 }
 
 // newLayout returns the layout of a basis. With raw, slopes are per unit of their columns instead of per standard
@@ -85,12 +84,12 @@ func (l *layout) finishOutput(w []float64) {
 	}
 }
 
-// pairShares returns the weights of an axis's nodes under which a pair is centered. They are normally the shares of the
-// rows. With evenLevels, all categories count equally, as they do in their main effect. An unseen category, which gets
+// pairShares returns the weights of an axis's nodes under which a pair is centered. Those of a number are the shares of
+// the rows. All categories count equally, as they do in their main effect. An unseen category, which gets
 // nothing from pairs, then behaves like their average.
 func (l *layout) pairShares(axis int) []float32 {
 	a := &l.Axes[axis]
-	if a.Numeric() || !l.evenLevels {
+	if a.Numeric() {
 		return a.Shares
 	}
 	shares := slices.Repeat([]float32{1 / float32(a.End-a.First)}, a.Nodes())

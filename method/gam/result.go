@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/numeric/basis"
 	"parley/internal/plan"
@@ -21,7 +20,7 @@ func (s *search) result() *plan.AdditiveSearch {
 	// Training starts near the optimum, so it can afford a sharper kink in the pinball loss than the search.
 	b.Unit, b.Smoothing = float64(rounded(s.unit())), f.smoothing/8
 	l := newLayout(b, len(f.outputs), s.plan.Job.Model.RawPenalty)
-	l.evenLevels = s.plan.Job.Has(compat.EvenPairLevels) // as in New, since the forecasts build on the purified terms
+
 	all := make([]float64, l.parameters())
 	for k, o := range f.outputs {
 		w := l.output(all, k)

@@ -32,9 +32,11 @@ func TestFullBatchOptimum(t *testing.T) {
 		model, data := modelOf(c.model, nil), p.csr(c.labels)
 		for _, m := range []struct {
 			name, kind string
-			lo, most   int // of the range that the program takes its keys for, and passes
-		}{{"lbfgs", "lbfgs", 0, 60}, {"newton", "newton", newton.ExactHessianKeys, 60}, {"newton, whole", "newton", 0, 9}} {
-			program := must(newton.New(newton.Settings{Kind: m.kind, L2: p.L2, Tolerance: 1e-6})).On(m.lo, n)
+			exact      bool
+			most       int // passes
+		}{{"lbfgs", "lbfgs", false, 60}, {"newton", "newton", false, 90}, {"newton, whole", "newton", true, 9}} {
+			solver := &param.NewtonSettings{Exact: m.exact, Thorough: true, Rows: float64(data.Rows()), NullLoss: 0.5, Mean: 1, Dispersion: 1}
+			program := must(newton.New(newton.Settings{Kind: m.kind, L2: p.L2, Tolerance: 1e-6, Solver: solver})).On(0, n)
 			point, passes := solve(program, model, data, p.Columns)
 			s := metric.NewSummary(int64(data.Rows()))
 			model.Evaluate(data, every, point, s)

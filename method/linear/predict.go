@@ -105,18 +105,6 @@ func (m *Model) DampedHessian(rows *batch.CSR, keep func(i int) bool, point []fl
 	})
 }
 
-// Hessian implements trainer.ExactHessian, for jobs from before compat.DampedNewton.
-func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32, gradient, hessian []float64) (n int64, loss float64) {
-	d := len(point) - 1
-	return m.accumulate(rows, keep, point, gradient, func(_ int, columns []uint32, values []float32, _, h float64) {
-		linalg.ScatterOuter(hessian, d+1, columns, values, h)
-		for j, column := range columns {
-			hessian[int(column)*(d+1)+d] += float64(h * float64(values[j]))
-		}
-		hessian[d*(d+1)+d] += h
-	})
-}
-
 // Predict appends the inverse link of each row's margin to dst.
 func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []float32 {
 	for i := range rows.Rows() {

@@ -41,8 +41,9 @@ func TestSearch(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 6))
 	data, others := noisy(rng, 300, columns), noisy(rng, 5000, columns)
 	model := modelOf("logistic", nil)
-	measure := func(s newton.Settings, lo int) (loss, l2 float64) {
-		program := must(newton.New(s)).On(lo, columns+1)
+	measure := func(s newton.Settings, exact bool) (loss, l2 float64) {
+		s.Solver = &param.NewtonSettings{Exact: exact, Rows: 300, NullLoss: math.Ln2, Mean: 0.5, Dispersion: 1, Levels: 6, MinLevels: 3}
+		program := must(newton.New(s)).On(0, columns+1)
 		point, l2 := searched(program, model, data)
 		sum := metric.NewSummary(int64(others.Rows()))
 		model.Evaluate(others, every, point, sum)
@@ -50,15 +51,15 @@ func TestSearch(t *testing.T) {
 	}
 	best := math.Inf(1)
 	for l2 := 1e-5; l2 < 100; l2 *= 2 {
-		loss, _ := measure(newton.Settings{Kind: "newton", L2: l2, Tolerance: 1e-4}, newton.ExactHessianKeys) // conjugate gradients are cheaper here
+		loss, _ := measure(newton.Settings{Kind: "newton", L2: l2, Tolerance: 1e-4}, false) // conjugate gradients are cheaper here
 		best = min(best, loss)
 	}
-	for _, lo := range []int{0, newton.ExactHessianKeys} { // with and without the whole Hessian
+	for _, exact := range []bool{true, false} {
 		for _, parts := range []int{1, param.Parts} {
-			if testing.Short() && lo == 0 && parts > 1 {
+			if testing.Short() && exact && parts > 1 {
 				continue
 			}
-			loss, l2 := measure(newton.Settings{Kind: "newton", L2: 3, Tolerance: 0.01, Parts: parts, Passes: 2000}, lo)
+			loss, l2 := measure(newton.Settings{Kind: "newton", L2: 3, Tolerance: 0.01, Parts: parts, Passes: 2000}, exact)
 			t.Logf("%d parts: l2 %.3g, loss %.4f, the best has %.4f", parts, l2, loss, best)
 			if lost := (loss - best) / (math.Ln2 - best); !(lost < 0.15) {
 				t.Errorf("%d parts: l2 %v has the loss %v, the best %v", parts, l2, loss, best)

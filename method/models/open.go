@@ -24,7 +24,7 @@ func ForPlan(p *plan.Plan, rule Rule) (trainer.Model, error) {
 	if l, ok := model.(*linear.Model); ok && err == nil && p.Job.Run.Solver != nil {
 		l.Sharpen()
 	}
-	if s, ok := model.(*softmax.Model); ok && err == nil && p.Job.PoolsCurvature() {
+	if s, ok := model.(*softmax.Model); ok && err == nil && p.Job.Method().Name == "lbfgs" {
 		s.PoolDiagonal()
 	}
 	return model, err

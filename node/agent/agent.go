@@ -12,11 +12,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc"
 	"parley/datashard"
+
 	"parley/internal/job"
 	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
@@ -224,6 +227,10 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	roles, err := a.rolesUnder(ctx, conn)
+	if err != nil {
+		return err
+	}
 	stream, err := parleyv1.NewControlClient(conn).Session(ctx)
 	if err != nil {
 		return err
@@ -232,11 +239,24 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	defer s.close(cancel)
 	defer a.inSession.Store(false)
 	s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
-		Node: string(a.config.Node), Label: a.config.Label, Roles: a.config.Roles, Bind: a.config.Bind, Version: a.config.Version,
+		Node: string(a.config.Node), Label: a.config.Label, Roles: roles, Bind: a.config.Bind, Version: a.config.Version,
 		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, Holds: a.adoptedBy(s)}}})
 	s.group.Go(func() { cancel(s.send(ctx)) })
 	s.group.Go(func() { cancel(s.heartbeats(ctx, address)) })
 	return s.receive(ctx, address)
+}
+
+// rolesUnder returns the roles that the node offers to a coordinator. One with other training rules gets no trainer and
+// no server, since releases up to 0.3.0 would mix their work with that of their own nodes.
+func (a *Agent) rolesUnder(ctx context.Context, coordinator grpc.ClientConnInterface) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, coordinatorAge/2) // gossip may name another one by then
+	defer cancel()
+	d, err := parleyv1.NewClusterClient(coordinator).Describe(ctx, &parleyv1.DescribeRequest{})
+	if err != nil || d.GetRules() == job.RunRules {
+		return a.config.Roles, err
+	}
+	a.config.Logger.Warn("this node gets no work until it runs the same release as the coordinator", "coordinator_release", d.GetVersion())
+	return slices.DeleteFunc(slices.Clone(a.config.Roles), func(role string) bool { return role == "trainer" || role == "ps" }), nil
 }
 
 // sessionEndError explains the end of a session.

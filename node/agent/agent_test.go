@@ -40,9 +40,18 @@ func TestMain(m *testing.M) {
 // coordinator is the other end of an agent's session, as the test plays it.
 type coordinator struct {
 	parleyv1.UnimplementedControlServer
+	parleyv1.UnimplementedClusterServer
+	earlier  atomic.Bool // it has earlier training rules
 	mu       sync.Mutex
 	deaf     bool // acknowledges nothing
 	sessions []*seen
+}
+
+func (c *coordinator) Describe(context.Context, *parleyv1.DescribeRequest) (*parleyv1.DescribeReply, error) {
+	if c.earlier.Load() {
+		return &parleyv1.DescribeReply{Rules: job.RunRules - 1}, nil
+	}
+	return &parleyv1.DescribeReply{Rules: job.RunRules}, nil
 }
 
 // seen is one session, seen by the coordinator.
@@ -112,7 +121,8 @@ func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
 		}
 		w := &world{t: t, coord: &coordinator{}, ranges: psserver.New()}
 		server := rpc.NewServer(rpc.ServerConfig{Listener: listener, Services: []func(grpc.ServiceRegistrar){
-			func(r grpc.ServiceRegistrar) { parleyv1.RegisterControlServer(r, w.coord) }}})
+			func(r grpc.ServiceRegistrar) { parleyv1.RegisterControlServer(r, w.coord) },
+			func(r grpc.ServiceRegistrar) { parleyv1.RegisterClusterServer(r, w.coord) }}})
 		w.agent = New(Config{Node: "a", Label: "red", Roles: []string{"ps", "trainer"}, Bind: "a:1", DataDir: t.TempDir(), Network: network,
 			Ranges: w.ranges, Library: NewDatasetCache(), Memory: func() (used, limit int64) { return w.used.Load(), 1 << 30 }, Coordinator: func() string { return "c:1" }, Logger: slog.New(slog.DiscardHandler)})
 		ctx, cancel := context.WithCancel(context.Background())
@@ -320,7 +330,7 @@ func TestSavedAgain(t *testing.T) {
 		model := rpc.Pack(artifact.Model{Kind: "linear", Columns: 4, Job: ranges.GetCreate().GetSpec(),
 			Tensors: []artifact.Tensor{{Name: "bias", DType: artifact.Float32, Shape: []int64{1}}, {Name: "weights", DType: artifact.Float32, Shape: []int64{4}}}})
 		for range 2 {
-			told := w.order(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Save{Save: &parleyv1.Save{Job: "j", Model: model, Files: rpc.Pack(nil), Ranges: []string{"a:1"}}}})
+			told := w.order(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Save{Save: &parleyv1.Save{Job: "j", Model: model, Files: rpc.PackFiles(nil), Ranges: []string{"a:1"}}}})
 			if len(told) != 1 || told[0].GetSaved() == nil || told[0].GetSaved().GetFault() != nil {
 				t.Errorf("answers %v", told)
 			}
@@ -526,13 +536,16 @@ func TestSnappedIsNotChanged(t *testing.T) {
 	})
 }
 
-// TestFitForOlderCoordinator: statistics that the coordinator could not decode are not computed.
-func TestFitForOlderCoordinator(t *testing.T) {
+// TestNoRolesUnderOtherRules: a node offers its roles only to a coordinator with its own training rules.
+func TestNoRolesUnderOtherRules(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
-		w.order(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{Node: "c", Protocol: protocol.Splits - 1}}})
-		told := w.order(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Fit{Fit: &parleyv1.Fit{Job: "j", Units: []*parleyv1.Unit{{Set: "train"}}}}})
-		if len(told) != 1 || told[0].GetFitted().GetFault().GetMessage() != errOlderCoordinator.Error() {
-			t.Errorf("responses %v", told)
+		for _, earlier := range []bool{true, false} {
+			w.coord.earlier.Store(earlier)
+			close(w.session().hang)
+			w.pass(time.Second)
+			if roles := w.session().got[0].GetHello().GetRoles(); (len(roles) == 0) != earlier {
+				t.Errorf("earlier coordinator: %v; roles %v", earlier, roles)
+			}
 		}
 	})
 }

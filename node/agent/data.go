@@ -12,7 +12,6 @@ import (
 	"parley/datashard/stage"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -128,11 +127,7 @@ func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found *
 			return datashard.Start(w.ctx, s, options)
 		}
 		s := stage.DatasetSource(source, data)
-		s.Spec, s.Legacy = datastats.SpecFor(j), !j.Has(compat.SplitScan)
-		s.ReadOnce, s.ShortRuns = j.Method().ReadsOnce, j.Model.About().ShortRuns
-		if s.Legacy {
-			return datashard.Open(w.ctx, s, options)
-		}
+		s.Spec = datastats.SpecFor(j)
 		return datashard.Start(w.ctx, s, options)
 	})
 }
@@ -193,17 +188,11 @@ func (w *jobData) cacheKey(set string) string {
 	return fmt.Sprintf("%s/%s/%p", w.id, set, w)
 }
 
-var errOlderCoordinator = param.Errorf(param.Invalid, "cannot fit features for a coordinator of an earlier release: upgrade the coordinators, and submit the job again")
-
-// fit reads all rows of units and tells what was found in each. older says that the coordinator could not decode that.
-func (w *jobData) fit(m *parleyv1.Fit, older bool) {
+// fit reads all rows of units and tells what was found in each.
+func (w *jobData) fit(m *parleyv1.Fit) {
 	w.peers.update(m.GetTrainers(), m.GetPass())
 	w.group.Go(func() {
-		err := errOlderCoordinator
-		if !older {
-			err = w.runUnits(m)
-		}
-		if err != nil && w.ctx.Err() == nil {
+		if err := w.runUnits(m); err != nil && w.ctx.Err() == nil {
 			for _, u := range m.GetUnits() { // the coordinator has those that were done
 				w.fitted(&parleyv1.Fitted{Unit: u, Fault: rpc.Fault(err)})
 			}

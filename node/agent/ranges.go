@@ -62,7 +62,7 @@ func (w *jobRanges) makeRanges(m *parleyv1.Create) error {
 		if err != nil {
 			return err
 		}
-		if ranges, err = w.restore(store, m.GetFrom(), specs); err != nil {
+		if ranges, err = w.restore(store, m, specs); err != nil {
 			return err
 		}
 	} else {
@@ -75,6 +75,9 @@ func (w *jobRanges) makeRanges(m *parleyv1.Create) error {
 			ranges = append(ranges, ps.NewRange(spec))
 		}
 		if err := w.applyWarmStart(m, ranges); err != nil {
+			return err
+		}
+		if err := w.applySeed(m, ranges); err != nil {
 			return err
 		}
 	}

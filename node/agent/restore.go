@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/process/panics"
 	"parley/internal/storage/checkpoint"
@@ -25,26 +26,39 @@ func largestFile(part checkpoint.Part) int64 {
 }
 
 // restoreRange reads a range when there is memory for it and its file.
-func (w *jobRanges) restoreRange(ctx context.Context, store checkpoint.Store, dir string, part checkpoint.Part, spec ps.Spec) (*ps.Range, error) {
+func (w *jobRanges) restoreRange(ctx context.Context, dir string, part checkpoint.Part, spec ps.Spec, read partReader) (*ps.Range, error) {
 	release, err := w.agent.config.Ranges.Reserve(ctx, w.id, restoredBytes(spec, part)+largestFile(part))
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	return readRange(ctx, store, dir, part, spec)
+	return readRange(read, dir, part, spec)
 }
 
-// restore makes ranges of their parts of a checkpoint.
-func (w *jobRanges) restore(store checkpoint.Store, from *parleyv1.CheckpointName, specs []ps.Spec) ([]*ps.Range, error) {
+// partsOf returns the parts of a complete checkpoint.
+func (w *jobRanges) partsOf(store checkpoint.Store, dir string) ([]checkpoint.Part, error) {
 	found, _, err := checkpoint.Complete(w.ctx, store)
 	if err != nil {
 		return nil, err
 	}
-	at := slices.IndexFunc(found, func(e checkpoint.Entry) bool { return e.Dir == from.GetDir() })
+	at := slices.IndexFunc(found, func(e checkpoint.Entry) bool { return e.Dir == dir })
 	if at < 0 {
-		return nil, param.Errorf(param.Corrupt, "the checkpoint %s is missing from %s", from.GetDir(), w.storage.to)
+		return nil, param.Errorf(param.Corrupt, "the checkpoint %s is missing from %s", dir, w.storage.to)
 	}
-	parts := found[at].Manifest.Parts
+	return found[at].Manifest.Parts, nil
+}
+
+// restore makes the ranges of an order from their parts of its checkpoint.
+func (w *jobRanges) restore(store checkpoint.Store, m *parleyv1.Create, specs []ps.Spec) ([]*ps.Range, error) {
+	from := m.GetFrom()
+	j, err := job.Decode(m.GetSpec())
+	if err != nil {
+		return nil, err
+	}
+	parts, err := w.partsOf(store, from.GetDir())
+	if err != nil {
+		return nil, err
+	}
 	bytes := int64(0)
 	for _, spec := range specs {
 		if int(spec.ID) >= len(parts) {
@@ -60,7 +74,13 @@ func (w *jobRanges) restore(store checkpoint.Store, from *parleyv1.CheckpointNam
 	group.SetLimit(restoreConcurrency)
 	for i, spec := range specs {
 		group.Go(func() (err error) {
-			ranges[i], err = w.restoreRange(ctx, store, from.GetDir(), parts[spec.ID], spec)
+			ranges[i], err = w.restoreRange(ctx, from.GetDir(), parts[spec.ID], spec, func(dir string, part checkpoint.Part) (*ps.Snapshot, error) {
+				s, err := readSnapshot(ctx, store, dir, part)
+				if err == nil && j.MayHaveShortState() {
+					migrateSnapshot(s, spec, param.Version(from.GetVersion()))
+				}
+				return s, err
+			})
 			return err
 		})
 	}
@@ -70,20 +90,23 @@ func (w *jobRanges) restore(store checkpoint.Store, from *parleyv1.CheckpointNam
 // restoreConcurrency is how many parts are read at once: what takes time is the store.
 const restoreConcurrency = 4
 
-func readRange(ctx context.Context, store checkpoint.Store, dir string, part checkpoint.Part, spec ps.Spec) (*ps.Range, error) {
+// partReader returns the snapshot in a part of the checkpoint dir.
+type partReader func(dir string, part checkpoint.Part) (*ps.Snapshot, error)
+
+func readRange(read partReader, dir string, part checkpoint.Part, spec ps.Spec) (*ps.Range, error) {
 	if part.On == nil {
-		s, err := readSnapshot(ctx, store, dir, part)
+		s, err := read(dir, part)
 		if err != nil {
 			return nil, err
 		}
 		r, err := ps.Restore(spec, s)
 		return r, wrap(part.File, err)
 	}
-	r, err := readRange(ctx, store, part.On.Dir, part.On.Part, spec)
+	r, err := readRange(read, part.On.Dir, part.On.Part, spec)
 	if err != nil {
 		return nil, err
 	}
-	changes, err := readSnapshot(ctx, store, dir, part)
+	changes, err := read(dir, part)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,6 @@ import (
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -99,7 +98,7 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 	if scaled {
 		s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == objective.Classes)
 	}
-	if j.Has(compat.QuasiNewton) && !j.IsStream() && scaled {
+	if !j.IsStream() && scaled {
 		s.Frequent = sample.Frequent()
 	}
 	s.Optimum = selfcheck.Optimum(shaped, sample, s)

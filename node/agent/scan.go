@@ -6,7 +6,6 @@ import (
 
 	"parley/datashard"
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -48,7 +47,7 @@ func (w *jobData) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
 	_, tunes := method.HooksOf(j).(tuner)
-	train.Manifest.Unsampled = j.Has(compat.Standardization) && j.Model.About().Supervised() || tunes
+	train.Manifest.Unsampled = j.Model.About().Supervised() || tunes
 	response := &parleyv1.Scanned{Train: rpc.Pack(train.Manifest), Fit: train.NeedsFit()}
 	if w.test == nil {
 		return response, nil

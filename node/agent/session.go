@@ -25,7 +25,6 @@ type session struct {
 	group   sync.WaitGroup
 	closed  atomic.Bool
 	pieces  atomic.Bool // the coordinator understands them
-	older   bool        // used only by receive: the coordinator's release is before protocol.Splits
 	mu      sync.Mutex  // guards acked and unacked
 	acked   time.Time
 	unacked []unackedRejection // rejections that the coordinator has not acknowledged
@@ -262,7 +261,6 @@ func (s *session) receive(ctx context.Context, address string) error {
 				return sessionEndError(ctx, address, err)
 			}
 			s.pieces.Store(w.GetPieces())
-			s.older = w.GetProtocol() < protocol.Splits
 		}
 		s.handle(m)
 	}
@@ -298,8 +296,7 @@ func (s *session) order(m *parleyv1.CoordinatorMessage) {
 	case *parleyv1.CoordinatorMessage_Scan:
 		s.enqueue(b.Scan, func(w *jobRunner) { w.data.scan(b.Scan) })
 	case *parleyv1.CoordinatorMessage_Fit:
-		older := s.older
-		s.enqueue(b.Fit, func(w *jobRunner) { w.data.fit(b.Fit, older) })
+		s.enqueue(b.Fit, func(w *jobRunner) { w.data.fit(b.Fit) })
 	case *parleyv1.CoordinatorMessage_Prepare:
 		s.enqueue(b.Prepare, func(w *jobRunner) { w.prepare(b.Prepare) })
 	case *parleyv1.CoordinatorMessage_Create:

@@ -112,7 +112,7 @@ func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitReq
 // checkRules rejects a job that is newer than the coordinator. One of 0.2.1 would accept it, and apply its own rules.
 func (c *Client) checkRules(ctx context.Context, j *job.Job) error {
 	d, err := parleyv1.NewClusterClient(c.conn).Describe(ctx, &parleyv1.DescribeRequest{})
-	if err != nil || d.GetProtocol() < protocol.Splits || protocol.RulesOf(d) >= j.Run.Rules { // earlier ones reject it themselves
+	if err != nil || max(2, int(d.GetRules())) >= j.Run.Rules { // 0.2.1 has version 2, and does not send it
 		return err
 	}
 	return param.Errorf(param.Invalid, "the coordinator at %s runs an earlier release than this command: upgrade the cluster, or submit the job with the cluster's release", c.coordinator)

@@ -20,7 +20,6 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/storage/claim"
@@ -67,7 +66,7 @@ func (s *Session) Close(ctx context.Context) {
 // Prepare uploads those inputs of a job that the nodes cannot see, and records them in j.Uploads. For a scoring job,
 // models are the opened models of j.Task. Nothing is uploaded for a stream job, since its files keep arriving.
 func (s *Session) Prepare(ctx context.Context, j *job.Job, models ...*artifact.Model) error {
-	if j.IsStream() || !j.Has(compat.Uploads) {
+	if j.IsStream() {
 		return nil
 	}
 	inputs, err := inputsOf(j, models)

@@ -19,13 +19,13 @@ import (
 func SpecFor(j *job.Job) feature.Spec {
 	s := SpecOf(&j.Data)
 	s.Target, s.Inference, s.Trees = targetOf(j), j.Model.Inference, j.Model.About().OrderOnly
-	s.FitsTrainingRows = j.Has(compat.FitsTrainingRows)
+	s.FitsTrainingRows = !j.FitsHeldOutRows()
 	return s
 }
 
 func targetOf(j *job.Job) feature.LabelUse {
 	switch labels := j.Model.RowLoss().Labels; {
-	case !j.Has(compat.LabelInference) || labels == objective.Ignored:
+	case j.RoundsLabels() || labels == objective.Ignored:
 		return feature.NoTarget
 	case j.AutoLoss == job.AnyLoss:
 		return feature.ForAny

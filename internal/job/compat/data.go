@@ -1,6 +1,6 @@
-// Package compat names the behaviors that differ between the versions of data.rules and of run.rules. Saved models
-// and interrupted jobs keep the versions that they began with, so code asks rules.Has(behavior), and never compares
-// a version with a number. To change a behavior, raise job.Rules or job.RunRules, and add a constant with that value.
+// Package compat names the behaviors that differ between the versions of data.rules. Saved models and interrupted
+// jobs keep the version that they began with, so code asks rules.Has(behavior), and never compares a version with a
+// number. To change a behavior, raise job.Rules, and add a constant with that value.
 package compat
 
 // DataRules is a version of the rules by which columns become features: data.rules of a job, and the version of its

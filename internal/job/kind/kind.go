@@ -98,8 +98,7 @@ type Kind struct {
 	OwnTail bool
 	// OverfitsTrends says that the model would fit one-off events with the weak trend of a datetime feature.
 	OverfitsTrends bool
-	// EagerL2Keys is the size up to which a round touches most parameters, and LegacyMaxKeys the limit on the size
-	// before compat.WideModels. 0 selects the defaults of package plan.
+	// EagerL2Keys is the size up to which a round touches most parameters. 0 selects the default of package plan.
 	EagerL2Keys, LegacyMaxKeys uint64
 
 	// tensors lists the parameters in key order: first those of the columns, then the tail. nil is a linear model.

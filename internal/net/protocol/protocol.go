@@ -7,20 +7,16 @@ import (
 	"fmt"
 	"time"
 
-	"parley/internal/job/compat"
 	"parley/internal/param"
 )
 
-// Version is the version of the messages between nodes and of the Raft log's entries.
+// Version is the version of the messages that hold a cluster together, such as those of sessions, clients and the Raft
+// log. The messages of a job's work belong to job.RunRules instead, since nodes exchange them only within one version.
 //
 // Builds of neighbouring versions work together, so that the nodes of a cluster can be replaced one
 // after the other while jobs run. Raise it for a change that an older build would misunderstand. The
 // new build must leave this change out as long as it speaks with nodes of the version before.
 const Version = 3
-
-// Splits is the version from which nodes run jobs that are not legacy jobs, and encode data statistics as they do now.
-// Earlier nodes get no such work.
-const Splits = 3
 
 // OrphanAge is how long nodes go on with their work without a coordinator. A restart takes seconds, so one that is gone for
 // longer has given the job up. Coordinators count on this, and commands wait as long for the majority of a group.
@@ -60,16 +56,4 @@ func Check(node Build, others ...Build) error {
 // String describes the build for error messages.
 func (b Build) String() string {
 	return fmt.Sprintf("%s runs Parley %s (protocol %d)", cmp.Or(b.Node, "a node"), cmp.Or(b.Release, "of a version before 0.2.0"), b.Version)
-}
-
-// RulesOf returns the newest version of the training rules (job.RunRules) that the sender of a message knows. A node
-// would train a job with newer rules incorrectly. Releases up to 0.2.1 do not send the version.
-func RulesOf(m interface {
-	GetProtocol() uint32
-	GetRules() uint32
-}) compat.RunRules {
-	if m.GetProtocol() < Splits {
-		return 1
-	}
-	return max(2, compat.RunRules(m.GetRules()))
 }

@@ -62,8 +62,7 @@ var errTruncated = param.Errorf(param.Invalid, "decode compressed message field:
 // filesMagic begins packed files. Names and compressed contents follow in turns, each behind its length as a uvarint.
 const filesMagic = "parley files 1\n"
 
-// PackFiles packs files by name, of which each is the result of Compress. Nodes before protocol.Splits
-// cannot read that, only Pack of the plain files.
+// PackFiles packs files by name, of which each is the result of Compress.
 func PackFiles(compressed map[string][]byte) []byte {
 	parts := [][]byte{[]byte(filesMagic)}
 	for _, name := range slices.Sorted(maps.Keys(compressed)) {
@@ -74,13 +73,12 @@ func PackFiles(compressed map[string][]byte) []byte {
 	return slices.Concat(parts...)
 }
 
-// UnpackFiles returns the plain files of PackFiles or Pack. The error is Invalid.
+// UnpackFiles returns the plain files of PackFiles. The error is Invalid.
 func UnpackFiles(data []byte) (files map[string][]byte, err error) {
 	files = map[string][]byte{}
 	rest, isBinary := bytes.CutPrefix(data, []byte(filesMagic))
 	if !isBinary {
-		err = Unpack(data, &files)
-		return files, err
+		return nil, errTruncated
 	}
 	for len(rest) > 0 && err == nil {
 		var fields [2][]byte

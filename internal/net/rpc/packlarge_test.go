@@ -37,10 +37,9 @@ func TestPackManifest(t *testing.T) {
 
 func TestPackFiles(t *testing.T) {
 	want := map[string][]byte{"a": []byte("x"), "other": []byte("yz")}
-	for _, data := range [][]byte{PackFiles(map[string][]byte{"a": Compress(want["a"]), "other": Compress(want["other"])}), Pack(want)} {
-		if got, err := UnpackFiles(data); err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("files %q, error %v", got, err)
-		}
+	data := PackFiles(map[string][]byte{"a": Compress(want["a"]), "other": Compress(want["other"])})
+	if got, err := UnpackFiles(data); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("files %q, error %v", got, err)
 	}
 	for _, cut := range []string{"\x01", "\x01a", "\x01a\x02b", "\x01a\x01b", "\xff"} {
 		if _, err := UnpackFiles([]byte(filesMagic + cut)); param.KindOf(err) != param.Invalid {

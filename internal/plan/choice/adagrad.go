@@ -6,7 +6,6 @@ import (
 	"math"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/numeric/objective"
 	"parley/internal/plan"
@@ -82,7 +81,7 @@ func (x *Problem) limitWorkers(j *job.Job, p *plan.Plan) []Decision {
 		j.Run.Workers = 1
 		return []Decision{{"run.workers", 1, fmt.Sprintf("%.0f rows are too few for several workers", x.TrainRows)}}
 	}
-	text := x.loss.Labels == objective.Classes && (x.Documents || j.Data.Text != nil) && j.Has(compat.DampedTextSteps)
+	text := x.loss.Labels == objective.Classes && (x.Documents || j.Data.Text != nil)
 	raised := j.Run.Workers > p.Job.Run.Workers // by chooseWorkers, for very long documents
 	n := int(math.Ceil(x.weightedRows() / workerDocuments))
 	if !text || raised || j.Model.Init != "" || n >= j.Run.Workers {
@@ -121,9 +120,6 @@ func (x *Problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 // gradient moves its weights by the whole rate however small it is, so rare terms memorize their documents. With it,
 // they take the steps of plain SGD, which regularize like an L2 penalty. More epochs then need smaller steps.
 func (x *Problem) documentSteps(j *job.Job) (rate, damping float64) {
-	if !j.Has(compat.DampedTextSteps) {
-		return 1, 0
-	}
 	rate = documentRate * linalg.Log(max(2, min(x.width, manyClasses))) / math.Sqrt(float64(j.Run.Epochs))
 	if t := j.Data.Text; t != nil {
 		rate /= float64(max(1, len(t.Field))) // each column has the norm 1
@@ -136,7 +132,7 @@ func (x *Problem) documentSteps(j *job.Job) (rate, damping float64) {
 
 // hasUnscaledTerms reports whether the terms of documents that are not normalized may be far from 1. Most counts are 1.
 func hasUnscaledTerms(j *job.Job) bool {
-	return j.Data.Text != nil && (j.Data.Text.Weight == "tfidf" || !j.Has(compat.DampedTextSteps))
+	return j.Data.Text != nil && j.Data.Text.Weight == "tfidf"
 }
 
 // overfitPenalty returns a typical penalty for data with few rows for each parameter, and 0 for

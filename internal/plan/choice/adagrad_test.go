@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
 )
@@ -14,25 +13,21 @@ import (
 func TestSoftmaxOnText(t *testing.T) {
 	const file = "{data: {train: a.csv, label: y, text: {field: a}}, model: softmax, run: {epochs: 4}, output: out}"
 	for _, c := range []struct {
-		rules      compat.RunRules
 		rows       int64
 		keys, want string
 	}{
-		{3, 9000, "", "rate 5.49, damping 3, workers 1"},
-		{3, 90_000, "", "rate 5.49, damping 3, workers 3"},
-		{3, 900_000, "", "rate 5.49, damping 3, workers 8"},
-		{3, 9000, "run.epochs=1 run.workers=4", "rate 11, damping 3, workers 4"},
-		{3, 9000, "data.text.field=[a,b]", "rate 2.75, damping 3, workers 1"},
-		{3, 9000, `data.features=[{"numeric":"x"}]`, "rate 0.687, damping 0.375, workers 1"},
-		{3, 9000, "data.text.weight=count", "rate 0.35, damping 3, workers 1"},
-		{2, 9000, "", "rate 1, damping 0, workers 8"},
-		{2, 9000, "data.text.weight=count", "rate 0.5, damping 0, workers 8"},
+		{9000, "", "rate 5.49, damping 3, workers 1"},
+		{90_000, "", "rate 5.49, damping 3, workers 3"},
+		{900_000, "", "rate 5.49, damping 3, workers 8"},
+		{9000, "run.epochs=1 run.workers=4", "rate 11, damping 3, workers 4"},
+		{9000, "data.text.field=[a,b]", "rate 2.75, damping 3, workers 1"},
+		{9000, `data.features=[{"numeric":"x"}]`, "rate 0.687, damping 0.375, workers 1"},
+		{9000, "data.text.weight=count", "rate 0.35, damping 3, workers 1"},
 	} {
 		j, err := job.Parse("a.yaml", []byte(file), strings.Fields(c.keys))
 		if err != nil {
 			t.Fatal(err)
 		}
-		j.Run.Rules = c.rules
 		stats := &scaling.Statistics{Rows: c.rows, Effective: 1, MeanWeight: 1, Rest: 1, Classes: []float64{1, 1, 1}, Used: 5000, Nonzeros: 39}
 		m := &plan.Manifest{Rows: c.rows, Columns: stats.Used, Shards: plan.Shards{{Rows: c.rows}},
 			Labels: []plan.Label{{Value: 0}, {Value: 1}, {Value: 2}}, Statistics: stats}

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/job/kind"
 	"parley/internal/linalg"
 	"parley/internal/numeric/objective"
@@ -17,8 +16,6 @@ import (
 )
 
 const (
-	// Before compat.QuasiNewton, so many rows, of which so many are in the smaller of two classes, got one pass of adagrad.
-	onePassRows, onePassMinority = 5_000_000, 100_000
 	// A warm start with fewer than freeBiasRows has a prior on the bias too: their mean label is noisy.
 	freeBiasRows = 500
 	// maxExactKeys bounds the exact Hessian: each worker sends its square in every pass.
@@ -113,9 +110,6 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	if open == nil {
 		return j, nil
 	}
-	if !j.Has(compat.RevisedSolvers) {
-		return legacy(j, p)
-	}
 	x := NewProblem(p)
 	if open.Given && j.Optimizer.Kind == "adagrad" {
 		return j, adagrad(j, open, x, p)
@@ -125,7 +119,7 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	}
 	fullBatch := j.Method().FullBatch() // other keys of the job have selected such an optimizer, with its defaults
 	solver := x.solver(float64(p.Keys), open.L2)
-	if solver.Exact && j.Has(compat.DampedNewton) {
+	if solver.Exact {
 		x.damp(solver, float64(p.Keys), open.L2)
 	}
 	if why := TooWideForFullBatch(p); why != "" && !open.Given {
@@ -161,7 +155,7 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 			j.Model.PenalizeBias = true
 		}
 	}
-	if !solver.Exact && j.Has(compat.QuasiNewton) {
+	if !solver.Exact {
 		x.followPath(j, p)
 		why = "with a quasi-Newton approximation of the Hessian"
 	}
@@ -199,9 +193,6 @@ func (x *Problem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param
 	switch {
 	case solver.Thorough:
 	case train.Expansion != nil && len(train.Expansion.Groups) > 1: // the copies are nearly as sorted as the table
-	case !j.Has(compat.QuasiNewton) && x.loss.Labels == objective.TwoClasses && x.TrainRows >= onePassRows && x.informative() >= onePassMinority:
-		j.Run.Epochs = 1
-		return fmt.Sprintf("one pass over %.0f rows comes close to the optimum; set run.tolerance for the exact optimum", x.TrainRows)
 	case x.loss.Margins && (train.Sparse || j.Data.Text != nil) && x.sparse():
 		return "on sparse rows, hinge generalizes better with early stopping than at the optimum"
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/plan"
 )
 
@@ -34,7 +33,7 @@ func workersFor(rows int64, nonzeros float64) (workers int) {
 
 // chooseWorkers raises run.workers where the data is large, unless the job sets it.
 func chooseWorkers(j *job.Job, p *plan.Plan) []Decision {
-	if !j.AutoWorkers || !j.Has(compat.ScaledWorkers) || p.TrainRows <= j.Model.About().FewRows {
+	if !j.AutoWorkers || p.TrainRows <= j.Model.About().FewRows {
 		return nil
 	}
 	nonzeros := float64(unsampledValues)

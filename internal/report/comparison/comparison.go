@@ -16,7 +16,6 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan/choice"
 )
@@ -48,7 +47,7 @@ func New(name string, spec []byte, report *artifact.Report) (*Run, error) {
 		r.applyDecisions()
 	}
 	var j job.Job
-	r.standardized = json.Unmarshal(spec, &j) == nil && j.Has(compat.Standardization) && !j.Model.RawPenalty
+	r.standardized = json.Unmarshal(spec, &j) == nil && !j.HasRawUnits() && !j.Model.RawPenalty
 	r.unsupervised = j.Model.Kind != "" && !j.Model.About().Supervised()
 	return r, nil
 }

@@ -27,7 +27,6 @@ type gibbsSampler struct {
 	width  int // K
 	seed   uint64
 	binary bool // the precision of the labels is 1, as for two classes
-	refits bool // see Settings.Refit
 	optim.Vectors
 
 	loss, rows float64 // of the last pass
@@ -188,9 +187,6 @@ func (m *gibbsSampler) refit(more []float64) {
 	sweep, begins := m.sweeps-burnInSweeps-meanSweeps, more[termCurvature] > 0
 	trial, point := m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint)
 	switch {
-	case !m.refits:
-		m.done = true
-		return
 	case begins && sweep == 1: // the sums are of the last draw
 	case begins:
 		if m.Penalized < n {
@@ -345,7 +341,7 @@ func (m *gibbsSampler) updatePrior(means, totals []float64) []float64 {
 	columns := totals[2*m.width+termColumns]
 	lambda := make([]float64, m.width)
 	covers := !m.binary && math.Abs(totals[2*m.width+termCovered]-m.weight) <= float64(1e-5*m.weight)
-	if m.refits && columns < 2 { // a standardized number has the curvature of a category too
+	if columns < 2 { // a standardized number has the curvature of a category too
 		covers = false
 	}
 	clear(means)
@@ -391,9 +387,6 @@ func (d *columnSampler) sample(now, sums []float32, n int, precision, shift floa
 
 // Progress implements [optim.FullBatchOptimizer]. Every draw is accepted, so their count stands for the objective.
 func (m *gibbsSampler) Progress() optim.Progress {
-	sweeps := float64(burnInSweeps + meanSweeps + 1)
-	if m.refits {
-		sweeps += refitSweeps
-	}
+	sweeps := float64(burnInSweeps + meanSweeps + 1 + refitSweeps)
 	return optim.Progress{Objective: float64(m.passes), Done: min(1, float64(m.sweeps)/sweeps)}
 }

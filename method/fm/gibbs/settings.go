@@ -12,7 +12,6 @@ type Settings struct {
 	Block   int // the parameters of a column
 	Seed    uint64
 	Classes bool // the labels are classes, not numbers
-	Refit   bool // it ends by refitting the bias and frequent weights; false in legacy jobs
 }
 
 // New checks the settings, and returns the sampler. Its error is Invalid.
@@ -22,7 +21,7 @@ func New(s Settings) (optim.FullBatch, error) {
 			"optimizer gibbs requires a model with latent factors, not %d parameters per column", s.Block)
 	}
 	return optim.NewFullBatch(func(_, _ int) optim.FullBatchOptimizer {
-		return &gibbsSampler{width: s.Block, seed: s.Seed, binary: s.Classes, refits: s.Refit,
+		return &gibbsSampler{width: s.Block, seed: s.Seed, binary: s.Classes,
 			groupMeans: make([]float64, param.MostGroups*s.Block)}
 	}), nil
 }

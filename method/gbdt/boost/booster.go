@@ -134,7 +134,6 @@ func (b *booster) requestRoots(totals []float64) {
 	}
 	for i, g := range b.growers {
 		g.scale = scaleOf(b.Rows, totals[firstTreeTotal+2*i], totals[firstTreeTotal+2*i+1])
-		g.padded = !b.Unbiased
 		b.requests = append(b.requests, request{scale: g.scale, sample: g.sample, tree: i, nodes: []leaf{g.nodes[0].leaf}})
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
@@ -67,9 +66,7 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 		Rate:           givenOr(j, "optimizer.rate", j.Optimizer.Rate, auto.rate),
 		RowFraction:    givenOr(j, "model.row_fraction", m.RowFraction, auto.rowFraction),
 		ColumnFraction: givenOr(j, "model.column_fraction", m.ColumnFraction, auto.columnFraction)}
-	if j.Has(compat.AccurateHessians) {
-		s.Long, s.Unbiased = p.TrainRows >= longRows, true
-	}
+	s.Long = p.TrainRows >= longRows
 	if m.Depth > 0 {
 		s.Leaves = min(s.Leaves, 1<<min(m.Depth, 30))
 	}
@@ -174,7 +171,7 @@ func (s *setup) validate(p *plan.Plan, folds int) {
 	// A lower learning rate needs proportionally more iterations for the same progress, so the patience is 3/Rate.
 	s.Stop = stopRule{Patience: int(max(20, min(3/s.Rate, 500))), Tolerance: 1e-3, Significant: min(0.2, noiseRows/rows)}
 	// Regression does not need the RowShare rule: its errors fall geometrically, so the tolerance soon ends training.
-	if p.Job.Has(compat.SolvedTrees) && p.Job.Model.RowLoss().Labels != objective.Numbers {
+	if p.Job.Model.RowLoss().Labels != objective.Numbers {
 		s.Stop.RowShare = 1 / rows
 	}
 }

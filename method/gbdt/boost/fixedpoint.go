@@ -25,7 +25,6 @@ type scale struct {
 	gradientUnit, hessianUnit float64
 	shift                     uint64 // the number of low bits of sums.packed that hold the Hessians
 	long                      bool   // histograms consist of longBin instead of sums
-	padded                    bool   // one unit is added to each row's Hessian, as jobs without setup.Unbiased do
 }
 
 const (
@@ -67,9 +66,6 @@ type quantizer struct {
 
 func (f *scale) quantizer() quantizer {
 	zero, row := math.Float64bits(rounder), uint64(1)<<f.shift
-	if f.padded {
-		row++
-	}
 	return quantizer{[2]float64{1 / f.gradientUnit, 1 / f.hessianUnit}, [2]float64{rounder, rounder}, [2]uint64{-zero, row - zero}}
 }
 

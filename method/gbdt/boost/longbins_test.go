@@ -15,7 +15,7 @@ func rootSplit(t *testing.T, rows []derivatives, words []uint64, copies int64, r
 		features[i].Numeric, features[i].End = true, 1
 	}
 	n := copies * int64(len(rows))
-	b := &booster{setup: &setup{Features: features, Rows: n, Long: n >= longRows, Unbiased: true,
+	b := &booster{setup: &setup{Features: features, Rows: n, Long: n >= longRows,
 		Leaves: 2, Folds: []int{0}, Bias: []float32{0},
 		Outputs: 1, ColumnFraction: 1, MaxValue: math.MaxFloat32, limits: limits{MinRows: 1, MinHessian: 1e-9}}}
 	b.beginStep()

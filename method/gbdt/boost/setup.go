@@ -3,13 +3,13 @@ package boost
 import (
 	"encoding/json"
 	"math/bits"
+	"reflect"
 
 	"parley/internal/plan"
 )
 
 // setup holds everything that a job decides before its first tree. It is stored as JSON in the manifest, and is the
-// first entry of the log. A resumed job computes it again and must get the same bytes, so a new field needs omitempty
-// and a compat.RunBehavior that leaves it unset in older jobs.
+// first entry of the log. A resumed job goes on with the setup in its log, which another release may have chosen.
 type setup struct {
 	Features []binning
 	Bias     []float32 // the initial margin of each output, which is that of the best constant model
@@ -17,10 +17,8 @@ type setup struct {
 	Seed     uint64
 	Warm     *warmStart `json:",omitempty"`
 
-	// Long says that histograms consist of longBin. Unbiased says that Hessians are rounded to the nearest unit,
-	// without the extra unit of scale.padded. A job started by release 0.3.0 has neither, and keeps that arithmetic
-	// when it is resumed, since its log has sums in that format.
-	Long, Unbiased bool `json:",omitempty"`
+	// Long says that histograms consist of longBin.
+	Long bool `json:",omitempty"`
 
 	Trees, Leaves, Depth, Bins        int
 	Rate, RowFraction, ColumnFraction float64
@@ -50,6 +48,15 @@ func setupOf(train *plan.Manifest) (s *setup) {
 		return nil
 	}
 	return s
+}
+
+// continues reports whether a job with this setup can go on with the setup in a log. They may differ only where
+// releases choose differently and the loaded rows do not depend on it: in the format of the bins, in the schedule that
+// follows from their size, and in one rule of early stopping.
+func (s setup) continues(logged *setup) bool {
+	s.Long, s.Outputs, s.Rounds, s.Width = logged.Long, logged.Outputs, logged.Rounds, logged.Width
+	s.Stop.RowShare = logged.Stop.RowShare
+	return reflect.DeepEqual(&s, logged)
 }
 
 func (s *setup) stepsPerIteration() int { return (len(s.Bias) + s.Outputs - 1) / s.Outputs }

@@ -105,12 +105,13 @@ func (w *workers) Resume(a trainer.Assignment) (err error) {
 		if param.Round(len(h.log)) <= w.Round {
 			return param.Errorf(param.Stale, "the servers have gone back behind round %d", w.Round)
 		}
-		if !slices.Equal(h.log[0], log[0]) {
-			return param.Errorf(param.Invalid, "the trees so far were trained with other bins or settings: train the job from scratch")
-		}
 		log = h.log[:w.Round]
 	}
 	a.Compute(func() { w.booster, err = replay(log) })
+	if err == nil && !setupOf(w.Plan.Train).continues(w.booster.setup) {
+		w.booster = nil
+		return param.Errorf(param.Invalid, "the trees so far were trained with other bins or settings: train the job from scratch")
+	}
 	return err
 }
 

@@ -20,8 +20,8 @@ import (
 // rows. Where one range has all keys, and they are few, workers send H itself, so that
 // only trial points cost a pass.
 //
-// The objective is that of lbfgs. This type has the conjugate gradients and the line search. GLM and
-// legacyNewton add their stopping rules, and implement FullBatchOptimizer.
+// The objective is that of lbfgs. This type has the conjugate gradients and the line search. GLM
+// adds the stopping rule, and implements FullBatchOptimizer.
 type newton struct {
 	l2, tolerance float64
 	hessianKeys   int // the number of keys if workers send H itself, else 0
@@ -32,8 +32,7 @@ type newton struct {
 type newtonState struct {
 	lineSearch
 	task param.FullBatchTask
-	// initial is the reference of the stopping rule, taken at the first point: the objective for GLM, and
-	// the squared gradient norm for legacyNewton.
+	// initial is the reference of the stopping rule, taken at the first point: its objective.
 	initial   float64
 	predicted float64 // q(s), which is half the directional derivative along s
 	cgSteps   int     // since the accepted point

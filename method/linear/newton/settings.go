@@ -15,7 +15,7 @@ type Settings struct {
 	Tolerance float64               // of the stopping rule, in (0, 1)
 	Parts     int                   // the folds that cross-validate L2; 0 keeps L2
 	Passes    int                   // the job's limit, which bounds that search
-	Solver    *param.NewtonSettings // nil selects the newton of legacy jobs
+	Solver    *param.NewtonSettings // nil only for lbfgs
 }
 
 // New checks the settings, and returns the optimizer. Its errors are Invalid and name the setting.
@@ -23,12 +23,10 @@ func New(s Settings) (optim.FullBatch, error) {
 	if err := s.Check(); err != nil {
 		return optim.FullBatch{}, err
 	}
-	return optim.NewFullBatch(func(lo, n int) optim.FullBatchOptimizer {
+	return optim.NewFullBatch(func(_, n int) optim.FullBatchOptimizer {
 		switch {
 		case s.Kind == "lbfgs":
 			return &lbfgs{l1: s.L1, l2: s.L2, tolerance: s.Tolerance}
-		case s.Solver == nil:
-			return newLegacyNewton(s, lo, n)
 		case s.Solver.Damped && s.Parts > 0:
 			return newFoldSearch(s, n)
 		}
@@ -46,6 +44,8 @@ func (s Settings) Check() error {
 	case s.L1 != 0 && s.Kind != "lbfgs":
 		return param.Errorf(param.Invalid,
 			"l1 %v with optimizer newton, which needs a smooth objective: use lbfgs, or set l1 to 0", s.L1)
+	case s.Solver == nil && s.Kind != "lbfgs":
+		return param.Errorf(param.Invalid, "optimizer %s lacks the settings that are chosen from the data", s.Kind)
 	case !(s.Tolerance > 0 && s.Tolerance < 1):
 		return param.Errorf(param.Invalid, "tolerance %v: must be above 0 and below 1", s.Tolerance)
 	}

@@ -11,7 +11,6 @@ import (
 	"fmt"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
 	"parley/internal/storage/record"
@@ -29,9 +28,7 @@ type Method struct {
 func (m Method) topics() int { return m.Job.Model.Topics }
 
 // updates reports whether the job updates an earlier model, whose documents a prior then stands for.
-func (m Method) updates() bool {
-	return m.Job.Model.Init != "" && m.Job.Run.Rules.Has(compat.NMFUpdates)
-}
+func (m Method) updates() bool { return m.Job.Model.Init != "" }
 
 // penalties returns the l1 and l2 of a round. They are 0 in the first rounds, which bring W and H to the same scale,
 // since a penalty would shrink the random initial factors to 0.

@@ -11,6 +11,7 @@ import (
 )
 
 // TestLayout pins the order of the values in snapshots and responses: H, the objective, and whether training has ended.
+// A snapshot also has the Hessian.
 func TestLayout(t *testing.T) {
 	m := Method{Job: new(job.Job), Tail: 2}
 	m.Job.Model.Topics = 1
@@ -24,7 +25,7 @@ func TestLayout(t *testing.T) {
 	}
 	h := r.Handover()
 	got := slices.Concat(h.Undo.Values, h.Snapshot.State, h.Snapshot.Memory)
-	want := slices.Concat(linalg.AppendWords([]float32{2, 4, 7}, []float64{8, 0}), linalg.AppendWords([]float32{2, 4, 7}, []float64{8, 1}))
+	want := slices.Concat(linalg.AppendWords([]float32{2, 4, 7}, []float64{8, 0}), linalg.AppendWords([]float32{2, 4, 7}, []float64{8, 1, 2}))
 	if !slices.Equal(got, want) {
 		t.Errorf("the previous and the current version are %v, want %v", got, want)
 	}

@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/linalg/topicmath"
@@ -30,9 +29,7 @@ func (m Method) NewState(spec ps.Spec) ps.State {
 	n := int(min(spec.Span.Hi, m.Tail) - spec.Span.Lo)
 	s := &solver{Method: m, columns: n / m.topics(), h: make([]float32, spec.Span.Len()), sums: newSums(m.topics())}
 	s.prior = m.newPrior(len(s.h))
-	if m.Job.Run.Rules.Has(compat.NMFUpdates) {
-		s.hessian = make([]float64, len(s.sums.gram))
-	}
+	s.hessian = make([]float64, len(s.sums.gram))
 	if m.Job.Model.Init == "" { // in a warm start, new terms start at 0
 		first := linalg.Mix(m.Job.Run.Seed) + uint64(spec.Span.Lo)
 		for i := range s.columns * m.topics() {

@@ -420,7 +420,7 @@ type Hello struct {
 	Holds         []*Holding             `protobuf:"bytes,6,rep,name=holds,proto3" json:"holds,omitempty"`        // work of an earlier session
 	Protocol      uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"` // that the node speaks; 0: an old build
 	Pieces        bool                   `protobuf:"varint,8,opt,name=pieces,proto3" json:"pieces,omitempty"`     // it understands Piece
-	Rules         uint32                 `protobuf:"varint,9,opt,name=rules,proto3" json:"rules,omitempty"`       // the newest version of the training rules that it knows; 0: see protocol.RulesOf
+	Rules         uint32                 `protobuf:"varint,9,opt,name=rules,proto3" json:"rules,omitempty"`       // its job.RunRules; 0: a release up to 0.2.1
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1594,11 +1594,16 @@ func (x *Probed) GetVersions() []byte {
 
 // Found is a complete checkpoint.
 type Found struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          *CheckpointName        `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	PlanHash      string                 `protobuf:"bytes,2,opt,name=plan_hash,json=planHash,proto3" json:"plan_hash,omitempty"`
-	Extra         []byte                 `protobuf:"bytes,3,opt,name=extra,proto3" json:"extra,omitempty"`        // the coordinator's
-	Optional      bool                   `protobuf:"varint,4,opt,name=optional,proto3" json:"optional,omitempty"` // of another run, or of a finished one: a different plan is no error
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Name     *CheckpointName        `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	PlanHash string                 `protobuf:"bytes,2,opt,name=plan_hash,json=planHash,proto3" json:"plan_hash,omitempty"`
+	Extra    []byte                 `protobuf:"bytes,3,opt,name=extra,proto3" json:"extra,omitempty"`        // the coordinator's
+	Optional bool                   `protobuf:"varint,4,opt,name=optional,proto3" json:"optional,omitempty"` // of another run, or of a finished one: a different plan is no error
+	// These are as in its manifest.
+	Spec          []byte `protobuf:"bytes,5,opt,name=spec,proto3" json:"spec,omitempty"`
+	DataHash      string `protobuf:"bytes,6,opt,name=data_hash,json=dataHash,proto3" json:"data_hash,omitempty"`
+	Keys          uint64 `protobuf:"varint,7,opt,name=keys,proto3" json:"keys,omitempty"`
+	Rounds        uint64 `protobuf:"varint,8,opt,name=rounds,proto3" json:"rounds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1659,6 +1664,34 @@ func (x *Found) GetOptional() bool {
 		return x.Optional
 	}
 	return false
+}
+
+func (x *Found) GetSpec() []byte {
+	if x != nil {
+		return x.Spec
+	}
+	return nil
+}
+
+func (x *Found) GetDataHash() string {
+	if x != nil {
+		return x.DataHash
+	}
+	return ""
+}
+
+func (x *Found) GetKeys() uint64 {
+	if x != nil {
+		return x.Keys
+	}
+	return 0
+}
+
+func (x *Found) GetRounds() uint64 {
+	if x != nil {
+		return x.Rounds
+	}
+	return 0
 }
 
 type CheckpointName struct {
@@ -3839,7 +3872,7 @@ type Create struct {
 	PerTally  uint64                 `protobuf:"varint,6,opt,name=per_tally,json=perTally,proto3" json:"per_tally,omitempty"`
 	Penalized uint64                 `protobuf:"varint,7,opt,name=penalized,proto3" json:"penalized,omitempty"` // keys below it are subject to l2
 	Ranges    []*Range               `protobuf:"bytes,8,rep,name=ranges,proto3" json:"ranges,omitempty"`
-	From      *CheckpointName        `protobuf:"bytes,9,opt,name=from,proto3" json:"from,omitempty"` // unset: they begin anew
+	From      *CheckpointName        `protobuf:"bytes,9,opt,name=from,proto3" json:"from,omitempty"` // unset: they begin anew. With a version below its own, they go back to the start of an epoch
 	// Of a job that goes on from an earlier model, where from is unset.
 	Columns       []byte   `protobuf:"bytes,10,opt,name=columns,proto3" json:"columns,omitempty"`       // packed model.json of this job, as far as it is known
 	Vocabulary    []byte   `protobuf:"bytes,11,opt,name=vocabulary,proto3" json:"vocabulary,omitempty"` // packed names of its columns, as in vocabulary.txt; empty: they have none
@@ -3849,6 +3882,7 @@ type Create struct {
 	Used          uint64   `protobuf:"varint,15,opt,name=used,proto3" json:"used,omitempty"`            // parameters that training will certainly change, of all ranges
 	Keys          uint64   `protobuf:"varint,16,opt,name=keys,proto3" json:"keys,omitempty"`            // of the model
 	Penalty       []byte   `protobuf:"bytes,17,opt,name=penalty,proto3" json:"penalty,omitempty"`       // packed scaling.Penalty; empty for none
+	Seed          []byte   `protobuf:"bytes,18,opt,name=seed,proto3" json:"seed,omitempty"`             // packed plan.Seed, where from is unset; empty for none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3991,6 +4025,13 @@ func (x *Create) GetKeys() uint64 {
 func (x *Create) GetPenalty() []byte {
 	if x != nil {
 		return x.Penalty
+	}
+	return nil
+}
+
+func (x *Create) GetSeed() []byte {
+	if x != nil {
+		return x.Seed
 	}
 	return nil
 }
@@ -5501,12 +5542,16 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05found\x18\x02 \x03(\v2\x10.parley.v1.FoundR\x05found\x12\x18\n" +
 	"\adamaged\x18\x03 \x03(\tR\adamaged\x12&\n" +
 	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x1a\n" +
-	"\bversions\x18\x05 \x01(\fR\bversions\"\x85\x01\n" +
+	"\bversions\x18\x05 \x01(\fR\bversions\"\xe2\x01\n" +
 	"\x05Found\x12-\n" +
 	"\x04name\x18\x01 \x01(\v2\x19.parley.v1.CheckpointNameR\x04name\x12\x1b\n" +
 	"\tplan_hash\x18\x02 \x01(\tR\bplanHash\x12\x14\n" +
 	"\x05extra\x18\x03 \x01(\fR\x05extra\x12\x1a\n" +
-	"\boptional\x18\x04 \x01(\bR\boptional\"<\n" +
+	"\boptional\x18\x04 \x01(\bR\boptional\x12\x12\n" +
+	"\x04spec\x18\x05 \x01(\fR\x04spec\x12\x1b\n" +
+	"\tdata_hash\x18\x06 \x01(\tR\bdataHash\x12\x12\n" +
+	"\x04keys\x18\a \x01(\x04R\x04keys\x12\x16\n" +
+	"\x06rounds\x18\b \x01(\x04R\x06rounds\"<\n" +
 	"\x0eCheckpointName\x12\x10\n" +
 	"\x03dir\x18\x01 \x01(\tR\x03dir\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\"Y\n" +
@@ -5681,7 +5726,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04test\x18\x04 \x01(\fR\x04test\x12\x16\n" +
 	"\x06ranges\x18\x05 \x03(\tR\x06ranges\x12\x12\n" +
 	"\x04pass\x18\x06 \x01(\tR\x04pass\x12\x1a\n" +
-	"\btrainers\x18\a \x03(\tR\btrainers\"\xa6\x03\n" +
+	"\btrainers\x18\a \x03(\tR\btrainers\"\xba\x03\n" +
 	"\x06Create\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12\x10\n" +
@@ -5701,7 +5746,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04wide\x18\x0e \x01(\bR\x04wide\x12\x12\n" +
 	"\x04used\x18\x0f \x01(\x04R\x04used\x12\x12\n" +
 	"\x04keys\x18\x10 \x01(\x04R\x04keys\x12\x18\n" +
-	"\apenalty\x18\x11 \x01(\fR\apenalty\"q\n" +
+	"\apenalty\x18\x11 \x01(\fR\apenalty\x12\x12\n" +
+	"\x04seed\x18\x12 \x01(\fR\x04seed\"q\n" +
 	"\x05Probe\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12\x14\n" +

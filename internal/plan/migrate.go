@@ -1,0 +1,35 @@
+package plan
+
+import (
+	"parley/internal/param"
+	"parley/internal/plan/scaling"
+)
+
+// Seed names a checkpoint of a retired solver, whose weights a job starts from.
+type Seed struct {
+	Dir      string           // within the checkpoint location
+	Leaf     uint64           // its ranges begin at multiples of so many keys
+	From, To *scaling.Scaling // the units of its weights and of the job's; nil for raw units
+}
+
+// Ranges returns the keys of the checkpoint's parts, which do not store them.
+func (s *Seed) Ranges(keys param.Key, parts int) []Range { return cut(keys, parts, s.Leaf, Range{}) }
+
+// Convert changes all weights of a linear model to the job's units, in place.
+func (s *Seed) Convert(weights []float32) {
+	var centers []scaling.Center
+	if s.From != nil {
+		s.From.ToRaw().All(weights)
+		centers = s.From.Kept
+	}
+	if s.To != nil {
+		s.To.FromRaw(centers).All(weights)
+		for k, offset := range s.To.Offsets { // trainers add these to the biases
+			weights[len(weights)-s.To.Shape.Tail+k] -= float32(offset)
+		}
+	}
+}
+
+// ReordersRows reports whether releases up to 0.2.0 may have read the rows of an epoch in another order. They agree
+// with today's on data that fits into one shuffle window, and full-batch methods have no order.
+func (p *Plan) ReordersRows() bool { return !p.Job.Method().FullBatch() && p.Train.Rows > windowRows }

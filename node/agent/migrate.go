@@ -1,0 +1,95 @@
+package agent
+
+import (
+	"slices"
+
+	"parley/internal/net/rpc"
+	"parley/internal/param"
+	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
+	"parley/ps"
+)
+
+// This file is the servers' half of the migration in coordinator/migrate.go.
+
+// migrateSnapshot adapts a snapshot of release 0.2.1 or earlier to a range that continues at the given version.
+func migrateSnapshot(s *ps.Snapshot, spec ps.Spec, version param.Version) {
+	// What ranges have gained since then lies at the end of their state, and begins as 0: the momentum of many workers,
+	// the clock of lazy L2, and the Hessian and the prior of nmf.
+	pad := func(x []float32, n int) []float32 { return append(x, make([]float32, max(0, n-len(x)))...) }
+	if spec.FullBatch() != nil {
+		s.Memory = pad(s.Memory, len(ps.NewRange(spec).Snapshot().Memory))
+	} else if s.Offsets != nil {
+		s.State = pad(s.State, len(s.Offsets)*spec.Width*spec.Slots())
+	} else {
+		s.State = pad(s.State, spec.Span.Len()*spec.Slots())
+	}
+	if s.Version <= version {
+		return
+	}
+	// The range goes back to the start of the epoch, with the weights that it has, and counts that epoch's rows anew.
+	s.Version, s.Since = version, min(s.Since, version)
+	s.Applied, s.Total = int64(version), ps.LossTally{}
+	if n := len(s.Tallies); n > 0 {
+		s.Total = s.Tallies[n-1]
+	}
+	if s.Clocks != nil {
+		s.Clocks, s.Applied = slices.Repeat([]param.Round{param.Round(version)}, spec.Workers), s.Applied*int64(spec.Workers)
+	}
+}
+
+// applySeed sets new ranges to the weights of a retired solver's checkpoint. Each server reads all of them, as every
+// trainer of such a job does.
+func (w *jobRanges) applySeed(m *parleyv1.Create, ranges []*ps.Range) error {
+	if len(m.GetSeed()) == 0 || len(ranges) == 0 {
+		return nil
+	}
+	var seed plan.Seed
+	if err := rpc.Unpack(m.GetSeed(), &seed); err != nil {
+		return err
+	}
+	store, err := w.storage.openStore(m.GetSpec())
+	if err != nil {
+		return err
+	}
+	parts, err := w.partsOf(store, seed.Dir)
+	if err != nil {
+		return err
+	}
+	weights := make([]float32, m.GetKeys())
+	for i, r := range seed.Ranges(param.Key(m.GetKeys()), len(parts)) {
+		s, err := readSnapshot(w.ctx, store, seed.Dir, parts[i])
+		if err != nil {
+			return err
+		}
+		if !copyModel(weights[r.Lo:r.Hi], s) {
+			return param.Errorf(param.Corrupt, "%s does not have the parameters %v", parts[i].File, r.Span)
+		}
+	}
+	seed.Convert(weights)
+	for _, r := range ranges {
+		if err := r.SetWeights(weights[r.Spec().Span.Lo:r.Spec().Span.Hi]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyModel copies the last accepted point of a full-batch optimizer, which is the second slot of its snapshot. It
+// reports whether the snapshot fits dst.
+func copyModel(dst []float32, s *ps.Snapshot) bool {
+	n := len(s.Offsets)
+	if s.Offsets == nil {
+		n = len(dst)
+	}
+	if len(s.State) < 2*n || slices.ContainsFunc(s.Offsets, func(key uint32) bool { return int(key) >= len(dst) }) {
+		return false
+	}
+	if s.Offsets == nil {
+		copy(dst, s.State[n:])
+	}
+	for i, key := range s.Offsets {
+		dst[key] = s.State[n+i]
+	}
+	return true
+}

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Upgrades a cluster of local processes from an earlier release to this tree, node by node, while a batch job and a
+# stream run: once with the coordinator first, and once with it last. Fails if a job is lost or mixes the releases.
+#
+#   scripts/upgrade.sh [COMMIT|BINARY]      the earlier release; by default 3337e27, which is 0.3.0
+set -euo pipefail
+
+from=${1:-3337e27}
+if [ -f "$from" ]; then
+	from=$(realpath "$from")
+fi
+cd "$(dirname "$0")/.."
+if [ ! -f "$from" ]; then
+	scratch=$(mktemp -d)
+	trap 'rm -rf "$scratch"' EXIT
+	git archive "$from" | tar -x -C "$scratch"
+	go -C "$scratch" build -buildvcs=false -o parley ./cmd/parley
+	from=$scratch/parley
+fi
+go test ./cmd/parley -count 1 -v -run 'TestRollingUpgrade$' -upgrade-from "$from"
