@@ -6,6 +6,7 @@ import (
 	"parley/method/fm/gibbs"
 	"parley/method/fm/stagewise"
 	"parley/method/linear/newton"
+	"parley/method/linear/quasinewton"
 	"parley/ps"
 	"parley/ps/optim"
 	"parley/trainer"
@@ -27,6 +28,13 @@ func newNewton(s Settings) (Method, error) {
 	return fullBatch{p}, err
 }
 
+func newQuasiNewton(s Settings) (Method, error) {
+	if !s.Job.FollowsPath() {
+		return nil, param.Errorf(param.Invalid, "optimizer %s lacks the settings that are chosen from the data", s.Job.Optimizer.Kind)
+	}
+	return quasinewton.New(s.Job), nil
+}
+
 func newStagewise(s Settings) (Method, error) {
 	m := &s.Job.Model
 	width, _ := m.FactorWidth()
@@ -45,6 +53,6 @@ func newGibbs(s Settings) (Method, error) {
 
 func (s Settings) newton() newton.Settings {
 	j := s.Job
-	return newton.Settings{Kind: j.Optimizer.Kind, L1: j.Model.L1, L2: j.Model.L2, Tolerance: j.Run.Tolerance,
+	return newton.Settings{L2: j.Model.L2, Tolerance: j.Run.Tolerance,
 		Parts: j.Run.Parts, Passes: j.Run.Epochs, Solver: j.Run.Solver}
 }

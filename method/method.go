@@ -21,7 +21,6 @@ import (
 	"parley/method/irls"
 	"parley/method/lda/onlineem"
 	"parley/method/linear"
-	"parley/method/linear/quasinewton"
 	"parley/method/lsi/lanczos"
 	"parley/method/neural/mlp"
 	"parley/method/nmf/hals"
@@ -52,7 +51,7 @@ type Settings struct {
 // constructors maps the name of each kind.Method to its constructor.
 var constructors = map[string]func(Settings) (Method, error){
 	"minibatch": newMinibatch,
-	"lbfgs":     newNewton,
+	"lbfgs":     newQuasiNewton,
 	"newton":    newNewton,
 	"gibbs":     newGibbs,
 	"stagewise": newStagewise,
@@ -62,7 +61,7 @@ var constructors = map[string]func(Settings) (Method, error){
 	"online_em": func(s Settings) (Method, error) {
 		return onlineem.Method{Job: s.Job, PerEpoch: int64(s.PerEpoch), Tail: s.Penalized}, nil
 	},
-	"quasi_newton": func(s Settings) (Method, error) { return quasinewton.New(s.Job), nil },
+	"quasi_newton": newQuasiNewton,
 	"boosting":     func(s Settings) (Method, error) { return boost.Method{Job: s.Job}, nil },
 	"als":          func(s Settings) (Method, error) { return alstrain.Method{Job: s.Job}, nil },
 	"hals":         func(s Settings) (Method, error) { return hals.Method{Job: s.Job, Tail: s.Penalized}, nil },

@@ -23,7 +23,7 @@ func TestEveryMethodHasAConstructor(t *testing.T) {
 // halves agree with it on whether the method is full-batch.
 func TestHalvesMatchTheTable(t *testing.T) {
 	for _, overrides := range [][]string{
-		{"optimizer.kind=adagrad"}, {"optimizer.kind=lbfgs"}, {"optimizer.kind=newton"},
+		{"optimizer.kind=adagrad"}, {"optimizer.kind=newton"},
 		{"model.kind=fm", "optimizer.kind=gibbs"}, {"model.kind=fm", "optimizer.kind=stagewise"}, {"model.kind=lsi", "model.topics=3"},
 	} {
 		j, err := job.Parse("job.yaml", []byte("{data: {train: {path: /none}}, model: {kind: linear}, run: {ranges: 3}, output: /none}"), overrides)

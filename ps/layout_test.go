@@ -2,6 +2,7 @@ package ps
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"parley/internal/linalg"
@@ -21,16 +22,14 @@ func TestOptimizerLayouts(t *testing.T) {
 		settings newton.Settings
 		want     uint32
 	}{
-		{"lbfgs", newton.Settings{Kind: "lbfgs"}, 0xc5381116},
-		{"owlqn", newton.Settings{Kind: "lbfgs", L1: 0.05}, 0xf567e5c0},
-		{"holdout", newton.Settings{Kind: "newton", Parts: 1, Solver: &solver{Prior: true}}, 0x14138db},
-		{"folds", newton.Settings{Kind: "newton", Parts: 5, Solver: &solver{Exact: true, Thorough: true}}, 0x1a4bf650},
-		{"criterion", newton.Settings{Kind: "newton", Solver: &solver{Exact: true, Criterion: true}}, 0x438bf8fa},
-		{"counts", newton.Settings{Kind: "newton", Parts: 2, Solver: &solver{Dispersion: 2, Deviance: 9}}, 0x455e4911},
-		{"quantile", newton.Settings{Kind: "newton", Parts: 1, Solver: &solver{Exact: true, Smoothing: 1}}, 0xd2fbd7c4},
-		{"stagewise", newton.Settings{Kind: "stagewise", Parts: 1, Solver: &solver{Prior: true}}, 0x7d4a4af4},
-		{"stagewise exact", newton.Settings{Kind: "stagewise", Solver: &solver{Exact: true, Criterion: true}}, 0x98ef3fac},
-		{"gibbs", newton.Settings{Kind: "gibbs"}, 0x42caccdb},
+		{"holdout", newton.Settings{Parts: 1, Solver: &solver{Prior: true}}, 0x14138db},
+		{"folds", newton.Settings{Parts: 5, Solver: &solver{Exact: true, Thorough: true}}, 0x1a4bf650},
+		{"criterion", newton.Settings{Solver: &solver{Exact: true, Criterion: true}}, 0x438bf8fa},
+		{"counts", newton.Settings{Parts: 2, Solver: &solver{Dispersion: 2, Deviance: 9}}, 0x455e4911},
+		{"quantile", newton.Settings{Parts: 1, Solver: &solver{Exact: true, Smoothing: 1}}, 0xd2fbd7c4},
+		{"stagewise", newton.Settings{Parts: 1, Solver: &solver{Prior: true}}, 0x7d4a4af4},
+		{"stagewise exact", newton.Settings{Solver: &solver{Exact: true, Criterion: true}}, 0x98ef3fac},
+		{"gibbs", newton.Settings{}, 0x42caccdb},
 	} {
 		s := c.settings
 		s.L2, s.Tolerance, s.Passes = 0.1, 1e-4, 1000
@@ -39,7 +38,8 @@ func TestOptimizerLayouts(t *testing.T) {
 		}
 		var optimizer optim.FullBatch
 		var err error
-		switch s.Kind {
+		kind, _, _ := strings.Cut(c.name, " ")
+		switch kind {
 		case "gibbs":
 			optimizer, err = gibbs.New(gibbs.Settings{Block: layoutWidth})
 		case "stagewise":
@@ -51,7 +51,7 @@ func TestOptimizerLayouts(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, moves := range []bool{false, true} {
-			if got := layoutChecksum(t, OptimizerMethod{FullBatch: optimizer.On(0, layoutKeys)}, s.Kind, moves); got != c.want {
+			if got := layoutChecksum(t, OptimizerMethod{FullBatch: optimizer.On(0, layoutKeys)}, kind, moves); got != c.want {
 				t.Errorf("%s, moves %v: checksum %#x, want %#x", c.name, moves, got, c.want)
 			}
 		}

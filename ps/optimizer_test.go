@@ -3,7 +3,6 @@ package ps
 import (
 	"math"
 	"slices"
-	"strings"
 	"testing"
 
 	"parley/internal/linalg"
@@ -17,9 +16,8 @@ const quadraticKeys = 40
 
 func programSpecs(t testing.TB, kind string, workers int) []Spec {
 	t.Helper()
-	method, _, _ := strings.Cut(kind, ",")
 	solver := &param.NewtonSettings{Exact: kind == "newton, whole", Thorough: true, Rows: 1, NullLoss: 1, Mean: 1, Dispersion: 1}
-	p, err := newton.New(newton.Settings{Kind: method, L2: 0.01, Tolerance: 1e-6, Solver: solver})
+	p, err := newton.New(newton.Settings{L2: 0.01, Tolerance: 1e-6, Solver: solver})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +135,7 @@ func minimiseWith(t testing.TB, kind string, workers int, between func(r *Range)
 }
 
 // programs are the kinds of programs; one is on a range that has all keys.
-var programs = []string{"lbfgs", "newton", "newton, whole"}
+var programs = []string{"newton", "newton, whole"}
 
 func TestProgramMinimises(t *testing.T) {
 	for _, kind := range programs {
@@ -214,35 +212,34 @@ func TestProgramKeys(t *testing.T) {
 		return p
 	}
 	same := func(r *Range) *Range { return r }
-	for _, kind := range []string{"lbfgs", "newton"} {
-		want, version := minimiseWith(t, kind, 3, same, widened)
-		held := 0
-		got, v := minimiseWith(t, kind, 3, func(r *Range) *Range {
-			s := r.Snapshot()
-			held = max(held, len(s.Offsets))
-			there, err := Adopt(r.spec, r.Handover())
-			if err != nil {
-				t.Fatal(err)
-			}
-			return there
-		}, func(w param.Worker, workers int, round param.Round, task param.FullBatchTask, span param.Span, x []float32, totals []float64) Push {
-			return contributionOf(has, w, workers, round, task, span, x, totals)
-		})
-		if v != version || !sameBits(got, want) {
-			t.Errorf("%s: version %d, want %d; weights %v, want %v", kind, v, version, got, want)
+	const kind = "newton"
+	want, version := minimiseWith(t, kind, 3, same, widened)
+	held := 0
+	got, v := minimiseWith(t, kind, 3, func(r *Range) *Range {
+		s := r.Snapshot()
+		held = max(held, len(s.Offsets))
+		there, err := Adopt(r.spec, r.Handover())
+		if err != nil {
+			t.Fatal(err)
 		}
-		if held == 0 || held >= 16 {
-			t.Errorf("%s: a range holds %d keys", kind, held)
-		}
-		if got[3] != 0 || got[20] != 0 || got[4] == 0 {
-			t.Errorf("%s: %v", kind, got)
-		}
+		return there
+	}, func(w param.Worker, workers int, round param.Round, task param.FullBatchTask, span param.Span, x []float32, totals []float64) Push {
+		return contributionOf(has, w, workers, round, task, span, x, totals)
+	})
+	if v != version || !sameBits(got, want) {
+		t.Errorf("%s: version %d, want %d; weights %v, want %v", kind, v, version, got, want)
+	}
+	if held == 0 || held >= 16 {
+		t.Errorf("%s: a range holds %d keys", kind, held)
+	}
+	if got[3] != 0 || got[20] != 0 || got[4] == 0 {
+		t.Errorf("%s: %v", kind, got)
 	}
 }
 
 // TestProgramUndo reads the version before the current one, its attachment too.
 func TestProgramUndo(t *testing.T) {
-	for _, spec := range append(programSpecs(t, "lbfgs", 1), programSpecs(t, "newton", 1)...) {
+	for _, spec := range programSpecs(t, "newton", 1) {
 		r := NewRange(spec)
 		var x [quadraticKeys]float32
 		all := []uint32{0, 1}
@@ -270,7 +267,7 @@ func TestProgramUndo(t *testing.T) {
 }
 
 func TestProgramRefuses(t *testing.T) {
-	spec := programSpecs(t, "lbfgs", 2)[0]
+	spec := programSpecs(t, "newton", 2)[0]
 	for name, p := range map[string]Push{
 		"no scalars":  {Offsets: []uint32{1}, Change: []float32{1, 1}, Rows: 1},
 		"NaN":         {Offsets: []uint32{1}, Change: linalg.AppendWords([]float32{float32(math.NaN()), 1}, []float64{0, 0}), Rows: 1},

@@ -85,25 +85,22 @@ func TestFollow(t *testing.T) {
 
 // TestProgramsFollow is TestFollow for programs, whose rounds are more than sums.
 func TestProgramsFollow(t *testing.T) {
-	for _, kind := range []string{"newton", "lbfgs"} {
-		t.Run(kind, func(t *testing.T) {
-			copies := map[param.RangeID]*replicatedRange{}
-			minimise(t, kind, 5, func(r *Range) *Range {
-				f := copies[r.Spec().ID]
-				if f == nil || f.r != r {
-					f = &replicatedRange{t: t}
-					f.begin(r)
-					copies[r.Spec().ID] = f
-				}
-				f.follow()
-				return r
-			})
-			for id, f := range copies {
-				if f.versions < 5 {
-					t.Errorf("range %d: only %d rounds were followed", id, f.versions)
-				}
-			}
-		})
+	const kind = "newton"
+	copies := map[param.RangeID]*replicatedRange{}
+	minimise(t, kind, 5, func(r *Range) *Range {
+		f := copies[r.Spec().ID]
+		if f == nil || f.r != r {
+			f = &replicatedRange{t: t}
+			f.begin(r)
+			copies[r.Spec().ID] = f
+		}
+		f.follow()
+		return r
+	})
+	for id, f := range copies {
+		if f.versions < 5 {
+			t.Errorf("range %d: only %d rounds were followed", id, f.versions)
+		}
 	}
 }
 

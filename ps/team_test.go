@@ -30,7 +30,7 @@ func together(pushes []Push) Push {
 // and how often, the version has the same bits; a team counts as a whole or not at all.
 func TestTeams(t *testing.T) {
 	const workers = 7
-	spec := programSpecs(t, "lbfgs", workers)[0]
+	spec := programSpecs(t, "newton", workers)[0]
 	x := make([]float32, quadraticKeys)
 	var each []Push
 	for w := range param.Worker(workers) {
@@ -100,7 +100,7 @@ func TestTeams(t *testing.T) {
 // TestTeamTerms: a team of which one has moved is refused, and nothing of it counts; so
 // are workers that are no team, and teams where contributions are added in order.
 func TestTeamTerms(t *testing.T) {
-	spec := programSpecs(t, "lbfgs", 4)[0]
+	spec := programSpecs(t, "newton", 4)[0]
 	x := make([]float32, quadraticKeys)
 	of := func(w param.Worker) Push { return contribution(w, 4, 0, param.Diagonal, spec.Span, x, nil) }
 	r := NewRange(spec)

@@ -213,13 +213,9 @@ func (r *conformanceRun) result() conformanceResult {
 	succeed(r.t, err)
 	var trained job.Job
 	succeed(r.t, json.Unmarshal(saved.Job, &trained))
-	method := trained.Method().Name
-	if strings.Contains(r.read("out/report.json"), "quasi-Newton") { // a saved job lacks the settings that select it
-		method = "quasi_newton"
-	}
 	return conformanceResult{
 		"kind":        loaded.Kind(),
-		"method":      method,
+		"method":      trained.Method().Name,
 		"model":       report.ModelSHA256[:12],
 		"files":       modelFilesDigest(r.t, r.path("moved")),
 		"predictions": shortDigest([]byte(r.predictions)),

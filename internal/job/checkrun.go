@@ -59,7 +59,7 @@ func (c *checker) l1(j *Job) {
 	case m.L1 == 0 || m.About().Method != "" || c.isBad("model.kind"):
 	case !m.About().IsConvex():
 		c.fault("model.l1", "is only for linear models and nmf, and model.kind is %s; use model.l2 instead", m.Kind)
-	case rule != "ftrl" && rule != "lbfgs":
+	case rule != "ftrl" && rule != "lbfgs" && rule != "quasi_newton":
 		c.fault("model.l1", "is not supported by the optimizer %s; remove optimizer.kind, so that lbfgs or ftrl is chosen", printable(rule))
 	}
 }

@@ -84,6 +84,9 @@ func (d *decoder) autoSettings(j *Job) *AutoSettings {
 		return nil
 	case key == "" || j.Additive():
 		return &AutoSettings{Rules: OpenRules, L2: !d.given("model.l2")}
+	case j.NamesPath(): // it has the defaults that it would have if it were chosen
+		lasso := j.Model.L1 != 0
+		return &AutoSettings{Rules: OpenRules, L2: !lasso && !d.given("model.l2"), KeepEpochs: lasso || d.given("run.epochs")}
 	case key == "model.l1" && j.Optimizer.Kind == "lbfgs":
 		open.SelectedBy = key
 	case j.Optimizer.Kind == "newton":
@@ -107,6 +110,13 @@ func (m *Model) OneAgainstRest() bool { return m.MultiClass == "ovr" }
 
 // FollowsPath reports whether the quasi-Newton method trains the job.
 func (j *Job) FollowsPath() bool { return j.Run.Solver != nil && j.Run.Solver.Path != nil }
+
+// NamesPath reports whether optimizer.kind is quasi_newton.
+func (j *Job) NamesPath() bool { return j.Optimizer.Kind == "quasi_newton" }
+
+// NeedsPath reports whether the job has the optimizer lbfgs, and still lacks the settings of the quasi-Newton method
+// that implements it.
+func (j *Job) NeedsPath() bool { return j.Method().Name == "lbfgs" }
 
 // WithoutPath returns the job without the settings of that method, which a saved model does not need.
 func (j *Job) WithoutPath() *Job {

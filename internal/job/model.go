@@ -34,7 +34,7 @@ type Model struct {
 	AdditiveOptions
 	TreeOptions
 	L2 float64 `json:"l2" jsonschema:"minimum=0,default=0" jsonschema_description:"L2 regularization strength: l2/2 · ‖w‖² is added to the mean loss. For gbdt it is added to the sum of the Hessians in each leaf, as lambda_l2 of LightGBM. For als, l2 · ‖w‖² is added to the summed loss."`
-	L1 float64 `json:"l1,omitempty" jsonschema:"minimum=0" jsonschema_description:"L1 regularization strength: l1 · ‖w‖₁ is added to the mean loss, for optimizer.kind lbfgs and ftrl, and for nmf; 0 by default."`
+	L1 float64 `json:"l1,omitempty" jsonschema:"minimum=0" jsonschema_description:"L1 regularization strength: l1 · ‖w‖₁ is added to the mean loss, for optimizer.kind lbfgs, quasi_newton and ftrl, and for nmf; 0 by default."`
 	// RawPenalty says that the job file gives L1 or L2, which then apply to the parameters for raw rows. A penalty
 	// that is chosen from the data applies to standardized ones.
 	RawPenalty   bool   `json:"raw_penalty,omitempty" jsonschema:"-"`

@@ -10,7 +10,7 @@ import (
 
 // Optimizer says how the parameters are updated. The keys of other optimizers than Kind are 0 (see optimizerKeys).
 type Optimizer struct {
-	Kind string  `json:"kind" jsonschema:"enum=adagrad,enum=sgd,enum=momentum,enum=adam,enum=ftrl,enum=lbfgs,enum=newton,enum=gibbs,enum=stagewise,default=adagrad" jsonschema_description:"Optimization algorithm."`
+	Kind string  `json:"kind" jsonschema:"enum=adagrad,enum=sgd,enum=momentum,enum=adam,enum=ftrl,enum=lbfgs,enum=newton,enum=quasi_newton,enum=gibbs,enum=stagewise,default=adagrad" jsonschema_description:"Optimization algorithm."`
 	Rate float64 `json:"rate" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Learning rate; the default is 0.7 for adagrad (0.5 for softmax, 0.1 for fm regression), 0.5 for ftrl, 0.05 for sgd, 0.1 for momentum and 0.03 for adam; for mlp and wide_deep 0.001 for adam, 0.01 for momentum and adagrad, 0.1 for sgd; for gbdt 0.1 with model.trees, and otherwise chosen from the data."`
 	// Damping is added to the denominator of adagrad for softmax, whose rate then decays to 0. Package choice sets it.
 	Damping    float64 `json:"damping,omitempty" jsonschema:"-"`
@@ -32,7 +32,7 @@ type Optimizer struct {
 // one. Adaptive optimizers start with larger steps. Those of momentum, adam and ftrl work well on a9a
 // for both large and small batches. Full-batch methods choose their own step size.
 var defaultRates = map[string]float64{"adagrad": 0.5, "sgd": 0.05, "momentum": 0.1, "adam": 0.03,
-	"ftrl": 0.5, "lbfgs": 1, "newton": 1, "gibbs": 1, "stagewise": 1}
+	"ftrl": 0.5, "lbfgs": 1, "newton": 1, "quasi_newton": 1, "gibbs": 1, "stagewise": 1}
 
 // optimizerKeys are the keys that belong to one optimizer each, with their defaults. positive marks
 // those that must not be 0: in a job that was not parsed, 0 cannot be told from an absent key.
@@ -181,7 +181,7 @@ func (c *checker) fullBatch(j *Job) {
 	if !about.Optimizer {
 		if j.Run.Tolerance != 0 {
 			c.faultOr(setting("optimizer.kind", "lbfgs"), "run.tolerance",
-				"does nothing for %s, only for newton and lbfgs; remove it, or set the kind", c.optimizerName(j))
+				"does nothing for %s, only for newton, quasi_newton and lbfgs; remove it, or set the kind", c.optimizerName(j))
 		}
 		return
 	}

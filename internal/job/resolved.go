@@ -66,6 +66,8 @@ const (
 type AutoSettings struct {
 	Rules int  `json:"rules"`
 	L2    bool `json:"l2,omitempty"`
+	// KeepEpochs says that run.epochs is not chosen either.
+	KeepEpochs bool `json:"keep_epochs,omitempty"`
 	// Given says that the job names its optimizer, or has a key that selects one. Only newton's solver is then
 	// chosen, or those of L2, Batch, Rate and Workers that are true.
 	Given   bool `json:"given,omitempty"`

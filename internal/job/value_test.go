@@ -37,7 +37,7 @@ func TestFaultsOfValues(t *testing.T) {
 		{"run.replicas=3", "must be at most 2, not 3"},
 		{"run=3", "must be a mapping of keys (epochs, tolerance, batch, workers, ranges, max_servers, max_trainers, priority, seed, consistency, staleness, replicas, resume, wire, checkpoint, stop, until, publish), not 3"},
 		{"optimizer.kind=lbgfs", `unknown value "lbgfs"; did you mean lbfgs?`},
-		{"optimizer.kind=''", "must not be empty; use adagrad, sgd, momentum, adam, ftrl, lbfgs, newton, gibbs or stagewise"},
+		{"optimizer.kind=''", "must not be empty; use adagrad, sgd, momentum, adam, ftrl, lbfgs, newton, quasi_newton, gibbs or stagewise"},
 		{"optimizer.rate=0", "must be more than 0, not 0"},
 		{"optimizer.rate=-1", "must be more than 0, not -1"},
 		{"optimizer.rate=.nan", "must be a finite number, not .nan"},

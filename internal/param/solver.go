@@ -49,6 +49,9 @@ type PathSettings struct {
 	// Ranges begin at multiples of BlockColumns. With AllKeys they also store the columns that no row has.
 	BlockColumns int  `json:"block_columns"`
 	AllKeys      bool `json:"all_keys,omitempty"`
+	// Tolerance is the run.tolerance of a job that asks for the exact optimum. With 0 the fit ends sooner, when more
+	// steps would hardly change its predictions.
+	Tolerance float64 `json:"tolerance,omitempty"`
 	// History is the number of steps that L-BFGS remembers.
 	History int `json:"history"`
 	// Strengths are the levels of the regularization path, descending. Those up to the index Strong rarely overfit, and a

@@ -1,10 +1,8 @@
 package linear_test
 
 import (
-	"encoding/json"
 	"math"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 
@@ -20,7 +18,7 @@ import (
 func every(int) bool { return true }
 
 // TestFullBatchOptimum finds scikit-learn's optimum, to as many digits as scikit-learn
-// gives, by lbfgs and by newton with and without the whole Hessian.
+// gives, by newton with and without the whole Hessian.
 func TestFullBatchOptimum(t *testing.T) {
 	p := readProblem(t)
 	n := p.Columns + 1
@@ -31,12 +29,12 @@ func TestFullBatchOptimum(t *testing.T) {
 	}{{"logistic", p.Classes, p.Logistic}, {"linear", p.Numbers, p.Linear}} {
 		model, data := modelOf(c.model, nil), p.csr(c.labels)
 		for _, m := range []struct {
-			name, kind string
-			exact      bool
-			most       int // passes
-		}{{"lbfgs", "lbfgs", false, 60}, {"newton", "newton", false, 90}, {"newton, whole", "newton", true, 9}} {
+			name  string
+			exact bool
+			most  int // passes
+		}{{"newton", false, 90}, {"newton, whole", true, 9}} {
 			solver := &param.NewtonSettings{Exact: m.exact, Thorough: true, Rows: float64(data.Rows()), NullLoss: 0.5, Mean: 1, Dispersion: 1}
-			program := must(newton.New(newton.Settings{Kind: m.kind, L2: p.L2, Tolerance: 1e-6, Solver: solver})).On(0, n)
+			program := must(newton.New(newton.Settings{L2: p.L2, Tolerance: 1e-6, Solver: solver})).On(0, n)
 			point, passes := solve(program, model, data, p.Columns)
 			s := metric.NewSummary(int64(data.Rows()))
 			model.Evaluate(data, every, point, s)
@@ -48,40 +46,6 @@ func TestFullBatchOptimum(t *testing.T) {
 			if passes > m.most {
 				t.Errorf("%s, %s: %d passes", c.model, m.name, passes)
 			}
-		}
-	}
-}
-
-// TestSparseOptimum: lbfgs with l1 finds scikit-learn's optimum, and its zeros.
-func TestSparseOptimum(t *testing.T) {
-	p := readProblem(t)
-	text := must(os.ReadFile("testdata/sparse.json"))
-	var optima []struct {
-		Model             string
-		L1, L2, Objective float64
-		Nonzeros          int
-	}
-	if err := json.Unmarshal(text, &optima); err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range optima {
-		labels := map[string][]float32{"logistic": p.Classes, "linear": p.Numbers}[c.Model]
-		model, data := modelOf(c.Model, nil), p.csr(labels)
-		program := must(newton.New(newton.Settings{Kind: "lbfgs", L1: c.L1, L2: c.L2, Tolerance: 1e-5}))
-		point, passes := solve(program, model, data, p.Columns)
-		s := metric.NewSummary(int64(data.Rows()))
-		model.Evaluate(data, every, point, s)
-		got, nonzeros := s.MeanLoss()+c.L2/2*linalg.SumSquares(point[:p.Columns]), 0
-		for _, w := range point[:p.Columns] {
-			got += c.L1 * math.Abs(float64(w))
-			if w != 0 {
-				nonzeros++
-			}
-		}
-		excess := got/c.Objective - 1
-		t.Logf("%s, l1 %g, l2 %g: %d passes, %.1e above the optimum, %d weights", c.Model, c.L1, c.L2, passes, excess, nonzeros)
-		if math.Abs(excess) > 1e-7 || nonzeros < c.Nonzeros || nonzeros > c.Nonzeros+1 || passes > 150 {
-			t.Errorf("the objective is %v with %d weights, the optimum %v with %d", got, nonzeros, c.Objective, c.Nonzeros)
 		}
 	}
 }

@@ -51,7 +51,7 @@ func TestSearch(t *testing.T) {
 	}
 	best := math.Inf(1)
 	for l2 := 1e-5; l2 < 100; l2 *= 2 {
-		loss, _ := measure(newton.Settings{Kind: "newton", L2: l2, Tolerance: 1e-4}, false) // conjugate gradients are cheaper here
+		loss, _ := measure(newton.Settings{L2: l2, Tolerance: 1e-4}, false) // conjugate gradients are cheaper here
 		best = min(best, loss)
 	}
 	for _, exact := range []bool{true, false} {
@@ -59,7 +59,7 @@ func TestSearch(t *testing.T) {
 			if testing.Short() && exact && parts > 1 {
 				continue
 			}
-			loss, l2 := measure(newton.Settings{Kind: "newton", L2: 3, Tolerance: 0.01, Parts: parts, Passes: 2000}, exact)
+			loss, l2 := measure(newton.Settings{L2: 3, Tolerance: 0.01, Parts: parts, Passes: 2000}, exact)
 			t.Logf("%d parts: l2 %.3g, loss %.4f, the best has %.4f", parts, l2, loss, best)
 			if lost := (loss - best) / (math.Ln2 - best); !(lost < 0.15) {
 				t.Errorf("%d parts: l2 %v has the loss %v, the best %v", parts, l2, loss, best)

@@ -11,7 +11,6 @@ import (
 	"parley/internal/rows/batch"
 	"parley/method/fm"
 	"parley/method/linear"
-	"parley/method/softmax"
 	"parley/trainer"
 )
 
@@ -23,9 +22,6 @@ func ForPlan(p *plan.Plan, rule Rule) (trainer.Model, error) {
 		Absent: train.AbsentClasses(), Shares: plan.ClassShares(m, train), Clip: fm.Clip(p.Job, train), Rule: rule})
 	if l, ok := model.(*linear.Model); ok && err == nil && p.Job.Run.Solver != nil {
 		l.Sharpen()
-	}
-	if s, ok := model.(*softmax.Model); ok && err == nil && p.Job.Method().Name == "lbfgs" {
-		s.PoolDiagonal()
 	}
 	return model, err
 }

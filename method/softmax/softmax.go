@@ -45,13 +45,7 @@ type Model struct {
 	loss    objective.Multiclass
 	step    Stepper   // nil if workers contribute gradients instead of local steps
 	scratch sync.Pool // of *scratch
-	pooled  bool      // see PoolDiagonal
 }
-
-// PoolDiagonal makes Accumulate use the mean curvature of all classes for each class's diagonal. That suits a
-// preconditioner that is never updated: a rare class has hardly any curvature at the null model, but far more once its
-// rows are fitted. Call it before the model is used.
-func (m *Model) PoolDiagonal() { m.pooled = true }
 
 // scratch is the reusable memory of one call.
 type scratch struct {
@@ -218,16 +212,6 @@ func (m *Model) hessianDiagonal(derivatives []float64, label float32, weight flo
 	m.loss.HessianDiagonal(derivatives, m.class(label))
 	for k := range derivatives {
 		derivatives[k] *= weight
-	}
-	if !m.pooled {
-		return
-	}
-	mean := 0.0
-	for _, c := range derivatives {
-		mean += c / float64(len(derivatives))
-	}
-	for k := range derivatives {
-		derivatives[k] = mean
 	}
 }
 

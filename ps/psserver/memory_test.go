@@ -122,7 +122,7 @@ func TestEvictionOfOne(t *testing.T) {
 // TestFirstRoundOfProgram: a full-batch method is refused before it allocates the state for the keys of the data.
 func TestFirstRoundOfProgram(t *testing.T) {
 	l, s := newLimited(t), spec(t, 0, 1)
-	program, err := newton.New(newton.Settings{Kind: "lbfgs", L2: 1, Passes: 5, Tolerance: 0.01})
+	program, err := newton.New(newton.Settings{L2: 1, Passes: 5, Tolerance: 0.01, Parts: 2, Solver: &param.NewtonSettings{Damped: true}})
 	if err != nil {
 		t.Fatal(err)
 	}

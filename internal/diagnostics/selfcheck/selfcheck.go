@@ -99,7 +99,7 @@ func warning(code, format string, args ...any) *param.Warning {
 func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	j, n := r.Plan.Job, len(r.Losses)
 	switch {
-	case r.Exhausted && j.Method().Tolerance == 0:
+	case r.Exhausted && j.Run.Tolerance == 0:
 		return warning("not_converged", "%s has used all of its %d epochs without converging: raise run.epochs, with optimizer.kind set to %[1]s", j.Optimizer.Kind, j.Run.Epochs)
 	case r.Exhausted:
 		return warning("not_converged", "%s has used all of its %d epochs, and may not have reached run.tolerance %v: raise run.epochs, with optimizer.kind set to %[1]s", j.Optimizer.Kind, j.Run.Epochs, j.Run.Tolerance)

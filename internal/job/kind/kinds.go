@@ -92,14 +92,16 @@ func network(k Kind) Kind {
 var methods = []Method{
 	{Name: "minibatch", Loss: "progressive loss", LossMetric: "progressive_loss"},
 
+	// The method quasi_newton trains these jobs. This entry has their defaults, and the rounds and ranges of their
+	// checkpoints from releases up to 0.3.0.
 	optimizer(Method{Name: "lbfgs", Epochs: 500, Tolerance: 1e-6, AlignKeys: 16}),
 	// A model of newton.ExactHessianKeys parameters has one range.
 	optimizer(Method{Name: "newton", Epochs: 500, Tolerance: 1e-6, AlignKeys: 256}),
 	// A sweep takes a pass for each group of columns.
 	optimizer(Method{Name: "gibbs", Epochs: 10_000, Stochastic: true, SelfTuning: true, AlignColumns: 16}),
 	optimizer(Method{Name: "stagewise", Epochs: 500, Tolerance: 1e-6, SelfTuning: true, AlignColumns: 16}),
-	// It replaces an automatic newton without the exact Hessian. Its ranges are aligned as param.PathSettings says.
-	{Name: "quasi_newton", Optimizer: true, Dense: true, Rounds: 5, Loss: "training loss", LossMetric: "loss"},
+	// It is the default where the exact Hessian is too large. Its ranges are aligned as param.PathSettings says.
+	{Name: "quasi_newton", Optimizer: true, Dense: true, Rounds: 5, Epochs: 500, Loss: "training loss", LossMetric: "loss"},
 	// model.inference selects it, in place of newton. All its parameters are in one range.
 	{Name: "irls", Optimizer: true, Unscaled: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6,
 		AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss"},
@@ -127,6 +129,6 @@ const MaxInferenceColumns = 5000
 // notConvex returns the Refuses of a non-convex kind. zeros says why ftrl fails, and use names the optimizer to take.
 func notConvex(name, zeros, use string) map[string]string {
 	convex := fmt.Sprintf("requires a convex loss, and that of model.kind %s is not convex; use %s", name, use)
-	return map[string]string{"newton": convex, "lbfgs": convex,
+	return map[string]string{"newton": convex, "quasi_newton": convex, "lbfgs": convex,
 		"ftrl": fmt.Sprintf("derives weights from gradient sums, so %s with model.kind %s; use %s", zeros, name, use)}
 }

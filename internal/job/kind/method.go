@@ -79,9 +79,9 @@ func (m *Method) Alignment(width int) uint64 {
 	return uint64(max(1, m.AlignKeys, m.AlignColumns*width))
 }
 
-// Title returns the name that users know the method by: the default method goes by its update rule.
+// Title returns the name that users know the method by, which for update rules and lbfgs is the optimizer's.
 func (m *Method) Title(optimizer string) string {
-	if m == &methods[0] {
+	if m == &methods[0] || m.Name == "quasi_newton" && optimizer == "lbfgs" {
 		return optimizer
 	}
 	return m.Name

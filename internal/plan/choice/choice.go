@@ -49,7 +49,7 @@ func Of(hooks kind.Hooks, p *plan.Plan) (*job.Job, []Decision) {
 	if p.Job.IsStream() {
 		return stream(p)
 	}
-	if p.Job.Open == nil && !p.Job.AutoWorkers && p.Job.AutoTopics == nil {
+	if p.Job.Open == nil && !p.Job.AutoWorkers && p.Job.AutoTopics == nil && !p.Job.NeedsPath() {
 		return p.Job, nil
 	}
 	j := *p.Job

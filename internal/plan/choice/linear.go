@@ -107,6 +107,9 @@ func (x *Problem) asymptotic() bool {
 // Linear chooses the optimizer and the penalty of a linear model. It changes j, which is a copy of the plan's job.
 func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	open := p.Job.Open
+	if j.NeedsPath() && (open == nil || open.Given) {
+		return j, NewProblem(p).lbfgs(j, p)
+	}
 	if open == nil {
 		return j, nil
 	}
@@ -114,15 +117,15 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	if open.Given && j.Optimizer.Kind == "adagrad" {
 		return j, adagrad(j, open, x, p)
 	}
-	if open.Given && j.Model.L1 != 0 {
-		return j, x.lasso(j, p)
-	}
 	fullBatch := j.Method().FullBatch() // other keys of the job have selected such an optimizer, with its defaults
-	solver := x.solver(float64(p.Keys), open.L2)
+	solver, named := x.solver(float64(p.Keys), open.L2), j.NamesPath()
+	if named {
+		solver = x.solver(math.Inf(1), open.L2)
+	}
 	if solver.Exact {
 		x.damp(solver, float64(p.Keys), open.L2)
 	}
-	if why := TooWideForFullBatch(p); why != "" && !open.Given {
+	if why := TooWideForFullBatch(p); why != "" && !open.Given && !named {
 		if fullBatch {
 			j.Optimizer, j.Run.Tolerance, j.Run.Epochs = job.Optimizer{Kind: "adagrad"}, 0, 5
 		}
@@ -141,9 +144,8 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	}
 	j.Optimizer = job.Optimizer{Kind: "newton", Rate: 1}
 	x.converge(j)
-	why := "with conjugate gradients"
-	if solver.Exact {
-		why = "with the exact Hessian"
+	if open.KeepEpochs {
+		j.Run.Epochs = p.Job.Run.Epochs
 	}
 	if open.L2 && x.shares != nil && len(p.Train.AbsentClasses()) == len(x.shares)-1 {
 		// Rows of one class would have any search, and a free bias, predict that class alone.
@@ -155,21 +157,18 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 			j.Model.PenalizeBias = true
 		}
 	}
-	if !solver.Exact {
-		x.followPath(j, p)
-		why = "with a quasi-Newton approximation of the Hessian"
+	if solver.Exact {
+		return j, []Decision{{"optimizer.kind", "newton", "with the exact Hessian, until the model has converged"}}
 	}
-	return j, []Decision{{"optimizer.kind", "newton", why + ", until the model has converged"}}
-}
-
-// lasso chooses the method of a job whose model.l1 has selected lbfgs. Small data can afford that optimizer's many passes.
-func (x *Problem) lasso(j *job.Job, p *plan.Plan) []Decision {
-	if x.PassWork() <= smallPassWork {
-		return nil
+	j.Optimizer.Kind, j.Run.Tolerance = "quasi_newton", 0
+	if named {
+		j.Run.Tolerance = p.Job.Run.Tolerance
 	}
-	j.Run.Solver = x.solver(math.Inf(1), false)
 	x.followPath(j, p)
-	return []Decision{{"optimizer.kind", "lbfgs", "preconditioned, until the loss has converged; set run.tolerance for more digits"}}
+	if named {
+		return j, nil
+	}
+	return j, []Decision{{"optimizer.kind", j.Optimizer.Kind, "a preconditioned L-BFGS, until the model has converged"}}
 }
 
 // TooWideForFullBatch says why a model is not trained by a method whose trainers hold all parameters in use, or returns "".

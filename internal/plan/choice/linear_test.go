@@ -18,7 +18,10 @@ func method(j *job.Job) string {
 	}
 	text := map[bool]string{true: "exact", false: "iterative"}[s.Exact]
 	if j.FollowsPath() {
-		text = "path"
+		text = j.Optimizer.Kind
+		if s.Path.Tolerance > 0 {
+			text += fmt.Sprintf(" to %g in %d epochs", s.Path.Tolerance, j.Run.Epochs)
+		}
 	}
 	switch {
 	case s.Criterion:
@@ -41,17 +44,21 @@ func TestLinear(t *testing.T) {
 		{10_000_000, 1000, 10, 10, "", "exact, criterion"},
 		{100_000, 10, 10, 10, "", "exact, 5 folds"},
 		{1_000_000, 500, 1200, 10, "", "exact, 5 folds"},
-		{1_000_000, 500, 1400, 10, "", "path, 5 folds"},
+		{1_000_000, 500, 1400, 10, "", "quasi_newton, 5 folds"},
 		{600_000, 30_000, 309, 9, "model.l2=5e-6", "exact, l2 5e-06"},
 		{600_000, 30_000, 309, 9, "run.tolerance=1e-6", "exact, l2 0"},
-		{100_000, 50_000, 1500, 1500, "", "path, 1 folds"},
-		{100_000, 50_000, 50_000, 40, "", "path, 1 folds"},
+		{100_000, 50_000, 1500, 1500, "", "quasi_newton, 1 folds"},
+		{100_000, 50_000, 50_000, 40, "", "quasi_newton, 1 folds"},
 		{10_000, 5000, 10, 10, "model.init=earlier", "exact, criterion, prior"},
 		{10_000, 5000, 10, 10, "model.init=earlier model.l2=1", "exact, l2 1"},
-		{10_000_000, 2_000_000, 50_000, 40, "", "path, 1 folds"},
+		{10_000_000, 2_000_000, 50_000, 40, "", "quasi_newton, 1 folds"},
 		{100_000, 50_000, 50_000, 40, "run.tolerance=1e-6", "iterative, l2 0"},
-		{100_000, 50_000, 50_000, 40, "model.l1=1e-5", "path, l2 0"},
-		{100_000, 50_000, 50_000, 40, "model.l1=1e-5 run.tolerance=1e-6", "lbfgs, 500 epochs, 4 workers, batch 1024, l2 0"},
+		{100_000, 50_000, 50_000, 40, "model.l1=1e-5", "quasi_newton, l2 0"},
+		{100_000, 50_000, 50_000, 40, "model.l1=1e-5 run.tolerance=1e-6", "lbfgs to 1e-06 in 500 epochs, l2 0"},
+		{100, 50, 10, 10, "model.l1=1e-5", "lbfgs to 1e-06 in 500 epochs, l2 0"},
+		{100, 50, 10, 10, "optimizer=lbfgs run.workers=2", "lbfgs to 1e-06 in 500 epochs, l2 0"},
+		{100, 50, 10, 10, "optimizer=quasi_newton", "quasi_newton, 5 folds"},
+		{100, 50, 10, 10, "optimizer=quasi_newton run.tolerance=1e-4 run.epochs=70", "quasi_newton to 0.0001 in 70 epochs, 5 folds"},
 		{400, 200, 4, 4, "run.epochs=10", "adagrad, 10 epochs, 1 workers, batch 40, l2 0"},
 		{400, 200, 4, 4, "run.epochs=10 run.workers=2", "adagrad, 10 epochs, 2 workers, batch 20, l2 0"},
 		{8000, 2000, 30_000, 40, "run.epochs=10", "adagrad, 10 epochs, 4 workers, batch 200, l2 0.001"},
@@ -66,6 +73,17 @@ func TestLinear(t *testing.T) {
 		chosen, decisions := Of(nil, plan.New(j, m))
 		if got := method(chosen); got != c.want || chosen.Validate() != nil {
 			t.Errorf("%+v: %s (%v)", c, got, chosen.Validate())
+		}
+		if chosen.NamesPath() {
+			named, err := job.Parse("a.yaml", []byte("{data: a.svm, model: logistic, optimizer: quasi_newton, output: out}"), strings.Fields(c.keys))
+			if err != nil {
+				t.Fatal(err)
+			}
+			named, _ = Of(nil, plan.New(named, m))
+			named.Run.Batch = chosen.Run.Batch // which a full-batch method does not use
+			if string(named.Canonical()) != string(chosen.Canonical()) {
+				t.Errorf("%+v: naming the optimizer gives\n%s\ninstead of\n%s", c, named.Canonical(), chosen.Canonical())
+			}
 		}
 		p := plan.New(chosen, m)
 		if again, more := Of(nil, p); again != chosen || more != nil || strings.HasPrefix(c.want, "exact") && len(p.Ranges) != 1 {

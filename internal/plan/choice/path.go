@@ -10,10 +10,23 @@ import (
 	"parley/internal/plan"
 )
 
+// lbfgs completes a job whose optimizer is lbfgs: the quasi-Newton method with the job's own penalty, until
+// run.tolerance. If only model.l1 has selected it, then large data stops sooner, as it does without L1.
+func (x *Problem) lbfgs(j *job.Job, p *plan.Plan) (decisions []Decision) {
+	if p.Job.Open != nil && x.PassWork() > smallPassWork {
+		j.Optimizer.Kind, j.Run.Tolerance = "quasi_newton", 0
+		decisions = []Decision{{"optimizer.kind", j.Optimizer.Kind, "until the loss has converged; set run.tolerance for more digits"}}
+	}
+	j.Run.Solver = x.solver(math.Inf(1), false)
+	x.followPath(j, p)
+	return decisions
+}
+
 // followPath has the quasi-Newton method train a job that has its solver and its folds.
 func (x *Problem) followPath(j *job.Job, p *plan.Plan) {
 	const blocks, minBlockColumns, maxBlockKeys = 1024, 256, 1 << 22
 	s := &param.PathSettings{Columns: p.Train.Columns, Outputs: p.Width, History: 8, AllKeys: !p.Train.Sparse && !p.Hashed() && !p.Wide()}
+	s.Tolerance = j.Run.Tolerance
 	s.BlockColumns = max(1, min(max(minBlockColumns, int(s.Columns/blocks)), maxBlockKeys/s.Outputs))
 	if x.keys > 1<<17 { // the history would take longer than the rows
 		s.History = 4

@@ -27,10 +27,6 @@ func New(s Settings) (optim.FullBatch, error) {
 		return optim.FullBatch{}, param.Errorf(param.Invalid,
 			"optimizer stagewise requires a model with latent factors, not %d parameters per column", s.Block)
 	}
-	if s.Linear.Solver == nil {
-		return optim.FullBatch{}, param.Errorf(param.Invalid,
-			"optimizer stagewise has no Newton solver settings: the job's defaults were not filled in")
-	}
 	if err := s.Linear.Check(); err != nil {
 		return optim.FullBatch{}, err
 	}

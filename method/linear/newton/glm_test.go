@@ -77,7 +77,7 @@ func (p *leastSquares) foldSums(folds int, state []float32) (sums []float32, sca
 // train runs GLM on one range, from some weights or zeros.
 func (p *leastSquares) train(t *testing.T, s Settings, start []float32) (weights []float64, l2 float64, passes int) {
 	t.Helper()
-	s.Kind, s.Passes = "newton", 5000
+	s.Passes = 5000
 	s.Solver.Rows, s.Solver.NullLoss, s.Solver.Mean = float64(len(p.y)), 0.5, 1
 	program, err := New(s)
 	if err != nil {
@@ -184,6 +184,16 @@ func TestGLMPerfectFit(t *testing.T) {
 	for _, exact := range []bool{true, false} {
 		if w, _, passes := p.train(t, Settings{L2: 1e-12, Tolerance: 1e-9, Solver: &param.NewtonSettings{Exact: exact, Thorough: true}}, nil); passes > 30 || math.Abs(w[2]+0.7) > 1e-6 {
 			t.Errorf("exact %v: %v after %d passes", exact, w, passes)
+		}
+	}
+}
+
+func TestNewRefuses(t *testing.T) {
+	solver := &param.NewtonSettings{}
+	for _, s := range []Settings{{L2: -1, Tolerance: 0.1, Solver: solver}, {L2: math.NaN(), Tolerance: 0.1, Solver: solver},
+		{Solver: solver}, {Tolerance: 1, Solver: solver}, {Tolerance: math.NaN(), Solver: solver}, {Tolerance: 0.1}} {
+		if _, err := New(s); param.KindOf(err) != param.Invalid {
+			t.Errorf("%+v: %v", s, err)
 		}
 	}
 }

@@ -20,8 +20,8 @@ import (
 // rows. Where one range has all keys, and they are few, workers send H itself, so that
 // only trial points cost a pass.
 //
-// The objective is that of lbfgs. This type has the conjugate gradients and the line search. GLM
-// adds the stopping rule, and implements FullBatchOptimizer.
+// This type has the conjugate gradients and the line search. GLM adds the stopping rule, and implements
+// optim.FullBatchOptimizer.
 type newton struct {
 	l2, tolerance float64
 	hessianKeys   int // the number of keys if workers send H itself, else 0

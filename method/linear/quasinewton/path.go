@@ -128,11 +128,11 @@ func (p *path) converge(pass *passSums) action {
 		return takeStep
 	}
 	narrows := p.Smoothing > 0 && p.stage < lastStage && param.SmoothingAt(p.Smoothing, p.stage) > lastWidth*min(p.objective, p.Smoothing)
-	threshold := p.negligible()
+	measure, threshold := p.stoppingRule()
 	if narrows {
-		threshold = max(threshold, roughShare*p.scale(p.objective))
+		measure, threshold = p.recentDecrease(), max(p.negligible(), roughShare*p.scale(p.objective))
 	}
-	switch converged := p.steps >= minWindow && p.recentDecrease() <= threshold && p.calibrated(pass); {
+	switch converged := p.steps >= minWindow && measure <= threshold && p.calibrated(pass); {
 	case !converged && !p.stuck():
 		return takeStep
 	case narrows:
@@ -146,6 +146,25 @@ func (p *path) converge(pass *passSums) action {
 		p.over = true
 	}
 	return reevaluate
+}
+
+// stoppingRule returns a measure of what the fit can still gain, and the threshold at which it has converged.
+func (p *path) stoppingRule() (measure, threshold float64) {
+	if p.Tolerance == 0 {
+		return p.recentDecrease(), p.negligible()
+	}
+	// Near the optimum the objective is quadratic, so an error of Tolerance in the weights, relative to how far they
+	// have moved, costs Tolerance² of the gain. Both the decrease that the gradient predicts and the last one that was
+	// observed must be that small, since either alone underestimates what is left when columns are correlated.
+	gain := max(p.gain, p.noise(p.objective))
+	measure = max(p.decrement, p.decreases[0])
+	// Along directions that hardly change any prediction, the gradient may shrink too slowly to get there. The fit then
+	// ends when a full window of steps has gained less than flatShare of the gain.
+	const flatShare = 1e-9
+	if p.steps >= maxWindow && linalg.Sum(p.decreases[:]) <= flatShare*gain {
+		measure = 0
+	}
+	return measure, max(float64(p.Tolerance*p.Tolerance)*gain, p.roundingError())
 }
 
 // stationary reports whether the gradient is small enough that small steps mean convergence rather than a stall. The
@@ -224,7 +243,7 @@ func (p *path) noise(loss float64) float64 {
 func (p *path) progress() optim.Progress {
 	progress := optim.Progress{Objective: p.objective, Fold: p.fold}
 	if p.fold == 0 && p.steps >= minWindow && p.Smoothing == 0 {
-		progress.Measure, progress.Threshold = p.recentDecrease(), p.negligible()
+		progress.Measure, progress.Threshold = p.stoppingRule()
 	}
 	return progress
 }

@@ -187,6 +187,10 @@ func (s *solver) evaluate(sums, scalars []float32) {
 		s.each(func(b block) { copy(b.slot(slotPrior), b.slot(slotTrial)) })
 		clear(pass.trial[:])
 	}
+	// Weights that are not 0 come from an earlier fit. The strong penalties of the path would only shrink them again.
+	if s.path.passes == 0 && s.folds == 0 && pass.trial[termDistance] > 0 {
+		s.path.enter(len(s.Strengths))
+	}
 	refresh := s.task().refresh
 	s.path.passes++
 	pass.weight = max(pass.weight, math.SmallestNonzeroFloat32)
