@@ -113,8 +113,6 @@ func checkSize(hooks kind.Hooks, p *plan.Plan) error {
 	case p.Wide() && m.L2 > 0 && !p.Job.Method().FullBatch() && p.Job.Optimizer.Kind != "ftrl" && p.Job.Run.Consistency != "bsp":
 		return param.Errorf(param.Invalid, "%s: with run.consistency %s, model.l2 changes all of the model's %d parameters in each round: use bsp, or remove model.l2",
 			p.Train.Files[0].Path, p.Job.Run.Consistency, p.Keys)
-	case columns > int64(p.MaxKeys()):
-		return param.Errorf(param.Invalid, "%s: a job of an older client cannot have %d columns: submit it with this version of parley", p.Train.Files[0].Path, columns)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"parley/internal/job"
 	"parley/internal/param"
@@ -38,7 +39,8 @@ func (t *trainingWorkflow) migrate(found []FoundCheckpoint) bool {
 // planOf returns the plan that a checkpoint was written under, or nil unless it is of this job, data and features.
 func (t *trainingWorkflow) planOf(f FoundCheckpoint) *plan.Plan {
 	completed, err := job.Decode(f.Spec)
-	if err != nil || !t.submitted.MayComplete(completed) {
+	own := strings.HasSuffix(f.Dir, "-"+string(t.id)) // else the job file may have changed since
+	if err != nil || completed.Run.Rules > job.RunRules || !own && !t.submitted.MayComplete(completed) {
 		return nil
 	}
 	p := t.data.plan.For(t.job.Continuing(completed))

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades a cluster of local processes from an earlier release to this tree, node by node, while a batch job and a
-# stream run: once with the coordinator first, and once with it last. Fails if a job is lost or mixes the releases.
+# stream run: with the coordinator first, with it last, and with a Raft group. Fails if a job is lost, or mixes the
+# releases.
 #
 #   scripts/upgrade.sh [COMMIT|BINARY]      the earlier release; by default 3337e27, which is 0.3.0
 set -euo pipefail

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -23,12 +24,18 @@ func TestRollingUpgrade(t *testing.T) {
 	if *upgradeFrom == "" {
 		t.Skip("needs -upgrade-from")
 	}
-	for _, order := range []string{"coordinator first", "coordinator last"} {
+	for _, order := range []string{"coordinator first", "coordinator last", "Raft group first"} {
 		t.Run(order, func(t *testing.T) {
 			t.Parallel()
-			u := startUpgrade(t)
-			if order == "coordinator first" {
-				u.replaceCoordinator()
+			coordinators := 1
+			if order == "Raft group first" {
+				coordinators = 3
+			}
+			u := startUpgrade(t, coordinators)
+			if order != "coordinator last" {
+				u.replaceCoordinators()
+				u.await("the jobs wait for new nodes", func(s *parleyv1.JobStatus) bool { return strings.Contains(s.GetWhy(), "upgrade them") })
+				u.replaced = time.Now()
 			}
 			for _, role := range []string{"ps", "trainer"} {
 				u.fresh = append(u.fresh, u.agent(false, "--bind", "127.0.0.1:0", "--roles", role, "--join", u.address, "--data-dir", t.TempDir()))
@@ -37,7 +44,8 @@ func TestRollingUpgrade(t *testing.T) {
 				u.leave(a)
 			}
 			if order == "coordinator last" {
-				u.replaceCoordinator()
+				u.replaced = time.Now()
+				u.replaceCoordinators()
 			}
 			u.finish()
 		})
@@ -50,16 +58,16 @@ type upgrade struct {
 	t              *testing.T
 	throttle       throttle
 	address        string
-	coordinator    *agentProcess
+	coordinators   []*agentProcess // the first has the address
 	earlier, fresh []*agentProcess // the servers and trainers of the two releases
 	batch, stream  string          // job IDs
-	replaced       time.Time       // when the new coordinator was started
+	replaced       time.Time       // from then on only the new release works
 }
 
 const upgradeRows = 600 // of table.csv
 
 // startUpgrade starts both jobs on the earlier release, and waits for their checkpoints.
-func startUpgrade(t *testing.T) *upgrade {
+func startUpgrade(t *testing.T, coordinators int) *upgrade {
 	u := &upgrade{place: newPlace(t), t: t, throttle: newThrottle(t), address: freeAddress(t)}
 	table, err := os.ReadFile("testdata/conformance/table.csv")
 	if err != nil {
@@ -74,7 +82,17 @@ func startUpgrade(t *testing.T) *upgrade {
 		"run: {until: forever, publish: {every: 1s}, checkpoint: {every: 1s}}, output: stream}")
 	u.runEarlier("train", "batch.yaml", "output=undisturbed")
 
-	u.coordinator = u.agent(true, "--bind", u.address, "--roles", "coordinator", "--data-dir", u.path("coordinator"))
+	for i := range coordinators {
+		args := []string{"--bind", u.address, "--roles", "coordinator", "--data-dir", t.TempDir()}
+		if i > 0 {
+			args = append(args, "--join", u.address)
+			args[1] = freeAddress(t)
+		}
+		if coordinators > 1 {
+			args = append(args, "--coordinators", strconv.Itoa(coordinators))
+		}
+		u.coordinators = append(u.coordinators, u.agent(true, args...))
+	}
 	for _, role := range []string{"ps", "trainer"} {
 		u.earlier = append(u.earlier, u.agent(true, "--bind", "127.0.0.1:0", "--roles", role, "--join", u.address, "--data-dir", t.TempDir()))
 	}
@@ -122,10 +140,26 @@ func (u *upgrade) leave(a *agentProcess) {
 	waitFor(u.t, a.background, time.Minute*slack)
 }
 
-func (u *upgrade) replaceCoordinator() {
-	u.leave(u.coordinator)
-	u.replaced = time.Now()
-	u.coordinator = u.agent(false, "--bind", u.address, "--roles", "coordinator", "--data-dir", u.path("coordinator"))
+// replaceCoordinators restarts each with the flags that it had.
+func (u *upgrade) replaceCoordinators() {
+	for i, a := range u.coordinators {
+		u.leave(a)
+		u.coordinators[i] = startAgentCommand(u.t, u.command(false, a.cmd.Args[1:]...))
+		for deadline := time.Now().Add(time.Minute); len(u.coordinators) > 1; time.Sleep(100 * time.Millisecond) {
+			if o := u.run("coordinators", "--check", "--cluster", u.address); o.code == exitDone {
+				break
+			} else if time.Now().After(deadline) {
+				u.t.Fatalf("the group is incomplete: %s%s", o.stdout, o.stderr)
+			}
+		}
+	}
+}
+
+// await waits for a state of the stream job, which was submitted last.
+func (u *upgrade) await(what string, until func(*parleyv1.JobStatus) bool) {
+	u.t.Helper()
+	cluster := testCluster{nodes: u.coordinators}
+	cluster.poll(u.t, time.Minute*slack, what, until)
 }
 
 // finish gives the stream a second file, lets both jobs end, and checks them.
@@ -135,8 +169,7 @@ func (u *upgrade) finish() {
 	if err := os.Rename(u.path("1.csv"), u.path("in/1.csv")); err != nil {
 		u.t.Fatal(err)
 	}
-	cluster := testCluster{nodes: []*agentProcess{u.coordinator}}
-	cluster.poll(u.t, time.Minute*slack, "the stream has all rows", func(s *parleyv1.JobStatus) bool { return s.GetRows() >= 2*upgradeRows })
+	u.await("the stream has all rows", func(s *parleyv1.JobStatus) bool { return s.GetRows() >= 2*upgradeRows })
 	u.ok("job", "stop", u.stream, "--cluster", u.address)
 	u.ok("wait", u.batch, "--cluster", u.address)
 

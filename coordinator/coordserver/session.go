@@ -70,7 +70,7 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	go func() {
 		broke <- x.out.Drain(ctx, func(items []*parleyv1.CoordinatorMessage) error {
 			for _, m := range items {
-				if err := s.large.send(ctx, stream, m, hello.GetPieces()); err != nil {
+				if err := s.large.send(ctx, stream, m); err != nil {
 					return err
 				}
 			}
@@ -126,8 +126,8 @@ const (
 	largeWait = time.Second
 )
 
-// send sends a message to a node, when it is its turn. pieces says that the node understands them.
-func (l sendLimiter) send(ctx context.Context, stream parleyv1.Control_SessionServer, m *parleyv1.CoordinatorMessage, pieces bool) error {
+// send sends a message to a node, when it is its turn.
+func (l sendLimiter) send(ctx context.Context, stream parleyv1.Control_SessionServer, m *parleyv1.CoordinatorMessage) error {
 	if m.GetPrepare() != nil || m.GetFit() != nil {
 		select {
 		case l <- struct{}{}:
@@ -135,9 +135,6 @@ func (l sendLimiter) send(ctx context.Context, stream parleyv1.Control_SessionSe
 		case <-time.After(largeWait):
 		case <-ctx.Done():
 		}
-	}
-	if !pieces {
-		return stream.Send(m)
 	}
 	return rpc.SendPieces(m, stream.Send, func(p *parleyv1.Piece) error {
 		return stream.Send(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Piece{Piece: p}})

@@ -24,8 +24,7 @@ type session struct {
 	poll    chan struct{} // capacity 1: a heartbeat is due now
 	group   sync.WaitGroup
 	closed  atomic.Bool
-	pieces  atomic.Bool // the coordinator understands them
-	mu      sync.Mutex  // guards acked and unacked
+	mu      sync.Mutex // guards acked and unacked
 	acked   time.Time
 	unacked []unackedRejection // rejections that the coordinator has not acknowledged
 	told    map[jobEra]int     // used only by heartbeats: tallies that were sent
@@ -70,9 +69,6 @@ func (s *session) send(ctx context.Context) error {
 }
 
 func (s *session) sendOne(m *parleyv1.AgentMessage) error {
-	if !s.pieces.Load() {
-		return s.stream.Send(m)
-	}
 	return rpc.SendPieces(m, s.stream.Send, func(p *parleyv1.Piece) error {
 		return s.stream.Send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Piece{Piece: p}})
 	})
@@ -260,7 +256,6 @@ func (s *session) receive(ctx context.Context, address string) error {
 			if err := protocol.Check(protocol.Own(s.agent.config.Node, s.agent.config.Version), protocol.Of(w)); err != nil {
 				return sessionEndError(ctx, address, err)
 			}
-			s.pieces.Store(w.GetPieces())
 		}
 		s.handle(m)
 	}
