@@ -46,7 +46,8 @@ LOGISTIC = {"kind": "logistic", "l2": 1e-3}
 # Each case has the index of the first release that can run it.
 CASES: dict[str, tuple[int, Job]] = {
     "adagrad": (0, job(table("sold", holdout=0.2), LOGISTIC, "adagrad", **STEPS)),
-    "adagrad-large": (0, job(table("sold", "large.csv"), LOGISTIC, "adagrad", epochs=2, batch=256, workers=6)),
+    "adagrad-large": (0, job(table("sold", "large.csv"), LOGISTIC, "adagrad", epochs=2, batch=256, workers=9)),
+    "adagrad-wide": (0, job(table("sold", hash={"bits": 21}), LOGISTIC, "adagrad", **STEPS)),
     "ftrl": (0, job(table("visits"), {"kind": "poisson", "l1": 1e-3}, "ftrl", **STEPS)),
     "newton": (0, job(table("amount"), {"kind": "poisson", "l2": 1e-3}, "newton")),
     "newton-softmax": (0, job(table("grade"), {"kind": "softmax", "l2": 1e-3}, "newton")),
