@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"parley/internal/feature/datastats"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -71,7 +72,7 @@ func (sc *Scanner) rescan(ctx context.Context, splits []plan.Split, scans []spli
 			again = append(again, i)
 		}
 	}
-	return splits, scans, inParallel(ctx, len(again), func(ctx context.Context, n int) error {
+	return splits, scans, parallel.Try(ctx, len(again), func(ctx context.Context, n int) error {
 		s, err := sc.splits.decode(ctx, splits[again[n]].SplitID)
 		if err == nil {
 			scans[again[n]] = s.scan

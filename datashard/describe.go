@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"parley/internal/feature/datastats"
+	"parley/internal/linalg/parallel"
 	"parley/internal/plan"
 )
 
@@ -102,7 +103,7 @@ func (sc *Scanner) findFolds(ctx context.Context, m *plan.Manifest) (*plan.Manif
 // mergeUnits reads all units in parallel. It merges their results as they arrive, so that few are in memory.
 func mergeUnits[T any](ctx context.Context, m *plan.Manifest, merge func(T) error, read func(context.Context, plan.Unit) (T, error)) error {
 	var merging sync.Mutex
-	return inParallel(ctx, plan.Units(len(m.Shards)), func(ctx context.Context, i int) error {
+	return parallel.Try(ctx, plan.Units(len(m.Shards)), func(ctx context.Context, i int) error {
 		result, err := read(ctx, plan.Unit{Number: i})
 		if err != nil {
 			return err

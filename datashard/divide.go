@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/linalg/parallel"
 	"parley/internal/plan"
 )
 
@@ -31,7 +32,7 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 			large = append(large, i)
 		}
 	}
-	err := inParallel(ctx, len(large), func(_ context.Context, i int) error {
+	err := parallel.Try(ctx, len(large), func(_ context.Context, i int) error {
 		if f := &l.files[large[i]]; l.divisible(f) {
 			parts[large[i]] = int((f.stored + size - 1) / size)
 		}

@@ -9,6 +9,7 @@ import (
 	"parley/internal/diagnostics/drift"
 	"parley/internal/feature"
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 )
 
@@ -62,7 +63,7 @@ func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func
 		pieces = min(SamplePieces, rows)
 	}
 	var readers sync.Pool
-	return inParallel(ctx, int(pieces), func(ctx context.Context, i int) (err error) {
+	return parallel.Try(ctx, int(pieces), func(ctx context.Context, i int) (err error) {
 		r, _ := readers.Get().(*BatchReader)
 		if r == nil {
 			if r, err = l.NewBatchReader(); err != nil {

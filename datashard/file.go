@@ -3,16 +3,13 @@ package datashard
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"io"
-	"runtime"
 	"slices"
 
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/process/panics"
 )
 
 // textFile gives random access to the bytes of one data file, which are either in mem or read through at.
@@ -145,35 +142,6 @@ func (f *textFile) openLocal(options *Options) error {
 	}
 	f.size, f.at, f.end = info.Size(), disk, disk
 	return nil
-}
-
-// inParallel calls do for 0..n-1 on all cores, and returns the error of the smallest i. A failure cancels only later
-// calls.
-func inParallel(ctx context.Context, n int, do func(ctx context.Context, i int) error) error {
-	contexts, cancels := make([]context.Context, n), make([]context.CancelFunc, n)
-	for i := range n {
-		contexts[i], cancels[i] = context.WithCancel(ctx)
-		defer cancels[i]()
-	}
-	errs := make([]error, n)
-	g := panics.NewGroup()
-	g.SetLimit(runtime.GOMAXPROCS(0))
-	for i := range n {
-		g.Go(func() error {
-			errs[i] = context.Cause(contexts[i])
-			if errs[i] == nil {
-				errs[i] = do(contexts[i], i)
-			}
-			if errs[i] != nil {
-				for _, cancel := range cancels[i+1:] {
-					cancel()
-				}
-			}
-			return nil
-		})
-	}
-	_ = g.Wait() // errs has them
-	return cmp.Or(errs...)
 }
 
 // reader returns the whole text of a file in order.

@@ -9,6 +9,7 @@ import (
 	"parley/datashard/format/jsonl"
 	"parley/internal/feature"
 	"parley/internal/job/compat"
+	"parley/internal/linalg/parallel"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/plan"
@@ -73,7 +74,7 @@ func (sc *Scanner) readFields(ctx context.Context) (*jsonFields, error) {
 	all := new(jsonl.Schema)
 	for some := range slices.Chunk(sc.listed, 4*runtime.GOMAXPROCS(0)) {
 		schemas := make([]*jsonl.Schema, len(some))
-		err := inParallel(ctx, len(some), func(ctx context.Context, i int) error {
+		err := parallel.Try(ctx, len(some), func(ctx context.Context, i int) error {
 			s, err := sc.splits.open(ctx, some[i].SplitID)
 			if err == nil {
 				schemas[i], err = sc.readSplitFields(ctx, s.data, some[i].SplitID)

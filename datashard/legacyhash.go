@@ -11,6 +11,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/libsvm"
+	"parley/internal/linalg/parallel"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
 )
@@ -71,7 +72,7 @@ func HashParts(ctx context.Context, paths []string) (string, error) {
 		p.shared = min(p.rows, (hashRows-first%hashRows)%hashRows)
 		first += p.rows
 	}
-	err := inParallel(ctx, len(parts), func(ctx context.Context, i int) error {
+	err := parallel.Try(ctx, len(parts), func(ctx context.Context, i int) error {
 		p := &parts[i]
 		p.hash = newLegacyHash()
 		return p.add(ctx, &p.hash, p.shared, p.rows)

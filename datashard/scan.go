@@ -11,6 +11,7 @@ import (
 
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -143,7 +144,7 @@ func (u *unitScan) append(next *unitScan) {
 // scanSplits scans splits in parallel. If some fail, the error is that of the first of them.
 func (sc *Scanner) scanSplits(ctx context.Context, splits []plan.Split) (*unitScan, error) {
 	each := make([]*unitScan, len(splits))
-	err := inParallel(ctx, len(splits), func(ctx context.Context, i int) (err error) {
+	err := parallel.Try(ctx, len(splits), func(ctx context.Context, i int) (err error) {
 		each[i], err = sc.scanOnce(ctx, splits[i].SplitID)
 		return err
 	})

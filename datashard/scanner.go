@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -106,7 +107,7 @@ func (sc *Scanner) openAll(ctx context.Context) error {
 // with another separator.
 func (sc *Scanner) openHeaders(ctx context.Context, splits []plan.Split, lenient bool) ([]*fileHeader, error) {
 	headers := make([]*fileHeader, len(sc.listing.files))
-	return headers, inParallel(ctx, len(splits), func(ctx context.Context, i int) error {
+	return headers, parallel.Try(ctx, len(splits), func(ctx context.Context, i int) error {
 		id := splits[i].SplitID
 		if id.Part > 0 {
 			return nil

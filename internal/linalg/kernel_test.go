@@ -181,9 +181,6 @@ func TestMovesAndSums(t *testing.T) {
 	if diff := cmp.Diff([]float32{220, 41, 163}, c); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff([]float32{7, 163, 220}, Gather([]float32{7}, c, []uint32{2, 0})); diff != "" {
-		t.Error(diff)
-	}
 	AddMean(c, c, []float32{9, 9, 9}, []uint32{0, 1, 2})
 	if diff := cmp.Diff([]float32{220, 50, 167.5}, c); diff != "" {
 		t.Error(diff)

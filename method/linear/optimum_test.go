@@ -103,7 +103,9 @@ func (r *simulatedJob) round(rows []batch.Row) {
 		columns := r.block.Columns
 		var local []float32
 		for s := range r.rule.Slots() {
-			local = linalg.Gather(local, r.state[s*n:(s+1)*n], columns)
+			for _, column := range columns {
+				local = append(local, r.state[s*n+int(column)])
+			}
 		}
 		r.block.Round = r.rounds
 		r.model.Learn(&r.block, local)

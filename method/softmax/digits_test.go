@@ -162,7 +162,10 @@ func round(m *Model, rule optim.Rule, data *batch.CSR, rows []int, size int, sta
 				keys = append(keys, c*classes+k)
 			}
 		}
-		local := linalg.Gather(linalg.Gather(nil, state[:n], keys), state[n:], keys)
+		local := make([]float32, 2*len(keys))
+		for i, key := range keys {
+			local[i], local[len(keys)+i] = state[key], state[n+int(key)]
+		}
 		m.Learn(&b, local)
 		linalg.ScatterAdd(change[:n], keys, local[:len(keys)])
 		linalg.ScatterAdd(change[n:], keys, local[len(keys):])

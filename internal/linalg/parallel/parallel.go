@@ -4,6 +4,8 @@
 package parallel
 
 import (
+	"cmp"
+	"context"
 	"runtime"
 	"sync/atomic"
 
@@ -42,4 +44,33 @@ func Do(n, work int, part func(i int)) {
 // Spans divides the numbers below n into spans of the given size, and calls part with the bounds of each, as Do does.
 func Spans(n, size, work int, part func(lo, hi int)) {
 	Do((n+size-1)/size, work, func(i int) { part(i*size, min(n, (i+1)*size)) })
+}
+
+// Try calls do with each number below n on all cores, and returns the error of the smallest number. A failure cancels
+// only the calls with larger numbers, so that error does not depend on timing.
+func Try(ctx context.Context, n int, do func(ctx context.Context, i int) error) error {
+	contexts, cancels := make([]context.Context, n), make([]context.CancelFunc, n)
+	for i := range n {
+		contexts[i], cancels[i] = context.WithCancel(ctx)
+		defer cancels[i]()
+	}
+	errs := make([]error, n)
+	g := panics.NewGroup()
+	g.SetLimit(runtime.GOMAXPROCS(0))
+	for i := range n {
+		g.Go(func() error {
+			errs[i] = context.Cause(contexts[i])
+			if errs[i] == nil {
+				errs[i] = do(contexts[i], i)
+			}
+			if errs[i] != nil {
+				for _, cancel := range cancels[i+1:] {
+					cancel()
+				}
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // errs has them
+	return cmp.Or(errs...)
 }

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"sync"
 
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/process/panics"
 	"parley/internal/rows/batch"
 	"parley/trainer"
 )
@@ -186,7 +186,7 @@ func eachRun(ctx context.Context, shards trainer.ShardLoader, m *plan.Manifest, 
 	const runShards = 16
 	var adding sync.Mutex
 	runs, buffers := slices.Collect(slices.Chunk(m.Shards, runShards)), sync.Pool{New: func() any { return new(batch.RowBuffer) }}
-	return inParallel(ctx, len(runs), func(ctx context.Context, i int) error {
+	return parallel.Try(ctx, len(runs), func(ctx context.Context, i int) error {
 		spare := buffers.Get().(*batch.RowBuffer)
 		defer buffers.Put(spare)
 		run, last := runs[i][0], runs[i][len(runs[i])-1]
@@ -200,14 +200,4 @@ func eachRun(ctx context.Context, shards trainer.ShardLoader, m *plan.Manifest, 
 		add(rows)
 		return nil
 	})
-}
-
-// inParallel runs n tasks on all cores. It starts no more after one has failed, and returns the first error.
-func inParallel(ctx context.Context, n int, task func(ctx context.Context, i int) error) error {
-	tasks, running := panics.WithContext(ctx)
-	tasks.SetLimit(runtime.GOMAXPROCS(0))
-	for i := 0; i < n && running.Err() == nil; i++ {
-		tasks.Go(func() error { return task(running, i) })
-	}
-	return cmp.Or(tasks.Wait(), context.Cause(ctx))
 }

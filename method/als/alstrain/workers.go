@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -39,7 +40,7 @@ func (c *cache) loadLocked(ctx context.Context, config *trainer.Config, workers 
 		c.chunking = newChunking(r.events, c.width())
 	}
 	groups := make([]*group, len(missing))
-	err := inParallel(ctx, len(missing), func(_ context.Context, i int) (err error) {
+	err := parallel.Try(ctx, len(missing), func(_ context.Context, i int) (err error) {
 		if groups[i], err = r.group(missing[i]); err != nil {
 			return err
 		}

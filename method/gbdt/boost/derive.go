@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 )
@@ -123,7 +124,7 @@ func (d *deriver) validate(k *block, fit, fold int, shard shardRows, s *scratch)
 		return sum
 	}
 	losses, margins, hessians := s.floats(len(rows))
-	s.labels = resized(s.labels, len(rows))
+	s.labels = buffer.Resize(s.labels, len(rows))
 	for i, row := range rows {
 		margins[i], s.labels[i] = k.margins[fit][0][shard.lo+int(row)], k.labels[shard.lo+int(row)]
 	}

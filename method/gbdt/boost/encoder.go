@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/batch"
 )
 
@@ -54,7 +55,7 @@ func (e *encoder) encode(k *block, rows *batch.CSR, kept []int, memory []uint32)
 	// Setting this bit keeps the stride from being a multiple of the page size, which would map all features' cells to
 	// the same cache sets.
 	n, stride := len(kept), len(kept)|16
-	memory = resized(memory, (len(e.absent)+2)*stride)
+	memory = buffer.Resize(memory, (len(e.absent)+2)*stride)
 	codes, bins, cells := memory[:n], memory[stride:][:n], memory[2*stride:]
 	e.transpose(cells, stride, rows, kept)
 	for c, column := range e.columns {
@@ -158,7 +159,7 @@ func (e *encoder) store(k *block, column int, codes []uint32) {
 	}
 	if k.words != nil {
 		stride := wordColumns * e.words()
-		byRow := view[uint8](k.words)[k.rows*stride+column:]
+		byRow := buffer.View[uint8](k.words)[k.rows*stride+column:]
 		for i, code := range dst {
 			byRow[i*stride] = code
 		}

@@ -3,7 +3,6 @@ package boost
 import (
 	"math"
 	"math/bits"
-	"unsafe"
 )
 
 // derivatives are the weighted gradient and Hessian of a row.
@@ -102,15 +101,4 @@ func (s *exactSum) value() (x float64) {
 		}
 	}
 	return x
-}
-
-// view returns the memory of a slice as elements of another type. Neither type may contain pointers.
-func view[To, From any](x []From) []To {
-	var to To
-	var from From
-	n := uintptr(len(x)) * unsafe.Sizeof(from) / unsafe.Sizeof(to)
-	if n == 0 {
-		return nil
-	}
-	return unsafe.Slice((*To)(unsafe.Pointer(&x[0])), n)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 )
 
@@ -42,21 +43,19 @@ func inParallel(n, work int, part func(i int, s *scratch)) {
 	})
 }
 
-func resized[T any](x []T, n int) []T { return slices.Grow(x[:0], n)[:n] }
-
 // floats returns three temporary vectors of n elements, which are valid until the next call.
 func (s *scratch) floats(n int) (a, b, c []float64) {
-	s.memory = resized(s.memory, 3*n)
+	s.memory = buffer.Resize(s.memory, 3*n)
 	return s.memory[:n], s.memory[n : 2*n], s.memory[2*n:]
 }
 
 // build returns the histogram of r.nodes[0] over the in-bag rows of the given blocks. The result is valid until the
 // scratch is used again.
 func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
-	s.histogram, s.words, s.wide = resized(s.histogram, l.size()), resized(s.words, l.words()), resized(s.wide, len(l.columns)-l.narrow)
+	s.histogram, s.words, s.wide = buffer.Resize(s.histogram, l.size()), buffer.Resize(s.words, l.words()), buffer.Resize(s.wide, len(l.columns)-l.narrow)
 	clear(s.histogram)
 	if r.long {
-		s.long = resized(s.long, l.size())
+		s.long = buffer.Resize(s.long, l.size())
 		clear(s.long)
 	}
 	s.gathered = 0
@@ -81,13 +80,13 @@ func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
 	s.flush(l, &q)
 	if r.long {
 		r.empty(s.long, s.histogram)
-		return view[int64](s.long)
+		return buffer.View[int64](s.long)
 	}
-	return view[int64](s.histogram)
+	return buffer.View[int64](s.histogram)
 }
 
 func (s *scratch) gather(k *block, t *blockTree, rows []uint16) {
-	gather(view[uint64](s.floating[s.gathered:]), view[uint64](t.derivatives), rows, 1)
+	gather(buffer.View[uint64](s.floating[s.gathered:]), buffer.View[uint64](t.derivatives), rows, 1)
 	for w := range s.words {
 		gather(s.words[w][s.gathered:], k.words[w:], rows, len(s.words))
 	}

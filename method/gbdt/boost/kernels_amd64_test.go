@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"parley/internal/linalg/buffer"
 )
 
 func TestKernelsHaveTheBitsOfTheirTwins(t *testing.T) {
@@ -45,12 +47,12 @@ var kernelCases = map[string]func(r *rand.Rand, n int) any{
 			return word
 		})
 		offsets := generate(1+n%wordColumns, func() int { return r.IntN(100) })
-		accumulate(histogram, offsets, words, view[sums](generate(2*n, r.Uint64)))
+		accumulate(histogram, offsets, words, buffer.View[sums](generate(2*n, r.Uint64)))
 		return histogram
 	},
 	"partition": func(r *rand.Rand, n int) any {
 		rows, sides := slices.Clone(allRows[:n]), generate(byteBins, func() uint32 { return r.Uint32N(2) })
-		return []any{partition(rows, make([]uint16, n), view[uint8](generate(n, r.Uint32)), sides), rows}
+		return []any{partition(rows, make([]uint16, n), buffer.View[uint8](generate(n, r.Uint32)), sides), rows}
 	},
 	"add and subtract": func(r *rand.Rand, n int) any {
 		dst := make([]int64, n)
@@ -62,6 +64,6 @@ var kernelCases = map[string]func(r *rand.Rand, n int) any{
 		dst, margins := make([]derivatives, n), generate(n, func() float64 { return 5 - r.ExpFloat64()*float64(n)/4 })
 		labels := generate(n, func() float32 { return float32(r.IntN(3)) })
 		sums, ok := fusedLoss{lossKind(1 + n%3), 2}.derive(dst, margins, labels, generate(n, r.Float32))
-		return []any{sums, ok, view[uint64](dst)}
+		return []any{sums, ok, buffer.View[uint64](dst)}
 	},
 }

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -143,7 +144,7 @@ func (l *loader) allocate(k *block, shards []plan.Shard) (err error) {
 		return err
 	}
 	if !k.onDisk {
-		ps.AdviseHugePages(view[float32](a.memory))
+		ps.AdviseHugePages(buffer.View[float32](a.memory))
 	}
 	a.used = 0
 	l.carve(k, &a)
@@ -166,7 +167,7 @@ func vector[T any](a *arena, perRow int) []T {
 	if a.memory == nil {
 		return nil
 	}
-	return view[T](a.memory[at : at+bytes])
+	return buffer.View[T](a.memory[at : at+bytes])
 }
 
 func vectors[T any](a *arena, n int) (all [][]T) {

@@ -1,6 +1,7 @@
 package boost
 
 import (
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 )
@@ -170,18 +171,18 @@ func sectionWords(bytes int) int { return 2 + (bytes+7)/8*2 }
 func appendSection(words []float32, data []byte) []float32 {
 	at := len(words)
 	words = append(words, make([]float32, sectionWords(len(data)))...)
-	view[uint64](words[at:])[0] = uint64(len(data))
-	copy(view[byte](words[at+2:]), data)
+	buffer.View[uint64](words[at:])[0] = uint64(len(data))
+	copy(buffer.View[byte](words[at+2:]), data)
 	return words
 }
 
 // cutSection returns the bytes of the first section, without copying them, and the words that follow it.
 func cutSection(words []float32) (data []byte, rest []float32, ok bool) {
-	all := view[uint64](words)
+	all := buffer.View[uint64](words)
 	if len(all) == 0 || all[0] > uint64(8*(len(all)-1)) {
 		return nil, nil, false
 	}
-	return view[byte](all[1:])[:all[0]], words[sectionWords(int(all[0])):], true
+	return buffer.View[byte](all[1:])[:all[0]], words[sectionWords(int(all[0])):], true
 }
 
 // contribution is a push to one range: two sections, and then the integers that are summed over the workers.
@@ -194,7 +195,7 @@ type contribution struct {
 func parseContribution(words []float32) (c contribution, ok bool) {
 	c.task, words, _ = cutSection(words)
 	c.summaries, words, ok = cutSection(words)
-	c.integers = view[int64](words)
+	c.integers = buffer.View[int64](words)
 	return c, ok
 }
 
@@ -204,5 +205,5 @@ func newContribution(task, summaries []byte, integers int, allocate func(n int) 
 	head := sectionWords(len(task)) + sectionWords(len(summaries))
 	words := allocate(head + 2*integers)
 	appendSection(appendSection(words[:0], task), summaries)
-	return words, view[int64](words[head:])
+	return words, buffer.View[int64](words[head:])
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/metric"
 	"parley/internal/plan"
@@ -70,7 +71,7 @@ func (s *server) Apply(sum *ps.Push) {
 	case splitting:
 		r.candidates = s.search(&t, c.integers)
 	case renewing:
-		r.values = quantiles(view[residualHistogram](c.integers), s.job.Model.Quantile)
+		r.values = quantiles(buffer.View[residualHistogram](c.integers), s.job.Model.Quantile)
 	case totaling:
 		r.values = s.totals(c)
 		for _, h := range s.histograms {
@@ -115,9 +116,9 @@ func (s *server) search(t *task, pushed []int64) []candidate {
 			}
 			search.limits, search.scale, search.leaf = t.limits, r.scale, l
 			if r.long {
-				candidates[firsts[i]+j] = search.searchLong(t.columns, view[longBin](histogram), r.sample)
+				candidates[firsts[i]+j] = search.searchLong(t.columns, buffer.View[longBin](histogram), r.sample)
 			} else {
-				candidates[firsts[i]+j] = search.search(t.columns, view[sums](histogram), r.sample)
+				candidates[firsts[i]+j] = search.search(t.columns, buffer.View[sums](histogram), r.sample)
 			}
 		}
 	})
@@ -136,7 +137,7 @@ func (s *server) allocate(size int) (histogram []int64) {
 // totals converts the exact sums of a totaling round to floats. With run.stop, its metric replaces the validation loss
 // as the first value.
 func (s *server) totals(c contribution) (values []float64) {
-	totals := view[exactSum](c.integers)
+	totals := buffer.View[exactSum](c.integers)
 	for i := range totals {
 		values = append(values, totals[i].value())
 	}

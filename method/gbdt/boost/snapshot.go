@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/ps"
@@ -40,7 +41,7 @@ func (s *server) Result() []float32 {
 // SetPrior implements ps.PriorState.
 func (s *server) SetPrior(tail []float32) {
 	if s.first {
-		s.history.prior = bytes.Clone(view[byte](tail))
+		s.history.prior = bytes.Clone(buffer.View[byte](tail))
 	}
 }
 
@@ -50,9 +51,9 @@ func (s *server) code(c *stats.Codec) {
 	ids := slices.SortedFunc(maps.Keys(s.histograms), func(a, b nodeID) int { return cmp.Or(a.tree-b.tree, a.node-b.node) })
 	stats.CodeList(c, &ids, func(id *nodeID) {
 		stats.CodeInts(c, &id.tree, &id.node)
-		if data := c.Bytes(view[byte](s.histograms[*id])); c.Decoding() {
+		if data := c.Bytes(buffer.View[byte](s.histograms[*id])); c.Decoding() {
 			s.histograms[*id] = s.allocate(len(data) / 8)
-			copy(view[byte](s.histograms[*id]), data)
+			copy(buffer.View[byte](s.histograms[*id]), data)
 		}
 	})
 }

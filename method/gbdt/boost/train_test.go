@@ -12,6 +12,7 @@ import (
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/method/gbdt"
 	"parley/trainer"
@@ -153,7 +154,9 @@ func TestAUCIsMaximized(t *testing.T) {
 	}
 }
 
-func sameBits(a, b *trained) bool { return slices.Equal(view[uint32](a.tail), view[uint32](b.tail)) }
+func sameBits(a, b *trained) bool {
+	return slices.Equal(buffer.View[uint32](a.tail), buffer.View[uint32](b.tail))
+}
 
 // busyRecipes have most of what a trainer or a range has to remember.
 var busyRecipes = []recipe{
@@ -234,7 +237,7 @@ func TestWarmStartContinuesTheTrees(t *testing.T) {
 	}
 	s := setupOf(c.plan.Train)
 	s.Warm.Correction = 0.5 // which the saved model has in its bias, and training has not
-	if _, bias, err := s.initial(view[byte](half.tail)); err != nil || bias[0] != s.Bias[0]-0.5 {
+	if _, bias, err := s.initial(buffer.View[byte](half.tail)); err != nil || bias[0] != s.Bias[0]-0.5 {
 		t.Errorf("the bias %g continues as %g, %v", s.Bias[0], bias, err)
 	}
 }

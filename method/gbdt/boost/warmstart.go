@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/feature"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
@@ -87,7 +88,7 @@ func (s *setup) initial(prior []byte) (forest *gbdt.Forest, bias []float32, err 
 	if s.Warm == nil {
 		return forest, s.Bias, nil
 	}
-	tail := view[float32](slices.Clone(prior))
+	tail := buffer.View[float32](slices.Clone(prior))
 	words := max(0, len(tail)-forest.Outputs)
 	earlier, err := gbdt.Decode(tail[:words])
 	if err != nil {

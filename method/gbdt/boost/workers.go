@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/exchange"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
@@ -191,7 +192,7 @@ func (w *workers) catchUp(ctx context.Context, rows *workerRows) error {
 	if ctx.Err() != nil || b.phase == idle {
 		return context.Cause(ctx)
 	}
-	w.routes = resized(w.routes, len(b.growers))
+	w.routes = buffer.Resize(w.routes, len(b.growers))
 	for i, g := range b.growers {
 		w.routes[i].update(w.loader.encoder.layout, g.tree)
 	}
@@ -211,7 +212,7 @@ func (w *workers) catchUp(ctx context.Context, rows *workerRows) error {
 // finishStep adds the trees of a complete step to the margins of the blocks that lack them.
 func (w *workers) finishStep(blocks []*block, step, work int) {
 	b := w.booster
-	w.routes = resized(w.routes, len(b.steps[step]))
+	w.routes = buffer.Resize(w.routes, len(b.steps[step]))
 	leaves := make([][]int, len(w.routes))
 	for i, t := range b.steps[step] {
 		w.routes[i].update(w.loader.encoder.layout, t)
@@ -243,7 +244,7 @@ func (w *workers) contribution(rows *workerRows, summaries []byte) *trainer.Cont
 	case splitting:
 		buildHistograms(integers, w.loader.encoder.layout, b.requests, rows.training)
 	case renewing:
-		leaves, histograms := b.leaves(), view[residualHistogram](integers[0])
+		leaves, histograms := b.leaves(), buffer.View[residualHistogram](integers[0])
 		inParallel(len(leaves), 4*int(rows.counted), func(i int, _ *scratch) {
 			for _, k := range rows.training {
 				k.addResiduals(&histograms[i], leaves[i].tree, b.growers[leaves[i].tree], leaves[i].node)
@@ -252,7 +253,7 @@ func (w *workers) contribution(rows *workerRows, summaries []byte) *trainer.Cont
 	case totaling:
 		loss := 0.0
 		for _, k := range rows.training {
-			add(integers[0], integers[0], view[int64](k.totals))
+			add(integers[0], integers[0], buffer.View[int64](k.totals))
 			loss += k.loss
 		}
 		if b.beginsIteration() && b.round > 0 { // rows and loss are reported once per epoch, in its last round
@@ -318,7 +319,7 @@ func (w *workers) observe(into *metric.Summary, k *block, s *scratch) {
 	if plan.StopSet(w.Plan.Job) == plan.SetTest {
 		correction = float64(plan.Correction(w.Plan.Job))
 	}
-	s.memory = resized(s.memory, k.rows*len(outputs))
+	s.memory = buffer.Resize(s.memory, k.rows*len(outputs))
 	for output, margins := range outputs {
 		for i, margin := range margins[:k.rows] {
 			s.memory[i*len(outputs)+output] = margin + correction
