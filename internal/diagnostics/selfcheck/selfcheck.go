@@ -11,7 +11,6 @@ import (
 	"slices"
 
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/job/kind"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
@@ -281,7 +280,7 @@ func wrongCoverage(r *Result, s *metric.Summary) *param.Warning {
 
 func savedWorse(r *Result, train *metric.Summary) *param.Warning {
 	null, ok := nullOf(r.Plan, plan.SetTrain, train)
-	if !ok || len(r.Losses) == 0 || !r.Plan.Job.Has(compat.Standardization) && r.Plan.Job.Data.Weight != nil { // whose logged losses are not means
+	if !ok || len(r.Losses) == 0 || r.Plan.Job.HasRawUnits() && r.Plan.Job.Data.Weight != nil { // whose logged losses are not means
 		return nil
 	}
 	if r.Plan.Job.Method().Validates { // the saved model is that of an earlier epoch

@@ -99,7 +99,7 @@ type Kind struct {
 	// OverfitsTrends says that the model would fit one-off events with the weak trend of a datetime feature.
 	OverfitsTrends bool
 	// EagerL2Keys is the size up to which a round touches most parameters. 0 selects the default of package plan.
-	EagerL2Keys, LegacyMaxKeys uint64
+	EagerL2Keys uint64
 
 	// tensors lists the parameters in key order: first those of the columns, then the tail. nil is a linear model.
 	tensors func(ModelSizes) []Tensor

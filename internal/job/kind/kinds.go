@@ -3,7 +3,6 @@ package kind
 import (
 	"fmt"
 	"maps"
-	"math"
 )
 
 // FewNetworkRows is the size of the data up to which a network is regularized, and is trained by few workers.
@@ -33,7 +32,7 @@ var kinds = []Kind{
 	network(Kind{Name: "wide_deep", For: "networks on embeddings", Losses: withExplicitLosses("logistic", "softmax", "mse"),
 		Keys:    map[string]string{"layers": "64 32", "dim": "8", "init_scale": "0.01", "fm": Optional, "min_count": Optional, "ttl": Optional},
 		Batch:   128, // rows have few nonzeros, so a round needs more of them to be worth its messages
-		Streams: true, LegacyMaxKeys: math.MaxUint32, tensors: embeddedTensors}),
+		Streams: true, tensors: embeddedTensors}),
 
 	{Name: "gbdt", For: "boosted trees", Losses: withExplicitLosses("softmax", "logistic", "squared", "mse"), tensors: treeTensors,
 		Keys: map[string]string{"trees": Optional, "leaves": Optional, "depth": Optional, "min_rows": Optional, "bins": Optional,
@@ -95,7 +94,6 @@ var methods = []Method{
 	// The method quasi_newton trains these jobs. This entry has their defaults, and the rounds and ranges of their
 	// checkpoints from releases up to 0.3.0.
 	optimizer(Method{Name: "lbfgs", Epochs: 500, Tolerance: 1e-6, AlignKeys: 16}),
-	// A model of newton.ExactHessianKeys parameters has one range.
 	optimizer(Method{Name: "newton", Epochs: 500, Tolerance: 1e-6, AlignKeys: 256}),
 	// A sweep takes a pass for each group of columns.
 	optimizer(Method{Name: "gibbs", Epochs: 10_000, Stochastic: true, SelfTuning: true, AlignColumns: 16}),
