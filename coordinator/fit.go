@@ -45,6 +45,8 @@ func (x *fitter) add(from *member, r FitResponse) {
 	switch f, set := x.fitting, r.Unit.Set; {
 	case set.IsSample():
 		x.sampled(set, from, r.Fit)
+	case set == plan.SetCategories:
+		merge("data.train", func() error { return datastats.AddReduced(f.train, f.test, r.Fit) })
 	case set == plan.SetSplit:
 		merge("data.train", func() error { return f.search.Add(r.Fit) })
 	case set == plan.SetTest:
@@ -59,6 +61,7 @@ type featureFit struct {
 	train, test         *datastats.Collector  // accessed only by background tasks
 	search              *datastats.FoldSearch // replaces train and test while the boundaries of data.split are searched
 	trainScan, testScan *plan.Manifest        // the manifests of the scan, which say where the units are
+	partitions          [][]byte              // the inputs of the units of plan.SetCategories, once all rows are read
 	concluding          bool                  // all units are read, and the final manifests are being made
 	sample              sampleResults
 }
@@ -114,19 +117,56 @@ func (f *featureFit) again(j *job.Job) (*featureFit, error) {
 
 // advance distributes the units of the pass, and finishes it when all are read.
 func (x *fitter) advance() {
-	read := x.units.distribute(x.placement.readers(), fitOrder)
+	read := x.units.distribute(x.placement.readers(), x.fitting.order)
 	if !read || x.fitting.concluding {
 		return
 	}
 	x.fitting.concluding = true
-	if x.fitting.search != nil {
-		x.finishSplitPass(x.fitting)
-	} else {
-		x.finishFitting(x.fitting)
+	switch f := x.fitting; {
+	case f.search != nil:
+		x.finishSplitPass(f)
+	case f.partitions == nil:
+		x.mergeCategories(f)
+	default:
+		f.partitions = nil
+		x.finishFitting(f)
 	}
 }
 
 func fitOrder(list []plan.Unit) Order { return Order{Fit: list} }
+
+// order returns the order for some units of the pass, with their inputs.
+func (f *featureFit) order(list []plan.Unit) Order {
+	o := fitOrder(list)
+	for _, u := range list {
+		if u.Set == plan.SetCategories {
+			o.Inputs = append(o.Inputs, f.partitions[u.Number])
+		}
+	}
+	return o
+}
+
+// mergeCategories has the trainers merge the counts of categories, if there are many, and otherwise finishes the pass.
+func (x *fitter) mergeCategories(f *featureFit) {
+	var partitions [][]byte
+	x.background(func() (err error) {
+		partitions, err = datastats.Partitions(f.train, f.test)
+		return err
+	}, func() {
+		if partitions == nil {
+			x.finishFitting(f)
+			return
+		}
+		f.partitions, f.concluding = partitions, false
+		if _, known := x.units.first[plan.SetCategories]; known { // from an earlier pass
+			x.units.reopen(plan.SetCategories)
+			return
+		}
+		for number := range partitions {
+			x.units.push(plan.SetCategories, number, 0)
+		}
+	})
+}
 
 // finishFitting builds the manifests from the statistics, or repeats the pass if column types have changed.
 func (x *fitter) finishFitting(f *featureFit) {
@@ -140,7 +180,7 @@ func (x *fitter) finishFitting(f *featureFit) {
 	}, func() {
 		if again != nil {
 			x.fitting = again
-			x.units.reopen()
+			x.units.reopen(plan.SetTrain, plan.SetTest)
 			return
 		}
 		x.units.reset()
@@ -205,7 +245,7 @@ func (x *fitter) finishSplitPass(f *featureFit) {
 			return
 		}
 		x.fitting = &featureFit{search: f.search, trainScan: train, testScan: f.testScan}
-		x.units.reopen()
+		x.units.reopen(plan.SetSplit)
 	})
 }
 

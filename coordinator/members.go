@@ -13,10 +13,11 @@ type member struct {
 	draining bool          // it is leaving, so its work moves elsewhere
 	storage  storageAccess // only servers are probed
 	trainer  trainerState
-	outdated bool   // it was asked to prepare an earlier trial
-	step     uint64 // the ticket of the last stream step that it was sent
-	held     bool   // it had state of the job at the takeover
-	store    string // why it waits for a data store, if it does
+	outdated bool    // it was asked to prepare an earlier trial
+	step     uint64  // the ticket of the last stream step that it was sent
+	held     bool    // it had state of the job at the takeover
+	speed    float64 // as in capacity; 0 until the job has measured it
+	store    string  // why it waits for a data store, if it does
 }
 
 // trainerState says whether a trainer has opened the job's data.

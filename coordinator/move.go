@@ -66,7 +66,7 @@ type rangeMove struct {
 
 // balance starts a move if that spreads the ranges more evenly over the given servers, and reports whether it did.
 func (r *rangeSet) balance(over []param.NodeID) bool {
-	for i, to := range Place(r.id, over, r.servers, r.otherRanges) {
+	for i, to := range r.placeOn(over) {
 		if from := r.servers[i]; to != from {
 			id := param.RangeID(i)
 			if r.replicas[id].node != "" && !r.replicas[id].ready {
@@ -78,6 +78,19 @@ func (r *rangeSet) balance(over []param.NodeID) bool {
 		}
 	}
 	return false
+}
+
+// maxUnevenKeys is the size up to which a model's ranges are placed by the capacity of the servers. Larger models need
+// the memory of all of them.
+const maxUnevenKeys = 1 << 23
+
+// placeOn returns the server of each range.
+func (r *rangeSet) placeOn(servers []param.NodeID) []param.NodeID {
+	by := placer{job: r.id, others: r.otherRanges}
+	if p := r.data.plan; p != nil && p.Keys*param.Key(r.job.Run.Replicas) <= maxUnevenKeys {
+		by.capacity = r.members.capacityOf
+	}
+	return by.place(servers, r.servers)
 }
 
 // moveBackoff is the pause after a move that failed.

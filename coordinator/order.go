@@ -25,7 +25,8 @@ type Member struct {
 	Bind    string
 	Trainer bool
 	Server  bool
-	Home    bool // this is the coordinator's own node
+	Cores   float64 // that it may use, a fraction under a CPU quota; 0 stands for 1
+	Home    bool    // this is the coordinator's own node
 	// OtherRules says that the node runs a release with another job.RunRules than the coordinator's. It gets no work.
 	OtherRules bool
 }
@@ -49,6 +50,7 @@ type Order struct {
 	Release  []Assignment
 	Fit      []plan.Unit // collect statistics of these rows; one FitResponse for each unit
 	Task     *TaskInput  // set with Fit if the units belong to a scoring task
+	Inputs   [][]byte    // set with Fit if the units are of plan.SetCategories: one for each
 	Evaluate []plan.Unit // measure the model on these rows; one EvaluateResponse for each unit
 	Poll     bool        // send the status of ranges and workers now
 	Save     *SaveModelOrder

@@ -8,7 +8,7 @@ import (
 	"parley/internal/param"
 )
 
-// Place puts units (workers or ranges) on nodes. previous[i] is where unit i is, empty
+// Place puts units (workers or ranges) on nodes of equal capacity. previous[i] is where unit i is, empty
 // for nowhere, and the result says where each unit goes. No node gets more than one unit
 // more than another, and no unit moves without need.
 //
@@ -18,97 +18,103 @@ import (
 // that small jobs do not all go to the same nodes. The result depends on nothing but the
 // arguments.
 func Place(job param.JobID, nodes []param.NodeID, previous []param.NodeID, others func(param.NodeID) int) []param.NodeID {
-	return fill(job, nodes, previous, others, false)
+	return placer{job: job, others: others}.place(nodes, previous)
 }
 
-// PlaceContiguous is Place for workers that should be next to their neighbours, because their
-// trainer adds up what a param.WorkerTeam contributes.
-func PlaceContiguous(job param.JobID, nodes []param.NodeID, previous []param.NodeID, others func(param.NodeID) int) []param.NodeID {
-	return fill(job, nodes, previous, others, true)
+// placer is Place for nodes that may differ, and for units that belong together.
+type placer struct {
+	job    param.JobID
+	others func(param.NodeID) int
+	// capacity is nil if all nodes are equal. Otherwise each gets the share with which the last one finishes earliest.
+	capacity func(param.NodeID) capacity
+	// teams says that units should be next to their neighbors, because a trainer sends one sum for each param.WorkerTeam.
+	teams bool
 }
 
-func fill(job param.JobID, nodes []param.NodeID, previous []param.NodeID, others func(param.NodeID) int, teams bool) []param.NodeID {
+func (p placer) place(nodes, previous []param.NodeID) []param.NodeID {
 	placed := make([]param.NodeID, len(previous))
 	if len(nodes) == 0 {
 		return placed
 	}
-	held := count(previous)
-	missing, even := checkBalance(nodes, previous, held)
-	if even {
-		return slices.Clone(previous)
-	}
-	if others == nil || !missing {
-		others = func(param.NodeID) int { return 0 }
-	}
-	bins := makeQuotas(job, nodes, len(previous), held, others)
+	quotas := p.quotas(nodes, previous)
 	room := map[param.NodeID]*nodeQuota{}
-	for _, b := range bins {
-		room[b.node] = b
+	for _, q := range quotas {
+		room[q.node] = q
 	}
 	for i, node := range previous {
-		if b := room[node]; b != nil && b.used < b.size {
+		if q := room[node]; q != nil && q.used < q.size {
 			placed[i] = node
-			b.used++
+			q.used++
 		}
 	}
+	if p.teams {
+		slices.SortFunc(quotas, func(a, b *nodeQuota) int { return compareForRuns(a.node, a.capacity, b.node, b.capacity) })
+	}
 	for i := range placed {
-		if placed[i] == "" {
-			// Fill the emptiest first, so that consecutive units spread.
-			b := slices.MinFunc(bins, func(a, b *nodeQuota) int { return cmp.Compare(a.used-a.size, b.used-b.size) })
-			if teams && i > 0 && room[placed[i-1]].used < room[placed[i-1]].size {
-				b = room[placed[i-1]]
-			}
-			placed[i] = b.node
-			b.used++
+		if placed[i] != "" {
+			continue
 		}
+		// Fill the emptiest first, so that consecutive units spread, unless they are to stay together.
+		q := slices.MinFunc(quotas, func(a, b *nodeQuota) int { return cmp.Compare(a.used-a.size, b.used-b.size) })
+		if p.teams {
+			q = quotas[slices.IndexFunc(quotas, (*nodeQuota).hasRoom)]
+			if i > 0 && room[placed[i-1]].hasRoom() {
+				q = room[placed[i-1]]
+			}
+		}
+		placed[i] = q.node
+		q.used++
 	}
 	return placed
 }
 
-// checkBalance reports whether any unit is unplaced, and whether the placement is already balanced. That is the usual
-// case, and saves the sorting.
-func checkBalance(nodes, previous []param.NodeID, held map[param.NodeID]int) (missing, even bool) {
-	each, more := len(previous)/len(nodes), len(previous)%len(nodes)
-	there, full := 0, 0
-	even = true
-	for _, n := range nodes {
-		there += held[n]
-		if held[n] > each {
-			full++
-		}
-		even = even && held[n] <= each+1
-	}
-	missing = there < len(previous)
-	return missing, even && !missing && full == more
+// compareForRuns is the order in which nodes get runs of consecutive rows. The scan, the fit and the workers all use it,
+// so that a trainer keeps the same rows. Large nodes come first, which aligns their workers with large teams.
+func compareForRuns(a param.NodeID, ofA capacity, b param.NodeID, ofB capacity) int {
+	return cmp.Or(cmp.Compare(ofB.cores, ofA.cores), cmp.Compare(a, b))
 }
 
 // nodeQuota is a node and the number of units that placement gives it.
 type nodeQuota struct {
 	node       param.NodeID
+	capacity   capacity
 	weight     uint64
 	held       int // units that it has already
 	others     int // units of other jobs
 	size, used int
 }
 
-// makeQuotas gives each node its share. The remainder goes to the nodes that hold
-// the most already, then to those that have the least of other jobs, then by weight.
-func makeQuotas(job param.JobID, nodes []param.NodeID, units int, held map[param.NodeID]int, others func(param.NodeID) int) []*nodeQuota {
-	bins := make([]*nodeQuota, 0, len(nodes))
+func (q *nodeQuota) hasRoom() bool { return q.used < q.size }
+
+// quotas gives each node its share. Among nodes that would do equally well, further units go to those that hold the
+// most already, then to those that have the least of other jobs, then by weight.
+func (p placer) quotas(nodes, previous []param.NodeID) []*nodeQuota {
+	held := count(previous)
+	missing := len(previous)
 	for _, n := range nodes {
-		bins = append(bins, &nodeQuota{node: n, weight: rendezvousWeight(job, n), held: held[n], others: others(n)})
+		missing -= held[n]
 	}
-	slices.SortFunc(bins, func(a, b *nodeQuota) int {
-		return cmp.Or(-cmp.Compare(a.held, b.held), cmp.Compare(a.others, b.others), cmp.Compare(a.weight, b.weight), cmp.Compare(a.node, b.node))
-	})
-	each, more := units/len(nodes), units%len(nodes)
-	for i, b := range bins {
-		b.size = each
-		if i < more {
-			b.size++
+	quotas := make([]*nodeQuota, len(nodes))
+	for i, n := range nodes {
+		quotas[i] = &nodeQuota{node: n, capacity: capacity{cores: 1, speed: 1}, weight: rendezvousWeight(p.job, n), held: held[n]}
+		if p.capacity != nil {
+			quotas[i].capacity = p.capacity(n)
+		}
+		if p.others != nil && missing > 0 {
+			quotas[i].others = p.others(n)
 		}
 	}
-	return bins
+	slices.SortFunc(quotas, func(a, b *nodeQuota) int {
+		return cmp.Or(-cmp.Compare(a.held, b.held), cmp.Compare(a.others, b.others), cmp.Compare(a.weight, b.weight), cmp.Compare(a.node, b.node))
+	})
+	capacities := make([]capacity, len(quotas))
+	for i, q := range quotas {
+		capacities[i] = q.capacity
+	}
+	for i, size := range sharesOf(capacities, len(previous), p.teams) {
+		quotas[i].size = size
+	}
+	return quotas
 }
 
 func rendezvousWeight(job param.JobID, node param.NodeID) uint64 {

@@ -27,8 +27,7 @@ func TestPlaceProperties(t *testing.T) {
 		}
 		nodes := slices.Clone(all[:1+g.IntN(len(all))])
 		job := param.JobID(fmt.Sprint(seed))
-		place := []func(param.JobID, []param.NodeID, []param.NodeID, func(param.NodeID) int) []param.NodeID{Place, PlaceContiguous}[seed%2]
-		got := place(job, nodes, previous, nil)
+		got := Place(job, nodes, previous, nil)
 		load, held, stay := map[param.NodeID]int{}, map[param.NodeID]int{}, 0
 		for i, n := range got {
 			if !slices.Contains(nodes, n) {
@@ -62,10 +61,10 @@ func TestPlaceProperties(t *testing.T) {
 			t.Fatalf("seed %d: %d units stay, %d could", seed, stay, want)
 		}
 		g.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
-		if again := place(job, nodes, previous, nil); !slices.Equal(again, got) {
+		if again := Place(job, nodes, previous, nil); !slices.Equal(again, got) {
 			t.Fatalf("seed %d: in another order of nodes %v, then %v", seed, got, again)
 		}
-		if again := place(job, nodes, got, nil); !slices.Equal(again, got) {
+		if again := Place(job, nodes, got, nil); !slices.Equal(again, got) {
 			t.Fatalf("seed %d: placed again %v becomes %v", seed, got, again)
 		}
 	}
@@ -118,11 +117,11 @@ func TestPlaceBesideOthers(t *testing.T) {
 // another has left.
 func TestPlaceTeams(t *testing.T) {
 	nodes := []param.NodeID{"a", "b"}
-	got := PlaceContiguous("j", nodes, make([]param.NodeID, 8), nil)
+	got := placer{job: "j", teams: true}.place(nodes, make([]param.NodeID, 8))
 	if got[0] == got[4] || !slices.Equal(got[:4], slices.Repeat(got[:1], 4)) || !slices.Equal(got[4:], slices.Repeat(got[4:5], 4)) {
 		t.Errorf("%v", got)
 	}
-	if got = PlaceContiguous("j", []param.NodeID{"a", "c"}, slices.Repeat(nodes[:1], 4), nil); !slices.Equal(got, []param.NodeID{"a", "a", "c", "c"}) {
+	if got = (placer{job: "j", teams: true}).place([]param.NodeID{"a", "c"}, slices.Repeat(nodes[:1], 4)); !slices.Equal(got, []param.NodeID{"a", "a", "c", "c"}) {
 		t.Errorf("one more node: %v", got)
 	}
 }

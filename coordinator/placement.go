@@ -18,6 +18,8 @@ type Placement struct {
 	checkpoints *checkpointer
 	scan        *dataScan
 
+	speeds                  speedMeter
+	idleReported            bool
 	bounds                  NodeLimits
 	trainerless, serverless time.Time // since when the job has lacked a node of that role; zero if it does not
 }
@@ -27,13 +29,39 @@ func (m *Machine) Placement() *Placement { return m.placement }
 
 // pick returns the trainer for a single piece of work.
 func (p *Placement) pick(trainers []param.NodeID) param.NodeID {
-	return Place(p.id, trainers, make([]param.NodeID, 1), p.otherWorkers)[0]
+	return placer{job: p.id, others: p.otherWorkers, capacity: p.members.capacityOf}.place(trainers, make([]param.NodeID, 1))[0]
 }
 
 // placeWorkers spreads the workers over the trainers. If it cannot, checkTrainers or checkMove has the deadline.
 func (p *Placement) placeWorkers() {
 	if trainers := p.trainers(); len(trainers) > 0 && p.ranges.moving == nil {
 		p.workers.place(trainers)
+		p.reportIdle(trainers)
+	}
+}
+
+// reportIdle logs once if some trainers have no workers, and why.
+func (p *Placement) reportIdle(trainers []param.NodeID) {
+	held := count(p.workers.homes())
+	idle := len(slices.DeleteFunc(slices.Clone(trainers), func(node param.NodeID) bool { return held[node] > 0 }))
+	if p.idleReported || idle == 0 || p.inTrial() {
+		return
+	}
+	p.idleReported = true
+	why := "they are so slow that the others would wait for them"
+	if workers := len(p.workers.all); workers < len(trainers) && p.job.Method().FullBatch() {
+		why = fmt.Sprintf("run.workers is %d", workers)
+	} else if workers < len(trainers) {
+		why = fmt.Sprintf("run.workers is %d, and does not follow the cluster, since the model of a mini-batch method depends on it", workers)
+	}
+	p.logf("assignment", "", "%d of %d trainers have no work in the rounds: %s", idle, len(trainers), why)
+}
+
+// measureSpeeds lets the shares of a full-batch method follow how fast the trainers are.
+func (p *Placement) measureSpeeds(target param.Round) {
+	if p.job.Method().FullBatch() {
+		p.speeds.jobContext, p.speeds.workers = p.jobContext, p.workers
+		p.speeds.measure(p.trainers(), target)
 	}
 }
 
@@ -43,6 +71,12 @@ func (p *Placement) serverPool() []param.NodeID {
 		return x.Server && !x.draining && (p.checkpoints.off != "" || x.storage == storageVisible)
 	})
 	return limitNodes(p.bounds.Servers, nodes, count(p.ranges.servers), p.otherRanges)
+}
+
+// servers returns the number of servers that the job may use, before their access to checkpoints is known.
+func (p *Placement) servers() int {
+	n := len(p.members.filter(func(x *member) bool { return x.Server && !x.draining }))
+	return min(n, cmp.Or(p.bounds.Servers, n))
 }
 
 // trainers returns the nodes that can host workers now. When all want to leave, they work until

@@ -103,6 +103,31 @@ func (x *planner) planFor(train, test *plan.Manifest, like *plan.Plan, profile E
 	return true
 }
 
+// divideKeys changes run.ranges, while no range exists.
+func (x *planner) divideKeys(ranges int) {
+	if ranges == x.job.Run.Ranges {
+		return
+	}
+	j := *x.job
+	j.Run.Ranges = ranges
+	x.job, x.data.plan = &j, x.data.plan.For(&j)
+}
+
+// followServers gives a job that leaves run.ranges open a range for each server, as far as its model is worth dividing.
+func (x *planner) followServers(servers int) {
+	before := len(x.data.plan.Ranges)
+	if x.divideKeys(choice.Ranges(x.data.plan, servers)); len(x.data.plan.Ranges) > before {
+		x.logf("assignment", "", "run.ranges: %d, since the cluster has %d parameter servers", x.job.Run.Ranges, servers)
+	}
+}
+
+// keepRanges gives a job that leaves run.ranges open the ranges that it had on an earlier cluster.
+func (x *planner) keepRanges(ranges int) {
+	if x.job.AutoRanges && ranges > 0 && ranges != len(x.data.plan.Ranges) {
+		x.divideKeys(ranges)
+	}
+}
+
 // partition creates the ranges and workers of the plan. No worker gets a term below minTerm.
 func (x *planner) partition(minTerm param.Term) {
 	*x.ranges = *newRangeSet(x.jobContext, len(x.data.plan.Ranges))

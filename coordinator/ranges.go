@@ -126,7 +126,7 @@ func (r *rangeSet) begin(on []param.NodeID, from *Checkpoint, told func(*member)
 	if from != nil && from.Version == 0 && r.job.IsStream() { // see StreamCheckpoint.WarmStart
 		from = nil
 	}
-	r.servers = Place(r.id, on, r.servers, r.otherRanges)
+	r.servers = r.placeOn(on)
 	r.asked, r.made = true, map[param.NodeID]bool{}
 	for i, s := range r.status {
 		r.status[i] = RangeStatus{Range: param.RangeID(i), Era: unreported, Tallies: s.Tallies, Pushed: s.Pushed, Pulled: s.Pulled}

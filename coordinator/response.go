@@ -39,6 +39,7 @@ type FoundCheckpoint struct {
 	Checkpoint
 	PlanHash string
 	Scores   []Score
+	Ranges   int            // the number of its parts
 	Optional bool           // of another run, or of a finished one: a different plan is no error
 	Stream   []byte         // as in CommitCheckpointOrder
 	Head     *plan.Manifest // of a stream job
@@ -157,6 +158,9 @@ type WorkerStatus struct {
 	Waiting bool             // it waits for a version, so it is no straggler
 	Ticks   uint64           // a counter of the worker's activity
 	Spent   param.WorkerTime // the time that it took under this term
+	// Busy is how long its trainer has computed, for all its workers, in the rounds that it has finished under this term.
+	// Only full-batch methods measure it.
+	Busy time.Duration
 }
 
 // RangeStatus is the status of a range, as reported by its server.

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
 )
@@ -319,6 +321,43 @@ func TestBlindServer(t *testing.T) {
 	g.run(Training)
 	if got := g.ranges.of("s3"); len(got) > 0 {
 		t.Errorf("blind s3 has ranges %v", got)
+	}
+}
+
+// The ranges of a large full-batch job follow the servers, but keep their number after a restart and in a resumed job.
+func TestRangesFollowTheServers(t *testing.T) {
+	begin := func(servers int, found []FoundCheckpoint, overrides ...string) *fixture {
+		j, err := job.Parse("a.yaml", []byte("{data: a.svm, model: {kind: logistic, l2: 0.1}, optimizer: {kind: newton}, output: out}"), overrides)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m := manifest(200, 1, 2)
+		m.Columns = 1 << 18
+		f := newFixture(t, j, m)
+		if f.found = found; found != nil {
+			f.Resume()
+		}
+		for i := range servers {
+			f.join(fmt.Sprint("s", i), false, true)
+		}
+		f.join("t1", true, false)
+		f.run(Training)
+		return f
+	}
+	f := begin(7, nil)
+	if n := len(count(f.ranges.servers)); n != 7 {
+		t.Errorf("%d of 7 servers have ranges", n)
+	}
+	submitted := f.training().submitted
+	if again := Recover(f.id, submitted, nil, f.limits, f.now, f.State(), f.Manifest(), nil); len(again.Plan().Ranges) != 7 {
+		t.Errorf("the next coordinator has %d ranges", len(again.Plan().Ranges))
+	}
+	resumed := begin(2, []FoundCheckpoint{{Checkpoint: Checkpoint{"a", 4}, PlanHash: f.Plan().Hash(), Ranges: 7}})
+	if len(resumed.Plan().Ranges) != 7 || resumed.ranges.version() != 4 {
+		t.Errorf("the resumed job has %d ranges at version %d", len(resumed.Plan().Ranges), resumed.ranges.version())
+	}
+	if n := len(begin(7, nil, "run.ranges=4").Plan().Ranges); n != 4 {
+		t.Errorf("run.ranges 4 gives %d ranges", n)
 	}
 }
 

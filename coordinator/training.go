@@ -52,6 +52,9 @@ func (t *trainingWorkflow) advance() {
 func (t *trainingWorkflow) whileIdle() { t.checkpoints.takePeriodic(t.stopping.target()) }
 
 func (t *trainingWorkflow) tick() {
+	if t.phase == Training {
+		t.placement.measureSpeeds(t.stopping.target())
+	}
 	if !t.working() {
 		t.pace = pace{}
 	} else if done, _, _ := t.work(); done > 0 { // the first round includes the start-up
@@ -108,6 +111,7 @@ func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode 
 	t.job = t.job.Renewed()
 	t.data = jobData{train: data.train, test: data.test, plan: t.planner.complete(t.planner.shape(data.train, data.plan))}
 	t.openSearch(s.Scores) // the last coordinator has logged its decisions
+	t.planner.keepRanges(len(s.Servers))
 	t.stopping.restore(s.Scores, param.Version(t.data.plan.Rounds))
 	return adoptWork
 }
@@ -116,6 +120,8 @@ func (t *trainingWorkflow) waitsFor() (owner, why string) {
 	switch {
 	case t.phase == Fitting && t.fitter.fitting.concluding:
 		return "coordinator", "builds the features from the data statistics"
+	case t.phase == Fitting && t.fitter.fitting.partitions != nil:
+		return orTrainer(t.units.readers(), "merges the counts of categories")
 	case t.phase == Fitting:
 		return orTrainer(t.units.readers(), "reads all rows: fits features, checks quality")
 	case t.phase == Evaluating:
@@ -135,6 +141,9 @@ func (t *trainingWorkflow) manifests() (train, test *plan.Manifest) {
 func (t *trainingWorkflow) prepare(train, test *plan.Manifest, like *plan.Plan) {
 	if t.planner.planFor(train, test, like, profileEvent(t.scan.scanner, train, test)) {
 		t.emit(t.openSearch(nil)...)
+		if t.trials.open == nil {
+			t.planner.followServers(t.placement.servers())
+		}
 		t.planner.partition(t.workers.minTerm)
 		t.enter(Preparing)
 	}
@@ -170,6 +179,11 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 			continue
 		}
 		t.emit(t.searchFrom(f.Scores)...)
+		if t.job.AutoRanges && f.Ranges > 0 && f.Ranges != len(t.data.plan.Ranges) { // the earlier checkpoints are of a run on another cluster
+			t.planner.keepRanges(f.Ranges)
+			t.ranges.resize(len(t.data.plan.Ranges))
+			b.done = nil
+		}
 		b.done = append(b.done, f.Checkpoint)
 		t.stopping.restore(f.Scores, f.Version)
 		t.ranges.epochs, _ = t.data.plan.Position(param.Round(f.Version)) // earlier epochs are logged already

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
@@ -64,22 +65,29 @@ func (us *workUnitSet) add(set plan.Set, m *plan.Manifest) {
 	}
 }
 
-// place returns a node for each of the units. Those of a set with weights are dealt in contiguous runs of
-// equal weight, in the order of the nodes. Scanning, fitting and evaluating test data then give a trainer
-// nearly the same rows, which it need not fetch.
+// place returns a node for each of the units. Those of a set with weights are dealt in contiguous runs, whose weights
+// follow the capacities of the nodes. Scanning, fitting, a full-batch method and evaluating test data then give a
+// trainer nearly the same rows, which it need not fetch.
 func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.NodeID {
-	placed := Place(us.id, nodes, make([]param.NodeID, len(units)), us.otherWorkers)
+	capacityOf := us.members.capacityOf
+	placed := placer{job: us.id, others: us.otherWorkers, capacity: capacityOf}.place(nodes, make([]param.NodeID, len(units)))
+	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b param.NodeID) int { return compareForRuns(a, capacityOf(a), b, capacityOf(b)) })
+	ends, sum := make([]float64, len(nodes)), 0.0 // the capacity of each node and of those before it
+	for i, node := range nodes {
+		sum += capacityOf(node).cores * capacityOf(node).speed
+		ends[i] = sum
+	}
 	total, before := map[plan.Set]int64{}, map[plan.Set]int64{}
 	for _, u := range units {
 		total[u.Set] += u.weight
 	}
-	nodes = slices.Sorted(slices.Values(nodes))
 	for i, u := range units {
 		if u.weight > 0 && len(nodes) > 0 {
-			placed[i] = nodes[(before[u.Set]+u.weight/2)*int64(len(nodes))/total[u.Set]]
+			middle := float64(before[u.Set]+u.weight/2) * sum / float64(total[u.Set])
+			placed[i] = nodes[sort.Search(len(nodes)-1, func(n int) bool { return ends[n] > middle })]
 			before[u.Set] += u.weight
 		}
-		if _, present := slices.BinarySearch(nodes, u.preferred); present && u.failures == 0 {
+		if u.preferred != "" && u.failures == 0 && slices.Contains(nodes, u.preferred) {
 			placed[i] = u.preferred
 		}
 	}
@@ -119,13 +127,14 @@ func (us *workUnitSet) finished() int {
 	return n
 }
 
-// reopen has all units read once more, under new terms.
-func (us *workUnitSet) reopen() {
+// reopen has the units of some sets read once more, under new terms. All units must be done.
+func (us *workUnitSet) reopen(sets ...plan.Set) {
 	for _, u := range us.list {
-		u.node, u.done = "", false
+		if slices.Contains(sets, u.Set) {
+			u.node, u.done = "", false
+			us.open++
+		}
 	}
-	us.open = len(us.list)
-	clear(us.reading)
 }
 
 // held returns the unit that a node reads under a term, nil if it is done or another's.

@@ -14,13 +14,10 @@ import (
 // worker that moves is fenced on every server before its new trainer hears of it, so
 // nobody acts on an assignment it no longer holds.
 func (c *workerSet) place(trainers []param.NodeID) {
-	placed := Place
-	if c.job.Method().FullBatch() {
-		placed = PlaceContiguous
-	}
+	by := placer{job: c.id, others: c.otherWorkers, capacity: c.members.capacityOf, teams: c.job.Method().FullBatch()}
 	homes := c.homes()
 	var fenced []*worker
-	for i, node := range placed(c.id, trainers, homes, c.otherWorkers) {
+	for i, node := range by.place(trainers, homes) {
 		w := c.all[i]
 		if node == w.avoid && w.home() != node {
 			node = c.insteadOf(node, w, trainers)

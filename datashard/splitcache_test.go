@@ -1,6 +1,8 @@
 package datashard
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,6 +16,7 @@ import (
 
 	"parley/datashard/shardcache"
 	"parley/internal/feature"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/plan"
 )
@@ -97,16 +100,17 @@ func TestFitMergedUnits(t *testing.T) {
 		t.Fatal(err)
 	}
 	sum := func(groups ...[]int) []byte {
-		total := fitter.plan.NewFit()
+		total, err := datastats.New(plan.SetTrain, sc.source.Spec, scan.Manifest)
 		for _, units := range groups {
 			encoded, _, fitErr := fitter.FitEncoded(t.Context(), units, 5)
-			part, err := fitter.plan.DecodeFit(encoded)
-			if err != nil || total.Merge(part) != nil {
-				t.Fatal(fitErr, err)
-			}
+			err = errors.Join(err, fitErr, total.Decode(encoded, nil))
 		}
-		encoded, _ := total.MarshalBinary()
-		return encoded
+		_, mergeErr := datastats.Partitions(total, nil)
+		m, trainErr := total.Train(scan.Manifest)
+		if err := errors.Join(err, mergeErr, trainErr); err != nil {
+			t.Fatal(err)
+		}
+		return fmt.Appendf(m.Transform, "%v", m.Labels)
 	}
 	if string(sum([]int{0}, []int{1})) != string(sum([]int{0, 1})) {
 		t.Error("merged units have other statistics")

@@ -6,7 +6,9 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
+	"time"
 )
 
 // MemoryLimit returns the bytes that this process may use: its cgroup's limit or the machine's memory. It is 0 if unknown.
@@ -50,7 +52,7 @@ var limitFiles = map[string]string{"": "memory.max", "memory": "memory.limit_in_
 // container and the machine have left for it. The limit of a container may change while it runs.
 func measureMemory() (used, limit int64) {
 	used = memoryUsed()
-	limit, group := tightestGroup()
+	limit, group := recentGroup()
 	if group != "" {
 		stat, _ := os.ReadFile(path.Join(group, "memory.stat"))
 		limit = max(1, limit-usedByOthers(string(stat), used))
@@ -61,6 +63,25 @@ func measureMemory() (used, limit int64) {
 		}
 	}
 	return used, limit
+}
+
+// recentGroup returns a result of tightestGroup that is at most a second old. That reads a file for each ancestor of the
+// cgroup, and memory is measured many times a second.
+func recentGroup() (limit int64, dir string) {
+	lastGroup.Lock()
+	defer lastGroup.Unlock()
+	if time.Since(lastGroup.read) > time.Second {
+		lastGroup.limit, lastGroup.dir = tightestGroup()
+		lastGroup.read = time.Now()
+	}
+	return lastGroup.limit, lastGroup.dir
+}
+
+var lastGroup struct {
+	sync.Mutex
+	read  time.Time
+	limit int64
+	dir   string
 }
 
 // usedByOthers returns what other processes and files in memory take of a cgroup, by the text of its memory.stat. It

@@ -45,3 +45,7 @@ func (u usage) ratesSince(before usage, d time.Duration) *parleyv1.Resources {
 	}
 	return r
 }
+
+// usableCores returns how many cores the process may keep busy. Under a CPU quota that can be a fraction, which
+// GOMAXPROCS rounds up to at least 2.
+func usableCores() float64 { return min(float64(runtime.GOMAXPROCS(0)), cpuQuota()) }

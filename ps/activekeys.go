@@ -135,34 +135,46 @@ func (h *activeKeys) spread(values []float32) []float32 {
 
 // unionKeys merges two ascending lists, and returns the position of each one's elements in the result.
 func unionKeys(a, b []uint32) (both []uint32, places [2][]uint32) {
-	both = make([]uint32, 0, len(a)+len(b))
-	places = [2][]uint32{make([]uint32, len(a)), make([]uint32, len(b))}
-	for i, j := 0, 0; i < len(a) || j < len(b); {
-		mine := i < len(a) && (j == len(b) || a[i] <= b[j])
-		theirs := j < len(b) && (i == len(a) || b[j] <= a[i])
-		place := uint32(len(both))
-		if theirs {
-			places[1][j] = place
-			both = append(both, b[j])
-			j++
-		}
-		if mine {
-			places[0][i] = place
-			both = append(both[:place], a[i])
-			i++
-		}
+	both = make([]uint32, len(a)+len(b))
+	left, right := make([]uint32, len(a)), make([]uint32, len(b))
+	i, j, n := 0, 0, 0
+	for ; i < len(a) && j < len(b); n++ { // without branches on the keys, which the processor could not predict
+		x, y := int64(a[i]), int64(b[j])
+		both[n], left[i], right[j] = uint32(min(x, y)), uint32(n), uint32(n)
+		i, j = i+1+int((y-x)>>63), j+1+int((x-y)>>63)
 	}
-	return both, places
+	for ; i < len(a); i, n = i+1, n+1 {
+		both[n], left[i] = a[i], uint32(n)
+	}
+	for ; j < len(b); j, n = j+1, n+1 {
+		both[n], right[j] = b[j], uint32(n)
+	}
+	return both[:n], [2][]uint32{left, right}
 }
 
-// widen pads a contribution with zeros to a superset of its keys, in which its own are at places.
-func (p *Push) widen(keys, places []uint32, slots int) {
-	m, n := len(p.Offsets), len(keys)
-	change := make([]float32, n*slots, n*slots+len(p.Change)-m*slots)
-	for s := range slots {
-		linalg.ScatterAdd(change[s*n:(s+1)*n], places, p.Change[s*m:(s+1)*m])
+// keyUnion is the union of the keys of two teams. Their keys are usually the same in each pass, so a range keeps it.
+type keyUnion struct {
+	terms  [2][]uint32 // the keys of the left and of the right team
+	both   []uint32
+	places [2][]uint32 // as unionKeys returns them
+	spare  []float32   // memory for the sum, or nil while that is in use
+}
+
+// add returns the sum of two contributions that have the given number of float32s for each of their keys, followed by
+// the same number of scalars. done says that the sum is no longer needed.
+func (u *keyUnion) add(left, right *Push, slots int) (change []float32, done func()) {
+	if !slices.Equal(u.terms[0], left.Offsets) || !slices.Equal(u.terms[1], right.Offsets) {
+		u.terms = [2][]uint32{slices.Clone(left.Offsets), slices.Clone(right.Offsets)}
+		u.both, u.places = unionKeys(left.Offsets, right.Offsets)
 	}
-	change = append(change, p.Change[m*slots:]...)
-	p.Release()
-	p.Offsets, p.Change = keys, change
+	n := len(u.both)
+	change = append(append(u.spare[:0], make([]float32, n*slots)...), left.Change[len(left.Offsets)*slots:]...)
+	u.spare = nil
+	for side, p := range [2]*Push{left, right} {
+		for s, m := 0, len(p.Offsets); s < slots; s++ {
+			linalg.ScatterAdd(change[s*n:(s+1)*n], u.places[side], p.Change[s*m:(s+1)*m])
+		}
+	}
+	linalg.AddMixed(change[n*slots:], right.Change[len(right.Offsets)*slots:], 0)
+	return change, func() { u.spare = change }
 }

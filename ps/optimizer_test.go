@@ -206,8 +206,10 @@ func TestProgramKeys(t *testing.T) {
 			for o := range all {
 				all[o] = uint32(o)
 			}
-			keys, places := unionKeys(all, p.Offsets)
-			p.widen(keys, places[1], task.Pushed(0))
+			slots := task.Pushed(0)
+			zeros := Push{Offsets: all, Change: make([]float32, len(p.Change)+(len(all)-len(p.Offsets))*slots)}
+			p.Change, _ = new(keyUnion).add(&zeros, &p, slots)
+			p.Offsets = all
 		}
 		return p
 	}

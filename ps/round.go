@@ -15,9 +15,10 @@ import (
 // part of the sum.
 type roundCollector struct {
 	teams       *param.TreeSum[*Push] // of a full-batch method
-	contributed []bool                // by worker
-	waiting     []*Push               // by worker: came before its turn
-	next        int                   // the worker whose turn it is
+	unions      map[param.WorkerTeam]*keyUnion
+	contributed []bool  // by worker
+	waiting     []*Push // by worker: came before its turn
+	next        int     // the worker whose turn it is
 	parameters  roundParameters
 	tally       LossTally
 	undo        bool // the parameters have the previous version
@@ -28,7 +29,7 @@ type roundCollector struct {
 func newRoundCollector(spec Spec) *roundCollector {
 	g := &roundCollector{contributed: make([]bool, spec.Workers), waiting: make([]*Push, spec.Workers), parameters: newRoundParameters(spec)}
 	if spec.FullBatch() != nil {
-		g.teams = param.NewTreeSum[*Push](spec.Workers)
+		g.teams, g.unions = param.NewTreeSum[*Push](spec.Workers), map[param.WorkerTeam]*keyUnion{}
 	}
 	return g
 }
@@ -73,23 +74,35 @@ func (g *roundCollector) join(left, right *Push) *Push {
 		offsets, change, done := packed.Join(left, right)
 		sum.Release()
 		sum.Offsets, sum.Change, sum.Done = offsets, change, done
-	} else if len(other.Change) > 0 {
-		if !slices.Equal(sum.Offsets, other.Offsets) { // each trainer lists only the keys of its own rows
-			slots := len(state.Floats(sum)) / max(1, len(sum.Offsets))
-			if len(sum.Offsets) == 0 {
-				slots = len(state.Floats(other)) / len(other.Offsets)
-			}
-			keys, places := unionKeys(sum.Offsets, other.Offsets)
-			sum.widen(keys, places[0], slots)
-			other.widen(keys, places[1], slots)
-		}
+	} else if len(other.Change) > 0 && slices.Equal(left.Offsets, right.Offsets) {
 		linalg.AddMixed(sum.Change, other.Change, len(state.Floats(sum)))
+	} else if len(other.Change) > 0 { // each team lists only the keys of its own rows
+		slots := (len(state.Floats(left)) + len(state.Floats(right))) / (len(left.Offsets) + len(right.Offsets))
+		union := g.unionOf(left, right)
+		change, done := union.add(left, right, slots)
+		sum.Release()
+		sum.Offsets, sum.Change, sum.Done = union.both, change, done
 	}
 	sum.Rows, sum.Loss = left.Rows+right.Rows, left.Loss+right.Loss
 	sum.Others = slices.Concat(left.Others, []param.Term{right.Term}, right.Others) // first, since sum may be right
 	sum.Worker, sum.Term = left.Worker, left.Term
 	other.Release()
 	return sum
+}
+
+// maxKeptUnion is the number of keys up to which a range keeps their union. Larger ones would take much memory.
+const maxKeptUnion = 1 << 19
+
+// unionOf returns the keyUnion for the contributions of two sibling teams.
+func (g *roundCollector) unionOf(left, right *Push) *keyUnion {
+	team := left.team().Join(right.team())
+	if len(left.Offsets)+len(right.Offsets) > maxKeptUnion {
+		return new(keyUnion)
+	}
+	if g.unions[team] == nil {
+		g.unions[team] = new(keyUnion)
+	}
+	return g.unions[team]
 }
 
 func (g *roundCollector) add(p *Push) {

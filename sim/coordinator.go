@@ -232,6 +232,8 @@ func (w *World) countEvent(e coordinator.Event) {
 		w.Faults.Rewinds++
 	case e.Kind == "checkpoint":
 		w.Faults.Checkpoints++
+	case strings.Contains(e.Message, "moving workers"):
+		w.Faults.Reshared++
 	case strings.Contains(e.Message, "moved from node"):
 		w.Faults.Moves++
 	case strings.Contains(e.Message, "continues without a replica"):

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"time"
+
 	"parley/coordinator"
 	"parley/internal/linalg"
 	"parley/internal/net/exchange"
@@ -19,12 +21,13 @@ type fullBatchDriver struct {
 	pulls  map[*exchange.Request]bool // that the round waits for
 	ranges *trainer.Partitioner
 	ticks  uint64
+	busy   map[param.Worker]time.Duration // as the workers report it; no simulated time passes for it
 }
 
 func newFullBatchDriver(t *trainerNode) *fullBatchDriver {
 	w := t.world
 	ranges := trainer.NewPartitioner(w.planned.Ranges)
-	return &fullBatchDriver{node: t, ranges: ranges, group: trainer.NewFullBatchGroup(w.config.Job.Run.Workers, ranges, w.program().Pulled())}
+	return &fullBatchDriver{node: t, ranges: ranges, busy: map[param.Worker]time.Duration{}, group: trainer.NewFullBatchGroup(w.config.Job.Run.Workers, ranges, w.program().Pulled())}
 }
 
 func (w *World) program() optim.FullBatch {
@@ -35,6 +38,7 @@ func (w *World) program() optim.FullBatch {
 func (c *fullBatchDriver) assign(list []coordinator.Assignment) {
 	for _, a := range list {
 		c.group.Join(trainer.GroupMember{ID: a.Worker, Term: a.Term, Round: a.Round, Until: a.Until})
+		c.busy[a.Worker] = 0
 	}
 	c.begin()
 }
@@ -120,12 +124,20 @@ func (c *fullBatchDriver) compute() {
 			}
 		}
 	}
+	if len(members) > 1 && !over && c.node.draw(c.ticks<<32, 1, 1, 1, 0) == 0 { // as when a worker is released in mid-round
+		members = members[:len(members)/2]
+		c.node.world.Faults.Partial++
+	}
 	for _, m := range members {
 		if over {
 			c.end(m, coordinator.WorkerEnded{})
-		} else {
-			c.group.Add(m, c.contribution(m, task, totals.Total()))
+			continue
 		}
+		if c.node.world.config.Uneven != 0 {
+			const roundsAtOneSpeed = 8
+			c.busy[m.ID] += time.Duration(c.node.draw(1+uint64(m.Round)/roundsAtOneSpeed, 1, 1, 5) * float64(len(members)) * float64(time.Second))
+		}
+		c.group.Add(m, c.contribution(m, task, totals.Total()))
 	}
 	c.ticks++
 	if !over {
@@ -178,7 +190,8 @@ func (c *fullBatchDriver) contribution(m *trainer.GroupMember, task param.FullBa
 func (c *fullBatchDriver) status() (out []coordinator.WorkerStatus) {
 	for w := range c.node.world.config.Job.Run.Workers {
 		if m := c.group.Member(param.Worker(w)); m != nil {
-			out = append(out, coordinator.WorkerStatus{Worker: m.ID, Term: m.Term, Round: m.Round, Waiting: !c.group.Front().Complete(), Ticks: c.ticks})
+			out = append(out, coordinator.WorkerStatus{Worker: m.ID, Term: m.Term, Round: m.Round, Waiting: !c.group.Front().Complete(), Ticks: c.ticks,
+				Busy: c.busy[m.ID]})
 		}
 	}
 	return out

@@ -62,6 +62,22 @@ func TestSameBitsTogether(t *testing.T) {
 	}
 }
 
+// TestUnevenTrainers is the same with trainers whose speeds differ and change, so that workers and ranges move all the
+// time, also while others fail, stop, join and drain.
+func TestUnevenTrainers(t *testing.T) {
+	t.Parallel()
+	j, m := small(t, "optimizer={kind: newton}", "run={epochs: 24, workers: 16, ranges: 3, tolerance: 1e-15}", "model.l2=0.001")
+	total := sameBits(t, j, m, 100, func(j *job.Job, m *plan.Manifest, seed uint64) Config {
+		c := faulty(j, m, seed)
+		c.Uneven, c.Trainers, c.Span = 1+seed, 2+int(seed%4), 12*time.Second
+		c.Kills, c.Stops, c.ServerJoins, c.Drains = 2, 1, int(seed%2), int(seed/2%2)
+		return c
+	})
+	if total.Reshared == 0 || total.Partial == 0 {
+		t.Errorf("no share has changed, or no round was pushed in parts: %+v", total)
+	}
+}
+
 func sameBits(t *testing.T, j *job.Job, m *plan.Manifest, runs uint64, faulty func(*job.Job, *plan.Manifest, uint64) Config) (total FaultCounts) {
 	t.Helper()
 	if testing.Short() { // a fiftieth of the seeds, since Each runs a tenth of these

@@ -61,6 +61,8 @@ type Config struct {
 	// Council makes several coordinators that agree by themselves, on the event queue of the run. nil: one at a time leads, and the
 	// next one knows what was persisted.
 	Council func(*World) CoordinatorGroup
+	// Uneven, unless it is 0, is the seed for the cores of the trainers, and for speeds that change during the job.
+	Uneven uint64
 }
 
 // coordinatorKills returns how many coordinators die at random moments.
@@ -121,6 +123,7 @@ type FaultCounts struct {
 	Blocked             int // messages on a way that was closed
 	Undone              int // pulls that were answered from a range's undo
 	Refused             int // messages that were rejected by their term
+	Reshared, Partial   int // changes of the trainers' speeds; rounds that a trainer pushed for only some of its workers
 	Apart               int // contributions of teams that were rejected, to be made by each member
 }
 

@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"math/bits"
 	"slices"
 	"sync"
 )
@@ -32,4 +33,25 @@ func (b *BufferPool[T]) Put(x []T) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.free = append(b.free, x)
+}
+
+// sizedPool is a BufferPool for slices of very different lengths. It keeps them apart by their order of magnitude, so
+// that a short request never takes a long buffer.
+type sizedPool[T any] struct {
+	pools [bits.UintSize]BufferPool[T]
+}
+
+// Get returns a buffer of n elements, with the contents that it had when it was put back, or zeros.
+func (s *sizedPool[T]) Get(n int) []T {
+	if n == 0 {
+		return nil
+	}
+	return s.pools[bits.Len(uint(n))].Get(n)
+}
+
+// Put takes back a buffer from Get, with the length that it had then.
+func (s *sizedPool[T]) Put(x []T) {
+	if len(x) > 0 {
+		s.pools[bits.Len(uint(len(x)))].Put(x)
+	}
 }

@@ -162,15 +162,15 @@ func (g *columnGroups) assignGroups(nonzeros []float64, columns uint32) {
 
 // columnSelection is the columns that one round of the Gibbs sampler updates.
 type columnSelection struct {
-	partition *ColumnPartition // their keys
-	// places maps each column of the host's rows, and then the bias, to its position in the selection or to NoPlace.
+	set columnSet
+	// places maps each column of a worker's rows, and then the bias, to its position in the selection or to NoPlace.
 	places []uint32
 }
 
-// selections returns the columns of each pass of a sweep: the bias, and then each group. columns are those of the
-// host's rows, or nil for all n. A last selection is for the first pass: it updates the bias, but lists all columns so
+// selections returns the columns of each pass of a sweep: the bias, and then each group. columns are those of a
+// worker's rows, or nil for all n. A last selection is for the first pass: it updates the bias, but lists all columns so
 // that the servers allocate them.
-func (g *columnGroups) selections(ranges *Partitioner, columns []uint32, n uint32, width int) []columnSelection {
+func (g *columnGroups) selections(columns []uint32, n uint32, setOf func([]uint32) columnSet) []columnSelection {
 	lists := make([][]uint32, 2+g.count)
 	all, first := make([]columnSelection, len(lists)), 1+g.count
 	present := int(n)
@@ -194,7 +194,7 @@ func (g *columnGroups) selections(ranges *Partitioner, columns []uint32, n uint3
 			all[i].places[present] = uint32(len(lists[i]))
 			lists[i] = append(lists[i], n)
 		}
-		all[i].partition = ranges.Keys(lists[i], width)
+		all[i].set = setOf(lists[i])
 	}
 	return all
 }

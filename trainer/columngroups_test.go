@@ -94,11 +94,11 @@ func TestDivide(t *testing.T) {
 // TestChoose: over a sweep each column has its turn once.
 func TestChoose(t *testing.T) {
 	g := groupsOf(t, fielded(20_000, []uint32{0, 300, 302}, 700), 700, nil)
-	ranges := NewPartitioner([]plan.Range{{Span: param.Span{Hi: 701 * 2}, Width: 1}})
+	setOf := func(columns []uint32) columnSet { return newColumnSet(701, columns) }
 	for _, columns := range [][]uint32{nil, {1, 299, 300, 301, 650}} {
-		choices, turns := g.selections(ranges, columns, 700, 2), map[uint32]int{}
+		choices, turns := g.selections(columns, 700, setOf), map[uint32]int{}
 		for number := 1; number <= g.count; number++ {
-			for _, key := range choices[g.selectionIndex(number)].partition.offsets[0] {
+			for _, key := range choices[g.selectionIndex(number)].set.appendPositions(nil) {
 				turns[key]++
 			}
 		}
@@ -106,11 +106,11 @@ func TestChoose(t *testing.T) {
 		if columns == nil {
 			want = 700
 		}
-		if len(turns) != 2*(want+1) || slices.ContainsFunc([]uint32{2, 598, 600, 1400}, func(key uint32) bool { return turns[key] != 1 }) {
-			t.Errorf("%d keys have a turn, want %d: %v", len(turns), 2*(want+1), turns)
+		if len(turns) != want+1 || slices.ContainsFunc([]uint32{1, 299, 300, 700}, func(key uint32) bool { return turns[key] != 1 }) {
+			t.Errorf("%d columns have a turn, want %d: %v", len(turns), want+1, turns)
 		}
-		if first := choices[g.selectionIndex(0)].partition.offsets[0]; len(first) != 2*(want+1) {
-			t.Errorf("the first round names %d keys", len(first))
+		if first := choices[g.selectionIndex(0)].set.appendPositions(nil); len(first) != want+1 {
+			t.Errorf("the first round names %d columns", len(first))
 		}
 	}
 }

@@ -2,13 +2,15 @@ package trainer
 
 import (
 	"context"
+	"math"
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 
+	"parley/internal/linalg/parallel"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
-	"parley/internal/process/panics"
 )
 
 // fullBatchDriver drives the FullBatchGroup of a host until it has no members.
@@ -19,7 +21,10 @@ type fullBatchDriver struct {
 	runs    map[param.Worker]*activeWorker // of the members
 	replies chan exchange.Reply
 	wakeup  chan struct{}   // capacity 1: updateMembers has something to do
+	readers chan struct{}   // one element for each worker that prepares
 	joins   []pendingMember // guarded by the host's lock
+	// releasing says that a member has been asked to leave since the last call of updateMembers.
+	releasing atomic.Bool
 }
 
 // pendingMember is a worker that joins the group once its rows are prepared.
@@ -34,7 +39,7 @@ func (h *Host) joinLocked(m GroupMember, r *activeWorker) {
 	t := h.mu.driver
 	if t == nil {
 		t = &fullBatchDriver{host: h, group: NewFullBatchGroup(h.config.Plan.Job.Run.Workers, h.ranges, h.config.Pulled),
-			runs:    map[param.Worker]*activeWorker{},
+			runs: map[param.Worker]*activeWorker{}, readers: make(chan struct{}, readersPerCore*runtime.GOMAXPROCS(0)),
 			replies: make(chan exchange.Reply, 2*len(h.config.Plan.Ranges)), wakeup: make(chan struct{}, 1)}
 		t.method = sync.OnceValue(func() FullBatch { return h.config.FullBatch(h) })
 		h.mu.driver = t
@@ -44,14 +49,33 @@ func (h *Host) joinLocked(m GroupMember, r *activeWorker) {
 	j := pendingMember{m, r, make(chan error, 1)}
 	t.joins = append(t.joins, j)
 	r.clock.start()
+	r.waiting.Store(true)
 	h.group.Go(func() {
-		err := h.group.Do(func() error { return t.method().Prepare(r) })
+		err := t.prepare(r)
 		r.clock.lap(reading)
 		j.ready <- err // the driver now owns r
 	})
 	context.AfterFunc(r.ctx, t.wake)
 	t.wake()
 }
+
+// prepare reads what a worker needs, when it is its turn. A host may get hundreds of workers at once, and each needs
+// buffers while it reads. A worker that waits for the others, before or afterwards, is not stalled.
+func (t *fullBatchDriver) prepare(r *activeWorker) error {
+	select {
+	case t.readers <- struct{}{}:
+		defer func() { <-t.readers }()
+	case <-r.ctx.Done():
+		return context.Cause(r.ctx)
+	}
+	r.waiting.Store(false)
+	defer r.waiting.Store(true)
+	return t.host.group.Do(func() error { return t.method().Prepare(r) })
+}
+
+// readersPerCore is the number of workers that prepare at a time for each core. A second one uses the core while the
+// first waits for another trainer or a disk.
+const readersPerCore = 2
 
 // wake interrupts a wait for servers.
 func (t *fullBatchDriver) wake() {
@@ -100,6 +124,7 @@ func (t *fullBatchDriver) updateMembers() bool {
 	if !t.join() {
 		return false
 	}
+	t.releasing.Store(false)
 	for id, r := range t.runs {
 		if r.ctx.Err() != nil { // nobody waits for its outcome
 			t.group.Drop(id)
@@ -227,13 +252,27 @@ func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 	if _, ok := t.method().(TeamContributor); ok {
 		compute = t.computeTeams
 	}
+	round, runs := present[0].Round, make([]*activeWorker, len(present))
+	for i, m := range present {
+		runs[i] = t.runs[m.ID]
+	}
+	began := runs[0].clock.read()
 	if !compute(present) {
 		return
 	}
-	t.host.send(ctx, t.group.Push(), t.replies)
-	for _, m := range present {
-		t.runs[m.ID].clock.rounds.Add(1)
-		t.runs[m.ID].clock.lap(pushing)
+	for _, r := range runs { // the members that have finished early have waited for this host, not for others
+		r.clock.lap(computing)
+	}
+	requests := t.group.Push()
+	busy := runs[0].clock.read().Sub(began)
+	t.host.send(ctx, requests, t.replies)
+	for i, r := range runs {
+		r.busy.Add(int64(busy))
+		if present[i].Round > round {
+			r.clock.rounds.Add(1)
+		}
+		r.round.Store(uint64(present[i].Round))
+		r.clock.lap(pushing)
 	}
 }
 
@@ -260,39 +299,41 @@ func (t *fullBatchDriver) computeTeams(present []*GroupMember) bool {
 	return true
 }
 
-// computeMembers is computeTeams for each member by itself.
+// computeMembers is computeTeams for each member by itself. When a member is to leave, it starts no further ones. A slow
+// host thus pushes what it has, and gives up its workers without making the job wait for its whole pass.
 func (t *fullBatchDriver) computeMembers(present []*GroupMember) bool {
 	var sum sync.Mutex
-	group := panics.NewGroup()
-	group.SetLimit(runtime.GOMAXPROCS(0))
+	joinUnlocked := func(left, right *Contribution) *Contribution {
+		sum.Unlock()
+		defer sum.Lock()
+		return left.join(right)
+	}
 	failures := make([]error, len(present))
 	runs := make([]*activeWorker, len(present))
 	for i, m := range present {
 		runs[i] = t.runs[m.ID]
 	}
-	for i, m := range present {
-		group.Go(func() error {
-			x, err := t.method().Contribute(runs[i])
-			for _, r := range runs { // those that wait for a core, or for the others, are not stalled
-				r.ticks.Add(1)
-			}
-			if err != nil {
-				failures[i] = err
-				return err
-			}
-			sum.Lock()
-			defer sum.Unlock()
-			t.group.Add(m, x)
-			return nil
-		})
-	}
-	if group.Wait() != nil {
-		for i, m := range present {
-			if failures[i] != nil && t.runs[m.ID].ctx.Err() == nil {
-				t.end(m, Outcome{Err: failures[i]})
-			}
+	var failed atomic.Bool
+	parallel.Do(len(present), math.MaxInt32, func(i int) {
+		if failed.Load() || i > 0 && t.releasing.Load() {
+			return
 		}
-		return false
+		x, err := t.method().Contribute(runs[i])
+		for _, r := range runs { // those that wait for a core, or for the others, are not stalled
+			r.ticks.Add(1)
+		}
+		if failures[i] = err; err != nil {
+			failed.Store(true)
+			return
+		}
+		sum.Lock()
+		defer sum.Unlock()
+		t.group.add(present[i], x, joinUnlocked)
+	})
+	for i, m := range present {
+		if failures[i] != nil && runs[i].ctx.Err() == nil {
+			t.end(m, Outcome{Err: failures[i]})
+		}
 	}
-	return true
+	return !failed.Load()
 }

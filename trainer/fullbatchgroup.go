@@ -1,10 +1,8 @@
 package trainer
 
 import (
-	"cmp"
 	"slices"
 
-	"parley/internal/linalg"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
 )
@@ -36,52 +34,6 @@ type GroupMember struct {
 	Until  param.Round // it ends before this one
 	Leaves bool        // at the next boundary
 	alone  bool        // its team's contribution to the round was rejected
-}
-
-// Contribution is what a team gives to a round.
-type Contribution struct {
-	Parts     [][]float32 // by range: float32s, followed by scalars
-	Scalars   int         // the number of float64s at the end of each part (linalg.AppendWords); a shorter part has only such
-	Rows      int64
-	Loss      float64
-	Pool      *BufferPool[float32] // recycles the Parts that were added to others; may be nil
-	Refs      *exchange.Refs       // of a TeamContributor: one for each part, released when its range has it; may be nil
-	partition *ColumnPartition     // the keys of the parts; nil: those of the round
-	team      param.WorkerTeam
-	extra     int // further float64s at the end of the last part
-}
-
-// Append appends the words of some scalars to each part, and further scalars to the last part alone.
-func (c *Contribution) Append(words []float32, extra []float64) {
-	c.Scalars, c.extra = len(words)/2, len(extra)
-	for i, part := range c.Parts {
-		c.Parts[i] = append(part, words...)
-	}
-	last := &c.Parts[len(c.Parts)-1]
-	*last = linalg.AppendWords(*last, extra)
-}
-
-// join adds the contribution of the sibling team. Either may have empty parts.
-func (c *Contribution) join(right *Contribution) *Contribution {
-	for i, x := range right.Parts {
-		switch {
-		case len(c.Parts[i]) == 0:
-			c.Parts[i] = x
-		case len(x) > 0:
-			floats := len(x) - 2*c.Scalars
-			if i == len(c.Parts)-1 {
-				floats -= 2 * c.extra
-			}
-			linalg.AddMixed(c.Parts[i], x, max(0, floats))
-			if right.Pool != nil {
-				right.Pool.Put(x)
-			}
-		}
-	}
-	c.Rows += right.Rows
-	c.Loss += right.Loss
-	c.team = c.team.Join(right.team)
-	return c
 }
 
 // NewFullBatchGroup returns an empty group. workers is the job's total, and pulled the floats per pulled parameter.
@@ -184,13 +136,16 @@ func (c *FullBatchGroup) Contribution(change []float32, scalars []float64) *Cont
 }
 
 // Add takes the contribution of a member in the round.
-func (c *FullBatchGroup) Add(m *GroupMember, x *Contribution) {
+func (c *FullBatchGroup) Add(m *GroupMember, x *Contribution) { c.add(m, x, (*Contribution).join) }
+
+// add is Add with the function that sums two teams. The group may be used by others while that runs.
+func (c *FullBatchGroup) add(m *GroupMember, x *Contribution, join func(left, right *Contribution) *Contribution) {
 	x.team = param.WorkerTeam{First: m.ID, Size: 1}
 	if m.alone {
 		c.unmerged = append(c.unmerged, x)
 		return
 	}
-	if all, complete := c.sum.Add(x.team, x, (*Contribution).join); complete {
+	if all, complete := c.sum.Add(x.team, x, join); complete {
 		c.unmerged = append(c.unmerged, all)
 	}
 }
@@ -218,12 +173,12 @@ func (c *FullBatchGroup) AddTeam(team []*GroupMember, x *Contribution) {
 	c.unmerged = append(c.unmerged, x)
 }
 
-// Push ends the round and returns the pushes to be sent: one of each team to each
-// range.
+// Push returns the pushes to be sent: one of each team to each range. The members that have contributed go on to the next
+// round. The others are still in this one, for which the caller must call Begin again.
 func (c *FullBatchGroup) Push() (requests []*exchange.Request) {
 	for _, x := range append(c.unmerged, c.sum.Parts()...) {
 		at := slices.IndexFunc(c.present, func(m *GroupMember) bool { return m.ID == x.team.First })
-		team, cut := c.present[at:at+x.team.Size], cmp.Or(x.partition, c.front.partition)
+		team, cut := c.present[at:at+x.team.Size], x.seal(c.front.partition)
 		for i, part := range x.Parts {
 			r := &exchange.Request{Push: true, Range: param.RangeID(i), Worker: team[0].ID, Term: team[0].Term, Round: team[0].Round,
 				Offsets: cut.offsets[i], Change: part, Refs: x.Refs, Rows: x.Rows, Loss: x.Loss}
@@ -232,10 +187,10 @@ func (c *FullBatchGroup) Push() (requests []*exchange.Request) {
 			}
 			requests = append(requests, r)
 		}
-	}
-	for _, m := range c.present {
-		m.Round++
-		m.alone = false
+		for _, m := range team {
+			m.Round++
+			m.alone = false
+		}
 	}
 	c.present = c.present[:0]
 	c.pushes = append(c.pushes, requests...)

@@ -30,8 +30,9 @@ type hessianSums struct {
 
 // hessianPass is learn for the tasks Hessian and FoldHessians of a DampedHessian.
 func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
-	d := p.partition.keys()
-	sums, models := p.sums.Get(d*p.task.Pushed(d)), make([]hessianSums, max(1, p.task.Folds()))
+	pass := p.Begin(a, p.state) // an exact Hessian has all columns
+	d := int(p.Plan.Keys)
+	sums, models := p.Sums(d*p.task.Pushed(d)), make([]hessianSums, max(1, p.task.Folds()))
 	for k := range models {
 		m, own := &models[k], sums[k*d*(d+2):]
 		m.point, m.gradient, m.hessian = slices.Clone(p.state[:d]), own[:d], own[d:][:d*d]
@@ -41,8 +42,8 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 			m.heldOut = own[d+d*d:][:d]
 		}
 	}
-	c := new(Contribution)
-	if err := p.EachShard(a, func(rows *batch.CSR) { c.Rows += p.addHessians(models, rows) }); err != nil {
+	var rows int64
+	if err := pass.EachShard(func(data *batch.CSR) { rows += p.addHessians(models, data) }); err != nil {
 		return nil, err
 	}
 	var losses []float64
@@ -57,7 +58,7 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 			losses = append(losses, m.loss, m.weight, m.heldOutLoss, m.heldOutWeight)
 		}
 	}
-	return p.finish(a.Worker(), c, sums, models[0].loss, models[0].weight, losses...)
+	return p.finish(pass, rows, sums, models[0].loss, models[0].weight, losses...)
 }
 
 // addHessians adds a shard to the sums of all models, and returns the number of its training rows.

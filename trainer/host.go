@@ -67,6 +67,9 @@ type WorkerStatus struct {
 	Waiting bool // for the servers or other workers, so it is not stalled
 	Ticks   uint64
 	Spent   param.WorkerTime // under this assignment
+	// Busy is how long the host has computed, for all its workers, in the rounds that this one has finished under this
+	// assignment. Only full-batch methods measure it.
+	Busy time.Duration
 }
 
 // Host runs the workers and evaluations of one job on one trainer.
@@ -102,6 +105,7 @@ type activeWorker struct {
 	round   atomic.Uint64
 	ticks   atomic.Uint64
 	waiting atomic.Bool
+	busy    atomic.Int64 // see WorkerStatus.Busy
 	clock   phaseTimer
 }
 
@@ -169,6 +173,7 @@ func (h *Host) Release(w param.Worker, term param.Term) {
 	if r := h.mu.workers[w]; r != nil && r.term == term {
 		r.release.Store(true)
 		if h.mu.driver != nil {
+			h.mu.driver.releasing.Store(true)
 			h.mu.driver.wake()
 		}
 	}
@@ -203,9 +208,23 @@ func (h *Host) Status() []WorkerStatus {
 	var out []WorkerStatus
 	for w, r := range h.mu.workers {
 		out = append(out, WorkerStatus{Worker: w, Term: r.term, Round: param.Round(r.round.Load()), Waiting: r.waiting.Load(),
-			Ticks: r.ticks.Load(), Spent: r.clock.total()})
+			Ticks: r.ticks.Load(), Spent: r.clock.total(), Busy: time.Duration(r.busy.Load())})
 	}
 	return out
+}
+
+// isMember reports whether a worker is in the group of a full-batch method. Only the driver's goroutine may call it.
+func (h *Host) isMember(w param.Worker) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.mu.driver.group.Member(w) != nil || h.mu.workers[w] != nil
+}
+
+// hosted returns the number of workers on the host, and at least 1.
+func (h *Host) hosted() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return max(1, len(h.mu.workers))
 }
 
 // Computing reports whether a worker is in a computation now.

@@ -14,19 +14,17 @@ import (
 // to each range.
 type optimizerWorkers struct {
 	*SparseWorkers
-	host       *Host
-	terms      int              // see NewOptimizerWorkers
-	partition  *ColumnPartition // of the round
-	gathers    bool
-	groups     lazyColumnGroups
-	selections []columnSelection // of the columns that workers have, for tasks of param.Blocks
-	number     int               // of the pair of rounds
-	state      []float32         // of the keys, slot-major
-	task       param.FullBatchTask
-	part       int       // the fold that the task holds out or validates on
-	damping    float64   // of the Hessian
-	loss       float64   // of all rows at the last trial point
-	totals     []float64 // over all keys
+	host    *Host
+	terms   int // see NewOptimizerWorkers
+	gathers bool
+	groups  lazyColumnGroups
+	number  int       // of the pair of rounds
+	state   []float32 // of the keys, slot-major
+	task    param.FullBatchTask
+	part    int       // the fold that the task holds out or validates on
+	damping float64   // of the Hessian
+	loss    float64   // of all rows at the last trial point
+	totals  []float64 // over all keys
 }
 
 // NewOptimizerWorkers returns the worker half of an optim.FullBatchOptimizer with the given number of terms.
@@ -37,12 +35,7 @@ func NewOptimizerWorkers(h *Host, terms int) FullBatch {
 func (p *optimizerWorkers) Keys(round param.Round) *ColumnPartition {
 	p.gathers = round%2 == 0
 	p.number = int(round / 2)
-	before := p.all
-	p.partition = p.Partition(p.gathers)
-	if p.all != before {
-		p.selections = nil
-	}
-	return p.partition
+	return p.Partition(p.gathers)
 }
 
 // Read decodes the task, and adds up the ranges' partial sums.
@@ -66,9 +59,6 @@ func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 	p.smooth(stage)
 	p.totals = sum.Total()
 	p.addOffsets()
-	if plan := p.Plan; p.gathers && p.task.Block() > 0 && p.selections == nil {
-		p.selections = p.groups.found.selections(p.host.ranges, p.rows.columns, uint32(plan.Train.Columns), plan.Width)
-	}
 	return p.task == param.Over, nil
 }
 
@@ -105,12 +95,19 @@ func (p *optimizerWorkers) Prepare(a Assignment) error {
 	return p.rows.read(a)
 }
 
-// selection returns the columns that the round updates, or nil for all.
-func (p *optimizerWorkers) selection() *columnSelection {
+// selection returns those of a worker's columns that the round updates, or nil for all.
+func (p *optimizerWorkers) selection(own *workerRowCache) *columnSelection {
 	if p.task.Block() == 0 {
 		return nil
 	}
-	return &p.selections[p.groups.found.selectionIndex(p.number)]
+	if own.selections == nil {
+		var columns []uint32
+		if own.places != nil {
+			columns = own.places.Number()
+		}
+		own.selections = p.groups.found.selections(columns, uint32(p.Plan.Train.Columns), p.rows.setOf)
+	}
+	return &own.selections[p.groups.found.selectionIndex(p.number)]
 }
 
 func (p *optimizerWorkers) Contribute(a Assignment) (*Contribution, error) {
@@ -125,63 +122,60 @@ func (p *optimizerWorkers) Contribute(a Assignment) (*Contribution, error) {
 
 // learn is a pass over a worker's rows for the current task.
 func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
-	d, cut, selection := len(p.state)/p.host.config.Pulled, p.partition, p.selection()
+	pass := p.Begin(a, p.state)
+	d, selection := len(pass.State)/p.host.config.Pulled, p.selection(pass.rows)
 	if selection != nil {
-		cut = selection.partition
+		pass.set = selection.set
 	}
-	sums := p.sums.Get(cut.keys() * p.task.Pushed(d))
-	c := &Contribution{partition: cut}
+	sums := p.Sums(pass.set.count() * p.Plan.Width * p.task.Pushed(d))
+	var rows int64
 	var loss, weight float64
-	own := p.rows.of(a.Worker())
 	if p.task != param.Product {
-		own.invalidateCurvatures()
+		pass.rows.invalidateCurvatures()
 	}
-	for i := range own.shards {
-		data, err := own.load(a, i)
-		if err != nil {
-			return nil, err
+	err := pass.eachShard(func(i int, data *batch.CSR) {
+		keep := p.rowFilter(data)
+		n, l := p.accumulate(pass, data, keep, i, sums)
+		loss += l
+		weight += weightOf(data.Weights, n, keep)
+		if p.part > 0 { // the tally counts the rows of all folds
+			n = count(data.Rows(), p.host.rowFilter(plan.SetTrain, data))
 		}
-		a.Compute(func() {
-			keep := p.rowFilter(data)
-			n, l := p.accumulate(data, keep, own, i, sums, d)
-			loss += l
-			weight += weightOf(data.Weights, n, keep)
-			if p.part > 0 { // the tally counts the rows of all folds
-				n = count(data.Rows(), p.host.rowFilter(plan.SetTrain, data))
-			}
-			c.Rows += n
-		})
+		rows += n
+	})
+	if err != nil {
+		return nil, err
 	}
-	return p.finish(a.Worker(), c, sums, loss, weight)
+	return p.finish(pass, rows, sums, loss, weight)
 }
 
 // finish rounds the sums of a pass into a contribution. If they overflow, it reports OverflowLoss, on which the
 // optimizer backtracks. more has further pairs of a loss and a weight.
-func (p *optimizerWorkers) finish(w param.Worker, c *Contribution, sums []float64, loss, weight float64,
+func (p *optimizerWorkers) finish(pass *SparsePass, rows int64, sums []float64, loss, weight float64,
 	more ...float64) (*Contribution, error) {
-	d, selection := len(p.state)/p.host.config.Pulled, p.selection()
+	d, selection := len(pass.State)/p.host.config.Pulled, p.selection(pass.rows)
 	if p.task == param.Hessian {
 		mirror(sums[d:], d)
 	} else if each := p.task.KeysPerWeight(); each > 0 {
 		mirror(sums[d/each:], d/each)
 	}
 	if selection != nil {
-		weight = float64(c.Rows)
+		weight = float64(rows)
 	}
 	if p.task == param.Product { // report the known loss of the accepted point
-		loss = p.loss * float64(c.Rows) / float64(max(1, p.Plan.TrainRows))
+		loss = p.loss * float64(rows) / float64(max(1, p.Plan.TrainRows))
 	}
 	scalars := append([]float64{loss, weight}, more...)
-	overflows := !p.Round(c, sums, loss)
-	if overflows && selection != nil { // the Gibbs sampler cannot backtrack
-		return nil, p.host.diverged(w, param.Round(2*p.number), "")
+	c, finite := pass.Finish(rows, loss, sums, nil)
+	if !finite && selection != nil { // the Gibbs sampler cannot backtrack
+		return nil, p.host.diverged(pass.of.Worker(), param.Round(2*p.number), "")
 	}
 	for i := 0; i < len(scalars); i += 2 {
-		if overflows || !(math.Abs(scalars[i]) < OverflowLoss) {
+		if !finite || !(math.Abs(scalars[i]) < OverflowLoss) {
 			scalars[i] = OverflowLoss
 		}
 	}
-	c.Append(linalg.AppendWords(nil, scalars), nil)
+	c.Append(linalg.AppendWords(nil, scalars))
 	return c, nil
 }
 
@@ -215,34 +209,35 @@ func mirror(matrix []float64, n int) {
 	}
 }
 
-// accumulate computes the task for one shard, and adds it to the sums. d is the number of pulled keys.
-func (p *optimizerWorkers) accumulate(data *batch.CSR, keep func(i int) bool, own *workerRowCache, shard int,
-	sums []float64, d int) (rows int64, loss float64) {
-	model := p.Model
-	if selection := p.selection(); selection != nil {
-		rows, loss = model.(BlockAccumulator).AccumulateBlocks(data, keep, p.state[:d], selection.places, sums)
+// accumulate computes the task for one shard, and adds it to the sums.
+func (p *optimizerWorkers) accumulate(pass *SparsePass, data *batch.CSR, keep func(i int) bool, shard int,
+	sums []float64) (rows int64, loss float64) {
+	model, own, state := p.Model, pass.rows, pass.State
+	d := len(state) / p.host.config.Pulled
+	if selection := p.selection(own); selection != nil {
+		rows, loss = model.(BlockAccumulator).AccumulateBlocks(data, keep, state[:d], selection.places, sums)
 		if p.number == 0 {
-			addSquares(data, keep, sums, p.task.Block(), selection.partition.keys())
+			addSquares(data, keep, sums, p.task.Block(), len(sums)/p.task.Pushed(d))
 		}
 		return rows, loss
 	}
 	if each := p.task.KeysPerWeight(); each > 0 {
-		return model.(ExactHessian).Hessian(data, keep, p.state[:d], sums[:d/each], sums[d/each:])
+		return model.(ExactHessian).Hessian(data, keep, state[:d], sums[:d/each], sums[d/each:])
 	}
 	switch p.task {
 	case param.Product:
 		model := model.(HessianMultiplier)
-		return model.Product(data, keep, own.curvaturesAt(model, shard, data, p.state[d:]), p.state[:d], sums), 0
+		return model.Product(data, keep, own.curvaturesAt(model, shard, data, state[d:]), state[:d], sums), 0
 	case param.Hessian:
-		return model.(ExactHessian).Hessian(data, keep, p.state[:d], sums[:d], sums[d:])
+		return model.(ExactHessian).Hessian(data, keep, state[:d], sums[:d], sums[d:])
 	case param.Diagonal:
 		var curvatures []float64
 		if model, ok := model.(HessianMultiplier); ok {
 			curvatures = own.trialCurvatures(model, shard, data)
 		}
-		return model.(GradientAccumulator).Accumulate(data, keep, p.state[:d], sums[:d], sums[d:], curvatures)
+		return model.(GradientAccumulator).Accumulate(data, keep, state[:d], sums[:d], sums[d:], curvatures)
 	}
-	return model.(GradientAccumulator).Accumulate(data, keep, p.state[:d], sums, nil, nil)
+	return model.(GradientAccumulator).Accumulate(data, keep, state[:d], sums, nil, nil)
 }
 
 // weightOf returns the total sample weight of the n rows that keep selects.

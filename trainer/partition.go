@@ -110,17 +110,3 @@ func (c *ColumnPartition) parts(memory, change []float32, scalars []float64) [][
 	}
 	return parts
 }
-
-// roundedPart returns the part of slot-major sums for range i as float32s, and clears it in sums. The buffer comes from
-// take, and has room for two scalars.
-func (c *ColumnPartition) roundedPart(i int, sums []float64, take func(n int) []float32) []float32 {
-	lo, hi, n := c.at[i], c.at[i+1], c.keys()
-	m, pushed := hi-lo, len(sums)/max(1, n)
-	part := take(m*pushed + 4)[:m*pushed]
-	for s := range pushed {
-		from := sums[s*n+lo : s*n+hi]
-		linalg.Round(part[s*m:(s+1)*m], from)
-		clear(from) // while it is in the cache
-	}
-	return part
-}

@@ -1,42 +1,49 @@
 package trainer
 
 import (
+	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/process/panics"
 	"parley/internal/rows/batch"
 )
 
-// hostRowCache caches the rows of a host's workers under a full-batch method, renumbered to the columns that
-// occur in them. With feature hashing or large ids most columns may be unused, and these are never pulled,
-// summed or pushed.
+// hostRowCache caches the rows of a host's workers under a full-batch method, and knows which columns they have. With
+// feature hashing or large ids most columns may be unused, and these are never pulled, summed or pushed.
 type hostRowCache struct {
 	host    *Host
-	exact   bool               // no unused column is listed
-	columns []uint32           // in use; nil if that is all or nearly all
-	places  *batch.ColumnIndex // numbers those columns; nil if they are
+	exact   bool                             // a worker lists no unused column
+	columns []uint32                         // those that the host pulls, and then the bias; nil if it pulls all
+	places  *batch.ColumnIndex               // numbers those columns; nil if it pulls all
+	current map[param.Worker]*workerRowCache // the workers that these columns are for
+	bytes   atomic.Int64                     // of the cached rows
+	buffers sync.Pool                        // of *shardBuffers
 	mu      struct {
 		sync.Mutex
-		workers map[param.Worker]*workerRowCache
-		changed bool // a worker was added since the columns were numbered
+		workers map[param.Worker]*workerRowCache // all that have been read
 	}
 }
 
-// workerRowCache caches as many of one worker's shards as fit in memory, and knows the columns of all of
-// them.
+// workerRowCache caches as many of one worker's shards as fit in memory, renumbered to the columns of all its shards.
 type workerRowCache struct {
-	all        *hostRowCache
 	shards     []param.ShardID
-	loaded     []*batch.CSR // of the first shards
-	rows       []*batch.CSR // the same, with renumbered columns
-	curvatures [][]float64  // by shard, at the point of the Hessian products; empty if unknown
-	places     *batch.ColumnIndex
-	spare      batch.RowBuffer // for shards that are not cached
-	other      batch.CSR
+	rows       []*batch.CSR       // of the first shards
+	bytes      int64              // of these
+	places     *batch.ColumnIndex // numbers the worker's columns; nil if it has all
+	within     columnSet          // its columns and the bias, among those that the host pulls
+	curvatures [][]float64        // by shard, at the point of the Hessian products; empty if unknown
 	scratch    []float64
+	selections []columnSelection // for tasks of param.Blocks; nil until they are needed
+}
+
+// shardBuffers is the memory for a shard that is not cached.
+type shardBuffers struct {
+	loaded batch.RowBuffer
+	placed batch.CSR
 }
 
 const (
@@ -51,8 +58,12 @@ func skipsUnusedColumns(p *plan.Plan) bool {
 	return p.Keys > fewKeys && (p.Job.Run.Solver == nil || !p.Job.Run.Solver.Exact)
 }
 
+// nearlyAll reports whether so many columns are in use that leaving out the others would save little.
+func nearlyAll(used int, p *plan.Plan) bool { return int64(used) >= p.Train.Columns/16*15 }
+
 func newHostRowCache(h *Host, exact bool) *hostRowCache {
 	a := &hostRowCache{host: h, exact: exact}
+	a.buffers.New = func() any { return new(shardBuffers) }
 	a.mu.workers = map[param.Worker]*workerRowCache{}
 	return a
 }
@@ -60,110 +71,147 @@ func newHostRowCache(h *Host, exact bool) *hostRowCache {
 // read caches as many of a worker's rows as fit, and records the columns of all.
 func (a *hostRowCache) read(of Assignment) error {
 	p, w := a.host.config.Plan, of.Worker()
-	o := &workerRowCache{all: a, shards: p.Pass(w)}
+	o := &workerRowCache{shards: p.Pass(w)}
 	if skipsUnusedColumns(p) {
 		o.places = batch.NewColumnIndex(p.Train.Columns)
 	}
-	room := int64(rowCacheBytes / p.Job.Run.Workers)
+	buffers := a.buffers.Get().(*shardBuffers)
+	defer a.buffers.Put(buffers)
 	for i, id := range o.shards {
-		spare := &o.spare
-		if len(o.loaded) == i && room > 0 {
+		spare := &buffers.loaded
+		if len(o.rows) == i && a.hasRoom(o) {
 			spare = nil
 		}
 		rows, err := of.Load(id, spare)
 		if err != nil {
+			a.bytes.Add(-o.bytes)
 			return err
 		}
 		if o.places != nil {
 			o.places.Mark(rows.Columns)
 		}
 		if spare == nil {
-			room -= rows.Bytes()
-			o.loaded = append(o.loaded, rows)
+			o.bytes += rows.Bytes()
+			a.bytes.Add(rows.Bytes())
+			o.rows = append(o.rows, rows)
 		}
 	}
-	o.curvatures = make([][]float64, len(o.loaded))
+	if o.places != nil {
+		if used := len(o.places.Number()); int64(used) == p.Train.Columns || !a.exact && nearlyAll(used, p) {
+			o.places = nil
+		}
+	}
+	for i, rows := range o.rows {
+		o.rows[i] = o.placed(rows, new(batch.CSR))
+	}
+	o.curvatures = make([][]float64, len(o.rows))
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.forgetLocked(w)
 	a.mu.workers[w] = o
-	a.mu.changed = true
 	return nil
 }
 
-// partition renumbers the cached rows if workers were added, and returns the keys in use. No worker may be running.
+// hasRoom reports whether a worker may cache another shard. The workers of the host share its memory evenly, so that
+// they take about the same time for a pass.
+func (a *hostRowCache) hasRoom(o *workerRowCache) bool {
+	return o.bytes < rowCacheBytes/int64(a.host.hosted()) && a.bytes.Load() < rowCacheBytes
+}
+
+func (a *hostRowCache) forgetLocked(w param.Worker) {
+	if o := a.mu.workers[w]; o != nil {
+		a.bytes.Add(-o.bytes)
+		delete(a.mu.workers, w)
+	}
+}
+
+// partition returns the keys that the host pulls, if workers have come or gone since the last call.
+// No worker may be running.
 func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.mu.changed {
+	for w := range a.mu.workers {
+		if !a.host.isMember(w) {
+			a.forgetLocked(w)
+		}
+	}
+	if maps.Equal(a.current, a.mu.workers) {
 		return nil, false
 	}
-	a.mu.changed = false
-	p := a.host.config.Plan
+	a.current = maps.Clone(a.mu.workers)
+	p, workers := a.host.config.Plan, slices.Collect(maps.Values(a.mu.workers))
 	a.places, a.columns = nil, nil
-	if skipsUnusedColumns(p) {
-		a.places = batch.NewColumnIndex(p.Train.Columns)
-		for _, o := range a.mu.workers {
-			a.places.Join(o.places)
+	pulled := int(p.Train.Columns) + 1
+	if !slices.ContainsFunc(workers, func(o *workerRowCache) bool { return o.places == nil }) {
+		places := batch.NewColumnIndex(p.Train.Columns)
+		for _, o := range workers {
+			places.Join(o.places)
 		}
-		a.columns = a.places.Number()
-		if used := int64(len(a.columns)); used == p.Train.Columns || !a.exact && used >= p.Train.Columns/16*15 { // few would be spared
-			a.places, a.columns = nil, nil
+		if columns := places.Number(); !nearlyAll(len(columns), p) {
+			a.places, a.columns = places, append(columns, uint32(p.Train.Columns))
+			pulled = len(a.columns)
 		}
 	}
-	used := int64(p.Keys)
-	if a.places != nil {
-		used = int64(len(a.columns)+1) * int64(p.Width)
-	}
-	if a.host.admitFullBatch(used) != nil { // the driver ends the workers
+	if a.host.admitFullBatch(int64(pulled)*int64(p.Width)) != nil { // the driver ends the workers
 		return a.host.ranges.None(), true
 	}
-	var group panics.WaitGroup
-	for _, o := range a.mu.workers {
-		group.Go(o.place)
-	}
-	group.Wait()
+	parallel.Do(len(workers), len(workers)*pulled, func(i int) {
+		o := workers[i]
+		o.selections = nil
+		if o.places == nil {
+			o.within = fullColumnSet(pulled)
+		} else {
+			o.within = a.setOf(append(o.places.Number(), uint32(p.Train.Columns)))
+		}
+	})
 	if a.places == nil {
 		return a.host.ranges.All(), true
 	}
-	return a.host.ranges.Keys(append(a.columns, uint32(p.Train.Columns)), p.Width), true // with that of the bias
+	return a.host.ranges.Keys(a.columns, p.Width), true
 }
 
-func (a *hostRowCache) of(w param.Worker) *workerRowCache {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.mu.workers[w]
-}
-
-// place renumbers the columns of the cached rows.
-func (o *workerRowCache) place() {
-	if o.all.places == nil {
-		o.rows = o.loaded
-		return
+// setOf returns the set of some pulled columns, among which may be the bias. It overwrites the list.
+func (a *hostRowCache) setOf(columns []uint32) columnSet {
+	if a.places == nil {
+		return newColumnSet(int(a.host.config.Plan.Train.Columns)+1, columns)
 	}
-	o.rows = make([]*batch.CSR, len(o.loaded))
-	for i, rows := range o.loaded {
-		placed := *rows
-		placed.Columns = o.all.places.Of(make([]uint32, 0, len(rows.Columns)), rows.Columns)
-		o.rows[i] = &placed
-	}
+	return newColumnSet(len(a.columns), a.places.Of(columns[:0], columns))
 }
 
-// load returns the rows of the worker's data shard i. They are valid until the next call.
-func (o *workerRowCache) load(a Assignment, i int) (*batch.CSR, error) {
+// keysOf returns the keys of a set, given those that the host pulls.
+func (a *hostRowCache) keysOf(set columnSet, pulled *ColumnPartition) *ColumnPartition {
+	width, n := a.host.config.Plan.Width, set.count()
+	if n*width == pulled.keys() {
+		return pulled
+	}
+	columns := set.appendPositions(make([]uint32, 0, n))
+	for i := 0; i < n && a.places != nil; i++ {
+		columns[i] = a.columns[columns[i]]
+	}
+	return a.host.ranges.Keys(columns, width)
+}
+
+// placed returns rows with the worker's numbers for their columns. It may use the memory of dst.
+func (o *workerRowCache) placed(rows, dst *batch.CSR) *batch.CSR {
+	if o.places == nil {
+		return rows
+	}
+	columns := o.places.Of(dst.Columns[:0], rows.Columns)
+	*dst = *rows
+	dst.Columns = columns
+	return dst
+}
+
+// load returns the rows of the worker's data shard i. They are valid until the buffers are used again.
+func (o *workerRowCache) load(a Assignment, i int, buffers *shardBuffers) (*batch.CSR, error) {
 	if i < len(o.rows) {
 		return o.rows[i], nil
 	}
-	rows, err := a.Load(o.shards[i], &o.spare)
+	rows, err := a.Load(o.shards[i], &buffers.loaded)
 	if err != nil {
 		return nil, err
 	}
-	if o.all.places == nil {
-		return rows, nil
-	}
-	columns := o.all.places.Of(o.other.Columns[:0], rows.Columns)
-	o.other = *rows
-	o.other.Columns = columns
-	return &o.other, nil
+	return o.placed(rows, &buffers.placed), nil
 }
 
 // trialCurvatures returns the buffer for the curvatures of shard i at a trial point, or nil if the shard is not cached.

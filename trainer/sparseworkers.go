@@ -1,27 +1,40 @@
 package trainer
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 )
 
-// SparseWorkers is the common part of the worker halves whose passes pull and push only the columns of the host's rows, and
+// SparseWorkers is the common part of the worker halves whose passes pull and push only the columns that rows have, and
 // whose other rounds relay sums between the ranges (ps.SparseSolver). A FullBatch embeds it.
+//
+// The host pulls the columns of all its workers. Each worker computes with its own columns alone, which stay in the CPU
+// cache, and the sum of a team has the union of its members' columns. So a worker costs little besides its rows, and a
+// job can have many (docs/adr/0051-blocks-and-shares.md).
 type SparseWorkers struct {
-	Plan      *plan.Plan
-	Model     Model
-	rows      *hostRowCache
-	all, none *ColumnPartition
-	sums      BufferPool[float64] // of zeros
-	parts     BufferPool[float32]
+	Plan    *plan.Plan
+	Model   Model
+	rows    *hostRowCache
+	none    *ColumnPartition
+	sums    sizedPool[float64] // of zeros
+	floats  sizedPool[float32]
+	parts   BufferPool[float32]
+	pushed  map[param.WorkerTeam]pushedKeys // what each team has pushed last; only the driver's goroutine uses it
+	current *ColumnPartition                // the pulled keys, to which the sets in pushed refer
 }
 
-// NewSparseWorkers returns the SparseWorkers of a host. Unless exact is set, it lists all columns where few are unused.
+// pushedKeys are the keys of a set of columns.
+type pushedKeys struct {
+	set  columnSet
+	keys *ColumnPartition
+}
+
+// NewSparseWorkers returns the SparseWorkers of a host. Unless exact is set, a worker lists all columns if few are unused.
 func NewSparseWorkers(h *Host, exact bool) *SparseWorkers {
 	return &SparseWorkers{Plan: h.config.Plan, Model: h.config.Model, rows: newHostRowCache(h, exact), none: h.ranges.None()}
 }
@@ -34,31 +47,10 @@ func (w *SparseWorkers) Partition(pass bool) *ColumnPartition {
 	if !pass {
 		return w.none
 	}
-	if all, changed := w.rows.partition(); changed {
-		w.all = all
+	if keys, changed := w.rows.partition(); changed {
+		w.current, w.pushed = keys, map[param.WorkerTeam]pushedKeys{}
 	}
-	return w.all
-}
-
-// Place returns the number that a column has in the rows of EachShard, if any row has it.
-func (w *SparseWorkers) Place(column uint32) (place int, used bool) {
-	if w.rows.places == nil {
-		return int(column), true
-	}
-	return slices.BinarySearch(w.rows.columns, column)
-}
-
-// EachShard is a pass over a worker's rows.
-func (w *SparseWorkers) EachShard(a Assignment, add func(rows *batch.CSR)) error {
-	own := w.rows.of(a.Worker())
-	for i := range own.shards {
-		rows, err := own.load(a, i)
-		if err != nil {
-			return err
-		}
-		a.Compute(func() { add(rows) })
-	}
-	return nil
+	return w.current
 }
 
 // Relay returns the contribution that carries totals to every range. All workers know them, so only the first pushes them.
@@ -69,35 +61,136 @@ func (w *SparseWorkers) Relay(a Assignment, totals []float64) *Contribution {
 	return &Contribution{Parts: w.none.parts(nil, nil, totals), Scalars: len(totals)}
 }
 
-// Sums returns n zeros for the slot-major sums of a pass.
+// Sums returns n zeros for the sums of a pass, which SparsePass.Finish takes back.
 func (w *SparseWorkers) Sums(n int) []float64 { return w.sums.Get(n) }
+
+// SparsePass is one worker's pass over its rows. Its columns are numbered from 0, and the bias follows them.
+type SparsePass struct {
+	// State has the pulled values of the worker's keys, slot-major. It must not be changed.
+	State []float32
+
+	workers *SparseWorkers
+	of      Assignment
+	rows    *workerRowCache
+	set     columnSet // the columns that the sums are for
+	shared  bool      // State is that of the host
+}
+
+// Begin starts a worker's pass, given the values that the host has pulled.
+func (w *SparseWorkers) Begin(a Assignment, state []float32) *SparsePass {
+	rows := w.rows.current[a.Worker()]
+	p := &SparsePass{State: state, workers: w, of: a, rows: rows, set: rows.within}
+	pulled, own := w.current.keys(), rows.within.count()*w.Plan.Width
+	if p.shared = own == pulled; p.shared {
+		return p
+	}
+	p.State = w.floats.Get(len(state) / pulled * own)
+	for s := range len(state) / pulled {
+		rows.within.gather(p.State[s*own:(s+1)*own], state[s*pulled:(s+1)*pulled], w.Plan.Width)
+	}
+	return p
+}
+
+// Place returns the number that a column has in the worker's rows, if any of them has it.
+func (p *SparsePass) Place(column uint32) (place int, used bool) {
+	if p.rows.places == nil {
+		return int(column), true
+	}
+	return p.rows.places.Find(column)
+}
+
+// EachShard calls add with each shard of the worker's rows.
+func (p *SparsePass) EachShard(add func(rows *batch.CSR)) error {
+	return p.eachShard(func(_ int, rows *batch.CSR) { add(rows) })
+}
+
+func (p *SparsePass) eachShard(add func(shard int, rows *batch.CSR)) error {
+	buffers := p.workers.rows.buffers.Get().(*shardBuffers)
+	defer p.workers.rows.buffers.Put(buffers)
+	for i := range p.rows.shards {
+		rows, err := p.rows.load(p.of, i, buffers)
+		if err != nil {
+			return err
+		}
+		p.of.Compute(func() { add(i, rows) })
+	}
+	return nil
+}
 
 const (
 	// OverflowLoss is reported as the loss at a point where the sums overflow, so that the solver rejects the
 	// point. It is small enough to be summed over all workers.
 	OverflowLoss = math.MaxFloat64 / (1 << 20)
-	// maxGradientNorm bounds a range's part of a gradient for the same reason.
+	// maxGradientNorm bounds a worker's gradient for the same reason.
 	maxGradientNorm = math.MaxFloat32 / (1 << 20)
 )
 
-// Round sets the parts and the loss of a contribution from the Sums of a pass, and reports whether these are small
-// enough. Otherwise the parts are zeros, and the ranges should get OverflowLoss.
-func (w *SparseWorkers) Round(c *Contribution, sums []float64, loss float64) (finite bool) {
-	defer w.sums.Put(sums) // roundedPart has cleared it
-	keys := cmp.Or(c.partition, w.all)
-	c.Pool = &w.parts
-	finite = math.Abs(loss) < OverflowLoss
-	for i := range keys.offsets {
-		part := keys.roundedPart(i, sums, w.parts.Get)
-		finite = finite && linalg.SumSquares(part) < maxGradientNorm*maxGradientNorm
-		c.Parts = append(c.Parts, part)
+// Finish ends the pass, and returns its contribution without scalars. sums are slot-major, and are rounded to float32.
+// extra, which may be empty, goes to the last range alone, after the scalars. Both come from SparseWorkers.Sums.
+// If the sums are too large, the contribution has zeros, and the ranges should get OverflowLoss.
+func (p *SparsePass) Finish(rows int64, loss float64, sums, extra []float64) (c *Contribution, finite bool) {
+	w := p.workers
+	if !p.shared {
+		w.floats.Put(p.State)
 	}
+	values := w.floats.Get(len(sums))
+	const cachedSums = 1 << 12
+	for at := 0; at < len(sums); at += cachedSums {
+		some := sums[at:min(len(sums), at+cachedSums)]
+		linalg.Round(values[at:at+len(some)], some)
+		clear(some)
+	}
+	w.sums.Put(sums)
+	finite = math.Abs(loss) < OverflowLoss && linalg.SumSquares(values) < maxGradientNorm*maxGradientNorm
 	if !finite {
 		loss = OverflowLoss
-		for _, part := range c.Parts {
-			clear(part)
-		}
+		clear(values)
 	}
-	c.Loss = min(OverflowLoss, w.Plan.Scaling.RawLoss(loss))
-	return finite
+	slots := max(1, len(sums)/max(1, p.set.count()*w.Plan.Width))
+	return &Contribution{Parts: make([][]float32, len(w.Plan.Ranges)), Rows: rows, Loss: min(OverflowLoss, w.Plan.Scaling.RawLoss(loss)),
+		sparse: &sparseSums{columnValues{p.set, w.Plan.Width, slots, values}, extra, w}}, finite
+}
+
+// sparseSums are the sums of a team in a pass.
+type sparseSums struct {
+	columnValues
+	extra   []float64
+	workers *SparseWorkers
+}
+
+func (s *sparseSums) add(other *sparseSums) {
+	s.columnValues.add(&other.columnValues, &s.workers.floats)
+	linalg.AddScaled(s.extra, other.extra, 1)
+	other.freeExtra()
+}
+
+func (s *sparseSums) freeExtra() {
+	clear(s.extra)
+	s.workers.sums.Put(s.extra)
+}
+
+// moveTo puts the sums into the parts of a contribution, around its scalars, and returns their keys.
+func (s *sparseSums) moveTo(c *Contribution) *ColumnPartition {
+	w := s.workers
+	last := w.pushed[c.team]
+	if !slices.Equal(last.set, s.set) {
+		last = pushedKeys{s.set, w.rows.keysOf(s.set, w.current)}
+		w.pushed[c.team] = last
+	}
+	for i, scalars := range c.Parts {
+		var extra []float64
+		if i == len(c.Parts)-1 {
+			extra = s.extra
+		}
+		lo, hi := last.keys.at[i], last.keys.at[i+1]
+		part := w.parts.Get((hi-lo)*s.slots + len(scalars) + 2*len(extra))[:0]
+		for slot := range s.slots {
+			part = append(part, s.slot(slot)[lo:hi]...)
+		}
+		c.Parts[i] = linalg.AppendWords(append(part, scalars...), extra)
+	}
+	c.Pool, c.sparse = &w.parts, nil
+	w.floats.Put(s.values)
+	s.freeExtra()
+	return last.keys
 }

@@ -34,6 +34,14 @@ func (c *phaseTimer) start() {
 	}
 }
 
+// read returns the current time, or the zero time if nothing is measured.
+func (c *phaseTimer) read() (now time.Time) {
+	if c.now != nil {
+		now = c.now()
+	}
+	return now
+}
+
 // lap adds the time since the last lap to a phase.
 func (c *phaseTimer) lap(p timePhase) {
 	if c.now == nil {

@@ -95,7 +95,7 @@ func decodeHeartbeat(h *parleyv1.Heartbeat) map[param.JobID]coordinator.NodeProg
 
 func decodeWorker(w *parleyv1.WorkerStatus) coordinator.WorkerStatus {
 	return coordinator.WorkerStatus{Worker: param.Worker(w.GetWorker()), Term: param.Term(w.GetTerm()), Round: param.Round(w.GetRound()),
-		Waiting: w.GetWaiting(), Ticks: w.GetTicks(), Spent: rpc.FromSpent(w.GetSpent())}
+		Waiting: w.GetWaiting(), Ticks: w.GetTicks(), Spent: rpc.FromSpent(w.GetSpent()), Busy: time.Duration(w.GetBusy())}
 }
 
 func decodeRange(r *parleyv1.RangeStatus) coordinator.RangeStatus {
@@ -130,7 +130,7 @@ func decodeProbed(m *parleyv1.Probed) coordinator.ProbeStorageResponse {
 	for _, f := range m.GetFound() {
 		var x checkpointExtra
 		json.Unmarshal(f.GetExtra(), &x) // a checkpoint may have none
-		p.Found = append(p.Found, coordinator.FoundCheckpoint{Checkpoint: decodeName(f.GetName()), PlanHash: f.GetPlanHash(), Scores: x.Scores,
+		p.Found = append(p.Found, coordinator.FoundCheckpoint{Ranges: int(f.GetRanges()), Checkpoint: decodeName(f.GetName()), PlanHash: f.GetPlanHash(), Scores: x.Scores,
 			Stream: x.Stream, Head: unpackManifest(x.Head), Optional: f.GetOptional(),
 			Spec: f.GetSpec(), DataHash: f.GetDataHash(), Keys: param.Key(f.GetKeys()), Rounds: param.Round(f.GetRounds())})
 	}

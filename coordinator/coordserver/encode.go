@@ -27,7 +27,7 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		m.Body, fill = &parleyv1.CoordinatorMessage_Scan{Scan: s}, func() { s.Train, s.Test = sharedScan(o.Scan.Train), sharedScan(o.Scan.Test) }
 	case o.Fit != nil:
 		f := &parleyv1.Fit{Job: id, Spec: spec(), Units: mapped(o.Fit, encodeUnit), Pass: r.pass, Trainers: r.machine.Placement().TrainerAddresses()}
-		f.Merge = len(f.Trainers) > 1
+		f.Merge, f.Results = len(f.Trainers) > 1, o.Inputs
 		if o.Task != nil {
 			f.State, f.Results = o.Task.State, o.Task.Results
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -155,6 +156,9 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 	x.member = coordinator.Member{Node: param.NodeID(hello.GetNode()), Bind: hello.GetBind(),
 		Trainer: slices.Contains(x.roles, "trainer"), Server: slices.Contains(x.roles, "ps"),
 		Home: hello.GetNode() == string(s.config.Node), OtherRules: hello.GetRules() != job.RunRules}
+	if cores := hello.GetCores(); cores > 0 && cores <= math.MaxInt32 { // not NaN, which would upset the placement
+		x.member.Cores = cores
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.shuttingDownLocked() {

@@ -216,6 +216,9 @@ func (a *inferredColumnStats) categoryStats() coltype.CategoryStats {
 }
 
 func (d *categoryCounts) describe(dst *coltype.CategoryStats) {
+	dst.Distinct += d.singles.Distinct
+	dst.Bytes += d.singles.Bytes
+	dst.Words += d.singles.Words
 	for id, rows := range d.counts {
 		name := d.names.Key(id)
 		dst.Add(name, int64(len(name)), rows)

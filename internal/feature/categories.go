@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 	"parley/internal/rows/dictionary"
 )
 
@@ -16,7 +17,12 @@ type categoryCounts struct {
 	full   bool
 	names  dictionary.Dictionary
 	counts []int64 // by id in names
+	// singles describes further categories, which occur once and whose names were dropped (ReduceCategories).
+	singles coltype.CategoryStats
 }
+
+// distinct returns the number of categories, including the singles.
+func (d *categoryCounts) distinct() int { return len(d.counts) + int(d.singles.Distinct) }
 
 func newCategoryCounts(limit int) categoryCounts {
 	return categoryCounts{limit: limit, room: math.MaxInt64}
@@ -44,7 +50,7 @@ func (d *categoryCounts) id(name []byte) int {
 // admit gives a count to the name that has just been added, unless that makes d full.
 func (d *categoryCounts) admit(name []byte) bool {
 	d.room -= int64(len(name))
-	if len(d.counts) == d.limit || d.room < 0 {
+	if d.distinct() >= d.limit || d.room < 0 {
 		d.forget()
 		return false
 	}

@@ -172,6 +172,7 @@ func (b *fittedFeature) choose(d *categoryCounts, parts int, minCount int64) {
 	var kept dictionary.Dictionary // often a small part of d, so it is sorted by itself
 	var frequent []byte
 	most := int64(0)
+	b.Other = b.Other || d.singles.Distinct > 0
 	for id, n := range d.counts {
 		if n < minCount {
 			b.Other = true

@@ -110,10 +110,11 @@ func (f *Fit) AllRows() *Fit {
 // training rows have very many, a few more would not change the column's type, so their description is enough.
 func (a *inferredColumnStats) describeBoth(train, held *inferredColumnStats) {
 	const mostCopied = 10_000
-	if train.values.full || len(train.values.counts) > mostCopied {
+	if train.values.full || train.values.distinct() > mostCopied {
 		a.described = new(train.categoryStats())
 		return
 	}
+	a.values.singles = held.values.singles
 	for _, d := range []*categoryCounts{&train.values, &held.values} {
 		for id, n := range d.counts {
 			a.values.add(d.names.Key(id), n)

@@ -96,7 +96,7 @@ func (t *Transform) MarshalJSON() ([]byte, error) {
 	if t.events != nil {
 		users, items = t.events.Users.Strings(), t.events.Items.Strings()
 	}
-	head, err := json.Marshal(transformHead{t.config.Rules, t.sparse, t.config, t.fitted, t.classes, users, items})
+	head, err := marshalHead(transformHead{t.config.Rules, t.sparse, t.config, t.fitted, t.classes, users, items})
 	if err != nil {
 		return nil, err
 	}
@@ -120,15 +120,14 @@ func cutTerms(data []byte) (*text.Vectorizer, []byte) {
 
 // UnmarshalJSON is the inverse of MarshalJSON. Its error is Corrupt if the Transform is inconsistent.
 func (t *Transform) UnmarshalJSON(data []byte) error {
-	var j transformJSON
-	j.Terms, data = cutTerms(data)
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&j); err != nil {
-		return param.Errorf(param.Corrupt, "read features: %v", err)
+	terms, data := cutTerms(data)
+	lists, short := cutLongLists(data)
+	j, err := decodeTransform(short, terms)
+	if lists != nil && (err != nil || !restoreLongLists(j.Blocks, lists)) {
+		j, err = decodeTransform(data, terms)
 	}
-	if _, err := d.Token(); err != io.EOF {
-		return param.Errorf(param.Corrupt, "read features: unexpected data after the end")
+	if err != nil {
+		return err
 	}
 	read := Transform{config: j.Recipe, sparse: j.Sparse, fitted: j.Blocks, classes: j.Classes, terms: j.Terms, columns: j.Columns}
 	read.config.Rules = j.Version
@@ -142,6 +141,20 @@ func (t *Transform) UnmarshalJSON(data []byte) error {
 	}
 	*t = read
 	return nil
+}
+
+// decodeTransform parses the JSON of a Transform. terms are those that were cut from it, or nil.
+func decodeTransform(data []byte, terms *text.Vectorizer) (j transformJSON, err error) {
+	j.Terms = terms
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&j); err != nil {
+		return j, param.Errorf(param.Corrupt, "read features: %v", err)
+	}
+	if _, err := d.Token(); err != io.EOF {
+		return j, param.Errorf(param.Corrupt, "read features: unexpected data after the end")
+	}
+	return j, nil
 }
 
 // check validates a decoded Transform, and lays out its columns.

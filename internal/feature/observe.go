@@ -199,7 +199,7 @@ func (f *Fit) Frequencies(t *Transform, top, longest int) (all []Frequencies) {
 }
 
 func (d *categoryCounts) frequencies(name string, top, longest int) Frequencies {
-	out := Frequencies{Name: name}
+	out := Frequencies{Name: name, Rows: d.singles.Distinct}
 	for id, n := range d.counts {
 		out.Rows += n
 		if string(d.names.Key(id)) == missing {

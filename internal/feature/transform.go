@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/rows/dictionary"
 	"parley/internal/text"
@@ -118,7 +119,7 @@ func (t *Transform) layOut(paths []string) error {
 		t.columns = int64(t.events.Items.Len())
 		return nil
 	}
-	total := int64(0)
+	total, categorical := int64(0), []int(nil)
 	for i := range t.fitted {
 		b, f := &t.fitted[i], &t.config.Features[i]
 		if t.config.HashBits > 0 {
@@ -134,7 +135,14 @@ func (t *Transform) layOut(paths []string) error {
 			return param.Errorf(param.Invalid, "%s: more than %d columns so far: raise min_count, or set data.hash", where, MaxColumns)
 		}
 		if len(f.Parts) > 0 {
-			t.indexCategories(i)
+			categorical = append(categorical, i)
+		}
+	}
+	const nanosecondsPerCategory = 100
+	parallel.Do(len(categorical), int(total)*nanosecondsPerCategory, func(i int) { t.indexCategories(categorical[i]) })
+	for _, i := range categorical {
+		if t.config.Rules.Has(compat.AveragedUnseen) {
+			t.prepareAverages(i)
 		}
 	}
 	t.firstTerm = uint32(total)
@@ -163,9 +171,6 @@ func (t *Transform) indexCategories(i int) {
 	b.byTimePart = b.columnsOf(f)
 	if t.config.Rules.Has(compat.BooleanDigits) {
 		b.aliasBooleans(f)
-	}
-	if t.config.Rules.Has(compat.AveragedUnseen) {
-		t.prepareAverages(i)
 	}
 }
 

@@ -115,7 +115,7 @@ func (d *categoryCounts) exceedsTrees(minCount int64) bool {
 	if d == nil || len(d.counts) <= maxTreeCategories {
 		return false
 	}
-	var cut, rows int64
+	cut, rows := int64(0), d.singles.Distinct
 	for i, n := range slices.Sorted(slices.Values(d.counts)) {
 		rows += n
 		if i < len(d.counts)-maxTreeCategories && n >= max(recurring, minCount) {

@@ -121,6 +121,8 @@ func (n *unseenCategoryStats) notable(share float64) bool {
 // unseenCategoriesOf counts the test rows whose category is known neither from training nor to the earlier model of a
 // warm start, which b includes.
 func unseenCategoriesOf(b *fittedFeature, train, test *categoryCounts) (n unseenCategoryStats) {
+	n.trained, n.once = train.singles.Distinct, train.singles.Distinct
+	n.rows, n.unseen = test.singles.Distinct, test.singles.Distinct // no other row has them
 	for _, rows := range train.counts {
 		n.trained += rows
 		n.once += int64(bit(rows == 1))

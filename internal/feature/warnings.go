@@ -57,7 +57,7 @@ func (f *Fit) CategoryWarnings(t *Transform) (all []param.Warning) {
 // similar returns the first two categories that differ only in case, in surrounding blanks, or in the spelling
 // of a boolean or an integer, quoted. It is nil for a large dictionary, where ids do so by chance.
 func (d *categoryCounts) similar() []string {
-	if d == nil || len(d.counts) > 10_000 {
+	if d == nil || d.distinct() > 10_000 {
 		return nil
 	}
 	seen := map[string]string{}

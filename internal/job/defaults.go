@@ -138,6 +138,7 @@ func (d *decoder) defaultRun(j *Job) {
 	}
 	// Where a round is one gradient step, run.batch and run.workers together are the batch size.
 	j.AutoWorkers = !d.given("run.workers") && (!d.given("run.batch") || j.TakesLocalSteps())
+	j.AutoRanges = !d.given("run.ranges") && !j.IsStream()
 	if r.Consistency == "ssp" && !d.given("run.staleness") {
 		r.Staleness = 4
 	}

@@ -22,6 +22,8 @@ type Resolved struct {
 	// AutoWorkers says that run.workers is the default for small data, and grows with larger data.
 	AutoWorkers bool        `json:"auto_workers,omitempty" jsonschema:"-"`
 	AutoTopics  *AutoTopics `json:"auto_topics,omitempty" jsonschema:"-"`
+	// AutoRanges says that run.ranges is the default, which may grow with the number of servers.
+	AutoRanges bool `json:"auto_ranges,omitempty" jsonschema:"-"`
 	// Task is what the job does instead of training, nil for a job that trains.
 	Task *Task `json:"task,omitempty" jsonschema:"-"`
 	// AutoHash says that data.hash is the default of a stream. It is dropped if all features are numeric.
@@ -106,7 +108,7 @@ func isDerived(path string, value *yamlNode) bool {
 	if path == "run.solver" { // solver: lbfgs is scikit-learn's parameter, and gets a suggestion
 		return value.shape == mapping
 	}
-	return slices.Contains([]string{"auto_workers", "auto_topics", "data.text.limits_from", "data.text.auto_limits",
+	return slices.Contains([]string{"auto_workers", "auto_ranges", "auto_topics", "data.text.limits_from", "data.text.auto_limits",
 		"data.text.min_terms", "run.rules", "model.raw_penalty", "optimizer.damping", "ignored_keys"}, path)
 }
 

@@ -225,13 +225,20 @@ func (p *Plan) permutation(epoch int) []param.ShardID {
 	return order
 }
 
-// Pass returns the data shards of a worker's contribution to a full-batch method,
-// all that it ever reads. Over all workers each shard comes once.
+// Pass returns the data shards of a worker's contribution to a full-batch method, all that it ever reads. Over all
+// workers each shard comes once. They are consecutive, so that the trainer that has scanned them can run the worker
+// without fetching rows.
 func (p *Plan) Pass(w param.Worker) (ids []param.ShardID) {
-	for i := int(w); i < len(p.Train.Shards); i += p.Job.Run.Workers {
+	for i := p.passStart(int(w)); i < p.passStart(int(w)+1); i++ {
 		ids = append(ids, param.ShardID(i))
 	}
 	return ids
+}
+
+// passStart returns the first shard of Pass(w). With fewer shards than workers, the first workers have one each.
+func (p *Plan) passStart(w int) int {
+	shards := len(p.Train.Shards)
+	return min(shards, w*shards/min(max(1, shards), p.Job.Run.Workers))
 }
 
 // Bias returns the first key of the tail: the bias, or the later layers of a network.

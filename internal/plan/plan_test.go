@@ -260,7 +260,7 @@ func TestMeasuredRuns(t *testing.T) {
 	p := &Plan{Job: j, Train: m, TrainRows: m.Rows}
 	runs := p.Measured(Unit{Set: SetTrain}, m)
 	for i, r := range runs[:UnitShards] {
-		if s := m.Shards[2*i]; r.ID != s.ID || r.Rows != s.Rows/16 || r.FirstRow < s.FirstRow || r.FirstRow+r.Rows > s.FirstRow+s.Rows {
+		if s := m.Shards[i]; r.ID != s.ID || r.Rows != s.Rows/16 || r.FirstRow < s.FirstRow || r.FirstRow+r.Rows > s.FirstRow+s.Rows {
 			t.Errorf("shard %v has the run %v", s, r)
 		}
 	}

@@ -43,6 +43,9 @@ func (p *Plan) RowsOf(set Set) Set {
 // SetSplit are the units of the training data while the boundaries of data.split are searched.
 const SetSplit Set = "split"
 
+// SetCategories are the units that merge the counts of categories, one for each of datastats.Partitions.
+const SetCategories Set = "categories"
+
 // SetSample is the one unit that computes the statistics of the training data, and SetBaseline the one that
 // completes Manifest.Baseline. Each reads a sample, on a trainer of its own if there are two.
 const (
@@ -95,8 +98,14 @@ func (p *Plan) EvaluationUnits(set Set, m *Manifest) int {
 	if p.Job.Model.About().PartsOnWorkers {
 		return workers
 	}
+	if p.Job.Method().FullBatch() {
+		return min(workers, len(m.Shards)) * p.unitsOfPass()
+	}
 	return len(m.Shards)/(workers*UnitShards)*workers + min(workers, len(m.Shards)%(workers*UnitShards))
 }
+
+// unitsOfPass returns into how many evaluation units a worker's Pass is divided.
+func (p *Plan) unitsOfPass() int { return Units(max(1, len(p.Train.Shards)/p.Job.Run.Workers)) }
 
 // WorkerOf returns the worker that trains on the shards of an evaluation unit, if there is only one.
 func (p *Plan) WorkerOf(u Unit) (w param.Worker, ok bool) {
@@ -110,12 +119,12 @@ func (p *Plan) evaluationShards(u Unit, m *Manifest) (shards []Shard) {
 		return u.Shards(m)
 	}
 	workers := p.Job.Run.Workers
+	if p.Job.Method().FullBatch() {
+		own, part, parts := m.Shards[p.passStart(int(w)):p.passStart(int(w)+1)], u.Number/workers, p.unitsOfPass()
+		return own[len(own)*min(part, parts)/parts : len(own)*min(part+1, parts)/parts]
+	}
 	for i := int(w) + u.Number/workers*workers*UnitShards; i < len(m.Shards) && len(shards) < UnitShards; i += workers {
-		if p.Job.Method().FullBatch() {
-			shards = append(shards, m.Shards[i])
-		} else {
-			shards = append(shards, m.Shards[p.firstPermutation()[i]])
-		}
+		shards = append(shards, m.Shards[p.firstPermutation()[i]])
 	}
 	slices.SortFunc(shards, func(a, b Shard) int { return cmp.Compare(a.ID, b.ID) })
 	return shards

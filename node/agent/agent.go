@@ -40,7 +40,8 @@ type Config struct {
 	Roles   []string
 	Bind    string // as other nodes dial it
 	Version string
-	DataDir string // for models and temporary files
+	Cores   float64 // that the node may use
+	DataDir string  // for models and temporary files
 	Network rpc.Network
 	Ranges  *psserver.Server
 	Library *DatasetCache // shared by the agents of a process
@@ -239,7 +240,7 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	defer s.close(cancel)
 	defer a.inSession.Store(false)
 	s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
-		Node: string(a.config.Node), Label: a.config.Label, Roles: roles, Bind: a.config.Bind, Version: a.config.Version,
+		Node: string(a.config.Node), Label: a.config.Label, Roles: roles, Bind: a.config.Bind, Version: a.config.Version, Cores: a.config.Cores,
 		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, Holds: a.adoptedBy(s)}}})
 	s.group.Go(func() { cancel(s.send(ctx)) })
 	s.group.Go(func() { cancel(s.heartbeats(ctx, address)) })

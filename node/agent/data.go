@@ -205,6 +205,9 @@ func (w *jobData) runUnits(m *parleyv1.Fit) error {
 	if err != nil {
 		return err
 	}
+	if units := m.GetUnits(); len(units) > 0 && plan.Set(units[0].GetSet()) == plan.SetCategories {
+		return w.mergeCategories(m)
+	}
 	if j.Task != nil && j.Task.NoRows {
 		return w.runTask(j, m)
 	}
@@ -253,6 +256,21 @@ func (w *jobData) fitUnits(j *job.Job, m *parleyv1.Fit) error {
 		}
 		result, bad, err := data.FitEncoded(ctx, numbers, limit)
 		return result, bad, wrap("data."+string(set), err)
+	})
+}
+
+// mergeCategories runs units of plan.SetCategories.
+func (w *jobData) mergeCategories(m *parleyv1.Fit) error {
+	if len(m.GetResults()) != len(m.GetUnits()) {
+		return param.Errorf(param.Invalid, "got %d partitions of the categories for %d units", len(m.GetResults()), len(m.GetUnits()))
+	}
+	inputs := map[int][]byte{}
+	for i, u := range m.GetUnits() {
+		inputs[int(u.GetNumber())] = m.GetResults()[i]
+	}
+	return w.eachUnit(m.GetUnits(), func(_ context.Context, u plan.Unit) ([]byte, any, error) {
+		result, err := datastats.Reduce(inputs[u.Number])
+		return result, nil, wrap("data.train", err)
 	})
 }
 

@@ -18,6 +18,11 @@ import (
 
 // session is one registration with a coordinator.
 type session struct {
+	// memory is the last measurement for a heartbeat.
+	memory struct {
+		used, limit int64
+		measured    time.Time
+	}
 	agent   *Agent
 	stream  grpc.BidiStreamingClient[parleyv1.AgentMessage, parleyv1.CoordinatorMessage]
 	out     *rpc.Queue[*parleyv1.AgentMessage]
@@ -168,6 +173,9 @@ func (s *session) requeueUnacked() {
 	}
 }
 
+// memoryEvery is how often heartbeats measure the node's memory, which takes reading several files.
+const memoryEvery = 900 * time.Millisecond
+
 // maxReportedMissing bounds the workers that a heartbeat lists as missing from a round. They are only displayed.
 const maxReportedMissing = 32
 
@@ -176,9 +184,11 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 	if why := s.agent.config.Store; why != nil {
 		h.Store = why()
 	}
-	if memory := s.agent.config.Memory; memory != nil {
-		h.Memory, h.MemoryLimit = memory()
+	if memory := s.agent.config.Memory; memory != nil && time.Since(s.memory.measured) >= memoryEvery {
+		s.memory.used, s.memory.limit = memory()
+		s.memory.measured = time.Now()
 	}
+	h.Memory, h.MemoryLimit = s.memory.used, s.memory.limit
 	if resources := s.agent.config.Resources; resources != nil {
 		h.Resources = resources()
 	}
@@ -203,7 +213,7 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 		}
 		for _, x := range w.status() {
 			h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Job: string(w.id), Worker: uint32(x.Worker), Term: uint64(x.Term),
-				Round: uint64(x.Round), Waiting: x.Waiting, Ticks: x.Ticks, Spent: rpc.Spent(x.Spent)})
+				Round: uint64(x.Round), Waiting: x.Waiting, Ticks: x.Ticks, Spent: rpc.Spent(x.Spent), Busy: int64(x.Busy)})
 		}
 	}
 	return h

@@ -201,6 +201,7 @@ type Collector struct {
 	aside []coltype.Decision // about columns that were not read
 	made  *feature.Transform // by Train; nil before, and for bare rows
 
+	detached  detachedCategories
 	languages []string // as in plan.Manifest
 
 	folds *plan.Folds // nil without data.split
@@ -223,13 +224,21 @@ func New(set plan.Set, s feature.Spec, m *plan.Manifest) (*Collector, error) {
 	return f, nil
 }
 
-// total returns the sum of the parts. It takes kilobytes for each column, so it is not made by New,
+// sum returns the sum of the parts so far. It takes kilobytes for each column, so it is not made by New,
 // which the coordinator calls while it holds its lock.
-func (f *Collector) total() *feature.Fit {
+func (f *Collector) sum() *feature.Fit {
 	if f.fit == nil {
 		f.fit = f.plan.NewFit()
 	}
 	return f.fit
+}
+
+// total returns the sum of all parts.
+func (f *Collector) total() *feature.Fit {
+	if f.detached.bytes > 0 { // the features would silently lack these categories
+		panic("datastats: Partitions was not called after Decode")
+	}
+	return f.sum()
 }
 
 // Limit returns how many bad rows are worth describing.
@@ -242,9 +251,12 @@ func allowed(s feature.Spec) int64 {
 	return s.Quality.MaxBadRows
 }
 
-// Decode adds a part that came over the wire.
+// Decode adds a part that came over the wire. Call Partitions after the last.
 func (f *Collector) Decode(fit []byte, bad []plan.BadRow) (err error) {
 	part := &UnitStats{Bad: bad}
+	if fit, err = f.keepPartitions(fit); err != nil {
+		return err
+	}
 	if f.folds != nil {
 		if part.Split, fit, err = decodeSplit(fit); err != nil {
 			return err
@@ -253,12 +265,17 @@ func (f *Collector) Decode(fit []byte, bad []plan.BadRow) (err error) {
 	if part.Fit, err = f.plan.DecodeFit(fit); err != nil {
 		return err
 	}
-	return f.Add(part)
+	return f.add(part)
 }
 
 // Add adds a part.
 func (f *Collector) Add(p *UnitStats) error {
-	if err := f.total().Merge(p.Fit); err != nil {
+	f.detached.local = true
+	return f.add(p)
+}
+
+func (f *Collector) add(p *UnitStats) error {
+	if err := f.sum().Merge(p.Fit); err != nil {
 		return err
 	}
 	if f.folds != nil {

@@ -94,22 +94,22 @@ var methods = []Method{
 	// The method quasi_newton trains these jobs. This entry has their defaults, and the rounds and ranges of their
 	// checkpoints from releases up to 0.3.0.
 	optimizer(Method{Name: "lbfgs", Epochs: 500, Tolerance: 1e-6, AlignKeys: 16}),
-	optimizer(Method{Name: "newton", Epochs: 500, Tolerance: 1e-6, AlignKeys: 256}),
+	optimizer(Method{Name: "newton", ValuesPerColumn: 0.5, Epochs: 500, Tolerance: 1e-6, AlignKeys: 256}),
 	// A sweep takes a pass for each group of columns.
 	optimizer(Method{Name: "gibbs", Epochs: 10_000, Stochastic: true, SelfTuning: true, AlignColumns: 16}),
 	optimizer(Method{Name: "stagewise", Epochs: 500, Tolerance: 1e-6, SelfTuning: true, AlignColumns: 16}),
 	// It is the default where the exact Hessian is too large. Its ranges are aligned as param.PathSettings says.
-	{Name: "quasi_newton", Optimizer: true, Dense: true, Rounds: 5, Epochs: 500, Loss: "training loss", LossMetric: "loss"},
+	{Name: "quasi_newton", ValuesPerColumn: 0.5, Optimizer: true, Dense: true, Rounds: 5, Epochs: 500, Loss: "training loss", LossMetric: "loss"},
 	// model.inference selects it, in place of newton. All its parameters are in one range.
 	{Name: "irls", Optimizer: true, Unscaled: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6,
 		AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss"},
 
-	{Name: "additive", Optimizer: true, Rounds: 1, Tolerance: 1e-3, AlignKeys: 1 << 30, Loss: "training loss", LossMetric: "loss"}, // it has one range
-	{Name: "boosting", Rounds: 1, RawRows: true, ReadsOnce: true, Validates: true, Loss: "training loss", LossMetric: "loss"},      // see job.ResolvedRun.Rounds
-	{Name: "lanczos", Rounds: 3, AlignColumns: 256, Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
+	{Name: "additive", ValuesPerColumn: 1, Optimizer: true, Rounds: 1, Tolerance: 1e-3, AlignKeys: 1 << 30, Loss: "training loss", LossMetric: "loss"}, // it has one range
+	{Name: "boosting", Rounds: 1, RawRows: true, ReadsOnce: true, Validates: true, Loss: "training loss", LossMetric: "loss"},                          // see job.ResolvedRun.Rounds
+	{Name: "lanczos", ValuesPerColumn: 4, Rounds: 3, AlignColumns: 256, Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
 	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss", StreamBatch: BatchGrowth{Min: 32, Divisor: 128}},
 	{Name: "als", Rounds: 3, RawRows: true, ReadsOnce: true, AlignColumns: 16, Loss: "training loss", LossMetric: "loss", LossHasPenalty: true},
-	{Name: "hals", Rounds: 1, AlignColumns: 64, Loss: "training loss", LossMetric: "loss"},
+	{Name: "hals", ValuesPerColumn: 4, Rounds: 1, AlignColumns: 64, Loss: "training loss", LossMetric: "loss"},
 }
 
 // optimizer completes the entry of a full-batch optimizer. Its epochs have one round for the

@@ -30,6 +30,11 @@ type Method struct {
 	Epochs, Workers int
 	Tolerance       float64
 
+	// ValuesPerColumn is set for a full-batch method that learns the same with any number of workers, and so gets many
+	// by default. A worker's sums cost time for each column of the model, so it must have at least this many nonzeros
+	// for each.
+	ValuesPerColumn float64
+
 	// AlignKeys or AlignColumns says at multiples of how many parameters, or columns, the ranges
 	// of a full-batch method begin. Servers sum over blocks of this size, so that their sums do
 	// not depend on the number of ranges.

@@ -65,7 +65,7 @@ func MostFrequent(n, top int, count func(id int) int64, text func(id int) []byte
 	var best []entry
 	var cutoff entry // the last one that the latest truncation has kept
 	for id := range n {
-		if e := (entry{id, count(id)}); e.count > 0 && order(e, cutoff) < 0 {
+		if e := (entry{id, count(id)}); e.count > 0 && e.count >= cutoff.count && order(e, cutoff) < 0 {
 			best = append(best, e)
 		}
 		if len(best) == 2*top {

@@ -56,8 +56,10 @@ func Of(hooks kind.Hooks, p *plan.Plan) (*job.Job, []Decision) {
 	workers := chooseWorkers(&j, p)
 	j.Open, j.AutoWorkers = nil, false
 	complete, method := chooseMethod(hooks, &j, p)
-	if workers == nil && p.Job.AutoWorkers && complete.FollowsPath() {
-		workers = pathWorkers(complete, NewProblem(p))
+	if p.Job.AutoWorkers {
+		if blocks := chooseBlocks(complete, p); blocks != nil {
+			workers = blocks
+		}
 	}
 	return complete, append(method, workers...)
 }

@@ -127,3 +127,12 @@ func (p *ColumnIndex) Of(dst, columns []uint32) []uint32 {
 	}
 	return dst
 }
+
+// Find returns the rank of a column that is in range, and whether the set has it.
+func (p *ColumnIndex) Find(column uint32) (rank int, found bool) {
+	if p.words == nil {
+		return slices.BinarySearch(p.sorted, column)
+	}
+	word, bit := p.words[column>>6], uint64(1)<<(column&63)
+	return int(word.before) + bits.OnesCount64(word.present&(bit-1)), word.present&bit != 0
+}

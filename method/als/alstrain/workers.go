@@ -192,7 +192,7 @@ func (w *workers) gradients(team []*group) *trainer.Contribution {
 			c.Parts[id] = append(c.Parts[id], counts[lo:hi]...)
 		}
 	}
-	c.Append(total.fields().Append(nil), nil)
+	c.Append(total.fields().Append(nil))
 	for _, g := range team {
 		c.Rows += g.rows
 	}

@@ -12,7 +12,7 @@ import (
 // nonzeros outside the head.
 type packedGram []float64
 
-func newPackedGram(n int) packedGram { return make(packedGram, (n+2)*(n+3)/2) }
+func packedGramSize(n int) int { return (n + 2) * (n + 3) / 2 }
 
 func (g packedGram) row(i int) []float64 { return g[i*(i+1)/2:][:i+1] }
 

@@ -23,7 +23,7 @@ type headSolver struct {
 }
 
 func newHeadSolver(n, outputs int) *headSolver {
-	h := &headSolver{n: n, damping: jitter, gram: newPackedGram(n), shares: make([]float64, n), solution: make([]float64, 1+n*outputs)}
+	h := &headSolver{n: n, damping: jitter, gram: make(packedGram, packedGramSize(n)), shares: make([]float64, n), solution: make([]float64, 1+n*outputs)}
 	if outputs > 1 {
 		h.damping = classDamping
 	}

@@ -15,6 +15,7 @@ import (
 type pass struct {
 	*workers
 	*passSums
+	weights []float32 // the trial weights of the worker's columns, and then the biases
 	// sums has the gradient. If task.refresh is set, each column's curvature-weighted sums of values and of squared
 	// values follow.
 	sums    []float64
@@ -31,12 +32,18 @@ type pass struct {
 	gradients, hessians  []float64 // one element for each selected row and output
 }
 
-func (w *workers) newPass(worker param.Worker) *pass {
+// newPass begins a pass at the given weights. place returns the number that a column has in the worker's rows.
+func (w *workers) newPass(worker param.Worker, weights []float32, place func(column uint32) (int, bool)) *pass {
 	m := w.method
-	p := &pass{workers: w, passSums: newPassSums(m.Outputs), sums: w.Sums(len(w.weights) * w.task.pushed())}
+	p := &pass{workers: w, passSums: newPassSums(m.Outputs), weights: weights, sums: w.Sums(len(weights) * w.task.pushed())}
 	p.classes = w.Plan.Train.LabelValues()
 	if w.task.refresh {
-		p.sampler = gramSampler{gram: newPackedGram(len(m.Head)), n: len(m.Head), places: w.head}
+		p.sampler = gramSampler{gram: w.Sums(packedGramSize(len(m.Head))), n: len(m.Head), places: make([]int16, len(weights)/m.Outputs)}
+		for i, column := range m.Head {
+			if at, used := place(column); used {
+				p.sampler.places[at] = int16(i + 1)
+			}
+		}
 	}
 	if worker == 0 {
 		copy(p.trial[:], w.totals)
@@ -200,12 +207,12 @@ func (p *pass) complete() {
 
 // contribution rounds the sums to float32 for pushing. If they overflow, it reports the loss trainer.OverflowLoss,
 // which makes the ranges reject the step and backtrack.
-func (p *pass) contribution() *trainer.Contribution {
+func (p *pass) contribution(own *trainer.SparsePass) *trainer.Contribution {
 	p.complete()
-	c := &trainer.Contribution{Rows: p.rows}
-	if !p.Round(c, p.sums, p.loss) {
+	c, finite := own.Finish(p.rows, p.loss, p.sums, p.sampler.gram)
+	if !finite {
 		p.loss = trainer.OverflowLoss
 	}
-	c.Append(p.fields().Append(nil), p.sampler.gram)
+	c.Append(p.fields().Append(nil))
 	return c
 }

@@ -257,7 +257,7 @@ func TestSumsOfAPassWithAFold(t *testing.T) {
 			want.biasCurvature[0], want.trainedWeights[0] = want.weight, want.weight
 		}
 	}
-	p := f.newPass(1)
+	p := f.newPass(1, f.weights, everyColumn)
 	p.add(rows)
 	got, all := linalg.FromWords(nil, p.fields().Append(nil)), linalg.FromWords(nil, want.fields().Append(nil))
 	if want.clipped == 0 || p.rows != 500 || !slices.EqualFunc(got, all, func(a, b float64) bool { return near(a, b, 1e-6) }) {
@@ -277,7 +277,7 @@ func TestSampledGramMatrix(t *testing.T) {
 	const size = 100
 	rows := weighted(generate(4000, 2, 1), rand.New(rand.NewPCG(1, 2)), 1)
 	f := newFit(t, rows, "model.kind=linear", "model.l2=1")
-	want := newPackedGram(size)
+	want := make(packedGram, packedGramSize(size))
 	for i, weight := range rows.Weights {
 		x := make([]float64, allColumns)
 		for at := rows.Offsets[i]; at < rows.Offsets[i+1]; at++ {
@@ -296,7 +296,7 @@ func TestSampledGramMatrix(t *testing.T) {
 	f.task.refresh, f.weights = true, make([]float32, allColumns+1)
 	for rate, tolerance := range map[float64]float64{1e9: 1e-6, 0.3: 0.08} {
 		f.method.SampleRate = rate
-		p := f.newPass(0)
+		p := f.newPass(0, f.weights, everyColumn)
 		p.add(rows)
 		p.complete()
 		got, total := p.sampler.gram, want.row(size)[size]

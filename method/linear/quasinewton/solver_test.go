@@ -91,10 +91,7 @@ func newFit(t *testing.T, rows *batch.CSR, overrides ...string) *fit {
 // start makes new solvers, for the current settings of the method.
 func (f *fit) start() {
 	p := f.Plan
-	f.head, f.solvers = make([]int16, allColumns), nil
-	for i, column := range f.method.Head {
-		f.head[column] = int16(i + 1)
-	}
+	f.solvers = nil
 	for _, r := range p.Ranges {
 		s := newSolver(f.method, r.Span)
 		s.Begin(optim.Vectors{State: make([]float32, r.Len()*s.Slots()), Keys: r.Len(), Penalized: int(min(r.Hi, p.Penalized()) - r.Lo),
@@ -148,9 +145,12 @@ func (f *fit) gather(slot int) (weights []float32) {
 	return weights
 }
 
+// everyColumn is trainer.SparsePass.Place for a worker that has all columns.
+func everyColumn(column uint32) (int, bool) { return int(column), true }
+
 func (f *fit) pass(round param.Round) {
 	f.weights = f.gather(slotTrial)
-	p := f.newPass(0)
+	p := f.newPass(0, f.weights, everyColumn)
 	p.add(f.rows)
 	p.complete()
 	for _, s := range f.solvers {

@@ -25,7 +25,6 @@ type workers struct {
 	passes  bool      // whether this round is a pass over the rows (roundPass)
 	weights []float32 // the trial weights of the columns that this trainer's rows use, and then the biases
 	totals  []float64 // the sum of all ranges' shares, which worker 0 pushes back to them
-	head    []int16   // the head index of each column, in the form of gramSampler.places
 }
 
 // Worker implements method.Method.
@@ -48,14 +47,6 @@ func (w *workers) Read(front *trainer.Worker) (over bool, err error) {
 	w.Plan.Scaling.AddOffsets(w.weights)
 	if first := w.method.Smoothing; first > 0 {
 		w.model.(trainer.Smoother).Smooth(param.SmoothingAt(first, w.task.stage))
-	}
-	if w.task.refresh {
-		w.head = make([]int16, len(w.weights)/w.method.Outputs)
-		for i, column := range w.method.Head {
-			if at, used := w.Place(column); used {
-				w.head[at] = int16(i + 1)
-			}
-		}
 	}
 	return w.task.over, nil
 }
@@ -85,9 +76,10 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 	if !w.passes {
 		return w.Relay(a, w.totals), nil
 	}
-	p := w.newPass(a.Worker())
-	if err := w.EachShard(a, p.add); err != nil {
+	own := w.Begin(a, w.weights)
+	p := w.newPass(a.Worker(), own.State, own.Place)
+	if err := own.EachShard(p.add); err != nil {
 		return nil, err
 	}
-	return p.contribution(), nil
+	return p.contribution(own), nil
 }

@@ -421,6 +421,7 @@ type Hello struct {
 	Protocol      uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"` // that the node speaks; 0: an old build
 	Pieces        bool                   `protobuf:"varint,8,opt,name=pieces,proto3" json:"pieces,omitempty"`     // it understands Piece
 	Rules         uint32                 `protobuf:"varint,9,opt,name=rules,proto3" json:"rules,omitempty"`       // its job.RunRules; 0: a release up to 0.2.1
+	Cores         float64                `protobuf:"fixed64,20,opt,name=cores,proto3" json:"cores,omitempty"`     // that it may use, a fraction under a CPU quota; 0: unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -514,6 +515,13 @@ func (x *Hello) GetPieces() bool {
 func (x *Hello) GetRules() uint32 {
 	if x != nil {
 		return x.Rules
+	}
+	return 0
+}
+
+func (x *Hello) GetCores() float64 {
+	if x != nil {
+		return x.Cores
 	}
 	return 0
 }
@@ -874,6 +882,7 @@ type WorkerStatus struct {
 	Waiting       bool                   `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"`
 	Ticks         uint64                 `protobuf:"varint,6,opt,name=ticks,proto3" json:"ticks,omitempty"`
 	Spent         *Spent                 `protobuf:"bytes,7,opt,name=spent,proto3" json:"spent,omitempty"` // under this term
+	Busy          int64                  `protobuf:"varint,8,opt,name=busy,proto3" json:"busy,omitempty"`  // nanoseconds: see coordinator.WorkerStatus
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -955,6 +964,13 @@ func (x *WorkerStatus) GetSpent() *Spent {
 		return x.Spent
 	}
 	return nil
+}
+
+func (x *WorkerStatus) GetBusy() int64 {
+	if x != nil {
+		return x.Busy
+	}
+	return 0
 }
 
 type RangeStatus struct {
@@ -1604,6 +1620,7 @@ type Found struct {
 	DataHash      string `protobuf:"bytes,6,opt,name=data_hash,json=dataHash,proto3" json:"data_hash,omitempty"`
 	Keys          uint64 `protobuf:"varint,7,opt,name=keys,proto3" json:"keys,omitempty"`
 	Rounds        uint64 `protobuf:"varint,8,opt,name=rounds,proto3" json:"rounds,omitempty"`
+	Ranges        uint32 `protobuf:"varint,20,opt,name=ranges,proto3" json:"ranges,omitempty"` // the number of its parts
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1690,6 +1707,13 @@ func (x *Found) GetKeys() uint64 {
 func (x *Found) GetRounds() uint64 {
 	if x != nil {
 		return x.Rounds
+	}
+	return 0
+}
+
+func (x *Found) GetRanges() uint32 {
+	if x != nil {
+		return x.Ranges
 	}
 	return 0
 }
@@ -3663,7 +3687,7 @@ type Fit struct {
 	Pass          string                 `protobuf:"bytes,6,opt,name=pass,proto3" json:"pass,omitempty"`         // as in Create
 	Trainers      []string               `protobuf:"bytes,7,rep,name=trainers,proto3" json:"trainers,omitempty"` // addresses of the job's trainers, which get rows from each other
 	State         []byte                 `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`       // of a task: that of its last plan.Pass
-	Results       [][]byte               `protobuf:"bytes,9,rep,name=results,proto3" json:"results,omitempty"`   // of the units of that pass, for planning the next one
+	Results       [][]byte               `protobuf:"bytes,9,rep,name=results,proto3" json:"results,omitempty"`   // of the units of that pass, for planning the next one; or the input of each unit
 	Merge         bool                   `protobuf:"varint,10,opt,name=merge,proto3" json:"merge,omitempty"`     // the trainer may use Fitted.merged
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5436,7 +5460,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\bpromoted\x18\x13 \x01(\v2\x13.parley.v1.PromotedH\x00R\bpromoted\x12(\n" +
 	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x121\n" +
 	"\x06stream\x18( \x01(\v2\x17.parley.v1.StreamReportH\x00R\x06streamB\x06\n" +
-	"\x04body\"\xe9\x01\n" +
+	"\x04body\"\xff\x01\n" +
 	"\x05Hello\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
@@ -5446,7 +5470,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05holds\x18\x06 \x03(\v2\x12.parley.v1.HoldingR\x05holds\x12\x1a\n" +
 	"\bprotocol\x18\a \x01(\rR\bprotocol\x12\x16\n" +
 	"\x06pieces\x18\b \x01(\bR\x06pieces\x12\x14\n" +
-	"\x05rules\x18\t \x01(\rR\x05rules\"/\n" +
+	"\x05rules\x18\t \x01(\rR\x05rules\x12\x14\n" +
+	"\x05cores\x18\x14 \x01(\x01R\x05cores\"/\n" +
 	"\x05Piece\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\bR\x04last\"\x94\x01\n" +
@@ -5481,7 +5506,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04sent\x18\x05 \x01(\x01H\x00R\x04sent\x88\x01\x01\x12\x1f\n" +
 	"\breceived\x18\x06 \x01(\x01H\x01R\breceived\x88\x01\x01B\a\n" +
 	"\x05_sentB\v\n" +
-	"\t_received\"\xba\x01\n" +
+	"\t_received\"\xce\x01\n" +
 	"\fWorkerStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\rR\x06worker\x12\x12\n" +
@@ -5489,7 +5514,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05round\x18\x04 \x01(\x04R\x05round\x12\x18\n" +
 	"\awaiting\x18\x05 \x01(\bR\awaiting\x12\x14\n" +
 	"\x05ticks\x18\x06 \x01(\x04R\x05ticks\x12&\n" +
-	"\x05spent\x18\a \x01(\v2\x10.parley.v1.SpentR\x05spent\"\xc8\x02\n" +
+	"\x05spent\x18\a \x01(\v2\x10.parley.v1.SpentR\x05spent\x12\x12\n" +
+	"\x04busy\x18\b \x01(\x03R\x04busy\"\xc8\x02\n" +
 	"\vRangeStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05range\x18\x02 \x01(\rR\x05range\x12\x18\n" +
@@ -5542,7 +5568,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05found\x18\x02 \x03(\v2\x10.parley.v1.FoundR\x05found\x12\x18\n" +
 	"\adamaged\x18\x03 \x03(\tR\adamaged\x12&\n" +
 	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x1a\n" +
-	"\bversions\x18\x05 \x01(\fR\bversions\"\xe2\x01\n" +
+	"\bversions\x18\x05 \x01(\fR\bversions\"\xfa\x01\n" +
 	"\x05Found\x12-\n" +
 	"\x04name\x18\x01 \x01(\v2\x19.parley.v1.CheckpointNameR\x04name\x12\x1b\n" +
 	"\tplan_hash\x18\x02 \x01(\tR\bplanHash\x12\x14\n" +
@@ -5551,7 +5577,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04spec\x18\x05 \x01(\fR\x04spec\x12\x1b\n" +
 	"\tdata_hash\x18\x06 \x01(\tR\bdataHash\x12\x12\n" +
 	"\x04keys\x18\a \x01(\x04R\x04keys\x12\x16\n" +
-	"\x06rounds\x18\b \x01(\x04R\x06rounds\"<\n" +
+	"\x06rounds\x18\b \x01(\x04R\x06rounds\x12\x16\n" +
+	"\x06ranges\x18\x14 \x01(\rR\x06ranges\"<\n" +
 	"\x0eCheckpointName\x12\x10\n" +
 	"\x03dir\x18\x01 \x01(\tR\x03dir\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\"Y\n" +

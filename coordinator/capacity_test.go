@@ -1,0 +1,126 @@
+package coordinator
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// bestMakespan tries all divisions of some units.
+func bestMakespan(nodes []capacity, units int) float64 {
+	if len(nodes) == 1 {
+		return nodes[0].time(units)
+	}
+	best := math.Inf(1)
+	for n := range units + 1 {
+		best = min(best, max(nodes[0].time(n), bestMakespan(nodes[1:], units-n)))
+	}
+	return best
+}
+
+func TestSharesFinishEarliest(t *testing.T) {
+	for seed := range uint64(500) {
+		g := rand.New(rand.NewPCG(seed, 3))
+		nodes, units := make([]capacity, 1+g.IntN(4)), 1+g.IntN(16)
+		for i := range nodes {
+			nodes[i] = capacity{cores: []float64{0.1, 0.45, 1, 1, 4}[g.IntN(5)], speed: []float64{1, 1, 0.2}[g.IntN(3)]}
+		}
+		for teams, slack := range map[bool]float64{false: 1, true: 1.05} {
+			shares, sum := sharesOf(nodes, units, teams), 0
+			for _, n := range shares {
+				sum += n
+			}
+			if got, best := makespan(nodes, shares), bestMakespan(nodes, units); sum != units || got > slack*best {
+				t.Fatalf("seed %d: %v of %d units on %v take %g, the best %g", seed, shares, units, nodes, got, best)
+			}
+		}
+	}
+}
+
+func TestShares(t *testing.T) {
+	withCores := func(cores ...float64) (nodes []capacity) {
+		for _, n := range cores {
+			nodes = append(nodes, capacity{cores: n, speed: 1})
+		}
+		return nodes
+	}
+	for _, c := range []struct {
+		why   string
+		nodes []capacity
+		units int
+		want  []int
+	}{
+		{"shares follow the quotas", withCores(0.8, 0.4, 0.2, 0.2), 16, []int{8, 4, 2, 2}},
+		{"a node that cannot help gets nothing", withCores(0.45, 0.45, 0.45, 0.05), 16, []int{6, 6, 4, 0}},
+		{"a worker uses one core", withCores(16, 16, 8, 8), 4, []int{1, 1, 1, 1}},
+		{"large teams cost no time", withCores(1, 1, 1), 64, []int{22, 22, 20}},
+		{"large teams leave no node idle", withCores(1, 1, 1), 4, []int{2, 1, 1}},
+	} {
+		if got := sharesOf(c.nodes, c.units, true); !slices.Equal(got, c.want) {
+			t.Errorf("%s: %v, want %v", c.why, got, c.want)
+		}
+	}
+}
+
+// meteredJob has 16 workers on four trainers, and reports passes to a speedMeter.
+type meteredJob struct {
+	speedMeter
+	nodes  []param.NodeID
+	passes param.Round
+}
+
+const meteredRounds = 5
+
+func newMeteredJob() *meteredJob {
+	c := &jobContext{data: jobData{plan: &plan.Plan{PerEpoch: meteredRounds}}}
+	j := &meteredJob{speedMeter: speedMeter{jobContext: c, workers: &workerSet{}}, nodes: []param.NodeID{"a", "b", "c", "d"}}
+	for _, node := range j.nodes {
+		c.members.add(Member{Node: node})
+		for range 4 {
+			j.workers.all = append(j.workers.all, &worker{state: assigned, node: node})
+		}
+	}
+	return j
+}
+
+// pass has the trainers finish a pass one after the other, each in its seconds, in a job of so many passes.
+func (j *meteredJob) pass(limit param.Round, seconds ...float64) {
+	for i, node := range j.nodes {
+		for _, w := range j.workers.all[4*i : 4*i+4] {
+			w.node, w.status.Round = node, j.passes*meteredRounds+1
+			w.status.Busy += time.Duration(seconds[i] * float64(time.Second))
+		}
+		j.measure(j.nodes, limit*meteredRounds)
+	}
+	j.passes++
+}
+
+func TestSpeedsFollowLastingDelays(t *testing.T) {
+	even, slowed, slightly := []float64{1, 1, 1, 1}, []float64{1, 1, 1, 5}, []float64{1, 1, 1, 2}
+	for _, c := range []struct {
+		why    string
+		limit  param.Round
+		passes [][]float64
+		want   float64 // the speed of the last trainer
+	}{
+		{"passes that take longer everywhere", 100, [][]float64{even, {4, 4, 4, 4}, even, {4, 4, 4, 4}}, 1},
+		{"a large delay counts at once", 100, [][]float64{even, even, slowed}, 0.2},
+		{"a small delay counts when it is confirmed", 100, [][]float64{even, slightly, slightly}, 0.5},
+		{"a small delay that passes", 100, [][]float64{even, slightly, even, slightly, even}, 1},
+		{"a job that is about to end", 3, [][]float64{even, even, slowed}, 1},
+		{"passes too short to judge", 100, [][]float64{{0.01, 0.01, 0.01, 0.01}, {0.01, 0.01, 0.01, 0.1}}, 1},
+	} {
+		j := newMeteredJob()
+		for _, seconds := range c.passes {
+			j.pass(c.limit, seconds...)
+		}
+		if first, last := j.members.capacityOf("a").speed, j.members.capacityOf("d").speed; first != 1 || math.Abs(last-c.want) > 1e-9 {
+			t.Errorf("%s: speeds %g and %g, want 1 and %g", c.why, first, last, c.want)
+		}
+	}
+}

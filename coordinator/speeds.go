@@ -1,0 +1,155 @@
+package coordinator
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"parley/internal/param"
+)
+
+// speedMeter measures how long each trainer takes for a pass of a full-batch method. When other shares would shorten
+// the job enough, it changes the speeds of the members, and placement moves the workers and ranges accordingly
+// (docs/adr/0051-blocks-and-shares.md).
+//
+// It compares the trainers over a window of passes in which no worker has moved.
+type speedMeter struct {
+	*jobContext
+	workers *workerSet
+	terms   []param.Term                 // of the workers in the current window
+	start   map[param.NodeID]passReading // at the start of the window; nil if none is open
+	// recent has each trainer's last two readings. One that waits for the others is a pass ahead of them.
+	recent  map[param.NodeID][2]passReading
+	suspect param.NodeID // the trainer that was too slow in the last window, if any
+}
+
+// passReading is a trainer's total computing time after some passes.
+type passReading struct {
+	workers int
+	passes  int64
+	busy    time.Duration
+}
+
+const (
+	// A window lasts until the slowest trainer has computed for minWindow, so that brief pauses do not count.
+	minWindow = 500 * time.Millisecond
+	// Passes differ in cost, so trainers are compared over the same ones, or over at least mixedPasses.
+	mixedPasses = 8
+	// Workers move if that shortens a pass to worthwhileTime of its length in two consecutive windows, or to
+	// urgentTime in one.
+	worthwhileTime, urgentTime = 0.85, 0.5
+	// movePasses is about how many passes over a worker's rows take as long as fetching and parsing them.
+	movePasses = 8
+	// Methods stop when they have converged. They are expected to need as many passes again as they have had, and at
+	// least expectedPasses.
+	expectedPasses = 12
+)
+
+// read returns the reading of each trainer, as of the same pass where that is known. It returns nil unless every worker
+// has finished a round where it is now.
+func (s *speedMeter) read() map[param.NodeID]passReading {
+	readings, perEpoch := map[param.NodeID]passReading{}, s.data.plan.PerEpoch
+	terms, least := make([]param.Term, len(s.workers.all)), int64(math.MaxInt64)
+	for i, w := range s.workers.all {
+		if w.state != assigned || w.status.Busy == 0 {
+			return nil
+		}
+		r := readings[w.node]
+		if r.workers++; r.workers == 1 { // an epoch begins with its pass, which has ended once a worker is beyond that round
+			r.passes, r.busy = int64((w.status.Round+perEpoch-1)/perEpoch), w.status.Busy
+		}
+		readings[w.node], terms[i], least = r, w.term, min(least, r.passes)
+	}
+	if !slices.Equal(terms, s.terms) {
+		*s = speedMeter{jobContext: s.jobContext, workers: s.workers, terms: terms, recent: map[param.NodeID][2]passReading{}}
+	}
+	for node, r := range readings {
+		recent := s.recent[node]
+		if recent[1].passes != r.passes {
+			recent = [2]passReading{recent[1], r}
+			s.recent[node] = recent
+		}
+		if r.passes > least && recent[0].passes == least {
+			readings[node] = recent[0]
+		}
+	}
+	return readings
+}
+
+// measure closes the window if it is long enough, and may then change the speeds. trainers are all that may have
+// workers, and target is the last round of the job.
+func (s *speedMeter) measure(trainers []param.NodeID, target param.Round) {
+	now := s.read()
+	if len(now) < 2 || len(trainers) < 2 {
+		return
+	}
+	level := isLevel(now)
+	if s.start == nil || level && !isLevel(s.start) {
+		s.start = now
+		return
+	}
+	seconds, longest, done := map[param.NodeID]float64{}, time.Duration(0), int64(0)
+	for node, r := range now {
+		passes, busy := r.passes-s.start[node].passes, r.busy-s.start[node].busy
+		if passes < 1 || busy <= 0 || !level && passes < mixedPasses {
+			return
+		}
+		seconds[node], longest, done = busy.Seconds()/float64(passes), max(longest, busy), max(done, r.passes)
+	}
+	if longest >= minWindow {
+		s.start = now
+		s.adopt(trainers, seconds, min(int64(target/s.data.plan.PerEpoch)-done, max(done, expectedPasses)))
+	}
+}
+
+// isLevel reports whether all readings are of the same pass.
+func isLevel(readings map[param.NodeID]passReading) bool {
+	passes := map[int64]bool{}
+	for _, r := range readings {
+		passes[r.passes] = true
+	}
+	return len(passes) == 1
+}
+
+// adopt takes the speeds that follow from each trainer's seconds for a pass, if the passes that are left repay the moves.
+func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]float64, passesLeft int64) {
+	capacities, held := make([]capacity, len(trainers)), make([]int, len(trainers))
+	unit, slowest := 0.0, trainers[0] // unit is the seconds for which a core of speed 1 computes a worker's pass
+	for i, node := range trainers {
+		capacities[i], held[i] = s.members.capacityOf(node), s.start[node].workers
+		if held[i] == 0 { // it keeps the speed that it had last
+			continue
+		}
+		own := seconds[node] / capacity{cores: capacities[i].cores, speed: 1}.time(held[i])
+		capacities[i].speed = 1 / own
+		if unit == 0 || own < unit {
+			unit = own
+		}
+		if seconds[node] > seconds[slowest] {
+			slowest = node
+		}
+	}
+	for i := range capacities {
+		if held[i] > 0 {
+			capacities[i].speed *= unit
+		}
+	}
+	shares, loading := sharesOf(capacities, len(s.workers.all), true), 0.0
+	for i, c := range capacities {
+		loading = max(loading, movePasses*c.time(max(0, shares[i]-held[i])))
+	}
+	before, after := makespan(capacities, held), makespan(capacities, shares)
+	confirmed := s.suspect == slowest || after <= urgentTime*before
+	s.suspect = ""
+	if unit == 0 || after > worthwhileTime*before || (before-after)*float64(passesLeft) < loading {
+		return
+	}
+	if s.suspect = slowest; !confirmed {
+		return
+	}
+	for i, node := range trainers {
+		s.members.find(node).speed = capacities[i].speed
+	}
+	s.logf("assignment", slowest, "node %s takes %.2g s for a pass, and the others wait for it: moving workers, which should shorten a pass to %.2g s",
+		slowest, seconds[slowest], after*unit)
+}
