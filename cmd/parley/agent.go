@@ -184,6 +184,9 @@ func runAgent(ctx context.Context, o agentOptions) error {
 		Insecure: o.insecure, HTTP: o.http, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Secrets: secrets,
 		Tracker: tracker, Gossip: &node.Gossip{Bind: o.gossip, Advertise: o.advertise, Join: o.join}, Logger: logger,
 	})
+	if errors.Is(err, rpc.ErrInUse) || errors.Is(err, node.ErrGossipInUse) {
+		return fmt.Errorf("%w. An agent also takes the port after that of --bind, for gossip, so leave a gap between the ports of agents", err)
+	}
 	if err != nil {
 		return err
 	}

@@ -171,9 +171,10 @@ func TestAgentErrors(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	taken := startNode(t)
-	p.refused(exitUsage, "listen on "+taken.Bind+": address already in use: stop the process that uses it or choose another address",
+	const hint = ". An agent also takes the port after that of --bind, for gossip, so leave a gap between the ports of agents"
+	p.refused(exitUsage, "listen on "+taken.Bind+": address already in use: stop the process that uses it or choose another address"+hint,
 		"agent", "--bind", taken.Bind, "--data-dir", p.tmp+"/..")
-	p.refused(exitUsage, "gossip: listen on "+taken.Gossip+" (TCP): address already in use: stop the process that uses it or choose another address",
+	p.refused(exitUsage, "gossip: listen on "+taken.Gossip+" (TCP): address already in use: stop the process that uses it or choose another address"+hint,
 		"agent", "--bind", "127.0.0.1:0", "--gossip", taken.Gossip)
 	p.refused(exitUsage, "rejected by the cluster: node "+taken.Node+` belongs to cluster "parley", not "other": start the agent with the same --label`,
 		"agent", "--bind", "127.0.0.1:0", "--label", "other", "--join", taken.Bind)

@@ -137,3 +137,15 @@ func TestMonotoneAndSlopes(t *testing.T) {
 		}
 	}
 }
+
+// An additive job keeps its run.epochs and run.tolerance when no curve helps, so that it trains a linear model.
+func TestGAMWithoutCurvesKeepsItsLimits(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("rows.csv", "x,y\n"+strings.Repeat("1.5,no\n2.5,yes\n2.5,yes\n2.5,no\n1.5,yes\n1.5,no\n", 20))
+	p.says(t, exitDone, "", "train rows.csv --label y run.epochs=2 run.tolerance=0.00001 output=out")
+	want := "newton has used all of its 2 epochs, and may not have reached run.tolerance 1e-05: raise run.epochs\""
+	if report := p.read("out/report.json"); !strings.Contains(report, "the model is linear") || !strings.Contains(report, want) {
+		t.Errorf("the report is %s", report)
+	}
+}

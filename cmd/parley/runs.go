@@ -144,11 +144,13 @@ const maxCellWidth = 60
 
 func printRuns(out io.Writer, runs []*comparison.Run) error {
 	w := newTable(out)
+	var effective []*comparison.Run
 	for _, r := range runs {
 		display.Fprintf(w, "\t%s", r.Name)
+		effective = append(effective, r.Effective())
 	}
 	display.Fprintln(w)
-	rows, width := comparison.Table(runs), maxCellWidth
+	rows, width := comparison.Table(effective), maxCellWidth
 	if columns := terminalWidth(); columns > 0 { // the runs should stand side by side
 		const narrowest = 15
 		titles := 0

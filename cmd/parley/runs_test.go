@@ -56,3 +56,27 @@ func TestRuns(t *testing.T) {
 	p.refused(exitUsage, "nowhere: not a finished run: report.json is missing", "runs", "out", "nowhere")
 	p.refused(exitUsage, "expected the output directories of one or more runs (see parley runs --help)", "runs")
 }
+
+// TestRunsShowTheValuesUsed: the table has the values that Parley chose, and none of the stored job's placeholders.
+func TestRunsShowTheValuesUsed(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("rows.csv", "x,y\n"+strings.Repeat("1.5,no\n2.5,yes\n3.5,yes\n2.5,no\n", 20))
+	train := "train rows.csv --label y --model "
+	p.says(t, exitDone, "", train+"gbdt output=auto")
+	p.says(t, exitDone, "", train+"gbdt output=set model.l2=3 model.min_rows=2 model.bins=9 model.row_fraction=0.9 optimizer.rate=0.5")
+	p.says(t, exitDone, "", train+"logistic output=linear")
+	check := func(rows ...string) {
+		t.Helper()
+		table := strings.Join(strings.Fields(p.ok("runs", "auto", "set", "linear")), " ")
+		for _, row := range rows {
+			if !strings.Contains(table, row) {
+				t.Errorf("%q is not in %s", row, table)
+			}
+		}
+	}
+	check("model.l2 1 3 ", "model.min_rows 5 2 -", "model.bins 63 9 -", "model.row_fraction 0.7 0.9 -", "optimizer.rate 0.05 0.5 -")
+	// The reports of earlier releases have no decision for model.l2.
+	p.write("auto/report.json", strings.ReplaceAll(p.read("auto/report.json"), `"model.l2"`, `"other"`))
+	check("model.l2 auto 3 ")
+}

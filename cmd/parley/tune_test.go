@@ -136,3 +136,16 @@ func TestTuneAfterTraining(t *testing.T) {
 		}
 	}
 }
+
+func TestTuneSaysThatNoTrialWon(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("job.yaml", "data: {train: rows.csv, label: y}\nmodel: {kind: linear, l2: 1}\noutput: out\n")
+	p.write("rows.csv", "x,y\n"+strings.Repeat("1.5,2\n2.5,4\n3.5,6.5\n", 30))
+	for args, want := range map[string]bool{"model.l2=100,1000": true, "model.l2=0.001,0.01": false} {
+		got := p.says(t, exitDone, "", "tune job.yaml --force --folds 1 "+args).stdout
+		if strings.Contains(got, "No trial beat trial 0") != want {
+			t.Errorf("%s:\n%s", args, got)
+		}
+	}
+}

@@ -95,6 +95,9 @@ func (t *tuneTable) end(bestJob, next string) error {
 	}
 	display.Fprintln(t.out)
 	t.print(t.tuner.Metric() + " is measured " + method + ".")
+	if trials := t.tuner.Trials(); len(trials) > 1 && t.tuner.Best() == trials[0] {
+		t.print("No trial beat trial 0, the job as it is. Keep it, or search with more --trials or other ranges.")
+	}
 	_, err := display.Fprintf(t.out, "The best job is in %s\n\nnext: %s\n", bestJob, next)
 	return err
 }

@@ -190,7 +190,11 @@ func (s *Server) endSessionLocked(x *session, cause error) {
 	if s.shuttingDownLocked() {
 		return
 	}
-	s.config.Logger.Warn("node left", "member", x.member.Node, "cause", cause)
+	if released := x.draining && !slices.Contains(s.mu.nodes.leaving, x); released {
+		s.config.Logger.Info("node left", "member", x.member.Node, "cause", "it has drained")
+	} else {
+		s.config.Logger.Warn("node left", "member", x.member.Node, "cause", cause)
+	}
 	now := s.nowLocked()
 	if s.mu.clock.justResumed(now) {
 		s.resumeAfterPauseLocked(now)

@@ -34,6 +34,12 @@ func (m *Model) SearchSpace() []string {
 // Additive reports whether the job asks for curves, by model.gam or for some of its features.
 func (j *Job) Additive() bool { return j.additiveKey() != "" }
 
+// SetsAdditiveTolerance reports whether an additive job has a run.tolerance other than its default. That tolerance
+// also holds if the job ends up with a plain linear model.
+func (j *Job) SetsAdditiveTolerance() bool {
+	return j.Additive() && j.Run.Tolerance != additiveTolerance
+}
+
 // additiveKey returns a key that asks for curves, or "".
 func (j *Job) additiveKey() string {
 	i := slices.IndexFunc(j.Data.Features, Feature.hasCurve)

@@ -83,7 +83,7 @@ func (d *decoder) autoSettings(j *Job) *AutoSettings {
 	case j.IsStream():
 		return nil
 	case key == "" || j.Additive():
-		return &AutoSettings{Rules: OpenRules, L2: !d.given("model.l2")}
+		return &AutoSettings{Rules: OpenRules, L2: !d.given("model.l2"), KeepEpochs: d.given("run.epochs")}
 	case j.NamesPath(): // it has the defaults that it would have if it were chosen
 		lasso := j.Model.L1 != 0
 		return &AutoSettings{Rules: OpenRules, L2: !lasso && !d.given("model.l2"), KeepEpochs: lasso || d.given("run.epochs")}

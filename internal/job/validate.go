@@ -105,6 +105,9 @@ func (c *checker) value(path string, v reflect.Value, r valueConstraints) {
 		text = checkText(v.String(), r)
 	case reflect.Float64:
 		text = checkFloat(v.Float(), r)
+		if text != "" && v.Float() == 0 && path == "data.holdout" {
+			text += "; to train on all rows, remove it or set data.holdout=null"
+		}
 	case reflect.Int, reflect.Int64:
 		text = checkInt(v.Int(), r)
 	}

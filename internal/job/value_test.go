@@ -52,7 +52,7 @@ func TestFaultsOfValues(t *testing.T) {
 		{"model={kind: nmf, eta: auto}", "model.eta: unknown key; did you mean optimizer.rate? (it does not apply to model.kind nmf)"},
 		{"model={kind: lda, eta: learned}", `model.eta: must be a number or auto, not "learned"`},
 		{"model.penalize_bias=yes", `must be true or false, not "yes"`},
-		{"data.holdout=0", "must be more than 0, not 0"},
+		{"data.holdout=0", "must be more than 0, not 0; to train on all rows, remove it or set data.holdout=null"},
 		{"data.holdout=1", "must be less than 1, not 1"},
 		{"data.cache=false", `unknown value "false"; use on or off`},
 		{"data.quality.max_bad_rows=-1", "must be at least 0, not -1"},

@@ -150,8 +150,10 @@ func (c *Cluster) leave(list *memberlist.Memberlist, joining <-chan struct{}) {
 	case <-time.After(joinTime):
 	}
 	c.members.mute()
+	// Leave times out unless the message has been sent several times. With few peers that takes longer than leaveTime,
+	// although each of them has been told by then, so the timeout is no failure.
 	if err := list.Leave(leaveTime); err != nil {
-		c.cfg.Logger.Warn("could not announce that this node is leaving: the other nodes will detect it as failed", "error", err)
+		c.cfg.Logger.Debug("stopped repeating that this node is leaving", "error", err)
 	}
 }
 

@@ -177,6 +177,25 @@ func TestLeave(t *testing.T) {
 	}
 }
 
+// With a single peer, memberlist is still repeating the leave message when the node stops.
+func TestLeaveOfTwoIsNoFailure(t *testing.T) {
+	t.Parallel()
+	var log logLines
+	logged := func(c *Config) { c.Logger = log.logger() }
+	a := launch(t, "a", logged)
+	b := launch(t, "b", logged, seeds(a.Addr()))
+	a.untilJoined(t, "b")
+	b.untilJoined(t, "a")
+	b.cancel()
+	if err := b.wait(t); err != nil {
+		t.Error(err)
+	}
+	a.untilLeft(t, "b")
+	if text := log.text(); strings.Contains(text, "WARN") {
+		t.Errorf("a clean stop logs:\n%s", text)
+	}
+}
+
 // TestRestart brings a name back after a death and after a goodbye, on another
 // port and on the same.
 func TestRestart(t *testing.T) {

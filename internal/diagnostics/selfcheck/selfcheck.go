@@ -97,11 +97,15 @@ func warning(code, format string, args ...any) *param.Warning {
 
 func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	j, n := r.Plan.Job, len(r.Losses)
+	advice := "raise run.epochs"
+	if !j.Additive() { // in other jobs, run.epochs alone would select adagrad
+		advice += ", with optimizer.kind set to " + j.Optimizer.Kind
+	}
 	switch {
 	case r.Exhausted && j.Run.Tolerance == 0:
-		return warning("not_converged", "%s has used all of its %d epochs without converging: raise run.epochs, with optimizer.kind set to %[1]s", j.Optimizer.Kind, j.Run.Epochs)
+		return warning("not_converged", "%s has used all of its %d epochs without converging: %s", j.Optimizer.Kind, j.Run.Epochs, advice)
 	case r.Exhausted:
-		return warning("not_converged", "%s has used all of its %d epochs, and may not have reached run.tolerance %v: raise run.epochs, with optimizer.kind set to %[1]s", j.Optimizer.Kind, j.Run.Epochs, j.Run.Tolerance)
+		return warning("not_converged", "%s has used all of its %d epochs, and may not have reached run.tolerance %v: %s", j.Optimizer.Kind, j.Run.Epochs, j.Run.Tolerance, advice)
 	case j.Method().FullBatch() || !r.Fixed:
 		return nil
 	}

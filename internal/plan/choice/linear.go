@@ -147,6 +147,10 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	if open.KeepEpochs {
 		j.Run.Epochs = p.Job.Run.Epochs
 	}
+	keepTolerance := named || p.Job.SetsAdditiveTolerance()
+	if keepTolerance {
+		j.Run.Tolerance = p.Job.Run.Tolerance
+	}
 	if open.L2 && x.shares != nil && len(p.Train.AbsentClasses()) == len(x.shares)-1 {
 		// Rows of one class would have any search, and a free bias, predict that class alone.
 		j.Model.L2, j.Model.PenalizeBias, solver.Prior = 1, true, true
@@ -160,9 +164,9 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	if solver.Exact {
 		return j, []Decision{{"optimizer.kind", "newton", "with the exact Hessian, until the model has converged"}}
 	}
-	j.Optimizer.Kind, j.Run.Tolerance = "quasi_newton", 0
-	if named {
-		j.Run.Tolerance = p.Job.Run.Tolerance
+	j.Optimizer.Kind = "quasi_newton"
+	if !keepTolerance {
+		j.Run.Tolerance = 0
 	}
 	x.followPath(j, p)
 	if named {

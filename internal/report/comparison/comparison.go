@@ -43,11 +43,15 @@ func New(name string, spec []byte, report *artifact.Report) (*Run, error) {
 	r := &Run{Name: name, Report: report, Settings: map[string]json.RawMessage{}, chosen: map[string]bool{}}
 	flatten(r.Settings, "", settings)
 	delete(r.Settings, "data.earlier") // long, and model.init_sha256 stands for it
+	var j job.Job
+	r.standardized = json.Unmarshal(spec, &j) == nil && !j.HasRawUnits() && !j.Model.RawPenalty && !j.Method().RawRows
 	if report != nil {
+		// The job file has only placeholders for these keys, and the reports of earlier releases lack some of the values.
+		for _, key := range j.Model.AutoKeys {
+			r.Settings[key] = json.RawMessage(`"auto"`)
+		}
 		r.applyDecisions()
 	}
-	var j job.Job
-	r.standardized = json.Unmarshal(spec, &j) == nil && !j.HasRawUnits() && !j.Model.RawPenalty
 	r.unsupervised = j.Model.Kind != "" && !j.Model.About().Supervised()
 	return r, nil
 }

@@ -3,6 +3,7 @@ package comparison
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"parley/internal/job"
@@ -27,12 +28,16 @@ func (r *Run) ignores(key string) bool {
 	k := kind.Of(r.Setting("model.kind"))
 	fullBatch := k.MethodFor(r.Setting("optimizer.kind")).FullBatch()
 	switch {
+	case slices.Contains(k.Placeholders, key):
+		return true
+	case slices.Contains(k.TrainingKeys, key):
+		return false
 	case strings.HasPrefix(key, "optimizer."):
 		return k.Method != "" || fullBatch && key != "optimizer.kind"
 	case key == "run.batch":
 		return fullBatch
 	case key == "run.epochs":
-		return fullBatch && r.chosen["optimizer.kind"] && !r.chosen[key]
+		return fullBatch && r.chosen["optimizer.kind"] && !r.chosen[key] && r.Setting("open.keep_epochs") == ""
 	}
 	return false
 }

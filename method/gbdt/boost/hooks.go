@@ -71,7 +71,8 @@ func hasMonotone(j *job.Job) bool {
 	return slices.ContainsFunc(j.Data.Features, func(f job.Feature) bool { return f.Monotone != "" })
 }
 
-// complete fills in the keys that the job file leaves out, and returns the main choices with their reasons.
+// complete fills in the keys that the job file leaves out, and returns the choices with their reasons.
+// Comparisons of runs take the values that were used from them.
 func (s *setup) complete(j *job.Job) []choice.Decision {
 	// The job gets one more parameter range for every rangeBins bins in a tree's histograms. With less work than that,
 	// a range is not worth its extra messages.
@@ -86,6 +87,11 @@ func (s *setup) complete(j *job.Job) []choice.Decision {
 	return slices.DeleteFunc([]choice.Decision{
 		choice.Decide("model.trees", "auto", s.describeStop(j)),
 		choice.Decide("model.leaves", s.Leaves, why),
+		choice.Decide("model.min_rows", m.MinRows, why),
+		choice.Decide("model.bins", m.Bins, why),
+		choice.Decide("model.row_fraction", m.RowFraction, why),
+		choice.Decide("model.column_fraction", m.ColumnFraction, why),
+		choice.Decide("model.l2", m.L2, "the default for this loss and these row weights"),
 		choice.Decide("optimizer.rate", s.Rate, why),
 	}, func(d choice.Decision) bool { return !isAuto(j, d.Key) })
 }
