@@ -93,6 +93,12 @@ func TestEvaluate(t *testing.T) {
 			t.Errorf("%s is %v, want %v", name, got, want)
 		}
 	}
+	// The baseline skips the most popular item for a user who has seen it, so the next one ranks first.
+	var seen metric.Ranking
+	x.Evaluate(&seen, []Case{{Query{one, []uint32{29}}, []uint32{28}}})
+	if got := seen.Metrics()["popularity_ndcg_at_10"]; got != 1 {
+		t.Errorf("popularity_ndcg_at_10 is %v for a user who has seen the most popular item, want 1", got)
+	}
 }
 
 func TestCheckFindsDamage(t *testing.T) {

@@ -79,9 +79,9 @@ func saveAndOpen(t *testing.T, m *Model) (*Model, error) {
 }
 
 func TestSavedModelOpens(t *testing.T) {
-	want := &Model{Rank: 2, ItemFactors: []float32{1, 2, 3, 4, 5, 6}, Popularity: []float32{0.25, 0, 0.75}, Data: Data{
+	want := &Model{Rank: 2, ItemFactors: []float32{1, 2, 3, 4, 5, 6}, Popularity: []float32{0.5, 0.25, 0.75}, Data: Data{
 		Objective: Objective{L2: 3, Alpha: 0.5, Confidence: Log}, UserFactors: []float32{7, 8, 0, 0, 9, 10, 11, 12},
-		Offsets: []uint32{0, 1, 1, 3, 4}, Seen: []uint32{2, 0, 2, 2}}}
+		Offsets: []uint32{0, 1, 1, 3, 6}, Seen: []uint32{2, 0, 2, 0, 1, 2}}}
 	got, err := saveAndOpen(t, want)
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Fatalf("got %+v, %v", got, err)
@@ -89,7 +89,7 @@ func TestSavedModelOpens(t *testing.T) {
 	if q, unknown := got.User(2), got.User(-1); !reflect.DeepEqual(q, Query{[]float32{9, 10}, []uint32{0, 2}}) || !unknown.IsCold() {
 		t.Errorf("the queries are %v and %v", q, unknown)
 	}
-	want.Seen[3] = 3
+	want.Seen[5] = 3
 	if _, err := saveAndOpen(t, want); param.KindOf(err) != param.Corrupt {
 		t.Errorf("a model with an item out of range opens with the error %v", err)
 	}
