@@ -154,7 +154,8 @@ func (l *Loader) IsTime(column uint32) (time bool) {
 	return time
 }
 
-// TextColumns is that of the transform.
+// TextColumns returns the names of the table's text columns, and a function that maps a column of the model to the
+// index of the text column that its term comes from, or to -1. It returns no columns if terms are hashed.
 func (l *Loader) TextColumns() (names []string, of func(column uint32) int) {
 	return l.transform.TextColumns()
 }

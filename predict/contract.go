@@ -14,13 +14,14 @@ import (
 // that it replaces.
 type inputContract struct {
 	order       []string // the fields that positional values stand for
-	required    int      // how many of these must be there; the exposure may follow
-	width       int      // how many numbers a sparse row has when it comes with its zeros
+	required    int      // how many of these fields a row must have; the exposure may follow them
+	width       int      // the length of a sparse row that is sent as a full list, with its zeros
 	fileColumns []string
-	sent        map[string]feature.Input // the fields that rows have, without the names that they know
+	sent        map[string]feature.Input // the fields that clients send, without their lists of known categories
 }
 
-// newInputContract returns the contract of a first version. fileColumns are those of training data without a header.
+// newInputContract returns the contract of a model that replaces no other. fileColumns are the column names of the
+// training data, if that had no header.
 func newInputContract(inputs []feature.Input, columns int, fileColumns []string) inputContract {
 	c := inputContract{width: columns, fileColumns: fileColumns, sent: map[string]feature.Input{}}
 	for _, in := range inputs {
@@ -84,12 +85,13 @@ func (m *Model) offset() string {
 	return ""
 }
 
-// check rejects an input that rows lack, or that would be read in another way than it is meant.
+// check rejects an input of a new model that the clients do not send, or that it would read as another type than they
+// mean.
 func (c *inputContract) check(in feature.Input) error {
 	switch sent, ok := c.sent[in.Name]; {
 	case !in.Optional && (!ok || sent.Optional):
 		return fmt.Errorf("it requires the field %q, which the served model does not", in.Name)
-	case !ok || in.Type != "number" && in.Type != "time": // anything can be a name
+	case !ok || in.Type != "number" && in.Type != "time": // any value can be read as a category
 	case in.Type != sent.Type:
 		return fmt.Errorf("its field %q has type %s, but in the served model it has type %s", in.Name, in.Type, sent.Type)
 	case in.Written != sent.Written:

@@ -8,18 +8,19 @@ import (
 	"parley/method/models"
 )
 
-// Contribution is the part that one column of the model has in a prediction.
+// Contribution is the amount that one column of the model adds to a prediction.
 type Contribution = batch.Contribution
 
-// Contributions returns the top contributions to the prediction for a row, the largest in magnitude first, in the memory of
-// dst. Those of a models.Explainer add up to the margin, with the bias. For other models they are the effects of [Model.Explain],
-// which may be SHAP values.
+// Contributions returns the top contributions to the prediction for a row, the largest in magnitude first, and reuses
+// the memory of dst. If the model is a models.Explainer, all contributions and the bias add up to the margin. For other
+// models they are the effects of [Model.Explain], which may be SHAP values.
 func (m *Model) Contributions(dst []Contribution, rows *batch.CSR, row, top int) ([]Contribution, error) {
 	all, err := m.contributions(dst[:0], m.rowOf(rows, row), nil)
 	return largest(all, top), err
 }
 
-// contributions returns all those of a single row in dst, which is empty. effects are those of its features, or nil if they are not known yet.
+// contributions appends all contributions for a single row to dst, which is empty. effects are the effects of the row's
+// features, or nil if they have not been computed yet.
 func (m *Model) contributions(dst []Contribution, one *batch.CSR, effects []float32) (_ []Contribution, err error) {
 	if explainer, ok := m.model.(models.SHAPExplainer); ok {
 		dst, _, _ = explainer.SHAP(dst, one, m.parameters.all)

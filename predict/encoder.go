@@ -16,15 +16,16 @@ import (
 type Cell struct {
 	Text    []byte
 	Missing bool
-	// Plain says that the text is a number as programs write them, whatever the training data was like.
+	// Plain says that Text is a number in the notation of JSON, even if the training data had another, such as decimal
+	// commas.
 	Plain bool
-	// Binary says that Text is what table.AppendNumber makes of a binary number.
+	// Binary says that the value arrived as a binary number, which table.AppendNumber has formatted as Text.
 	Binary bool
-	// Zone is that of a time of a typed file, as in table.Column. It is the same in all rows.
+	// Zone is the time zone of a timestamp from a typed file such as Parquet. It is the same in all rows.
 	Zone string
 }
 
-// Float returns the cell of a number of 32 or 64 bits, in the memory of room. NaN is missing.
+// Float returns the cell for a float of 32 or 64 bits, and writes its text into room. NaN gives a missing cell.
 func Float(room []byte, x float64, bits int) Cell {
 	switch {
 	case x != x:
@@ -35,13 +36,14 @@ func Float(room []byte, x float64, bits int) Cell {
 	return Cell{Text: table.AppendNumber(room[:0], x), Plain: true, Binary: true}
 }
 
-// A batch is full with so many rows, or bytes of cells. It stays in the processor's cache.
+// A batch is full at this many rows, or bytes of cells, so that it stays in the processor's cache.
 const (
 	batchRows  = 256
 	batchBytes = 64 << 10
 )
 
-// The cells that a model reads of one row are bounded. Those of a sparse row take many times their size when they are parsed.
+// These limit the size of the cells that a model reads from one row. Sparse rows have a limit of their own, since they
+// take many times their size once they are parsed.
 const (
 	maxRowBytes    = 16 << 20
 	maxSparseBytes = 2 << 20
@@ -52,19 +54,19 @@ const (
 // and name the row and the field. After an error only Release may be called.
 type RowEncoder struct {
 	schema      *Schema
-	applier     *feature.Applier // nil where rows are taken as they are
+	applier     *feature.Applier // the feature transform, or nil if the model has none
 	fields      fieldBuffer
 	sparse      sparseBuffer
 	requests    requestBuffer
 	text        []byte // the cells of the batch
 	encoded     batch.CSR
-	maxRowBytes int // bytes of a row
+	maxRowBytes int // the size limit of a row
 	unseen      *feature.UnseenCounter
 
-	first, count int      // how many rows there were before the batch, and in all
+	first, count int      // the number of rows before the current batch, and including it
 	begin        int      // where the current row begins in text
-	added        int      // how many positional values it has
-	fault        string   // what is wrong with it
+	added        int      // the number of positional values in the current row
+	fault        string   // why the current row is invalid, or ""
 	unknown      []string // some names of fields that the model does not read, for messages
 }
 
@@ -82,7 +84,7 @@ func newRows(s *Schema) *RowEncoder {
 	return r
 }
 
-// bind returns what transforms rows that have some of the inputs.
+// bind returns the feature transform for rows that have the given inputs, which may be a subset of the model's.
 func (s *Schema) bind(inputs []feature.Input) *feature.Applier {
 	var names []string
 	for _, in := range inputs {
@@ -107,14 +109,14 @@ func (s *Schema) Rows() *RowEncoder {
 	return r
 }
 
-// Release gives the memory back for other rows.
+// Release returns the encoder to a pool for reuse. It must not be used afterwards.
 func (r *RowEncoder) Release() {
 	if cap(r.text) <= 16*batchBytes {
 		r.schema.pool.Put(r)
 	}
 }
 
-// Set gives a field of the row. Fields that the model does not read are ignored.
+// Set sets a field of the current row by name. Fields that the model does not read are ignored.
 func (r *RowEncoder) Set(name []byte, c Cell) {
 	switch {
 	case r.schema.events != nil:
@@ -126,7 +128,7 @@ func (r *RowEncoder) Set(name []byte, c Cell) {
 	}
 }
 
-// Add gives the next value of a positional row.
+// Add appends the next value to a row whose fields are given by position.
 func (r *RowEncoder) Add(c Cell) {
 	if r.schema.Sparse {
 		r.addSparse(c)
@@ -150,7 +152,7 @@ func (r *RowEncoder) appendText(text []byte) {
 	}
 }
 
-// fits reports whether the row may have more bytes. If not, it is rejected.
+// fits reports whether the current row stays within its size limit with more bytes. If not, it rejects the row.
 func (r *RowEncoder) fits(more int) bool {
 	ok := len(r.text)-r.begin+more <= r.maxRowBytes
 	if !ok {
@@ -167,7 +169,7 @@ func (r *RowEncoder) ignore(name []byte) {
 	}
 }
 
-// End ends a row.
+// End completes the current row, and returns an error if the row is invalid.
 func (r *RowEncoder) End() error {
 	switch {
 	case r.schema.events != nil:
@@ -188,13 +190,13 @@ func rowError(row int, reason string) error {
 	return param.Errorf(param.Invalid, "row %d: %s", row+1, reason)
 }
 
-// Count returns how many rows have ended.
+// Count returns the number of completed rows.
 func (r *RowEncoder) Count() int { return r.count }
 
-// Unseen counts the unseen values of the batches that were taken. It is valid until Release.
+// Unseen returns the counts of values that training has not seen, over all batches so far. It is valid until Release.
 func (r *RowEncoder) Unseen() *feature.UnseenCounter { return r.unseen }
 
-// Full reports whether it is time to take a Batch.
+// Full reports whether the batch has reached its size, so that the caller should call Batch.
 func (r *RowEncoder) Full() bool { return r.count-r.first >= batchRows || len(r.text) >= batchBytes }
 
 // Batch returns the features of the rows since the last batch. They are valid until the next one.
@@ -220,7 +222,8 @@ func (r *RowEncoder) Batch() (*batch.CSR, error) {
 	return &r.encoded, nil
 }
 
-// Last is Batch for the last rows. As in a file, a field may be absent from some rows, but not from all.
+// Last returns the features of the remaining rows. As in a file, a field may be absent from some rows, but it is an
+// error if all rows lack it.
 func (r *RowEncoder) Last() (*batch.CSR, error) {
 	if r.count == 0 {
 		return nil, param.Errorf(param.Invalid, "there are no rows: send at least one")
@@ -259,7 +262,7 @@ func (r *RowEncoder) One() (*batch.CSR, error) {
 	return r.Last()
 }
 
-// ignoredFieldsHint ends a message with the fields that were ignored.
+// ignoredFieldsHint returns a suffix for error messages that lists the fields that were ignored.
 func (r *RowEncoder) ignoredFieldsHint() string {
 	if len(r.unknown) == 0 {
 		return ""

@@ -16,7 +16,8 @@ type Explanation struct {
 	Of       string          `json:"of"`
 	Value    float32         `json:"value"`
 	Features []FeatureEffect `json:"features"`
-	// Expected is set if the effects are SHAP values. With those of all features it adds up to Value.
+	// Expected is the model's mean output, which is set if the effects are SHAP values. Expected and the effects of all
+	// features add up to Value.
 	Expected *float32 `json:"expected,omitempty"`
 }
 
@@ -24,14 +25,14 @@ type Explanation struct {
 type FeatureEffect struct {
 	Feature string  `json:"feature"`
 	Value   float32 `json:"value"`  // as the model sees it, after the transform
-	Effect  float32 `json:"effect"` // the explained number, less what it is without the feature
-	// Contribution is that of [Model.Contributions], which parley predict --explain writes.
+	Effect  float32 `json:"effect"` // the explained number minus its value without the feature
+	// Contribution is the feature's value from [Model.Contributions], which parley predict --explain writes.
 	Contribution float32 `json:"contribution"`
-	// Category goes with a SHAP value, unless the row has a number for the feature.
+	// Category is the row's category in a categorical feature. It is set only if the effects are SHAP values.
 	Category string `json:"category,omitempty"`
 }
 
-// maxExplainedFeatures bounds the features of a row that is explained: the work grows with their square.
+// maxExplainedFeatures limits the features of an explained row, since the work grows with the square of their number.
 const maxExplainedFeatures = 4096
 
 // Explain measures the effect of each feature of a row of the last batch, by predicting without it, unless the
@@ -73,7 +74,7 @@ func (m *Model) Explain(r *RowEncoder, row, top int) (Explanation, error) {
 	return e, nil
 }
 
-// rowOf returns one of some rows, with the columns that the model knows. It shares their memory.
+// rowOf returns a batch of one of the rows, limited to the columns that the model knows. It shares the memory of rows.
 func (m *Model) rowOf(rows *batch.CSR, row int) *batch.CSR {
 	columns, values, _ := rows.Known(row, m.columns)
 	one := &batch.CSR{FirstRow: rows.FirstRow + int64(row), Labels: []float32{0}, Offsets: []uint32{0, uint32(len(columns))}, Columns: columns, Values: values}
@@ -108,7 +109,8 @@ func (m *Model) effects(row *batch.CSR) (of string, value float32, effects []flo
 	return of, value, effects, nil
 }
 
-// explained chooses the number that stands for the prediction in s. read returns it from whatever s has later.
+// explained chooses which number of the prediction in s is explained, and describes it in of. read returns that same
+// number after s has been filled again by another prediction.
 func (m *Model) explained(s *Scores) (of string, read func() float32) {
 	switch {
 	case m.Output == Vector:
@@ -123,8 +125,8 @@ func (m *Model) explained(s *Scores) (of string, read func() float32) {
 	return m.describeNumber(), func() float32 { return s.Numbers[0] }
 }
 
-// FeatureName names the column of a contribution. A hashed column has no name of its own, so hashed is asked which feature has made
-// it in the row at hand, which it may not know.
+// FeatureName returns the name of a contribution's column. A hashed column has no name, so it calls hashed, which
+// returns the feature of the current row that was hashed to the column, or "" if that is unknown.
 func (m *Model) FeatureName(column uint32, hashed func() string) string {
 	if span := m.spans[column]; span != nil {
 		return span.Name

@@ -12,9 +12,10 @@ import (
 // fieldBuffer is the state of a RowEncoder for models with named input fields.
 type fieldBuffer struct {
 	cells []table.Column // one for each input, with room for a batch
-	last  []int          // for each input, the last row that had it, from 1
+	last  []int          // for each input, the number of the last row that set it, counted from 1
 	batch table.Batch
-	// whole reads all inputs. unexposed is for rows without the exposure, and nil if the model has none.
+	// whole is the transform for rows with all inputs. unexposed is the transform for rows without the exposure column,
+	// and is nil if the model has no exposure.
 	whole, unexposed *feature.Applier
 }
 

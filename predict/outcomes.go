@@ -28,7 +28,8 @@ func (s *Scorer) Outcomes(dst []metric.Outcome, rows *batch.CSR, threshold float
 	return dst, nil
 }
 
-// withKnownClasses returns the rows whose class the model lacks, and gives them its first class in a copy.
+// withKnownClasses finds the rows whose class the model lacks, and returns their indices as unseen. known is a copy of
+// the rows in which these have the model's first class, so that they can be scored.
 func (s *Scorer) withKnownClasses(rows *batch.CSR) (known *batch.CSR, unseen []int) {
 	classes := s.Stored.Labels
 	if len(classes) == 0 {
@@ -39,7 +40,7 @@ func (s *Scorer) withKnownClasses(rows *batch.CSR) (known *batch.CSR, unseen []i
 			unseen = append(unseen, row)
 		}
 	}
-	if unseen == nil || s.Job.Model.ExpectedLabel { // whose errors are of the labels as they are
+	if unseen == nil || s.Job.Model.ExpectedLabel { // an expected label is compared with the original label, even an unseen one
 		return rows, unseen
 	}
 	replaced := *rows

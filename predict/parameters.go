@@ -8,7 +8,7 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// parameters are those of a model: in memory or, of a large one, in its mapped files.
+// parameters gives access to a model's parameters, which are in memory or, for a large model, in memory-mapped files.
 type parameters struct {
 	all     []float32 // in the order of their keys; nil if they are mapped
 	mapped  *artifact.Mapped
@@ -26,7 +26,8 @@ func openParameters(stored *artifact.Model) (p parameters, err error) {
 	return p, err
 }
 
-// gathered is some rows over their own columns, with the parameters of these.
+// gathered is the scratch memory for scoring a batch with a memory-mapped model. It holds a copy of the rows, whose
+// columns are renumbered from 0, and the parameters of only those columns.
 type gathered struct {
 	rows    batch.CSR
 	columns []uint32
@@ -35,8 +36,8 @@ type gathered struct {
 
 var gatheredPool = sync.Pool{New: func() any { return new(gathered) }}
 
-// with calls use with the parameters that some rows need, and the rows as they refer to them. Both are valid until
-// it returns. The error is param.Corrupt if the model's files have been changed.
+// with calls use with the parameters that the rows need, and with rows whose column numbers index those parameters.
+// Both are valid until use returns. The error is param.Corrupt if the model's files have been changed.
 func (p *parameters) with(rows *batch.CSR, use func(rows *batch.CSR, weights []float32)) error {
 	if p.mapped == nil {
 		use(rows, p.all)

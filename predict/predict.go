@@ -20,15 +20,15 @@ import (
 	"parley/method/models"
 )
 
-// Model predicts from raw rows. Its files may be renamed or deleted. They may be overwritten too, unless it is
-// large and so mapped: predictions fail then.
+// Model predicts from raw rows. Its files may be renamed or deleted while it is in use. A large model is memory-mapped,
+// so its predictions fail if its files are overwritten; a small one is not affected.
 type Model struct {
 	*Scorer
 	*Schema
 	spans map[uint32]*feature.Span // the features by their first columns, if contributions are of whole features
 }
 
-// New reads a model. It does not compare hashes.
+// New reads a model without verifying the hashes of its files.
 func New(stored *artifact.Model) (*Model, error) {
 	scorer, err := NewScorer(stored)
 	if err != nil {
@@ -37,7 +37,7 @@ func New(stored *artifact.Model) (*Model, error) {
 	return scorer.WithSchema()
 }
 
-// WithSchema reads the rest of the model.
+// WithSchema reads the model's input schema, and returns a Model that predicts from raw rows.
 func (s *Scorer) WithSchema() (*Model, error) {
 	if s.Output == Items {
 		s.Recommender.Prepare()
@@ -56,10 +56,10 @@ func (s *Scorer) WithSchema() (*Model, error) {
 	return m, nil
 }
 
-// Open checks a model against its hashes, and reads it. The path is its directory or the output around it.
-// The error is param.Invalid where there is no model, and param.Corrupt where it is damaged.
+// Open verifies the hashes of a model, and reads it. path is the model's directory, or the output directory that
+// contains it. The error is param.Invalid if there is no model, and param.Corrupt if it is damaged.
 func Open(path string) (*Model, error) {
-	const tries = 3 // a job may put a new model in place just now
+	const tries = 3 // a job may be replacing the model at this moment
 	for range tries {
 		before := Stamp(path)
 		var m *Model
@@ -74,7 +74,7 @@ func Open(path string) (*Model, error) {
 	return nil, param.Errorf(param.Retryable, "%s: the model files changed while they were read: retry when they are complete", path)
 }
 
-// Stamp returns a text that changes whenever a file of the model at a path does.
+// Stamp returns a string that changes whenever any file of the model at path changes.
 func Stamp(path string) string {
 	var stamp strings.Builder
 	dirs, names := []string{path, filepath.Join(path, artifact.ModelDir)}, []string{artifact.ModelFile}

@@ -18,7 +18,7 @@ const (
 	WeightsField = "weights" // a list with a weight for each of them
 )
 
-// The places of these fields in Schema.Inputs, and in the counts of unseen values.
+// The indices of the user and items fields in Schema.Inputs, and in the counts of unseen values.
 const (
 	userInput = iota
 	itemsInput
@@ -40,7 +40,7 @@ func newRequestSchema(e *feature.Events) *Schema {
 	return s
 }
 
-// IsList reports whether a field has any number of values. RowEncoder.Set takes one after the other.
+// IsList reports whether a field holds a list of values. The caller passes them to RowEncoder.Set one at a time.
 func (s *Schema) IsList(name []byte) bool {
 	return s.events != nil && s.index[string(name)] != userInput
 }
@@ -66,7 +66,7 @@ func (r *RowEncoder) setRequest(name []byte, c Cell) {
 		return
 	}
 	row := &r.requests.row
-	r.appendText(c.Text) // which bounds rows and batches
+	r.appendText(c.Text) // so that the text counts towards the size limits of rows and batches
 	switch {
 	case input == userInput && row.has[input]:
 		r.Reject("duplicate field %q: remove one", string(name))
@@ -142,7 +142,7 @@ func (r *RowEncoder) endRequest() {
 	r.requests.row = requestRow{}
 }
 
-// makeRequests ends a batch. Its feature rows are empty.
+// makeRequests completes a batch of recommendation requests, whose feature rows are empty.
 func (r *RowEncoder) makeRequests() {
 	r.requests = requestBuffer{batch: r.requests.ended}
 	for range r.requests.batch {
@@ -156,8 +156,8 @@ type Recommendation struct {
 	Score float32 `json:"score"`
 }
 
-// Recommend sets dst to up to top ≥ 1 items for each row of an encoder's last batch. With includeSeen, these may be items
-// that the user has had. The Output must be Items.
+// Recommend sets dst to the best items for each row of an encoder's last batch, at most top ≥ 1 for each. With
+// includeSeen, they may include items that the user has interacted with. The Scorer's Output must be Items.
 func (s *Scorer) Recommend(dst *Scores, rows *RowEncoder, top int, includeSeen bool) {
 	s.reset(dst, &rows.encoded)
 	lists, _ := s.Recommender.IncludingSeen(includeSeen).Recommend(rows.requests.batch, top)

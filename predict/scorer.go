@@ -32,11 +32,12 @@ type Scorer struct {
 	Stored     *artifact.Model
 	Job        *job.Job
 	Output     OutputKind
-	Classes    []string // the labels of the classes, as people write them
-	ClassNames []string // what they stand for, or nil: see artifact.ClassNames
+	Classes    []string // the labels of the classes, formatted for output
+	ClassNames []string // the values in the data that the classes stand for, or nil: see artifact.ClassNames
 	Dim        int      // the length of a Vector
-	Component  string   // what each of its elements is, such as "topic"
-	// Threshold is that of a binary classifier, nil unless the model has one. See artifact.Model.DecisionThreshold.
+	Component  string   // what an element of a Vector is called, such as "topic"
+	// Threshold is the decision threshold of a binary classifier, or nil if the model stores none. See
+	// artifact.Model.DecisionThreshold.
 	Threshold *float64
 	// Recommender is nil unless Output is Items. Such a model has Recommend in place of Score.
 	Recommender *recommend.Model
@@ -85,7 +86,7 @@ func NewScorer(stored *artifact.Model) (*Scorer, error) {
 
 func quoteAll(names []string) (quoted []string) {
 	for _, name := range names {
-		text, _ := json.Marshal(name) // of a string it never fails
+		text, _ := json.Marshal(name) // marshaling a string never fails
 		quoted = append(quoted, string(text))
 	}
 	return quoted
@@ -115,7 +116,8 @@ func (s *Scorer) DescribeOutput() string {
 	return "a probability"
 }
 
-// CheckValues returns the first row that a model is not defined on, and why. The error is param.Invalid.
+// CheckValues returns the first row with values that the model's kind does not accept, such as negative counts, and a
+// param.Invalid error that says why.
 func CheckValues(m *artifact.Model, rows *batch.CSR) (row int, err error) {
 	if kind.Of(m.Kind).Values == kind.AnyValues {
 		return 0, nil
@@ -163,7 +165,7 @@ func (s *Scorer) ScoreProbabilities(dst *Scores, rows *batch.CSR) error {
 	})
 }
 
-// reset empties dst for some rows, and keeps its memory.
+// reset prepares dst for the predictions of rows, and reuses its memory.
 func (s *Scorer) reset(dst *Scores, rows *batch.CSR) {
 	*dst = Scores{Numbers: dst.Numbers[:0], Classes: dst.Classes[:0], Vectors: dst.Vectors[:0], Probabilities: dst.Probabilities[:0],
 		Rows: rows.Rows(), output: s.Output, threshold: s.Threshold, offset: s.Stored.LabelOffset, names: s.Classes, quoted: s.quoted,

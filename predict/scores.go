@@ -18,20 +18,20 @@ type Scores struct {
 	NoExponent bool
 
 	output        OutputKind
-	threshold     *float64 // as in Scorer
-	offset        float64  // of the labels
-	names, quoted []string // of the classes
-	quotedNames   []string // as in Scorer
+	threshold     *float64 // the decision threshold of a binary classifier, or nil
+	offset        float64  // the label offset, which is added to each number
+	names, quoted []string // the labels of the classes, as plain text and as JSON
+	quotedNames   []string // Scorer.ClassNames as JSON
 }
 
-// classify chooses the classes on whose sides of the threshold the margins are.
+// classify sets the class of each row by comparing its margin with the decision threshold.
 func (s *Scores) classify() {
 	for row := range s.Numbers {
 		s.Classes = append(s.Classes, s.side(row))
 	}
 }
 
-// side returns the class of a row by the threshold of a binary classifier.
+// side returns the class that a binary classifier predicts for a row: 1 above the decision threshold, and else 0.
 func (s *Scores) side(row int) int {
 	if t := s.threshold; t == nil && s.Numbers[row] > 0 || t != nil && s.Numbers[row] > float32(*t) {
 		return 1
@@ -74,7 +74,7 @@ func part[T any](all []T, i, parts int) []T {
 	return all[i*n : (i+1)*n]
 }
 
-// Overflow returns the first row whose prediction is infinite or no number, and -1 if there is none.
+// Overflow returns the first row whose prediction is infinite or NaN, or -1 if there is none.
 func (s *Scores) Overflow() int {
 	return max(overflow(s.Numbers, s.Rows), overflow(s.Probabilities, s.Rows), overflow(s.Vectors, s.Rows))
 }
@@ -116,8 +116,9 @@ func (s *Scores) AppendClass(dst []byte, row int) []byte {
 	return append(dst, s.quoted[s.side(row)]...)
 }
 
-// AppendObject appends a row's prediction as an object of JSON, with the probabilities by label if they were asked for,
-// and with the class if a threshold decides it. A class that data.label has numbered also gets its name.
+// AppendObject appends a row's prediction as a JSON object. The object has the probability of each label if
+// probabilities were asked for, and the class if a threshold decides it. If data.label has mapped values to numbered
+// classes, it also has the class's name.
 func (s *Scores) AppendObject(dst []byte, row int) []byte {
 	dst = s.AppendValue(append(dst, `{"prediction":`...), row)
 	if s.Decided() {

@@ -8,15 +8,15 @@ import (
 	"parley/internal/linalg"
 )
 
-// Neighbour is a row by its number, and the cosine of its vector with another.
+// Neighbour is a row that a Search has found, with the cosine similarity of its vector to the query.
 type Neighbour struct {
 	Row    int64   `json:"row"` // from 1, in the order of the corpus
 	Cosine float64 `json:"cosine"`
 }
 
-// Search finds the rows whose vectors are most like a query's.
+// Search finds the rows whose vectors have the highest cosine similarity to a query vector.
 type Search struct {
-	// Rows is the number of rows before the next one. Raising it skips rows.
+	// Rows counts the rows that have been added, and so numbers the next one. A caller that skips rows adds them to it.
 	Rows int64
 
 	query []float64
@@ -25,12 +25,12 @@ type Search struct {
 	found []Neighbour
 }
 
-// NewSearch returns a search for the top rows of those that are added. The query must not be all zeros.
+// NewSearch returns a search that keeps the top most similar rows. The query must not be all zeros.
 func NewSearch(query []float64, top int) *Search {
 	return &Search{query: query, norm: math.Sqrt(linalg.Dot(query, query)), top: top, found: []Neighbour{}}
 }
 
-// Add takes in the vectors of the next rows. Those of length 0 are skipped.
+// Add compares the vectors of the next rows with the query. Vectors of all zeros are skipped.
 func (s *Search) Add(vectors []float64) {
 	for k := len(s.query); len(vectors) >= k; vectors = vectors[k:] {
 		v := vectors[:k]

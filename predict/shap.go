@@ -12,7 +12,7 @@ import (
 	"parley/method/models"
 )
 
-// explainSHAP is Explain for a model with SHAP values.
+// explainSHAP implements Explain for a model that computes SHAP values, such as boosted trees.
 func (m *Model) explainSHAP(explainer models.SHAPExplainer, one *batch.CSR, top int) Explanation {
 	all, output, expected := explainer.SHAP(nil, one, m.parameters.all)
 	margin := expected
@@ -47,7 +47,7 @@ func (m *Model) describeNumber() string {
 	return "the prediction"
 }
 
-// valueOf returns FeatureEffect.Value and Category of the feature that begins at a column.
+// valueOf returns a single row's value or category in the feature whose first column is first.
 func (m *Model) valueOf(one *batch.CSR, first uint32) (value float32, category string) {
 	span := cmp.Or(m.spans[first], &feature.Span{End: first + 1, Numeric: true}) // a sparse feature, or the offset
 	numeric := span.Numeric || span.Product

@@ -79,7 +79,7 @@ func (r *RowEncoder) addSparse(c Cell) {
 
 func isZero(c Cell) bool { return c.Missing || string(c.Text) == "0" || string(c.Text) == "0.0" }
 
-// feature adds a value by its id. Zeros are left out, as in files.
+// feature adds an id:value pair to the current row. Zeros are left out, as in libsvm files.
 func (r *RowEncoder) feature(id []byte, c Cell) {
 	if r.schema.firstID == 1 && r.schema.hashBits == 0 && string(id) == "0" {
 		r.Reject("it has the feature id 0, but the model's ids start at 1: count from 1")
@@ -97,7 +97,7 @@ func (r *RowEncoder) feature(id []byte, c Cell) {
 	}
 }
 
-// line adds a whole row as text.
+// line adds a cell that holds a whole line of libsvm or vw to the current row.
 func (r *RowEncoder) line(c Cell) {
 	r.sparse.row.lines++
 	text := bytes.TrimSpace(c.Text)
@@ -122,7 +122,8 @@ func (r *RowEncoder) example() string {
 	return `a line such as "3:0.5 7:1"`
 }
 
-// bag adds the counts of the words of a document that the model knows, as they stand or in lower case.
+// bag adds the word counts of a document to the current row. A word counts if the vocabulary has it as it is written,
+// or in lower case.
 func (r *RowEncoder) bag(document []byte) {
 	counts := map[int]int{}
 	count := func(word []byte) bool {
@@ -161,7 +162,7 @@ func (r *RowEncoder) endSparse() {
 	case row.ignored && !numbered && row.lines == 0:
 		r.Reject("it lacks the field %q, with %s%s", FeaturesField, r.example(), r.ignoredFieldsHint())
 	}
-	switch { // an empty line would be no row
+	switch { // the parser would skip an empty line
 	case len(r.text) > r.begin:
 	case s.vw:
 		r.text = append(r.text, '|')

@@ -20,9 +20,10 @@ type packedManifests struct {
 	vocabulary func() []byte // one of them; nil if the columns have no names
 }
 
-// packedOf returns the packed forms of manifests. It keeps those of the last ones.
+// packedOf returns the training and test manifests in the serialized form that orders carry. It caches the result for
+// the latest training manifest, since every node gets the same bytes.
 func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
-	if train == nil { // the order has waited, and the job has ended or started over
+	if train == nil { // the job has ended or restarted while this order was waiting to be sent
 		train = &plan.Manifest{}
 	}
 	if r.packed != nil && r.packed.of == train {

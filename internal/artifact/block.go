@@ -12,23 +12,23 @@ import (
 	"parley/internal/param"
 )
 
-// blocksDir has the directories of blocks, within that of a sparse model that is being saved.
+// blocksDir is the subdirectory in which blocks are written while a sparse model is being saved.
 const blocksDir = "blocks"
 
-// Block is the parts of some neighbouring columns of a sparse model. Blocks are written independently, by any node
-// that sees their directories.
+// Block describes the part files of a range of columns of a sparse model. Blocks are written independently, by any node
+// that can access their directories.
 type Block struct {
 	Dir     string
-	SHA256  []string // of each part
-	Columns int64    // that are stored
+	SHA256  []string // the hash of each part file
+	Columns int64    // the number of columns that are stored
 }
 
 // BlockWriter writes a Block. It holds one part in memory.
 type BlockWriter struct {
 	block  Block
 	layout *kind.Layout
-	most   int   // columns of a part
-	next   int64 // the least column that may follow
+	most   int   // the maximum number of columns in a part
+	next   int64 // the smallest column that Add accepts next
 	ids    []uint32
 	rows   []float32
 }

@@ -7,7 +7,7 @@ import (
 	"parley/internal/plan/scaling"
 )
 
-// Centers returns those of the earlier model, by the columns of the new one.
+// Centers returns the values that the earlier model subtracts from its columns, with the new model's column numbers.
 func (b *WarmStart) Centers() (centers []scaling.Center) {
 	for _, c := range b.model.Centers {
 		column := int64(c.Column) - b.shift

@@ -11,8 +11,8 @@ import (
 	"parley/internal/param"
 )
 
-// ClassNames returns what the classes of a model are in the data, where data.label has turned values into numbers by
-// map or above. It is nil if the classes are written as in the data. label may be nil.
+// ClassNames returns the values in the data that a model's classes stand for, if data.label.map or data.label.above has
+// turned them into numbers. It is nil if the classes are the data's own values. label may be nil.
 func ClassNames(label *job.Label, classes []string) []string {
 	if label == nil {
 		return nil

@@ -19,23 +19,23 @@ type EventKind string
 
 // The kinds of events.
 const (
-	EventStart      EventKind = "start"      // it left the queue
-	EventResume     EventKind = "resume"     // it goes on from a checkpoint of an earlier run
+	EventStart      EventKind = "start"      // the job left the queue
+	EventResume     EventKind = "resume"     // the job continues from a checkpoint of an earlier run
 	EventProfile    EventKind = "profile"    // the data was read once
-	EventDecision   EventKind = "decision"   // what a column that is not plain was taken for
+	EventDecision   EventKind = "decision"   // a column's type or a setting was chosen automatically
 	EventQuarantine EventKind = "quarantine" // bad rows were set aside
 	EventAssignment EventKind = "assignment" // workers were placed
 	EventEpoch      EventKind = "epoch"      // an epoch ended
 	EventEvaluation EventKind = "evaluation" // metrics were taken
-	EventStop       EventKind = "stop"       // no epoch gets better: the best one is kept
-	EventJoin       EventKind = "join"       // a node came while the job was running
-	EventLeave      EventKind = "leave"      // a node gives its work back
-	EventScale      EventKind = "scale"      // it was told how many nodes to use
-	EventCheckpoint EventKind = "checkpoint" // a checkpoint is complete, or there are none, or no copies of the parameters
-	EventRestore    EventKind = "restore"    // the ranges went back to a checkpoint
+	EventStop       EventKind = "stop"       // early stopping ended training, and the best epoch is kept
+	EventJoin       EventKind = "join"       // a node joined while the job was running
+	EventLeave      EventKind = "leave"      // a node is draining, and hands over its work
+	EventScale      EventKind = "scale"      // the job's limit on nodes was changed
+	EventCheckpoint EventKind = "checkpoint" // a checkpoint is complete, or the job has no checkpoints or no replicas
+	EventRestore    EventKind = "restore"    // the parameters were rolled back to a checkpoint
 	EventFailure    EventKind = "failure"    // a node died, hung, was cut off; or the job failed
 	EventRecovery   EventKind = "recovery"   // rounds advance again
-	EventFenced     EventKind = "fenced"     // a worker was refused by its term
+	EventFenced     EventKind = "fenced"     // a worker with an outdated assignment was refused
 	EventSaved      EventKind = "saved"      // the model was written
 	EventPublish    EventKind = "publish"    // a model of a stream was published, or did not meet the requirements
 	EventEnd        EventKind = "end"        // the job is over
@@ -43,8 +43,7 @@ const (
 	EventOutput     EventKind = "output"     // a node has written the results to the output, or could not
 )
 
-// Event is a line of events.jsonl. Numbers that do not apply are nil, and left
-// out.
+// Event is a line of events.jsonl. Numbers that do not apply to its kind are nil, and are omitted from the JSON.
 type Event struct {
 	Time    time.Time      `json:"time"`
 	Kind    EventKind      `json:"kind"`
@@ -53,12 +52,12 @@ type Event struct {
 	Workers []param.Worker `json:"workers,omitempty"`
 	Round   *param.Round   `json:"round,omitempty"`
 	Epoch   *int           `json:"epoch,omitempty"`
-	Set     string         `json:"set,omitempty"` // of rows, of an evaluation
+	Set     string         `json:"set,omitempty"` // the rows that an evaluation measured: train, test or holdout
 	Metrics MetricValues   `json:"metrics,omitempty"`
 	// Tables are the versions of tables that are read.
 	Tables plan.TableVersions `json:"tables,omitempty"`
-	// Rows are those of a quarantine. EventLog writes them to quarantine.jsonl, a line
-	// each, and not with the event.
+	// Rows are the bad rows of a quarantine event. EventLog writes them to quarantine.jsonl, one per line, instead of
+	// events.jsonl.
 	Rows []plan.BadRow `json:"rows,omitempty"`
 }
 

@@ -18,10 +18,9 @@ type tensorEntry struct {
 	begin, end int64
 }
 
-// parseHeader reads the header of a safetensors file of the given size. It
-// returns the tensors in the order of their data and where the data starts.
-// Nothing is allocated before its size is known to be sound; the tensors cover
-// the data exactly, without gaps or overlaps.
+// parseHeader reads the header of a safetensors file of the given size. It returns the tensors in the order of their
+// data, and the offset at which the data starts. It checks each size before allocating, and requires that the tensors
+// cover the data exactly, without gaps or overlaps.
 func parseHeader(file io.ReaderAt, size int64) ([]tensorEntry, int64, error) {
 	var prefix [8]byte
 	if size < int64(len(prefix)) {

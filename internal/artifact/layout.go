@@ -11,7 +11,7 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// TensorsOf returns the tensors of a parameter file, for a model with a layout.
+// TensorsOf returns the tensors in the parameter file of a model with the given layout.
 func TensorsOf(l *kind.Layout) (tensors []Tensor) {
 	for _, t := range l.Stored() {
 		tensors = append(tensors, Tensor{Name: t.Name, DType: Float32, Shape: t.Shape})
@@ -31,10 +31,10 @@ func (m *Model) Sizes() kind.ModelSizes {
 	return s
 }
 
-// Layout returns which keys the tensors have on servers and in trainers.
+// Layout returns the mapping from the model's tensors to the parameter keys that servers and trainers use.
 func (m *Model) Layout() *kind.Layout { return kind.Of(m.Kind).Layout(m.Sizes()) }
 
-// TellsClasses reports whether the model is multiclass, with an output for each class.
+// TellsClasses reports whether the model is a multiclass classifier, with an output for each class.
 func (m *Model) TellsClasses() bool {
 	l := m.Sizes().Layers
 	return kind.Of(m.Kind).Loss("").Labels == objective.Classes || m.Sizes().Outputs > 0 || l != nil && l[len(l)-1] > 1
@@ -52,7 +52,7 @@ func (m *Model) Fields() ([]batch.Field, error) {
 	return batch.FieldsOrOne(t.Fields()), nil
 }
 
-// Transform returns how features are made of raw rows. It is nil where rows are taken as they are.
+// Transform returns the feature transform that turns raw rows into the model's columns, or nil if rows need none.
 func (m *Model) Transform() (*feature.Transform, error) {
 	text, err := m.Read(TransformFile)
 	if text == nil || err != nil {
@@ -65,8 +65,8 @@ func (m *Model) Transform() (*feature.Transform, error) {
 	return t, nil
 }
 
-// checkKind reports labels and tensors that are not those of the model's kind. Kinds that
-// this version does not know pass.
+// checkKind returns an error if the labels or tensors do not suit the model's kind. It accepts kinds that this version
+// does not know.
 func (m *Model) checkKind() error {
 	k := kind.Of(m.Kind)
 	if k.Name == "" {
@@ -122,7 +122,7 @@ func (m *Model) Keys() ([]float32, error) {
 	return keys, err
 }
 
-// readColumns sets the keys of a tensor in columns, which have so many keys each.
+// readColumns reads tensor t from the file into its place in columns, which holds width parameters for each column.
 func readColumns(file *TensorFile, columns []float32, width int, t *kind.Tensor) error {
 	if t.Width == width && !t.Across {
 		return file.ReadFloat32(columns, t.Name, 0)
@@ -131,7 +131,7 @@ func readColumns(file *TensorFile, columns []float32, width int, t *kind.Tensor)
 	all := len(columns) / width
 	const pieceValues = 200_000 // enough that each of hundreds of runs is worth a system call
 	size := max(1, min(all, pieceValues/t.Width))
-	runs, keys := 1, t.Width // the file has so many runs through all columns, each with so many keys of a column
+	runs, keys := 1, t.Width // the file goes through all columns runs times, with keys parameters of each column every time
 	if t.Across {
 		runs, keys = t.Width, 1
 	}
@@ -157,7 +157,7 @@ func readColumns(file *TensorFile, columns []float32, width int, t *kind.Tensor)
 	return nil
 }
 
-// scatter sets n neighbouring keys of each column, from the given one on.
+// scatter copies n values into each column of width parameters, starting at the column's parameter first.
 func scatter(columns []float32, width, first int, values []float32, n int) {
 	for at := first; len(values) > 0; at += width {
 		copy(columns[at:at+n], values)
@@ -165,7 +165,8 @@ func scatter(columns []float32, width, first int, values []float32, n int) {
 	}
 }
 
-// Gather appends n neighbouring keys of each column, from the given one on, to dst.
+// Gather appends n consecutive parameters of each column to dst, starting at the column's parameter first. Each column
+// has width parameters.
 func Gather(dst, columns []float32, width, first, n int) []float32 {
 	for ; len(columns) > 0; columns = columns[width:] {
 		dst = append(dst, columns[first:first+n]...)

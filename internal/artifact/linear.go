@@ -10,8 +10,8 @@ import (
 	"parley/internal/param"
 )
 
-// Linear is the open parameter file of a model of weights and a bias alone. It has
-// one output, or as many as there are classes. One goroutine uses it at a time.
+// Linear is the open parameter file of a model that has only weights and biases. It has one output, or one for each
+// class. It is not safe for concurrent use.
 type Linear struct {
 	// Bias has an element for each output. It is for raw rows: the model's centers and label offset are folded in.
 	Bias    []float64
@@ -37,7 +37,8 @@ func (m *Model) IsLinear() bool {
 // IsAdditive reports whether m has the effects of curves and pairs, beside its weights.
 func (m *Model) IsAdditive() bool { return m.Sizes().Effects > 0 }
 
-// RefuseAdditive returns an Invalid error for an additive model, of which something is not possible.
+// RefuseAdditive returns a param.Invalid error if the model is additive. The message begins with what, which says what
+// the operation needs, and ends with the advice in instead.
 func (m *Model) RefuseAdditive(what, instead string) error {
 	if !m.IsAdditive() {
 		return nil
@@ -73,9 +74,8 @@ func (m *Model) Linear() (*Linear, error) {
 // Close closes the parameter file.
 func (l *Linear) Close() error { return l.params.Close() }
 
-// Each calls visit with each column in ascending order, and its weights, one an
-// output, which are valid until visit returns. The first error of visit ends it.
-// The file is read piece by piece.
+// Each calls visit for each column in ascending order, with the column's weight for each output. The weights are valid
+// until visit returns. Each stops at the first error of visit, and reads the file in pieces.
 func (l *Linear) Each(visit func(column int64, weights []float32) error) error {
 	outputs := int64(len(l.Bias))
 	size := max(1, min(l.columns, pieceBytes/4/outputs))
@@ -124,7 +124,7 @@ func (m *Model) Class(output, outputs int) string {
 	return strconv.Itoa(output)
 }
 
-// Classes returns the labels of the classes as people write them.
+// Classes returns the labels of the classes, formatted for output.
 func (m *Model) Classes() []string {
 	names := make([]string, len(m.Labels))
 	for k := range names {
@@ -147,8 +147,8 @@ func (m *Model) ColumnNames() ([][]byte, error) {
 	return names, nil
 }
 
-// FeatureName returns the name of a column, names being those of ColumnNames, or its
-// feature id where there are none.
+// FeatureName returns the name of a column, given the result of ColumnNames. If that is nil, it returns the column's
+// feature id.
 func (m *Model) FeatureName(names [][]byte, column int64) string {
 	switch {
 	case names != nil:

@@ -19,7 +19,7 @@ type Mapped struct {
 	// Tail has the parameters behind the last column, in the order of their keys.
 	Tail   []float32
 	layout *kind.Layout
-	dense  *mappedFile // nil of a sparse model
+	dense  *mappedFile // nil for a sparse model
 	parts  []mappedPart
 }
 
@@ -27,7 +27,7 @@ type Mapped struct {
 type mappedPart struct {
 	*mappedFile
 	ids, rows   []byte
-	first, last uint32 // of the ids
+	first, last uint32 // the smallest and the largest column that it stores
 }
 
 func (p *mappedPart) len() int        { return len(p.ids) / 4 }
@@ -127,7 +127,8 @@ func (p *Mapped) Close() (err error) {
 	return err
 }
 
-// guard calls a function that copies from a file's memory, and returns an error unless that was the model's content.
+// guard calls copyOut, which copies from the file's mapped memory. It returns an error if the file has been truncated
+// or changed, so that the copy may be wrong.
 func (f *mappedFile) guard(copyOut func()) error {
 	defer runtime.KeepAlive(f)
 	const tries = 3
@@ -140,7 +141,7 @@ func (f *mappedFile) guard(copyOut func()) error {
 	return f.changed("it cannot be read")
 }
 
-// Gather sets dst to the parameters of some columns of the model, which ascend: those of one after those of the other.
+// Gather fills dst with the parameters of the given columns, column by column. The columns must be in ascending order.
 func (p *Mapped) Gather(dst []float32, columns []uint32) error {
 	if p.dense != nil {
 		return p.dense.guard(func() { p.gatherDense(dst, columns) })
@@ -199,7 +200,7 @@ func (p *mappedPart) gather(dst []float32, columns []uint32, width int) {
 	}
 }
 
-// decode fills dst with the part's parameters from one on.
+// decode fills dst with the part's parameters, starting at index from.
 func (p *mappedPart) decode(dst []float32, from int) {
 	data := p.rows[4*from:][:4*len(dst)]
 	for k := range dst {
@@ -207,8 +208,8 @@ func (p *mappedPart) decode(dst []float32, from int) {
 	}
 }
 
-// search returns the first place from lo on whose id is not below a column. It gallops from where the column
-// would be if ids were evenly spread, as hashed ones are, and so touches few pages.
+// search returns the first index from lo on at which the part's column id is at least column. It gallops from where the
+// column would be if ids were evenly spread, as hashed ones are, and so touches few pages.
 func (p *mappedPart) search(lo int, column uint32) int {
 	hi := p.len()
 	if lo >= hi || p.id(lo) >= column {
@@ -226,8 +227,8 @@ func (p *mappedPart) search(lo int, column uint32) int {
 	return lo + sort.Search(hi-lo, func(i int) bool { return p.id(lo+i) >= column })
 }
 
-// Each calls visit with the columns from lo up to hi that the files have, some at a time and in order, and with
-// their parameters as in Gather. visit may change these. Its first error ends it.
+// Each calls visit with batches of the stored columns in [lo, hi), in ascending order, and with their parameters,
+// column by column. visit may change both slices. Each stops at its first error.
 func (p *Mapped) Each(lo, hi int64, visit func(columns []uint32, rows []float32) error) error {
 	width, size := p.layout.Width, max(1, pieceBytes/4/p.layout.Width)
 	var columns []uint32
@@ -276,7 +277,7 @@ func (p *Mapped) stored(columns []uint32, rows []float32, lo, hi uint32, size in
 	return columns, rows, err
 }
 
-// readTensor sets dst to the little-endian elements of a tensor from one on, as a dense file has them.
+// readTensor fills dst with a tensor's elements from index from on, little-endian, as a dense file would store them.
 func (p *Mapped) readTensor(dst []byte, name string, from int64) error {
 	t, l := p.layout.Tensor(name), p.layout
 	put := func(element int64, x float32) {
@@ -292,7 +293,7 @@ func (p *Mapped) readTensor(dst []byte, name string, from int64) error {
 		}
 		return nil
 	}
-	run, keys := l.Columns*int64(t.Width), int64(t.Width) // the elements of a run through all columns, and of a column in it
+	run, keys := l.Columns*int64(t.Width), int64(t.Width) // the elements in one pass of the tensor through all columns, and those of one column in it
 	if t.Across {
 		run, keys = l.Columns, 1
 	}

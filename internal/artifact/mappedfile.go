@@ -27,8 +27,8 @@ type mappedFile struct {
 	sha256 string
 	mu     struct {
 		sync.Mutex
-		modified int64 // the file's time when it was last compared
-		err      error // of that comparison
+		modified int64 // the file's modification time when its content was last verified
+		err      error // the result of that verification
 	}
 	cleanup runtime.Cleanup
 }
@@ -43,7 +43,7 @@ func (m *Model) mapFile(name string) (*mappedFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	if isOnNFS(path) && m.isOfStream() { // which will delete the file, perhaps from another machine
+	if isOnNFS(path) && m.isOfStream() { // a stream deletes old versions, which breaks a mapping on another machine
 		t.useLocalCopy()
 	}
 	f := &mappedFile{TensorFile: t, sha256: m.Files[name]}
@@ -98,8 +98,8 @@ func (f *mappedFile) bytes(name string) []byte {
 	return f.memory[f.data+e.begin : f.data+e.end]
 }
 
-// check returns an error if the file has been changed since it was mapped. One that has only a new time is
-// hashed again and passes, but what was read before may be of a moment in which it was being rewritten.
+// check returns an error if the file's content has changed since it was mapped. If only its modification time has
+// changed, it is hashed again and passes, but rewritten is set: what was read before may come from a half-written file.
 func (f *mappedFile) check() (rewritten bool, err error) {
 	info, err := f.file.Stat()
 	if errors.Is(err, syscall.ESTALE) {
@@ -131,7 +131,7 @@ func (f *mappedFile) changed(how string) error {
 	return param.Errorf(param.Corrupt, "%s was changed while the model was in use: %s: load the model again, and replace models by renaming their directory, not by overwriting files", f.path, how)
 }
 
-// catchFaults calls read, and reports whether it has touched mapped memory that its file no longer has.
+// catchFaults calls read, and reports whether it faulted on mapped memory beyond the end of a truncated file.
 func catchFaults(read func()) (fault bool) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {

@@ -36,9 +36,8 @@ const (
 	ReportFile = "report.json"        // in the output directory
 	EventsFile = "events.jsonl"       // in the output directory
 	JobFile    = "job.json"           // in the output directory
-	// TransformFile says how rows of the model are made of raw rows; VocabularyFile
-	// names the columns, one a line. Both are in the model's directory where a model has
-	// them.
+	// TransformFile holds the feature transform of raw rows, and VocabularyFile the names of the columns, one per line.
+	// Both are optional files in the model's directory.
 	TransformFile  = "transform.json"
 	VocabularyFile = "vocabulary.txt"
 	BaselineFile   = "baseline.json"    // in the model's directory: histograms of the training data, for drift
@@ -70,7 +69,7 @@ func (m *Model) format() int {
 type ModelDescription struct {
 	*Model
 	Scaling *scaling.Scaling `json:"scaling,omitempty"`
-	// Linear says that the servers have a linear model, of which the saved one is made by its FromLinear hook.
+	// Linear says that the servers hold a linear model, which the kind's FromLinear hook converts to the model to save.
 	Linear bool `json:"linear,omitempty"`
 	// Sparsely is nil unless the model may be saved in the sparse format.
 	Sparsely *plan.SparseSave `json:"sparsely,omitempty"`
@@ -79,7 +78,7 @@ type ModelDescription struct {
 // maxModelJSON bounds model.json before it is read.
 const maxModelJSON = 16 << 20
 
-// Model is model.json: what the parameters are and what they came from.
+// Model is the content of model.json, which describes the parameters and the job and data that produced them.
 type Model struct {
 	Format      int               `json:"format"`                 // set by Save
 	Kind        string            `json:"kind"`                   // as in the job: logistic, linear, …
@@ -91,16 +90,16 @@ type Model struct {
 	Kernels     string            `json:"kernels"`                // avx2 or portable
 	Columns     int64             `json:"columns"`                // dimension of a row
 	ZeroBased   bool              `json:"zero_based"`             // column = feature id, not id − 1
-	Labels      []float32         `json:"labels,omitempty"`       // of the classes, ascending; of two: [negative, positive]
-	LabelNames  []string          `json:"label_names,omitempty"`  // of Labels, where labels are names
+	Labels      []float32         `json:"labels,omitempty"`       // the classes' labels, ascending; for two classes [negative, positive]
+	LabelNames  []string          `json:"label_names,omitempty"`  // the name of each of Labels, if labels are not numbers
 	LabelOffset float64           `json:"label_offset,omitempty"` // added to each prediction
-	MultiClass  string            `json:"multi_class,omitempty"`  // ovr: of softmax, each class was learned against the rest
-	Clip        []float32         `json:"clip,omitempty"`         // least and greatest prediction, of fm
+	MultiClass  string            `json:"multi_class,omitempty"`  // ovr if each class of a softmax model was learned against the rest
+	Clip        []float32         `json:"clip,omitempty"`         // the bounds of an fm model's predictions
 	Centers     []scaling.Center  `json:"centers,omitempty"`      // subtracted from their columns before predicting, ascending
 	Threshold   *float64          `json:"threshold,omitempty"`    // of a binary classifier: see DecisionThreshold
 	Tensors     []Tensor          `json:"tensors"`                // in the order of the parameter file
 	Sparse      *Sparse           `json:"sparse,omitempty"`       // set by SaveSparse
-	Metrics     Metrics           `json:"metrics"`                // final
+	Metrics     Metrics           `json:"metrics"`                // the metrics at the end of training
 	Files       map[string]string `json:"files"`                  // SHA-256 by name of every other file; set by Save
 
 	dir     string
@@ -165,10 +164,10 @@ func Open(path string) (*Model, error) {
 	return m, nil
 }
 
-// ErrNoModel is in the error of Open for a path without a model.
+// ErrNoModel is wrapped by the error that Open returns for a path without a model.
 var ErrNoModel = errors.New("there is no finished model here")
 
-// locate returns the directory with the model.json that path means.
+// locate returns the directory that has the model.json, given a model's directory or an output directory.
 func locate(path string) (string, error) {
 	for _, dir := range []string{path, filepath.Join(path, ModelDir)} {
 		_, err := os.Stat(filepath.Join(dir, ModelFile))
@@ -203,8 +202,7 @@ func readBounded(name string, limit int64) ([]byte, error) {
 	return text, err
 }
 
-// validate reports the first key that cannot be right, so that readers may
-// trust sizes and file names.
+// validate returns an error for the first invalid field of model.json, so that readers may trust sizes and file names.
 func (m *Model) validate() error {
 	if m.Kind == "" || m.Format < 1 || len(m.Job) == 0 {
 		return errors.New("kind, format or job is missing")
@@ -297,8 +295,8 @@ func (m *Model) WriteDense(w io.Writer) error {
 	return err
 }
 
-// Read returns the content of a further file of the model, nil if it has none of
-// that name.
+// Read returns the content of one of the model's auxiliary files, such as VocabularyFile, or nil if it has no such
+// file.
 func (m *Model) Read(name string) ([]byte, error) {
 	if m.Files[name] == "" {
 		return nil, nil
@@ -311,14 +309,14 @@ func (m *Model) Read(name string) ([]byte, error) {
 	return text, err
 }
 
-// maxFile bounds the further files of a model.
+// maxFile limits the size of a model's auxiliary files, in bytes.
 const maxFile = 2 << 30
 
-// Vocabulary is the text of a file of column names, one a line. Line breaks in a
-// name are written as \n and \r, so that line j names column j.
+// Vocabulary returns the content of a vocabulary file, with one column name per line. Line breaks in a name are written
+// as \n and \r, so that line j names column j.
 func Vocabulary(names []string) []byte { return VocabularyWith(names, new(dictionary.List)) }
 
-// VocabularyWith is Vocabulary of names that are followed by terms.
+// VocabularyWith returns the content of a vocabulary file that lists names and then terms.
 func VocabularyWith(names []string, terms *dictionary.List) []byte {
 	text := make([]byte, 0, terms.Bytes()+terms.Len()+16*len(names))
 	for _, name := range names {

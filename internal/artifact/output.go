@@ -11,10 +11,9 @@ import (
 	"parley/internal/param"
 )
 
-// CheckOutput tells before training whether output can take a job's results. It
-// rejects with param.Invalid a directory that already holds a finished model
-// (unless force is set), one that cannot be written, and a path that is no
-// directory or lies in none. It leaves nothing behind and does not make the directory.
+// CheckOutput checks before training that a job can write its results to output. It returns param.Invalid if output
+// already holds a finished model (unless force is set), cannot be written, or is or lies below a file that is not a
+// directory. It does not create the directory, and leaves nothing behind.
 func CheckOutput(output string, force bool) error {
 	if output == "" {
 		return param.Errorf(param.Invalid, "output: no directory is given")
@@ -33,7 +32,7 @@ func CheckOutput(output string, force bool) error {
 	return os.Remove(probe)
 }
 
-// checkDestination reports what keeps a model from being put at final.
+// checkDestination returns an error if a model cannot be saved at the path final.
 func checkDestination(final string, force bool) error {
 	_, err := os.Lstat(final)
 	if errors.Is(err, fs.ErrNotExist) || notDir(err) { // existingAncestor has a better message for the latter
@@ -71,8 +70,8 @@ func existingAncestor(path string) (string, error) {
 	}
 }
 
-// makeOutput makes the directory output and those around it; undo removes those
-// that it made, as far as they are empty.
+// makeOutput creates the directory output and its missing parents. undo removes the created directories that are still
+// empty.
 func makeOutput(output string) (undo func(), err error) {
 	top, err := existingAncestor(output)
 	if err != nil {
@@ -90,5 +89,5 @@ func makeOutput(output string) (undo func(), err error) {
 	return undo, nil
 }
 
-// notDir reports the error of a path that leads through a file.
+// notDir reports whether err says that a component of a path is a file instead of a directory.
 func notDir(err error) bool { return errors.Is(err, syscall.ENOTDIR) }

@@ -10,15 +10,14 @@ import (
 	"parley/internal/param"
 )
 
-// TensorFile is an open safetensors file, or the dense one that a sparse model stands for. Its methods may be
-// called from several goroutines.
+// TensorFile is an open safetensors file, or a view of a sparse model as such a file. It is safe for concurrent use.
 type TensorFile struct {
 	path    string
 	file    *os.File
-	info    os.FileInfo // when it was opened
+	info    os.FileInfo // the file's state when it was opened
 	entries []tensorEntry
 	data    int64   // where the data starts
-	sparse  *Mapped // in place of file
+	sparse  *Mapped // set instead of file for a sparse model
 }
 
 // OpenTensors opens a safetensors file and checks its header against the size
@@ -89,7 +88,7 @@ func (f *TensorFile) ReadFloat32(dst []float32, name string, from int64) error {
 	})
 }
 
-// Uint32 is Float32 for a tensor of type U32.
+// Uint32 reads a whole tensor of type U32. A tensor that is absent or has another type gives param.Corrupt.
 func (f *TensorFile) Uint32(name string) ([]uint32, error) {
 	e, err := f.find(name, Uint32)
 	if err != nil {
@@ -153,8 +152,7 @@ func (f *TensorFile) find(name string, kind DType) (tensorEntry, error) {
 	return tensorEntry{}, param.Errorf(param.Corrupt, "%s: there is no tensor %q", f.path, name)
 }
 
-// read calls decode with n elements of a tensor, piece by piece; decode gets
-// the place of the first element of each piece.
+// read reads n elements of a tensor in pieces, and calls decode with each piece and the index of its first element.
 func (f *TensorFile) read(e tensorEntry, from, n int64, decode func(at int64, p []byte)) error {
 	if from < 0 || from > e.Elements() || n > e.Elements()-from {
 		return param.Errorf(param.Invalid, "%s: tensor %s has no elements [%d, %d)", f.path, e.Tensor, from, from+n)

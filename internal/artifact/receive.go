@@ -8,9 +8,8 @@ import (
 	"path/filepath"
 )
 
-// Receive puts a copy of a model into output/model: fill makes the files of the
-// model's directory by the names that the original has. What arrives is verified
-// before it takes its place; like Save, Receive leaves all of it or nothing.
+// Receive stores a copy of a model in output/model. fill calls create for each file of the original, and writes its
+// content. The copy is verified before it is put in place, and as with Save, an error leaves nothing behind.
 func Receive(output string, force bool, fill func(create func(name string) (io.WriteCloser, error)) error) (*Model, error) {
 	var model *Model
 	err := writeAtomically(output, force, func(dir string) error {
@@ -30,9 +29,8 @@ func Receive(output string, force bool, fill func(create func(name string) (io.W
 	return model, nil
 }
 
-// Link puts a model that Save has written to another output into output/model too: all of it,
-// or nothing. Both have the same files. The error is an *os.LinkError where they cannot, such
-// as on different file systems.
+// Link atomically puts the model that Save has written to the output from into output/model too, by hard links to its
+// files. The error is an *os.LinkError if they cannot be linked, as across file systems.
 func Link(from, output string, force bool) (*Model, error) {
 	model, err := Open(from)
 	if err != nil {
@@ -53,7 +51,7 @@ func Link(from, output string, force bool) (*Model, error) {
 	return model, nil
 }
 
-// createIn makes a file in a directory; the name may not lead out of it.
+// createIn creates a file in dir, and rejects a name that would lead outside it.
 func createIn(dir, name string) (io.WriteCloser, error) {
 	if filepath.Base(name) != name || name == "." || name == ".." {
 		return nil, fmt.Errorf("%q is not the name of a file", name)

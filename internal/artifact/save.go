@@ -41,8 +41,8 @@ func save(output string, m *Model, files map[string][]byte, force bool, fill par
 	return &saved, nil
 }
 
-// writeAtomically has a model written to a temporary directory, and renames that to output/model.
-// After an error nothing has changed.
+// writeAtomically calls write to fill a temporary directory, and renames that to output/model. After an error nothing
+// has changed.
 func writeAtomically(output string, force bool, write func(dir string) error) error {
 	undo, err := makeOutput(output)
 	if err != nil {
@@ -56,7 +56,7 @@ func writeAtomically(output string, force bool, write func(dir string) error) er
 	if err == nil {
 		err = install(temp, filepath.Join(output, ModelDir), force)
 	}
-	os.RemoveAll(temp) // the model that was replaced, or what there is of this one
+	os.RemoveAll(temp) // it now holds the replaced model, or the incomplete new one
 	if err != nil {
 		undo()
 		return err
@@ -71,8 +71,8 @@ const (
 	tempSuffix = ".tmp"
 )
 
-// removeLeftovers removes what runs into this output left when they were
-// killed. Errors are no reason to fail a run whose model is in place.
+// removeLeftovers removes the temporary directories that killed runs have left in output. It ignores errors, since they
+// are no reason to fail a run whose model is in place.
 func removeLeftovers(output string) {
 	entries, _ := os.ReadDir(output)
 	for _, e := range entries {
@@ -144,7 +144,7 @@ func writeParams(path string, tensors []Tensor, fill func(*Writer) error) (strin
 	if err != nil {
 		return "", err
 	}
-	defer file.Close() // once more after an error
+	defer file.Close() // for the error paths; closing twice is harmless
 	w, err := NewWriter(file, tensors)
 	if err != nil {
 		return "", err
@@ -195,8 +195,8 @@ func syncDir(path string) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// install gives the directory temp the name final. A finished model that has the
-// name is exchanged if force is set: temp is then the old one.
+// install renames the directory temp to final. If a finished model is already there and force is set, the two are
+// swapped, so that temp then holds the old model.
 func install(temp, final string, force bool) error {
 	if err := checkDestination(final, force); err != nil {
 		return err
@@ -213,8 +213,8 @@ func install(temp, final string, force bool) error {
 	return syncDir(filepath.Dir(final))
 }
 
-// exchangeByRenames is exchange where the system cannot swap two names at once:
-// for a moment there is no model, but never half of one.
+// exchangeByRenames swaps two directories on systems that cannot do so atomically. For a moment there is no model, but
+// never half of one.
 func exchangeByRenames(temp, final string) error {
 	aside := filepath.Join(filepath.Dir(temp), tempPrefix+rand.Text()+tempSuffix)
 	if err := os.Rename(final, aside); err != nil {

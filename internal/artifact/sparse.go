@@ -17,10 +17,10 @@ import (
 // Sparse describes a model that stores only the columns whose parameters are not all zero. These are in part
 // files, and ParamsFile has the tail and the SHA-256 of each part.
 type Sparse struct {
-	Columns int64 `json:"columns"` // that are stored
+	Columns int64 `json:"columns"` // the number of columns that are stored
 	Parts   int   `json:"parts"`
-	// DenseSHA256 is that of the dense parameter file with the same values. Only models that are small enough
-	// for such a file have it.
+	// DenseSHA256 is the hash that a dense parameter file with the same values would have. It is set only if the model
+	// is small enough for such a file.
 	DenseSHA256 string `json:"dense_sha256,omitempty"`
 }
 
@@ -37,12 +37,12 @@ func (m *Model) FitsDense() bool { return m.Sparse == nil || m.Layout().Keys() <
 // PartFile returns the name of a part of a sparse model.
 func PartFile(i int) string { return fmt.Sprintf("params-%05d.safetensors", i) }
 
-// partTensors are those of a part with n columns of a width.
+// partTensors returns the tensors of a part file that stores n columns of width parameters each.
 func partTensors(n, width int64) []Tensor {
 	return []Tensor{{"ids", Uint32, []int64{n}}, {"rows", Float32, []int64{n, width}}}
 }
 
-// sparseTensors are those of a sparse model's ParamsFile.
+// sparseTensors returns the tensors in the ParamsFile of a sparse model: the tail, and the hashes of the part files.
 func sparseTensors(l *kind.Layout, parts int) []Tensor {
 	tensors := []Tensor{{hashesTensor, Uint32, []int64{int64(parts), sha256.Size / 4}}}
 	for _, t := range l.Stored() {
@@ -72,8 +72,9 @@ func (m *Model) validateSparse() error {
 	return nil
 }
 
-// SaveSparse is Save in the sparse format. fill has the columns written in blocks, each to a directory from newBlock,
-// and returns these in the order of their columns, and the tail. A model in that place is replaced.
+// SaveSparse saves a model as Save does, but in the sparse format, and replaces an existing model. fill writes the
+// columns in blocks, each to a directory from newBlock. It returns the blocks in column order, and the tail: the
+// parameters that follow the last column.
 func SaveSparse(output string, m *Model, files map[string][]byte, fill func(newBlock func() (string, error)) ([]Block, []float32, error)) (*Model, error) {
 	return save(output, m, files, true, func(saved *Model, dir string) error {
 		scratch := filepath.Join(dir, blocksDir)
@@ -109,7 +110,8 @@ func (m *Model) adoptParts(dir string, blocks []Block) error {
 	return nil
 }
 
-// writeRoot writes the ParamsFile of a model whose parts are there.
+// writeRoot writes the ParamsFile of a sparse model, which holds the tail and the hash of each part file. The part
+// files must already be in dir. It also sets DenseSHA256, if the model is small enough.
 func (m *Model) writeRoot(dir string, tail []float32) (err error) {
 	layout := m.Layout()
 	tensors := sparseTensors(layout, m.Sparse.Parts)
@@ -132,7 +134,7 @@ func (m *Model) writeRoot(dir string, tail []float32) (err error) {
 	return err
 }
 
-// partHashes returns the values of hashesTensor by model.json.
+// partHashes returns the hashes that model.json lists for the part files, as the 32-bit words of hashesTensor.
 func (m *Model) partHashes() (words []uint32) {
 	for i := range m.Sparse.Parts {
 		sum, _ := hex.DecodeString(m.Files[PartFile(i)]) // a malformed one matches nothing

@@ -16,15 +16,15 @@ import (
 type Stream struct {
 	// Began is when the first of those jobs began. Models with the same time continue each other.
 	Began    time.Time `json:"began"`
-	Rows     int64     `json:"rows"`     // learned from
-	NewRows  int64     `json:"new_rows"` // those of this job
+	Rows     int64     `json:"rows"`     // the number of rows that the model has learned from
+	NewRows  int64     `json:"new_rows"` // how many of them this job has added
 	Segments int64     `json:"segments"`
-	// Clipped counts those of Rows that had an outlier.
+	// Clipped counts the learned rows in which an outlier was clipped.
 	Clipped int64 `json:"clipped_rows"`
-	// Offsets say, by partition, up to where all rows have been learned from.
+	// Offsets has, for each partition of the source, the position before which all rows have been learned from.
 	Offsets map[string]int64 `json:"offsets,omitempty"`
-	// Lag is what the source had beyond the newest segment when it was last asked, in LagUnit: messages,
-	// milliseconds, versions or bytes. Pending are the rows of segments that are cut but not yet learned from.
+	// Lag is how far the source was ahead of the newest segment at the last poll, in LagUnit: messages, milliseconds,
+	// versions or bytes. Pending counts the rows that are in segments but have not been learned from yet.
 	Lag     int64  `json:"lag"`
 	LagUnit string `json:"lag_unit,omitempty"`
 	Pending int64  `json:"pending_rows"`
@@ -36,9 +36,9 @@ type Stream struct {
 	Published     time.Time `json:"published,omitzero"`
 	// Versions are the newest published models that are kept, oldest first: at most RecentVersions.
 	Versions []StreamVersion `json:"versions,omitempty"`
-	// Adapted counts the versions of this job that are StreamVersion.Adapted.
+	// Adapted counts the versions that this job has published with StreamVersion.Adapted set.
 	Adapted int64 `json:"adapted,omitempty"`
-	// Rollbacks are those that the model descends from, oldest first.
+	// Rollbacks lists the rollbacks in the history of the current model, oldest first.
 	Rollbacks []StreamRollback `json:"rollbacks,omitempty"`
 	// Withheld counts the models of this job that did not meet run.publish.require. Refusal is the reason, if
 	// the last model was one of them.
@@ -58,9 +58,9 @@ const RecentVersions = 20
 type StreamVersion struct {
 	Version   int       `json:"version"`
 	Published time.Time `json:"published"`
-	Began     time.Time `json:"began"` // as in Stream
+	Began     time.Time `json:"began"` // when the first job of the stream began
 	Rows      int64     `json:"rows"`
-	// Metrics are those of data.test, or else the progressive ones of the latest rows.
+	// Metrics are measured on data.test if the job has it, and otherwise by progressive validation on the latest rows.
 	Metrics MetricValues `json:"metrics,omitempty"`
 	// Adapted says that it passed run.publish.require only after adapting to rows that failed it.
 	Adapted bool `json:"adapted,omitempty"`
@@ -68,7 +68,8 @@ type StreamVersion struct {
 	RollbackOf int `json:"rollback_of,omitempty"`
 }
 
-// AddVersion returns a new list of at most keep versions that ends with v, or with the same version if it had that.
+// AddVersion returns a new list of at most keep versions, which ends with v and has no later one. If the list already
+// ends with that version, its entry is kept instead of v.
 func AddVersion(list []StreamVersion, v StreamVersion, keep int) []StreamVersion {
 	if n := len(list); n > 0 && list[n-1].Version == v.Version && list[n-1].Rows == v.Rows {
 		v = list[n-1]
@@ -78,7 +79,8 @@ func AddVersion(list []StreamVersion, v StreamVersion, keep int) []StreamVersion
 	return list[max(0, len(list)-min(keep, RecentVersions)):]
 }
 
-// Newest describes the version whose report has s. Reports of 0.2.1 list no versions.
+// Newest describes the published version whose report contains s. It also works for reports of release 0.2.1, which
+// list no versions.
 func (s *Stream) Newest() StreamVersion {
 	if n := len(s.Versions); n > 0 {
 		return s.Versions[n-1]
@@ -100,7 +102,8 @@ type StreamRollback struct {
 	Version int       `json:"version"`
 	// DiscardedRows is how many more rows the abandoned model had learned from.
 	DiscardedRows int64 `json:"discarded_rows"`
-	// Start is latest or a time, or "" if training continued after the rows of version To.
+	// Start is where the source was read from afterwards: "latest", a time, or "" for right after the rows of version
+	// To.
 	Start string `json:"start,omitempty"`
 	// SkippedRows lie between FromOffsets and ToOffsets, and are in no later model. It is nil if they were not counted.
 	SkippedRows *int64           `json:"skipped_rows"`

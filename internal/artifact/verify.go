@@ -70,9 +70,9 @@ func (m *Model) verify(names []string) error {
 	return errors.Join(faults...)
 }
 
-// fieldsSHA256 returns the hash of the fields of model.json that no other hash covers, such as the labels and the
-// threshold, and the hash that the file has for them. Models of earlier releases have none. It works on the text, so that
-// it also covers the fields of later releases.
+// fieldsSHA256 computes the hash of the fields of model.json that no other hash covers, such as the labels and the
+// threshold. It also returns the hash stored in the file, which models of earlier releases lack. It works on the JSON
+// text, so that it also covers the fields of later releases.
 func fieldsSHA256(text []byte) (got, stored string) {
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal(text, &fields)                    // the callers have parsed or written the text
@@ -80,7 +80,7 @@ func fieldsSHA256(text []byte) (got, stored string) {
 	for _, name := range []string{"fields_sha256", "job", "files"} {
 		delete(fields, name)
 	}
-	compact, _ := json.Marshal(fields) // which sorts them
+	compact, _ := json.Marshal(fields) // Marshal sorts the keys
 	return hexSHA256(compact), stored
 }
 

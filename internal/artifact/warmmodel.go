@@ -40,9 +40,9 @@ func (m *Model) Earlier() (e *feature.WarmStartModel, err error) {
 // otherSuffix ends the name of the column that the rare values of a category share.
 const otherSuffix = "=(other)"
 
-// sourcesOf returns for each name the place of the earlier column that it begins as, or -1. A name
-// that is there twice, as that of a column and of a term, is matched in order. A new value of a
-// category begins as the column of the rare values, by which the earlier model predicted it.
+// sourcesOf returns, for each column name of a new model, the index of the earlier model's column that initializes it,
+// or -1. Repeated names, such as a column and a term that are spelled alike, are matched in order. A new value of a
+// categorical feature starts from the feature's column for rare values, which the earlier model used for it.
 func sourcesOf(names, earlier [][]byte) []int32 {
 	first, next := make(map[string]int32, len(earlier)), make([]int32, len(earlier))
 	others := map[string]int32{} // by the name of the feature

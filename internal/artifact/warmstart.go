@@ -14,10 +14,10 @@ import (
 type WarmStart struct {
 	model  *Model
 	params *TensorFile
-	layout *kind.Layout // of the other model
+	layout *kind.Layout // the layout of the new model
 	shift  int64        // column j is column j + shift of the earlier model, unless there are names
-	// sources has for each column the earlier one that it begins as, or -1. It is nil where
-	// columns go by their place.
+	// sources has, for each column of the new model, the earlier model's column that initializes it, or -1. It is nil
+	// if columns are matched by position.
 	sources []int32
 }
 
@@ -122,7 +122,7 @@ func (b *WarmStart) Set(values []float32, lo param.Key) error {
 	return b.tail(values[from-lo:], int(from-end))
 }
 
-// columns is Set for keys of columns. The first and the last column may be there in part.
+// columns implements Set for the parameters of columns. values may begin and end in the middle of a column.
 func (b *WarmStart) columns(values []float32, lo param.Key) error {
 	width := b.layout.Width
 	first, skipped := int64(lo)/int64(width), int(int64(lo)%int64(width))
@@ -140,7 +140,7 @@ func (b *WarmStart) columns(values []float32, lo param.Key) error {
 	return nil
 }
 
-// tensor sets what a tensor has of whole columns, from the given one on.
+// tensor copies the earlier model's values of tensor t into whole columns of the new model, starting at column first.
 func (b *WarmStart) tensor(columns []float32, first int64, t *kind.Tensor) error {
 	rowsOf, n := 1, t.Width
 	if t.Across { // each row has one value a column
@@ -156,7 +156,7 @@ func (b *WarmStart) tensor(columns []float32, first int64, t *kind.Tensor) error
 	return nil
 }
 
-// tail is Set for keys behind those of the columns, counted from the first of these.
+// tail implements Set for the parameters that follow the last column. from counts from the first of them.
 func (b *WarmStart) tail(values []float32, from int) error {
 	for _, t := range b.layout.Stored() {
 		lo, hi := max(from, t.First), min(from+len(values), t.First+t.Elements())
@@ -173,8 +173,8 @@ func (b *WarmStart) tail(values []float32, from int) error {
 // tensorRows locates the per-column values in a tensor.
 type tensorRows struct {
 	tensor string
-	first  int64 // value of the first column
-	width  int64 // values of a column
+	first  int64 // the index of the first column's first value
+	width  int64 // the number of values in each column
 }
 
 func (b *WarmStart) rows(dst []float32, from int64, in tensorRows) error {
@@ -189,7 +189,8 @@ func (b *WarmStart) rows(dst []float32, from int64, in tensorRows) error {
 	return b.params.ReadFloat32(dst[(lo-from-b.shift)*in.width:(hi-from-b.shift)*in.width], in.tensor, in.first+lo*in.width)
 }
 
-// named is rows for columns that are matched by name. It reads in pieces, so that memory is bounded by dst.
+// named reads a tensor's values for columns that are matched by name. It reads in pieces, so that memory is bounded by
+// dst.
 func (b *WarmStart) named(dst []float32, from int64, in tensorRows) error {
 	width := int(in.width)
 	sources := b.sources[from:][:len(dst)/width]
@@ -219,7 +220,8 @@ func (b *WarmStart) named(dst []float32, from int64, in tensorRows) error {
 // IsSparse reports whether the earlier model is in the sparse format.
 func (b *WarmStart) IsSparse() bool { return b.model.Sparse != nil }
 
-// Each is Mapped.Each for the columns of the new model, of which those that the earlier one lacks are 0 or left out.
+// Each calls visit with batches of the new model's columns in [lo, hi), and with their initial parameters. Columns that
+// the earlier model lacks are 0 or left out.
 func (b *WarmStart) Each(lo, hi int64, visit func(columns []uint32, rows []float32) error) error {
 	if b.sources != nil {
 		return b.eachNamed(lo, hi, visit)

@@ -53,10 +53,10 @@ type trackedJob struct {
 	log      JobLog
 	record   Record
 	history  comparison.History
-	read     int       // events
-	window   time.Time // the end of a stream's last window
-	stale    bool      // the server lacks something that was read
-	failures int       // in a row
+	read     int       // the number of the job's events that have been read
+	window   time.Time // the end of the last stream window that has been read
+	stale    bool      // some of what has been read is not on the MLflow server yet
+	failures int       // the number of consecutive failed attempts to log the job
 	rejected int
 	over     bool // nothing is left to do
 }

@@ -14,12 +14,12 @@ import (
 	"parley/internal/parse/decimal"
 )
 
-// maxDocuments bounds the rows that a header can ask for: documents without
-// words take no bytes of the file, so its length does not.
+// maxDocuments limits the number of documents that a header may declare. The file's length is no such limit, since
+// documents without words take no bytes in it.
 const maxDocuments = 1<<31 - 1
 
-// A header of more than manyDocuments must say a count for every emptyDocuments of
-// them: documents without words cost rows, but no bytes of the file.
+// A header that declares more than manyDocuments must declare at least one word count for every emptyDocuments of them.
+// Otherwise a tiny file could expand to billions of empty rows.
 const (
 	manyDocuments  = 1 << 20
 	emptyDocuments = 1024
@@ -28,14 +28,14 @@ const (
 // flushBytes is how much text is collected before it is written.
 const flushBytes = 1 << 16
 
-// Convert reads docword, a bag of words, and writes one line of libsvm text a
-// document to dst, documents without words too: the label, and word:count with
-// the words ascending from 1. labels has one number a line, as many as there are
-// documents; nil makes all labels 0. number, if not nil, appends the number of a label
-// that is a name, or says why it has none. name and labelsName name the files in
-// errors, which say the line and are param.Invalid; those of reading and writing
-// are wrapped. When there is an error, dst has got some of the rows. numbers, if
-// not nil, are what is written for the words.
+// Convert reads the bag-of-words file docword, and writes a line of libsvm text to dst for each document, even one
+// without words. A line has the label, and word:count pairs in ascending order of the words, from 1.
+//
+// labels has a line for each document; if it is nil, all labels are 0. number, if not nil, appends the number for a
+// label that is a name, or returns why it has none. numbers, if not nil, has the id to write for each word.
+//
+// name and labelsName name the files in errors. Malformed input gives param.Invalid with the line, and I/O errors are
+// wrapped. After an error, dst has some of the rows.
 func Convert(dst io.Writer, docword io.Reader, name string, labels io.Reader, labelsName string, number func(dst, label []byte) ([]byte, string), numbers []uint64) error {
 	c := &converter{dst: dst, number: number, numbers: numbers, in: newLineReader(docword, name), document: 1, ascending: true}
 	if labels != nil {
@@ -58,21 +58,21 @@ func Convert(dst io.Writer, docword io.Reader, name string, labels io.Reader, la
 	}
 }
 
-// converter is the state of a Convert.
+// converter holds the state of one call of Convert.
 type converter struct {
 	dst     io.Writer
-	out     []byte // not yet written
+	out     []byte // output that has not been written to dst yet
 	in      *lineReader
-	labels  *lineReader                              // or nil
-	number  func(dst, label []byte) ([]byte, string) // of a label, or nil
-	numbers []uint64                                 // of the words, or nil
+	labels  *lineReader                              // nil without a file of labels
+	number  func(dst, label []byte) ([]byte, string) // converts a label that is a name; may be nil
+	numbers []uint64                                 // the id to write for each word; may be nil
 
-	documents, words, counts uint64 // as the header says
+	documents, words, counts uint64 // the totals that the header declares
 
-	document  uint64 // of the counts to come, from 1
+	document  uint64 // the number of the current document, from 1
 	bag       []wordCount
-	ascending bool   // the words of the bag
-	read      uint64 // counts until now
+	ascending bool   // whether the words in bag are in ascending order
+	read      uint64 // the number of word counts read so far
 }
 
 // wordCount is one line of a docword file.
@@ -108,7 +108,7 @@ func (c *converter) header() error {
 	return nil
 }
 
-// add takes a line that is not blank.
+// add parses a non-blank line of the docword file, and adds its count to its document.
 func (c *converter) add(line []byte) error {
 	var n [3]uint64
 	parsed := parse(line, n[:])
@@ -129,7 +129,7 @@ func (c *converter) add(line []byte) error {
 	}
 	c.bag = append(c.bag, wordCount{word, times, c.in.number})
 	c.read++
-	if uint64(len(c.bag)) > c.words { // so one is there twice: don't read on
+	if uint64(len(c.bag)) > c.words { // some word must be repeated, so stop before the bag grows further
 		return c.sort()
 	}
 	return nil
@@ -156,7 +156,7 @@ func (c *converter) finish() error {
 	return c.flush()
 }
 
-// row writes the row of the document and begins the next one.
+// row writes the current document as a row, and moves on to the next document.
 func (c *converter) row() error {
 	if !c.ascending {
 		if err := c.sort(); err != nil {
@@ -168,7 +168,7 @@ func (c *converter) row() error {
 	}
 	for _, e := range c.bag {
 		c.out = strconv.AppendUint(append(c.out, ' '), e.word, 10)
-		if e.times < 10 { // as most are
+		if e.times < 10 { // most counts have one digit
 			c.out = append(c.out, ':', '0'+byte(e.times))
 		} else {
 			c.out = strconv.AppendUint(append(c.out, ':'), e.times, 10)
@@ -182,7 +182,7 @@ func (c *converter) row() error {
 	return nil
 }
 
-// sort puts the words of the bag in order and rejects one that is there twice.
+// sort sorts the words of the current document, and returns an error if one is repeated.
 func (c *converter) sort() error {
 	slices.SortFunc(c.bag, func(a, b wordCount) int {
 		return cmp.Or(cmp.Compare(a.word, b.word), cmp.Compare(a.line, b.line))

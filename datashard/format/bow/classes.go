@@ -10,15 +10,14 @@ import (
 	"parley/internal/rows/table"
 )
 
-// maxClasses bounds the names that labels may have.
+// maxClasses limits the number of distinct class names in a file of labels.
 const maxClasses = 1 << 16
 
-// ReadClasses reads a file of labels and returns the names among them, sorted, each
-// once; nil if labels are numbers. name names the file in errors, which are as those of
-// Convert.
+// ReadClasses reads a file of labels and returns its distinct class names, sorted, or nil if the labels are numbers.
+// Malformed input gives param.Invalid, with name as the name of the file.
 func ReadClasses(r io.Reader, name string) ([]string, error) {
 	in, seen := newLineReader(r, name), map[string]bool{}
-	var number, class string // the first of each kind
+	var number, class string // the first numeric label and the first named one
 	var numberLine, classLine int64
 	for {
 		line, err := in.nextEntry("label")

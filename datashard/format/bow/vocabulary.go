@@ -7,9 +7,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// ReadVocabulary reads a vocabulary, one word a line, and returns the words: that
-// of column i, whose id is i + 1, at index i. There have to be exactly as many as
-// words says. name names the file in errors, which say the line.
+// ReadVocabulary reads a file with one word per line, which must have exactly the given number of words. The word at
+// index i names column i, whose id is i + 1. Errors give name as the file's name, and the line.
 func ReadVocabulary(r io.Reader, name string, words int64) ([]string, error) {
 	in := newLineReader(r, name)
 	var list []string
@@ -37,8 +36,8 @@ func ReadVocabulary(r io.Reader, name string, words int64) ([]string, error) {
 	}
 }
 
-// Numbers returns what words are called in bags of words with another vocabulary, from
-// 1. Those that it does not have come after its last.
+// Numbers returns the id that each of words has in another vocabulary, counted from 1. Words that the vocabulary lacks
+// get new ids after its last one.
 func Numbers(words, vocabulary []string) []uint64 {
 	known := make(map[string]uint64, len(vocabulary))
 	for i, w := range vocabulary {

@@ -4,9 +4,9 @@ import "bytes"
 
 var colons = []byte("::")
 
-// HasColons reports whether a text begins with lines whose cells have "::" between them, as those
-// of MovieLens: its first lines have as many each, and no usual separator divides them alike.
-// columns is their number, 0 if that is not known.
+// HasColons reports whether a text separates its cells by "::", as the MovieLens files do. Its first lines must all
+// have the same number of them, and no usual separator may divide the lines evenly. columns is the number of columns,
+// or 0 if that is not known.
 func HasColons(head []byte, columns int) bool {
 	var lines [][]byte
 	for line := range bytes.Lines(head[:bytes.LastIndexByte(head, '\n')+1]) {
@@ -29,7 +29,7 @@ func HasColons(head []byte, columns int) bool {
 	return true
 }
 
-// evenly returns how often each line has a separator, 0 if they differ in that.
+// evenly returns the number of separators in each line, or 0 if the lines have different numbers.
 func evenly(lines [][]byte, separator []byte) (n int) {
 	for i, line := range lines {
 		m := bytes.Count(line, separator)

@@ -36,7 +36,7 @@ type cellSpan struct {
 	fault            quoteError
 }
 
-// scan makes c the cell at text[i]. text ends in a newline.
+// scan sets c to the cell that begins at text[i]. text must end in a newline.
 func (c *cellSpan) scan(text []byte, i int, d Dialect) {
 	for text[i] == ' ' {
 		i++
@@ -73,7 +73,7 @@ func (c *cellSpan) scan(text []byte, i int, d Dialect) {
 	}
 }
 
-// trim leaves out the spaces around text[start:end].
+// trim returns the bounds of text[start:end] without its leading and trailing spaces.
 func trim(text []byte, start, end int) (int, int) {
 	for start < end && text[start] == ' ' {
 		start++
@@ -98,7 +98,7 @@ func (c *cellSpan) close(text []byte) int {
 	}
 }
 
-// closeBackslash does what close does where a quote after a backslash closes nothing.
+// closeBackslash returns the index of the closing quote of a cell whose inner quotes are escaped by backslashes, or -1.
 func (c *cellSpan) closeBackslash(text []byte) int {
 	for i := c.start; ; {
 		n := bytes.IndexByte(text[i:], '"')
@@ -120,8 +120,7 @@ func (c *cellSpan) closeBackslash(text []byte) int {
 	}
 }
 
-// skip returns where the record after the one at text[i] begins, and false if
-// this one never ends because of a quote.
+// skip returns the index of the record after the one at text[i]. whole is false if this record has an unclosed quote.
 func skip(text []byte, i int, d Dialect) (next int, whole bool) {
 	for c := new(cellSpan); ; i = c.stop + 1 {
 		switch c.scan(text, i, d); {
@@ -133,7 +132,7 @@ func skip(text []byte, i int, d Dialect) (next int, whole bool) {
 	}
 }
 
-// find returns where the next c at or behind text[i] is, or len(text).
+// find returns the index of the first byte c from text[i] on, or len(text).
 func find(text []byte, i int, c byte) int {
 	if n := bytes.IndexByte(text[i:], c); n >= 0 {
 		return i + n
@@ -149,8 +148,7 @@ func blank(text []byte, i int, comma byte) bool {
 	return text[i] == '\n' || text[i] == '\r' && text[i+1] == '\n'
 }
 
-// mustEnd panics if a text is not whole lines: the loops here stop at its last
-// newline.
+// mustEnd panics unless text consists of whole lines, since the loops of this package rely on a final newline to stop.
 func mustEnd(text []byte) {
 	if len(text) > 0 && text[len(text)-1] != '\n' {
 		panic("csv: text does not end in a newline")

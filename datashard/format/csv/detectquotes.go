@@ -2,14 +2,12 @@ package csv
 
 import "bytes"
 
-// DetectQuotes finds out what quotes mean in a text that begins with a record: that of which the
-// most records have as many cells as there are columns. Files often go on for long
-// before a cell tells the ways of quoting apart. sure is false until then, and for texts
-// that read alike.
+// DetectQuotes infers the quoting convention of a text that begins with a record. It chooses the convention under which
+// the most records have the expected number of columns. sure is false if the conventions read the text alike, which is
+// common, since the first cell that tells them apart may come late in a file.
 //
-// Only a tsv file may be Plain. With one column, lines cannot tell a cell of several lines
-// from several cells. cut says that the text goes on, so that its last record may be a part
-// of one.
+// Only a tsv file may be Plain. With one column, the counts cannot distinguish a multiline cell from several rows. cut
+// says that the file continues after text, so that the last record may be incomplete.
 func DetectQuotes(text []byte, comma byte, columns int, cut bool) (quotes Quotes, sure bool) {
 	if text = text[:bytes.LastIndexByte(text, '\n')+1]; bytes.IndexByte(text, '"') < 0 {
 		return Doubled, false
@@ -27,7 +25,7 @@ func DetectQuotes(text []byte, comma byte, columns int, cut bool) (quotes Quotes
 	most, open := fitting(text, Dialect{Comma: comma}, columns)
 	for _, q := range candidates {
 		n, _ := fitting(text, Dialect{Comma: comma, Quotes: q}, columns)
-		if q == Plain && cut && open { // the first line of a cell of several may pass for a record
+		if q == Plain && cut && open { // the first line of a multiline cell may look like a whole record
 			n--
 		}
 		if sure = sure || n != most; n > most {
@@ -37,8 +35,8 @@ func DetectQuotes(text []byte, comma byte, columns int, cut bool) (quotes Quotes
 	return quotes, sure
 }
 
-// fitting counts the records that are well-formed and have so many cells. open says that
-// the last one does not end.
+// fitting counts the well-formed records that have the given number of columns. open says that the last record is
+// incomplete.
 func fitting(text []byte, d Dialect, columns int) (n int, open bool) {
 	cells, whole := 0, true
 	for c, i := new(cellSpan), 0; i < len(text); i = c.stop + 1 {

@@ -8,8 +8,8 @@ const (
 	// Doubled quotes are as in RFC 4180: a cell may be in quotes, and a quote inside of it
 	// is written twice.
 	Doubled Quotes = iota
-	// Backslash is as Spark, Hive and MySQL write unless told otherwise: a quote inside of a
-	// cell in quotes has a backslash before it, and so has a backslash.
+	// Backslash quoting is the default of Spark, Hive and MySQL: within a quoted cell, quotes and backslashes are
+	// escaped by a backslash.
 	Backslash
 	// Plain text has no quotes around cells: each line is a record, as the definition of
 	// tsv says, and a quote is a character.
@@ -18,7 +18,7 @@ const (
 
 // Dialect is the separator, quoting convention and encoding of a text.
 type Dialect struct {
-	Comma  byte // between cells
+	Comma  byte // the separator between cells
 	Quotes Quotes
 	// Latin says that cells which are not UTF-8 are in Windows-1252.
 	Latin bool

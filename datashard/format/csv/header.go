@@ -9,11 +9,11 @@ import (
 	"parley/internal/rows/table"
 )
 
-// longest is the number of bytes that the first record may reach to.
+// longest is the maximum length of the first record, in bytes.
 const longest = 1 << 20
 
-// Names reads the first record of a text that was made of a table, where every column has
-// a name, and returns where the others begin. The errors are those of DetectLayout.
+// Names reads the header of a text that Parley has converted from a table, so that every column has a name. next is the
+// index of the first record after it. Errors are param.Invalid, and do not name the file.
 func Names(text []byte) (names []string, next int, err error) {
 	if names, next, err = header(text, Dialect{Comma: ','}); err != nil {
 		return nil, 0, err
@@ -24,7 +24,7 @@ func Names(text []byte) (names []string, next int, err error) {
 	return names, next, unique(names)
 }
 
-// noName is the error of column i, from 0.
+// noName returns the error for a column without a name. i counts from 0.
 func noName(i int) error {
 	return param.Errorf(param.Invalid, "column %d has no name: name every column in the first line (or, if the file has no header, in columns)", i+1)
 }
@@ -77,7 +77,7 @@ func checkName(text, name []byte, c cellSpan, column int, comma byte) error {
 	return nil
 }
 
-// unique returns an error if two names are equal. Columns that are not read have none.
+// unique returns an error if two names are equal. It ignores empty names, which mark the columns that are not read.
 func unique(names []string) error {
 	seen := make(map[string]int, len(names))
 	for i, name := range names {
@@ -97,8 +97,8 @@ func tooLong(record []byte, comma byte) error {
 	return param.Errorf(param.Invalid, "the header is longer than %d bytes: end it with a line break, and close its quotes", longest)
 }
 
-// notText names the compression of a file that lacks its suffix, told by the first
-// bytes.
+// notText returns the error for a header that is not text. If the first bytes show a compressed file that lacks its
+// suffix, the error names the compression.
 func notText(text []byte, comma byte) error {
 	format := "csv"
 	if comma == '\t' {

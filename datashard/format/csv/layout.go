@@ -11,30 +11,28 @@ import (
 // Layout is the dialect and the columns of a file, as inferred from its beginning.
 type Layout struct {
 	Dialect
-	Names   []string // of the columns that are read
-	Cells   []int    // where a row has each of them; nil: in this order, and nothing else
-	Columns int      // cells of a row, with those that are not read
-	Index   []string // names of columns that pandas made of the names of rows
+	Names   []string // the names of the columns that are read
+	Cells   []int    // the position of each of them in a row; nil if they are all its cells, in order
+	Columns int      // the number of cells in a row, including those that are not read
+	Index   []string // the columns in which pandas has stored its row index
 	Next    int      // where in the text the records begin
 }
 
-// separatorLine is what Excel takes for the separator, above the names.
+// separatorLine matches a first line such as "sep=;", with which a file tells Excel its separator.
 var separatorLine = regexp.MustCompile(`(?i)^"?sep=([,;|\t])"?[,;|\t]*\r?\n`)
 
-// indexName is how pandas calls the names of rows, in Parquet files and where it has read a
-// column without a name.
+// indexName matches the names that pandas gives to its row index, in Parquet files and after reading a column without a
+// name.
 var indexName = regexp.MustCompile(`^(__index_level_\d+__|Unnamed: 0(\.\d+)*)$`)
 
-// DetectLayout finds out how the table of a file is written, and how its columns are called. text
-// is the beginning of the file after a byte order mark, 1 MiB at least or all of it; it
-// ends in a newline, and cut says that the file goes on. The separator is found if comma
-// is 0. names are given if the file has no header.
+// DetectLayout infers the dialect and the column names of a file. text is the beginning of the file without a byte
+// order mark: at least 1 MiB, or all of it. It ends in a newline, and cut says that the file continues. If comma is 0,
+// the separator is inferred. names are given if the file has no header.
 //
-// Blank lines above the header are skipped, and the line "sep=;" of Excel. Columns without
-// a name are not read if they hold the names of rows, as pandas and R write them, or
-// nothing. Errors are Invalid and leave the name of the file to the caller: there is no
-// header, it is longer than 1 MiB or not text, it looks like a title or like a row, a name
-// is missing or repeated, or a quote is not closed.
+// Blank lines above the header are skipped, and so is Excel's line "sep=;". A column without a name is not read if it
+// is empty, or holds row names as pandas and R write them. Errors are param.Invalid, and do not name the file. They
+// report a header that is absent, longer than 1 MiB, not text, or looks like a title or a data row; a missing or
+// repeated name; or an unclosed quote.
 func DetectLayout(text []byte, cut bool, comma byte, names []string) (Layout, error) {
 	var l Layout
 	if m := separatorLine.FindSubmatch(text[:min(len(text), 100)]); m != nil {

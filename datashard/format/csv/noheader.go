@@ -12,10 +12,10 @@ import (
 type columnStats struct {
 	numbers, texts int
 	least, most    float64
-	has            bool // a text that was asked for
+	has            bool // whether the column contains the text that headSample.column looked for
 }
 
-// column looks through column i, and for a text there.
+// column summarizes column i of the sample, and notes whether any of its cells equals text.
 func (r headSample) column(i int, text string) columnStats {
 	c := columnStats{least: math.Inf(1), most: math.Inf(-1)}
 	for _, row := range r {
@@ -36,9 +36,8 @@ func (r headSample) column(i int, text string) columnStats {
 
 func (c *columnStats) numeric() bool { return c.numbers > 0 && c.texts == 0 }
 
-// headless reports that the names are a row like the others, as in a file without a header.
-// A text above numbers is a name. So are numbers that count something, as pandas names
-// columns that have no name, and years.
+// headless reports whether the first line, names, looks like a data row, so that the file has no header. Text above a
+// numeric column suggests a header. So do years, and evenly spaced integers, which pandas uses for unnamed columns.
 func (r headSample) headless(names []string) bool {
 	var numbers []float64
 	inside, texts, repeated, years := 0, 0, 0, true
@@ -81,7 +80,7 @@ func (r headSample) headless(names []string) bool {
 
 func year(x float64) bool { return x == math.Trunc(x) && 1800 <= x && x <= 2100 }
 
-// counts reports that numbers are whole and have the same distance: 0, 1, 2 or 10, 20, 30.
+// counts reports whether numbers are evenly spaced integers, such as 0, 1, 2 or 10, 20, 30.
 func counts(numbers []float64) bool {
 	if len(numbers) < 3 {
 		return numbers[0] == 0 && (len(numbers) == 1 || numbers[1] == 1)

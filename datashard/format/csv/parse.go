@@ -13,51 +13,49 @@ type Parser struct {
 	Dialect
 	Columns int   // cells that every record has, at least 1
 	Want    []int // positions of the cells asked for, from 0: column i of a batch is cell Want[i]
-	// Named says that the job names the columns, not a header, for messages.
+	// Named says that the column names come from the job instead of a header. It only changes error messages.
 	Named bool
-	// Written says that the text was made of typed cells: NUL bytes are theirs, and rows
-	// may be empty.
+	// Written says that Parley has converted the text from a typed format, so NUL bytes and empty rows are valid data.
 	Written bool
 	// Skipped lists the lines of the last text that have commas but nothing else, by their numbers from 1.
 	Skipped []int
 
-	// block has the ends of the cells of records without quotes that are not yet
-	// in the batch, column by column. To fill a column for many records is twice as fast as to fill a
-	// row for many columns, which are far apart in memory; the block stays in the
-	// first cache.
+	// block buffers the end positions of the cells of unquoted records, column by column, until flush moves them to the
+	// batch. Filling one column for many records is twice as fast as filling one row for many columns, which are far
+	// apart in memory. The block fits the L1 cache.
 	block []uint32
-	room  int // records that block has room for
-	held  int // records that it has
+	room  int // the capacity of block, in records
+	held  int // the number of records in block
 
 	stops  []uint64         // a bit for each byte of the text: see findSeparators
-	cells  []cellSpan       // of the record being processed, if it has quotes
-	clean  []byte           // the text with cells whose doubled quotes are single, where there are such
-	places table.RowOffsets // if nobody wants them
+	cells  []cellSpan       // the cells of the current record, if it has quotes
+	clean  []byte           // a copy of the text with unescaped quotes, made only if a cell has some
+	places table.RowOffsets // scratch space for the rows' offsets, if the caller passes none
 	text   parseState
 }
 
 // parseState is what Parse has found out about the current text.
 type parseState struct {
-	quote   int  // the position of the first one, or the length of the text
-	cleaned bool // cells are in clean
+	quote   int  // the index of the first quote, or the length of the text
+	cleaned bool // the cells point into Parser.clean instead of the text
 	spaces  bool // there are spaces
 	nul     bool // there are NUL bytes
 	marks   bool // there are byte order marks
 	invalid bool // there is invalid UTF-8
-	suspect bool // one of these
+	suspect bool // the text has bytes for which each record must be checked
 }
 
 var byteOrderMark = []byte("\xEF\xBB\xBF")
 
-// Parse makes dst the batch of the records of text: whole records, each with its
-// newline; only a quote that is never closed may reach to the end. It notes in at,
-// which may be nil, where they begin. Lines with nothing but spaces and commas are no
-// records, but with one column they are, and miss its cell.
+// Parse fills dst with a row for each record of text. Each record must end in a newline, except that an unclosed quote
+// may run to the end of the text. Parse stores the offsets of the rows in at, which may be nil. Lines of only spaces
+// and commas are skipped, unless there is a single column, whose cell is then missing.
 //
-// An empty cell without quotes is missing; "" is an empty text. Rows are bad with
-// the codes "columns", "quote", "binary" and "utf8". The cells lie in text or in
-// memory of the parser: they are valid until either changes. dst's memory is used
-// again; a batch takes 9 bytes for a row and column beside the text.
+// An empty cell without quotes is missing; "" is an empty string. Malformed rows are marked as bad with the codes
+// "columns", "quote", "binary" and "utf8".
+//
+// The cells point into text or into the parser's memory, and are valid until either changes. dst's memory is reused. A
+// batch takes 9 bytes per cell in addition to the text.
 func (p *Parser) Parse(dst *table.Batch, at *table.RowOffsets, text []byte) {
 	mustEnd(text)
 	p.begin(dst, text)
@@ -95,7 +93,8 @@ func (p *Parser) Parse(dst *table.Batch, at *table.RowOffsets, text []byte) {
 	dst.End(text)
 }
 
-// quote returns where the next quote at or behind text[i] is that may have a meaning.
+// quote returns the index of the next quote from text[i] on, or len(text) if there is none or the dialect has no
+// quoting.
 func (p *Parser) quote(text []byte, i int) int {
 	if p.Quotes == Plain {
 		return len(text)
@@ -103,8 +102,7 @@ func (p *Parser) quote(text []byte, i int) int {
 	return find(text, i, '"')
 }
 
-// blank reports whether the line at text[i] is no record, having nothing but spaces and
-// commas.
+// blank reports whether the line at text[i] is skipped because it has only spaces and commas.
 func (p *Parser) blank(text []byte, i int) bool {
 	if p.Columns == 1 {
 		return false
@@ -116,8 +114,8 @@ func (p *Parser) blank(text []byte, i int) bool {
 	return blank(text, i, comma)
 }
 
-// begin makes room for as many rows as text has if none is bad; a short bad row
-// may need more.
+// begin sizes dst for the most valid rows that text can hold. Bad rows can be shorter, so they may need more room
+// later.
 func (p *Parser) begin(dst *table.Batch, text []byte) {
 	p.room, p.held = min(max(4096/(p.Columns+1), 8), 64)&^7, 0
 	p.block = slices.Grow(p.block[:0], p.room*(p.Columns+1))[:p.room*(p.Columns+1)]

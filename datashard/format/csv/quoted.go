@@ -8,7 +8,7 @@ func (p *Parser) quoted(dst *table.Batch, text []byte, i int) int {
 	reserve(dst, dst.Rows+1)
 	begin, count, faulty, what := i, 0, 0, wellFormed
 	for more := new(cellSpan); ; i++ {
-		c := more // a cell too many
+		c := more // a cell beyond the expected number of columns
 		if count < p.Columns {
 			c = &p.cells[count]
 		}
@@ -41,8 +41,8 @@ func (p *Parser) quoted(dst *table.Batch, text []byte, i int) int {
 	return next
 }
 
-// unescape puts what the cell text[start:end] stands for into a copy of the text, where
-// the cell keeps its start, and returns its end.
+// unescape decodes the escaped quotes of the cell text[start:end] into a copy of the text, at the same start, and
+// returns the cell's new end.
 func (p *Parser) unescape(text []byte, start, end int) int {
 	if !p.text.cleaned {
 		p.clean, p.text.cleaned = append(p.clean[:0], text...), true
@@ -50,7 +50,7 @@ func (p *Parser) unescape(text []byte, start, end int) int {
 	return start + unescape(p.clean[start:], text[start:end], p.Quotes)
 }
 
-// unescape writes what a cell in quotes stands for to dst, and returns its length.
+// unescape writes the content of a quoted cell to dst with its escaped quotes decoded, and returns its length.
 func unescape(dst, cell []byte, quotes Quotes) int {
 	to := 0
 	for from := 0; from < len(cell); to++ {

@@ -11,8 +11,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// checkReportLines returns an error if lines belong to a report and not to its table: a title above
-// the names, units below them, or sums below the rows.
+// checkReportLines returns an error if the file is a formatted report with lines that are not data: a title above the
+// header, units below it, or totals below the rows.
 func (l *Layout) checkReportLines(text []byte, names []string, rows headSample, cut bool) error {
 	switch {
 	case rows.title(names) || len(names) == 1 && hasHiddenSeparator(text[l.Next:], l.Comma, cut):
@@ -28,7 +28,7 @@ func (l *Layout) checkReportLines(text []byte, names []string, rows headSample, 
 	return nil
 }
 
-// begin returns the first text of a row.
+// begin returns the first non-empty cell of a row, for messages.
 func (r sampledRow) begin() string {
 	for _, c := range r {
 		if len(c.text) > 0 {
@@ -38,8 +38,8 @@ func (r sampledRow) begin() string {
 	return ""
 }
 
-// title reports that the first line has no names for some columns, and that one follows that
-// has all.
+// title reports whether the first line looks like a title: it leaves some columns unnamed, and a later line names all
+// of them.
 func (r headSample) title(names []string) bool {
 	last := len(names)
 	for last > 1 && names[last-1] == "" {
@@ -54,8 +54,8 @@ func (r headSample) title(names []string) bool {
 	return len(r) > 1 && r.width(0) == len(r[0]) && r[1:].isHeader(r[0], last == 1 && len(names) > 1)
 }
 
-// hasHiddenSeparator reports that the lines of a text are a table of several columns, whose separator
-// the line above them hides.
+// hasHiddenSeparator reports whether the lines of text form a table of several columns, with a separator that was not
+// detected because the line above them lacks it.
 func hasHiddenSeparator(text []byte, comma byte, cut bool) bool {
 	for _, c := range []byte(separators) {
 		if c == comma {
@@ -72,8 +72,8 @@ func hasHiddenSeparator(text []byte, comma byte, cut bool) bool {
 	return false
 }
 
-// isHeader reports that a line has names of the columns of the rows: texts alone, and unless
-// that is enough, with a column of numbers below.
+// isHeader reports whether a line looks like the header of the sampled rows. All its cells must be text and, unless
+// enough is set, some column below it must be numeric.
 func (r headSample) isHeader(line sampledRow, enough bool) bool {
 	for i, c := range line {
 		if _, number := decimal.Float64(c.text); number || cell.SpellsMissing(c.text) {
@@ -85,8 +85,8 @@ func (r headSample) isHeader(line sampledRow, enough bool) bool {
 	return enough
 }
 
-// units reports that the first row has texts in all columns that are numbers below it, at
-// least two.
+// units reports whether the first row looks like a line of units: it has text in every otherwise numeric column, and
+// there are at least two such columns.
 func (r headSample) units() bool {
 	if len(r) < 3 {
 		return false
@@ -106,7 +106,7 @@ func (r headSample) units() bool {
 	return columns > 1 && texts > 0
 }
 
-// total is how rows of sums are called.
+// total matches the labels of rows of totals, in several languages.
 var total = regexp.MustCompile(`(?i)\b(grand |sub)?(totals?|totaal|totale|sums?|summe|summa|suma|somme|gesamt|insgesamt)\b`)
 
 // endsWithTotals reports that the last row is called a total and has the sum of a column.

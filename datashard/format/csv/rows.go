@@ -26,8 +26,7 @@ func CompleteLength(text []byte, d Dialect) int {
 	return end
 }
 
-// Rows notes in at where the records begin that Parse makes rows of, and empties
-// it first. text is as in Parse.
+// Rows replaces the content of at with the offsets of the rows that Parse would return for text, without parsing them.
 func (p *Parser) Rows(at *table.RowOffsets, text []byte) {
 	mustEnd(text)
 	at.Reset()

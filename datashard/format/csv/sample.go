@@ -18,7 +18,7 @@ type sampledRow []sampledCell
 // headSample is the first rows of a file, without malformed ones. The layout is inferred from it.
 type headSample []sampledRow
 
-// sampleRows is how many rows tell what the columns are.
+// sampleRows is the number of rows from which the layout is inferred.
 const sampleRows = 1000
 
 // sample returns up to limit rows of text. If it is cut, the last one is left out.
@@ -47,8 +47,8 @@ func sample(text []byte, d Dialect, cut bool, limit int) (all headSample) {
 	return all
 }
 
-// width returns how many cells the rows have: as many as there are names if some row has,
-// or if they do not agree.
+// width returns the number of cells in the sampled rows. It returns names, the number of cells in the header, if some
+// row has that many or if the rows differ.
 func (r headSample) width(names int) int {
 	count := map[int]int{}
 	for _, row := range r {
@@ -84,7 +84,7 @@ func (r headSample) blank(i int) bool {
 	return true
 }
 
-// distinct reports that no two rows have the same in column i.
+// distinct reports whether all rows have different values in column i.
 func (r headSample) distinct(i int) bool {
 	seen := make(map[string]bool, len(r))
 	for _, row := range r {
@@ -95,8 +95,8 @@ func (r headSample) distinct(i int) bool {
 	return len(seen) == len(r)
 }
 
-// align holds the names against the cells of the rows. It returns a name for each cell:
-// none for those that are not read.
+// align matches the header's names with the cells of the rows. It returns a name for each cell, which is empty if the
+// cell is not read.
 func (r headSample) align(names []string, comma byte) ([]string, error) {
 	width := r.width(len(names))
 	switch {
@@ -110,7 +110,7 @@ func (r headSample) align(names []string, comma byte) ([]string, error) {
 	for len(names) > width && names[len(names)-1] == "" {
 		names = names[:len(names)-1]
 	}
-	index := true // names of rows are in the first columns
+	index := true // whether the leading columns hold row names
 	for i, name := range names {
 		if index = index && name == ""; name == "" && !index && !r.blank(i) || index && i == len(names)-1 {
 			return nil, noName(i)
@@ -119,9 +119,8 @@ func (r headSample) align(names []string, comma byte) ([]string, error) {
 	return names, nil
 }
 
-// named reports that the first cell of each row surely is its name: R puts names in quotes,
-// and numbers the rows that have none. Where commas are between the cells, other first
-// cells might be parts of a number with a comma.
+// named reports whether the first cell of each row is clearly a row name, which R either quotes or numbers. In a
+// comma-separated file, any other extra cell might be part of a number with a decimal comma.
 func (r headSample) named(comma byte) bool {
 	quoted, counted, plain, seen := true, true, false, map[string]bool{}
 	for i, row := range r {

@@ -5,12 +5,11 @@ import (
 	"slices"
 )
 
-// separators are what programs put between cells, commas first.
+// separators are the candidates for the separator between cells, in order of preference.
 const separators = ",;\t|"
 
-// Separator returns what is between the cells of text, by its first record: a comma
-// unless that leaves it in one piece and another one does not. Where the number of
-// columns is known, not 0, it is what gives as many. text ends in a newline.
+// Separator infers the separator from the first record of text, which ends in a newline. It prefers the comma, unless
+// only another separator splits the record. If columns is not 0, it chooses the separator that gives that many cells.
 func Separator(text []byte, columns int) byte {
 	i := 0
 	for i < len(text) && (text[i] == '\n' || text[i] == '\r') {
@@ -24,8 +23,8 @@ func Separator(text []byte, columns int) byte {
 	return ','
 }
 
-// untabbed returns what is between the cells of a text that is called tsv: a tab, unless
-// there is none in the first line and another separator divides all rows alike.
+// untabbed returns the separator of a file whose format is tsv. It is a tab, unless the first line has none and another
+// separator splits all rows into the same number of cells.
 func untabbed(text []byte, cut bool) byte {
 	if bytes.IndexByte(text[:find(text, 0, '\n')], '\t') >= 0 {
 		return '\t'
@@ -39,7 +38,7 @@ func untabbed(text []byte, cut bool) byte {
 	return '\t'
 }
 
-// cells counts those of the first record, 0 if one is malformed.
+// cells returns the number of cells in the first record, or 0 if one is malformed.
 func cells(text []byte, comma byte) int {
 	var c cellSpan
 	for i, n := 0, 1; i < len(text); i, n = c.stop+1, n+1 {

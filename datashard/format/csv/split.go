@@ -13,15 +13,14 @@ const (
 	most = 0x7F7F7F7F7F7F7F7F
 )
 
-// equal has the highest bit of each byte of word that equals the byte of pattern,
-// and no other bits. (The shorter (x-lows)&^x&highs is right for the lowest such
-// byte alone.)
+// equal compares word and pattern byte by byte, and returns a word with the highest bit set in each byte that is equal.
+// The shorter formula (x-lows)&^x&highs would be right only for the lowest such byte.
 func equal(word, pattern uint64) uint64 {
 	x := word ^ pattern
 	return ^((x&most + most) | x | most)
 }
 
-// load returns the eight bytes at text[i], those after its end as newlines.
+// load returns the eight bytes at text[i] as a word, padded with newlines beyond the end of the text.
 func load(text []byte, i int) uint64 {
 	if i+8 <= len(text) {
 		return binary.LittleEndian.Uint64(text[i:])
@@ -43,7 +42,7 @@ func (p *Parser) findSeparators(text []byte) (unusual bool) {
 		for i := range 8 {
 			word := load(text, min(64*w+8*i, len(text)))
 			stops |= (equal(word, lows*uint64(p.Comma)) | equal(word, lows*'\n')) * 0x0002040810204081 >> 56 << (8 * i) // a bit for each byte
-			odd |= word | equal(word&^(lows*(' '|'"')), 0)                                                              // which the byte 2 also meets
+			odd |= word | equal(word&^(lows*(' '|'"')), 0)                                                              // one test finds space, quote and NUL; it also matches the byte 2, which is harmless
 		}
 		p.stops[w] = stops
 	}
@@ -88,8 +87,8 @@ func (p *Parser) plain(dst *table.Batch, text []byte, i, end, cells int) {
 // between ends(k)+1 and ends(k+1).
 func (p *Parser) ends(k int) []uint32 { return p.block[k*p.room:][:p.held] }
 
-// flush moves the records of block to the batch. It is one record if the text is
-// suspect.
+// flush moves the records in p.block to the batch. If the text is suspect, the block holds one record at a time, so
+// that each can be checked.
 func (p *Parser) flush(dst *table.Batch, text []byte) {
 	if p.held == 0 {
 		return
@@ -130,7 +129,7 @@ func trimCells(c *table.Column, first, last int, text []byte) {
 	}
 }
 
-// reserve makes room for bad rows too, which begin did not count.
+// reserve grows dst to hold the given number of rows, since Parser.begin has not counted bad rows.
 func reserve(dst *table.Batch, rows int) {
 	if len(dst.Columns) > 0 && rows > len(dst.Columns[0].Start) {
 		dst.Reserve(2 * rows)

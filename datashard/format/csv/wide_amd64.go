@@ -2,7 +2,7 @@ package csv
 
 import "parley/internal/linalg"
 
-// wide is set at start and by tests.
+// wide says that the AVX2 kernels are used. It is set at start and by tests.
 var wide = linalg.Kernels() == "avx2"
 
 // findSeparatorsWide does the beginning of findSeparators with vector instructions. It also returns how

@@ -26,10 +26,10 @@ func appendWindows1252(dst, text []byte) []byte {
 	return dst
 }
 
-// isWindows1252 reports that a text is in Windows-1252, as Excel writes csv in western countries. It
-// is not if most of its characters beyond ASCII are UTF-8, or what is left where one was cut:
-// then a few are corrupt. Nor is it if some are as in no western language: long runs, as of Greek, Cyrillic or Chinese, and
-// signs within words, as where Polish is taken for it.
+// isWindows1252 reports whether a text seems to be in Windows-1252, which Excel uses for csv in western countries. It
+// returns false if most non-ASCII characters are valid or truncated UTF-8, since the others are then corrupt. It also
+// returns false for patterns that no western language has: long runs of non-ASCII bytes, as in Greek, Cyrillic or
+// Chinese, and symbols within words, as when Polish is read as Windows-1252.
 func isWindows1252(text []byte) bool {
 	text = text[:bytes.LastIndexByte(text, '\n')+1] // a character may be cut
 	if utf8.Valid(text) {
@@ -52,7 +52,7 @@ func isWindows1252(text []byte) bool {
 		if run++; run > 3 || 0xA0 < c && c < 0xC0 && i > 0 && letter(text[i-1]) && letter(text[i+1]) {
 			strange++
 		}
-		if c&^1 == 0xC2 && !letter(text[i+1]) { // begins most letters of UTF-8
+		if c&^1 == 0xC2 && !letter(text[i+1]) { // 0xC2 and 0xC3 begin most accented letters in UTF-8
 			cut++
 		}
 		i++

@@ -6,7 +6,8 @@ import (
 	"strconv"
 )
 
-// shortText is up to seven bytes, the first in the lowest bits, with their number in the highest byte.
+// shortText packs a string of up to seven bytes into a word: the first byte in the lowest bits, and the length in the
+// highest byte.
 type shortText uint64
 
 // maxTabledID is the largest id that fits a shortText between a space and a colon.
@@ -18,7 +19,7 @@ func newShortText(s string) shortText {
 	return shortText(binary.LittleEndian.Uint64(b[:]))
 }
 
-// put writes eight bytes at a position, and returns the end of the text.
+// put writes the text to dst[at:], and returns the index after it. It always overwrites eight bytes.
 func (t shortText) put(dst []byte, at int) int {
 	binary.LittleEndian.PutUint64(dst[at:at+8], uint64(t))
 	return at + int(t>>56)
@@ -31,7 +32,8 @@ var byteTexts = func() (texts [256]shortText) {
 	return texts
 }()
 
-// appendBytes is appendElements for unsigned bytes, which images usually are. It takes all text from tables.
+// appendBytes is a faster appendElements for unsigned bytes, the usual type of images. It looks up the text of ids and
+// values in tables instead of formatting them.
 func (c *converter) appendBytes(elements []byte, id int64) {
 	for i := len(c.ids); i < int(id)+len(elements); i++ {
 		c.ids = append(c.ids, newShortText(" "+strconv.Itoa(i)+":"))

@@ -19,7 +19,7 @@ type fileReader struct {
 	name  string
 	at    int64 // offset of the next byte
 	kind  elementType
-	sizes []int64 // of the dimensions
+	sizes []int64 // the size of each dimension
 	buf   []byte
 }
 
@@ -47,7 +47,7 @@ func open(r io.Reader, name string) (*fileReader, error) {
 	return f, nil
 }
 
-// explainMagic says what a file is that does not begin as idx does.
+// explainMagic describes a file whose first bytes are not an idx header, for an error message.
 func explainMagic(magic []byte) string {
 	switch {
 	case bytes.HasPrefix(magic, []byte("\x1F\x8B")):
@@ -62,7 +62,7 @@ func explainMagic(magic []byte) string {
 	return fmt.Sprintf("has %d dimensions: give a file with 1 to 4", magic[3])
 }
 
-// columns returns the elements of a row.
+// columns returns the number of elements in a row: the product of all dimensions but the first.
 func (f *fileReader) columns() (int64, error) {
 	if len(f.sizes) == 1 {
 		return 0, param.Errorf(param.Invalid, "%s: has one dimension, like a label file: give the image file, with 2 to 4 dimensions", f.name)
@@ -79,7 +79,7 @@ func (f *fileReader) columns() (int64, error) {
 	return product, nil
 }
 
-// sizes writes sizes as people do: 28 x 28.
+// sizes formats dimensions for messages, such as 28 x 28.
 func sizes(sizes []int64) string {
 	text := ""
 	for i, size := range sizes {
@@ -107,7 +107,7 @@ func (f *fileReader) bytes(n int) ([]byte, error) {
 	return f.buf[:n], err
 }
 
-// cut wraps the error of a read that was to find the given part of the file.
+// cut wraps a read error, and names the part of the file that was being read.
 func (f *fileReader) cut(err error, part string) error {
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		return param.Errorf(param.Invalid, "%s: ends within %s, at byte %d: copy or download it again", f.name, part, f.at)
@@ -115,7 +115,7 @@ func (f *fileReader) cut(err error, part string) error {
 	return fmt.Errorf("%s: at byte %d: %w", f.name, f.at, err)
 }
 
-// end checks that nothing follows.
+// end returns an error if the file has data after its last element.
 func (f *fileReader) end() error {
 	_, err := f.bytes(1)
 	switch {

@@ -12,23 +12,21 @@ import (
 	"parley/internal/param"
 )
 
-// maxColumns is the most elements of a row: ids of libsvm text are below 2^28.
+// maxColumns limits the elements of a row, since the ids of libsvm text must be below 2^28.
 const maxColumns = 1<<28 - 1
 
 // flushBytes is how much text is collected before it is written.
 const flushBytes = 1 << 16
 
-// Convert reads images, an idx file of two to four dimensions, and writes one
-// line of libsvm text to dst for each entry of the first: the label, and id:value
-// for the elements that are not 0, ids from 1 in the order of the file. Values are
-// as they are in the file. labels is an idx file of one dimension and as many
-// elements; nil makes all labels 0. number, if not nil, appends the number that stands for
-// a label, or says why there is none. It returns the number of columns, the product
-// of the other dimensions, as the last ones may be 0 in all rows.
+// Convert reads images, an idx file of two to four dimensions, and writes a line of libsvm text to dst for each entry
+// of the first dimension. A line has the label, and id:value for each nonzero element, with ids from 1 in file order
+// and unscaled values. It returns the number of columns, which the text does not show if the last ones are always 0.
 //
-// imagesName and labelsName name the files in errors, which say where and are
-// param.Invalid; those of reading and writing are wrapped. When there is an error,
-// dst has got some of the rows.
+// labels is a one-dimensional idx file with a label for each row; if it is nil, all labels are 0. number, if not nil,
+// appends the number that stands for a label, or returns why there is none.
+//
+// imagesName and labelsName name the files in errors. Malformed input gives param.Invalid with the position, and I/O
+// errors are wrapped. After an error, dst has some of the rows.
 func Convert(dst io.Writer, images io.Reader, imagesName string, labels io.Reader, labelsName string, number func(dst, label []byte) ([]byte, string)) (columns int64, err error) {
 	c := &converter{dst: dst, number: number}
 	if c.images, err = open(images, imagesName); err != nil {
@@ -59,10 +57,10 @@ func Convert(dst io.Writer, images io.Reader, imagesName string, labels io.Reade
 	return c.columns, c.flush()
 }
 
-// converter is the state of a Convert.
+// converter holds the state of one call of Convert.
 type converter struct {
 	dst            io.Writer
-	out            []byte                                   // not yet written
+	out            []byte                                   // output that has not been written to dst yet
 	images, labels *fileReader                              // labels may be nil
 	number         func(dst, label []byte) ([]byte, string) // may be nil
 	columns        int64
@@ -109,7 +107,8 @@ func (c *converter) row(row int64) error {
 	return nil
 }
 
-// appendElements appends the nonzeros among some elements of a row, of which the first has the id.
+// appendElements appends id:value for each nonzero among consecutive elements of a row. id belongs to the first
+// element.
 func (c *converter) appendElements(elements []byte, row, id int64) (err error) {
 	kind := c.images.kind
 	for ; len(elements) > 0 && err == nil; elements, id = elements[kind.size:], id+1 {

@@ -10,8 +10,8 @@ import (
 
 // elementType is the type of the elements of an idx array.
 type elementType struct {
-	code byte // as in the file
-	size int  // bytes of one
+	code byte // the type's code in the file's header
+	size int  // the size of an element in bytes
 }
 
 const (
@@ -49,8 +49,7 @@ func (k elementType) value(b []byte) float64 {
 	return math.Float64frombits(binary.BigEndian.Uint64(b))
 }
 
-// appendValue appends the fewest digits that read back as the element x. row and
-// id say where it is.
+// appendValue appends the shortest decimal that parses back to the element x. row and id locate it in error messages.
 func (f *fileReader) appendValue(dst []byte, x float64, row, id int64) ([]byte, error) {
 	switch f.kind.code {
 	case float32s, float64s:

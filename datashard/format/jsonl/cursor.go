@@ -14,16 +14,16 @@ type Cursor struct {
 	i    int
 }
 
-// Check checks a text with one value, by the rules for a line, and returns its beginning. The text ends in a
-// newline. Other newlines in it are overwritten by blanks. If the value is an object, member is called for each of
-// its members that is well-formed, which saves a second walk through the text.
+// Check validates a text that holds one JSON value, and returns a Cursor at its beginning. The text must end in a
+// newline; other newlines in it are overwritten with white space. If the value is an object, Check calls member for
+// each well-formed member, which saves the caller a second pass over the text.
 func Check(text []byte, member func(key []byte, value Cursor)) (Cursor, error) {
 	mustEnd(text)
 	if !utf8.Valid(text) {
 		return Cursor{}, errors.New("the JSON is not UTF-8: send it in that encoding")
 	}
 	for i := bytes.IndexByte(text, '\n'); i < len(text)-1; i += bytes.IndexByte(text[i:], '\n') {
-		text[i] = '\r' // which strings may not have either
+		text[i] = '\r' // white space that is invalid within a string, as a newline is
 	}
 	s := scanner{text: text, i: skipBlanks(text, 0)}
 	begin := Cursor{text, s.i}
@@ -54,7 +54,7 @@ func (v memberFunc) member(s *scanner, start, _ int, _ bool, depth int) bool {
 	return true
 }
 
-// Peek returns the first byte of the value, and 0 for a Cursor that is nowhere.
+// Peek returns the first byte of the value at the cursor, or 0 for the zero Cursor.
 func (c *Cursor) Peek() byte {
 	if c.text == nil {
 		return 0
@@ -62,10 +62,11 @@ func (c *Cursor) Peek() byte {
 	return c.text[c.i]
 }
 
-// Enter passes the bracket of an object or an array.
+// Enter moves the cursor past the opening bracket of an object or an array.
 func (c *Cursor) Enter() { c.i++ }
 
-// More goes to the next element or member. If there is none, it passes the closing bracket and returns false.
+// More moves the cursor to the next element or member. If there is none, it moves past the closing bracket and returns
+// false.
 func (c *Cursor) More() bool {
 	switch c.i = skipBlanks(c.text, c.i); c.text[c.i] {
 	case ']', '}':
@@ -84,7 +85,8 @@ func (c *Cursor) Key() []byte {
 	return key
 }
 
-// Text passes a value. It returns what a string stands for, and any other value as it is written.
+// Text returns the value at the cursor, and moves the cursor past it. A string is returned without its quotes and with
+// its escapes decoded, and any other value as its JSON text.
 func (c *Cursor) Text() []byte {
 	if c.text[c.i] != '"' {
 		return c.Skip()
@@ -99,7 +101,7 @@ func (c *Cursor) Text() []byte {
 	return clean[:unescape(clean, text[1:len(text)-1])]
 }
 
-// Skip passes a value, and returns it as it is written.
+// Skip moves the cursor past the current value, and returns the value's JSON text.
 func (c *Cursor) Skip() []byte {
 	text, begin, i := c.text, c.i, c.i
 	for depth := 0; i == begin || depth > 0; i++ {
@@ -122,7 +124,7 @@ func (c *Cursor) Skip() []byte {
 	return text[begin:i]
 }
 
-// Member returns the value of a key. It is nowhere if c is no object, or lacks the key.
+// Member returns a cursor at the value of a key. It returns the zero Cursor if c is not at an object with that key.
 func (c Cursor) Member(key string) Cursor {
 	if c.Peek() == '{' {
 		for c.Enter(); c.More(); c.Skip() {
@@ -134,7 +136,7 @@ func (c Cursor) Member(key string) Cursor {
 	return Cursor{}
 }
 
-// String returns what Text does, but stays where it is. It is empty for null and for nowhere.
+// String returns the same text as Text, but does not move the cursor. It is empty for null and for the zero Cursor.
 func (c Cursor) String() string {
 	if c.Peek() == 0 || c.Peek() == 'n' {
 		return ""

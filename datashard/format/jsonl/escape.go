@@ -6,8 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// escape passes an escape; one of a high surrogate together with that of the low
-// one.
+// escape consumes an escape sequence. A surrogate pair is consumed as a whole.
 func (s *scanner) escape() bool {
 	switch s.text[s.i+1] {
 	case '"', '\\', '/', 'b', 'f', 'n', 'r', 't':
@@ -37,7 +36,7 @@ func (s *scanner) escape() bool {
 	return false
 }
 
-// unit passes \u and four hexadecimal digits.
+// unit consumes \u and four hexadecimal digits, and returns the UTF-16 code unit that they encode.
 func (s *scanner) unit() (unit rune, ok bool) {
 	s.i += 2
 	for range 4 {
@@ -61,9 +60,8 @@ func hexadecimal(c byte) rune {
 	return -1
 }
 
-// unescape writes a string, which a scanner has passed, without its escapes to dst
-// and returns its length. It is never longer than with them, and dst may be
-// the string itself.
+// unescape decodes the escapes of a string that the scanner has validated, writes the result to dst, and returns its
+// length. The result is never longer than the input, so dst may be the same memory as from.
 func unescape(dst, from []byte) int {
 	n := 0
 	for {
@@ -88,5 +86,5 @@ func unescape(dst, from []byte) int {
 	}
 }
 
-// short has what the escapes of one letter stand for.
+// short maps the letter of a one-letter escape, such as the n of \n, to the byte that it stands for.
 var short = [256]byte{'"': '"', '\\': '\\', '/': '/', 'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t'}

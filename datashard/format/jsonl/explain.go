@@ -45,7 +45,7 @@ func (s *scanner) explain(begin int) string {
 
 var byteOrderMark = []byte("\xEF\xBB\xBF")
 
-// notUTF8 says where a line is not.
+// notUTF8 returns a message that says where a line is not valid UTF-8.
 func notUTF8(line []byte) string {
 	i := 0
 	for {

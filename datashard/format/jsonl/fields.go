@@ -11,14 +11,12 @@ const (
 	maxName   = 1000 // bytes; a longer key is data and not a name
 )
 
-// Fields returns the names of the fields of text that are a string, number or
-// boolean in some line, or null and never an object or array, in the order of
-// first sight, at most 10,000. So a field that misses its value in the first lines
-// has its place. Lines that are not JSON objects, keys of more than 1,000 bytes and
-// fields that have no name do not count. text may begin with a byte order mark, and
-// its last line may lack the newline.
+// Fields returns the names of up to 10,000 fields of text, in order of first occurrence. A field counts if it is a
+// string, number or boolean in some line, or if it is null and never an object or array. So a field that is null in the
+// first lines keeps its position. Lines that are not JSON objects, keys of more than 1,000 bytes and fields that cannot
+// be named are ignored. text may begin with a byte order mark, and its last line may lack the newline.
 //
-// These are the columns by the rules before version 4. Later ones take those of a Schema.
+// Jobs with data rules before version 4 use these fields as their columns. Later jobs use Schema.Columns.
 func Fields(text []byte) []string {
 	f := &fieldList{seen: make(map[string]fieldKind)}
 	text = bytes.TrimPrefix(text, byteOrderMark)
@@ -42,10 +40,10 @@ const (
 
 // fieldList collects field names.
 type fieldList struct {
-	names   []string // scalars, and what was null at first
+	names   []string // the fields that are scalars, or were null when first seen
 	seen    map[string]fieldKind
-	changes []fieldChange // of seen, by the line being processed
-	prefix  []byte        // of the members of the object being processed
+	changes []fieldChange // what the current line has changed in seen
+	prefix  []byte        // the path of the current object, which begins the names of its members
 	key     []byte
 }
 
@@ -100,7 +98,7 @@ func (f *fieldList) member(s *scanner, start, end int, escaped bool, depth int) 
 	return s.value(depth, nil)
 }
 
-// add notes what the field at prefix is.
+// add records the kind of the field whose name is in f.prefix.
 func (f *fieldList) add(now fieldKind) {
 	before := f.seen[string(f.prefix)]
 	if now <= before {

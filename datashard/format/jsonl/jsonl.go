@@ -20,8 +20,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// Rows notes in at where the lines begin that Parse makes rows of: all that are not
-// blank. It empties at first. text is whole lines, each with its newline.
+// Rows replaces the content of at with the offsets of the non-blank lines of text, which are the rows that Parse would
+// return. text must consist of whole lines, each with its newline.
 func Rows(at *table.RowOffsets, text []byte) {
 	mustEnd(text)
 	at.Reset()
@@ -35,8 +35,7 @@ func Rows(at *table.RowOffsets, text []byte) {
 	}
 }
 
-// skipBlanks returns where the first byte at or behind text[i] is that is no blank
-// within a line.
+// skipBlanks returns the index of the first byte from text[i] on that is not white space. It stops at a newline.
 func skipBlanks(text []byte, i int) int {
 	for text[i] == ' ' || text[i] == '\t' || text[i] == '\r' {
 		i++
@@ -44,8 +43,7 @@ func skipBlanks(text []byte, i int) int {
 	return i
 }
 
-// mustEnd panics if a text is not whole lines: the loops here stop at its last
-// newline.
+// mustEnd panics unless text consists of whole lines, since the loops of this package rely on a final newline to stop.
 func mustEnd(text []byte) {
 	if len(text) > 0 && text[len(text)-1] != '\n' {
 		panic("jsonl: text does not end in a newline")

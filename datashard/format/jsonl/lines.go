@@ -21,12 +21,12 @@ func IsMultiline(head []byte) bool {
 	if !more || len(first) == 0 || first[0] != '{' || len(rest) == 0 {
 		return false
 	}
-	open := first[len(first)-1] // what goes on in the next line
+	open := first[len(first)-1] // the last byte shows whether the value continues on the next line
 	return rest[0] == '"' && (open == '{' || open == ',')
 }
 
-// ByColumns reports that a text is one object in which each column is an object, by the numbers
-// of the rows. names are its fields.
+// ByColumns reports whether text is a single object that maps each column's name to an object keyed by row numbers, as
+// pandas writes by default. names are the fields of the text.
 func ByColumns(text []byte, names []string) bool {
 	return len(names) > 0 && bytes.IndexByte(bytes.TrimSpace(text), '\n') < 0 &&
 		!slices.ContainsFunc(names, func(name string) bool { return !numbered.MatchString(name) })
@@ -34,10 +34,10 @@ func ByColumns(text []byte, names []string) bool {
 
 var numbered = regexp.MustCompile(`\.[0-9]+$`)
 
-// Lines copies the objects of a multiline text, one per line. It checks nothing: Parse
-// tells what is wrong with a line, whose number is that of its object.
+// Lines copies the objects of a multiline text, and puts each on a line of its own. It does not validate them: Parse
+// reports errors later, and its line numbers then count objects.
 func Lines(to *bufio.Writer, from *bufio.Reader) error {
-	depth, array, quoted, escaped := 0, 0, false, false // array is the depth of the objects
+	depth, array, quoted, escaped := 0, 0, false, false // array is the nesting depth at which the objects begin
 	for {
 		c, err := from.ReadByte()
 		if errors.Is(err, io.EOF) {
@@ -64,7 +64,7 @@ func Lines(to *bufio.Writer, from *bufio.Reader) error {
 			depth++
 		case c == '}' || c == ']':
 			if depth--; depth == array {
-				_ = to.WriteByte(c) // the next one returns the error
+				_ = to.WriteByte(c) // the next write returns the error too
 				c = '\n'
 			}
 		case c == '\n' || c == '\r':

@@ -9,7 +9,7 @@ import (
 // pathNode is a node in the tree of keys that lead to requested fields.
 type pathNode struct {
 	p      *Parser
-	name   string // with the keys before it
+	name   string // the whole path from the root, joined by dots
 	kids   map[string]*pathNode
 	items  []*pathNode // the kids that are elements of an array, by their position
 	leaves []pathLeaf
@@ -22,7 +22,7 @@ type pathLeaf struct {
 	whole  bool
 }
 
-// build makes the nodes of the wanted fields.
+// build makes the tree of pathNodes for the fields in p.Want.
 func (p *Parser) build() {
 	p.built, p.root = slices.Clone(p.Want), &pathNode{p: p}
 	p.cells = make([]valueSpan, len(p.Want))
@@ -61,7 +61,7 @@ func (n *pathNode) kid(key string) *pathNode {
 	return k
 }
 
-// member notes where the value is if it is wanted.
+// member implements memberHandler. It consumes a member's value, and records its position if the field is requested.
 func (n *pathNode) member(s *scanner, start, end int, escapedKey bool, depth int) bool {
 	key := s.text[start:end]
 	if escapedKey {
@@ -121,8 +121,8 @@ func (n *pathNode) value(s *scanner, depth int) bool {
 	return ok
 }
 
-// note keeps a cell for the fields that end at n. A key that is the whole name
-// stands before keys on a path.
+// note records c as the value of the requested fields that end at n. A key that spells the whole name, such as
+// "user.age", takes precedence over nested keys.
 func (n *pathNode) note(c valueSpan) {
 	for _, l := range n.leaves {
 		if c.whole = l.whole; l.whole || !n.p.cells[l.column].whole {

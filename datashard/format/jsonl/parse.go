@@ -12,22 +12,22 @@ import (
 // Parser extracts fields into columns.
 type Parser struct {
 	Want []string // names of fields: column i of a batch is field Want[i]
-	// MarksPlain has the cells marked that are no strings (table.Column.Plain).
+	// MarksPlain makes Parse mark the cells that are not JSON strings, in table.Column.Plain.
 	MarksPlain bool
-	// Arrays gives the elements of arrays names: "a.0" is the first one of a.
+	// Arrays lets Want name the elements of arrays: "a.0" is the first element of a.
 	Arrays bool
 
-	built []string // Want as root has it
+	built []string // the value of Want from which the tree at root was built
 	root  *pathNode
-	line  uint64      // number of lines so far: what nodes have seen this line
-	cells []valueSpan // of the line being processed
+	line  uint64      // counts the lines, so that a node can tell whether it has occurred in this one
+	cells []valueSpan // the value of each requested field in the current line
 	twice *pathNode   // a field that the line has more than once
 
 	scan    scanner
 	key     []byte // a key without its escapes
-	clean   []byte // the text with cells whose escapes are gone, where there are such
+	clean   []byte // a copy of the text with decoded escapes, made only if a cell has some
 	cleaned bool
-	places  table.RowOffsets // if nobody wants them
+	places  table.RowOffsets // scratch space for the rows' offsets, if the caller passes none
 	invalid bool             // the text being processed is not all UTF-8
 }
 
@@ -35,7 +35,7 @@ type Parser struct {
 type valueSpan struct {
 	start, end int // in the text
 	kind       valueKind
-	whole      bool // the key was the whole name
+	whole      bool // a single key spelled the field's whole name, dots included
 }
 
 // valueKind is the JSON type of a field's value, as far as the parser cares.
@@ -49,16 +49,15 @@ const (
 	array
 )
 
-// Parse makes dst the batch of the lines of text that are not blank: whole lines,
-// each with its newline. It notes in at, which may be nil, where they begin.
+// Parse fills dst with a row for each non-blank line of text, which must consist of whole lines, each with its newline.
+// It stores the offsets of the rows in at, which may be nil.
 //
-// A string's cell is what it stands for, a number's as it is written; true and
-// false are "true" and "false". A field that is null or absent is missing. Rows
-// are bad with the codes "json" (or "utf8", the whole line is checked), "type"
-// if a wanted field is an object or array, and "duplicate" if it is there twice.
-// The cells lie in text or in memory of the parser: they are valid until either
-// changes. dst's memory is used again; a batch takes 9 bytes for a row and column
-// beside the text.
+// The cell of a string has its decoded content. Numbers, true and false keep their JSON text. A field that is null or
+// absent is missing. A row is marked as bad with the code "json" or "utf8" if any part of its line is malformed, "type"
+// if a requested field is an object or array, and "duplicate" if one occurs twice.
+//
+// The cells point into text or into the parser's memory, and are valid until either changes. dst's memory is reused. A
+// batch takes 9 bytes per cell in addition to the text.
 func (p *Parser) Parse(dst *table.Batch, at *table.RowOffsets, text []byte) {
 	mustEnd(text)
 	if p.root == nil || !slices.Equal(p.built, p.Want) {
@@ -89,7 +88,7 @@ func (p *Parser) Parse(dst *table.Batch, at *table.RowOffsets, text []byte) {
 	}
 }
 
-// markPlain marks the cells that have no quote before them.
+// markPlain marks the cells that are not JSON strings, which it recognizes by the lack of an opening quote.
 func markPlain(b *table.Batch, text []byte) {
 	for i := range b.Columns {
 		c := &b.Columns[i]
@@ -100,8 +99,8 @@ func markPlain(b *table.Batch, text []byte) {
 	}
 }
 
-// row adds the line at text[begin], whose first byte that is no blank is at
-// text[i], and returns where the next one begins.
+// row parses the line that begins at text[begin] into dst, and returns the index of the next line. text[i] is the
+// line's first non-blank byte.
 func (p *Parser) row(dst *table.Batch, text []byte, begin, i int) int {
 	if len(dst.Columns) > 0 && dst.Rows == len(dst.Columns[0].Start) {
 		dst.Reserve(2*dst.Rows + 64)
@@ -133,7 +132,7 @@ func (p *Parser) row(dst *table.Batch, text []byte, begin, i int) int {
 	return next
 }
 
-// line walks through a line, which is one object.
+// line consumes a line, which must be one object, and passes its members to m.
 func (s *scanner) line(m memberHandler) bool {
 	if s.text[s.i] != '{' {
 		return s.fail("{")

@@ -5,23 +5,22 @@ import (
 	"math/bits"
 )
 
-// maxDepth is how many objects and arrays may be inside of one another.
+// maxDepth limits the nesting of objects and arrays.
 const maxDepth = 64
 
-// scanner walks through the JSON of a line. text ends in a newline, which no value
-// contains, so that no loop has to ask for the end of the text. Methods return
-// false at the first byte that JSON does not have there, and leave i at it.
+// scanner validates the JSON of a line. text ends in a newline, which no value contains, so loops need not check for
+// the end of the text. Methods return false at the first invalid byte, and leave i pointing at it.
 type scanner struct {
 	text   []byte
 	i      int
-	expect string // what there should be at i
-	reason string // or what is wrong there, if more is to be said
+	expect string // after an error, what was expected at i
+	reason string // or a fuller explanation of the error, if there is one
 }
 
 // memberHandler receives the members of an object from the scanner.
 type memberHandler interface {
-	// member walks through the value at s.i of the key text[start:end], which may
-	// have escapes. depth is that of the object.
+	// member consumes the value at s.i. Its key is text[start:end], which has escapes if escaped is set. depth is the
+	// nesting depth of the enclosing object.
 	member(s *scanner, start, end int, escaped bool, depth int) bool
 }
 
@@ -32,8 +31,8 @@ func (s *scanner) fail(expect string) bool {
 
 func (s *scanner) skipBlanks() { s.i = skipBlanks(s.text, s.i) }
 
-// value walks through a value at depth, the number of objects and arrays around
-// it. Members of an object are left to m unless it is nil.
+// value consumes a value that is nested in depth objects and arrays. If it is an object and m is not nil, m consumes
+// its members.
 func (s *scanner) value(depth int, m memberHandler) bool {
 	switch c := s.text[s.i]; c {
 	case '{':
@@ -50,7 +49,7 @@ func (s *scanner) value(depth int, m memberHandler) bool {
 	case 'n':
 		return s.literal("null")
 	default:
-		if c == 'I' { // Python, DuckDB and the clients of TensorFlow Serving write it
+		if c == 'I' { // Infinity is not JSON, but Python, DuckDB and clients of TensorFlow Serving write it
 			return s.literal("Infinity")
 		}
 		if c == '-' && s.text[s.i+1] == 'I' {
@@ -101,7 +100,7 @@ func (s *scanner) object(depth int, m memberHandler) bool {
 	}
 }
 
-// elements walks through an array, and leaves each of its elements to a function.
+// elements consumes an array, and calls each to consume the element with index i.
 func (s *scanner) elements(depth int, each func(i int) bool) bool {
 	if !s.open(depth) {
 		return false
@@ -120,7 +119,7 @@ func (s *scanner) elements(depth int, each func(i int) bool) bool {
 	}
 }
 
-// open passes the bracket of an object or array.
+// open consumes the opening bracket of an object or array, unless that would exceed maxDepth.
 func (s *scanner) open(depth int) bool {
 	if depth > maxDepth {
 		s.reason = "objects or arrays are nested more than 64 levels deep: flatten the line"
@@ -131,8 +130,7 @@ func (s *scanner) open(depth int) bool {
 	return true
 }
 
-// next passes what follows an element: a comma, and then there are more, or the
-// closing bracket.
+// next consumes the comma or the closing bracket after an element. more is true after a comma.
 func (s *scanner) next(closing byte, expect string) (more, ok bool) {
 	s.skipBlanks()
 	switch s.text[s.i] {
@@ -162,7 +160,7 @@ func (s *scanner) number() bool {
 		s.i++
 	}
 	if s.text[s.i] == '0' {
-		s.i++ // and no digit after it: what follows a value is no digit
+		s.i++ // JSON allows no digit after a leading 0, and the caller rejects one
 	} else if !s.digits() {
 		return false
 	}
@@ -182,7 +180,7 @@ func (s *scanner) number() bool {
 	return s.digits()
 }
 
-// digits passes one digit or more.
+// digits consumes one or more digits.
 func (s *scanner) digits() bool {
 	begin := s.i
 	for s.text[s.i]-'0' <= 9 {
@@ -191,7 +189,7 @@ func (s *scanner) digits() bool {
 	return s.i > begin || s.fail("a digit")
 }
 
-// quoted passes a string and returns where it is, without its quotes.
+// quoted consumes a string, and returns the bounds of its content without the quotes.
 func (s *scanner) quoted() (start, end int, escaped, ok bool) {
 	s.i++
 	start = s.i
@@ -219,9 +217,8 @@ const (
 	highs = 0x8080808080808080
 )
 
-// plain returns where the first quote, backslash or control character at or behind
-// text[i] is. Of eight bytes, the lowest bit of each of the three terms is
-// right; bits above it may be wrong, as a borrow passes through them.
+// plain returns the index of the first quote, backslash or control character from text[i] on. It tests eight bytes at a
+// time by subtraction. A borrow may flag bytes after the first match wrongly, so only the lowest flag is used.
 func plain(text []byte, i int) int {
 	for ; i+8 <= len(text); i += 8 {
 		word := binary.LittleEndian.Uint64(text[i:])

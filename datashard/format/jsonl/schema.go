@@ -13,21 +13,21 @@ import (
 const (
 	// maxElements is the length of the longest array whose elements are columns.
 	maxElements = 4096
-	// maxKeys bounds the keys that a Schema remembers, with objects and arrays. Where keys are
-	// data, as in a map from words to counts, there is no end to them.
+	// maxKeys limits the keys that a Schema remembers, including those of objects and arrays. Without a limit, keys
+	// that are data, as in a map from words to counts, would fill the memory.
 	maxKeys = 4 * maxFields
 )
 
 // SkipReason says why a field is not a column.
 type SkipReason uint8
 
-// The reasons.
+// The reasons why a field is not a column.
 const (
-	OtherArray  SkipReason = iota + 1 // its elements are not all numbers, or there are none
-	UnevenArray                       // of numbers, with different lengths
-	LongArray                         // of numbers, too many for columns
+	OtherArray  SkipReason = iota + 1 // an array that is empty, or has elements other than numbers
+	UnevenArray                       // arrays of numbers whose lengths differ between lines
+	LongArray                         // an array with more than maxElements numbers
 	Nameless                          // its key is empty or too long, or has a dot where that is ambiguous
-	BeyondLimit                       // it is the first of the fields for which there is no room
+	BeyondLimit                       // the first field beyond the limit on the number of fields
 )
 
 // Schema infers the fields of lines. The schemas of consecutive texts can be merged. The zero value
@@ -37,9 +37,9 @@ type Schema struct {
 	index  map[string]int
 	beyond string // the first key that was not remembered
 
-	line   []fieldOccurrence // of the line being processed, which counts only if it is well-formed
-	names  []byte            // of these
-	prefix []byte            // of the members of the object being processed
+	line   []fieldOccurrence // the fields of the current line, which count only if it is well-formed
+	names  []byte            // the names of those fields, concatenated
+	prefix []byte            // the path of the current object, which begins the names of its members
 }
 
 // schemaField is a field name, with the shape of its values so far. The zero shape means that all
@@ -52,13 +52,13 @@ type schemaField struct {
 // valueShape records which kinds of values a field has had.
 type valueShape struct {
 	scalar, object, array bool
-	length                int // of its arrays that are not empty
+	length                int // the length of its non-empty arrays
 	unread                SkipReason
 }
 
 // fieldOccurrence is one occurrence of a field in the current line.
 type fieldOccurrence struct {
-	end int // of its name
+	end int // where its name ends in Schema.names
 	valueShape
 }
 
@@ -73,7 +73,7 @@ func (s *valueShape) merge(t valueShape) {
 	s.length = max(s.length, t.length)
 }
 
-// Add looks at whole lines, each with its newline. Lines that are no JSON objects do not count.
+// Add adds the fields of text, which consists of whole lines. Lines that are not JSON objects are ignored.
 func (f *Schema) Add(text []byte) {
 	mustEnd(text)
 	valid := utf8.Valid(text)
@@ -132,8 +132,8 @@ func (f *Schema) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// note adds to what is known of a name. Most lines have their keys in one order, so it is likely
-// to be at a known place.
+// note merges the shape s into the field with the given name. It looks at index likely first, since most lines have
+// their keys in the same order.
 func (f *Schema) note(name []byte, s valueShape, likely int) {
 	i, known := likely, likely < len(f.keys) && f.keys[likely].name == string(name)
 	if !known {
@@ -192,7 +192,7 @@ func placeholderName(name []byte) []byte {
 	return []byte(strconv.Quote(string(name)))
 }
 
-// shapeOfArray walks through an array.
+// shapeOfArray consumes an array, and returns its shape.
 func (s *scanner) shapeOfArray(depth int) (a valueShape, ok bool) {
 	a.array = true
 	ok = s.elements(depth, func(int) bool {
@@ -205,10 +205,9 @@ func (s *scanner) shapeOfArray(depth int) (a valueShape, ok bool) {
 	return a, ok
 }
 
-// Columns returns the names of the columns, in order of first occurrence, and why other fields are
-// none. An array of numbers of one length gives the columns NAME.0, NAME.1, …, if there is room for
-// them beside the other fields. whole says of which arrays that is not wanted: these are one
-// column, which cannot be parsed.
+// Columns returns the names of the columns in order of first occurrence, and for each other field the reason why it is
+// not a column. A field whose arrays of numbers all have one length gives the columns NAME.0, NAME.1, …, if the limit
+// on columns allows. An array for which whole returns true stays a single column, which cannot be parsed.
 func (f *Schema) Columns(whole func(name string) bool) (names []string, unread map[string]SkipReason) {
 	unread = map[string]SkipReason{}
 	scalars, beyond := 0, ""

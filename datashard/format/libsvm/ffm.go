@@ -9,8 +9,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// libffm and xLearn write features as field:id:value. Ids are those of all fields together, so
-// without the fields a row is one of libsvm.
+// libffm and xLearn write features as field:id:value. All fields share one range of ids, so removing the fields gives a
+// valid libsvm row.
 
 // ffmFeature is a libffm feature, field:id:value.
 type ffmFeature struct {
@@ -18,8 +18,8 @@ type ffmFeature struct {
 	value     []byte
 }
 
-// ffmFeatures appends the features of a line of libffm, and returns its label, which may be empty. It
-// is false for other lines.
+// ffmFeatures appends the features of a libffm line to dst, and returns the line's label, which may be empty. ok is
+// false if the line is not in that format.
 func ffmFeatures(dst []ffmFeature, line []byte) (label []byte, all []ffmFeature, ok bool) {
 	line, _, _ = bytes.Cut(line, []byte{'#'})
 	first := true
@@ -43,8 +43,8 @@ func ffmFeatures(dst []ffmFeature, line []byte) (label []byte, all []ffmFeature,
 	return label, dst, true
 }
 
-// IsFFM reports whether a text begins with lines of libffm: its first lines have two features or
-// more, and all of them have fields. A single one may be libsvm that has lost a blank.
+// IsFFM reports whether a text is in libffm's format: its first lines have at least two features, all with fields. One
+// feature is not enough, since it may be two libsvm features that have lost the blank between them.
 func IsFFM(head []byte) bool {
 	const enough = 20
 	var all []ffmFeature
@@ -60,9 +60,8 @@ func IsFFM(head []byte) bool {
 	return len(all) > 1
 }
 
-// SharesIDs reports whether the fields of libffm lines seem to count their features each for
-// itself: most features have an id that is also in another field. Hashed ids collide too, but
-// rarely.
+// SharesIDs reports whether each field of a libffm text seems to number its features separately, in that most features
+// have an id that also occurs in another field. Hashed ids collide too, but rarely.
 func SharesIDs(head []byte) bool {
 	var all []ffmFeature
 	for line := range bytes.Lines(head[:bytes.LastIndexByte(head, '\n')+1]) {
@@ -84,9 +83,8 @@ func SharesIDs(head []byte) bool {
 	return 2*n > len(all)
 }
 
-// AppendWithoutFields appends a line of libffm as one of libsvm, without its newline. The values
-// of an id that is there several times are added up. A malformed line is appended as it is, for
-// Parse to refuse.
+// AppendWithoutFields converts a libffm line to libsvm, and appends it without a newline. The values of a repeated id
+// are summed. A malformed line is appended unchanged, so that Parse reports it.
 func AppendWithoutFields(dst, line []byte) []byte {
 	var room [64]ffmFeature
 	label, all, ok := ffmFeatures(room[:0], line)

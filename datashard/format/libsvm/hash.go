@@ -8,8 +8,8 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// hashed parses the features at text[i] into hashed columns, and does what row
-// does with them.
+// hashed parses the features from text[i] on, and appends them to dst as a row with hashed columns. It returns the
+// index of the next line, or a negative number if this one is malformed.
 func (p *Parser) hashed(dst *batch.CSR, label float32, text []byte, i int) int {
 	first, least := i, uint64(0)
 	order, i := p.plainFeatures(p.order, text, i, least)
@@ -39,7 +39,7 @@ func (p *Parser) hashed(dst *batch.CSR, label float32, text []byte, i int) int {
 		}
 		least = id + 1
 		var value float32
-		if digit := text[i+1] - '0'; digit <= 9 && text[i+2] <= ' ' { // mostly 1
+		if digit := text[i+1] - '0'; digit <= 9 && text[i+2] <= ' ' { // fast path for a value of one digit, usually 1
 			value, i = float32(digit), i+2
 		} else if value, i = decimal.Float32(text, i+1); i < 0 {
 			return -1
@@ -59,8 +59,8 @@ func (p *Parser) hashedColumn(id uint64) uint64 {
 	return uint64(param.HashedColumn(uint32(Hash(id) >> ((64 - p.HashBits) & 63))))
 }
 
-// Hash mixes an id to 64 bits of which any are equally good: the finaliser of
-// MurmurHash3 (Appleby), a bijection.
+// Hash mixes the bits of an id, so that any subset of them can serve as a hash. It is the finalizer of Appleby's
+// MurmurHash3, which maps distinct ids to distinct results.
 func Hash(id uint64) uint64 {
 	id = (id ^ id>>33) * 0xFF51AFD7ED558CCD
 	id = (id ^ id>>33) * 0xC4CEB9FE1A85EC53

@@ -31,18 +31,18 @@ const MaxID = plan.MaxColumns
 // invalid one.
 type Parser struct {
 	Base Base
-	// HashBits, if not 0, makes 2^HashBits columns: column = the top bits of the
-	// id's hash, and ids may be of 63 bits. Values whose columns collide are summed.
+	// HashBits, if not 0, hashes the features to 2^HashBits columns: the column is the top bits of the id's hash. Ids
+	// may then have up to 63 bits. Values whose columns collide are summed.
 	HashBits int
-	// Unlabeled takes rows without a label, whose label is 0 then.
+	// Unlabeled accepts rows without a label, and gives them the label 0.
 	Unlabeled bool
-	// Weighted reads a weight after each label: not libsvm's own, but what other
-	// formats are unpacked to.
+	// Weighted expects a row weight after each label. Standard libsvm has none, but the text that other formats are
+	// converted to may.
 	Weighted bool
 
-	order    []uint64 // the ids or hashed columns of a row, and below each the bits of its value
+	order    []uint64 // a row's features, with the id or hashed column in the high bits and the value in the low
 	sorter   batch.RowSorter
-	features []unsortedFeature // of a row whose ids do not ascend
+	features []unsortedFeature // scratch space for a row whose ids are not in ascending order
 	plainScratch
 }
 
@@ -79,9 +79,8 @@ func (p *Parser) Parse(dst *batch.CSR, at *table.RowOffsets, bad *table.BadRows,
 	}
 }
 
-// reserve makes room for the rows of text at once: a row has a newline and a
-// nonzero a colon, and at least four bytes. Comments may make it too much. Memory that
-// is used again mostly has the room, and is not worth two passes over the text.
+// reserve grows dst for all rows of text at once. It counts newlines for the rows and colons for the nonzeros, which
+// overestimates if there are comments. A reused dst is usually large enough, and is not worth these two passes.
 func reserve(dst *batch.CSR, text []byte) {
 	if len(dst.Offsets) == 0 && cap(dst.Columns) > 0 {
 		dst.Offsets = append(dst.Offsets, 0)
@@ -92,7 +91,7 @@ func reserve(dst *batch.CSR, text []byte) {
 	dst.Reserve(rows, nonzeros)
 }
 
-// plainRoom is how many features of a row plainFeatures may take.
+// plainRoom is the maximum number of features that the fast path, plainFeatures, parses in one row.
 const plainRoom = 2048
 
 // outOfOrder is what row returns for a line whose ids do not ascend, or that is malformed.
@@ -117,7 +116,7 @@ func (p *Parser) row(dst *batch.CSR, text []byte, i int) int {
 		return p.hashed(dst, label, text, i)
 	}
 	columns, values := dst.Columns, dst.Values
-	least, base := uint64(p.Base), uint64(p.Base) // least id that may follow
+	least, base := uint64(p.Base), uint64(p.Base) // least is the smallest id that keeps the row ascending
 	p.order, i = p.plainFeatures(p.order, text, i, least)
 	for _, feature := range p.order {
 		least = feature>>32 + 1
@@ -139,7 +138,7 @@ func (p *Parser) row(dst *batch.CSR, text []byte, i int) int {
 		}
 		least = id + 1
 		var value float32
-		if digit := text[i+1] - '0'; digit <= 9 && text[i+2] <= ' ' { // mostly 1
+		if digit := text[i+1] - '0'; digit <= 9 && text[i+2] <= ' ' { // fast path for a value of one digit, usually 1
 			value, i = float32(digit), i+2
 		} else if value, i = decimal.Float32(text, i+1); i < 0 {
 			return -1
@@ -154,7 +153,7 @@ func (p *Parser) row(dst *batch.CSR, text []byte, i int) int {
 	return next
 }
 
-// label parses the label at text[i], if there has to be one.
+// label parses the label at text[i], and returns it with the index after it. With Unlabeled, it may be absent.
 func (p *Parser) label(text []byte, i int) (float32, int) {
 	if p.Unlabeled {
 		j := i
@@ -198,7 +197,7 @@ func lineEnd(text []byte, i int) int {
 	return -1
 }
 
-// longID reads an id of many digits; what does not fit is beyond any limit.
+// longID parses an id of many digits. On overflow it returns a value that exceeds every limit on ids.
 func longID(digits []byte) uint64 {
 	id, err := strconv.ParseUint(string(digits), 10, 63)
 	if err != nil {

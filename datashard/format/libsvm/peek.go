@@ -9,12 +9,12 @@ import (
 
 // RowPreview holds what a scan reads from the beginning of each row: its label and first id.
 type RowPreview struct {
-	Labels []float32 // one a row; 0 where there is no number
-	Zero   bool      // an id is 0
+	Labels []float32 // one for each row; 0 if the label is not a number
+	Zero   bool      // whether some row has the feature id 0
 }
 
-// Rows notes where the rows of text begin, without reading them. With peek, it
-// reads each row's label and first id: ids ascend, so only the first can be 0.
+// Rows stores the offsets of the rows of text in at, without parsing them. If peek is not nil, it also reads each row's
+// label and first id. That finds the id 0, since ids ascend.
 func Rows(at *table.RowOffsets, peek *RowPreview, text []byte) {
 	for i := 0; i < len(text); {
 		at.Total++

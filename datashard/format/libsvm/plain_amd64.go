@@ -19,10 +19,10 @@ var (
 
 var powers = [9]float64{1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8}
 
-// plainFeatures parses features from text[i] on, for as long as they are of the usual form and fit the
-// capacity of dst: one blank, an id that ascends from least on, a colon, and a decimal without an exponent,
-// where no run of digits is longer than eight. It returns each id above the bits of its value, and where it
-// has stopped. The caller parses the rest of the line, and finds all errors.
+// plainFeatures is the fast path that parses features from text[i] on, while they fit the capacity of dst and have the
+// usual form: one blank, an ascending id of at least least, a colon, and a decimal without an exponent, with at most
+// eight digits in a run. It appends each feature with its id in the high bits and its value in the low bits, and
+// returns the index at which it stopped. The caller parses the rest of the line, and finds all errors.
 func (p *Parser) plainFeatures(dst []uint64, text []byte, i int, least uint64) ([]uint64, int) {
 	if dst = dst[:0]; wider && i >= 8 {
 		dst, i = p.markedFeatures(dst, text, i, least)
@@ -41,7 +41,7 @@ func (p *Parser) plainFeatures(dst []uint64, text []byte, i int, least uint64) (
 // markedBytes is how much of a line is searched for separators at a time.
 const markedBytes = 1024
 
-// plainScratch has the separators of a piece of a line, and room for what the kernels touch behind them.
+// plainScratch holds the positions of the separators in a piece of a line, with padding that the kernels may overwrite.
 type plainScratch struct{ marks []uint32 }
 
 // markedFeatures is plainFeatures for eight features at a time. Their separators are found first, so that no

@@ -6,10 +6,10 @@ import "parley/internal/rows/batch"
 
 type plainScratch struct{}
 
-// plainFeatures leaves all features to its caller.
+// plainFeatures parses nothing, since this architecture has no vector kernel. The caller parses all features.
 func (p *Parser) plainFeatures(dst []uint64, _ []byte, i int, _ uint64) ([]uint64, int) {
 	return dst[:0], i
 }
 
-// appendHashed leaves the row to its caller.
+// appendHashed returns false, since this architecture has no vector kernel. The caller appends the row.
 func appendHashed(*batch.CSR, []uint64, int) bool { return false }

@@ -15,8 +15,8 @@ type unsortedFeature struct {
 	value float32
 }
 
-// reparse parses the line at text[i], whose ids may be in any order. It returns what row does. row
-// remembers nothing of the line for it, since that would make all lines slower.
+// reparse parses the line at text[i] from its start, and accepts ids in any order. It returns the index of the next
+// line, or a negative number if this one is malformed. Starting over keeps the fast path, row, free of extra state.
 func (p *Parser) reparse(dst *batch.CSR, text []byte, i int) int {
 	label, i := p.label(text, skipBlanks(text, i))
 	if p.Weighted {
@@ -25,9 +25,8 @@ func (p *Parser) reparse(dst *batch.CSR, text []byte, i int) int {
 	return p.unsorted(dst, label, text, i)
 }
 
-// unsorted parses the features at text[i] in whatever order they are, and appends the row
-// that they make in the order of their ids. It returns what row does. Hardly a file needs it,
-// so row gives up at the first id that does not ascend, and begins again here.
+// unsorted parses the features from text[i] on, sorts them by id, and appends them as a row. It returns the index of
+// the next line, or a negative number if this one is malformed.
 func (p *Parser) unsorted(dst *batch.CSR, label float32, text []byte, i int) int {
 	all, least, most := p.features[:0], uint64(p.Base), uint64(MaxID)
 	if p.HashBits > 0 {

@@ -7,10 +7,9 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// Append appends one row to dst as a line of vw text: the label, the importance
-// unless it is 1, and the features in the default namespace, values that are 1
-// left out. The columns are written as numbers, which a Parser of enough
-// bits reads as the same columns.
+// Append appends one row to dst as a line of vw text: the label, the importance weight unless it is 1, and the features
+// in the default namespace. A value of 1 is implied, and so not written. Features are named by their column numbers,
+// which a Parser with enough bits maps to the same columns.
 func Append(dst []byte, rows *batch.CSR, row int) []byte {
 	dst = decimal.AppendFloat32(dst, rows.Labels[row])
 	if rows.Weights != nil && rows.Weights[row] != 1 {

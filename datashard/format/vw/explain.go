@@ -11,8 +11,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// explain returns why a line, without its newline, is not a row: a code and a
-// reason. It runs for bad rows alone, so it is written for its messages.
+// explain returns an error code and a reason for a malformed line, given without its newline. It runs only for bad
+// rows, so it favours clear messages over speed.
 func (p *Parser) explain(line []byte) (code, reason string) {
 	text := string(bytes.TrimSuffix(line, []byte{'\r'}))
 	if reason := explainBytes(text); reason != "" {
@@ -111,14 +111,14 @@ func explainSection(section string) (code, reason string) {
 	return "", ""
 }
 
-// number returns a number that table.ExplainNumber has found right.
+// number parses a token that table.ExplainNumber has accepted.
 func number(token string) float32 {
 	x, _ := strconv.ParseFloat(token, 32)
 	return float32(x)
 }
 
-// explainBytes returns whether a line has bytes which text has not, and what to
-// do. Names may be of any encoding, so only a line without a bar has to be UTF-8.
+// explainBytes returns an error message if a line is binary data, and otherwise "". Feature names may have any
+// encoding, so only a line without a bar has to be UTF-8.
 func explainBytes(line string) string {
 	binary := !strings.Contains(line, "|") && !utf8.ValidString(line)
 	for _, c := range []byte(line) {

@@ -5,10 +5,9 @@ import (
 	"math/bits"
 )
 
-// hash is Vowpal Wabbit's --hash strings: a name of digits alone is a number,
-// added to the seed, and any other is hashed. Names of features are hashed with
-// the hash of their namespace as the seed, names of namespaces with 0. The bits
-// beyond 32 that Vowpal Wabbit keeps of a number never reach a column.
+// hash implements Vowpal Wabbit's --hash strings. A name of only digits is added to the seed as a number, and any other
+// name is hashed. The seed is 0 for a namespace, and the namespace's hash for a feature. Vowpal Wabbit keeps more than
+// 32 bits of a number, but the further ones never affect a column.
 func hash(name []byte, seed uint32) uint32 {
 	number := uint32(0)
 	for _, c := range name {
@@ -20,8 +19,8 @@ func hash(name []byte, seed uint32) uint32 {
 	return number + seed
 }
 
-// murmur is MurmurHash3_x86_32 of Austin Appleby, as one function over the bytes
-// in place: the library's twin, twmb/murmur3, is made for long keys.
+// murmur computes Austin Appleby's MurmurHash3_x86_32. It is written out here because feature names are short, and the
+// library twmb/murmur3 is optimized for long keys.
 func murmur(name []byte, seed uint32) uint32 {
 	const c1, c2 = 0xCC9E2D51, 0x1B873593
 	h, n := seed, uint32(len(name))
@@ -40,7 +39,7 @@ func murmur(name []byte, seed uint32) uint32 {
 	case 1:
 		tail = uint32(name[0])
 	}
-	h ^= bits.RotateLeft32(tail*c1, 15) * c2 // of an empty tail 0
+	h ^= bits.RotateLeft32(tail*c1, 15) * c2 // this changes nothing if the tail is empty
 	h ^= n
 	h = (h ^ h>>16) * 0x85EBCA6B
 	h = (h ^ h>>13) * 0xC2B2AE35

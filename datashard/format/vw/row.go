@@ -51,12 +51,11 @@ func (p *Parser) row(dst *batch.CSR, text []byte, i int) int {
 	return next
 }
 
-// head parses what is before the first bar, from text[i] on: label, importance
-// and tag. next is at the bar, or -1 if the head is malformed.
+// head parses the label, the importance weight and the tag, from text[i] up to the first bar. next is the index of the
+// bar, or -1 if this part is malformed.
 //
-// A word that begins with ' or touches the bar is the tag, as Vowpal Wabbit has it:
-// 1|a is a row without a label. What is before a tab Vowpal Wabbit skips as a key,
-// so a word there is rejected rather than taken for a label.
+// As in Vowpal Wabbit, a word that begins with ' or touches the bar is the tag, so 1|a is a row without a label. Vowpal
+// Wabbit skips whatever precedes a tab, so a word there is rejected rather than taken for a label.
 func (p *Parser) head(text []byte, i int) (label, weight float32, next int) {
 	weight = 1
 	words := 0
@@ -85,8 +84,8 @@ func (p *Parser) head(text []byte, i int) (label, weight float32, next int) {
 	return label, weight, i
 }
 
-// namespace parses what touches the bar before text[i]: the name, which becomes
-// a hash, and the weight.
+// namespace parses the name and the weight of a namespace, which directly follow the bar before text[i]. It returns the
+// name's hash, the weight, and the index after them.
 func namespace(text []byte, i int) (space uint32, scale float32, next int) {
 	if text[i] <= ' ' || text[i] == '|' {
 		return 0, 1, i
@@ -114,7 +113,7 @@ func (p *Parser) features(dst *batch.CSR, begin int, text []byte, i int, space u
 	mask := uint32(1)<<p.Bits - 1
 	columns, values := dst.Columns, dst.Values
 	inOrder = true
-	least := uint32(0) // least column that may follow in order
+	least := uint32(0) // the smallest column that keeps the row ascending
 	if n := len(columns); n > begin {
 		least = columns[n-1] + 1
 	}
@@ -136,7 +135,7 @@ func (p *Parser) features(dst *batch.CSR, begin int, text []byte, i int, space u
 		}
 		value := float32(1)
 		if text[i] == ':' {
-			if digit := text[i+1] - '0'; digit <= 9 && text[i+2] <= ' ' { // often 1
+			if digit := text[i+1] - '0'; digit <= 9 && text[i+2] <= ' ' { // fast path for a value of one digit, usually 1
 				value, i = float32(digit), i+2
 			} else if value, i = decimal.Float32(text, i+1); i < 0 {
 				return false, -1

@@ -13,10 +13,10 @@ import (
 	"parley/internal/rows/table"
 )
 
-// DefaultBits is what vw hashes to when it is not told.
+// DefaultBits is the number of hash bits that Vowpal Wabbit uses by default.
 const DefaultBits = 18
 
-// MaxBits is the most bits that a column may have.
+// MaxBits is the maximum of Parser.Bits.
 const MaxBits = param.MaxHashBits
 
 // Parser parses vw text. Its fast path handles valid rows; explain finds the reason for an invalid
@@ -24,10 +24,10 @@ const MaxBits = param.MaxHashBits
 type Parser struct {
 	// Bits makes 2^Bits columns, 1 to MaxBits: Vowpal Wabbit's -b.
 	Bits int
-	// Unlabeled takes rows without a label, whose label is 0 then.
+	// Unlabeled accepts rows without a label, and gives them the label 0.
 	Unlabeled bool
-	// Skips says that lines without a label are no rows: nothing is learned from them.
-	// Otherwise, and without Unlabeled, they are malformed rows.
+	// Skips makes the parser skip lines without a label, since nothing can be learned from them. Without Skips and
+	// Unlabeled, they are malformed rows.
 	Skips bool
 
 	sorter batch.RowSorter
@@ -82,12 +82,12 @@ func (p *Parser) Rows(at *table.RowOffsets, text []byte) (skipped int64) {
 	return skipped
 }
 
-// skips reports whether a line is skipped, by its first byte that is not blank: the bar or
-// a tag, where a label would be.
+// skips reports whether a line is skipped for lack of a label. first is its first non-blank byte, which is then a bar
+// or the start of a tag.
 func (p *Parser) skips(first byte) bool { return p.Skips && (first == '|' || first == '\'') }
 
-// reserve makes room for the rows of text at once: a row has a newline, and a
-// feature a blank before it. Blanks at other places may make it too much.
+// reserve grows dst for all rows of text at once. It counts newlines for the rows and blanks for the features, which
+// may overestimate.
 func reserve(dst *batch.CSR, text []byte) {
 	rows := min(bytes.Count(text, []byte{'\n'}), len(text)/2+1)
 	features := bytes.Count(text, []byte{' '})
@@ -108,8 +108,8 @@ func finish(dst *batch.CSR, label, weight float32) {
 	dst.Labels, dst.Offsets = append(dst.Labels, label), append(dst.Offsets, uint32(len(dst.Columns)))
 }
 
-// Label reads the number that the row at text[i] begins with, if it does: its
-// label, unless the row is malformed. text ends in a newline.
+// Label parses the number at the beginning of the row at text[i], which is its label unless the row is malformed. ok is
+// false if there is no number. text must end in a newline.
 func Label(text []byte, i int) (label float32, ok bool) {
 	label, next := decimal.Float32(text, skipBlanks(text, i))
 	return label, next >= 0

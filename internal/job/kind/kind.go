@@ -48,11 +48,12 @@ type Kind struct {
 
 	// TrainingKeys lists the keys of kinds with a loss, such as model.l2, that a kind without one has too.
 	TrainingKeys []string
-	// Metrics are those of a kind without a loss, as in Loss.
+	// Metrics names the metrics that are reported for a kind without a loss. Other kinds take them from their loss.
 	Metrics []string
-	// Values says what the values of the rows must be.
+	// Values restricts the feature values that the kind accepts.
 	Values ValueType
-	// MeasuredRows roughly bounds the evaluated training rows, if evaluation costs far more than training.
+	// MeasuredRows, if not 0, is about how many training rows the final metrics are computed on. It is for kinds whose
+	// evaluation costs far more than their training.
 	MeasuredRows int64
 	// ShortRuns says that samples take many short runs of rows instead of whole shards, so that they cover sorted data.
 	ShortRuns bool
@@ -64,15 +65,15 @@ type Kind struct {
 	// SupportsGibbs reports that the model can be trained by Gibbs sampling, which needs no tuning.
 	SupportsGibbs bool
 
-	// Component names the parts of a model that consists of several alike, such as "topic". Its first tensor
-	// has a row for each, and its vectors have an element for each.
+	// Component is set for a kind that maps a row to a vector. It names an element of that vector, such as "topic".
+	// The model's first tensor has a row for each component.
 	Component string
 	// EmptyVector describes the vector of a row without known features, if that is not 0.
 	EmptyVector string
 	// Dense says that the model is used as a whole, so it is never stored sparsely or mapped.
 	Dense bool
-	// VariableSize says that training decides the size of the tail (ModelSizes.Words), which is the whole model. The
-	// kind's Assemble hook makes it.
+	// VariableSize says that the model's size is known only after training, as with trees. The kind's Assemble hook
+	// then encodes the whole model in the tail, whose length is ModelSizes.Words.
 	VariableSize bool
 	// PartsOnWorkers says that each worker holds a part of the model, such as the vectors of its users. Only that worker
 	// can evaluate its rows, and the parts are gathered when the model is saved.
@@ -81,15 +82,18 @@ type Kind struct {
 	Recommends bool
 	// Monotone says that the model keeps monotone constraints itself, without becoming an additive model.
 	Monotone bool
-	// FlatOutside names the model in warnings, if its prediction stays constant outside the range of the training data.
+	// FlatOutside is set for a kind that cannot extrapolate: its prediction is constant outside the range of the training
+	// data. It is the plural noun that warnings use for the model, as in "trees do not extrapolate".
 	FlatOutside string
-	// NoWarmStart says that the kind has no model.init. FrozenParts names what a warm start keeps unchanged, if anything.
-	// Such parts are valid only for the same type of labels.
+	// NoWarmStart says that the kind does not support model.init.
 	NoWarmStart bool
+	// FrozenParts is set if a warm start keeps parts of the earlier model unchanged and only adds new ones. It is their
+	// name in messages, such as "trees". Such a warm start needs a loss for the same type of labels.
 	FrozenParts string
-	// Placeholders are keys of the completed job that mean nothing for the kind, and that --dry-run leaves out.
+	// Placeholders are job keys that get a default like any other, but have no effect on this kind. --dry-run and
+	// comparisons of runs leave them out.
 	Placeholders []string
-	// Space has the arguments of parley tune for a command without any.
+	// Space is the search space that parley tune uses if the command names none.
 	Space []string
 	// RandomInit says that a mini-batch method starts from random parameters, so that unused ones are not 0.
 	RandomInit bool
@@ -98,7 +102,8 @@ type Kind struct {
 	OwnTail bool
 	// OverfitsTrends says that the model would fit one-off events with the weak trend of a datetime feature.
 	OverfitsTrends bool
-	// EagerL2Keys is the size up to which a round touches most parameters. 0 selects the default of package plan.
+	// EagerL2Keys is the number of parameters up to which L2 regularization is applied to all of them in every round,
+	// instead of lazily. 0 selects the default of package plan.
 	EagerL2Keys uint64
 
 	// tensors lists the parameters in key order: first those of the columns, then the tail. nil is a linear model.

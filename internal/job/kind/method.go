@@ -3,7 +3,7 @@ package kind
 // Method describes a training method to the job file, the plan and the coordinator.
 // Package method has the code that runs it, under the same name.
 type Method struct {
-	// Name identifies the method. Of an Optimizer it is the value of optimizer.kind.
+	// Name identifies the method. If Optimizer is set, it is the value of optimizer.kind.
 	Name string
 	// Rounds is the number of rounds in an epoch of a full-batch method. It is 0 for a
 	// mini-batch method, whose rounds follow from the rows and run.batch.
@@ -53,7 +53,8 @@ type Method struct {
 	LossHasPenalty bool
 }
 
-// BatchGrowth bounds a batch by the rows that its worker has learned over Divisor, but not below Min.
+// BatchGrowth lets batches grow as training proceeds. A batch is limited to the number of rows that its worker has
+// learned from so far, divided by Divisor, or to Min if that is more.
 type BatchGrowth struct{ Min, Divisor int64 }
 
 // MethodFor returns the training method of a job with this model kind and an optimizer.kind.

@@ -7,14 +7,14 @@ import (
 
 // ModelSizes are the dimensions that determine the shapes of a model's tensors.
 type ModelSizes struct {
-	Columns    int64 // of the rows
-	Classes    int   // different labels of the rows
-	Factors    int   // numbers that a column has beside its weight: model.rank or model.dim
+	Columns    int64 // the number of feature columns
+	Classes    int   // the number of distinct labels
+	Factors    int   // the length of a column's factor vector or embedding: model.rank or model.dim
 	Outputs    int   // classes of fm or gbdt with the softmax loss, else 0
 	Components int   // see Kind.Component
 	Centered   bool  // the components are those of centered rows
-	Effects    int   // of the curves and pairs of an additive model, for each output
-	Words      int   // of the encoded part of a model of Kind.VariableSize
+	Effects    int   // the number of parameters of an additive model's curves and pairs, for each output
+	Words      int   // the length of the encoded model in 32-bit words, if the kind has VariableSize
 	Layers     []int // units from the inputs, which are the columns, to the outputs
 }
 
@@ -28,7 +28,7 @@ type Tensor struct {
 	Width int
 	// Across reports that the shape is [Width, columns], not [columns, Width].
 	Across bool
-	// First is the first of its keys: within each column, or behind the last column.
+	// First is the offset of the tensor's first key: within each column if Width > 0, and otherwise within the tail.
 	First int
 	// Format is the lowest version of model.json that may have the tensor, or 0 for any.
 	Format int
@@ -43,7 +43,7 @@ func (t *Tensor) Elements() int {
 	return n
 }
 
-// columnWeights is a tensor with one value a column.
+// columnWeights returns a tensor with one value for each column.
 func columnWeights(name string, columns int64) Tensor {
 	return Tensor{Name: name, Shape: []int64{columns}, Width: 1}
 }
@@ -53,12 +53,13 @@ func columnRows(name string, columns int64, n int) Tensor {
 	return Tensor{Name: name, Shape: []int64{columns, int64(n)}, Width: n}
 }
 
-// across is a tensor with n rows, each of a value a column.
+// across returns a tensor of the shape [n, columns].
 func across(name string, n int, columns int64) Tensor {
 	return Tensor{Name: name, Shape: []int64{int64(n), columns}, Width: n, Across: true}
 }
 
-// behind is a tensor in the tail. A matrix there counts as weights, which are regularized, and a vector as biases.
+// behind returns a tensor in the tail, after the last column. A matrix there counts as weights, which are regularized,
+// and a vector as biases.
 func behind(name string, shape ...int) Tensor {
 	t := Tensor{Name: name}
 	for _, n := range shape {
@@ -86,9 +87,8 @@ func (s ModelSizes) withEffects(weights Tensor, outputs int) []Tensor {
 	return []Tensor{weights, effects, behind("bias", outputs)}
 }
 
-// factorTensors are those of a factorization machine. The bias is the weight of one more
-// column, whose factors are 0. With several outputs a column has the weights of all, and then the
-// factors of each.
+// factorTensors returns the tensors of a factorization machine. The bias is stored as the weight of one more column,
+// whose factors are 0. With several outputs, a column has the weights for all outputs, and then the factors for each.
 func factorTensors(s ModelSizes) []Tensor {
 	if n := s.Outputs; n > 0 {
 		factors := Tensor{Name: "factors", Shape: []int64{s.Columns, int64(n), int64(s.Factors)}, Width: n * s.Factors}
@@ -97,21 +97,22 @@ func factorTensors(s ModelSizes) []Tensor {
 	return []Tensor{columnWeights("weights", s.Columns), columnRows("factors", s.Columns, s.Factors), behind("bias", 1), behind("", s.Factors)}
 }
 
-// treeTensors are those of boosted trees. The keys of the columns hold nothing, and only let a job have several ranges.
+// treeTensors returns the tensors of boosted trees. The keys of the columns hold nothing, and only let a job have
+// several ranges.
 func treeTensors(s ModelSizes) []Tensor {
 	trees := behind("trees", s.Words)
 	trees.Format = 6
 	return []Tensor{columnWeights("", s.Columns), trees, behind("bias", max(1, s.Outputs))}
 }
 
-// itemTensors are those of als, whose columns are the items.
+// itemTensors returns the tensors of als, whose columns are the items.
 func itemTensors(s ModelSizes) []Tensor {
 	factors := columnRows("factors", s.Columns, s.Factors)
 	factors.Format = 6
 	return []Tensor{factors}
 }
 
-// topicTensors are those of lsi. Its tail has the keys of two columns.
+// topicTensors returns the tensors of lsi. The tail has as many keys as two columns.
 func topicTensors(s ModelSizes) []Tensor {
 	components := across("components", s.Components, s.Columns)
 	values, residuals := behind("singular_values", s.Components), behind("residuals", s.Components)
@@ -135,8 +136,8 @@ func factorizationTensors(s ModelSizes) []Tensor {
 	return []Tensor{across("topics", s.Components, s.Columns), behind("topic_totals", s.Components)}
 }
 
-// layerTensors are those of fully connected layers. The weights of the first one are kept
-// by column, so that a batch needs those of its own columns alone.
+// layerTensors returns the tensors of fully connected layers. The weights of the first layer are kept by column, so
+// that a batch needs only the weights of the columns that it has.
 func layerTensors(s ModelSizes) []Tensor {
 	if len(s.Layers) < 2 { // of a damaged file
 		return nil
@@ -144,7 +145,8 @@ func layerTensors(s ModelSizes) []Tensor {
 	return append([]Tensor{across("layer0.weight", s.Layers[1], s.Columns)}, laterLayers(s.Layers)...)
 }
 
-// embeddedTensors are those of layers on embeddings, with a weight for each column and output beside.
+// embeddedTensors returns the tensors of wide_deep: a linear weight for each column and output, the embeddings, and
+// the layers above them.
 func embeddedTensors(s ModelSizes) []Tensor {
 	if len(s.Layers) < 2 { // of a damaged file
 		return nil

@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// dense is the share of nonzero rows from which a column is centered. Below it, the mean is at most three standard
-	// deviations from 0, and centering would only cost sparsity.
+	// dense is the share of nonzero rows at or above which a column is centered. Below it, the mean is at most three
+	// standard deviations from 0, and centering would only cost sparsity.
 	dense = 0.9
-	// fewValues is how many nonzeros a sparse column needs for a scale below the typical one. One
-	// value that is small by chance would give the column a huge weight.
+	// fewValues is the number of nonzeros that a sparse column needs to get a smaller scale than the typical one. With
+	// fewer, a value that is small by chance would give the column a huge weight.
 	fewValues = 5
 )
 

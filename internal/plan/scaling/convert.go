@@ -10,15 +10,15 @@ import (
 	"parley/internal/linalg"
 )
 
-// Conversion changes the units of a model without changing its predictions. Given parameters for
-// inputs u = (v - Center) / Scale, it gives those for inputs v, whose outputs are multiplied by a
-// factor and shifted.
+// Conversion rewrites a model's parameters for other units of its inputs and outputs, such as from standardized to raw
+// units. Given parameters for the inputs u = (v - Center) / Scale, it computes parameters that take the inputs v and
+// make the same predictions, multiplied by a factor and shifted to the new unit of the label.
 //
-// A center is like a column with a constant value, and so is the mean of a one-hot feature's
-// parameters. What these constants contribute moves into the biases and, for products of pairs,
-// into the weights of the other columns. So their parameters must be seen first: the caller gives
-// all columns of Needs to Observe, in ascending order, and then calls Finish. From then on
-// goroutines may share the Conversion, and call Column and Tail.
+// Subtracting a center adds a constant to every row's output, and so does shifting a one-hot feature's parameters to
+// the mean 0. The conversion moves these constants into the biases and, in a model with pairwise products, into the
+// weights of the other columns. It must therefore see the parameters of such columns first: the caller passes all
+// columns that Needs returns to Observe, in ascending order, and then calls Finish. After that, several goroutines may
+// call Columns and Tail.
 type Conversion struct {
 	shape        Shape
 	columns      []Column
@@ -31,11 +31,12 @@ type Conversion struct {
 	fixed        *Center          // the weight of the offset's column, or nil
 }
 
-// columnConstant is a center or the mean of a one-hot feature.
+// columnConstant is a constant that a Conversion moves into the biases: the center of a column, or the mean of a
+// one-hot feature's parameters.
 type columnConstant struct {
 	ColumnSpan
 	share      float64   // the weight of each column's parameters
-	category   bool      // it is a mean, which is subtracted from its columns
+	category   bool      // it is a one-hot feature's mean, which is subtracted from its columns
 	parameters []float64 // the weighted sum of its columns' parameters
 }
 
@@ -54,7 +55,8 @@ func (s *Scaling) ToRaw() *Conversion {
 	return c
 }
 
-// FromRaw returns the conversion from a saved model with some centers to parameters for training.
+// FromRaw returns the conversion from a saved model's parameters to those for training. centers are the values that the
+// saved model subtracts from its columns.
 func (s *Scaling) FromRaw(centers []Center) *Conversion {
 	all := map[uint32]Column{}
 	for _, c := range s.Columns {
@@ -95,7 +97,7 @@ func newConversion(shape Shape, columns []Column, rest, factor, shift float64, c
 	return c
 }
 
-// Needs returns the columns that must be observed, ascending.
+// Needs returns the columns whose parameters the caller must pass to Observe, in ascending order.
 func (c *Conversion) Needs() (spans []ColumnSpan) {
 	for _, k := range c.constants {
 		if n := len(spans); n > 0 && spans[n-1].End == k.First {
@@ -213,7 +215,8 @@ func (c *Conversion) rescale(first uint32, keys []float32) {
 	}
 }
 
-// column converts the keys of a column that has a scale, and is part of a constant unless own is nil.
+// column converts the parameters of one column, which has the given scale. own is the constant that the column belongs
+// to, or nil.
 func (c *Conversion) column(keys []float32, values []float64, scale float64, own *columnConstant) {
 	s := &c.shape
 	if own == nil && !slices.ContainsFunc(keys, func(x float32) bool { return x != 0 }) {
@@ -236,7 +239,7 @@ func (c *Conversion) column(keys []float32, values []float64, scale float64, own
 	}
 }
 
-// labelFactor returns what the label's scale multiplies key j of a column by.
+// labelFactor returns the factor by which a change of the label's scale multiplies parameter j of a column.
 func (c *Conversion) labelFactor(j int) float64 {
 	switch {
 	case j < c.shape.Direct:
@@ -247,7 +250,7 @@ func (c *Conversion) labelFactor(j int) float64 {
 	return 1
 }
 
-// addPairs adds times the dot product of the factors in a and b to each output.
+// addPairs adds the dot product of the factor vectors in a and b, multiplied by times, to each output.
 func (s *Shape) addPairs(outputs, a, b []float64, times float64) {
 	if s.OwnFactors {
 		rank := (s.Width - s.Direct) / s.Outputs
@@ -303,14 +306,14 @@ func (c *Conversion) hidden(tail []float64) {
 	}
 	s.eachField(func(columns ColumnSpan, number bool, unit int) {
 		for ; len(constants) > 0 && constants[0].First < columns.End; constants = constants[1:] {
-			if k := &constants[0]; number { // its unit is the value itself
+			if k := &constants[0]; number { // a numeric field has no embedding: its value is the unit's input
 				biases[unit] += k.share
 			} else {
 				linalg.AddScaled(biases[unit:][:s.Width-s.Direct], k.parameters[s.Direct:], 1)
 			}
 		}
 		switch scale := find(c.columns, c.rest, columns.First).Scale; {
-		case number && scale == withheld: // the unit was constant, which moves into the biases above
+		case number && scale == withheld: // training saw a constant here, which moves into the next layer's biases
 			for i := unit; i < len(second); i += s.Units {
 				tail[s.HiddenBias+s.Units+i/s.Units] += float64(second[i] * biases[unit])
 				second[i] = 0

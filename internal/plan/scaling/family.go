@@ -10,7 +10,8 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// measureAmounts replaces the statistics of a Poisson model by those of a variance power above 1.
+// measureAmounts recomputes the statistics of the null model for a gamma or Tweedie loss, whose variance power is above
+// 1. They replace the Poisson statistics in s.
 func (s *Statistics) measureAmounts(rows *batch.CSR, power float64) {
 	var null metric.Summary
 	for i, y := range rows.Labels {

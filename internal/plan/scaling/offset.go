@@ -16,11 +16,11 @@ import (
 // weights, and adds the column to its output itself.
 type RowOffset struct {
 	Column uint32
-	// InLabel says that the link is the identity. For other links, Center is subtracted from the offsets so
-	// that float32 can hold their exponentials, and the bias makes up for it.
+	// InLabel says that the offset is subtracted from the label, which is right for the identity link. For other links,
+	// Center is subtracted from the offsets so that float32 can hold their exponentials, and the bias makes up for it.
 	InLabel bool    `json:",omitempty"`
 	Center  float64 `json:",omitempty"`
-	// Resolution is that of float32 at the largest offset of the sample.
+	// Resolution is the spacing of float32 values near the largest offset of the sample.
 	Resolution float64 `json:",omitempty"`
 }
 
@@ -52,8 +52,8 @@ func (o *RowOffset) apply(rows *batch.CSR, labelCenter float64) *batch.CSR {
 	return &out
 }
 
-// RemoveOffset gives the sample the rows that training sees if the last column is an offset. inLabel says
-// that the link is the identity. It returns the range of the offsets.
+// RemoveOffset moves the offset from the sample's last column into its labels or exposures, as training does. inLabel
+// selects the labels, for the identity link. It returns the smallest and the largest offset.
 func (s *Sample) RemoveOffset(inLabel bool) (least, greatest float64) {
 	o := &RowOffset{Column: uint32(s.Columns - 1), InLabel: inLabel}
 	var m stats.Moments

@@ -19,7 +19,7 @@ import (
 type Penalty struct {
 	Columns []Column  // ascending; a column's factors are InColumn over its scale
 	Rest    float64   // the scale of all other columns
-	End     param.Key // of the keys of the columns
+	End     param.Key // the first key after those of the columns
 	// InColumn has the factors of a column of scale 1, and Tail those of the keys from End on.
 	InColumn []float64
 	Tail     []float32
@@ -56,8 +56,8 @@ func (s *Scaling) Penalty(keys param.Key) *Penalty {
 	return p
 }
 
-// balance changes the factors to those of a network whose layers share the label's scale equally, where a saved one has
-// all of it in the output layer. With ReLU both predict the same, so the optimum stays the same function.
+// balance changes the penalty factors as if all layers of a network shared the label's scale equally. A saved network
+// has all of that scale in its output layer. With ReLU both predict the same, so the optimum stays the same function.
 func (p *Penalty) balance(s *Shape, labelScale float64) {
 	share := linalg.Exp(linalg.Log(labelScale) / float64(s.Layers))
 	for j := s.Direct; j < s.Width; j++ {
@@ -75,7 +75,7 @@ func (p *Penalty) balance(s *Shape, labelScale float64) {
 // maxFactor keeps factors finite.
 const maxFactor = 1e30
 
-// L1 converts the strength of an L1 penalty. That of an L2 penalty stays as it is.
+// L1 converts an L1 strength from raw to standardized units. An L2 strength needs no conversion.
 func (p *Penalty) L1(l1 float64) float64 {
 	if p == nil {
 		return l1
@@ -125,12 +125,13 @@ func (s *Scaling) adaptToPenalty(m *job.Model, freeBias bool) {
 	}
 }
 
-// relieveHiddenLayers is for a network with a small label. Nearly all of its penalty would be on the hidden layers, which
-// would vanish before the output layer has grown to make up for them. So the layers are balanced if possible. The
-// label's scale is raised too, by at most maxRaise, until their L2 strength is hiddenL2. A balanced mlp does better without.
+// relieveHiddenLayers weakens the penalty on the hidden layers of a network whose label has a small scale. Nearly all
+// of the penalty would be on those layers, so they would shrink to 0 before the output layer has grown to make up for
+// it. The layers are therefore balanced if possible (see Penalty.balance). The label's scale is also raised, by at most
+// maxRaise, until their L2 strength is hiddenL2, except in a balanced mlp, which does better without.
 func (s *Scaling) relieveHiddenLayers(m *job.Model) {
 	const hiddenL2, maxRaise = 1e-3, 10
-	power := 2.0 // of the label's scale, by which that strength is divided
+	power := 2.0 // the hidden layers' L2 strength is divided by the label's scale to this power
 	s.Balanced = m.Activation == "relu" && !s.Shape.Pairs
 	if s.Balanced {
 		power -= 2 / float64(s.Shape.Layers)
@@ -141,8 +142,8 @@ func (s *Scaling) relieveHiddenLayers(m *job.Model) {
 	}
 }
 
-// centersDespitePenalty reports whether a job with model.penalize_bias is centered: it is if a mini-batch
-// optimizer needs that, and the bias that the centers stand for has a negligible penalty.
+// centersDespitePenalty reports whether the columns of a job with model.penalize_bias are centered. Centering shifts
+// the bias, so it is done only if a mini-batch optimizer needs it, and the penalty on that shift is negligible.
 func centersDespitePenalty(j *job.Job, stats *Statistics) bool {
 	const negligible = 1e-3 // of the standardized loss
 	m := &j.Model

@@ -9,9 +9,9 @@ import (
 // RowScaler standardizes rows. A nil RowScaler leaves them unchanged.
 type RowScaler struct {
 	columns  []Column
-	centered []Column // those of columns that have a center
-	// The inverse scales of the first columns are in pages. All pages without a scale of their own are
-	// the same one, so the table of a hashed model stays in the processor's cache.
+	centered []Column // the columns that have a center
+	// tabled is the number of leading columns whose inverse scales are in a paged table. All pages whose columns have
+	// the default scale share their memory, so the table of a hashed model stays in the processor's cache.
 	tabled   uint32
 	pages    []uint16
 	inverses [][pageColumns]float64
@@ -76,7 +76,7 @@ func newRows(columns []Column, rest float64) *RowScaler {
 	return r
 }
 
-// Apply returns the standardized rows. They share with rows what does not change.
+// Apply returns the standardized rows. The result shares its unchanged slices with rows.
 func (r *RowScaler) Apply(rows *batch.CSR) *batch.CSR { return r.ApplyIn(nil, rows) }
 
 // ApplyIn is Apply that reuses the memory of spare, unless that is nil. The result is valid until
@@ -154,13 +154,14 @@ func (r *RowScaler) scale(column uint32, x float64) float32 {
 	return float32(x / find(r.columns, r.rest, column).Scale)
 }
 
-// center merges the centered columns into each row: where they were 0, they no longer are.
+// center writes the standardized rows to out, with every centered column in every row, since a 0 in such a column
+// becomes nonzero.
 func (r *RowScaler) center(out, rows *batch.CSR) {
 	room := len(rows.Values) + len(r.centered)*(1+rows.Rows()/8)
 	offsets := append(slices.Grow(out.Offsets[:0], len(rows.Offsets)), 0)
 	columns := slices.Grow(out.Columns[:0], room)
 	values := slices.Grow(out.Values[:0], room)
-	var scaled []float32 // of a row
+	var scaled []float32 // the scaled values of one row
 	for i := range rows.Rows() {
 		own := rows.Columns[rows.Offsets[i]:rows.Offsets[i+1]]
 		raw := rows.Values[rows.Offsets[i]:rows.Offsets[i+1]]

@@ -41,18 +41,20 @@ type ColumnSpan struct{ First, End uint32 }
 type Scaling struct {
 	Columns []Column // ascending
 	Rest    float64  // the scale of all other columns
-	// Kept are the centers that stay in the saved model.
+	// Kept are the centers that are too large to fold into the biases, so that the saved model subtracts them itself.
 	Kept []Center
 	// LabelCenter and LabelScale standardize numeric labels. They are 0 and 1 for others.
 	LabelCenter, LabelScale float64
-	// Smoothing is the first width of the corner of the pinball loss, in standardized units; 0 for other losses.
+	// Smoothing is the initial width over which the corner of the pinball loss is rounded, in standardized units. It is
+	// 0 for other losses.
 	Smoothing float64 `json:",omitempty"`
 	// Offset is nil without data.offset.
 	Offset *RowOffset `json:",omitempty"`
 	// Weight is the mean row weight, which weights are divided by.
 	Weight float64
-	// LossScale divides the loss, by way of the row weights; 0 for none. The labels of the log link cannot be
-	// standardized, and the gradient of the Tweedie loss has their unit to the power 2-p.
+	// LossScale divides the loss, by way of the row weights; 0 means no scaling. It is needed with the log link, whose
+	// labels cannot be standardized, since the gradient of the Tweedie loss grows with the label's unit to the power
+	// 2-p.
 	LossScale float64 `json:",omitempty"`
 	// Offsets are the null model's margins, which are added to the output biases; nil for none.
 	Offsets []float64
@@ -62,7 +64,7 @@ type Scaling struct {
 	Shape      Shape
 	// RawPenalty says that the job's penalty is in raw units, and needs the factors of Penalty.
 	RawPenalty bool `json:",omitempty"`
-	// Balanced says that the layers of a network share the label's scale in these factors.
+	// Balanced says that the penalty factors treat all layers of a network as sharing the label's scale.
 	Balanced bool `json:",omitempty"`
 }
 
@@ -92,7 +94,7 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 	}
 	s.Columns = withhold(s.Columns, stats.Withheld(m))
 	s.exemptCurves(m.Basis)
-	if freeBias && m.L1 == 0 && !(unscaled && shape.Pairs) && j.Optimizer.Kind != "ftrl" { // which keep zeros
+	if freeBias && m.L1 == 0 && !(unscaled && shape.Pairs) && j.Optimizer.Kind != "ftrl" { // L1 and ftrl must keep weights of exactly 0
 		s.Categories = stats.Categories
 	}
 	s.Offset = stats.Offset
@@ -228,8 +230,8 @@ func (s *Scaling) RawLoss(loss float64) float64 {
 	return float64(loss * float64(s.LabelScale*s.LabelScale))
 }
 
-// A center of more than so many deviations is not folded into the biases, since float32
-// parameters would cancel. Products of pairs lose twice the digits.
+// A center that is more than this many standard deviations from 0 is not folded into the biases, since float32 would
+// lose the digits of the prediction to cancellation. Pairwise products lose twice the digits, so their limit is lower.
 const farCenter, farCenterOfPairs = 4096, 32
 
 // farCenters returns the centers that a saved model must subtract itself.

@@ -7,28 +7,29 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// Shape says what a model's parameters do, as far as a change of units affects them. A column has
-// Width keys. The first Direct of them are multiplied by its value and added to the outputs. The
-// others are factors of pairs, or feed the first hidden layer, or both. Positions are in the tail.
+// Shape describes the roles of a model's parameters, as far as a change of units affects them. Each column has Width
+// parameters. The first Direct of them are multiplied by the column's value and added to the outputs. The others are
+// factors of pairwise products, or weights of the first hidden layer, or both. Positions count from the start of the
+// tail, the parameters that follow the last column.
 type Shape struct {
 	Width, Tail     int
 	Outputs, Direct int
-	OutputBias      int // position
+	OutputBias      int // the position of the output biases
 	Pairs           bool
-	OwnFactors      bool // each output has factors of its own, those of one after those of the other
-	// Units is the size of the first hidden layer, 0 without one. HiddenBias is the position of its
-	// biases. Second and Last are the weights of the layer above it and of the output layer.
-	// The effects of an additive model are Last too.
+	OwnFactors      bool // each output has its own factors, which are stored output by output
+	// Units is the size of the first hidden layer, or 0 without one, and HiddenBias is the position of its biases.
+	// Second and Last locate the weights of the next layer and of the output layer. In an additive model, Last locates
+	// the effects of the curves and pairs.
 	Units, HiddenBias int
 	Second, Last      ColumnSpan
 	// Layers is the number of layers of a network, including the embeddings and the output layer.
 	Layers int `json:",omitempty"`
-	// Fields divide the units of an embedding layer; nil if all columns feed all units.
+	// Fields says which columns feed which units of an embedding layer. It is nil if all columns feed all units.
 	Fields []batch.Field
 }
 
-// ShapeOf returns the shape of a model. fields are those of its columns, and pairs says that its
-// embeddings are factors too.
+// ShapeOf returns the shape of a model with the given layout and feature fields. pairs says that its embeddings are
+// also the factors of pairwise products.
 func ShapeOf(l *kind.Layout, fields []batch.Field, pairs bool) Shape {
 	s := Shape{Width: l.Width, Tail: l.Tail, Pairs: pairs}
 	tensors := map[string]*kind.Tensor{}

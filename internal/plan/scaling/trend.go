@@ -77,7 +77,7 @@ func (s *Statistics) Withheld(m *job.Model) []uint32 {
 	return s.WeakTrends
 }
 
-// withhold returns the columns, with some more that training does not see.
+// withhold returns the standardization of the columns, with the scale withheld for each column in more.
 func withhold(columns []Column, more []uint32) []Column {
 	if len(more) == 0 {
 		return columns

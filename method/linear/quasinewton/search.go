@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	// A level has settled when one step changes the losses by less than settledShare of what the whole level has
-	// changed the validation loss by, or after maxLevelSteps steps.
+	// The search tries a sequence of decreasing L2 strengths, called levels. It leaves a level after maxLevelSteps
+	// steps, or sooner once it has settled: when one step changes the losses by less than settledShare times the change
+	// of the validation loss over the whole level.
 	settledShare, maxLevelSteps = 0.25, 12
 	// A fit lags behind the path, that is, it is still far from the level's optimum, if its last two steps decreased
 	// the objective by more than half of the penalty term and more than lagShare of the objective.
