@@ -73,18 +73,17 @@ func (g *gramMultiplier) add(to, rows *batch.CSR) {
 
 // multiply computes AᵀA·P for a panel P of n columns. It stores the result in parts, one per range, whose rows have
 // width columns, starting at column from. A·P is rounded to float32, and sums are in float64. A is centered unless mean
-// is empty. It returns the number of training rows.
+// is empty. The buffers in sums must be zeros, and are again afterwards. It returns the number of training rows.
 func (g *gramMultiplier) multiply(a trainer.Assignment, mean, panel []float32, n int, parts [][]float32, from, width int,
 	sums *trainer.BufferPool[float64]) (rows int64, err error) {
 	g.center = newCentering(mean, panel, n)
 	var sum []float64 // the product of the shards that are not cached
 	if len(g.shards) > 0 {
 		sum = sums.Get(len(panel))
-		defer sums.Put(sum)
-		clear(sum)
 		if rows, err = g.scatter(a, panel, n, sum); err != nil {
 			return 0, err
 		}
+		defer sums.Put(sum) // gather clears it
 	}
 	a.Compute(func() {
 		g.found = g.appendProduct(g.found[:0], g.rows, panel, n)
@@ -150,7 +149,8 @@ func (g *gramMultiplier) appendProduct(dst []float32, rows linalg.Rows, panel []
 	return dst
 }
 
-// gather stores Aᵀ·found + sum in n columns of the parts, starting at column from.
+// gather stores Aᵀ·found + sum in n columns of the parts, starting at column from. It clears sum, a few rows at
+// a time while they are in the CPU cache.
 func (g *gramMultiplier) gather(parts [][]float32, from, width, n int, sum []float64) {
 	ends, rows := make([]int, len(parts)), 0
 	for i, part := range parts {
@@ -162,12 +162,17 @@ func (g *gramMultiplier) gather(parts [][]float32, from, width, n int, sum []flo
 		for lo < end {
 			i := sort.SearchInts(ends, lo+1)
 			first := ends[i] - len(parts[i])/width
-			sums, hi := memory.rows(n, lo, min(end, ends[i]))
+			hi := min(end, ends[i], lo+max(1, len(memory)/n))
+			var sums []float64
 			if sum != nil {
-				copy(sums, sum[lo*n:])
+				sums = sum[lo*n : hi*n]
+			} else {
+				sums, _ = memory.rows(n, lo, hi)
 			}
 			if last := min(hi, g.columns.Len()); lo < last {
-				g.columns.AddProduct(sums[:(last-lo)*n], lo, last, g.found, n)
+				if g.rows.Len() > 0 {
+					g.columns.AddProduct(sums[:(last-lo)*n], lo, last, g.found, n)
+				}
 				if g.center.mean != nil {
 					linalg.AddMul(sums[:(last-lo)*n], g.center.mean[lo:last], 1, 1, g.center.total, n)
 				}
@@ -179,6 +184,7 @@ func (g *gramMultiplier) gather(parts [][]float32, from, width, n int, sum []flo
 					linalg.Round(part[row*width+from:][:n], sums[row*n:(row+1)*n])
 				}
 			}
+			clear(sums)
 			lo = hi
 		}
 	})

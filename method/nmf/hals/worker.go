@@ -3,6 +3,7 @@ package hals
 import (
 	"math"
 	"math/bits"
+	"slices"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/topicmath"
@@ -22,7 +23,7 @@ type workers struct {
 	prior  prior
 	solver *topicmath.LeastSquares
 	parts  trainer.BufferPool[float32]
-	tables trainer.BufferPool[float32]
+	tables trainer.BufferPool[float32] // of zeros
 }
 
 // RoundBytes implements trainer.MemoryEstimator. H is in memory three times: in the responses, split by range, and
@@ -74,14 +75,13 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 	p := &pass{workers: w, sums: newSums(k), table: w.tables.Get(len(w.h)), w: make([]float32, topicmath.Padded(k)),
 		b: make([]float32, k*topicmath.Lanes), x: make([]float32, k*topicmath.Lanes)}
 	p.out = &trainer.Contribution{Scalars: p.fields().Len(), Pool: &w.parts}
-	defer w.tables.Put(p.table)
-	clear(p.table)
 	p.l1, p.l2 = w.penalties(w.Round)
 	p.l1, p.l2 = p.l1*float64(w.Plan.Train.Columns), p.l2*float64(w.Plan.Train.Columns)
 	if err := w.EachShard(a, p.add); err != nil {
 		return nil, err
 	}
 	a.Compute(func() { p.finish(a.Worker()) })
+	w.tables.Put(p.table)
 	for _, part := range p.out.Parts {
 		p.fields().Append(part[:len(part)-2*p.out.Scalars])
 	}
@@ -146,15 +146,24 @@ func (p *pass) solve() {
 
 // flush adds the table to the contribution's parts, one per range, and clears it.
 func (p *pass) flush() {
+	const cachedFloats = 1 << 12 // so many are read and then cleared together, while they are in the CPU cache
+	first := p.out.Parts == nil
 	for i, span := range p.Plan.Ranges {
-		if own := p.table[span.Lo:span.Hi]; i < len(p.out.Parts) {
-			linalg.AddTo(p.out.Parts[i][:len(own)], own)
-		} else {
-			p.out.Parts = append(p.out.Parts, p.parts.Get(len(own)+2*p.out.Scalars))
-			copy(p.out.Parts[i], own)
+		if first {
+			p.out.Parts = append(p.out.Parts, p.parts.Get(span.Len()+2*p.out.Scalars))
+		}
+		part := p.out.Parts[i]
+		for some := range slices.Chunk(p.table[span.Lo:span.Hi], cachedFloats) {
+			if first {
+				copy(part, some)
+			} else {
+				linalg.AddTo(part[:len(some)], some)
+			}
+			clear(some)
+			part = part[len(some):]
 		}
 	}
-	clear(p.table)
+	clear(p.table[p.Plan.Keys:])
 }
 
 // finish completes the contribution, except for encoding its scalars.
