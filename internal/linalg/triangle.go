@@ -34,30 +34,67 @@ func (t Triangle) eliminate(x []float64, from, j int) {
 // Factor replaces a symmetric matrix by its Cholesky factor. It returns the linearly dependent rows, whose pivot is
 // at most tolerance times their diagonal element. Their diagonal becomes 0, and solves leave them out.
 func (t Triangle) Factor(tolerance float64) (dependent []int) {
-	const panel = 8 * tile
-	for first := 0; first < len(t); first += panel {
-		end := min(len(t), first+panel)
-		parallel.Spans(end-first, tile, panel*first*first/8, func(lo, hi int) {
-			for j := range first {
-				for _, row := range t[first+lo : first+hi] {
-					t.eliminate(row, 0, j)
-				}
-			}
-		})
+	diagonal, known := make([]float64, len(t)), make([]float64, len(t)*factorPanel)
+	for i, row := range t {
+		diagonal[i] = row[i]
+	}
+	for first := 0; first < len(t); first += factorPanel {
+		end := min(len(t), first+factorPanel)
+		t.subtractKnown(first, end, known)
 		for i := first; i < end; i++ {
 			row := t[i]
 			for j := first; j < i; j++ {
-				t.eliminate(row, 0, j)
+				t.eliminate(row, first, j)
 			}
-			if pivot := row[i] - Dot(row[:i], row[:i]); pivot > float64(tolerance*row[i]) {
+			if pivot := row[i] - Dot(row[first:i], row[first:i]); pivot > float64(tolerance*diagonal[i]) {
 				row[i] = math.Sqrt(pivot)
 			} else {
 				row[i] = 0
 				dependent = append(dependent, i)
 			}
 		}
+		parallel.Spans(len(t)-end, tile, (len(t)-end)*factorPanel*factorPanel, func(lo, hi int) {
+			for j := first; j < end; j++ {
+				for _, row := range t[end+lo : end+hi] {
+					t.eliminate(row, first, j)
+				}
+			}
+		})
 	}
 	return dependent
+}
+
+// factorPanel is the number of columns that Factor computes together.
+const factorPanel = 32
+
+// subtractKnown subtracts what the factor's columns before first contribute to the columns from first up to end. That is
+// nearly all the work of Factor, and as a matrix product it reads each element once for a whole panel. known is scratch
+// memory.
+func (t Triangle) subtractKnown(first, end int, known []float64) {
+	if first == 0 {
+		return
+	}
+	known = known[:first*factorPanel] // the negated transpose of the panel's own rows
+	clear(known)
+	for j, row := range t[first:end] {
+		for k, x := range row[:first] {
+			known[k*factorPanel+j] = -x
+		}
+	}
+	parallel.Spans(len(t)-first, 4*tile, (len(t)-first)*first*factorPanel/8, func(lo, hi int) {
+		var sums [tile * factorPanel]float64
+		left := make([]float64, tile*first)
+		for rows := range slices.Chunk(t[first+lo:first+hi], tile) {
+			for r, row := range rows {
+				copy(left[r*first:], row[:first])
+				copy(sums[r*factorPanel:], row[first:min(end, len(row))])
+			}
+			AddMul(sums[:len(rows)*factorPanel], left, first, first, known, factorPanel)
+			for r, row := range rows {
+				copy(row[first:min(end, len(row))], sums[r*factorPanel:])
+			}
+		}
+	})
 }
 
 // Forward replaces x by L⁻¹·x, for a factor L.
