@@ -314,10 +314,7 @@ func (t *fullBatchDriver) computeMembers(present []*GroupMember) bool {
 		runs[i] = t.runs[m.ID]
 	}
 	var failed atomic.Bool
-	parallel.Do(len(present), math.MaxInt32, func(i int) {
-		if failed.Load() || i > 0 && t.releasing.Load() {
-			return
-		}
+	contribute := func(i int) {
 		x, err := t.method().Contribute(runs[i])
 		for _, r := range runs { // those that wait for a core, or for the others, are not stalled
 			r.ticks.Add(1)
@@ -329,6 +326,12 @@ func (t *fullBatchDriver) computeMembers(present []*GroupMember) bool {
 		sum.Lock()
 		defer sum.Unlock()
 		t.group.add(present[i], x, joinUnlocked)
+	}
+	var taken atomic.Int64 // members are taken in order, so that few sums wait for their siblings
+	parallel.Do(t.concurrency(len(present)), math.MaxInt32, func(int) {
+		for i := int(taken.Add(1)) - 1; i < len(present) && !failed.Load() && (i == 0 || !t.releasing.Load()); i = int(taken.Add(1)) - 1 {
+			contribute(i)
+		}
 	})
 	for i, m := range present {
 		if failures[i] != nil && runs[i].ctx.Err() == nil {

@@ -21,6 +21,22 @@ type MemoryEstimator interface {
 	RoundBytes(workers, concurrent int) int64
 }
 
+// WorkerSizer is a FullBatch whose workers each need much memory while they compute.
+type WorkerSizer interface {
+	// WorkerBytes returns the most that one needs.
+	WorkerBytes() int64
+}
+
+// concurrency returns how many of some members compute at a time: one on each core, unless they would take more than a
+// quarter of the node's memory.
+func (t *fullBatchDriver) concurrency(members int) int {
+	n := min(members, runtime.GOMAXPROCS(0))
+	if method, ok := t.method().(WorkerSizer); ok && t.host.memory.limit > 0 {
+		return int(max(1, min(int64(n), t.host.memory.limit/4/max(1, method.WorkerBytes()))))
+	}
+	return n
+}
+
 // memoryBudget asks a host's MemoryGuard before the large allocations of its rounds. Their buffers are reused,
 // so it asks only for what exceeds the largest round so far. It is safe for concurrent use.
 type memoryBudget struct {
@@ -106,7 +122,7 @@ func (t *fullBatchDriver) admitRound(keys int) error {
 		return t.host.admitFullBatch(int64(keys))
 	}
 	present, _ := t.group.Present()
-	bytes := method.RoundBytes(len(present), min(len(present), runtime.GOMAXPROCS(0)))
+	bytes := method.RoundBytes(len(present), t.concurrency(len(present)))
 	_, err := t.host.memory.requireRound(bytes, int64(t.host.config.Plan.Keys), "its copies and sums of the %d parameters",
 		"lower run.workers, or make the model smaller (fewer topics or terms)")
 	return err

@@ -20,6 +20,7 @@ type hostRowCache struct {
 	columns []uint32                         // those that the host pulls, and then the bias; nil if it pulls all
 	places  *batch.ColumnIndex               // numbers those columns; nil if it pulls all
 	current map[param.Worker]*workerRowCache // the workers that these columns are for
+	widest  int                              // the most columns that one of them has
 	bytes   atomic.Int64                     // of the cached rows
 	buffers sync.Pool                        // of *shardBuffers
 	mu      struct {
@@ -164,6 +165,10 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 			o.within = a.setOf(append(o.places.Number(), uint32(p.Train.Columns)))
 		}
 	})
+	a.widest = 0
+	for _, o := range workers {
+		a.widest = max(a.widest, o.within.count())
+	}
 	if a.places == nil {
 		return a.host.ranges.All(), true
 	}

@@ -79,7 +79,7 @@ func testGram(t *testing.T, center float32) {
 	}
 	want, learned := make([]float64, all*n), int64(0)
 	for row := range p.Train.Rows {
-		if !p.Trains(row) || int(row/p.Train.Shards[0].Rows)%p.Job.Run.Workers != 1 {
+		if !p.Trains(row) || !slices.Contains(p.Pass(1), param.ShardID(row/p.Train.Shards[0].Rows)) {
 			continue
 		}
 		learned++

@@ -61,6 +61,11 @@ func (p *hostWorkers) Prepare(a trainer.Assignment) error {
 // its memory, so it is multiplied in stripes of at least Block columns. The rows are read again for each stripe.
 const sumsAtOnce = 2 << 20
 
+// WorkerBytes implements trainer.WorkerSizer: a worker has float64 sums for a stripe, and its product with the panel.
+func (p *hostWorkers) WorkerBytes() int64 {
+	return 8*int64(max(sumsAtOnce, p.rows()*p.solver.Block)) + 4*int64(len(p.panel))
+}
+
 // rows returns the number of rows in a panel.
 func (p *hostWorkers) rows() int { return int(p.Plan.Keys) / p.Plan.Width }
 

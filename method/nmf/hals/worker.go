@@ -34,6 +34,9 @@ func (w *workers) RoundBytes(workers, concurrent int) int64 {
 	return 4 * int64(w.Plan.Keys) * (3*w.pulledWords() + int64(concurrent+sums))
 }
 
+// WorkerBytes implements trainer.WorkerSizer: a worker has a table and a contribution.
+func (w *workers) WorkerBytes() int64 { return 2 * 4 * int64(w.Plan.Keys) }
+
 func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
 	if w.h == nil {
 		w.h = make([]float32, int(w.Plan.Keys)+topicmath.Padded(1))
