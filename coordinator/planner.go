@@ -50,9 +50,10 @@ func (d *jobData) forget() {
 // planner completes a job for its data, and makes its plan.
 type planner struct {
 	*jobContext
-	ranges  *rangeSet
-	workers *workerSet
-	chosen  []choice.Decision // the settings that the job has left open
+	ranges     *rangeSet
+	workers    *workerSet
+	chosen     []choice.Decision // the settings that the job has left open
+	openRanges bool              // run.ranges is one of them
 }
 
 // shape derives the loss and the model's dimensions from the data, and returns a provisional plan. like is nil, or a
@@ -72,6 +73,11 @@ func (x *planner) shape(train *plan.Manifest, like *plan.Plan) *plan.Plan {
 func (x *planner) complete(p *plan.Plan) *plan.Plan {
 	j, chosen := choice.Of(x.hooks, p)
 	x.chosen = append(x.chosen, chosen...)
+	if x.openRanges = j.AutoRanges; x.openRanges { // followServers decides them
+		completed := *j
+		completed.AutoRanges = false
+		j = &completed
+	}
 	if j != p.Job {
 		x.job, p = j, p.For(j)
 	}
@@ -115,15 +121,18 @@ func (x *planner) divideKeys(ranges int) {
 
 // followServers gives a job that leaves run.ranges open a range for each server, as far as its model is worth dividing.
 func (x *planner) followServers(servers int) {
+	if !x.openRanges {
+		return
+	}
 	before := len(x.data.plan.Ranges)
 	if x.divideKeys(choice.Ranges(x.data.plan, servers)); len(x.data.plan.Ranges) > before {
 		x.logf("assignment", "", "run.ranges: %d, since the cluster has %d parameter servers", x.job.Run.Ranges, servers)
 	}
 }
 
-// keepRanges gives a job that leaves run.ranges open the ranges that it had on an earlier cluster.
+// keepRanges gives a job the number of ranges that its state has, which may have followed the servers of another cluster.
 func (x *planner) keepRanges(ranges int) {
-	if x.job.AutoRanges && ranges > 0 && ranges != len(x.data.plan.Ranges) {
+	if ranges > 0 && ranges != len(x.data.plan.Ranges) {
 		x.divideKeys(ranges)
 	}
 }

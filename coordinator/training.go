@@ -179,7 +179,7 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 			continue
 		}
 		t.emit(t.searchFrom(f.Scores)...)
-		if t.job.AutoRanges && f.Ranges > 0 && f.Ranges != len(t.data.plan.Ranges) { // the earlier checkpoints are of a run on another cluster
+		if f.Ranges > 0 && f.Ranges != len(t.data.plan.Ranges) { // the earlier checkpoints are of a run on another cluster
 			t.planner.keepRanges(f.Ranges)
 			t.ranges.resize(len(t.data.plan.Ranges))
 			b.done = nil

@@ -76,11 +76,11 @@ func chooseBlocks(j *job.Job, p *plan.Plan) []Decision {
 // several in every pass, which is why there are at most maxAutoRanges.
 const rangeKeys, maxAutoRanges = 1 << 14, 32
 
-// Ranges returns the run.ranges of a completed job on a cluster with so many servers. The model does not depend on it.
-// Only methods that send large parts of the model in every round gain from more than the default.
+// Ranges returns run.ranges for a completed job that has left it open, on a cluster with so many servers. The model does
+// not depend on it. Only methods that send large parts of the model in every round gain from more than the default.
 func Ranges(p *plan.Plan, servers int) int {
 	j := p.Job
-	if !j.AutoRanges || j.Run.Wire == "int8" || slices.Contains(j.Model.AutoKeys, "run.ranges") || !j.Method().FullBatch() && !j.SparseCounts() {
+	if j.Run.Wire == "int8" || slices.Contains(j.Model.AutoKeys, "run.ranges") || !j.Method().FullBatch() && !j.SparseCounts() {
 		return j.Run.Ranges
 	}
 	if j.Model.About().OwnTail { // whose range is tiny
