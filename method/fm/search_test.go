@@ -43,8 +43,8 @@ func TestSearch(t *testing.T) {
 		scores     []float64 // without and with factors for each penalty, then of the linear model
 		want       string
 	}{
-		{"overfitting", "logistic", false, []float64{100, 101, 100, 100.1}, "newton"},
-		{"much overfitting", "poisson", false, []float64{100, 104, 100, 101, 100, 100.1}, "newton"},
+		{"overfitting", "logistic", false, []float64{100, 101, 100, 100.1}, "quasi_newton"},
+		{"much overfitting", "poisson", false, []float64{100, 104, 100, 101, 100, 100.1}, "quasi_newton"},
 		{"endless overfitting", "squared", false, []float64{100, 104, 100, 103, 100, 102, 100, 101}, "stagewise"},
 		{"a hidden gain", "softmax", false, []float64{100, 101, 102, 101.9}, "stagewise"},
 		{"factors that do not move", "logistic", false, []float64{100, 100.01}, "stagewise"},
