@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -124,6 +125,8 @@ func (f *Fit) finishAuto(t *Transform) error {
 	}
 	t.config.Auto = nil
 	t.config.Features = slices.Clip(t.config.Features)
+	categories := make([]fittedFeature, len(f.auto)) // of each column, if it turns out to be categorical
+	f.eachAuto(func(i int) { categories[i].choose(f.plan.limited(&f.auto[i].values), 1, f.plan.autoMinCount()) })
 	for i := range f.auto {
 		a, name := &f.auto[i], f.plan.config.Auto[i]
 		r := cell.AsCategory
@@ -137,15 +140,28 @@ func (f *Fit) finishAuto(t *Transform) error {
 		case !a.nonNumeric:
 			r = cell.AsNumber
 		}
-		if err := a.finish(t, name, r, f.plan); err != nil {
+		if err := a.finish(t, name, r, f.plan, categories[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// finish adds the features that a column gives.
-func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, p *Plan) error {
+// eachAuto calls visit with the index of each inferred column, on several cores if they have many categories.
+func (f *Fit) eachAuto(visit func(i int)) {
+	const nanosecondsPerCategory = 30
+	categories := 0
+	for i := range f.auto {
+		categories += len(f.auto[i].values.counts)
+	}
+	parallel.Do(len(f.auto), categories*nanosecondsPerCategory, visit)
+}
+
+// autoMinCount returns the min_count of the inferred columns.
+func (p *Plan) autoMinCount() int64 { return cmp.Or(p.spec.MinCount, AutoMinCount) }
+
+// finish adds the features that a column gives. categories is its feature if it is categorical.
+func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, p *Plan, categories fittedFeature) error {
 	var b fittedFeature
 	switch {
 	case r == cell.AsIgnored:
@@ -172,11 +188,10 @@ func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, 
 		}
 		return param.Errorf(param.Invalid, "data.features: column %s has more than %s: set data.hash, or leave it out with {ignore: %s}", name, bound, name)
 	default:
-		minCount := cmp.Or(p.spec.MinCount, AutoMinCount)
 		if t.config.HashBits == 0 {
-			b.choose(p.limited(&a.values), 1, minCount)
+			b = categories
 		}
-		t.config.Features = append(t.config.Features, categorySpec(name, "", minCount))
+		t.config.Features = append(t.config.Features, categorySpec(name, "", p.autoMinCount()))
 	}
 	t.fitted = append(t.fitted, b)
 	return nil

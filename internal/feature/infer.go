@@ -137,6 +137,7 @@ func (f *Fit) Readings() map[string]cell.Reading {
 	if f.plan.sparse || !f.plan.config.Rules.Has(compat.TypeInference) {
 		return nil
 	}
+	f.eachAuto(func(i int) { f.auto[i].categoryStats() }) // which they keep
 	out := map[string]cell.Reading{}
 	for _, name := range f.plan.names {
 		if r := f.reading(name); r != cell.Undecided {
@@ -152,7 +153,7 @@ func (f *Fit) Settle(readings map[string]cell.Reading) bool {
 	if f.held != nil && !f.held.Settle(readings) {
 		return false
 	}
-	var mixed []*inferredColumnStats // categorical columns with numbers
+	mixed := map[int]bool{} // the inferred columns that are categorical and have numbers
 	for i, name := range f.plan.names {
 		r := readings[name]
 		if r == f.binding.readings[i] || f.profileModes[i] == notProfiled {
@@ -164,16 +165,20 @@ func (f *Fit) Settle(readings map[string]cell.Reading) bool {
 			if a.numbers == nil || a.numbers.full {
 				return false
 			}
-			mixed = append(mixed, a)
+			mixed[f.plan.auto.Of(name)] = true
 		}
 		if p := &f.profiles[i]; r.HasFormat() || r == cell.AsTime || r == cell.AsNumber && (auto && p.Others > 0 || i == f.binding.label && p.NonNumeric() > 0) {
 			return false
 		}
 	}
-	for _, a := range mixed {
+	if len(mixed) > 0 {
 		f.settled = readings // types are inferred from the categories without numbers
-		a.adoptNumbers()
 	}
+	f.eachAuto(func(i int) {
+		if mixed[i] {
+			f.auto[i].adoptNumbers()
+		}
+	})
 	return true
 }
 
