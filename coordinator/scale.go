@@ -2,10 +2,10 @@ package coordinator
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/report/display"
 )
 
 // NodeLimits caps the number of nodes that a job uses. 0 means all nodes.
@@ -36,11 +36,8 @@ func (b NodeLimits) String() string {
 }
 
 func atMost(n int, noun string) string {
-	switch n {
-	case 0:
+	if n == 0 {
 		return "all " + noun + "s"
-	case 1:
-		return "at most 1 " + noun
 	}
-	return fmt.Sprintf("at most %d %ss", n, noun)
+	return "at most " + display.Plural(n, noun)
 }

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"parley/internal/param"
 	"parley/internal/parse/cell"
+	"parley/internal/report/display"
 	"parley/internal/rows/table"
 )
 
@@ -171,12 +171,7 @@ func orderOf(names, want []string, first string) ([]int, error) {
 
 // nameList names some columns for a message.
 func nameList(names []string) string {
-	const most = 20
-	text := strings.Join(names[:min(len(names), most)], ", ")
-	if len(names) > most {
-		text += fmt.Sprintf(" and %d more", len(names)-most)
-	}
-	return text
+	return display.Abbreviate(names, 20)
 }
 
 // checkUnpacked checks that all decoded files have the same kind of rows, and sets the row format.

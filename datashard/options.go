@@ -1,6 +1,7 @@
 package datashard
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -76,9 +77,7 @@ const (
 )
 
 func (o Options) withDefaults() Options {
-	if o.MemoryLimit == 0 {
-		o.MemoryLimit = defaultMemoryLimit
-	}
+	o.MemoryLimit = cmp.Or(o.MemoryLimit, defaultMemoryLimit)
 	if o.CacheBytes == 0 {
 		o.CacheBytes = defaultCacheBytes
 		if o.Blocks != nil {

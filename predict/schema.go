@@ -8,6 +8,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/parse/decimal"
 )
 
 // The fields of sparse rows, beside their feature ids.
@@ -132,10 +133,6 @@ func (s *Schema) Document() string {
 }
 
 func isID(name []byte) bool {
-	for _, c := range name {
-		if c-'0' > 9 {
-			return false
-		}
-	}
-	return len(name) > 0
+	digits, rest := decimal.CutDigits(name)
+	return len(digits) > 0 && len(rest) == 0
 }

@@ -2,7 +2,9 @@ package ps
 
 import (
 	"math"
+	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -136,13 +138,13 @@ func (l *admissionTracker) expiredColumns(offsets []uint32) []uint32 {
 func saveSeen(s *Snapshot, seen keyStore) {
 	x := Snapshot{}
 	seen.save(&x)
-	s.Seen = appendBits(append(s.Seen[:0], x.Offsets...), x.State)
+	s.Seen = append(append(s.Seen[:0], x.Offsets...), buffer.View[uint32](x.State)...) // stores keep counters as the bits of floats
 }
 
 // load restores the tracker from a valid snapshot.
 func (l *admissionTracker) load(s *Snapshot) {
 	n := len(s.Seen) / 3
-	l.seen.write(s.Seen[:n], appendFloats(make([]float32, 0, 2*n), s.Seen[n:]))
+	l.seen.write(s.Seen[:n], slices.Clone(buffer.View[float32](s.Seen[n:])))
 	l.version = s.Version
 }
 

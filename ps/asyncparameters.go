@@ -3,6 +3,7 @@ package ps
 import (
 	"math"
 
+	"parley/internal/linalg/buffer"
 	"parley/ps/optim"
 )
 
@@ -143,11 +144,11 @@ func (t *asyncParameters) save(s *Snapshot) {
 	keys := len(s.State) / (t.rule.Slots() + recentSlots)
 	state := s.State
 	s.State = state[:keys*t.rule.Slots()]
-	s.Recent = appendBits(resize(s.Recent, keys*recentSlots)[:0], state[len(s.State):])
+	s.Recent = append(resize(s.Recent, keys*recentSlots)[:0], buffer.View[uint32](state[len(s.State):])...)
 }
 
 func (t *asyncParameters) load(s *Snapshot) {
 	state := make([]float32, 0, len(s.State)+len(s.Recent))
-	state = appendFloats(append(state, s.State...), s.Recent)
+	state = append(append(state, s.State...), buffer.View[float32](s.Recent)...)
 	t.rowStore.load(&Snapshot{Offsets: s.Offsets, State: state})
 }

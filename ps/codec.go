@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // Section is a named array of 4-byte little-endian values, as it stands in a
@@ -194,11 +195,7 @@ func (t tallyHeader) tally() LossTally { return LossTally{t.Rows, float64(t.Loss
 
 // mustMarshal encodes a header, which cannot fail.
 func mustMarshal(header any) []byte {
-	text, err := json.Marshal(header)
-	if err != nil {
-		panic(err)
-	}
-	return text
+	return panics.Must(json.Marshal(header))
 }
 
 // bytesOf returns the memory of values. Hosts are little-endian, as in package wire.

@@ -1,8 +1,6 @@
 package ps
 
 import (
-	"math"
-
 	"parley/internal/linalg"
 	"parley/ps/optim"
 )
@@ -147,22 +145,6 @@ func countsByKey(dst, counts []uint32, width int) []uint32 {
 		for k := range keys {
 			keys[k] = c
 		}
-	}
-	return dst
-}
-
-// appendBits appends the bits of floats. Stores keep counters as such bits, and snapshots as integers.
-func appendBits(dst []uint32, values []float32) []uint32 {
-	for _, v := range values {
-		dst = append(dst, math.Float32bits(v))
-	}
-	return dst
-}
-
-// appendFloats is the inverse of appendBits.
-func appendFloats(dst []float32, words []uint32) []float32 {
-	for _, w := range words {
-		dst = append(dst, math.Float32frombits(w))
 	}
 	return dst
 }

@@ -9,6 +9,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
 	"parley/internal/feature"
+	"parley/internal/linalg"
 	"parley/internal/parse/cell"
 )
 
@@ -39,10 +40,7 @@ func typicalValue(in feature.Input, c *drift.Column) string {
 	case in.Type != "number" || len(c.Edges) == 0:
 		return ""
 	}
-	var total, below int64
-	for _, n := range c.Counts {
-		total += n
-	}
+	total, below := linalg.Sum(c.Counts), int64(0)
 	bin := 0
 	for ; bin < len(c.Edges)-1 && 2*(below+c.Counts[bin]) < total; bin++ {
 		below += c.Counts[bin]

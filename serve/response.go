@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // httpError is an error with an HTTP status. Any other error of a request gets the status 400.
@@ -74,10 +75,7 @@ func sendJSON(w http.ResponseWriter, status int, value any) {
 
 // appendJSON appends a value as JSON. It panics on NaN and infinity.
 func appendJSON(dst []byte, value any) []byte {
-	text, err := json.Marshal(value)
-	if err != nil {
-		panic("serve: " + err.Error())
-	}
+	text := panics.Must(json.Marshal(value))
 	return append(dst, text...)
 }
 

@@ -10,6 +10,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // coordinatorNode is a simulated coordinator. There is one leader at a time, but a deposed leader may not
@@ -172,7 +173,7 @@ func (o *coordinatorNode) write() {
 	if o.writing {
 		return
 	}
-	state := must(json.Marshal(o.machine.State()))
+	state := panics.Must(json.Marshal(o.machine.State()))
 	if bytes.Equal(state, o.wrote) {
 		o.send(len(o.orders))
 		return

@@ -7,6 +7,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	"parley/method/linear/newton"
 	"parley/ps"
 	"parley/ps/optim"
@@ -32,7 +33,7 @@ func newFullBatchDriver(t *trainerNode) *fullBatchDriver {
 
 func (w *World) program() optim.FullBatch {
 	j := w.config.Job
-	return must(newton.New(newton.Settings{L2: j.Model.L2, Tolerance: j.Run.Tolerance, Solver: j.Run.Solver}))
+	return panics.Must(newton.New(newton.Settings{L2: j.Model.L2, Tolerance: j.Run.Tolerance, Solver: j.Run.Solver}))
 }
 
 func (c *fullBatchDriver) assign(list []coordinator.Assignment) {

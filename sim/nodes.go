@@ -9,6 +9,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	"parley/ps"
 	"parley/ps/optim"
 	"parley/trainer"
@@ -16,7 +17,7 @@ import (
 
 func (w *World) rule() optim.Rule {
 	j := w.config.Job
-	return must(optim.New(optim.Settings{Kind: j.Optimizer.Kind, Rate: j.Optimizer.Rate, L2: j.Model.L2, Workers: j.Run.Workers}))
+	return panics.Must(optim.New(optim.Settings{Kind: j.Optimizer.Kind, Rate: j.Optimizer.Rate, L2: j.Model.L2, Workers: j.Run.Workers}))
 }
 
 func (w *World) spec(id param.RangeID) ps.Spec {

@@ -6,6 +6,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	"parley/ps"
 )
 
@@ -69,7 +70,7 @@ func (s *serverNode) replicate(o *coordinator.ReplicateOrder) {
 			f.tell(param.Errorf(param.Retryable, "nobody takes the copy"))
 			return
 		}
-		copied := must(ps.Adopt(w.spec(o.Range), state))
+		copied := panics.Must(ps.Adopt(w.spec(o.Range), state))
 		f.to.copies[o.Range.Copy(o.View)], f.to.era = copied, era
 		f.there = true
 		for range f.queue {

@@ -9,6 +9,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	"parley/ps"
 )
 
@@ -171,7 +172,7 @@ func (s *serverNode) create(o *coordinator.CreateRangesOrder) error {
 			if err != nil {
 				return err
 			}
-			r = must(ps.Restore(w.spec(id), part))
+			r = panics.Must(ps.Restore(w.spec(id), part))
 		}
 		r.SetTerms(o.Floor)
 		s.ranges[id] = r
@@ -267,7 +268,7 @@ func (s *serverNode) yield(o *coordinator.MoveRangeOrder) {
 		case to.era > era:
 			err = param.Errorf(param.Stale, "that era is over")
 		default:
-			adopted := must(ps.Adopt(w.spec(o.Range), h))
+			adopted := panics.Must(ps.Adopt(w.spec(o.Range), h))
 			if old := to.ranges[o.Range]; old != nil && to.era == era && old.Applied() > adopted.Applied() {
 				err = param.Errorf(param.Stale, "a later one is there")
 				break

@@ -235,14 +235,6 @@ func (w *World) cutOff() {
 	})
 }
 
-// must is for errors that only a bug can cause.
-func must[T any](x T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return x
-}
-
 // pick returns a random one of the named nodes that is eligible, or nil.
 func pick[T any](w *World, names []param.NodeID, nodes map[param.NodeID]*T, eligible func(*T) bool) *T {
 	names = slices.DeleteFunc(slices.Clone(names), func(name param.NodeID) bool { return !eligible(nodes[name]) })

@@ -255,7 +255,7 @@ func (r *checkedSet) describe(b *strings.Builder) {
 	}
 	display.Fprintf(b, "%s data %s: %s: %d rows, %d bad (at most %d allowed)\n", r.Set, verdict, r.Path, r.Rows, r.BadRows, r.Allowed)
 	for _, reason := range r.Reasons {
-		display.Fprintf(b, "  %s: %s\n", pluralize(reason.Rows, "bad row", "bad rows"), reason.Code)
+		display.Fprintf(b, "  %s: %s\n", display.Plural(reason.Rows, "bad row"), reason.Code)
 	}
 	for _, place := range r.Places {
 		display.Fprintf(b, "  %s:%d: %s\n", place.File, place.Line, place.Reason)
@@ -275,7 +275,7 @@ func (r *checkedSet) describe(b *strings.Builder) {
 		described := slices.ContainsFunc(r.Decisions, func(d coltype.Decision) bool { return d.Column == column.Name && !d.Plain() })
 		if column.Missing > 0 && !described {
 			display.Fprintf(b, "  column %s: no value in %s (%.4g%%)\n",
-				column.Name, pluralize(column.Missing, "row", "rows"), 100*float64(column.Missing)/float64(max(1, r.Rows)))
+				column.Name, display.Plural(column.Missing, "row"), 100*float64(column.Missing)/float64(max(1, r.Rows)))
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
+	"parley/internal/process/panics"
 	"parley/internal/report/display"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
@@ -38,10 +39,7 @@ func (t eventPrinter) Event(e artifact.Event) {
 		printEvent(t.out, e)
 		return
 	}
-	line, err := json.Marshal(e)
-	if err != nil {
-		panic("parley: event: " + err.Error()) // it comes from JSON
-	}
+	line := panics.Must(json.Marshal(e)) // it comes from JSON
 	display.Fprintln(t.out, display.JSON(line))
 }
 

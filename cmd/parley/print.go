@@ -52,14 +52,6 @@ func printWarnings(all []param.Warning) {
 	}
 }
 
-// pluralize formats a number with the singular or plural of its noun.
-func pluralize(n int64, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
-
 // dateOf formats a time, or returns none for the zero time.
 func dateOf(t time.Time, none string) string {
 	if t.IsZero() {

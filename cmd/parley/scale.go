@@ -60,10 +60,10 @@ func scaleJob(ctx context.Context, cl *client.Client, id string, servers, traine
 	}
 	var limits []string
 	if servers > 0 {
-		limits = append(limits, pluralize(int64(servers), "server", "servers"))
+		limits = append(limits, display.Plural(servers, "server"))
 	}
 	if trainers > 0 {
-		limits = append(limits, pluralize(int64(trainers), "trainer", "trainers"))
+		limits = append(limits, display.Plural(trainers, "trainer"))
 	}
 	display.Printf("job %s uses at most %s\n", id, strings.Join(limits, ", "))
 	return nil

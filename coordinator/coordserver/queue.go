@@ -9,6 +9,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/report/display"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -85,14 +86,7 @@ func (t *jobTable) admit(limits QueueLimits, owner string, p pool) (waits bool, 
 		full = fmt.Sprintf("%d queued for the token %s, which is the limit per token", own, owner)
 	}
 	return true, param.Errorf(param.Full, "the job queue is full: %s, and %s: submit the job again when one has ended, stop one (parley status lists them), or start the coordinator with larger %s or --max-queued",
-		describeRunning(running), full, flag)
-}
-
-func describeRunning(n int) string {
-	if n == 1 {
-		return "1 job running"
-	}
-	return fmt.Sprintf("%d jobs running", n)
+		display.Plural(running, "job")+" running", full, flag)
 }
 
 // startLocked starts the first jobs of the queue, as many as there is room for.

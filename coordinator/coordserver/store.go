@@ -10,6 +10,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -77,10 +78,7 @@ func (s *Server) markDirtyLocked(r *jobRecord) {
 
 // wake signals runStore.
 func (st *jobStore) wake() {
-	select {
-	case st.changed <- struct{}{}:
-	default:
-	}
+	clock.Wake(st.changed)
 }
 
 // runStore persists changes as they occur, until done is closed.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/linalg"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/parse/decimal"
@@ -166,10 +167,8 @@ func (s *columnStats) decide(name string, kind cell.Reading, typed string) outpu
 
 // fits reports whether all cells are plain numbers or missing. A currency or percent sign would be lost.
 func (s *columnStats) fits(r cell.Reading) bool {
-	l, signs := &s.profile, int64(0)
-	for _, n := range l.Units[1:] {
-		signs += n
-	}
+	l := &s.profile
+	signs := linalg.Sum(l.Units[1:])
 	switch r {
 	case cell.AsNumber:
 		return l.Others == l.Large

@@ -15,6 +15,7 @@ import (
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
 	"parley/internal/parse/decimal"
+	"parley/internal/process/panics"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
 	"parley/internal/text"
@@ -121,10 +122,7 @@ func naiveCSV(t []byte, numbers []float64) {
 func textSpeed() Speed {
 	docs, size := documents(1000)
 	options := text.Options{Lowercase: true, Stop: "none", NGramMin: 1, NGramMax: 1, MinDF: 1, MaxDF: 1, Weight: "count", IDF: "smooth"}
-	counter, err := text.NewCounter(options)
-	if err != nil { // constant options
-		panic("parsebench: " + err.Error())
-	}
+	counter := panics.Must(text.NewCounter(options)) // constant options
 	vocabulary := map[string]uint32{}
 	for _, d := range docs {
 		counter.Add(d)
@@ -132,10 +130,7 @@ func textSpeed() Speed {
 			vocabulary[w] = uint32(len(vocabulary))
 		}
 	}
-	v, err := counter.Finish()
-	if err != nil {
-		panic("parsebench: " + err.Error())
-	}
+	v := panics.Must(counter.Finish())
 	e := v.NewEncoder()
 	var columns []uint32
 	var values []float32

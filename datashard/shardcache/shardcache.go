@@ -28,6 +28,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -263,10 +264,5 @@ func ascend(offsets []uint32, rows, nonzeros int) bool {
 	if len(offsets) != rows+1 || offsets[0] != 0 || uint64(offsets[rows]) != uint64(nonzeros) {
 		return false
 	}
-	for i, end := range offsets[1:] {
-		if end < offsets[i] {
-			return false
-		}
-	}
-	return true
+	return slices.IsSorted(offsets)
 }

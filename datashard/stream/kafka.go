@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"parley/datashard/store"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/process/panics"
 )
@@ -99,11 +100,7 @@ func (t *kafkaTopic) state() kafkaState {
 }
 
 func (t *kafkaTopic) partitions() []int32 {
-	all := make([]int32, len(t.leaders))
-	for p := range all {
-		all[p] = int32(p)
-	}
-	return all
+	return buffer.Sequence[int32](len(t.leaders))
 }
 
 // describe returns the topic, and checks that it is the one that a state is of.

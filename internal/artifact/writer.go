@@ -10,6 +10,7 @@ import (
 	"math"
 	"strings"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -65,21 +66,18 @@ func header(tensors []Tensor) []byte {
 // Float32 appends values to the tensor that is being written, which must be of
 // type F32. A piece may end one tensor and begin the next.
 func (w *Writer) Float32(values []float32) error {
-	for len(values) > 0 && w.err == nil {
-		n := w.reserve(len(values), Float32)
-		for _, v := range values[:n] {
-			w.buffer = binary.LittleEndian.AppendUint32(w.buffer, math.Float32bits(v))
-		}
-		values = values[n:]
-		w.flush()
-	}
-	return w.err
+	return w.append32(buffer.View[uint32](values), Float32)
 }
 
 // Uint32 is Float32 for tensors of type U32.
 func (w *Writer) Uint32(values []uint32) error {
+	return w.append32(values, Uint32)
+}
+
+// append32 appends the bits of 32-bit values of a type.
+func (w *Writer) append32(values []uint32, kind DType) error {
 	for len(values) > 0 && w.err == nil {
-		n := w.reserve(len(values), Uint32)
+		n := w.reserve(len(values), kind)
 		for _, v := range values[:n] {
 			w.buffer = binary.LittleEndian.AppendUint32(w.buffer, v)
 		}

@@ -5,16 +5,13 @@ import (
 	"encoding/json"
 
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // Canonical returns the job as JSON: every key, in a fixed order, so equal jobs
 // have equal bytes. The job must be valid.
 func (j *Job) Canonical() []byte {
-	text, err := json.Marshal(j)
-	if err != nil { // only for NaN and Inf, which Validate rejects
-		panic("job: canonical: " + err.Error())
-	}
-	return text
+	return panics.Must(json.Marshal(j)) // Validate rejects NaN and Inf
 }
 
 // MaxEarlier bounds Data.Earlier, so that a job and its manifests fit into one message.

@@ -180,12 +180,8 @@ var (
 
 // compatibleFormats reports whether rows of two formats can have features in common.
 func compatibleFormats(a, b string, text bool) bool {
-	for _, formats := range [][]string{columnFormats, numberFormats} {
-		if slices.Contains(formats, a) && slices.Contains(formats, b) {
-			return true
-		}
-	}
-	return a == b || text && slices.Contains(textFormats, a) && slices.Contains(textFormats, b)
+	both := func(formats []string) bool { return slices.Contains(formats, a) && slices.Contains(formats, b) }
+	return a == b || both(columnFormats) || both(numberFormats) || text && both(textFormats)
 }
 
 // HasSparseRows reports whether the training rows have terms, or are features already.

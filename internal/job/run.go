@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"parley/internal/process/panics"
 )
 
 // Run holds the epochs, batch size, parallelism, checkpoints and early stopping.
@@ -49,11 +51,7 @@ func (c *Checkpoint) Interval() time.Duration {
 	if c == nil || c.Every == off {
 		return 0
 	}
-	every, err := time.ParseDuration(c.Every)
-	if err != nil {
-		panic("job: interval of an invalid checkpoint: " + err.Error())
-	}
-	return every
+	return panics.Must(time.ParseDuration(c.Every))
 }
 
 // formatDuration returns the shortest notation of a duration, such as 1m for 1m0s.

@@ -7,6 +7,7 @@ import (
 	"github.com/invopop/jsonschema"
 
 	"parley/internal/job/kind"
+	"parley/internal/process/panics"
 )
 
 // Schema returns the JSON Schema (2020-12) of the job file. Constraints between keys are left to Validate.
@@ -58,10 +59,7 @@ func Schema() []byte {
 	checkpoint := property(property(s, "run"), "checkpoint")
 	anyOf(checkpoint, []*jsonschema.Schema{{Type: checkpoint.Type}, {Const: off}})
 	property(checkpoint, "every").Pattern = everyPattern
-	text, err := json.MarshalIndent(s, "", "  ")
-	if err != nil { // it is made of strings and numbers
-		panic("job: schema: " + err.Error())
-	}
+	text := panics.Must(json.MarshalIndent(s, "", "  ")) // it is made of strings and numbers
 	return append(text, '\n')
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parley/internal/job/kind"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 )
 
@@ -223,10 +224,7 @@ func distance(a, b string) int {
 func Distance(a, b string) int {
 	a, b = strings.ToLower(a), strings.ToLower(b)
 	var before []int
-	above := make([]int, len(b)+1)
-	for j := range above {
-		above[j] = j
-	}
+	above := buffer.Sequence[int](len(b) + 1)
 	for i := 1; i <= len(a); i++ {
 		row := make([]int, len(b)+1)
 		row[0] = i

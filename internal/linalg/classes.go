@@ -1,6 +1,9 @@
 package linalg
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 const badWidth = "linalg: rows of another width than the classes"
 
@@ -27,11 +30,7 @@ func Largest[T float32 | float64](x []T) (at int) {
 
 // checkRows panics when a row of a matrix of n elements is beyond its end.
 func checkRows(index []uint32, width, n int) {
-	most := uint32(0)
-	for _, i := range index {
-		most = max(most, i)
-	}
-	if len(index) > 0 && (int(most)+1)*width > n {
+	if len(index) > 0 && (int(slices.Max(index))+1)*width > n {
 		panic(badLength)
 	}
 }

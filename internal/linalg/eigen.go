@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 )
 
@@ -119,10 +120,7 @@ func (s *Spectrum) Eigen(rows int) (values, vectors []float64) {
 	values = slices.Clone(s.diagonal)
 	implicitQL(values, slices.Clone(s.off), stripes)
 
-	order := make([]int, s.n)
-	for i := range order {
-		order[i] = i
-	}
+	order := buffer.Sequence[int](s.n)
 	slices.SortStableFunc(order, func(i, j int) int { return cmp.Compare(values[j], values[i]) })
 	sorted, vectors := make([]float64, s.n), make([]float64, rows*s.n)
 	for to, from := range order {

@@ -16,12 +16,8 @@ func NewRows(offsets, index []uint32, values []float32) Rows {
 	if len(offsets) == 0 || !slices.IsSorted(offsets) || int(offsets[len(offsets)-1]) > len(index) || len(index) != len(values) {
 		panic(badLength)
 	}
-	most := uint32(0)
-	for _, i := range index {
-		most = max(most, i)
-	}
 	if len(index) > 0 {
-		r.columns = int(most) + 1
+		r.columns = int(slices.Max(index)) + 1
 	}
 	return r
 }

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"parley/internal/job"
+	"parley/internal/process/panics"
 )
 
 // Hash returns the SHA-256 of the data and the settings that determine the model. It excludes placement and paths,
@@ -46,11 +47,7 @@ func (d *dataHash) state(m *Manifest) hash.Hash {
 			writeString(d.hash, m.Transform)
 		}
 	})
-	h, err := d.hash.Clone()
-	if err != nil { // SHA-256 can be cloned
-		panic("plan: hash: " + err.Error())
-	}
-	return h
+	return panics.Must(d.hash.Clone()) // SHA-256 can be cloned
 }
 
 // writeString writes text as a JSON string, in pieces: it may take hundreds of megabytes.
@@ -111,9 +108,5 @@ func (p *Plan) hashedSettings() []byte {
 }
 
 func mustMarshal(x any) []byte {
-	text, err := json.Marshal(x)
-	if err != nil { // numbers and strings alone; NaN is rejected by job.Validate
-		panic("plan: hash: " + err.Error())
-	}
-	return text
+	return panics.Must(json.Marshal(x)) // numbers and strings alone; NaN is rejected by job.Validate
 }

@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
@@ -80,10 +81,7 @@ func (p *Plan) Stream(epoch int, w param.Worker) []ShuffleWindow {
 // stratify deals shards to count windows. Each run of count shards, in the order of the dataset, gives one
 // at random to every window. So a window spans the whole dataset evenly, whatever that is sorted by.
 func stratify(shards []param.ShardID, count int, g splitMix64, add func(window int, id param.ShardID)) {
-	windows := make([]int, count)
-	for n := range windows {
-		windows[n] = n
-	}
+	windows := buffer.Sequence[int](count)
 	slices.Sort(shards)
 	for stratum := range slices.Chunk(shards, count) {
 		g.shuffle(count, func(i, j int) { windows[i], windows[j] = windows[j], windows[i] })

@@ -23,36 +23,20 @@ const (
 
 // columnIndex has the nonzeros of a sparse matrix ordered by column (CSC form).
 type columnIndex struct {
-	ends   []int // where each column's nonzeros end in rows and values
-	rows   []uint32
-	values []float32
+	offsets []uint32 // where each column's nonzeros begin in rows and values, and where the last ones end
+	rows    []uint32
+	values  []float32
 }
 
 func indexColumns(rows *batch.CSR, columns int) *columnIndex {
-	x := &columnIndex{ends: make([]int, columns+1), rows: make([]uint32, len(rows.Columns)), values: make([]float32, len(rows.Columns))}
-	for _, c := range rows.Columns {
-		x.ends[c+1]++
-	}
-	for c := range columns {
-		x.ends[c+1] += x.ends[c]
-	}
-	for i := range len(rows.Offsets) - 1 {
-		for at := rows.Offsets[i]; at < rows.Offsets[i+1]; at++ {
-			end := &x.ends[rows.Columns[at]]
-			x.rows[*end], x.values[*end] = uint32(i), rows.Values[at]
-			*end++
-		}
-	}
-	return x
+	offsets, index, values := rows.Transposed(columns)
+	return &columnIndex{offsets, index, values}
 }
 
 // column returns the rows in which a column is nonzero, and its values there.
 func (x *columnIndex) column(c uint32) ([]uint32, []float32) {
-	first := 0
-	if c > 0 {
-		first = x.ends[c-1]
-	}
-	return x.rows[first:x.ends[c]], x.values[first:x.ends[c]]
+	first, end := x.offsets[c], x.offsets[c+1]
+	return x.rows[first:end], x.values[first:end]
 }
 
 func (x *columnIndex) count(c uint32) int {
@@ -130,7 +114,7 @@ func (c *axisChooser) limitCurves(sample *Sample, spans []feature.Span) []featur
 	}
 	most := min(maxCurves, len(optional), maxSampleValues/max(1, c.rows))
 	if most < len(optional) {
-		r, scores := sample.newRelevance(c.columnIndex), make([]float64, len(c.ends))
+		r, scores := sample.newRelevance(c.columnIndex), make([]float64, len(c.offsets))
 		parallel.Do(len(optional), 10*len(c.values), func(i int) { scores[optional[i].First] = r.of(optional[i].First) })
 		slices.SortStableFunc(optional, func(a, b *feature.Span) int { return cmp.Compare(scores[b.First], scores[a.First]) })
 	}

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/report/display"
 )
 
 // involved returns the names of the columns whose component of a direction exceeds the fraction share of the largest
@@ -50,11 +50,7 @@ func center(x []float64) {
 }
 
 func listed(names []string) string {
-	const shown = 12
-	if len(names) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-	}
-	return strings.Join(names, ", ")
+	return display.Abbreviate(names, 12)
 }
 
 // collinearity returns the error for a linear dependence among the columns.

@@ -145,7 +145,7 @@ func (s *Settings) RowLoss(gradient, outputs []float32, p []float64, b *batch.Bl
 	label := b.Labels[i]
 	weight := batch.Weight(b.Weights, i)
 	if s.Loss.Labels == objective.Classes {
-		widen(p, outputs)
+		linalg.AppendDoubles(p[:0], outputs)
 		linalg.Exclude(p, s.Absent)
 		y := s.classOf(label)
 		loss = objective.CrossEntropy(p, y)
@@ -163,10 +163,3 @@ func (s *Settings) RowLoss(gradient, outputs []float32, p []float64, b *batch.Bl
 
 // usesExposure reports whether the logarithm of a row's exposure is part of its margin.
 func (s *Settings) usesExposure() bool { return s.Loss.Link == objective.Log || s.Offset }
-
-// widen converts src to float64 in dst.
-func widen(dst []float64, src []float32) {
-	for i, x := range src {
-		dst[i] = float64(x)
-	}
-}

@@ -101,7 +101,7 @@ func (m *Model) evaluateClasses(rows *batch.CSR, keep func(i int) bool, paramete
 	p := make([]float64, m.Classes())
 	into.Unknown += m.outputs(rows, keep, parameters, func(i int, z []float32) {
 		y := m.settings.classOf(rows.Labels[i])
-		widen(p, z)
+		linalg.AppendDoubles(p[:0], z)
 		loss := objective.CrossEntropy(p, y)
 		seen.Add(rows, i, y, linalg.Largest(z), loss, p)
 	})
@@ -140,7 +140,7 @@ func (m *Model) PredictClasses(dst []int, rows *batch.CSR, parameters []float32)
 func (m *Model) Probabilities(dst []float32, rows *batch.CSR, parameters []float32) []float32 {
 	p := make([]float64, m.Classes())
 	m.outputs(rows, all, parameters, func(_ int, z []float32) {
-		widen(p, z)
+		linalg.AppendDoubles(p[:0], z)
 		linalg.Softmax(p, p)
 		for _, x := range p {
 			dst = append(dst, float32(x))

@@ -18,6 +18,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 const (
@@ -172,9 +173,5 @@ func withoutRows(line json.RawMessage) json.RawMessage {
 		return line
 	}
 	e.Rows = nil
-	slim, err := json.Marshal(e)
-	if err != nil {
-		panic("httpapi: an event: " + err.Error())
-	}
-	return slim
+	return panics.Must(json.Marshal(e))
 }

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/net/pki"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // eventFeed buffers the events of one job for all event streams that follow it on this node, so that the
@@ -150,9 +151,6 @@ func (s *eventFeed) next(b *bytes.Buffer, at *feedCursor) (more <-chan struct{},
 }
 
 func message(kind string, v any) []byte {
-	text, err := json.Marshal(v)
-	if err != nil {
-		panic("httpapi: plain values: " + err.Error())
-	}
+	text := panics.Must(json.Marshal(v))
 	return fmt.Appendf(nil, "event: %s\ndata: %s\n\n", kind, text)
 }

@@ -11,6 +11,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // contentSecurityPolicy lets pages load what this node serves, and nothing else. Charts size their bars by style attributes.
@@ -108,10 +109,7 @@ func writeProblem(w http.ResponseWriter, code int, detail string, faults job.Fau
 		}
 		p["faults"] = list
 	}
-	text, err := json.Marshal(p)
-	if err != nil {
-		panic("httpapi: strings and a number: " + err.Error())
-	}
+	text := panics.Must(json.Marshal(p))
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(code)
 	w.Write(text)

@@ -20,6 +20,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/net/pki"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // StatusReporter reports the state of the node and its cluster.
@@ -129,10 +130,7 @@ var profiles = []route{
 var web embed.FS
 
 func file(name, kind string) http.HandlerFunc {
-	text, err := web.ReadFile("web/" + name)
-	if err != nil {
-		panic("httpapi: no " + name)
-	}
+	text := panics.Must(web.ReadFile("web/" + name))
 	return content(string(text), kind)
 }
 
@@ -236,10 +234,7 @@ func writeText(w http.ResponseWriter, code int, text string) {
 
 // writeJSON ignores write errors, which mean that the client has disconnected.
 func writeJSON(w http.ResponseWriter, code int, v any) {
-	text, err := json.Marshal(v)
-	if err != nil {
-		panic("httpapi: plain values: " + err.Error())
-	}
+	text := panics.Must(json.Marshal(v))
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
 	w.Write(text)

@@ -26,6 +26,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"parley/internal/param"
+	"parley/internal/process/clock"
 )
 
 // The leader sends a heartbeat at each tick. electionTicks is the election timeout.
@@ -253,10 +254,7 @@ func (c *Group) corruption() error {
 
 // wakeUp makes Run call processReady.
 func (c *Group) wakeUp() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	clock.Wake(c.wake)
 }
 
 // HasApplied reports whether this process has applied all entries up to index. After a restart the state on

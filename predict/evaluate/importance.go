@@ -10,6 +10,7 @@ import (
 
 	"parley/datashard"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
@@ -62,7 +63,7 @@ func (e *Evaluator) addImportance(ctx context.Context, r *Result) error {
 	if len(columns) == 0 {
 		return nil
 	}
-	metrics, err := m.measure(s.shuffled(0), identity(s.rows()))
+	metrics, err := m.measure(s.shuffled(0), buffer.Sequence[int32](s.rows()))
 	if err != nil {
 		return err
 	}
@@ -133,18 +134,10 @@ func (m *subject) measure(features func(from []int32, first, end int) *batch.CSR
 	return sum.Metrics(), nil
 }
 
-func identity(n int) []int32 {
-	order := make([]int32, n)
-	for i := range order {
-		order[i] = int32(i)
-	}
-	return order
-}
-
 // permutations returns random orders of n rows. All columns use the same ones, which makes their differences less noisy.
 func permutations(n, count int) (all [][]int32) {
 	for k := range count {
-		order := identity(n)
+		order := buffer.Sequence[int32](n)
 		for i := n - 1; i > 0; i-- {
 			j := linalg.Mix(uint64(k+1)<<32|uint64(i)) % uint64(i+1)
 			order[i], order[j] = order[j], order[i]

@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
+	"parley/internal/linalg"
 	"parley/internal/report/chart"
 )
 
@@ -120,10 +121,7 @@ func (r *Result) gainCard() chart.HTML {
 func (r *Result) confusionCard() chart.HTML {
 	t := r.WithClassNames().ConfusionTable()
 	return chart.Card(t.Title, chart.Matrix(t.Header, t.Rows, func(actual, predicted int) float64 {
-		var rows int64
-		for _, n := range r.Confusion.Counts[actual] {
-			rows += n
-		}
+		rows := linalg.Sum(r.Confusion.Counts[actual])
 		return float64(r.Confusion.Counts[actual][predicted]) / float64(max(rows, 1))
 	}))
 }

@@ -94,10 +94,7 @@ func (l *serverLink) acknowledgeLocked(p *pendingRequest) {
 	if p.bytes > 0 {
 		l.mu.unacknowledged -= p.bytes
 		p.bytes = 0
-		select {
-		case l.room <- struct{}{}:
-		default:
-		}
+		clock.Wake(l.room)
 	}
 }
 

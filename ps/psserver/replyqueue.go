@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/net/rpc"
 	"parley/internal/net/wire"
+	"parley/internal/process/clock"
 )
 
 // maxReplyQueueBytes bounds what waits to be sent over a stream: beyond it no request of
@@ -65,10 +66,7 @@ func (o *replyQueue) send(stream grpc.ServerStream, frame *wire.Frame, items []w
 		}
 		items = items[n:]
 		o.bytes.Add(-int64(bytes))
-		select {
-		case o.room <- struct{}{}:
-		default:
-		}
+		clock.Wake(o.room)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package bow
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -82,10 +83,6 @@ const binary = "is binary data, not a UCI bag of words: give a docword.txt, and 
 
 // isBinary reports that a line has bytes which text has not.
 func isBinary(line []byte) bool {
-	for _, c := range line {
-		if c < ' ' && c != '\t' || c == 0x7F {
-			return true
-		}
-	}
-	return !utf8.Valid(line)
+	isControl := func(c byte) bool { return c < ' ' && c != '\t' || c == 0x7F }
+	return slices.ContainsFunc(line, isControl) || !utf8.Valid(line)
 }

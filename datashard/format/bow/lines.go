@@ -98,10 +98,5 @@ func parse(line []byte, n []uint64) bool {
 }
 
 func blank(line []byte) bool {
-	for _, c := range line {
-		if c != ' ' && c != '\t' {
-			return false
-		}
-	}
-	return true
+	return len(bytes.TrimLeft(line, " \t")) == 0
 }

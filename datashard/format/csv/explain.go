@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
+	"parley/internal/report/display"
 	"parley/internal/rows/table"
 )
 
@@ -36,7 +37,7 @@ func (p *Parser) reject(dst *table.Batch, record []byte, code, reason string) {
 // wrongBytes returns what is wrong with a record as a whole, or "".
 func (p *Parser) wrongBytes(record []byte) (code, reason string) {
 	switch {
-	case p.text.nul && !p.Written && bytes.IndexByte(record, 0) >= 0:
+	case p.text.nul && bytes.IndexByte(record, 0) >= 0:
 		return "binary", "has a NUL byte, so it is binary data or UTF-16: convert it to text in UTF-8"
 	case p.text.marks && bytes.HasPrefix(record, byteOrderMark):
 		return "binary", "begins with a byte order mark: remove it, as one is only allowed at the start of a file"
@@ -70,14 +71,11 @@ func (p *Parser) wrongCell(dst *table.Batch, text []byte) (code, reason string) 
 }
 
 func (p *Parser) wrongColumns(cells int) string {
-	noun := "cells"
-	if cells == 1 {
-		noun = "cell"
-	}
+	found := display.Plural(cells, "cell")
 	if p.Named {
-		return fmt.Sprintf("has %d %s, but %d columns are named: correct the row or the names", cells, noun, p.Columns)
+		return fmt.Sprintf("has %s, but %d columns are named: correct the row or the names", found, p.Columns)
 	}
-	return fmt.Sprintf("has %d %s, the header has %d: correct the row", cells, noun, p.Columns)
+	return fmt.Sprintf("has %s, the header has %d: correct the row", found, p.Columns)
 }
 
 // wrongQuote says what is wrong with the quotes of a cell, counted from 1.

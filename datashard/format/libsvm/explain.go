@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -79,10 +80,6 @@ var isDigits = regexp.MustCompile(`^[0-9]+$`)
 
 // binary reports that a line has bytes which text has not.
 func binary(line []byte) bool {
-	for _, c := range line {
-		if c < ' ' && c != '\t' && c != '\r' || c == 0x7F {
-			return true
-		}
-	}
-	return !utf8.Valid(line)
+	isControl := func(c byte) bool { return c < ' ' && c != '\t' && c != '\r' || c == 0x7F }
+	return slices.ContainsFunc(line, isControl) || !utf8.Valid(line)
 }

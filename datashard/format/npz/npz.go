@@ -11,6 +11,7 @@ package npz
 
 import (
 	"archive/zip"
+	"cmp"
 	"errors"
 	"io"
 	"math"
@@ -111,9 +112,7 @@ func (n *Writer) Abort() error {
 }
 
 func (n *Writer) write(columns int64) error {
-	if columns == 0 {
-		columns = n.least
-	}
+	columns = cmp.Or(columns, n.least)
 	if columns < n.least {
 		return param.Errorf(param.Invalid, "a matrix of %d columns, but the rows use %d", columns, n.least)
 	}

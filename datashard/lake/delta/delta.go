@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -151,10 +152,7 @@ func (l *transactionLog) base(version int64) (int64, error) {
 func (l *transactionLog) missing(version, commit int64) error {
 	var readable []string
 	last := int64(-2)
-	versions := slices.Clone(l.commits)
-	for v := range l.checkpoints {
-		versions = append(versions, v)
-	}
+	versions := slices.AppendSeq(slices.Clone(l.commits), maps.Keys(l.checkpoints))
 	slices.Sort(versions)
 	for _, v := range slices.Compact(versions) {
 		if len(l.checkpoints[v]) > 0 || v == 0 || v == last+1 {

@@ -2,6 +2,7 @@ package kudu
 
 import (
 	"bytes"
+	"cmp"
 	"container/heap"
 	"context"
 	"encoding/binary"
@@ -224,9 +225,7 @@ func (s *tabletScan) start(ctx context.Context) (a response, err error) {
 				return a, nil
 			}
 		}
-		if first == nil {
-			first = err
-		}
+		first = cmp.Or(first, err)
 	}
 	return a, first
 }

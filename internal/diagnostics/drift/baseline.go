@@ -12,6 +12,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"parley/internal/process/panics"
 )
 
 // Limits of the size of a Baseline.
@@ -64,11 +66,7 @@ func (b *Baseline) Encode() []byte {
 	if len(b.Columns) == 0 {
 		return nil
 	}
-	text, err := json.Marshal(Baseline{baselineFormat, b.Columns})
-	if err != nil {
-		panic("drift: " + err.Error()) // edges are finite
-	}
-	return text
+	return panics.Must(json.Marshal(Baseline{baselineFormat, b.Columns})) // edges are finite
 }
 
 // Decode reads the result of Encode.

@@ -11,6 +11,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/rows/batch"
 )
 
@@ -67,14 +68,11 @@ func (t *Target) add(c labelSums, row uint32, sign float64) {
 }
 
 // error returns the error of the best constant prediction for some rows.
-func (t *Target) error(c labelSums) (sum float64) {
+func (t *Target) error(c labelSums) float64 {
 	if t.classes == 0 {
 		return c[2] - c[1]*c[1]/max(c[0], math.SmallestNonzeroFloat64)
 	}
-	for _, w := range c {
-		sum += w
-	}
-	return sum - slices.Max(c)
+	return linalg.Sum(c) - slices.Max(c)
 }
 
 // byCategory returns the error of predicting a constant for each category, whose rows are

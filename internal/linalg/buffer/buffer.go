@@ -10,6 +10,15 @@ import (
 // x, so those beyond its length may be left over from an earlier use.
 func Resize[T any](x []T, n int) []T { return slices.Grow(x[:0], n)[:n] }
 
+// Sequence returns the numbers from 0 to n-1, such as the order of rows before they are sorted or shuffled.
+func Sequence[T int | int32 | uint32 | uint64](n int) []T {
+	x := make([]T, n)
+	for i := range x {
+		x[i] = T(i)
+	}
+	return x
+}
+
 // View returns the memory of a slice as elements of another type, in the byte order of the machine. Neither type may
 // contain pointers. It returns nil if the memory is too small for one element.
 func View[To, From any](x []From) []To {

@@ -17,6 +17,7 @@ package duplex
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -27,6 +28,7 @@ import (
 
 	"parley/internal/net/wire"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 )
 
 const (
@@ -172,18 +174,9 @@ func (s *Stream) end(err error) {
 // finish records the error that Receive returns after the last message.
 func (s *Stream) finish(err error) {
 	s.mu.Lock()
-	if s.mu.end == nil {
-		s.mu.end = err
-	}
+	s.mu.end = cmp.Or(s.mu.end, err)
 	s.mu.Unlock()
-	signal(s.came)
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	clock.Wake(s.came)
 }
 
 // countingReader counts the reads that brought something.

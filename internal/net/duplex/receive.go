@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/net/wire"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 )
 
 // Receive waits for the next message and stores it in f. After the last one, each call returns how the stream ended.
@@ -204,7 +205,7 @@ func (s *Stream) enqueue() error {
 		return param.Errorf(param.Invalid, "more than %d received messages are queued", maxQueuedMessages)
 	}
 	s.mu.held += b.Size()
-	signal(s.came)
+	clock.Wake(s.came)
 	return nil
 }
 
@@ -243,7 +244,7 @@ func (s *Stream) settings(f frameHeader) error {
 		}
 	}
 	s.mu.greeted = true
-	signal(s.room)
+	clock.Wake(s.room)
 	return s.queueControlLocked(appendFrameHeader(nil, 0, frameSettings, flagEnd, 0))
 }
 
@@ -267,7 +268,7 @@ func (s *Stream) handleWindowUpdate(f frameHeader) error {
 	if n == 0 || max(s.mu.all, s.mu.credit) > maxWindow {
 		return param.Errorf(param.Invalid, "invalid HTTP/2 window update of %d bytes", n)
 	}
-	signal(s.room)
+	clock.Wake(s.room)
 	return nil
 }
 
@@ -287,7 +288,7 @@ func (s *Stream) queueControlLocked(pieces ...[]byte) error {
 	for _, p := range pieces {
 		s.mu.replies = append(s.mu.replies, p...)
 	}
-	signal(s.reply)
+	clock.Wake(s.reply)
 	if len(s.mu.replies) > maxControlBytes {
 		return param.Errorf(param.Invalid, "%w", errFlood)
 	}

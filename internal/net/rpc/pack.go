@@ -8,29 +8,23 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // maxPacked bounds what a packed value unpacks to.
 const maxPacked = 1 << 30
-
-func must[T any](v T, err error) T {
-	if err != nil { // constant options, plain values, and writes to memory
-		panic("rpc: pack: " + err.Error())
-	}
-	return v
-}
 
 // packer and unpacker are shared, since creating one costs more than packing a small value. They hold channels, so
 // tests must use them once before entering a synctest bubble.
 var (
 	packer   = sync.OnceValue(func() *zstd.Encoder { return newPacker(1) })
 	unpacker = sync.OnceValue(func() *zstd.Decoder {
-		return must(zstd.NewReader(nil, zstd.WithDecoderMaxMemory(maxPacked), zstd.WithDecoderConcurrency(1)))
+		return panics.Must(zstd.NewReader(nil, zstd.WithDecoderMaxMemory(maxPacked), zstd.WithDecoderConcurrency(1)))
 	})
 )
 
 func newPacker(goroutines int) *zstd.Encoder {
-	return must(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(1<<20), zstd.WithEncoderConcurrency(goroutines)))
+	return panics.Must(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(1<<20), zstd.WithEncoderConcurrency(goroutines)))
 }
 
 // largeBytes is the size from which data gets an encoder of its own, so that small values do not wait for it.
@@ -44,8 +38,8 @@ func Compress(data []byte) []byte {
 	var out bytes.Buffer
 	e := newPacker(2)
 	e.ResetContentSize(&out, int64(len(data))) // so that the reader allocates once
-	must(e.Write(data))
-	must(0, e.Close())
+	panics.Must(e.Write(data))
+	panics.Must(0, e.Close())
 	return out.Bytes()
 }
 
@@ -57,7 +51,7 @@ func Decompress(frame []byte) ([]byte, error) {
 
 // Pack returns the JSON of plain values, compressed: manifests name every data
 // shard, and vocabularies every word.
-func Pack(v any) []byte { return Compress(must(json.Marshal(v))) }
+func Pack(v any) []byte { return Compress(panics.Must(json.Marshal(v))) }
 
 // Unpack is the inverse of Pack. The error is Invalid.
 func Unpack(data []byte, v any) error {

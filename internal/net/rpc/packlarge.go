@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
 )
 
 // LargeTransform is the size from which the transform of a manifest is worth packing separately.
@@ -30,7 +31,7 @@ func PackManifest(m *plan.Manifest, transform []byte) []byte {
 	}
 	others := *m
 	others.Transform = nil
-	text := must(json.Marshal(&others))
+	text := panics.Must(json.Marshal(&others))
 	text[0] = ',' // in place of {
 	head := binary.LittleEndian.AppendUint32([]byte(manifestMagic), uint32(len(transform)))
 	return slices.Concat(head, []byte(transformKey), transform, Compress(text))

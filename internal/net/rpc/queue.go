@@ -3,6 +3,8 @@ package rpc
 import (
 	"context"
 	"sync"
+
+	"parley/internal/process/clock"
 )
 
 // Queue holds messages on their way to one stream, so that senders never wait for the network. It has no limit of its
@@ -29,14 +31,7 @@ func (q *Queue[T]) Put(items ...T) {
 		q.mu.items = append(q.mu.items, items...)
 	}
 	q.mu.Unlock()
-	q.signal()
-}
-
-func (q *Queue[T]) signal() {
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
+	clock.Wake(q.wake)
 }
 
 // Close drops what is queued and all that is still put.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"parley/internal/linalg"
 )
 
 const (
@@ -142,10 +144,7 @@ func (s *MagnitudeHistogram) Merge(t *MagnitudeHistogram) {
 // Far returns the number of outliers: values about 1,000 times as large as all others, such as the error codes of
 // sensors. It is 0 if all others are zero.
 func (s *MagnitudeHistogram) Far() int64 {
-	all, far := int64(0), int64(0)
-	for _, n := range s.Orders {
-		all += n
-	}
+	all, far := linalg.Sum(s.Orders[:]), int64(0)
 	last := orders
 	for i := orders - 1; i >= 0; i-- {
 		switch n := s.Orders[i]; {

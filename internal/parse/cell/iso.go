@@ -3,6 +3,8 @@ package cell
 import (
 	"bytes"
 	"slices"
+
+	"parley/internal/parse/decimal"
 )
 
 // ParseISO parses an ISO 8601 date with an optional time and zone, or a Unix time of 10 or 13 digits.
@@ -109,11 +111,9 @@ func Digits(text []byte, from, to int) (int64, bool) {
 	return v, true
 }
 
-func leadingDigits(text []byte) (n int) {
-	for n < len(text) && text[n]-'0' <= 9 {
-		n++
-	}
-	return n
+func leadingDigits(text []byte) int {
+	digits, _ := decimal.CutDigits(text)
+	return len(digits)
 }
 
 // IsBasicISO reports whether a text has the shape of ISO 8601's basic format: 20240131, 20240131T0705 or

@@ -46,9 +46,7 @@ func (p *Profile) Decision(column string, kind, r cell.Reading, names CategorySt
 	if d.Why == "" && (d.Missing == 0 || r == cell.AsCategory) {
 		return nil
 	}
-	if d.Why == "" {
-		d.Why = WhyPlain
-	}
+	d.Why = cmp.Or(d.Why, WhyPlain)
 	switch {
 	case r.IsFormattedNumber():
 		d.As = cell.AsNumber

@@ -10,6 +10,7 @@ import (
 	"math"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/decimal"
@@ -58,11 +59,8 @@ func (p *Profile) has(b compat.DataBehavior) bool { return p.Rules == 0 || p.Rul
 func (p *Profile) Values() int64 { return p.Numbers + p.Others }
 
 // SpelledMissing returns the number of cells such as NA, which are missing unless the column is categorical.
-func (p *Profile) SpelledMissing() (n int64) {
-	for _, rows := range p.Spelled {
-		n += rows
-	}
-	return n
+func (p *Profile) SpelledMissing() int64 {
+	return linalg.Sum(p.Spelled[:])
 }
 
 // Add counts n cells with the same text.

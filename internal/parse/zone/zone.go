@@ -13,17 +13,15 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"parley/internal/process/panics"
 )
 
 //go:embed zoneinfo.zip
 var archive string
 
 var database = sync.OnceValue(func() fs.FS {
-	r, err := zip.NewReader(strings.NewReader(archive), int64(len(archive)))
-	if err != nil {
-		panic("zone: the embedded database is no zip archive")
-	}
-	return r
+	return panics.Must(zip.NewReader(strings.NewReader(archive), int64(len(archive))))
 })
 
 // loaded has the *time.Location of each name of the database that was asked for.

@@ -14,6 +14,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
 )
 
 // Decision records an automatic setting and its reason, for the report.
@@ -36,11 +37,7 @@ func (d Decision) String() string {
 
 // JSON is the decision as reports have it.
 func (d Decision) JSON() json.RawMessage {
-	text, err := json.Marshal(d)
-	if err != nil { // numbers and texts alone
-		panic("choice: " + err.Error())
-	}
-	return text
+	return panics.Must(json.Marshal(d)) // numbers and texts alone
 }
 
 // Of returns a plan's job with its unset hyperparameters filled in, and the reasons. A job that has

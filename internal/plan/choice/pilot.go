@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
@@ -89,10 +90,7 @@ func newPilot(c Pilot, j *job.Job, sample *scaling.Sample, stats *scaling.Statis
 	p.counts = make([]float64, len(index.Number())+1) // one is for columns beyond the model's
 	p.places = index.Of(nil, p.rows.Columns)
 
-	order := make([]int, p.rows.Rows())
-	for i := range order {
-		order[i] = i
-	}
+	order := buffer.Sequence[int](p.rows.Rows())
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(linalg.Mix(uint64(a)), linalg.Mix(uint64(b))) })
 	p.validation, p.train = order[:len(order)/param.Parts], order[len(order)/param.Parts:]
 	for _, i := range p.train {

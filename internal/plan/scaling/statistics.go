@@ -221,9 +221,7 @@ func (s *Statistics) Shares(labels []int64) []float64 {
 		if counted {
 			n = float64(labels[k])
 		}
-		if n == 0 {
-			n = 0.5
-		}
+		n = cmp.Or(n, 0.5)
 		shares[k] = n
 		total += n
 	}

@@ -1,4 +1,5 @@
-// Package clock has the wait that drivers use between retries and polls. It is safe for concurrent use.
+// Package clock has the wait that drivers use between retries and polls, and the signal that wakes a waiting
+// goroutine. It is safe for concurrent use.
 package clock
 
 import (
@@ -13,5 +14,13 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 		return false
 	case <-time.After(d):
 		return true
+	}
+}
+
+// Wake signals on a channel of capacity 1 without blocking. If a signal is pending, the receiver will wake up anyway.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }

@@ -25,6 +25,14 @@ type Panic struct {
 // String is what the runtime prints if nobody catches the panic again.
 func (p *Panic) String() string { return fmt.Sprintf("%v\n\n%s", p.Value, p.Stack) }
 
+// Must returns the result of a call that only a bug can make fail, such as encoding plain values as JSON.
+func Must[T any](result T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return result
+}
+
 // From converts the result of recover. It returns nil for nil.
 func From(value any) *Panic {
 	p, continued := value.(*Panic)

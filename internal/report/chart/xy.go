@@ -1,6 +1,7 @@
 package chart
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -162,9 +163,7 @@ type scale struct {
 // newScale covers low to high with about five steps of 1, 2 or 5 times a power of ten.
 func newScale(low, high, from, to float64) scale {
 	if size := max(-low, high); high-low <= 1e-12*size {
-		if size == 0 {
-			size = 1
-		}
+		size = cmp.Or(size, 1)
 		low, high = low-size/10, high+size/10
 	}
 	const slack = 1e-9

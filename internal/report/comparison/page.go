@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"parley/internal/report/chart"
+	"parley/internal/report/display"
 )
 
 // sideBySide is how many runs a page shows as columns, and in one chart.
@@ -104,7 +105,7 @@ func (r *Run) dataName() string {
 }
 
 func (p Page) section(g *group, charted bool) chart.HTML {
-	facts := slices.Concat([]string{plural(len(g.runs), "run")}, g.runs[0].settingsWith("data.train.path"), g.facts)
+	facts := slices.Concat([]string{display.Plural(len(g.runs), "run")}, g.runs[0].settingsWith("data.train.path"), g.facts)
 	parts := append([]chart.HTML{chart.Text(strings.Join(facts, " · "))}, g.notes()...)
 	var leaders []chart.Leader
 	best := map[string][]*Run{}
@@ -168,7 +169,7 @@ func (p Page) unranked(runs []*Run) chart.HTML {
 		}
 		s.Rows = append(s.Rows, append([]chart.Cell{p.name(r)}, cells(set+" "+name, number(r.score(set, name)), r.Setting("model.kind"), r.dataName(), strings.Join(r.basis(), " · "))...))
 	}
-	return chart.Section(unrankedTitle, note, chart.Card(plural(len(runs), "run"), s.HTML()))
+	return chart.Section(unrankedTitle, note, chart.Card(display.Plural(len(runs), "run"), s.HTML()))
 }
 
 // owner names the first of the runs that share a best value.
@@ -205,11 +206,4 @@ func number(x float64) string {
 		return strconv.FormatFloat(x, 'f', 2, 64)
 	}
 	return fmt.Sprintf("%#.5g", x)
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -2,6 +2,8 @@
 // forge a line of output. Its print functions are those of fmt, except that they escape their
 // operands. Only the format string, and operands of type Raw, can contain line breaks or tabs.
 //
+// Plural and Abbreviate word the counts and lists in messages.
+//
 // The commands print through these functions and never through fmt, which a test in internal/testing/layers
 // checks. All functions are safe for concurrent use.
 package display

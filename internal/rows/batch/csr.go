@@ -135,7 +135,7 @@ func (c *CSR) Transposed(d int) (offsets, rows []uint32, values []float32) {
 	}
 	next := slices.Clone(offsets)
 	rows, values = make([]uint32, len(c.Columns)), make([]float32, len(c.Columns))
-	for i := range c.Rows() {
+	for i := range len(c.Offsets) - 1 {
 		for j := c.Offsets[i]; j < c.Offsets[i+1]; j++ {
 			to := &next[c.Columns[j]]
 			rows[*to], values[*to] = uint32(i), c.Values[j]

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/radix"
 )
 
@@ -17,10 +18,7 @@ const (
 // Sorted returns the ids in the bytewise order of their keys. It is a radix sort, four bytes at a
 // time, since comparing two keys of a large Dictionary costs four cache misses.
 func (d *Dictionary) Sorted() []uint32 {
-	entries := make([]uint64, d.Len())
-	for id := range entries {
-		entries[id] = uint64(id)
-	}
+	entries := buffer.Sequence[uint64](d.Len())
 	d.sort(entries, 0, new(radix.Sorter))
 	ids := make([]uint32, len(entries))
 	for i, e := range entries {

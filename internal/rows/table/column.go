@@ -1,6 +1,10 @@
 package table
 
-import "slices"
+import (
+	"slices"
+
+	"parley/internal/linalg/buffer"
+)
 
 // Clear removes the cells of a plain column, and keeps its memory.
 func (c *Column) Clear() {
@@ -67,9 +71,5 @@ func AllMissing(rows int) Column {
 
 // FirstColumns returns the positions 0 to n-1.
 func FirstColumns(n int) []int {
-	columns := make([]int, n)
-	for i := range columns {
-		columns[i] = i
-	}
-	return columns
+	return buffer.Sequence[int](n)
 }

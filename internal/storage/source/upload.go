@@ -2,6 +2,7 @@ package source
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/base64"
@@ -202,9 +203,7 @@ func (u *Upload) Abort() error {
 	if errors.Is(u.err, errCommitted) {
 		return nil
 	}
-	if u.err == nil {
-		u.err = errAborted
-	}
+	u.err = cmp.Or(u.err, errAborted)
 	return u.forget()
 }
 

@@ -80,10 +80,7 @@ func newChunking(events []int64, width int) *chunking {
 
 // byFrequency returns the items, ordered from the most events to the fewest.
 func byFrequency(events []int64) []uint32 {
-	order := make([]uint32, len(events))
-	for i := range order {
-		order[i] = uint32(i)
-	}
+	order := buffer.Sequence[uint32](len(events))
 	slices.SortFunc(order, func(a, b uint32) int { return cmp.Or(cmp.Compare(events[b], events[a]), cmp.Compare(a, b)) })
 	return order
 }

@@ -1,6 +1,10 @@
 package boost
 
-import "math"
+import (
+	"math"
+
+	"parley/internal/linalg"
+)
 
 // The quantile loss has no curvature, so its gradients only choose the splits. An extra round then replaces ("renews")
 // the value of each leaf by the quantile of its rows' residuals (Friedman, "Greedy function approximation", 2001).
@@ -24,10 +28,7 @@ func (h *residualHistogram) add(residual float64, weight int64) {
 
 // quantile returns the weighted q-quantile of the residuals, interpolated linearly within its bin.
 func (h *residualHistogram) quantile(q float64) float64 {
-	var total, below int64
-	for _, w := range h {
-		total += w
-	}
+	total, below := linalg.Sum(h[:]), int64(0)
 	target, bin := float64(q*float64(total)), 0
 	for ; bin < len(h)-1 && float64(below+h[bin]) < target; bin++ {
 		below += h[bin]

@@ -3,6 +3,7 @@ package boost
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -74,9 +75,7 @@ func (s *server) Apply(sum *ps.Push) {
 		r.values = quantiles(buffer.View[residualHistogram](c.integers), s.job.Model.Quantile)
 	case totaling:
 		r.values = s.totals(c)
-		for _, h := range s.histograms {
-			s.free = append(s.free, h)
-		}
+		s.free = slices.AppendSeq(s.free, maps.Values(s.histograms))
 		clear(s.histograms)
 	}
 	if s.first {

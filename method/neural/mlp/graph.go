@@ -12,6 +12,7 @@ import (
 	"gorgonia.org/tensor"
 
 	"parley/internal/linalg/buffer"
+	"parley/internal/process/panics"
 	"parley/internal/rows/batch"
 	"parley/method/neural"
 )
@@ -95,10 +96,7 @@ func newGraph(s *neural.Settings, e *neural.Embedding) *graph {
 		x = g.apply(g.addWide(), x)
 	}
 	loss := g.apply(g.lossOf(), x)
-	gradients, err := gorgonia.Grad(loss, append(weights, biases...)...)
-	if err != nil {
-		panic("mlp: " + err.Error())
-	}
+	gradients := panics.Must(gorgonia.Grad(loss, append(weights, biases...)...))
 	for _, n := range gradients {
 		g.gradients = append(g.gradients, g.values[n])
 	}

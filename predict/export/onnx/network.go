@@ -2,6 +2,7 @@ package onnx
 
 import (
 	"fmt"
+	"slices"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -136,10 +137,7 @@ func (g *networkGraph) linear(columns int64, outputs int) string {
 
 // pairs adds what a factorization machine has: half of the sum of (x·E)² - x²·E².
 func (g *networkGraph) pairs(dim int) string {
-	halves := make([]float32, dim)
-	for k := range halves {
-		halves[k] = 0.5
-	}
+	halves := slices.Repeat([]float32{0.5}, dim)
 	g.addConstant("halves", tensor(halves, int64(dim), 1))
 	of := func(op, name string, inputs ...string) string { return g.node(op, name, nil, inputs...) }
 	sums := of("MatMul", "sums", g.input, "embeddings")
