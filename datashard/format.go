@@ -81,7 +81,6 @@ func vwRows(c *scanChunk) {
 
 func csvRows(c *scanChunk) {
 	c.csv.Rows(&c.at, c.lines.text)
-	numberRows(&c.csv, &c.at)
 }
 
 // lineRows takes every line as a row, empty ones too.

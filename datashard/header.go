@@ -123,22 +123,16 @@ func (h *fileHeader) position(path string, head []byte) string {
 }
 
 // readColumns finds the columns of a file; head is its beginning.
-func (d *decoder) readColumns(f *textFile, h *fileHeader, head []byte, separator byte) (err error) {
+func (d *decoder) readColumns(f *textFile, h *fileHeader, head []byte, separator byte) error {
 	switch format := d.listing.formatOfRows(&h.Unpacked); {
 	case format.name == "text":
 		h.Names = []string{"text"}
 	case format.name == "jsonl":
 		return d.readFirstFields(f, h, head)
-	case h.Unpacked.Format == "csv":
-		var next int
-		h.Names, next, err = csv.Names(head)
-		h.Dialect.Comma = ','
-		h.Cells = len(h.Names)
-		h.skip(f, head[:next])
 	case format.quotes:
 		return d.readLayout(f, h, head, cmp.Or(separator, format.comma))
 	}
-	return err
+	return nil
 }
 
 // readFirstFields finds the fields in the beginning of a jsonl file.

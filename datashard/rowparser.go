@@ -39,7 +39,7 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	if s.format.name == "libsvm" && s.source.Spec.Hash != nil {
 		r.libsvm.HashBits = s.source.Spec.Hash.Bits
 	}
-	r.vw, r.csv = s.source.newVWParser(), s.source.newCSVParser(&s.unpacked)
+	r.vw, r.csv = s.source.newVWParser(), s.source.newCSVParser()
 	r.jsonl.Arrays = s.listing.infersFields()
 	r.jsonl.MarksPlain = s.source.Fitted != nil // the model may know a column with decimal commas
 	return r
@@ -49,8 +49,8 @@ func (s *Source) newVWParser() vw.Parser {
 	return vw.Parser{Bits: s.vwBits(), Unlabeled: s.Unlabeled, Skips: !s.Unlabeled && s.Spec.Rules.Has(compat.SkipsUnlabeled)}
 }
 
-func (s *Source) newCSVParser(u *unpackedInfo) csv.Parser {
-	return csv.Parser{Named: len(s.Columns) > 0, Written: u.Format == "csv"}
+func (s *Source) newCSVParser() csv.Parser {
+	return csv.Parser{Named: len(s.Columns) > 0}
 }
 
 // bind prepares the parser to produce features with a transform, which may be nil.
@@ -131,7 +131,6 @@ func (r *rowParser) columns(run rowRun, want []int) error {
 		r.csv.Dialect, r.csv.Columns = run.layout.Dialect, run.layout.Cells
 		r.csv.Quotes = csv.Quotes(r.manifest.Files[run.index].Quotes)
 		r.csv.Parse(&r.table, &r.at, run.text)
-		numberRows(&r.csv, &r.at)
 	} else if err := r.readBlock(run, r.csv.Want); err != nil {
 		return err
 	}
@@ -140,17 +139,6 @@ func (r *rowParser) columns(run rowRun, want []int) error {
 		r.table.Columns[i].Zone = run.layout.Unpacked.Zones[r.names[column]]
 	}
 	return nil
-}
-
-// numberRows numbers a converted table by rows instead of lines, so that messages match the original file.
-func numberRows(p *csv.Parser, at *table.RowOffsets) {
-	if !p.Written {
-		return
-	}
-	for i := range at.Lines {
-		at.Lines[i] = uint32(i + 1)
-	}
-	at.Total = len(at.Lines)
 }
 
 // split returns the wanted columns that come from the file, and whether any partition key is wanted.

@@ -45,7 +45,7 @@ func (st *SplitStore) scanText(ctx context.Context, id plan.SplitID, opened *ope
 	if id.Parts > 1 {
 		return nil, errUndivided
 	}
-	quotes, cuts, err := opened.cutQuoted(ctx, st.listing.sizes, csv.Doubled, opened.header.Unpacked.Format == "")
+	quotes, cuts, err := opened.cutQuoted(ctx, st.listing.sizes, csv.Doubled, true)
 	if err != nil {
 		return nil, err
 	}

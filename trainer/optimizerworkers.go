@@ -62,16 +62,10 @@ func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 	return p.task == param.Over, nil
 }
 
-// fixedStage is the smoothing of optimizers that have no stages. It costs about 0.01% of the loss.
-const fixedStage = 3
-
 // smooth rounds the corner of the pinball loss as a stage asks for.
 func (p *optimizerWorkers) smooth(stage int) {
 	plan := p.Plan
 	if model, ok := p.Model.(Smoother); ok && plan.Scaling != nil && plan.Scaling.Smoothing > 0 {
-		if plan.Job.Run.Solver == nil {
-			stage = fixedStage
-		}
 		model.Smooth(param.SmoothingAt(plan.Scaling.Smoothing, stage))
 	}
 }

@@ -25,12 +25,6 @@ type NetworkOptions struct {
 // stoppedEpochs is the default of run.epochs for networks with early stopping.
 const stoppedEpochs = 1000
 
-// IsNetwork reports whether the model has layers.
-func (m *Model) IsNetwork() bool {
-	_, has := m.About().Key("layers")
-	return has
-}
-
 // streamNetworkRate is the default rate of adam on a stream: there is one pass, and the average of the weights removes the noise.
 const streamNetworkRate = 0.01
 

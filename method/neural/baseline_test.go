@@ -21,7 +21,7 @@ func lastJob(t *testing.T, p *plan.Plan, network, linear float64) *job.Job {
 		switch {
 		case j.Run.Validation == nil:
 			return j
-		case j.Model.IsNetwork():
+		case j.Model.Kind == "mlp":
 			scores = append(scores, network)
 		default:
 			scores = append(scores, linear)

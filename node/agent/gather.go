@@ -242,7 +242,7 @@ func (g *parameterWriter) columns(ctx context.Context, each func(first uint32, c
 	width, left := g.layout.Width, int(g.layout.TailKey())
 	var part []float32 // of a column
 	next := uint32(0)
-	err := g.client.Ranges(ctx, 0, param.RangeID(g.ranges), func(piece []float32) error {
+	err := g.client.Ranges(ctx, param.RangeID(g.ranges), func(piece []float32) error {
 		piece = piece[:min(left, len(piece))] // what follows is the tail
 		left -= len(piece)
 		if len(part) > 0 {

@@ -183,7 +183,7 @@ func TestRanges(t *testing.T) {
 		c := j.client(t)
 		want := j.train(t, []*psclient.Client{c}, 2, func(param.Worker, param.Round) {})
 		var got []float32
-		err := c.Ranges(bounded(t), 0, 4, func(piece []float32) error {
+		err := c.Ranges(bounded(t), 4, func(piece []float32) error {
 			time.Sleep(time.Millisecond)
 			got = append(got, piece...)
 			return nil
@@ -192,7 +192,7 @@ func TestRanges(t *testing.T) {
 			t.Errorf("got %v, want %v, %v", got, want, err)
 		}
 		broke := errors.New("disk full")
-		if err := c.Ranges(bounded(t), 1, 3, func([]float32) error { return broke }); !errors.Is(err, broke) {
+		if err := c.Ranges(bounded(t), 3, func([]float32) error { return broke }); !errors.Is(err, broke) {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -20,7 +20,7 @@ import (
 // ranges that are on their way, until ctx ends.
 // It reads one range at a time: all of a large model at once can starve the heartbeats of client and server.
 func (c *Client) Weights(ctx context.Context, dst []float32) ([]float32, error) {
-	err := c.Ranges(ctx, 0, param.RangeID(len(c.config.Servers)), func(piece []float32) error {
+	err := c.Ranges(ctx, param.RangeID(len(c.config.Servers)), func(piece []float32) error {
 		dst = append(dst, piece...)
 		return nil
 	})
@@ -73,14 +73,14 @@ func (c *Client) Result(ctx context.Context, id param.RangeID) (words []float32,
 // aheadPieces bounds the pieces that Ranges reads before they are taken: 32 MB.
 const aheadPieces = 32
 
-// Ranges is Range for those of from up to until, one after the other. It reads on while
+// Ranges is Range for the first n ranges, one after the other. It reads on while
 // piece works.
-func (c *Client) Ranges(ctx context.Context, from, until param.RangeID, piece func([]float32) error) error {
+func (c *Client) Ranges(ctx context.Context, n param.RangeID, piece func([]float32) error) error {
 	group, ctx := panics.WithContext(ctx)
 	pieces := make(chan []float32, aheadPieces)
 	group.Go(func() error {
 		defer close(pieces)
-		for id := from; id < until; id++ {
+		for id := range n {
 			err := c.Range(ctx, id, func(some []float32) error {
 				select {
 				case pieces <- some:

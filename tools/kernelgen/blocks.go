@@ -18,11 +18,6 @@ func blocks(c *build.Context) {
 	addMulStrip(c)
 }
 
-// rowMajor loads a pointer to a matrix and the bytes between its rows.
-func (k *kernel) rowMajor(name, stride string) (at, bytes reg.Register) {
-	return k.pointer(name), k.strides(stride, 4)
-}
-
 func (k *kernel) zeros(n int, of func() reg.VecVirtual) (acc []reg.VecVirtual) {
 	for i := range n {
 		acc = append(acc, of())

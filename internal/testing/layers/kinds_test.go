@@ -33,7 +33,7 @@ var families = []family{
 		marks:  []string{"Rank != 0", "Factors != 0", "Samples()", "Stagewise()"},
 		places: []string{"method/fm", "internal/job/fm.go"}},
 	{names: []string{"mlp", "wide_deep"},
-		marks:  []string{"Dim != 0", "Layers != nil", "Hidden != nil", "FM", "IsNetwork()"},
+		marks:  []string{"Dim != 0", "Layers != nil", "Hidden != nil", "FM"},
 		places: []string{"method/neural", "internal/job/network.go", "internal/plan/layers.go"}},
 	// internal/feature implements the encodings of events and of trees, which kind.Kind.IDsOnly and OrderOnly select.
 	{names: []string{"als"},

@@ -123,7 +123,6 @@ func (g *GLM) Sum(dst []float64, lo, hi int) {
 		return
 	}
 	x, start, gradient := g.Slot(optim.SlotTrialPoint), g.Slot(slotStart), g.Slot(slotResidual)
-	dst[termDistance] = 0
 	for i := lo; i < hi; i++ {
 		if d, r := float64(x[i])-float64(start[i]), float64(gradient[i]); i < g.Penalized {
 			dst[termDistance] += g.Factors.SquareTimes(i, float64(d*d))

@@ -135,15 +135,12 @@ func (m *newton) Sum(dst []float64, lo, hi int) {
 	trial := m.Slot(optim.SlotTrialPoint)[lo:hi]
 	r, inverse := m.Slot(slotResidual)[lo:hi][:len(trial)], m.Slot(slotInverse)[lo:hi][:len(trial)]
 	if m.task != param.Product {
-		for i, x := range trial {
-			if lo+i < m.Penalized {
-				s0 += float64(float64(x) * float64(x))
-			}
+		for i := range trial {
 			g := float64(r[i])
 			s1 += float64(g * g)
 			s2 += float64(float64(g*float64(inverse[i])) * g)
 		}
-		dst[termDistance], dst[termGradient], dst[termResidual], dst[termBiases] = s0, s1, s2, 0
+		dst[termDistance], dst[termGradient], dst[termResidual], dst[termBiases] = 0, s1, s2, 0 // GLM.Sum adds the others
 		return
 	}
 	h := m.Slot(slotProduct)[lo:hi][:len(trial)]
