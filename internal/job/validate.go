@@ -11,6 +11,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"parley/internal/process/panics"
 )
 
 // Validate reports all faults of the job at once, as Faults, or returns nil.
@@ -193,11 +195,7 @@ func checkFloat(f float64, r valueConstraints) string {
 }
 
 func parseNumber(s string) float64 {
-	f, err := strconv.ParseFloat(s, 64)
-	if err != nil {
-		panic("job: struct tag with a bound that is no number: " + s)
-	}
-	return f
+	return panics.Must(strconv.ParseFloat(s, 64))
 }
 
 // parseBound parses an integer bound, or returns none for "".

@@ -2,7 +2,6 @@ package csv
 
 import (
 	"bytes"
-	"slices"
 	"unicode/utf8"
 
 	"parley/internal/param"
@@ -11,18 +10,6 @@ import (
 
 // longest is the maximum length of the first record, in bytes.
 const longest = 1 << 20
-
-// Names reads the header of a text that Parley has converted from a table, so that every column has a name. next is the
-// index of the first record after it. Errors are param.Invalid, and do not name the file.
-func Names(text []byte) (names []string, next int, err error) {
-	if names, next, err = header(text, Dialect{Comma: ','}); err != nil {
-		return nil, 0, err
-	}
-	if i := slices.Index(names, ""); i >= 0 {
-		return nil, 0, noName(i)
-	}
-	return names, next, unique(names)
-}
 
 // noName returns the error for a column without a name. i counts from 0.
 func noName(i int) error {

@@ -107,11 +107,7 @@ func (p *Parser) blank(text []byte, i int) bool {
 	if p.Columns == 1 {
 		return false
 	}
-	comma := p.Comma
-	if p.Written {
-		comma = ' '
-	}
-	return blank(text, i, comma)
+	return blank(text, i, p.Comma)
 }
 
 // begin sizes dst for the most valid rows that text can hold. Bad rows can be shorter, so they may need more room

@@ -18,6 +18,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan/choice"
+	"parley/internal/process/panics"
 )
 
 // Run is a job with its results.
@@ -77,10 +78,7 @@ func flatten(into map[string]json.RawMessage, path string, object map[string]any
 			flatten(into, key, inner)
 			continue
 		}
-		text, err := json.Marshal(value)
-		if err != nil { // it comes from JSON
-			panic("comparison: " + err.Error())
-		}
+		text := panics.Must(json.Marshal(value)) // it comes from JSON
 		into[key] = text
 	}
 }
