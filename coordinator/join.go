@@ -24,6 +24,7 @@ func (m *Machine) Join(now time.Time, nodes ...Member) {
 			x.Trainer, x.Server = false, false
 		}
 		m.members.add(x)
+		m.Measure(x)
 		if m.phase == Training || m.phase == Evaluating {
 			m.logf("join", x.Node, "node %s joined", x.Node)
 		}

@@ -21,6 +21,8 @@ type Machine struct {
 
 	wait      waitReason
 	timeline  timelineRecorder
+	processes map[uint64]*processUse // of all nodes that have been members, by Counters.Process
+	created   time.Time              // when this coordinator got the job
 	finished  finishedJob
 	upgrading time.Time // when the job last waited for nodes that needed an upgrade; zero if it never did
 }
@@ -29,7 +31,7 @@ type Machine struct {
 func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time) *Machine {
 	d := &jobContext{id: id, job: j, hooks: hooks, limits: limits, otherLoad: noLoad, now: now, reportedWorkers: map[param.NodeID]string{}}
 	d.lifecycle = lifecycle{started: now, times: map[Phase]time.Time{}}
-	m := &Machine{jobParts: newJobParts(d), wait: waitReason{since: now}}
+	m := &Machine{jobParts: newJobParts(d), wait: waitReason{since: now}, processes: map[uint64]*processUse{}, created: now}
 	m.flow = newWorkflow(m.jobParts)
 	m.idler, _ = m.flow.(idler)
 	m.recovery.flow = m.flow

@@ -29,6 +29,7 @@ type Member struct {
 	Home    bool    // this is the coordinator's own node
 	// OtherRules says that the node runs a release with another job.RunRules than the coordinator's. It gets no work.
 	OtherRules bool
+	Counters   Counters // as of its last heartbeat
 }
 
 // Order tells a node what to do. Exactly one of its fields is set, beside To and Ranges.

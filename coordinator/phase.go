@@ -3,6 +3,7 @@ package coordinator
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"parley/internal/param"
@@ -37,10 +38,22 @@ type lifecycle struct {
 	times    map[Phase]time.Time
 	started  time.Time         // when the job first left the queue, under any coordinator
 	annotate func(error) error // adds the workflow's position to the cause of a failure; may be nil
+	spent    phaseSeconds      // the time in each phase under this coordinator, up to changed
+	changed  time.Time         // when the current phase was entered
+}
+
+// phaseClock returns the time that the job has spent in each phase under this coordinator.
+func (l *lifecycle) phaseClock(now time.Time) phaseSeconds {
+	clock := l.spent
+	if i := slices.Index(workPhases[:], l.phase); i >= 0 {
+		clock[i] += elapsed(l.changed, now).Seconds()
+	}
+	return clock
 }
 
 // enter begins a phase. Nothing else changes the phase.
 func (d *jobContext) enter(p Phase) {
+	d.spent, d.changed = d.phaseClock(d.now), d.now
 	d.phase, d.entered = p, true
 	if _, again := d.times[p]; !again || p != Training {
 		d.times[p] = d.now

@@ -41,10 +41,15 @@ type Result struct {
 	TrainTime    time.Duration
 	EvaluateTime time.Duration
 	Total        time.Duration
+	Utilization  *artifact.Utilization
 }
 
 // Result returns the outcome of a training or stream job that is done.
-func (m *Machine) Result() Result { return m.flow.(modelProducer).result() }
+func (m *Machine) Result() Result {
+	r := m.flow.(modelProducer).result()
+	r.Utilization = m.Timing().Utilization
+	return r
+}
 
 // elapsed returns the time between two moments. It is never negative, although the first may be by
 // the clock of an earlier coordinator that was ahead.

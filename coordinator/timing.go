@@ -3,13 +3,15 @@ package coordinator
 import (
 	"time"
 
+	"parley/internal/artifact"
 	"parley/internal/param"
 )
 
-// Timing is the breakdown of the time that a job's workers have spent.
+// Timing is the breakdown of the time that a job's workers and nodes have spent.
 type Timing struct {
-	PerEpoch param.Round    // rounds
-	Workers  []WorkerTiming // in order
+	PerEpoch    param.Round           // rounds
+	Workers     []WorkerTiming        // in order
+	Utilization *artifact.Utilization `json:",omitempty"` // nil if no node has been measured
 }
 
 // WorkerTiming is the breakdown of one worker's time, over all its trainers.
@@ -31,6 +33,7 @@ func (m *Machine) Timing() Timing {
 	for _, w := range m.workers.all {
 		t.Workers = append(t.Workers, WorkerTiming{w.id, w.host, w.total()})
 	}
+	t.Utilization = m.utilization(t.Workers)
 	return t
 }
 

@@ -272,7 +272,7 @@ func (n *Node) assemble() {
 		group, share = n.members.Group, n.raft.ReplicateModel
 	}
 	n.agent = agent.New(agent.Config{Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version, Cores: usableCores(),
-		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: memory, Resources: n.resources.Load, Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
+		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: memory, Resources: n.resources.Load, Counters: countersOf(interfaceOf(n.listener.Addr())), Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
 		Uploads: n.uploads, Replaced: n.members.Replaced, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
 	if n.hasRole(Coordinator) {
 		var vanished func(string) bool

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"math/rand/v2"
 	"runtime"
 	"time"
 
@@ -44,6 +45,24 @@ func (u usage) ratesSince(before usage, d time.Duration) *parleyv1.Resources {
 		r.Sent, r.Received = new(float64(u.sent-before.sent)/d.Seconds()), new(float64(u.received-before.received)/d.Seconds())
 	}
 	return r
+}
+
+// processID tells the coordinator which nodes share this process. Process IDs of the system repeat in containers.
+var processID = rand.Uint64() | 1
+
+// countersOf returns the function that reads the counters for a heartbeat, which takes a system call and a file in
+// /proc. It leaves out the bytes on loopback, since those are of all processes of the machine.
+func countersOf(device string) func() *parleyv1.Counters {
+	return func() *parleyv1.Counters {
+		u := usage{cpu: processorTime()}
+		if device != "lo" {
+			u = measureUsage(device)
+		}
+		if u.cpu < 0 {
+			return nil
+		}
+		return &parleyv1.Counters{Process: processID, Cpu: int64(u.cpu), Sent: max(0, u.sent), Received: max(0, u.received)}
+	}
 }
 
 // usableCores returns how many cores the process may keep busy. Under a CPU quota that can be a fraction, which

@@ -28,11 +28,17 @@ func interfaceOf(address string) string {
 	return ""
 }
 
-func measureUsage(device string) usage {
-	u := usage{cpu: -1, sent: -1, received: -1}
-	if r := new(syscall.Rusage); syscall.Getrusage(syscall.RUSAGE_SELF, r) == nil {
-		u.cpu = time.Duration(r.Utime.Nano() + r.Stime.Nano())
+// processorTime returns the user and system time of the process, or -1.
+func processorTime() time.Duration {
+	var r syscall.Rusage
+	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) != nil {
+		return -1
 	}
+	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
+}
+
+func measureUsage(device string) usage {
+	u := usage{cpu: processorTime(), sent: -1, received: -1}
 	if text, err := os.ReadFile("/proc/self/net/dev"); err == nil {
 		u.sent, u.received = trafficIn(string(text), device)
 	}

@@ -2,6 +2,10 @@
 
 package node
 
+import "time"
+
+func processorTime() time.Duration { return -1 }
+
 func interfaceOf(string) string { return "" }
 
 // measureUsage is implemented only on Linux.

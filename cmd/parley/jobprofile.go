@@ -2,12 +2,14 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/artifact"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/report/display"
@@ -17,10 +19,11 @@ import (
 
 // jobProfile is what parley job profile --json prints.
 type jobProfile struct {
-	Job       string          `json:"job"`
-	PerEpoch  uint64          `json:"rounds_per_epoch"`
-	Workers   []workerProfile `json:"workers"`
-	Straggler *stragglerNote  `json:"straggler"` // null: there is none
+	Job         string                `json:"job"`
+	PerEpoch    uint64                `json:"rounds_per_epoch"`
+	Workers     []workerProfile       `json:"workers"`
+	Straggler   *stragglerNote        `json:"straggler"` // null: there is none
+	Utilization *artifact.Utilization `json:"utilization,omitempty"`
 }
 
 type workerProfile struct {
@@ -46,17 +49,21 @@ type stragglerNote struct {
 	Excess  string  `json:"excess"`  // the activity on which it spends more time than the others
 }
 
-// profileJob prints where the time of a job's workers goes.
+// profileJob prints where the time of a job's workers and nodes goes.
 func profileJob(_ context.Context, _ *client.Client, s *parleyv1.StatusReply, id string, asJSON bool) error {
 	t := timingOf(s.GetJobs()[0].GetTiming())
 	if asJSON {
 		return printJSON(os.Stdout, profileOf(id, t))
 	}
-	return printProfile(os.Stdout, id, t)
+	if err := printProfile(os.Stdout, id, t); err != nil || t.Utilization == nil {
+		return err
+	}
+	return printUtilization(os.Stdout, t.Utilization)
 }
 
 func timingOf(m *parleyv1.Timing) coordinator.Timing {
 	t := coordinator.Timing{PerEpoch: param.Round(m.GetPerEpoch())}
+	json.Unmarshal(m.GetUtilization(), &t.Utilization) // there is none if nothing was measured
 	for _, w := range m.GetWorkers() {
 		t.Workers = append(t.Workers, coordinator.WorkerTiming{Worker: param.Worker(w.GetWorker()),
 			Node: param.NodeID(w.GetNode()), Spent: rpc.FromSpent(w.GetSpent())})
@@ -65,7 +72,7 @@ func timingOf(m *parleyv1.Timing) coordinator.Timing {
 }
 
 func profileOf(id string, t coordinator.Timing) jobProfile {
-	p := jobProfile{Job: id, PerEpoch: uint64(t.PerEpoch), Workers: []workerProfile{}}
+	p := jobProfile{Job: id, PerEpoch: uint64(t.PerEpoch), Workers: []workerProfile{}, Utilization: t.Utilization}
 	for _, w := range t.Workers {
 		s := w.Spent
 		p.Workers = append(p.Workers, workerProfile{uint32(w.Worker), string(w.Node), s.Rounds,
@@ -104,6 +111,22 @@ func printProfile(out io.Writer, id string, t coordinator.Timing) error {
 	display.Fprintf(out, "\nan epoch has %d rounds and takes %.2f s\n", t.PerEpoch, float64(t.PerEpoch)*all.Total().Seconds()/float64(all.Rounds))
 	_, err := display.Fprintln(out, describeStraggler(t.Straggler()))
 	return err
+}
+
+// printUtilization prints how busy the nodes were in each phase, how busy each node was, and what limited the job.
+func printUtilization(out io.Writer, u *artifact.Utilization) error {
+	display.Fprintf(out, "\nprocessor use from second %.0f of the job, including other jobs on these nodes\n\n", u.From)
+	w := newNumberTable(out, 3)
+	display.Fprintf(w, "PHASE\tSECONDS\tBUSY CORES\tBUSY NODES\t\n")
+	for _, p := range append(u.Phases, artifact.PhaseLoad{Phase: "all", Load: u.Load}) {
+		display.Fprintf(w, "%s\t%.1f\t%.1f of %.1f\t%.1f of %.1f\t\n", p.Phase, p.Seconds, p.BusyCores, p.Cores, p.BusyNodes, p.Nodes)
+	}
+	display.Fprintf(w, "\nNODE\tCORES\tBUSY\t\n")
+	for _, n := range u.ByNode {
+		display.Fprintf(w, "%s\t%g\t%.0f%%\t\n", n.Node, n.Cores, 100*n.Busy)
+	}
+	display.Fprintf(w, "\n%s\n", u.Summary)
+	return w.Flush()
 }
 
 // formatPerRound formats the milliseconds per round, one column per activity.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -71,6 +72,16 @@ func TestJobCommands(t *testing.T) {
 
 	id = strings.TrimSpace(p.ok(at("train", "job.yaml", "--detach", "run.epochs=1000000")...))
 	c.poll(t, 20*time.Second, "training", reached(3))
+	if runtime.GOOS == "linux" { // a heartbeat has reported these rounds, and with them the processor time
+		var running jobProfile
+		json.Unmarshal([]byte(p.ok(at("job", "profile", id, "--json")...)), &running)
+		if u := running.Utilization; u == nil || u.BusyCores <= 0 || len(u.ByNode) != 1 || u.ByNode[0].Node != c.nodes[0].Node {
+			t.Errorf("utilization: %+v", u)
+		}
+		if out := p.ok(at("job", "profile", id)...); !strings.Contains(out, "BUSY CORES") {
+			t.Errorf("profile:\n%s", out)
+		}
+	}
 	if o := p.run(at("job", "fetch", id, "early")...); o.code != exitFailed || o.stderr != "parley: job "+id+" is training: only a job that has completed successfully has a model\n" || p.exists("early") {
 		t.Errorf("fetch of a job that runs: exit code %d: %s", o.code, o.stderr)
 	}

@@ -69,6 +69,10 @@ func decodeFenced(m *parleyv1.Fenced) coordinator.FenceResponse {
 	return f
 }
 
+func decodeCounters(now time.Time, c *parleyv1.Counters) coordinator.Counters {
+	return coordinator.Counters{Process: c.GetProcess(), At: now, CPU: time.Duration(c.GetCpu()), Sent: c.GetSent(), Received: c.GetReceived()}
+}
+
 // decodeHeartbeat splits a heartbeat by job.
 func decodeHeartbeat(h *parleyv1.Heartbeat) map[param.JobID]coordinator.NodeProgress {
 	news := map[param.JobID]coordinator.NodeProgress{}

@@ -240,6 +240,9 @@ func nameOf(c coordinator.Checkpoint) *parleyv1.CheckpointName {
 
 func encodeTiming(t coordinator.Timing) *parleyv1.Timing {
 	m := &parleyv1.Timing{PerEpoch: uint64(t.PerEpoch)}
+	if t.Utilization != nil {
+		m.Utilization = mustMarshal(t.Utilization)
+	}
 	for _, w := range t.Workers {
 		m.Workers = append(m.Workers, &parleyv1.WorkerTiming{Worker: uint32(w.Worker), Node: string(w.Node), Spent: rpc.Spent(w.Spent)})
 	}

@@ -99,6 +99,7 @@ func (s *Server) leaseExpiredLocked(now time.Time, x *session) bool {
 func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 	x.acknowledge(now, h.GetSequence())
 	x.idle, x.noWorkers = h.GetIdle(), len(h.GetWorkers()) == 0
+	x.member.Counters = decodeCounters(now, h.GetCounters())
 	x.outOfMemory = nil
 	x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
 	x.memory, x.memoryLimit, x.resources = h.GetMemory(), h.GetMemoryLimit(), h.GetResources()

@@ -59,6 +59,9 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	case m.GetPiece() != nil || err != nil:
 	case m.GetHeartbeat() != nil:
 		x.noteHeartbeat(now, m.GetHeartbeat())
+		for _, active := range s.mu.jobs.active { // an idle node's heartbeat mentions no job
+			active.machine.Measure(x.member)
+		}
 		s.progressLocked(now, x, news, m.GetHeartbeat().GetStore())
 	case r == nil:
 	case m.GetDelivered() != nil:

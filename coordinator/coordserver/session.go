@@ -175,6 +175,7 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{
 		Node: string(s.config.Node), Version: s.config.Version, Protocol: protocol.Version, Pieces: true}}})
 	now := s.nowLocked()
+	x.member.Counters = decodeCounters(now, hello.GetCounters())
 	x.heartbeat, x.acked = newHeartbeatTracker(now), now
 	if old := s.mu.nodes.byNode[x.member.Node]; old != nil {
 		s.endSessionLocked(old, param.Errorf(param.Stale, "the node has reconnected"))

@@ -36,7 +36,11 @@ func TestStatusArrives(t *testing.T) {
 			"Left": "a job that runs", "LeftAtMost": "a job that runs", "Stage": "a job that runs",
 			"Place": "the queue", "Timing": "Machine.Timing, which is looked at below"},
 	}.Check(t, status, m)
-	fieldtest.Copy{}.Check(t, timing, m.GetTiming())
+	asJSON := map[string]string{"Utilization": "it travels as JSON, see below"}
+	fieldtest.Copy{Left: asJSON, Other: asJSON}.Check(t, timing, m.GetTiming())
+	if got, want := string(m.GetTiming().GetUtilization()), string(mustMarshal(timing.Utilization)); got != want {
+		t.Errorf("utilization %s, want %s", got, want)
+	}
 }
 
 // TestHeartbeatArrives: a machine gets all that nodes tell of their workers and ranges.

@@ -36,6 +36,7 @@ type Report struct {
 	Topics          []Topic            `json:"topics,omitempty"`    // of a topic model, in its order
 	Seconds         Timings            `json:"seconds"`
 	RowsPerSecond   float64            `json:"rows_per_second"` // rows · epochs / seconds.train
+	Utilization     *Utilization       `json:"utilization,omitempty"`
 	Bytes           Traffic            `json:"bytes"`
 	Nodes           int                `json:"nodes"`           // that took part
 	Restarts        int                `json:"restarts"`        // of workers, placed anew after a failure

@@ -57,6 +57,8 @@ type Config struct {
 	Memory func() (used, limit int64)
 	// Resources returns the node's latest measurements at once, or nil. nil: there are none.
 	Resources func() *parleyv1.Resources
+	// Counters reads the counters of the process, or returns nil. nil: there are none.
+	Counters func() *parleyv1.Counters
 	// Certificate tells when that of the node ends, and whether it should have been renewed by now. nil:
 	// the cluster has no TLS.
 	Certificate func() (ends time.Time, late bool)
@@ -240,7 +242,7 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	defer s.close(cancel)
 	defer a.inSession.Store(false)
 	s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
-		Node: string(a.config.Node), Label: a.config.Label, Roles: roles, Bind: a.config.Bind, Version: a.config.Version, Cores: a.config.Cores,
+		Node: string(a.config.Node), Label: a.config.Label, Roles: roles, Bind: a.config.Bind, Version: a.config.Version, Cores: a.config.Cores, Counters: a.counters(),
 		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, Holds: a.adoptedBy(s)}}})
 	s.group.Go(func() { cancel(s.send(ctx)) })
 	s.group.Go(func() { cancel(s.heartbeats(ctx, address)) })

@@ -179,8 +179,15 @@ const memoryEvery = 900 * time.Millisecond
 // maxReportedMissing bounds the workers that a heartbeat lists as missing from a round. They are only displayed.
 const maxReportedMissing = 32
 
+func (a *Agent) counters() *parleyv1.Counters {
+	if a.config.Counters == nil {
+		return nil
+	}
+	return a.config.Counters()
+}
+
 func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
-	h := &parleyv1.Heartbeat{Sequence: sequence, Idle: idle, Ranges: s.rangeStatus()}
+	h := &parleyv1.Heartbeat{Sequence: sequence, Idle: idle, Ranges: s.rangeStatus(), Counters: s.agent.counters()}
 	if why := s.agent.config.Store; why != nil {
 		h.Store = why()
 	}

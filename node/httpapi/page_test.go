@@ -131,8 +131,12 @@ func TestJobCharts(t *testing.T) {
 	h.Timeline.Phases = []coordinator.PhaseStart{{Phase: "profiling"}, {Phase: "training", At: time.Second}}
 	h.Timing.Workers = []coordinator.WorkerTiming{{Node: "n1", Spent: param.WorkerTime{Rounds: 9, Compute: time.Second, Wait: 9 * time.Second}},
 		{Worker: 1, Node: "n2", Spent: param.WorkerTime{Rounds: 9, Compute: 10 * time.Second}}}
+	load := artifact.Load{Seconds: 3, BusyCores: 2.2, Cores: 4, BusyNodes: 1.1, Nodes: 2}
+	h.Timing.Utilization = &artifact.Utilization{Load: load, From: 7, Summary: "Node n2 limited the job.",
+		Phases: []artifact.PhaseLoad{{Phase: "training", Load: load}}, ByNode: []artifact.NodeUse{{Node: "n2", Cores: 2, Busy: 0.97, Sent: 5e6}}}
 	f.job.History, _ = json.Marshal(h)
 	text := ask(f.handler(), "GET", "/jobs/j-1", "").Body.String()
+	checkText(t, text, "Node n2 limited the job.", "2.2 of 4.0", "1.1 of 2.0", "97%", "took over after 7")
 	checkText(t, text, "<figcaption>Training loss", "<figcaption>Convergence", ">1e8</text>", "last accepted step", "!Progressive loss", "300 per second", "<figcaption>Throughput",
 		"Worker 1 on node n2 is the straggler: the others spend 90% of each round waiting for it. Its extra time goes into computing", `Activity of n1`, `title="training: 2 s"`, "9 ×", "!round 1<", "!NaN")
 	if n := strings.Count(text, "<figure>"); n != 4 {

@@ -1659,6 +1659,7 @@ type Timing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	PerEpoch      uint64                 `protobuf:"varint,1,opt,name=per_epoch,json=perEpoch,proto3" json:"per_epoch,omitempty"` // rounds
 	Workers       []*WorkerTiming        `protobuf:"bytes,2,rep,name=workers,proto3" json:"workers,omitempty"`
+	Utilization   []byte                 `protobuf:"bytes,3,opt,name=utilization,proto3" json:"utilization,omitempty"` // JSON of artifact.Utilization; empty if nothing was measured
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1703,6 +1704,13 @@ func (x *Timing) GetPerEpoch() uint64 {
 func (x *Timing) GetWorkers() []*WorkerTiming {
 	if x != nil {
 		return x.Workers
+	}
+	return nil
+}
+
+func (x *Timing) GetUtilization() []byte {
+	if x != nil {
+		return x.Utilization
 	}
 	return nil
 }
@@ -2782,10 +2790,11 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\bJobScore\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\x12\x16\n" +
 	"\x06metric\x18\x02 \x01(\tR\x06metric\x12\x14\n" +
-	"\x05value\x18\x03 \x01(\x01R\x05value\"X\n" +
+	"\x05value\x18\x03 \x01(\x01R\x05value\"z\n" +
 	"\x06Timing\x12\x1b\n" +
 	"\tper_epoch\x18\x01 \x01(\x04R\bperEpoch\x121\n" +
-	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerTimingR\aworkers\"b\n" +
+	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerTimingR\aworkers\x12 \n" +
+	"\vutilization\x18\x03 \x01(\fR\vutilization\"b\n" +
 	"\fWorkerTiming\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\rR\x06worker\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12&\n" +

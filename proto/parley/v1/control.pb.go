@@ -422,6 +422,7 @@ type Hello struct {
 	Pieces        bool                   `protobuf:"varint,8,opt,name=pieces,proto3" json:"pieces,omitempty"`     // it understands Piece
 	Rules         uint32                 `protobuf:"varint,9,opt,name=rules,proto3" json:"rules,omitempty"`       // its job.RunRules; 0: a release up to 0.2.1
 	Cores         float64                `protobuf:"fixed64,20,opt,name=cores,proto3" json:"cores,omitempty"`     // that it may use, a fraction under a CPU quota; 0: unknown
+	Counters      *Counters              `protobuf:"bytes,21,opt,name=counters,proto3" json:"counters,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -524,6 +525,13 @@ func (x *Hello) GetCores() float64 {
 		return x.Cores
 	}
 	return 0
+}
+
+func (x *Hello) GetCounters() *Counters {
+	if x != nil {
+		return x.Counters
+	}
+	return nil
 }
 
 // Piece is a part of the encoding of a large message. The pieces of a message follow each other.
@@ -670,6 +678,7 @@ type Heartbeat struct {
 	Failed          map[string]*Fault      `protobuf:"bytes,10,rep,name=failed,proto3" json:"failed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by job: why the node has given up its work on it
 	Computing       []string               `protobuf:"bytes,11,rep,name=computing,proto3" json:"computing,omitempty"`                                                                     // jobs for which a range, replica or worker is computing now
 	Resources       *Resources             `protobuf:"bytes,50,opt,name=resources,proto3" json:"resources,omitempty"`                                                                     // unset until they are measured
+	Counters        *Counters              `protobuf:"bytes,51,opt,name=counters,proto3" json:"counters,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -788,6 +797,82 @@ func (x *Heartbeat) GetResources() *Resources {
 	return nil
 }
 
+func (x *Heartbeat) GetCounters() *Counters {
+	if x != nil {
+		return x.Counters
+	}
+	return nil
+}
+
+// Counters are what the process of a node has used since it started. They are unset where that is unknown.
+type Counters struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Process       uint64                 `protobuf:"fixed64,1,opt,name=process,proto3" json:"process,omitempty"` // random; the same for nodes that share a process
+	Cpu           int64                  `protobuf:"varint,2,opt,name=cpu,proto3" json:"cpu,omitempty"`          // nanoseconds
+	Sent          int64                  `protobuf:"varint,3,opt,name=sent,proto3" json:"sent,omitempty"`        // bytes of the node's network interface; 0 on loopback
+	Received      int64                  `protobuf:"varint,4,opt,name=received,proto3" json:"received,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Counters) Reset() {
+	*x = Counters{}
+	mi := &file_parley_v1_control_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Counters) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Counters) ProtoMessage() {}
+
+func (x *Counters) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Counters.ProtoReflect.Descriptor instead.
+func (*Counters) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Counters) GetProcess() uint64 {
+	if x != nil {
+		return x.Process
+	}
+	return 0
+}
+
+func (x *Counters) GetCpu() int64 {
+	if x != nil {
+		return x.Cpu
+	}
+	return 0
+}
+
+func (x *Counters) GetSent() int64 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+func (x *Counters) GetReceived() int64 {
+	if x != nil {
+		return x.Received
+	}
+	return 0
+}
+
 // Resources is what a node has used in the last seconds. A capacity of 0 is unknown, and so is its use.
 type Resources struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -803,7 +888,7 @@ type Resources struct {
 
 func (x *Resources) Reset() {
 	*x = Resources{}
-	mi := &file_parley_v1_control_proto_msgTypes[5]
+	mi := &file_parley_v1_control_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -815,7 +900,7 @@ func (x *Resources) String() string {
 func (*Resources) ProtoMessage() {}
 
 func (x *Resources) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[5]
+	mi := &file_parley_v1_control_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -828,7 +913,7 @@ func (x *Resources) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resources.ProtoReflect.Descriptor instead.
 func (*Resources) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{5}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Resources) GetCpu() float64 {
@@ -889,7 +974,7 @@ type WorkerStatus struct {
 
 func (x *WorkerStatus) Reset() {
 	*x = WorkerStatus{}
-	mi := &file_parley_v1_control_proto_msgTypes[6]
+	mi := &file_parley_v1_control_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -901,7 +986,7 @@ func (x *WorkerStatus) String() string {
 func (*WorkerStatus) ProtoMessage() {}
 
 func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[6]
+	mi := &file_parley_v1_control_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -914,7 +999,7 @@ func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerStatus.ProtoReflect.Descriptor instead.
 func (*WorkerStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{6}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *WorkerStatus) GetJob() string {
@@ -994,7 +1079,7 @@ type RangeStatus struct {
 
 func (x *RangeStatus) Reset() {
 	*x = RangeStatus{}
-	mi := &file_parley_v1_control_proto_msgTypes[7]
+	mi := &file_parley_v1_control_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1006,7 +1091,7 @@ func (x *RangeStatus) String() string {
 func (*RangeStatus) ProtoMessage() {}
 
 func (x *RangeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[7]
+	mi := &file_parley_v1_control_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1019,7 +1104,7 @@ func (x *RangeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RangeStatus.ProtoReflect.Descriptor instead.
 func (*RangeStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{7}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RangeStatus) GetJob() string {
@@ -1124,7 +1209,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_parley_v1_control_proto_msgTypes[8]
+	mi := &file_parley_v1_control_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1136,7 +1221,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[8]
+	mi := &file_parley_v1_control_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1149,7 +1234,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{8}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Tally) GetRows() int64 {
@@ -1187,7 +1272,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_parley_v1_control_proto_msgTypes[9]
+	mi := &file_parley_v1_control_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1199,7 +1284,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[9]
+	mi := &file_parley_v1_control_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1212,7 +1297,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{9}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Step) GetAccepted() bool {
@@ -1264,7 +1349,7 @@ type Scanned struct {
 
 func (x *Scanned) Reset() {
 	*x = Scanned{}
-	mi := &file_parley_v1_control_proto_msgTypes[10]
+	mi := &file_parley_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1276,7 +1361,7 @@ func (x *Scanned) String() string {
 func (*Scanned) ProtoMessage() {}
 
 func (x *Scanned) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[10]
+	mi := &file_parley_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1289,7 +1374,7 @@ func (x *Scanned) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scanned.ProtoReflect.Descriptor instead.
 func (*Scanned) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{10}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Scanned) GetJob() string {
@@ -1349,7 +1434,7 @@ type Fitted struct {
 
 func (x *Fitted) Reset() {
 	*x = Fitted{}
-	mi := &file_parley_v1_control_proto_msgTypes[11]
+	mi := &file_parley_v1_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1361,7 +1446,7 @@ func (x *Fitted) String() string {
 func (*Fitted) ProtoMessage() {}
 
 func (x *Fitted) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[11]
+	mi := &file_parley_v1_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1374,7 +1459,7 @@ func (x *Fitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fitted.ProtoReflect.Descriptor instead.
 func (*Fitted) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{11}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Fitted) GetJob() string {
@@ -1429,7 +1514,7 @@ type Prepared struct {
 
 func (x *Prepared) Reset() {
 	*x = Prepared{}
-	mi := &file_parley_v1_control_proto_msgTypes[12]
+	mi := &file_parley_v1_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1526,7 @@ func (x *Prepared) String() string {
 func (*Prepared) ProtoMessage() {}
 
 func (x *Prepared) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[12]
+	mi := &file_parley_v1_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1539,7 @@ func (x *Prepared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepared.ProtoReflect.Descriptor instead.
 func (*Prepared) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{12}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Prepared) GetJob() string {
@@ -1482,7 +1567,7 @@ type Created struct {
 
 func (x *Created) Reset() {
 	*x = Created{}
-	mi := &file_parley_v1_control_proto_msgTypes[13]
+	mi := &file_parley_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1494,7 +1579,7 @@ func (x *Created) String() string {
 func (*Created) ProtoMessage() {}
 
 func (x *Created) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[13]
+	mi := &file_parley_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1507,7 +1592,7 @@ func (x *Created) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Created.ProtoReflect.Descriptor instead.
 func (*Created) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{13}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Created) GetJob() string {
@@ -1545,7 +1630,7 @@ type Probed struct {
 
 func (x *Probed) Reset() {
 	*x = Probed{}
-	mi := &file_parley_v1_control_proto_msgTypes[14]
+	mi := &file_parley_v1_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1557,7 +1642,7 @@ func (x *Probed) String() string {
 func (*Probed) ProtoMessage() {}
 
 func (x *Probed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[14]
+	mi := &file_parley_v1_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1570,7 +1655,7 @@ func (x *Probed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probed.ProtoReflect.Descriptor instead.
 func (*Probed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{14}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Probed) GetJob() string {
@@ -1627,7 +1712,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_v1_control_proto_msgTypes[15]
+	mi := &file_parley_v1_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1639,7 +1724,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[15]
+	mi := &file_parley_v1_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1652,7 +1737,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{15}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Found) GetName() *CheckpointName {
@@ -1728,7 +1813,7 @@ type CheckpointName struct {
 
 func (x *CheckpointName) Reset() {
 	*x = CheckpointName{}
-	mi := &file_parley_v1_control_proto_msgTypes[16]
+	mi := &file_parley_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1740,7 +1825,7 @@ func (x *CheckpointName) String() string {
 func (*CheckpointName) ProtoMessage() {}
 
 func (x *CheckpointName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[16]
+	mi := &file_parley_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1753,7 +1838,7 @@ func (x *CheckpointName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointName.ProtoReflect.Descriptor instead.
 func (*CheckpointName) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CheckpointName) GetDir() string {
@@ -1782,7 +1867,7 @@ type Yielded struct {
 
 func (x *Yielded) Reset() {
 	*x = Yielded{}
-	mi := &file_parley_v1_control_proto_msgTypes[17]
+	mi := &file_parley_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1794,7 +1879,7 @@ func (x *Yielded) String() string {
 func (*Yielded) ProtoMessage() {}
 
 func (x *Yielded) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[17]
+	mi := &file_parley_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1807,7 +1892,7 @@ func (x *Yielded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yielded.ProtoReflect.Descriptor instead.
 func (*Yielded) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{17}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Yielded) GetJob() string {
@@ -1844,7 +1929,7 @@ type Copied struct {
 
 func (x *Copied) Reset() {
 	*x = Copied{}
-	mi := &file_parley_v1_control_proto_msgTypes[18]
+	mi := &file_parley_v1_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1856,7 +1941,7 @@ func (x *Copied) String() string {
 func (*Copied) ProtoMessage() {}
 
 func (x *Copied) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[18]
+	mi := &file_parley_v1_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1869,7 +1954,7 @@ func (x *Copied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copied.ProtoReflect.Descriptor instead.
 func (*Copied) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{18}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Copied) GetJob() string {
@@ -1911,7 +1996,7 @@ type Promoted struct {
 
 func (x *Promoted) Reset() {
 	*x = Promoted{}
-	mi := &file_parley_v1_control_proto_msgTypes[19]
+	mi := &file_parley_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1923,7 +2008,7 @@ func (x *Promoted) String() string {
 func (*Promoted) ProtoMessage() {}
 
 func (x *Promoted) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[19]
+	mi := &file_parley_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1936,7 +2021,7 @@ func (x *Promoted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promoted.ProtoReflect.Descriptor instead.
 func (*Promoted) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Promoted) GetJob() string {
@@ -1966,7 +2051,7 @@ type Snapped struct {
 
 func (x *Snapped) Reset() {
 	*x = Snapped{}
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1978,7 +2063,7 @@ func (x *Snapped) String() string {
 func (*Snapped) ProtoMessage() {}
 
 func (x *Snapped) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1991,7 +2076,7 @@ func (x *Snapped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapped.ProtoReflect.Descriptor instead.
 func (*Snapped) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Snapped) GetJob() string {
@@ -2041,7 +2126,7 @@ type Committed struct {
 
 func (x *Committed) Reset() {
 	*x = Committed{}
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2053,7 +2138,7 @@ func (x *Committed) String() string {
 func (*Committed) ProtoMessage() {}
 
 func (x *Committed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2066,7 +2151,7 @@ func (x *Committed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Committed.ProtoReflect.Descriptor instead.
 func (*Committed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Committed) GetJob() string {
@@ -2109,7 +2194,7 @@ type Delivered struct {
 
 func (x *Delivered) Reset() {
 	*x = Delivered{}
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2121,7 +2206,7 @@ func (x *Delivered) String() string {
 func (*Delivered) ProtoMessage() {}
 
 func (x *Delivered) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2134,7 +2219,7 @@ func (x *Delivered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivered.ProtoReflect.Descriptor instead.
 func (*Delivered) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Delivered) GetJob() string {
@@ -2168,7 +2253,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2180,7 +2265,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2193,7 +2278,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 type Fenced struct {
@@ -2207,7 +2292,7 @@ type Fenced struct {
 
 func (x *Fenced) Reset() {
 	*x = Fenced{}
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2219,7 +2304,7 @@ func (x *Fenced) String() string {
 func (*Fenced) ProtoMessage() {}
 
 func (x *Fenced) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2232,7 +2317,7 @@ func (x *Fenced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fenced.ProtoReflect.Descriptor instead.
 func (*Fenced) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Fenced) GetJob() string {
@@ -2267,7 +2352,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2279,7 +2364,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2292,7 +2377,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Fence) GetWorker() uint32 {
@@ -2331,7 +2416,7 @@ type WorkerEnd struct {
 
 func (x *WorkerEnd) Reset() {
 	*x = WorkerEnd{}
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2343,7 +2428,7 @@ func (x *WorkerEnd) String() string {
 func (*WorkerEnd) ProtoMessage() {}
 
 func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2356,7 +2441,7 @@ func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerEnd.ProtoReflect.Descriptor instead.
 func (*WorkerEnd) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *WorkerEnd) GetJob() string {
@@ -2419,7 +2504,7 @@ type Unit struct {
 
 func (x *Unit) Reset() {
 	*x = Unit{}
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2431,7 +2516,7 @@ func (x *Unit) String() string {
 func (*Unit) ProtoMessage() {}
 
 func (x *Unit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2444,7 +2529,7 @@ func (x *Unit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unit.ProtoReflect.Descriptor instead.
 func (*Unit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Unit) GetSet() string {
@@ -2480,7 +2565,7 @@ type Evaluated struct {
 
 func (x *Evaluated) Reset() {
 	*x = Evaluated{}
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2492,7 +2577,7 @@ func (x *Evaluated) String() string {
 func (*Evaluated) ProtoMessage() {}
 
 func (x *Evaluated) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2505,7 +2590,7 @@ func (x *Evaluated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluated.ProtoReflect.Descriptor instead.
 func (*Evaluated) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Evaluated) GetJob() string {
@@ -2575,7 +2660,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2587,7 +2672,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2600,7 +2685,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Summary) GetKind() string {
@@ -2828,7 +2913,7 @@ type Saved struct {
 
 func (x *Saved) Reset() {
 	*x = Saved{}
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2840,7 +2925,7 @@ func (x *Saved) String() string {
 func (*Saved) ProtoMessage() {}
 
 func (x *Saved) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2853,7 +2938,7 @@ func (x *Saved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Saved.ProtoReflect.Descriptor instead.
 func (*Saved) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Saved) GetJob() string {
@@ -2918,7 +3003,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2930,7 +3015,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2943,7 +3028,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Refused) GetJob() string {
@@ -3011,7 +3096,7 @@ type CoordinatorMessage struct {
 
 func (x *CoordinatorMessage) Reset() {
 	*x = CoordinatorMessage{}
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3023,7 +3108,7 @@ func (x *CoordinatorMessage) String() string {
 func (*CoordinatorMessage) ProtoMessage() {}
 
 func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3036,7 +3121,7 @@ func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorMessage.ProtoReflect.Descriptor instead.
 func (*CoordinatorMessage) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CoordinatorMessage) GetBody() isCoordinatorMessage_Body {
@@ -3437,7 +3522,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3449,7 +3534,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3462,7 +3547,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Welcome) GetNode() string {
@@ -3503,7 +3588,7 @@ type HeartbeatAck struct {
 
 func (x *HeartbeatAck) Reset() {
 	*x = HeartbeatAck{}
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3515,7 +3600,7 @@ func (x *HeartbeatAck) String() string {
 func (*HeartbeatAck) ProtoMessage() {}
 
 func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3528,7 +3613,7 @@ func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatAck.ProtoReflect.Descriptor instead.
 func (*HeartbeatAck) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *HeartbeatAck) GetSequence() uint64 {
@@ -3560,7 +3645,7 @@ type Scan struct {
 
 func (x *Scan) Reset() {
 	*x = Scan{}
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3572,7 +3657,7 @@ func (x *Scan) String() string {
 func (*Scan) ProtoMessage() {}
 
 func (x *Scan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3585,7 +3670,7 @@ func (x *Scan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scan.ProtoReflect.Descriptor instead.
 func (*Scan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Scan) GetJob() string {
@@ -3634,7 +3719,7 @@ type SharedScan struct {
 
 func (x *SharedScan) Reset() {
 	*x = SharedScan{}
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3646,7 +3731,7 @@ func (x *SharedScan) String() string {
 func (*SharedScan) ProtoMessage() {}
 
 func (x *SharedScan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3659,7 +3744,7 @@ func (x *SharedScan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedScan.ProtoReflect.Descriptor instead.
 func (*SharedScan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SharedScan) GetListing() []byte {
@@ -3695,7 +3780,7 @@ type Fit struct {
 
 func (x *Fit) Reset() {
 	*x = Fit{}
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3707,7 +3792,7 @@ func (x *Fit) String() string {
 func (*Fit) ProtoMessage() {}
 
 func (x *Fit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3720,7 +3805,7 @@ func (x *Fit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fit.ProtoReflect.Descriptor instead.
 func (*Fit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Fit) GetJob() string {
@@ -3809,7 +3894,7 @@ type Prepare struct {
 
 func (x *Prepare) Reset() {
 	*x = Prepare{}
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3821,7 +3906,7 @@ func (x *Prepare) String() string {
 func (*Prepare) ProtoMessage() {}
 
 func (x *Prepare) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3834,7 +3919,7 @@ func (x *Prepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
 func (*Prepare) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Prepare) GetJob() string {
@@ -3913,7 +3998,7 @@ type Create struct {
 
 func (x *Create) Reset() {
 	*x = Create{}
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3925,7 +4010,7 @@ func (x *Create) String() string {
 func (*Create) ProtoMessage() {}
 
 func (x *Create) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3938,7 +4023,7 @@ func (x *Create) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Create.ProtoReflect.Descriptor instead.
 func (*Create) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Create) GetJob() string {
@@ -4074,7 +4159,7 @@ type Probe struct {
 
 func (x *Probe) Reset() {
 	*x = Probe{}
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4086,7 +4171,7 @@ func (x *Probe) String() string {
 func (*Probe) ProtoMessage() {}
 
 func (x *Probe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4099,7 +4184,7 @@ func (x *Probe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probe.ProtoReflect.Descriptor instead.
 func (*Probe) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Probe) GetJob() string {
@@ -4149,7 +4234,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4161,7 +4246,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4174,7 +4259,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Route) GetJob() string {
@@ -4211,7 +4296,7 @@ type Yield struct {
 
 func (x *Yield) Reset() {
 	*x = Yield{}
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4223,7 +4308,7 @@ func (x *Yield) String() string {
 func (*Yield) ProtoMessage() {}
 
 func (x *Yield) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4236,7 +4321,7 @@ func (x *Yield) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yield.ProtoReflect.Descriptor instead.
 func (*Yield) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Yield) GetJob() string {
@@ -4285,7 +4370,7 @@ type CopyOrder struct {
 
 func (x *CopyOrder) Reset() {
 	*x = CopyOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4297,7 +4382,7 @@ func (x *CopyOrder) String() string {
 func (*CopyOrder) ProtoMessage() {}
 
 func (x *CopyOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4310,7 +4395,7 @@ func (x *CopyOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyOrder.ProtoReflect.Descriptor instead.
 func (*CopyOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CopyOrder) GetJob() string {
@@ -4388,7 +4473,7 @@ type Promote struct {
 
 func (x *Promote) Reset() {
 	*x = Promote{}
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4400,7 +4485,7 @@ func (x *Promote) String() string {
 func (*Promote) ProtoMessage() {}
 
 func (x *Promote) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4413,7 +4498,7 @@ func (x *Promote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promote.ProtoReflect.Descriptor instead.
 func (*Promote) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Promote) GetJob() string {
@@ -4450,7 +4535,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4462,7 +4547,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4475,7 +4560,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Snapshot) GetJob() string {
@@ -4519,7 +4604,7 @@ type Commit struct {
 
 func (x *Commit) Reset() {
 	*x = Commit{}
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4531,7 +4616,7 @@ func (x *Commit) String() string {
 func (*Commit) ProtoMessage() {}
 
 func (x *Commit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4544,7 +4629,7 @@ func (x *Commit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Commit.ProtoReflect.Descriptor instead.
 func (*Commit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Commit) GetJob() string {
@@ -4584,7 +4669,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4596,7 +4681,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4609,7 +4694,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
 }
 
 type Range struct {
@@ -4625,7 +4710,7 @@ type Range struct {
 
 func (x *Range) Reset() {
 	*x = Range{}
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4637,7 +4722,7 @@ func (x *Range) String() string {
 func (*Range) ProtoMessage() {}
 
 func (x *Range) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4650,7 +4735,7 @@ func (x *Range) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Range.ProtoReflect.Descriptor instead.
 func (*Range) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Range) GetRange() uint32 {
@@ -4699,7 +4784,7 @@ type FenceOrder struct {
 
 func (x *FenceOrder) Reset() {
 	*x = FenceOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4711,7 +4796,7 @@ func (x *FenceOrder) String() string {
 func (*FenceOrder) ProtoMessage() {}
 
 func (x *FenceOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4724,7 +4809,7 @@ func (x *FenceOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceOrder.ProtoReflect.Descriptor instead.
 func (*FenceOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *FenceOrder) GetJob() string {
@@ -4758,7 +4843,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4770,7 +4855,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4783,7 +4868,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Assign) GetJob() string {
@@ -4812,7 +4897,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4824,7 +4909,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4837,7 +4922,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Assignment) GetWorker() uint32 {
@@ -4878,7 +4963,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4890,7 +4975,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4903,7 +4988,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Release) GetJob() string {
@@ -4930,7 +5015,7 @@ type Evaluate struct {
 
 func (x *Evaluate) Reset() {
 	*x = Evaluate{}
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4942,7 +5027,7 @@ func (x *Evaluate) String() string {
 func (*Evaluate) ProtoMessage() {}
 
 func (x *Evaluate) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4955,7 +5040,7 @@ func (x *Evaluate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluate.ProtoReflect.Descriptor instead.
 func (*Evaluate) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Evaluate) GetJob() string {
@@ -4987,7 +5072,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4999,7 +5084,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5012,7 +5097,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Save) GetJob() string {
@@ -5066,7 +5151,7 @@ type Poll struct {
 
 func (x *Poll) Reset() {
 	*x = Poll{}
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5078,7 +5163,7 @@ func (x *Poll) String() string {
 func (*Poll) ProtoMessage() {}
 
 func (x *Poll) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5091,7 +5176,7 @@ func (x *Poll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Poll.ProtoReflect.Descriptor instead.
 func (*Poll) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
 }
 
 type End struct {
@@ -5107,7 +5192,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5119,7 +5204,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5132,7 +5217,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *End) GetJob() string {
@@ -5180,7 +5265,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5192,7 +5277,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5205,7 +5290,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Forget) GetJob() string {
@@ -5231,7 +5316,7 @@ type Deliver struct {
 
 func (x *Deliver) Reset() {
 	*x = Deliver{}
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5243,7 +5328,7 @@ func (x *Deliver) String() string {
 func (*Deliver) ProtoMessage() {}
 
 func (x *Deliver) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5256,7 +5341,7 @@ func (x *Deliver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deliver.ProtoReflect.Descriptor instead.
 func (*Deliver) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Deliver) GetJob() string {
@@ -5314,7 +5399,7 @@ type StreamOrder struct {
 
 func (x *StreamOrder) Reset() {
 	*x = StreamOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[59]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5326,7 +5411,7 @@ func (x *StreamOrder) String() string {
 func (*StreamOrder) ProtoMessage() {}
 
 func (x *StreamOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[59]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5339,7 +5424,7 @@ func (x *StreamOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamOrder.ProtoReflect.Descriptor instead.
 func (*StreamOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *StreamOrder) GetJob() string {
@@ -5382,7 +5467,7 @@ type StreamReport struct {
 
 func (x *StreamReport) Reset() {
 	*x = StreamReport{}
-	mi := &file_parley_v1_control_proto_msgTypes[60]
+	mi := &file_parley_v1_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5394,7 +5479,7 @@ func (x *StreamReport) String() string {
 func (*StreamReport) ProtoMessage() {}
 
 func (x *StreamReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[60]
+	mi := &file_parley_v1_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5407,7 +5492,7 @@ func (x *StreamReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamReport.ProtoReflect.Descriptor instead.
 func (*StreamReport) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *StreamReport) GetJob() string {
@@ -5460,7 +5545,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\bpromoted\x18\x13 \x01(\v2\x13.parley.v1.PromotedH\x00R\bpromoted\x12(\n" +
 	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x121\n" +
 	"\x06stream\x18( \x01(\v2\x17.parley.v1.StreamReportH\x00R\x06streamB\x06\n" +
-	"\x04body\"\xff\x01\n" +
+	"\x04body\"\xb0\x02\n" +
 	"\x05Hello\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
@@ -5471,7 +5556,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\bprotocol\x18\a \x01(\rR\bprotocol\x12\x16\n" +
 	"\x06pieces\x18\b \x01(\bR\x06pieces\x12\x14\n" +
 	"\x05rules\x18\t \x01(\rR\x05rules\x12\x14\n" +
-	"\x05cores\x18\x14 \x01(\x01R\x05cores\"/\n" +
+	"\x05cores\x18\x14 \x01(\x01R\x05cores\x12/\n" +
+	"\bcounters\x18\x15 \x01(\v2\x13.parley.v1.CountersR\bcounters\"/\n" +
 	"\x05Piece\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\bR\x04last\"\x94\x01\n" +
@@ -5480,7 +5566,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03era\x18\x02 \x01(\x04R\x03era\x12\x16\n" +
 	"\x06ranges\x18\x03 \x03(\rR\x06ranges\x12\x1a\n" +
 	"\bprepared\x18\x04 \x01(\bR\bprepared\x121\n" +
-	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\x9e\x04\n" +
+	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\xcf\x04\n" +
 	"\tHeartbeat\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x121\n" +
 	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\x12.\n" +
@@ -5494,10 +5580,16 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06failed\x18\n" +
 	" \x03(\v2 .parley.v1.Heartbeat.FailedEntryR\x06failed\x12\x1c\n" +
 	"\tcomputing\x18\v \x03(\tR\tcomputing\x122\n" +
-	"\tresources\x182 \x01(\v2\x14.parley.v1.ResourcesR\tresources\x1aK\n" +
+	"\tresources\x182 \x01(\v2\x14.parley.v1.ResourcesR\tresources\x12/\n" +
+	"\bcounters\x183 \x01(\v2\x13.parley.v1.CountersR\bcounters\x1aK\n" +
 	"\vFailedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
-	"\x05value\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05value:\x028\x01\"\xb4\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05value:\x028\x01\"f\n" +
+	"\bCounters\x12\x18\n" +
+	"\aprocess\x18\x01 \x01(\x06R\aprocess\x12\x10\n" +
+	"\x03cpu\x18\x02 \x01(\x03R\x03cpu\x12\x12\n" +
+	"\x04sent\x18\x03 \x01(\x03R\x04sent\x12\x1a\n" +
+	"\breceived\x18\x04 \x01(\x03R\breceived\"\xb4\x01\n" +
 	"\tResources\x12\x10\n" +
 	"\x03cpu\x18\x01 \x01(\x01R\x03cpu\x12\x14\n" +
 	"\x05cores\x18\x02 \x01(\rR\x05cores\x12\x12\n" +
@@ -5889,181 +5981,184 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
 	(*Piece)(nil),              // 2: parley.v1.Piece
 	(*Holding)(nil),            // 3: parley.v1.Holding
 	(*Heartbeat)(nil),          // 4: parley.v1.Heartbeat
-	(*Resources)(nil),          // 5: parley.v1.Resources
-	(*WorkerStatus)(nil),       // 6: parley.v1.WorkerStatus
-	(*RangeStatus)(nil),        // 7: parley.v1.RangeStatus
-	(*Tally)(nil),              // 8: parley.v1.Tally
-	(*Step)(nil),               // 9: parley.v1.Step
-	(*Scanned)(nil),            // 10: parley.v1.Scanned
-	(*Fitted)(nil),             // 11: parley.v1.Fitted
-	(*Prepared)(nil),           // 12: parley.v1.Prepared
-	(*Created)(nil),            // 13: parley.v1.Created
-	(*Probed)(nil),             // 14: parley.v1.Probed
-	(*Found)(nil),              // 15: parley.v1.Found
-	(*CheckpointName)(nil),     // 16: parley.v1.CheckpointName
-	(*Yielded)(nil),            // 17: parley.v1.Yielded
-	(*Copied)(nil),             // 18: parley.v1.Copied
-	(*Promoted)(nil),           // 19: parley.v1.Promoted
-	(*Snapped)(nil),            // 20: parley.v1.Snapped
-	(*Committed)(nil),          // 21: parley.v1.Committed
-	(*Delivered)(nil),          // 22: parley.v1.Delivered
-	(*Drain)(nil),              // 23: parley.v1.Drain
-	(*Fenced)(nil),             // 24: parley.v1.Fenced
-	(*Fence)(nil),              // 25: parley.v1.Fence
-	(*WorkerEnd)(nil),          // 26: parley.v1.WorkerEnd
-	(*Unit)(nil),               // 27: parley.v1.Unit
-	(*Evaluated)(nil),          // 28: parley.v1.Evaluated
-	(*Summary)(nil),            // 29: parley.v1.Summary
-	(*Saved)(nil),              // 30: parley.v1.Saved
-	(*Refused)(nil),            // 31: parley.v1.Refused
-	(*CoordinatorMessage)(nil), // 32: parley.v1.CoordinatorMessage
-	(*Welcome)(nil),            // 33: parley.v1.Welcome
-	(*HeartbeatAck)(nil),       // 34: parley.v1.HeartbeatAck
-	(*Scan)(nil),               // 35: parley.v1.Scan
-	(*SharedScan)(nil),         // 36: parley.v1.SharedScan
-	(*Fit)(nil),                // 37: parley.v1.Fit
-	(*Prepare)(nil),            // 38: parley.v1.Prepare
-	(*Create)(nil),             // 39: parley.v1.Create
-	(*Probe)(nil),              // 40: parley.v1.Probe
-	(*Route)(nil),              // 41: parley.v1.Route
-	(*Yield)(nil),              // 42: parley.v1.Yield
-	(*CopyOrder)(nil),          // 43: parley.v1.CopyOrder
-	(*Promote)(nil),            // 44: parley.v1.Promote
-	(*Snapshot)(nil),           // 45: parley.v1.Snapshot
-	(*Commit)(nil),             // 46: parley.v1.Commit
-	(*Drained)(nil),            // 47: parley.v1.Drained
-	(*Range)(nil),              // 48: parley.v1.Range
-	(*FenceOrder)(nil),         // 49: parley.v1.FenceOrder
-	(*Assign)(nil),             // 50: parley.v1.Assign
-	(*Assignment)(nil),         // 51: parley.v1.Assignment
-	(*Release)(nil),            // 52: parley.v1.Release
-	(*Evaluate)(nil),           // 53: parley.v1.Evaluate
-	(*Save)(nil),               // 54: parley.v1.Save
-	(*Poll)(nil),               // 55: parley.v1.Poll
-	(*End)(nil),                // 56: parley.v1.End
-	(*Forget)(nil),             // 57: parley.v1.Forget
-	(*Deliver)(nil),            // 58: parley.v1.Deliver
-	(*StreamOrder)(nil),        // 59: parley.v1.StreamOrder
-	(*StreamReport)(nil),       // 60: parley.v1.StreamReport
-	nil,                        // 61: parley.v1.Heartbeat.FailedEntry
-	nil,                        // 62: parley.v1.Snapped.PartsEntry
-	nil,                        // 63: parley.v1.Summary.ConfusionEntry
-	(*Spent)(nil),              // 64: parley.v1.Spent
-	(*Fault)(nil),              // 65: parley.v1.Fault
-	(*Claim)(nil),              // 66: parley.v1.Claim
+	(*Counters)(nil),           // 5: parley.v1.Counters
+	(*Resources)(nil),          // 6: parley.v1.Resources
+	(*WorkerStatus)(nil),       // 7: parley.v1.WorkerStatus
+	(*RangeStatus)(nil),        // 8: parley.v1.RangeStatus
+	(*Tally)(nil),              // 9: parley.v1.Tally
+	(*Step)(nil),               // 10: parley.v1.Step
+	(*Scanned)(nil),            // 11: parley.v1.Scanned
+	(*Fitted)(nil),             // 12: parley.v1.Fitted
+	(*Prepared)(nil),           // 13: parley.v1.Prepared
+	(*Created)(nil),            // 14: parley.v1.Created
+	(*Probed)(nil),             // 15: parley.v1.Probed
+	(*Found)(nil),              // 16: parley.v1.Found
+	(*CheckpointName)(nil),     // 17: parley.v1.CheckpointName
+	(*Yielded)(nil),            // 18: parley.v1.Yielded
+	(*Copied)(nil),             // 19: parley.v1.Copied
+	(*Promoted)(nil),           // 20: parley.v1.Promoted
+	(*Snapped)(nil),            // 21: parley.v1.Snapped
+	(*Committed)(nil),          // 22: parley.v1.Committed
+	(*Delivered)(nil),          // 23: parley.v1.Delivered
+	(*Drain)(nil),              // 24: parley.v1.Drain
+	(*Fenced)(nil),             // 25: parley.v1.Fenced
+	(*Fence)(nil),              // 26: parley.v1.Fence
+	(*WorkerEnd)(nil),          // 27: parley.v1.WorkerEnd
+	(*Unit)(nil),               // 28: parley.v1.Unit
+	(*Evaluated)(nil),          // 29: parley.v1.Evaluated
+	(*Summary)(nil),            // 30: parley.v1.Summary
+	(*Saved)(nil),              // 31: parley.v1.Saved
+	(*Refused)(nil),            // 32: parley.v1.Refused
+	(*CoordinatorMessage)(nil), // 33: parley.v1.CoordinatorMessage
+	(*Welcome)(nil),            // 34: parley.v1.Welcome
+	(*HeartbeatAck)(nil),       // 35: parley.v1.HeartbeatAck
+	(*Scan)(nil),               // 36: parley.v1.Scan
+	(*SharedScan)(nil),         // 37: parley.v1.SharedScan
+	(*Fit)(nil),                // 38: parley.v1.Fit
+	(*Prepare)(nil),            // 39: parley.v1.Prepare
+	(*Create)(nil),             // 40: parley.v1.Create
+	(*Probe)(nil),              // 41: parley.v1.Probe
+	(*Route)(nil),              // 42: parley.v1.Route
+	(*Yield)(nil),              // 43: parley.v1.Yield
+	(*CopyOrder)(nil),          // 44: parley.v1.CopyOrder
+	(*Promote)(nil),            // 45: parley.v1.Promote
+	(*Snapshot)(nil),           // 46: parley.v1.Snapshot
+	(*Commit)(nil),             // 47: parley.v1.Commit
+	(*Drained)(nil),            // 48: parley.v1.Drained
+	(*Range)(nil),              // 49: parley.v1.Range
+	(*FenceOrder)(nil),         // 50: parley.v1.FenceOrder
+	(*Assign)(nil),             // 51: parley.v1.Assign
+	(*Assignment)(nil),         // 52: parley.v1.Assignment
+	(*Release)(nil),            // 53: parley.v1.Release
+	(*Evaluate)(nil),           // 54: parley.v1.Evaluate
+	(*Save)(nil),               // 55: parley.v1.Save
+	(*Poll)(nil),               // 56: parley.v1.Poll
+	(*End)(nil),                // 57: parley.v1.End
+	(*Forget)(nil),             // 58: parley.v1.Forget
+	(*Deliver)(nil),            // 59: parley.v1.Deliver
+	(*StreamOrder)(nil),        // 60: parley.v1.StreamOrder
+	(*StreamReport)(nil),       // 61: parley.v1.StreamReport
+	nil,                        // 62: parley.v1.Heartbeat.FailedEntry
+	nil,                        // 63: parley.v1.Snapped.PartsEntry
+	nil,                        // 64: parley.v1.Summary.ConfusionEntry
+	(*Spent)(nil),              // 65: parley.v1.Spent
+	(*Fault)(nil),              // 66: parley.v1.Fault
+	(*Claim)(nil),              // 67: parley.v1.Claim
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
-	1,  // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
-	4,  // 1: parley.v1.AgentMessage.heartbeat:type_name -> parley.v1.Heartbeat
-	10, // 2: parley.v1.AgentMessage.scanned:type_name -> parley.v1.Scanned
-	12, // 3: parley.v1.AgentMessage.prepared:type_name -> parley.v1.Prepared
-	13, // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
-	24, // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
-	26, // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
-	28, // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
-	30, // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
-	31, // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
-	11, // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
-	14, // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
-	17, // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
-	20, // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
-	21, // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
-	23, // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
-	22, // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
-	18, // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
-	19, // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
-	2,  // 19: parley.v1.AgentMessage.piece:type_name -> parley.v1.Piece
-	60, // 20: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
-	3,  // 21: parley.v1.Hello.holds:type_name -> parley.v1.Holding
-	6,  // 22: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
-	6,  // 23: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
-	7,  // 24: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
-	61, // 25: parley.v1.Heartbeat.failed:type_name -> parley.v1.Heartbeat.FailedEntry
-	5,  // 26: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
-	64, // 27: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
-	8,  // 28: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
-	9,  // 29: parley.v1.Tally.step:type_name -> parley.v1.Step
-	65, // 30: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
-	27, // 31: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	65, // 32: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
-	27, // 33: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
-	65, // 34: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	65, // 35: parley.v1.Created.fault:type_name -> parley.v1.Fault
-	15, // 36: parley.v1.Probed.found:type_name -> parley.v1.Found
-	65, // 37: parley.v1.Probed.fault:type_name -> parley.v1.Fault
-	16, // 38: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
-	65, // 39: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	65, // 40: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	65, // 41: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
-	16, // 42: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	62, // 43: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	65, // 44: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
-	16, // 45: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	65, // 46: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	65, // 47: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
-	25, // 48: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	65, // 49: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	65, // 50: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	64, // 51: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
-	27, // 52: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	29, // 53: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	65, // 54: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	63, // 55: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	65, // 56: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	33, // 57: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	34, // 58: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	35, // 59: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	38, // 60: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	39, // 61: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	49, // 62: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	50, // 63: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	52, // 64: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	53, // 65: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	54, // 66: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	56, // 67: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	55, // 68: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	37, // 69: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	40, // 70: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	41, // 71: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	42, // 72: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	45, // 73: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	46, // 74: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	47, // 75: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	57, // 76: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	58, // 77: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	43, // 78: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	44, // 79: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	2,  // 80: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	59, // 81: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
-	36, // 82: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	36, // 83: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	27, // 84: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	48, // 85: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	16, // 86: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	16, // 87: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	16, // 88: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	25, // 89: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	51, // 90: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	51, // 91: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	27, // 92: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	66, // 93: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	54, // 94: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
-	65, // 95: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
-	65, // 96: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
-	0,  // 97: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	32, // 98: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	98, // [98:99] is the sub-list for method output_type
-	97, // [97:98] is the sub-list for method input_type
-	97, // [97:97] is the sub-list for extension type_name
-	97, // [97:97] is the sub-list for extension extendee
-	0,  // [0:97] is the sub-list for field type_name
+	1,   // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
+	4,   // 1: parley.v1.AgentMessage.heartbeat:type_name -> parley.v1.Heartbeat
+	11,  // 2: parley.v1.AgentMessage.scanned:type_name -> parley.v1.Scanned
+	13,  // 3: parley.v1.AgentMessage.prepared:type_name -> parley.v1.Prepared
+	14,  // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
+	25,  // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
+	27,  // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
+	29,  // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
+	31,  // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
+	32,  // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
+	12,  // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
+	15,  // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
+	18,  // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
+	21,  // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
+	22,  // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
+	24,  // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
+	23,  // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
+	19,  // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
+	20,  // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
+	2,   // 19: parley.v1.AgentMessage.piece:type_name -> parley.v1.Piece
+	61,  // 20: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
+	3,   // 21: parley.v1.Hello.holds:type_name -> parley.v1.Holding
+	5,   // 22: parley.v1.Hello.counters:type_name -> parley.v1.Counters
+	7,   // 23: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
+	7,   // 24: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
+	8,   // 25: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
+	62,  // 26: parley.v1.Heartbeat.failed:type_name -> parley.v1.Heartbeat.FailedEntry
+	6,   // 27: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
+	5,   // 28: parley.v1.Heartbeat.counters:type_name -> parley.v1.Counters
+	65,  // 29: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	9,   // 30: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
+	10,  // 31: parley.v1.Tally.step:type_name -> parley.v1.Step
+	66,  // 32: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	28,  // 33: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
+	66,  // 34: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	28,  // 35: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
+	66,  // 36: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	66,  // 37: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	16,  // 38: parley.v1.Probed.found:type_name -> parley.v1.Found
+	66,  // 39: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	17,  // 40: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
+	66,  // 41: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	66,  // 42: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	66,  // 43: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	17,  // 44: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
+	63,  // 45: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	66,  // 46: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	17,  // 47: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
+	66,  // 48: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	66,  // 49: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	26,  // 50: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
+	66,  // 51: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	66,  // 52: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	65,  // 53: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	28,  // 54: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
+	30,  // 55: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
+	66,  // 56: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	64,  // 57: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
+	66,  // 58: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	34,  // 59: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	35,  // 60: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	36,  // 61: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	39,  // 62: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	40,  // 63: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	50,  // 64: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	51,  // 65: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	53,  // 66: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	54,  // 67: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	55,  // 68: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	57,  // 69: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	56,  // 70: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	38,  // 71: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	41,  // 72: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	42,  // 73: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	43,  // 74: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	46,  // 75: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	47,  // 76: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	48,  // 77: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	58,  // 78: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	59,  // 79: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	44,  // 80: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	45,  // 81: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	2,   // 82: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	60,  // 83: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	37,  // 84: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	37,  // 85: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	28,  // 86: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	49,  // 87: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	17,  // 88: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	17,  // 89: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	17,  // 90: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	26,  // 91: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	52,  // 92: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	52,  // 93: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	28,  // 94: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	67,  // 95: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	55,  // 96: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	66,  // 97: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	66,  // 98: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
+	0,   // 99: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	33,  // 100: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	100, // [100:101] is the sub-list for method output_type
+	99,  // [99:100] is the sub-list for method input_type
+	99,  // [99:99] is the sub-list for extension type_name
+	99,  // [99:99] is the sub-list for extension extendee
+	0,   // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -6095,8 +6190,8 @@ func file_parley_v1_control_proto_init() {
 		(*AgentMessage_Piece)(nil),
 		(*AgentMessage_Stream)(nil),
 	}
-	file_parley_v1_control_proto_msgTypes[5].OneofWrappers = []any{}
-	file_parley_v1_control_proto_msgTypes[32].OneofWrappers = []any{
+	file_parley_v1_control_proto_msgTypes[6].OneofWrappers = []any{}
+	file_parley_v1_control_proto_msgTypes[33].OneofWrappers = []any{
 		(*CoordinatorMessage_Welcome)(nil),
 		(*CoordinatorMessage_Ack)(nil),
 		(*CoordinatorMessage_Scan)(nil),
@@ -6129,7 +6224,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   64,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
