@@ -49,6 +49,7 @@ if [ -n "$checks" ]; then
 	for experiment in als large lda passes scoring; do
 		MYPYPATH=experiments/sharding "$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
+	MYPYPATH=experiments/sharding:experiments/als "$venv/bin/mypy" experiments/speedup || failed=1
 	MYPYPATH=experiments/sharding:experiments/gam "$venv/bin/mypy" experiments/gbdt || failed=1
 	MYPYPATH=experiments/sharding:experiments/lda "$venv/bin/mypy" experiments/lsi/large.py || failed=1
 	"$venv/bin/pip" install --quiet --no-build-isolation --no-deps --force-reinstall .

@@ -1,0 +1,90 @@
+"""The jobs that are measured, and their data. Generated files are written once, and reused by later runs."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+import data
+from cluster import Failed, Job
+
+TERMS, TOPICS, TOPICS_OF_DOCUMENT = 200_003, 200, 4  # TERMS is prime
+DOCUMENTS_OF_FILE = 25_000
+
+
+def clicks(root: Path, rows: int) -> Path:
+    dataset = data.clicks(root, "parquet", rows, min(rows, data.PART_ROWS))
+    directory = root / f"clicks-{rows}"
+    if not directory.exists():
+        dataset.link(directory)
+    return directory
+
+
+def document_part(count: int, number: int) -> bytes:
+    """Documents of about 115 terms, one a line. A third of the terms are common, and the rest are of four topics.
+
+    The topics and the terms within each follow Zipf's law. A topic orders the terms by a permutation of its own.
+    """
+    factor, offset = np.random.default_rng(0).integers(1, TERMS, size=(2, TOPICS))
+    random = np.random.default_rng([1, number])
+
+    def zipf(values: int, exponent: float, size: int | tuple[int, int]) -> Any:
+        weights = np.arange(1, values + 1) ** -exponent
+        return random.choice(values, size, p=weights / weights.sum())
+
+    lengths = 20 + random.lognormal(4.3, 0.7, count).astype(int)
+    document = np.repeat(np.arange(count), lengths)
+    place = np.minimum(random.geometric(0.65, len(document)), TOPICS_OF_DOCUMENT) - 1
+    topic = zipf(TOPICS, 0.8, (count, TOPICS_OF_DOCUMENT))[document, place]
+    rank = zipf(TERMS, 1.1, len(document))
+    terms = np.where(random.random(len(document)) < 0.35, rank, (factor[topic] * rank + offset[topic]) % TERMS)
+    names = [f"w{term}" for term in range(TERMS)]
+    lines = (" ".join(names[t] for t in line.tolist()) + "\n" for line in np.split(terms, np.cumsum(lengths)[:-1]))
+    return "".join(lines).encode()
+
+
+def documents(root: Path, rows: int) -> Path:
+    directory, each = root / f"documents-{rows}", min(rows, DOCUMENTS_OF_FILE)
+    data.parts(directory, "txt", -(-rows // each), lambda number: document_part(each, number))
+    return directory
+
+
+def events(root: Path, rows: int) -> Path:
+    import logs  # only this workload needs its pandas and scipy
+
+    logs.WORK = root
+    return logs.generated(rows, users=max(100, rows // 40), items=max(1, rows // 20_000) * 100)
+
+
+def flights(root: Path, rows: int) -> Path:
+    raise Failed("the flights are not generated: give --data-path gam=DIRECTORY, with flights-train.csv.gz in it")
+
+
+@dataclass(frozen=True)
+class Workload:
+    generate: Callable[[Path, int], Path]
+    rows: int
+    data: dict[str, Any]  # the keys beside train
+    model: dict[str, Any]
+
+    def job(self, path: Path) -> Job:
+        if self.generate is flights and path.is_dir():
+            path /= "flights-train.csv.gz"
+        train = {"path": str(path)}
+        if self.generate is documents:  # else each file of a directory would be one document
+            train["format"] = "text"
+        return {"data": {"train": train} | self.data, "model": self.model}
+
+
+WORKLOADS = {
+    "logistic-4m": Workload(clicks, 4_000_000, {"label": "label"}, {"kind": "logistic"}),
+    "lsi": Workload(documents, 400_000, {}, {"kind": "lsi", "topics": 100}),
+    "lda": Workload(documents, 400_000, {}, {"kind": "lda", "topics": 100}),
+    "nmf": Workload(documents, 400_000, {}, {"kind": "nmf", "topics": 100}),
+    "als": Workload(events, 20_000_000, {"user": "user", "item": "item"}, {"kind": "als"}),
+    "gam": Workload(flights, 0, {"label": {"column": "delay", "above": 15}}, {"kind": "logistic", "gam": True}),
+    "logistic-625k": Workload(clicks, 625_000, {"label": "label"}, {"kind": "logistic"}),
+    "logistic-6m": Workload(clicks, 6_000_000, {"label": "label"}, {"kind": "logistic"}),
+}
