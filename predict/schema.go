@@ -11,7 +11,7 @@ import (
 	"parley/internal/parse/decimal"
 )
 
-// The fields of sparse rows, beside their feature ids.
+// The named fields that a sparse row may have, in addition to fields named by feature ids.
 const (
 	FeaturesField = "features" // a line of libsvm or vw
 	TextField     = "text"     // a document, for a model of bags of words with a vocabulary
@@ -21,22 +21,22 @@ const (
 type Schema struct {
 	// Inputs are the fields of a row. Those that are not optional come first.
 	Inputs []feature.Input
-	// Sparse says that rows are features already, as in libsvm and vw.
+	// Sparse says that rows consist of feature ids and values, as in libsvm and vw, instead of named columns.
 	Sparse bool
 	inputContract
 
-	transform *feature.Transform // nil where rows are taken as they are
+	transform *feature.Transform // nil if rows need no feature transform
 	events    *feature.Events    // nil unless rows ask for recommendations
-	index     map[string]int     // the places in Inputs by name
-	within    map[string][]int   // the inputs below a name: user.age is below user
+	index     map[string]int     // the index in Inputs of each name
+	within    map[string][]int   // the inputs nested in a field: user.age is nested in user
 	columns   int
 	offset    string         // the field of data.offset, which must not be missing
-	names     [][]byte       // of the columns, nil if they have none
+	names     [][]byte       // the names of the columns, or nil if they have none
 	words     map[string]int // the ids of the words of a bag of words
 	firstID   int            // the feature id of the first column
 	hashBits  int
 	vw        bool
-	pool      sync.Pool // of *Rows
+	pool      sync.Pool // holds released RowEncoders
 }
 
 func newSchema(stored *artifact.Model, j *job.Job) (*Schema, error) {
@@ -94,7 +94,7 @@ func (s *Schema) indexInputs() {
 	}
 }
 
-// Transform returns the feature transform, or nil if rows are taken as they are.
+// Transform returns the feature transform, or nil if rows need none.
 func (s *Schema) Transform() *feature.Transform { return s.transform }
 
 // DescribeInput describes the model's input, for messages.
@@ -110,7 +110,7 @@ func (s *Schema) DescribeInput() string {
 	return fmt.Sprintf("feature ids that start at %d", s.firstID)
 }
 
-// Input returns the input of a name, or nil.
+// Input returns the input with the given name, or nil.
 func (s *Schema) Input(name []byte) *feature.Input {
 	if i, ok := s.index[string(name)]; ok {
 		return &s.Inputs[i]
@@ -118,10 +118,10 @@ func (s *Schema) Input(name []byte) *feature.Input {
 	return nil
 }
 
-// Reads reports whether a field counts for the prediction.
+// Reads reports whether the model reads the field with the given name.
 func (s *Schema) Reads(name []byte) bool { return s.Sparse && isID(name) || s.Input(name) != nil }
 
-// ReadsWithin reports whether there are fields below a name, as user.age is below user.
+// ReadsWithin reports whether the model reads fields nested in the named one, as user.age is nested in user.
 func (s *Schema) ReadsWithin(name []byte) bool { return s.within[string(name)] != nil }
 
 // Document returns the name of the field for documents. It is empty if the model knows no terms.

@@ -12,18 +12,18 @@ import (
 
 // Report is report.json: the results, timings and warnings of a job.
 type Report struct {
-	Job             string             `json:"job"`    // its name
-	Parley          string             `json:"parley"` // version
+	Job             string             `json:"job"`    // the job's name
+	Parley          string             `json:"parley"` // the version of Parley
 	ModelSHA256     string             `json:"model_sha256"`
 	DataSHA256      string             `json:"data_sha256"`
-	TestSHA256      string             `json:"test_sha256,omitempty"` // of data.test, as DataSHA256 is of data.train
+	TestSHA256      string             `json:"test_sha256,omitempty"` // the hash of data.test
 	PlanSHA256      string             `json:"plan_sha256"`
-	Tables          plan.TableVersions `json:"tables,omitempty"` // the versions of tables that the data is
-	Reproducible    bool               `json:"reproducible"`     // true in bsp
+	Tables          plan.TableVersions `json:"tables,omitempty"` // the versions of the tables that were read
+	Reproducible    bool               `json:"reproducible"`     // true with synchronous rounds (bsp)
 	Consistency     string             `json:"consistency"`      // bsp, ssp or asp
 	Kernels         string             `json:"kernels"`          // avx2 or portable
-	Rows            int64              `json:"rows"`             // trained on in an epoch
-	Split           *plan.SplitSummary `json:"split,omitempty"`  // where data.split fell
+	Rows            int64              `json:"rows"`             // the number of training rows in an epoch
+	Split           *plan.SplitSummary `json:"split,omitempty"`  // how data.split divided the rows
 	Columns         int64              `json:"columns"`
 	Epochs          int                `json:"epochs"`
 	Trees           *int               `json:"trees,omitempty"` // the boosting iterations that a model of trees has
@@ -32,17 +32,17 @@ type Report struct {
 	Threshold       *float64           `json:"threshold,omitempty"`      // as in model.json
 	PositiveClass   string             `json:"positive_class,omitempty"` // of a binary classifier, as in the data
 	Metrics         Metrics            `json:"metrics"`
-	Evaluation      Evaluations        `json:"evaluation,omitzero"` // of models of classes
+	Evaluation      Evaluations        `json:"evaluation,omitzero"` // only for classifiers
 	Topics          []Topic            `json:"topics,omitempty"`    // of a topic model, in its order
 	Seconds         Timings            `json:"seconds"`
 	RowsPerSecond   float64            `json:"rows_per_second"` // rows · epochs / seconds.train
 	Utilization     *Utilization       `json:"utilization,omitempty"`
 	Bytes           Traffic            `json:"bytes"`
-	Nodes           int                `json:"nodes"`           // that took part
-	Restarts        int                `json:"restarts"`        // of workers, placed anew after a failure
-	RoundsRepeated  uint64             `json:"rounds_repeated"` // since the ranges went back to a checkpoint, or to the start
+	Nodes           int                `json:"nodes"`           // the number of nodes that took part
+	Restarts        int                `json:"restarts"`        // how often workers were reassigned after a failure
+	RoundsRepeated  uint64             `json:"rounds_repeated"` // rounds that ran again after a rollback
 	QuarantinedRows int64              `json:"quarantined_rows"`
-	FilteredRows    map[plan.Set]int64 `json:"filtered_rows,omitempty"` // that where has excluded
+	FilteredRows    map[plan.Set]int64 `json:"filtered_rows,omitempty"` // the rows that the where condition has excluded
 	UnknownFeatures int64              `json:"unknown_features"`        // values of the test data in columns that training never saw
 	// Stream is set for a stream job. Rows counts all rows that the model has learned from then, and Metrics.Train
 	// are their progressive metrics.
@@ -53,14 +53,15 @@ type Report struct {
 	Warnings []param.Warning `json:"warnings"`
 }
 
-// Topic is a topic of a model. It has a Triplet if the model is lsi, and else a Share.
+// Topic describes one topic of a topic model. It has a Triplet if the model is lsi, and otherwise a Share.
 type Topic struct {
 	*Triplet
 	Share *float64 `json:"share,omitempty"` // of the training data
 	Terms []Term   `json:"terms,omitempty"` // those with the weights farthest from 0
 }
 
-// Triplet is a singular value σ, and ‖Aᵀu - σv‖/σ₁ of it and its vectors.
+// Triplet describes a singular triplet (σ, u, v) of lsi by its singular value σ and its relative residual ‖Aᵀu -
+// σv‖/σ₁.
 type Triplet struct {
 	SingularValue float64 `json:"singular_value"`
 	Residual      float64 `json:"residual"`

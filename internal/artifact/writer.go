@@ -45,7 +45,8 @@ func NewWriter(dst io.Writer, tensors []Tensor) (*Writer, error) {
 	return w, w.write(header(tensors))
 }
 
-// SkipHash saves the time of hashing a further file of a model, which Save hashes anyway. Close returns no hash then.
+// SkipHash turns hashing off, so that Close returns no hash. It is for a model's auxiliary files, which Save hashes
+// anyway.
 func (w *Writer) SkipHash() { w.sum = nil }
 
 // header returns the length and the JSON header, padded with spaces so that the
@@ -69,7 +70,7 @@ func (w *Writer) Float32(values []float32) error {
 	return w.append32(buffer.View[uint32](values), Float32)
 }
 
-// Uint32 is Float32 for tensors of type U32.
+// Uint32 appends values to the tensor that is being written, which must be of type U32.
 func (w *Writer) Uint32(values []uint32) error {
 	return w.append32(values, Uint32)
 }
@@ -87,7 +88,7 @@ func (w *Writer) append32(values []uint32, kind DType) error {
 	return w.err
 }
 
-// Float64 is Float32 for tensors of type F64.
+// Float64 appends values to the tensor that is being written, which must be of type F64.
 func (w *Writer) Float64(values []float64) error {
 	for len(values) > 0 && w.err == nil {
 		n := w.reserve(len(values), Float64)

@@ -13,7 +13,7 @@ import (
 
 var isWhole = regexp.MustCompile(`^[0-9]+$`)
 
-// explainHeader returns why a line of the header is no number.
+// explainHeader returns why a line of the header is not a valid number.
 func explainHeader(line []byte, what string) string {
 	if isBinary(line) {
 		return binary
@@ -24,8 +24,7 @@ func explainHeader(line []byte, what string) string {
 	return "" // not reached: parse takes such a line
 }
 
-// explain returns why a line is no count. It runs once at most, so it is
-// written for its messages.
+// explain returns why a line is not a valid word count. It runs at most once, so it favours clear messages over speed.
 func (c *converter) explain(line []byte) string {
 	if isBinary(line) {
 		return binary
@@ -57,7 +56,7 @@ func (c *converter) explain(line []byte) string {
 	return fmt.Sprintf("exceeds the %d counts that the header declares", c.counts)
 }
 
-// explainWhole returns why a token is not an integer that parse takes.
+// explainWhole returns why a token is not an integer that the function parse accepts.
 func explainWhole(what, token string) string {
 	switch {
 	case !isWhole.MatchString(token):
@@ -68,7 +67,7 @@ func explainWhole(what, token string) string {
 	return ""
 }
 
-// explainLabel returns why a token is no label.
+// explainLabel returns why a token is not a valid label.
 func explainLabel(token string) string {
 	switch {
 	case isBinary([]byte(token)):
@@ -81,7 +80,7 @@ func explainLabel(token string) string {
 
 const binary = "is binary data, not a UCI bag of words: give a docword.txt, and if it is compressed, keep the suffix of its name"
 
-// isBinary reports that a line has bytes which text has not.
+// isBinary reports whether a line has bytes that do not occur in text.
 func isBinary(line []byte) bool {
 	isControl := func(c byte) bool { return c < ' ' && c != '\t' || c == 0x7F }
 	return slices.ContainsFunc(line, isControl) || !utf8.Valid(line)

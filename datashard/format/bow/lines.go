@@ -10,14 +10,14 @@ import (
 	"parley/internal/param"
 )
 
-// maxLine is the most bytes of a line, its end included.
+// maxLine is the maximum length of a line in bytes, including its newline.
 const maxLine = 1 << 20
 
 // lineReader reads a file by lines.
 type lineReader struct {
 	r      *bufio.Reader
 	name   string
-	number int64 // of the line read last, from 1
+	number int64 // the number of the last line read, from 1
 }
 
 func newLineReader(r io.Reader, name string) *lineReader {
@@ -60,8 +60,8 @@ func (l *lineReader) nextFull() ([]byte, error) {
 	}
 }
 
-// nextEntry returns the next line, without blanks around it. Blank lines may be
-// at the end of the file alone: elsewhere one would shift what follows.
+// nextEntry returns the next line, without blanks around it. Blank lines are allowed only at the end of the file, since
+// elsewhere they would shift the entries that follow.
 func (l *lineReader) nextEntry(what string) ([]byte, error) {
 	before := l.number
 	line, err := l.nextFull()
@@ -72,13 +72,13 @@ func (l *lineReader) nextEntry(what string) ([]byte, error) {
 	return line, err
 }
 
-// errorf returns an error in the line read last.
+// errorf returns an error that names the file and the last line read.
 func (l *lineReader) errorf(format string, args ...any) error {
 	return param.Errorf(param.Invalid, "%s:%d: %s", l.name, max(l.number, 1), fmt.Sprintf(format, args...))
 }
 
-// parse reads a line of as many integers as n takes, with blanks between.
-// It takes no more than 18 digits, so that nothing wraps around.
+// parse reads len(n) integers, separated by blanks, from a line into n, and reports whether the line is valid. An
+// integer may have at most 18 digits, so that it cannot overflow.
 func parse(line []byte, n []uint64) bool {
 	i := 0
 	for field := range n {

@@ -9,8 +9,7 @@ import (
 	"parley/internal/rows/table"
 )
 
-// accept counts the row whose cells have been filled in, if its bytes are those
-// of text.
+// accept completes the row whose cells have been filled in, or marks it as bad if it is binary or wrongly encoded.
 func (p *Parser) accept(dst *table.Batch, text, record []byte) {
 	if p.text.suspect {
 		code, reason := p.wrongBytes(record)
@@ -25,7 +24,8 @@ func (p *Parser) accept(dst *table.Batch, text, record []byte) {
 	dst.Rows++
 }
 
-// reject adds a bad row. That it is binary explains more than what has been found.
+// reject adds a bad row with an error code and a reason. If the record is binary data, it reports that instead, as the
+// more likely cause.
 func (p *Parser) reject(dst *table.Batch, record []byte, code, reason string) {
 	if binary, why := p.wrongBytes(record); binary != "" {
 		code, reason = binary, why
@@ -45,8 +45,8 @@ func (p *Parser) wrongBytes(record []byte) (code, reason string) {
 	return "", ""
 }
 
-// wrongCell returns what is wrong with the encoding of the row after the last
-// one, or "". Cells in Windows-1252 are put after the text, in UTF-8.
+// wrongCell returns what is wrong with the encoding of the row that is being added, or "". It converts cells in
+// Windows-1252 to UTF-8, and stores them after the end of the text.
 func (p *Parser) wrongCell(dst *table.Batch, text []byte) (code, reason string) {
 	if p.text.cleaned {
 		text = p.clean

@@ -12,8 +12,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// explain returns why a line, without its newline, is not a row: a code and a
-// reason. It runs for bad rows alone, so it is written for its messages.
+// explain returns an error code and a reason for a malformed line, given without its newline. It runs only for bad
+// rows, so it favours clear messages over speed.
 func (p *Parser) explain(line []byte) (code, reason string) {
 	line = bytes.TrimSuffix(line, []byte{'\r'})
 	text, _, _ := bytes.Cut(line, []byte{'#'})
@@ -78,7 +78,7 @@ func (p *Parser) explainFeature(token string, seen map[int64]bool) (int64, strin
 
 var isDigits = regexp.MustCompile(`^[0-9]+$`)
 
-// binary reports that a line has bytes which text has not.
+// binary reports whether a line has bytes that do not occur in text.
 func binary(line []byte) bool {
 	isControl := func(c byte) bool { return c < ' ' && c != '\t' && c != '\r' || c == 0x7F }
 	return slices.ContainsFunc(line, isControl) || !utf8.Valid(line)

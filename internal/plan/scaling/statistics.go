@@ -25,23 +25,24 @@ type Statistics struct {
 	// with that constant rate, and Deviance half its mean deviance. Events counts the rows with a positive label.
 	Rate, Dispersion, Deviance float64
 	Events                     int64
-	// For gamma and tweedie they are of that family, and Curvature is the mean Fisher information of a margin.
+	// Curvature is the mean Fisher information of a margin, for gamma and tweedie. Dispersion and Deviance then refer
+	// to that family instead of Poisson.
 	Curvature float64 `json:",omitempty"`
 	// For quantile regression, LabelQuantile is the null model, Spread the median distance of the other labels
 	// from it, and Deviance its loss in units of Spread.
 	LabelQuantile float64    `json:",omitempty"`
 	Spread        float64    `json:",omitempty"`
 	Offset        *RowOffset `json:",omitempty"`
-	// Roles are those of param.NewtonSettings.
+	// Roles has the param.ColumnRole of each column, for jobs with model.inference.
 	Roles string `json:",omitempty"`
-	// Classes is the weight of each distinct label, in rows, where the labels are listed.
+	// Classes has the total weight of each distinct label, in units of rows. It is nil if Sample.Labels is.
 	Classes []float64 `json:",omitempty"`
 
-	// Used counts the columns that the sample has. Nonzeros is the mean number of values of a
-	// row, and Squares the mean of its square.
+	// Used counts the columns that occur in the sample. Nonzeros is the mean number of nonzeros in a row, and Squares
+	// is the mean of that number's square.
 	Used              int64
 	Nonzeros, Squares float64
-	// Columns are those that need a center or another scale than Rest, ascending.
+	// Columns lists the columns that need a center, or a scale other than Rest, in ascending order.
 	Columns []Column `json:",omitempty"`
 	Rest    float64
 	// Documents says that the rows look like normalized documents, and are scaled as a whole.
@@ -49,18 +50,18 @@ type Statistics struct {
 	// Imprecise are the columns whose spread is near the resolution of float32.
 	Imprecise  []uint32     `json:",omitempty"`
 	Categories []ColumnSpan `json:",omitempty"`
-	// WeakTrends is the result of the function of that name.
+	// WeakTrends are the columns of time trends that hardly correlate with the label.
 	WeakTrends []uint32 `json:",omitempty"`
-	// Frequent is the result of Sample.Frequent.
+	// Frequent are the columns that occur in the most rows, the most frequent first.
 	Frequent []uint32 `json:",omitempty"`
-	// Precision is the result of choice.Pilot.
+	// Precision is the L2 penalty that a pilot run on the sample has chosen: see choice.Pilot.
 	Precision float64 `json:",omitempty"`
-	// Optimum bounds the share of the null model's loss that a converged linear model leaves; 0 if it
-	// is not known. Package selfcheck sets it.
+	// Optimum is an upper bound on the loss of a converged linear model, as a share of the null model's loss. It is 0
+	// if unknown. Package selfcheck sets it.
 	Optimum float64 `json:",omitempty"`
 }
 
-// Sample is some rows of a dataset, and what is known of their columns.
+// Sample holds some rows of a dataset, and what is known about their columns.
 type Sample struct {
 	// Rows has no rows that are held out or bad. Rows of weight 0 have no values.
 	Rows    *batch.CSR
@@ -74,7 +75,8 @@ type Sample struct {
 	// Power and Quantile are the variance power and the quantile of the job's model, or 0.
 	Power, Quantile float64
 	Offset          *RowOffset // see RemoveOffset
-	// Expanded says that the rows are single rows of counted data. Their weight is how many of these a training row stands for.
+	// Expanded says that each training row of counts has been expanded into single observations. The weight of a
+	// sampled row is then the number of observations that a training row stands for.
 	Expanded bool
 
 	index        *batch.ColumnIndex
@@ -86,7 +88,7 @@ type Sample struct {
 func (s *Sample) Used() []uint32 {
 	if s.index == nil {
 		s.index = batch.NewColumnIndex(s.Columns)
-		for some := range slices.Chunk(s.Rows.Columns, 1<<20) { // a list has several copies of what it sorts at a time
+		for some := range slices.Chunk(s.Rows.Columns, 1<<20) { // in chunks, since sorting takes several copies of its input
 			s.index.Mark(some)
 		}
 		s.used = s.index.Number()
@@ -212,8 +214,8 @@ func (s *Statistics) measureLabels(rows *batch.CSR, labels []float32) {
 	}
 }
 
-// Shares returns the positive share of each class. For unweighted rows it prefers labels, the row counts of the classes
-// in the whole dataset.
+// Shares returns the share of the rows in each class, which is never 0. If rows are unweighted it prefers labels, the
+// row counts of the classes in the whole dataset, to the sample's counts.
 func (s *Statistics) Shares(labels []int64) []float64 {
 	counted := !s.Weighted && len(labels) == len(s.Classes) && len(labels) > 0 && labels[0] > 0
 	shares, total := make([]float64, len(s.Classes)), 0.0
