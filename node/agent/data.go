@@ -126,10 +126,16 @@ func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found *
 			}
 			return datashard.Start(w.ctx, s, options)
 		}
-		s := stage.DatasetSource(source, data)
-		s.Spec = datastats.SpecFor(j)
-		return datashard.Start(w.ctx, s, options)
+		return datashard.Start(w.ctx, trainingSource(j, source), options)
 	})
+}
+
+// trainingSource describes a dataset of a training job, and how the job's model kind and method read it.
+func trainingSource(j *job.Job, source job.Source) datashard.Source {
+	s := stage.DatasetSource(source, &j.Data)
+	s.Spec = datastats.SpecFor(j)
+	s.ReadOnce, s.ShortRuns = j.Method().ReadsOnce, j.Model.About().ShortRuns
+	return s
 }
 
 // resolveTable returns what a store or a catalog has for a dataset, nil for other data.

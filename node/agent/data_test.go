@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"parley/internal/job"
 	"parley/internal/plan"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -21,6 +22,19 @@ func TestGroupUnits(t *testing.T) {
 		}
 		if !slices.Equal(sizes, c.want) {
 			t.Errorf("%+v: groups of %v units", c, sizes)
+		}
+	}
+}
+
+// TestTrainingSource: trees get a sample that covers sorted data, and rows that are read once are not cached.
+func TestTrainingSource(t *testing.T) {
+	for model, want := range map[string]bool{"gbdt": true, "logistic": false} {
+		j, err := job.Parse("job.yaml", []byte("{data: {train: x.csv, label: y}, model: "+model+", output: o}"), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s := trainingSource(j, j.Data.Train); s.ShortRuns != want || s.ReadOnce != want {
+			t.Errorf("%s: short runs %v, read once %v", model, s.ShortRuns, s.ReadOnce)
 		}
 	}
 }
