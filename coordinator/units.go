@@ -74,7 +74,7 @@ func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.No
 	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b param.NodeID) int { return compareForRuns(a, capacityOf(a), b, capacityOf(b)) })
 	ends, sum := make([]float64, len(nodes)), 0.0 // the capacity of each node and of those before it
 	for i, node := range nodes {
-		sum += capacityOf(node).cores * capacityOf(node).speed
+		sum += float64(capacityOf(node).cores * capacityOf(node).speed)
 		ends[i] = sum
 	}
 	total, before := map[plan.Set]int64{}, map[plan.Set]int64{}
