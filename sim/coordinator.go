@@ -241,7 +241,7 @@ func (w *World) countEvent(e coordinator.Event) {
 		w.copied = horizon
 	case strings.Contains(e.Message, "each range has a replica"):
 		w.copied = min(w.copied, w.Now()+100*time.Millisecond)
-		if w.config.KillCopied { // by then it is persisted
+		if w.config.KillCopied { // after 100 ms the coordinator has stored that the replicas exist
 			w.After(100*time.Millisecond+w.UpTo(3*time.Second), w.killReplicated)
 		}
 	}

@@ -121,7 +121,8 @@ func (d *directory) partOf(file section, from fileMark) (p filePart, err error) 
 	return p, err
 }
 
-// load reads the part into memory, and checks that its file still has the mark at its end.
+// load reads the part into memory. It then checks that the file still has the bytes that were recorded for the part's
+// end, since a file that was rotated meanwhile would have given other rows.
 func (p *filePart) load(file datashard.Object, end fileMark) error {
 	text, err := bytesAt(p, 0, p.Size())
 	if err != nil {

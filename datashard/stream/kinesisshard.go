@@ -26,7 +26,7 @@ const (
 type shardMark struct {
 	count int64  // of the records before it
 	last  string // the sequence number of the last of them
-	first string // the sequence number with which the range that ends here begins; without last, the next one
+	first string // the first sequence number of the range that ends here; if last is empty, that of the next record
 	since int64  // without last: records that arrived before this time are not read
 	seen  int64  // all records that arrived before this time were read; 0 if unknown
 	ended bool   // the shard is closed, and was read to its end

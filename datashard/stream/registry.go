@@ -53,8 +53,9 @@ func (u unusableSchema) Error() string { return string(u) }
 
 const errNoSchema = unusableSchema("is not found, or refers to one that is not: name the registry that the producer uses")
 
-// writerSchema is the schema of some messages of a segment, or the reason why they have none. That is not kept beyond
-// the segment, because the schema may still be registered, and all trainers must agree.
+// writerSchema is the schema of some messages of a segment, or the reason why they have none. A missing schema is
+// looked up again for each segment: it may be registered later, and whether a message is a bad row must not depend on
+// what a trainer has read before.
 type writerSchema struct {
 	*avro.Schema
 	name, reason string

@@ -167,9 +167,9 @@ func (t *Table) keepAll(families []columnFamily) bool {
 // tells its time.
 var skew = time.Second
 
-// chooseSnapshotTime takes a time that lies behind all cells of now, and waits until no server will write
-// cells of before it. There is no such time if the table has cells of the future: clients may give
-// any timestamp, such as one in microseconds.
+// chooseSnapshotTime picks a time that is later than the timestamps of all existing cells, and waits until every
+// server's clock has passed it, so that later writes are not read. It picks none if some timestamps lie in the future:
+// clients may give any timestamp, such as one in microseconds.
 func (t *Table) chooseSnapshotTime(ctx context.Context) error {
 	future := false
 	if err := t.scan(ctx, scannerSpec{StartTime: time.Now().Add(skew).UnixMilli()}, func(p rowFragment) error {

@@ -103,7 +103,8 @@ func (p *Profile) AddNumber(text []byte, x float64, n int64) {
 	}
 }
 
-// AddNumbers is AddNumber for values without a text. If they are typed, they have the notation of table.AppendNumber.
+// AddNumbers counts numbers whose text is not at hand. typed says that the file stores numbers rather than text, as
+// Parquet does. Their decimals are then counted as table.AppendNumber would write them.
 func (p *Profile) AddNumbers(values []stats.ValueCount, typed bool) {
 	for _, v := range values {
 		if p.Tails.Between(v.Value) {
