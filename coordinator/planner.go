@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 
@@ -54,6 +55,7 @@ type planner struct {
 	workers    *workerSet
 	chosen     []choice.Decision // the settings that the job has left open
 	openRanges bool              // run.ranges is one of them
+	ownRanges  int               // run.ranges before divideKeys has changed it; 0 if it has not
 }
 
 // shape derives the loss and the model's dimensions from the data, and returns a provisional plan. like is nil, or a
@@ -115,7 +117,7 @@ func (x *planner) divideKeys(ranges int) {
 		return
 	}
 	j := *x.job
-	j.Run.Ranges = ranges
+	x.ownRanges, j.Run.Ranges = cmp.Or(x.ownRanges, j.Run.Ranges), ranges
 	x.job, x.data.plan = &j, x.data.plan.For(&j)
 }
 

@@ -356,6 +356,12 @@ func TestRangesFollowTheServers(t *testing.T) {
 	if len(resumed.Plan().Ranges) != 7 || resumed.ranges.version() != 4 {
 		t.Errorf("the resumed job has %d ranges at version %d", len(resumed.Plan().Ranges), resumed.ranges.version())
 	}
+	alone, _ := begin(1, nil).SavedPlan()
+	for _, f := range []*fixture{f, resumed} {
+		if saved, _ := f.SavedPlan(); string(saved.Job.Canonical()) != string(alone.Job.Canonical()) {
+			t.Errorf("the saved job depends on the cluster:\n%s\n%s", saved.Job.Canonical(), alone.Job.Canonical())
+		}
+	}
 	if n := len(begin(7, nil, "run.ranges=4").Plan().Ranges); n != 4 {
 		t.Errorf("run.ranges 4 gives %d ranges", n)
 	}

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"slices"
 
+	"parley/internal/job"
 	"parley/internal/numeric/metric"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
@@ -76,15 +77,27 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 	t, ok := m.flow.(*trainingWorkflow)
 	if !ok || t.trials.open == nil || m.job.Model.Kind == t.trials.open.Job.Model.Kind {
 		p := *m.data.plan
-		p.Job = m.job // with the penalty that was found
+		p.Job = m.withOwnRanges(m.job) // with the penalty that was found
 		return &p, false
 	}
-	p = m.data.plan.For(t.trials.searcher.SavedAs(t.trials.open, m.job))
+	p = m.data.plan.For(m.withOwnRanges(t.trials.searcher.SavedAs(t.trials.open, m.job)))
 	if trained := m.data.plan.Scaling; trained != nil {
 		s := *trained
 		s.Shape, p.Scaling = p.Scaling.Shape, &s
 	}
 	return p, true
+}
+
+// withOwnRanges returns a job with the run.ranges that it had before they followed the cluster. The saved job, and so
+// its hash, must not depend on the number of servers.
+func (m *Machine) withOwnRanges(j *job.Job) *job.Job {
+	t, ok := m.flow.(*trainingWorkflow)
+	if !ok || t.planner.ownRanges == 0 {
+		return j
+	}
+	own := *j
+	own.Run.Ranges = t.planner.ownRanges
+	return &own
 }
 
 // scoreTrial ends a trial whose validation rows have been evaluated.

@@ -158,6 +158,7 @@ type keyUnion struct {
 	both   []uint32
 	places [2][]uint32 // as unionKeys returns them
 	spare  []float32   // memory for the sum, or nil while that is in use
+	used   bool        // in the current round
 }
 
 // add returns the sum of two contributions that have the given number of float32s for each of their keys, followed by

@@ -22,6 +22,7 @@ type roundCollector struct {
 	parameters  roundParameters
 	tally       LossTally
 	undo        bool // the parameters have the previous version
+	usesUnions  bool // some of the unions were needed in this round
 	replicating bool // lastSum is to be kept
 	lastSum     Push // of a full-batch method: the last contribution of all workers
 }
@@ -102,6 +103,7 @@ func (g *roundCollector) unionOf(left, right *Push) *keyUnion {
 	if g.unions[team] == nil {
 		g.unions[team] = new(keyUnion)
 	}
+	g.unions[team].used, g.usesUnions = true, true
 	return g.unions[team]
 }
 
@@ -129,6 +131,15 @@ func (g *roundCollector) missing() []param.Worker {
 func (g *roundCollector) reset() {
 	clear(g.contributed)
 	g.next, g.tally = 0, LossTally{}
+	if g.usesUnions { // teams change when workers move, so the unions that this pass has not needed are out of date
+		for team, u := range g.unions {
+			if !u.used {
+				delete(g.unions, team)
+			}
+			u.used = false
+		}
+		g.usesUnions = false
+	}
 }
 
 // Push takes a contribution. A second contribution of the same worker and round

@@ -118,3 +118,19 @@ func TestTeamTerms(t *testing.T) {
 		t.Errorf("a sum to a rule: %v", err)
 	}
 }
+
+// A range keeps the unions of its last pass through rounds without any, and forgets those of earlier teams.
+func TestUnionsOfEarlierTeamsAreDropped(t *testing.T) {
+	g := &roundCollector{unions: map[param.WorkerTeam]*keyUnion{}}
+	for _, c := range []struct {
+		pairs []param.Worker
+		kept  int
+	}{{[]param.Worker{0, 2, 4}, 3}, {nil, 3}, {[]param.Worker{2}, 1}} {
+		for _, w := range c.pairs {
+			g.unionOf(&Push{Worker: w}, &Push{Worker: w + 1})
+		}
+		if g.reset(); len(g.unions) != c.kept {
+			t.Errorf("after the pairs %v: %d unions, want %d", c.pairs, len(g.unions), c.kept)
+		}
+	}
+}

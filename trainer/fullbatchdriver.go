@@ -328,8 +328,10 @@ func (t *fullBatchDriver) computeMembers(present []*GroupMember) bool {
 		t.group.add(present[i], x, joinUnlocked)
 	}
 	var taken atomic.Int64 // members are taken in order, so that few sums wait for their siblings
-	parallel.Do(t.concurrency(len(present)), math.MaxInt32, func(int) {
-		for i := int(taken.Add(1)) - 1; i < len(present) && !failed.Load() && (i == 0 || !t.releasing.Load()); i = int(taken.Add(1)) - 1 {
+	concurrency := t.concurrency(len(present))
+	end := len(limitLoneMembers(present, max(concurrency, leastLoneMembers)))
+	parallel.Do(concurrency, math.MaxInt32, func(int) {
+		for i := int(taken.Add(1)) - 1; i < end && !failed.Load() && (i == 0 || !t.releasing.Load()); i = int(taken.Add(1)) - 1 {
 			contribute(i)
 		}
 	})
@@ -339,4 +341,20 @@ func (t *fullBatchDriver) computeMembers(present []*GroupMember) bool {
 		}
 	}
 	return !failed.Load()
+}
+
+// leastLoneMembers is how many sums of single members even a host with one core computes for each pull.
+const leastLoneMembers = 8
+
+// limitLoneMembers returns the first members, of which at most limit push alone. Their sums are not added to others, so
+// all are in memory until the push. The remaining members are computed after that.
+func limitLoneMembers(present []*GroupMember, limit int) []*GroupMember {
+	for i, m := range present {
+		if m.alone {
+			if limit--; limit < 0 {
+				return present[:i]
+			}
+		}
+	}
+	return present
 }

@@ -124,3 +124,12 @@ func TestCrewOfLaterTerms(t *testing.T) {
 		t.Error("a member leaves whose contribution nobody has acknowledged")
 	}
 }
+
+func TestLimitLoneMembers(t *testing.T) {
+	present := []*GroupMember{{}, {alone: true}, {}, {alone: true}, {}, {alone: true}}
+	for limit, want := range map[int]int{1: 3, 2: 5, 3: 6} {
+		if got := len(limitLoneMembers(present, limit)); got != want {
+			t.Errorf("with %d lone members: %d members, want %d", limit, got, want)
+		}
+	}
+}

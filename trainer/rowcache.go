@@ -74,7 +74,7 @@ func (a *hostRowCache) read(of Assignment) error {
 	p, w := a.host.config.Plan, of.Worker()
 	o := &workerRowCache{shards: p.Pass(w)}
 	if skipsUnusedColumns(p) {
-		o.places = batch.NewColumnIndex(p.Train.Columns)
+		o.places = batch.NewColumnIndexAmong(p.Train.Columns, p.Job.Run.Workers)
 	}
 	buffers := a.buffers.Get().(*shardBuffers)
 	defer a.buffers.Put(buffers)
@@ -144,7 +144,7 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 	a.places, a.columns = nil, nil
 	pulled := int(p.Train.Columns) + 1
 	if !slices.ContainsFunc(workers, func(o *workerRowCache) bool { return o.places == nil }) {
-		places := batch.NewColumnIndex(p.Train.Columns)
+		places := batch.NewColumnIndexAmong(p.Train.Columns, p.Job.Run.Workers)
 		for _, o := range workers {
 			places.Join(o.places)
 		}

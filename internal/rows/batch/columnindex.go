@@ -20,12 +20,15 @@ type ColumnIndex struct {
 	shift   int      // that leaves these bits
 }
 
-// maxBitmapColumns bounds a bitmap to 16 MB.
-const maxBitmapColumns = 1 << 26
+// A bitmap takes a byte for 4 columns. These limits bound one to 16 MB, and several that are kept together to 256 MB.
+const maxBitmapColumns, maxTotalBitmapColumns = 1 << 26, 1 << 30
 
 // NewColumnIndex returns the empty set, of columns below n.
-func NewColumnIndex(n int64) *ColumnIndex {
-	if n > maxBitmapColumns {
+func NewColumnIndex(n int64) *ColumnIndex { return NewColumnIndexAmong(n, 1) }
+
+// NewColumnIndexAmong is NewColumnIndex for a caller that keeps so many sets at a time.
+func NewColumnIndexAmong(n int64, sets int) *ColumnIndex {
+	if n > maxBitmapColumns || n*int64(sets) > maxTotalBitmapColumns {
 		return &ColumnIndex{limit: n}
 	}
 	return &ColumnIndex{words: make(bitmap, (n+63)/64)}
@@ -73,7 +76,7 @@ func union[T uint32 | uint64](a []uint32, b []T) []uint32 {
 	return append(both, a...)
 }
 
-// Join adds the columns of another set with the same limit.
+// Join adds the columns of another set that was created with the same arguments.
 func (p *ColumnIndex) Join(other *ColumnIndex) {
 	if p.words == nil {
 		other.sortPending()

@@ -34,3 +34,10 @@ func TestColumnIndexOfManyColumns(t *testing.T) {
 		}
 	}
 }
+
+// Many sets of hashed columns take memory for the columns that they have, and not for all possible ones.
+func TestManyColumnIndexesAreLists(t *testing.T) {
+	if NewColumnIndexAmong(maxBitmapColumns, 64).words != nil || NewColumnIndexAmong(1<<20, 256).words == nil {
+		t.Error("the form does not follow the total size of the bitmaps")
+	}
+}

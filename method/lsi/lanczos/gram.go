@@ -56,7 +56,9 @@ func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMul
 		g.add(&all, rows)
 	}
 	g.rows = linalg.NewRows(all.Offsets, all.Columns, all.Values)
-	g.columns = linalg.NewRows(all.Transposed(int(p.Train.Columns)))
+	if g.rows.Len() > 0 { // an empty transpose would still take 4 bytes for each column
+		g.columns = linalg.NewRows(all.Transposed(int(p.Train.Columns)))
+	}
 	return g, nil
 }
 
@@ -169,7 +171,7 @@ func (g *gramMultiplier) gather(parts [][]float32, from, width, n int, sum []flo
 			} else {
 				sums, _ = memory.rows(n, lo, hi)
 			}
-			if last := min(hi, g.columns.Len()); lo < last {
+			if last := min(hi, int(g.plan.Train.Columns)); lo < last {
 				if g.rows.Len() > 0 {
 					g.columns.AddProduct(sums[:(last-lo)*n], lo, last, g.found, n)
 				}
