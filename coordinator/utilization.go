@@ -122,11 +122,24 @@ func loadOf(all []processUse, phase int, seconds float64) artifact.Load {
 	return artifact.Load{Seconds: rounded(seconds), BusyCores: rounded(l.BusyCores), Cores: rounded(l.Cores), BusyNodes: rounded(l.BusyNodes), Nodes: rounded(l.Nodes)}
 }
 
-func rounded(x float64) float64 { return math.Round(x*1000) / 1000 }
+// rounded returns x with three decimals, or 0 if it is not finite. JSON has no such numbers, and a measurement must never
+// keep a job from writing its report.
+func rounded(x float64) float64 {
+	if math.IsNaN(x) || math.IsInf(x, 0) {
+		return 0
+	}
+	return math.Round(x*1000) / 1000
+}
 
 // utilization returns how busy the nodes have been under this coordinator, or nil if none has been measured.
 func (m *Machine) utilization(workers []WorkerTiming) *artifact.Utilization {
-	clock := m.phaseClock(m.now)
+	now := m.now // the time of the last step, which may precede the last reading
+	for _, p := range m.processes {
+		if p.Counters.At.After(now) {
+			now = p.Counters.At
+		}
+	}
+	clock := m.phaseClock(now)
 	all := m.measuredProcesses(clock)
 	if len(all) == 0 {
 		return nil

@@ -148,3 +148,16 @@ func TestUtilizationAfterRestart(t *testing.T) {
 		t.Errorf("%+v", u)
 	}
 }
+
+// TestReadingAfterLastStep: a heartbeat does not advance the machine's time, so a reading can be the only thing that has
+// happened since the first phase began. The means must not be divided by a time of 0.
+func TestReadingAfterLastStep(t *testing.T) {
+	s := newLoadScript(t, 1)
+	s.enter(Scanning)
+	c := &s.nodes[0].Counters
+	c.At, c.CPU = s.now.Add(time.Second), c.CPU+time.Second
+	s.Measure(s.nodes[0])
+	if got, want := s.utilization(nil).Load, (artifact.Load{Seconds: 1, BusyCores: 1, Cores: 2, BusyNodes: 0.5, Nodes: 1}); got != want {
+		t.Errorf("%+v, want %+v", got, want)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -91,10 +92,7 @@ func TestUseOfDamage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := *good
-			m.Shards = nil
-			for _, s := range good.Shards {
-				m.Shards = append(m.Shards, s)
-			}
+			m.Shards = slices.Clone(good.Shards)
 			damage(&m)
 			if err := use(d, &m); param.KindOf(err) != param.Invalid {
 				t.Errorf("%v", err)

@@ -98,7 +98,7 @@ func warning(code, format string, args ...any) *param.Warning {
 func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	j, n := r.Plan.Job, len(r.Losses)
 	advice := "raise run.epochs"
-	if !j.Additive() { // in other jobs, run.epochs alone would select adagrad
+	if j.EpochsSelectOptimizer() {
 		advice += ", with optimizer.kind set to " + j.Optimizer.Kind
 	}
 	switch {
