@@ -73,10 +73,15 @@ func (p *Placement) serverPool() []param.NodeID {
 	return limitNodes(p.bounds.Servers, nodes, count(p.ranges.servers), p.otherRanges)
 }
 
-// servers returns the number of servers that the job may use, before their access to checkpoints is known.
-func (p *Placement) servers() int {
-	n := len(p.members.filter(func(x *member) bool { return x.Server && !x.draining }))
-	return min(n, cmp.Or(p.bounds.Servers, n))
+// servers returns the number of servers that the job may use, before their access to checkpoints is known, and about how
+// many cores they have in all.
+func (p *Placement) servers() (n, cores int) {
+	all, sum := p.members.filter(func(x *member) bool { return x.Server && !x.draining }), 0.0
+	n = min(len(all), cmp.Or(p.bounds.Servers, len(all)))
+	for _, node := range all[:n] {
+		sum += p.members.capacityOf(node).cores
+	}
+	return n, int(sum)
 }
 
 // trainers returns the nodes that can host workers now. When all want to leave, they work until

@@ -122,13 +122,13 @@ func (x *planner) divideKeys(ranges int) {
 }
 
 // followServers gives a job that leaves run.ranges open a range for each server, as far as its model is worth dividing.
-func (x *planner) followServers(servers int) {
+func (x *planner) followServers(servers, cores int) {
 	if !x.openRanges {
 		return
 	}
 	before := len(x.data.plan.Ranges)
-	if x.divideKeys(choice.Ranges(x.data.plan, servers)); len(x.data.plan.Ranges) > before {
-		x.logf("assignment", "", "run.ranges: %d, since the cluster has %d parameter servers", x.job.Run.Ranges, servers)
+	if x.divideKeys(choice.Ranges(x.data.plan, servers, cores)); len(x.data.plan.Ranges) > before {
+		x.logf("assignment", "", "run.ranges: %d, since the cluster has %d parameter servers with %d cores", x.job.Run.Ranges, servers, cores)
 	}
 }
 

@@ -24,25 +24,27 @@ func (l *Learner) LearnPacked(b *batch.Block, offsets [][]uint32, pulled [][]flo
 	}
 	tail, x := TailOf(pulled[last][:size], l.topics), <-l.memories
 	defer func() { l.memories <- x }()
-	x.counts = x.counts[:0]
-	terms := 0
+	x.terms = x.terms[:0]
 	for id, rows := range pulled[:last] {
-		if rest, ok := topicmath.SparseRows(rows).Skip(len(offsets[id]), l.topics); !ok || len(rest) > 0 {
+		if !x.locate(rows, len(offsets[id])) {
 			return nil, 0, param.Errorf(param.Invalid, "range %d: the counts of %d terms are malformed", id, len(offsets[id]))
 		}
-		x.counts, terms = append(x.counts, rows...), terms+len(offsets[id])
 	}
 	if l.startsAtRandom(tail) {
-		l.drawSparse(x, b.Columns[:terms])
+		l.drawSparse(x, b.Columns[:len(x.terms)])
 	}
 	b = l.withRelativeWeights(b, (*[WeightSums]float32)(pulled[last][2*size-WeightSums:]))
-	x.begin(b, terms)
+	x.begin(b)
 	s := l.newStep(x.table, tail)
 	defer l.scratch.Put(s.document)
 	s.sparse, s.expected = x, x.expected
 	moves := l.learnAndReorganize(s, b, tail, pulled[last][size:2*size-WeightSums])
 	loss := s.finish(tail, b.Rows())
-	return x.contribution(offsets[:last], moves, pulled[last], allocate), loss, nil
+	parts := x.contribution(offsets[:last], moves, pulled[last], allocate) // which also clears the expected counts
+	if x.malformed {
+		return nil, 0, param.Errorf(param.Invalid, "the pulled counts are malformed: they have more than %d topics", l.topics)
+	}
+	return parts, loss, nil
 }
 
 // WeightSums is the number of floats at the end of the tail's second slot. They are the sum of the sample weights in
@@ -73,11 +75,14 @@ func (l *Learner) withRelativeWeights(b *batch.Block, sums *[WeightSums]float32)
 
 // drawSparse replaces the pulled counts by the random initial ones.
 func (l *Learner) drawSparse(x *sparseBatch, columns []uint32) {
-	x.counts = x.counts[:0]
+	var rows topicmath.SparseRows
 	row := make([]float32, RandomTopics(l.topics))
 	for _, column := range columns {
 		l.draw(row, column)
-		x.counts.AppendDense(row, topicmath.Rounding{Scale: 1})
+		rows.AppendDense(row, topicmath.Rounding{Scale: 1})
+	}
+	for i := range x.terms {
+		x.terms[i].counts = rows.Next()
 	}
 }
 
@@ -94,8 +99,8 @@ func (l *Learner) learnAndReorganize(s *step, b *batch.Block, tail Tail, slot []
 		s.overlaps = newOverlaps(l.topics)
 	}
 	l.learnBatch(s, b, tail)
-	if s.overlaps != nil {
-		terms := termOverlaps(s.sparse.counts, s.training.scale)
+	if s.overlaps != nil && !s.sparse.malformed {
+		terms := termOverlaps(s.sparse.terms, s.training.scale)
 		moves = chooseMoves(gathered.rate(tail.Totals, terms, s.overlaps, float64(linalg.Sum(b.Values))/float64(b.Rows())))
 		slot[0] = float32(copy(slot[1:], moves))
 	}

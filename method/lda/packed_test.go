@@ -60,3 +60,16 @@ func TestSparseAndDenseCountsLearnTheSame(t *testing.T) {
 		t.Errorf("the expected counts of %.0f tokens differ by %.0f", tokens, difference)
 	}
 }
+
+func TestMalformedPullsAreRejected(t *testing.T) {
+	const topics = 8
+	l := NewLearner(&job.Job{Model: job.Model{Topics: topics}, Run: job.Run{Epochs: 1, Batch: 1, Workers: 1}}, 1, 1, 1)
+	b, beyond := zipfBlock(1, 1), math.Float32frombits(math.Float32bits(1)|topics)
+	for _, rows := range [][]float32{{}, {2, 1}, {1, 1, 0}, {1, beyond}, {6, 1, 1, 1, 1, 1, beyond}} {
+		tail := make([]float32, 2*TailSize(topics))
+		TailOf(tail[:TailSize(topics)], topics).Totals[0] = 1
+		if _, _, err := l.LearnPacked(b, [][]uint32{{0}, nil}, [][]float32{rows, tail}, func(n int) []float32 { return make([]float32, n) }); err == nil {
+			t.Errorf("%v is accepted", rows)
+		}
+	}
+}

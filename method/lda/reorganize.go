@@ -93,13 +93,13 @@ func (o *overlaps) distance(a, b int, pseudoCount float64) float64 {
 }
 
 // termOverlaps returns the overlaps of the topics over their top terms, among the terms of a batch.
-func termOverlaps(rows topicmath.SparseRows, scale []float32) *overlaps {
+func termOverlaps(terms []batchTerm, scale []float32) *overlaps {
 	o := newOverlaps(len(scale))
 	var topics []uint32
 	var probabilities []float32
-	for len(rows) > 0 {
+	for _, t := range terms {
 		topics, probabilities = topics[:0], probabilities[:0]
-		for _, entry := range rows.Next() {
+		for _, entry := range t.counts {
 			if k, n := topicmath.SplitEntry(entry); n*scale[k] >= topProbability {
 				topics, probabilities = append(topics, k), append(probabilities, n*scale[k])
 			}

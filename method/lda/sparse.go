@@ -18,7 +18,8 @@ type sparseBatch struct {
 	topics          int
 	seed            uint64
 	terms           []batchTerm
-	counts          topicmath.SparseRows // the pulled counts; contribution reuses the memory for the result
+	malformed       bool                 // whether a pulled count has had a topic that the model lacks
+	result          topicmath.SparseRows // the memory in which contribution works
 	denseRows       uint32
 	table, expected []float32 // the dense rows of counts and of expected counts; expected is zero between batches
 	// A term without a dense row gets its expected counts as one sparse row in added for each occurrence. occurrences
@@ -30,24 +31,37 @@ type sparseBatch struct {
 	index, rows []uint32
 	values      []float32
 	denseTerms  int
-	starts      []uint32 // where the rows of its other terms start in counts
+	others      [][]float32 // the pulled counts of its other terms
 	givenRows   []uint32
 }
 
 type batchTerm struct {
-	row    uint32  // the term's dense row in table, or none
-	start  uint32  // where the term's sparse row starts in counts
-	last   uint32  // the index of the term's latest occurrence, or none
-	tokens float32 // the term's tokens in the batch, weighted by their documents
+	counts []float32 // the entries of the term's pulled counts
+	row    uint32    // the term's dense row in table, or none
+	last   uint32    // the index of the term's latest occurrence, or none
+	tokens float32   // the term's tokens in the batch, weighted by their documents
 }
 
 type occurrence struct{ start, previous uint32 }
 
 const none = math.MaxUint32
 
-// begin locates the counts of a batch's terms, and fills the dense rows.
-func (x *sparseBatch) begin(b *batch.Block, terms int) {
-	x.terms = append(x.terms[:0], make([]batchTerm, terms+1)...) // one more for the bias column
+// locate adds the terms of a range, whose pulled counts stay where they are. It reports whether there are so many rows.
+func (x *sparseBatch) locate(rows topicmath.SparseRows, terms int) bool {
+	for range terms {
+		entries, ok := rows.Cut(x.topics)
+		if !ok {
+			return false
+		}
+		x.terms = append(x.terms, batchTerm{counts: entries, row: none, last: none})
+	}
+	return len(rows) == 0
+}
+
+// begin fills the dense rows, once all terms have been located.
+func (x *sparseBatch) begin(b *batch.Block) {
+	terms := len(x.terms)
+	x.terms = append(x.terms, batchTerm{}) // for the bias column
 	documents, longest := make([]uint32, terms+1), uint32(0)
 	for i := range b.Rows() {
 		lo, hi, weight := b.Offsets[i], b.Offsets[i+1], float32(batch.Weight(b.Weights, i))
@@ -57,26 +71,33 @@ func (x *sparseBatch) begin(b *batch.Block, terms int) {
 			x.terms[term].tokens += float32(weight * b.Values[int(lo)+j])
 		}
 	}
-	x.terms, x.added, x.occurrences, x.starts = x.terms[:terms], x.added[:0], x.occurrences[:0], x.starts[:0]
-	x.seed, x.denseRows = b.Seed, 0
-	for i, rest := 0, x.counts; i < terms; i++ {
+	x.terms, x.added, x.occurrences, x.others = x.terms[:terms], x.added[:0], x.occurrences[:0], x.others[:0]
+	x.seed, x.denseRows, x.malformed = b.Seed, 0, false
+	for i := range x.terms {
 		// A term gets a dense row if expanding it for each further document would cost more than one. rowCost is the
 		// fixed cost of an expansion, measured in sparse entries.
 		const rowCost = 24
-		t := &x.terms[i]
-		t.row, t.start, t.last = none, uint32(len(x.counts)-len(rest)), none
-		if int(documents[i]-1)*(len(rest.Next())+rowCost) > x.topics {
+		if t := &x.terms[i]; int(documents[i]-1)*(len(t.counts)+rowCost) > x.topics {
 			t.row = x.denseRows
 			x.denseRows++
 		}
 	}
 	size := int(x.denseRows+longest+1)*x.topics + 8
-	clear(atLeast(&x.table, size)[:size])
+	clear(atLeast(&x.table, size)[int(x.denseRows)*x.topics : size])
 	atLeast(&x.expected, size)
-	for _, t := range x.terms {
-		if t.row != none {
-			topicmath.Expand(x.rowOf(x.table, t.row), x.counts.At(t.start))
+	for i := range x.terms {
+		if t := &x.terms[i]; t.row != none {
+			x.setRow(t.row, t.counts)
 		}
+	}
+}
+
+// setRow sets a row of the table to a term's pulled counts.
+func (x *sparseBatch) setRow(row uint32, counts []float32) {
+	dense := x.rowOf(x.table, row)
+	clear(dense)
+	if !topicmath.Expand(dense, counts) {
+		x.malformed = true
 	}
 }
 
@@ -87,24 +108,23 @@ func (x *sparseBatch) rowOf(table []float32, row uint32) []float32 {
 // expand makes a document the current one, and expands the counts of its terms that have no dense row. It returns each
 // term's row in the table, in the order of index.
 func (x *sparseBatch) expand(index []uint32, values []float32) []uint32 {
-	n, stale := len(index), x.table[int(x.denseRows)*x.topics:][:len(x.starts)*x.topics]
+	n := len(index)
 	x.index, x.rows, x.values = slices.Grow(x.index[:0], n)[:n], slices.Grow(x.rows[:0], n)[:n], slices.Grow(x.values[:0], n)[:n]
-	x.denseTerms, x.starts, x.givenRows = 0, x.starts[:0], x.givenRows[:0]
+	x.denseTerms, x.others, x.givenRows = 0, x.others[:0], x.givenRows[:0]
 	for j, term := range index {
 		at, row := x.denseTerms, x.terms[term].row
 		if row == none {
-			at, row = n-1-len(x.starts), x.denseRows+uint32(len(x.starts))
-			x.starts = append(x.starts, x.terms[term].start)
+			at, row = n-1-len(x.others), x.denseRows+uint32(len(x.others))
+			x.others = append(x.others, x.terms[term].counts)
+			topicmath.Prefetch(x.terms[term].counts)
 		} else {
 			x.denseTerms++
 		}
 		x.index[at], x.rows[at], x.values[at] = term, row, values[j]
 		x.givenRows = append(x.givenRows, row)
 	}
-	x.counts.Prefetch(x.starts)
-	clear(stale)
-	for i, start := range x.starts {
-		topicmath.Expand(x.rowOf(x.table, x.denseRows+uint32(i)), x.counts.At(start))
+	for i, counts := range x.others {
+		x.setRow(x.denseRows+uint32(i), counts)
 	}
 	return x.givenRows
 }
@@ -130,34 +150,34 @@ func (x *sparseBatch) addShares(d *pruned, weight float32) {
 	}
 }
 
-// appendExpected appends the expected counts of a term to counts.
+// appendExpected appends the expected counts of a term to result.
 func (x *sparseBatch) appendExpected(t *batchTerm) {
 	if t.row == none && t.last != none && x.occurrences[t.last].previous == none {
-		x.counts.Append(x.added.At(x.occurrences[t.last].start))
+		x.result.Append(x.added.At(x.occurrences[t.last].start))
 		return
 	}
 	sum := x.rowOf(x.expected, min(t.row, x.denseRows))
 	for i := t.last; i != none; i = x.occurrences[i].previous {
 		topicmath.AddEntries(sum, x.added.At(x.occurrences[i].start), 1)
 	}
-	x.counts.AppendDense(sum, x.rounding(t, 1))
+	x.result.AppendDense(sum, x.rounding(t, 1))
 }
 
 // contribution returns the part for each range: the expected counts of its terms, followed by the moves. The last part
 // is the tail.
 func (x *sparseBatch) contribution(offsets [][]uint32, moves Moves, tail []float32, allocate func(int) []float32) (parts [][]float32) {
-	x.counts = x.counts[:0]
+	x.result = x.result[:0]
 	terms, bounds := x.terms, []int{0}
 	for _, own := range offsets {
 		for i := range own {
 			x.appendExpected(&terms[i])
 		}
-		x.counts = append(x.counts, moves...)
-		terms, bounds = terms[len(own):], append(bounds, len(x.counts))
+		x.result = append(x.result, moves...)
+		terms, bounds = terms[len(own):], append(bounds, len(x.result))
 	}
-	x.counts = append(x.counts, tail...)
-	memory := allocate(len(x.counts))
-	copy(memory, x.counts)
+	x.result = append(x.result, tail...)
+	memory := allocate(len(x.result))
+	copy(memory, x.result)
 	for i, end := range append(bounds[1:], len(memory)) {
 		parts = append(parts, memory[bounds[i]:end:end])
 	}

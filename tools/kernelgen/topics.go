@@ -20,6 +20,7 @@ func topics(c *build.Context) {
 	unpack(c)
 	sweep(c)
 	roundCounts(c)
+	expandEntries(c)
 }
 
 // repeat runs the body as often as a parameter says, which is above 0, and returns.
@@ -347,4 +348,38 @@ func roundCounts(c *build.Context) {
 		k.VPADDD(step, noise, noise)
 		k.VPADDD(eight, past, past)
 	}, func() { k.Store(kept, k.ReturnIndex(0)) })
+}
+
+// expandEntries writes the kernel that scatters sparse entries into a dense row, 16 at a time.
+func expandEntries(c *build.Context) {
+	k := begin(c, "expandAVX512", "func(row, entries *float32, n int, c *[2]uint32) (skipped uint32)",
+		"expandAVX512 is Expand. c has the mask of an entry's topic and the length of the row. The result is 0 unless a topic is beyond the row.")
+	row, entries, constants := k.pointer("row"), k.pointer("entries"), k.pointer("c")
+	topicMask, length, skipped := k.ZMM(), k.ZMM(), k.K()
+	k.VPBROADCASTD(operand.Mem{Base: constants}, topicMask)
+	k.VPBROADCASTD(operand.Mem{Base: constants, Disp: 4}, length)
+	k.KXORW(skipped, skipped, skipped)
+	k.scan("loop", 16, func() {
+		left, lanes, present, valid := k.GP64(), k.GP64(), k.K(), k.K()
+		k.MOVQ(k.count, left)
+		k.SUBQ(k.index, left)
+		k.MOVQ(operand.U32(16), lanes)
+		k.CMPQ(left, lanes)
+		k.CMOVQGT(lanes, left)
+		k.MOVQ(operand.U32(0xFFFF), lanes)
+		k.BZHIQ(left, lanes, lanes)
+		k.KMOVW(lanes.As32(), present)
+		counts, topics := k.ZMM(), k.ZMM()
+		k.VMOVDQU32_Z(k.at(entries, 4), present, counts)
+		k.VPANDD(counts, topicMask, topics)
+		k.VPXORD(counts, topics, counts)
+		k.VPCMPGTD(topics, length, present, valid)
+		k.KXORW(present, valid, present)
+		k.KORW(present, skipped, skipped)
+		k.VPSCATTERDD(counts, valid, operand.Mem{Base: row, Index: topics, Scale: 4})
+	})
+	result := k.GP32()
+	k.KMOVW(skipped, result)
+	k.Store(result, k.ReturnIndex(0))
+	k.finish()
 }

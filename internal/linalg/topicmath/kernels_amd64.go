@@ -51,3 +51,8 @@ func sweepSIMD(x *float32, b *float32, gram *float32, inverse *float32, n int, r
 //
 //go:noescape
 func roundSIMD(entries *float32, counts *float32, topics *uint32, n int, c *float32, tables *uint32) (kept int)
+
+// expandAVX512 is Expand. c has the mask of an entry's topic and the length of the row. The result is 0 unless a topic is beyond the row.
+//
+//go:noescape
+func expandAVX512(row *float32, entries *float32, n int, c *[2]uint32) (skipped uint32)

@@ -557,3 +557,39 @@ loop:
 	MOVQ       R8, kept+48(FP)
 	VZEROUPPER
 	RET
+
+// func expandAVX512(row *float32, entries *float32, n int, c *[2]uint32) (skipped uint32)
+// Requires: AVX, AVX512F, BMI2, CMOV
+TEXT ·expandAVX512(SB), NOSPLIT, $0-36
+	MOVQ         n+16(FP), CX
+	MOVQ         row+0(FP), DX
+	MOVQ         entries+8(FP), BX
+	MOVQ         c+24(FP), AX
+	VPBROADCASTD (AX), Z0
+	VPBROADCASTD 4(AX), Z1
+	KXORW        K1, K1, K1
+	XORQ         AX, AX
+
+loop:
+	MOVQ        CX, SI
+	SUBQ        AX, SI
+	MOVQ        $0x00000010, DI
+	CMPQ        SI, DI
+	CMOVQGT     DI, SI
+	MOVQ        $0x0000ffff, DI
+	BZHIQ       SI, DI, DI
+	KMOVW       DI, K2
+	VMOVDQU32.Z (BX)(AX*4), K2, Z2
+	VPANDD      Z2, Z0, Z3
+	VPXORD      Z2, Z3, Z2
+	VPCMPGTD    Z3, Z1, K2, K3
+	KXORW       K2, K3, K2
+	KORW        K2, K1, K1
+	VPSCATTERDD Z2, K3, (DX)(Z3*4)
+	ADDQ        $0x10, AX
+	CMPQ        AX, CX
+	JLT         loop
+	KMOVW       K1, AX
+	MOVL        AX, skipped+32(FP)
+	VZEROUPPER
+	RET

@@ -5,6 +5,8 @@ import (
 	"math/bits"
 	"slices"
 	"unsafe"
+
+	"parley/internal/linalg/buffer"
 )
 
 // An entry is a topic and its count in one float32: the topic replaces the low bits of the count's mantissa.
@@ -34,10 +36,10 @@ func (r *SparseRows) Next() []float32 {
 // At returns the entries of the row that starts at a position.
 func (r SparseRows) At(start uint32) []float32 { return r[start+1:][:int(r[start])] }
 
-// Prefetch starts to load the rows at some positions into the cache.
-func (r SparseRows) Prefetch(starts []uint32) {
-	if wide && len(starts) > 0 {
-		prefetchSIMD(&r[0], &starts[0], 48, len(starts))
+// Prefetch starts to load the entries of a row into the cache.
+func Prefetch(entries []float32) {
+	if start := uint32(0); wide && len(entries) > 0 {
+		prefetchSIMD(&entries[0], &start, len(entries), 1)
 	}
 }
 
@@ -46,13 +48,23 @@ func (r *SparseRows) Append(entries []float32) {
 	*r = append(append(*r, float32(len(entries))), entries...)
 }
 
+// Cut is like Next, but reports whether there is a first row, with no more entries than topics. It does not check the
+// entries.
+func (r *SparseRows) Cut(topics int) (entries []float32, ok bool) {
+	if rows := *r; len(rows) == 0 || !(rows[0] >= 0 && rows[0] <= float32(min(topics, len(rows)-1))) {
+		return nil, false
+	}
+	return r.Next(), true
+}
+
 // Skip returns what follows so many rows, and reports whether they are well formed.
 func (r SparseRows) Skip(rows, topics int) (rest []float32, ok bool) {
 	for range rows {
-		if len(r) == 0 || !(r[0] >= 0 && r[0] <= float32(min(topics, len(r)-1))) {
+		entries, ok := r.Cut(topics)
+		if !ok {
 			return nil, false
 		}
-		for _, entry := range r.Next() {
+		for _, entry := range entries {
 			if math.Float32bits(entry)&topicMask >= uint32(topics) {
 				return nil, false
 			}
@@ -61,12 +73,22 @@ func (r SparseRows) Skip(rows, topics int) (rest []float32, ok bool) {
 	return r, true
 }
 
-// Expand sets the elements of a dense row that have entries.
-func Expand(row, entries []float32) {
-	for _, entry := range entries {
-		k, n := SplitEntry(entry)
-		row[k] = n
+// Expand sets the elements of a dense row that have entries. It leaves out entries whose topics are beyond the row, and
+// reports whether there were none.
+func Expand(row, entries []float32) (ok bool) {
+	if scatters && len(entries) > 4 && len(row) > 0 { // a few entries are faster one by one
+		return expandAVX512(&row[0], &entries[0], len(entries), &[2]uint32{topicMask, uint32(min(len(row), MaxTopics))}) == 0
 	}
+	ok = true
+	words := buffer.View[uint32](row) // integers stay in the registers that take them apart
+	for _, entry := range buffer.View[uint32](entries) {
+		if k := entry & topicMask; int(k) < len(words) {
+			words[k] = entry ^ k
+		} else {
+			ok = false
+		}
+	}
+	return ok
 }
 
 // AddEntries adds a multiple of some entries to a dense row.

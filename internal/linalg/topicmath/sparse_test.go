@@ -66,3 +66,28 @@ func TestSkipRejectsMalformedRows(t *testing.T) {
 		}
 	}
 }
+
+func TestExpand(t *testing.T) {
+	defer func(was bool) { scatters = was }(scatters)
+	rng := rand.New(rand.NewPCG(5, 6))
+	for _, scatters = range []bool{scatters, false} {
+		for _, topics := range []int{1, 5, 16, 17, 33, 100, MaxTopics} {
+			for range 20 {
+				var entries []float32
+				want := slices.Repeat([]float32{-1}, topics+1) // the last is behind the row
+				got := slices.Clone(want)
+				for _, k := range rng.Perm(topics)[:1+rng.IntN(topics)] {
+					want[k] = float32(1 + rng.IntN(1000))
+					entries = append(entries, math.Float32frombits(math.Float32bits(want[k])|uint32(k)))
+				}
+				malformed := topics < MaxTopics && rng.IntN(2) == 0
+				if malformed {
+					entries = slices.Insert(entries, rng.IntN(len(entries)+1), math.Float32frombits(math.Float32bits(1)|uint32(topics)))
+				}
+				if ok := Expand(got[:topics], entries); ok == malformed || !slices.Equal(got, want) {
+					t.Fatalf("with scatters %v: %v and %v, want %v", scatters, ok, got, want)
+				}
+			}
+		}
+	}
+}

@@ -82,7 +82,7 @@ func (x *Problem) limitWorkers(j *job.Job, p *plan.Plan) []Decision {
 		return []Decision{{"run.workers", 1, fmt.Sprintf("%.0f rows are too few for several workers", x.TrainRows)}}
 	}
 	text := x.loss.Labels == objective.Classes && (x.Documents || j.Data.Text != nil)
-	raised := j.Run.Workers > p.Job.Run.Workers // by chooseWorkers, for very long documents
+	raised := j.Run.Workers > p.Job.Run.Workers // by generalWorkers, for very long documents
 	n := int(math.Ceil(x.weightedRows() / workerDocuments))
 	if !text || raised || j.Model.Init != "" || n >= j.Run.Workers {
 		return nil

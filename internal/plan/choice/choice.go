@@ -50,15 +50,18 @@ func Of(hooks kind.Hooks, p *plan.Plan) (*job.Job, []Decision) {
 		return p.Job, nil
 	}
 	j := *p.Job
-	workers := chooseWorkers(&j, p)
-	j.Open, j.AutoWorkers = nil, false
-	complete, method := chooseMethod(hooks, &j, p)
-	if p.Job.AutoWorkers {
-		if blocks := chooseBlocks(complete, p); blocks != nil {
-			workers = blocks
-		}
+	if j.AutoWorkers {
+		j.Run.Workers = max(j.Run.Workers, generalWorkers(p))
 	}
-	return complete, append(method, workers...)
+	j.Open, j.AutoWorkers = nil, false
+	complete, decisions := chooseMethod(hooks, &j, p)
+	if p.Job.AutoWorkers {
+		complete.Run.Workers = max(complete.Run.Workers, blocksFor(complete.Method(), p))
+	}
+	if n := complete.Run.Workers; n > p.Job.Run.Workers {
+		decisions = append(decisions, Decision{"run.workers", n, fmt.Sprintf("%d rows can keep up to %d cores busy", p.TrainRows, n)})
+	}
+	return complete, decisions
 }
 
 // chooseMethod fills in the optimizer settings that the plan's job leaves unset.

@@ -1,10 +1,9 @@
 package choice
 
 import (
-	"fmt"
 	"slices"
 
-	"parley/internal/job"
+	"parley/internal/job/kind"
 	"parley/internal/plan"
 )
 
@@ -32,12 +31,12 @@ func workersFor(rows int64, nonzeros float64) (workers int) {
 	return workers
 }
 
-// chooseWorkers raises run.workers where the data is large, unless the job sets it.
-func chooseWorkers(j *job.Job, p *plan.Plan) []Decision {
-	if !j.AutoWorkers || p.TrainRows <= j.Model.About().FewRows {
-		return nil
+// generalWorkers returns the workers of a job whose method has no rule of its own. It is 0 for small data.
+func generalWorkers(p *plan.Plan) int {
+	if p.TrainRows <= p.Job.Model.About().FewRows {
+		return 0
 	}
-	return raiseWorkers(j, workersFor(p.TrainRows, nonzerosOf(p)), p.TrainRows)
+	return workersFor(p.TrainRows, nonzerosOf(p))
 }
 
 // nonzerosOf returns the mean number of nonzeros in a row.
@@ -52,47 +51,43 @@ func nonzerosOf(p *plan.Plan) float64 {
 // in each pass. Beyond maxAutoWorkers their number doubles only when the data grows fourfold, up to maxBlocks.
 const blockValues, maxBlocks = 1 << 20, 256
 
-// chooseBlocks divides the rows of such a method among as many workers as they can keep busy, so that any cluster can
-// share them evenly. The number follows from the data alone, since it determines the order of the sums.
-func chooseBlocks(j *job.Job, p *plan.Plan) []Decision {
-	perColumn, values := j.Method().ValuesPerColumn, float64(p.TrainRows)*(nonzerosOf(p)+rowValues)
+// blocksFor returns as many workers as the rows can keep busy under such a method, so that any cluster can share them
+// evenly. The number follows from the data alone, since it determines the order of the sums. It is 0 for small data and
+// for other methods.
+func blocksFor(method *kind.Method, p *plan.Plan) (workers int) {
+	perColumn, values := method.ValuesPerColumn, float64(p.TrainRows)*(nonzerosOf(p)+rowValues)
 	if perColumn == 0 {
-		return nil
+		return 0
 	}
 	columns := float64(p.Train.Columns)
 	if s := p.Train.Statistics; s != nil {
 		columns = float64(NewProblem(p).Used)
 	}
-	workers := 0
 	for n := firstWorkers; n <= maxBlocks && p.TrainRows >= int64(n)*minWorkerRows; n *= 2 {
 		if values/float64(n) >= max(blockValues*float64(max(1, n/maxAutoWorkers)), perColumn*columns) {
 			workers = n
 		}
 	}
-	return raiseWorkers(j, workers, p.TrainRows)
+	return workers
 }
 
 // A range has at least rangeKeys parameters, so that its work is worth its messages. Each trainer sends each range
 // several in every pass, which is why there are at most maxAutoRanges.
 const rangeKeys, maxAutoRanges = 1 << 14, 32
 
-// Ranges returns run.ranges for a completed job that has left it open, on a cluster with so many servers. The model does
-// not depend on it. Only methods that send large parts of the model in every round gain from more than the default.
-func Ranges(p *plan.Plan, servers int) int {
+// Ranges returns run.ranges for a completed job that has left it open, on a cluster with so many servers, which have so
+// many cores in all. The model does not depend on it. Only methods that send large parts of the model in every round gain
+// from more than the default.
+func Ranges(p *plan.Plan, servers, cores int) int {
 	j := p.Job
 	if j.Run.Wire == "int8" || slices.Contains(j.Model.AutoKeys, "run.ranges") || !j.Method().FullBatch() && !j.SparseCounts() {
 		return j.Run.Ranges
+	}
+	if j.SparseCounts() { // a range updates them on one core
+		servers = max(servers, cores)
 	}
 	if j.Model.About().OwnTail { // whose range is tiny
 		servers++
 	}
 	return max(j.Run.Ranges, min(servers, maxAutoRanges, int(p.Keys/rangeKeys)))
-}
-
-func raiseWorkers(j *job.Job, n int, rows int64) []Decision {
-	if n <= j.Run.Workers {
-		return nil
-	}
-	j.Run.Workers = n
-	return []Decision{{"run.workers", n, fmt.Sprintf("%d rows can keep up to %d cores busy", rows, n)}}
 }

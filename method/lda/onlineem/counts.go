@@ -140,13 +140,11 @@ func (c *counts) Join(left, right *ps.Push) (offsets []uint32, change []float32,
 	for len(a.terms)+len(b.terms) > 0 {
 		term := min(a.nextTerm(), b.nextTerm())
 		offsets = append(offsets, term)
-		switch x, y := a.take(term), b.take(term); {
-		case len(x) == 0:
-			rows.Append(y)
-		case len(y) == 0:
-			rows.Append(x)
-		default:
-			topicmath.Expand(c.sum, x)
+		// A pushed row may have several entries for a topic, since Apply adds them all. So short rows need no merging.
+		if x, y := a.take(term), b.take(term); len(x)+len(y) <= c.topics {
+			rows = append(append(append(rows, float32(len(x)+len(y))), x...), y...)
+		} else {
+			topicmath.AddEntries(c.sum, x, 1)
 			topicmath.AddEntries(c.sum, y, 1)
 			rows.AppendDense(c.sum, c.rounding(term, left.Round, 1, 0))
 		}
@@ -172,7 +170,8 @@ func (c *counts) Apply(p *ps.Push) {
 			c.current.rows.AppendRounded(old, c.rounding(term, p.Round, kept, leastOf(old, kept)))
 		} else {
 			by := c.rounding(term, p.Round, 1, max(leastOf(old, kept), leastOf(added, gained)))
-			topicmath.AddEntries(c.sum, old, kept)
+			topicmath.Expand(c.sum, old)
+			linalg.Scale(c.sum, kept)
 			topicmath.AddEntries(c.sum, added, gained)
 			topicmath.AddEntries(c.sum, earlier, float32(rate))
 			// Each term gives a random 25% to 75% of its count to the new topic. The halves must differ, or EM could

@@ -40,7 +40,9 @@ func push(t *testing.T, r *ps.Range, w param.Worker) {
 			continue
 		}
 		row := make([]float32, topics)
-		row[rng.IntN(topics)], row[rng.IntN(topics)] = 3, 40
+		for range 1 + 2*term { // two long rows are merged, and two short ones only joined
+			row[rng.IntN(topics)], row[rng.IntN(topics)] = 3, 10
+		}
 		if p.Offsets = append(p.Offsets, term); r.Spec().FullBatch() == nil {
 			p.Change = append(p.Change, row...)
 		} else {

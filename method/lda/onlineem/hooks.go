@@ -33,11 +33,14 @@ const (
 	// Beyond smallCorpus documents, the size of a round grows with the square root of the corpus, and the tolerance
 	// grows with the cost of a pass.
 	smallCorpus = 1 << 15
+	// A round is divided among more workers, up to mostWorkers, as long as each has leastWorkerRows of its rows. Each worker
+	// pulls and pushes the frequent terms, which would outweigh the work on a smaller batch.
+	leastWorkerRows, mostWorkers = 440, 64
 )
 
 // Defaults sets the batch size of lda, and reports its defaults.
 func (h Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
-	auto, m, workers := j.AutoTopics, &j.Model, int64(j.Run.Workers)
+	auto, m := j.AutoTopics, &j.Model
 	if auto == nil {
 		return j, nil
 	}
@@ -50,7 +53,12 @@ func (h Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) 
 		m.Tolerance *= math.Round(min(growth, 20))
 	}
 	if auto.Batch {
-		most := max(mostTopicBatchRows, int64(smallCorpus/topicRounds*math.Sqrt(growth))/max(workers, 4))
+		roundRows, workers := int64(smallCorpus/topicRounds*math.Sqrt(growth)), int64(j.Run.Workers)
+		for p.Job.AutoWorkers && workers < mostWorkers && roundRows >= 2*workers*leastWorkerRows {
+			workers *= 2
+		}
+		j.Run.Workers = int(workers)
+		most := max(mostTopicBatchRows, roundRows/max(workers, 4))
 		shard := plan.ShardRows(p.Train.Rows)
 		shards := (int64(len(p.Train.Shards)) + workers - 1) / workers
 		// The training rows of the worker that has the most.

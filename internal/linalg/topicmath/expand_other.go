@@ -1,0 +1,8 @@
+//go:build !amd64
+
+package topicmath
+
+var scatters = false
+
+// expandAVX512 is never called, since scatters is false.
+func expandAVX512(_, _ *float32, _ int, _ *[2]uint32) uint32 { return 0 }

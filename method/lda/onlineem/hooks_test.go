@@ -1,0 +1,38 @@
+package onlineem
+
+import (
+	"testing"
+
+	"parley/internal/job"
+	"parley/internal/plan"
+	"parley/internal/plan/choice"
+)
+
+// TestWorkersDivideTheRound: a large corpus gets more workers, and its rounds keep about their size.
+func TestWorkersDivideTheRound(t *testing.T) {
+	for _, c := range []struct {
+		rows           int64
+		run            string
+		workers, round int
+	}{
+		{20_000, "{}", 4, 1250},
+		{100_000, "{}", 8, 3580},
+		{400_000, "{}", 16, 7150},
+		{50_000_000, "{}", 64, 32_768},
+		{400_000, "{workers: 4}", 4, 7150},
+		{400_000, "{batch: 100}", 4, 400},
+	} {
+		j, err := job.Parse("job.yaml", []byte("{data: a.svm, model: {kind: lda}, output: out, run: "+c.run+"}"), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		train := &plan.Manifest{Rows: c.rows, Columns: 1000}
+		for first, size := int64(0), plan.ShardRows(c.rows); first < c.rows; first += size {
+			train.Shards = append(train.Shards, plan.Shard{FirstRow: first, Rows: min(size, c.rows-first)})
+		}
+		got, _ := choice.Of(Hooks{}, plan.New(j, train))
+		if round := got.Run.Workers * got.Run.Batch; got.Run.Workers != c.workers || round < c.round*8/10 || round > c.round*12/10 {
+			t.Errorf("%+v: %d workers with batches of %d", c, got.Run.Workers, got.Run.Batch)
+		}
+	}
+}
