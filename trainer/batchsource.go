@@ -19,6 +19,7 @@ type batchSource struct {
 	plan   *plan.Plan
 	shards ShardLoader
 	worker param.Worker
+	loaded func() // is called after each shard that is loaded
 
 	epoch   int // of windows; -1 at first
 	windows []plan.ShuffleWindow
@@ -42,7 +43,7 @@ type batchScratch struct {
 var batchScratches = sync.Pool{New: func() any { return new(batchScratch) }}
 
 func newBatchSource(p *plan.Plan, shards ShardLoader, w param.Worker) *batchSource {
-	return &batchSource{plan: p, shards: shards, worker: w, epoch: -1, cached: -1}
+	return &batchSource{plan: p, shards: shards, worker: w, loaded: func() {}, epoch: -1, cached: -1}
 }
 
 // batch fills dst with the batch of a round. It is empty if the worker has fewer batches in the epoch than others.
@@ -121,6 +122,7 @@ func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 			return fmt.Errorf("load data shard %d: %w", id, err)
 		}
 		dst.parts[i] = rows
+		f.loaded()
 	}
 	f.cached = n
 	dst.order = f.plan.Order(f.epoch, f.worker, n, window, dst.parts)

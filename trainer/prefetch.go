@@ -82,6 +82,7 @@ func (b *batchPrefetcher) build(ctx context.Context, lease *blockLease) (err err
 		return context.Cause(ctx)
 	}
 	block := lease.block
+	b.feed.loaded = func() { b.host.tickQueued(lease.round) } // parsing a whole window can take longer than a stall
 	b.host.config.Slow(func() {
 		err = b.feed.batch(ctx, lease.round, block)
 		if p, ok := b.host.config.Model.(BatchPreparer); ok && err == nil {
@@ -92,7 +93,7 @@ func (b *batchPrefetcher) build(ctx context.Context, lease *blockLease) (err err
 	return err
 }
 
-// tickQueued counts a finished batch as progress of all workers whose own may be queued behind it.
+// tickQueued counts a loaded shard or a finished batch as progress of all workers whose own may be queued behind it.
 // Many workers on few cores wait long for their turn, and the coordinator would take them for stalled.
 // A worker that is really stuck gets no ticks once the others are two rounds ahead or wait for it.
 func (h *Host) tickQueued(built param.Round) {

@@ -188,3 +188,30 @@ func TestSlow(t *testing.T) {
 		}
 	})
 }
+
+// watchedShards calls a function before each load.
+type watchedShards struct {
+	ShardLoader
+	before func()
+}
+
+func (s watchedShards) Load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
+	s.before()
+	return s.ShardLoader.Load(ctx, id, spare)
+}
+
+// TestLoadingIsProgress: on a slow node, a worker may need minutes for the shards of its first batch.
+func TestLoadingIsProgress(t *testing.T) {
+	p, run := planOf(t, 1000, "run.batch=500", "run.workers=1"), new(activeWorker)
+	var ticks []uint64
+	h := NewHost(Config{Plan: p, Train: watchedShards{syntheticShards{plan: p}, func() { ticks = append(ticks, run.ticks.Load()) }}})
+	h.mu.workers[0] = run
+	b := newBatchPrefetcher(h, 0, 1)
+	defer b.close()
+	if _, err := b.next(t.Context(), 0); err != nil {
+		t.Fatal(err)
+	}
+	if n := len(ticks); n < 2 || ticks[n-1] != uint64(n-1) {
+		t.Errorf("the ticks before each load are %v", ticks)
+	}
+}
