@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/internal/artifact"
+	"parley/internal/linalg"
 )
 
 // Counters are what the process of a node has used since it started.
@@ -125,7 +126,7 @@ func loadOf(all []processUse, phase int, seconds float64) artifact.Load {
 // rounded returns x with three decimals, or 0 if it is not finite. JSON has no such numbers, and a measurement must never
 // keep a job from writing its report.
 func rounded(x float64) float64 {
-	if math.IsNaN(x) || math.IsInf(x, 0) {
+	if !linalg.FiniteScalar(x) {
 		return 0
 	}
 	return math.Round(x*1000) / 1000

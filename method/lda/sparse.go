@@ -46,7 +46,8 @@ type occurrence struct{ start, previous uint32 }
 
 const none = math.MaxUint32
 
-// locate adds the terms of a range, whose pulled counts stay where they are. It reports whether there are so many rows.
+// locate adds the terms of a range, whose pulled counts stay where they are. It reports whether rows has
+// exactly one row for each of them.
 func (x *sparseBatch) locate(rows topicmath.SparseRows, terms int) bool {
 	for range terms {
 		entries, ok := rows.Cut(x.topics)

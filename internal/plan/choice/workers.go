@@ -31,7 +31,8 @@ func workersFor(rows int64, nonzeros float64) (workers int) {
 	return workers
 }
 
-// generalWorkers returns the workers of a job whose method has no rule of its own. It is 0 for small data.
+// generalWorkers returns the workers that any job of this size gets, which its method may then change. It is 0 for
+// small data.
 func generalWorkers(p *plan.Plan) int {
 	if p.TrainRows <= p.Job.Model.About().FewRows {
 		return 0
@@ -83,7 +84,7 @@ func Ranges(p *plan.Plan, servers, cores int) int {
 	if j.Run.Wire == "int8" || slices.Contains(j.Model.AutoKeys, "run.ranges") || !j.Method().FullBatch() && !j.SparseCounts() {
 		return j.Run.Ranges
 	}
-	if j.SparseCounts() { // a range updates them on one core
+	if j.SparseCounts() { // a range of lda updates its sparse counts on one core
 		servers = max(servers, cores)
 	}
 	if j.Model.About().OwnTail { // whose range is tiny

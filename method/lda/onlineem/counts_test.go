@@ -41,7 +41,7 @@ func push(t *testing.T, r *ps.Range, w param.Worker) {
 		}
 		row := make([]float32, topics)
 		for range 1 + 2*term { // two long rows are merged, and two short ones only joined
-			row[rng.IntN(topics)], row[rng.IntN(topics)] = 3, 10
+			row[rng.IntN(topics)], row[rng.IntN(topics)] = 3, 40
 		}
 		if p.Offsets = append(p.Offsets, term); r.Spec().FullBatch() == nil {
 			p.Change = append(p.Change, row...)

@@ -54,10 +54,12 @@ func NewGLM(s Settings, keys int) *GLM {
 	return g
 }
 
+// Shape returns how many vectors the solver keeps, how many of them workers pull, and how many sums it needs.
 func (g *GLM) Shape() optim.Shape {
 	return optim.Shape{Slots: slotExact + g.hessianKeys, Pulled: 2, Terms: newtonTerms}
 }
 
+// Memory returns the state besides the vectors, which a checkpoint stores.
 func (g *GLM) Memory() record.Fields {
 	fields := record.Fields{g.newton.Memory(), &g.passes, &g.begun, &g.level, &g.firstResidual, &g.selections,
 		&g.foldsDone, &g.heldOutWeight, &g.depth, g.path[:], g.heldOutLoss[:]}
@@ -70,6 +72,7 @@ func (g *GLM) Memory() record.Fields {
 	return fields
 }
 
+// Part encodes the validation fold, the smoothing stage and the damping of the next pass.
 func (g *GLM) Part() int {
 	return param.WithStage(g.fold(), param.WithDamping(g.smoothingStage, g.damping))
 }
@@ -92,12 +95,14 @@ const (
 	forcing, thoroughForcing = 0.1, 1e-4
 )
 
+// Penalty returns the L2 strength of the model that is being trained.
 func (g *GLM) Penalty() float64 { return timesPowerOfTen(g.l2, g.level) }
 
 func timesPowerOfTen(x, power float64) float64 {
 	return float64(x * linalg.Exp(float64(power*math.Ln10)))
 }
 
+// Gather takes the sums of a pass, and adds the penalty to them if they are for training.
 func (g *GLM) Gather(sums []float32, loss, weight float64) {
 	g.passes++
 	if g.passes == 1 && g.Prior {
@@ -117,6 +122,7 @@ func (g *GLM) Gather(sums []float32, loss, weight float64) {
 	}
 }
 
+// Sum adds the parameters from lo up to hi to the sums that Move needs, such as their distance from the start.
 func (g *GLM) Sum(dst []float64, lo, hi int) {
 	g.newton.Sum(dst, lo, hi)
 	if g.task == param.Product {
@@ -132,6 +138,7 @@ func (g *GLM) Sum(dst []float64, lo, hi int) {
 	}
 }
 
+// Move chooses the next pass, given the totals of Sum over all parameters.
 func (g *GLM) Move(totals []float64) {
 	g.dispersion = g.Dispersion
 	if g.begun {
@@ -240,6 +247,7 @@ func (g *GLM) conjugate(totals []float64) {
 	}
 }
 
+// Progress reports how far training has come.
 func (g *GLM) Progress() optim.Progress {
 	p := g.newton.Progress()
 	p.Fold = g.fold()
