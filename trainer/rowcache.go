@@ -2,6 +2,7 @@ package trainer
 
 import (
 	"maps"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,7 @@ type hostRowCache struct {
 	current map[param.Worker]*workerRowCache // the workers that these columns are for
 	widest  int                              // the most columns that one of them has
 	bytes   atomic.Int64                     // of the cached rows
+	budget  int64                            // the most of these
 	buffers sync.Pool                        // of *shardBuffers
 	mu      struct {
 		sync.Mutex
@@ -47,12 +49,16 @@ type shardBuffers struct {
 	placed batch.CSR
 }
 
-const (
-	// rowCacheBytes is the memory of a host for cached rows.
-	rowCacheBytes = 256 << 20
-	// A model of up to fewKeys parameters is always pulled whole.
-	fewKeys = 1 << 12
-)
+// A model of up to fewKeys parameters is always pulled whole.
+const fewKeys = 1 << 12
+
+// rowCacheBytes returns the memory of a host for cached rows. A host with more cores gets more of the rows, and reading
+// them back from disk in every pass would cost each core a quarter of its time. The cache grows only where the node's
+// memory limit is known, and to an eighth of it.
+func rowCacheBytes(cores int, limit int64) int64 {
+	const least, perCore, most = 256 << 20, 128 << 20, 4 << 30
+	return max(least, min(int64(cores)*perCore, limit/8, most))
+}
 
 // skipsUnusedColumns reports whether workers leave out the columns that no row has. An exact Hessian needs all.
 func skipsUnusedColumns(p *plan.Plan) bool {
@@ -63,7 +69,7 @@ func skipsUnusedColumns(p *plan.Plan) bool {
 func nearlyAll(used int, p *plan.Plan) bool { return int64(used) >= p.Train.Columns/16*15 }
 
 func newHostRowCache(h *Host, exact bool) *hostRowCache {
-	a := &hostRowCache{host: h, exact: exact}
+	a := &hostRowCache{host: h, exact: exact, budget: rowCacheBytes(runtime.GOMAXPROCS(0), h.memory.limit)}
 	a.buffers.New = func() any { return new(shardBuffers) }
 	a.mu.workers = map[param.Worker]*workerRowCache{}
 	return a
@@ -116,7 +122,7 @@ func (a *hostRowCache) read(of Assignment) error {
 // hasRoom reports whether a worker may cache another shard. The workers of the host share its memory evenly, so that
 // they take about the same time for a pass.
 func (a *hostRowCache) hasRoom(o *workerRowCache) bool {
-	return o.bytes < rowCacheBytes/int64(a.host.hosted()) && a.bytes.Load() < rowCacheBytes
+	return o.bytes < a.budget/int64(a.host.hosted()) && a.bytes.Load() < a.budget
 }
 
 func (a *hostRowCache) forgetLocked(w param.Worker) {

@@ -128,42 +128,44 @@ func (a *Applier) fillCategorical(in *batchParser, i int, columns []uint32) {
 		a.fillCategories(in, b, a.binding.parts[i][0], columns, rest)
 		return
 	}
+	index := b.index()
 	for row, bad := range in.bad {
 		if !bad {
-			columns[row] = a.lookUp(b, a.keyOf(in, i, row), rest)
+			columns[row] = a.lookUp(index, b.base, a.keyOf(in, i, row), rest)
 		}
 	}
 }
 
 // fillCategories is fillCategorical for the cells of one column.
 func (a *Applier) fillCategories(in *batchParser, b *fittedFeature, column int, columns []uint32, rest uint32) {
-	in.prefetch(b.index, column)
+	index := b.index()
+	in.prefetch(index.names, column)
 	first, verbatim := in.repeats(column), in.verbatim(column)
 	for row, bad := range in.bad {
 		switch {
 		case bad:
 		case verbatim != nil && !verbatim.IsMissing(row):
-			columns[row] = a.lookUp(b, verbatim.Cell(row), rest)
+			columns[row] = a.lookUp(index, b.base, verbatim.Cell(row), rest)
 		case first != nil && int(first[row]) < row:
 			columns[row] = columns[first[row]]
 		default:
-			columns[row] = a.lookUp(b, in.category(column, row), rest)
+			columns[row] = a.lookUp(index, b.base, in.category(column, row), rest)
 		}
 	}
 }
 
-// lookUp returns the column of a category, or rest if it has none.
-func (a *Applier) lookUp(b *fittedFeature, key []byte, rest uint32) uint32 {
-	if id := b.index.Find(key); id >= 0 {
-		return b.base + uint32(id)
+// lookUp returns the column of a category of the feature that begins at the column base, or rest if it has none.
+func (a *Applier) lookUp(index categoryIndex, base uint32, key []byte, rest uint32) uint32 {
+	if id := index.names.Find(key); id >= 0 {
+		return base + uint32(id)
 	}
-	if len(b.byCanonical) == 0 {
+	if len(index.byCanonical) == 0 {
 		return rest
 	}
 	if usual := cell.AppendCanonical(a.key[:0], key); usual != nil {
 		a.key = usual
-		if id, ok := b.byCanonical[string(usual)]; ok {
-			return b.base + id
+		if id, ok := index.byCanonical[string(usual)]; ok {
+			return base + id
 		}
 	}
 	return rest

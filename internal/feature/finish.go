@@ -169,7 +169,13 @@ func (d *categoryCounts) isEmpty() bool {
 
 // choose gives a column to each category that occurs at least minCount times.
 func (b *fittedFeature) choose(d *categoryCounts, parts int, minCount int64) {
-	var kept dictionary.Dictionary // often a small part of d, so it is sorted by itself
+	keys, bytes := 0, 0
+	for id, n := range d.counts {
+		if n >= minCount {
+			keys, bytes = keys+1, bytes+len(d.names.Key(id))
+		}
+	}
+	kept := dictionary.Dictionary{List: dictionary.NewList(keys, bytes)} // often a small part of d, so it is sorted by itself
 	var frequent []byte
 	most := int64(0)
 	b.Other = b.Other || d.singles.Distinct > 0

@@ -77,8 +77,8 @@ func (f Fitted) Category(part int, text string, rules *CellRules) string {
 	}
 	switch {
 	case f.isPlain():
-		at, ok := f.byCanonical[string(cell.AppendCanonical(nil, []byte(text)))]
-		if ok && f.index.Find([]byte(text)) < 0 {
+		at, ok := f.index().byCanonical[string(cell.AppendCanonical(nil, []byte(text)))]
+		if ok && f.index().names.Find([]byte(text)) < 0 {
 			return f.Values[at]
 		}
 	case rules.Version.Has(compat.LowerCaseBooleans):
@@ -94,7 +94,7 @@ func (f Fitted) Category(part int, text string, rules *CellRules) string {
 
 // ByCanonical returns the positions in Values of booleans and numbers, which match in any spelling. Its
 // keys are true, false and numbers.
-func (f Fitted) ByCanonical() map[string]uint32 { return f.byCanonical }
+func (f Fitted) ByCanonical() map[string]uint32 { return f.index().byCanonical }
 
 // Aliases returns the booleans that a part of a cross knows only in their other spelling, each with that spelling.
 func (f Fitted) Aliases(part int) (pairs [][2]string) {

@@ -21,7 +21,7 @@ type Input struct {
 	Rare bool `json:"-"`
 	// Exposure says that the column has the exposure and nothing else.
 	Exposure bool `json:"-"`
-	// Known lists, sorted, the categories that have a column of their own.
+	// Known lists, sorted, the categories that have a column of their own. The caller must not change it.
 	Known []string `json:"-"`
 }
 

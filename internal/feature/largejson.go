@@ -50,7 +50,11 @@ func marshalHead(head transformHead) ([]byte, error) {
 		parts[2*i], rest, _ = bytes.Cut(rest, []byte(text))
 	}
 	parallel.Do(len(lists), len(lists)*longList*20, func(i int) {
-		var text []byte
+		size := 0
+		for _, name := range lists[i] {
+			size += len(name) + len(`"",`)
+		}
+		text := make([]byte, 0, size)
 		for _, name := range lists[i] {
 			text = append(dictionary.AppendJSON(text, []byte(name)), ',')
 		}
@@ -81,7 +85,7 @@ func cutLongLists(data []byte) (lists [][]string, short []byte) {
 	parallel.Do(len(spans), len(data), func(i int) {
 		text := data[spans[i][0]:spans[i][1]]
 		names := dictionary.ParseJSON(text, bytes.Count(text, []byte(`","`))+1)
-		parsed[i] = names.Strings()
+		parsed[i] = names.FrozenStrings()
 	})
 	at := 0
 	for i, names := range parsed {

@@ -20,7 +20,7 @@ func (t *Transform) setReferences(paths []string) error {
 		if f.ReferenceLevel == "" {
 			continue
 		}
-		column := (&Applier{}).lookUp(b, []byte(f.ReferenceLevel), noColumn)
+		column := (&Applier{}).lookUp(b.index(), b.base, []byte(f.ReferenceLevel), noColumn)
 		if column == noColumn {
 			return param.Errorf(param.Invalid, "%s: the reference level %q is not a category of %s, or is rarer than min_count: use one of %s",
 				paths[i], f.ReferenceLevel, f.name(), listOf(b.Values))

@@ -1,8 +1,6 @@
 package feature
 
 import (
-	"maps"
-
 	"golang.org/x/text/unicode/norm"
 
 	"parley/internal/job/compat"
@@ -36,20 +34,21 @@ func (in *batchParser) verbatim(column int) *table.Column {
 // booleanAliases has the other spelling of each boolean.
 var booleanAliases = map[string]string{"true": "1", "1": "true", "false": "0", "0": "false"}
 
-// aliasBooleans lets a feature with a dictionary find booleans in the spelling that the training data lacks.
-func (b *fittedFeature) aliasBooleans(f *featureSpec) {
+// aliasBooleans lets an index find booleans in the spelling that the training data lacks.
+func (x categoryIndex) aliasBooleans() {
 	for name, alias := range booleanAliases {
-		_, known := b.byCanonical[name]
-		if at, ok := b.byCanonical[alias]; ok && !known {
-			b.byCanonical[name] = at
+		_, known := x.byCanonical[name]
+		if at, ok := x.byCanonical[alias]; ok && !known {
+			x.byCanonical[name] = at
 		}
 	}
-	if !f.isCross() {
-		return
-	}
-	b.aliases = make([]map[string]bool, len(f.Parts))
+}
+
+// aliasBooleansOfCross does the same for each part of a crossed feature.
+func (b *fittedFeature) aliasBooleansOfCross(parts int) {
+	b.aliases = make([]map[string]bool, parts)
 	for i, value := range b.Values {
-		j := i % len(f.Parts)
+		j := i % parts
 		if alias, ok := booleanAliases[value]; ok {
 			b.aliases[j] = with(b.aliases[j], value, false)
 			if _, known := b.aliases[j][alias]; !known {
@@ -84,14 +83,19 @@ func (f *Fit) markBinary(t *Transform) {
 // indexByCanonical maps the canonical spellings of booleans and numbers to their positions in names. It omits spellings
 // that several names share, since the data then distinguishes 3 from 3.0.
 func indexByCanonical(names []string) map[string]uint32 {
-	found, shared := map[string]uint32{}, map[string]bool{}
+	found, shared := map[string]uint32{}, []string(nil)
+	var text, key []byte
 	for i, name := range names {
-		if key := cell.AppendCanonical(nil, []byte(name)); key != nil {
-			_, twice := found[string(key)]
-			shared[string(key)] = shared[string(key)] || twice
+		text = append(text[:0], name...)
+		if key = cell.AppendCanonical(key[:0], text); key != nil {
+			if _, twice := found[string(key)]; twice {
+				shared = append(shared, string(key))
+			}
 			found[string(key)] = uint32(i)
 		}
 	}
-	maps.DeleteFunc(found, func(key string, _ uint32) bool { return shared[key] })
+	for _, key := range shared {
+		delete(found, key)
+	}
 	return found
 }

@@ -3,6 +3,7 @@ package feature
 import (
 	"slices"
 	"strconv"
+	"sync"
 
 	"parley/internal/job/compat"
 	"parley/internal/linalg/parallel"
@@ -24,6 +25,8 @@ type Transform struct {
 	firstTerm uint32   // column of the first term
 
 	averaged []int // the features that have Averages
+	// buildIndexes builds the indexes of all features once, on several cores. It is nil if there are none.
+	buildIndexes func()
 }
 
 // fittedFeature holds the fitted state of a feature: mean and deviation, bin edges or categories.
@@ -53,19 +56,33 @@ type fittedFeature struct {
 	// Edges are the bounds of bins, ascending.
 	Edges []float64 `json:"edges,omitempty"`
 	// Values are the sorted categories that have a column; a cross has one entry for each part of each. Other says that
-	// the remaining categories share a column.
+	// the remaining categories share a column. Its elements must not be assigned (see dictionary.List.FrozenStrings).
 	Values binarySafeStrings `json:"values,omitempty"`
 	Other  bool              `json:"other,omitempty"`
 	// Reference is the position of the reference level among the categories, from 1, under model.inference.
 	Reference int `json:"reference,omitempty"`
 
-	frequent    int    // during a fit: the position of the most frequent category, from 1
-	base        uint32 // first column
-	index       *dictionary.Dictionary
+	frequent   int                  // during a fit: the position of the most frequent category, from 1
+	base       uint32               // first column
+	buildIndex func() categoryIndex // does so once; nil for numbers and hashed features
+	byTimePart []uint32             // the column of each value of a datetime part
+	aliases    []map[string]bool    // for each part of a cross, the booleans that it knows only by their booleanAliases
+	averages   func() *Averages     // computes them once; nil if the feature has none
+}
+
+// categoryIndex finds the position of a category among those of a feature.
+type categoryIndex struct {
+	names       *dictionary.Dictionary
 	byCanonical map[string]uint32 // see indexByCanonical
-	byTimePart  []uint32          // the column of each value of a datetime part
-	aliases     []map[string]bool // for each part of a cross, the booleans that it knows only by their booleanAliases
-	averages    func() *Averages  // computes them once; nil if the feature has none
+}
+
+// index returns the index of the feature's categories. It is built on first use, since the coordinator fits and saves
+// millions of categories without looking one up.
+func (b *fittedFeature) index() categoryIndex {
+	if b.buildIndex == nil {
+		return categoryIndex{}
+	}
+	return b.buildIndex()
 }
 
 // bins returns the number of bins.
@@ -104,7 +121,7 @@ func (b *fittedFeature) width(f *featureSpec) int64 {
 	return n
 }
 
-// layOut assigns columns to the features, and builds their lookup tables. paths are for messages, and may be nil.
+// layOut assigns columns to the features, and prepares their lookups. paths are for messages, and may be nil.
 func (t *Transform) layOut(paths []string) error {
 	if t.sparse {
 		switch {
@@ -139,8 +156,12 @@ func (t *Transform) layOut(paths []string) error {
 		}
 	}
 	const nanosecondsPerCategory = 100
-	parallel.Do(len(categorical), int(total)*nanosecondsPerCategory, func(i int) { t.indexCategories(categorical[i]) })
+	fitted, cost := t.fitted, int(total)*nanosecondsPerCategory
+	t.buildIndexes = sync.OnceFunc(func() {
+		parallel.Do(len(categorical), cost, func(i int) { fitted[categorical[i]].index() })
+	})
 	for _, i := range categorical {
+		t.prepareLookups(i)
 		if t.config.Rules.Has(compat.AveragedUnseen) {
 			t.prepareAverages(i)
 		}
@@ -161,16 +182,23 @@ func (t *Transform) layOut(paths []string) error {
 	return nil
 }
 
-// indexCategories builds the lookup tables of categorical feature i.
-func (t *Transform) indexCategories(i int) {
-	b, f := &t.fitted[i], &t.config.Features[i]
-	b.index = dictionaryOf(b.Values, len(f.Parts))
-	if t.config.Rules.Has(compat.CanonicalCategories) && f.isPlain() {
-		b.byCanonical = indexByCanonical(b.Values)
-	}
+// prepareLookups sets up how the categories of feature i are found.
+func (t *Transform) prepareLookups(i int) {
+	b, f, rules := &t.fitted[i], &t.config.Features[i], t.config.Rules
+	values, parts, plain := b.Values, len(f.Parts), f.isPlain()
+	b.buildIndex = sync.OnceValue(func() categoryIndex {
+		index := categoryIndex{names: dictionaryOf(values, parts)}
+		if rules.Has(compat.CanonicalCategories) && plain {
+			index.byCanonical = indexByCanonical(values)
+		}
+		if rules.Has(compat.BooleanDigits) {
+			index.aliasBooleans()
+		}
+		return index
+	})
 	b.byTimePart = b.columnsOf(f)
-	if t.config.Rules.Has(compat.BooleanDigits) {
-		b.aliasBooleans(f)
+	if rules.Has(compat.BooleanDigits) && f.isCross() {
+		b.aliasBooleansOfCross(parts)
 	}
 }
 
@@ -215,7 +243,7 @@ func (b *fittedFeature) columnsOf(f *featureSpec) []uint32 {
 
 // column returns the column of a category, or else that of (other), or else noColumn.
 func (b *fittedFeature) column(key string, parts int) uint32 {
-	if i := b.index.Find([]byte(key)); i >= 0 {
+	if i := b.index().names.Find([]byte(key)); i >= 0 {
 		return b.base + uint32(i)
 	}
 	if b.Other {
@@ -283,6 +311,9 @@ func (t *Transform) bindTo(r featureConfig, columns []string) (*Applier, error) 
 	var names []string
 	a.want, names = c.find(r.needs())
 	a.binding = r.bind(names)
+	if t.buildIndexes != nil {
+		t.buildIndexes()
+	}
 	a.prepare()
 	return a, nil
 }

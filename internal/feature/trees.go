@@ -128,11 +128,12 @@ func (d *categoryCounts) exceedsTrees(minCount int64) bool {
 // NewCategories lists the columns of a span, relative to First, whose categories the feature lacked before a warm start.
 // other says that it counted them as (other), which is the last column of both spans.
 func (s *Span) NewCategories(before *Span) (added []uint32, other bool) {
-	if s.fitted.index == nil {
+	now, known := s.fitted.index().names, before.fitted.index().names
+	if now == nil {
 		return nil, false
 	}
-	for id := range s.fitted.index.Len() {
-		if before.fitted.index.Find(s.fitted.index.Key(id)) < 0 {
+	for id := range now.Len() {
+		if known.Find(now.Key(id)) < 0 {
 			added = append(added, uint32(id))
 		}
 	}

@@ -129,9 +129,9 @@ func unseenCategoriesOf(b *fittedFeature, train, test *categoryCounts) (n unseen
 	}
 	for i, rows := range test.counts {
 		name := test.names.Key(i)
-		_, alike := b.byCanonical[string(cell.AppendCanonical(nil, name))]
+		_, alike := b.index().byCanonical[string(cell.AppendCanonical(nil, name))]
 		n.rows += rows
-		if !alike && b.index.Find(name) < 0 && train.names.Find(name) < 0 {
+		if !alike && b.index().names.Find(name) < 0 && train.names.Find(name) < 0 {
 			n.add(name, rows)
 		}
 	}

@@ -222,9 +222,9 @@ func (f *Fit) continueCategories(t *Transform, i int, d *categoryCounts) {
 	parts, fresh := len(spec.Parts), newCategoryCounts(maxCategories)
 	for k, n := range d.counts {
 		name := d.names.Key(k)
-		known := was.index.Find(name) >= 0
+		known := was.index().names.Find(name) >= 0
 		if usual := cell.AppendCanonical(nil, name); !known && usual != nil {
-			_, known = was.byCanonical[string(usual)]
+			_, known = was.index().byCanonical[string(usual)]
 		}
 		if !known {
 			fresh.add(name, n)

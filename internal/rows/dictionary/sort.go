@@ -27,13 +27,10 @@ func (d *Dictionary) Sorted() []uint32 {
 	return ids
 }
 
-// SortedStrings returns the keys in bytewise order, as List.Strings does.
+// SortedStrings returns the keys in bytewise order. As with List.FrozenStrings, the caller must not assign to them.
 func (d *Dictionary) SortedStrings() []string {
-	sorted := NewList(d.Len(), d.Bytes())
-	for _, id := range d.Sorted() {
-		sorted.Append(d.Key(int(id)))
-	}
-	return sorted.Strings()
+	ids := d.Sorted()
+	return freeze(len(ids), d.Bytes(), func(i int) []byte { return d.Key(int(ids[i])) })
 }
 
 // sort sorts entries whose keys agree in the first depth bytes. The lower half of an entry is an id,
