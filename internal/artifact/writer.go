@@ -7,14 +7,13 @@ import (
 	"fmt"
 	"hash"
 	"io"
-	"math"
 	"strings"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
-// pieceBytes is how much is encoded between two writes.
+// pieceBytes is how much is hashed and then written, while it is in the processor's cache.
 const pieceBytes = 64 << 10
 
 // Writer writes a safetensors file: its tensors are named at the start, their
@@ -28,7 +27,6 @@ type Writer struct {
 	tensors []Tensor
 	current int   // index into tensors
 	left    int64 // elements that tensors[current] still lacks
-	buffer  []byte
 	err     error
 }
 
@@ -40,7 +38,6 @@ func NewWriter(dst io.Writer, tensors []Tensor) (*Writer, error) {
 		return nil, err
 	}
 	w := &Writer{dst: dst, sum: sha256.New(), tensors: tensors, current: -1}
-	w.buffer = make([]byte, 0, pieceBytes)
 	w.next()
 	return w, w.write(header(tensors))
 }
@@ -67,41 +64,26 @@ func header(tensors []Tensor) []byte {
 // Float32 appends values to the tensor that is being written, which must be of
 // type F32. A piece may end one tensor and begin the next.
 func (w *Writer) Float32(values []float32) error {
-	return w.append32(buffer.View[uint32](values), Float32)
+	return w.append(buffer.View[byte](values), Float32)
 }
 
 // Uint32 appends values to the tensor that is being written, which must be of type U32.
-func (w *Writer) Uint32(values []uint32) error {
-	return w.append32(values, Uint32)
-}
-
-// append32 appends the bits of 32-bit values of a type.
-func (w *Writer) append32(values []uint32, kind DType) error {
-	for len(values) > 0 && w.err == nil {
-		n := w.reserve(len(values), kind)
-		for _, v := range values[:n] {
-			w.buffer = binary.LittleEndian.AppendUint32(w.buffer, v)
-		}
-		values = values[n:]
-		w.flush()
-	}
-	return w.err
-}
+func (w *Writer) Uint32(values []uint32) error { return w.append(buffer.View[byte](values), Uint32) }
 
 // Float64 appends values to the tensor that is being written, which must be of type F64.
-func (w *Writer) Float64(values []float64) error {
-	for len(values) > 0 && w.err == nil {
-		n := w.reserve(len(values), Float64)
-		for _, v := range values[:n] {
-			w.buffer = binary.LittleEndian.AppendUint64(w.buffer, math.Float64bits(v))
+func (w *Writer) Float64(values []float64) error { return w.append(buffer.View[byte](values), Float64) }
+
+// append writes the memory of values of a type. Hosts are little-endian, as the file is.
+func (w *Writer) append(values []byte, kind DType) error {
+	for size := int(kind.Size()); len(values) > 0 && w.err == nil; {
+		if n := size * w.reserve(len(values)/size, kind); n > 0 {
+			values, w.err = values[n:], w.write(values[:n])
 		}
-		values = values[n:]
-		w.flush()
 	}
 	return w.err
 }
 
-// reserve returns how many of n values go into the current tensor and one buffer;
+// reserve returns how many of n values go into the current tensor and one piece;
 // it is 0 when there is an error.
 func (w *Writer) reserve(n int, kind DType) int {
 	switch {
@@ -128,13 +110,6 @@ func (w *Writer) next() {
 			w.left = w.tensors[w.current].Elements()
 		}
 	}
-}
-
-func (w *Writer) flush() {
-	if w.err == nil {
-		w.err = w.write(w.buffer)
-	}
-	w.buffer = w.buffer[:0]
 }
 
 func (w *Writer) write(p []byte) error {

@@ -2,6 +2,7 @@ package feature
 
 import (
 	"parley/internal/job/compat"
+	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 )
@@ -186,15 +187,20 @@ type Frequencies struct {
 // than longest bytes are left out.
 func (f *Fit) Frequencies(t *Transform, top, longest int) (all []Frequencies) {
 	features, counts := t.dictionaryFeatures(), f.dictionaries()
+	var columns []*categoryCounts
 	for _, in := range t.Inputs() {
 		i, ok := features[in.Name]
 		if !ok || in.Type != "category" {
 			continue
 		}
 		if d := counts[t.config.Features[i].name()]; d != nil && len(d.counts) > 0 {
-			all = append(all, d.frequencies(in.Name, top, longest))
+			all, columns = append(all, Frequencies{Name: in.Name}), append(columns, d)
 		}
 	}
+	const nanosecondsPerCategory = 100
+	parallel.Do(len(all), int(t.firstTerm)*nanosecondsPerCategory, func(i int) {
+		all[i] = columns[i].frequencies(all[i].Name, top, longest)
+	})
 	return all
 }
 

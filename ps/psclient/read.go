@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc/status"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/process/clock"
@@ -186,7 +187,7 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 			return param.Errorf(param.Stale, "range %d advanced from version %d to %d while it was read", r.id, r.version, m.GetVersion())
 		}
 		r.version = m.GetVersion()
-		p := Piece{Weights: m.GetWeights(), Offsets: m.GetOffsets(), Lo: param.Key(m.GetLo()), Width: int(m.GetWidth())}
+		p := Piece{Weights: buffer.View[float32](m.GetWeights()), Offsets: m.GetOffsets(), Lo: param.Key(m.GetLo()), Width: int(m.GetWidth())}
 		if r.stored.Hi == 0 {
 			n := min(skip, len(p.Weights))
 			skip, p.Weights = skip-n, p.Weights[n:]

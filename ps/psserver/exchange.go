@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/net/wire"
 	"parley/internal/param"
@@ -290,7 +291,7 @@ func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer
 	}
 	for first := true; first || len(weights) > 0; first = false {
 		n := min(readPiece, len(weights))
-		if err := stream.Send(&parleyv1.ReadReply{Version: uint64(version), Weights: weights[:n]}); err != nil {
+		if err := stream.Send(&parleyv1.ReadReply{Version: uint64(version), Weights: buffer.View[byte](weights[:n])}); err != nil {
 			return err
 		}
 		weights = weights[n:]
@@ -312,7 +313,7 @@ func (h *hostedRange) sendStored(stream grpc.ServerStreamingServer[parleyv1.Read
 		if err != nil {
 			return rpc.Error(err)
 		}
-		reply := &parleyv1.ReadReply{Version: uint64(version), Weights: weights, Offsets: offsets,
+		reply := &parleyv1.ReadReply{Version: uint64(version), Weights: buffer.View[byte](weights), Offsets: offsets,
 			Lo: uint64(spec.Span.Lo), Width: uint32(spec.Width)}
 		if err := stream.Send(reply); err != nil {
 			return err

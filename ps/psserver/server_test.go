@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/net/wire"
 	"parley/internal/param"
@@ -174,7 +175,7 @@ func TestRead(t *testing.T) {
 			if messages++; m.GetVersion() != 1 {
 				t.Errorf("version %d", m.GetVersion())
 			}
-			weights = append(weights, m.GetWeights()...)
+			weights = append(weights, buffer.View[float32](m.GetWeights())...)
 		}
 		if messages != 3 || len(weights) != 2*readPiece+5 || weights[2*readPiece+4] != 1 || weights[0] != 0 {
 			t.Errorf("%d messages, %d weights", messages, len(weights))

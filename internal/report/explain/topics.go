@@ -78,11 +78,16 @@ func Topics(m *artifact.Model, top int) ([]Topic, error) {
 			return nil, err
 		}
 		t := Topic{Topic: k, Terms: []Weight{}}
+		sum, least := 0.0, float32(0) // a term must exceed least to be listed
 		for c, v := range row {
-			if sums[k] += float64(v); v != 0 {
-				t.Terms = insert(t.Terms, Weight{Column: int64(c), Weight: v}, top)
+			if sum += float64(v); v <= least && v >= -least {
+				continue
+			}
+			if t.Terms = insert(t.Terms, Weight{Column: int64(c), Weight: v}, top); top > 0 && len(t.Terms) == top {
+				least = abs(t.Terms[top-1].Weight)
 			}
 		}
+		sums[k] = sum
 		for i := range t.Terms {
 			t.Terms[i].Feature = m.FeatureName(names, t.Terms[i].Column)
 		}

@@ -250,7 +250,9 @@ func (x *ReadRequest) GetHi() uint64 {
 type ReadReply struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Version uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	Weights []float32              `protobuf:"fixed32,2,rep,packed,name=weights,proto3" json:"weights,omitempty"`
+	// Little-endian float32s. On the wire these are the packed floats that earlier releases send and expect, but bytes are
+	// copied at once.
+	Weights []byte `protobuf:"bytes,2,opt,name=weights,proto3" json:"weights,omitempty"`
 	// If the request has hi: the columns of the weights, and the range's lowest key and keys of a column.
 	Offsets       []uint32 `protobuf:"fixed32,3,rep,packed,name=offsets,proto3" json:"offsets,omitempty"`
 	Lo            uint64   `protobuf:"varint,4,opt,name=lo,proto3" json:"lo,omitempty"`
@@ -296,7 +298,7 @@ func (x *ReadReply) GetVersion() uint64 {
 	return 0
 }
 
-func (x *ReadReply) GetWeights() []float32 {
+func (x *ReadReply) GetWeights() []byte {
 	if x != nil {
 		return x.Weights
 	}
@@ -410,7 +412,7 @@ const file_parley_v1_data_proto_rawDesc = "" +
 	"\x02hi\x18\x06 \x01(\x04R\x02hi\"\x7f\n" +
 	"\tReadReply\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x18\n" +
-	"\aweights\x18\x02 \x03(\x02R\aweights\x12\x18\n" +
+	"\aweights\x18\x02 \x01(\fR\aweights\x12\x18\n" +
 	"\aoffsets\x18\x03 \x03(\aR\aoffsets\x12\x0e\n" +
 	"\x02lo\x18\x04 \x01(\x04R\x02lo\x12\x14\n" +
 	"\x05width\x18\x05 \x01(\rR\x05width\"G\n" +
