@@ -62,7 +62,7 @@ cluster unreachable; 130 interrupted, after writing the best job so far.`,
 	clusterFlags(c, &o.train.cluster, "", "train on the cluster of the agent at this address instead of in this process")
 	f.StringVar(&o.train.draft.label, "label", "", "with DATA: the `column` to predict")
 	f.StringVar(&o.train.draft.model, "model", "", "with DATA: the `kind` of model, as for parley train")
-	f.IntVar(&o.search.Trials, "trials", 20, "number of trials")
+	f.IntVar(&o.search.Trials, "trials", 20, "number of trials besides the unmodified job")
 	f.IntVar(&o.search.Folds, "folds", 0, "number of cross-validation folds; 1 for a single validation split (default: 5 below 10,000 rows, else 1)")
 	f.StringVar(&o.search.Metric, "metric", "", "validation metric to optimize (default: that of the loss, such as logloss or rmse)")
 	f.StringVar(&o.out, "out", "", "output file for the best job, in the directory of the job file (default: JOB.best.yaml)")

@@ -90,7 +90,7 @@ func (s *setup) complete(j *job.Job) []choice.Decision {
 		choice.Decide("model.min_rows", m.MinRows, why),
 		choice.Decide("model.bins", m.Bins, why),
 		choice.Decide("model.row_fraction", m.RowFraction, why),
-		choice.Decide("model.column_fraction", m.ColumnFraction, why),
+		choice.Decide("model.column_fraction", m.ColumnFraction, fmt.Sprintf("%s and %d features", why, len(s.Features))),
 		choice.Decide("model.l2", m.L2, "the default for this loss and these row weights"),
 		choice.Decide("optimizer.rate", s.Rate, why),
 	}, func(d choice.Decision) bool { return !isAuto(j, d.Key) })
