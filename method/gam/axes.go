@@ -264,7 +264,7 @@ func (c *axisChooser) categorical(s *feature.Span) basis.Axis {
 // setShares sets each axis's Shares: the fraction of the rows' weight at each node. A row between two knots is divided
 // between them.
 func setShares(b *basis.Basis, d *design) {
-	for i := range b.Axes {
+	parallel.Do(len(b.Axes), rowWork*len(b.Axes)*d.rows(), func(i int) {
 		sums, total := make([]float64, b.Axes[i].Nodes()+1), 0.0
 		for row, p := range d.places[i] {
 			next := float64(d.weights[row] * p.Next())
@@ -275,5 +275,5 @@ func setShares(b *basis.Basis, d *design) {
 		for j := range b.Axes[i].Shares {
 			b.Axes[i].Shares[j] = rounded(sums[j] / total)
 		}
-	}
+	})
 }

@@ -71,7 +71,7 @@ func (f *fit) extrapolate(from point) (gain float64) {
 			f.exponentiate(k)
 		}
 	}
-	before := f.objective()
+	before := f.sweptObjective()
 	for step := first; step < longest; step *= 2 {
 		move(step)
 		next := before - f.objective()
@@ -84,13 +84,20 @@ func (f *fit) extrapolate(from point) (gain float64) {
 	return gain
 }
 
-// objective returns the loss of the fit's training rows plus the penalties.
-func (f *fit) objective() (sum float64) {
-	for i, weight := range f.weights {
-		if weight != 0 {
-			sum += f.rowLoss(f.loss, i)
-		}
+// sweptObjective is objective right after a sweep, which has already computed it unless the model is multinomial.
+func (f *fit) sweptObjective() (sum float64) {
+	if f.multinomial {
+		return f.objective()
 	}
+	for _, o := range f.outputs {
+		sum += o.swept
+	}
+	return sum
+}
+
+// objective returns the loss of the fit's training rows plus the penalties.
+func (f *fit) objective() float64 {
+	sum := f.totalLoss(f.loss, f.weights)
 	for _, o := range f.outputs {
 		sum += f.penalty(o, false)
 	}

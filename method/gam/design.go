@@ -1,6 +1,8 @@
 package gam
 
 import (
+	"slices"
+
 	"parley/internal/linalg"
 	"parley/internal/numeric/basis"
 	"parley/internal/rows/batch"
@@ -20,7 +22,9 @@ func (d *design) add(l *basis.Locator, curved []bool, rows *batch.CSR, keep func
 	if d.places == nil {
 		d.places, d.plain.Offsets = make([][]basis.Place, len(l.Axes)), []uint32{0}
 	}
-	places := make([]basis.Place, len(l.Axes))
+	n := rows.Rows()
+	kept := make([]int, 0, n)
+	d.labels, d.weights, d.offsets = slices.Grow(d.labels, n), slices.Grow(d.weights, n), slices.Grow(d.offsets, n)
 	for i, label := range rows.Labels {
 		weight := batch.Weight(rows.Weights, i)
 		if weight == 0 || !keep(i) {
@@ -28,13 +32,7 @@ func (d *design) add(l *basis.Locator, curved []bool, rows *batch.CSR, keep func
 		}
 		columns, values, _ := rows.Known(i, int(l.Columns))
 		d.labels, d.weights, d.offsets = append(d.labels, label), append(d.weights, weight), append(d.offsets, linalg.WithExposure(0, rows.Exposure, i))
-		l.Locate(places, columns, values)
-		for a, p := range places {
-			if p == basis.Nowhere { // a category that only the validation rows of data.split have goes to the last node
-				p = basis.Place(l.Axes[a].Nodes()-1) << 24
-			}
-			d.places[a] = append(d.places[a], p)
-		}
+		kept = append(kept, i)
 		for j, c := range columns {
 			if !curved[c] {
 				d.plain.Columns, d.plain.Values = append(d.plain.Columns, c), append(d.plain.Values, values[j])
@@ -42,6 +40,28 @@ func (d *design) add(l *basis.Locator, curved []bool, rows *batch.CSR, keep func
 		}
 		d.plain.Offsets = append(d.plain.Offsets, uint32(len(d.plain.Columns)))
 	}
+	d.locate(l, rows, kept)
+}
+
+// locate appends the places of the kept rows, which d otherwise has already. Many rows are located on all cores.
+func (d *design) locate(l *basis.Locator, rows *batch.CSR, kept []int) {
+	first := d.rows() - len(kept)
+	for a := range d.places {
+		d.places[a] = slices.Grow(d.places[a], len(kept))[:d.rows()]
+	}
+	eachSpan(len(kept), func(lo, hi int) {
+		places := make([]basis.Place, len(l.Axes))
+		for j := lo; j < hi; j++ {
+			columns, values, _ := rows.Known(kept[j], int(l.Columns))
+			l.Locate(places, columns, values)
+			for a, p := range places {
+				if p == basis.Nowhere { // a category that only the validation rows of data.split have goes to the last node
+					p = basis.Place(l.Axes[a].Nodes()-1) << 24
+				}
+				d.places[a][first+j] = p
+			}
+		}
+	})
 }
 
 // reset empties d, and keeps its memory.

@@ -3,8 +3,10 @@ package gam
 import (
 	"math"
 	"slices"
+	"sync/atomic"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 )
 
 // class is a category of parts (not of labels). Validation chooses one multiplier for the penalties of each class.
@@ -55,6 +57,7 @@ type output struct {
 	groups     []part
 	terms      []*term
 	dispersion float64
+	swept      float64 // the loss plus the penalty after the last sweep, on the scale of fit.derive
 }
 
 // fit is a model of a problem's rows, except for those of one validation fold. It is trained by backfitting: each step
@@ -78,19 +81,22 @@ type scratch struct {
 	// second derivatives, change what the sweep has added to the margins so far, and step what the current part adds.
 	gradients, fresh, change, step []float64
 	rest, trial                    []float64 // used by multinomial models: see setRest and lossAt
-	cells                          [][4]float64
-	moments                        [][9]float64
 	factor                         factor
 }
 
-func newScratch(n int) *scratch {
-	return &scratch{gradients: make([]float64, n), fresh: make([]float64, n), change: make([]float64, n), step: make([]float64, n), rest: make([]float64, n), trial: make([]float64, n)}
+func (p *problem) newScratch() *scratch {
+	vector := func() []float64 { return make([]float64, p.rows()) }
+	s := &scratch{gradients: vector(), fresh: vector(), change: vector(), step: vector()}
+	if p.multinomial {
+		s.rest, s.trial = vector(), vector()
+	}
+	return s
 }
 
 // newFit returns a fit that holds out the given fold, or no rows if fold is 0. It starts as the null model.
 func (p *problem) newFit(fold uint8) *fit {
 	n := p.rows()
-	f := &fit{problem: p, weights: slices.Clone(p.design.weights), factors: [classes]float64{1, 1, 1}, scratch: newScratch(n)}
+	f := &fit{problem: p, weights: slices.Clone(p.design.weights), factors: [classes]float64{1, 1, 1}, scratch: p.newScratch()}
 	for i, own := range p.folds {
 		if own == fold {
 			f.weights[i], f.held = 0, append(f.held, i)
@@ -115,7 +121,7 @@ func (p *problem) newFit(fold uint8) *fit {
 // clone returns a copy with memory of its own.
 func (f *fit) clone() *fit {
 	c := *f
-	c.outputs, c.exps, c.scratch = nil, nil, newScratch(f.rows())
+	c.outputs, c.exps, c.scratch = nil, nil, f.newScratch()
 	for _, e := range f.exps {
 		c.exps = append(c.exps, slices.Clone(e))
 	}
@@ -153,6 +159,14 @@ func (o *output) freedom() (sum float64) {
 	return sum
 }
 
+// effects returns the number of parameters of all terms.
+func (o *output) effects() (n int) {
+	for _, t := range o.terms {
+		n += t.size
+	}
+	return n
+}
+
 // strength returns the penalty strength with which a part is fitted: the job's own for linear parts if it sets one, and
 // otherwise the estimated strength times the multiplier of the part's class.
 func (f *fit) strength(p *part) float64 {
@@ -176,8 +190,13 @@ func (f *fit) penalty(o *output, old bool) (sum float64) {
 		g := &o.groups[i]
 		sum = float64(sum) + float64(f.strength(g)*linalg.Dot(of(g), of(g)))
 	}
-	for _, t := range o.terms {
-		sum = float64(sum) + float64(f.strength(&t.part)*t.roughness(t.prior, of(&t.part)))
+	roughness := make([]float64, len(o.terms))
+	parallel.Do(len(o.terms), rowWork*o.effects(), func(i int) {
+		t := o.terms[i]
+		roughness[i] = t.roughness(t.prior, of(&t.part))
+	})
+	for i, t := range o.terms {
+		sum = float64(sum) + float64(f.strength(&t.part)*roughness[i])
 	}
 	return sum / 2
 }
@@ -204,25 +223,33 @@ func (f *fit) sweep(learn bool) (gain float64) {
 	return gain
 }
 
-// refresh replaces an output's second derivatives by the fresh ones, and invalidates its cached Hessians. It does so
-// only if they differ by more than staleShare, or if the old ones would give a row with a large residual a step far
-// beyond maxNewtonStep.
+// refresh replaces an output's second derivatives by the fresh ones if they are stale, and then invalidates its cached
+// Hessians.
 func (f *fit) refresh(o *output) {
-	var off, total float64
-	overshoots := false
-	for i, h := range o.hessians {
-		off, total = off+math.Abs(h-f.fresh[i]), total+f.fresh[i]
-		if g := math.Abs(f.gradients[i]); f.vanishingCurvature && g > 3*maxNewtonStep*h && g > 0.05*f.weights[i] {
-			overshoots = true
-		}
-	}
-	if o.hessians != nil && off <= staleShare*total && !overshoots {
+	if o.hessians != nil && !f.stale(o.hessians) {
 		return
 	}
 	o.hessians, o.gram = slices.Clone(f.fresh), nil
 	for _, t := range o.terms {
 		t.hessian = nil
 	}
+}
+
+// stale reports whether second derivatives differ from the fresh ones by more than staleShare, or would give a row with
+// a large residual a step far beyond maxNewtonStep.
+func (f *fit) stale(hessians []float64) bool {
+	var overshoots atomic.Bool
+	excess := sumSpans(len(hessians), func(lo, hi int) float64 {
+		var off, total float64
+		for i := lo; i < hi; i++ {
+			off, total = off+math.Abs(hessians[i]-f.fresh[i]), total+f.fresh[i]
+			if g := math.Abs(f.gradients[i]); f.vanishingCurvature && g > 3*maxNewtonStep*hessians[i] && g > 0.05*f.weights[i] {
+				overshoots.Store(true)
+			}
+		}
+		return off - float64(staleShare*total)
+	})
+	return !(excess <= 0) || overshoots.Load()
 }
 
 // accept halves the sweep's change until the objective is at most before, and applies it. It returns the decrease
@@ -237,6 +264,7 @@ func (f *fit) accept(k int, before float64) float64 {
 			if f.multinomial {
 				copy(f.exps[k], f.trial)
 			}
+			o.swept = after
 			return (before - after) / share
 		}
 		for _, p := range o.parts() {
@@ -248,6 +276,7 @@ func (f *fit) accept(k int, before float64) float64 {
 	for _, p := range o.parts() {
 		copy(p.w, p.old)
 	}
+	o.swept = before
 	return 0
 }
 
@@ -271,9 +300,9 @@ func (f *fit) prune(k int) {
 
 // addTerm adds the value of a term with the effects w to each row's margin.
 func (f *fit) addTerm(margins []float64, s *shape, w []float64) {
-	f.cells = zeros(f.cells, s.size)
-	s.toCells(f.cells, w)
-	s.addTo(margins, f.design, f.cells)
+	cells := make([][4]float64, s.size)
+	s.toCells(cells, w)
+	eachSpan(len(margins), func(lo, hi int) { s.addTo(margins[lo:hi], f.design, lo, cells) })
 }
 
 // zeros returns a zeroed slice of length n, which reuses the memory of x.

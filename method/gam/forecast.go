@@ -67,15 +67,22 @@ func newTimeline(s *feature.Span, a *basis.Axis, places []basis.Place, weights [
 		t.year = 12 * min(4, math.Ceil(usual*30/span))
 		t.unit = daysOfYear / t.year
 	}
-	for i, p := range places {
-		key := math.MaxInt
-		if node := p.Node(); node <= end {
-			t.values[i] = a.Knots[node] + float32(p.Next()*float64(a.Knots[min(node+1, end)]-a.Knots[node]))
-			time := t.at(t.values[i]).time
-			key = t.periodOf(t.values[i])
-			sums[key] = period{time: sums[key].time + float64(time*weights[i]), weight: sums[key].weight + weights[i]}
+	t.index = make([]int, len(places))
+	times := make([]float64, len(places))
+	eachSpan(len(places), func(lo, hi int) {
+		for i := lo; i < hi; i++ {
+			t.index[i] = math.MaxInt
+			if p, node := places[i], places[i].Node(); node <= end {
+				t.values[i] = a.Knots[node] + float32(p.Next()*float64(a.Knots[min(node+1, end)]-a.Knots[node]))
+				t.index[i], times[i] = t.periodOf(t.values[i]), t.Raw(t.values[i])/t.unit
+			}
 		}
-		t.index = append(t.index, key)
+	})
+	for i, key := range t.index {
+		if key != math.MaxInt {
+			sum := sums[key]
+			sums[key] = period{time: sum.time + float64(times[i]*weights[i]), weight: sum.weight + weights[i]}
+		}
 	}
 	keys, fromEnd := slices.Sorted(maps.Keys(sums)), map[int]int{}
 	meanWeight := linalg.Sum(weights) / float64(len(keys))
@@ -178,16 +185,22 @@ func (f *fit) fitOffsets(k int, group []int, n int) []float64 {
 	offsets := make([]float64, n)
 	for step := 1.5; step > 1e-4; step /= 2 {
 		f.derive(k)
+		sums := sumCells(len(group), n, func(sums [][4]float64, lo, hi int) {
+			for i := lo; i < hi; i++ {
+				sums[group[i]][0] -= f.gradients[i]
+			}
+		})
 		moves := make([]float64, n)
-		for i, g := range group {
-			moves[g] -= f.gradients[i]
+		for g := range moves {
+			moves[g] = math.Copysign(step, sums[g][0])
+			offsets[g] += moves[g]
 		}
-		for g, x := range moves {
-			offsets[g] += math.Copysign(step, x)
-		}
-		for i, g := range group {
-			f.outputs[k].margins[i] += math.Copysign(step, moves[g])
-		}
+		margins := f.outputs[k].margins
+		eachSpan(len(group), func(lo, hi int) {
+			for i := lo; i < hi; i++ {
+				margins[i] += moves[group[i]]
+			}
+		})
 		f.exponentiate(k)
 	}
 	return offsets

@@ -38,9 +38,9 @@ func noise(seed uint64, n int) (x []float64) {
 	return x
 }
 
-func testRows(l *layout) (*batch.CSR, *design) {
+func testRows(l *layout, n int) (*batch.CSR, *design) {
 	rows, d := &batch.CSR{Offsets: []uint32{0}}, new(design)
-	for i, x := range noise(1, 200) {
+	for i, x := range noise(1, n) {
 		rows.Columns = append(rows.Columns, uint32(i%7/6), 2, uint32(3+i%3))
 		rows.Values = append(rows.Values, float32(1.2*x), float32(math.Sin(float64(i))), 1)
 		rows.Labels, rows.Offsets = append(rows.Labels, 0), append(rows.Offsets, uint32(len(rows.Columns)))
@@ -69,19 +69,19 @@ func matrix(l *layout, rows *batch.CSR) [][]float64 {
 func same(t *testing.T, what string, got, want []float64) {
 	t.Helper()
 	if !slices.EqualFunc(got, want, func(a, b float64) bool { return math.Abs(a-b) < 1e-5*(1+math.Abs(b)) }) {
-		t.Errorf("%s: %v, want %v", what, got, want)
+		t.Errorf("%s: %v, want %v", what, got[:min(len(got), 50)], want[:min(len(want), 50)])
 	}
 }
 
 // TestAlgebra compares the sums over cells and the band solver with dense matrices.
 func TestAlgebra(t *testing.T) {
 	l := testLayout()
-	rows, d := testRows(l)
+	rows, d := testRows(l, 200)
 	all, g, h := matrix(l, rows), noise(2, 200), noise(3, 200)
 	linalg.AddScaled(h, slices.Repeat([]float64{1}, 200), 1)
 	for term, s := range l.shapes {
 		x, sums, moments := all[6+l.First(term):][:s.size], make([][4]float64, s.size), make([][9]float64, s.size)
-		s.sumGradients(sums, d, g)
+		s.sumGradients(sums, d, 0, g)
 		s.sumHessians(moments, d, h)
 		gradient, hessian, dense := make([]float64, s.size), s.toHessian(moments), gramOf(x, h)
 		s.toGradient(gradient, sums)
@@ -108,7 +108,7 @@ func TestAlgebra(t *testing.T) {
 // TestFinish: the saved model has the margins of training, and a pair has no main effects.
 func TestFinish(t *testing.T) {
 	l := testLayout()
-	rows, d := testRows(l)
+	rows, d := testRows(l, 200)
 	w := noise(4, l.each)
 	w[1] = 0
 	want := slices.Repeat(w[l.each-1:], 200)
@@ -121,7 +121,7 @@ func TestFinish(t *testing.T) {
 			linalg.AddScaled(effects, l.lines[term].values, w[l.axis(term).First])
 		}
 		s.toCells(cells, effects)
-		s.addTo(want, d, cells)
+		s.addTo(want, d, 0, cells)
 	}
 	keys := linalg.Doubles(l.finish(w))
 	got := slices.Repeat(keys[l.each-1:], 200)
@@ -178,8 +178,8 @@ func TestResume(t *testing.T) {
 // TestHugeMargin: a step that overshoots must not look like a gain.
 func TestHugeMargin(t *testing.T) {
 	p := &problem{design: &design{labels: []float32{0}, weights: []float64{1}}, classLabels: []float32{0, 1}, multinomial: true}
-	f := &fit{problem: p, weights: p.weights, outputs: []*output{{margins: []float64{0}}, {margins: []float64{0}}}, exps: [][]float64{{1}, {1}}, scratch: newScratch(1)}
-	f.setRest(0)
+	f := &fit{problem: p, weights: p.weights, outputs: []*output{{margins: []float64{0}}, {margins: []float64{0}}}, exps: [][]float64{{1}, {1}}, scratch: p.newScratch()}
+	f.derive(0)
 	f.change[0] = 1000
 	same(t, "the change of the loss", []float64{f.lossAt(0, 1)}, []float64{-math.Ln2})
 	f.outputs[0].margins[0] = 1000
@@ -193,7 +193,7 @@ func TestRowFarOnTheWrongSide(t *testing.T) {
 	loss := objective.Of("logistic").New(objective.Settings{PositiveLabel: 1})
 	p := &problem{design: &design{labels: make([]float32, rows), weights: slices.Repeat([]float64{1}, rows)}, loss: loss, likelihood: true, vanishingCurvature: true}
 	o := &output{margins: make([]float64, rows)}
-	f := &fit{problem: p, weights: p.weights, outputs: []*output{o}, scratch: newScratch(rows)}
+	f := &fit{problem: p, weights: p.weights, outputs: []*output{o}, scratch: p.newScratch()}
 	for _, margin := range []float64{-20, 20} {
 		o.margins[0] = margin
 		f.derive(0)

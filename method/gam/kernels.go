@@ -25,9 +25,9 @@ func (s *shape) toCells(cells [][4]float64, w []float64) {
 	}
 }
 
-// addTo adds the term to the margins of the rows.
-func (s *shape) addTo(margins []float64, d *design, cells [][4]float64) {
-	inner := d.places[s.inner][:len(margins)]
+// addTo adds the term to margins, which are those of the rows from first on.
+func (s *shape) addTo(margins []float64, d *design, first int, cells [][4]float64) {
+	inner := d.places[s.inner][first:][:len(margins)]
 	if s.outer < 0 {
 		for i, p := range inner {
 			c := &cells[p.Node()]
@@ -35,16 +35,16 @@ func (s *shape) addTo(margins []float64, d *design, cells [][4]float64) {
 		}
 		return
 	}
-	outer, width := d.places[s.outer][:len(margins)], s.width
+	outer, width := d.places[s.outer][first:][:len(margins)], s.width
 	for i, p := range inner {
 		c, v := &cells[outer[i].Node()*width+p.Node()], p.Next()
 		margins[i] += c[0] + float64(c[1]*v) + float64(outer[i].Next()*(c[2]+float64(c[3]*v)))
 	}
 }
 
-// sumGradients adds g, g·v, g·u and g·u·v of each row to its cell.
-func (s *shape) sumGradients(sums [][4]float64, d *design, g []float64) {
-	inner := d.places[s.inner][:len(g)]
+// sumGradients adds g, g·v, g·u and g·u·v of each row to its cell. g has the gradients of the rows from first on.
+func (s *shape) sumGradients(sums [][4]float64, d *design, first int, g []float64) {
+	inner := d.places[s.inner][first:][:len(g)]
 	if s.outer < 0 {
 		for i, p := range inner {
 			c := &sums[p.Node()]
@@ -53,7 +53,7 @@ func (s *shape) sumGradients(sums [][4]float64, d *design, g []float64) {
 		}
 		return
 	}
-	outer, width := d.places[s.outer][:len(g)], s.width
+	outer, width := d.places[s.outer][first:][:len(g)], s.width
 	for i, p := range inner {
 		c, x, v := &sums[outer[i].Node()*width+p.Node()], g[i], p.Next()
 		y := float64(x * outer[i].Next())

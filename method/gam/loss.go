@@ -13,9 +13,13 @@ func (f *fit) exponentiate(k int) {
 	if !f.multinomial {
 		return
 	}
-	for i, m := range f.outputs[k].margins {
-		f.exps[k][i] = linalg.Exp(bounded(m))
-	}
+	eachSpan(f.rows(), func(lo, hi int) {
+		exps := f.exps[k][lo:hi]
+		for i, m := range f.outputs[k].margins[lo:hi] {
+			exps[i] = bounded(m)
+		}
+		linalg.ExpAll(exps)
+	})
 }
 
 // bounded clamps a margin so that its exp stays finite. A loss must clamp a margin everywhere it uses it, or the loss
@@ -34,28 +38,52 @@ func (p *problem) label(i, k int) float32 {
 	return 0
 }
 
-// setRest sets f.rest to each row's sum of exp(margin) over all classes but k. It matters only in a multinomial model.
-func (f *fit) setRest(k int) {
-	clear(f.rest)
-	for other, e := range f.exps {
-		if other != k {
-			linalg.AddScaled(f.rest, e, 1)
-		}
-	}
+// batchRows is the number of rows whose losses are computed together, few enough to stay in the fastest CPU cache.
+const batchRows = 256
+
+// lossBatch has the unweighted losses of up to batchRows rows, and their first and second derivatives with respect to
+// the margin of one output.
+type lossBatch struct {
+	losses, gradients, hessians [batchRows]float64
+	labels                      [batchRows]float32
 }
 
-// at returns the loss of row i, and its first and second derivatives with respect to the margin of output k. In a
-// multinomial model, losses are measured relative to the current one, which is thus 0 and needs no logarithm.
-func (f *fit) at(i, k int) (loss, gradient, hessian float64) {
-	if !f.multinomial {
-		return f.loss.Derivatives(f.outputs[k].margins[i], f.label(i, k))
+// evaluate fills b for the rows from lo to hi and output k, if the fraction share of the sweep's change is applied. It
+// is not for multinomial models.
+func (f *fit) evaluate(b *lossBatch, of objective.Function, k int, share float64, lo, hi int) {
+	margins, labels := b.gradients[:hi-lo], f.labels[lo:hi]
+	copy(margins, f.outputs[k].margins[lo:hi])
+	if share != 0 {
+		linalg.AddScaled(margins, f.change[lo:hi], share)
 	}
-	inverse := 1 / (f.exps[k][i] + f.rest[i])
-	p, others := float64(f.exps[k][i]*inverse), float64(f.rest[i]*inverse)
-	if f.label(i, k) == 1 {
-		return 0, -others, float64(p * others)
+	if f.classLabels != nil {
+		labels = b.labels[:hi-lo]
+		for i := range labels {
+			labels[i] = f.label(lo+i, k)
+		}
 	}
-	return 0, p, float64(p * others)
+	objective.DeriveAll(of, b.losses[:hi-lo], margins, b.hessians[:hi-lo], labels)
+}
+
+// evaluateMultinomial sets the derivatives in b for the rows from lo to hi and output k. It also sets f.rest to each
+// row's sum of exp(margin) over the other classes. A sweep measures a multinomial loss relative to the current one,
+// which is thus 0 and needs no logarithm.
+func (f *fit) evaluateMultinomial(b *lossBatch, k, lo, hi int) {
+	rest := f.rest[lo:hi]
+	clear(rest)
+	for other, e := range f.exps {
+		if other != k {
+			linalg.AddScaled(rest, e[lo:hi], 1)
+		}
+	}
+	for i, e := range f.exps[k][lo:hi] {
+		inverse := 1 / (e + rest[i])
+		p, others := float64(e*inverse), float64(rest[i]*inverse)
+		b.losses[i], b.gradients[i], b.hessians[i] = 0, p, float64(p*others)
+		if f.label(lo+i, k) == 1 {
+			b.gradients[i] = -others
+		}
+	}
 }
 
 // maxNewtonStep bounds the Newton step of a single row, as in LogitBoost (Friedman, Hastie and Tibshirani, 2000). A
@@ -63,29 +91,54 @@ func (f *fit) at(i, k int) (loss, gradient, hessian float64) {
 // look rough, which weakens the estimated penalty, and the line search would halve the whole sweep to nothing.
 const maxNewtonStep = 5
 
+// rowSums are the sums over the rows that derive needs. The loss and the derivatives are weighted.
+type rowSums struct {
+	rows, loss, hessians float64
+	variance, squares    float64 // the variance of the gradients that the likelihood expects, and their squares
+}
+
+// deriveSpan sets the gradients and second derivatives of the rows from lo to hi for output k.
+func (f *fit) deriveSpan(k, lo, hi int) (sums rowSums) {
+	var b lossBatch
+	for ; lo < hi; lo += batchRows {
+		end := min(hi, lo+batchRows)
+		if f.multinomial {
+			f.evaluateMultinomial(&b, k, lo, end)
+		} else {
+			f.evaluate(&b, f.loss, k, 0, lo, end)
+		}
+		gradients, fresh := f.gradients[lo:end], f.fresh[lo:end]
+		for i, weight := range f.weights[lo:end] {
+			if weight == 0 {
+				gradients[i], fresh[i] = 0, 0
+				continue
+			}
+			g, h := float64(b.gradients[i]*weight), float64(b.hessians[i]*weight)
+			sums.rows++
+			sums.loss += float64(b.losses[i] * weight)
+			sums.hessians += h
+			sums.variance += float64(h * weight)
+			sums.squares += float64(g * g)
+			if f.vanishingCurvature && math.Abs(g) > maxNewtonStep*h {
+				h = math.Abs(g) / maxNewtonStep
+			}
+			gradients[i], fresh[i] = g, h
+		}
+	}
+	return sums
+}
+
 // derive computes each row's gradient and second derivative for output k, estimates the output's dispersion, and
 // returns the loss.
 func (f *fit) derive(k int) (loss float64) {
 	o := f.outputs[k]
-	f.setRest(k)
 	var variance, total, rows, squares float64
-	for i, weight := range f.weights {
-		if weight == 0 {
-			f.gradients[i], f.fresh[i] = 0, 0
-			continue
-		}
-		l, g, h := f.at(i, k)
-		g, h = float64(g*weight), float64(h*weight)
-		f.gradients[i], f.fresh[i], loss, total, rows = g, h, loss+float64(l*weight), total+h, rows+1
-		variance, squares = variance+float64(h*weight), squares+float64(g*g)
+	for _, s := range mapSpans(f.rows(), spanRows, func(lo, hi int) rowSums { return f.deriveSpan(k, lo, hi) }) {
+		rows, loss, total = rows+s.rows, loss+s.loss, total+s.hessians
+		variance, squares = variance+s.variance, squares+s.squares
 	}
 	if !f.likelihood {
 		variance = squares
-	}
-	if f.vanishingCurvature {
-		for i, g := range f.gradients {
-			f.fresh[i] = max(f.fresh[i], math.Abs(g)/maxNewtonStep)
-		}
 	}
 	// Under the smoothed pinball loss, only the few rows near the kink have curvature. Blend in the mean curvature to
 	// keep the steps stable.
@@ -106,23 +159,61 @@ func (f *fit) derive(k int) (loss float64) {
 
 // lossAt returns the loss, on the same scale as derive, if the fraction share of the sweep's change is applied. In a
 // multinomial model, it leaves the exp of the resulting margins in f.trial.
-func (f *fit) lossAt(k int, share float64) (loss float64) {
-	for i, m := range f.outputs[k].margins {
-		change := float64(share * f.change[i])
-		if f.multinomial {
-			f.trial[i] = linalg.Exp(bounded(m + change))
-		}
-		switch weight := f.weights[i]; {
-		case weight == 0:
-		case f.multinomial:
-			l := linalg.Log((f.trial[i]+f.rest[i])/(f.exps[k][i]+f.rest[i])) - float64((bounded(m+change)-bounded(m))*float64(f.label(i, k)))
-			loss += float64(l * weight)
-		default:
-			l, _ := f.loss.Gradient(m+change, f.label(i, k))
-			loss += float64(l * weight)
-		}
+func (f *fit) lossAt(k int, share float64) float64 {
+	if !f.multinomial {
+		return f.outputLoss(f.loss, f.weights, k, share)
 	}
-	return loss
+	margins := f.outputs[k].margins
+	return sumSpans(f.rows(), func(lo, hi int) (loss float64) {
+		for i := lo; i < hi; i++ {
+			f.trial[i] = bounded(margins[i] + float64(share*f.change[i]))
+		}
+		linalg.ExpAll(f.trial[lo:hi])
+		for i := lo; i < hi; i++ {
+			if weight := f.weights[i]; weight != 0 {
+				change := bounded(margins[i]+float64(share*f.change[i])) - bounded(margins[i])
+				l := linalg.Log((f.trial[i]+f.rest[i])/(f.exps[k][i]+f.rest[i])) - float64(change*float64(f.label(i, k)))
+				loss += float64(l * weight)
+			}
+		}
+		return loss
+	})
+}
+
+// outputLoss returns the weighted sum of the losses that evaluate computes. Rows with the weight 0 do not count, even
+// if their loss has overflowed.
+func (f *fit) outputLoss(of objective.Function, weights []float64, k int, share float64) float64 {
+	return sumSpans(f.rows(), func(lo, hi int) (loss float64) {
+		var b lossBatch
+		for ; lo < hi; lo += batchRows {
+			end := min(hi, lo+batchRows)
+			f.evaluate(&b, of, k, share, lo, end)
+			for i, weight := range weights[lo:end] {
+				if weight != 0 {
+					loss += float64(b.losses[i] * weight)
+				}
+			}
+		}
+		return loss
+	})
+}
+
+// totalLoss returns the sum of rowLoss over the rows whose weight is not 0. The other weights must be the design's.
+func (f *fit) totalLoss(of objective.Function, weights []float64) (loss float64) {
+	if !f.multinomial {
+		for k := range f.outputs {
+			loss += f.outputLoss(of, weights, k, 0)
+		}
+		return loss
+	}
+	return sumSpans(f.rows(), func(lo, hi int) (loss float64) {
+		for i := lo; i < hi; i++ {
+			if weights[i] != 0 {
+				loss += f.rowLoss(of, i)
+			}
+		}
+		return loss
+	})
 }
 
 // rowLoss returns the weighted loss of a row, over all outputs.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/basis"
 )
 
@@ -121,10 +122,10 @@ func (f *fit) effectSizes() map[uint32]float64 {
 
 // promise estimates the log Bayes factor in favor of adding the pair, from the rows' gradients and Hessians summed in a
 // table of its features' bins (Lou, Caruana, Gehrke and Hooker, 2013). It also tries coarser tables, which reveal weak
-// but smooth effects, and returns the best result. sums is working memory.
-func (p *pair) promise(sums [][2]float64, rows [][2]float64, dispersion float64) (best float64) {
+// but smooth effects, and returns the best result.
+func (p *pair) promise(rows [][2]float64, dispersion float64) (best float64) {
 	a, b := *p.a, *p.b
-	clear(sums[:a.count*b.count])
+	sums := make([][2]float64, a.count*b.count)
 	outer, inner, width := a.bins[:len(rows)], b.bins[:len(rows)], b.count
 	for i := range rows {
 		c := &sums[int(outer[i])*width+int(inner[i])]
@@ -189,21 +190,19 @@ type proposal struct {
 // screen returns the most promising pairs that the outputs do not have yet, best first. It returns at most each pairs
 // per output.
 func (f *fit) screen(pairs []*pair, each int) (all []proposal) {
-	sums, rows := make([][2]float64, 64*64), make([][2]float64, f.rows())
+	rows := make([][2]float64, f.rows())
 	for k, o := range f.outputs {
 		f.derive(k)
 		for i := range rows {
 			rows[i] = [2]float64{f.gradients[i], f.fresh[i]}
 		}
-		var own []proposal
-		for i, p := range pairs {
-			if slices.ContainsFunc(o.terms, func(t *term) bool { return t.pair == p }) {
-				continue
+		own := make([]proposal, len(pairs))
+		parallel.Do(len(pairs), len(pairs)*len(rows), func(i int) {
+			if !slices.ContainsFunc(o.terms, func(t *term) bool { return t.pair == pairs[i] }) {
+				own[i] = proposal{i, k, pairs[i].promise(rows, o.dispersion)}
 			}
-			if x := p.promise(sums, rows, o.dispersion); x > 1 {
-				own = append(own, proposal{i, k, x})
-			}
-		}
+		})
+		own = slices.DeleteFunc(own, func(x proposal) bool { return !(x.promise > 1) })
 		slices.SortStableFunc(own, byPromise)
 		all = append(all, own[:min(each, len(own))]...)
 	}

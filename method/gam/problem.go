@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/basis"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
@@ -56,6 +57,7 @@ type problem struct {
 	*design
 	*layout     // has every candidate axis, but only the curves as terms
 	byColumn    *columnIndex
+	oneHots     [][]entry   // for each group, the result of columnIndex.oneHot
 	lineColumns [][]float64 // a column of ones for the bias, then each curve's line at each row
 	folds       []uint8
 	times       []*feature.Span // the time features that get a forecast
@@ -135,6 +137,8 @@ func (s *Sample) problem() *problem {
 	if j.Model.RawPenalty || j.Open != nil && !j.Open.L2 {
 		p.l2 = max(j.Model.L2, 1e-12) * float64(s.Plan.TrainRows)
 	}
+	p.oneHots = make([][]entry, len(b.Groups))
+	parallel.Do(len(b.Groups), len(p.byColumn.rows), func(i int) { p.oneHots[i] = p.byColumn.oneHot(&b.Groups[i], p.rows()) })
 	p.setLineColumns()
 	p.setLoss(s.Plan)
 	return p
@@ -176,7 +180,7 @@ func (p *problem) setLineColumns() {
 	for curve, line := range p.lines {
 		column, cells := make([]float64, p.rows()), make([][4]float64, len(line.values))
 		p.shapes[curve].toCells(cells, line.values)
-		p.shapes[curve].addTo(column, p.design, cells)
+		p.shapes[curve].addTo(column, p.design, 0, cells)
 		p.lineColumns = append(p.lineColumns, column)
 	}
 }

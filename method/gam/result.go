@@ -106,7 +106,7 @@ func (l *layout) setImportance(all []float64, d *design, unit float64) {
 			}
 			clear(values)
 			s.toCells(cells, effects)
-			s.addTo(values, d, cells)
+			s.addTo(values, d, 0, cells)
 			terms[i] += meanDeviation(values, d.weights)
 		}
 		for i, g := range l.Groups {

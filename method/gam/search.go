@@ -47,12 +47,7 @@ func newSearch(ctx context.Context, p *problem, of *plan.Plan) *search {
 }
 
 // meanLoss returns the mean loss over all rows of the sample, including the fit's validation rows.
-func (f *fit) meanLoss() (loss float64) {
-	for i := range f.rows() {
-		loss += f.rowLoss(f.measure, i)
-	}
-	return loss / float64(f.rows())
-}
+func (f *fit) meanLoss() float64 { return f.totalLoss(f.measure, f.design.weights) / float64(f.rows()) }
 
 // unit returns the scale by which gains in the mean loss are judged: what the model has gained over the null model, or
 // the remaining loss if that is less. It is at least 1% of the remaining loss, so that a model that has gained nothing
@@ -60,10 +55,10 @@ func (f *fit) meanLoss() (loss float64) {
 func (s *search) unit() float64 {
 	f := s.fits[0]
 	loss := f.meanLoss()
-	f.derive(0)
-	left := f.outputs[0].dispersion / 2
-	if f.likelihood {
-		left = loss
+	left := loss
+	if !f.likelihood {
+		f.derive(0)
+		left = f.outputs[0].dispersion / 2
 	}
 	return max(min(s.nullLoss-loss, left), 0.01*left)
 }
@@ -73,10 +68,9 @@ func each(fits []*fit, do func(i int, f *fit)) {
 	parallel.Do(len(fits), math.MaxInt32, func(i int) { do(i, fits[i]) })
 }
 
-func clones(fits []*fit) (all []*fit) {
-	for _, f := range fits {
-		all = append(all, f.clone())
-	}
+func clones(fits []*fit) []*fit {
+	all := make([]*fit, len(fits))
+	each(fits, func(i int, f *fit) { all[i] = f.clone() })
 	return all
 }
 
@@ -93,9 +87,13 @@ func heldOut(fits []*fit) (losses []float64) {
 		if f.forecastsSplit && f.held != nil {
 			f = f.atValidationLevel()
 		}
-		for _, i := range f.held {
-			losses = append(losses, f.rowLoss(f.measure, i))
-		}
+		own := make([]float64, len(f.held))
+		eachSpan(len(own), func(lo, hi int) {
+			for j := lo; j < hi; j++ {
+				own[j] = f.rowLoss(f.measure, f.held[j])
+			}
+		})
+		losses = append(losses, own...)
 	}
 	return losses
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/storage/record"
 	"parley/ps"
@@ -226,7 +227,8 @@ func (l *layout) penalize(gradient, point []float64) (penalty float64) {
 func (s *optimizer) precondition(x []float64) {
 	for k := range s.outputs {
 		own, packed := s.output(x, k), s.hessians[k*s.layout.hessians():][:s.layout.hessians()]
-		for term, shape := range s.shapes {
+		parallel.Do(len(s.shapes), 10*s.Effects(), func(term int) {
+			shape := s.shapes[term]
 			f, strength := &s.factors[k*len(s.shapes)+term], float64(s.Terms[term].Penalties[k])
 			if f.shape == nil || shape.monotone != 0 {
 				s.factorize(f, packed, term, strength)
@@ -234,7 +236,7 @@ func (s *optimizer) precondition(x []float64) {
 			if strength > 0 {
 				f.solve(s.effects(own, term))
 			}
-		}
+		})
 		s.eachWeight(k, func(c uint32, strength float64) { own[c] /= packed[c] + strength })
 		own[s.each-1] /= packed[s.each-1] + 1e-30
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 )
 
 // solver runs one backfitting sweep over the parts of an output. Each step minimizes a quadratic approximation of the
@@ -68,14 +69,18 @@ func (s *solver) updates(p *part) int {
 	return 0
 }
 
-// move adds s.step to the sweep's change of the margins, updates the gradients to match, and clears s.step.
-func (s *solver) move() {
-	change, gradients, hessians := s.change[:len(s.step)], s.gradients[:len(s.step)], s.hessians[:len(s.step)]
-	for i, x := range s.step {
-		change[i] += x
-		gradients[i] += float64(hessians[i] * x)
-		s.step[i] = 0
-	}
+// move adds a part's step to the sweep's change of the margins, and updates the gradients to match. It calls set on all
+// cores, with zeros that set must replace by the steps of the rows from first on.
+func (s *solver) move(set func(step []float64, first int)) {
+	eachSpan(s.rows(), func(lo, hi int) {
+		step, change, gradients, hessians := s.step[lo:hi], s.change[lo:hi], s.gradients[lo:hi], s.hessians[lo:hi]
+		clear(step)
+		set(step, lo)
+		linalg.AddScaled(change, step, 1)
+		for i, x := range step {
+			gradients[i] += float64(hessians[i] * x)
+		}
+	})
 }
 
 // solveLines solves for the bias and all slopes together, since numeric features are often correlated.
@@ -85,19 +90,20 @@ func (s *solver) solveLines() {
 		s.gram = gramOf(s.lineColumns, s.hessians)
 	}
 	target := make([]float64, n)
-	for j, column := range s.lineColumns {
-		target[j] = linalg.Dot(s.gram[j*n:][:n], p.w) - linalg.Dot(column, s.gradients)
-	}
+	parallel.Do(n, n*s.rows()/4, func(j int) {
+		target[j] = linalg.Dot(s.gram[j*n:][:n], p.w) - linalg.Dot(s.lineColumns[j], s.gradients)
+	})
 	for range s.updates(p) {
 		w, freedom := solveRidge(s.gram, target, p.penalty, true)
 		s.update(p, freedom, linalg.Dot(w[1:], w[1:]))
 	}
 	w, _ := solveRidge(s.gram, target, s.strength(p), false)
-	for j, column := range s.lineColumns {
-		linalg.AddScaled(s.step, column, w[j]-p.w[j])
-	}
+	s.move(func(step []float64, first int) {
+		for j, column := range s.lineColumns {
+			linalg.AddScaled(step, column[first:][:len(step)], w[j]-p.w[j])
+		}
+	})
 	copy(p.w, w)
-	s.move()
 }
 
 // gramOf returns the weighted Gram matrix XᵀWX of the columns. It works on blocks of rows that fit in the CPU cache.
@@ -147,44 +153,22 @@ func solveRidge(gram, target []float64, penalty float64, withFreedom bool) (w []
 	return w, freedom
 }
 
-// solveGroup updates the weights of a group by one pass of coordinate descent. That is exact for one-hot columns, which
-// share no rows.
-func (s *solver) solveGroup(index int) {
-	p, g := &s.groups[index], &s.Groups[index]
-	updates, strength := s.updates(p), s.strength(p)
-	var freedom, roughness float64
-	for c := g.First; c < g.End; c++ {
-		rows, values := s.byColumn.column(c)
-		if len(rows) == 0 {
-			continue
-		}
-		var gradient, hessian float64
-		for j, row := range rows {
-			x := float64(values[j])
-			gradient += float64(x * s.gradients[row])
-			hessian += float64(float64(x*x) * s.hessians[row])
-		}
-		target := float64(hessian*s.columns[c]) - gradient
-		own := target / (hessian + p.penalty)
-		freedom += hessian / (hessian + p.penalty)
-		roughness += float64(own * own)
-		step := target/(hessian+strength) - s.columns[c]
-		s.columns[c] += step
-		for j, row := range rows {
-			x := float64(step * float64(values[j]))
-			s.change[row] += x
-			s.gradients[row] += float64(x * s.hessians[row])
-		}
-	}
-	if updates > 0 && freedom > 0 {
-		s.update(p, freedom, roughness)
-	}
+// setHessians computes the Hessians that the terms lack, on all cores.
+func (s *solver) setHessians() {
+	stale := slices.DeleteFunc(slices.Clone(s.terms), func(t *term) bool { return t.hessian != nil })
+	parallel.Do(len(stale), rowWork*len(stale)*s.rows(), func(i int) {
+		t := stale[i]
+		moments := make([][9]float64, t.size)
+		t.sumHessians(moments, s.design, s.hessians)
+		t.hessian = t.toHessian(moments)
+	})
 }
 
 // solveTerms solves for each term in turn. Newly proposed pairs come last, and are kept only with enough evidence.
 func (s *solver) solveTerms() {
 	// After this many rejections in a row, the remaining, less promising pairs are dropped untried.
 	const mostRejected = 4
+	s.setHessians()
 	rejected := 0
 	s.terms = slices.DeleteFunc(s.terms, func(t *term) bool {
 		if rejected < mostRejected && s.solveTerm(t) {
@@ -198,15 +182,11 @@ func (s *solver) solveTerms() {
 
 // solveTerm solves for a term. It reports false for a new pair that is rejected.
 func (s *solver) solveTerm(t *term) bool {
-	if t.hessian == nil {
-		s.moments = zeros(s.moments, t.size)
-		t.sumHessians(s.moments, s.design, s.hessians)
-		t.hessian = t.toHessian(s.moments)
-	}
-	s.cells = zeros(s.cells, t.size)
-	t.sumGradients(s.cells, s.design, s.gradients)
+	sums := sumCells(s.rows(), t.size, func(sums [][4]float64, lo, hi int) {
+		t.sumGradients(sums, s.design, lo, s.gradients[lo:hi])
+	})
 	target, w := make([]float64, t.size), make([]float64, t.size)
-	t.toGradient(w, s.cells)
+	t.toGradient(w, sums)
 	t.times(target, t.hessian, t.w)
 	linalg.AddScaled(target, w, -1)
 	candidate := t.pair != nil && t.penalty == 0
@@ -224,8 +204,9 @@ func (s *solver) solveTerm(t *term) bool {
 	for j := range w {
 		w[j], t.w[j] = w[j]-t.w[j], w[j]
 	}
-	s.addTerm(s.step, t.shape, w)
-	s.move()
+	cells := sums // the sums are no longer needed
+	t.toCells(cells, w)
+	s.move(func(step []float64, first int) { t.addTo(step, s.design, first, cells) })
 	if t.pair == nil {
 		s.straighten(t)
 	}

@@ -193,7 +193,7 @@ func (p *pass) add(b block) {
 		}
 		for term, s := range p.shapes {
 			if at := k*len(p.shapes) + term; p.cells[at] != nil {
-				s.sumGradients(p.cellGradients[at], b.design, g)
+				s.sumGradients(p.cellGradients[at], b.design, 0, g)
 				if p.Round == 0 {
 					s.sumHessians(p.moments[at], b.design, h)
 				}
@@ -217,7 +217,7 @@ func (p *pass) setMargins(margins []float64, d *design, k int) {
 	}
 	for term, s := range p.shapes {
 		if cells := p.cells[k*len(p.shapes)+term]; cells != nil {
-			s.addTo(margins, d, cells)
+			s.addTo(margins, d, 0, cells)
 		}
 	}
 }

@@ -1,0 +1,109 @@
+package gam
+
+import "parley/internal/numeric/basis"
+
+// entry is a row's only nonzero in a group, or the zero value if it has none. column counts from the group's first.
+type entry struct {
+	column uint32
+	value  float32
+}
+
+// oneHot returns each row's entry in a group. It returns nil if a row has several nonzeros there. It also does if most
+// rows have none, or if the columns have few rows each, since the group is then solved faster by column.
+func (x *columnIndex) oneHot(g *basis.Group, rows int) []entry {
+	nonzeros, columns := int(x.offsets[g.End]-x.offsets[g.First]), int(g.End-g.First)
+	if nonzeros > rows || 2*nonzeros <= rows || 8*columns > rows {
+		return nil
+	}
+	entries := make([]entry, rows)
+	for c := g.First; c < g.End; c++ {
+		own, values := x.column(c)
+		for j, row := range own {
+			if entries[row].value != 0 {
+				return nil
+			}
+			entries[row] = entry{c - g.First, values[j]}
+		}
+	}
+	return entries
+}
+
+// descent is one pass of coordinate descent over the weights of a group.
+type descent struct {
+	*part
+	strength float64
+	// These are summed over the columns so far, for the solution at the part's own penalty.
+	sumFreedom, sumRoughness float64
+}
+
+// solve solves for weight j, given the gradient and second derivative of the loss, and returns its change.
+func (d *descent) solve(j int, gradient, hessian float64) (step float64) {
+	target := float64(hessian*d.w[j]) - gradient
+	own := target / (hessian + d.penalty)
+	d.sumFreedom += hessian / (hessian + d.penalty)
+	d.sumRoughness += float64(own * own)
+	step = target/(hessian+d.strength) - d.w[j]
+	d.w[j] += step
+	return step
+}
+
+// solveGroup updates the weights of a group by one pass of coordinate descent. That is exact for one-hot columns, which
+// share no rows.
+func (s *solver) solveGroup(index int) {
+	p := &s.groups[index]
+	updates := s.updates(p)
+	d := &descent{part: p, strength: s.strength(p)}
+	if entries := s.oneHots[index]; entries != nil {
+		s.descendByRow(d, entries)
+	} else {
+		s.descendByColumn(d, s.Groups[index].First)
+	}
+	if updates > 0 && d.sumFreedom > 0 {
+		s.update(p, d.sumFreedom, d.sumRoughness)
+	}
+}
+
+// descendByColumn solves for one weight after the other, and updates the rows' gradients after each. first is the
+// group's first column.
+func (s *solver) descendByColumn(d *descent, first uint32) {
+	for c := range d.w {
+		rows, values := s.byColumn.column(first + uint32(c))
+		if len(rows) == 0 {
+			continue
+		}
+		var gradient, hessian float64
+		for j, row := range rows {
+			x := float64(values[j])
+			gradient += float64(x * s.gradients[row])
+			hessian += float64(float64(x*x) * s.hessians[row])
+		}
+		step := d.solve(c, gradient, hessian)
+		for j, row := range rows {
+			x := float64(step * float64(values[j]))
+			s.change[row] += x
+			s.gradients[row] += float64(x * s.hessians[row])
+		}
+	}
+}
+
+// descendByRow is descendByColumn for columns that share no rows. Their weights do not affect each other, so it can
+// read the rows in their order, which is faster, and on all cores.
+func (s *solver) descendByRow(d *descent, entries []entry) {
+	sums := sumCells(len(entries), len(d.w), func(sums [][4]float64, lo, hi int) {
+		gradients, hessians := s.gradients[lo:hi], s.hessians[lo:hi]
+		for i, e := range entries[lo:hi] {
+			c, x := &sums[e.column], float64(e.value)
+			c[0] += float64(x * gradients[i])
+			c[1] += float64(float64(x*x) * hessians[i])
+		}
+	})
+	steps := make([]float64, len(sums))
+	for c := range sums {
+		steps[c] = d.solve(c, sums[c][0], sums[c][1])
+	}
+	s.move(func(step []float64, first int) {
+		for i, e := range entries[first:][:len(step)] {
+			step[i] = steps[e.column] * float64(e.value)
+		}
+	})
+}

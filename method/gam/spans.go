@@ -1,0 +1,51 @@
+package gam
+
+import (
+	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
+)
+
+// The steps of a fit depend on each other, so the search divides the rows of each step among the cores. A span is a run
+// of consecutive rows that one core takes. Sums are taken within each span and then added in the order of the spans,
+// whose size does not depend on the number of cores. So the result does not either.
+const (
+	spanRows = 8192
+	// rowWork is about the nanoseconds that a step takes for a row.
+	rowWork = 3
+)
+
+// eachSpan calls do with the bounds of each span of the given number of rows, on all cores.
+func eachSpan(rows int, do func(lo, hi int)) { parallel.Spans(rows, spanRows, rowWork*rows, do) }
+
+// mapSpans returns the results of do for the spans of the given size, in their order. It runs on all cores.
+func mapSpans[T any](rows, size int, do func(lo, hi int) T) []T {
+	results := make([]T, (rows+size-1)/size)
+	parallel.Spans(rows, size, rowWork*rows, func(lo, hi int) { results[lo/size] = do(lo, hi) })
+	return results
+}
+
+// sumSpans returns the sum of the results of do for all spans.
+func sumSpans(rows int, do func(lo, hi int) float64) float64 {
+	return linalg.Sum(mapSpans(rows, spanRows, do))
+}
+
+// sumCells returns a table of n cells, to which add has added the rows of each span.
+// Each span needs a table of its own, so a large table gets longer spans, which keeps the cost of adding them small.
+func sumCells(rows, n int, add func(sums [][4]float64, lo, hi int)) [][4]float64 {
+	const rowsPerCell = 16
+	tables := mapSpans(rows, max(spanRows, rowsPerCell*n), func(lo, hi int) [][4]float64 {
+		sums := make([][4]float64, n)
+		add(sums, lo, hi)
+		return sums
+	})
+	if len(tables) == 0 {
+		return make([][4]float64, n)
+	}
+	for _, table := range tables[1:] {
+		for i := range table {
+			to, from := &tables[0][i], &table[i]
+			to[0], to[1], to[2], to[3] = to[0]+from[0], to[1]+from[1], to[2]+from[2], to[3]+from[3]
+		}
+	}
+	return tables[0]
+}
