@@ -31,7 +31,8 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 	if err := sc.source.checkRows(m); err != nil {
 		return nil, err
 	}
-	if sc.schema.format.name == "libsvm" || sc.schema.format.name == "vw" { // these are rescanned only to report an error
+	// The label counts of the first scan are complete, since a rescan of these formats only serves to report an error.
+	if sc.schema.format.name == "libsvm" || sc.schema.format.name == "vw" {
 		if len(splits) != len(scanned) {
 			return nil, param.Errorf(param.Corrupt, "%s: has changed while it was scanned: do not modify it while a job reads it, and restart the job", sc.source.Path)
 		}

@@ -19,12 +19,12 @@ import (
 type Batch struct {
 	// Features has a row for each row of the data. Those of bad rows are empty.
 	Features batch.CSR
-	// Cells has the raw values of the columns Source.Keep, in this order. No column is dictionary-encoded. One
-	// of numbers or times is of kind Text in a batch where some value does not fit its kind. The cells of a row
+	// Cells has the raw values of the columns Source.Keep, in this order. No column is dictionary-encoded. A numeric or
+	// datetime column has the kind Text in a batch where some value does not fit its usual kind. All cells of a row
 	// that cannot be split into columns are missing.
 	Cells table.Batch
-	// Inputs has the parsed values of the model's input columns, with Source.Evaluation or Like. Raw has the cells that the
-	// model reads, if ReadSample is asked for them.
+	// Inputs has the parsed values of the model's input columns, if Source.Evaluation or Source.Like is set. Raw has
+	// the unparsed cells of these columns, if ReadSample is called with raw set.
 	Inputs []feature.InputValues
 	Raw    table.Batch
 	// Bad are the rows that cannot be used, in order. Their Row is a position in the dataset.
@@ -32,7 +32,8 @@ type Batch struct {
 	// Blank counts the rows of an unlabeled csv or tsv file that have no value in any input of the model.
 	Blank      int64
 	FirstBlank plan.BadRow
-	// Skipped counts the lines of such a file that have only separators, and are no rows. FirstSkipped is FILE:LINE.
+	// Skipped counts the lines of an unlabeled csv or tsv file that consist only of separators, and so yield no row.
+	// FirstSkipped is the first of them, as FILE:LINE.
 	Skipped      int64
 	FirstSkipped string
 	// Terms counts the terms that were looked up in the model's vocabulary, and Dropped those that it lacks.
@@ -59,7 +60,7 @@ type BatchReader struct {
 	features *rowParser
 	cells    *rowParser // a second one, since feature extraction modifies the cells that it reads
 	keep     []int
-	raw      bool // see Batch.Raw
+	raw      bool // whether to fill Batch.Raw
 	batch    Batch
 }
 
@@ -150,7 +151,8 @@ func (l *Loader) KeptCells(ctx context.Context, rows int64, each func(*table.Bat
 	return err
 }
 
-// countBlank counts the empty rows and separator-only lines of the last run, which may be a csv file's line of units.
+// countBlank updates Batch.Blank and Batch.Skipped for the run that was parsed last. A blank row has no value in any
+// model input, as with a line of measurement units below a csv header.
 func (r *BatchReader) countBlank(run rowRun) {
 	p, b := r.features, &r.batch
 	if s := p.schema.source; !s.Unlabeled || s.Format != "csv" && s.Format != "tsv" {
@@ -168,7 +170,8 @@ func (r *BatchReader) countBlank(run rowRun) {
 		b.Skipped += count
 		b.FirstSkipped = cmp.Or(b.FirstSkipped, fmt.Sprintf("%s:%d", run.file.path, first))
 	}
-	if next := run.layout.Lines + 1; run.top && run.line > next { // no run has the lines between the header and the first row
+	// Lines that were skipped between the header and the first row belong to no run, so they are counted here.
+	if next := run.layout.Lines + 1; run.top && run.line > next {
 		skipped(next, run.line-next)
 	}
 	if lines := p.csv.Skipped; len(lines) > 0 {

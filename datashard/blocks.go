@@ -10,14 +10,15 @@ import (
 	"parley/internal/plan"
 )
 
-// shardsOfBlock returns the shards per block, a power of two that divides a unit. It is 1 if the other shards of a
-// block would be parsed in vain: if other trainers use them, or if no cache can keep them.
+// shardsOfBlock returns how many shards are parsed and cached together as a block: the smallest power of two, up to
+// plan.UnitShards, that gives blocks of least bytes. text is the size of the dataset. The result is 1 if the other
+// shards of a block would be parsed in vain, because other trainers use them or no cache can keep them.
 func (l *Loader) shardsOfBlock(text, least int64) int {
 	if l.shared || l.options.Blocks == nil && parsedBytes*text > l.options.CacheBytes {
 		return 1
 	}
 	if l.bypassCache {
-		least /= 16 // each shard takes reading its block
+		least /= 16 // loading a shard then reads its whole block, so blocks must be small
 	}
 	m := l.manifest
 	n := 1
@@ -30,7 +31,7 @@ func (l *Loader) shardsOfBlock(text, least int64) int {
 // parsedBytes bounds the size of parsed rows per byte of text: " 1:1" becomes eight bytes.
 const parsedBytes = 2
 
-// nonzeroBytes is the size of a column and a value of parsed rows.
+// nonzeroBytes is the size of one nonzero of a parsed row: its column index and its value.
 const nonzeroBytes = 8
 
 // sizeCache sets up the memory cache. It stays small if a trainer's share of the data is much larger, since random
@@ -41,7 +42,7 @@ func (l *Loader) sizeCache(blockBytes int64) {
 		holders[s.Holder] = true
 	}
 	text, limit := l.textBytes(), l.options.CacheBytes
-	if l.transform != nil { // a short cell takes more room as a nonzero
+	if l.transform != nil { // a parsed nonzero can be larger than the text of its cell
 		text = max(text, l.manifest.Rows*int64(l.transform.Features())*nonzeroBytes)
 	}
 	l.shared = l.manifest.HasHolders() && l.options.Trainers != nil && l.options.Trainers() > 1
@@ -82,7 +83,7 @@ func (l *Loader) blockKey() string {
 		Unpacked        string
 		Weighted        bool
 		Layout          []layoutKey
-		OfModel         bool `json:",omitempty"` // labels are recoded otherwise than in training
+		OfModel         bool `json:",omitempty"` // a trained model recodes labels differently from training
 	}{generation, m.SHA256, l.schema.format.name, l.schema.names, l.schema.hashed(), m.ZeroBased, l.source.Unlabeled, l.digest.Bytes(), l.shardsPerBlock,
 		l.schema.unpacked.Format, l.schema.unpacked.Weighted, l.schema.layout(m), l.source.Fitted != nil})
 	if err != nil { // these types always marshal
@@ -101,7 +102,8 @@ func keyOf(values any) (string, error) {
 	return hex.EncodeToString(sum[:]), nil
 }
 
-// layoutKey is what the rows of a file depend on besides their hash. It is part of the cache key.
+// layoutKey has the properties of a file that affect its parsed rows but are not covered by the data hash, such as the
+// order of its columns. It is part of the cache key.
 type layoutKey struct {
 	Rows  int64
 	Order []int
@@ -120,8 +122,8 @@ func (s *Schema) layout(m *plan.Manifest) (all []layoutKey) {
 	return all
 }
 
-// blockName returns a block's cache key. It includes the quarantined rows, or another job would take them for empty
-// rows.
+// blockName returns the cache key of a block with the given quarantined rows. They are part of the key because they are
+// cached as empty rows, which a job that does not quarantine them would take for valid.
 func (l *Loader) blockName(bad []int64) string {
 	if len(bad) == 0 {
 		return l.key

@@ -21,13 +21,13 @@ type sizeLimits struct {
 	block int64
 	// split is the size from which a file is divided into splits.
 	split int64
-	// bomb is the decompressed size that any file may have, however small it is: see bombRatio.
+	// bomb is the size up to which a file may decompress whatever its compression ratio. Beyond it, bombRatio applies.
 	bomb int64
 }
 
 var defaultLimits = sizeLimits{chunk: 256 << 10, line: 64 << 20, block: 512 << 10, split: 16 << 20, bomb: 1 << 30}
 
-// scanChunk finds the rows in one piece of a split's text after another.
+// scanChunk finds the row boundaries in one chunk of a split's text. It is reused for the following chunks.
 type scanChunk struct {
 	format *formatSpec
 	csv    csv.Parser

@@ -39,7 +39,7 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 		return d.openSparse(ctx, c, id, f)
 	}
 	s, err := d.openFiltered(ctx, c, id, f.size)
-	if err == nil && id.Part > 0 { // the first split has counted the header
+	if err == nil && id.Part > 0 { // the header counts toward the size only once, in the first split
 		s.table.scan.Bytes -= int64(len(csv.Header(s.header.Names, ',')))
 	}
 	return s, err

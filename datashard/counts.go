@@ -13,11 +13,11 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// Counts are detected in a sample of countsSampleRows. More than maxDetectedRows are not expanded unasked, since
-// their copies would not be shuffled as a whole.
+// Whether weights are counts is detected from a sample of countsSampleRows rows. Data with more than maxDetectedRows
+// rows is only treated as counted if the job says so, since its repeated rows would be shuffled only within each shard.
 const countsSampleRows, maxDetectedRows = 1 << 18, groupRows
 
-// indexNames are those of columns that number the rows of a table.
+// indexNames are the usual names of a column that merely numbers the rows. It is ignored when rows are compared.
 var indexNames = []string{"", "id", "index", "unnamed: 0"}
 
 // DetectCounts decides whether the weights are frequencies, and sets Counted and WhyCounted in the manifest.
@@ -44,7 +44,8 @@ func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
 	return nil
 }
 
-// grouping compares a sample of the rows by the columns that the job reads.
+// grouping reads a sample of the rows and groups those with equal features, to tell whether the data was aggregated, as
+// by GROUP BY. weight is the name of the weight column.
 func (s *ScanResult) grouping(ctx context.Context, weight string) (*datastats.Grouping, error) {
 	m := s.Manifest
 	want, label := s.schema.plan.Want(), s.schema.plan.LabelColumn()

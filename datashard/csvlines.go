@@ -18,13 +18,15 @@ type csvLines struct {
 	numbers   numberEncoding
 }
 
-// numberEncoding says how csvLines writes numbers. Their bits are the 8 bytes of a float64.
+// numberEncoding says how csvLines writes numbers: as decimal text, or as bits, the 8 bytes of the float64.
 type numberEncoding int
 
 const (
 	asShortestText numberEncoding = iota
 	asLegacyText
-	longAsBits // those with more than six decimals, whose text takes ten times as long as decoding them
+	// longAsBits uses bits only for numbers with more than six decimals, which are ten times slower to format than to
+	// decode.
+	longAsBits
 	allAsBits
 )
 
@@ -32,7 +34,8 @@ func (e numberEncoding) takesBits(x float64) bool {
 	return e == allAsBits || e == longAsBits && math.Abs(x) < 1e9 && math.RoundToEven(x*1e6)/1e6 != x
 }
 
-// of returns one line per row, padded with empty cells. The lines are valid until the next call.
+// of returns one csv line per row of b, with the given number of empty cells appended. The lines are valid until the
+// next call.
 func (w *csvLines) of(b *table.Batch, empty int) [][]byte {
 	const largeLine = 64 << 10
 	for len(w.lines) < b.Rows {
@@ -41,7 +44,7 @@ func (w *csvLines) of(b *table.Batch, empty int) [][]byte {
 	lines := w.lines[:b.Rows]
 	for i, line := range lines {
 		lines[i] = line[:0]
-		if cap(line) > max(largeLine, 4*len(line)) { // or each would keep the size of its longest row
+		if cap(line) > max(largeLine, 4*len(line)) { // release a large buffer that only an earlier row needed
 			lines[i] = nil
 		}
 	}
@@ -116,9 +119,9 @@ func isVerbatim(c *table.Column) bool {
 	return odd&0x8080808080808080 == 0
 }
 
-// appendCells appends a cell and a comma to each line: the cell of its code, or its own if codes is nil.
+// appendCells appends a cell and a comma to each line. Line i gets cell codes[i], or cell i if codes is nil.
 func appendCells(lines [][]byte, cells csvCells, codes []byte) {
-	const short = 16 // bytes that are copied without a call
+	const short = 16 // shorter cells are copied by a fixed-size move, which avoids a call of memmove
 	text, starts, ends := cells.text[:cap(cells.text)], cells.starts, cells.ends[:len(cells.starts)]
 	for row := range lines {
 		i := row

@@ -24,7 +24,7 @@ func DecodeTransform(text []byte) (*DecodedTransform, error) {
 		return &DecodedTransform{}, nil
 	}
 	t := new(feature.Transform)
-	if err := t.UnmarshalJSON(text); err != nil { // json.Unmarshal would scan it twice before
+	if err := t.UnmarshalJSON(text); err != nil { // json.Unmarshal would add two passes over the large text
 		return nil, fmt.Errorf("features: %w", err)
 	}
 	return &DecodedTransform{t, xxh3.Hash128(text)}, nil

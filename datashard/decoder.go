@@ -23,10 +23,10 @@ type decoder struct {
 	cachedSplits atomic.Int64
 	cacheFailed  atomic.Bool // further splits are decoded without the cache
 
-	// These describe a separate label file (Source.Labels).
+	// These fields describe the separate label file Source.Labels, if there is one.
 	number  func(dst, label []byte) ([]byte, string) // see numberLabel
 	classes []string                                 // nil if the labels are numeric
-	matched sync.Map                                 // the keys of data.label.map that occur in it
+	matched sync.Map                                 // the keys of data.label.map that occur in the label file
 }
 
 func newDecoder(ctx context.Context, l *Listing) (d *decoder, err error) {

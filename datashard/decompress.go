@@ -32,7 +32,7 @@ var codecs = map[string]*compressionCodec{
 	".bz2": {name: "bzip2", open: openBzip2, magics: []string{"BZh"}},
 }
 
-// plainCopy spools uncompressed input that has no random access.
+// plainCopy is a codec that changes nothing. It copies uncompressed input without random access to the spool.
 var plainCopy = &compressionCodec{name: "plain", open: func(r io.Reader) (io.Reader, func(), error) { return r, func() {}, nil }, magics: []string{""}}
 
 // begins reports whether head matches one of the codec's signatures, or a prefix of one.

@@ -13,7 +13,8 @@ import (
 const (
 	// maxSplits bounds the splits that files are divided into: larger datasets have larger splits.
 	maxSplits = 1024
-	// Only a file with more than this share of the dataset is divided, since that takes a look at it.
+	// A file is only divided if it has more than 1/dividedShare of the dataset's bytes, since it must first be opened
+	// to check that it can be divided.
 	dividedShare = 256
 	// smallBytes is the stored size below which every trainer decodes a dataset itself. That is faster
 	// than the messages that it takes to share the work.
@@ -88,9 +89,9 @@ func (l *Listing) divisible(p *fileLocation) bool {
 	return err == nil && l.recoder(head, new(fileHeader)) == nil && !(l.stored.quotes && bytes.IndexByte(head, '"') >= 0)
 }
 
-// undivide returns the final splits, given the header of each, which is nil if it could not be read. The
-// separator of csv files is that of the first header. A file with another one, or with a split that has no
-// header, becomes one split that is read with this separator.
+// undivide merges the splits of each file that must be rescanned as a whole, and returns the resulting list of splits.
+// headerOf returns the header that a split's scan found, or nil if it failed. A file is merged if one of its splits
+// failed, or if its csv separator differs from that of the first file, with which it is then read.
 func (l *Listing) undivide(splits []plan.Split, headerOf func(plan.SplitID) *fileHeader) (all []plan.Split) {
 	var separator byte
 	for _, s := range splits {

@@ -97,8 +97,8 @@ func (l *Listing) storedFiles() (all []fileLocation) {
 	return all
 }
 
-// place returns the file and the line that messages name for a line of the run. In a group of documents, whose lines
-// count its rows, that is the document.
+// place returns the file and line number that a message should give for a line of the run. In a group of documents each
+// row is a file of its own, so the result is that file and line 1.
 func (r *rowRun) place(line int64) (string, int64) {
 	left := line
 	for i, d := range r.file.documents {
@@ -126,7 +126,8 @@ func noDocuments(path string, skipped []param.Warning) error {
 	return param.Errorf(param.Invalid, "%s", text)
 }
 
-// fileNotes counts the files that were skipped, by the reason, and those that were read as windows1252.
+// fileNotes counts documents by what was unusual about them. The key is the reason why they were skipped, or
+// windows1252 for those that were decoded with that encoding.
 type fileNotes map[string]fileCount
 
 type fileCount struct {

@@ -111,7 +111,8 @@ func (l *Loader) RowWidth(ctx context.Context) (int64, error) {
 	return max(width, 1), nil
 }
 
-// The sample of a baseline has about baselineValues values, within the limits of its rows.
+// The sample for the drift baseline has about baselineValues values, but from baselineLeastRows to baselineMostRows
+// rows.
 const baselineValues, baselineLeastRows, baselineMostRows = 1 << 20, 1 << 12, 1 << 16
 
 // Baseline returns the histograms of the training data, as the JSON of a drift.Baseline. It is nil for hashed sparse

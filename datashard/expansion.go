@@ -12,9 +12,11 @@ import (
 )
 
 const (
-	// Counts are expanded to at least minCopies rows, and copiesPerRow for each row of the data, if they total that much.
+	// A row whose weight is a count is replaced by copies, each of which may stand for several counts. If the counts
+	// add up to enough, there are at least minCopies copies in total, and at least copiesPerRow per row on average.
 	minCopies, copiesPerRow = 1 << 18, 4
-	// Data of up to so many rows and nonzeros is one group. Of larger data each shard is one.
+	// Copies are shuffled within a group of shards. A dataset within these bounds is a single group, and in a larger
+	// one each shard is its own group.
 	groupRows, groupNonzeros = 1 << 20, 1 << 24
 )
 
@@ -137,7 +139,9 @@ func (l *Loader) Expanded() *ExpandedRows {
 
 // Load is like Loader.Load, for a shard of the expanded manifest.
 func (x *ExpandedRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowBuffer) (*batch.CSR, error) {
-	x.first.Do(func() { // or all workers would expand a large group at once; an error recurs below
+	// Expand the first group only once, since all workers start with it and it may be large. An error is ignored here,
+	// because the load below meets it again.
+	x.first.Do(func() {
 		g, _ := x.data.expandGroup(ctx, x.manifest.Expansion, 0)
 		x.recent.Store(g)
 	})

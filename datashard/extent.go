@@ -19,12 +19,12 @@ type ExtentRequest struct {
 	Line     int64 // as in plan.Split, for messages
 }
 
-// Extent holds decoded rows of a split from the first one that was requested: at least one, but perhaps
-// not all.
+// Extent is the response to an ExtentRequest. It starts at the first requested row and has at least one row, but may
+// end before the last requested one.
 type Extent struct {
 	Data   []byte // whole lines of text, or blocks of typed rows
 	Rows   int64
-	Skip   int64  // rows of the first block before the requested ones
+	Skip   int64  // how many rows of the first block precede the requested ones
 	Line   int64  // of the first row in its file, from 1
 	Offset int64  // of text in its decompressed file
 	Digest uint64 // as in plan.Split
@@ -104,7 +104,7 @@ func (st *SplitStore) readExtent(s *decodedSplit, r ExtentRequest, buffer *[]byt
 	return e, st.trim(s, e, marks)
 }
 
-// segment returns segment i of data that begins at the first of the marks.
+// segment returns the bytes between marks i and i+1. data begins at the offset of marks[0].
 func segment(data []byte, marks []rowMark, i int) []byte {
 	return data[marks[i].offset-marks[0].offset : marks[i+1].offset-marks[0].offset]
 }

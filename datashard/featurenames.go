@@ -7,8 +7,8 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// featureNamer tells which features have made the hashed columns of a batch's rows. Only feature extraction knows that, and
-// only of its last run, so runs are parsed again on demand.
+// featureNamer finds out which feature produced a hashed column of a row. Only the feature extractor knows that, and
+// only for the rows that it processed last, so the rows are parsed again on demand.
 type featureNamer struct {
 	loader     *Loader
 	parser     *rowParser
@@ -18,8 +18,8 @@ type featureNamer struct {
 
 var errFirstRunOnly = errors.New("datashard: stop after the first run")
 
-// FeatureOf returns the name of the feature that has given a column to a row of the batch. It is empty for terms and
-// sparse rows. It is fast if rows are asked for in order.
+// FeatureOf returns the name of the feature that produced a model column in a row of the batch. The name is empty for
+// text terms and for sparse input. Calls are fast if the rows are asked for in order.
 func (b *Batch) FeatureOf(ctx context.Context, row int, column uint32) (string, error) {
 	n := &b.namer
 	at := b.Features.FirstRow + int64(row)

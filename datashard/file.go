@@ -78,7 +78,7 @@ func (l *lineRange) read(f *textFile, buf *[]byte, lo, hi, longest int64) error 
 		if err != nil {
 			return err
 		}
-		last, start := hi-from-1, 0 // a row that ends at last or later is the last one
+		last, start := hi-from-1, 0 // the chunk's last row ends at the first newline in view[last:]
 		if lo > f.begin {
 			start = bytes.IndexByte(view[:last], '\n') + 1
 			if start == 0 {
@@ -89,7 +89,7 @@ func (l *lineRange) read(f *textFile, buf *[]byte, lo, hi, longest int64) error 
 		l.offset = from + int64(start)
 		end := int(last) + bytes.IndexByte(view[last:], '\n') + 1
 		if end == int(last) && to < f.size && to-hi <= longest {
-			continue // the last row goes on
+			continue // the last row extends beyond the view, so read more
 		}
 		if end == int(last) {
 			end = len(view)
@@ -110,7 +110,8 @@ func (l *lineRange) whole(f *textFile, buf *[]byte, lo, hi, longest int64) error
 	return err
 }
 
-// cut sets the text, without its last row if that is too long. Earlier rows fit into a chunk, so they cannot be.
+// cut sets l.text to text, without the last row if that exceeds longest. Earlier rows need no check, since they fit
+// into a chunk.
 func (l *lineRange) cut(text []byte, longest int64) {
 	body := bytes.TrimSuffix(text, []byte{'\n'})
 	last := bytes.LastIndexByte(body, '\n') + 1

@@ -33,17 +33,19 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 	f := &Fitter{rows: rows, plan: p}
 	if rows.options.Blocks != nil && sc.listing.stored.columnar != nil && plan.Units(len(m.Shards)) <= maxCachedUnits {
 		anywhere := *m
-		anywhere.Splits = nil // which name their holders
+		anywhere.Splits = nil // splits name the trainers that hold them, which must not affect the key
 		f.key, err = keyOf([]any{rows.key, sc.source, &anywhere, p.FitHeader()})
 	}
 	return f, err
 }
 
-// maxCachedUnits bounds the entries that the statistics of a dataset add to the cache.
+// maxCachedUnits is the most units that a dataset may have for its statistics to be cached, which bounds the number of
+// cache entries.
 const maxCachedUnits = 1024
 
-// MergedUnits returns how many units one call of FitEncoded may take. Their size is bounded, since dictionaries can be
-// as large as the data. The statistics of data.split describe a single unit. Merging pays only if values recur.
+// MergedUnits returns how many units one call of FitEncoded may merge. It bounds their total size, since a dictionary
+// of categories can be as large as the data. The result is 1 with data.split, whose statistics are per unit, and if
+// values do not recur across units, so that merging would save nothing.
 func (f *Fitter) MergedUnits() int {
 	const mostUnits, mostBytes = 16, 128 << 20
 	m := f.rows.manifest
@@ -108,7 +110,7 @@ func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datasta
 		add = split.add
 	}
 	step := f.rows.shardsPerBlock
-	if f.rows.schema.format == typedFormat { // whose blocks do not end where shards do
+	if f.rows.schema.format == typedFormat { // typed blocks are not aligned with shards, so read all at once
 		step = len(shards)
 	}
 	for some := range slices.Chunk(shards, step) {

@@ -12,7 +12,8 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// CountKeys reads the column of data.split in one unit, for the pass of a datastats.FoldSearch that made the manifest.
+// CountKeys reads the column of data.split in one unit, and returns its encoded counts for the current pass of the
+// datastats.FoldSearch that made the manifest.
 func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) {
 	if f.rows.manifest.Folds == nil {
 		return nil, param.Errorf(param.Invalid, "%s: unit %d: the manifest has no split", f.rows.source.Path, unit.Number)
@@ -32,7 +33,8 @@ func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) 
 	return datastats.CountKeys(all, keys.Kinds, f.rows.manifest.Folds.Pending)
 }
 
-// eachKeys reads the sort keys of consecutive shards, and calls each with the first position of every run.
+// eachKeys reads the data.split column of consecutive shards into keys, one run of rows at a time. After each run it
+// calls each with the position of the run's first row.
 func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *datastats.SplitKeys, each func(r *rowParser, first int64)) error {
 	want := []int{slices.Index(l.schema.names, l.manifest.Folds.Column)}
 	return l.eachCells(ctx, shards, want, func(r *rowParser, run rowRun) error {
@@ -42,12 +44,13 @@ func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *datast
 	})
 }
 
-// splitFit fits the rows of a unit under data.split.
+// splitFit collects the statistics of one unit when data.split is set: it assigns each row to its fold, and tells the
+// fit which rows are training rows.
 type splitFit struct {
 	fitter *Fitter
 	part   *datastats.UnitStats
 	keys   *datastats.SplitKeys
-	folds  []uint8 // of the unit's rows so far; 0 for bad ones
+	folds  []uint8 // the fold of each row added so far; 0 for bad rows
 }
 
 func (f *Fitter) newSplitFit(unit plan.Unit, part *datastats.UnitStats) *splitFit {
@@ -66,7 +69,7 @@ func (s *splitFit) add(r *rowParser, run rowRun) {
 	}
 }
 
-// finish counts the rows of the unit's shards.
+// finish records how many rows each shard of the unit has in each fold.
 func (s *splitFit) finish(shards []plan.Shard) {
 	for _, shard := range shards {
 		s.part.Split.AddShard(s.folds[shard.FirstRow-shards[0].FirstRow:][:shard.Rows])

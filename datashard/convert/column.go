@@ -15,7 +15,7 @@ import (
 
 // outputColumn describes how a column is written to the new file.
 type outputColumn struct {
-	// field is the column of a typed file.
+	// field describes the column in Arrow or Parquet output.
 	field columnar.Field
 	// reading is how the cells of numbers and times are read. It is AsCategory for all others.
 	reading cell.Reading
@@ -23,7 +23,8 @@ type outputColumn struct {
 	cells bool
 	// far says that some times are before 1677 or after 2262. Readers take them for texts.
 	far bool
-	// borrowed says that the notation of its numbers follows from other columns, so its text alone would be misread.
+	// borrowed says that the column's number notation, such as a decimal comma, was inferred from other columns. Its
+	// cells would be misread without them.
 	borrowed bool
 	// truth is how a column of booleans spells true.
 	truth string
@@ -46,7 +47,8 @@ type columnStats struct {
 	known      map[string]*int64 // how often each distinct cell was repeated
 }
 
-// maxKnown and longestKnown bound the cells that are counted instead of looked at each time.
+// maxKnown and longestKnown bound the number and the length of the cells in columnStats.known. Repeats of these cells
+// are only counted, which is faster than parsing them again.
 const maxKnown, longestKnown = 4096, 64
 
 func (s *columnStats) add(c *table.Column, rows int) {
@@ -133,7 +135,7 @@ func (s *columnStats) decide(name string, kind cell.Reading, typed string) outpu
 	}
 	reading := l.Decide(kind, coltype.CategoryStats{})
 	if l.Values() == 0 && kind != cell.Undecided || kind == cell.AsCategory {
-		reading = kind // the column keeps its type, though it has no values, or texts that can be parsed
+		reading = kind // keep the declared type, even if the column is empty or its strings parse as numbers
 	}
 	out := outputColumn{field: columnar.Field{Name: name, Kind: table.Number}, reading: reading, cells: text.cells}
 	alone := *l

@@ -50,7 +50,8 @@ func (c *conversion) rowWriter(ctx context.Context) (rowWriter, error) {
 	return c.columnar(schema)
 }
 
-// libsvm returns a libsvm writer. Ids stay zero-based only if id 0 occurs, by which readers detect the base.
+// libsvm returns a libsvm writer. Readers detect zero-based ids by an occurrence of id 0, so ids are written zero-based
+// only if the input is zero-based and uses that id.
 func (c *conversion) libsvm(ctx context.Context) (rowWriter, error) {
 	w := &libsvmWriter{textBuffer: textBuffer{w: c.w}, name: c.to.Name, base: libsvm.OneBased}
 	if !c.manifest.ZeroBased {

@@ -46,7 +46,7 @@ type lazyPart struct {
 	ready    chan struct{}
 	part     *Part
 	err      error
-	panicked *panics.Panic // Part continues it
+	panicked *panics.Panic // a panic during the read, which Feed.Part raises again
 }
 
 // New returns the feed of a source, which it takes over. ctx ends with the job.
@@ -77,7 +77,8 @@ func (f *Feed) Use(j *job.Job, head *plan.Manifest) (err error) {
 	return err
 }
 
-// end returns the end of a job that has one, which is the present end of the stream unless it is known.
+// end returns the position at which a job stops: known if that is set, else the current end of the stream with
+// run.until now, and else nil.
 func (f *Feed) end(ctx context.Context, j *job.Job, known *stream.Position) (*stream.Position, error) {
 	if known != nil || j.Run.Until != job.UntilNow {
 		return known, nil
@@ -107,7 +108,8 @@ func (f *Feed) Cut(ctx context.Context, c *streamjob.Cut) (r streamjob.Report, e
 	defer f.mu.Unlock()
 	if key := (partKey{c.Number, part.digest}); f.parts[key] == nil {
 		f.parts[key] = done
-	} else { // cut again after a rollback; its rows may have other offsets, which only messages show
+		// The same rows were cut again after a rollback. Their offsets may differ, but that only affects messages.
+	} else {
 		part.Close()
 	}
 	return r, nil
@@ -123,7 +125,8 @@ func rejectedRows(all []stream.Rejected) (rows []plan.BadRow) {
 // at returns a bad row with its place in the stream.
 func at(row plan.BadRow, place stream.Place) plan.BadRow {
 	row.Set, row.File, row.Place, row.Row, row.Offset, row.Line = plan.SetTrain, place.Partition, place.Name, 0, 0, 0
-	_ = json.Unmarshal([]byte(place.Offset), &row.Line) // a sequence number is too long, and is in Place
+	// Line gets the offset if it fits. A Kinesis sequence number does not, and appears only in Place.
+	_ = json.Unmarshal([]byte(place.Offset), &row.Line)
 	return row
 }
 

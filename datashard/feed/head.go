@@ -24,8 +24,9 @@ import (
 // HeadRows bounds the rows of the head. It is the size of the sample that other jobs are standardized by.
 const HeadRows = 1 << 17
 
-// Head cuts the head of the stream, unless the order has one, and fits the job's features to it. sample completes the
-// manifest of a dataset that uses it. The report has no manifest if the head has too few rows.
+// Head fits the job's features to the head of the stream: its first rows, which Head cuts unless the order already
+// names their segments. It calls sample with a loader of these rows, to complete the manifest. The report has no
+// manifest if the head has too few rows.
 func (f *Feed) Head(ctx context.Context, j *job.Job, hooks kind.Hooks, order *streamjob.Fit,
 	sample func(*datashard.Loader, *plan.Manifest) error) (r streamjob.Report, err error) {
 	if r.Origin, err = f.origin(ctx, j, order.Origin); err != nil {
@@ -49,7 +50,8 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, hooks kind.Hooks, order *st
 	m, err := h.fitWithoutOutliers(j, hooks, r.Origin)
 	if err == nil {
 		m.Layout = h.layout
-		m.Layout.Connect = h.layout.Connect && h.connect // other streams are spared the search
+		// Other streams then skip the search for the encodings of Kafka Connect.
+		m.Layout.Connect = h.layout.Connect && h.connect
 		err = sample(h.loader, m)
 	}
 	if err != nil {
@@ -105,7 +107,7 @@ func lenient(s datashard.Source) datashard.Source {
 	return s
 }
 
-// headFit is a call of Head.
+// headFit is the state of one call of Feed.Head.
 type headFit struct {
 	ctx     context.Context
 	feed    *Feed
@@ -166,7 +168,8 @@ func (h *headFit) describe(s datashard.Source) (*plan.Manifest, error) {
 	return &own, nil
 }
 
-// fit returns the manifest of the head. Hashing that is only a default is left out if no feature can get new values.
+// fit returns the manifest of the head. If feature hashing is on only by default, and no feature can meet unseen values
+// later, it fits again without hashing.
 func (h *headFit) fit(j *job.Job) (*plan.Manifest, error) {
 	m, err := h.describe(h.source)
 	if err != nil || !j.AutoHash || m.Sparse || h.loader.Transform().HasOpenValues() {

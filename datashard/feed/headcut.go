@@ -8,14 +8,14 @@ import (
 // A segment may have few rows or none: in a compacted topic, in a closed shard, or because of a condition. The head
 // therefore consists of as many segments as it takes.
 const (
-	// The head is complete with half of HeadRows, or with minHeadRows that take up half of a segment's bytes.
+	// The head is complete when it has half of HeadRows, or at least minHeadRows rows and enoughHeadBytes bytes.
 	minHeadRows, enoughHeadBytes = 1000, 16 << 20
-	// These bound the messages that are in memory, and the open files.
+	// The head also ends when its messages take maxHeadMemory bytes of memory, or it has maxHeadFiles open files.
 	maxHeadMemory, maxHeadFiles = 128 << 20, 512
 )
 
-// gather reads the head that the report's origin names, or cuts one. It fills in the report's entry, whose segment
-// is the last one.
+// gather reads the segments of the head that r.Origin lists, or cuts new ones if it lists none. It sets r.Entry to the
+// total row counts and the last segment.
 func (h *headFit) gather(r *streamjob.Report) error {
 	o := &r.Origin
 	r.Entry = new(streamjob.Entry)
@@ -30,7 +30,7 @@ func (h *headFit) gather(r *streamjob.Report) error {
 	return nil
 }
 
-// cut cuts segments until the head is complete or the stream has no more. The origin gets those that have rows.
+// cut cuts segments until the head is complete or the stream has no more. It records those that have rows in r.Origin.
 func (h *headFit) cut(r *streamjob.Report) error {
 	o := &r.Origin
 	o.HeadRest = nil

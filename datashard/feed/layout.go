@@ -18,15 +18,15 @@ import (
 	"parley/internal/stream/streamjob"
 )
 
-// cut cuts a segment that is read with the layout of its stream.
+// cut cuts a segment, and marks it to be decoded by the current rules, which use the stream's Layout.
 func (f *Feed) cut(ctx context.Context, from stream.Position, until *stream.Position, limit stream.Limit) (stream.Segment, error) {
 	s, err := f.source.Cut(ctx, from, until, limit)
 	s.Rules = 1
 	return s, err
 }
 
-// firstLayout returns the layout with which the head is read at first. A job that predicts the kind of a change
-// needs all events as they are.
+// firstLayout returns the layout for the first read of the head. It turns off the handling of Kafka Connect, which
+// drops delete events, if the label is metadata of a change event, such as op: that job needs all events.
 func firstLayout(j *job.Job) segment.Layout {
 	label := strings.TrimPrefix(labelOf(j), "payload.")
 	return segment.Layout{Connect: label != "op" && !strings.HasPrefix(label, "__") && !strings.HasPrefix(label, "before.")}
@@ -53,7 +53,8 @@ func (h *headFit) settleLayout(j *job.Job, origin streamjob.Origin) error {
 			} else if used >= 0 {
 				f.Name, f.Aliases[used] = f.Aliases[used], f.Name
 			}
-			if strings.HasPrefix(labelOf(j)+".", prefix+f.Name+".") { // a message without a label gets none
+			// A missing label must not be filled with a default.
+			if strings.HasPrefix(labelOf(j)+".", prefix+f.Name+".") {
 				f.Default = nil
 			}
 			changes = changes || len(f.Aliases) > 0 || f.Default != nil && len(h.schemas) > 1
@@ -80,7 +81,8 @@ func namesColumn(j *job.Job, name string) bool {
 	return listed || inWhere || spec.Mentions(name) || slices.Contains(j.Data.Train.Select, name)
 }
 
-// layoutOf returns the layout of a stream. One that 0.2.1 has begun has its columns for a reader schema.
+// layoutOf returns the layout of a stream. If the manifest has no Avro reader schema, as in a job that Parley 0.2.1
+// started, one is derived from the column names.
 func layoutOf(head *plan.Manifest) segment.Layout {
 	layout := head.Layout
 	if len(layout.Records) > 0 || head.Sparse {
@@ -97,8 +99,9 @@ func layoutOf(head *plan.Manifest) segment.Layout {
 	return layout
 }
 
-// eventMetadata returns the test for the columns of Debezium's events that are not of the changed row, given the
-// columns of the head. It is false for all columns of other streams.
+// eventMetadata returns a function that reports whether a column is metadata of a Debezium change event, rather than a
+// field of the new row. columns are those of the head. If they do not look like change events, the function always
+// returns false.
 func eventMetadata(columns []string) func(column string) bool {
 	has := func(prefix string) bool {
 		return slices.ContainsFunc(columns, func(name string) bool { return strings.HasPrefix(name, prefix) })
@@ -116,8 +119,8 @@ func eventMetadata(columns []string) func(column string) bool {
 	return func(string) bool { return false }
 }
 
-// fitRows is fit without the metadata of change events, unless the job asks for it. The row before an update has
-// the label, and new rows have none of these columns.
+// fitRows is like fit, but ignores the metadata columns of Debezium change events, unless the job names them. The old
+// row of an update would leak the label, and the rows that the model later predicts have none of these columns.
 func (h *headFit) fitRows(j *job.Job, origin streamjob.Origin) (*plan.Manifest, error) {
 	m, err := h.fit(j)
 	if err == nil && h.layout.Connect && hasFalseDecimals(m.Names) {
@@ -150,8 +153,8 @@ func (h *headFit) fitRows(j *job.Job, origin streamjob.Origin) (*plan.Manifest, 
 	return m, err
 }
 
-// hasFalseDecimals reports whether only some objects {scale, value} of a field became numbers. Their values were
-// then base64 by chance, like "1250".
+// hasFalseDecimals reports whether a field with objects {scale, value} was decoded as a Kafka Connect decimal in only
+// some rows. Then the objects are not decimals, and some values, like "1250", were valid base64 by chance.
 func hasFalseDecimals(columns []string) bool {
 	return slices.ContainsFunc(columns, func(column string) bool {
 		field, found := strings.CutSuffix(column, ".scale")
@@ -159,7 +162,8 @@ func hasFalseDecimals(columns []string) bool {
 	})
 }
 
-// findMisread notes the columns of change events that the model learns wrongly, unless the job has asked for that.
+// findMisread records in c the columns that the model probably should not use as they are: metadata of change events,
+// and base64-encoded decimals. Columns that the job names explicitly are left out.
 func (p *Part) findMisread(c *streamjob.Changes) {
 	if p.format.head.Transform == nil {
 		return

@@ -19,7 +19,7 @@ import (
 	"parley/internal/stream/streamjob"
 )
 
-// SchemaOf describes the rows of a job whose loss is settled. t may be nil.
+// SchemaOf returns the outlier schema of a job, whose loss must already be chosen. t may be nil.
 func SchemaOf(j *job.Job, head *plan.Manifest, t *feature.Transform) outlier.Schema {
 	s := outlier.Schema{Labels: j.Model.RowLoss().Labels, Zeros: map[uint32]float32{}}
 	if n := len(head.Labels); n > 0 {
@@ -31,7 +31,7 @@ func SchemaOf(j *job.Job, head *plan.Manifest, t *feature.Transform) outlier.Sch
 	return s
 }
 
-// newClipper returns the clipper of a job. It trusts the columns that data.quality.range checks.
+// newClipper returns the outlier clipper of a job. It never clips a column that has a range in data.quality.range.
 func newClipper(j *job.Job, head *plan.Manifest, t *feature.Transform) *outlier.Clipper {
 	d := &j.Data
 	var trusted []outlier.Key
@@ -58,7 +58,8 @@ func newClipper(j *job.Job, head *plan.Manifest, t *feature.Transform) *outlier.
 	return outlier.NewClipper(schema, limits, head.Statistics, trusted)
 }
 
-// MeanBounds returns those of the job after a history. Only models with the log link have some.
+// MeanBounds returns the bounds to which predicted means are clipped, given the outlier history. Only models with the
+// log link have bounds.
 func (f *Feed) MeanBounds(history outlier.History) linalg.MeanBounds {
 	stats := f.format.head.Statistics
 	if f.format.loss != objective.Counts || stats == nil {
@@ -107,8 +108,9 @@ var keyNames = map[outlier.Key]string{
 	outlier.Label: "the label", outlier.Exposure: "the exposure", outlier.Weight: "the weight", outlier.PositiveWeight: "the weight",
 }
 
-// fitWithoutOutliers is fitRows. If the head has outliers, it fits again under quality checks that exclude their rows, so
-// that they do not decide the means, deviations and classes. The coordinator replaces these checks by the job's.
+// fitWithoutOutliers is like fitRows. If the head has outliers, it fits again with stricter data.quality checks that
+// exclude their rows, so that they do not distort the means, standard deviations and classes. The coordinator later
+// replaces these checks by the job's own.
 func (h *headFit) fitWithoutOutliers(j *job.Job, hooks kind.Hooks, o streamjob.Origin) (*plan.Manifest, error) {
 	spec := h.source.Spec
 	first, err := h.fitRows(j, o)
@@ -142,7 +144,8 @@ func (h *headFit) fitWithoutOutliers(j *job.Job, hooks kind.Hooks, o streamjob.O
 	return h.fitRows(j, o)
 }
 
-// keepsClasses reports whether each class still has most of its rows. If not, the large values are what marks it.
+// keepsClasses reports whether each class has kept three quarters of its rows after outliers were excluded. If one has
+// not, the extreme values are characteristic of that class, and must stay.
 func keepsClasses(before, after *plan.Manifest) bool {
 	rows := map[float32]int64{}
 	for _, l := range after.Labels {
@@ -182,7 +185,8 @@ func (h *headFit) findRanges(ranges map[string][]float64) error {
 	return err
 }
 
-// usualLabels returns the listed labels without the outliers, or nil if there are none.
+// usualLabels returns the manifest's distinct labels that are not outliers. It returns nil if none is an outlier, if
+// fewer than two would remain, or if the labels were recoded.
 func usualLabels(m *plan.Manifest) (usual []float64) {
 	var values []float32
 	for _, l := range m.Labels {

@@ -30,8 +30,8 @@ type rowFormat struct {
 	clipper   *outlier.Clipper
 	loss      objective.LabelType
 	positive  bool      // labels must be above 0
-	labels    []float32 // of the classes, ascending; nil for any
-	allowed   []float32 // by data.quality.labels; nil for any
+	labels    []float32 // the class labels, ascending; nil if any label is valid
+	allowed   []float32 // data.quality.labels; nil if any label is allowed
 }
 
 func newRowFormat(j *job.Job, head *plan.Manifest) (*rowFormat, error) {
@@ -148,7 +148,7 @@ func (p *Part) Close() {
 	_ = p.data.Close() // read only
 }
 
-// Findings are what reading some rows has shown, beside the usable rows themselves.
+// Findings collects the counts and the bad rows that Part.Read meets.
 type Findings struct {
 	streamjob.Scored               // without a Summary
 	Examples         []plan.BadRow // the first bad rows
@@ -226,7 +226,8 @@ func (p *Part) findBad(ctx context.Context, b *datashard.Batch, found *Findings)
 	return skip, nil
 }
 
-// usable copies the rows that are not skipped, with their values in the model's columns.
+// usable returns a copy of the rows that are not skipped. It drops values beyond the model's columns, and counts them
+// in found.
 func usable(rows *batch.CSR, skip []bool, columns int, found *Findings) *batch.CSR {
 	out := new(batch.CSR)
 	out.Reserve(len(skip), len(rows.Columns))

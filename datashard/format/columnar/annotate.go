@@ -29,13 +29,14 @@ func (f *File) applyPandasMetadata(pandas string) {
 	}
 	for i := range f.schema.Fields {
 		field := &f.schema.Fields[i]
-		field.Index = slices.ContainsFunc(metadata.Index, func(name any) bool { return name == field.Name }) // a range is no name
+		// pandas lists a RangeIndex as an object instead of a name, so it matches no column.
+		field.Index = slices.ContainsFunc(metadata.Index, func(name any) bool { return name == field.Name })
 		field.Categorical = field.Categorical || categorical[field.Name]
 	}
 }
 
-// nameAll gives a name of its own to each column that can be read. These formats allow several
-// columns of one name, and columns without one: they are called NAME.1, NAME.2, …, and column.1.
+// nameAll makes the names of all supported columns unique and nonempty, which Arrow and Parquet do not require.
+// Duplicates become NAME.1, NAME.2, …, and unnamed columns column.1, column.2, ….
 func (f *File) nameAll() {
 	taken := map[string]bool{}
 	for _, field := range f.schema.Fields {
@@ -55,8 +56,8 @@ func (f *File) nameAll() {
 	}
 }
 
-// markBytes marks the columns of byte strings that are no text. Their type does not tell, since
-// old writers keep text in them too, so their cells must. open opens the file once more.
+// markBytes sets Field.Bytes for the binary columns that are not valid UTF-8. Old writers store text in binary columns
+// too, so the cells have to be read to tell. open opens the file again for that.
 func (f *File) markBytes(open func() (*File, error)) error {
 	for i := range f.schema.Fields {
 		field := &f.schema.Fields[i]
@@ -80,8 +81,8 @@ func (f *File) markBytes(open func() (*File, error)) error {
 	return nil
 }
 
-// hasBytes reports whether a column has a cell that is no text. Its error is that of the disk.
-// What else is wrong with the column stops who asks for it.
+// hasBytes reports whether a column has a cell that is not valid UTF-8. It returns only I/O errors. Decoding errors are
+// left for a later read of the column, so that a damaged column that is not used does no harm.
 func (f *File) hasBytes(column int) (bool, error) {
 	var b table.Batch
 	for {

@@ -13,14 +13,14 @@ import (
 
 const arrowMagic = "ARROW1"
 
-// arrowSource reads the record batches of an Arrow file, one at a time. A batch
-// is in memory as a whole, with the columns that nobody wants.
+// arrowSource reads the record batches of an Arrow file, one at a time. A batch is loaded whole, including the columns
+// that were not requested.
 type arrowSource struct {
 	f      *File
 	reader *ipc.Reader
 	mem    *limitedAllocator
 	batch  arrow.RecordBatch // nil before the first
-	at     int               // rows of it that were read
+	at     int               // the number of rows of batch that have been read
 	made   []*columnCursor
 }
 
@@ -43,7 +43,8 @@ func openArrow(f *File) error {
 		types = append(types, arrowSparseType(c.Type))
 	}
 	metadata := schema.Metadata()
-	f.markZones(func(key string) (string, bool) { // the types know what others keep there
+	// Arrow's timestamp types carry their own zone, so only Parley's metadata is consulted.
+	f.markZones(func(key string) (string, bool) {
 		text, ok := metadata.GetValue(key)
 		return text, ok && key == zonesKey
 	})
@@ -74,11 +75,11 @@ func openMessages(f *File, m *messageReader) error {
 	return param.Errorf(param.Invalid, "%s: is not Arrow IPC data: correct the file's suffix or the format", f.name)
 }
 
-// isOldStream reports whether the data begins with a schema, without the mark that writers put in
-// front of each message since 2019.
+// isOldStream reports whether the data is an Arrow stream in the format from before 2019: it begins with a schema
+// message that has no continuation marker.
 func isOldStream(in *inputFile) (is bool) {
 	defer func() {
-		if recover() != nil { // what is no flatbuffer refers to anything
+		if recover() != nil { // data that is not a flatbuffer has arbitrary offsets, which may panic
 			is = false
 		}
 	}()
@@ -95,7 +96,7 @@ func (s *arrowSource) load() error {
 		if err != nil {
 			return err
 		}
-		// Columns of nulls have no bytes that would bound their length.
+		// A column of nulls takes no bytes, so a tiny file could declare any number of rows.
 		if next.NumRows() > 16<<20+512*s.f.in.size {
 			return corruptf("a batch of %d rows in a file of %d bytes", next.NumRows(), s.f.in.size)
 		}
@@ -191,7 +192,7 @@ func element[T any](list array.ListLike, elements arrow.Array, values []T, row i
 	return values[start:end], list.IsValid(row)
 }
 
-// arrowSparseType returns which of a sparse file's types a type is.
+// arrowSparseType classifies a type as one of those that the columns of a sparse file have, or as otherType.
 func arrowSparseType(t arrow.DataType) int {
 	if t.ID() == arrow.FLOAT32 {
 		return float32Type

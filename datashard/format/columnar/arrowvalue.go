@@ -9,8 +9,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// arrowKind returns as what the cells of a type are given; ok is false if they
-// cannot be. It must agree with arrowValues.
+// arrowKind returns the table.Kind in which cells of an Arrow type are returned; ok is false if the type is
+// unsupported. It must agree with arrowValues.
 func arrowKind(t arrow.DataType) (kind table.Kind, ok bool) {
 	switch t := t.(type) {
 	case arrow.ExtensionType:
@@ -79,7 +79,7 @@ func arrowVector(a arrow.Array) cellVector {
 		return v
 	}
 	v.values = arrowValues(a)
-	none := a.DataType().ID() == arrow.NULL // which has no mask that says so
+	none := a.DataType().ID() == arrow.NULL // an array of the null type has no validity bitmap
 	if a.NullN() > 0 || none {
 		v.index = make([]int32, v.rows)
 		for i := range v.index {
@@ -91,7 +91,8 @@ func arrowVector(a arrow.Array) cellVector {
 	return v
 }
 
-// arrowTypes returns the cells of an array of a type that is not read: the type alone.
+// arrowTypes returns placeholder cells for an array of an unsupported type: each cell that is not null has the type's
+// name as its text.
 func arrowTypes(a arrow.Array, name string) cellVector {
 	v := cellVector{rows: a.Len(), index: make([]int32, a.Len()), values: typeAlone(name)}
 	for i := range v.index {
@@ -102,7 +103,7 @@ func arrowTypes(a arrow.Array, name string) cellVector {
 	return v
 }
 
-// runsVector returns the cells of an array that has each value once for a run of equal cells.
+// runsVector returns the cells of a run-end encoded array.
 func runsVector(a *array.RunEndEncoded) cellVector {
 	each := arrowVector(a.Values())
 	v := cellVector{rows: a.Len(), index: make([]int32, a.Len()), values: each.values, dictionary: true}
@@ -127,7 +128,7 @@ func runsVector(a *array.RunEndEncoded) cellVector {
 
 // dictionaryIndex returns which value of its dictionary a cell has, -1 for none.
 func dictionaryIndex(d *array.Dictionary, i int) int32 {
-	if d.IsNull(i) || d.Dictionary().DataType().ID() == arrow.NULL { // which has no mask that says so
+	if d.IsNull(i) || d.Dictionary().DataType().ID() == arrow.NULL { // the null type has no validity bitmap
 		return -1
 	}
 	at := d.GetValueIndex(i)

@@ -12,7 +12,7 @@ import (
 	"parley/internal/rows/table"
 )
 
-// What a record batch has at most. A single row may have more.
+// A record batch is written when it reaches one of these limits. A single row may exceed arrowBytes.
 const (
 	arrowRows  = 64 << 10
 	arrowBytes = 64 << 20 // of texts, indices and values
@@ -24,7 +24,7 @@ type arrowWriter struct {
 	w       *ipc.FileWriter
 	builder *array.RecordBuilder
 	pending int // rows in builder
-	bytes   int // about
+	bytes   int // their approximate size
 }
 
 // NewArrowWriter returns a writer of an Arrow IPC file, not compressed. The types of its

@@ -6,11 +6,11 @@ import (
 	"parley/internal/rows/table"
 )
 
-// truthsKey is the metadata of a table that has Schema.Truths.
+// truthsKey is the key of the file metadata that stores Schema.Truths.
 const truthsKey = "parley.truths"
 
-// respell writes the words true and false of a column as true was spelled in the text that it
-// comes from: True or TRUE.
+// respell changes the cells true and false of a column to the capitalization of spelling, which is True or TRUE. This
+// restores the text from which the file was converted.
 func respell(c *table.Column, spelling string) {
 	switch spelling {
 	case "TRUE":

@@ -6,12 +6,13 @@ import (
 	"parley/internal/rows/table"
 )
 
-// KeepCodes makes NextTable return batches of at most so many rows, whose columns are
-// dictionary-encoded where the file has a dictionary and the rows use few of its values. All calls
-// must then want the same columns.
+// KeepCodes makes NextTable return batches of at most the given number of rows. A column stays dictionary-encoded if
+// the file has a dictionary for it and the batch uses few of its values. All calls of NextTable must then request the
+// same columns.
 func (f *File) KeepCodes(rows int) { f.partRows, f.recoder = rows, new(recoder) }
 
-// recoder numbers the values of a file's dictionary that a few rows use.
+// recoder maps the positions in a file's dictionary, which may be large, to one-byte codes for the few values that one
+// batch uses.
 type recoder struct {
 	// slots is a direct-mapped cache from a position in the dictionary to its code: a slot has
 	// the high bits of the position, and the code in place of the low ones. A value that is evicted
@@ -27,8 +28,8 @@ const (
 	skippedBatches = 15
 )
 
-// recode sets the codes of cells with an index as in cellVector, and returns the index of the codes'
-// values. It returns nil if there are more than limit, which is at most table.MaxCodes.
+// recode fills codes with a code for each dictionary position in index, and returns the position of each code. It
+// returns nil if more than limit codes are needed. limit is at most table.MaxCodes.
 func (r *recoder) recode(codes []byte, index []int32, limit uint32) []int32 {
 	codes = codes[:len(index)]
 	if limit > 0 && slices.Equal(index[1:], index[:len(index)-1]) { // common in sorted and in sparse columns

@@ -32,14 +32,14 @@ type Schema struct {
 	// "parley.columns", or 0 if that is not known.
 	Columns int64
 	Fields  []Field
-	// Cells are the names of those columns of text that were cells of a text file. What they
-	// are, their cells tell, as in such a file. It is kept as the metadata "parley.cells".
+	// Cells names the text columns that were copied from a text file such as csv. Readers infer their types from the
+	// values, as they would for that file. It is stored as the metadata "parley.cells".
 	Cells []string
-	// Truths say how the word true was spelled in such columns that are booleans here, if
-	// not in lowercase: True or TRUE. It is kept as the metadata "parley.truths".
+	// Truths gives, by column name, how the original text file spelled true in a boolean column, if not in lowercase:
+	// True or TRUE. It is stored as the metadata "parley.truths".
 	Truths map[string]string
-	// Zones are those of columns of times, for a writer, whose types are all in UTC. They are kept
-	// as the metadata "parley.zones", and a reader has them in Field.Zone.
+	// Zones gives a writer the time zone of each datetime column, by name. The column types are always written as UTC,
+	// so the zones are stored as the metadata "parley.zones". A reader returns them from Field.Zone.
 	Zones map[string]string
 }
 
@@ -53,19 +53,19 @@ type Field struct {
 	// Unsupported columns cannot be asked for, unless ShowTypes is called: lists outside of
 	// a sparse file, structs, maps, unions, durations.
 	Unsupported bool
-	// Bytes columns have bytes that are no text: pictures, hashes, packed numbers. Their
-	// cells are given in hexadecimal digits.
+	// Bytes marks a binary column that is not text, such as images or hashes. Its cells are returned in hexadecimal.
 	Bytes bool
-	// Index columns are what pandas made of the labels of its rows.
+	// Index marks a column that was the index of a pandas data frame.
 	Index bool
 	// Categorical columns had that dtype in pandas, whatever the type of their values.
 	Categorical bool
-	// Vector columns are an element of a vector of Spark's.
+	// Vector marks a column that is one element of a Spark ML vector.
 	Vector bool
-	// ID is the number of a column that table formats write into Parquet files, 0 without one.
+	// ID is the Parquet field ID, by which table formats such as Iceberg identify a column, or 0 if there is none.
 	ID int
 
-	// Location is the zone of times, where the metadata says it and the type does not: see Zone.
+	// Location is the time zone of a datetime column, if it comes from the file's metadata and not from the type. See
+	// Zone.
 	Location string
 	// Exact, if not nil, is the type that a Writer gives the column, whatever the Kind of its cells.
 	Exact *Type
@@ -79,13 +79,13 @@ const (
 
 // rowSource reads the rows of a file in one of the two formats.
 type rowSource interface {
-	// left returns how many rows can be read without leaving what is in memory or
-	// open now, at least one; io.EOF when there are none.
+	// left returns how many rows remain in the record batch or row group that is open, at least one. It returns io.EOF
+	// at the end of the file.
 	left() (int, error)
 	// cursors returns the cursors of the wanted columns, each with the current row
 	// in memory.
 	cursors(want []int) ([]*columnCursor, error)
-	// advance moves on by rows of the last left.
+	// advance moves past the given number of rows, which is at most the last result of left.
 	advance(rows int)
 	// sparse appends rows to dst, as many as fit a batch and at least one; io.EOF
 	// when there are none.
@@ -100,22 +100,23 @@ type File struct {
 	in     *inputFile
 	schema Schema
 	layout sparseColumns
-	bytes  []bool // of the fields: the type does not say whether the cells are text
-	typed  bool   // columns of types that are not read can be asked for: see ShowTypes
+	bytes  []bool // by field: it is binary, and may or may not hold text
+	typed  bool   // unsupported columns may be requested: see ShowTypes
 	rows   int64
 	next   int64 // position of the next row in the file
 	src    rowSource
 
-	// A window is the rows that NextTable returns at once, or after KeepCodes in several parts.
-	window   int          // its rows that are left
-	kinds    []table.Kind // of the wanted columns in it
-	partRows int          // 0 before KeepCodes
+	// A window is a run of rows whose column kinds are chosen together. NextTable returns it as one batch, or after
+	// KeepCodes as several.
+	window   int          // the rows that remain in the current window
+	kinds    []table.Kind // the kinds of the requested columns in it
+	partRows int          // the batch size set by KeepCodes, or 0
 	recoder  *recoder
 }
 
-// OpenArrow opens the Arrow IPC data of size bytes behind r: a file or, told by
-// the first bytes, a stream. name is for messages. What is no Arrow data or is
-// too new is an Invalid error, what is corrupt a Corrupt one.
+// OpenArrow opens size bytes of Arrow IPC data, in the file or the stream format, which it detects from the first
+// bytes. name is for messages. The error is Invalid if the data is not Arrow or its version is too new, and Corrupt if
+// it is damaged.
 func OpenArrow(r io.ReaderAt, size int64, name string) (*File, error) {
 	return open(r, size, name, openArrow)
 }
@@ -126,9 +127,8 @@ func OpenParquet(r io.ReaderAt, size int64, name string) (*File, error) {
 	return open(r, size, name, openParquet)
 }
 
-// OpenPart opens a Parquet file that is a part of a table, as OpenParquet does. The table says
-// which columns have bytes that are no text: none is marked here, and their cells come as they
-// are.
+// OpenPart is like OpenParquet, for a data file of a table such as Delta or Iceberg. The table's schema says which
+// columns are binary, so OpenPart does not scan for them: it sets no Field.Bytes, and returns their cells unchanged.
 func OpenPart(r io.ReaderAt, size int64, name string) (*File, error) {
 	return OpenBounded(r, size, name, 0)
 }
@@ -159,8 +159,8 @@ func (f Field) IsNumber() bool {
 // Schema returns what the file holds. The caller must not change its fields.
 func (f *File) Schema() Schema { return f.schema }
 
-// ShowTypes makes it possible to ask for columns that are not supported. A cell that has a value
-// is given as the column's type then.
+// ShowTypes allows unsupported columns to be requested. Each of their cells that is not null then has the name of the
+// column's type as its text.
 func (f *File) ShowTypes() { f.typed = true }
 
 // Rows returns the number of rows of the whole file, or -1 for a stream, which does not say.
@@ -221,8 +221,9 @@ func (f *File) nextTable(dst *table.Batch, want []int) error {
 	return nil
 }
 
-// beginWindow chooses the next of some rows, and the kinds of their columns. An integer of 16 digits is
-// written in one way as a number and in another as text, so the kind must not depend on the parts.
+// beginWindow starts a window of at most the given number of rows, and chooses the kind of each column in it. A
+// 16-digit integer is formatted differently as a number and as text, so the kind is chosen for the whole window, and
+// does not depend on the batch size of KeepCodes.
 func (f *File) beginWindow(cursors []*columnCursor, want []int, rows int) {
 	rows = min(rows, maxRows)
 	for _, c := range cursors {

@@ -13,17 +13,18 @@ import (
 // that fit.
 type valueAccessors struct {
 	number func(i int) (v float64, fits bool)
-	text   func(dst []byte, i int) []byte // appends
+	text   func(dst []byte, i int) []byte // appends value i as text
 	size   func(i int) int                // bytes that text appends, at most
 	time   func(i int) (ns int64, fits bool)
 
-	// The common types have shortcuts without a call for each cell. numbers is gather, if all values
-	// fit. Text i is bytes[offsets[i]:offsets[i+1]], if there are offsets.
+	// The following are optional fast paths for common types, which avoid a call per cell. numbers fills dst with the
+	// cursor's next values, and is set only if all values fit a float64. If offsets is set, text i is
+	// bytes[offsets[i]:offsets[i+1]].
 	numbers func(dst []float64, c *columnCursor)
 	bytes   []byte
 	offsets []uint32
-	longest int  // of these texts
-	uniform bool // all are that long
+	longest int  // the length of the longest text in bytes
+	uniform bool // all texts have that length
 }
 
 // cellVector holds consecutive cells of one column: an Arrow array or a Parquet page. Cell i has
@@ -47,7 +48,7 @@ func (v *cellVector) at(i int) int {
 type columnCursor struct {
 	vector cellVector
 	first  int // the current row's cell within vector
-	skip   int // batches that are not to be dictionary-encoded
+	skip   int // how many more batches to return without trying dictionary encoding
 }
 
 func (c *columnCursor) left() int { return c.vector.rows - c.first }

@@ -12,9 +12,11 @@ import (
 )
 
 const (
-	// A limit that is not fitted is so many times the scale: of a continuous feature, of a term count, and of others.
+	// A limit that is not fitted to a histogram is a multiple of the values' scale. These are the multiples for
+	// continuous features, for term counts and columns with very few values, and for everything else.
 	tightScales, termScales, wideScales = 12, 256, 32
-	// The most frequent maxColumns columns of sparse rows get a limit of their own, if they have so many values.
+	// In sparse rows, only the maxColumns most frequent columns get a limit of their own, and only if the sample has at
+	// least minColumnValues values of them. The others share the limit of Rest.
 	maxColumns, minColumnValues = 1024, 32
 )
 
@@ -38,8 +40,9 @@ func median(values []float32) (x float32, tied bool) {
 	return x, end < len(sample) && sample[end] == x
 }
 
-// limitOf fits a limit to the values that so many rows have. It is centered on their median. Values that are mostly
-// absent or mostly equal have no spread around that, and are measured from zero.
+// limitOf fits a limit to the values of one key in a sample of the given number of rows. The limit of a feature or
+// label is centered on the median. If the values are mostly absent or mostly equal, they have no spread around the
+// median, so the center is zero instead: the value that the number 0 has after preprocessing.
 func limitOf(key Key, values []float32, rows int, zero float32) Limit {
 	l := Limit{Key: key, Center: zero}
 	middle, tied := median(values)
@@ -54,13 +57,15 @@ func limitOf(key Key, values []float32, rows int, zero float32) Limit {
 	return h.widen(l)
 }
 
-// Range returns the bounds beyond which values are outliers. It is as wide as that of a label.
+// Range returns the bounds beyond which values are outliers, by the rule for labels, which is more lenient than that
+// for continuous features.
 func Range(values []float32) (least, most float32) {
 	l := limitOf(Label, values, len(values), 0)
 	return l.Center - l.Most, l.Center + l.Most
 }
 
-// Fit returns the limits of a sample of the head, and clips the sample, so that outliers do not affect its statistics.
+// Fit fits limits to a sample of the stream's first rows. It also clips the sample, so that outliers do not affect the
+// statistics that are later computed from it.
 func Fit(s Schema, sample *scaling.Sample) []Limit {
 	rows := sample.Rows
 	values := s.gather(rows, sample.Raw)
@@ -87,7 +92,8 @@ func Fit(s Schema, sample *scaling.Sample) []Limit {
 	return limits
 }
 
-// admitPositive widens the limits that a quarter of the positive rows exceed. Such values mark a rare class, such as fraud.
+// admitPositive widens each feature limit that more than a quarter of the positive class's rows exceed. Such values are
+// not outliers, but what distinguishes a rare class, such as fraud.
 func (s *Schema) admitPositive(limits []Limit, sample *scaling.Sample) {
 	rows := *sample.Rows
 	rows.Weights = make([]float32, rows.Rows())
@@ -114,7 +120,8 @@ func restLimit(raw bool) Limit {
 	return unfitted(Rest, 0, 1, termScales)
 }
 
-// gather returns the values of all keys but categories and terms. In raw rows, a category is a column of ones.
+// gather returns the values of rows by key, leaving out one-hot columns and term counts. Raw sparse rows have no column
+// types, so there a column counts as one-hot if all its values are 1.
 func (s *Schema) gather(rows *batch.CSR, raw bool) map[Key][]float32 {
 	values := map[Key][]float32{Weight: nil, PositiveWeight: nil}
 	for column := range s.Zeros {
@@ -137,7 +144,8 @@ func (s *Schema) gather(rows *batch.CSR, raw bool) map[Key][]float32 {
 	return values
 }
 
-// medianScales returns robust scales of some columns. A single value is no scale: the other columns stand in for it.
+// medianScales returns the median absolute value of each column as its scale. That is unreliable for a column with few
+// values, which gets at least the median of the columns' scales, or exactly that if it has a single value.
 func medianScales(columns []Key, values map[Key][]float32) *scaling.Statistics {
 	var scales, known []float32
 	for _, key := range columns {
@@ -164,8 +172,8 @@ func medianScales(columns []Key, values map[Key][]float32) *scaling.Statistics {
 	return stats
 }
 
-// Estimate returns limits for a head that Fit has not seen: of a topic model, whose stats are nil, or from a
-// checkpoint without limits.
+// Estimate derives limits from means and standard deviations, for jobs that have none from Fit: topic models, whose
+// stats are nil, and jobs resumed from a checkpoint without limits.
 func Estimate(s Schema, stats *scaling.Statistics, raw bool) []Limit {
 	if stats == nil {
 		return []Limit{restLimit(false)}
@@ -173,7 +181,9 @@ func Estimate(s Schema, stats *scaling.Statistics, raw bool) []Limit {
 	mean, deviation := stats.LabelMean, stats.LabelDeviation
 	label := unfitted(Label, centerOf(mean, deviation, 0), deviation, wideScales)
 	if s.Labels == objective.Counts && mean > 0 {
-		label = unfitted(Label, 0, mean+deviation*deviation/mean, wideScales) // the size of those that are not 0
+		// The scale is E[y²]/E[y], the typical size of a nonzero count, since the mean is too small if most counts are
+		// 0.
+		label = unfitted(Label, 0, mean+deviation*deviation/mean, wideScales)
 	}
 	weight := stats.MeanWeight / stats.Effective
 	limits := []Limit{restLimit(raw), label, unfitted(Exposure, 0, math.Abs(mean/stats.Rate), wideScales),
@@ -195,7 +205,8 @@ func Estimate(s Schema, stats *scaling.Statistics, raw bool) []Limit {
 	return limits
 }
 
-// centerOf returns the mean, or zero if most values may be zero.
+// centerOf returns the center of a limit: the mean, or zero if the mean is within one standard deviation of it, as in a
+// column that is mostly zero.
 func centerOf(mean, deviation, zero float64) float64 {
 	if math.Abs(mean-zero) < deviation {
 		return zero

@@ -9,13 +9,15 @@ import (
 )
 
 const (
-	// At most fewOutliers values, and one more in 1/outlierShare rows, can be outliers. More are a new level.
+	// Of the values of n rows, at most fewOutliers + outlierShare*n are treated as outliers. If more are large, the
+	// distribution has shifted, and the limit is widened.
 	fewOutliers, outlierShare = 4, 0.005
 	// minValues is how many values it takes to fit a limit.
 	minValues = 8
 	// A History remembers about historyRows rows, or historyValues values of a column that is mostly 0.
 	historyRows, historyValues = 4096, 128
-	// binShift leaves the exponent of a float32 and two more bits, so there are four bins per octave.
+	// binShift turns the bits of a float32 into a bin number. It keeps the exponent and two bits of the mantissa, so
+	// there are four bins per power of two.
 	binShift = 21
 )
 
@@ -69,7 +71,8 @@ func (h Histogram) plus(other Histogram, share float32) Histogram {
 
 func (h Histogram) values() float32 { return linalg.Sum(h.Counts) }
 
-// largest returns the largest distance up to a bound, after skipping so many. It is rounded up to the edge of its bin.
+// largest returns the largest distance that is at most bound, ignoring the skip largest of these, or 0 if there is
+// none. The result is rounded up to the upper edge of its bin.
 func (h Histogram) largest(bound, skip float32) float32 {
 	for i, n := range slices.Backward(h.Counts) {
 		edge := math.Float32frombits(uint32(h.First+i+1) << binShift)
@@ -83,8 +86,8 @@ func (h Histogram) largest(bound, skip float32) float32 {
 	return 0
 }
 
-// widen returns a limit that also admits the distribution of the histogram. It extrapolates the tail from two
-// quantiles that outliers cannot move, so a heavy tail gets a far limit.
+// widen returns l, enlarged as needed to admit the distribution of the histogram. It extrapolates the tail from two
+// quantiles that are too low for outliers to move, so that a heavy-tailed distribution gets a wide limit.
 func (h Histogram) widen(l Limit) Limit {
 	n := h.values()
 	if n < minValues {
@@ -92,7 +95,8 @@ func (h Histogram) widen(l Limit) Limit {
 	}
 	suspects := min(fewOutliers+float32(outlierShare*h.Rows), n/4)
 	usual := h.largest(math.MaxFloat32, suspects)
-	growth := min(usual/h.largest(math.MaxFloat32, min(10*suspects, 0.75*n)), 8) // for a tenth of the probability
+	// growth is the factor by which a quantile grows when the tail probability falls to a tenth.
+	growth := min(usual/h.largest(math.MaxFloat32, min(10*suspects, 0.75*n)), 8)
 	most := 4 * usual * max(growth*growth, 4)
 	if l.Tight {
 		most = min(most, h.largest(most, fewOutliers-1)*max(growth*growth, 2.5))
@@ -102,7 +106,7 @@ func (h Histogram) widen(l Limit) Limit {
 	return l
 }
 
-// History has the recent values of the keys that have ever exceeded the limit of the head. It is never modified.
+// History has a histogram of recent values for each key that has ever exceeded its initial limit. It is never modified.
 type History map[Key]Histogram
 
 // Plus returns the sum of two histories.
@@ -115,7 +119,8 @@ func (h History) Plus(more History) History {
 	return sum
 }
 
-// Decayed returns the history scaled down to the size that is remembered.
+// Decayed returns the history with its counts scaled down to historyRows rows or historyValues values, whichever keeps
+// more, so that old values fade out.
 func (h History) Decayed() History {
 	kept := History{}
 	for key, counts := range h {

@@ -1,9 +1,9 @@
 // Package outlier bounds the influence of a single row of a stream (docs/streams.md#outliers).
 //
-// [Fit] finds a [Limit] for the label, the weight, the exposure and the columns of the stream's head. A [Clipper] applies
-// them to the rows that one worker has in a step. Where these rows and the [History] show that large values have become
-// common, it widens the limit first. The coordinator keeps the History in its checkpoints, so the result does not depend on
-// the cluster.
+// [Fit] finds a [Limit] for the label, the weight, the exposure and each feature column from the stream's head, its
+// first rows. A [Clipper] applies the limits to the rows that one worker has in a step. Where these rows and the
+// [History] show that large values have become common, it widens the limit first. The coordinator keeps the History in
+// its checkpoints, so the result does not depend on the cluster.
 //
 // A Clipper is immutable, so goroutines may share it.
 package outlier
@@ -17,7 +17,7 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// Key is a column of the model, or one of the negative constants.
+// Key identifies what a limit applies to: the index of a model column, or a negative constant such as Label.
 type Key int64
 
 // The keys that are not columns. Rest stands for all columns without a limit of their own, each in units of its scale.
@@ -40,16 +40,17 @@ const clippedWeight = 0.125
 type Limit struct {
 	Key                 Key
 	Center, Usual, Most float32
-	// Tight keeps Most near the largest values. It is for continuous features: a large one has much leverage, and
-	// leaving its row out causes no bias, as it would for a label.
+	// Tight keeps Most close to the largest values seen. It is set for continuous features, where an extreme value has
+	// high leverage. Dropping a row for its feature value does not bias the model, whereas dropping it for its label
+	// does.
 	Tight bool `json:",omitempty"`
 }
 
-// Schema says what the rows of a job are.
+// Schema describes the labels and numeric columns of a job's rows.
 type Schema struct {
 	Labels   objective.LabelType
-	Positive float32 // the label of the positive class, of two
-	// Zeros has the columns of a table's numeric features, each with the value that the number 0 becomes.
+	Positive float32 // the label of the positive class in binary classification
+	// Zeros maps the model column of each numeric feature of a table to the value that a raw 0 has after preprocessing.
 	Zeros map[uint32]float32
 }
 
@@ -57,13 +58,13 @@ func (s *Schema) regression() bool {
 	return s.Labels == objective.Numbers || s.Labels == objective.Counts
 }
 
-// cell is a number in a row.
+// cell points to one value of a row that may be clipped: its weight, label or exposure, or a feature.
 type cell struct {
 	key   Key
 	value *float32
 }
 
-// cells appends those of row i. A row of weight 0 has none.
+// cells appends the cells of row i to dst. A row of weight 0 has none.
 func (s *Schema) cells(dst []cell, rows *batch.CSR, i int) []cell {
 	switch {
 	case rows.Weights == nil:
@@ -92,8 +93,9 @@ type Clipper struct {
 	limits  []Limit // the first one is that of Rest
 	trusted []Key
 	units   map[Key]unit
-	rest    unit // of the keys that units lacks
-	// listed has the low bits of the keys of units, which saves categories and terms a lookup.
+	rest    unit // for keys that are not in units
+	// listed is a filter in front of units, indexed by the low 16 bits of a key. It saves a map lookup for most one-hot
+	// and term columns, which are not in units.
 	listed [1 << 16]bool
 }
 
@@ -141,7 +143,8 @@ type Row struct {
 	Keys       []Key
 }
 
-// Clip clips the outliers of some shards in place. It returns their rows, and what the shards add to the history.
+// Clip clips the outliers of some shards in place. It returns the rows that it clipped, and the histograms that the
+// caller should add to the history.
 func (c *Clipper) Clip(shards []*batch.CSR, history History) (clipped []Row, seen History) {
 	counts, suspects := c.scan(shards)
 	limits := slices.Clone(c.limits)
@@ -162,7 +165,8 @@ func (c *Clipper) Clip(shards []*batch.CSR, history History) (clipped []Row, see
 	return clipped, seen
 }
 
-// scan returns a histogram for each limit, and the rows that exceed one. Rest counts the largest value of each row.
+// scan returns a histogram of distances for each limit, and the rows that exceed a limit. The histogram of Rest, which
+// many columns share, counts only the largest distance of each row.
 func (c *Clipper) scan(shards []*batch.CSR) (counts []Histogram, suspects []Row) {
 	counts = make([]Histogram, len(c.limits))
 	var cells []cell
@@ -193,8 +197,9 @@ func (c *Clipper) scan(shards []*batch.CSR) (counts []Histogram, suspects []Row)
 	return counts, suspects
 }
 
-// clipRow returns the keys that it has clipped. Even a clipped value can cause an error far above the noise, so the
-// row loses weight too: all of it in a regression, where that error has no bound.
+// clipRow clips the values of row i that exceed their limits, and returns their keys. Even a clipped value can cause a
+// large residual, so the row's weight is reduced too: by clippedWeight in classification, and to 0 in regression, where
+// the residual is unbounded.
 func (c *Clipper) clipRow(rows *batch.CSR, i int, limits []Limit) (keys []Key) {
 	for _, x := range c.schema.cells(nil, rows, i) {
 		u := c.unitOf(x.key)
@@ -217,7 +222,7 @@ func (c *Clipper) clipRow(rows *batch.CSR, i int, limits []Limit) (keys []Key) {
 	return keys
 }
 
-// LargestLabel returns the limit of the labels of a regression, after a history.
+// LargestLabel returns the largest regression label that is not an outlier, with the limit widened by the history.
 func (c *Clipper) LargestLabel(history History) float64 {
 	l := history[Label].widen(c.limits[c.units[Label].limit])
 	return float64(l.Center + l.Most)

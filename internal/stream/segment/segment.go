@@ -42,25 +42,27 @@ type Range struct {
 	To        Offset `json:"to"`
 }
 
-// Segment is a finite part of a stream: the rows of its ranges, in their order. Ranges may have fewer
-// rows than offsets, or none.
+// Segment is a finite part of a stream: the rows of its ranges, in order. A range may have fewer rows than it spans
+// offsets, or none at all, as in a compacted Kafka topic.
 type Segment struct {
 	Ranges []Range `json:"ranges,omitempty"`
-	// Forget are the partitions that the position no longer needs.
+	// Forget lists the partitions that are removed from the position after this segment, which keeps positions small.
 	Forget []string `json:"forget,omitempty"`
-	// State is that of the position after the segment.
+	// State becomes Position.State after the segment.
 	State json.RawMessage `json:"state,omitempty"`
-	// Rules is the version of the rules by which messages are decoded. A segment that 0.2.1 has logged has 0, and
-	// keeps its digest: it is read without headers, subjects and Layout. The reader of a segment sets Layout.
+	// Rules is the version of the rules by which messages are decoded. It is 0 in segments logged by Parley 0.2.1,
+	// which are decoded without message headers, schema registry subjects and Layout, so that their rows still match
+	// the logged digest. Layout is not stored: the caller sets it before it reads the segment.
 	Rules  int    `json:"rules,omitempty"`
 	Layout Layout `json:"-"`
-	// Skipped is what Config.SkipGone has passed over.
+	// Skipped describes rows that the source deleted before they were read, and that Config.SkipGone allowed to skip.
 	Skipped []GoneError `json:"skipped,omitempty"`
-	// Lag is what the source had after the segment when it was cut.
+	// Lag is how far the end of the segment was behind the end of the stream when the segment was cut.
 	Lag Lag `json:"lag,omitzero"`
-	// Last says that the segment, which may be empty, reaches the position until of Cut.
+	// Last says that the segment, which may be empty, reaches the end position that was passed to Source.Cut.
 	Last bool `json:"last,omitempty"`
-	// Searching says that the source is passing over a period without rows, and that the next Cut gets further.
+	// Searching says that the source is still skipping a period without rows. Even if the segment is empty, the next
+	// Cut will make progress.
 	Searching bool `json:"-"`
 }
 
@@ -71,7 +73,7 @@ func (s Segment) UsesLayout() bool { return s.Rules > 0 }
 type Lag struct {
 	Behind int64  `json:"behind"`
 	Unit   string `json:"unit"` // messages (Kafka), milliseconds (Kinesis), versions (Delta) or bytes (directory)
-	// Held is what waits for the end of a transaction. It is not a part of Behind.
+	// Held is the amount that cannot be read until an open transaction ends. It is not included in Behind.
 	Held int64 `json:"held,omitempty"`
 	// Unavailable are partitions that were left out, because their server did not respond.
 	Unavailable []string `json:"unavailable,omitempty"`
@@ -106,8 +108,8 @@ func (p Position) After(s Segment) Position {
 type GoneError struct {
 	Source    string `json:"source"`
 	Partition string `json:"partition"`
-	Offset    string `json:"offset"`   // which was needed
-	Earliest  string `json:"earliest"` // which the source has; "" if it has none
+	Offset    string `json:"offset"`   // the offset that was to be read next
+	Earliest  string `json:"earliest"` // the earliest offset that the source still has; "" if none
 	// Message is the text of the error, in the terms of the source.
 	Message string `json:"message"`
 }

@@ -21,7 +21,7 @@ type Entry struct {
 	Number   int64 // from 0
 	Segment  segment.Segment
 	Rows     int64   // including bad ones
-	Rejected int64   `json:",omitempty"` // messages that are no rows
+	Rejected int64   `json:",omitempty"` // messages that could not be decoded into rows
 	Digest   string  // the data hash of the rows
 	Changed  Changes `json:",omitzero"`
 }
@@ -38,13 +38,14 @@ func (e *Entry) Offsets() string {
 	return strings.Join(all, ", ")
 }
 
-// Changes are the columns by which some rows differ from the head of their stream.
+// Changes lists the columns in which some rows differ from the stream's head, the first rows, to which the features
+// were fitted.
 type Changes struct {
-	Added    []string `json:",omitempty"` // the model does not use them
-	Lacking  []string `json:",omitempty"` // the model uses them
+	Added    []string `json:",omitempty"` // not in the head, so the model does not use them
+	Lacking  []string `json:",omitempty"` // used by the model, but absent from the rows
 	Clipped  []string `json:",omitempty"` // they had no scale in the head, and have values beyond their limits
-	Metadata []string `json:",omitempty"` // the model uses them, but they describe change events
-	Encoded  []string `json:",omitempty"` // they look like decimals in base64
+	Metadata []string `json:",omitempty"` // used by the model, though they are metadata of Debezium change events
+	Encoded  []string `json:",omitempty"` // their values look like base64-encoded decimals
 }
 
 // With returns the union of both, sorted, with a bounded number of columns.
@@ -65,7 +66,7 @@ func union(a, b []string) []string {
 type Outliers struct {
 	Rows    int64
 	Columns []string
-	Place   string // of a recent one
+	Place   string // where a recently clipped row is in the stream
 }
 
 // Prediction is listed in Outliers.Columns if a predicted mean was clipped.
@@ -76,7 +77,8 @@ func (o Outliers) With(later Outliers) Outliers {
 	return Outliers{o.Rows + later.Rows, union(o.Columns, later.Columns), cmp.Or(later.Place, o.Place)}
 }
 
-// Order asks a node for one thing. A Report with its Ticket is the response, except to Prefetch and Step.
+// Order asks a node for one thing. The node responds with a Report that has the same Ticket. Prefetch and Step get no
+// response.
 type Order struct {
 	Ticket uint64
 
@@ -90,7 +92,8 @@ type Order struct {
 	Install  *Install    `json:",omitempty"`
 }
 
-// Origin says where a job begins and ends. A node fills in what is nil.
+// Origin says where in the stream a job begins and ends. The node that gets it determines the fields that are nil, and
+// returns them in its Report.
 type Origin struct {
 	Start *segment.Position `json:",omitempty"`
 	End   *segment.Position `json:",omitempty"` // stays nil with run.until forever
@@ -110,19 +113,19 @@ type Cut struct {
 	Number      int64
 	From        segment.Position
 	End         *segment.Position `json:",omitempty"` // as in Origin
-	Rows, Bytes int64             // at most
+	Rows, Bytes int64             // upper bounds on the size of the segment
 }
 
-// Step tells a trainer which rows the next units and assignments are about.
+// Step tells a trainer which rows the following Score orders and worker assignments refer to.
 type Step struct {
 	plan.Step
 	Entry   Entry
-	History outlier.History `json:",omitempty"` // of the steps before
+	History outlier.History `json:",omitempty"` // the outlier history of all earlier steps
 }
 
 // Install asks the node that has staged a model to publish it.
 type Install struct {
-	Report json.RawMessage // report.json, but for what the node knows of the model
+	Report json.RawMessage // report.json, without the details of the model, which the node adds
 	// Checkpoint is the directory of the checkpoint that has the same parameters.
 	Checkpoint string `json:",omitempty"`
 }
@@ -136,16 +139,16 @@ type CheckpointExtra struct {
 // Report is the response to an Order. The fields that the order does not ask for are zero.
 type Report struct {
 	Ticket uint64
-	// Waiting says that this is no response yet: the node retries after the error that comes with the report.
+	// Waiting marks an interim report: the node has met the error that accompanies it, and is retrying the order.
 	Waiting bool `json:",omitempty"`
 
-	Origin   Origin         `json:",omitzero"`  // of Fit and Cut
-	Manifest *plan.Manifest `json:",omitempty"` // of Fit
-	Entry    *Entry         `json:",omitempty"` // of Cut; of Fit, with the row count of the head
-	Unit     *plan.Unit     `json:",omitempty"` // of Score
-	Scored   Scored         `json:",omitzero"`  // of Score and Test
-	Version  int            `json:",omitempty"` // of Install; 0 if a newer model is published already
-	// Bad are the first few bad rows, of Score, and the first few rejected messages, of Cut.
+	Origin   Origin         `json:",omitzero"`  // for Fit and Cut orders
+	Manifest *plan.Manifest `json:",omitempty"` // for Fit
+	Entry    *Entry         `json:",omitempty"` // for Cut; for Fit, it has the head's row count
+	Unit     *plan.Unit     `json:",omitempty"` // for Score
+	Scored   Scored         `json:",omitzero"`  // for Score and Test
+	Version  int            `json:",omitempty"` // for Install; 0 if a newer model is published
+	// Bad has the first few bad rows for a Score order, and the first few rejected messages for a Cut order.
 	Bad []plan.BadRow `json:",omitempty"`
 }
 
@@ -158,7 +161,7 @@ type Scored struct {
 	Bad     int64
 	Unknown int64   // values of features that the model has no parameters for
 	Changed Changes `json:",omitzero"`
-	// Terms were looked up in a vocabulary, and Dropped are those of them that it lacks.
+	// Terms counts the text terms that were looked up in the vocabulary, and Dropped those that were not found.
 	Terms, Dropped int64           `json:",omitempty"`
 	Summary        *metric.Summary `json:",omitempty"`
 	Drift          drift.Counts    `json:",omitzero"`

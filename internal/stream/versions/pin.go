@@ -27,14 +27,17 @@ const (
 	pinLifetime = 7 * 24 * time.Hour
 )
 
-// modelPath splits the path of a model into an output, what follows that, and the number of a version.
+// modelPath matches the path of a model. Its groups are the job's output, the suffix /model, /versions or /versions/N
+// if there is one, and N.
 var modelPath = regexp.MustCompile(`(?s)^(.*?)(/model|/versions(?:/(\d+))?)?/*$`)
 
-// Pin returns the path of the version that the absolute path or URL of a model stands for now, and keeps the version
-// until release is called, if this process may write to the output. Any other model's path is returned as it is.
+// Pin resolves the absolute path or URL of a stream job's model to the directory of the version that it currently
+// refers to. If this process may write to the output, that version is protected from deletion until release is called.
+// The path of any other model is returned unchanged.
 func Pin(ctx context.Context, model string, open func(string) (checkpoint.Store, error)) (pinned string, release func()) {
 	parts := modelPath.FindStringSubmatch(model)
-	for _, output := range slices.Compact([]string{parts[1], strings.TrimRight(model, "/")}) { // it may be called model
+	// The whole path is tried too, since the output directory itself may be named model or versions.
+	for _, output := range slices.Compact([]string{parts[1], strings.TrimRight(model, "/")}) {
 		o, err := Open(output+"/", open)
 		if err != nil {
 			continue
@@ -50,8 +53,8 @@ func Pin(ctx context.Context, model string, open func(string) (checkpoint.Store,
 	return model, func() {}
 }
 
-// current returns the version that equals the output's own model, or else 0. Without such a model, or if asked to, it
-// returns the newest one.
+// current returns the number of the version that is identical to the model in the output's model directory, or 0 if
+// none is. If newest is set, or the output has no such model, it returns the newest version.
 func (o *Output) current(ctx context.Context, newest bool) int {
 	if !newest && o.modelFile(ctx, ".") != nil { // the directory is a model, not an output
 		return 0
@@ -79,15 +82,16 @@ func (o *Output) modelFile(ctx context.Context, dir string) []byte {
 
 func (o *Output) pin(ctx context.Context, version int) (release func()) {
 	name := fmt.Sprintf(pinFormat, version, time.Now().Add(pinLifetime).Unix()) + rand.Text()
-	_ = o.store.Write(ctx, name, func(io.Writer) error { return nil }) // most jobs end before the version is deleted
+	// Pinning is best effort: most readers finish before the version is deleted anyway.
+	_ = o.store.Write(ctx, name, func(io.Writer) error { return nil })
 	return func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 		defer cancel()
-		_ = o.store.Remove(ctx, name) // else it expires
+		_ = o.store.Remove(ctx, name) // a pin that cannot be removed expires
 	}
 }
 
-// removeUnpinned deletes a version and its expired pins, unless it has a valid one.
+// removeUnpinned deletes a version and its expired pins, unless it has a pin that has not expired.
 func (o *Output) removeUnpinned(ctx context.Context, version int, files []string) error {
 	pins, err := o.store.List(ctx, fmt.Sprint(pinPrefix, version, "-"))
 	if err != nil {
@@ -99,7 +103,7 @@ func (o *Output) removeUnpinned(ctx context.Context, version int, files []string
 		if time.Now().Unix() < expires {
 			return nil
 		}
-		_ = o.store.Remove(ctx, name) // it does no harm
+		_ = o.store.Remove(ctx, name) // an expired pin that remains does no harm
 	}
 	return o.remove(ctx, version, files)
 }

@@ -60,7 +60,8 @@ func (o *Output) list(ctx context.Context) (complete []int, files map[int][]stri
 	return complete, files, err
 }
 
-// CheckUnused returns an error if a job without checkpoints would replace a model in the output.
+// CheckUnused returns an error if the output already has a model or published versions, which a job that starts from
+// scratch would replace. checkpoints is the job's checkpoint location, for the message.
 func (o *Output) CheckUnused(ctx context.Context, checkpoints string) error {
 	complete, _, err := o.list(ctx)
 	if err != nil {
@@ -85,9 +86,9 @@ type Publication struct {
 	Checkpoint  string
 }
 
-// Publish publishes a model, completes its report, and deletes all versions but the newest keep ones. It returns
-// the number of the version. A model that is the newest version already keeps that number, and an older model
-// of the same lineage is not published, with the number 0.
+// Publish publishes a model, completes its report, and deletes all but the newest keep versions. It returns the number
+// of the version. If the model equals the newest version, it keeps that number. If the newest version comes from the
+// same training history and has learned from more rows, Publish does nothing and returns 0.
 func (o *Output) Publish(ctx context.Context, p Publication, keep int) (int, error) {
 	complete, files, err := o.list(ctx)
 	if err != nil {
@@ -124,7 +125,7 @@ func (o *Output) Publish(ctx context.Context, p Publication, keep int) (int, err
 	return version, o.removeStates(ctx, func(n int) bool { return n < kept[0] || n <= version-artifact.RecentVersions })
 }
 
-// numberOf returns the result of Publish for a model.
+// numberOf returns the version number under which the model of a report is published, or 0 if it is outdated.
 func (o *Output) numberOf(ctx context.Context, r *artifact.Report, complete []int) (int, error) {
 	if len(complete) == 0 {
 		return 1, nil
@@ -171,7 +172,7 @@ func (o *Output) Numbers(ctx context.Context) ([]int, error) {
 	return complete, err
 }
 
-// Recent returns artifact.Stream.Versions as the output has them.
+// Recent rebuilds the list artifact.Stream.Versions from the reports of the output's newest versions.
 func (o *Output) Recent(ctx context.Context) (all []artifact.StreamVersion, err error) {
 	complete, err := o.Numbers(ctx)
 	for _, n := range complete[max(0, len(complete)-artifact.RecentVersions):] {
@@ -187,7 +188,8 @@ func (o *Output) Recent(ctx context.Context) (all []artifact.StreamVersion, err 
 	return all, err
 }
 
-// writeVersion makes a version appear all at once in a directory, and with model.json last in an object store.
+// writeVersion writes a version so that readers never use a partial one: locally by renaming a temporary directory, and
+// in an object store by writing model.json last.
 func (o *Output) writeVersion(ctx context.Context, version int, model *artifact.Model, report *artifact.Report) error {
 	if !o.local() {
 		if err := o.uploadReport(ctx, nameOf(version)+"/", report); err != nil {
