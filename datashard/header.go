@@ -32,10 +32,10 @@ type fileHeader struct {
 	Positions []int             `json:",omitempty"` // the cell of each of Names; nil: they are in order
 	Dropped   map[string]string `json:",omitempty"` // kinds of the columns that are not read, as in plan.Manifest
 	Dialect   csv.Dialect       `json:",omitzero"`
-	Lines     int64             `json:",omitempty"` // before the first row's line
+	Lines     int64             `json:",omitempty"` // the number of lines before the first row
 	Blanks    int64             `json:",omitempty"` // empty lines at its very beginning
 	CRC       uint32            `json:",omitempty"` // CRC32C of the lines before the first row
-	Blank     bool              `json:",omitempty"` // it is an empty part of a csv dataset
+	Blank     bool              `json:",omitempty"` // the file is an empty part of a csv dataset
 	FFM       bool              `json:",omitempty"` // the file is in libffm format
 	SharedIDs bool              `json:",omitempty"` // its libffm fields share feature ids
 	Colons    bool              `json:",omitempty"` // it has "::" between its cells
@@ -43,7 +43,8 @@ type fileHeader struct {
 	Notes     fileNotes         `json:",omitempty"` // of a group of documents
 	// Rowless has a bit for each document of a group that was skipped or filtered out. It is nil if there is none.
 	Rowless *big.Int `json:",omitempty"`
-	// Fields are those in the beginning of a jsonl file. They are kept only where the scan does not find all.
+	// Fields are the fields found in the beginning of a jsonl file. They are only set if the columns may be inferred
+	// without scanning all lines.
 	Fields []string `json:",omitempty"`
 
 	all csv.Layout // of a csv file, with the columns that are not read
@@ -105,7 +106,7 @@ func (d *decoder) openText(ctx context.Context, f *textFile, unpacked unpackedIn
 	}
 	if len(d.listing.files) > 1 && d.listing.formatOfRows(&unpacked).quotes && len(bytes.TrimLeft(head, "\r\n ")) == 0 {
 		f.begin = f.size
-		h.Blank = true // programs that write in parts leave empty ones
+		h.Blank = true // jobs that write partitioned output often leave empty files
 	} else if err := d.readColumns(f, h, head, separator); err != nil {
 		_ = f.close() // read only
 		return nil, headerError{param.Errorf(param.Invalid, "%s: %w", h.position(f.path, head), err)}

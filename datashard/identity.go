@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// Stamp identifies a source and the versions of its files without reading them, and returns the time of their last
-// change. It is empty unless all rows come from plain local files that have a FileStamp. It does not cover
-// Source.Fitted, which is large, and of which a model has the hashes.
+// Stamp returns a fingerprint of a source and of the versions of its files, without reading them, and the time of their
+// last change. The stamp is empty unless all rows come from plain local files that have a FileStamp. It leaves out
+// Source.Fitted, which is large, and which the model's own hashes cover.
 func Stamp(ctx context.Context, source Source) (stamp string, changed time.Time) {
-	l, err := List(ctx, source, Options{}) // which rejects URLs
+	l, err := List(ctx, source, Options{}) // without Options.Remote, this fails for URLs
 	if err != nil {
 		return "", changed
 	}

@@ -28,14 +28,14 @@ type jsonFields struct {
 	Kinds map[string]string
 }
 
-// infersFields reports whether the columns are the fields of all lines of jsonl files, with the
-// elements of arrays. Under older rules they are the fields in the beginnings of the files.
+// infersFields reports whether the columns of jsonl data are inferred from all lines, including the elements of arrays.
+// Under older data rules they come from the beginning of each file only.
 func (l *Listing) infersFields() bool {
 	return l.source.Format == "jsonl" && l.rules().Has(compat.AllJSONFields)
 }
 
-// mergeFields sets the columns of jsonl files. fields is nil if their lines have not been read yet. That
-// is left out if a model finds all that it reads in the beginnings of the files.
+// mergeFields sets the columns of jsonl files. If fields is nil, it first reads all lines to find them, unless the
+// beginnings of the files already have all inputs of the model.
 func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *jsonFields) (err error) {
 	if fields == nil && sc.listing.infersFields() && !s.hasModelInputs() {
 		if fields, err = sc.readFields(ctx); err != nil {

@@ -59,7 +59,8 @@ func locate(ctx context.Context, name string, options *Options) (found []fileLoc
 			return nil, folder, err
 		}
 	}
-	found, resolveErr := resolve(ctx, name, options) // which rejects files of tables, and says best what is wrong with a path
+	// The error of resolve takes precedence, since it explains best what is wrong with a path.
+	found, resolveErr := resolve(ctx, name, options)
 	if object && (errors.Is(resolveErr, fs.ErrNotExist) || len(found) == 1 && found[0].empty) {
 		if folder, err := lakeAt(ctx, name, options); folder != nil {
 			closeLocations(found)
@@ -85,7 +86,7 @@ func lakeAt(ctx context.Context, name string, options *Options) (folder *lakeDir
 		folder.kind = cmp.Or(folder.kind, datafile.TableIn(name))
 	} else {
 		if scheme, _ := lake.Scheme(name); options.Remote == nil || scheme == "http" || scheme == "https" || strings.ContainsAny(name, "*?[") {
-			return nil, nil // web servers list nothing
+			return nil, nil // HTTP servers and globs cannot be listed as a directory
 		}
 		folder.Directory = &bucketDir{options, strings.TrimRight(name, "/") + "/"}
 		for i := 0; i < len(datafile.MetadataDirs) && folder.kind == ""; i++ {

@@ -18,7 +18,7 @@ import (
 // file.
 type EqualityDeletes struct {
 	columns []Column
-	rows    map[string]bool // by what key makes of their cells
+	rows    map[string]bool // the deleted rows, encoded by the method key
 }
 
 // NewEqualityDeletes reads an equality delete file, which must have the given columns.
@@ -47,8 +47,8 @@ func NewEqualityDeletes(file File, columns []Column) (*EqualityDeletes, error) {
 	return e, nil
 }
 
-// fields returns where a file has the columns, -1 for those that it lacks. Columns that cannot be
-// read otherwise, such as UUIDs, are compared as they are stored.
+// fields returns the position of each compared column in a file, or -1 if the file lacks it. Columns of unsupported
+// types, such as UUIDs, are compared by their stored bytes.
 func (e *EqualityDeletes) fields(f *columnar.File) (fields []int) {
 	for _, c := range e.columns {
 		at := c.in(f.Schema().Fields)
@@ -60,8 +60,8 @@ func (e *EqualityDeletes) fields(f *columnar.File) (fields []int) {
 	return fields
 }
 
-// key appends what tells the cells of a row from others. A cell is its text as the table has it,
-// since the type may have changed between two files.
+// key appends an encoding of a row's cells that is equal exactly for equal rows. It uses the text of the cells, with
+// decimals at the table's scale, since a column's type may have changed between two files.
 func (e *EqualityDeletes) key(dst []byte, columns []table.Column, row int) []byte {
 	for i, c := range e.columns {
 		cell := &columns[i]
@@ -80,12 +80,12 @@ func (e *EqualityDeletes) key(dst []byte, columns []table.Column, row int) []byt
 
 // deleteKeyColumn is a column that equality deletes compare.
 type deleteKeyColumn struct {
-	field int // of the file, or -1: all rows have the cell then
+	field int // its position in the file; if -1, all rows have the value cell
 	cell  Scalar
 	of    Type
 }
 
-// findKeys notes the columns of all deletes by value, one after the other.
+// findKeys sets r.keys to the compared columns of all equality deletes, concatenated in order.
 func (r *RowReader) findKeys() {
 	for _, e := range r.deletes.Equal {
 		for i, at := range e.fields(r.file) {
@@ -94,7 +94,7 @@ func (r *RowReader) findKeys() {
 			if column := slices.IndexFunc(r.table.Columns, func(t Column) bool { return t.ID == c.ID && t.Name == c.Name }); column >= 0 {
 				k.cell = r.cellOf(column) // which may be the value of a partition
 			}
-			if raw, err := hex.DecodeString(k.cell.Text); err == nil && c.Type == Bytes { // as files have them
+			if raw, err := hex.DecodeString(k.cell.Text); err == nil && c.Type == Bytes { // compare raw bytes, not hex
 				k.cell.Text = string(raw)
 			}
 			r.keys = append(r.keys, k)
@@ -102,9 +102,8 @@ func (r *RowReader) findKeys() {
 	}
 }
 
-// remaining sets r.keep to the rows of r.read that are not deleted and meet the condition, and
-// reports whether others are there. read are the columns of the file that deletes and the condition
-// look at.
+// remaining sets r.keep to the rows of r.read that are not deleted and match the condition, and reports whether any row
+// was dropped. read has the file's columns that the deletes compare, followed by those of the condition.
 func (r *RowReader) remaining(read []table.Column) bool {
 	if r.deletes.At == nil && len(r.deletes.Equal) == 0 && r.table.where == nil {
 		return false

@@ -14,13 +14,13 @@ import (
 
 // Directory gives access to the files of a table.
 type Directory interface {
-	// Name is what messages call it.
+	// Name returns the directory's name for messages.
 	Name() string
 	// List returns the names of the files in one of its directories, without that of the directory. It
 	// is no error if there is no such directory.
 	List(ctx context.Context, folder string) ([]string, error)
-	// Open opens a file. The path is seen from the directory, or is absolute, or a URL. If there is
-	// no such file, errors.Is(err, fs.ErrNotExist).
+	// Open opens a file. The path is relative to the directory, or is absolute, or a URL. If there is no such file,
+	// errors.Is(err, fs.ErrNotExist).
 	Open(ctx context.Context, path string) (File, error)
 }
 
@@ -28,13 +28,13 @@ type Directory interface {
 type File interface {
 	io.ReaderAt
 	io.Closer
-	// Name is what messages call it.
+	// Name returns the file's name for messages.
 	Name() string
 	Size() int64
 }
 
-// maxMetadataBytes is the size of the largest file that is read as a whole. Those are records, which have
-// some kB for each file of the table at most.
+// maxMetadataBytes bounds a file that is read into memory whole. Only metadata files are, and they have at most a few
+// kB for each data file of the table.
 const maxMetadataBytes = 2 << 30
 
 // Read returns what is in a file, and its name for messages.
@@ -54,11 +54,10 @@ func Read(ctx context.Context, f Directory, path string) (data []byte, name stri
 	return data, file.Name(), nil
 }
 
-// readConcurrency is how many files of records are asked for at a time: a store answers each after a
-// while.
+// readConcurrency is how many metadata files are read at once, to hide the latency of an object store.
 const readConcurrency = 16
 
-// ReadAll gives what is in some files to do, in their order.
+// ReadAll reads some files concurrently, and calls do with the content of each, in the order of paths.
 func ReadAll(ctx context.Context, f Directory, paths []string, do func(path string, data []byte, name string) error) error {
 	for some := range slices.Chunk(paths, readConcurrency) {
 		data, names := make([][]byte, len(some)), make([]string, len(some))
@@ -89,8 +88,8 @@ func Missing(folder, path string, err error) error {
 	return param.Errorf(param.Invalid, "%s: the file %s of this version of the table is missing: choose a newer version if the table was cleaned up (by VACUUM, or by expiring snapshots), or copy the table again with all its files", folder, path)
 }
 
-// Nearest names those of some versions that are the next ones to a version, for messages. They
-// ascend.
+// Nearest formats an ascending list of versions for a message. A long list is shortened to its first entry and the last
+// few.
 func Nearest(versions []string) string {
 	const few = 10
 	if len(versions) <= few {

@@ -23,22 +23,22 @@ import (
 // Table is one version of a table.
 type Table struct {
 	Kind    string // Delta or Iceberg
-	Version int64  // of Delta; of Iceberg the id of the snapshot, 0 before the first one
-	Records string // the file with the newest records that were read
+	Version int64  // the Delta version or the Iceberg snapshot id; 0 without a snapshot
+	Records string // the newest log or metadata file that was read
 	Columns []Column
 	// Parts are the files that have the rows, in the order of their paths.
 	Parts []DataFile
-	// Warnings say where the records leave open what the table has.
+	// Warnings describe ambiguities in the table's metadata.
 	Warnings []param.Warning
-	where    *condition.Condition // which all rows meet; nil: none
+	where    *condition.Condition // the row filter set by Where, or nil
 }
 
 // Column is a column of a table.
 type Column struct {
 	Name string
 	Type Type
-	// ID is the number of the column in Parquet files. If it is 0, or a file has no numbers,
-	// Names are what the column may be called there.
+	// ID is the column's field id in Parquet files. If it is 0, or a file has no field ids, the column is found by any
+	// of Names.
 	ID    int
 	Names []string
 	// Default is the cell of rows in files without the column.
@@ -48,20 +48,19 @@ type Column struct {
 // DataFile is one Parquet file of a table.
 type DataFile struct {
 	Path string // as Directory.Open takes it
-	// Set are the cells that all rows of the part have in some columns, by their positions among
-	// the table's. Others are in the file. Those of Fallback count only if the file lacks the
-	// column.
+	// Set and Fallback give values that are constant in the file, such as partition values, by column position in the
+	// table. A value in Set always applies, and one in Fallback only if the file lacks the column.
 	Set, Fallback map[int]Scalar
-	// Known returns what the records say of columns, by their positions; nil: nothing.
+	// Known returns the statistics of the file's columns from the table's metadata, by column position. It may be nil.
 	Known func() map[int]ColumnStats
-	// Deletes finds out which rows are deleted; nil: none.
+	// Deletes loads the file's deleted rows. It is nil if there are none.
 	Deletes func(ctx context.Context) (Deletes, error)
 }
 
 // Deletes are the deleted rows of a data file.
 type Deletes struct {
 	At    *roaring64.Bitmap  // by their positions in the file, from 0; nil: none
-	Equal []*EqualityDeletes // by what is in them
+	Equal []*EqualityDeletes // by the values of their columns
 }
 
 // VersionSelector says which version of a table is read. The zero value selects the newest.
@@ -71,7 +70,7 @@ type VersionSelector struct {
 	Name string
 	// AsOf is a time in milliseconds since 1970: the version that was the newest then is read.
 	AsOf *int64
-	// Known asks for Part.Known, which takes memory.
+	// Known asks for the column statistics in DataFile.Known, which take extra memory.
 	Known bool
 	// Records is the metadata file of an Iceberg table that is read, "" for the newest one.
 	Records string

@@ -18,7 +18,7 @@ type RowReader struct {
 	part    *DataFile
 	file    *columnar.File
 	on      File
-	from    []fieldOrigin // of the fields of schema
+	from    []fieldOrigin // parallel to schema.Fields
 	schema  columnar.Schema
 	deletes Deletes
 	keys    []deleteKeyColumn
@@ -95,7 +95,7 @@ func (r *RowReader) findColumns(fields []columnar.Field) {
 		}
 		if at >= 0 && !field.Unsupported {
 			field.Unsupported = fields[at].Unsupported
-			if field.Kind == table.Number { // texts are numbers that float64 does not hold
+			if field.Kind == table.Number { // the file gives Text for integers that a float64 cannot hold
 				field.Kind = fields[at].Kind
 			}
 		}
@@ -103,8 +103,7 @@ func (r *RowReader) findColumns(fields []columnar.Field) {
 	}
 }
 
-// findVector finds the columns that a vector of Spark's is in the file: one for each of its
-// elements.
+// findVector adds a field for each element of a table column that is a Spark ML vector, and reports whether it is one.
 func (r *RowReader) findVector(column int, fields []columnar.Field) (found bool) {
 	c := &r.table.Columns[column]
 	for at, f := range fields {
@@ -217,8 +216,8 @@ func (r *RowReader) cellOf(column int) Scalar {
 	return r.table.Columns[column].Default
 }
 
-// fit writes the cells of a column as its type in the table has them. The type in the file may be
-// an older one.
+// fit converts the cells of a column to the form of the table's type t: binary values to hexadecimal, and decimals to
+// the table's scale, which may differ from that of an older file.
 func fit(c *table.Column, t Type, rows int) {
 	scale, isDecimal := t.scale()
 	switch {
@@ -234,7 +233,7 @@ func fit(c *table.Column, t Type, rows int) {
 			return rescaled(dst, c.AppendText(nil, row), scale)
 		})
 	case isDecimal && c.Kind == table.Text:
-		for row := range rows { // all have the same scale
+		for row := range rows { // all cells have the same scale, so the first one tells
 			if !c.IsMissing(row) {
 				if text := c.Cell(row); len(rescaled(nil, text, scale)) == len(text) {
 					return

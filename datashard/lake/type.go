@@ -17,7 +17,7 @@ import (
 // Type is the type of a column, named as columnar.Field names it for a Parquet file.
 type Type string
 
-// The types of columns that can be read, beside those of Decimal. All others are for messages.
+// The supported column types, besides those that Decimal returns. Any other Type only serves as a name in messages.
 const (
 	Bool      Type = "boolean"
 	Int       Type = "int32"
@@ -37,8 +37,8 @@ const (
 // Decimal is the type of decimals.
 func Decimal(digits, scale int) Type { return Type(fmt.Sprintf("decimal(%d,%d)", digits, scale)) }
 
-// TypeOf returns the type that the schema of a table names in JSON. The format of the table has
-// the names in known, beside those of decimals. Nested types are called by what they are.
+// TypeOf converts a type from a table's JSON schema. known maps the table format's names of primitive types other than
+// decimals. A nested type is named by its kind, such as struct or map.
 func TypeOf(written json.RawMessage, known map[string]Type) Type {
 	var name string
 	if json.Unmarshal(written, &name) != nil {
@@ -73,7 +73,7 @@ func (t Type) Scaled(x *big.Int) string {
 	return string(decimal.AppendScaled(nil, x, scale))
 }
 
-// kind returns how the cells of a column of the type are given, and whether they are at all.
+// kind returns the table.Kind of cells of the type, and whether the type is supported.
 func (t Type) kind() (table.Kind, bool) {
 	switch t {
 	case Int, Long, Float, Double:
@@ -98,7 +98,7 @@ type Scalar struct {
 	There  bool
 	Number float64
 	Time   int64  // nanoseconds since 1970 in UTC
-	Text   string // of columns that are neither, and of numbers and times that the fields above cannot hold
+	Text   string // for other types, and for numbers and times that do not fit the fields above
 }
 
 // At returns the cell of a time. Those before 1678 and after 2261 are text, as in Parquet files.
@@ -109,12 +109,11 @@ func At(t time.Time) Scalar {
 	return Scalar{There: true, Time: t.UnixNano()}
 }
 
-// Cell returns the value that a text has in the records of a table. Some texts are none of the
-// type: ok is false then.
+// Cell parses a value of the type from its text in a table's metadata. ok is false if the text is not such a value.
 func (t Type) Cell(text string) (c Scalar, ok bool) {
 	kind, ok := t.kind()
 	if !ok {
-		return c, true // nobody asks for it
+		return c, true // columns of unsupported types are never read
 	}
 	c.There = true
 	switch kind {
@@ -146,7 +145,7 @@ func (t Type) Cell(text string) (c Scalar, ok bool) {
 // maxExactInt is the largest integer up to which float64 has them all.
 const maxExactInt = 1 << 53
 
-// column is a column of a type in which all rows have the cell.
+// column returns a constant column of type t, with the value c in each row.
 func (c Scalar) column(t Type, rows int) table.Column {
 	kind, _ := t.kind()
 	switch {

@@ -81,7 +81,7 @@ func (t *Table) rangesOf(p *DataFile) []condition.Range {
 	return ranges
 }
 
-// bound returns a column with the cell alone, nil if it is not there.
+// bound returns the value as a one-cell column, or nil if it is null.
 func (c Scalar) bound(t Type) *table.Column {
 	if !c.There {
 		return nil

@@ -84,8 +84,8 @@ func (c *columnCursor) allNumbers(rows int) bool {
 	return true
 }
 
-// fill sets a column to the next rows, as text if a value does not fit the kind. It returns the
-// row whose text does not fit either, or -1.
+// fill sets dst to the cursor's next rows. The column becomes Text if a value does not fit the requested kind. fill
+// returns -1, or the row at which the column's text would exceed 4 GiB.
 func (c *columnCursor) fill(dst *table.Column, rows int, kind table.Kind) int {
 	dst.Kind = kind
 	dst.Text, dst.Start, dst.End = dst.Text[:0], dst.Start[:0], dst.End[:0]
@@ -128,7 +128,7 @@ func (c *columnCursor) fill(dst *table.Column, rows int, kind table.Kind) int {
 // short is how many bytes copyShort copies.
 const short = 16
 
-// copyShort is faster than a copy of fewer bytes, which is a call.
+// copyShort copies exactly 16 bytes. For short strings that is faster than the built-in copy, which calls memmove.
 func copyShort(dst, src []byte) {
 	low, high := binary.LittleEndian.Uint64(src), binary.LittleEndian.Uint64(src[8:])
 	binary.LittleEndian.PutUint64(dst, low)
@@ -159,20 +159,22 @@ func (c *columnCursor) fillTexts(dst *table.Column, rows int) {
 	dst.Text = dst.Text[:size]
 }
 
-// locateTexts sets from to where the texts of cells are, and ends to where they end when they are put
-// one after another. It returns their size. Two short loops overlap more cache misses than a long one.
+// locateTexts sets from to the source offset of each cell's text, and ends to its end offset once the texts are
+// concatenated. It returns their total size. Locating and copying are separate loops, because short loops let the
+// processor overlap more cache misses.
 func locateTexts(from, ends []uint32, index []int32, offsets []uint32) int {
 	from, ends = from[:len(index)], ends[:len(index)]
 	size := uint32(0)
 	for i, at := range index {
-		first, next := offsets[max(at, 0)], offsets[max(at+1, 0)] // the same for a null
+		first, next := offsets[max(at, 0)], offsets[max(at+1, 0)] // equal for a null, whose index is -1
 		size += next - first
 		from[i], ends[i] = first, size
 	}
 	return int(size)
 }
 
-// locateUniform is locateTexts for texts of one width, as most ids are. It saves a cache miss for each.
+// locateUniform is locateTexts for texts that all have the same length, as ids often do. It computes the offsets
+// instead of loading them, which saves a cache miss per cell.
 func locateUniform(from, ends []uint32, index []int32, first, width uint32) int {
 	from, ends = from[:len(index)], ends[:len(index)]
 	size := uint32(0)
@@ -184,8 +186,8 @@ func locateUniform(from, ends []uint32, index []int32, first, width uint32) int 
 	return int(size)
 }
 
-// copyTexts copies the texts that locateTexts has found, and sets starts to where they are now. dst has
-// room for short bytes more.
+// copyTexts concatenates the texts that locateTexts has found into dst, and changes starts from source offsets to
+// offsets in dst. dst must have 16 spare bytes at its end, for copyShort.
 func copyTexts(dst []byte, starts, ends []uint32, src []byte) {
 	start := 0
 	for i, end := range ends[:len(starts)] {
@@ -220,7 +222,7 @@ func (c *columnCursor) missing(dst *table.Column, rows int) {
 	dst.Missing = mask
 }
 
-// gather sets dst to the next of some values, 0 where there is none.
+// gather sets dst to the values of the cursor's next cells, with 0 for nulls.
 func gather[T number](dst []float64, c *columnCursor, values []T) {
 	if c.vector.index == nil {
 		for i, x := range values[c.first:][:len(dst)] {
@@ -238,7 +240,7 @@ func gather[T number](dst []float64, c *columnCursor, values []T) {
 	}
 }
 
-// convert sets dst to the next values, 0 where there is none, and reports whether all fit.
+// convert sets dst to the values of the cursor's next cells, with 0 for nulls, and reports whether all fit the type T.
 func convert[T float64 | int64](c *columnCursor, dst []T, value func(int) (T, bool)) bool {
 	for i := range dst {
 		at := c.vector.at(c.first + i)

@@ -16,11 +16,12 @@ type inputFile struct {
 	name string // for messages
 	size int64
 	err  error
-	// bound is what OpenBounded was given, else 0. taken is how much of it is used.
+	// bound is the limit on decompressed bytes that OpenBounded was given, or 0 for none. taken counts the bytes so
+	// far.
 	bound, taken int64
 }
 
-// charge counts memory that the file requests, and fails beyond the bound.
+// charge adds to the count of decompressed bytes, and returns an error if that exceeds the bound.
 func (in *inputFile) charge(bytes int64) error {
 	if in.taken += bytes; in.bound > 0 && in.taken > in.bound {
 		return param.Errorf(param.Full, "the Parquet file decompresses to more than %d bytes: send fewer rows at a time", in.bound)
@@ -106,7 +107,7 @@ func (f *File) invalid(row int64, format string, args ...any) error {
 	return param.Errorf(param.Invalid, "%s: row %d: %s", f.name, row+1, fmt.Sprintf(format, args...))
 }
 
-// unexpected is err, where the end must not come.
+// unexpected converts io.EOF to io.ErrUnexpectedEOF, for places where the data must not end.
 func unexpected(err error) error {
 	if err == io.EOF {
 		return io.ErrUnexpectedEOF

@@ -5,11 +5,10 @@ import (
 	"math"
 )
 
-// The metadata of Arrow is flatbuffers. The library makes slices of the lengths
-// that they claim, so a few wrong bytes could ask for a hundred GB; the checks
-// below see every such length first. They read what they need by the slots of
-// Arrow's Schema.fbs, Message.fbs and File.fbs. What lies outside of the bytes
-// panics, which the caller turns into an error.
+// Arrow's metadata is encoded as FlatBuffers. The Arrow library allocates slices of whatever length the metadata
+// declares, so a few corrupt bytes could request 100 GB. The functions below check every such length first. They
+// address fields by their slot numbers in Arrow's Schema.fbs, Message.fbs and File.fbs. An offset outside the buffer
+// panics, and the caller turns the panic into an error.
 
 // flatTable is a table of a FlatBuffer.
 type flatTable struct {
@@ -83,7 +82,7 @@ func (t flatTable) tables(n int, do func(flatTable) error) error {
 	return nil
 }
 
-// The headers of messages.
+// The message types, from the union MessageHeader of Message.fbs.
 const (
 	schemaHeader     = 1
 	dictionaryHeader = 2
@@ -111,24 +110,22 @@ func schemaMessage(footer []byte) ([]byte, error) {
 	return append(message, footer...), nil
 }
 
-// The types that need a look of their own.
+// The Arrow types that need special checks, numbered as in the union Type of Schema.fbs.
 const (
 	unionType      = 14
 	binaryViewType = 23
 	textViewType   = 24
 )
 
-// viewCounts is how many columns of views the batches have: those of the rows, and of
-// each dictionary by its id. The library takes it that there are as many counts
-// of their buffers, and reads what stands there.
+// viewCounts has the number of string view and binary view columns in a record batch, and in each dictionary by its id.
+// A batch must have a buffer count for each of them, which the Arrow library reads without checking that it exists.
 type viewCounts struct {
 	rows         int
 	dictionaries map[int64]int
 }
 
-// checkSchema checks the lengths of a Schema and counts its views. fields bounds
-// how many fields there may be in all: tables may share their parts, so a few
-// bytes could describe very many.
+// checkSchema checks the lengths in a Schema, and counts its view columns. It also limits the total number of fields,
+// since FlatBuffer tables may share children, so that a few bytes could describe exponentially many.
 func (v *viewCounts) checkSchema(schema flatTable) error {
 	*v = viewCounts{dictionaries: map[int64]int{}}
 	schema.vector(2, 4)
@@ -139,7 +136,7 @@ func (v *viewCounts) checkSchema(schema flatTable) error {
 			return corruptf("the schema has too many fields")
 		}
 		field.vector(6, 4)
-		if dictionary, ok := field.table(4); ok { // what follows is of its values
+		if dictionary, ok := field.table(4); ok { // the field's views then count toward its dictionary
 			id := dictionary.int64(0)
 			count = func() { v.dictionaries[id]++ }
 		}
@@ -176,8 +173,8 @@ func (v *viewCounts) checkMessage(message flatTable, size int64) (header byte, r
 	return header, body.int64(0), checkRecords(body, size, needed)
 }
 
-// checkRecords checks a RecordBatch: the lengths of its columns and where its
-// buffers lie within the body. It must have counts of buffers for views columns.
+// checkRecords checks the column lengths of a RecordBatch, and that its buffers lie within a body of size bytes. views
+// is the number of view columns, each of which must have a buffer count.
 func checkRecords(batch flatTable, size int64, views int) error {
 	if rows := batch.int64(0); rows < 0 || rows > math.MaxInt32 {
 		return corruptf("a batch of %d rows", rows)

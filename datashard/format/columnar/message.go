@@ -9,15 +9,15 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 )
 
-// messageReader gives the messages of an Arrow file or stream to the library, each
-// checked. The footer of a file has its schema, and says where its other messages are.
+// messageReader passes the messages of an Arrow file or stream to the Arrow library, after checking each. For a file,
+// the schema and the offsets of the other messages come from the footer.
 type messageReader struct {
 	in     *inputFile
 	mem    *limitedAllocator
-	at     int64   // where the next message is
-	blocks []int64 // of a file: where those after the next are
+	at     int64   // the offset of the next message
+	blocks []int64 // for a file, the offsets of the messages after the next
 	file   bool
-	schema []byte     // of a file: the metadata of its first message, until that was read
+	schema []byte     // for a file, the schema message until it has been returned
 	views  viewCounts // of the schema, once it was read
 	last   *ipc.Message
 }
@@ -50,7 +50,7 @@ func (m *messageReader) Message() (*ipc.Message, error) {
 	return m.last, nil
 }
 
-// next is head for the next message.
+// next returns the metadata of the next message, and the offset of its body.
 func (m *messageReader) next() (meta []byte, body int64, err error) {
 	if meta, m.schema = m.schema, nil; meta != nil {
 		return meta, 0, nil
@@ -58,7 +58,7 @@ func (m *messageReader) next() (meta []byte, body int64, err error) {
 	return m.head(m.at)
 }
 
-// step goes on to the message after one that ends at end.
+// step advances to the next message. end is the offset at which the current one ends.
 func (m *messageReader) step(end int64) {
 	switch {
 	case !m.file:
@@ -70,8 +70,8 @@ func (m *messageReader) step(end int64) {
 	}
 }
 
-// head reads the metadata of the message at a position, and returns where its
-// body begins; io.EOF at the mark that ends a stream, or where there is nothing.
+// head reads the metadata of the message at an offset, and returns the offset of its body. It returns io.EOF at the end
+// of a stream, with or without an end-of-stream marker.
 func (m *messageReader) head(at int64) (meta []byte, body int64, err error) {
 	if at == m.in.size && !m.file {
 		return nil, 0, io.EOF
@@ -82,7 +82,7 @@ func (m *messageReader) head(at int64) (meta []byte, body int64, err error) {
 	}
 	at += 4
 	size := binary.LittleEndian.Uint32(word)
-	if size == math.MaxUint32 { // older writers leave this mark out
+	if size == math.MaxUint32 { // the continuation marker, which older writers omit
 		if word, err = m.in.bytes(at, 4); err != nil {
 			return nil, 0, io.ErrUnexpectedEOF
 		}
@@ -162,7 +162,7 @@ func newLimitedAllocator(size int64) *limitedAllocator {
 
 func (a *limitedAllocator) reset() { a.left = a.size }
 
-// Allocate panics, as the library expects of a request that cannot be met.
+// Allocate allocates size bytes. If that exceeds the limit it panics, since the allocator interface has no errors.
 func (a *limitedAllocator) Allocate(size int) []byte {
 	if size < 0 || int64(size) > a.left {
 		panic(corruptf("a batch claims more than %d MiB of memory", a.size>>20))

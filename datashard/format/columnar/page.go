@@ -10,12 +10,12 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// pageReader reads the pages of one column chunk. The library has a reader of pages too, but it
-// rejects valid ones and misreads others (docs/adr/0024-pages-of-parquet.md), and takes as much
-// memory as a header claims. So only the simple encodings are the library's.
+// pageReader reads the pages of one column chunk. The page reader of parquet-go is not used, because it rejects some
+// valid pages, misreads others (docs/adr/0024-pages-of-parquet.md), and allocates as much memory as a header claims.
+// The library only decodes the simple encodings.
 type pageReader struct {
 	in      *inputFile
-	at, end int64 // of the next header, and of the chunk
+	at, end int64 // the offsets of the next page header and of the chunk's end
 	codec   format.CompressionCodec
 	column  *schemaNode
 
@@ -33,7 +33,7 @@ type pageBuffers struct {
 	decoder pageDecoder
 	index   []int32
 
-	// The dictionary stays while pages come and go.
+	// The dictionary has buffers of its own, since it must outlive each data page.
 	dictionaryPage    []byte
 	dictionaryDecoder pageDecoder
 }
@@ -42,10 +42,10 @@ var pageBufferPool = sync.Pool{New: func() any { return new(pageBuffers) }}
 
 // dataPage is a page of values.
 type dataPage struct {
-	cells          int    // with those that have no value
-	repeat, define []byte // levels of the cells, nil where there is only one
+	cells          int    // the number of cells, including nulls
+	repeat, define []byte // repetition and definition levels; nil if the maximum level is 0
 	values         parquetValues
-	places         []int32 // of the values in the dictionary; nil: they are values themselves
+	places         []int32 // the dictionary index of each value; nil without dictionary encoding
 }
 
 func newPageReader(in *inputFile, chunk *parquetChunkMeta, column *schemaNode) (*pageReader, error) {
@@ -98,8 +98,8 @@ func (p *pageReader) read() (*format.PageHeader, []byte, error) {
 	if packed < 0 || packed > p.end-p.at {
 		return nil, nil, corruptf("a page of %d bytes, but only %d remain in its column", packed, p.end-p.at)
 	}
-	// Writers make pages of a megabyte or so. The best codecs shrink equal bytes
-	// some ten thousand times, so the ratio alone would be no bound.
+	// Limit the declared size to 64 MiB plus 1024 times the compressed size. Pages usually have about 1 MB. A limit on
+	// the ratio alone would have to be uselessly high, since constant data compresses about 10,000 times.
 	if plain < 0 || plain > 64<<20+1024*packed {
 		return nil, nil, corruptf("a page of %d bytes claims to hold %d", packed, plain)
 	}
@@ -169,7 +169,8 @@ func (p *pageReader) readDictionary(header *format.PageHeader, data []byte) erro
 	return err
 }
 
-// readDataPageV1 reads a page of version 1: all of it is compressed, and levels say how long they are.
+// readDataPageV1 reads a version 1 data page, in which the levels are compressed together with the values, and are
+// prefixed by their length.
 func (p *pageReader) readDataPageV1(header *format.PageHeader, data []byte) (err error) {
 	h := &header.DataPageHeader.V
 	if p.plain, err = decompress(p.codec, p.plain, data, int(header.UncompressedPageSize)); err != nil {
@@ -258,8 +259,8 @@ func (p *dataPage) index(memory *[]int32) []int32 {
 	return index
 }
 
-// given returns an index of the rows of a page of a nested column: 0 where the row has a value,
-// else -1.
+// given returns a cellVector index for a page of a nested column, with one entry per row: -1 if the row's definition
+// level is below define, so that it is null, and 0 otherwise.
 func (p *dataPage) given(define byte) (index []int32) {
 	for i := range p.cells {
 		switch {
@@ -273,8 +274,8 @@ func (p *dataPage) given(define byte) (index []int32) {
 	return index
 }
 
-// present sets index to the position of each cell's value among those that are
-// there, -1 where the definition level says that there is none.
+// present sets index to each cell's position among the non-null values of its page, or to -1 if the cell is null, which
+// is when its definition level is not defined.
 func present(index []int32, levels []byte, defined byte) {
 	at := int32(0)
 	for i, level := range levels {

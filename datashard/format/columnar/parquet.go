@@ -20,20 +20,20 @@ type parquetSource struct {
 	f         *File
 	meta      parquetMeta
 	root      *schemaNode
-	columns   []parquetColumn      // beside f.schema.Fields
+	columns   []parquetColumn      // parallel to f.schema.Fields
 	group     int                  // row group; at first, the one before the first that is read
 	endGroup  int                  // the first row group that is not read
 	row, rows int64                // within the group
-	open      []*pageCursor        // beside columns; nil: not asked for in this group
+	open      []*pageCursor        // parallel to columns; nil until first read in this row group
 	lists     *listReaders         // of a sparse file
-	wide      []*sparkVectorReader // those with too many elements for columns
+	wide      []*sparkVectorReader // Spark vectors with more than maxVectorElements elements
 }
 
 // parquetColumn is a top-level column.
 type parquetColumn struct {
 	*schemaNode
 	values func(parquetValues) valueAccessors
-	// vectors are set where the column is an element of them.
+	// vectors is set if the column is one element of a Spark ML vector, and element is then its index.
 	vectors *sparkVectorReader
 	element int
 }
@@ -43,7 +43,7 @@ func openParquet(f *File) error {
 	if err != nil {
 		return err
 	}
-	if err := f.in.charge(16 * int64(len(footer))); err != nil { // what is decoded of it is larger
+	if err := f.in.charge(16 * int64(len(footer))); err != nil { // the decoded footer is larger than its bytes
 		return err
 	}
 	s := &parquetSource{f: f, group: -1}
@@ -71,7 +71,8 @@ func openParquet(f *File) error {
 	return nil
 }
 
-// readFooter checks the ends of the file and returns its metadata, whose lengths are sound.
+// readFooter checks the magic bytes at both ends of the file, and returns the Thrift-encoded metadata after checking
+// that the lengths in it are within bounds.
 func readFooter(f *File) ([]byte, error) {
 	if f.in.size < 12 {
 		return nil, param.Errorf(param.Invalid, "%s: is too short for a Parquet file: copy or download it again, or correct the format", f.name)
@@ -103,8 +104,8 @@ func readFooter(f *File) ([]byte, error) {
 	return footer, nil
 }
 
-// readSchema sets the fields and the columns, and returns which of a sparse
-// file's types they have.
+// readSchema sets the fields and the columns. It returns the parquetSparseType of each, from which a sparse file is
+// recognized.
 func (s *parquetSource) readSchema(root *schemaNode) (types []int, err error) {
 	for _, column := range root.children {
 		if isVector(column) {
@@ -189,7 +190,7 @@ func (s *parquetSource) cursor(column int) (*pageCursor, error) {
 			return nil, err
 		}
 		s.open[column] = &pageCursor{pages: p, values: cells, typed: field.Unsupported, define: of.schemaNode.define}
-		if of.schemaNode.repeated() { // without elements it is an empty list
+		if of.schemaNode.repeated() { // a repeated field without elements is an empty list, not null
 			s.open[column].define--
 		}
 	}
@@ -197,7 +198,7 @@ func (s *parquetSource) cursor(column int) (*pageCursor, error) {
 	return c, c.seek(s.row, s.rows)
 }
 
-// pages opens the current group's pages of a leaf, which is the column or lies in it.
+// pages returns a reader of a leaf's pages in the current row group. column names the top-level column, for errors.
 func (s *parquetSource) pages(column string, leaf *schemaNode) (*pageReader, error) {
 	name := table.Quote(column)
 	chunks := s.meta.RowGroups[s.group].Columns
@@ -246,21 +247,23 @@ type pageCursor struct {
 	pages  *pageReader
 	values func(parquetValues) valueAccessors
 	start  int64 // row of the page's first cell
-	// dictionary is what the values of the vector are made of, if the last page used one.
+	// dictionary is the dictionary from which vector.values was built, so that further pages can reuse it. It is nil if
+	// the last page had none.
 	dictionary *parquetValues
-	// typed says that only the type is given of cells that have a value. Those have at least
-	// this level of definition.
+	// typed says that the column's type is unsupported, so that non-null cells only show the type's name (see
+	// File.ShowTypes). A cell is non-null if its definition level is at least define.
 	typed  bool
 	define byte
 }
 
-// seek goes forward to a row of the group, which has rows of them.
+// seek moves forward to a row of the row group. rows is the group's row count.
 func (c *pageCursor) seek(row, rows int64) error {
 	for row >= c.start+int64(c.vector.rows) {
 		c.start += int64(c.vector.rows)
 		page, err := c.pages.next()
 		switch {
-		case err != nil && c.typed && c.pages.in.err == nil: // its values may be of a kind that nobody reads
+		// The column's values are not needed, so a page that cannot be decoded is no error.
+		case err != nil && c.typed && c.pages.in.err == nil:
 			c.vector = cellVector{rows: int(min(rows-c.start, maxRows)), values: c.values(parquetValues{})}
 		case err != nil:
 			return unexpected(err)

@@ -25,22 +25,23 @@ func (b *minMax[T]) add(x T) {
 	}
 }
 
-// longestBound is how many bytes the least and the greatest text have at most in statistics.
+// longestBound is the longest string, in bytes, that is written as the minimum or maximum of a column chunk.
 const longestBound = 64
 
-// statistics returns the bounds of the values as their type has them.
+// statistics returns the null count of the chunk and, where possible, its encoded minimum and maximum.
 func (c *chunkWriter) statistics() (s format.Statistics) {
 	s.NullCount = c.nulls
 	switch {
-	case c.isList: // has no order
-	case c.unsigned && c.whole.least < 0: // the bounds are those of signed integers
+	case c.isList: // lists have no order
+	// The bounds were computed as signed integers, and are wrong for unsigned values whose top bit is set.
+	case c.unsigned && c.whole.least < 0:
 	case c.whole.known && c.physical == format.Int32:
 		s.MinValue = binary.LittleEndian.AppendUint32(nil, uint32(c.whole.least))
 		s.MaxValue = binary.LittleEndian.AppendUint32(nil, uint32(c.whole.most))
 	case c.whole.known:
 		s.MinValue = binary.LittleEndian.AppendUint64(nil, uint64(c.whole.least))
 		s.MaxValue = binary.LittleEndian.AppendUint64(nil, uint64(c.whole.most))
-	case c.real.known: // the two zeros are equal, but some readers tell them apart
+	case c.real.known: // a zero is written as -0 if minimum and +0 if maximum, as some readers order them
 		least, most := c.real.least, c.real.most
 		if least == 0 {
 			least = math.Copysign(0, -1)

@@ -10,7 +10,8 @@ import (
 // fits the type.
 type cellWriter func(c *table.Column, row int) bool
 
-// decimal appends a decimal, whose number of digits says how many bytes it takes.
+// decimal appends a decimal cell as an integer of 4, 8 or 16 bytes, depending on the precision of the type d. It
+// reports whether the cell fits that type.
 func (c *chunkWriter) decimal(cell []byte, d *Type) bool {
 	x, ok := unscaledShort(cell, d)
 	if !ok {

@@ -11,7 +11,7 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// pageBytes is how large the values of a page become, before they are compressed.
+// pageBytes is the uncompressed size of values at which a page is ended.
 const pageBytes = 256 << 10
 
 // chunkWriter builds a column chunk: its finished pages, and the cells of the next page.
@@ -35,7 +35,7 @@ type chunkWriter struct {
 	pages        []byte // complete and compressed
 	unpacked     int    // bytes of the pages before they were compressed
 	encodings    []format.Encoding
-	data, packed []byte // of a page, whose memory is used again
+	data, packed []byte // reusable buffers for a page, before and after compression
 }
 
 // reset begins the next row group, and keeps the memory.
@@ -66,7 +66,8 @@ func (c *chunkWriter) boolean(is bool) {
 	c.plain = append(c.plain, b)
 }
 
-// lists tells where the lists are that follow, by the offsets of their elements.
+// lists appends the definition and repetition levels of some lists. List i has the elements from offsets[i] to
+// offsets[i+1].
 func (c *chunkWriter) lists(offsets []uint32) {
 	for row, start := range offsets[:len(offsets)-1] {
 		end := offsets[row+1]
@@ -204,8 +205,8 @@ func (l *levelBits) add(is bool) {
 	l.n++
 }
 
-// append appends the levels in the encoding RLE, behind their length: as one run if all are the
-// same, else as bits.
+// append appends the levels in the RLE encoding, prefixed by their length in bytes: as a single run if all are equal,
+// and otherwise bit-packed.
 func (l *levelBits) append(dst []byte) []byte {
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0)

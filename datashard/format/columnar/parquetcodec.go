@@ -14,8 +14,8 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// codecs are the ways of compression that can be read. Each unpacks into dst, which is as long
-// as the result must be, and returns how much that is.
+// codecs has the supported compression codecs. Each decompresses src into dst, which has the expected size, and returns
+// the number of bytes written.
 var codecs = map[format.CompressionCodec]func(dst, src []byte) (int, error){
 	format.Uncompressed: func(dst, src []byte) (int, error) { return copy(dst, src), nil },
 	format.Snappy:       decompressSnappy,
@@ -32,7 +32,7 @@ func decompress(codec format.CompressionCodec, dst, src []byte, size int) ([]byt
 		dst = make([]byte, size)
 	}
 	dst = dst[:size]
-	if size == 0 { // some writers leave nothing to unpack
+	if size == 0 { // some writers store no compressed data for an empty page
 		return dst, nil
 	}
 	n, err := codecs[codec](dst, src)
@@ -65,7 +65,7 @@ func decompressGzip(dst, src []byte) (int, error) {
 	return io.ReadFull(z, dst)
 }
 
-// zstdReader unpacks to no more than the memory that it is given.
+// zstdReader returns the shared zstd decoder, which never grows its output beyond the capacity of the given buffer.
 var zstdReader = sync.OnceValues(func() (*zstd.Decoder, error) {
 	return zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderConcurrency(0))
 })
@@ -79,7 +79,8 @@ func decompressZstd(dst, src []byte) (int, error) {
 	return len(out), err
 }
 
-// decompressBrotli stops when dst is full. The codec of parquet-go goes on, to gigabytes from a kilobyte.
+// decompressBrotli decodes Brotli data, and stops when dst is full. The codec of parquet-go has no such limit, and can
+// expand a kilobyte to gigabytes.
 func decompressBrotli(dst, src []byte) (int, error) {
 	return io.ReadFull(brotli.NewReader(bytes.NewReader(src)), dst)
 }

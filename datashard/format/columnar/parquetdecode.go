@@ -29,7 +29,7 @@ type pageDecoder struct {
 	longs          []int64
 }
 
-// decode returns n values of a file. It may overwrite data.
+// decode decodes n values of a column from the data of a page. It may overwrite data.
 func (d *pageDecoder) decode(in *inputFile, encoded format.Encoding, column *schemaNode, data []byte, n int) (v parquetValues, err error) {
 	kind := column.Type.V
 	isDeltaString := encoded == format.DeltaLengthByteArray || encoded == format.DeltaByteArray
@@ -89,8 +89,8 @@ func (d *pageDecoder) runBooleans(data []byte, n int) (parquetValues, error) {
 	return encoding.BooleanValues(d.values), err
 }
 
-// plainStrings decodes n byte strings, each of which is after its length. The library would take
-// the last one from beyond the page.
+// plainStrings decodes n PLAIN byte strings, each prefixed by its length. The decoder of parquet-go is not used, since
+// it can read the last string beyond the end of the page.
 func (d *pageDecoder) plainStrings(data []byte, n int) (v parquetValues, err error) {
 	values, size := slices.Grow(d.values[:0], len(data))[:len(data)], 0
 	offsets := append(slices.Grow(d.offsets[:0], min(n, len(data)/4)+1), 0)
@@ -171,7 +171,7 @@ func (d *pageDecoder) dictionaryIndices(data []byte, n, size int) ([]int32, erro
 		return nil, corruptf("a page or its dictionary has no values, expected %d", n)
 	}
 	width := int(data[0])
-	if width == 0 { // all are the first value, and some writers say no more
+	if width == 0 { // all indices are 0, and some writers omit the runs
 		d.places = append(d.places[:0], make([]int32, n)...)
 		return d.places, nil
 	}
@@ -194,7 +194,8 @@ func (d *pageDecoder) dictionaryIndices(data []byte, n, size int) ([]int32, erro
 	return d.places[:n], nil
 }
 
-// levels reads the levels of n cells from a page of version 1, and returns what is after them.
+// levels decodes the repetition or definition levels of n cells from a version 1 page, and returns the rest of the
+// data. highest is the column's maximum level.
 func (d *pageDecoder) levels(memory *[]byte, encoded format.Encoding, highest byte, data []byte, n int) (levels, rest []byte, err error) {
 	switch {
 	case highest == 0:
@@ -234,8 +235,8 @@ func runLevels(memory *[]byte, highest byte, data []byte, n int) (levels []byte,
 	return (*memory)[:n], nil
 }
 
-// runs goes over the runs of values of some bits that begin at data[at], and returns the beginning
-// of data that holds n values: a run of a few bytes may claim billions.
+// runs validates the RLE and bit-packed runs of width-bit values that begin at data[at], and returns the prefix of data
+// that covers n values. The check protects the decoder from a run of a few bytes that claims billions of values.
 func runs(data []byte, at, width, n int) ([]byte, error) {
 	for left := n; left > 0 && at >= 0 && at < len(data); {
 		var head uint64
@@ -255,7 +256,8 @@ func runs(data []byte, at, width, n int) ([]byte, error) {
 		if at = forward(data, at, size); at < 0 {
 			return nil, corruptf("a page ends within a run")
 		}
-		if count == 0 && len(bytes.Trim(data[at-int(size):at], "\x00")) > 0 { // the library would take the value for the next run
+		// The decoder of parquet-go would misread the value of an empty run as the header of the next run.
+		if count == 0 && len(bytes.Trim(data[at-int(size):at], "\x00")) > 0 {
 			return nil, corruptf("a run without values")
 		}
 		left -= int(count)

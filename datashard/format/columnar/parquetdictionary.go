@@ -5,7 +5,7 @@ import (
 	"math/bits"
 )
 
-// A dictionary is given up when its words take more bytes than this.
+// dictionaryBytes is the size of a dictionary beyond which the rest of the column chunk is written without one.
 const dictionaryBytes = 1 << 20
 
 // dictionaryEncoder holds the distinct strings of a column chunk, whose pages store indices into
@@ -13,10 +13,10 @@ const dictionaryBytes = 1 << 20
 type dictionaryEncoder struct {
 	ids    map[string]uint32
 	plain  []byte // the texts, as the encoding PLAIN has them
-	used   bool   // by a page
-	full   bool   // has too many texts: the next pages have their own
+	used   bool   // some page uses the dictionary
+	full   bool   // it was given up, so further pages are PLAIN
 	bounds minMax[string]
-	page   []uint32 // numbers of the texts of a page
+	page   []uint32 // the dictionary index of each text of the current page
 }
 
 func (d *dictionaryEncoder) reset() {
@@ -24,8 +24,8 @@ func (d *dictionaryEncoder) reset() {
 	d.plain, d.used, d.full, d.bounds = d.plain[:0], false, false, minMax[string]{}
 }
 
-// encode appends the texts of a page, n of them, as numbers. It returns false if they do not
-// repeat, or there are none, and so are better written as they are.
+// encode appends the n PLAIN-encoded texts of a page as dictionary indices. It returns false if the page should stay
+// PLAIN: if it is empty, its texts rarely repeat, or the dictionary is full.
 func (d *dictionaryEncoder) encode(dst, plain []byte, n int) ([]byte, bool) {
 	if d.full || n == 0 {
 		return dst, false
@@ -53,14 +53,14 @@ func (d *dictionaryEncoder) encode(dst, plain []byte, n int) ([]byte, bool) {
 	return appendPacked(dst, d.page, max(1, bits.Len(uint(len(d.ids)-1)))), true
 }
 
-// appendPacked appends numbers of some bits each, as one run of the encoding RLE_DICTIONARY.
+// appendPacked appends numbers of width bits each, as one bit-packed run of the encoding RLE_DICTIONARY.
 func appendPacked(dst []byte, numbers []uint32, width int) []byte {
 	groups := (len(numbers) + 7) / 8
 	dst = binary.AppendUvarint(append(dst, byte(width)), uint64(groups)<<1|1)
 	return appendGroups(dst, numbers, width)
 }
 
-// appendGroups appends numbers of some bits each, and zeros up to a multiple of eight numbers.
+// appendGroups appends numbers bit-packed to width bits each, padded with zeros to a multiple of eight numbers.
 func appendGroups(dst []byte, numbers []uint32, width int) []byte {
 	end := len(dst) + (len(numbers)+7)/8*width
 	var waiting uint64
@@ -75,7 +75,7 @@ func appendGroups(dst []byte, numbers []uint32, width int) []byte {
 	if have > 0 {
 		dst = append(dst, byte(waiting))
 	}
-	for len(dst) < end { // the last group is whole
+	for len(dst) < end { // pad the last group of eight
 		dst = append(dst, 0)
 	}
 	return dst

@@ -7,8 +7,8 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// The metadata of a Parquet file, as far as they are needed. The types of the library ask for
-// more than the format does: a key without a value is an error to them.
+// The parts of a Parquet file's metadata that are needed here. The types of parquet-go are stricter than the format:
+// they reject a metadata key without a value.
 type (
 	parquetMeta struct {
 		Schema    thrift.Slice[format.SchemaElement] `thrift:"2,required"`
@@ -57,12 +57,12 @@ func (m *parquetMeta) lookup(key string) (string, bool) {
 	return "", false
 }
 
-// hasHuge reports whether the statistics of a leaf, of 64-bit integers, tell of a number that
-// float64 does not hold.
+// hasHuge reports whether the statistics of a column of 64-bit integers show a value beyond ±2^53, which a float64
+// cannot hold exactly.
 func (m *parquetMeta) hasHuge(leaf int, unsigned bool) bool {
 	for _, group := range m.RowGroups {
 		if leaf >= len(group.Columns) {
-			return false // which is told when it is read
+			return false // the missing column is reported when it is read
 		}
 		for _, bound := range [][]byte{group.Columns[leaf].Meta.Statistics.Min, group.Columns[leaf].Meta.Statistics.Max} {
 			if len(bound) != 8 {
@@ -84,8 +84,8 @@ func decodeThrift(b []byte, into any) error {
 // schemaNode is a node of a Parquet schema: a group or a leaf column.
 type schemaNode struct {
 	*format.SchemaElement
-	at, leaf       int  // positions among the elements, and of the first leaf among the leaves
-	repeat, define byte // the highest levels
+	at, leaf       int  // its index among the schema's elements, and that of its first leaf among the leaves
+	repeat, define byte // the maximum repetition and definition levels
 	children       []*schemaNode
 }
 

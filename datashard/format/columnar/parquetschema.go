@@ -37,7 +37,7 @@ func (w *parquetWriter) describe() {
 	}
 }
 
-// addGroup adds a part of the schema that has the next ones, its children.
+// addGroup adds a group node to the schema. The nodes that are added next are its children.
 func (w *parquetWriter) addGroup(name string, as *format.FieldRepetitionType, children int) {
 	e := format.SchemaElement{Name: name, NumChildren: thrift.New(int32(children))}
 	if as != nil {

@@ -9,7 +9,7 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// listReaders are the two lists of a sparse file, within a row group.
+// listReaders reads the list columns indices and values of a sparse file, within one row group.
 type listReaders struct {
 	indices *listReader[uint32]
 	values  *listReader[float32]
@@ -56,7 +56,7 @@ func (s *parquetSource) sparse(dst *batch.CSR) error {
 	return nil
 }
 
-// sparseRow reads the next row into r; null reports that a part of it is.
+// sparseRow reads the next row into r. null reports that one of its fields or list elements is null.
 func (s *parquetSource) sparseRow(r *sparseRow) (null bool, err error) {
 	at := s.f.layout
 	for _, x := range []struct {
@@ -86,8 +86,8 @@ func (s *parquetSource) sparseRow(r *sparseRow) (null bool, err error) {
 	return null1 || null2, err
 }
 
-// maxRowValues bounds the nonzeros of a row: a corrupt page may claim any number
-// of equal ones.
+// maxRowValues bounds the values in one row, since a few run-length encoded bytes of a corrupt page can claim any
+// number.
 const maxRowValues = 1 << 26
 
 // listElement is an element type that lists may have.
@@ -95,22 +95,22 @@ type listElement interface {
 	uint32 | float32 | int32 | float64
 }
 
-// listReader reads a column of lists, a list a row. A row may go on in the next
-// page.
+// listReader reads a list column, one list per row. A list may continue on the next page.
 type listReader[T listElement] struct {
 	pages      *pageReader
 	typed      func(parquetValues) []T
-	full       byte // definition level of an element that is there
-	some       byte // the least of a list that has elements
+	full       byte // the definition level of a non-null element
+	some       byte // the lowest definition level of a non-empty list
 	repeat     []byte
 	define     []byte
-	at         int // of the next level
+	at         int // the next position in repeat and define
 	values     []T
 	dictionary []int32 // nil: value i of the page is values[i]
 	value      int     // next value of the page
 }
 
-// openList returns the reader of a list of three levels, which is the column or lies in it.
+// openList returns a reader of a list node with Parquet's standard three-level structure. column names the top-level
+// column, for errors.
 func openList[T listElement](s *parquetSource, column string, list *schemaNode, typed func(parquetValues) []T) (*listReader[T], error) {
 	element := list.children[0].children[0]
 	p, err := s.pages(column, element)
@@ -120,7 +120,7 @@ func openList[T listElement](s *parquetSource, column string, list *schemaNode, 
 	return &listReader[T]{pages: p, typed: typed, some: list.children[0].define, full: element.define}, nil
 }
 
-// next appends the next list to dst; null reports that it or an element is none.
+// next appends the next list to dst. null reports that the list or one of its elements is null.
 func (l *listReader[T]) next(dst []T) (list []T, null bool, err error) {
 	for first := true; ; first = false {
 		if l.at == len(l.repeat) {
@@ -139,7 +139,7 @@ func (l *listReader[T]) next(dst []T) (list []T, null bool, err error) {
 		switch level := l.define[l.at]; {
 		case level == l.full:
 			dst = append(dst, l.nextValue())
-		case level != l.some-1: // that is a list of no elements
+		case level != l.some-1: // the level some-1 means an empty list
 			null = true
 		}
 		if l.at++; len(dst) > maxRowValues {
@@ -158,7 +158,7 @@ func (l *listReader[T]) nextValue() T {
 	return l.values[at]
 }
 
-// load goes on to the next page that has something.
+// load advances to the next page that is not empty.
 func (l *listReader[T]) load() error {
 	for l.at == len(l.repeat) {
 		page, err := l.pages.next()
@@ -174,7 +174,7 @@ func (l *listReader[T]) load() error {
 	return nil
 }
 
-// parquetSparseType returns which of a sparse file's types a column has.
+// parquetSparseType classifies a column's type as one of those that a sparse file has, or as otherType.
 func parquetSparseType(c *schemaNode) int {
 	switch {
 	case c.isLeaf() && !c.repeated() && plain(c.SchemaElement) && c.Type.V == format.Float:

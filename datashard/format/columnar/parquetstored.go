@@ -1,8 +1,8 @@
 package columnar
 
-// Stored makes a Parquet column of an unsupported type readable as it is stored, such as a UUID as
-// its 16 bytes. Such values can be compared, but are no features. It
-// returns the position of an added field, or the given one if that is supported or is no plain column.
+// Stored makes a Parquet column of an unsupported logical type readable by its physical type, such as a UUID as its 16
+// bytes. Such values can be compared, but not used as features. Stored adds a field for this, and returns its position.
+// It returns field unchanged if that is already supported, or is nested or repeated.
 func (f *File) Stored(field int) int {
 	s, ok := f.src.(*parquetSource)
 	if !ok || !f.schema.Fields[field].Unsupported {

@@ -18,8 +18,8 @@ import (
 // parquetValues are the values of a page or a dictionary.
 type parquetValues = encoding.Values
 
-// parquetType returns how the cells of a column are given, its type for display,
-// and what makes values of its pages: nil if the column is not supported.
+// parquetType returns the table.Kind of a column's cells, the name of its type for display, and a function that makes
+// the accessors for a page's values. The function is nil if the column is not supported.
 func parquetType(c *schemaNode) (kind table.Kind, name string, make func(parquetValues) valueAccessors) {
 	e := c.SchemaElement
 	switch {
@@ -35,13 +35,13 @@ func parquetType(c *schemaNode) (kind table.Kind, name string, make func(parquet
 	return kind, typeName(e), make
 }
 
-// maybeBytes reports whether a column has byte strings of which nothing says that they are text.
+// maybeBytes reports whether a column has byte strings without a type annotation, which may be text or binary data.
 func maybeBytes(c *schemaNode) bool {
 	kind := c.Type.V
 	return c.isLeaf() && !c.repeated() && (kind == format.ByteArray || kind == format.FixedLenByteArray) && c.LogicalType.Value == nil && !c.ConvertedType.Valid
 }
 
-// typeName is the type in Parquet's words, integers in Go's.
+// typeName returns the name of a type as Parquet calls it, in lowercase. Integers are named as in Go, such as uint8.
 func typeName(e *format.SchemaElement) string {
 	switch t := e.LogicalType.Value.(type) {
 	case nil:
@@ -78,8 +78,8 @@ func convertedName(e *format.SchemaElement) string {
 	return "unknown"
 }
 
-// plain reports whether nothing is said about a type that changes how its values
-// are to be read.
+// plain reports whether a type has no annotation, or one such as STRING that does not change how its values are
+// decoded.
 func plain(e *format.SchemaElement) bool {
 	switch e.LogicalType.Value.(type) {
 	case nil:
@@ -97,7 +97,7 @@ func plain(e *format.SchemaElement) bool {
 	return false
 }
 
-// physical returns the values of types that say no more than how they are kept.
+// physical returns the kind and the accessor constructor for values that are read by their physical type alone.
 func physical(kind format.Type) (table.Kind, func(parquetValues) valueAccessors) {
 	switch kind {
 	case format.Boolean:
@@ -123,8 +123,8 @@ func physical(kind format.Type) (table.Kind, func(parquetValues) valueAccessors)
 	return table.Text, nil
 }
 
-// annotated returns the values of types with an annotation that changes how they
-// are read; nil if there is none, or one that is not supported.
+// annotated returns the kind and the accessor constructor for a logical type that changes how values are decoded, such
+// as a date or a decimal. The constructor is nil for other types, and for unsupported ones.
 func annotated(e *format.SchemaElement) (table.Kind, func(parquetValues) valueAccessors) {
 	kind := e.Type.V
 	switch t := e.LogicalType.Value.(type) {

@@ -11,9 +11,9 @@ import (
 	"parley/internal/rows/table"
 )
 
-// Spark writes vectors of features as a group of a type, a size, indices and values. Dense vectors
-// have values alone. Each element becomes a column of its own, NAME.0, NAME.1, …, unless there are
-// more than maxVectorElements: a table of a label and such a vector is a file of sparse rows.
+// Spark ML stores a feature vector as a struct of type, size, indices and values; a dense vector has only values. Each
+// element becomes a column, NAME.0, NAME.1, …, unless there are more than maxVectorElements. A file that has only a
+// label and such a wide vector is read as sparse rows.
 
 const maxVectorElements = 4096
 
@@ -21,15 +21,15 @@ const maxVectorElements = 4096
 type sparkVectorReader struct {
 	*schemaNode
 	name  string
-	width int // of all vectors
+	width int // the length of every vector
 
-	indices *listReader[int32] // nil where no group is open
+	indices *listReader[int32] // nil while no row group is open
 	values  *listReader[float64]
-	first   int64     // row of the group that the cells begin with
-	rows    int       // of cells
+	first   int64     // the first row in cells, counted within the row group
+	rows    int       // the number of rows in cells
 	cells   []float64 // row by row
-	index   []int32   // of the rows, as in vector
-	row     []float64 // the last one that was read, and its indices
+	index   []int32   // marks null rows, like cellVector.index
+	row     []float64 // the values of the vector read last; at has their indices
 	at      []int32
 }
 
@@ -46,7 +46,7 @@ func isVector(c *schemaNode) bool {
 	return isListOf(c.children[2], format.Int32) && isListOf(c.children[3], format.Double)
 }
 
-// isListOf reports whether a column is a list of three levels, of values of a type.
+// isListOf reports whether a column is a standard three-level list whose elements have the given physical type.
 func isListOf(c *schemaNode, kind format.Type) bool {
 	if c.isLeaf() || c.repeated() || len(c.children) != 1 || !c.children[0].repeated() || len(c.children[0].children) != 1 {
 		return false
@@ -68,7 +68,7 @@ func (s *parquetSource) addVector(c *schemaNode) error {
 	switch {
 	case s.f.in.err != nil:
 		return err
-	case err != nil: // of a column that perhaps nobody wants
+	case err != nil: // a damaged column is only an error if it is used
 		s.addField(Field{Name: c.Name, Type: "damaged vector", Unsupported: true}, parquetColumn{schemaNode: c})
 		return nil
 	case v.width > maxVectorElements:
@@ -82,8 +82,7 @@ func (s *parquetSource) addVector(c *schemaNode) error {
 	return nil
 }
 
-// measure finds the width in the current group: the size of a sparse vector, or the length of a
-// dense one.
+// measure sets v.width from the current row group: to the size of a sparse vector, or the length of a dense one.
 func (v *sparkVectorReader) measure(s *parquetSource) error {
 	sizes, err := s.pages(v.name, v.children[1])
 	if err != nil {
@@ -98,7 +97,8 @@ func (v *sparkVectorReader) measure(s *parquetSource) error {
 		if err != nil {
 			return err
 		}
-		if there := page.values.Int32(); len(there) > 0 && there[0] > 0 { // of a page, or of its dictionary
+		// The values are those of the page or of its dictionary, and either gives a size.
+		if there := page.values.Int32(); len(there) > 0 && there[0] > 0 {
 			v.width = int(there[0])
 			return nil
 		}
@@ -150,7 +150,7 @@ func (v *sparkVectorReader) next() (null, sparse bool, err error) {
 	return null, !dense, nil
 }
 
-// cursor returns the cursor of an element at a row of the current group, which has rows of them.
+// cursor returns a cursor over one element of the vectors, positioned at the source's current row.
 func (v *sparkVectorReader) cursor(s *parquetSource, element int) (*columnCursor, error) {
 	if v.indices == nil {
 		if err := v.open(s); err != nil {
@@ -195,7 +195,8 @@ func (v *sparkVectorReader) load(rows int) error {
 	return nil
 }
 
-// finishWide makes a table of a label and a wide vector a file of sparse rows.
+// finishWide marks the file as sparse if it has just two columns: a numeric label, and a vector with more than
+// maxVectorElements elements.
 func (s *parquetSource) finishWide() {
 	fields := s.f.schema.Fields
 	if len(s.wide) != 1 || len(fields) != 2 {
@@ -214,7 +215,7 @@ func (s *parquetSource) finishWide() {
 	s.f.schema.Sparse, s.f.schema.ZeroBased, s.f.schema.Columns = true, true, int64(s.wide[0].width)
 }
 
-// wideRows is sparse for a wide vector.
+// wideRows implements rowSource.sparse for a file of a label and a wide Spark vector.
 func (s *parquetSource) wideRows(dst *batch.CSR) error {
 	v := s.wide[0]
 	if v.indices == nil {

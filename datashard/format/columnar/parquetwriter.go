@@ -12,17 +12,17 @@ import (
 	"parley/internal/rows/table"
 )
 
-// What a row group has at most. A single row may have more.
+// A row group is ended when it reaches one of these limits. A single row may exceed parquetBytes.
 const (
 	parquetRows  = 128 << 10
 	parquetBytes = 128 << 20
 )
 
-// chunkRows is how many rows go to a column before the next one has its turn.
+// chunkRows is how many rows of one column are written before the writer moves on to the next column.
 const chunkRows = 1024
 
-// parquetWriter hands cells to the chunks of its columns, which keep the pages of a row group,
-// compressed, until it is complete.
+// parquetWriter writes a Parquet file. It has a chunkWriter for each column, which holds that column's compressed pages
+// until the row group is complete.
 type parquetWriter struct {
 	writerState
 	out     io.Writer

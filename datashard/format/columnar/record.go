@@ -7,11 +7,11 @@ import (
 	"github.com/parquet-go/parquet-go/encoding"
 )
 
-// EachRecord calls do with the records of a Parquet file in order, as nested values: bool, int64,
-// float64, string (of bytes too), []any for lists, and map[string]any for structs and for maps by
-// text. What has no value is nil. It reads the columns that paths name alone, with all that is
-// below them. A path has dots between its names; those that the file lacks are left out, and
-// records without any too. name is for messages. Errors are those of OpenParquet, or those of do.
+// EachRecord calls do with the records of a Parquet file in order, as nested values: bool, int64, float64, string (also
+// for binary data), []any for lists, map[string]any for structs and string-keyed maps, and nil for null. Only the
+// fields in paths are read, with everything nested in them. A path is a dotted name such as "add.path". Paths that the
+// file lacks are ignored, and do is never called if it lacks all. name is for messages. The errors are those of
+// OpenParquet and of do.
 func EachRecord(r io.ReaderAt, size int64, name string, paths []string, do func(record map[string]any) error) error {
 	f, err := OpenPart(r, size, name)
 	if err != nil {
@@ -28,7 +28,7 @@ func EachRecord(r io.ReaderAt, size int64, name string, paths []string, do func(
 			return err
 		}
 		if len(group.parts) == 0 {
-			continue // there is nothing to tell of its rows
+			continue // the file has none of the requested fields
 		}
 		for range s.meta.RowGroups[s.group].NumRows {
 			var record map[string]any
@@ -52,8 +52,8 @@ func EachRecord(r io.ReaderAt, size int64, name string, paths []string, do func(
 type recordField struct {
 	*schemaNode
 	parts []*recordField
-	leaf  *leafReader // nil of groups
-	first *leafReader // the first leaf that it has, whose levels tell of all
+	leaf  *leafReader // nil for a group
+	first *leafReader // its first leaf, whose levels also describe the group
 }
 
 // part opens the wanted leaves of a node, and returns nil if there are none.
@@ -104,7 +104,7 @@ func (p *recordField) close() {
 	}
 }
 
-// fields reads the next values of what a group has.
+// fields reads the next value of each requested field of a group.
 func (p *recordField) fields() (map[string]any, error) {
 	record := make(map[string]any, len(p.parts))
 	for _, below := range p.parts {
@@ -138,8 +138,8 @@ func (p *recordField) value() (any, error) {
 	return simple(record[p.children[0].Name].([]any), len(p.children[0].children)), nil
 }
 
-// simple returns the items of a list or a map without the names that Parquet gives to their
-// parts.
+// simple converts the repeated groups of a Parquet list or map to a plain slice or map, dropping wrapper names such as
+// element, key and value. parts is the number of fields in a group: 2 for a map.
 func simple(items []any, parts int) any {
 	pairs := make(map[string]any, len(items))
 	for i, item := range items {
@@ -158,7 +158,7 @@ func simple(items []any, parts int) any {
 	return items
 }
 
-// items reads the next values of what is repeated.
+// items reads the next list of values of a repeated field.
 func (p *recordField) items() ([]any, error) {
 	if _, define, err := p.first.peek(); err != nil {
 		return nil, err
@@ -183,7 +183,7 @@ func (p *recordField) items() ([]any, error) {
 	}
 }
 
-// skip goes over the entry that each leaf has for what is not there.
+// skip consumes a null or empty field, for which each leaf below it has one placeholder entry.
 func (p *recordField) skip() error {
 	if p.leaf != nil {
 		_, err := p.leaf.nextEntry()
@@ -200,10 +200,10 @@ func (p *recordField) skip() error {
 // leafReader reads the values of a leaf with their levels, one by one.
 type leafReader struct {
 	pages *pageReader
-	full  byte // definition level of a value that is there
+	full  byte // the definition level of a non-null value
 	page  *dataPage
-	at    int // of the next entry of the page,
-	value int // and of the next value
+	at    int // the index of the page's next entry, counting nulls
+	value int // the index of its next non-null value
 	cells func(i int) any
 }
 

@@ -61,7 +61,8 @@ func sparseLayout(fields []Field, types []int) (at sparseColumns, ok bool) {
 	return at, at.label >= 0 && at.indices >= 0 && at.values >= 0
 }
 
-// finish sets what follows of the fields and the metadata.
+// finish completes the schema once its fields are known: it detects a sparse file, makes the column names unique, and
+// applies the file's key-value metadata.
 func (f *File) finish(types []int, metadata func(key string) (string, bool)) {
 	f.layout, f.schema.Sparse = sparseLayout(f.schema.Fields, types)
 	f.nameAll()
@@ -78,7 +79,7 @@ func (f *File) finish(types []int, metadata func(key string) (string, bool)) {
 		f.applyPandasMetadata(index)
 	}
 	if cells, ok := metadata(cellsKey); ok && json.Unmarshal([]byte(cells), &f.schema.Cells) != nil {
-		f.schema.Cells = nil // it is from somebody else
+		f.schema.Cells = nil // malformed metadata is ignored
 	}
 	if truths, ok := metadata(truthsKey); ok && json.Unmarshal([]byte(truths), &f.schema.Truths) != nil {
 		f.schema.Truths = nil
@@ -93,8 +94,8 @@ type sparseRow struct {
 	values                  []float32
 }
 
-// ExactLabel returns the label of a row of the last NextSparse, if the file stores it with more
-// than 32 bits. It is false for others, and for 0.
+// ExactLabel returns the unrounded label of a row of the last NextSparse batch, if the file stores labels as float64.
+// It returns false otherwise, and for the label 0, which needs no rounding.
 func (f *File) ExactLabel(row int) (float64, bool) { return f.exact[row], f.exact[row] != 0 }
 
 // add checks a row and appends it to dst.
@@ -152,7 +153,7 @@ func (f *File) addColumns(dst *batch.CSR, row int64, r sparseRow) error {
 	return nil
 }
 
-// full reports whether a batch has enough.
+// full reports whether a sparse batch has reached its limit of rows or nonzeros.
 func full(dst *batch.CSR) bool { return dst.Rows() >= maxRows || len(dst.Columns) >= maxValues }
 
 func finite(x float32) bool { return x-x == 0 } // Inf-Inf and NaN-NaN are NaN

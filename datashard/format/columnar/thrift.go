@@ -2,9 +2,9 @@ package columnar
 
 import "encoding/binary"
 
-// The metadata of Parquet is thrift in the compact protocol. The library makes
-// slices of the lengths that it claims and follows its nesting, so skipStruct
-// goes over the bytes first: what passes it has in its bytes what it claims.
+// Parquet's metadata is encoded in Thrift's compact protocol. The decoder of parquet-go allocates slices of whatever
+// length the data declares, and recurses to any depth. So skipStruct walks the bytes first, and checks that all lengths
+// fit the buffer and that the nesting is bounded.
 
 // The types of the compact protocol.
 const (
@@ -19,11 +19,10 @@ const (
 	thriftSet    = 10
 	thriftMap    = 11
 	thriftStruct = 12
-	thriftUUID   = 16 // as a length: its type is 13
+	thriftUUID   = 16 // the size of a UUID in bytes; its type code is 13
 )
 
-// skipStruct returns where the struct at b[at] ends, -1 if it does not end in b
-// or is none.
+// skipStruct returns the offset after the struct at b[at], or -1 if it is malformed or truncated.
 func skipStruct(b []byte, at, depth int) int {
 	for depth < 32 && at >= 0 && at < len(b) {
 		head := b[at]
@@ -41,7 +40,7 @@ func skipStruct(b []byte, at, depth int) int {
 	return -1
 }
 
-// skipValue is skipStruct for a value of a type, given as an element of a list.
+// skipValue is like skipStruct for a value of the given type. A boolean takes one byte, as it does in a list.
 func skipValue(b []byte, at int, kind byte, depth int) int {
 	switch {
 	case at < 0 || at > len(b):
@@ -79,7 +78,7 @@ func skipList(b []byte, at, depth int) int {
 	if at++; n == 15 {
 		n, at = uvarint(b, at)
 	}
-	if forward(b, at, n) < 0 { // an element has a byte at least
+	if forward(b, at, n) < 0 { // each element takes at least one byte
 		return -1
 	}
 	for ; n > 0 && at >= 0; n-- {

@@ -57,8 +57,8 @@ var (
 	timestampName = regexp.MustCompile(`^(?:int96$|timestamp(?:$|\[(\w+)|\(.*unit=(\w+)))`)
 )
 
-// ParseType returns the type that a reader calls name (Field.Type). zone is its Field.Zone. ok is false if the name does not
-// tell the type. Spark's timestamps of 96 bits, and those of old writers that name no unit, have microseconds.
+// ParseType converts a type name from Field.Type to a Type. zone is the result of Field.Zone. ok is false if the name
+// does not determine the type. Spark's INT96 timestamps, and those of old writers that give no unit, get microseconds.
 func ParseType(name, zone string) (t Type, ok bool) {
 	if m := encodedName.FindStringSubmatch(name); m != nil {
 		name = m[1] + m[2]

@@ -10,9 +10,9 @@ import (
 	"parley/internal/rows/table"
 )
 
-// Int returns a cell of a type that is stored as an integer: also dates (in days), timestamps (in their unit), and booleans.
-// Unsigned integers keep their bits. ok is false if the cell is not exactly a value of the type. No method on cells
-// may be called for a missing one.
+// Int returns a cell as an integer, for the types that are stored as one: integers, dates (in days), timestamps (in
+// their unit) and booleans. Unsigned values keep their bit pattern. ok is false if the cell is not exactly a value of
+// the type. Like Float and AppendText, it must not be called for a missing cell.
 func (t *Type) Int(c *table.Column, row int) (x int64, ok bool) {
 	switch {
 	case t.ID == DateType:

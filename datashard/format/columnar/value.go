@@ -21,7 +21,7 @@ type number interface {
 	~int8 | ~int16 | ~int32 | ~int64 | ~uint8 | ~uint16 | ~uint32 | ~uint64 | ~float32 | ~float64
 }
 
-// numbers are values that float64 holds, all of them.
+// numbers returns the accessors of numeric values that all fit a float64 exactly.
 func numbers[T number](v []T) valueAccessors {
 	return valueAccessors{
 		number:  func(i int) (float64, bool) { return float64(v[i]), true },
@@ -36,7 +36,7 @@ func fromHalf(bits uint16) float64 {
 	return float64(x[0])
 }
 
-// int64Values are 64-bit integers, which float64 holds up to exact. Larger ones are text.
+// int64Values returns the accessors of 64-bit integers. Those beyond ±2^53 do not fit a float64, and are read as text.
 func int64Values[T ~int64 | ~uint64](v []T) valueAccessors {
 	a := numbers(v)
 	for _, x := range v {
@@ -57,8 +57,8 @@ func int64Values[T ~int64 | ~uint64](v []T) valueAccessors {
 
 func isExact[T ~int64 | ~uint64](x T) bool { return x <= maxExactInt && int64(x) >= -maxExactInt }
 
-// times are counts of a unit, in nanoseconds, since 1970. Those before 1677 and after 2262 are
-// text.
+// times returns the accessors of timestamps that count units of unit nanoseconds since 1970. Times before 1677 or after
+// 2262 do not fit an int64 of nanoseconds, and are read as text.
 func times[T ~int32 | ~int64](v []T, unit int64) valueAccessors {
 	return instantsOf(func(i int) (int64, bool) {
 		x := int64(v[i])
@@ -109,17 +109,18 @@ func packedTexts(bytes []byte, offsets []uint32) valueAccessors {
 	return v
 }
 
-// typeAlone is the type of a column instead of each of its values.
+// typeAlone returns accessors that give the name of a type in place of each value.
 func typeAlone(name string) valueAccessors { return texts(func(int) string { return name }) }
 
-// decimals are integers of 10^-scale: numbers where those are exact, else
-// text in decimal digits, which loses nothing.
+// decimals returns the accessors of decimals, whose value i is at(i) * 10^-scale. They are read as numbers if a float64
+// holds every value of the type exactly, and otherwise as text, which keeps all digits.
 func decimals(precision, scale int, at func(i int) *big.Int) valueAccessors {
 	v := valueAccessors{
 		size: func(int) int { return 100 + max(scale, -scale) },
 		text: func(dst []byte, i int) []byte { return decimal.AppendScaled(dst, at(i), scale) },
 	}
-	if exactDecimal(precision, scale) { // beyond its precision only in a corrupt file
+	// Each value is still checked, since a corrupt file may exceed the declared precision.
+	if exactDecimal(precision, scale) {
 		v.number = func(i int) (float64, bool) {
 			x := at(i)
 			return float64(x.Int64()), x.IsInt64() && x.Int64() <= maxExactInt && x.Int64() >= -maxExactInt
@@ -128,7 +129,7 @@ func decimals(precision, scale int, at func(i int) *big.Int) valueAccessors {
 	return v
 }
 
-// shortDecimals are decimals that are kept as integers.
+// shortDecimals is like decimals, for values that are stored as 32-bit or 64-bit integers.
 func shortDecimals[T int32 | int64](precision, scale int, x []T) valueAccessors {
 	v := decimals(precision, scale, func(i int) *big.Int { return big.NewInt(int64(x[i])) })
 	if scale <= maxInt64Digits {
@@ -163,7 +164,8 @@ func exactDecimal(precision, scale int) bool { return scale == 0 && precision <=
 // at most 76 digits.
 const maxScale = 128
 
-// timesOfDay are counts of a unit, in nanoseconds, since midnight. They are text, such as 18:34:07.25.
+// timesOfDay returns the accessors of times that count units of unit nanoseconds since midnight. They are read as text,
+// such as 18:34:07.25.
 func timesOfDay[T ~int32 | ~int64](v []T, unit int64) valueAccessors {
 	return valueAccessors{
 		size: func(int) int { return len("18:34:07.123456789") },

@@ -33,8 +33,8 @@ type writerState struct {
 	types            []*writeColumn // by field
 }
 
-// newWriterState checks a schema. Of a sparse one the fields say only whether there are
-// columns weight and exposure.
+// newWriterState validates a schema. For a sparse schema, the fields only determine whether the columns weight and
+// exposure are written.
 func newWriterState(s Schema) (writerState, error) {
 	p := writerState{schema: s}
 	for _, field := range s.Fields {

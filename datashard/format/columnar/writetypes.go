@@ -11,32 +11,33 @@ import (
 	"parley/internal/rows/table"
 )
 
-// What a Writer makes of columns, as their Field.Type says. Without one of these, numbers
-// become double, texts strings, and times timestamps in UTC.
+// The values of Field.Type that select a column's output type in a Writer. With any other value, numbers are written as
+// doubles, text as strings, and times as UTC timestamps.
 const (
-	Int64 = "int64" // numbers that are whole, or texts of such numbers, which may be beyond 2^53
-	Bool  = "bool"  // texts, which are true or false
-	// These are times. For them table.Column.Times counts microseconds, so that it holds the
-	// year 9999; for other types it counts nanoseconds, as readers give them.
+	Int64 = "int64" // from whole numbers, or from their text, which may exceed 2^53
+	Bool  = "bool"  // from the texts true and false
+	// For these three types, table.Column.Times must be in microseconds, so that it reaches the year 9999. For all
+	// others it is in nanoseconds, as readers return it.
 	Day       = "date"
 	LocalTime = "local timestamp"
 	UTCTime   = "utc timestamp"
 )
 
-// Decimal is the type of texts that are decimals of at most so many digits, up to 38, of which
-// scale stand after the point.
+// Decimal returns the Field.Type that writes text cells as decimals. digits is the precision, at most MaxDigits, and
+// scale is the number of digits after the point.
 func Decimal(digits, scale int) string { return fmt.Sprintf("decimal(%d,%d)", digits, scale) }
 
-// MaxDigits are those of the longest decimal, which has 128 bits.
+// MaxDigits is the highest precision of a decimal, which then takes 128 bits.
 const MaxDigits = 38
 
 const (
-	maxInt64Digits = 18 // of one of 64 bits
-	maxInt32Digits = 9  // of one of 32 bits
+	maxInt64Digits = 18 // the highest precision of a decimal stored in 64 bits
+	maxInt32Digits = 9  // the highest precision of a decimal stored in 32 bits
 	dayMicros      = dayNanos / 1000
 )
 
-// unscaledText returns a decimal as an integer of 10^-scale.
+// unscaledText parses a decimal and returns it times 10^scale, as an integer. It returns false if the cell does not fit
+// the type d.
 func unscaledText(cell []byte, d *Type) (*big.Int, bool) {
 	before, after, _ := bytes.Cut(cell, []byte{'.'})
 	x, ok := new(big.Int).SetString(string(before)+string(after), 10)
@@ -47,8 +48,8 @@ func unscaledText(cell []byte, d *Type) (*big.Int, bool) {
 	return x, len(new(big.Int).Abs(x).String()) <= d.Digits
 }
 
-// unscaledShort is unscaledText for decimals of up to maxInt64Digits digits that are written plainly;
-// ok is false for others, which may be right too.
+// unscaledShort is a fast path of unscaledText, for plain decimals of up to maxInt64Digits digits. If ok is false, the
+// cell may still be valid, and unscaledText decides.
 func unscaledShort(cell []byte, d *Type) (x int64, ok bool) {
 	digits := cell
 	if len(cell) > 0 && cell[0] == '-' {

@@ -12,7 +12,7 @@ import (
 
 const zonesKey = "parley.zones"
 
-// Zone returns what the schema says of the times of a field, as table.Column.Zone has it.
+// Zone returns the time zone of a datetime field, in the form of table.Column.Zone. It is empty for other fields.
 func (f Field) Zone() string {
 	switch {
 	case f.Kind != table.Time:
@@ -35,9 +35,9 @@ func zoneOf(name string) string {
 	return ""
 }
 
-// markZones finds the zones of the times of a file. The types of Parquet only say whether times
-// are instants. Writers that know the zone keep it in the metadata: those of Arrow (pandas, Polars) in
-// a schema, fastparquet as pandas has it. Metadata that cannot be read leaves instants in UTC.
+// markZones sets Field.Location for the datetime columns. A Parquet type only says whether times are in UTC, so writers
+// keep the original zone in the metadata: Arrow-based ones (pandas, Polars) under "ARROW:schema", and fastparquet under
+// "pandas". If the metadata cannot be parsed, the times stay in UTC.
 func (f *File) markZones(metadata func(key string) (string, bool)) {
 	if !slices.ContainsFunc(f.schema.Fields, func(c Field) bool { return c.Kind == table.Time }) {
 		return

@@ -72,8 +72,8 @@ func hasHiddenSeparator(text []byte, comma byte, cut bool) bool {
 	return false
 }
 
-// isHeader reports whether a line looks like the header of the sampled rows. All its cells must be text and, unless
-// enough is set, some column below it must be numeric.
+// isHeader reports whether a line looks like the header of the sampled rows: none of its cells is a number or a missing
+// value, and some column below it is numeric. If enough is set, the first condition suffices.
 func (r headSample) isHeader(line sampledRow, enough bool) bool {
 	for i, c := range line {
 		if _, number := decimal.Float64(c.text); number || cell.SpellsMissing(c.text) {

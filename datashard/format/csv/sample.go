@@ -47,8 +47,8 @@ func sample(text []byte, d Dialect, cut bool, limit int) (all headSample) {
 	return all
 }
 
-// width returns the number of cells in the sampled rows. It returns names, the number of cells in the header, if some
-// row has that many or if the rows differ.
+// width returns the number of cells per row. That is names, the number of cells in the header, unless no sampled row
+// has that many and 90% of them agree on another number.
 func (r headSample) width(names int) int {
 	count := map[int]int{}
 	for _, row := range r {

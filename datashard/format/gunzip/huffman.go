@@ -33,7 +33,8 @@ func (e entry) bits() uint { return uint(e & 63) }
 // withCode returns the entry of a symbol whose code has n bits.
 func (e entry) withCode(n int) entry { return e + entry(n) + entry(n)<<8 }
 
-// value returns the length or distance at the beginning of word, which is the entry's code.
+// value returns the match length or distance that begins at the lowest bit of word: the entry's base value, plus the
+// extra bits that follow its code.
 func (e entry) value(word uint64) int {
 	return int(e>>16) + int(word&(1<<e.bits()-1)>>(e>>8&63))
 }
@@ -71,7 +72,7 @@ func (h *huffmanCode) build(lengths []byte, meanings []entry) bool {
 	for _, n := range lengths {
 		h.counts[n]++
 	}
-	var code, place [maxCodeBits + 2]int // the next ones of each length
+	var code, place [maxCodeBits + 2]int // for each length: the next code, and the next index in h.sorted
 	for n := 1; n <= maxCodeBits; n++ {
 		code[n+1], place[n+1] = (code[n]+h.counts[n])<<1, place[n]+h.counts[n]
 	}

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	historyBytes = 32 << 10 // that a match may refer to
+	historyBytes = 32 << 10 // the farthest distance that a match may refer back
 	windowBytes  = historyBytes + 96<<10
-	overshoot    = 258 + 16 // a match that begins in the window, rounded up to words
+	overshoot    = 258 + 16 // room past the window for the longest match, which is copied in whole words
 )
 
 var (
@@ -23,7 +23,7 @@ var le = binary.LittleEndian
 // inflater decodes DEFLATE data that is followed by at least 8 bytes, as it is in a gzip member.
 type inflater struct {
 	in   *bufio.Reader
-	used uint // bits of its next byte
+	used uint // how many bits of the next byte of in are already consumed
 
 	last   bool // the current block is the last one
 	coded  bool // a block with Huffman codes is being decoded
@@ -175,7 +175,8 @@ func (f *inflater) readLengths(lengths []byte, code *huffmanCode) error {
 // decode decodes the symbols of a block until it ends, the window is full, or in is nearly used up.
 // It is one function so that its state stays in registers.
 func (f *inflater) decode(in []byte) error {
-	// word has the next bits. At least have of them are from in[:at], and those above may be set too.
+	// word is the bit buffer. Its lowest have bits are the unconsumed ones of in[:at]. Higher bits may already hold the
+	// input that follows.
 	word, have, at, size := le.Uint64(in)>>f.used, 56-f.used, 7, f.size
 	for {
 		e := f.codes.literals.table[word%(1<<tableBits)]

@@ -182,8 +182,8 @@ func (f *Schema) observe(name []byte, s valueShape) {
 	f.line = append(f.line, fieldOccurrence{len(f.names), s})
 }
 
-// placeholderName returns what messages call a field that has no name: the beginning of its keys, in
-// quotes, so that it is not taken for a field that has this name.
+// placeholderName returns the name that messages use for a field that cannot be a column: the first 60 bytes of its key
+// path. It is quoted, so that it differs from a real field of that name.
 func placeholderName(name []byte) []byte {
 	const most = 60
 	if len(name) > most {

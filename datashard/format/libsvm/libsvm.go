@@ -24,7 +24,8 @@ const (
 	OneBased
 )
 
-// MaxID is the largest feature id without hashing. Data that has it cannot have the id 0 too.
+// MaxID is the largest feature id without hashing. It is only valid with one-based ids, since zero-based ones would
+// need one column too many.
 const MaxID = plan.MaxColumns
 
 // Parser parses libsvm text. Its fast path handles valid rows; explain finds the reason for an
@@ -97,9 +98,9 @@ const plainRoom = 2048
 // outOfOrder is what row returns for a line whose ids do not ascend, or that is malformed.
 const outOfOrder = -2
 
-// row parses the line at text[i] and returns where the next one begins, or a negative number
-// if the line is malformed. A line without a row appends nothing. Every loop
-// stops at the newline that ends the text, so nothing needs to ask for its end.
+// row parses the line at text[i], and returns the index of the next line, or a negative number if this one is
+// malformed. A blank or comment line appends nothing. Every loop stops at the newline that ends the text, so none has
+// to check the text's length.
 func (p *Parser) row(dst *batch.CSR, text []byte, i int) int {
 	i = skipBlanks(text, i)
 	if next := lineEnd(text, i); next >= 0 {

@@ -8,7 +8,7 @@ import (
 	"os"
 )
 
-// bufferSize is between files and the loops over elements.
+// bufferSize is the size of the buffers through which spool files are written and read.
 const bufferSize = 64 << 10
 
 // spool buffers the elements of an array in a temporary file. After its first error it writes

@@ -9,10 +9,9 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// row parses the line whose first byte that is not blank is text[i] and returns
-// where the next line begins, or -1 if the line is malformed, and nothing is
-// appended then. Every loop stops at the newline that ends the text, so nothing
-// needs to ask for its end.
+// row parses the line whose first non-blank byte is text[i], and returns the index of the next line. If the line is
+// malformed, it appends nothing and returns -1. Every loop stops at the newline that ends the text, so none has to
+// check the text's length.
 func (p *Parser) row(dst *batch.CSR, text []byte, i int) int {
 	label, weight, i := p.head(text, i)
 	if i < 0 {

@@ -22,8 +22,8 @@ import (
 	"parley/internal/param"
 )
 
-// Record is a record by the field-id of its fields. Their values are nil, bool, int64, float64,
-// string (of bytes too), []any for lists, and Record. Fields without a number are not there.
+// Record maps the field-id of each field of a record to its value: nil, bool, int64, float64, string (also for bytes),
+// []any for arrays, or Record. Fields without a field-id are left out.
 type Record map[int]any
 
 const magic = "Obj\x01"
@@ -124,7 +124,7 @@ type schema struct {
 	logical  string    // the logical type, if any
 	scale    int       // of a decimal
 	typeName string    // without its namespace
-	constant []byte    // the JSON of a default, which takes no bytes
+	constant []byte    // for a field that the data lacks, the JSON of its default
 }
 
 // field is a field of a record type.
@@ -137,8 +137,8 @@ type field struct {
 	*schema
 }
 
-// parse reads a schema. Types that are named once and used again are known by their names, but
-// not within themselves: Iceberg has no recursive types, and their values could nest without end.
+// parse parses a schema. A named type can be referred to once its definition is complete, but not within itself:
+// Iceberg has no recursive types, and their values could nest without limit.
 func parse(text []byte, want func(id int) bool) (*schema, error) {
 	var tree any
 	if json.Unmarshal(text, &tree) != nil {
@@ -217,7 +217,8 @@ func (p *parser) fullName(name, space string) string {
 	return space + "." + name
 }
 
-// enter begins the definition of a named type, and returns what ends it.
+// enter begins the definition of a named type, and enters its namespace. The returned function ends the definition, and
+// makes the name known.
 func (p *parser) enter(s *schema, name string, namespace any) (leave func()) {
 	outer := p.space
 	space, given := namespace.(string)

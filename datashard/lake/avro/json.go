@@ -17,8 +17,8 @@ import (
 // Schema is the schema of single records, as in messages. It is safe for concurrent use.
 type Schema struct{ root *schema }
 
-// ParseSchema parses the last text as the schema of a record. Those before it define types that it refers
-// to. The error is Invalid, and its text lacks the subject.
+// ParseSchema parses the last text as the schema of a record. The texts before it define types that it refers to. The
+// error is Invalid, and reads like "is not JSON", so the caller must prefix the schema's name.
 func ParseSchema(texts ...string) (*Schema, error) {
 	p := parser{named: map[string]*schema{}, want: func(int) bool { return true }}
 	root := new(schema)

@@ -7,8 +7,8 @@ import (
 	"parley/internal/stream/segment"
 )
 
-// Merge returns the fields of some versions of a schema, as in segment.Layout. A field that was renamed is there
-// once, with its new name.
+// Merge returns the union of the fields of several versions of a schema, in the form of segment.Layout.Records. A
+// renamed field appears once, under its new name.
 func Merge(versions []*Schema) map[string][]segment.Field {
 	records := map[string][]segment.Field{}
 	for _, s := range versions {
@@ -94,8 +94,9 @@ func (s *schema) defaultValue(value any) any {
 	return value
 }
 
-// Resolve returns a schema that decodes the same messages, with the reader's names and defaults. Unlike in Avro's
-// specification the writer's aliases count too, since the reader of a stream is the older of the two.
+// Resolve returns a schema that decodes the same messages, but with the field names and defaults of the reader schema.
+// Unlike in Avro's specification, the writer's aliases count too: a stream job's reader schema is fixed at its start,
+// so it is older than the schemas of later messages.
 func (s *Schema) Resolve(reader map[string][]segment.Field) *Schema {
 	return &Schema{s.root.resolve(reader, "")}
 }

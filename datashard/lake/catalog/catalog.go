@@ -22,7 +22,7 @@ import (
 	"parley/internal/storage/datafile"
 )
 
-// The environment has the login, under the names that pyiceberg has for it.
+// The environment variables that hold the credentials. They are the same as pyiceberg's.
 const (
 	tokenKey      = "PYICEBERG_CATALOG__DEFAULT__TOKEN"
 	credentialKey = "PYICEBERG_CATALOG__DEFAULT__CREDENTIAL" // ID:SECRET of OAuth
@@ -97,8 +97,8 @@ func connect(at *url.URL) (*rest.Server, error) {
 	return rest.New(at.String(), port)
 }
 
-// login takes the token of the environment, or asks for one with the credentials that are there.
-// Catalogs without a login need neither.
+// login sets the bearer token: the one in the environment, or else one obtained with the OAuth client credentials
+// there. If neither is set, requests are not authenticated.
 func (c *catalog) login(ctx context.Context) error {
 	token, credential := os.Getenv(tokenKey), os.Getenv(credentialKey)
 	if token == "" && credential != "" {
@@ -121,8 +121,7 @@ func (c *catalog) login(ctx context.Context) error {
 	return nil
 }
 
-// ask returns the token that a server gives for credentials: the catalog itself, unless the
-// environment names another.
+// ask exchanges OAuth credentials for a token, at the catalog's own endpoint unless the environment names another.
 func (c *catalog) ask(ctx context.Context, form url.Values) (string, error) {
 	server, path := c.Server, c.root()+"/v1/oauth/tokens"
 	if other := os.Getenv(loginKey); other != "" {
@@ -156,8 +155,8 @@ func (c *catalog) ask(ctx context.Context, form url.Values) (string, error) {
 // root is the path below which the catalog answers.
 func (c *catalog) root() string { return strings.TrimSuffix("/"+c.Path, "/") }
 
-// configure returns what the catalog wants before the paths of its tables, and between a namespace
-// and those in it.
+// configure fetches the catalog's configuration. It returns the prefix of its API paths, and the separator between the
+// levels of a namespace.
 func (c *catalog) configure(ctx context.Context, query url.Values) (prefix, separator string, err error) {
 	path := "/v1/config"
 	if len(query) > 0 {
@@ -199,7 +198,7 @@ func (c *catalog) get(ctx context.Context, path, missing string, into any) error
 	return nil
 }
 
-// reason returns what a response says that is none, and closes it.
+// reason returns the status and the message of an error response, and closes its body.
 func reason(answer *http.Response) string {
 	text := rest.TextOf(answer)
 	var refusal struct {

@@ -26,9 +26,9 @@ type Condition struct {
 
 // Range holds the statistics of a column in some rows. The zero value means unknown.
 type Range struct {
-	// Least and Most have one cell each, between which all values are; nil: not known.
+	// Least and Most are one-cell columns with a lower and an upper bound of the values, or nil if unknown.
 	Least, Most *table.Column
-	// Cut says that Most may be the beginning of the largest text.
+	// Cut says that Most may be truncated to a prefix of the largest string, so that it is not a strict upper bound.
 	Cut bool
 	// Full says that no value is missing, and Void that all are.
 	Full, Void bool
@@ -39,7 +39,7 @@ type exprNode struct {
 	kind        operator
 	left, right *exprNode
 	column      int        // position in Condition.Columns
-	signs       outcomeSet // of compare: which signs of value - literal make it true
+	signs       outcomeSet // for compare: the orderings of value and literal that make it true
 	literal     *literal
 }
 
@@ -57,14 +57,14 @@ const (
 // outcomeSet is a set of possible results of a comparison. With one element, the result is certain.
 type outcomeSet uint8
 
-// What a condition may be.
+// The truth values of SQL's three-valued logic.
 const (
 	isTrue outcomeSet = 1 << iota
 	isFalse
 	isUnknown
 )
 
-// What the sign of a difference may be.
+// The results of comparing a value with a literal.
 const (
 	less outcomeSet = 1 << iota
 	equal
@@ -97,7 +97,8 @@ func truth(b bool) outcomeSet {
 	return isFalse
 }
 
-// outcome returns what a condition may be, by what its comparisons may be.
+// outcome returns the set of truth values that the expression can have, given a function that returns that set for each
+// comparison and null test.
 func (n *exprNode) outcome(leaf func(*exprNode) outcomeSet) outcomeSet {
 	switch n.kind {
 	case and:
@@ -122,8 +123,8 @@ func negated(a outcomeSet) outcomeSet {
 	return a&isTrue<<1 | a&isFalse>>1 | a&isUnknown
 }
 
-// within returns whether a comparison may be true or false for values in a range. That it may be
-// unknown makes no condition true.
+// within returns the truth values that a comparison or null test can have for rows with the statistics r. It need not
+// include isUnknown, which can never make a condition true.
 func (n *exprNode) within(r *Range) (may outcomeSet) {
 	if n.kind == isNull {
 		switch {

@@ -15,16 +15,16 @@ import (
 // Kind is how the values of a column compare.
 type Kind string
 
-// The kinds of columns. Those of other kinds cannot be named.
+// The kinds of columns. A condition cannot refer to a column of any other type.
 const (
 	Exact     Kind = "numbers"     // integers and decimals
-	Float     Kind = "floats"      // which numbers are rounded to before they are compared
-	Text      Kind = "strings"     // by their bytes
+	Float     Kind = "floats"      // the literal is rounded to a float before the comparison
+	Text      Kind = "strings"     // compared byte by byte
 	Bool      Kind = "booleans"    // false is less than true
 	Date      Kind = "dates"       //
-	Time      Kind = "times"       // of all the world
+	Time      Kind = "times"       // instants, with a time zone
 	LocalTime Kind = "local times" // without a zone
-	Bytes     Kind = "bytes"       // which can be missing or not, and nothing else
+	Bytes     Kind = "bytes"       // binary data, which can only be tested for null
 )
 
 // literal is a value that a condition compares columns with.
@@ -37,9 +37,9 @@ type literal struct {
 	kind  Kind
 }
 
-// sign returns the sign of the difference between a cell and the literal. NaN is larger than all
-// numbers. The cell may come from a file in which the column had another type, and numbers and
-// times that their usual form cannot hold are texts.
+// sign reports whether a cell is less than, equal to or greater than the literal. NaN is greater than all numbers. The
+// cell's kind may differ from the literal's: the column may have had another type in an older file, and numbers and
+// times that are out of range arrive as text.
 func (l *literal) sign(c *table.Column, row int) outcomeSet {
 	order := 0
 	switch {
@@ -59,8 +59,8 @@ func (l *literal) sign(c *table.Column, row int) outcomeSet {
 	return [...]outcomeSet{less, equal, greater}[order+1]
 }
 
-// ofNumber compares the text of a number. Rounded numbers are in the same order, unless they are
-// equal.
+// ofNumber compares a number given as text with the literal. Rounding to floats preserves order, so the exact
+// comparison is only needed if the floats are equal.
 func (l *literal) ofNumber(text string) int {
 	near, _ := strconv.ParseFloat(text, 64)
 	if order := cmp.Compare(near, l.near); order != 0 {

@@ -48,18 +48,18 @@ func (p *parser) parse() (*Condition, error) {
 	return p.condition, p.err
 }
 
-// parser reads one token ahead. After an error all tokens are the end.
+// parser parses a condition with one token of lookahead. After an error, it only yields the token end.
 type parser struct {
 	text      string
-	at        int // after the token
+	at        int // the offset after the current token
 	token     token
 	all       []Column
-	open      bool // any name is a column, and is added to all
+	open      bool // the columns are unknown, so any name is accepted and added to all
 	condition *Condition
 	err       error
 }
 
-// token is a word, a sign or a value.
+// token is a keyword, a name, an operator or a literal.
 type token struct {
 	kind tokenKind
 	text string // without quotes
@@ -70,14 +70,14 @@ type tokenKind uint8
 
 const (
 	end    tokenKind = iota
-	word             // a name or a word of the language
-	name             // in quotes
-	quoted           // a text
+	word             // an unquoted name or a keyword
+	name             // a name in double quotes or backticks
+	quoted           // a string in single quotes
 	number
 	sign
 )
 
-// is reports whether a token is one of some words or signs.
+// is reports whether the token is one of the given keywords or operators.
 func (t token) is(any ...string) bool {
 	return (t.kind == word || t.kind == sign) && slices.ContainsFunc(any, func(s string) bool { return strings.EqualFold(s, t.text) })
 }
@@ -128,7 +128,7 @@ func (p *parser) next() {
 
 func isLetter(r rune) bool { return r == '_' || unicode.IsLetter(r) }
 
-// quoted reads a text or a name, in which a quote stands twice, and returns its length.
+// quoted reads a quoted string or name, in which a doubled quote stands for one, and returns its length in the input.
 func (p *parser) quoted(rest string) int {
 	quote := rest[:1]
 	if p.token.kind = name; quote == "'" {
@@ -190,8 +190,7 @@ func (p *parser) parseTerm() *exprNode {
 	return p.parsePredicate(p.column())
 }
 
-// column reads the name of a column. Large and lowercase are the same, unless two columns
-// differ in them alone.
+// column reads the name of a column. An exact match is preferred; otherwise case is ignored.
 func (p *parser) column() (at int, k Kind) {
 	if p.token.kind != word && p.token.kind != name || p.token.is("and", "or", "in", "is", "between", "null") {
 		p.fail("expected a column name, ( or NOT")

@@ -12,7 +12,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// untyped is the kind of columns whose cells are compared as what their literal is.
+// untyped is the kind of a column without a declared type. Its cells are parsed as the type of the literal that they
+// are compared with.
 const untyped Kind = "values"
 
 // Untyped is a condition on files, whose columns need not have types. A literal says how its column is
@@ -63,8 +64,8 @@ func untypedLiteral(t token) (l *literal, wrong string) {
 type Notation struct {
 	Missing []string                // further markers of missing values
 	Read    map[string]cell.Reading // formats of numbers and dates, by column
-	// NoNull says that the format has no null, so that NA and the like stand for it in a column that the
-	// condition does not compare with a string.
+	// NoNull says that the file format has no null value. Markers such as NA then count as null, except in columns that
+	// the condition compares with a string.
 	NoNull bool
 }
 
@@ -144,8 +145,8 @@ func (m *Matcher) isMissing(c *table.Column, row int, spelled bool) bool {
 		len(m.missing) > 0 && slices.Contains(m.missing, string(m.cell(c, row)))
 }
 
-// sign compares a cell with a literal. If it cannot, needed says what the cell would have to be. ordered says
-// that it matters which is larger.
+// sign compares a cell with a literal. If they are not comparable, needed describes what the cell should be, for an
+// error message. ordered is false if only equality is tested.
 func (m *Matcher) sign(l *literal, r cell.Reading, c *table.Column, row int, ordered bool) (sign outcomeSet, needed string) {
 	switch {
 	case l.kind == Exact || l.kind == Float:

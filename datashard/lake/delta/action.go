@@ -33,7 +33,7 @@ type fileAction struct {
 	Path             string             `json:"path"`
 	PartitionValues  map[string]*string `json:"partitionValues"`
 	DeletionVector   *deletionVector    `json:"deletionVector"`
-	Stats            string             `json:"stats"` // "" if nobody asks for it
+	Stats            string             `json:"stats"` // cleared unless transactionLog.stats is set
 	Size             int64              `json:"size"`
 	ModificationTime int64              `json:"modificationTime"`
 	DataChange       *bool              `json:"dataChange"`
@@ -72,8 +72,8 @@ type sidecar struct {
 	Path string `json:"path"`
 }
 
-// checkpointColumns are the columns of checkpoints that are read. Those of removed files are of files that
-// are gone already.
+// checkpointColumns are the columns that are read from a checkpoint. Its remove actions are not needed, since they only
+// describe files that are no longer in the table.
 var checkpointColumns = []string{"add.path", "add.partitionValues", "add.deletionVector", "metaData.format.provider", "metaData.schemaString",
 	"metaData.partitionColumns", "metaData.configuration", "protocol.minReaderVersion", "protocol.readerFeatures", "sidecar.path"}
 
@@ -118,7 +118,7 @@ func eachLine(text []byte, name string, do func(*action) error) error {
 	return nil
 }
 
-// eachRecord is eachAction for files of Parquet.
+// eachRecord is like eachAction, for one Parquet file of a checkpoint.
 func (l *transactionLog) eachRecord(ctx context.Context, path string, do func(*action) error) error {
 	file, err := l.folder.Open(ctx, path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -28,7 +28,7 @@ type transactionLog struct {
 	folder      lake.Directory
 	commits     []int64                // the versions with a commit, ascending
 	checkpoints map[int64][]checkpoint // by version
-	stats       bool                   // whether those of files are read
+	stats       bool                   // whether the statistics of data files are read
 }
 
 // checkpoint is the complete state of the table at one version, in one or more files.
@@ -104,7 +104,7 @@ func list(ctx context.Context, folder lake.Directory) (*transactionLog, error) {
 	return l, nil
 }
 
-// number reads digits, of which the expressions have made sure; 0 for none.
+// number parses digits that a regular expression has matched. It returns 0 for an empty string.
 func number(digits string) int64 {
 	n, _ := strconv.ParseInt(digits, 10, 64)
 	return n
@@ -131,8 +131,8 @@ func (l *transactionLog) name(version int64) string {
 
 func commitPath(version int64) string { return fmt.Sprintf("%s/%020d.json", Log, version) }
 
-// base returns the newest version up to a given one from which on the commits can be replayed:
-// that of a checkpoint, or -1 for an empty table. It fails if a commit after it is missing.
+// base returns the version from which commits are replayed to reach the given one: that of the newest checkpoint at or
+// before it, or -1 to start from an empty table. It fails if one of these commits is missing.
 func (l *transactionLog) base(version int64) (int64, error) {
 	base := int64(-1)
 	for checkpointed := range l.checkpoints {

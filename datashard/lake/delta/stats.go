@@ -10,8 +10,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// columnStats returns what the log says of the columns of a file. Rows that were deleted since only make
-// it less exact.
+// columnStats returns the log's statistics of a data file, by column position. They remain valid bounds if rows were
+// deleted later.
 func (a *fileAction) columnStats(columns []lake.Column) map[int]lake.ColumnStats {
 	var stats struct {
 		Rows  int64                      `json:"numRecords"`
@@ -32,15 +32,15 @@ func (a *fileAction) columnStats(columns []lake.Column) map[int]lake.ColumnStats
 	return all
 }
 
-// shortened is how far a time may be from how the log writes it, which is with milliseconds.
+// shortened is the margin added to timestamp bounds, since the log truncates them to milliseconds.
 const shortened = time.Millisecond
 
-// boundOf reads a bound of values. Bounds of floats and decimals are not read: they say nothing of
-// NaN, which is larger than all numbers, and some writers round them.
+// boundOf parses a minimum or maximum from the statistics, and moves a timestamp by margin. Bounds of floats and
+// decimals are ignored: they do not account for NaN, which is greater than all numbers, and some writers round them.
 func boundOf(t lake.Type, written json.RawMessage, margin time.Duration) (c lake.Scalar) {
 	text := string(written)
 	if strings.HasPrefix(text, `"`) {
-		_ = json.Unmarshal(written, &text) // it was whole when the rest was read
+		_ = json.Unmarshal(written, &text) // the enclosing JSON was already validated
 	}
 	ok := false
 	switch t {
@@ -48,7 +48,8 @@ func boundOf(t lake.Type, written json.RawMessage, margin time.Duration) (c lake
 		c, ok = t.Cell(text)
 	case lake.Text:
 		c, ok = t.Cell(text)
-		ok = ok && strings.HasPrefix(string(written), `"`) && !strings.ContainsRune(text, '\uFFFD') // stands for what is no text
+		// U+FFFD replaces invalid UTF-8, so a bound that contains it is unreliable.
+		ok = ok && strings.HasPrefix(string(written), `"`) && !strings.ContainsRune(text, '\uFFFD')
 	case lake.Time, lake.LocalTime:
 		at, err := table.ParseTime(text)
 		c, ok = lake.At(at.Add(margin)), err == nil

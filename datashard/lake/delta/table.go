@@ -12,9 +12,10 @@ import (
 	"parley/internal/rows/table"
 )
 
-// supportedFeatures are the features of tables that readers must know, and that this one does.
+// supportedFeatures are the Delta reader features that this package supports.
 var supportedFeatures = []string{"columnMapping", "deletionVectors", "timestampNtz", "typeWidening", "typeWidening-preview", "v2Checkpoint", "vacuumProtocolCheck",
-	"variantType", "variantType-preview", "variantShredding", "variantShredding-preview"} // columns of variants are those of an unknown type
+	// Tables with the variant type are accepted, but their variant columns cannot be read.
+	"variantType", "variantType-preview", "variantShredding", "variantShredding-preview"}
 
 // check rejects tables that this reader would misread.
 func (p *protocol) check(folder string) error {
@@ -60,7 +61,7 @@ func (s *tableState) table(ctx context.Context, folder lake.Directory, version i
 	}
 	t := &lake.Table{Kind: "Delta", Version: version, Records: records}
 	mode := s.metaData.Configuration["delta.columnMapping.mode"]
-	partitions := map[string]int{} // the columns that files have one value of, by the name in their records
+	partitions := map[string]int{} // the position of each partition column, by its name in the log
 	for i, f := range rows.Fields {
 		c := lake.Column{Name: f.Name, Type: lake.TypeOf(f.Type, types), Names: []string{f.Name}}
 		if mode == "name" || mode == "id" {

@@ -22,8 +22,8 @@ func (f *manifestEntry) columnStats(columns []lake.Column) map[int]lake.ColumnSt
 	return all
 }
 
-// byColumn returns a map of a record, which Avro has as a list of pairs. The number of the field of
-// values is that of the keys and one.
+// byColumn decodes a map field of the entry, which Avro stores as a list of key-value records. key is the field id of
+// the keys, and the values have the next id.
 func (f *manifestEntry) byColumn(field, key int) map[any]any {
 	pairs, _ := f.Record[field].([]any)
 	values := make(map[any]any, len(pairs))
@@ -35,9 +35,9 @@ func (f *manifestEntry) byColumn(field, key int) map[any]any {
 	return values
 }
 
-// boundOf reads a bound of values. The file may be from before the column got its type, so the
-// length of the bound tells what it is. Bounds of floats are not read: they say nothing of NaN,
-// which is larger than all numbers.
+// boundOf decodes a lower or upper bound. The column's type may have been widened since the file was written, so the
+// length of the bound determines its encoding. Bounds of floats are ignored, since they do not account for NaN, which
+// is greater than all numbers.
 func boundOf(t lake.Type, value any) lake.Scalar {
 	written, _ := value.(string)
 	var n int64

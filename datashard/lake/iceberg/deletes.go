@@ -13,10 +13,10 @@ import (
 	"parley/internal/rows/table"
 )
 
-// deleteIndex holds the delete files of a snapshot. Each is read once, under the context of the
-// table, when the first data file needs it; other readers wait for that one.
+// deleteIndex holds the delete files of a snapshot. Each is read once, when a data file first needs it, and concurrent
+// readers wait for that read. It uses the context with which the table was opened.
 type deleteIndex struct {
-	vectors    map[string]*manifestEntry // by the file of data that they are of
+	vectors    map[string]*manifestEntry // deletion vectors, by the path of their data file
 	positional []*positionDeleteFile
 	equality   []*equalityDeleteFile
 	r          *snapshotReader
@@ -63,11 +63,11 @@ func (r *snapshotReader) deletesOf(ctx context.Context) (*deleteIndex, error) {
 	return d, nil
 }
 
-// of returns what finds the deleted rows of a file of data, nil if it has none.
+// of returns a function that loads the deleted rows of a data file, or nil if no delete file applies to it.
 func (d *deleteIndex) of(data *manifestEntry) func(context.Context) (lake.Deletes, error) {
 	vector := d.vectors[data.path]
 	var at []*positionDeleteFile
-	if vector == nil { // else the vector has all that came before it
+	if vector == nil { // a deletion vector replaces all position delete files
 		for _, p := range d.positional {
 			of, _ := p.Record[fileReferenced].(string)
 			if p.sequence >= data.sequence && p.spec == data.spec && p.partition == data.partition && (of == "" || d.r.relative(of) == data.path) {
@@ -205,7 +205,7 @@ func (r *snapshotReader) equal(ctx context.Context, f *manifestEntry) (*lake.Equ
 	return lake.NewEqualityDeletes(file, columns)
 }
 
-// columnOf returns the column with a number, as the newest schema has it that knows it.
+// columnOf returns the column with a field id: from the table's schema, or else from the newest schema that has it.
 func (r *snapshotReader) columnOf(id any, names map[int][]string) (c lake.Column, ok bool) {
 	for _, c := range r.table.Columns {
 		if int64(c.ID) == id {

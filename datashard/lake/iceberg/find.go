@@ -17,7 +17,7 @@ import (
 // metadataDir is the directory of the metadata.
 const metadataDir = "metadata"
 
-// hint is the file in which tables without a catalog say which metadata file counts.
+// hint is the file in which a table without a catalog names its current metadata file.
 const hint = "version-hint.text"
 
 // metadataName matches v3.metadata.json and 00003-UUID.metadata.json, also if they are
@@ -39,7 +39,7 @@ func versionsOf(names []string) metadataVersions {
 	return all
 }
 
-// find reads the metadata file that counts: the one that was asked for, else the one that the hint
+// find reads the table's current metadata file: the one at path if that is given, else the one that the version hint
 // leads to, else the one with the highest number.
 func find(ctx context.Context, folder lake.Directory, path string) (*metadata, []param.Warning, error) {
 	if path != "" {
@@ -72,9 +72,9 @@ func find(ctx context.Context, folder lake.Directory, path string) (*metadata, [
 	return m, warnings, err
 }
 
-// hinted reads the file that the hint names, or the last one of those that follow it. A table
-// without a catalog commits by renaming a file to vN.metadata.json, and writes the hint afterwards,
-// if it can.
+// hinted reads the metadata file that the version hint names, or the last of its consecutive successors. The hint may
+// lag, because a table without a catalog commits by renaming a file to vN.metadata.json, and updates the hint
+// afterwards on a best-effort basis.
 func (v metadataVersions) hinted(ctx context.Context, folder lake.Directory, word string) (*metadata, error) {
 	committed := func(name string) bool { return strings.HasPrefix(name, "v") }
 	for _, n := range slices.Sorted(maps.Keys(v)) {
@@ -109,10 +109,10 @@ func (v metadataVersions) highest(ctx context.Context, folder lake.Directory) (l
 	return last, nil
 }
 
-// others returns the files that may be of another history than m. A table that is dropped and
-// created again leaves its files, and the numbers begin anew. Reading all files would take long. But
-// a history has consecutive numbers, so it ends where the next number has fewer files, unless
-// another one begins just there, which the lowest number shows.
+// others returns the metadata files that may belong to a different table than m. A table that is dropped and created
+// again leaves its files behind, and the numbering restarts. Reading all files would be slow, so only the likely last
+// file of each table is returned: a table's numbers are consecutive, so one ends where the next number has fewer files.
+// The files with the lowest number are returned too, in case a table ends just where another begins.
 func (v metadataVersions) others(m *metadata) (names []string) {
 	own := map[string]bool{path.Base(m.path): true}
 	for _, entry := range m.Earlier {

@@ -66,7 +66,8 @@ func (m *metadata) choose(want lake.VersionSelector) (*snapshot, int, error) {
 		return nil, 0, param.Errorf(param.Invalid, "%s: the Iceberg table has no snapshot %d: the snapshots are %s", m.folder, id, m.list())
 	}
 	s := &m.Snapshots[i]
-	if want.Version == nil && want.AsOf == nil && ref.Type != "tag" || s.SchemaID == nil { // a branch has the columns of now
+	// A branch is read with the table's current schema, and a tag or an older version with that of its snapshot.
+	if want.Version == nil && want.AsOf == nil && ref.Type != "tag" || s.SchemaID == nil {
 		return s, m.SchemaID, nil
 	}
 	return s, *s.SchemaID, nil
@@ -92,8 +93,8 @@ func (m *metadata) list() string {
 	return cmp.Or(lake.Nearest(all), "none")
 }
 
-// relative returns where a file is that the metadata name by its path from when it was written:
-// the table may have been moved since.
+// relative converts an absolute path from the metadata to one relative to the table's directory, so that a table can
+// still be read after it was moved. A path outside the table is returned unchanged.
 func (m *metadata) relative(path string) string {
 	scheme, rest := lake.Scheme(path)
 	from, location := lake.Scheme(m.origin())

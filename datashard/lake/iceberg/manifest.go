@@ -45,8 +45,8 @@ const (
 var wantedFields = []int{manifestPath, manifestSpec, manifestSequence, manifestContent, entryStatus, entryFile, entrySequence,
 	fileContent, filePath, fileFormat, filePartition, fileKey, fileEquality, fileReferenced, fileOffset, fileSize}
 
-// boundFields say what is known of the columns of a file. The last ones are the keys and values of
-// the others.
+// boundFields are the ids of the manifest fields with column statistics. The literal ids are the keys and values of the
+// three maps among them.
 var boundFields = []int{fileRows, fileNulls, fileLeast, fileMost, 121, 122, 126, 127, 129, 130}
 
 // isWanted says which fields of records are read.
@@ -54,7 +54,7 @@ func (r *snapshotReader) isWanted(id int) bool {
 	return id >= firstPartition || slices.Contains(wantedFields, id) || r.bounds && slices.Contains(boundFields, id)
 }
 
-// What a manifest or a file has.
+// The values of the field content, which says what a manifest or a file holds.
 const (
 	dataFile       = 0
 	positionalFile = 1 // deletes by position, or deletion vectors
@@ -68,9 +68,9 @@ const statusDeleted = 2
 type manifestEntry struct {
 	avro.Record
 	path      string // as lake.Directory.Open takes it
-	sequence  int64  // when it came into the table
+	sequence  int64  // the sequence number of the commit that added it
 	spec      int
-	partition string // tells partitions of a spec apart
+	partition string // its partition values, encoded for comparison within a spec
 }
 
 // snapshotReader reads the manifests of a snapshot, and builds the table's list of data files.
@@ -80,7 +80,7 @@ type snapshotReader struct {
 	table   *lake.Table
 	data    []manifestEntry
 	deletes []manifestEntry
-	bounds  bool // what is known of columns is read too
+	bounds  bool // whether column statistics are read too
 }
 
 func (r *snapshotReader) read(ctx context.Context, s *snapshot) error {
@@ -141,7 +141,7 @@ func (r *snapshotReader) addEntry(manifest, entry avro.Record) error {
 	}
 	spec, _ := manifest[manifestSpec].(int64)
 	f := manifestEntry{Record: record, spec: int(spec)}
-	if f.sequence, ok = entry[entrySequence].(int64); !ok { // it has that of the manifest
+	if f.sequence, ok = entry[entrySequence].(int64); !ok { // it is inherited from the manifest
 		f.sequence, _ = manifest[manifestSequence].(int64)
 	}
 	path, _ := record[filePath].(string)
@@ -152,7 +152,8 @@ func (r *snapshotReader) addEntry(manifest, entry avro.Record) error {
 	values, _ := record[filePartition].(avro.Record)
 	for _, by := range r.partitionsOf(f.spec) {
 		value := values[by.ID]
-		if bytes, ok := value.(string); ok && by.decimal { // their number grows when the column is widened
+		// A decimal is compared by value, since it takes more bytes after its column is widened.
+		if bytes, ok := value.(string); ok && by.decimal {
 			value = decimal.Unscaled([]byte(bytes)).String()
 		}
 		f.partition += fmt.Sprintf("%d=%#v;", by.ID, value)
@@ -178,8 +179,8 @@ func (f *manifestEntry) check(folder, want string) error {
 	return nil
 }
 
-// part returns a file of data, with the values of its partition for columns that it lacks, as
-// files have that were taken over from Hive.
+// part returns the lake.DataFile of a manifest entry. Its identity partition values fill in for columns that the file
+// lacks, as files imported from Hive do.
 func (r *snapshotReader) part(f *manifestEntry) (lake.DataFile, error) {
 	p := lake.DataFile{Path: f.path, Fallback: map[int]lake.Scalar{}}
 	if err := f.check(r.metadata.folder, "parquet"); err != nil {
@@ -198,7 +199,7 @@ func (r *snapshotReader) part(f *manifestEntry) (lake.DataFile, error) {
 	return p, nil
 }
 
-// partitionsOf returns what a spec divides files by. Parts of a spec that were dropped are void.
+// partitionsOf returns the fields of a partition spec, without dropped ones, which have the transform void.
 func (m *metadata) partitionsOf(spec int) (all []partitionField) {
 	for _, s := range m.Specs {
 		for _, by := range s.Fields {

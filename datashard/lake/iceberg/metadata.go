@@ -189,8 +189,8 @@ func (f *field) column(names map[int][]string) lake.Column {
 	return c
 }
 
-// names returns what columns are called in files that do not number them, by their numbers. It is
-// nil where the table does not say it.
+// names returns the table's name mapping: for each field id, the column's possible names in files without field ids. It
+// is nil if the table has no mapping.
 func (m *metadata) names() (map[int][]string, error) {
 	text := m.Options["schema.name-mapping.default"]
 	if text == "" {
