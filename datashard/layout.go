@@ -91,9 +91,9 @@ func (s *Schema) matchColumns(layouts []*fileLayout) error {
 	return nil
 }
 
-// mergeColumns makes one table of typed files. A file may lack columns that another has, as parts do
-// that were written before a column was added: it has no values there. But one file must have all
-// columns, so that a renamed column is not taken for two.
+// mergeColumns merges the columns of typed files. A file may lack some, for example if it was written before they were
+// added, and its values there are missing. But one file must have all columns, so that a renamed column is an error
+// instead of two half-empty ones.
 func (s *Schema) mergeColumns(layouts []*fileLayout) error {
 	widest := widestOf(layouts)
 	all := table.NewIndex(widest.Unpacked.Schema)
@@ -134,7 +134,7 @@ func (s *Schema) addNames(names []string) {
 	}
 }
 
-// addKeys makes columns of the partition directories.
+// addKeys appends the partition keys, from key=value directories, to the columns.
 func (s *Schema) addKeys() error {
 	if s.format.sparse {
 		return nil

@@ -19,9 +19,9 @@ import (
 // legacyHash is the data hash of staged data, as release 0.2.0 defined it: SHA-256 over the 128-bit XXH3 hashes of
 // every 1024 rows.
 type legacyHash struct {
-	rows int // in part
+	rows int // the rows hashed into part so far
 	part *xxh3.Hasher
-	sums []byte // of the parts before
+	sums []byte // the hashes of the completed groups of 1024 rows
 }
 
 const hashRows = 1024
@@ -97,8 +97,8 @@ func HashParts(ctx context.Context, paths []string) (string, error) {
 type hashedPart struct {
 	path   string
 	rows   int64
-	shared int64      // the first rows, which are hashed together with the last ones before them
-	hash   legacyHash // of the others
+	shared int64      // how many of its first rows complete the previous file's last group
+	hash   legacyHash // the hash of the remaining rows
 }
 
 func (p *hashedPart) open(do func(*columnar.File) error) error {

@@ -19,8 +19,8 @@ func (l *Listing) likeFields() *jsonFields {
 	return &jsonFields{Names: like.Names[:max(0, len(like.Names)-len(l.keyNames))], Kinds: like.Kinds}
 }
 
-// expectedNames returns the columns that a part of a stream has even if its files lack them: those of the head, and
-// in the head those of data.read.
+// expectedNames returns the columns that a stream's rows must have even if their files lack them. For the head, the
+// first rows of the stream, these are the columns in data.read. For later segments they are the head's columns.
 func (l *Listing) expectedNames() (names []string) {
 	switch s := l.source; {
 	case !s.Spec.Stream:
@@ -32,8 +32,9 @@ func (l *Listing) expectedNames() (names []string) {
 	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(l.keyNames, name) || !l.source.selects(name) })
 }
 
-// unitesColumns reports whether some files of a stream lack columns, which is allowed since producers add and remove
-// them over time. In the head one file must have those of all others, so that a file without a header adds no features.
+// unitesColumns reports whether the files of a stream differ in their columns, so that uniteColumns must merge them.
+// That is allowed, since producers add and remove columns over time. But in the stream's head, one file must have all
+// columns, or else the first row of a file without a header would be taken for new features.
 func (s *Schema) unitesColumns(layouts []*fileLayout) bool {
 	if !s.source.Spec.Stream {
 		return false
@@ -45,7 +46,8 @@ func (s *Schema) unitesColumns(layouts []*fileLayout) bool {
 	return lacksAny(widest, s.listing.expectedNames()) || slices.ContainsFunc(layouts, func(l *fileLayout) bool { return lacksAny(l.Names, widest) })
 }
 
-// uniteColumns makes one table of such files. A file has no values in the columns that it lacks.
+// uniteColumns sets the columns to the union of those of the files. A file's values are missing in the columns that it
+// lacks.
 func (s *Schema) uniteColumns(layouts []*fileLayout) {
 	if s.unpacked.Format == "" {
 		s.separator = cmp.Or(s.listing.stored.comma, layouts[0].Dialect.Comma)

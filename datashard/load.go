@@ -53,7 +53,7 @@ func (l *Loader) load(ctx context.Context, id param.ShardID, spare *batch.RowBuf
 	}
 	s := l.manifest.Shards[id]
 	rows := slice(block, int(s.FirstRow-block.FirstRow), int(s.Rows))
-	if l.bypassCache { // a slice would keep the whole evicted block alive
+	if l.bypassCache { // copy, since a slice would keep the whole block alive after its eviction
 		rows = spare.Copy(rows)
 	}
 	return rows, nil
@@ -172,7 +172,7 @@ func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, f
 	return bad, nil
 }
 
-// appendModelRows appends the model rows of a run to a block. r.bad has those of the run that are bad.
+// appendModelRows parses a run, and appends its feature rows to block. It leaves the run's bad rows in r.bad.
 func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *feature.Fit) error {
 	switch {
 	case r.schema.format.sparse && block.Rows() == 0:

@@ -11,11 +11,12 @@ import (
 	"parley/internal/rows/table"
 )
 
-// errNeedsLoader stands for the errors that a Loader explains.
+// errNeedsLoader says that a MemoryReader cannot use the rows. Reading them with a Loader gives a detailed error.
 var errNeedsLoader = errors.New("the rows are not a single batch of valid rows of the model")
 
-// MemoryReader computes a model's features for a few unlabeled rows in memory. The features are those of a Loader,
-// whose listing and scan would take far longer than such rows. Only one goroutine at a time may use it.
+// MemoryReader computes a model's features for a few unlabeled rows in memory. It gives the same features as a Loader,
+// but skips the listing and the scan, which would dominate the time for so few rows. Only one goroutine at a time may
+// use it.
 type MemoryReader struct {
 	Transform *feature.Transform // nil if rows are used unchanged
 

@@ -14,7 +14,8 @@ import (
 // NumberFormatWarning is the code of the manifest's warning that numbers are not written as in a model's training data.
 const NumberFormatWarning = "number_format"
 
-// detectLocale calls DetectLocale for rows whose notations are still to be inferred. A saved model has them already.
+// detectLocale calls DetectLocale, unless the number formats are already fixed by a saved model or a stream's head, or
+// the job's data rules are too old for it.
 func (s *ScanResult) detectLocale(ctx context.Context) error {
 	source := s.source
 	infers := source.Spec.Rules.Has(compat.SharedNotation)

@@ -6,8 +6,9 @@ import (
 	"parley/datashard/format/csv"
 )
 
-// cutQuoted reads a file sequentially to cut it into chunks of whole rows. With detect it also finds the quoting style;
-// all styles agree up to the first row that distinguishes them. There are no cuts for csv.Plain.
+// cutQuoted reads a csv file with quotes sequentially, and returns offsets that cut it into chunks of whole rows, or
+// none for csv.Plain. If detect is set, it also infers the quoting style, and starts over if a chunk shows that it is
+// not csv.Doubled.
 func (o *openSplit) cutQuoted(ctx context.Context, s sizeLimits, quotes csv.Quotes, detect bool) (csv.Quotes, []int64, error) {
 	if quotes == csv.Plain {
 		return quotes, nil, nil

@@ -18,7 +18,7 @@ import (
 type rowParser struct {
 	schema   *Schema
 	manifest *plan.Manifest
-	names    []string // of the dataset's columns, then of those that a model reads and it lacks
+	names    []string // the dataset's columns, followed by model inputs that it lacks
 	libsvm   libsvm.Parser
 	vw       vw.Parser
 	csv      csv.Parser
@@ -116,7 +116,7 @@ func (r *rowParser) cells(run rowRun, want []int) error {
 	return nil
 }
 
-// columns is cells for csv text and typed rows.
+// columns implements the method cells for csv text and typed rows.
 func (r *rowParser) columns(run rowRun, want []int) error {
 	own, others := r.split(want)
 	r.csv.Want = r.csv.Want[:0]

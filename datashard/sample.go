@@ -53,10 +53,11 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 	return s, nil
 }
 
-// loadSample yields all rows, in the order in which they join a sample of some size. Whole shards suffice for scales, and
-// are cached for training. But quantiles must cover sorted data, which takes Source.ShortRuns.
+// loadSample yields all rows, ordered so that the caller can stop once it has a sample of the given size. By default it
+// yields whole shards, which suffice for feature scales and stay cached for training. With Source.ShortRuns it yields
+// many short runs from all over the data, which quantiles need if the data is sorted.
 func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CSR, error] {
-	const mostRuns, leastSpacing = 4096, 256 // each run takes reading a block
+	const mostRuns, leastSpacing = 4096, 256 // the runs are limited, since each one reads a whole block
 	m := l.manifest
 	width := max(1, m.Nonzeros/max(1, m.Rows))
 	if l.transform != nil {
@@ -69,10 +70,11 @@ func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CS
 	return loadGroups(ctx, spreadRuns(m.Rows, 1+size/min(mostRuns, 1+m.Rows/leastSpacing)), l.LoadRun)
 }
 
-// spreadRuns divides rows into runs of a length, and yields these in groups. Each is the golden ratio of all rows ahead
-// of the last, so that the first ones are evenly spread however many they are, but have no period that data could share.
+// spreadRuns divides the rows into runs of the given length, and yields them in groups. Each run starts about 0.618
+// (the golden ratio) of the dataset after the previous one, wrapping around. So any prefix of the runs is spread
+// evenly, without a fixed stride that periodic data could match.
 func spreadRuns(rows, length int64) iter.Seq[[]plan.Shard] {
-	step, end := length, length // become multiples by consecutive Fibonacci numbers
+	step, end := length, length // these become length times two consecutive Fibonacci numbers
 	for end < rows {
 		step, end = end, step+end
 	}
@@ -136,7 +138,8 @@ func (l *Loader) loadOnce(ctx context.Context, s plan.Shard, spare *batch.RowBuf
 	return l.withFolds(ctx, s.ID, withoutOutliers(rows, l.manifest))
 }
 
-// sampleRow appends row i, without its values if its weight is 0. It returns 1 if it has a weight.
+// sampleRow appends row i of rows to to, without its values if its weight is 0. It returns 1 if the weight is positive,
+// and otherwise 0.
 func sampleRow(to, rows *batch.CSR, i int) (weighs int) {
 	if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; batch.Weight(rows.Weights, i) > 0 {
 		to.AddRow(rows, i, rows.Columns[lo:hi], rows.Values[lo:hi])

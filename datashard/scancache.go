@@ -34,7 +34,8 @@ func (sc *Scanner) scanOnce(ctx context.Context, id plan.SplitID) (*unitScan, er
 	return u, nil
 }
 
-// Many tiny files are scanned faster than their results are cached.
+// Files below tinyBytes are not cached if there are more than fewFiles: scanning them is faster than caching the
+// results.
 const fewFiles, tinyBytes = 16, 256 << 10
 
 // isCacheable reports whether what is made of a file may be cached under its stamp.

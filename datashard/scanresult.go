@@ -79,8 +79,8 @@ func (s *ScanResult) NeedsFit() bool {
 	return spec.Label == nil || spec.Label.Above == nil && spec.Label.Map == nil // to find the classes
 }
 
-// plainLabels reports whether the scan has seen all labels of rows that are used as they are, and
-// they are small and far enough apart for float32.
+// plainLabels reports whether the scan shows that the labels of sparse rows need no recoding: they are unscaled, lie
+// within ±1024, and span at least 1, so that float32 represents them well.
 func (s *ScanResult) plainLabels() bool {
 	m := s.Manifest
 	const largest = 1 << 10

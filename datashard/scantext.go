@@ -12,8 +12,8 @@ import (
 	"parley/internal/plan"
 )
 
-// markBytes is the distance of the marks in text. A shard's text is read from the mark before it to the
-// mark after it.
+// markBytes is the spacing of the rowMarks that index a split's text. A shard is read from the last mark before it to
+// the first mark after it.
 const markBytes = 16 << 10
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -52,8 +52,8 @@ func (st *SplitStore) scanText(ctx context.Context, id plan.SplitID, opened *ope
 	return st.scanTextAs(ctx, id, opened, quotes, cuts)
 }
 
-// scanTextAs scans with one meaning of quotes. cuts are the boundaries of the chunks of a file with
-// quotes, nil where any newline ends a row.
+// scanTextAs scans a split under one quoting style. cuts are the chunk boundaries of a file with quotes, or nil if
+// every newline ends a row.
 func (st *SplitStore) scanTextAs(ctx context.Context, id plan.SplitID, opened *openSplit, quotes csv.Quotes, cuts []int64) (*decodedSplit, error) {
 	f := opened.data
 	s := &decodedSplit{openSplit: opened, scan: splitScan{header: opened.header, Quotes: quotes}}
@@ -105,8 +105,8 @@ func (t *textScan) add(quoted bool) error {
 	return nil
 }
 
-// advance brings the CRC of the last mark to a position in the chunk's text. A newline that the file
-// lacks is not part of it.
+// advance extends the CRC of the last mark's segment up to a position in the chunk's text. It excludes a final newline
+// that was added because the file lacks one.
 func (t *textScan) advance(to int) {
 	lines, marks := &t.chunk.lines, t.split.marks
 	offset := min(lines.offset+int64(to), t.split.data.size)

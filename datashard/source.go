@@ -36,14 +36,16 @@ type Source struct {
 	Classes string
 	// Spec defines the features and the label.
 	Spec feature.Spec
-	// ReadOnce says that training reads each row only once. ShortRuns asks for samples of many short runs of rows.
+	// ReadOnce says that training reads each row only once, so that caching may not pay. ShortRuns makes samples
+	// consist of many short runs of rows instead of whole shards, which represents sorted data better.
 	ReadOnce, ShortRuns bool
 	// Fitted, if not nil, has a trained model's preprocessing, which is applied instead of fitting Spec.
 	Fitted *FittedInput
-	// Like, if not nil, is the manifest of the head of a stream that these rows belong to. Spec is that of its job. Scan
-	// then returns a final manifest with the features of the head, and nothing is fitted.
+	// Like is set for a segment of a stream: it is the manifest of the stream's head, the first rows, to which the
+	// features were fitted. Spec must be that of the stream's job. Scan then returns a final manifest with the head's
+	// features, and nothing is fitted.
 	Like *plan.Manifest `json:"-"`
-	// Keep are columns whose raw values a BatchReader returns beside the rows of the model Fitted.
+	// Keep names the columns whose raw values a BatchReader returns in Batch.Cells, next to the features for Fitted.
 	Keep []string
 	// Evaluation says that the rows evaluate the model Fitted: see feature.Applier.ForEvaluation and Batch.Inputs.
 	Evaluation bool `json:",omitempty"`
@@ -61,7 +63,8 @@ type FittedInput struct {
 	Transform json.RawMessage // as in plan.Manifest
 	ZeroBased bool
 	Columns   int64
-	// Bags says that it was a bag of words, with one column per word id. Words is its vocabulary, or nil.
+	// Bags says that the training data was a bag of words, with one column per word id. Words is its vocabulary, or
+	// nil.
 	Bags  bool
 	Words []string
 	// Classes are the names in the training data's file of labels, in place of Source.Classes.

@@ -18,11 +18,12 @@ type fileCache interface {
 }
 
 const (
-	// maxCachedSplits bounds the file descriptors of a dataset.
+	// maxCachedSplits bounds the splits of a dataset that are read from the cache, since each keeps a file open.
 	maxCachedSplits = 512
 	// cachedPerStored is about how many bytes of decoded and parsed rows a byte of Parquet gives.
 	cachedPerStored = 8
-	// indexSizeBytes end a cached split, and hold the size of the index before them.
+	// indexSizeBytes is the length of the field at the end of a cached split, which holds the size of the index before
+	// it.
 	indexSizeBytes = 4
 )
 
@@ -34,7 +35,7 @@ type conversion struct {
 	id       plan.SplitID
 	size     int64 // of the file
 	settings any   // what the result depends on, besides the split and the row filter
-	index    any   // points to what write finds besides the data
+	index    any   // points to the metadata that write produces besides the data
 	write    func(*bufio.Writer) error
 }
 
@@ -52,7 +53,7 @@ func (d *decoder) convertOnce(c conversion) (*textFile, error) {
 		need /= int64(max(1, l.options.Trainers()))
 	}
 	f, size, err := cache.File(key, time.Unix(0, p.stamp.Changed), need, func(w io.Writer) error { return d.writeCached(w, c) })
-	if err != nil { // a fault of the data shows again
+	if err != nil { // if the data is at fault, the retry without the cache reports it
 		return nil, errNotCached
 	}
 	if f == nil {

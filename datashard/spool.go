@@ -19,7 +19,8 @@ type spooler struct {
 	bomb     int64        // as in sizeLimits
 	left     atomic.Int64 // bytes of the budget
 	spill    spillFile
-	// exceeded is set by the first spill. Later spools would fill what is left only to spill it too.
+	// exceeded is set by the first spill to disk. Later spools then skip memory, since they would probably fill the
+	// rest of the budget and spill too.
 	exceeded atomic.Bool
 }
 

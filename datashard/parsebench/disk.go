@@ -17,14 +17,14 @@ import (
 	"parley/internal/rows/table"
 )
 
-// blocks of a cache that is written and read: of some hundred KB each, as
-// datashard makes them.
+// The cache benchmark writes and reads this many blocks of blockRows rows. A block has a few hundred KB, as in
+// datashard.
 const (
 	blockRows = 2048
 	blocks    = 16
 )
 
-// key is a name that a dataset could have.
+// key returns a valid cache key for dataset n.
 func key(n int) string { return fmt.Sprintf("%064x", n) }
 
 // cacheSpeed measures reading, and what writing adds to parsing.

@@ -21,7 +21,7 @@ import (
 	"parley/internal/text"
 )
 
-// parser returns what parses libsvm text again and again.
+// parser returns a function that parses the given libsvm text each time it is called.
 func parser(of []byte) func() {
 	p, rows := libsvm.Parser{Base: libsvm.OneBased}, &batch.CSR{}
 	var bad table.BadRows
@@ -36,7 +36,8 @@ func libsvmSpeed() Speed {
 	return speed(len(t), parser(t), func() { naiveLibsvm(t) })
 }
 
-// naiveLibsvm is Scanner, Fields, Cut and ParseFloat.
+// naiveLibsvm is the baseline parser of libsvm text, built from the standard library's Scanner, Fields, Cut and
+// ParseFloat.
 func naiveLibsvm(t []byte) (rows batch.CSR) {
 	lines := bufio.NewScanner(bytes.NewReader(t))
 	for lines.Scan() {
@@ -63,7 +64,7 @@ func vwSpeed() Speed {
 	}, func() { naiveVW(t) })
 }
 
-// naiveVW is Scanner, Split, Fields, Cut and a hash of the standard library.
+// naiveVW is the baseline parser of vw text, built from the standard library's Scanner, Split, Fields, Cut and a hash.
 func naiveVW(t []byte) (rows batch.CSR) {
 	lines := bufio.NewScanner(bytes.NewReader(t))
 	for lines.Scan() {
@@ -103,7 +104,7 @@ func csvSpeed() Speed {
 	}, func() { naiveCSV(t, numbers) })
 }
 
-// naiveCSV is encoding/csv and ParseFloat.
+// naiveCSV is the baseline parser of csv text, built from encoding/csv and strconv.ParseFloat.
 func naiveCSV(t []byte, numbers []float64) {
 	r := stdcsv.NewReader(bytes.NewReader(t))
 	r.ReuseRecord = true
@@ -148,7 +149,7 @@ func textSpeed() Speed {
 	})
 }
 
-// scaling parses a text a core.
+// scaling measures the speed-up from parsing one libsvm text per core in parallel, rather than one after another.
 func scaling() Scaling {
 	cores, t := runtime.NumCPU(), libsvmText(2000)
 	each := make([]func(), cores)

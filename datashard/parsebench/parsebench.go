@@ -27,14 +27,13 @@ type Bandwidth struct {
 type Results struct {
 	Libsvm Speed `json:"libsvm"`
 	VW     Speed `json:"vw"`
-	CSV    Speed `json:"csv"`  // to numbers
+	CSV    Speed `json:"csv"`  // including the conversion of cells to numbers
 	Text   Speed `json:"text"` // words counted into a vocabulary
-	// Cache reads blocks of parsed rows from disk, by the bytes of the rows.
+	// Cache is the rate at which parsed rows are read from the disk cache, in bytes of parsed rows.
 	Cache Bandwidth `json:"cache"`
 	// Scan finds the rows of libsvm text in a file and hashes them, on all cores.
 	Scan Bandwidth `json:"scan"`
-	// Build parses libsvm text and writes the cache, as the time that parsing alone
-	// takes.
+	// Build is the time to parse libsvm text and write it to the cache, divided by the time to parse it.
 	Build float64 `json:"cache_build_ratio"`
 	// Cores is how much faster all cores parse libsvm text than one.
 	Cores Scaling `json:"cores"`
@@ -46,8 +45,8 @@ type Scaling struct {
 	Ratio float64 `json:"ratio"`
 }
 
-// sample is the time that is measured at a time; the best of rounds counts, as
-// whatever disturbs makes it slower.
+// Each benchmark runs for the time sample, in several rounds. The best round counts, since interference can only slow
+// one down.
 const (
 	sample = 300 * time.Millisecond
 	rounds = 3
@@ -70,8 +69,8 @@ func Run(ctx context.Context, dir string) (Results, error) {
 	return r, err
 }
 
-// alternate measures ways to do the same with so many bytes, in turn, and returns
-// the best rate of each in bytes a second of the clock that is given.
+// alternate benchmarks several implementations of a task that processes the given number of bytes, taking turns between
+// them. It returns the best throughput of each, in bytes per second of clock.
 func alternate(clock func() time.Duration, bytes int, ways ...func()) []float64 {
 	best := make([]float64, len(ways))
 	for range rounds {
@@ -87,9 +86,8 @@ func alternate(clock func() time.Duration, bytes int, ways ...func()) []float64 
 	return best
 }
 
-// cpuTime is the time that this process has had on all cores, the garbage
-// collector's too. What runs on one core is measured by it: other programs then
-// count for little.
+// cpuTime returns the CPU time of this process, including garbage collection. Single-core benchmarks use it, so that
+// other programs on the machine affect them little.
 func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

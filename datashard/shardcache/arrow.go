@@ -13,15 +13,14 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// featureType is that of a row's nonzeros. A list of structs has one array of
-// offsets and an array for each field of the struct, as a CSR has.
+// featureType is the Arrow type of one nonzero. A row is a list of these, which Arrow stores like a CSR matrix: as one
+// array of offsets, one of columns and one of values.
 var featureType = arrow.StructOf(
 	arrow.Field{Name: "column", Type: arrow.PrimitiveTypes.Uint32},
 	arrow.Field{Name: "value", Type: arrow.PrimitiveTypes.Float32})
 
-// arrowFile returns rows as an Arrow IPC file of one record batch. It panics when
-// arrow-go fails, which it has no reason to: it writes to memory. It is called
-// once a layout; the files of the cache are made of what it returned.
+// arrowFile encodes rows as an Arrow IPC file with one record batch. It is only used to build the template of a
+// fileLayout. It panics on errors, which cannot occur when writing to memory.
 func arrowFile(c *batch.CSR, values [len(marks)]string) []byte {
 	meta := arrow.MetadataFrom(map[string]string{"parley.layout": Version})
 	record := recordOf(c, &meta, arrow.NewMetadata(metadataKeys[:], values[:]))

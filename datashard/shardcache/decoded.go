@@ -38,7 +38,8 @@ func (c *Cache) File(key string, changed time.Time, need int64, write func(io.Wr
 	return c.create(key, path, write)
 }
 
-// create writes a file that ends with the checksum of its content. It gets its name only if there is room for it.
+// create writes a temporary file that ends with the checksum of its content, and returns it open. If the cache has
+// room, the file is renamed to path. Otherwise it is unlinked, and lasts until it is closed.
 func (c *Cache) create(key, path string, write func(io.Writer) error) (*os.File, int64, error) {
 	f, err := createTemp(path)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // too, so each scan corrects it.
 type diskUsage struct {
 	datasets map[string]*datasetUsage // by key
-	scanned  bool                     // at all
+	scanned  bool                     // the directory has been scanned at least once
 	puts     int64                    // since the last scan
 	stuck    bool                     // the last trim could not remove a dataset
 }
@@ -52,13 +52,13 @@ func (u *diskUsage) shards() (sum int64) {
 	return sum
 }
 
-// scanDue reports whether nothing is known yet, or so many shards were put that others may have
-// changed much: the more files there are to look at, the more rarely, so that a Put
-// costs a look at eight files on average.
+// scanDue reports whether the directory should be scanned: if it never was, or after so many Puts that other processes
+// may have changed it. The interval grows with the number of shards, so that scanning costs at most eight files per Put
+// on average.
 func (u *diskUsage) scanDue() bool { return !u.scanned || u.puts >= 1024+u.shards()/8 }
 
-// reserve takes room for a file of a dataset, and makes it if there is none. It
-// reports whether there is room. The caller must settle what was reserved.
+// reserve reserves space for a file of a dataset, evicting other files if necessary, and reports whether it succeeded.
+// If so, the caller must call commitReserved.
 func (c *Cache) reserve(key string, size int64) (bool, error) {
 	c.mu.Lock()
 	c.mu.puts++
@@ -80,8 +80,8 @@ func (c *Cache) reserve(key string, size int64) (bool, error) {
 	return true, nil
 }
 
-// fitsLocked reports whether there is room for a file of a dataset, and whether a
-// trim is due to be sure of that.
+// fitsLocked reports whether a file of a dataset fits into the cache, and whether the caller should first scan and trim
+// the directory, and use the result of that.
 func (c *Cache) fitsLocked(key string, size int64) (ok, trim bool) {
 	d := c.mu.dataset(key)
 	if c.mu.scanDue() {
@@ -94,7 +94,7 @@ func (c *Cache) fitsLocked(key string, size int64) (ok, trim bool) {
 	return ok, !ok && !c.mu.stuck
 }
 
-// commitReserved turns what was reserved into what is there.
+// commitReserved ends a reservation, and counts its bytes as used if the file was written.
 func (c *Cache) commitReserved(key string, size int64, written bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -127,13 +127,12 @@ func (c *Cache) trim(key string, size int64) (bool, error) {
 	return ok, nil
 }
 
-// makeRoom removes, until there is room for a file of a dataset, other datasets,
-// beginning with the one that was not used for longest; and then the dataset's
-// oldest shards, as far as they alone exceed the limit. A file that would make the
-// dataset too large gets no room.
+// makeRoom evicts other datasets, least recently used first, until a file of the given size fits. It then removes the
+// dataset's own oldest shards if they alone exceed the limit. No room is made for a file that would take its dataset
+// over the limit.
 //
-// When it removes a dataset it goes on until a sixteenth of the limit is free:
-// else a full directory of many small ones would be scanned at each Put.
+// Once it evicts, it continues until a sixteenth of the limit is free. Otherwise a full cache of many small datasets
+// would be scanned on every Put.
 func (c *Cache) makeRoom(key string, size int64) {
 	c.mu.Lock()
 	c.mu.stuck = false
@@ -199,7 +198,7 @@ func (c *Cache) shorten(key string) {
 	}
 	files, err := c.files(key)
 	if err != nil {
-		return // the shards are counted, so nothing is added to them
+		return // the dataset stays over the limit, so Put adds nothing to it
 	}
 	slices.SortFunc(files, func(a, b shardFile) int { return cmp.Or(a.time.Compare(b.time), cmp.Compare(a.path, b.path)) })
 	for _, f := range files {

@@ -53,8 +53,8 @@ func createTemp(path string) (temp *os.File, err error) {
 	return temp, err
 }
 
-// retry makes the directory that a file is created in, when it is needed. It gives
-// up when others have removed it three times in a row.
+// retry calls create, and if dir does not exist, creates it and tries again. Other processes may evict the directory at
+// any time, so it does this up to three times.
 func retry(dir string, create func() error) error {
 	for range 3 {
 		if err := create(); !errors.Is(err, fs.ErrNotExist) {
@@ -67,8 +67,8 @@ func retry(dir string, create func() error) error {
 	return create()
 }
 
-// write writes the bytes of a file. The columns go out of the rows' own memory;
-// the buffer is for what is small.
+// write writes the cache file of a shard. Large columns are written straight from the rows' memory; the buffer only
+// combines the small pieces.
 func write(f io.Writer, id shardIdentity, rows *batch.CSR) error {
 	body := pieces(rows)
 	crc := uint32(0)

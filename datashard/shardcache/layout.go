@@ -16,23 +16,24 @@ type shardIdentity struct {
 	firstRow int64
 }
 
-// fileLayout frames the files of shards that have the same optional columns. A file
-// is head, body, tail. In files of one layout, head and tail are the same but for
-// some numbers, which stand in the same places.
+// fileLayout is a template for the cache files of all shards that have the same optional columns. A file consists of a
+// head and a tail of Arrow metadata around a body of column data. Heads and tails differ between files only in some
+// fixed-size values at fixed offsets.
 type fileLayout struct {
 	weights, exposure bool
-	schema            int // bytes of the head that are the same in all files
+	schema            int // the length of the head's prefix that is the same in all files
 	head, tail        []byte
 	inHead, inTail    []numberSlot
-	marks             [len(marks)]int // where in the head the marks stood
-	nonzeros          int             // where in the head their number stands
+	marks             [len(marks)]int // the offset in the head of each metadata value
+	nonzeros          int             // the offset in the head of the number of nonzeros
 }
 
-// numberSlot is the position of a number in the head or tail: 8 bytes, little-endian.
+// numberSlot locates an 8-byte little-endian number in the head or tail. at is its offset, and number its index in
+// frameNumbers.
 type numberSlot struct{ at, number int }
 
-// The metadata of a file, in order; a mark stands for a value when arrow-go
-// frames a file, and is found by it afterwards. Values have fixed lengths.
+// The metadata keys of a cache file, and a placeholder for the value of each. The template is written with the
+// placeholders, which are then searched for to find the offsets of the values. All values have fixed lengths.
 var (
 	metadataKeys = [...]string{"parley.dataset", "parley.shard", "parley.first_row", "parley.crc32c"}
 	marks        = [...]string{mark('d', keyLength), mark('s', 20), mark('f', 20), mark('c', 8)}
@@ -40,8 +41,8 @@ var (
 
 func mark(c byte, length int) string { return string(bytes.Repeat([]byte{c}, length)) }
 
-// layouts has those without optional columns, with weights, with exposure, and with both. Each is
-// learned when it is first needed, which takes milliseconds.
+// layouts has the four layouts: without optional columns, with weights, with exposure, and with both. Each is built on
+// first use, which takes milliseconds.
 var layouts = func() (all [4]func() *fileLayout) {
 	for i := range all {
 		all[i] = sync.OnceValue(func() *fileLayout { return newLayout(i&1 != 0, i&2 != 0) })
@@ -60,9 +61,9 @@ func layoutOf(c *batch.CSR) *fileLayout {
 	return layouts[i]()
 }
 
-// newLayout learns a layout from two files of arrow-go's. In one alone, several
-// numbers are equal, as the bytes of a column are where the next one begins if
-// they need no padding; no two are equal in both.
+// newLayout derives a layout by comparing two example files that arrow-go writes. One would not suffice, because
+// different numbers can coincide in it, such as the size of an unpadded column and the offset of the next. The sizes of
+// the examples are chosen so that no two numbers coincide in both.
 func newLayout(weights, exposure bool) *fileLayout {
 	l := &fileLayout{weights: weights, exposure: exposure}
 	even, odd := l.learn(1010, 30002), l.learn(2021, 70005)
@@ -80,7 +81,7 @@ func newLayout(weights, exposure bool) *fileLayout {
 	return l
 }
 
-// exampleFile is a file of a layout that arrow-go framed.
+// exampleFile is the head and tail of a file that arrow-go has written, with the numbers that they contain.
 type exampleFile struct {
 	schema     int
 	head, tail []byte
@@ -98,21 +99,21 @@ func (l *fileLayout) learn(rows, nonzeros int64) exampleFile {
 	return e
 }
 
-// messageEnd returns where the metadata of a message ends that begins at a place
-// of a file: with four bytes 0xff and its length.
+// messageEnd returns the offset at which the metadata of the Arrow message at begin ends. A message starts with four
+// 0xff bytes and the length of its metadata.
 func messageEnd(file []byte, begin int) int {
 	return begin + 8 + int(binary.LittleEndian.Uint32(file[begin+4:]))
 }
 
-// patches finds the numbers of two files in the same part of both. They are
-// aligned.
+// patches finds the offsets at which the numbers ofA occur in a, and the corresponding numbers ofB in b. a and b are
+// the heads or the tails of two example files. The numbers are aligned to 8 bytes.
 func patches(a, b []byte, ofA, ofB frameNumbers) (found []numberSlot) {
 	for at := 0; at+8 <= len(a); at += 8 {
 		x, y := int64(binary.LittleEndian.Uint64(a[at:])), int64(binary.LittleEndian.Uint64(b[at:]))
 		for i := range ofA {
 			if x == ofA[i] && y == ofB[i] && x != 0 {
 				found = append(found, numberSlot{at, i})
-				break // a column that is absent begins where the next one does
+				break // an absent column has the same offset as the next one, so either will do
 			}
 		}
 	}
@@ -136,10 +137,10 @@ type frameNumbers [beginNumber + columnCount + 1]int64
 const (
 	rowsNumber     = iota
 	nonzerosNumber // also the elements of columns and values
-	rowBytes       // of a column with an element a row
+	rowBytes       // the size of a column with one element per row
 	offsetBytes
 	nonzeroBytes
-	beginNumber // of the columns in the body, one each
+	beginNumber // the first of columnCount numbers: the offset of each column in the body
 
 	bodyBytes = beginNumber + columnCount
 )
@@ -168,7 +169,7 @@ func (l *fileLayout) lengths(rows, nonzeros int64) [columnCount]int64 {
 	return lengths
 }
 
-// Columns begin at multiples of so many bytes of the body.
+// alignment is the multiple of bytes at which each column begins in the body.
 const alignment = 8
 
 func padded(n int64) int64 { return (n + alignment - 1) &^ (alignment - 1) }
@@ -182,7 +183,7 @@ func fileSize(c *batch.CSR) int64 {
 	return layoutOf(c).size(int64(len(c.Labels)), int64(len(c.Columns)))
 }
 
-// frame returns head and tail of a file whose body has a CRC32C.
+// frame returns the head and the tail of a shard's file. crc is the CRC32C of its body.
 func (l *fileLayout) frame(id shardIdentity, rows, nonzeros int64, crc uint32) (head, tail []byte) {
 	head, tail = bytes.Clone(l.head), bytes.Clone(l.tail)
 	numbers := l.numbers(rows, nonzeros)

@@ -10,13 +10,13 @@ import (
 	"parley/internal/storage/checksum"
 )
 
-// minFileAge is how long files must have been left alone for a text about them to be kept:
-// what changes twice within a tick of the file system's clock shows one change.
+// minFileAge is how long a source file must have been unchanged before results derived from it are cached. A second
+// change within one tick of the file system's clock would leave its timestamp the same, and so go unnoticed.
 const minFileAge = 2 * time.Second
 
-// Recall returns the text that is kept under a key, or nil and what keeps one; both are nil
-// where none may be kept yet. The text is made of files, whose times of change are in the
-// key; changed is the latest of them. Texts are trimmed with the data shards.
+// Recall returns the text that is cached under a key. On a miss it returns a function that stores one. The text is
+// derived from source files, whose change times must be part of the key; changed is the latest of them. If that is too
+// recent to be trusted, keep is nil too. Texts are evicted like shards.
 func (c *Cache) Recall(key string, changed time.Time) (text []byte, keep func(text []byte)) {
 	text = c.Load(key, "text", nil)
 	if text != nil || !isKey(key) || !c.Trusts(changed) {
@@ -25,7 +25,8 @@ func (c *Cache) Recall(key string, changed time.Time) (text []byte, keep func(te
 	return nil, func(text []byte) { c.Store(key, "text", text) }
 }
 
-// Trusts reports whether a file that changed at a time will show its next change. It is false if c is nil.
+// Trusts reports whether a file's change time is old enough that any further change will give it a new one. It is false
+// if c is nil.
 func (c *Cache) Trusts(changed time.Time) bool { return c != nil && c.now().Sub(changed) >= minFileAge }
 
 // Load returns an entry of a key, in the memory of buffer if it fits. It returns nil for an entry that is missing or

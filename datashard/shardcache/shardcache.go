@@ -38,8 +38,8 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// Version is that of the files' layout. It belongs into what a key is the hash
-// of: rows that were kept in another layout are then rows of another key.
+// Version is the version of the cache's file format. It must be hashed into every key, so that files of another version
+// are never looked up.
 const Version = "1"
 
 // Cache is a directory of parsed data shards; any number of datasets, jobs and
@@ -153,14 +153,12 @@ func (c *Cache) Get(key string, shard uint64, firstRow, rows int64, dst *batch.R
 	return nil, err
 }
 
-// Put keeps a data shard of the dataset named by key, in place of datasets that
-// have not been used for longest. It does nothing when the shard is there
-// already, or when the dataset's shards alone would exceed the limit: those that
-// came first stay. Rows are only read.
+// Put stores a shard of the dataset named by key, evicting the least recently used datasets if necessary. It does
+// nothing if the shard is already cached, or if the dataset's shards alone would exceed the limit: its earlier shards
+// then stay. Put does not modify rows.
 //
-// The error is Invalid for rows that are not a CSR, and otherwise the file
-// system's, as of a full disk. Nothing is left behind, and the caller loses no
-// more than the time that the next parse takes.
+// The error is Invalid if rows is not a valid CSR, and otherwise comes from the file system, such as a full disk. A
+// failed Put leaves no file behind, and only means that the shard has to be parsed again.
 func (c *Cache) Put(key string, shard uint64, rows *batch.CSR) error {
 	if err := checkKey(key); err != nil {
 		return err
@@ -206,8 +204,8 @@ func (c *Cache) count(n *int64) {
 // touchEvery is how often the directory of a dataset in use is marked as used.
 const touchEvery = time.Minute
 
-// touch marks a dataset as used, for all processes: the directory's time says so. A
-// directory that cannot be marked is not worth an error: it goes too early.
+// touch marks a dataset as recently used for all processes, by setting the modification time of its directory. Errors
+// are ignored: at worst the dataset is evicted too early.
 func (c *Cache) touch(key string) {
 	now := c.now()
 	c.mu.Lock()
@@ -238,7 +236,7 @@ func isKey(name string) bool {
 	return len(name) == keyLength && strings.Trim(name, "0123456789abcdef") == ""
 }
 
-// checkKey keeps what is not a key from becoming a path.
+// checkKey rejects a malformed key, since keys are used as directory names.
 func checkKey(key string) error {
 	if !isKey(key) {
 		return param.Errorf(param.Invalid, "cache key %.80q is not a SHA-256: expected 64 lowercase hexadecimal digits", key)

@@ -95,11 +95,11 @@ func (p Area) evict(usage map[string]usageRecord, keep string, remove func(folde
 	}
 }
 
-// staged are the ends of the paths that Ensure and Run return.
+// staged matches the paths that Ensure and Run return, relative to the area's directory.
 var staged = regexp.MustCompile(`^([0-9a-f]{12}-[A-Z2-7]{8}/?|exec-[0-9]+(-[A-Z2-7]{8})?/rows)$`)
 
-// Wrote reports whether a path in dir is one that Ensure or Run has returned, maybe on another node. It
-// has a part that nobody can guess.
+// Wrote reports whether a path below dir has the form of those that Ensure and Run return, on any node. Such a path has
+// a random component, so it cannot be guessed.
 func Wrote(dir, path string) bool {
 	if !strings.Contains(dir, "://") {
 		dir = filepath.Clean(dir)
@@ -108,7 +108,7 @@ func Wrote(dir, path string) bool {
 	return in && staged.MatchString(rest)
 }
 
-// isStaged reports whether a directory was made here, and no other.
+// isStaged reports whether a directory was created by Ensure or Run, and may therefore be evicted.
 func isStaged(folder string) bool {
 	if strings.HasPrefix(filepath.Base(folder), "exec-") {
 		return true

@@ -42,8 +42,8 @@ func Open(ctx context.Context, r store.Request) (store.Table, error) {
 	return open(ctx, r)
 }
 
-// versionedTable is a Table that can tell whether its rows have changed since another time: they have
-// not if Version is the same, and not "".
+// versionedTable is a store.Table that can tell whether its rows have changed: equal non-empty versions mean equal
+// rows.
 type versionedTable interface{ Version() string }
 
 // Write reads a table of a store in parts, and writes them to a directory, which appears when it is
@@ -98,16 +98,16 @@ func SourceOf(r *store.Request) Source {
 // databases.
 type Area struct {
 	Dir string // or the s3:// URL of a directory
-	// Limit bounds all that is in the directory, in bytes. What was not used for longest goes first.
+	// Limit bounds the size of the directory in bytes. The least recently used data is evicted first.
 	Limit int64
-	// Open returns what lies below a URL. Only a Dir that is a URL needs it.
+	// Open returns the object store at a URL. It is only needed if Dir is a URL.
 	Open func(url string) (checkpoint.Store, error)
-	// Temp is where files for a URL are written before they are sent; empty: the system's directory.
+	// Temp is the local directory for files that are to be uploaded to Dir. Empty means os.TempDir().
 	Temp string
 }
 
-// Ensure returns a directory that has the rows of a store as they are now. It is one of before if
-// the store says that they have not changed since.
+// Ensure returns a directory with the current rows of a store. It reuses an earlier directory if the store reports that
+// the rows have not changed since.
 func (p Area) Ensure(ctx context.Context, r store.Request) (folder string, m *Manifest, err error) {
 	t, err := Open(ctx, r)
 	if err != nil {

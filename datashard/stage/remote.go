@@ -18,9 +18,9 @@ import (
 	"parley/internal/storage/datafile"
 )
 
-// NewRemoteOutputDir begins a directory in an object store, which holds what lies below its URL. The
-// parts are written to a directory in temp, and sent at the end. An object marks the directory as
-// unfinished until the last one of them is there.
+// NewRemoteOutputDir is NewOutputDir for a URL. store must be the object store at that URL. The parts are written to a
+// local directory in temp, and uploaded by End. A marker object flags the directory as unfinished until the upload is
+// complete.
 func NewRemoteOutputDir(ctx context.Context, store checkpoint.Store, url, temp string, force bool) (*OutputDir, error) {
 	url = strings.TrimRight(url, "/") + "/"
 	names, err := store.List(ctx, "")
@@ -104,7 +104,8 @@ func (f *OutputDir) send(ctx context.Context) (err error) {
 // clearWithin bounds the time that is spent on removing what nobody needs.
 const clearWithin = 30 * time.Second
 
-// clear removes all of the directory, also when ctx has ended. What is left stays marked.
+// clear removes the remote directory's objects, even if ctx has ended. If it fails, the directory stays marked as
+// unfinished.
 func (f *OutputDir) clear(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), clearWithin)
 	defer cancel()

@@ -17,8 +17,8 @@ import (
 	"parley/internal/storage/datafile"
 )
 
-// usedFile is beside the rows of a directory in a remote Area, and tells its usage: an object store
-// does not know when a directory was used.
+// usedFile holds the usageRecord of a directory in a remote Area, since an object store does not record when a
+// directory was last used.
 const usedFile = "_used.json"
 
 // usageRecord holds the size of a staged directory, and when it was last used.
@@ -27,13 +27,12 @@ type usageRecord struct {
 	Used  time.Time `json:"used"`
 }
 
-// abandonedAfter is when a directory that nobody has finished is taken to be left by a process that
-// died.
+// abandonedAfter is the age at which an unfinished directory is assumed to belong to a process that has died.
 const abandonedAfter = 24 * time.Hour
 
 func (p Area) isRemote() bool { return strings.Contains(p.Dir, "://") }
 
-// url is that of a name in the place.
+// url returns the URL of a name within the area.
 func (p Area) url(name string) string { return strings.TrimRight(p.Dir, "/") + "/" + name }
 
 // ensureRemote is Ensure in an object store.

@@ -30,9 +30,9 @@ const ManifestFile = "_manifest.json"
 // Manifest describes a staged directory: its schema, its rows and their origin.
 type Manifest struct {
 	Source   Source  `json:"source"`
-	Snapshot *string `json:"snapshot"` // of the store; null if it has none
-	// Version is what the store has said about the rows, "" if it does not know: they are the
-	// same as long as it says so.
+	Snapshot *string `json:"snapshot"` // the store's snapshot that was read; null if it has none
+	// Version is the store's identifier of the state of the rows, which changes whenever they do. It is empty if the
+	// store has none.
 	Version string   `json:"version,omitempty"`
 	Schema  []Column `json:"schema"`
 	Rows    int64    `json:"rows"`
@@ -131,12 +131,11 @@ type OutputDir struct {
 	to, Temporary string
 	locked        *os.File
 	force         bool
-	store         checkpoint.Store // has the final place, if that is not on this machine
-	shared        bool             // that one is in an Area, which wants to know its usage
+	store         checkpoint.Store // the destination, if that is an object store
+	shared        bool             // the destination is in an Area, so it needs a usedFile
 }
 
-// NewOutputDir begins a directory at a place. If there is one already, force says that it is to be
-// replaced.
+// NewOutputDir starts writing the directory to. If that already has staged data, force must be set to replace it.
 func NewOutputDir(to string, force bool) (*OutputDir, error) {
 	to = filepath.Clean(to)
 	if info, err := os.Stat(to); err == nil && !info.IsDir() {
@@ -200,7 +199,8 @@ func (f *OutputDir) hash(ctx context.Context, rows int64) (string, error) {
 	return datashard.HashParts(ctx, parts)
 }
 
-// replace puts the directory into the place of another one. If it cannot, that one stays.
+// replace moves the finished directory to its destination, replacing what is there. If that fails, the old directory is
+// restored.
 func (f *OutputDir) replace() error {
 	old := strings.TrimSuffix(f.Temporary, unfinished) + "-old" + unfinished
 	if err := os.Rename(f.to, old); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -212,7 +212,7 @@ func (f *OutputDir) replace() error {
 	return os.RemoveAll(old)
 }
 
-// Drop removes what was not ended.
+// Drop removes the temporary directory, unless End has moved it into place, and releases its lock.
 func (f *OutputDir) Drop() {
 	os.RemoveAll(f.Temporary)
 	f.locked.Close()

@@ -29,8 +29,8 @@ var (
 	errSilent = errors.New("timed out")
 )
 
-// CauseOf says why a connection was not made or has broken off, in the words of the operating
-// system if it knows.
+// CauseOf returns the underlying cause of a failed or broken connection, such as the operating system's error, for a
+// short message.
 func CauseOf(err error) error {
 	var system syscall.Errno
 	var name *net.DNSError

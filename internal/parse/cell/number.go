@@ -18,7 +18,8 @@ func (r Reading) Number(text []byte) (float64, bool) {
 	return decimal.Float64(text)
 }
 
-// FormattedNumber parses a number in the notation r. Among percentages only 0 may lack the sign. See ParseAmount for legacy.
+// FormattedNumber parses a number in the notation r. If r is a percentage, every number but 0 must have the percent
+// sign, and otherwise none may. legacy is as in ParseAmount.
 func (r Reading) FormattedNumber(text []byte, legacy bool) (float64, bool) {
 	x, s, ok := ParseAmount(text, r.HasDecimalComma(), legacy)
 	if !ok && r == PointNumber { // it may have an exponent
@@ -134,8 +135,8 @@ func trimBlanks(text []byte) []byte {
 	return bytes.Trim(text, " \u00A0\u2009\u202F")
 }
 
-// ungroup appends a number without its separators, and with a point. Each group but the
-// first must have three digits, or two in front of others, as in India.
+// ungroup appends a number without its thousands separators, and with a decimal point. It reports whether the grouping
+// is valid: each group after the first has three digits, or two in the Indian style, as in 12,34,567.
 func ungroup(dst, text []byte, point, group byte) ([]byte, bool) {
 	digits := 0
 	groups := 0

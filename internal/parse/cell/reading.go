@@ -18,7 +18,7 @@ const (
 	AsIgnored   Reading = "ignore"
 	PointNumber Reading = "point" // 1,234.5, also with a currency
 	CommaNumber Reading = "comma" // 1.234,5, also with a currency
-	// The unit of percents is one percent: 12.5% is 12.5.
+	// Percentages are not divided by 100: 12.5% is read as 12.5.
 	PointPercent Reading = "point%"
 	CommaPercent Reading = "comma%"
 	DayFirst     Reading = "d/m/y"
@@ -67,7 +67,7 @@ const (
 	OfUnevenArrays Reading = "uneven arrays"
 	OfLongArrays   Reading = "long arrays"
 	OfNameless     Reading = "nameless"
-	OfTooMany      Reading = "too many" // the first field for which there is no room
+	OfTooMany      Reading = "too many" // the first field beyond the limit on columns
 )
 
 // WhyUnsupported says why a column of such a kind is not a feature, or "" for other kinds.

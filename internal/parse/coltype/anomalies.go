@@ -47,7 +47,7 @@ func whyMean(n int64, example float64) string {
 		n, inflect(n, "is", "are"), example, inflect(n, "it", "them"))
 }
 
-// mostCodes is the number of missing value codes that each end may have, such as -9997, -9998 and -9999.
+// mostCodes is how many missing value codes each end of a column's range may have, such as -9997, -9998 and -9999.
 const mostCodes = 3
 
 // usualCode matches common missing value codes: repeated nines, eights and sevens, and the limits of integer types.
@@ -75,9 +75,10 @@ func (p *Profile) missingCodes() (best []stats.ValueCount) {
 	return best
 }
 
-// isMissingCode reports whether a number looks like a code beside others from least to most. varied says
-// that the column has many different numbers. Heavy tails have gaps too, but their largest
-// numbers do not repeat.
+// isMissingCode reports whether an extreme value looks like a code for missing data, such as -999, given that the
+// column's other values range from least to most. varied says that the column has many distinct values. A value that is
+// not a usual code must be far out and also repeat, since the largest values of a heavy tail are far out too, but do
+// not repeat.
 func isMissingCode(t stats.ValueCount, least, most float64, varied bool) bool {
 	gap := max(least-t.Value, t.Value-most) / (most - least)
 	switch {
@@ -133,7 +134,7 @@ var excelEpoch = time.Date(1899, time.December, 30, 0, 0, 0, 0, time.UTC)
 var dateName = regexp.MustCompile(`(?i:(^|[^a-z])(date|datetime|datum|fecha|day|timestamp|dob|born|birthday|birthdate|created|updated|since)([^a-z]|$)|_(at|on)$)|[a-z](Date|Day|At)([^a-z]|$)`)
 
 // whySerial describes numbers that look like Excel's serial dates, or returns "". Salaries have the same magnitude, so
-// a column that is not named like a date must keep to recent years.
+// unless the column is named like a date, all its values must correspond to recent years.
 func (p *Profile) whySerial(column string) string {
 	if len(p.Tails[0]) < 2 {
 		return ""

@@ -10,8 +10,9 @@ import (
 	"parley/internal/parse/cell"
 )
 
-// DailyLabels sums the labels of each date, to find out whether the day of the month matters, as paydays do. Elsewhere
-// its 31 categories would only add noise to a model. The sums are integers, so they merge in any order.
+// DailyLabels sums the labels of each date, to test whether the day of the month affects the label, as paydays may. If
+// it does not, its 31 categories would only add noise to a model. The sums are integers, so they give the same result
+// in any order of merging.
 type DailyLabels map[int64]dayTotal
 
 type dayTotal struct{ rows, sum int64 }
@@ -32,8 +33,8 @@ func (d DailyLabels) Add(seconds int64, label float64, n int64) {
 	d[day] = dayTotal{d[day].rows + n, d[day].sum + n*size}
 }
 
-// ClassNumber returns an arbitrary number that stands for a class in DailyLabels. Its mean changes if the shares of the
-// classes do.
+// ClassNumber hashes a class name to a number in [0, 1), to serve as its label in DailyLabels. The mean of these
+// numbers changes when the proportions of the classes do.
 func ClassNumber(name []byte) float64 { return float64(crc32.ChecksumIEEE(name)) / (1 << 32) }
 
 // Merge adds the sums of e.
@@ -52,15 +53,16 @@ func (d DailyLabels) Code(c *stats.Codec) {
 	})
 }
 
-// DayMatters reports whether the labels differ between the days of the month, by an analysis of variance. Its units are
-// dates and not rows, since the rows of a date share its weather and its news.
+// DayMatters reports whether the labels differ between the days of the month, by an analysis of variance. Each date is
+// one observation, since the rows of a date are not independent: they share conditions such as the weather.
 func (d DailyLabels) DayMatters() bool {
 	const (
 		leastDates = 85 // three months
-		// A feature pays for its parameters from an F statistic of 2 on. Neighboring dates are correlated, which lets
-		// chance reach that more often.
+		// leastF is the threshold of the F statistic. A feature improves predictions from about 2 on, but neighboring
+		// dates are correlated, so chance reaches that value more often.
 		leastF = 3
-		// Labels without noise make any effect significant, so it must also have this share of their variance.
+		// leastShare is the share of the labels' variance that the effect must explain. Without it, any tiny effect
+		// would be significant for labels without noise.
 		leastShare = 1e-4
 	)
 	if len(d) < leastDates {
@@ -80,8 +82,8 @@ func (d DailyLabels) DayMatters() bool {
 		(total-within)/float64(days-1) > leastF*within/float64(len(dates)-days)
 }
 
-// residuals returns the mean label of each date, less those of the month around it and of its weekday. They are clipped,
-// so that a holiday does not pass for an effect of its day in every month.
+// residuals returns the mean label of each date, minus the 31-day moving average and the effect of its weekday. They
+// are clipped, so that one holiday is not mistaken for an effect of that day in every month.
 func (d DailyLabels) residuals(dates []int64, means []float64) []float64 {
 	residuals := make([]float64, len(dates))
 	for i, date := range dates {
@@ -102,7 +104,8 @@ func (d DailyLabels) residuals(dates []int64, means []float64) []float64 {
 	return residuals
 }
 
-// centerGroups subtracts from each value the mean of those whose dates have the same part, and counts these groups.
+// centerGroups groups the values by a part of their dates, such as the weekday, and subtracts each group's mean. It
+// returns the number of groups.
 func centerGroups(values []float64, dates []int64, part cell.TimePart) (groups int) {
 	sums, sizes := map[int]float64{}, map[int]float64{}
 	for i, date := range dates {

@@ -83,8 +83,9 @@ func (p *Profile) Strays() int64 { return p.Others - p.Infinite[0] - p.Infinite[
 // HasClocks reports whether nearly all values are times without a date.
 func (p *Profile) HasClocks() bool { return nearly(p.Clocks, p.Values()) }
 
-// isTimeOfDay reports whether all values are times without a date, and predict better as such than as categories. The
-// few slots of a schedule do not. Durations that mix 59:10 with 1:02:03 would be put in the wrong order.
+// isTimeOfDay reports whether a column should be read as times of day rather than as categories. All values must be
+// such times, and many distinct ones: the few slots of a schedule predict better as categories. It is false for
+// durations that mix 59:10 with 1:02:03, which would be ordered wrongly.
 func (p *Profile) isTimeOfDay(names CategoryStats) bool {
 	const slots = 100 // a day has 96 quarters of an hour
 	many := names.Distinct > slots || names.Distinct >= MinValues && p.Clocks < MinValues*names.Distinct
@@ -148,7 +149,8 @@ func IsText(n CategoryStats, values int64) bool {
 	return n.Words >= 4*values && (2*n.Distinct > values || n.Bytes >= 80*values)
 }
 
-// ofAmounts chooses the notation of amounts whose separators are all ambiguous. Next to 975 €, 1.825 € means 1825.
+// ofAmounts chooses the notation of amounts whose separators could all be decimal or thousands separators. If they are
+// points, and other amounts have none, they separate thousands: next to 975 €, 1.825 € means 1825.
 func (p *Profile) ofAmounts() cell.Reading {
 	if p.Dotted == p.Ambiguous && p.Ambiguous < p.Point {
 		return cell.CommaNumber
@@ -156,8 +158,9 @@ func (p *Profile) ofAmounts() cell.Reading {
 	return cell.PointNumber
 }
 
-// ofStrings infers the type of a string column in a typed file. Plain digits were stored as strings on purpose, as
-// codes are. Amounts and dates are merely unparsed, and are read as in csv if that makes no row bad.
+// ofStrings infers the type of a string column in a typed file. Plain digits stay categorical, since they were
+// presumably stored as strings on purpose, like postal codes. Formatted amounts and dates are parsed as in csv, if
+// every value parses.
 func (p *Profile) ofStrings() cell.Reading {
 	values := p.Values()
 	switch r := p.numberFormat(); {
@@ -183,8 +186,9 @@ func (p *Profile) allRead(r cell.Reading) bool {
 	}
 }
 
-// Restyle returns the notation for new cells of a column, given that of the training data. It changes only on evidence,
-// which 1,234 alone is not. Percentages and other numbers differ in their unit, so neither becomes the other.
+// Restyle returns the notation in which to read a column of new data, given the one of the training data. It only
+// changes if the new cells clearly show another, which an ambiguous 1,234 does not. It never switches between
+// percentages and plain numbers, whose units differ.
 func (p *Profile) Restyle(trained cell.Reading) cell.Reading {
 	found := p.finite().numberFormat()
 	ambiguous := p.Locale == DecimalPoint && p.Grouped+p.Ambiguous > 0
@@ -235,9 +239,9 @@ func ClockFeatures(first, last int64) (parts []string) {
 	return parts
 }
 
-// hasTrend reports whether a trend can be told from the other parts of times with a span, in
-// seconds. Within a single cycle it cannot: the fit would divide one effect between the trend and
-// the hours, weekdays or months at random, and the two would not add up in the next cycle.
+// hasTrend reports whether datetimes that cover span seconds get a trend feature besides the given parts. The span must
+// be well over one cycle of the longest part: a year, a week or a day. Within one cycle, the trend is confounded with
+// the months, weekdays or hours, and the model would extrapolate wrongly.
 func hasTrend(span int64, parts []string) bool {
 	switch {
 	case slices.Contains(parts, "month"):

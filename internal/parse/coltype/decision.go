@@ -165,8 +165,8 @@ func UnsupportedColumn(column string, kind cell.Reading, rows int64) *Decision {
 	return &Decision{Column: column, As: cell.AsIgnored, Rows: rows, Why: kind.WhyUnsupported()}
 }
 
-// Unread warns of the first field of each kind that would be a feature if it were not beyond a
-// limit. kinds are those of the dataset at a path, as in plan.Manifest.
+// Unread warns of JSON fields that are not read because they exceed a limit, naming one field for each reason. path
+// names the dataset, and kinds is its plan.Manifest.Kinds.
 func Unread(path string, kinds map[string]string) (all []param.Warning) {
 	told := map[cell.Reading]bool{}
 	for _, name := range slices.Sorted(maps.Keys(kinds)) {
@@ -178,7 +178,7 @@ func Unread(path string, kinds map[string]string) (all []param.Warning) {
 	return all
 }
 
-// WithoutFields returns the decision about rows of libffm.
+// WithoutFields returns the decision which records that the field numbers of libffm rows are ignored.
 func WithoutFields(rows int64) Decision {
 	return Decision{Column: "field", As: cell.AsIgnored, Rows: rows, Why: "the rows are in libffm format, field:id:value: ids and values are read as in libsvm"}
 }

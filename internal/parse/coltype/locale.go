@@ -8,15 +8,16 @@ import (
 	"parley/internal/parse/decimal"
 )
 
-// Locale is what a text file as a whole says about its decimal mark. It settles the columns whose own cells, such as
-// 1.042 or 1,042, are valid with either mark. It is empty if nothing is known.
+// Locale is the decimal separator that a text file as a whole appears to use. It decides for the columns whose own
+// cells, such as 1.042 or 1,042, are valid with either separator. It is empty if unknown.
 type Locale string
 
 // The locales of files.
 const (
 	DecimalPoint Locale = "point"
 	DecimalComma Locale = "comma"
-	// Semicolons says that the columns show no mark, or both, but the delimiter is the one that goes with decimal commas.
+	// Semicolons says that the columns show neither decimal separator, or both, but the file's delimiter is the
+	// semicolon, which usually goes with decimal commas.
 	Semicolons Locale = "semicolons"
 )
 
@@ -28,8 +29,8 @@ func LocaleOf(columns []Profile, semicolons bool) Locale {
 		if !nearly(p.Numbers+max(p.Point, p.Comma), p.Values()) {
 			continue
 		}
-		// lead is by how many cells the comma is ahead. One of them among numbers such as 1.042 may be a typo. Without
-		// semicolons, a few cells such as 1,2 may be lists.
+		// lead is how many more cells suggest a decimal comma than a decimal point. A single one among numbers such as
+		// 1.042 may be a typo. Without semicolons they must be the majority, since a cell such as 1,2 may be a list.
 		lead := p.Comma - p.Point - p.Unambiguous
 		point = point || lead < 0
 		comma = comma || lead > min(1, p.Grouped) && (semicolons || 2*lead > p.Values())
@@ -58,14 +59,16 @@ func mayBeGrouped(text []byte) bool {
 	return digits
 }
 
-// followsDecimalCommas reports whether a column has decimal commas because its file has, and none of its cells objects.
+// followsDecimalCommas reports whether a column should be read with decimal commas because of its file's Locale, given
+// that none of its own cells contradicts that.
 func (p *Profile) followsDecimalCommas() bool {
 	fits := p.Unambiguous == 0 && p.Padded == 0 && p.Comma >= p.Point && p.Grouped+p.Comma > 0
 	return fits && (p.Locale == DecimalComma || p.Locale == Semicolons && p.Ambiguous == 0 && p.Grouped > 0 && p.hasHundreds())
 }
 
-// hasHundreds reports whether several different integers below 1000, such as 850, stand beside numbers such as 1.042.
-// That suggests thousands: a program that writes three decimals writes 850.000, and one that omits zeros writes 1.04 too.
+// hasHundreds reports whether several different integers below 1000, such as 850, occur next to numbers such as 1.042.
+// Then the point probably separates thousands: a program that always writes three decimals would write 850.000, and one
+// that drops trailing zeros would also write numbers such as 1.04.
 func (p *Profile) hasHundreds() bool {
 	const several = 3 // more than the usual codes for missing values
 	seen := map[float64]bool{}
@@ -79,8 +82,9 @@ func (p *Profile) hasHundreds() bool {
 	return p.Numbers > p.Grouped && len(seen) >= several
 }
 
-// MayBeMisread reports whether the numbers of a column that is read as r may be off by a factor of 1000, because
-// neither they nor their file show the decimal mark, and something speaks against r.
+// MayBeMisread reports whether a column that is read as r may be off by a factor of 1000. That is so if its numbers,
+// such as 1.042, and its file leave the decimal separator open, and the delimiter or hasHundreds suggests the other
+// reading.
 func (p *Profile) MayBeMisread(r cell.Reading) bool {
 	switch {
 	case p.Grouped == 0 || p.Unambiguous > 0 || p.Locale == DecimalPoint || p.Locale == DecimalComma:

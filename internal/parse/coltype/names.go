@@ -52,7 +52,8 @@ func isEntity(word string) bool { return slices.Contains(entityNames, strings.To
 var (
 	// wordBreaks matches what separates the words of a name: punctuation, or the start of a capitalized word.
 	wordBreaks = regexp.MustCompile(`[-_ ./]+|([a-z])([A-Z])`)
-	// codeName matches the last words of the name of a code, and measureName words that make it one of a quantity.
+	// codeName matches the end of a column name that denotes a code. measureName matches words that show the column to
+	// be a quantity after all, as in lines_of_code.
 	codeName = regexp.MustCompile(`\b(code|(zip|post|postal|pin|area|bar)code|zip|zcta|postal|plz|postleitzahl|cep|fips|geoid|tract|` +
 		`naics|nace|mcc|icd|drg|sku|upc|ean|gtin|isbn|region|` +
 		`(user|item|customer|product|store|shop|branch|account|route|flight) (no|nr|nbr|number)) ?\d*$`)

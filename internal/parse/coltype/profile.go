@@ -140,8 +140,8 @@ func (p *Profile) AddNotation(text []byte, x float64, n int64) {
 
 func hasThreeDecimals(text []byte) bool { return len(text) >= 5 && text[len(text)-4] == '.' }
 
-// addFraction is AddNotation for the text that table.AppendNumber gives x, which is not whole. From a
-// million on that has an exponent.
+// addFraction is AddNotation for a non-integer x that has no text, and is counted as table.AppendNumber would write it.
+// From one million on, that text has an exponent.
 func (p *Profile) addFraction(x float64, n int64) {
 	p.Fractions += n
 	thousandths, size := math.RoundToEven(x*1e3), math.Abs(x)

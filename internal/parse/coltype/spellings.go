@@ -9,8 +9,8 @@ import (
 	"parley/internal/parse/cell"
 )
 
-// Fold returns what the spellings of a label have in common: it has no surrounding spaces, is in lower case, and has no
-// fraction of zeros.
+// Fold returns the normalized form by which spellings of a label are compared: without surrounding spaces, in lower
+// case, and without a fraction of zeros such as ".0".
 func Fold(label string) string {
 	return string(cell.TrimZeroFraction([]byte(strings.ToLower(strings.TrimSpace(label)))))
 }
@@ -42,9 +42,10 @@ func (s *Spellings) Find(text string) (string, bool) {
 	return text, false
 }
 
-// MergeClasses returns the class of each label, given the number of its rows. Labels with the same Fold are one class,
-// named by the most frequent of them. The result is nil if no labels are merged. None are if only one class would be
-// left, or if single letters would be merged among more than two classes: in handwriting or music, A is not a.
+// MergeClasses maps each label to its class, given the row count of each label. Labels with the same Fold form one
+// class, named after the most frequent of them. The result is nil if no labels are merged. That includes the cases
+// where only one class would remain, and where there are more than two classes and single letters would be merged,
+// since A and a differ in handwriting or music.
 func MergeClasses(rows map[string]int64) map[string]string {
 	names, letters := map[string]string{}, false // by Fold
 	for _, label := range slices.Sorted(maps.Keys(rows)) {
@@ -58,7 +59,8 @@ func MergeClasses(rows map[string]int64) map[string]string {
 	if len(names) == len(rows) || len(names) < 2 || letters && len(names) > 2 {
 		return nil
 	}
-	// The later of two names is the positive class, which must not depend on the spellings: Yes sorts before no.
+	// Of two classes, the one that sorts last is the positive one. If capitalization reverses their order, as Yes sorts
+	// before no, the folded names are used instead.
 	keys := slices.Sorted(maps.Keys(names))
 	if len(keys) == 2 && names[keys[0]] > names[keys[1]] {
 		names[keys[0]], names[keys[1]] = keys[0], keys[1]

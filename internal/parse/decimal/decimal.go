@@ -14,10 +14,9 @@ var power = [...]float64{
 	1e20, 1e21, 1e22, 1e23, 1e24, 1e25, 1e26, 1e27, 1e28, 1e29, 1e30, 1e31, 1e32, 1e33, 1e34, 1e35, 1e36, 1e37,
 }
 
-// Float32 parses the decimal float that begins at text[i] and returns its value,
-// with the bits that strconv.ParseFloat of 32 bits gives, and the index behind
-// it. The index is -1 if there is no number or it is beyond a float32. text ends
-// in a newline.
+// Float32 parses the decimal number that begins at text[i]. It returns the same value as strconv.ParseFloat with
+// bitSize 32, and the index after the number. The index is -1 if there is no number, or it overflows a float32. text
+// must end in a newline.
 func Float32(text []byte, i int) (float32, int) {
 	begin := i
 	negative := text[i] == '-'
@@ -63,8 +62,8 @@ func Float32(text []byte, i int) (float32, int) {
 	return float32(value), i
 }
 
-// tenth parses the exponent at text[i]; a huge one is cut to a value that scale
-// refuses.
+// tenth parses the decimal exponent at text[i], after the e. next is -1 if there is none. A huge exponent is capped at
+// a value that scale rejects.
 func tenth(text []byte, i int) (exponent, next int) {
 	negative := text[i] == '-'
 	if negative || text[i] == '+' {
