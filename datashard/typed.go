@@ -55,8 +55,8 @@ type tableWriter struct {
 	block  []byte
 }
 
-// decode reads the columns want of all rows. They are the first ones of the header. Another core stores the batches,
-// since a small file or a single row group is only one split.
+// decode reads the columns want of all rows, which must be the first columns of the header, and writes them as blocks.
+// Decoding and writing run in separate goroutines, so that even a file with a single split uses two cores.
 func (w *tableWriter) decode(ctx context.Context, c columnSource, want []int, to io.Writer) error {
 	c.KeepCodes(blockRows)
 	n := batchesInFlight(c, len(want))
@@ -97,7 +97,8 @@ func (w *tableWriter) decode(ctx context.Context, c columnSource, want []int, to
 	return err
 }
 
-// batchesInFlight is 1 if batches are large, or share their memory, as those of all sources but plain files do.
+// batchesInFlight returns how many decoded batches may be in use at once. It is 1 for very wide tables, and for all
+// sources but plain files, since their batches share memory.
 func batchesInFlight(c columnSource, columns int) int {
 	if _, plain := c.(*columnar.File); plain && columns <= 1024 {
 		return 4
@@ -118,8 +119,8 @@ func (w *tableWriter) add(b *table.Batch, to io.Writer) error {
 	return err
 }
 
-// trimBlocks removes the rows from an extent that were not requested, before it is sent. That pays for a
-// shard that is smaller than a block. all is the extent as a run.
+// trimBlocks removes the rows that were not requested from an extent of typed blocks, which saves traffic when a shard
+// is smaller than a block. all is the extent as a rowRun.
 func trimBlocks(e *Extent, all rowRun, columns int) error {
 	var b table.Batch
 	want := table.FirstColumns(columns)

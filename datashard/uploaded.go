@@ -13,8 +13,8 @@ import (
 	"parley/internal/storage/datafile"
 )
 
-// ListUpload returns the local files that another machine needs to read a source's path, and what it cannot tell from
-// them alone. Those of a table are all files in its directory.
+// ListUpload returns the local files that another machine needs in order to read a source, and the details that it
+// cannot infer from these files, such as the format. For a Delta or Iceberg table they are all files in its directory.
 func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, err error) {
 	u.Path = s.Path
 	folder, err := lakeAt(ctx, s.Path, &Options{})
@@ -46,8 +46,8 @@ func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, er
 	return u, files, nil
 }
 
-// Uploaded is a path of another machine, as ListUpload has found it there. It hides whatever this machine has at
-// that path, and Options.Permit does not apply to it.
+// Uploaded is a dataset whose files were uploaded from another machine, as ListUpload listed them. It takes the place
+// of whatever this machine has at that path, and Options.Permit does not apply to it.
 type Uploaded struct {
 	job.Upload
 	Files []Object // at least one, named and sorted by their paths on that machine; closing them must have no effect

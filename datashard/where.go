@@ -229,7 +229,8 @@ func (t *textFilter) prepareCSV(ctx context.Context, file *fileLocation) (cuts [
 	return cuts, err
 }
 
-// prepareJSON takes each name that is no partition key for a field, which any line may have.
+// prepareJSON sets up the filter for jsonl. Any line may have any field, so every name in the condition that is not a
+// partition key is treated as one.
 func (t *textFilter) prepareJSON(file *fileLocation) {
 	fields := slices.DeleteFunc(slices.Clone(t.d.listing.where.Names), func(name string) bool { return slices.Contains(file.allKeys, name) })
 	t.rowFilter = t.d.newRowFilter(file, fields)

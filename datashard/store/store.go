@@ -12,31 +12,31 @@ import (
 
 // Request says which rows to read from a store.
 type Request struct {
-	// URL is the place: a scheme such as postgres, a host, and a database. A password in it
-	// appears in no message.
+	// URL is the store's address: a scheme such as postgres, a host, and a database. A password in it never appears in
+	// messages.
 	URL string
-	// Table is the name of a table, collection or the like. Query is what the store's own
-	// language selects, instead of a table.
+	// Table is the name of a table, collection or the like. Query is an alternative to it, in the store's own query
+	// language.
 	Table, Query string
 	// Select are the columns that are wanted, nil for all. Where is a condition in the store's
 	// own language, or "".
 	Select []string
 	Where  string
-	// Order is a column without two equal values, by which the rows are put in order. Without
-	// it they come as the store has them.
+	// Order names a column with unique values by which the rows are sorted. Without it they come in the store's own
+	// order.
 	Order string
 	// Parts is how many parts the rows are to be read in, at most.
 	Parts int
 }
 
-// Table is an open table. All of its parts are of one snapshot, if the store has such.
+// Table is an open table. All its parts are read from one snapshot, if the store supports snapshots.
 type Table interface {
 	// Schema has the columns, with the types that files are to have.
 	Schema() columnar.Schema
 	// Snapshot names the state of the store that is read, or is "" if the store may change
 	// meanwhile.
 	Snapshot() string
-	// Parts is the number of parts. Their rows follow each other.
+	// Parts is the number of parts. The table's rows are those of the parts, in order.
 	Parts() int
 	// Read calls each with the rows of a part, some thousands at a time. The batch is valid
 	// during the call. Parts may be read at once.
@@ -44,8 +44,8 @@ type Table interface {
 	Close() error
 }
 
-// Cells returns the schema of a store whose columns have no types: what they are, their texts
-// tell.
+// Cells returns the schema of a store whose columns have no types. They are read as text, and their types are later
+// inferred from the values, as for a csv file.
 func Cells(columns []string) (s columnar.Schema) {
 	for _, name := range columns {
 		s.Fields = append(s.Fields, columnar.Field{Name: name, Kind: table.Text})
@@ -54,7 +54,7 @@ func Cells(columns []string) (s columnar.Schema) {
 	return s
 }
 
-// What a batch has at most. A single row may have more.
+// A batch is handed over when it reaches one of these limits. A single row may exceed the limit on bytes.
 const (
 	batchRows = 8192
 	batchText = 4 << 20

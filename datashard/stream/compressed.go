@@ -29,8 +29,8 @@ func decompress(dst io.Writer, file datashard.Object, suffix string) (int64, err
 	return datashard.Decompress(dst, r, suffix)
 }
 
-// textOf returns the text of a file, which the caller closes. That of a compressed file is in a temporary file, and is
-// empty if the file is incomplete.
+// textOf returns the decompressed content of a file, which the caller closes. A compressed file is decompressed to a
+// temporary file, and yields no content if it is incomplete.
 func (d *directory) textOf(file datashard.Object) (datashard.Object, error) {
 	if !isCompressed(file.Name()) {
 		return borrowed{file}, nil

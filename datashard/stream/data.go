@@ -19,14 +19,14 @@ import (
 
 // Data is the rows of a segment, as files that datashard decodes. It is safe for concurrent use.
 type Data struct {
-	// Rejected are the messages that cannot be one row of their format, in order. They are not in the
-	// dataset, and count as its bad rows do.
+	// Rejected are the messages that are not exactly one row in their format, in order. They are left out of the
+	// dataset, and count toward the job's bad rows.
 	Rejected []Rejected
-	// Schemas are those that Avro messages were written with, in the order of first sight.
+	// Schemas are the writer schemas of the Avro messages, in order of first occurrence.
 	Schemas []*avro.Schema
 	// Encoded are the columns of messages that look like decimals in base64.
 	Encoded []string
-	// Connect says that some messages may be of Kafka Connect.
+	// Connect says that some messages may come from Kafka Connect, and so need its decimals and change events handled.
 	Connect bool
 	// Warnings are about the source as a whole.
 	Warnings []param.Warning
@@ -60,7 +60,7 @@ func (d *Data) Append(more *Data) {
 	for _, file := range more.files.Objects {
 		name := file.Name()
 		place := more.places[name]
-		if place != nil { // an earlier part has the same name, and other lines
+		if place != nil { // an earlier segment may have other lines under the same name
 			name = annotated(name, fmt.Sprint("part ", len(d.files.Objects)+1))
 			file = newSection(name, file, file.Size())
 		}
@@ -68,7 +68,7 @@ func (d *Data) Append(more *Data) {
 	}
 	if t := more.files.Table; t != nil {
 		earlier := d.files.Table
-		// Parts refer to columns by position. If those have moved, the later rows stand for all.
+		// Data files refer to columns by position. If the positions have changed, only the later files are kept.
 		shared := t.Columns[:min(len(t.Columns), len(earlier.Columns))]
 		if slices.EqualFunc(shared, earlier.Columns, func(a, b lake.Column) bool { return a.Name == b.Name }) {
 			t.Parts = append(earlier.Parts, t.Parts...)
@@ -78,7 +78,7 @@ func (d *Data) Append(more *Data) {
 	d.size = size
 }
 
-// annotated returns another name for a file, with the suffix that tells its format.
+// annotated inserts a note into a file name, before the suffix, which must stay because it determines the format.
 func annotated(name, note string) string {
 	suffix := path.Ext(name)
 	return fmt.Sprintf("%s (%s)%s", strings.TrimSuffix(name, suffix), note, suffix)
@@ -166,12 +166,12 @@ func (d *Data) Close() (err error) {
 	return err
 }
 
-// add appends a file. place is nil if its lines are those of the stream.
+// add appends a file. place maps its line numbers to places in the stream, and is nil if they need no mapping.
 func (d *Data) add(file datashard.Object, place func(line int64) Place) {
 	d.files.Objects = append(d.files.Objects, borrowed{file})
 	d.size.Files++
 	d.size.Bytes += file.Size()
-	if len(d.closers) == 0 { // no file is behind it
+	if len(d.closers) == 0 { // without an open file, the bytes are in memory
 		d.size.Memory += file.Size()
 	}
 	if place == nil {

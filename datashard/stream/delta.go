@@ -31,8 +31,8 @@ const deltaPartition = "table"
 // deltaMark is an Offset in a Delta table.
 type deltaMark struct {
 	version int64
-	// files is how many of the version's files were read, or allFiles. They are all files of the table in
-	// a snapshot, and otherwise those that the commit appends.
+	// files is how many of the version's files have been read, or allFiles. A version's files are all those of the
+	// table if snapshot is set, and otherwise those that its commit appends.
 	files    int
 	snapshot bool
 	commit   uint32 // the fingerprint of the version's commit, 0 if it has none
@@ -64,7 +64,8 @@ func (d *deltaTable) filesOf(ctx context.Context, m deltaMark) ([]delta.File, er
 	return d.log.Appended(ctx, m.version)
 }
 
-// check verifies that the table is the one that a mark is of. It reports whether the mark's commit exists.
+// check verifies that the table has not been replaced since the mark was taken. It reports whether the log still has
+// the mark's commit.
 func (d *deltaTable) check(ctx context.Context, m deltaMark) (exists bool, err error) {
 	commit, err := d.log.Fingerprint(ctx, m.version)
 	replaced := commit != 0 && m.commit != 0 && commit != m.commit
@@ -115,7 +116,8 @@ type deltaCut struct {
 	skipped  []GoneError
 }
 
-// run advances until the budget is spent or nothing is left, which it reports.
+// run adds files to the segment until its limit is reached or the table has no more, and reports whether it has no
+// more.
 func (c *deltaCut) run(ctx context.Context) (end bool, err error) {
 	exists, err := c.check(ctx, c.at)
 	for ; err == nil; c.taken++ {
@@ -128,7 +130,8 @@ func (c *deltaCut) run(ctx context.Context) (end bool, err error) {
 			if m.commit, err = c.log.Fingerprint(ctx, m.version); err != nil {
 				break
 			}
-			// The log is cleaned up from its beginning, so a commit that follows an existing one is not written yet.
+			// A missing commit is either not yet written or already cleaned up. Cleanup removes the oldest commits
+			// first, so if the previous commit exists, this one is not yet written.
 			if m.commit == 0 && c.until == nil && (exists || c.newest < m.version) {
 				return true, nil
 			}
@@ -137,7 +140,7 @@ func (c *deltaCut) run(ctx context.Context) (end bool, err error) {
 			return false, nil
 		}
 		if err = c.take(ctx, m); err != nil && c.at != c.from && !param.IsUnavailable(err) {
-			return false, nil // the rows before a fault are learned, and the next call reports it
+			return false, nil // return the rows before the error; the next Cut reports it
 		}
 		exists = c.at.commit != 0
 	}
@@ -188,7 +191,8 @@ func (c *deltaCut) take(ctx context.Context, m deltaMark) error {
 	return err
 }
 
-// skip begins the segment at a later mark, if that is allowed and it has nothing yet.
+// skip moves the segment's start past deleted data, to the mark to. It returns lost instead if SkipGone is not set, or
+// if the segment already has rows.
 func (c *deltaCut) skip(lost *GoneError, to deltaMark) error {
 	if !c.SkipGone || c.at != c.from {
 		return lost

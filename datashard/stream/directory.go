@@ -15,10 +15,11 @@ import (
 )
 
 const (
-	// A file that may be incomplete is taken as it is when it has not changed for this long. A job
-	// that has an end waits less.
+	// A file that may still be incomplete is read once it has been unchanged for quietForever, or for quietUntil in a
+	// job that stops at an end position.
 	quietForever, quietUntil = 30 * time.Second, 2 * time.Second
-	// quietTorn is the same for one that is certainly incomplete. A job that has an end leaves it to the next one.
+	// quietTorn is how long a file that is certainly incomplete, as it ends within a row, must be unchanged before it
+	// is read anyway. A job with an end position does not wait for it, and leaves it to the next job.
 	quietTorn = 10 * time.Minute
 	// segmentFiles bounds the files of a segment, which are all open while it is read.
 	segmentFiles = 128
@@ -31,13 +32,13 @@ type directory struct {
 	root    string // ends with a slash, or is empty; the names of files follow it
 	pattern string // a glob, or root
 	remote  bool
-	keep    int // recentFiles
+	keep    int // how many files a position lists: recentFiles
 	now     func() time.Time
 
 	mu      sync.Mutex // one listing at a time
 	spark   sparkLog
 	skipped []string                 // subdirectories that the last listing left out
-	waiting map[listedFile]time.Time // since when incomplete files are as they are
+	waiting map[listedFile]time.Time // since when each incomplete file has been unchanged
 }
 
 func openDirectory(c Config) (Source, error) {
@@ -104,7 +105,7 @@ func (d *directory) markAtEnd(ctx context.Context, f listedFile) (fileMark, erro
 	return d.sealed(ctx, f, fileMark{at: f.size, time: f.Time})
 }
 
-// sealed returns a mark with the checksum of its file.
+// sealed returns m with its crc set: the checksum of the bytes before it, or of the ETag for a remote file.
 func (d *directory) sealed(ctx context.Context, f listedFile, m fileMark) (fileMark, error) {
 	if d.remote {
 		m.crc = f.tag

@@ -26,17 +26,17 @@ type directoryCut struct {
 	*directory
 	files  []listedFile
 	listed map[string]listedFile
-	// offsets are how far the files were read, and ends how far they may be, by their present names. ends is nil
-	// for a job without an end.
+	// offsets says how far each file has been read, and ends how far it may be read, both by the file's current name.
+	// ends is nil for a job without an end position.
 	offsets, ends map[string]Offset
-	old, ended    oldFiles // the states of the two
+	old, ended    oldFiles // the State of the start position and of the end position
 	copies        []fileCopy
 	budget        Limit
 	segment       Segment
 	waiting       map[listedFile]time.Time
 }
 
-// fileCopy is a file whose text is the first bytes of another.
+// fileCopy is a file whose content is a prefix of another file, its original, as during log rotation.
 type fileCopy struct {
 	listedFile
 	original string
@@ -100,7 +100,7 @@ func (c *directoryCut) run(ctx context.Context, from Position, until *Position) 
 	return nil
 }
 
-// begin lists the files, and finds the two positions in them.
+// begin lists the files, and maps the offsets of the positions from and until to the files' current names.
 func (c *directoryCut) begin(ctx context.Context, from Position, until *Position) error {
 	err := decodeState(&c.old, from.State, c.Path)
 	if err == nil {
@@ -138,7 +138,8 @@ func (c *directoryCut) skip(name string, at Offset, why string) {
 	c.segment.Skipped = append(c.segment.Skipped, *gone(c.Path, name, at.At, "", "%s: %s", c.root+name, why))
 }
 
-// recordMoves adds the changes of the position that come without rows.
+// recordMoves adds the changes of the position that bring no rows, such as renamed files, to the segment: as empty
+// ranges, and in Forget.
 func (c *directoryCut) recordMoves(from Position) {
 	recorded := from.After(c.segment).Offsets
 	for _, name := range slices.Sorted(maps.Keys(c.offsets)) {
@@ -150,7 +151,7 @@ func (c *directoryCut) recordMoves(from Position) {
 	c.segment.Forget = slices.Sorted(maps.Keys(recorded))
 }
 
-// passCopies marks the copies as read whose rows were read in their originals.
+// passCopies marks each copy as read if all its bytes have been read in its original, so that no row is read twice.
 func (c *directoryCut) passCopies(ctx context.Context) error {
 	for _, f := range c.copies {
 		original := markOf(c.offsets[f.original])
@@ -168,7 +169,8 @@ func (c *directoryCut) passCopies(ctx context.Context) error {
 	return nil
 }
 
-// candidates returns the files that are new or have changed, in order, and whether some are late.
+// candidates returns the files that are new or have changed, in order. anyLate reports that some arrived late, with a
+// modification time older than files that were already read.
 func (c *directoryCut) candidates() (files []listedFile, anyLate bool, err error) {
 	var covered, fresh, late []listedFile
 	for _, f := range c.files {
@@ -199,7 +201,7 @@ func (c *directoryCut) take(ctx context.Context, f listedFile) error {
 	if last := markOf(c.ends[f.Name]); c.ends != nil && !c.ended.covers(f) && last.skip == 0 {
 		end = min(end, last.at)
 	}
-	if end <= from.At && f.size > from.At { // it came after the end
+	if end <= from.At && f.size > from.At { // its new bytes lie beyond the job's end position
 		return nil
 	}
 	if c.budget.Rows <= 0 || c.budget.Bytes <= 0 || len(c.segment.Ranges) >= segmentFiles {
@@ -301,7 +303,8 @@ func (c *directoryCut) advanceLocal(file datashard.Object, f listedFile, m *file
 	return err
 }
 
-// quiet reports whether a file has been unchanged for long. The clock of its file system may be ahead.
+// quiet reports whether an incomplete file has been unchanged long enough to be read as it is. If its modification time
+// is in the future, as with a skewed clock, the wait counts from when it was first seen.
 func (c *directoryCut) quiet(f listedFile, torn bool) bool {
 	since, known := c.directory.waiting[f]
 	if modified := time.Unix(0, f.Time); !known {

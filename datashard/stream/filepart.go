@@ -16,16 +16,17 @@ import (
 	"parley/internal/storage/datafile"
 )
 
-// fileMark is an Offset in a file.
+// fileMark is the decoded form of an Offset in a file: how far the file was read, and a checksum that recognizes the
+// file again.
 type fileMark struct {
 	at    int64
 	time  int64  // when the file was modified, as in fileOrder
 	crc   uint32 // of the bytes just before at; for remote files listedFile.tag
 	lines int64  // before at
-	// skip is how much of the text was read before the file was compressed. If it is set, at is 0, and crc and lines
-	// are those of the text.
+	// skip is set if the file was compressed after part of it had been read. It is the length of that part in the
+	// decompressed text. at is then 0, and crc and lines refer to the text.
 	skip int64
-	// copied says that a copy of the file was seen, so that it may be truncated.
+	// copied says that a copy of the file was seen, so that truncation, as by logrotate's copytruncate, is no error.
 	copied bool
 }
 
@@ -71,7 +72,8 @@ func bytesAt(f io.ReaderAt, from, to int64) ([]byte, error) {
 	return b[:n], err
 }
 
-// crcBefore returns the checksum by which a rewritten file is told from one that was appended to.
+// crcBefore returns the checksum of the bytes just before an offset. It stays the same if the file is appended to, and
+// changes if it is rewritten.
 func crcBefore(f io.ReaderAt, at int64) (uint32, error) {
 	b, err := bytesAt(f, at-datafile.HeadBytes, at)
 	return crc32.ChecksumIEEE(b), err
@@ -136,8 +138,8 @@ func endsQuoted(line []byte, quoted bool) bool {
 	}
 }
 
-// cutLines advances a mark over the complete rows before end, within the budget, which it reduces. rest is
-// the last row, if it has stopped there because that has no newline.
+// cutLines advances a mark over the complete rows before end, until the budget is used up, and subtracts them from it.
+// If it stops at a last row without a newline, it returns that as rest.
 func cutLines(f io.ReaderAt, m *fileMark, end int64, format string, budget *Limit) (rest []byte, err error) {
 	s := newRowScanner(f, m.at, end, format)
 	for budget.Rows > 0 && budget.Bytes > 0 {
@@ -158,14 +160,15 @@ func cutLines(f io.ReaderAt, m *fileMark, end int64, format string, budget *Limi
 	return nil, nil
 }
 
-// isTorn reports whether the rest that cutLines has left is certainly only the beginning of a row. head is that of the file.
+// isTorn reports whether rest, the unterminated last row from cutLines, is certainly incomplete. head is the beginning
+// of the file.
 func isTorn(rest, head []byte, format string) bool {
 	switch text := bytes.TrimSpace(rest); {
 	case len(text) == 0 || format == "text":
 		return false
 	case format == "jsonl":
 		return !json.Valid(text)
-	case format == "libsvm": // a label, an id or an id with its colon
+	case format == "libsvm": // it ends in a label, or in an id without a value
 		return !bytes.Contains(bytes.TrimRight(text[bytes.LastIndexAny(text, " \t")+1:], ":"), []byte{':'}) && !bytes.Contains(text, []byte{'#'})
 	case format == "vw":
 		return !bytes.Contains(text, []byte{'|'}) || bytes.HasSuffix(text, []byte{':'})

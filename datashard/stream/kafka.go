@@ -103,14 +103,14 @@ func (t *kafkaTopic) partitions() []int32 {
 	return buffer.Sequence[int32](len(t.leaders))
 }
 
-// describe returns the topic, and checks that it is the one that a state is of.
+// describe returns the topic's metadata, and checks that its ID is the one in the state of a position.
 func (k *kafka) describe(ctx context.Context, state []byte) (*kafkaTopic, error) {
 	var known kafkaState
 	if err := decodeState(&known, state, k.name); err != nil {
 		return nil, err
 	}
 	found, err := k.metadata(ctx)
-	if errors.Is(err, kerr.UnknownTopicOrPartition) { // or this broker does not know it yet
+	if errors.Is(err, kerr.UnknownTopicOrPartition) { // this broker may not know of a new topic yet
 		_ = retry(ctx, k.Timeout/10, func(ctx context.Context) error {
 			again, againErr := k.metadata(ctx)
 			if againErr == nil {
@@ -177,10 +177,10 @@ func (k *kafka) eachLeader(t *kafkaTopic, partitions []int32, do func(b *kgo.Bro
 // kafkaBounds are the offsets of a partition.
 type kafkaBounds struct {
 	earliest int64
-	stable   int64 // no transaction before it is open
+	stable   int64 // the last stable offset: no transaction before it is open
 	high     int64 // the high watermark
 	epoch    int32 // of the leader; negative before Kafka 2.1
-	// truncated is where the log was cut off after a position had got further, or nil.
+	// truncated is the offset to which the partition's log was truncated, if that is before the position; else nil.
 	truncated *int64
 	err       error
 }
@@ -190,8 +190,8 @@ func (b kafkaBounds) offset(at int64) Offset {
 	return Offset{At: at, Token: strconv.Itoa(int(b.epoch))}
 }
 
-// bounds returns the offsets of all partitions, and checks a position against them. It waits for a leader a third
-// of the timeout.
+// bounds returns the offsets of all partitions, and detects truncations before a position. It waits for their leaders
+// for at most a third of the timeout.
 func (k *kafka) bounds(ctx context.Context, t *kafkaTopic, at Position) []kafkaBounds {
 	const latest, earliest = -1, -2
 	ctx, cancel := context.WithTimeout(ctx, k.Timeout/3)

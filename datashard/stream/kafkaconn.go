@@ -73,8 +73,8 @@ func (c *saslChoice) negotiate(request func() error) error {
 type brokerDialer struct {
 	timeout time.Duration
 	tls     *tls.Config // or nil
-	// optional allows a broker without TLS, until one has had it. The certificates in the environment of a node may
-	// be meant for the brokers of other jobs.
+	// optional allows plaintext connections, until a connection with TLS has succeeded. It is needed because the
+	// certificates in a node's environment may be meant for the brokers of other jobs.
 	optional atomic.Bool
 }
 
@@ -102,7 +102,7 @@ func (d *brokerDialer) dial(ctx context.Context, network, address string) (conn 
 type idleConn struct {
 	net.Conn
 	mu      sync.Mutex
-	timeout time.Duration // not positive without a deadline, or if it is meant to interrupt
+	timeout time.Duration // not positive if there is no deadline, or it was set to interrupt a read
 }
 
 func (c *idleConn) SetDeadline(t time.Time) error {

@@ -36,7 +36,7 @@ func (k *kafka) Cut(ctx context.Context, from Position, until *Position, limit L
 	return s, err
 }
 
-// backlog returns the segment of all that can be read.
+// backlog returns a segment with all readable messages between two positions, before any limit is applied.
 func (k *kafka) backlog(bounds []kafkaBounds, from Position, until *Position) (Segment, error) {
 	s := Segment{Lag: Lag{Unit: "messages"}, Last: until != nil}
 	if len(bounds) < len(from.Offsets) { // the metadata of a broker may be behind
@@ -87,8 +87,8 @@ func (k *kafka) backlog(bounds []kafkaBounds, from Position, until *Position) (S
 	return s, nil
 }
 
-// applyLimit shortens a backlog, by the size of its first messages. If most of their offsets are vacant, as after
-// compaction, it counts messages instead of offsets, and has to fetch them for that.
+// applyLimit shortens a backlog to the limit, estimating the size of its messages from a sample. If most offsets have
+// no message, as in a compacted topic, it fetches the messages in order to count them.
 func (k *kafka) applyLimit(ctx context.Context, t *kafkaTopic, s *Segment, limit Limit) error {
 	const largeMessage, sparse = 64 << 10, 4
 	if countOffsets(*s) <= min(limit.Rows, limit.Bytes/largeMessage) {

@@ -53,7 +53,8 @@ func (k *kafka) Read(ctx context.Context, s Segment) (*Data, error) {
 	return k.codec.encode(ctx, s, messages)
 }
 
-// fetchAll reads ranges of the topic with a state to their ends. t is nil if it is not described yet.
+// fetchAll fetches the messages of all ranges, with retries. state identifies the topic, and t is its metadata, or nil
+// if that must be requested first.
 func (k *kafka) fetchAll(ctx context.Context, t *kafkaTopic, state []byte, all ...*partitionRead) error {
 	reads := map[int32]*partitionRead{}
 	for _, r := range all {
@@ -69,7 +70,7 @@ func (k *kafka) fetchAll(ctx context.Context, t *kafkaTopic, state []byte, all .
 				t, err = k.describe(bounded, state)
 			}
 			if err == nil {
-				err = k.fetch(ctx, t, reads) // for as long as bytes arrive: see idleConn
+				err = k.fetch(ctx, t, reads) // no overall deadline, as long as bytes arrive: see idleConn
 			}
 			if err != nil {
 				t = nil // leaders may have moved
@@ -123,7 +124,7 @@ func (k *kafka) outOfRange(partition int32, offset int64, b kafkaBounds) error {
 func (k *kafka) fetchFrom(ctx context.Context, b *kgo.Broker, t *kafkaTopic, led []int32, reads map[int32]*partitionRead) {
 	request := kmsg.NewPtrFetchRequest()
 	request.IsolationLevel, request.MaxBytes, request.SessionEpoch = readCommitted, maxFetch, -1
-	// Without MinBytes, a broker waits only for tiered storage. Before Kafka 3.8, this is its timeout for that.
+	// MinBytes is 0, so a broker only waits for reads from tiered storage. Before Kafka 3.8, this is their timeout.
 	request.MaxWaitMillis = int32(k.Timeout.Milliseconds() / 3)
 	offsetBytes := cmp.Or(math.Float64frombits(k.offsetBytes.Load()), 64)
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: k.topic, TopicID: t.id}}

@@ -27,8 +27,8 @@ type kinesis struct {
 		sync.Mutex
 		summary   streamSummary
 		described time.Time
-		// cursors are where the last Cut stopped, by shard. An iterator passes over periods without
-		// records, which a sequence number does not.
+		// cursors are where the last Cut stopped, by shard. They are kept because a shard iterator advances through
+		// periods without records, which a restart from a sequence number would have to cross again.
 		cursors map[string]*shardCursor
 		// fetched are the messages of the last Cut, until they are read.
 		fetched map[Range][]message
@@ -37,7 +37,7 @@ type kinesis struct {
 
 // kinesisState is the State of a position.
 type kinesisState struct {
-	Created int64 `json:"created"` // when the stream was, in Unix milliseconds
+	Created int64 `json:"created"` // the stream's creation time, in Unix milliseconds
 }
 
 func openKinesis(c Config) (Source, error) {
@@ -95,8 +95,8 @@ func (k *kinesis) describeLocked(ctx context.Context, state []byte) (now kinesis
 	return now, err
 }
 
-// shards returns the shards that have not expired, in the order of their creation, and the time. That is
-// the server's if the local clock is behind.
+// shards returns the shards that have not expired, in the order of their creation. It also returns the current time:
+// the later of the local clock and the server's.
 func (k *kinesis) shards(ctx context.Context) (all []shard, now time.Time, err error) {
 	for in := (kinesisRequest{StreamName: k.stream}); in != (kinesisRequest{}); {
 		out, err := k.call(ctx, "ListShards", in)
@@ -116,7 +116,7 @@ func (k *kinesis) Latest(ctx context.Context) (Position, error) {
 	return k.Seek(ctx, segment.Start{Latest: true})
 }
 
-// position calls markOf with the lock held.
+// position builds a Position from the mark that markOf returns for each shard. markOf is called with k.mu held.
 func (k *kinesis) position(ctx context.Context, markOf func(s shard, now time.Time) shardMark) (Position, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -147,7 +147,8 @@ func eachShard(n int, do func(i int) error) error {
 	return cmp.Or(errs...)
 }
 
-// takeFetched checks that a segment is one of this stream, and returns the messages that Cut has kept of its ranges.
+// takeFetched checks that a segment belongs to this stream. For each of its ranges it returns the messages that Cut has
+// already fetched, or nil, and drops them from the cache.
 func (k *kinesis) takeFetched(ctx context.Context, s Segment) ([][]message, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

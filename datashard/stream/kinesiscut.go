@@ -15,16 +15,17 @@ import (
 // quiet period longer than the retention could not be told from expired records.
 const idleProgress = time.Hour
 
-// expiryMargin is how long the first records that a job reads must remain, for all trainers to fetch them.
+// expiryMargin is how far from expiry the first records that a job reads must be, so that all trainers can still fetch
+// them.
 const expiryMargin = time.Minute
 
-// shardCut is the part of one shard in a call of Cut.
+// shardCut is the state of one shard during a call of Cut.
 type shardCut struct {
 	id       string
 	from     shardMark
 	until    *shardMark // nil without an end
 	cursor   *shardCursor
-	reached  bool // the end
+	reached  bool // the cursor is at the job's end position, or at the end of the shard
 	budget   Limit
 	messages []message
 	lost     *GoneError
@@ -81,7 +82,8 @@ func (k *kinesis) forgetExpired(s *Segment, from Position, shards []shard) error
 	return nil
 }
 
-// readableLocked returns the shards that have not ended, and whose parents have.
+// readableLocked returns the shards that can be read now: those not yet read to their end whose parent shards have
+// been, which keeps records in order across a resharding.
 func (k *kinesis) readableLocked(s *Segment, shards []shard, from Position, until *Position) (cuts []*shardCut) {
 	unfinished := map[string]bool{}
 	for _, listed := range shards {
@@ -99,7 +101,7 @@ func (k *kinesis) readableLocked(s *Segment, shards []shard, from Position, unti
 		}
 		if unfinished[listed.Parent] || unfinished[listed.AdjacentParent] {
 			s.Last = false
-			s.Lag.Behind = 1 // at least
+			s.Lag.Behind = 1 // the lag is unknown, but not 0
 			continue
 		}
 		if c.cursor = k.mu.cursors[c.id]; c.cursor == nil || c.cursor.at.last != c.from.last || c.cursor.at.since != c.from.since || c.cursor.at.first != c.from.first {
@@ -161,7 +163,8 @@ func (k *kinesis) cutShard(ctx context.Context, c *shardCut, horizon time.Time) 
 // skipExpiring moves a mark past the records that are about to expire, if the next one is among them.
 func (k *kinesis) skipExpiring(c *shardCut, m *shardMark, next kinesisRecord, horizon time.Time) {
 	left := time.UnixMilli(next.ApproximateArrivalTimestamp.millis()).Sub(horizon)
-	if left >= expiryMargin/2 || left < -time.Hour { // in the second case, the server does not delete on time
+	// A record that is over an hour past its retention shows that the server does not delete on time.
+	if left >= expiryMargin/2 || left < -time.Hour {
 		return
 	}
 	since := horizon.Add(expiryMargin).UnixMilli()

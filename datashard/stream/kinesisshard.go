@@ -27,7 +27,7 @@ type shardMark struct {
 	count int64  // of the records before it
 	last  string // the sequence number of the last of them
 	first string // the first sequence number of the range that ends here; if last is empty, that of the next record
-	since int64  // without last: records that arrived before this time are not read
+	since int64  // if last is empty, reading starts at this arrival time
 	seen  int64  // all records that arrived before this time were read; 0 if unknown
 	ended bool   // the shard is closed, and was read to its end
 }
@@ -55,9 +55,9 @@ type shardCursor struct {
 	at          shardMark
 	first       string // if not empty, the next record has this sequence number
 	iterator    string // empty: not yet requested
-	behind      int64  // milliseconds
+	behind      int64  // how far it is behind the newest record, in milliseconds
 	recordBytes int64  // the mean of the last response with records
-	nextArrival int64  // of the next record, if it was fetched and put back
+	nextArrival int64  // the next record's arrival time, if it was fetched but not used
 }
 
 // recordsIn returns how many records it probably takes to fill some bytes.

@@ -70,7 +70,8 @@ func (m *messageCodec) place(partition string, of *message) Place {
 	return Place{Partition: partition, Offset: offset, Name: m.name + ", " + fmt.Sprintf(m.describe, partition, offset)}
 }
 
-// interleaved is about how many messages follow each other before all partitions have had their turn.
+// interleaved is the approximate number of messages in one round of interleaving, to which each partition contributes
+// its share.
 const interleaved = 64
 
 // encode returns the data of a segment, given the messages of each range. It interleaves the ranges, since
@@ -121,7 +122,8 @@ type messageRow struct {
 	from         int // in the segment's ranges
 }
 
-// newFile begins the text so that datashard takes no message for a header or for the magic number of a file type.
+// newFile starts the text with a neutral prefix, so that datashard cannot mistake the first message for a header or for
+// the magic number of a file type.
 func (m *messageCodec) newFile(s Segment, count, size int) *messageFile {
 	f := &messageFile{messageCodec: m, segment: s, schemas: map[string]writerSchema{},
 		data: &Data{name: m.name, format: m.format}, text: make([]byte, 0, size+64), rows: make([]messageRow, 0, count)}
@@ -231,7 +233,7 @@ func (f *messageFile) check(value []byte) (reason string) {
 	case f.comma != 0:
 		return checkCells(value, f.comma)
 	case f.data.format == "jsonl":
-		// A file must have a field in its beginning.
+		// datashard infers the columns from the start of the file, so the first row must be valid and have a field.
 		if text[0] != '{' || len(f.rows) == 0 && !json.Valid(text) {
 			return "the message is not a JSON object: send one object per message"
 		} else if len(f.rows) == 0 && len(jsonl.Fields(append(bytes.ReplaceAll(text, []byte{'\n'}, []byte{' '}), '\n'))) == 0 {

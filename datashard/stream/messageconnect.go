@@ -84,7 +84,8 @@ func appendConnect(dst []byte, value jsonl.Cursor, schemaOf func(key string) jso
 	return append(bytes.TrimSuffix(dst, []byte{','}), '}')
 }
 
-// fieldSchemas returns the lookup of the fields in the Connect schema of a struct, which may be nowhere.
+// fieldSchemas returns a function that looks up a field's schema in the Kafka Connect schema of a struct. schema may be
+// the zero Cursor, and all lookups then return that.
 func fieldSchemas(schema jsonl.Cursor) func(key string) jsonl.Cursor {
 	fields := schema.Member("fields")
 	var byName map[string]jsonl.Cursor
@@ -136,8 +137,8 @@ func unscaledBytes(value jsonl.Cursor) []byte {
 	return b
 }
 
-// encodedColumns returns the columns that look like decimals in base64, in the first of some JSON lines. Without
-// their schema they cannot be converted, because only that has the scale.
+// encodedColumns returns the columns that look like base64-encoded decimals, judging by the first few hundred JSON
+// lines. They cannot be decoded, since the scale is only in the Connect schema, which these messages lack.
 func encodedColumns(lines []byte) (columns []string) {
 	const sampled, fewest = 256, 8
 	found := base64Columns{}
@@ -152,7 +153,7 @@ func encodedColumns(lines []byte) (columns []string) {
 	}
 	for name, values := range found {
 		slices.Sort(values)
-		// Words and hexadecimal IDs may be base64 too, but have none of its signs.
+		// Plain words and hexadecimal IDs can be valid base64 too, so require one of the characters + / =.
 		if strings.ContainsAny(strings.Join(values, ""), "+/=") && len(slices.Compact(values)) >= fewest {
 			columns = append(columns, name[1:])
 		}
@@ -160,7 +161,8 @@ func encodedColumns(lines []byte) (columns []string) {
 	return columns
 }
 
-// base64Columns has the values by ".COLUMN", and nil for a column that has had another kind of value.
+// base64Columns collects the values of columns that may be base64. A key is a dot and the column's name. The value is
+// nil once the column has had any other kind of value.
 type base64Columns map[string][]string
 
 func (c base64Columns) add(name string, value jsonl.Cursor) {

@@ -10,11 +10,12 @@ import (
 	"parley/internal/param"
 )
 
-// recentFiles is how many files a position names.
+// recentFiles is how many files a position lists by name. Older ones are summarized in oldFiles.
 const recentFiles = 1000
 
-// oldFiles is the state of a directory's position: a digest of the files that it no longer names. All files
-// up to Newest were read, and the digest shows if another one appears among them.
+// oldFiles is the State of a directory's position. To keep positions small, it replaces the names of all but the most
+// recent files by a digest. All files up to Newest, in order of modification time, have been read, and the digest
+// reveals a file that appears among them later.
 type oldFiles struct {
 	Newest fileOrder `json:"newest,omitzero"`
 	Count  int       `json:"count,omitempty"`
@@ -23,8 +24,8 @@ type oldFiles struct {
 	Changed int64 `json:"changed,omitempty"`
 	// Nested says that the digest has the files of all local subdirectories, and not only those of partitions.
 	Nested bool `json:"nested,omitempty"`
-	// Filter is a Bloom filter of the remote files from FilterFrom on. They have no ctime, and the sum alone does
-	// not show a late file if others are deleted at the same time.
+	// Filter is a Bloom filter of the remote files from FilterFrom on. Remote files have no ctime, and Sum alone does
+	// not identify a late file if others are deleted at the same time.
 	Filter     []byte    `json:"filter,omitempty"`
 	FilterFrom fileOrder `json:"filter_from,omitzero"`
 }
@@ -32,7 +33,8 @@ type oldFiles struct {
 // With these, the filter has at most 30 kB, and one false positive in 100,000.
 const filterFiles, filterBytesPerFile, filterHashes = 10_000, 3, 16
 
-// index completes the state, given a listing of which all files up to Newest were read.
+// index sets Nested and, for a remote directory, rebuilds the Bloom filter from a listing. All its files up to Newest
+// must have been read.
 func (o *oldFiles) index(files []listedFile, remote bool) {
 	o.Nested = true
 	if !remote || o.Newest.Name == "" {
@@ -69,7 +71,8 @@ func (o *oldFiles) lacks(f listedFile) bool {
 	return f.nested && !o.Nested || len(o.Filter) > 0 && f.compare(o.FilterFrom) >= 0 && !o.inFilter(f)
 }
 
-// takeUploadedAgain removes the files from the digest that have only got a new time, and returns them.
+// takeUploadedAgain returns the files among fresh that were read before and have only been uploaded again, with the
+// same ETag but a new time. It removes them from the digest.
 func (o *oldFiles) takeUploadedAgain(covered, fresh []listedFile) []listedFile {
 	if len(o.Filter) == 0 {
 		return nil
@@ -98,13 +101,14 @@ func (o *oldFiles) add(f listedFile) {
 	o.Count, o.Sum, o.Changed = o.Count+1, o.Sum+xxh3.HashString(f.Name), max(o.Changed, f.changed)
 }
 
-// reconcile compares the digest with the files that it covers now, and returns those among them that have
-// arrived late. fresh are the files that it does not cover and the position does not name.
+// reconcile compares the digest with covered, the files up to Newest that are listed now, and returns those that
+// arrived late and are still unread. fresh are the newer files that the position does not name. It fails if it cannot
+// tell which files are new, or if an old file was modified.
 func (o *oldFiles) reconcile(root string, covered, fresh []listedFile) (late []listedFile, err error) {
 	now := *o
 	now.Count, now.Sum, now.Changed = 0, 0, 0
 	var unchanged oldFiles
-	var uncompressed uint64 // the sum of the late files, had they only been compressed
+	var uncompressed uint64 // the hash sum of the late files' names without a compression suffix
 	for _, f := range covered {
 		if now.add(f); f.changed > o.Changed {
 			late = append(late, f)
@@ -138,8 +142,8 @@ func (o *oldFiles) reconcile(root string, covered, fresh []listedFile) (late []l
 	return nil, nil
 }
 
-// absorb moves the oldest files of a position into the digest, so that keep remain, and returns their names.
-// It stops at the first of the unread files.
+// absorb adds the oldest files of a position to the digest until only keep remain, and returns their names. It stops
+// before the first unread file.
 func (o *oldFiles) absorb(offsets map[string]Offset, listed map[string]listedFile, unread []listedFile, keep int) (names []string) {
 	if len(offsets) <= keep {
 		return nil

@@ -115,8 +115,9 @@ func (f *messageFile) findSchema(ctx context.Context, id []byte) (s writerSchema
 
 const guidPath = "/schemas/guids/"
 
-// schema returns the schema at a path. A number is unique only within a context, which the registry finds by the
-// subject. The producer may have used another subject, though.
+// schema returns the schema at a path of the registry. A schema ID is only unique within a context, which the registry
+// derives from the subject. If the lookup with the subject fails, it is repeated without, since the producer may have
+// used another one.
 func (r *registry) schema(ctx context.Context, path, subject string) (*avro.Schema, error) {
 	query := path
 	if subject != "" {
@@ -156,7 +157,8 @@ type registryEntry struct {
 	ErrorCode int `json:"error_code"`
 }
 
-// withReferences returns a schema after those that it refers to, even if they are soft-deleted.
+// withReferences returns the texts of the schemas that an entry refers to, including soft-deleted ones, followed by its
+// own.
 func (r *registry) withReferences(ctx context.Context, entry registryEntry, seen map[string]bool) (texts []string, err error) {
 	if entry.SchemaType != "" && entry.SchemaType != "AVRO" {
 		return nil, unusableSchema("is a " + entry.SchemaType + " schema, not an Avro schema: set format to jsonl for JSON; Protobuf is not supported")

@@ -15,21 +15,23 @@ import (
 	"parley/internal/storage/datafile"
 )
 
-// rotation finds the files in which the marks of a position are now, after files were renamed, compressed, or copied
-// and truncated. A file is recognized by the checksum of the bytes before its mark: inodes survive neither a copy nor
-// compression.
+// rotation tracks files through log rotation, which renames them, compresses them, or copies and truncates them. It
+// finds the file that now has the bytes of each mark. A file is recognized by the checksum of the bytes before the
+// mark, since inode numbers survive neither copying nor compression.
 type rotation struct {
 	*directory
-	marks map[string]fileMark // that are no longer in the file of their name
-	// A new file may repeat the rows of a deleted one, so only likely pairs are compared.
+	marks map[string]fileMark // the marks that no longer match the file of their name
+	// byTime and byStem index the marks by modification time and by the stem of the name. Only such likely matches are
+	// compared, since a new file may happen to repeat the rows of a deleted one.
 	byTime map[int64][]string
 	byStem map[string][]string
 	reused []string // names that another file has taken
 	newest string
 }
 
-// follow returns offsets by the present names of their files. Those of missing files stay. rewritten are the files that
-// have other bytes than before, where the earlier ones are nowhere; they have no offset.
+// follow returns the offsets under the current names of their files, after any rotation. The offsets of missing files
+// are kept. rewritten lists the files whose content has changed, and whose earlier content is in no other file; they
+// get no offset.
 func (c *directoryCut) follow(ctx context.Context, before map[string]Offset) (now map[string]Offset, rewritten []string, err error) {
 	now = map[string]Offset{}
 	maps.Copy(now, before)
@@ -104,7 +106,8 @@ func (c *directoryCut) displaced(ctx context.Context, offsets map[string]Offset)
 	return r, nil
 }
 
-// candidates returns the names that a file may have had, the one that was read furthest first.
+// candidates returns the names that a file may have had before rotation, ordered by how far they were read, furthest
+// first.
 func (r *rotation) candidates(f listedFile) []string {
 	names := slices.Concat(r.byTime[f.Time], r.reused)
 	base := path.Base(f.Name)
@@ -113,7 +116,7 @@ func (r *rotation) candidates(f listedFile) []string {
 			continue
 		}
 		for _, name := range r.byStem[base[:i]] {
-			if path.Base(name) != base { // else it is the file of another day, for example
+			if path.Base(name) != base { // the same name in another directory, such as another day's, is not a rotation
 				names = append(names, name)
 			}
 		}
@@ -126,13 +129,15 @@ func (r *rotation) candidates(f listedFile) []string {
 	return names
 }
 
-// newerThan reports whether a file is too old to have the bytes of a mark. Compressors set the time of their output
-// back when it is complete, and some round it down.
+// newerThan reports whether the mark is newer than the file f, which therefore cannot have its bytes. It allows a
+// second of slack, and ignores the times if both are compressed: compressors reset the time of their output to that of
+// their input when they finish, and some round it down.
 func (m fileMark) newerThan(name string, f listedFile) bool {
 	return m.time > f.Time+int64(time.Second) && !(isCompressed(name) && isCompressed(f.Name))
 }
 
-// match returns the first of some names whose mark is in a file, or "", and that mark as one of this file.
+// match returns the first of the names whose mark matches the content of f, or "", and that mark converted to a mark in
+// f.
 func (r *rotation) match(ctx context.Context, f listedFile, names []string) (string, fileMark, error) {
 	if len(names) == 0 {
 		return "", fileMark{}, nil

@@ -18,7 +18,7 @@ func badStart(source, format string, args ...any) error {
 	return param.Errorf(param.Invalid, "data.train.start: %s: "+format, append([]any{source}, args...)...)
 }
 
-// Seek takes the last version that is not read as the offset, as reports have it.
+// Seek implements [Source]. An offset is a table version, as reports show it, and reading starts after that version.
 func (d *deltaTable) Seek(ctx context.Context, start segment.Start) (Position, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -60,14 +60,15 @@ func (d *deltaTable) startMark(ctx context.Context, start segment.Start) (deltaM
 	return whole, nil
 }
 
-// Seek takes a sequence number or a number of records as the offset of a shard.
+// Seek implements [Source]. The offset of a shard is a sequence number or a count of records.
 func (k *kinesis) Seek(ctx context.Context, start segment.Start) (Position, error) {
 	var trimmed bool
 	p, err := k.position(ctx, func(s shard, now time.Time) shardMark {
 		horizon := now.Add(-k.mu.summary.retention())
 		trimmed = k.mu.summary.StreamCreationTimestamp.millis() < horizon.UnixMilli()
 		switch {
-		case start.Latest || start.Time.After(now): // a time, since Kinesis does not name the last record of a shard
+		// The mark is a time, since Kinesis does not report the last sequence number of a shard.
+		case start.Latest || start.Time.After(now):
 			return shardMark{since: now.UnixMilli() + 1, seen: now.UnixMilli(), ended: s.closed()}
 		case start.Time.After(horizon):
 			return shardMark{since: start.Time.UnixMilli(), seen: start.Time.UnixMilli()}
@@ -111,7 +112,8 @@ func (k *kinesis) seekShard(ctx context.Context, id, offset string, trimmed bool
 	return c.at, err
 }
 
-// Seek returns a position at the ends of rows, whereas Latest may be within a file that is being written.
+// Seek implements [Source]. Its offsets are always at row boundaries, whereas Latest may point into a row that is still
+// being written.
 func (d *directory) Seek(ctx context.Context, start segment.Start) (Position, error) {
 	if start.IsEarliest() {
 		return Position{}, nil
@@ -132,7 +134,7 @@ func (d *directory) Seek(ctx context.Context, start segment.Start) (Position, er
 	if err != nil {
 		return p, err
 	}
-	const likelyOpen = 16 // other files are not scanned unless they were just written
+	const likelyOpen = 16 // only the newest files, and those just written, are checked for a partial row
 	for i, f := range files {
 		_, named := p.Offsets[f.Name]
 		if !named || i < len(files)-likelyOpen && d.now().Sub(time.Unix(0, f.Time)) > quietTorn {

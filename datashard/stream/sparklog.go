@@ -27,7 +27,8 @@ type sparkLog struct {
 	next  int64 // the first batch that was not read
 }
 
-// committed returns what tells whether a file is committed. Without a log all are.
+// committed returns a function that reports whether Spark has committed a file. Without a log, all files count as
+// committed.
 func (l *sparkLog) committed(ctx context.Context, d *directory) (func(name string) bool, error) {
 	names, exists, err := d.sparkBatches(ctx)
 	if !exists || err != nil {
@@ -53,7 +54,8 @@ func batchOf(name string) int64 {
 	return n
 }
 
-// sparkBatches returns the files of the log in order, from the last one that sums up all before it.
+// sparkBatches returns the files of Spark's log in order, starting at the last .compact file, which includes all
+// batches before it.
 func (d *directory) sparkBatches(ctx context.Context) (names []string, exists bool, err error) {
 	if d.remote {
 		objects, err := d.objects(ctx, d.root+sparkLogDir)

@@ -9,7 +9,8 @@ import (
 	"parley/internal/parse/coltype"
 )
 
-// labelClasses are the values of a column as a label, in which Yes equals yes, and 1 equals 1.0.
+// labelClasses are the classes that a column would have as the label. Spellings such as Yes and yes, or 1 and 1.0, form
+// one class.
 type labelClasses struct {
 	of     map[string]string // the class of each value
 	counts []ValueCount      // the most frequent first
@@ -50,7 +51,7 @@ func (c *columnAccumulator) mergeClasses(column *Column) *labelClasses {
 	return classes
 }
 
-// asLabel makes the statistics of a column those of its classes.
+// asLabel rewrites the column's statistics and sample in terms of its merged classes, and returns the column.
 func (c *Column) asLabel() *Column {
 	if c.classes == nil {
 		return c

@@ -102,14 +102,14 @@ const (
 	isBoolean
 )
 
-// columnAccumulator accumulates the cells of a column. Statistics follow from its value counts, and from a summary of
-// the cells that did not fit into these.
+// columnAccumulator accumulates the cells of a column. Its statistics are computed from the count of each distinct
+// value, plus a summary of the cells that arrived after the value counter was full.
 type columnAccumulator struct {
 	name           string
 	schemaType     cell.Reading // the type in the schema of a typed file
 	missing        int64
 	counter        valueCounter
-	rising         bool    // each new number is above the one before it
+	rising         bool    // the numbers, in order of first occurrence, ascend
 	first          float64 // the first and the last new number
 	last           float64
 	overflow       cellStats       // the cells that did not fit into counter
@@ -240,8 +240,8 @@ func (c *columnAccumulator) finish() Column {
 // infinities returns the number of infinite cells. Features accept them, but labels and weights do not.
 func (c *Column) infinities() int64 { return c.infinite[0] + c.infinite[1] }
 
-// ignored returns the decision about a column that training ignores for the range or the number
-// of its values, or nil.
+// ignored returns the decision to ignore a column if training would, because it is constant or has too many distinct
+// ids. Otherwise it returns nil.
 func (c *columnAccumulator) ignored(out *Column, names coltype.CategoryStats) *coltype.Decision {
 	rows := out.Values + out.Missing
 	switch {

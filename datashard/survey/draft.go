@@ -104,7 +104,7 @@ func (s *Survey) firstReason() string {
 type jobDraft struct {
 	survey *Survey
 	given  *job.Job // the settings that the user has chosen already
-	direct bool     // the job is trained without being read first
+	direct bool     // the job is trained at once, without the user's review
 	curves bool     // the model of a table is additive
 	trees  bool     // the model is gbdt
 	goal   learningTask
@@ -112,7 +112,7 @@ type jobDraft struct {
 
 	events, ratings *eventLog // nil unless the model is als, or fm for ratings
 	groups          rowGroups
-	mayFactorize    bool // the given settings leave room for fm
+	mayFactorize    bool // the user's settings allow the kinds fm and gbdt
 
 	exposure, weight *Column   // nil for none
 	counted          bool      // the weights are counts
@@ -191,7 +191,8 @@ func (d *jobDraft) inputKeys() {
 	}
 }
 
-// datesRows reports whether nearly all rows have a datetime in the column, and these spread over its range.
+// datesRows reports whether the column could be the timestamp of the rows: nearly all have a datetime in it, these are
+// spread over its range, and it is not a date of birth.
 func (c *Column) datesRows() bool {
 	if c.Type != Time || c.dateless || c.hasWord(birthWords) || checkColumnName(c.Name) != "" {
 		return false

@@ -105,8 +105,9 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 	return fmt.Sprintf("{category: %s, min_count: %d}", scalar(c.Name), d.minCount(c)), note
 }
 
-// minCount returns how many rows a category needs for a weight of its own. Merging the categories of single rows keeps a
-// model small at little cost, unless they are most of the categories. Then many new rows would have one of them.
+// minCount returns how many rows a category needs for a weight of its own. Merging the categories that occur only once
+// keeps a model small at little cost. But if most categories are that rare, many new rows would have one of them, so
+// all are kept.
 func (d *jobDraft) minCount(c *Column) int64 {
 	if !d.trees && d.ratings == nil && !c.About && c.Values >= 5*fewRows && 2*c.Distinct > c.Values {
 		return 1
@@ -119,7 +120,8 @@ func (c *Column) isUnreadable() bool {
 	return c.decision != nil && c.decision.As == cell.AsIgnored && c.Type != Empty && c.Distinct > 1
 }
 
-// isID reports whether a column only identifies rows. One with many missing values is informative too.
+// isID reports whether a column only identifies rows. That excludes one with many missing values, since whether it is
+// missing may predict the label.
 func (c *Column) isID() bool { return c.Type == ID && c.Missing <= max(1, c.Values/1000) }
 
 // number drafts a numeric feature, with a logarithm or bins where that predicts better.

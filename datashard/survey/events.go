@@ -11,7 +11,7 @@ import (
 	"parley/internal/param"
 )
 
-// The names of the columns of a log of events, the most reliable first, and words in such names.
+// Column names and words that suggest a role in a table of user-item events. The most reliable names come first.
 var (
 	userNames = strings.Fields(`user uid customer visitor member client account buyer shopper viewer listener reader reviewer
 		subscriber session playlist basket`)
@@ -85,8 +85,9 @@ func (c *Column) isYesOrNo() bool {
 	return c.Distinct == 2 && (c.isNumeric() && c.Numbers.Min <= 0 || slices.ContainsFunc(c.Top, tells))
 }
 
-// isLikely reports whether the table is about which users have had or rated which items: both recur, and no other
-// column looks like a label. Beside a strength or a rating, categories are taken for the context of the event.
+// isLikely reports whether the table looks like user-item interactions or ratings: users and items both recur, and no
+// other column looks like a label. If there is a strength or a rating, categorical columns count as context rather than
+// as possible labels.
 func (e *eventLog) isLikely() bool {
 	mayBeLabel := func(c *Column) bool {
 		switch {

@@ -42,7 +42,8 @@ func fitModel(lossName string, x [][]float64, y, exposure []float64) *sampleMode
 	m := &sampleModel{Fit: problem.Minimize(len(x)), residuals: make([]float64, len(y)), dispersion: 1}
 	if !loss.Labels.AreClasses() {
 		variances := make([]float64, len(y))
-		loss.Derive(m.residuals, variances, m.Margins, rows.Labels, nil) // as the links are canonical
+		// The links are canonical, so the gradient is the residual, and the Hessian is the variance.
+		loss.Derive(m.residuals, variances, m.Margins, rows.Labels, nil)
 		expected := stat.Mean(variances, nil)
 		m.dispersion = floats.Dot(m.residuals, m.residuals) / expected / float64(max(len(y)-len(x), 1))
 	}

@@ -44,7 +44,8 @@ func histogram(values []stats.ValueCount, kind Type) []Bin {
 	return bins
 }
 
-// within extends the bins to cover least to most: with further bins, or else by widening the outer ones.
+// within extends the bins to cover the range from least to most: by adding a bin at either end if further is set, and
+// otherwise by widening the outer bins.
 func within(bins []Bin, least, most float64, further bool) []Bin {
 	if !further {
 		first, last := &bins[0], &bins[len(bins)-1]

@@ -12,8 +12,8 @@ import (
 	"parley/internal/parse/coltype"
 )
 
-// Common names of labels, the most reliable first. Amounts are features as often as labels, and traits hardly ever
-// labels.
+// Names that suggest whether a column is the label, the most reliable first. outcomeNames usually are labels,
+// amountNames are features just as often, and traitWords hardly ever name a label.
 var (
 	outcomeNames = strings.Fields(`label target y outcome survived clicked click churned churn defaulted fraud attrition exited
 		converted conversion response class claimnb claimcount numclaims claims diagnosis species spam sentiment`)
@@ -95,7 +95,7 @@ func (s *Survey) isFolderKey(c *Column) bool {
 	return slices.ContainsFunc(s.Columns[len(s.Columns)-s.folders:], func(k Column) bool { return k.Name == c.Name })
 }
 
-// isTrait reports whether a column more likely describes or identifies the rows than is their label.
+// isTrait reports whether a column is more likely an attribute or an identifier of the rows than their label.
 func (c *Column) isTrait() bool {
 	rareClasses := c.Type == Category && c.Distinct > fewClasses && 5*c.Distinct > c.Values
 	words := wordsOf(c.Name)

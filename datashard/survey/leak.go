@@ -8,8 +8,8 @@ import (
 
 // These limits are looser than those of the warning in training, since a profile only suggests what to look at.
 const (
-	leakError = 0.02 // the share of the null model's error that a suspect column leaves at most
-	leakRows  = 15   // the least number of rows whose label is not the most frequent one
+	leakError = 0.02 // a column leaks if its error is at most this share of the null model's
+	leakRows  = 15   // the minimum of rows whose label is not the most frequent one
 )
 
 // findLeaks lists the columns that alone predict the label almost perfectly.
@@ -32,7 +32,7 @@ func (s *Survey) findLeaks() {
 		switch {
 		case c == label, c.isID(), c.Type == Unread, regression && c.datesRows(): // a trend is no leak
 			continue
-		case c.Type == Text: // only whether there is one
+		case c.Type == Text: // only test whether the text is missing
 			cells := pick(c.sample.cells, rows)
 			for row, text := range cells {
 				cells[row] = strconv.FormatBool(text == "")

@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// maxFeatures bounds the time of a fit. Columns beyond it are not asked about.
+	// maxFeatures bounds the features of a trial model, and so the time to fit it. Further columns are not tested.
 	maxFeatures = 100
-	// compressEvidence is by how much a logarithm or bins must lower the deviance.
+	// compressEvidence is how much better a column's logarithm or bins must fit than its plain values, as a difference
+	// of Wald statistics, which approximates that of the deviance.
 	compressEvidence = 4
 	// linearEvidence is by how many standard errors a linear model of counts must beat a Poisson model.
 	linearEvidence = 3
@@ -50,8 +51,8 @@ func (d *jobDraft) design(rows []int, compressed []*Column, both bool) [][]float
 	return x
 }
 
-// compressible reports whether a few large numbers may dominate the column. A handful of outliers
-// do not: training sets them aside.
+// compressible reports whether a column's large values may dominate a linear model, so that a logarithm or bins are
+// worth testing. A handful of outliers does not count, since training removes them.
 func (c *Column) compressible() bool {
 	return c.isNumeric() && !c.huge() && (c.magnitudes.ManyFar() || c.magnitudes.Far() == 0 && c.longTail())
 }
@@ -91,7 +92,8 @@ func oneHot(cells []string, value string) []float64 {
 	return out
 }
 
-// models returns the fitted models that stand for the job's: one for each frequent class, or one.
+// models fits small models that approximate the job's model: one-versus-rest models of the most frequent classes for
+// softmax, and otherwise a single one.
 func (d *jobDraft) models(rows []int, x [][]float64) (all []*sampleModel) {
 	label := d.survey.Label.Values
 	switch d.goal.kind {
@@ -115,9 +117,9 @@ func (d *jobDraft) models(rows []int, x [][]float64) (all []*sampleModel) {
 	return all
 }
 
-// chooseCompressed returns the columns whose compressed form predicts the label clearly better
-// than they do themselves. One model has both forms of each, so that a column gets no credit for
-// what others explain. In doubt a column stays as it is, as in a job without features.
+// chooseCompressed returns the columns that predict the label clearly better as a logarithm or bins than as plain
+// numbers. A single model has both forms of every candidate, so that no column gets credit for what others explain. In
+// doubt a column stays plain, as it would in a job without data.features.
 func (d *jobDraft) chooseCompressed() (chosen []*Column) {
 	rows := d.trainingRows()
 	var tails []*Column

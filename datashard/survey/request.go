@@ -14,15 +14,16 @@ import (
 // TableModel is the richest model that a draft may choose for a table, if no kind is given.
 type TableModel int
 
-// Each model accepts settings that the next one rejects.
+// The models, from the simplest to the richest. Each supports some job settings that the next one does not.
 const (
 	PlainModel TableModel = iota
 	AdditiveModel
 	TreeModel // or fm, for ratings
 )
 
-// DraftFor is Draft for a job that is trained without being read first. It leaves room for the settings of job.Given,
-// which the caller applies to the text. The notes name the guesses that the user must know about.
+// DraftFor is like Draft, for a job that is trained at once, without the user's review. The draft is made to fit the
+// settings in given, which the caller then applies to the text. notes lists the guesses that the user must be told
+// about.
 func (s *Survey) DraftFor(given *job.Job, richest TableModel) (text []byte, notes []string, err error) {
 	d := &jobDraft{survey: s, given: given, direct: true, curves: given.Model.Kind == "" && richest >= AdditiveModel}
 	// For trees and fm, model.l2 would mean something else than the user expects.
@@ -100,7 +101,8 @@ func (c *Column) isClassCode() bool {
 	return c.hasWord(strings.Fields("class label category type species")) || even && !c.hasWord(amountWords)
 }
 
-// inferredFeatures lists only the excluded columns, since data.read is for columns whose type is inferred.
+// inferredFeatures writes a data.features that only lists the ignored columns. The others keep their inferred types,
+// which data.read can only override for columns that are not listed.
 func (d *jobDraft) inferredFeatures() {
 	d.line("  features:   # all other columns are features")
 	d.line("    - {ignore: %s}   # the label", scalar(d.survey.Label.Column))

@@ -13,7 +13,7 @@ import (
 // The names of columns with a role, as plainName has them, and words in such names.
 var (
 	exposureNames = strings.Fields("exposure exposures expo exposureyears earnedexposure personyears persontime pyears policyyears timeatrisk yearsatrisk")
-	// weight alone is more often that of a car or a patient.
+	// The bare name weight is not listed, since it is more often a physical weight than a sample weight.
 	weightNames = strings.Fields("sampleweight sampleweights samplingweight rowweight caseweight instanceweight exampleweight obsweight surveyweight")
 	rowNames    = strings.Fields("rownames rowname rownumber rownum rowid")
 	countWords  = strings.Fields("count counts cnt nb num n claims numclaims claimnb visits events cases incidents accidents deaths defects goals orders clicks calls")
@@ -50,7 +50,8 @@ func (c *Column) namedWeight() bool {
 	return c.isNumeric() && slices.Contains(weightNames, plainName(c.Name))
 }
 
-// isRowNumber recognizes row numbers that were shuffled or sampled. They leak the label of a table that was sorted.
+// isRowNumber reports whether a column holds row numbers, even shuffled or sampled ones. They leak the label if the
+// original table was sorted by it.
 func (c *Column) isRowNumber() bool {
 	return c.Type == Integer && 10*c.Distinct > 9*c.Values && slices.Contains(rowNames, plainName(c.Name))
 }

@@ -38,8 +38,8 @@ type sparseAccumulator struct {
 	text           []byte
 }
 
-// profileSparse reads the rows unit by unit: first what is bad among them, then the
-// others, which Fit has kept where there is room.
+// profileSparse profiles sparse rows unit by unit. Fit first finds a unit's bad rows, which are quarantined so that the
+// others can be loaded, from the cache if Fit had room to keep them.
 func (s *Survey) profileSparse(ctx context.Context, d *datashard.Scanner, loader *datashard.Loader) error {
 	m := loader.Manifest()
 	fitter, err := d.Fitter(ctx, m)

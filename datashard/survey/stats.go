@@ -64,7 +64,8 @@ func (c *columnAccumulator) clock() bool {
 // milliseconds is the least Unix time that is taken to be in milliseconds. In seconds it is beyond the year 9999.
 const milliseconds = 1e12
 
-// sketchDroppedBits leaves the quantile sketch 9 bits of mantissa, so the middle of a cell is within 0.1% of its values.
+// sketchDroppedBits leaves the quantile sketch 9 bits of mantissa, so that the middle of a bucket is within 0.1% of the
+// values in it.
 const sketchDroppedBits = 52 - 9
 
 // distribution returns the distribution of a column's numbers. It must be called only once.

@@ -167,8 +167,8 @@ func withoutRows(source *datashard.Source, d *datashard.Scanner) *Survey {
 	return s
 }
 
-// open opens a dataset so that nothing is asked of its columns. Rows of sparse
-// formats are read under an empty spec instead, which is always met.
+// open opens a dataset without a label or features, so that any columns are accepted. Tables are opened with an empty
+// FittedInput, and sparse rows with an empty Spec.
 func open(ctx context.Context, source datashard.Source, options datashard.Options) (*datashard.Scanner, error) {
 	bare := datashard.Source{Path: source.Path, Format: source.Format, Version: source.Version, AsOf: source.AsOf,
 		Where: source.Where, Select: source.Select, Columns: source.Columns, Labels: source.Labels, Vocab: source.Vocab}

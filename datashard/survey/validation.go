@@ -12,7 +12,8 @@ import (
 	"parley/internal/plan"
 )
 
-// A draft holds out rows as the model will meet them: the latest ones, whole customers, or random ones.
+// A draft chooses its holdout to resemble the rows that the model will later predict: the latest rows, whole groups
+// such as customers, or random rows.
 
 // rowGroups is a column that identifies customers, patients or the like, which have several rows with similar labels.
 // With a random holdout a model can recognize them, by the column or by their other values, and its score then says
@@ -52,8 +53,9 @@ func (d *jobDraft) findGroups() {
 	}
 }
 
-// isGroup reports whether the labels agree enough within the values of a column. The less its name and the other
-// columns suggest customers or the like, the more it takes, so that ordinary categories and numbers are not reported.
+// isGroup reports whether a column identifies groups of rows with similar labels. The agreement must be higher the less
+// its name and the other columns suggest entities such as customers, so that ordinary categories and numbers are not
+// reported.
 func (d *jobDraft) isGroup(c *Column, pairs [][2]int, agreement float64) bool {
 	const somewhat, similar, alike = 0.2, 0.5, 0.9
 	switch {

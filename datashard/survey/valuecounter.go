@@ -35,14 +35,16 @@ type valueEntry struct {
 // the probability of a collision is below 1e-9. Once it is full, it counts only the values that it has, and estimates
 // the number of distinct ones.
 type valueCounter struct {
-	room    *memoryBudget
-	slots   []uint64 // upper bits of a hash, then 1 + position in entries; 0 is empty; a power of two
+	room *memoryBudget
+	// Each slot has the upper bits of a hash, and 1 + the position in entries; 0 is empty. The length is a power of
+	// two.
+	slots   []uint64
 	entries []valueEntry
 	text    []byte
 	sketch  *stats.HyperLogLog // nil until the table is full
 }
 
-// positionMask is the part of a slot with the position: more than maxDistinct.
+// positionMask selects the bits of a slot that hold the position in entries. It must exceed maxDistinct.
 const positionMask = 1<<20 - 1
 
 const entryBytes = 112 // including its slots, and the garbage from growing

@@ -31,12 +31,12 @@ func (p *scanProgress) note(of rowFragment) {
 	}
 }
 
-// isBehind reports whether there is nothing left to read up to a key. nil stands for no key at all.
+// isBehind reports whether the scan has passed a key. It is true for nil, the last key of an empty table.
 func (p *scanProgress) isBehind(key []byte) bool { return key == nil || bytes.Compare(p.next, key) > 0 }
 
-// scanAll calls do for all rows in a range. They are complete when a scanner has reached a row
-// after the range, or the last row of the table. Until then new scanners go on where the last one
-// has ended, and it is an error if they get no further.
+// scanAll calls do for all rows in a range. The scan only counts as complete once it has seen a row beyond the range,
+// or the table's last row. Until then it starts new scanners where the previous one stopped, and fails if they make no
+// progress.
 func (t *Table) scanAll(ctx context.Context, in keyRange, do func(rowFragment) error) error {
 	if t.where != "" {
 		return t.scanFiltered(ctx, in, do)
@@ -65,15 +65,15 @@ func (t *Table) scanAll(ctx context.Context, in keyRange, do func(rowFragment) e
 	}
 }
 
-// scanFiltered is scanAll with a filter, which may rightly leave out the rest of the rows. A second
-// scanner gets past a transient failure, and lastKey reports a table that cannot be read at all.
-// Warnings tells of what remains.
+// scanFiltered is scanAll for a table with a filter. A filter may legitimately drop the last rows, so completeness
+// cannot be verified, as Warnings says. It starts new scanners until one finds nothing more, which gets past a
+// transient failure, and lastKey detects a table that cannot be read at all.
 func (t *Table) scanFiltered(ctx context.Context, in keyRange, do func(rowFragment) error) error {
 	goal, err := t.lastKey(ctx)
 	if err != nil {
 		return err
 	}
-	// Each new scanner with one of these would find more rows.
+	// These filters would return more rows with every new scanner, so only one is used.
 	once := strings.Contains(t.where, `"PageFilter"`) || strings.Contains(t.where, `"RandomRowFilter"`)
 	at := scanProgress{next: slices.Clone(in.start)}
 	for {

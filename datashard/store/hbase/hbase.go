@@ -41,8 +41,8 @@ type Table struct {
 	name    string
 	where   string
 	columns []string
-	place   map[string]int // of the columns
-	all     bool           // no columns were chosen, so another one is an error
+	place   map[string]int // the position of each column, by name
+	all     bool           // no columns were selected, so an unknown one is an error
 	end     int64          // in milliseconds since 1970: cells from then on are not read; 0 without a snapshot
 	parts   []keyRange
 }
@@ -111,8 +111,8 @@ func (t *Table) getJSON(ctx context.Context, path string, into any) (found bool,
 	return true, nil
 }
 
-// refused returns what the gateway says in a response that is none. It blames itself also for
-// requests that are wrong.
+// refused converts an error response of the gateway to an error. A 5xx status gets no kind, since the gateway also
+// returns it for invalid requests.
 func (t *Table) refused(answer *http.Response) error {
 	kind := param.Unknown
 	if answer.StatusCode < http.StatusInternalServerError {
@@ -151,8 +151,8 @@ func (t *Table) families(ctx context.Context) ([]columnFamily, error) {
 	return schema.ColumnSchema, err
 }
 
-// keepAll reports whether the families that are read keep cells that were deleted or written
-// again.
+// keepAll reports whether all column families that are read keep deleted and overwritten cells, which reading as of a
+// snapshot time requires.
 func (t *Table) keepAll(families []columnFamily) bool {
 	for _, f := range families {
 		read := slices.ContainsFunc(t.columns, func(c string) bool { return strings.HasPrefix(c, f.Name+":") })

@@ -76,8 +76,8 @@ type cellValue struct {
 	text  []byte
 }
 
-// set keeps a value. One that is no text, such as a number in binary form, is written as HBase's
-// shell writes it: bytes that are no letters become \x00.
+// set stores a copy of a value. Binary data is escaped as in the HBase shell: each byte that is not printable ASCII
+// becomes \xNN.
 func (v *cellValue) set(text []byte) {
 	v.there, v.text = true, v.text[:0]
 	if utf8.Valid(text) && bytes.IndexByte(text, 0) < 0 {
@@ -109,8 +109,8 @@ type cell struct {
 // errEnough ends a scan without an error.
 var errEnough = errors.New("enough")
 
-// What the gateway is asked for at a time: it gathers a response in memory. How large cells are is
-// seen by those before.
+// Bounds on the cells per request to the gateway, which builds each response in memory. The count starts at fewCells,
+// and adapts to the cell sizes seen so far, aiming at responseBytes.
 const (
 	fewCells      = 100
 	manyCells     = 4000
@@ -193,8 +193,8 @@ func (t *Table) scan(ctx context.Context, s scannerSpec, do func(rowFragment) er
 	}
 }
 
-// next asks a scanner for more. Package http sends a request again whose response is lost. But the
-// scanner would go on after the lost rows, so that is an error here.
+// next fetches a scanner's next response. net/http silently resends a GET whose response was lost, but the scanner
+// would then continue after the lost rows. So a resent request is treated as a lost connection.
 func (t *Table) next(ctx context.Context, path string) (*http.Response, error) {
 	var sent atomic.Int32
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { sent.Add(1) }})
@@ -219,7 +219,7 @@ type rowDecoder struct {
 	bytes  int // of the last response
 }
 
-// nextCells returns how many cells to ask for after a response to so many.
+// nextCells returns how many cells to request next, given how many the last request asked for.
 func (r *rowDecoder) nextCells(before int) int {
 	fit := responseBytes / (r.bytes/before + 1)
 	r.bytes = 0

@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	connectTimeout  = 30 * time.Second // until a server answers
-	responseTimeout = time.Minute      // until it has answered a call
-	busyFor         = 30 * time.Second // a server that is too busy is asked again for so long
+	connectTimeout  = 30 * time.Second // for connecting to a server
+	responseTimeout = time.Minute      // for the response to a call
+	busyFor         = 30 * time.Second // how long a call is retried while the server is too busy
 
 	// maxResponseBytes bounds a response. Servers send 50 MB at most unless they are set otherwise.
 	maxResponseBytes = 256 << 20
@@ -127,7 +127,7 @@ func (c *conn) exchange(step protobuf.Message) (protobuf.Fields, error) {
 	return answer.fields, nil
 }
 
-// wireID returns a call id as a varint of it has it.
+// wireID converts a call id to its varint value, in which a negative id is sign-extended to 64 bits.
 func wireID(id int32) uint64 { return uint64(int64(id)) }
 
 func (c *conn) errLoginRejected(why string) error {
@@ -146,7 +146,7 @@ func (c *conn) lost(err error) error {
 	return fmt.Errorf("the connection to %s was lost: %w", c.server, store.CauseOf(err))
 }
 
-// send sends a frame: its length, then header and body with theirs.
+// send sends a frame: its total length, then the header and the body, each prefixed by its own length.
 func (c *conn) send(header, body protobuf.Message) error {
 	frame := protowire.AppendBytes(protowire.AppendBytes(make([]byte, 4), header), body)
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
@@ -170,7 +170,7 @@ type rpcError struct {
 func (e *rpcError) Error() string { return e.text }
 
 const (
-	tooBusy    = 4  // as rpcError.code
+	tooBusy    = 4  // the values of rpcError.code: the server is overloaded
 	unasked    = 5  // a feature that the server does not have
 	fatalLogin = 15 // no rights to call the service
 )
@@ -299,8 +299,7 @@ func (c *conn) once(m rpcMethod, request protobuf.Message, buffer []byte) (respo
 	return c.receive(buffer)
 }
 
-// refusal returns the error in a response, nil if there is none. All services have it in the same
-// place.
+// refusal returns the error in a response, or nil. Every Kudu service puts it in field 1.
 func (c *conn) refusal(f protobuf.Fields) error {
 	if f.Bytes(1) == nil {
 		return nil

@@ -33,12 +33,12 @@ type Table struct {
 	masters []string
 	who     credentials
 	name    string
-	token   []byte // the right to read the table, for tablet servers that ask for it
+	token   []byte // the authorization token, for tablet servers that require one
 	columns []column
-	wanted  int      // how many of the columns are wanted; that of order may be after them
-	order   int      // the column by which the rows are put in order, the first one of the key, or -1
+	wanted  int      // how many of the columns were requested; the sort column may follow them
+	order   int      // the position of the sort column, which is the first key column, or -1
 	wide    bool     // the key has several columns
-	time    uint64   // at which the table is read, as Kudu counts it
+	time    uint64   // the snapshot's timestamp, on Kudu's hybrid clock
 	tablets []tablet // each has some of the rows
 	parts   []keyRange
 }
@@ -295,8 +295,8 @@ func (t *Table) locate(ctx context.Context, master *conn) error {
 	return nil
 }
 
-// chooseSnapshotTime takes the latest time of all tablet servers, so that the snapshot has all that was
-// written before, also if their clocks differ.
+// chooseSnapshotTime sets the snapshot to the latest clock of all tablet servers, so that it includes all earlier
+// writes even if their clocks differ.
 func (t *Table) chooseSnapshotTime(ctx context.Context) error {
 	asked := map[string]bool{}
 	for i := range t.tablets {
@@ -329,7 +329,7 @@ func (t *Table) Schema() (s columnar.Schema) {
 	return s
 }
 
-// timeBits are those below the microseconds of a time, which count within one.
+// timeBits is the number of low bits of a Kudu timestamp that hold a logical counter. The higher bits are microseconds.
 const timeBits = 12
 
 // Snapshot implements [store.Table].

@@ -21,12 +21,12 @@ type keyRange struct {
 	start, stop []byte
 }
 
-// splitParts makes the parts. Each has some tablets, or a range of keys in one. If the rows are put
-// in order, each has a range of keys in all tablets, since any of them may have the next key.
+// splitParts divides the table into at most most parts. A part is a set of tablets, or a key range of one tablet. If
+// the rows must be sorted, it is a key range across all tablets, since any of them may have the next key.
 func (t *Table) splitParts(ctx context.Context, most int) error {
 	n := len(t.tablets)
 	if t.wide && t.order >= 0 || n == 0 {
-		most = 1 // a bound would lie between rows with the same first column
+		most = 1 // a boundary could fall between rows with the same sort value
 	}
 	if most == 1 || t.order < 0 && most <= n {
 		for i := range most {
@@ -52,7 +52,7 @@ func (t *Table) splitParts(ctx context.Context, most int) error {
 	return nil
 }
 
-// ranges makes parts of tablets, at most so many, with bounds that are some of the keys.
+// ranges divides the tablets into at most most key ranges, whose boundaries are evenly chosen among keys.
 func ranges(tablets []tablet, keys [][]byte, most int) []keyRange {
 	slices.SortFunc(keys, bytes.Compare)
 	keys = slices.CompactFunc(keys, bytes.Equal)
@@ -66,8 +66,8 @@ func ranges(tablets []tablet, keys [][]byte, most int) []keyRange {
 	return parts
 }
 
-// keysIn returns keys that lie between the files of a tablet, which have about as many bytes each. A
-// tablet that was written lately has none.
+// keysIn asks the server for keys that divide a tablet's files on disk into pieces of similar size. There are none if
+// the tablet's rows were written recently and are not yet on disk.
 func (t *Table) keysIn(ctx context.Context, x tablet) (keys [][]byte, err error) {
 	c, err := t.reach(ctx, x.servers)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// How many bytes a server is to send at a time, from all tablets of a part together, and from one
-// at least.
+// batchBytes is the size of the responses that are requested from all tablets of a part together. leastBytes is the
+// minimum for one tablet.
 const (
 	batchBytes = 4 << 20
 	leastBytes = 64 << 10
@@ -119,7 +119,7 @@ func (r *partReader) merged(ctx context.Context) error {
 	return nil
 }
 
-// scansByKey is a heap of scans with a row left, by the key of that.
+// scansByKey is a heap of the scans that have rows left, ordered by the key of their current row.
 type scansByKey []*tabletScan
 
 func (h scansByKey) Len() int { return len(h) }
@@ -142,8 +142,8 @@ type tabletScan struct {
 	tablet *tablet
 	size   int // bytes to ask for
 	from   *conn
-	id     []byte // as the server calls the scan
-	asked  uint64 // how often
+	id     []byte // the server's id of the scanner
+	asked  uint64 // the sequence number of the last request
 	last   []byte // the key of the last row so far, if the rows come in order
 	more   bool
 	buffer []byte // has the cells
@@ -194,11 +194,11 @@ func (s *tabletScan) fetch(ctx context.Context) (ok bool, err error) {
 	return s.rows > 0, nil
 }
 
-// expired is the code of a server that has forgotten a scan, since it was not asked for a minute.
+// expired is the error code of a scanner that the server has dropped after a minute without requests.
 const expired = 7
 
-// ask sends the next request. A scan in order may have waited for the rows of other tablets until
-// the server forgot it. Then it goes on after its last row as a new one.
+// ask sends the scan's next request. In a sorted read, a scan may wait for other tablets so long that it expires on the
+// server. It is then restarted after its last row.
 func (s *tabletScan) ask(ctx context.Context) (a response, err error) {
 	if s.from != nil {
 		s.asked++
@@ -312,10 +312,10 @@ func (s *tabletScan) decodeResponse(a response) error {
 
 // columnBlock holds the values of one column in a scan response.
 type columnBlock struct {
-	size  int    // bytes of a value; 0 for texts, whose ends data has
-	data  []byte // the values; of texts, where each begins and the last one ends
+	size  int    // the size of a value in bytes; 0 for strings
+	data  []byte // the values; for strings, their offsets in text
 	text  []byte
-	valid []byte // has a bit for each value that is not null; nil if all are not
+	valid []byte // a bitmap of the non-null values; nil if there are no nulls
 }
 
 // complete reports whether all values are there.

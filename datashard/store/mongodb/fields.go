@@ -13,8 +13,7 @@ import (
 // fieldWalker finds the fields of documents.
 type fieldWalker struct{ name []byte }
 
-// document calls do for each field that is no document itself, with the names of those around it
-// in front of its own and dots between them.
+// document calls do for each leaf field of a document. Nested fields are named by their dotted path, such as user.age.
 func (w *fieldWalker) document(d bson.Raw, do func(name []byte, v bson.RawValue) error) error {
 	elements, err := d.Elements()
 	if err != nil {
@@ -47,8 +46,8 @@ const (
 	others            // whose texts tell what they are
 )
 
-// isCategorical reports whether a file with types would have texts for such a field, which stand for
-// names even if they look like numbers.
+// isCategorical reports whether a field is categorical even if its values look like numbers: if it has only strings, or
+// has integers beyond 2^53, which a float64 cannot hold.
 func (k valueKinds) isCategorical() bool { return k&longs != 0 || k == texts }
 
 func kindOf(v bson.RawValue) valueKinds {
@@ -94,7 +93,7 @@ func (l *fieldCollector) document(d bson.Raw) error {
 	return err
 }
 
-// projection returns what the server is to send so that these fields are there, nil for all.
+// projection returns a MongoDB projection that includes the named fields, or nil if whole documents must be fetched.
 func (l *fieldCollector) projection(names []string) bson.D {
 	if l.dotted {
 		return nil

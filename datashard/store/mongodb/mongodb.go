@@ -29,11 +29,11 @@ import (
 	"parley/internal/rows/table"
 )
 
-// connectTimeout is the time until a server answers.
+// connectTimeout bounds the wait for a server's first response.
 var connectTimeout = 15 * time.Second
 
 const (
-	responseTimeout    = 5 * time.Minute // until it has the next documents, which it may have to sort first
+	responseTimeout    = 5 * time.Minute // for each batch of documents, which the server may have to sort first
 	inferenceDocuments = 1000            // how many are looked at for columns
 )
 
@@ -45,14 +45,14 @@ type Table struct {
 	name     string
 	filter   bson.D
 	pipeline []bson.D // nil for a collection
-	order    string   // the field of order, or ""
-	indexed  bool     // by _id, in the order of the server
+	order    string   // the field to sort by, or ""
+	indexed  bool     // documents can be read in ranges of the _id index
 	snapshot bool
 	time     bson.Timestamp // of the snapshot
 	columns  []string
-	place    map[string]int // of the columns
+	place    map[string]int // the position of each column, by name
 	kinds    map[string]valueKinds
-	all      bool   // no columns were chosen, so another one is an error
+	all      bool   // no columns were selected, so an unknown one is an error
 	fetch    bson.D // the fields that the server is to send, nil for all
 	parts    []idRange
 }
@@ -134,8 +134,8 @@ const (
 	snapshotUnavailable = 246
 )
 
-// wrapError turns an error of the library into a message. What the server itself says is Invalid: the
-// request, the rights or the data are to be mended. A connection that breaks is not.
+// wrapError converts an error of the driver to a message for users. Errors that the server reports are Invalid, since
+// the user must fix the request, the permissions or the data. A lost connection is not.
 func (t *Table) wrapError(what string, err error) error {
 	var server mongo.ServerError
 	var command mongo.CommandError
@@ -156,7 +156,7 @@ func (t *Table) wrapError(what string, err error) error {
 	return fmt.Errorf("%s: %s: %w", t.address, what, err)
 }
 
-// connect asks the server who it is, and notes the database.
+// connect checks that the server responds, finds out whether it supports snapshots, and selects the database.
 func (t *Table) connect(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
@@ -212,7 +212,7 @@ func (t *Table) find(ctx context.Context) error {
 	for _, c := range all {
 		if c.Name == t.name {
 			isCapped, _ := c.Options.Lookup("capped").BooleanOK()
-			t.snapshot = t.snapshot && !isCapped // servers have none of such collections
+			t.snapshot = t.snapshot && !isCapped // capped collections do not support snapshot reads
 			plain := c.Type == "collection" && c.Options.Lookup("collation").IsZero() && c.Options.Lookup("clusteredIndex").IsZero()
 			t.indexed = plain && t.pipeline == nil && (t.order == "" || t.order == "_id")
 			return nil
@@ -275,14 +275,16 @@ func (t *Table) findColumns(ctx context.Context, wanted []string) error {
 	return nil
 }
 
-// check finds a document for each wanted field that the first documents do not have.
+// check verifies that each wanted field that the first documents lack exists in some other document, and records its
+// kind.
 func (t *Table) check(ctx context.Context, l *fieldCollector, wanted []string) error {
 	for _, name := range wanted {
 		if _, ok := l.seen[name]; ok {
 			continue
 		}
 		found := fieldCollector{seen: map[string]valueKinds{}}
-		noDocument := bson.E{Key: "$not", Value: bson.D{{Key: "$type", Value: "object"}}} // those have names for their fields alone
+		// A nested document is not a column itself; only its fields are.
+		noDocument := bson.E{Key: "$not", Value: bson.D{{Key: "$type", Value: "object"}}}
 		has := bson.D{{Key: name, Value: bson.D{{Key: "$exists", Value: true}, noDocument}}}
 		one := &Table{address: t.address, database: t.database, name: t.name, filter: has}
 		if t.pipeline != nil {

@@ -25,7 +25,7 @@ func (t *Table) Read(ctx context.Context, part int, each func(*table.Batch) erro
 	return r.to.Flush()
 }
 
-// each calls do for the documents in a range, of which the first ones alone if there is a limit.
+// each calls do for the documents in a range, or for the first limit of them if limit is not 0.
 func (t *Table) each(ctx context.Context, in idRange, limit int64, do func(bson.Raw) error) error {
 	c, err := t.open(ctx, in, limit)
 	if err != nil {
@@ -34,7 +34,7 @@ func (t *Table) each(ctx context.Context, in idRange, limit int64, do func(bson.
 	defer c.Close(context.WithoutCancel(ctx))
 	for {
 		next, cancel := ctx, context.CancelFunc(func() {})
-		if c.RemainingBatchLength() == 0 { // the server is asked
+		if c.RemainingBatchLength() == 0 { // Next will contact the server
 			next, cancel = context.WithTimeout(ctx, responseTimeout)
 		}
 		ok := c.Next(next)
@@ -139,7 +139,8 @@ func (r *documentReader) document(d bson.Raw) error {
 	return r.to.EndRow()
 }
 
-// inOrder rejects a second document with the same value of the field of order.
+// inOrder fails if a document has the same value in the sort field as the previous one, since their order would be
+// ambiguous.
 func (r *documentReader) inOrder(d bson.Raw) error {
 	var here string
 	if err := r.walk.document(d, func(name []byte, v bson.RawValue) error {

@@ -55,7 +55,7 @@ func Open(ctx context.Context, r store.Request) (_ store.Table, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if server.User == "" { // as the server's own shell has them
+	if server.User == "" { // use the same variables as cypher-shell
 		server.User, server.Password = os.Getenv("NEO4J_USERNAME"), os.Getenv("NEO4J_PASSWORD")
 	}
 	t := &Table{server: server, database: cmp.Or(server.Path, defaultDatabase), order: r.Order}
@@ -223,8 +223,8 @@ func (t *Table) Read(ctx context.Context, _ int, each func(*table.Batch) error) 
 	return to.Flush()
 }
 
-// textOf returns what a value stands for: a text without its quotes, others as JSON has them. ok is
-// false for null.
+// textOf returns the cell text of a JSON value: a string's content, or the JSON of any other value. ok is false for
+// null.
 func textOf(value json.RawMessage) (text []byte, ok bool, err error) {
 	switch {
 	case string(value) == "null":

@@ -10,7 +10,8 @@ import (
 	"parley/datashard/store"
 )
 
-// splitParts makes conditions for the parts, whose rows follow each other.
+// splitParts builds the SQL conditions that divide the rows into consecutive parts: by ranges of the sort column, or
+// else of ctid, the physical position of a row.
 func (t *Table) splitParts(ctx context.Context, r *store.Request) (err error) {
 	parts := max(1, r.Parts)
 	if t.snapshot.id == "" {
@@ -45,8 +46,9 @@ func (t *Table) splitParts(ctx context.Context, r *store.Request) (err error) {
 	return nil
 }
 
-// pages returns places between the pages of a table. What is no table by itself, such as a view
-// or one with partitions, has none. Nor may a user with rights to some columns only ask for ctid.
+// pages returns ctid values that divide a table's pages into equal parts. It returns none for relations without storage
+// of their own, such as views and partitioned tables, and for users with column-level privileges only, who may not read
+// ctid.
 func (t *Table) pages(ctx context.Context, parts int) (bounds []string, err error) {
 	if t.kind != "r" && t.kind != "m" {
 		return nil, nil
@@ -69,7 +71,7 @@ func (t *Table) pages(ctx context.Context, parts int) (bounds []string, err erro
 
 func pageAt(page int) string { return fmt.Sprintf("'(%d,0)'::tid", page) }
 
-// quantiles returns values of the column of order, between which there are about as many rows.
+// quantiles returns values of the sort column that divide the rows into parts of about equal size.
 func (t *Table) quantiles(ctx context.Context, parts int) (bounds []string, err error) {
 	var shares []string
 	for i := 1; i < parts; i++ {

@@ -45,7 +45,7 @@ type Table struct {
 
 // selection is the table or query that is read, with its columns, filter and order.
 type selection struct {
-	from    string // what stands behind "from"
+	from    string // the SQL of the FROM clause
 	kind    string // relkind of the table, "" for a query
 	oid     string // of the table
 	where   string // a condition that all rows meet, or ""
@@ -87,8 +87,7 @@ func (t *Table) connect(ctx context.Context) (*pgconn.PgConn, error) {
 	return c, nil
 }
 
-// refused says why there is no connection. The library's message has the user's name, and none
-// of ours has the password.
+// refused converts a failure to connect to a message for users, which never includes the password.
 func (t *Table) refused(err error) error {
 	var server *pgconn.PgError
 	switch {
@@ -106,8 +105,8 @@ const (
 	queryCanceled    = "57014"
 )
 
-// wrapError names the server in an error of it. What the server itself says is Invalid: the query,
-// the rights or the data are to be mended. A connection that breaks is not.
+// wrapError adds the server's address to an error. Errors that the server reports are Invalid, since the user must fix
+// the query, the permissions or the data. A lost connection is not.
 func (t *Table) wrapError(what string, err error) error {
 	var server *pgconn.PgError
 	switch {
@@ -189,7 +188,7 @@ func (t *Table) choose(r *store.Request) error {
 			return err
 		}
 		t.orderBy, t.order = t.columns[i[0]], quote(r.Order)
-		if t.orderBy.asText && !t.orderBy.isNumeric { // alike on every server, whatever its language
+		if t.orderBy.asText && !t.orderBy.isNumeric { // sort by bytes, whatever the server's locale
 			t.order += `::text collate "C"`
 		}
 	}
@@ -205,7 +204,7 @@ func (t *Table) choose(r *store.Request) error {
 	return nil
 }
 
-// rows returns what stands behind "select …" for the rows that meet a condition too, if it is not "".
+// rows returns the FROM and WHERE clauses of the selection, with a further condition unless that is "".
 func (t *Table) rows(condition string) string {
 	sql := " from " + t.from
 	switch {
@@ -220,7 +219,7 @@ func (t *Table) rows(condition string) string {
 // plainName matches names that need no quotes in SQL, with or without a schema.
 var plainName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL_][\pL\pN_$]*(\.[\pL_][\pL\pN_$]*)?$`) })
 
-// findTable looks a table up as psql does: letters become small unless they are in quotes.
+// findTable looks a table up as psql does: a name is folded to lower case unless it is quoted.
 func (t *Table) findTable(ctx context.Context, name string) error {
 	if t.snapshot.id == "" { // an old or a foreign server
 		t.from = name

@@ -14,10 +14,10 @@ import (
 	"parley/internal/rows/table"
 )
 
-// Read implements [store.Table]. A part has a connection of its own if it can. Otherwise it waits
-// for the first connection, which has the snapshot and the locks already. That is so behind a load
-// balancer, when the server has no connections left, and when an ALTER TABLE waits for the first
-// connection: a new one would queue behind it, and the server would see no deadlock.
+// Read implements [store.Table]. A part is read over a connection of its own if possible, and otherwise over the first
+// connection, which already has the snapshot and the locks. That is necessary behind a load balancer, when the server
+// has no connections left, and when an ALTER TABLE is waiting for the first connection's locks: a new connection would
+// queue behind it, in a deadlock that the server cannot detect.
 func (t *Table) Read(ctx context.Context, part int, each func(*table.Batch) error) error {
 	if len(t.parts) > 1 && !t.serial.Load() {
 		if done, err := t.readParallel(ctx, part, each); done {
@@ -73,8 +73,8 @@ func (t *Table) readOver(ctx context.Context, c *pgconn.PgConn, part int, each f
 // binaryFormat is how the protocol calls the binary form of values.
 const binaryFormat = 1
 
-// sql returns the query for the rows that meet a condition. The column of order is there once more,
-// at the end. It is referred to by position, since its name may also be that of its text.
+// sql returns the query for the rows that meet a condition. The sort column is selected again as the last column. ORDER
+// BY refers to it by position, since its name could also mean the same column cast to text.
 func (t *Table) sql(condition string) string {
 	var columns []string
 	for i := range t.columns {

@@ -40,12 +40,11 @@ const (
 // snapshotAttempts bounds how often a new snapshot is taken because a table has just been replaced.
 const snapshotAttempts = 10
 
-// begin takes a snapshot on the first connection, finds what is read, and locks its tables.
+// begin takes a snapshot on the first connection, resolves the table or query, and locks its tables.
 //
-// TRUNCATE and a rewriting ALTER TABLE are not MVCC-safe: to an older snapshot the table looks
-// empty. LOCK TABLE before the snapshot would prevent that, but is no way for queries,
-// materialized views and users with rights to some columns only. So the planner takes the locks,
-// and the snapshot is taken again if a table was replaced before that.
+// TRUNCATE and a rewriting ALTER TABLE are not MVCC-safe: to an older snapshot the table looks empty. LOCK TABLE before
+// the snapshot would prevent that, but does not work for queries, materialized views or users with column-level
+// privileges only. So EXPLAIN takes the locks, and the snapshot is retaken if a table was replaced before that.
 func (t *Table) begin(ctx context.Context, r *store.Request) error {
 	for attempt := 1; ; attempt++ {
 		if err := t.export(ctx); err != nil {
@@ -84,8 +83,8 @@ func (t *Table) export(ctx context.Context) error {
 		t.snapshot = snapshot{id: string(row[0]), xids: string(row[1]), time: string(row[2]), session: string(row[3])}
 		return nil
 	}
-	// Such as Redshift, or a server that hides pg_locks. The rows are read by one statement then,
-	// which at this isolation level takes its own snapshot when it has its locks.
+	// The server cannot export a snapshot, like Redshift, or it hides pg_locks. The rows are then read by a single
+	// statement, which at this isolation level takes its own snapshot after acquiring its locks.
 	for _, sql := range []string{"rollback", "begin isolation level read committed, read only"} {
 		if _, err := t.first.Exec(ctx, sql).ReadAll(); err != nil {
 			return err
@@ -174,10 +173,10 @@ func (t *Table) Snapshot() string {
 // that rows staged by an earlier build are not reused.
 const revision = 2
 
-// Version tells whether rows may have changed: transactions that write have numbers, which rise
-// until a server begins anew, such as from a backup. It is "" while some are under way. It is also ""
-// for what may depend on more than the rows of this server, such as on the time or on settings:
-// conditions, queries, views, foreign tables and partitions, and row-level security.
+// Version identifies the state of the table's rows, by the server's transaction ids, which increase with every write,
+// and by the server's start, since a restore from a backup can reuse ids. It is "" while writing transactions are in
+// progress. It is also "" if the rows may depend on more than this server's tables, such as on the time: for
+// conditions, queries, views, foreign tables or partitions, and row-level security.
 func (t *Table) Version() string {
 	s := &t.snapshot
 	if s.id == "" || s.volatile || t.where != "" || !slices.Contains([]string{"r", "m", "p"}, t.kind) {

@@ -17,7 +17,7 @@ import (
 type column struct {
 	field  columnar.Field
 	asText bool // the server writes the values as text
-	isCell bool // what the column is, its cells tell, as in a text file
+	isCell bool // its type is inferred from its values, as in a text file
 	// isNumeric says that the type is numeric, which is read as text but sorted by value.
 	isNumeric bool
 	read      func(b *store.Builder, i int, value []byte) error
@@ -107,7 +107,7 @@ func columnOf(name string, oid uint32, modifier int32) column {
 
 var boolTexts = [2][]byte{[]byte("false"), []byte("true")}
 
-// Times count from the year 2000.
+// PostgreSQL counts times from the year 2000.
 const (
 	epochDays = 10957
 	dayMicros = 24 * 60 * 60 * 1e6
@@ -127,8 +127,8 @@ func timeColumn(name, kind string, size int, read func(v []byte) (micros int64, 
 	}}
 }
 
-// numericType returns the type of a decimal, whose modifier has digits and scale. It is ""
-// if Parquet has no such decimal: for any number of digits, for too many, or for a negative scale.
+// numericType returns the decimal type of a numeric column, given the type modifier that encodes its precision and
+// scale. It is "" if Parquet has no such decimal: if the precision is unlimited or too high, or the scale is negative.
 func numericType(modifier int32) string {
 	digits, scale := int((modifier-4)>>16), int((modifier-4)&0x7FF)
 	if modifier < 4 || digits > columnar.MaxDigits || scale > digits {

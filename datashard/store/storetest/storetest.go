@@ -79,9 +79,8 @@ func (open Opener) Open(t testing.TB, r store.Request) store.Table {
 	return x
 }
 
-// Fails checks that requests fail when the table is opened or read, with errors that blame the
-// input. The requests stand behind what the messages have after the address. They go to an address
-// unless they have one.
+// Fails checks that each request fails with an Invalid error when its table is opened or read. The map's keys are the
+// expected beginnings of the messages, after the address. Requests without a URL use address.
 func (open Opener) Fails(t *testing.T, address string, requests map[string]store.Request) {
 	t.Helper()
 	for want, r := range requests {
@@ -130,9 +129,8 @@ func Serve(t testing.TB, l net.Listener, serve func(net.Conn)) {
 	t.Cleanup(func() { l.Close(); group.Wait() })
 }
 
-// Breaks checks that a connection to a real server which breaks off after the first megabytes is an
-// error, and neither the table's fault nor that of the address. In the request, SERVER stands for
-// that of a proxy to the server.
+// Breaks reads a table from a real server through a proxy that drops the connection after 2 MiB. It checks that the
+// error reports a lost connection, and is not Invalid. SERVER in the request's URL is replaced by the proxy's address.
 func (open Opener) Breaks(t *testing.T, server string, r store.Request) {
 	t.Helper()
 	const most = 2 << 20
