@@ -22,7 +22,8 @@ const (
 // to reconnect.
 type coordinatorTakeover struct {
 	until time.Time
-	soon  time.Time      // before this time it waits even for nodes that have replicas
+	// soon is when the wait ends early, provided that replicas can replace the ranges of all absent nodes.
+	soon  time.Time
 	nodes []param.NodeID // the nodes that are waited for
 	mode  takeoverMode
 	phase Phase // in which the last coordinator left the job
@@ -107,7 +108,8 @@ func (t *coordinatorTakeover) hasReplica(id param.RangeID, c replica) bool {
 	return c.ready && t.has(c.node, id.Copy(c.view))
 }
 
-// maxClusterRestarts is how often a job goes on after restarts of the whole cluster, without a new checkpoint.
+// maxClusterRestarts is how many restarts of the whole cluster a job resumes from automatically, unless it writes a new
+// checkpoint in between.
 const maxClusterRestarts = 3
 
 // survivesRestart counts a restart of the whole cluster, and reports whether the job resumes automatically. The limit
@@ -204,7 +206,7 @@ func (m *Machine) startOver(mode takeoverMode) {
 	m.enter(Waiting)
 }
 
-// forget drops ranges of earlier eras from what the nodes have.
+// forget removes the ranges of eras other than the given one from the nodes' inventories, since they are stale.
 func (t *coordinatorTakeover) forget(era int) {
 	for node, h := range t.held {
 		if h.Era != era {

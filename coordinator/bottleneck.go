@@ -9,9 +9,11 @@ import (
 )
 
 const (
-	minDiagnosed = 3    // seconds; in a shorter job, heartbeats are too rare to tell the phases apart
-	nearlyBusy   = 0.8  // the share of its time or cores from which a node counts as fully used
-	clearLead    = 0.25 // how much busier than the other trainers a node is if they wait for it
+	minDiagnosed = 3   // seconds; in a shorter job, heartbeats are too rare to tell the phases apart
+	nearlyBusy   = 0.8 // the share of its time or cores from which a node counts as fully used
+	// clearLead is by how much a node's busy fraction must exceed that of the other trainers to be named the
+	// bottleneck.
+	clearLead = 0.25
 )
 
 // phaseAdvice says what a user can do about a phase that leaves cores idle.
@@ -26,8 +28,9 @@ var phaseAdvice = map[Phase]string{
 	Saving:     "one node writes the model, so give the coordinator a faster disk and link",
 }
 
-// bottleneck says what has limited a job, as in artifact.Utilization. It looks at the phase in which the trainers
-// have left the most processor time unused. Servers of their own are expected to be idle for most of a round.
+// bottleneck diagnoses what has limited a job's speed, and returns LimitedBy and Summary of artifact.Utilization. It
+// looks at the phase in which the trainers left the most CPU time unused. Nodes that are only parameter servers do not
+// count, because they are expected to be idle for most of a round.
 func bottleneck(all []processUse, clock phaseSeconds, workers []WorkerTiming) (limitedBy, summary string) {
 	var idle, available phaseSeconds
 	for _, p := range all {
@@ -71,10 +74,12 @@ func bottleneck(all []processUse, clock phaseSeconds, workers []WorkerTiming) (l
 // threads returns how many threads of a process ran in a phase on average. One thread can use up a quota below one core.
 func (p *processUse) threads(phase int) float64 { return float64(p.share(phase) * max(1, p.Cores)) }
 
-// roundShares returns the largest share of its rounds that a worker of each node has computed, and the largest that any
-// worker has waited for transfers. Means would hide both, since one worker may do that for all of its node.
+// roundShares returns two fractions of a worker's time: for each node, the largest that one of its workers spent
+// computing, and over all workers, the largest spent waiting for the network. It takes maxima, not means, because one
+// worker may compute or transfer on behalf of all workers of its node.
 func roundShares(all []processUse, phase int, workers []WorkerTiming) (computing map[param.NodeID]float64, transferring float64) {
-	// Reading is parsing or fetching rows. It can have been parsing only for as long as a thread of the node ran.
+	// A worker's read time includes both parsing rows and fetching them from other trainers. Parsing cannot exceed the
+	// node's CPU time, so the read time beyond that counts as fetching.
 	running := map[param.NodeID]float64{}
 	for _, p := range all {
 		running[p.Node] = p.threads(phase)

@@ -13,8 +13,8 @@ type capacity struct {
 	speed float64 // of each core, relative to the fastest node's; 1 until the job has measured another
 }
 
-// time returns how long a node takes for some units, if one core of speed 1 takes 1 for each. A unit uses at most one
-// core, so fewer units than cores take no less than that.
+// time returns how long the node takes for a number of units (workers or ranges), as a multiple of the time that a core
+// of speed 1 takes for one. A unit uses at most one core, so cores beyond the number of units do not help.
 func (c capacity) time(units int) float64 {
 	if units == 0 {
 		return 0
@@ -33,8 +33,9 @@ func (ms memberList) capacityOf(node param.NodeID) capacity {
 // sharesOf divides units among nodes so that the last one finishes as early as possible. A node that would only delay
 // the others gets none. Where nodes would do equally well, those with fewer units come first, and then the earlier ones.
 //
-// With teams, shares are multiples of the largest power of two that costs no node its work, and hardly any time. A
-// trainer then has few teams, and sends few sums.
+// If teams is set, the shares are multiples of the largest power of two that leaves no further node idle and takes at
+// most 5% longer. A trainer sends one sum for each aligned group of workers (param.WorkerTeam), so such shares need
+// fewer messages.
 func sharesOf(nodes []capacity, units int, teams bool) []int {
 	const maxDelay = 1.05
 	shares := deal(nodes, units, 1)

@@ -8,8 +8,8 @@ import (
 	"parley/internal/param"
 )
 
-// takePeriodic begins a checkpoint when one is due, at the round target at the latest. It stops a job that has only
-// waited for its last checkpoint.
+// takePeriodic begins a checkpoint if one is due, at a version no later than target. If the job was asked to stop and
+// its final checkpoint has ended, it stops the job.
 func (b *checkpointer) takePeriodic(target param.Round) {
 	if b.ranges.moving == nil && b.running == nil && !b.ends {
 		due := b.phase == Training && (b.now.Sub(b.last) >= b.job.Run.Checkpoint.Interval() || b.urgent())
@@ -51,8 +51,9 @@ func (b *checkpointer) beginAt(version param.Version) {
 	}
 }
 
-// lead returns by how many rounds a checkpoint is ahead of the fastest range. It is half a second's worth, since the
-// versions come from heartbeats and are up to 250 ms old.
+// lead returns how many rounds ahead of the fastest range to schedule a checkpoint, so that no range has passed its
+// version when the order arrives. It is half a second of training, because the known versions come from heartbeats and
+// are up to 250 ms old.
 func (b *checkpointer) lead() param.Round {
 	return max(param.Round(b.rate.perSecond(b.now, b.ranges.version())/2), b.margin)
 }
@@ -177,8 +178,8 @@ func (m *Machine) Resume() { m.checkpoints.resume = true }
 // Newest returns the last complete checkpoint, nil for none.
 func (m *Machine) Newest() *Checkpoint { return m.checkpoints.newest() }
 
-// stopTimeout is how long the last checkpoint may take: a second more for each 4 million parameters in use of a wide
-// model, whose checkpoint has gigabytes.
+// stopTimeout returns how long a stopping job waits for its final checkpoint. The checkpoint of a wide model
+// (plan.Plan.Wide) can take gigabytes, so it gets one more second for every 4 million parameters in use.
 func (b *checkpointer) stopTimeout() time.Duration {
 	const keysPerSecond, mostSeconds = 4 << 20, 300
 	if p := b.data.plan; p != nil && !b.over() && p.Wide() { // ReleaseData leaves only a stub of the plan

@@ -30,10 +30,10 @@ type checkpointer struct {
 	from    param.Version      // the version that a resumed job began with
 	running *pendingCheckpoint // the checkpoint that is being made; nil if there is none
 	last    time.Time          // when the last checkpoint ended, or training began: the next one is due an interval later
-	kept    time.Time          // the work since then is in no checkpoint
+	kept    time.Time          // work done after this time is not in any checkpoint
 	failed  string             // the error of the last checkpoint, if any
 	retries int                // failed reads of the newest checkpoint in this recovery
-	margin  param.Round        // the minimum of lead
+	margin  param.Round        // lower bound for lead; raised when a range had already passed a checkpoint's version
 
 	rate roundRate
 
@@ -76,7 +76,7 @@ func (b *checkpointer) start() {
 	b.rate = roundRate{b.now, b.ranges.version()}
 }
 
-// settled ends the pending checkpoint, which lets a job that was asked to stop do so.
+// settled clears the pending checkpoint, whether it succeeded or not. A job that was asked to stop may now do so.
 func (b *checkpointer) settled() { b.running, b.ends = nil, b.stopReason != "" }
 
 // urgent reports whether nodes wait for a checkpoint before they leave.

@@ -35,8 +35,9 @@ type jobContext struct {
 	reportedWorkers map[param.NodeID]string
 }
 
-// idleFor reports whether no node has computed for the job for longer than limit. Timeouts within a round require
-// it, since a round may take any time. They still expire: whatever is stuck soon holds up all computation.
+// idleFor reports whether no node has reported a computation for the job for longer than limit. A round may take
+// arbitrarily long, so timeouts within a round expire only if this also holds. They do expire eventually, because a
+// stuck worker or range soon blocks all the others.
 func (d *jobContext) idleFor(limit time.Duration) bool { return d.now.Sub(d.computed) > limit }
 
 func (d *jobContext) send(to param.NodeID, o Order) {
@@ -76,14 +77,14 @@ func (d *jobContext) otherWorkers(node param.NodeID) int { return d.otherLoad(no
 
 func (d *jobContext) otherRanges(node param.NodeID) int { return d.otherLoad(node).Ranges }
 
-// isEndless reports whether the job runs until it is stopped. Once it has begun, it waits for nodes to come back for as
-// long as it waits for its source.
+// isEndless reports whether the job runs until it is stopped (run.until: forever). Once such a job has begun, it waits
+// indefinitely for lost nodes to return, as it does for its source.
 func (d *jobContext) isEndless() bool { return d.job.Run.Until == job.UntilForever }
 
 // Job returns the job. Once the data is known, it includes the settings that were chosen for it.
 func (d *jobContext) Job() *job.Job { return d.job }
 
-// inTrial reports whether the training that runs is a trial.
+// inTrial reports whether the current training run is a trial of a hyperparameter search.
 func (d *jobContext) inTrial() bool { return d.job.Run.Validation != nil }
 
 // logf emits an event that has only a message and, unless that is empty, a node.

@@ -79,7 +79,8 @@ func checkData(hooks kind.Hooks, p *plan.Plan, test *plan.Manifest) error {
 	return nil
 }
 
-// checkBinary rejects the keys of binary classifiers where the labels have selected another loss.
+// checkBinary rejects model.threshold and data.negative_rate if the loss that was chosen from the labels is not that of
+// a binary classifier.
 func checkBinary(j *job.Job) error {
 	key := "data.negative_rate"
 	if j.Model.Threshold != nil {
@@ -93,7 +94,7 @@ func checkBinary(j *job.Job) error {
 	return param.Errorf(param.Invalid, "%s is only for binary classifiers, but the labels have selected model.loss %s: remove it, or make the labels two classes and set model.loss to logistic", key, j.Model.Loss)
 }
 
-// Checker is the hook of a kind that cannot be trained on all data.
+// Checker is an optional hook for model kinds that have their own requirements on the data.
 type Checker interface {
 	// Check rejects a plan before its labels are checked. The error says what to change.
 	Check(*plan.Plan) error
@@ -147,7 +148,7 @@ func checkNumbers(m *job.Model, train *plan.Manifest) error {
 	}
 	what := m.Kind
 	switch m.Loss {
-	case "": // it has no choice
+	case "": // the kind has only one loss
 	case "squared":
 		what += " with the squared loss"
 	default:
@@ -226,11 +227,11 @@ func singleClassHint(rows job.Source) string {
 	return "add rows of another class"
 }
 
-// maxTransform bounds the bytes of a job's dictionaries. Every trainer gets them in one order, and the
-// order to save the model has their names twice.
+// maxTransform bounds the size in bytes of a job's dictionaries of categories and terms. They must fit into a single
+// message: each trainer gets them in one order, and the order to save the model contains their names twice.
 const maxTransform = 500_000_000
 
-// checkTransform rejects dictionaries before training that could not be saved after it.
+// checkTransform fails a job before training if its dictionaries are too large to be saved with the model.
 func checkTransform(j *job.Job, train *plan.Manifest) error {
 	if len(train.Transform) <= maxTransform {
 		return nil

@@ -103,7 +103,7 @@ func (t *trainingWorkflow) keepBest(why string) {
 	}
 	t.checkpoints.drop(param.Version(t.stopping.target()))
 	t.recovery.rollback()
-	t.recovery.until = 0 // the rounds do not return to where they were
+	t.recovery.until = 0 // training now ends at the best epoch, so recovery must not wait for a later round
 }
 
 // diverged handles NaN or Inf in the model. If an earlier epoch has a finite validation score, the job ends
@@ -136,7 +136,8 @@ func (j *earlyStopping) score(stop *job.EarlyStopping, x Score) {
 	}
 }
 
-// restore takes the scores that a checkpoint was written with, up to its version.
+// restore rebuilds the state from the validation scores stored in a checkpoint. It ignores those of epochs that end
+// after version v.
 func (j *earlyStopping) restore(scores []Score, v param.Version) {
 	*j = earlyStopping{data: j.data}
 	p := j.data.plan

@@ -10,7 +10,8 @@ import (
 	"parley/internal/plan"
 )
 
-// startEvaluation begins when every worker has seen the last version.
+// startEvaluation enters the phase Evaluating, and creates the work units of each dataset to evaluate. It is called
+// once all workers have finished their rounds.
 func (t *trainingWorkflow) startEvaluation() {
 	t.enter(Evaluating)
 	t.units.reset()
@@ -31,7 +32,8 @@ func (t *trainingWorkflow) startEvaluation() {
 	t.ranges.poll()
 }
 
-// addEvaluation appends the units of a set. Those with the shards of a worker go to its trainer.
+// addEvaluation adds the work units that evaluate a dataset. A unit that consists of one worker's shards prefers that
+// worker's trainer, which has the rows in its cache.
 func (t *trainingWorkflow) addEvaluation(set plan.Set, data *plan.Manifest) {
 	p := t.data.plan
 	if _, byWorker := p.WorkerOf(plan.Unit{Set: set}); !byWorker {
@@ -82,12 +84,13 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 	if !t.ranges.verifyRows(t.data.plan.TrainRows * int64(t.stopping.epochs())) {
 		return
 	}
-	if s := sums[plan.SetTrain]; s.Rows > 0 && s.Weight == 0 && s.Kind != metric.Completion { // whose weight counts tokens
+	// The weight of a Completion summary counts tokens, not sample weights, so it may be 0.
+	if s := sums[plan.SetTrain]; s.Rows > 0 && s.Weight == 0 && s.Kind != metric.Completion {
 		t.fail(param.Errorf(param.Invalid, "data.weight: all %d training rows have sample weight 0, so nothing was learned: give some of them a positive weight", s.Rows))
 		return
 	}
 	if !linalg.FiniteScalar(sums[plan.SetTrain].Loss) {
-		// Contributions were finite, and their sum in the last round was not.
+		// Servers reject contributions that are not finite, but their sum in the last round can still overflow.
 		t.fail(param.Errorf(param.Diverged, "the training loss is not finite: the model has diverged: lower optimizer.rate or scale the features"))
 		return
 	}

@@ -9,14 +9,15 @@ import (
 	"parley/internal/plan"
 )
 
-// fitter turns the manifests of a scan into final ones. As far as the job needs it, trainers search the boundaries of
-// data.split, read all rows to fit the features, and compute the statistics of a sample.
+// fitter runs the phase Fitting, which turns the manifests of the scan into the final ones. It has up to three steps,
+// each run by trainers if the job needs it: finding the boundaries of data.split, reading all rows to fit the
+// preprocessing, and computing statistics on a sample.
 type fitter struct {
 	*jobContext
 	units     *workUnitSet
 	placement *Placement
 	fitting   *featureFit // the current pass; nil in other phases than Fitting
-	// done takes the final manifests. like is as for planner.shape.
+	// done is called with the final manifests. like is nil, or a plan over train whose row counts can be reused.
 	done func(train, test *plan.Manifest, like *plan.Plan)
 }
 

@@ -12,7 +12,7 @@ import (
 type NodeAssignment struct {
 	Workers []param.Worker
 	Ranges  []param.RangeID
-	Copies  []param.RangeID // of ranges of other nodes, and ready to take over
+	Copies  []param.RangeID // replicas of other nodes' ranges that are ready for failover
 }
 
 // Holdings returns the assignment of each node that has one. It is empty when the job is over.
@@ -124,8 +124,9 @@ func (p *Placement) loads() map[param.NodeID]int {
 	return loads
 }
 
-// stepOf names the first step that a node is working on, or returns "". Each worker and unit is a step of its own,
-// since a large cluster may lose many nodes in one long round. saver is the node that writes the model.
+// stepOf names the first piece of work that a node is doing, or returns "" if it has none. The name is the key under
+// which interruptions of that work are counted. Each worker and unit has its own name, so that a large cluster can lose
+// many nodes in one long round without reaching maxRetries. saver is the node that writes the model.
 func (p *Placement) stepOf(x *member, saver param.NodeID) string {
 	switch {
 	case p.scan.active() == x.Node:

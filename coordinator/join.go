@@ -53,7 +53,7 @@ func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 	}
 }
 
-// maxOutOfMemory is the number of nodes that run out of memory before their largest job fails.
+// maxOutOfMemory is how many nodes may run out of memory with a job as their largest one before that job fails.
 const maxOutOfMemory = 2
 
 // NoteOutOfMemory records that a node ran out of memory while this job was its largest. Call it before
@@ -84,7 +84,7 @@ func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
 	if m.ranges.asked && slices.Contains(m.ranges.servers, node) {
 		m.recovery.loseServer(node, reason)
 	} else if worked && !replaced {
-		m.recovery.restarts++ // once for a node, whatever it did
+		m.recovery.restarts++ // a lost node counts once, even if it had both workers and ranges
 	}
 	if m.phase == Saving && m.model.saver.Node == node {
 		m.model.askToSave()

@@ -12,9 +12,9 @@ type Limits struct {
 	Checkpoint time.Duration // how long a job that is to stop waits for its last checkpoint
 	Move       time.Duration // how long the move of a range may take
 	Takeover   time.Duration // how long a coordinator that was restarted waits for the nodes to register
-	Return     time.Duration // Takeover for nodes that can be replaced without a rollback
-	// Local says that all nodes are parts of one process: errors of data do not
-	// name them, since every node sees the same.
+	// Return replaces Takeover if replicas can stand in for all absent nodes, so that no rollback is needed.
+	Return time.Duration
+	// Local is set if all nodes run in one process. Errors then omit the node's name, which would not help the user.
 	Local bool
 }
 

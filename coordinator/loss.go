@@ -24,7 +24,7 @@ func (r RangeStatus) lastLoss() float64 {
 	return r.acceptedLoss(len(r.Tallies) - 1)
 }
 
-// epoch returns the rows of an epoch that has ended, from 0, and their mean loss.
+// epoch returns the number of rows and the mean loss of the completed epoch i, counting from 0.
 func (r RangeStatus) epoch(i int) (rows int64, loss float64) {
 	var before EpochTotals
 	if i > 0 {
@@ -42,14 +42,16 @@ type Step struct {
 	Excess       float64
 }
 
-// acceptedLoss returns the mean loss as of an epoch, from 0. That of a full-batch method is of the last point that it
-// has accepted: it also makes passes for rejected points, Hessian products and validation folds.
+// acceptedLoss returns the mean loss to report for an epoch, counting from 0. A full-batch method also spends epochs on
+// rejected steps, Hessian products and validation folds, so for it this is the loss of the last step that it had
+// accepted by then.
 func (r RangeStatus) acceptedLoss(epoch int) float64 {
 	for epoch > 0 && r.Tallies[epoch].Step != nil && !r.Tallies[epoch].Step.Accepted && r.Tallies[epoch-1].Step != nil {
 		epoch--
 	}
 	rows, loss := r.epoch(epoch)
-	if s := r.Tallies[epoch].Step; s != nil && s.Fold > 0 && s.Weight > 0 { // the rows of the fold were counted, but have no loss
+	// The held-out fold counts in rows but adds no loss, so take the mean over the training weight.
+	if s := r.Tallies[epoch].Step; s != nil && s.Fold > 0 && s.Weight > 0 {
 		return loss * float64(rows) / s.Weight
 	}
 	return loss
@@ -63,7 +65,8 @@ func (r RangeStatus) lastStep() *Step {
 	return r.Tallies[len(r.Tallies)-1].Step
 }
 
-// excess returns an epoch's convergence measure over its threshold, or 0 if it has none.
+// excess returns the ratio of an epoch's convergence measure to the tolerance, or 0 if it has no such measure. A ratio
+// above 1 means that the method has not converged.
 func (r *rangeSet) excess(epoch int) float64 {
 	first := r.status[0]
 	if r.job.Method().LossIsResidual && r.job.Model.Tolerance > 0 {
@@ -76,8 +79,8 @@ func (r *rangeSet) excess(epoch int) float64 {
 	return 0
 }
 
-// convergence returns how much of the way from the largest convergence measure to its threshold is done, on a
-// logarithmic scale. ok is false if the method has no such measure.
+// convergence estimates the progress towards convergence, from 0 to 1: how far the convergence measure has fallen from
+// its peak towards the tolerance, on a logarithmic scale. ok is false if the method has no such measure.
 func (r *rangeSet) convergence() (share float64, ok bool) {
 	largest, least := 0.0, 0.0
 	for epoch := range r.status[0].Tallies {

@@ -15,7 +15,7 @@ type Machine struct {
 	flow     workflow
 	takeover *coordinatorTakeover // nil unless a new coordinator waits for the nodes to reconnect
 
-	idler idler     // flow, if it is one
+	idler idler     // flow if it implements idler, else nil
 	idle  bool      // the steps have found nothing to do: see isIdle
 	tried time.Time // when all steps last ran
 

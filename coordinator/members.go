@@ -13,10 +13,10 @@ type member struct {
 	draining bool          // it is leaving, so its work moves elsewhere
 	storage  storageAccess // only servers are probed
 	trainer  trainerState
-	outdated bool    // it was asked to prepare an earlier trial
+	outdated bool    // it has the job of an earlier trial, and must be prepared again
 	step     uint64  // the ticket of the last stream step that it was sent
 	held     bool    // it had state of the job at the takeover
-	speed    float64 // as in capacity; 0 until the job has measured it
+	speed    float64 // measured relative speed of its cores (see capacity); 0 until measured
 	store    string  // why it waits for a data store, if it does
 }
 

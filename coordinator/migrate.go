@@ -11,9 +11,10 @@ import (
 	"parley/internal/plan"
 )
 
-// migrate continues a job from the checkpoints that it wrote under earlier training rules, and reports whether there
-// are any. This release may choose other settings for the job, so its plan does not identify them. The job goes on with
-// the settings in the checkpoint instead, under today's arithmetic (docs/adr/0050-one-implementation.md).
+// migrate resumes a job from checkpoints that were written under earlier training rules (job.RunRules), and reports
+// whether it found any. This release may choose other settings for the same job, so the plan hash does not match those
+// checkpoints. The job continues with the settings stored in the checkpoint, but with this release's arithmetic
+// (docs/adr/0050-one-implementation.md).
 func (t *trainingWorkflow) migrate(found []FoundCheckpoint) bool {
 	if t.submitted.Run.Rules == job.RunRules {
 		return false
@@ -47,14 +48,16 @@ func (t *trainingWorkflow) planOf(f FoundCheckpoint) *plan.Plan {
 	if p.Hash() == f.PlanHash {
 		return p
 	}
-	// The first releases hashed the data in another way. So a checkpoint of another run is too easy to mistake.
+	// Releases up to 0.2.0 hashed the data differently, so only the sizes can be compared. That check is too weak to
+	// accept an optional checkpoint, which may belong to another run.
 	if completed.HasRawUnits() && !f.Optional && p.Keys == f.Keys && p.Rounds == f.Rounds {
 		return p
 	}
 	return nil
 }
 
-// keepState has the ranges restored from the checkpoints of an earlier plan, the last of which is given.
+// keepState switches the job to the plan of an earlier release, so that the ranges are restored from that plan's
+// checkpoints among found. last is the newest of them.
 func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, found []FoundCheckpoint) {
 	t.logf("resume", "", "the checkpoint is from an earlier release: the job keeps the settings that were chosen then")
 	if t.data.plan.Hash() != earlier.For(earlier.Job.Renewed()).Hash() {
@@ -69,15 +72,17 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 		if f.PlanHash != last.PlanHash && t.planOf(f) == nil {
 			continue
 		}
-		if f.DataHash != earlier.Train.SHA256 && earlier.ReordersRows() { // the rest of the epoch would miss some rows
+		// The row order has changed, so restart the epoch: continuing in its middle would miss some rows.
+		if f.DataHash != earlier.Train.SHA256 && earlier.ReordersRows() {
 			f.Version -= f.Version % param.Version(earlier.PerEpoch)
 		}
 		b.done = append(b.done, f.Checkpoint)
 	}
 	scores := slices.Clone(last.Scores)
-	if earlier.WeighsStop() && t.job.FitsHeldOutRows() { // the same releases did not weigh their scores
+	// Releases that fitted features to held-out rows stored unweighted scores, which are not comparable.
+	if earlier.WeighsStop() && t.job.FitsHeldOutRows() {
 		for i := range scores {
-			scores[i] = Score(math.NaN()) // which any later score beats
+			scores[i] = Score(math.NaN()) // any later score beats NaN
 		}
 	}
 	if t.trials.scores = scores; len(scores) == 0 {
@@ -87,14 +92,16 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 	t.ranges.epochs, _ = earlier.Position(param.Round(b.newest().Version))
 }
 
-// keepWeights has today's solver start from the weights of a checkpoint. The problem is convex, so the rest of a
-// solver's state only saves passes.
+// keepWeights warm-starts the current solver from the weights in a checkpoint of a retired solver. The problem is
+// convex, so dropping the rest of the old solver's state costs some passes but leads to the same optimum.
 func (t *trainingWorkflow) keepWeights(earlier *plan.Plan, f FoundCheckpoint) {
 	from := fmt.Sprintf("the weights of round %d", f.Version)
 	switch p := t.data.plan; {
-	case t.job.Model.Init != "": // the solver takes its first weights for the prior
+	// The solver treats its initial weights as the prior, so they must be those of model.init.
+	case t.job.Model.Init != "":
 		from = "model.init"
-	case p.Wide(), t.submitted.Open != nil && t.submitted.Open.L2: // weights that have seen a fold mislead its validation
+	// If L2 is still to be chosen, weights trained on all rows would leak into the validation folds.
+	case p.Wide(), t.submitted.Open != nil && t.submitted.Open.L2:
 		from = "scratch"
 	default:
 		t.seed = &plan.Seed{Dir: f.Dir, Leaf: earlier.Job.Method().Alignment(p.Width), From: earlier.Scaling, To: p.Scaling}

@@ -80,8 +80,8 @@ func (r *rangeSet) balance(over []param.NodeID) bool {
 	return false
 }
 
-// maxUnevenKeys is the size up to which a model's ranges are placed by the capacity of the servers. Larger models need
-// the memory of all of them.
+// maxUnevenKeys is the largest number of parameters, including replicas, for which faster servers get more ranges.
+// Larger models are spread evenly, because they need the memory of all servers.
 const maxUnevenKeys = 1 << 23
 
 // placeOn returns the server of each range.

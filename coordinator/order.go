@@ -66,8 +66,9 @@ type StreamOrder struct {
 	Result *Result         // for the report of Install
 }
 
-// Durable reports whether an order may be sent only after the machine's state is persisted, even by a coordinator without a Raft
-// group: the next coordinator must learn from the same segments. Later orders of the same job wait too.
+// Durable reports whether the order must be held back until the machine's state is persisted, even on a coordinator
+// without a Raft group. That applies to the steps of a stream job: after a restart, the job must replay exactly the
+// segments that it has trained on. Later orders of the same job are held back too.
 func (o Order) Durable() bool { return o.Stream != nil && o.Stream.Step != nil }
 
 // Binding reports whether an order may be sent only after the machine's state is persisted, so that the
@@ -127,7 +128,7 @@ type ReplicateOrder struct {
 	Range  param.RangeID
 	To     string
 	View   param.ReplicaView // of the replica
-	Whole  bool              // the range has answered no worker on this server yet
+	Whole  bool              // the range has just moved to this server, and has served no worker there yet
 	Forget bool
 }
 
@@ -175,7 +176,7 @@ type Assignment struct {
 // SaveModelOrder asks a node to collect the ranges and to write the model. The response is SaveModelResponse.
 type SaveModelOrder struct {
 	Servers  []string
-	Trainers []string // by worker, those that have the users of a model of events
+	Trainers []string // for models with per-user state on the workers: each worker's trainer
 	Metrics  map[plan.Set]map[string]float64
 }
 

@@ -9,8 +9,9 @@ import (
 
 // Outlook says how far a job has come, and how long its training or scoring will still take.
 type Outlook struct {
-	// Left is an estimate, if the amount of work is known. Otherwise LeftAtMost is the time up to the limit
-	// of epochs, which is for the API alone: it can be hundreds of times the real time. Each is 0 while it is unknown.
+	// Left is the estimated remaining time, if the amount of work is known. Otherwise LeftAtMost is the time needed to
+	// reach run.epochs. That can be hundreds of times the real time, so only the API reports it. Both are 0 while
+	// unknown.
 	Left, LeftAtMost time.Duration `json:"-"`
 	// Progress is from 0 to 1, and nil if it is unknown.
 	Progress *float64 `json:",omitempty"`
@@ -33,7 +34,8 @@ type paceMark struct {
 const (
 	// The pace is measured over the second half of the time so far, within these bounds.
 	shortestWindow, longestWindow = 10 * time.Second, 3 * time.Minute
-	// There is no estimate from less than leastSpan, nor when progress is overdue by stallAfter and three usual steps.
+	// No estimate is given if the measurements span less than leastSpan, or if there has been no progress for
+	// stallAfter plus three times the usual interval between updates.
 	leastSpan, stallAfter = time.Second, 5 * time.Second
 )
 
@@ -66,13 +68,13 @@ func (p *pace) until(now time.Time, total float64) time.Duration {
 	if span < leastSpan || since > stallAfter+3*step || last.done >= total {
 		return 0
 	}
-	const century = 100 * 365 * 24 * float64(time.Hour) // a Duration holds three
+	const century = 100 * 365 * 24 * float64(time.Hour) // avoids overflow: a Duration holds about 292 years
 	left := time.Duration(min(century, float64(span)*(total-last.done)/(last.done-first.done)))
 	return max(left-min(since, step), left/10)
 }
 
-// work returns what is done and the whole, in any unit. limit says that the job may end before that. The whole is 0 if
-// it is unknown.
+// work returns the amount of training done and its total, in the same arbitrary unit. whole is 0 if it is unknown.
+// limit is true if whole is only an upper bound, because the job may converge or stop early.
 func (t *trainingWorkflow) work() (done, whole float64, limit bool) {
 	p := t.data.plan
 	if p == nil || t.inTrial() {
@@ -139,7 +141,7 @@ func (t *trainingWorkflow) stage() string {
 	return ""
 }
 
-// working reports whether the job is in the part that work measures.
+// working reports whether the job is training or validating an epoch, which is what the method work measures.
 func (t *trainingWorkflow) working() bool {
 	return t.phase == Training || t.phase == Evaluating && t.stopping.active()
 }

@@ -77,7 +77,8 @@ func (d *jobContext) stop(reason string) {
 	d.end(Stopped, d.cause.Error(), "")
 }
 
-// end enters a final phase and tells all members. The node marker, if any, marks the checkpoints as finished.
+// end enters a final phase and tells all members. Unless marker is empty, that node is also told to mark the job's
+// checkpoints as those of a finished job.
 func (d *jobContext) end(p Phase, reason string, marker param.NodeID) {
 	d.enter(p)
 	for _, x := range d.members {
@@ -95,7 +96,7 @@ func (d *jobContext) over() bool { return d.phase == Done || d.phase == Failed |
 // Phase returns the current phase.
 func (d *jobContext) Phase() Phase { return d.phase }
 
-// Ended reports whether the job is over, and why unless it is done.
+// Ended reports whether the job is over. The error is the cause if it failed or was stopped.
 func (d *jobContext) Ended() (bool, error) { return d.over(), d.cause }
 
 // Started returns when the job started, and the zero time if it never left the queue.

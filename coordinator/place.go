@@ -27,7 +27,7 @@ type placer struct {
 	others func(param.NodeID) int
 	// capacity is nil if all nodes are equal. Otherwise each gets the share with which the last one finishes earliest.
 	capacity func(param.NodeID) capacity
-	// teams says that units should be next to their neighbors, because a trainer sends one sum for each param.WorkerTeam.
+	// teams keeps consecutive workers on the same node, because a trainer sends one sum for each param.WorkerTeam.
 	teams bool
 }
 
@@ -68,8 +68,9 @@ func (p placer) place(nodes, previous []param.NodeID) []param.NodeID {
 	return placed
 }
 
-// compareForRuns is the order in which nodes get runs of consecutive rows. The scan, the fit and the workers all use it,
-// so that a trainer keeps the same rows. Large nodes come first, which aligns their workers with large teams.
+// compareForRuns orders the nodes for assigning contiguous runs of rows. Scanning, fitting and worker placement all use
+// this order, so that a trainer gets about the same rows in each phase. Nodes with more cores come first, so that their
+// workers start at aligned numbers and form large teams (param.WorkerTeam).
 func compareForRuns(a param.NodeID, ofA capacity, b param.NodeID, ofB capacity) int {
 	return cmp.Or(cmp.Compare(ofB.cores, ofA.cores), cmp.Compare(a, b))
 }

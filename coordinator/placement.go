@@ -32,7 +32,8 @@ func (p *Placement) pick(trainers []param.NodeID) param.NodeID {
 	return placer{job: p.id, others: p.otherWorkers, capacity: p.members.capacityOf}.place(trainers, make([]param.NodeID, 1))[0]
 }
 
-// placeWorkers spreads the workers over the trainers. If it cannot, checkTrainers or checkMove has the deadline.
+// placeWorkers spreads the workers over the trainers. It does nothing while there is no trainer or a range is moving;
+// checkTrainers and checkMove put a timeout on those waits.
 func (p *Placement) placeWorkers() {
 	if trainers := p.trainers(); len(trainers) > 0 && p.ranges.moving == nil {
 		p.workers.place(trainers)
@@ -57,7 +58,7 @@ func (p *Placement) reportIdle(trainers []param.NodeID) {
 	p.logf("assignment", "", "%d of %d trainers have no work in the rounds: %s", idle, len(trainers), why)
 }
 
-// measureSpeeds lets the shares of a full-batch method follow how fast the trainers are.
+// measureSpeeds measures the trainers' speeds during a full-batch method, so that slow trainers get fewer workers.
 func (p *Placement) measureSpeeds(target param.Round) {
 	if p.job.Method().FullBatch() {
 		p.speeds.jobContext, p.speeds.workers = p.jobContext, p.workers
@@ -84,8 +85,8 @@ func (p *Placement) servers() (n, cores int) {
 	return n, int(sum)
 }
 
-// trainers returns the nodes that can host workers now. When all want to leave, they work until
-// there is a last checkpoint.
+// trainers returns the nodes that can host workers now. Draining nodes are left out, unless all trainers are draining:
+// then they keep working until the pending checkpoint is written.
 func (p *Placement) trainers() []param.NodeID {
 	nodes := p.members.filter(func(x *member) bool { return x.trainer == prepared && !x.draining })
 	if len(nodes) == 0 && p.checkpoints.pending() {
@@ -169,8 +170,9 @@ func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int, othe
 	return slices.DeleteFunc(nodes, func(n param.NodeID) bool { return stays[n] == 0 })
 }
 
-// selectNodes returns the fresh nodes to probe or prepare next, preferring those with the least load from other jobs.
-// With the engaged ones they are at most bound, plus one hot spare once the job trains.
+// selectNodes returns the nodes to probe or prepare next. fresh matches the nodes that have not been asked yet, and
+// engaged those that have. If bound is positive, it returns only enough to have that many engaged, plus one hot spare
+// after the phase Preparing. It prefers the nodes with the least load from other jobs.
 func (p *Placement) selectNodes(bound int, fresh, engaged func(*member) bool, others func(param.NodeID) int) (list []*member) {
 	missing := bound
 	if p.phase != Preparing {
@@ -202,7 +204,7 @@ func (p *Placement) selectNodes(bound int, fresh, engaged func(*member) bool, ot
 	return list[:missing]
 }
 
-// These report whether a node has been asked, and has not failed.
+// probedForStorage and askedToPrepare report whether a node was sent the respective order, and has not failed it.
 func probedForStorage(x *member) bool {
 	return x.storage == storageProbing || x.storage == storageVisible
 }

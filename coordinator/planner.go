@@ -18,7 +18,7 @@ import (
 type jobData struct {
 	train, test *plan.Manifest // test is nil where the job has none
 	plan        *plan.Plan
-	forgotten   int64 // rows that were quarantined, kept for the status when the manifests have gone
+	forgotten   int64 // the number of quarantined rows, kept for the status after the manifests are freed
 }
 
 // Plan returns the job's plan, or nil before the data was read.
@@ -53,8 +53,8 @@ type planner struct {
 	*jobContext
 	ranges     *rangeSet
 	workers    *workerSet
-	chosen     []choice.Decision // the settings that the job has left open
-	openRanges bool              // run.ranges is one of them
+	chosen     []choice.Decision // the settings that were chosen automatically, because the job left them unset
+	openRanges bool              // run.ranges was left unset, so it follows the number of servers
 	ownRanges  int               // run.ranges before divideKeys has changed it; 0 if it has not
 }
 
@@ -86,8 +86,8 @@ func (x *planner) complete(p *plan.Plan) *plan.Plan {
 	return p
 }
 
-// planFor checks the data, completes the job and its plan, and logs the event profile and the decisions. It
-// reports whether the job goes on. like is as for shape.
+// planFor validates the data, chooses the settings that the job leaves unset, and makes the plan. It logs the given
+// profile event and the decisions. It returns false if the job has failed. like is as for shape.
 func (x *planner) planFor(train, test *plan.Manifest, like *plan.Plan, profile Event) bool {
 	made := x.shape(train, like)
 	if err := checkData(x.hooks, made, test); err != nil {
@@ -121,7 +121,8 @@ func (x *planner) divideKeys(ranges int) {
 	x.job, x.data.plan = &j, x.data.plan.For(&j)
 }
 
-// followServers gives a job that leaves run.ranges open a range for each server, as far as its model is worth dividing.
+// followServers chooses run.ranges if the job leaves it unset: one range for each server, or fewer if the model is too
+// small to benefit.
 func (x *planner) followServers(servers, cores int) {
 	if !x.openRanges {
 		return
@@ -132,7 +133,8 @@ func (x *planner) followServers(servers, cores int) {
 	}
 }
 
-// keepRanges gives a job the number of ranges that its state has, which may have followed the servers of another cluster.
+// keepRanges sets run.ranges to the number of ranges in the checkpoint or persisted state that the job continues from.
+// That number may have been chosen for a cluster with other servers.
 func (x *planner) keepRanges(ranges int) {
 	if ranges > 0 && ranges != len(x.data.plan.Ranges) {
 		x.divideKeys(ranges)

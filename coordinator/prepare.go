@@ -32,7 +32,8 @@ func (m *Machine) prepareTrainers() {
 		x.trainer, x.outdated = asked, false
 		m.send(x.Node, Order{Prepare: &PrepareOrder{Servers: m.ranges.addresses()}})
 	}
-	for _, x := range m.members { // wanted or not: none may keep the job of an earlier trial
+	// Prepare these trainers even if they are not needed, so that none keeps the job of an earlier trial.
+	for _, x := range m.members {
 		if x.outdated && x.trainer == unasked {
 			ask(x)
 		}
@@ -98,7 +99,8 @@ func (m *Machine) checkStart() {
 	if !m.upgrading.IsZero() || restarted {
 		limit = m.limits.Trainer
 	}
-	if restarted && m.now.Sub(m.upgrading) <= limit { // a job from before a rolling upgrade outlasts it, however long it takes
+	// A job submitted before a rolling upgrade waits until the upgrade ends, however long that takes.
+	if restarted && m.now.Sub(m.upgrading) <= limit {
 		return
 	}
 	if m.now.Sub(m.times[Waiting]) > limit {

@@ -28,13 +28,14 @@ func (b *checkpointer) probe(servers []*member) {
 // searchesCheckpoints reports whether the writer of the probe file looks for checkpoints to resume from.
 func (b *checkpointer) searchesCheckpoints() bool { return b.resume && !b.stale }
 
-// probeFileInDoubt reports whether the probe file is that of an earlier coordinator, and no server has found it.
-// It is gone if the job has ended since, and the coordinator was restored from a backup.
+// probeFileInDoubt reports whether the probe file was written under an earlier coordinator, and no server has found it
+// yet. The file may really be gone: it is removed when the job ends, and this coordinator may have been restored from
+// an older backup.
 func (b *checkpointer) probeFileInDoubt() bool {
 	return b.stale && b.probeWritten && b.writer == "" && !b.members.any(func(x *member) bool { return x.storage == storageVisible })
 }
 
-// reprobe has the servers probed again that have not found the file, and reports whether there are any.
+// reprobe marks the servers that did not find the probe file to be probed again, and reports whether there are any.
 func (b *checkpointer) reprobe() (some bool) {
 	for _, x := range b.members {
 		if x.storage == storageInvisible {
@@ -64,7 +65,8 @@ func (p ProbeStorageResponse) apply(m *Machine, from *member) {
 	case b.writer == from.Node && !b.probeWritten:
 		m.flow.handle(from, p)
 	case p.Err == nil:
-		if b.probeFileInDoubt() { // the file is there, so the others are at fault, and an event has to say so
+		// The file exists after all. Probe the servers that missed it again, so that their failure is logged.
+		if b.probeFileInDoubt() {
 			b.reprobe()
 		}
 		from.storage = storageVisible

@@ -20,7 +20,8 @@ const (
 	testingModel               // a trainer scores data.test
 	checkpointing              // so that no published model is ahead of the checkpoints
 	staging                    // a server writes the model to its data directory
-	// installing is a separate order because a server that was given up may read ranges that have moved on.
+	// In installing, the staged model becomes a published version. This is a separate order because a server that the
+	// coordinator has given up on may stage a model from ranges that have since been trained further.
 	installing
 )
 
@@ -42,7 +43,8 @@ type publisher struct {
 	due     time.Time // of the next publication
 	began   time.Time
 	retry   time.Time // the earliest retry after a failure
-	// checked is the row count of the last model that was published or withheld.
+	// checked is the number of rows learned by the last model that was published or withheld. No publication is due
+	// until more rows have been learned.
 	checked  int64
 	final    bool // the job ends with this publication
 	withhold bool // the job ends with a checkpoint, without publishing
@@ -51,13 +53,14 @@ type publisher struct {
 	logged   int      // events about publications
 	warned   []string // the codes of the warnings that were logged
 
-	test      *metric.Summary        // of the model that was checked last
-	rows      int64                  // of the model that is being installed
-	candidate artifact.StreamVersion // that model, without a number
+	test      *metric.Summary        // data.test metrics of the model that was checked last
+	rows      int64                  // rows learned by the model that is being installed
+	candidate artifact.StreamVersion // that model's entry, still without a version number
 	versions  []artifact.StreamVersion
 	withheld  int64
 	refusal   string
-	// adapted counts the versions that are artifact.StreamVersion.Adapted, and adaptation is the warning of the last one.
+	// adapted counts the published versions that checkAdaptation has flagged. adaptation is the latest warning about
+	// one.
 	adapted    int64
 	adaptation string
 }
@@ -82,7 +85,8 @@ func (p *publisher) abandon() {
 	}
 }
 
-// advance does what a publication needs next, between two steps. final says that no step follows.
+// advance runs the next stage of a publication, or begins one if it is due. It is called between two steps of the
+// stream. final is true if no further step follows.
 func (p *publisher) advance(final bool) {
 	if p.stage == notPublishing && !p.now.Before(p.retry) {
 		p.final = final
@@ -111,7 +115,7 @@ func (p *publisher) isDue() bool {
 
 func (p *publisher) begin() {
 	s := p.run
-	if s.rows() == 0 { // only at the end
+	if s.rows() == 0 { // no rows were learned, which can happen only when the job ends
 		p.endStream()
 		return
 	}
@@ -165,7 +169,8 @@ func (p *publisher) emitPublication(text string, metrics map[string]float64) {
 	}
 }
 
-// checkpointAndStage has the model written when a checkpoint has it, and every range has counted each row once.
+// checkpointAndStage first has the current model checkpointed. Once that is done, and every range has counted each row
+// exactly once, it has a server write the model for publication.
 func (p *publisher) checkpointAndStage() {
 	s, b := p.run, p.checkpoints
 	saved := p.run.checkpoint(true)

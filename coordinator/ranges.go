@@ -120,8 +120,9 @@ func (r *rangeSet) newEra(floor param.Term) {
 // unreported is the era of a range whose status has not been reported since it was created.
 const unreported = -1
 
-// begin places the ranges, and has them restored from a checkpoint, or initialized if from is nil. The totals of
-// earlier epochs are kept. told selects the servers that get ranges or may have stale ones.
+// begin places the ranges on the servers in on, and has them restored from a checkpoint, or initialized if from is nil.
+// The totals of earlier epochs are kept. told selects the servers that receive the order: it must match those that get
+// ranges, and those that may hold stale ones.
 func (r *rangeSet) begin(on []param.NodeID, from *Checkpoint, told func(*member) bool) {
 	if from != nil && from.Version == 0 && r.job.IsStream() { // see StreamCheckpoint.WarmStart
 		from = nil
@@ -179,8 +180,8 @@ func (r *rangeSet) emitEpochs(rounds param.Round) {
 	}
 }
 
-// settledAt reports whether all ranges have reported the round target, and none is moving: the node that writes the
-// model gets their addresses only once.
+// settledAt reports whether all ranges have reached the round target, and none is moving. Saving must wait for moves to
+// end, because the node that writes the model gets the servers' addresses only once.
 func (r *rangeSet) settledAt(target param.Round) bool {
 	unknown := slices.ContainsFunc(r.status, func(s RangeStatus) bool { return s.Era == unreported })
 	return r.moving == nil && !unknown && r.version() >= param.Version(target)

@@ -29,7 +29,7 @@ type recoveryStats struct {
 	lost        time.Time     // when a failure stalled training; zero while it runs
 	until       param.Version // training has resumed when this version exists
 	outOfMemory int           // nodes that were lost while they worked on the job and had no memory left
-	outlived    param.Version // the newest checkpoint at the last restart of the whole cluster
+	outlived    param.Version // the version of the newest checkpoint at the last restart of the whole cluster
 	again       int           // restarts of the whole cluster without a newer checkpoint
 	refusals    int           // rejected fences since training last resumed
 
@@ -62,8 +62,8 @@ func (r *recoveryStats) ends(now time.Time, version, last param.Version) (took t
 	return took, true
 }
 
-// forgive forgets the failures of a stream job that has learned from all rows. It makes no progress, but failures
-// are not the reason.
+// forgive resets the failure counters of a stream job that has caught up with its source. Such a job makes no progress
+// for lack of rows, so unrelated failures would otherwise add up until they fail it.
 func (r *recoveryStats) forgive() {
 	r.again, r.outOfMemory = 0, 0
 	r.rollbacks, r.takeovers, r.steps = RetryCounter{}, RetryCounter{}, nil

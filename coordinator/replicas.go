@@ -34,7 +34,8 @@ func (r *rangeSet) replicaStates() (all []ReplicaState) {
 	return all
 }
 
-// viewsPerIncarnation exceeds the number of replicas that one coordinator usually creates.
+// viewsPerIncarnation is the size of the block of replica view numbers that each successive coordinator of a job uses.
+// It exceeds the number of replicas that one usually creates, so new replicas are not confused with leftover ones.
 const viewsPerIncarnation = 1 << 10
 
 // A replica is dropped if it delays responses by more than replicaWaitRounds rounds, within these bounds.
@@ -81,7 +82,7 @@ func (m *Machine) maintainReplicas() {
 	}
 }
 
-// noReplicasWarning is the warning for a job that lacksServers.
+// noReplicasWarning is the warning for a job that asks for replicas but has only one server.
 const noReplicasWarning = "run.replicas is 2, but there is only one parameter server: if it fails, the job rolls back to its last checkpoint"
 
 // replicateTo starts replicating a range to a node. whole is as in ReplicateOrder.

@@ -44,7 +44,8 @@ type FoundCheckpoint struct {
 	Stream   []byte         // as in CommitCheckpointOrder
 	Head     *plan.Manifest // of a stream job
 
-	// These are as in checkpoint.Manifest. They identify a checkpoint of an earlier release, whose plan has another hash.
+	// These fields are copied from checkpoint.Manifest. They identify a checkpoint of an earlier release, whose
+	// PlanHash does not match the one that this release computes.
 	Spec     []byte
 	DataHash string
 	Keys     param.Key
@@ -95,10 +96,12 @@ type EvaluateResponse struct {
 
 // SaveModelResponse is the response to SaveModelOrder.
 type SaveModelResponse struct {
-	SHA256   string    // of the parameter file
-	Penalty  float64   // of the objective
-	Measured []float64 // the shares of the topics; of lsi, the singular values and then the residuals; of model.inference, any overdispersion
-	Terms    []byte    // the heaviest terms of the topics, as JSON that the coordinator does not read
+	SHA256  string  // of the parameter file
+	Penalty float64 // the regularization term of the objective
+	// Measured depends on the model: the share of each topic; for lsi, the singular values followed by the residuals;
+	// with model.inference, the overdispersion if there is any.
+	Measured []float64
+	Terms    []byte // the heaviest terms of the topics, as JSON that the coordinator does not read
 	Err      error
 }
 
@@ -168,8 +171,8 @@ type RangeStatus struct {
 	Range      param.RangeID
 	Era        int // of the CreateRangesOrder that made it
 	Version    param.Version
-	Missing    []param.Worker // the workers that have not contributed to the next version
-	Rows       int64          // that were learned from so far
+	Missing    []param.Worker // the workers that have not yet contributed to the next version
+	Rows       int64          // the number of rows trained on so far
 	Loss       float64        // the sum of their losses
 	FirstTally int
 	Tallies    []EpochTotals // of the epochs from number FirstTally on

@@ -51,8 +51,8 @@ func (m *Machine) Result() Result {
 	return r
 }
 
-// elapsed returns the time between two moments. It is never negative, although the first may be by
-// the clock of an earlier coordinator that was ahead.
+// elapsed returns the time between two moments, but at least 0: from may have been recorded by an earlier coordinator
+// whose clock was ahead.
 func elapsed(from, to time.Time) time.Duration { return max(0, to.Sub(from)) }
 
 // modelResult returns the part of a Result that does not depend on how the rows were read.

@@ -7,12 +7,12 @@ import (
 	"parley/internal/param"
 )
 
-// A job may itself be why its nodes are lost, and supervisors start them again. So the job fails when
-// the same step has been lost maxRetries times.
+// A job fails when the same piece of work has been interrupted maxRetries times without progress. The job may itself be
+// crashing its nodes, and if a supervisor restarts them, it would otherwise retry forever.
 const (
 	maxRetries = 10
-	// Losses within repeatGap count once: when many nodes die together, a step may go from one of
-	// them to the next.
+	// Interruptions within repeatGap count as one: when many nodes die together, the work may be reassigned from one
+	// dead node to the next.
 	repeatGap = time.Second
 )
 
@@ -40,7 +40,8 @@ func (c *recovery) countRetry(r *RetryCounter, version param.Version, step, caus
 	return true
 }
 
-// countInterruption counts that a lost node's work is done again, and reports whether the job has failed for it.
+// countInterruption records that a piece of work, named as by Placement.stepOf, was interrupted by the loss of a node.
+// It reports whether that has happened so often that the job has failed.
 func (c *recovery) countInterruption(node param.NodeID, step, reason string) (failed bool) {
 	if step == "" {
 		return false
@@ -60,7 +61,7 @@ func (c *recovery) countTakeover(t *coordinatorTakeover, version param.Version) 
 		fmt.Sprintf("the coordinator was paused, was restarted or lost leadership in the phase %s", t.phase))
 }
 
-// reopenRetry waits out errors in reopening the checkpoints or the data after a failure.
+// reopenRetry decides whether to retry errors in reopening the checkpoints or the data after a failure.
 type reopenRetry struct {
 	*jobContext
 	patience    time.Duration // how long errors are retried; 0 means not at all
@@ -72,8 +73,9 @@ type reopenRetry struct {
 // retryGap is the time without errors after which the next one begins a new series.
 const retryGap = time.Minute
 
-// retries reports whether an error is waited out, and notes it if so. A stream that has run for months must
-// not end because its storage was away during a failover. A new job reports the same error at once.
+// retries reports whether to retry after an error, and records the error if so. A stream job that has run for months
+// must not fail because its storage was briefly unavailable during a failover. A new job does not retry, so that the
+// user sees the error at once.
 func (r *reopenRetry) retries(node param.NodeID, err error) bool {
 	_, trained := r.times[Training]
 	if r.patience == 0 || !trained && r.incarnation == 0 {

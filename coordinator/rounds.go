@@ -22,7 +22,7 @@ func (f FenceResponse) apply(m *Machine, from *member) {
 		return
 	}
 	for _, a := range m.workers.fenced(from.Node, f.Fences, m.flow.progress().target) {
-		m.recovery.needs(param.Version(a.Round) + 1) // which cannot exist without this worker
+		m.recovery.needs(param.Version(a.Round) + 1) // the next version needs this worker's contribution
 	}
 }
 
@@ -33,7 +33,8 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 	}
 	w.status.Spent = e.Spent
 	switch {
-	case param.KindOf(e.Err) == param.Diverged: // the error names the round, which is an earlier one
+	// Do not add e.Round to the message: the error names the earlier round in which the model diverged.
+	case param.KindOf(e.Err) == param.Diverged:
 		e.Err = m.errorAt(from.Node, fmt.Errorf("worker %d: %w", w.id, e.Err))
 		m.flow.handle(from, e)
 	case e.Err != nil:

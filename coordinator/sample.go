@@ -14,7 +14,7 @@ import (
 // baseline for drift. It is the last step of fitting, since it needs the final manifest.
 func (x *fitter) startSampling(train, test *plan.Manifest) {
 	x.begin(&featureFit{trainScan: train, testScan: test, concluding: true})
-	if !x.job.Model.About().IDsOnly { // drift is that of features
+	if !x.job.Model.About().IDsOnly { // drift is measured on features, and such a model has none
 		x.units.push(plan.SetBaseline, 0, 0)
 	}
 	x.units.push(plan.SetSample, 0, 0)
@@ -30,7 +30,8 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 	}
 }
 
-// slowTransform is the size from which the other trainers decode a transform during the sample, and not after it.
+// slowTransform is the size in bytes from which an encoded transform is slow to decode. Idle trainers then get an empty
+// order during sampling, so that they decode it in the meantime.
 const slowTransform = 1 << 20
 
 // sampleResults are the responses to the units of startSampling.

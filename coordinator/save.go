@@ -19,8 +19,8 @@ type modelSaver struct {
 	threshold choice.Threshold
 	saver     Member // the node that writes the model
 	saved     SaveModelResponse
-	trainers  []string // see SaveModelOrder
-	lostParts int      // how often one of them has not delivered
+	trainers  []string // as in SaveModelOrder.Trainers
+	lostParts int      // how often saving failed because a trainer did not deliver its part of the model
 }
 
 // record keeps an evaluation, and chooses the decision threshold from it.
@@ -32,7 +32,8 @@ func (o *modelSaver) record(sums map[plan.Set]*metric.Summary) {
 func (o *modelSaver) save(epochs int) {
 	metrics := o.metrics()
 	for _, set := range []plan.Set{plan.SetTrain, plan.SetTest, plan.SetHoldout} {
-		// Rankings leave out the items that a user has had, so the training rows, and possibly others, have no metrics.
+		// A recommender's rankings exclude the items that a user has in the training data. So the training set has no
+		// metrics, and other sets may have none.
 		if metrics[set] != nil && (len(metrics[set]) > 0 || !o.job.Model.About().Recommends) {
 			o.emit(Event{Kind: "evaluation", Epoch: epochs, Set: set, Metrics: metrics[set], Message: describeMetrics(set, metrics[set])})
 		}

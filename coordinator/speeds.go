@@ -18,7 +18,8 @@ type speedMeter struct {
 	workers *workerSet
 	terms   []param.Term                 // of the workers in the current window
 	start   map[param.NodeID]passReading // at the start of the window; nil if none is open
-	// recent has each trainer's last two readings. One that waits for the others is a pass ahead of them.
+	// recent has each trainer's last two readings. A trainer that waits for the others is one pass ahead of them, so
+	// its previous reading is the one to compare.
 	recent  map[param.NodeID][2]passReading
 	suspect param.NodeID // the trainer that was too slow in the last window, if any
 }
@@ -33,15 +34,17 @@ type passReading struct {
 const (
 	// A window lasts until the slowest trainer has computed for minWindow, so that brief pauses do not count.
 	minWindow = 500 * time.Millisecond
-	// Passes differ in cost, so trainers are compared over the same ones, or over at least mixedPasses.
+	// Passes differ in cost, so trainers are compared over exactly the same passes, or else over at least mixedPasses,
+	// which averages out the difference.
 	mixedPasses = 8
 	// Workers move if that shortens a pass to worthwhileTime of its length in two consecutive windows, or to
 	// urgentTime in one.
 	worthwhileTime, urgentTime = 0.85, 0.5
-	// movePasses is about how many passes over a worker's rows take as long as fetching and parsing them.
+	// movePasses is the cost of moving a worker, in passes: fetching and parsing its rows on the new trainer takes
+	// about as long as that many passes over them.
 	movePasses = 8
-	// Methods stop when they have converged. They are expected to need as many passes again as they have had, and at
-	// least expectedPasses.
+	// The number of remaining passes is unknown, since a method stops when it converges. It is estimated as the number
+	// done so far, but at least expectedPasses.
 	expectedPasses = 12
 )
 
@@ -111,7 +114,8 @@ func isLevel(readings map[param.NodeID]passReading) bool {
 	return len(passes) == 1
 }
 
-// adopt takes the speeds that follow from each trainer's seconds for a pass, if the passes that are left repay the moves.
+// adopt derives the trainers' speeds from their seconds per pass. It stores them in the members, which makes placement
+// move workers, only if the time saved over passesLeft passes exceeds the cost of the moves.
 func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]float64, passesLeft int64) {
 	capacities, held := make([]capacity, len(trainers)), make([]int, len(trainers))
 	unit, slowest := 0.0, trainers[0] // unit is the seconds for which a core of speed 1 computes a worker's pass

@@ -69,12 +69,13 @@ func (m *Machine) describeRounds(s *Status, now time.Time) {
 	s.Quarantined = m.data.quarantined()
 	s.Version, s.Rounds = m.ranges.version(), p.Rounds
 	s.Epoch = min(int(param.Round(s.Version)/p.PerEpoch)+1, s.Epochs)
-	if m.over() && param.Round(s.Version)%p.PerEpoch == 0 { // none runs
+	if m.over() && param.Round(s.Version)%p.PerEpoch == 0 { // the job ended at an epoch boundary, so no epoch is in progress
 		s.Epoch = int(param.Round(s.Version) / p.PerEpoch)
 	}
 	first := m.ranges.status[0]
 	s.Rows, s.Loss = first.Rows, first.runningLoss()
-	if method := m.job.Method(); method.LossAtEnd || method.Optimizer { // the end of an epoch tells whether its point is accepted
+	// Report the last completed epoch: whether a step is accepted is known only at the end of its epoch.
+	if method := m.job.Method(); method.LossAtEnd || method.Optimizer {
 		s.Loss = first.lastLoss()
 		if len(first.Tallies) == 0 {
 			s.Loss = math.NaN()

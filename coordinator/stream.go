@@ -13,9 +13,10 @@ import (
 	"parley/internal/stream/streamjob"
 )
 
-// streamWorkflow trains on a stream (docs/adr/0041-streams.md). A trainer cuts segments ahead of training, and they
-// are logged. Each is learned from in steps: trainers score the rows of a step, and then workers run its rounds.
-// Checkpoints and publications happen between two steps.
+// streamWorkflow trains on a stream (docs/adr/0041-streams.md). Ahead of training, a trainer divides the stream into
+// segments, which the coordinator records in a log so that they can be replayed. A segment is trained on in steps:
+// trainers first score the step's rows with the current model, and then workers run its rounds. Checkpoints and
+// publications happen between steps.
 type streamWorkflow struct {
 	*streamRun
 	source  streamSource

@@ -12,14 +12,15 @@ import (
 	"parley/internal/job"
 )
 
-// checkAdaptation marks a model that passes the requirements if it has adapted. It also marks the successors of such a
-// model, while an earlier version is kept to roll back to.
+// checkAdaptation flags the candidate as Adapted if it meets run.publish.require only because it was trained on rows on
+// which the published model failed. Such rows may be corrupt. Later models stay flagged for as long as an unflagged
+// version is kept to roll back to. Jobs with data.test are not checked.
 func (p *publisher) checkAdaptation() {
 	last := p.newest()
 	if p.job.Data.Test != nil || !last.Began.Equal(p.run.Lineage) {
 		return
 	}
-	target := last.Version // of a rollback
+	target := last.Version // the version to suggest for a rollback
 	for _, v := range slices.Backward(p.versions) {
 		if !v.Adapted {
 			target = v.Version

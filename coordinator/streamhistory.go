@@ -12,7 +12,8 @@ import (
 	"parley/internal/stream/streamjob"
 )
 
-// streamHistory says how a lineage began. All its checkpoints have the same.
+// streamHistory records how a lineage began. A lineage is the sequence of checkpoints and versions that continue one
+// another, across jobs, since a start from scratch or a rollback. All its checkpoints store the same history.
 type streamHistory struct {
 	Start     job.Start                 `json:",omitempty"` // data.train.start of the first job
 	Rollbacks []artifact.StreamRollback `json:",omitempty"`
@@ -24,7 +25,7 @@ type streamHistory struct {
 type initialVersion struct {
 	Version int
 	SHA256  string
-	Rows    int64 // that it has learned from, and that the ranges do not count
+	Rows    int64 // the rows that it was trained on, which the ranges' counts do not include
 }
 
 // applyHistory takes over the history of the checkpoint that the job continues.
@@ -77,7 +78,7 @@ func (c *StreamCheckpoint) Encode(lineage time.Time, rollbacks []artifact.Stream
 	return json.Marshal(streamjob.CheckpointExtra{Stream: text, Head: c.head})
 }
 
-// Lineage is as in StreamState.
+// Lineage returns the start time that identifies the checkpoint's lineage (see StreamState.Lineage).
 func (c *StreamCheckpoint) Lineage() time.Time { return c.mark.Lineage }
 
 // Rows returns the number of rows that the model has learned from.

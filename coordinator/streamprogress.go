@@ -26,7 +26,7 @@ type streamCursor struct {
 	Position segment.Position
 	Scanned  int64  // rows before it, including bad ones
 	Skipped  int64  `json:",omitempty"` // gaps before it, where the source had deleted rows
-	Hash     string // of these rows
+	Hash     string // a hash chained over all earlier segments
 }
 
 func (c streamCursor) after(e streamjob.Entry) streamCursor {
@@ -43,17 +43,19 @@ type streamProgress struct {
 	Round  param.Round
 	Total  streamjob.Scored
 	Open   streamjob.Scored // the window that is not closed yet
-	// Recent and Rest are the rows that requirements are checked on: the last closed windows that had
-	// minGateRows together, and those after them.
+	// Recent and Rest together are the rows on which run.publish.require is checked. Closed windows accumulate in Rest,
+	// which replaces Recent once it has minGateRows rows.
 	Recent, Rest streamjob.Scored
 	Windows      []artifact.StreamWindow
-	// Values are the recent ones of the columns that have had outliers.
+	// Values summarizes the recent values of the columns that have had outliers.
 	Values outlier.History `json:",omitempty"`
-	// HeadTerms and HeadDropped are those of Total after the rows of the head.
+	// HeadTerms and HeadDropped are Total.Terms and Total.Dropped at the end of the stream's head: its first rows, to
+	// which the features were fitted. They are the baseline for the warning about unknown terms.
 	HeadTerms, HeadDropped int64 `json:",omitempty"`
 }
 
-// A window ends with each publication, or when it has a quarter of all rows before it, within these bounds.
+// Metrics and drift are reported for windows of consecutive rows. A window ends at each publication, or when it has a
+// quarter as many rows as came before it, clamped between minWindowRows and maxWindowRows.
 const (
 	minWindowRows, maxWindowRows = 1000, 1 << 20
 	minGateRows                  = 500
@@ -112,7 +114,7 @@ func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 	}
 	p.Windows = append(slices.Clone(p.Windows[max(0, len(p.Windows)-keptWindows+1):]), artifact.StreamWindow{End: now.UTC().Round(time.Millisecond),
 		FirstRow: p.Total.Rows - w.Rows, Rows: w.Rows, Quarantined: w.Bad, Clipped: w.Outliers.Rows, Metrics: metrics, Drift: d.largest(&w.Drift)})
-	_ = addScores(&p.Rest, w) // add has merged the same summaries
+	_ = addScores(&p.Rest, w) // cannot fail: add has already merged the same summaries
 	*w = streamjob.Scored{}
 	if p.Rest.Rows >= minGateRows {
 		p.Recent, p.Rest = p.Rest, streamjob.Scored{}
@@ -122,7 +124,7 @@ func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 // recent returns the summary of the rows that requirements are checked on.
 func (p *streamProgress) recent() *metric.Summary {
 	var sum streamjob.Scored
-	_, _ = addScores(&sum, &p.Recent), addScores(&sum, &p.Rest) // as in closeWindow
+	_, _ = addScores(&sum, &p.Recent), addScores(&sum, &p.Rest) // cannot fail, as in closeWindow
 	return sum.Summary
 }
 
@@ -136,7 +138,8 @@ func decided(j *job.Job, set plan.Set, s *metric.Summary) *metric.Summary {
 	return &own
 }
 
-// windowMetrics adds the means of the labels and of the predictions, in which drift shows first. offset is that of the labels.
+// windowMetrics returns the metrics of a summary, plus the mean label and the mean prediction, where drift shows first.
+// offset is the manifest's LabelOffset, which is added back to the means of a regression.
 func windowMetrics(s *metric.Summary, offset float64) map[string]float64 {
 	m := metricsOf(s)
 	if s == nil || s.Weight == 0 {

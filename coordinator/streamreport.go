@@ -45,13 +45,14 @@ func (s *streamWorkflow) status() *artifact.Stream {
 	return x
 }
 
-// StreamDetails returns Status.Stream with all that it leaves out, as long as the job runs.
+// StreamDetails returns the full form of Status.Stream, with all windows, offsets, quarantined rows and rollbacks. Once
+// the job's data is released, it returns only Status.Stream.
 func (m *Machine) StreamDetails() json.RawMessage {
 	s, ok := m.flow.(*streamWorkflow)
 	if !ok || m.finished.status != nil {
 		return m.Status(m.now).Stream
 	}
-	text, _ := json.Marshal(s.status()) // metrics write NaN as null, and a PSI is finite
+	text, _ := json.Marshal(s.status()) // cannot fail: metrics encode NaN as null, and a PSI is finite
 	return text
 }
 
@@ -122,7 +123,8 @@ func (s *streamWorkflow) warnings() (all []param.Warning) {
 	return all
 }
 
-// outgrownHead returns the warnings about rows that no longer suit the features and scales of the head.
+// outgrownHead returns warnings that the stream has changed since its head, the first rows, which fixed the features
+// and their scales. Examples are new columns, unknown terms, unseen categories and outliers.
 func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 	const moreDropped, manyUnseen, shifted = 0.01, 0.05, 0.1
 	at := &s.at

@@ -34,7 +34,8 @@ type streamRun struct {
 
 // StreamState is what a coordinator persists of a stream job. The checkpoints have the rest.
 type StreamState struct {
-	// Lineage is when the first job of this model began. Checkpoints with another one are not continued.
+	// Lineage identifies the model's line of checkpoints by the time at which it began, from scratch or by a rollback.
+	// The job does not continue from checkpoints of another lineage.
 	Lineage time.Time `json:",omitzero"`
 	// Restart says that the job ignores the checkpoints of earlier jobs.
 	Restart bool `json:",omitempty"`
@@ -43,28 +44,30 @@ type StreamState struct {
 	Saved bool `json:",omitempty"`
 	// Log has the segments that were cut, from that of the newest checkpoint on.
 	Log []logEntry `json:",omitempty"`
-	// Continued is the number of rows learned before this job, and Reported the round up to which bad rows and
-	// skipped offsets have had their events. Examples counts these rows.
+	// Continued is the number of rows that earlier jobs have trained on. Reported is the round up to which bad rows and
+	// skipped offsets have been logged, so that a replay does not log them again. Examples is the number of bad rows
+	// logged.
 	Continued int64       `json:",omitempty"`
 	Reported  param.Round `json:",omitempty"`
 	Examples  int         `json:",omitempty"`
 }
 
-// markSaved notes that a checkpoint has the start and the head.
+// markSaved records that the lineage has a checkpoint. That stores Start and Head, so they are dropped here.
 func (s *StreamState) markSaved() {
 	s.Saved = true
 	s.Origin = streamjob.Origin{End: s.End}
 }
 
-// logEntry is a segment with the hash of all before it, which proves what it follows.
+// logEntry is a segment in the log. Follows is the hash of all earlier segments, by which restore verifies that the
+// entry continues a checkpoint.
 type logEntry struct {
 	streamjob.Entry
 	Follows string
 	bad     []plan.BadRow // its first rejected messages
 }
 
-// pending returns the segments that are not wholly learned from. That is all of a recovered log until its
-// checkpoint is found.
+// pending returns the logged segments that have not been fully trained on. After a takeover that is the whole log,
+// until the job has found its checkpoint.
 func (s *streamRun) pending() []logEntry {
 	first := sort.Search(len(s.Log), func(i int) bool { return s.Log[i].Number >= s.at.Segment })
 	return s.Log[first:]
@@ -138,7 +141,7 @@ func (s *streamRun) checkpoint(needed bool) (saved bool) {
 		return false
 	}
 	mark, err := json.Marshal(streamMark{Lineage: s.Lineage, Settings: s.settings, Rules: s.job.Run.Rules, Progress: s.at, History: s.history})
-	if err != nil { // sums of finite losses
+	if err != nil { // only a NaN or infinite sum of losses cannot be encoded
 		s.fail(param.Errorf(param.Diverged, "the progressive loss is not finite: the model has diverged: lower optimizer.rate"))
 		return false
 	}

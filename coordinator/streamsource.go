@@ -13,8 +13,8 @@ import (
 const (
 	// pollEvery is how often a source is asked that had nothing more, or was unavailable.
 	pollEvery = time.Second
-	// A checkpoint is due when the log has logForCheckpoint segments, and none are cut beyond maxLog, which it
-	// reaches only while checkpoints fail.
+	// A checkpoint is due when the log has logForCheckpoint segments. No further segments are cut once it has maxLog,
+	// which happens only while checkpoints keep failing.
 	logForCheckpoint, maxLog = 64, 512
 	// maxReportedRows bounds the bad rows that a job writes to quarantine.jsonl, and statusBadRows those of its status.
 	maxReportedRows, statusBadRows = 1000, 5
@@ -31,11 +31,12 @@ type streamSource struct {
 	lag     segment.Lag
 	grew    time.Time // when it last had new rows
 	reached bool      // it has responded to this job
-	// err is why the node waiter cannot read it, since then; nil if all can.
+	// err is why the node waiter cannot read the source, and since is when that began. err is nil if all nodes can.
 	err    error
 	waiter param.NodeID
 	since  time.Time
-	// The job waits for a better head since headSeen, because of headFault.
+	// headSeen is when the stream first had rows. headFault says why these first rows, the head, do not suffice yet to
+	// fit the features; it is empty once they do.
 	headSeen  time.Time
 	headFault string
 }

@@ -15,8 +15,8 @@ import (
 	"parley/internal/stream/streamjob"
 )
 
-// A job without an end begins when its stream has enoughHeadRows, or has had some rows for run.publish.every or
-// for headPatience.
+// A job with run.until: forever fits its features once the stream has enoughHeadRows rows. It makes do with fewer when
+// run.publish.every or headPatience, whichever is shorter, has passed since the first row.
 const enoughHeadRows, headPatience = 10_000, time.Minute
 
 // RestartStream makes a stream job start from scratch, whatever its output holds. It is called before anything else.
@@ -55,7 +55,8 @@ func (s *streamWorkflow) awaitsHead() bool {
 	return s.isEndless() && (seen.IsZero() || s.now.Sub(seen) < min(s.job.Run.Publish.Interval(), headPatience))
 }
 
-// headFitted begins the job with the manifest of the head, or waits for a better one.
+// headFitted handles the result of fitting the features to the head of the stream. It begins the job, or keeps waiting
+// if the head has too few rows or only one label.
 func (s *streamWorkflow) headFitted(from *member, r StreamResponse) {
 	if s.source.failed(from, r) {
 		return
@@ -67,7 +68,7 @@ func (s *streamWorkflow) headFitted(from *member, r StreamResponse) {
 	c.next = s.now.Add(pollEvery)
 	source := job.Shown(s.job.Data.Train.Path)
 	if start, _ := s.job.Data.Train.Start.Parse(); !start.IsEarliest() { // the job is valid
-		s.Start = r.Origin.Start // or latest would move on while the job waits for rows
+		s.Start = r.Origin.Start // pin the position, or "latest" would advance while the job waits for rows
 		source += ", from data.train.start on,"
 	}
 	switch head := r.Manifest; {
@@ -168,7 +169,7 @@ func (s *streamWorkflow) probed(from *member, p ProbeStorageResponse) {
 const cannotContinue = "so the stream cannot be continued: restore them and run the job again, " +
 	"return to a version with parley model rollback, or train with --force to start from scratch"
 
-// NextLineage returns a lineage that follows another one, even if the clock is behind.
+// NextLineage returns the start time that identifies a new lineage. It is after last, even if the clock is behind.
 func NextLineage(now, last time.Time) time.Time {
 	if !now.After(last) {
 		now = last.Add(time.Millisecond)
@@ -206,7 +207,7 @@ func (s *streamWorkflow) chooseCheckpointsOf(lineage time.Time, found []FoundChe
 
 // resume begins the job at a checkpoint.
 func (s *streamWorkflow) resume(from *member, mark streamMark, head *plan.Manifest) {
-	began := *s.restartJob // the rules decide the units of the checkpoint's parameters
+	began := *s.restartJob // keep the checkpoint's training rules, which determine how its parameters are scaled
 	began.Run.Rules = cmp.Or(mark.Rules, firstStreamRules)
 	s.job, s.settings = &began, began.Public().StreamSettings()
 	if key := changedSetting(mark.Settings, s.settings); key != "" {
@@ -223,7 +224,8 @@ func (s *streamWorkflow) resume(from *member, mark streamMark, head *plan.Manife
 	s.markSaved()
 	s.publish.due = s.now
 	s.until = s.at.Round
-	if s.job.Run.Until == job.UntilNow { // else the model of the checkpoint may have to wait long
+	// An endless job publishes the checkpoint's model at once. A finite one publishes at its end anyway.
+	if s.job.Run.Until == job.UntilNow {
 		s.publish.due = s.now.Add(s.job.Run.Publish.Interval())
 	}
 	s.emit(Event{Kind: "resume", Round: s.at.Round,

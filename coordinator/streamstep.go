@@ -151,8 +151,8 @@ func (s *streamWorkflow) reportStep(step *streamStep, bad []plan.BadRow) {
 	s.emit(Event{Kind: "quarantine", Set: plan.SetTrain, Rows: bad, Message: text, Routine: s.Examples > len(bad)})
 }
 
-// maxBadRows returns data.quality.max_bad_rows. There is no limit if it is only the default of 0, which it is taken to be
-// if something else explains why the job has data.quality.
+// maxBadRows returns data.quality.max_bad_rows, or no limit if that is unset. An unset key looks like an explicit 0, so
+// 0 counts as unset if the job has data.quality for another reason: ranges, labels or class weights.
 func (s *streamWorkflow) maxBadRows() int64 {
 	q := s.job.Data.Quality
 	if q == nil || q.MaxBadRows == 0 && (len(q.Range)+len(q.Labels) > 0 || s.job.Model.ClassWeight != "") {

@@ -20,8 +20,9 @@ type PersistentState struct {
 	Era      int
 	Servers  []param.NodeID // by range
 	Trainers []param.NodeID
-	// Replicas of the ranges that are ready for failover. A coordinator that does not persist a replica's end before
-	// anybody acts on it leaves them out.
+	// Copies are the replicas that are ready for failover, by range. They may be stored only by a coordinator that
+	// persists the loss of a replica before it sends any order that follows from it, since a stale replica could
+	// otherwise be promoted.
 	Copies             []ReplicaState  `json:",omitempty"`
 	Moving             *RangeMoveState `json:",omitempty"`
 	Checkpoints        []Checkpoint
@@ -36,8 +37,8 @@ type PersistentState struct {
 	Restarts           int
 	Repeated           param.Version `json:",omitempty"` // rounds
 	Incarnation        int           // how many coordinators the job has had before
-	Outlived           param.Version `json:",omitempty"` // as in recoveryStats
-	Again              int           `json:",omitempty"` // as in recoveryStats
+	Outlived           param.Version `json:",omitempty"` // the newest checkpoint at the last cluster restart
+	Again              int           `json:",omitempty"` // cluster restarts since that checkpoint
 	Rewinds, Takeovers RetryCounter  `json:",omitzero"`
 	Stream             *StreamState  `json:",omitempty"`
 	Started            time.Time     `json:",omitzero"` // as in lifecycle; 0.2.1 has only Times
@@ -87,7 +88,7 @@ func (m *Machine) State() PersistentState {
 		s.Moving = &RangeMoveState{Range: v.id, To: v.to, There: v.there}
 	}
 	m.flow.persist(&s)
-	if m.over() { // while it runs they change all the time
+	if m.over() { // while the job runs, these change too often to persist
 		timing, last := m.Timing(), m.Status(m.now)
 		s.Timing, s.Last, s.Loss = &timing, &last, math.Float64bits(last.Loss)
 		s.Slices = m.Timeline(m.now).Slices
@@ -144,7 +145,7 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 func (m *Machine) Restart(now time.Time) *Machine {
 	next := recoverWith(m.id, cmp.Or(m.restartJob, m.job), m.hooks, m.limits, now, m.State(), m.data)
 	next.planner.chosen = m.planner.chosen
-	if t := m.takeover; t != nil && next.recovery.countTakeover(t, next.recovery.takeovers.Version) { // the last one never ended
+	if t := m.takeover; t != nil && next.recovery.countTakeover(t, next.recovery.takeovers.Version) { // the previous takeover never finished
 		next.takeover = nil
 	}
 	return next

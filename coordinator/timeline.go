@@ -57,7 +57,8 @@ func (a Activity) Plus(b Activity) Activity {
 func (a Activity) Total() int64 { return linalg.Sum(a[:]) }
 
 const (
-	// At maxSlices, neighbours are merged, and later slices are twice as long. The first ones hold two heartbeats.
+	// When there are maxSlices slices, neighbours are merged in pairs, and later slices are twice as long. firstSlice
+	// is the initial length, which spans two heartbeats.
 	maxSlices, firstSlice = 48, 500 * time.Millisecond
 	// TimelineNodes is how many nodes a Timeline has at most: those that wait least.
 	TimelineNodes = 12

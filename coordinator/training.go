@@ -18,8 +18,8 @@ type trainingWorkflow struct {
 	trials   trialSearch
 	pace     pace
 
-	submitted *job.Job   // before it was renewed and completed
-	seed      *plan.Seed // see migrate
+	submitted *job.Job   // the job as submitted, before defaults were chosen or updated
+	seed      *plan.Seed // initial weights from a checkpoint of a retired solver, or nil
 }
 
 func newTrainingWorkflow(p jobParts) *trainingWorkflow {

@@ -15,7 +15,7 @@ import (
 //
 // Trials have no checkpoints. Those of the final run store the scores, which determine its settings.
 type trialSearch struct {
-	open     *plan.Plan // of the job with its search; nil if it has none
+	open     *plan.Plan // the plan before the search has fixed any setting; nil without a search
 	searcher choice.Searcher
 	scores   []Score
 	logged   int // the number of candidates that have had an event
@@ -30,8 +30,9 @@ func (t *trialSearch) step(scores []Score) choice.SearchStep {
 	return t.searcher.Search(t.open, values)
 }
 
-// scores returns what a checkpoint or another coordinator needs to decide as this one did. A job has
-// run.stop or a search, never both.
+// scores returns the validation scores so far: one for each trial of a search, or else one for each epoch under
+// run.stop. A job never has both. Checkpoints and the persisted state store them, so that a resumed job or a new
+// coordinator chooses the same hyperparameters and stops at the same epoch.
 func (t *trainingWorkflow) scores() []Score {
 	if t.trials.open != nil {
 		return t.trials.scores
@@ -71,8 +72,9 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	return news
 }
 
-// SavedPlan returns the plan that describes the saved model. That is Plan, unless the search of the
-// kind has chosen the linear model: linear then says that this is what the servers have.
+// SavedPlan returns the plan that describes the saved model. That is normally Plan. If the hyperparameter search has
+// fallen back to a linear model, linear is true: the servers then hold linear weights, and p describes the model of the
+// requested kind that they are saved as.
 func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 	t, ok := m.flow.(*trainingWorkflow)
 	if !ok || t.trials.open == nil || m.job.Model.Kind == t.trials.open.Job.Model.Kind {
@@ -130,7 +132,7 @@ func (t *trainingWorkflow) nextTrial(score Score) {
 	}
 	first := t.times[Preparing]
 	t.enter(Preparing)
-	t.times[Preparing] = first // reading the data has ended then
+	t.times[Preparing] = first // keep the first start of Preparing, which marks the end of reading the data
 }
 
 // openSearch begins the search of a newly planned job, if it has one. The rest is as for searchFrom.

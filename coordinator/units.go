@@ -34,7 +34,8 @@ type workUnitSet struct {
 	first   map[plan.Set]int     // where the units of a set begin in list
 	open    int                  // the number of unassigned units
 	reading map[param.NodeID]int // how many each node reads, if any
-	// scores are the histograms of the evaluated units, each less than half as long as the one before.
+	// scores holds partial sums of the evaluated units' score histograms. Each is less than half as long as the one
+	// before it, so that only histograms of similar size are merged, which keeps the total cost low.
 	scores map[plan.Set][]metric.Histogram
 }
 
@@ -168,8 +169,9 @@ func (us *workUnitSet) takeBack(u *workUnit) {
 	us.open++
 }
 
-// evaluated finishes a unit with its summary. The scores are counts and can be added up in any order, which is
-// done now: those of all units would take gigabytes to keep, and seconds to merge.
+// evaluated finishes a unit with its summary. It merges the unit's histogram of predicted scores at once, which is safe
+// because counts can be added in any order. Keeping the histograms of all units would take gigabytes, and merging them
+// at the end would take seconds.
 func (us *workUnitSet) evaluated(u *workUnit, s *metric.Summary) {
 	us.finish(u)
 	u.summary = s

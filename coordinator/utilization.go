@@ -27,7 +27,7 @@ type phaseSeconds [len(workPhases)]float64
 type processUse struct {
 	Member                      // its first node, with the roles of all its nodes and the last counters
 	clock          phaseSeconds // the job's time in each phase, as of these counters
-	rate           float64      // the cores that were busy before them; NaN until there are two readings
+	rate           float64      // mean number of busy cores between the last two readings; NaN before
 	present, busy  phaseSeconds // the time as a member, and the processor time
 	sent, received int64
 }

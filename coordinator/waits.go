@@ -38,7 +38,7 @@ func (m *Machine) updateWaitReason() {
 	m.wait = w
 }
 
-// cluster is the owner of a wait for a node that is not there.
+// cluster is the owner (Status.Owner) that is reported when the job waits for a node to join.
 const (
 	cluster      = "cluster"
 	needsTrainer = "waits for a node with the role trainer"

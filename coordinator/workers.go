@@ -209,7 +209,8 @@ func (c *workerSet) evictStalled(trainers []param.NodeID) int {
 	return len(fenced)
 }
 
-// overdue reports whether a node does not release a worker. One that is draining has no time for a long round.
+// overdue reports whether a trainer has taken too long to release a worker. A long round is an excuse while the job is
+// still computing, but not for a draining node, which must exit soon.
 func (c *workerSet) overdue(w *worker) bool {
 	if w.state != releasing || c.now.Sub(w.asked) <= c.limits.Release {
 		return false
@@ -222,7 +223,7 @@ func (c *workerSet) overdue(w *worker) bool {
 // a batch that is slow everywhere finishes eventually.
 func (c *workerSet) stalled(w *worker) bool {
 	patience := c.limits.Stall << min(w.stalls, 16)
-	idle := c.idleFor(patience) || c.job.Run.Consistency == "asp" // in which a stuck worker holds nobody up
+	idle := c.idleFor(patience) || c.job.Run.Consistency == "asp" // under ASP the others keep computing
 	return w.state == assigned && !w.status.Waiting && c.now.Sub(w.moved) > patience && idle
 }
 

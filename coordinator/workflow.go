@@ -17,7 +17,8 @@ type workflow interface {
 	handle(from *member, r Response)
 	progress() progress
 
-	// lose withdraws the requests to a lost node. rewind follows the ranges back to the newest checkpoint.
+	// lose cancels the pending requests to a lost node. rewind resets the workflow's state to the newest checkpoint
+	// when the ranges roll back.
 	lose(param.NodeID)
 	rewind()
 	// persist adds the workflow's state for the next coordinator, which passes it to reload with the stored manifests.
@@ -32,8 +33,8 @@ type workflow interface {
 	release()
 }
 
-// idler is a workflow whose rounds run without the coordinator. While nothing happens to such a job, whileIdle
-// replaces all steps.
+// idler is implemented by a workflow whose rounds run without the coordinator. While such a job is idle (see
+// Machine.isIdle), the Machine calls only whileIdle, and skips its other, costlier steps.
 type idler interface{ whileIdle() }
 
 // dataReader is a workflow that has trainers read units of the data before there is a plan.

@@ -27,7 +27,7 @@ func (s *Server) Backup(_ *parleyv1.BackupRequest, stream grpc.ServerStreamingSe
 	s.awaitRecovery(stream.Context())
 	s.writeAll(true)
 	s.mu.Lock()
-	jobs, err := slices.Clone(s.mu.jobs.all), s.mu.lead.check() // one that does not lead would hand out no job at all
+	jobs, err := slices.Clone(s.mu.jobs.all), s.mu.lead.check() // a follower has no jobs, so its backup would be empty
 	s.mu.Unlock()
 	if err != nil {
 		return err
@@ -71,8 +71,9 @@ func (st *jobStore) filesOf(id param.JobID) (map[string][]byte, error) {
 	return files, nil
 }
 
-// Stored sends the files of all jobs in the store, whether or not this coordinator is the leader. Changes
-// continue meanwhile, and the receiver applies them again, so nothing waits for it.
+// Stored sends the files of all jobs in the store, whether or not this coordinator is the leader. It does not block
+// writes. The files may therefore include changes made during the call, which is harmless because the receiver applies
+// those changes again and they are idempotent.
 func (s *Server) Stored(send func(*parleyv1.FetchReply) error) error {
 	jobs, err := os.ReadDir(s.store.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

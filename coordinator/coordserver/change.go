@@ -19,7 +19,8 @@ type StoreChange struct {
 	Job    string      `json:"job"`
 	Remove bool        `json:"remove,omitempty"` // the directory
 	Files  []FileWrite `json:"files,omitempty"`
-	// SetAside is the name that the job's directory first gets in the directory with BrokenSuffix.
+	// SetAside, if not empty, moves the job's directory away before the files are written. It is the new name, within
+	// the directory that ends in BrokenSuffix.
 	SetAside string `json:"set_aside,omitempty"`
 	// Roster replaces the list of nodes. Such a change has no job.
 	Roster json.RawMessage `json:"roster,omitempty"`
@@ -37,8 +38,8 @@ type FileWrite struct {
 	Data []byte `json:"data"`
 }
 
-// pieceBytes bounds what is in one change, beside small files. Raft's heartbeats wait behind an entry, so it has to be
-// sent, logged and applied well within the election timeout.
+// pieceBytes bounds the size of the file pieces in one change. Raft's heartbeats queue behind a log entry, so an entry
+// must be sent, logged and applied well within the election timeout.
 const pieceBytes = 1 << 20
 
 // split cuts files above a size into pieces, in changes that follow each other.
@@ -127,7 +128,7 @@ func writeAt(path string, at int64, data []byte, mode os.FileMode) error {
 	if err = f.Truncate(at); err == nil {
 		_, err = f.WriteAt(data, at)
 	}
-	if err == nil { // the Raft log may be compacted
+	if err == nil { // sync, because the Raft log may drop this entry once it is applied
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())

@@ -33,12 +33,13 @@ func (c *pausableClock) at(now time.Time) time.Time {
 	return now
 }
 
-// Nodes give up a coordinator that has been silent for longer than silentFor, keep their work
-// for protocol.OrphanAge, and find the coordinator again soon after it woke.
+// Nodes disconnect from a coordinator that has been silent for longer than silentFor, but keep their work for
+// protocol.OrphanAge. For reconnectWindow after such a pause, the end of a session is therefore attributed to the
+// pause, not to a failure of the node.
 const (
 	silentFor       = 3 * time.Second
 	reconnectWindow = 2 * time.Second
-	// refusedFor is how long a node waits for a rejection. Old builds ask again at once.
+	// refusedFor is how long the rejection of a node is delayed, because old builds retry without a backoff.
 	refusedFor = 5 * time.Second
 )
 

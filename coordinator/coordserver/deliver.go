@@ -21,7 +21,7 @@ type resultDelivery struct {
 	File          string // name of the claim; empty: the client could not write to the output
 	Force, Fresh  bool   // see parleyv1.Claim
 	Resume        bool   // the job was resumed from a checkpoint
-	Client, Stays bool   `json:",omitempty"` // as copies and stays in parleyv1.SubmitRequest
+	Client, Stays bool   `json:",omitempty"` // SubmitRequest.copies and SubmitRequest.stays
 	deliveryResult
 
 	node  *session              // the node that is being asked, or whose delivery is being persisted

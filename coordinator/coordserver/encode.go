@@ -14,7 +14,8 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// encode converts an order to a message. Work that grows with the manifests is left to fill, as in outgoingOrder.
+// encode converts an order to a message. fill, unless nil, must be called before the message is sent. It adds the large
+// fields, such as manifests, and runs without the server's lock.
 func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage, fill func()) {
 	if o.End == nil {
 		r.nodes[o.To] = true
@@ -46,7 +47,7 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 	case o.Probe != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{Job: id, Spec: spec(), Write: o.Probe.Write, Find: o.Probe.Find, Restart: o.Probe.Restart}}
 		if p := r.machine.Plan(); o.Probe.Find && p != nil {
-			fill = func() { p.Hash() } // the machine compares it with those of the checkpoints, under the lock
+			fill = func() { p.Hash() } // cache the hash now, since the machine will need it under the lock
 		}
 	case o.Snapshot != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{Job: id,
@@ -108,7 +109,7 @@ func (r *jobRecord) save(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill 
 	return func() { s.Model, s.Files = model(), packed.files() }
 }
 
-// streamOrder is save for the orders of stream jobs.
+// streamOrder sets the fields of a stream job's order. fill is as for encode.
 func (r *jobRecord) streamOrder(s *parleyv1.StreamOrder, o *coordinator.StreamOrder) (fill func()) {
 	if o.Fit != nil || o.Install != nil {
 		s.Spec = r.spec
@@ -200,7 +201,7 @@ func (r *jobRecord) checkpoint(o *coordinator.CommitCheckpointOrder) func() []by
 	}
 	for _, text := range o.Parts {
 		var part checkpoint.Part
-		json.Unmarshal(text, &part) // what a server has made; Commit rejects what is no part
+		json.Unmarshal(text, &part) // written by a server; Commit rejects an invalid part
 		m.Parts = append(m.Parts, part)
 	}
 	packed := r.final()

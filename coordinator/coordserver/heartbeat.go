@@ -34,8 +34,9 @@ func (x *session) acknowledge(now time.Time, sequence uint64) {
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
 }
 
-// leaseOf is how long a node may be silent. One without work is heard less often, and nothing waits for it. No
-// round waits for a trainer without workers, and its loss would waste the data that it has decoded.
+// leaseOf returns how long a node may be silent before it counts as failed. Two kinds of node get the longer
+// ServerLease. An idle node sends heartbeats less often, and nothing waits for it. A trainer without workers delays no
+// round, and dropping it would waste the data that it has decoded.
 func (s *Server) leaseOf(x *session) time.Duration {
 	if x.idle || x.noWorkers && !x.member.Server {
 		return s.config.ServerLease
@@ -61,7 +62,7 @@ type leaseExpiries struct {
 }
 
 const (
-	// maxExtendedLease is below the time after which a worker counts as stalled.
+	// maxExtendedLease caps a doubled lease. It is shorter than the time after which a worker counts as stalled.
 	maxExtendedLease = 15 * time.Second
 	// expiryMemory is how long after its last expiry a node has the usual lease again.
 	expiryMemory = 10 * time.Minute
@@ -80,8 +81,9 @@ func (e expiredLeases) extend(node param.NodeID, lease time.Duration) time.Durat
 	return max(lease, min(lease<<min(e[node].count, 8), maxExtendedLease))
 }
 
-// leaseExpiredLocked reports whether a node has been silent for too long. A node whose message waits for the coordinator is not
-// silent. Otherwise the work that follows the loss of many nodes would make the coordinator give up the others too.
+// leaseExpiredLocked reports whether a node has been silent for too long. A node does not count as silent while one of
+// its messages waits to be processed. Otherwise a coordinator that is busy with the loss of many nodes would declare
+// the remaining ones dead too.
 func (s *Server) leaseExpiredLocked(now time.Time, x *session) bool {
 	if x.messagePending.Load() {
 		return false

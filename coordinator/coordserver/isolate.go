@@ -69,7 +69,7 @@ func (s *Server) abortLocked(r *jobRecord, cause error) {
 		s.config.Logger.Error("job ended", "job", r.id, "phase", coordinator.Failed, "cause", cause)
 	}
 	r.machine = r.endedMachine(last)
-	clear(r.orders) // a write in progress has counted them, so they stay, addressed to nobody
+	clear(r.orders) // blank them but keep their number, which a write in progress has recorded
 	for node := range s.mu.nodes.byNode {
 		r.orders = append(r.orders, coordinator.Order{To: node, End: &coordinator.EndJobOrder{Reason: cause.Error()}})
 	}
