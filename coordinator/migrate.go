@@ -72,7 +72,7 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 		if f.PlanHash != last.PlanHash && t.planOf(f) == nil {
 			continue
 		}
-		// The row order has changed, so restart the epoch: continuing in its middle would miss some rows.
+		// The row order may have changed, so restart the epoch: continuing in its middle could miss rows.
 		if f.DataHash != earlier.Train.SHA256 && earlier.ReordersRows() {
 			f.Version -= f.Version % param.Version(earlier.PerEpoch)
 		}

@@ -121,8 +121,8 @@ func (x *planner) divideKeys(ranges int) {
 	x.job, x.data.plan = &j, x.data.plan.For(&j)
 }
 
-// followServers chooses run.ranges if the job leaves it unset: one range for each server, or fewer if the model is too
-// small to benefit.
+// followServers chooses run.ranges from the number of servers and their cores (choice.Ranges), if the job leaves it
+// unset.
 func (x *planner) followServers(servers, cores int) {
 	if !x.openRanges {
 		return

@@ -20,7 +20,7 @@ const (
 	testingModel               // a trainer scores data.test
 	checkpointing              // so that no published model is ahead of the checkpoints
 	staging                    // a server writes the model to its data directory
-	// In installing, the staged model becomes a published version. This is a separate order because a server that the
+	// installing turns the staged model into a published version. This is a separate order because a server that the
 	// coordinator has given up on may stage a model from ranges that have since been trained further.
 	installing
 )

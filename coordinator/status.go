@@ -69,7 +69,8 @@ func (m *Machine) describeRounds(s *Status, now time.Time) {
 	s.Quarantined = m.data.quarantined()
 	s.Version, s.Rounds = m.ranges.version(), p.Rounds
 	s.Epoch = min(int(param.Round(s.Version)/p.PerEpoch)+1, s.Epochs)
-	if m.over() && param.Round(s.Version)%p.PerEpoch == 0 { // the job ended at an epoch boundary, so no epoch is in progress
+	// The job ended at an epoch boundary, so no epoch is in progress.
+	if m.over() && param.Round(s.Version)%p.PerEpoch == 0 {
 		s.Epoch = int(param.Round(s.Version) / p.PerEpoch)
 	}
 	first := m.ranges.status[0]

@@ -145,7 +145,8 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 func (m *Machine) Restart(now time.Time) *Machine {
 	next := recoverWith(m.id, cmp.Or(m.restartJob, m.job), m.hooks, m.limits, now, m.State(), m.data)
 	next.planner.chosen = m.planner.chosen
-	if t := m.takeover; t != nil && next.recovery.countTakeover(t, next.recovery.takeovers.Version) { // the previous takeover never finished
+	// The previous takeover never finished, so it counts as a failed attempt.
+	if t := m.takeover; t != nil && next.recovery.countTakeover(t, next.recovery.takeovers.Version) {
 		next.takeover = nil
 	}
 	return next

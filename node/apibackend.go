@@ -299,8 +299,8 @@ func watch(ctx context.Context, c parleyv1.JobsClient, id string, tell func(http
 	}
 }
 
-// nextUpdate returns the message after last. Watch ends with the outcome, which is needed to write the results, so
-// the status is polled from then on.
+// nextUpdate returns the update that follows last. The Watch stream ends with the job's outcome, but the results may
+// still have to be written to the output after that, so from then on it polls the status.
 func nextUpdate(ctx context.Context, c parleyv1.JobsClient, stream parleyv1.Jobs_WatchClient, last *parleyv1.WatchReply) (*parleyv1.WatchReply, error) {
 	if last.GetOutcome() == nil {
 		return stream.Recv()

@@ -115,7 +115,9 @@ func (e *Embedded) Run(ctx context.Context) error {
 	defer os.RemoveAll(e.dir)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return e.nodes[0].Run(ctx) })
-	select { // or a short job could end before the coordinator's node is a member, and a server would write its model
+	// Register the coordinator's node first. Otherwise a short job could end before that node is a member, and a server
+	// would write the model instead.
+	select {
 	case <-e.nodes[0].Registered():
 	case <-ctx.Done():
 	}

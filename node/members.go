@@ -22,7 +22,7 @@ import (
 type gossipMembership struct {
 	node    *Node
 	cluster *gossip.Cluster
-	// grouped is when a group of coordinators was seen last, nil if never.
+	// grouped is when a Raft group of coordinators was last seen, or nil if never.
 	grouped atomic.Pointer[time.Time]
 
 	mu   sync.Mutex
@@ -99,7 +99,7 @@ func (g *gossipMembership) Gossip() string { return g.cluster.Addr() }
 // coordinator's sessions are authoritative.
 func (g *gossipMembership) Coordinator() (bind string, self bool) {
 	if !g.cluster.Settled() {
-		return "", false // or each new node would lead itself for a moment
+		return "", false // until gossip settles, each new coordinator would take itself for the leader
 	}
 	if h := g.node.raft; h != nil {
 		if leader, term := h.Leader(); leader != 0 {
@@ -116,14 +116,15 @@ func (g *gossipMembership) Coordinator() (bind string, self bool) {
 	return oldest.Bind, oldest.Name == string(g.node.name)
 }
 
-// hadGroup reports whether a group was seen so recently that nodes may still have work of it.
+// hadGroup reports whether a Raft group was seen so recently that nodes may still be working on its jobs.
 func (g *gossipMembership) hadGroup() bool {
 	seen := g.grouped.Load()
 	return seen != nil && time.Since(*seen) < protocol.OrphanAge
 }
 
-// oldestOf returns the coordinator that leads where there is no group, or the zero Member. If a group has just gone, a
-// coordinator without jobs does not take its place: it would end the nodes' work, and the group may be back in a moment.
+// oldestOf returns the oldest standalone coordinator, which leads if there is no Raft group, or the zero Member. If
+// hadGroup is set, it skips coordinators without jobs: such a leader would cancel the nodes' work, although the group
+// may be back in a moment.
 func oldestOf(members []gossip.Member, hadGroup bool) (oldest gossip.Member) {
 	for _, m := range members {
 		if !slices.Contains(m.Roles, Coordinator) || m.Council.ID != 0 || hadGroup && !m.Council.Old {
@@ -193,7 +194,8 @@ func (g *gossipMembership) Replaced(address string) bool {
 	return g.hadGroup() && replacedIn(g.cluster.Members(), leader, address)
 }
 
-// replacedIn requires address to be a member: a view that has lost it may know only an earlier leader.
+// replacedIn reports whether leader is known and differs from address. It returns false unless address is among the
+// members, because a gossip view that lacks it may be stale, and name an earlier leader.
 func replacedIn(members []gossip.Member, leader, address string) bool {
 	return leader != "" && leader != address && slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Bind == address })
 }

@@ -84,8 +84,8 @@ var lastGroup struct {
 	dir   string
 }
 
-// usedByOthers returns what other processes and files in memory take of a cgroup, by the text of its memory.stat. It
-// is rounded down, so that a process that is alone sees the limit as it was set.
+// usedByOthers returns the bytes of a cgroup that other processes and in-memory files use, given the text of its
+// memory.stat and this process's own use. It rounds down to 16 MiB, so that a process alone in its cgroup gets 0.
 func usedByOthers(stat string, own int64) int64 {
 	const unit = 16 << 20
 	sizes := map[string]int64{}

@@ -98,7 +98,7 @@ type Config struct {
 	// Gossip finds the other nodes; without it Peer is the coordinator's address.
 	Gossip *Gossip
 	Peer   string
-	// Library is shared by the nodes of one process; nil makes one.
+	// Library caches opened datasets, and is shared by the nodes of one process. If nil, the node creates its own.
 	Library *agent.DatasetCache
 	Logger  *slog.Logger
 

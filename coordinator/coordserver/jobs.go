@@ -31,7 +31,8 @@ func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (reply *
 	if err != nil {
 		return nil, err
 	}
-	if !s.replicated() && s.store.dir != "" { // the job outlives a restart, if the disk takes it
+	// Persist now, so that the job survives a restart. A failed write is retried later.
+	if !s.replicated() && s.store.dir != "" {
 		s.writeAll(false)
 	}
 	return reply, nil
@@ -114,7 +115,7 @@ func (s *Server) Stop(ctx context.Context, r *parleyv1.StopRequest) (*parleyv1.S
 	reply := new(parleyv1.StopReply)
 	return reply, s.change(ctx, r.GetJob(), "stop", func(rec *jobRecord) error {
 		reply.Timeout = rec.machine.StopTimeout().Seconds()
-		rec.machine.Stop(s.nowLocked(), display.Escape(r.GetReason())) // it becomes a part of messages of several lines
+		rec.machine.Stop(s.nowLocked(), display.Escape(r.GetReason())) // escaped, since it is embedded in multi-line messages
 		return nil
 	})
 }

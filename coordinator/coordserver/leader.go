@@ -55,7 +55,7 @@ func (s *Server) recoverJobs(term int) {
 	defer s.mu.Unlock()
 	if s.mu.lead.term == term {
 		s.mu.nodes.lost = roster
-		s.mu.clock = pausableClock{} // its pauses as a follower are no part of any job
+		s.mu.clock = pausableClock{} // pauses from its time as a follower do not concern any job
 		s.recoverJobsLocked(jobs)
 		s.mu.lead.standby = false
 		s.mu.lead.signalRecovered()
@@ -106,7 +106,7 @@ func (s *Server) commitChange(ctx context.Context, changeLocked func() error) er
 	s.mu.Lock()
 	term := s.mu.lead.term
 	var err error
-	panicked := s.catch("", func() { err = changeLocked() }) // the lock must be released
+	panicked := s.catch("", func() { err = changeLocked() }) // a panic must not leave the lock held
 	s.mu.Unlock()
 	err = cmp.Or(panicked, err)
 	if err != nil || !s.replicated() {

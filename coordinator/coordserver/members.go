@@ -16,9 +16,9 @@ import (
 // sessionTable holds the sessions of the live nodes, and what is known of lost ones.
 type sessionTable struct {
 	byNode  map[param.NodeID]*session
-	leaving []*session // that are draining
-	coming  []*session // that the jobs have not been told of
-	came    time.Time  // when the jobs were last told
+	leaving []*session // sessions that are draining
+	coming  []*session // new sessions that have not been announced to the jobs
+	came    time.Time  // when new sessions were last announced
 	expired expiredLeases
 	sought  map[param.NodeID]bool // absent nodes whose addresses are being probed
 
@@ -68,9 +68,9 @@ func (x *session) status(now time.Time) *parleyv1.MemberStatus {
 		CertificateEnds: x.ends, CertificateLate: x.late, Version: x.version, Memory: x.memory, MemoryLimit: x.memoryLimit, Resources: x.resources}
 }
 
-// probeAbsentLocked probes the addresses of the nodes that a takeover waits for, one probe at a time for each. Nobody
-// reports the death of a node that died together with the last coordinator. If its address is gone, the job need not
-// wait; other nodes may only be slow.
+// probeAbsentLocked tries to connect to the nodes that a takeover waits for, with one attempt at a time for each. A
+// node that died together with the previous coordinator is never reported as lost. If nothing listens at its address,
+// the job stops waiting for it. A node that accepts the connection may only be slow, and is still awaited.
 func (s *Server) probeAbsentLocked(r *jobRecord) {
 	if s.config.Vanished == nil || s.mu.stopped {
 		return
@@ -86,7 +86,7 @@ func (s *Server) probeAbsentLocked(r *jobRecord) {
 
 func (s *Server) probeAbsent(node param.NodeID) {
 	bind := string(node)
-	bind = bind[:max(0, strings.LastIndexByte(bind, '-'))] // a node is called after its address
+	bind = bind[:max(0, strings.LastIndexByte(bind, '-'))] // a node's name is ADDRESS-SUFFIX
 	vanished := s.config.Vanished(bind)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -110,8 +110,8 @@ func (t *sessionTable) filter(holds func(*session) bool) (list []*session) {
 	return list
 }
 
-// builds returns the builds of all nodes but one. Trainers and servers speak with each other too,
-// so a node has to work with all of them.
+// builds returns own, and the builds of all nodes except the one named but. Trainers and servers also talk to each
+// other, so a joining node must be compatible with all of them, not only with the coordinator.
 func (t *sessionTable) builds(own protocol.Build, but string) []protocol.Build {
 	builds := []protocol.Build{own}
 	for _, x := range t.byNode {
@@ -153,14 +153,15 @@ func (s *Server) endsWith(x *session) bool {
 	return x.member.Node == s.config.Node && !s.replicated()
 }
 
-// releaseLocked lets draining nodes leave once they have no work. The only coordinator's node waits just for
-// checkpoints.
+// releaseLocked lets draining nodes leave once they have no work. If the node hosts the only coordinator, it waits just
+// for pending checkpoints, since the jobs cannot be scheduled without it anyway.
 func (s *Server) releaseLocked() {
 	s.mu.nodes.leaving = slices.DeleteFunc(s.mu.nodes.leaving, func(x *session) bool {
 		if !s.mu.nodes.has(x) {
 			return true
 		}
-		unstored := x.member.Node == s.config.Node && s.store.dir != "" && !x.drainStored // it would count as lost
+		// The coordinator's own node waits until its drain is in the roster, or it would later be listed as lost.
+		unstored := x.member.Node == s.config.Node && s.store.dir != "" && !x.drainStored
 		busy := func(m *coordinator.Machine) bool {
 			return m.CheckpointPending() || !s.endsWith(x) && m.Placement().Busy(x.member.Node)
 		}

@@ -8,8 +8,9 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// A manifest has the dictionaries of the data, which may be hundreds of megabytes. To pack or hash
-// them takes longer than a lease, so that is done without the lock. The later orders of the same job wait.
+// A manifest contains the dictionaries of the data, which may take hundreds of megabytes. Packing or hashing them can
+// take longer than a node's lease, so orders are completed without the server's lock. To keep their sequence, later
+// orders of the same job wait in its outbox.
 
 // outgoingOrder is an order that is waiting to be sent to a session.
 type outgoingOrder struct {
@@ -57,7 +58,7 @@ func (s *Server) flush(r *jobRecord) {
 	r.outbox = nil
 }
 
-// keepManifestsLocked has the manifests persisted that trainers are prepared with.
+// keepManifestsLocked schedules the packed manifests of a Prepare order to be persisted, unless they are unchanged.
 func (s *Server) keepManifestsLocked(r *jobRecord, packed [2][]byte) {
 	if !r.over && s.mu.jobs.has(r) && !slices.EqualFunc(r.manifests[:], packed[:], bytes.Equal) {
 		r.manifests, r.written.manifests = packed, false
@@ -109,7 +110,8 @@ func (s *Server) releaseOrdersLocked(r *jobRecord, n int) {
 	orders, r.orders = r.orders[:n], slices.Clone(r.orders[n:])
 	s.guardLocked(r, func() {
 		for _, o := range orders {
-			obsolete := r.over && o.End == nil && r.job.IsStream() // its orders often wait, and its data is gone by now
+			// A stream's orders often wait for a write. If the job has ended since, their data is already freed.
+			obsolete := r.over && o.End == nil && r.job.IsStream()
 			if x := s.mu.nodes.byNode[o.To]; x != nil && !obsolete {
 				m, fill := r.encode(o)
 				s.postLocked(r, outgoingOrder{x, m, fill})

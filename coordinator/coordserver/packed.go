@@ -16,8 +16,8 @@ type packedManifests struct {
 	of         *plan.Manifest // the training data
 	transform  func() []byte  // its Transform, compressed; nil if that is small
 	manifests  func() (train, test []byte)
-	files      func() []byte // the further files of the model
-	vocabulary func() []byte // one of them; nil if the columns have no names
+	files      func() []byte // the model's files other than model.json and the parameters, packed
+	vocabulary func() []byte // the vocabulary file alone; returns nil if the columns have no names
 }
 
 // packedOf returns the training and test manifests in the serialized form that orders carry. It caches the result for
@@ -52,7 +52,8 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 	return r.packed
 }
 
-// compressedTransform returns packedManifests.transform. The manifests before and after the sample share theirs.
+// compressedTransform returns a function that compresses train.Transform once, or returns nil if it is small. It reuses
+// the cached function for the same transform, which the manifests before and after sampling have in common.
 func (r *jobRecord) compressedTransform(train *plan.Manifest) func() []byte {
 	text := train.Transform
 	if len(text) < rpc.LargeTransform {

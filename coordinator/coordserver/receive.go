@@ -42,7 +42,7 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	var answer coordinator.Response
 	var news map[param.JobID]coordinator.NodeProgress
 	var err, panicked error
-	switch { // before the lock: it may be large
+	switch { // decode before taking the lock, since the message may be large
 	case m.GetHeartbeat() != nil:
 		news = decodeHeartbeat(m.GetHeartbeat())
 	case m.GetDelivered() == nil && m.GetPiece() == nil:
@@ -86,7 +86,8 @@ func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, answer c
 		before := r.machine.Job()
 		pins := !r.machine.SharesScan()
 		r.machine.Step(now, x.member.Node, answer)
-		if scanned, ok := answer.(coordinator.ScanResponse); ok && pins && r.machine.Job() != before { // the machine has pinned it
+		// The machine has pinned the versions of the job's tables, so the stored job must do the same.
+		if scanned, ok := answer.(coordinator.ScanResponse); ok && pins && r.machine.Job() != before {
 			r.pin(scanned)
 		}
 	})

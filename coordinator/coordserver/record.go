@@ -77,7 +77,7 @@ func (r *jobRecord) wasSubmittedAs(spec []byte) bool {
 	return bytes.Equal(specWithoutUploads(r.job), spec) || r.unpinned == digestOf(spec)
 }
 
-// keepEvents is the number of events from which on a job's routine events are dropped.
+// keepEvents is the length of a job's event log beyond which further routine events are dropped.
 const keepEvents = 20000
 
 // keepStreamEvents bounds the events of all kinds of a stream job. Its status still has the latest ones.
@@ -105,7 +105,7 @@ func (r *jobRecord) appendEvents(events []coordinator.Event) {
 		if !r.job.IsStream() || len(r.events) < keepStreamEvents || e.Kind == "end" {
 			r.events = append(r.events, line)
 		}
-		if len(e.Rows) > 0 { // they are for the output directory, and many
+		if len(e.Rows) > 0 { // the status omits the quarantined rows, which may be many
 			e.Rows = nil
 			line = mustMarshal(lineOf(now, e))
 		}

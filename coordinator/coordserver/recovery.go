@@ -97,7 +97,7 @@ func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err e
 		}
 		r.machine = coordinator.Ended(x.ID, j, s.config.Limits, x.State)
 		r.score = scoreOf(r.outcome)
-		if !ended { // the process ended between the two files
+		if !ended { // the process died between writing the outcome and the state
 			r.machine = r.endedMachine(coordinator.Status{})
 		}
 		return func(time.Time) {}, nil
@@ -158,7 +158,8 @@ func (r *jobRecord) loadEvents(text []byte) {
 	}
 }
 
-// Models returns the address of the model, as in parleyv1.Outcome, of each stored job that is done and of interest.
+// Models returns, for each stored job that has trained a model and for which interest returns true, the address of the
+// node that wrote the model (parleyv1.Outcome.Model).
 func Models(dir string, interest func(param.JobID) bool) map[param.JobID]string {
 	entries, _ := os.ReadDir(dir) // there may be none
 	models := map[param.JobID]string{}

@@ -11,15 +11,16 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// The roster lists the members and the lost nodes. It is stored like the jobs, in a file beside their directory, so that
-// the next coordinator knows who was lost before, and who was lost together with its predecessor.
+// rosterSuffix is appended to the name of the job directory to name the roster, a file that lists the current members
+// and the lost nodes. It is persisted like the jobs, so that the next coordinator can report nodes that were lost
+// earlier, or together with the previous coordinator.
 const rosterSuffix = ".nodes"
 
 // lostNode is a session that has ended, or an entry of the roster.
 type lostNode struct {
 	Status *parleyv1.MemberStatus
 	Heard  time.Time `json:",omitzero"` // zero for a member
-	due    time.Time // until when it is expected back
+	due    time.Time // it is not reported as lost before this time
 }
 
 // Status lists up to maxLost lost nodes, each for lostFor.
@@ -85,7 +86,8 @@ func (s *Server) writeRoster() {
 	s.releaseLocked()
 }
 
-// loadRoster returns all nodes of the stored roster as lost. Its members have a moment to register.
+// loadRoster returns all nodes of the stored roster as lost. Those that were still members are not reported until grace
+// has passed, which gives them time to register again.
 func (st *jobStore) loadRoster(grace time.Duration) (roster []lostNode) {
 	text, err := os.ReadFile(st.dir + rosterSuffix)
 	if err != nil || json.Unmarshal(text, &roster) != nil {

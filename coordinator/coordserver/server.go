@@ -34,10 +34,11 @@ type Config struct {
 	// Leader returns the address of the coordinator that jobs go to, and whether
 	// that is this one. Others reject jobs and name it.
 	Leader func() (bind string, self bool)
-	// Lease is how long a trainer may be silent. A short one makes recovery fast;
-	// a false alarm costs a move of its workers, no result.
+	// Lease is how long a trainer may be silent before it counts as failed. A short lease speeds up recovery. A false
+	// alarm only moves the trainer's workers, and does not change the model.
 	Lease time.Duration
-	// ServerLease is how long a parameter server may be silent at most. Its end rolls jobs back.
+	// ServerLease is the longest that a parameter server may be silent before it counts as failed. That makes its jobs
+	// roll back, unless they have replicas.
 	ServerLease time.Duration
 	Limits      coordinator.Limits
 	// Hooks returns the hooks of a job's model kind. It may be nil.
@@ -174,7 +175,7 @@ func (s *Server) tick(at time.Time) {
 		s.mu.swept = at
 		s.expireJobsLocked(at)
 		s.mu.nodes.expired.forget(now)
-		for _, r := range s.mu.jobs.active { // which nodes it could use depends on other jobs too
+		for _, r := range s.mu.jobs.active { // the persisted list of its trainers can change with the load of other jobs
 			s.markDirtyLocked(r)
 		}
 	}

@@ -35,14 +35,14 @@ type session struct {
 	idle                bool  // it had no work at its last heartbeat
 	noWorkers           bool  // it had no workers at its last heartbeat
 	outOfMemory         error // set if it was near its memory limit at its last heartbeat
-	ends                int64 // with late, the expiry of its certificate as in parleyv1.Heartbeat
+	ends                int64 // when its certificate expires; late is set if the renewal is overdue
 	late                bool
 	version             string // of Parley
 	memory, memoryLimit int64  // as in parleyv1.Heartbeat
 	resources           *parleyv1.Resources
 	draining            bool                                      // it wants to leave
 	drainDelayed        bool                                      // as in parleyv1.HeartbeatAck
-	drainStored         bool                                      // the roster says so, or cannot be written
+	drainStored         bool                                      // its drain is recorded in the roster, or writing that has failed
 	held                map[param.JobID]coordinator.NodeInventory // its state of the jobs that are being taken over
 }
 
@@ -123,7 +123,8 @@ type sendLimiter chan struct{}
 
 const (
 	largeSends = 4
-	// largeWait bounds the wait for others, which may be sent to a node that is gone.
+	// largeWait is how long a send waits for a slot before it goes ahead without one. The sends that hold the slots may
+	// be blocked on a dead node.
 	largeWait = time.Second
 )
 
@@ -185,7 +186,7 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 	s.config.Logger.Info("node joined", "member", x.member.Node, "bind", x.member.Bind, "roles", x.roles)
 	x.held = s.reconcileHoldingsLocked(x, hello.GetHolds())
 	s.mu.nodes.coming = append(s.mu.nodes.coming, x)
-	if now.Sub(s.mu.nodes.came) >= tickEvery { // else tick does it for all that come meanwhile
+	if now.Sub(s.mu.nodes.came) >= tickEvery { // otherwise the next tick announces it, with any others
 		s.announceJoinsLocked(now)
 	}
 	return x, nil
@@ -212,7 +213,8 @@ func (r *jobRecord) welcome(now time.Time, nodes []*session) {
 		r.machine.Step(now, rest[0].member.Node, rest[0].held[r.id])
 	}
 	for _, x := range rest {
-		if x.held[r.id].Any { // the job has gone on without it just now
+		// The takeover has just ended without this node, so its state of the job is stale.
+		if x.held[r.id].Any {
 			x.disown(string(r.id))
 		}
 	}

@@ -31,7 +31,7 @@ type jobStateFile struct {
 	Owner     string `json:",omitempty"` // the token that has submitted it
 	Pass      string `json:",omitempty"` // versions up to 0.1.0 have none
 	Spec      json.RawMessage
-	SpecLost  bool `json:",omitempty"` // with state that was set aside
+	SpecLost  bool `json:",omitempty"` // the job file was lost with a stored state that could not be loaded
 	Submitted time.Time
 	Ended     time.Time `json:",omitzero"`
 	Bytes     int64     `json:",omitempty"` // of the model
@@ -196,8 +196,9 @@ func (s *Server) finishWrite(p pendingWrite, err error) {
 	}
 }
 
-// nextWrite returns the unwritten changes, and marks them as written. Replicas are included only if binding orders wait
-// for the write: see mustPersistFirstLocked.
+// nextWrite returns the job's unwritten changes, and marks them as written. The replicas are stored only if binding is
+// set, which means that orders that change them wait for the write (see mustPersistFirstLocked). Otherwise the stored
+// list could be stale.
 func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 	delivered := r.delivery.result()
 	if r.written.outcome && delivered == r.written.delivered {

@@ -38,7 +38,7 @@ type Curve struct {
 	skipped int // points since the last one that is kept for good
 }
 
-// EventGroup is events that differ only in their numbers and nodes.
+// EventGroup collects the events whose messages differ only in numbers and node names.
 type EventGroup struct {
 	Key    uint64 // identifies the group: a hash of what its events have in common
 	Count  int
@@ -100,7 +100,8 @@ func (c *Curve) add(x, y float64) {
 	}
 }
 
-// figures matches numbers, hashes and node names, and lists of them, with the plural s before.
+// figures matches the variable parts of an event's message: numbers, hashes, node names and lists of them. It includes
+// a preceding plural s, so that "worker 1" and "workers 1, 2" fall into the same group.
 var figures = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`s? ?(?:[\w.:\[\]-]*\d[\w.:µ\[\]-]*(?:,| and| to)? ?)+`)
 })
@@ -119,13 +120,14 @@ func (d *Digest) fold(e artifact.Event) {
 	g.Count++
 	g.Latest = append(g.Latest[max(0, len(g.Latest)-maxLatest+1):], artifact.Event{Time: e.Time, Kind: e.Kind, Message: e.Message})
 	d.Groups = append(d.Groups, g)
-	if len(d.Groups) > maxGroups { // the oldest goes, but failures go last
+	if len(d.Groups) > maxGroups { // evict the oldest group, sparing failures if possible
 		i := max(0, slices.IndexFunc(d.Groups[:maxGroups], func(o *EventGroup) bool { return o.Last().Kind != artifact.EventFailure }))
 		d.Groups = slices.Delete(d.Groups, i, i+1)
 	}
 }
 
-// maxScoreLevels is about how many levels Scores keeps of each class.
+// maxScoreLevels sets the resolution of the histogram that Scores returns: adjacent scores are merged as long as they
+// hold at most 1/maxScoreLevels of each class.
 const maxScoreLevels = 200
 
 // Scores returns a coarse histogram of a binary classifier's scores on the set of rows that MainSet names, from which
@@ -134,7 +136,8 @@ func Scores(x coordinator.Result) *metric.Histogram {
 	m := metricsOf(x.Metrics)
 	set, _ := MainSet(&m)
 	sum := x.Summaries[set]
-	if sum == nil || len(sum.Scores.Images) == 0 || sum.NegativeRate > 0 { // precision would be that of the sample
+	// With data.negative_rate the negatives are subsampled, so the curve would overstate the precision.
+	if sum == nil || len(sum.Scores.Images) == 0 || sum.NegativeRate > 0 {
 		return nil
 	}
 	all, coarse := &sum.Scores, &metric.Histogram{}

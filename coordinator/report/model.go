@@ -13,7 +13,7 @@ import (
 	"parley/internal/rows/dictionary"
 )
 
-// Describer is the hook of a kind with keys of its own in model.json.
+// Describer is an optional hook for model kinds that add keys of their own to model.json.
 type Describer interface {
 	Describe(*artifact.Model, *plan.Plan)
 }
@@ -44,7 +44,7 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 
 // ModelFiles returns the other files of a model by name: the feature transform and the vocabulary.
 func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
-	if k.IDsOnly { // ids are no vocabulary, and are slow to decode
+	if k.IDsOnly { // user and item ids get no vocabulary file, which would be slow to build
 		return map[string][]byte{artifact.TransformFile: train.Transform}
 	}
 	files := map[string][]byte{}

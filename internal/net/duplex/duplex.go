@@ -165,7 +165,8 @@ func (s *Stream) fail(err error) {
 	_ = s.conn.Close()
 }
 
-// end fails Send before Receive, so that a caller who has seen the end cannot send any more.
+// end ends the stream with an error. It makes Send fail before Receive does, so that a caller who has seen the end
+// cannot send any more.
 func (s *Stream) end(err error) {
 	s.cancel(err)
 	s.finish(context.Cause(s.ctx))
@@ -214,7 +215,7 @@ func (s *Stream) keepAlive() {
 			return
 		default:
 			asked, next = true, pingTimeout
-			_ = s.queueControl(appendFrameHeader(nil, 8, framePing, 0, 0), make([]byte, 8)) // a full queue leads to the timeout
+			_ = s.queueControl(appendFrameHeader(nil, 8, framePing, 0, 0), make([]byte, 8)) // if the queue is full, the timeout ends the stream
 		}
 		timer.Reset(next)
 	}

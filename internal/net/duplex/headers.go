@@ -30,7 +30,7 @@ type headerCodec struct {
 
 func (h *headerCodec) init() {
 	h.encoder = hpack.NewEncoder(&h.encoded)
-	h.encoder.SetMaxDynamicTableSize(0) // whatever the peer's is
+	h.encoder.SetMaxDynamicTableSize(0) // no dynamic table, so the peer's limit on its size does not matter
 	h.decoder = hpack.NewDecoder(4<<10, nil)
 	h.decoder.SetMaxStringLength(maxHeaderBytes)
 }
@@ -39,7 +39,7 @@ func (h *headerCodec) init() {
 func (h *headerCodec) encode(fields ...string) []byte {
 	h.encoded.Reset()
 	for i := 0; i < len(fields); i += 2 {
-		_ = h.encoder.WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1]}) // to memory
+		_ = h.encoder.WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1]}) // writing to a bytes.Buffer cannot fail
 	}
 	return h.encoded.Bytes()
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Open calls a method on a new connection, which is the stream's from then on, and
-// returns when the server has shown that it speaks HTTP/2. The stream ends with ctx.
+// Open starts a call of the method at path on a new connection, which the stream then owns. It returns once the
+// server's HTTP/2 settings have arrived. The stream ends with ctx.
 func Open(ctx context.Context, conn net.Conn, path string) (*Stream, error) {
 	s := newStream(conn, false)
 	stop := context.AfterFunc(ctx, func() { s.fail(ctx.Err()) })
@@ -20,8 +20,8 @@ func Open(ctx context.Context, conn net.Conn, path string) (*Stream, error) {
 	return s, s.handshake(b, func() bool { return s.mu.greeted })
 }
 
-// Accept takes a connection that Sort has found to be ours, and returns when the call
-// has come.
+// Accept takes over a connection that Sort has identified as a duplex one, and returns once the client's request
+// headers have arrived.
 func Accept(conn net.Conn) (*Stream, error) {
 	s := newStream(conn, true)
 	s.in.Reset(io.MultiReader(bytes.NewReader(opening[len(preface):]), s.reader))
@@ -56,8 +56,8 @@ func (s *Stream) handshake(hello []byte, done func() bool) error {
 // opening is how connections of this package begin.
 var opening = appendHello([]byte(preface))[:len(preface)+frameHeaderBytes+2]
 
-// Sort sniffs the first bytes of a connection. If it is ours, pass it to Accept. Otherwise others replays the bytes
-// that were read. The caller sets a deadline.
+// Sort reads the first bytes of a connection to tell whether it was opened by this package. If ours is true, pass conn
+// to Accept. Otherwise use others, which wraps conn and replays the bytes that were read. The caller sets a deadline.
 func Sort(conn net.Conn) (ours bool, others net.Conn, err error) {
 	b := make([]byte, 0, len(opening))
 	for len(b) < len(opening) && bytes.HasPrefix(opening, b) {

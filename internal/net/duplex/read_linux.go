@@ -43,7 +43,7 @@ func (s *lowWaterReader) Read(p []byte) (int, error) {
 	return s.n, s.err
 }
 
-// try reads what there is and reports whether it is enough.
+// try reads the available bytes without blocking. It returns false if Read must wait for more.
 func (s *lowWaterReader) try(fd uintptr) bool {
 	for s.n < len(s.p) {
 		n, err := syscall.Read(int(fd), s.p[s.n:])

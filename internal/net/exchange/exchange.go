@@ -11,10 +11,10 @@ type Request struct {
 	Range   param.RangeID
 	Worker  param.Worker
 	Term    param.Term
-	Others  []param.Term // of a push of a team (param.WorkerTeam): those behind the first
+	Others  []param.Term // in a combined push (param.WorkerTeam), the terms of the workers after the first
 	Round   param.Round
 	Push    bool
-	Offsets []uint32 // columns, the first of the range is 0
+	Offsets []uint32 // column indices, relative to the start of the range
 	Change  []float32
 	// Refs, unless it is nil, counts the users of Change, which is reused after the last. The sender holds a
 	// reference until the reply.
@@ -34,7 +34,7 @@ type Reply struct {
 	Request *Request
 	Values  []float32
 	Err     error
-	// Done, unless it is nil, gives the memory of Values back. Who does not need them any
-	// more calls it, once at the most.
+	// Done, unless nil, frees the memory of Values for reuse. The receiver calls it at most once, when it no longer
+	// needs them.
 	Done func()
 }

@@ -51,7 +51,8 @@ func (a *Authority) addCA(now, gossip time.Time) error {
 		if err != nil {
 			return err
 		}
-		// All authorities have the same name. OpenSSL tells by this id that the certificate is not self-signed.
+		// All of a cluster's CAs have the same subject name. Without this key ID, OpenSSL would take the cross-signed
+		// certificate for a self-signed one.
 		self.AuthorityKeyId = before.SubjectKeyId
 		if next.Cross, err = x509.CreateCertificate(rand.Reader, self, before, key.Public(), a.key); err != nil {
 			return err

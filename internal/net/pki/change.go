@@ -39,7 +39,8 @@ func (a *Authority) change(do func(now time.Time) (files map[string]string, err 
 // tokenName restricts the names of tokens, which appear in logs and certificates.
 var tokenName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]*$`)
 
-// maxTokenName is not part of the pattern, whose repetition would be expanded at every start.
+// maxTokenName is the maximum length of a token's name. It is checked separately because a counted repetition in
+// tokenName would make the regexp slower to compile at every start.
 const maxTokenName = 64
 
 func (a *Authority) createToken(c *Change) (t Token, issued TokenRecord, err error) {

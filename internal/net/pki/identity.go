@@ -33,7 +33,8 @@ type Identity struct {
 type certIssuer interface {
 	// issue returns a certificate for a public key. current is the one being renewed, or nil.
 	issue(ctx context.Context, s Subject, public []byte, current *tls.Certificate) (*issuedCertificate, error)
-	// issuerAddresses lists the addresses of nodes that issue certificates; none if the issuer does.
+	// issuerAddresses lists the addresses of the nodes that issue certificates. It is empty if this node does so
+	// itself.
 	issuerAddresses() []string
 }
 

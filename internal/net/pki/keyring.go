@@ -45,7 +45,7 @@ type TokenRecord struct {
 	Role    Kind      `json:"role"`
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires,omitzero"` // zero: never
-	Nodes   []string  `json:"nodes,omitempty"`  // of a join token: the roles that nodes may have, or all
+	Nodes   []string  `json:"nodes,omitempty"`  // for a join token, the roles that it allows a node; nil allows all
 	Hash    []byte    `json:"hash,omitempty"`   // SHA-256 of the secret
 }
 

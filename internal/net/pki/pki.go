@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// DefaultLife is how long a certificate is valid. It is renewed when half of that is over, so
-	// a cluster can be without the nodes that issue certificates for days.
+	// DefaultLife is how long a certificate is valid. It is renewed halfway through, so a cluster keeps working for
+	// days while no node that issues certificates is reachable.
 	DefaultLife = 7 * 24 * time.Hour
 	// LeastLife gives a node time to renew its certificate before it ends.
 	LeastLife = time.Minute

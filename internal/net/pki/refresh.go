@@ -17,7 +17,8 @@ const (
 	renewRetryInterval = 10 * time.Second
 	// minRefreshInterval limits the rate of refreshes that unknown tokens cause.
 	minRefreshInterval = time.Second
-	// pollInterval is how often a node asks for a newer keyring unprompted: after a long absence it cannot decrypt gossip.
+	// pollInterval is how often a node asks the issuers for a newer keyring, even if gossip has announced none. After a
+	// long absence its gossip keys may be outdated, so that it cannot read the announcements.
 	pollInterval = 30 * time.Second
 )
 

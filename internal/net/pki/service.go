@@ -30,7 +30,7 @@ type credentialRequest struct {
 	Public []byte `json:"public,omitempty"` // the key that a certificate is wanted for
 	Subject
 
-	Version int64   `json:"version,omitempty"` // the keyring that the client has; it asks for a newer one
+	Version int64   `json:"version,omitempty"` // if set, asks for a keyring newer than this version
 	Change  *Change `json:"change,omitempty"`
 }
 
@@ -39,8 +39,10 @@ type credentialResponse struct {
 	Refused string             `json:"refused,omitempty"`
 	Kind    param.ErrorKind    `json:"kind,omitempty"` // of the refusal
 	Grant   *issuedCertificate `json:"grant,omitempty"`
-	Newer   *storedAuthority   `json:"newer,omitempty"` // the key is for nodes that have the CA's directory
-	Changed *ChangeResult      `json:"changed,omitempty"`
+	// Newer is the keyring, if it is newer than the request's Version. It includes the CA's private key only if both
+	// this node and the client hold the CA key.
+	Newer   *storedAuthority `json:"newer,omitempty"`
+	Changed *ChangeResult    `json:"changed,omitempty"`
 }
 
 func errorResponse(err error) credentialResponse {

@@ -23,7 +23,7 @@ type Subject struct {
 	foreign bool   // the certificate is from an external CA
 }
 
-// NodeRoles are the roles that nodes can have. Those whose certificates say nothing of roles have all.
+// NodeRoles are the roles that a node can have. A certificate from an external CA names no roles, and allows all.
 var NodeRoles = []string{"coordinator", "ps", "trainer"}
 
 // URIs of certificates: parley://node/ADDRESS?role=ROLE and parley://token/NAME?id=ID.

@@ -10,16 +10,17 @@ import (
 	"parley/internal/param"
 )
 
-// Version is the version of the messages that hold a cluster together, such as those of sessions, clients and the Raft
-// log. The messages of a job's work belong to job.RunRules instead, since nodes exchange them only within one version.
+// Version is the version of the cluster's control protocol: the messages of sessions, clients and the Raft log. The
+// messages of a job's work are versioned by job.RunRules instead, since only nodes with the same rules work on one job.
 //
 // Builds of neighbouring versions work together, so that the nodes of a cluster can be replaced one
 // after the other while jobs run. Raise it for a change that an older build would misunderstand. The
 // new build must leave this change out as long as it speaks with nodes of the version before.
 const Version = 3
 
-// OrphanAge is how long nodes go on with their work without a coordinator. A restart takes seconds, so one that is gone for
-// longer has given the job up. Coordinators count on this, and commands wait as long for the majority of a group.
+// OrphanAge is how long nodes keep working on their jobs without a coordinator. A restart takes seconds, so a
+// coordinator that is gone for longer is assumed to have abandoned them. Coordinators rely on this limit, and commands
+// wait equally long for a Raft group to regain its quorum.
 const OrphanAge = 2 * time.Minute
 
 // Build identifies the release and the protocol version that a node runs.

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// IsLoopback reports whether addr ("host:port" or "host") can be reached from
-// this machine alone: 127.0.0.0/8, ::1 or localhost. An empty host means all
-// interfaces, so it is not; other names are not looked up and are not either.
+// IsLoopback reports whether addr ("host:port" or "host") is reachable only from this machine: 127.0.0.0/8, ::1 or
+// localhost. It returns false for an empty host, which means all interfaces, and for other names, which it does not
+// resolve.
 func IsLoopback(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -22,8 +22,7 @@ func IsLoopback(addr string) bool {
 	return err == nil && ip.Unmap().IsLoopback()
 }
 
-// CheckBind rejects an address beyond loopback unless insecure says that the
-// user has accepted what that means.
+// CheckBind rejects a non-loopback address, unless insecure is set because the user has accepted the risk.
 func CheckBind(addr string, insecure bool) error {
 	if insecure || IsLoopback(addr) {
 		return nil

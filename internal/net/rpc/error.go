@@ -19,7 +19,7 @@ var (
 	ErrKilled = errors.New("server killed")
 )
 
-// domain marks the details of our own errors among those of other software.
+// domain is the ErrorInfo domain that distinguishes Parley's error details from those of other software.
 const domain = "parley"
 
 // kinds gives each kind its gRPC code, for tools and proxies that know nothing
@@ -48,7 +48,7 @@ var byCode = map[codes.Code]param.ErrorKind{
 	codes.Aborted:          param.Retryable,
 	codes.InvalidArgument:  param.Invalid,
 	codes.Unimplemented:    param.Invalid, // a peer of another version, or no Parley at all
-	// In grpc-go this is a message beyond MaxMessage: it stays too large.
+	// grpc-go uses this code for a message larger than MaxMessage, so a retry would not help.
 	codes.ResourceExhausted: param.Invalid,
 	codes.PermissionDenied:  param.Denied,
 	codes.Unauthenticated:   param.Unauthenticated,

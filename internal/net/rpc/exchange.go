@@ -18,8 +18,8 @@ import (
 	"parley/internal/net/wire"
 )
 
-// tcpConn is a connection over TCP: a grpc.ClientConn, beside which each Exchange has
-// a connection of its own.
+// tcpConn is a Conn over TCP. Each Exchange stream gets a dedicated duplex connection, and all other calls share the
+// grpc.ClientConn.
 type tcpConn struct {
 	*grpc.ClientConn
 	network TCP

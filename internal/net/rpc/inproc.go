@@ -11,10 +11,9 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// InProcess is the Network of embedded mode: calls are function calls on
-// goroutines of their own, without sockets, frames or encoding. Messages are
-// copied once, so that receivers may keep and change them. Each InProcess is a
-// world of its own: addresses are names in it and mean nothing elsewhere.
+// InProcess is the Network of embedded mode: calls are function calls on goroutines of their own, without sockets,
+// frames or encoding. Messages are copied once, so that receivers may keep and change them. Each InProcess has its own
+// namespace of addresses.
 //
 // It stands in for gRPC where Parley uses it: deadlines, cancellation, request metadata,
 // statuses with details, streams of all four forms. It ignores call options. A connection looks its
@@ -78,7 +77,7 @@ func (n *InProcess) lookup(addr string) (*pipeEngine, error) {
 	return nil, status.Errorf(codes.Unavailable, "no server is listening on %s", addr)
 }
 
-// forget gives up addr if e still has it.
+// forget releases addr, unless another engine listens on it by now.
 func (n *InProcess) forget(addr string, e *pipeEngine) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

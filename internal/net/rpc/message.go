@@ -44,8 +44,8 @@ func cloneMessage(m any) (any, error) {
 	return nil, status.Errorf(codes.Internal, "cannot copy a %T: neither a protocol buffer nor an rpc.Copier", m)
 }
 
-// moveMessage gives dst the contents of src, which nobody else holds: a second
-// deep copy of a megabyte would cost more than all the rest of a call.
+// moveMessage moves the contents of src, which nobody else may hold, to dst by a shallow copy. A second deep copy of a
+// megabyte would cost more than all the rest of the call.
 func moveMessage(dst, src any) error {
 	d, s := reflect.ValueOf(dst), reflect.ValueOf(src)
 	if d.Kind() != reflect.Pointer || d.Type() != s.Type() {

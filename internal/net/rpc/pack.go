@@ -49,8 +49,7 @@ func Decompress(frame []byte) ([]byte, error) {
 	return data, unpackError(err)
 }
 
-// Pack returns the JSON of plain values, compressed: manifests name every data
-// shard, and vocabularies every word.
+// Pack returns v as compressed JSON. Compression pays because manifests list every shard, and vocabularies every word.
 func Pack(v any) []byte { return Compress(panics.Must(json.Marshal(v))) }
 
 // Unpack is the inverse of Pack. The error is Invalid.

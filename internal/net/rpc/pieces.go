@@ -10,12 +10,12 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// pieceBytes is the size of a piece. Each one shows that its sender is alive, so it has to
-// cross a slow link well within a lease.
+// pieceBytes is the size of the pieces into which a large message is split. Each piece counts as a sign of life from
+// its sender, so it must cross even a slow link well within a lease.
 const pieceBytes = 256 << 10
 
-// SendPieces sends a message of a session: a small one by whole, and a large one by piece. So a message
-// may exceed MaxMessage. A Reassembler puts the pieces together.
+// SendPieces sends a message of a session. It passes a small message to whole. It splits a large one and passes each
+// part to piece, so a message may exceed MaxMessage. A Reassembler joins the pieces.
 func SendPieces[M proto.Message](m M, whole func(M) error, piece func(*parleyv1.Piece) error) error {
 	if proto.Size(m) <= pieceBytes {
 		return whole(m)

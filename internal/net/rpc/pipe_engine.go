@@ -96,8 +96,8 @@ func (e *pipeEngine) kill() {
 	e.mu.open.Wait()
 }
 
-// admit waits until the engine serves, as a TCP connection waits in the backlog,
-// and counts a call in. Each success is paired with leave.
+// admit waits until the engine is serving, like a TCP connection in the listen backlog, and then registers an open
+// call. After a success the caller must call leave.
 func (e *pipeEngine) admit(ctx context.Context) error {
 	select {
 	case <-e.serving:

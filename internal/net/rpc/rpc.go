@@ -84,7 +84,7 @@ type Conn interface {
 	io.Closer
 }
 
-// serverEngine serves calls on a listener: a grpc.Server or its twin in the process.
+// serverEngine serves calls on a listener. It is a grpc.Server for TCP, and a pipeEngine for InProcess.
 type serverEngine interface {
 	grpc.ServiceRegistrar
 	// serve answers calls until stop or kill.

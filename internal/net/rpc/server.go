@@ -78,7 +78,8 @@ func (s *Server) Run(ctx context.Context) error {
 	return s.outcome(quiet, &err)
 }
 
-// outcome returns Run's error. *err is the result of serve, and may be read only if quiet.
+// outcome returns Run's error. quiet says that all of the server's goroutines have ended. Only then may *err, the
+// result of serve, be read.
 func (s *Server) outcome(quiet bool, err *error) error {
 	switch {
 	case !quiet:

@@ -18,8 +18,8 @@ import (
 	"parley/internal/net/wire"
 )
 
-// gRPC's codec for protobuf only uses the default pool. gRPC's own clears a buffer of 1 MiB for each
-// message above 32 KiB, such as the rows that trainers get from each other.
+// init replaces gRPC's default buffer pool, which is the only one that its protobuf codec uses. gRPC's own pool zeroes
+// a 1 MiB buffer for each message above 32 KiB, which slows down the exchange of rows between trainers.
 func init() { experimental.SetDefaultBufferPool(&wire.Buffers) }
 
 // TCP is the Network of separate processes: gRPC over TCP. The zero value is ready, and
@@ -46,19 +46,23 @@ const (
 	// of bandwidth × delay starts at 64 KB and settles too low on loopback; it
 	// is a limit on what is in flight, not memory taken in advance.
 	dataWindow = 64 << 20
-	// controlWindow holds some hundred control messages.
+	// controlWindow is the flow-control window for Control. It holds a few hundred control messages.
 	controlWindow = 1 << 20
-	// dataBuffer makes one system call of what would be 16 with gRPC's 32 KB.
+	// dataBuffer is the size of a client's read and write buffers for Data. One system call then does the work of 16
+	// with gRPC's default of 32 KB.
 	dataBuffer    = 512 << 10
 	controlBuffer = 32 << 10
-	// serverBuffer is what a server writes at a time. Each connection that has something to write takes one, even for a few bytes.
-	// So a coordinator that is late with 1,000 heartbeats needs 1,000 at once.
+	// serverBuffer is the size of a server's write buffer. It is small because each connection with pending output
+	// takes a whole buffer, even for a few bytes: a coordinator that has fallen behind on 1,000 heartbeats needs 1,000
+	// at once.
 	serverBuffer = 64 << 10
 
 	connectTimeout = 2 * time.Second
-	unansweredFor  = 1500 * time.Millisecond // allows for one retransmitted SYN
-	redialFirst    = 50 * time.Millisecond
-	redialMax      = time.Second
+	// unansweredFor is how long Vanished waits for a connection before it considers the peer gone. TCP resends a lost
+	// SYN after one second, so a single lost packet does not cause a false alarm.
+	unansweredFor = 1500 * time.Millisecond
+	redialFirst   = 50 * time.Millisecond
+	redialMax     = time.Second
 
 	// A client pings an idle connection after pingAfter, gRPC's minimum. Heartbeats detect failures sooner; this only
 	// closes connections to vanished machines eventually.
@@ -78,7 +82,8 @@ func (t TCP) Listen(addr string) (Listener, error) {
 	return &tcpListener{lis: lis, security: t.Security}, nil
 }
 
-// Vanished reports whether connecting to addr is refused or times out. The kernel still accepts for a busy or stopped process.
+// Vanished reports whether the process at addr is gone: a connection is refused or times out. A process that is only
+// busy or suspended does not count, because the kernel still accepts connections for it.
 func (TCP) Vanished(addr string) bool {
 	conn, err := net.DialTimeout("tcp", addr, unansweredFor)
 	if err == nil {
@@ -127,8 +132,8 @@ func (t TCP) dialOptions(class Class) []grpc.DialOption {
 	}
 }
 
-// connect bounds an attempt: without it gRPC waits up to 20 s for a SYN that
-// nobody answers.
+// connect dials addr and, with Security, performs the TLS handshake. Each step is limited to connectTimeout, since gRPC
+// would otherwise wait up to 20 s for an unreachable host.
 func (t TCP) connect(ctx context.Context, addr string) (net.Conn, error) {
 	d := net.Dialer{Timeout: connectTimeout}
 	conn, err := d.DialContext(ctx, "tcp", addr)
@@ -178,8 +183,7 @@ func (l *tcpListener) engine(in interceptors) serverEngine {
 	)}
 }
 
-// tcpEngine is a grpc.Server, beside which exchanges has the connections of the data
-// plane.
+// tcpEngine serves calls over TCP: pulls and pushes through exchanges, and all others through the grpc.Server.
 type tcpEngine struct {
 	*grpc.Server
 	lis       net.Listener

@@ -7,10 +7,9 @@ import (
 	"parley/internal/param"
 )
 
-// Encoding is how the values of a pull or a push travel. Each conversion is a
-// function of the bits alone, the same on every machine: rounding is to nearest,
-// ties to even, and a finite value stays finite (it stops at the largest that the
-// encoding has). NaN and infinities arrive as NaN or infinities, to be refused.
+// Encoding is the number format of the values in a pull or a push. Conversions give the same bits on every machine.
+// They round to nearest, ties to even, and a finite value saturates at the format's largest instead of overflowing. NaN
+// and infinities stay non-finite, so that the receiver can reject them.
 type Encoding uint8
 
 // The encodings, with the bytes of a value.
@@ -35,9 +34,8 @@ func (e Encoding) String() string {
 	return "unknown"
 }
 
-// Pulled returns the encoding of pulls, where pushes have this one. Parameters and
-// accumulators of a block differ by orders of magnitude, so that they need exponents
-// of their own, which Int8 has not.
+// Pulled returns the encoding for pulls when pushes use e. That is e, except that Int8 becomes BF16: the parameters and
+// accumulators in a block differ by orders of magnitude, so they cannot share one scale.
 func (e Encoding) Pulled() Encoding {
 	if e == Int8 {
 		return BF16
@@ -143,7 +141,7 @@ const (
 
 // scale is a 127th of the largest magnitude, and NaN if any value is not finite.
 func scale(x []float32) float32 {
-	var m uint32 // magnitudes are ordered as their bits
+	var m uint32 // non-negative floats compare like their bit patterns
 	for _, v := range x {
 		m = max(m, math.Float32bits(v)&^signBit)
 	}
@@ -157,8 +155,8 @@ func scale(x []float32) float32 {
 	return s
 }
 
-// quantize is x/s rounded to the nearest integer. Adding and taking away 1.5·2^23
-// rounds: floats of that size are the integers.
+// quantize returns x/s rounded to the nearest integer, within ±127. It rounds by adding and subtracting 1.5·2^23, since
+// a float32 of that magnitude has no fractional bits.
 func quantize(x, s float32) int8 {
 	const integers = 3 << 22
 	q := float32(float32(x/s)+integers) - integers

@@ -10,17 +10,17 @@ import (
 	"parley/internal/param"
 )
 
-// group is the number of keys that are packed with one width.
+// group is the number of consecutive keys that are bit-packed with the same width.
 const group = 128
 
 // padding is what a packed list has behind its last group, so that eight bytes may be
 // read at each key.
 const padding = 8
 
-// packKeys appends a list: the width of each group's gaps, a byte each, then the
-// gaps, group by group, each group from a new byte on; then padding zeros. A gap is
-// the distance to the key before, less one: a list that is not strictly ascending
-// has no packed form, and the error is Invalid. One to two bytes a key are usual.
+// packKeys appends the delta-encoded, bit-packed form of keys to dst, usually one to two bytes per key. Each key is
+// stored as a gap: its distance from the previous key, minus one. The layout is one byte per group with the bit width
+// of its gaps, then each group's gaps starting on a byte boundary, then padding zero bytes. The error is Invalid if the
+// keys are not strictly ascending.
 func packKeys(dst []byte, keys []uint32) ([]byte, error) {
 	widths := len(dst)
 	groups := (len(keys) + group - 1) / group
@@ -102,7 +102,7 @@ func unpackGroup(keys []uint32, data []byte, w uint, last uint64) uint64 {
 	p := unsafe.Pointer(unsafe.SliceData(data))
 	at := uint(0)
 	for i := range keys {
-		// at/8 is at most the bytes of the numbers, and eight more are there.
+		// The 8-byte load is in bounds: at/8 lies within the packed gaps, and the padding follows them.
 		gap := binary.LittleEndian.Uint64((*[8]byte)(unsafe.Add(p, at>>3))[:]) >> (at & 7) & mask
 		last += gap
 		keys[i] = uint32(last)

@@ -43,7 +43,7 @@ func (p *Pool) Put(b *[]byte) {
 	p.tiers[bits.Len(uint(c))-1-smallest].Put(b)
 }
 
-// headers are slice headers without memory, for buffers that nobody owns.
+// headers pools empty *[]byte values, so that wrapping existing memory as a buffer does not allocate.
 var headers = sync.Pool{New: func() any { return new([]byte) }}
 
 // BufferOwner takes a buffer back after it was sent, or when it will not be.

@@ -151,9 +151,8 @@ func (f *Frame) values(e Encoding, n int) ([]float32, *BufferRef, error) {
 	return h.values, h, nil
 }
 
-// Keys sets the request's Offsets, all below limit. unknown says that it names a
-// list that is not here (any more). The error is Invalid and concerns this request
-// alone.
+// Keys decodes the request's key list into Offsets, and checks that all are below limit. unknown is true if the request
+// refers to a list that is not in the cache. An error is Invalid, and fails only this request.
 func (v *Receiver) Keys(r *Request, limit int64) (unknown bool, err error) {
 	k := r.keys
 	if r.local {
@@ -195,8 +194,9 @@ func (v *Receiver) Keys(r *Request, limit int64) (unknown bool, err error) {
 	return false, nil
 }
 
-// Checked reports that Keys has found the offsets strictly ascending. Those of a request of this process are as
-// its sender made them, and only a run is trusted, as it is between processes.
+// Checked reports whether the caller may skip verifying that Offsets is strictly ascending. That is so for a decoded
+// request, whose encoding guarantees it. An in-process request was never decoded, so it is trusted only if it is a
+// contiguous run from 0.
 func (r *Request) Checked() bool { return !r.local || isRun(r.Offsets) && r.Offsets[0] == 0 }
 
 func beyond(key, limit int64) error {

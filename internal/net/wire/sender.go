@@ -23,7 +23,7 @@ const (
 // plainKeys is the length up to which lists are not cached: it would save little and cost memory on both sides.
 const plainKeys = 32
 
-// apart is the size from which values are a segment of their own, not copied.
+// apart is the size in bytes from which F32 values are sent as a separate segment instead of being copied.
 const apart = 16 << 10
 
 // Sender encodes the frames of one direction of a stream.

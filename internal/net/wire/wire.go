@@ -15,8 +15,7 @@ import "parley/internal/param"
 const (
 	// MaxMessage bounds the bytes of one frame, in either direction.
 	MaxMessage = 64 << 20
-	// MaxList bounds the keys of one list: values of one byte for all of them make
-	// the largest message.
+	// MaxList bounds the number of keys in one list. Even at one byte per value, more would not fit into a frame.
 	MaxList = MaxMessage
 	// CacheBytes bounds the key lists that are remembered for a stream.
 	CacheBytes = 64 << 20
@@ -45,7 +44,7 @@ type Request struct {
 	// Done, unless it is nil, is called at most once, when Values are not read any more. Within a process they
 	// are then lent to the receiver, which must not change them.
 	Done ReleaseFunc
-	// Whole sends the list itself although the peer should know it.
+	// Whole forces the full key list to be sent, even if the peer should have it cached. See Reply.Unknown.
 	Whole bool
 	// Failed is set by the Sender to what is wrong with a request that it has left
 	// out.
