@@ -8,8 +8,8 @@ import (
 	"parley/node/rafthost"
 )
 
-// newRaftHost returns nil for a node that is no coordinator, or the only one. A coordinator that has joined a group stays
-// in it even without the flag: only the group may change its directory of jobs.
+// newRaftHost returns the node's Raft host, or nil unless it is one of several coordinators. A coordinator that has
+// joined a group stays in it even if restarted without --coordinators, because only the group may change its job store.
 func (n *Node) newRaftHost() (*rafthost.Host, error) {
 	c := &n.config
 	dir := filepath.Join(c.DataDir, CouncilDir)

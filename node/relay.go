@@ -41,7 +41,8 @@ func (r *modelRelay) Fetch(q *parleyv1.FetchRequest, stream grpc.ServerStreaming
 		return n.agent.Models().Fetch(q, stream)
 	}
 	var keepers []string
-	if slices.ContainsFunc(n.members.Members(), func(m *parleyv1.Member) bool { return m.GetBind() == from }) { // else anybody could have this node dial anything
+	// Relay only from members, or a client could make this node connect to any address.
+	if slices.ContainsFunc(n.members.Members(), func(m *parleyv1.Member) bool { return m.GetBind() == from }) {
 		keepers = append(keepers, from)
 	}
 	if n.raft != nil {

@@ -47,7 +47,8 @@ func (u usage) ratesSince(before usage, d time.Duration) *parleyv1.Resources {
 	return r
 }
 
-// processID tells the coordinator which nodes share this process. Process IDs of the system repeat in containers.
+// processID is a random nonzero number by which the coordinator tells which nodes share a process. The system's PID
+// would not do, since PIDs repeat across containers.
 var processID = rand.Uint64() | 1
 
 // countersOf returns the function that reads the counters for a heartbeat, which takes a system call and a file in

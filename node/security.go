@@ -62,7 +62,7 @@ var methodRoles = map[string][]string{
 	rpc.ExchangeMethod:                          {Trainer, Server},     // servers update replicas
 }
 
-// guard checks each call against methodRoles; nil where there are no keys.
+// guard returns the Authorizer that checks each call against methodRoles, or nil in a cluster without TLS.
 func (n *Node) guard() rpc.Authorizer {
 	if n.config.Keys == nil {
 		return nil
@@ -84,8 +84,9 @@ func (n *Node) guard() rpc.Authorizer {
 	}
 }
 
-// serviceRoles lists the roles of which a server's certificate must have one, by service. Gossip metadata is
-// unverified, and a trainer's key must not suffice to impersonate the coordinator.
+// serviceRoles lists, for each service, the roles that may serve it. A client requires one of them in the server's
+// certificate, because gossip metadata is unverified, and a trainer's key must not suffice to impersonate the
+// coordinator.
 var serviceRoles = map[string][]string{
 	parleyv1.Jobs_ServiceDesc.ServiceName:       {Coordinator},
 	parleyv1.Control_ServiceDesc.ServiceName:    {Coordinator},

@@ -23,9 +23,8 @@ const (
 	describeTimeout = 2 * time.Second
 	// lookupTimeout bounds a DNS lookup.
 	lookupTimeout = 2 * time.Second
-	// seedsPerName is how many of the nodes behind one name are asked at a time. Each of them
-	// knows its whole cluster, so one would do. Several cost little, and some may be dead, or
-	// alone too.
+	// seedsPerName is how many of the nodes behind one DNS name are asked at a time. One live member would suffice,
+	// since it knows the whole cluster, but some may be dead or may not have joined it yet themselves.
 	seedsPerName = 3
 )
 
@@ -69,9 +68,9 @@ func (n *Node) CheckSeeds(ctx context.Context) error {
 	return nil
 }
 
-// seeds returns the gossip addresses of nodes to join. Nodes that have restarted
-// answer with another one, so it asks each time. A coordinator also asks the members of its group that it misses: the node
-// of --join may be the one that does not come back.
+// seeds returns the gossip addresses of the nodes to join. It asks those nodes each time, since a restart may change a
+// gossip address. A coordinator also asks the missing members of its Raft group, because the node named by --join may
+// be gone for good.
 func (g *gossipMembership) seeds(ctx context.Context) []string {
 	joins := slices.Clone(g.node.config.Gossip.Join)
 	if h := g.node.raft; h != nil {
@@ -110,9 +109,9 @@ func (g *gossipMembership) askSeeds(ctx context.Context, joins []string) (seeds 
 	return seeds, refused
 }
 
-// resolveSeed returns the bind addresses of nodes that an address of --join stands for. A name
-// may stand for several nodes, this one among them, and for others after a restart. So it
-// is looked up each time, and some of the nodes behind it that are no members yet are chosen.
+// resolveSeed returns the bind addresses for an address of --join. A DNS name may resolve to several nodes, including
+// this one, and to different ones after restarts. So it is resolved on each call, and up to seedsPerName of the nodes
+// that are not yet members are picked at random.
 func (g *gossipMembership) resolveSeed(ctx context.Context, join string) (binds []string) {
 	host, port, err := net.SplitHostPort(join)
 	if err != nil || net.ParseIP(host) != nil {

@@ -115,7 +115,8 @@ func (s *Server) Stop(ctx context.Context, r *parleyv1.StopRequest) (*parleyv1.S
 	reply := new(parleyv1.StopReply)
 	return reply, s.change(ctx, r.GetJob(), "stop", func(rec *jobRecord) error {
 		reply.Timeout = rec.machine.StopTimeout().Seconds()
-		rec.machine.Stop(s.nowLocked(), display.Escape(r.GetReason())) // escaped, since it is embedded in multi-line messages
+		// The reason is escaped because it becomes part of multi-line messages.
+		rec.machine.Stop(s.nowLocked(), display.Escape(r.GetReason()))
 		return nil
 	})
 }

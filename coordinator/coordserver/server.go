@@ -175,7 +175,8 @@ func (s *Server) tick(at time.Time) {
 		s.mu.swept = at
 		s.expireJobsLocked(at)
 		s.mu.nodes.expired.forget(now)
-		for _, r := range s.mu.jobs.active { // the persisted list of its trainers can change with the load of other jobs
+		// Persist each job again: the trainers that it may use also depend on other jobs.
+		for _, r := range s.mu.jobs.active {
 			s.markDirtyLocked(r)
 		}
 	}

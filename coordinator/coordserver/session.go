@@ -42,7 +42,7 @@ type session struct {
 	resources           *parleyv1.Resources
 	draining            bool                                      // it wants to leave
 	drainDelayed        bool                                      // as in parleyv1.HeartbeatAck
-	drainStored         bool                                      // its drain is recorded in the roster, or writing that has failed
+	drainStored         bool                                      // writing its drain to the roster was attempted
 	held                map[param.JobID]coordinator.NodeInventory // its state of the jobs that are being taken over
 }
 

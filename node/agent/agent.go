@@ -55,12 +55,12 @@ type Config struct {
 	StageLimit int64
 	// Memory returns the bytes that the node uses, and its limit, which is 0 if it is unknown. It may be nil.
 	Memory func() (used, limit int64)
-	// Resources returns the node's latest measurements at once, or nil. nil: there are none.
+	// Resources returns the node's latest measurements without blocking, or nil if there are none. It may be nil.
 	Resources func() *parleyv1.Resources
-	// Counters reads the counters of the process, or returns nil. nil: there are none.
+	// Counters reads the process's CPU and network counters, or returns nil if it cannot. It may be nil.
 	Counters func() *parleyv1.Counters
-	// Certificate tells when that of the node ends, and whether it should have been renewed by now. nil:
-	// the cluster has no TLS.
+	// Certificate returns when the node's certificate expires, and whether its renewal is overdue. It is nil in a
+	// cluster without TLS.
 	Certificate func() (ends time.Time, late bool)
 	Exec        bool // commands of jobs may be run here
 	// Permit says which files and URLs jobs may touch, nil for all.
@@ -72,13 +72,13 @@ type Config struct {
 	Model func(ctx context.Context, name, within string) (dir string, end func(), err error)
 	// Deliver writes the results of a job that is over to its output, if its claim is there.
 	Deliver func(ctx context.Context, m *parleyv1.Deliver) (found bool, err error)
-	// Share has other coordinators copy the model of a job that this node has just written. nil: there are none.
+	// Share has the other coordinators copy a model that this node has just written. It is nil without a Raft group.
 	Share func(ctx context.Context, job param.JobID)
 	// Coordinator returns the address of the coordinator to register with, empty
 	// while there is none.
 	Coordinator func() string
-	// Replaced reports that another one of several coordinators leads in place of the one at an address. nil:
-	// there are never several.
+	// Replaced reports whether another coordinator has taken over as leader from the one at address. It may be nil if
+	// there is only ever one.
 	Replaced func(address string) bool
 	Logger   *slog.Logger
 }
@@ -90,8 +90,8 @@ const (
 	coordinatorAge = 4 * time.Second        // without an acknowledgement the coordinator is lost
 	retryEvery     = 50 * time.Millisecond
 	refusedEvery   = 5 * time.Second  // after a rejection, such as of a build that the coordinator does not work with
-	drainTimeout   = 30 * time.Second // without the time in which a computation delays the moves
-	quietStart     = 2 * time.Second  // to find a coordinator takes a moment, which is nothing to warn of
+	drainTimeout   = 30 * time.Second // limit of Drain, not counting time in which a computation delays the moves
+	quietStart     = 2 * time.Second  // no warning about a missing coordinator this soon after the start
 )
 
 // Agent registers a node with the coordinator, and executes its orders.
@@ -99,19 +99,20 @@ type Agent struct {
 	throttleFile string // see Throttle
 
 	config Config
-	slow   float64 // see Slow; 0 or 1 for no more than the machine is
+	slow   float64 // slowdown factor (see Slow); 0 or 1 for none
 	dialer *dialer
 	models *ModelService
-	// refusals are reported in the next session, since a fenced worker's node has usually lost its session too.
+	// refusals queues the reports of workers that servers have rejected. It outlives a session, since the node of a
+	// fenced worker has usually lost its session too.
 	refusals   chan *parleyv1.Refused
 	draining   chan struct{} // capacity 1: the coordinator is to be told that this node wants to leave
-	released   chan struct{} // closed when it may
+	released   chan struct{} // closed when the coordinator lets the node leave
 	drained    sync.Once
 	registered chan struct{} // closed with the first session
 	register   sync.Once
-	diskFull   atomic.Bool  // to write a model
-	delivering sync.Mutex   // results to an output
-	freedBy    atomic.Int64 // when the memory of the last job that ran out of it should be free, in nanoseconds
+	diskFull   atomic.Bool  // the last attempt to write a model found the disk full
+	delivering sync.Mutex   // held while results are written to an output
+	freedBy    atomic.Int64 // Unix time in ns by which the last out-of-memory job should be freed
 	inSession  atomic.Bool  // a coordinator has welcomed this node and is there
 
 	drainDelayed atomic.Bool // as in the last parleyv1.HeartbeatAck
@@ -130,10 +131,10 @@ type Agent struct {
 func New(config Config) *Agent {
 	a := &Agent{config: config, dialer: &dialer{network: config.Network, conns: map[dialTarget]rpc.Conn{}},
 		models:   &ModelService{dir: modelDir(config.DataDir)},
-		refusals: make(chan *parleyv1.Refused, 64), // more are not worth telling
+		refusals: make(chan *parleyv1.Refused, 64), // further ones are dropped
 		draining: make(chan struct{}, 1), released: make(chan struct{}), registered: make(chan struct{})}
 	a.mu.jobs = map[param.JobID]*jobRunner{}
-	a.group.OnPanic = func(p *panics.Panic) { _ = a.logPanic("", p) } // its job has ended
+	a.group.OnPanic = func(p *panics.Panic) { _ = a.logPanic("", p) } // only logged: the job has already ended
 	if config.Ranges != nil {
 		config.Ranges.OnPanic = a.rangePanicked
 	}
@@ -154,7 +155,7 @@ func (a *Agent) Drain(ctx context.Context) {
 	}
 	select {
 	case a.draining <- struct{}{}:
-	default: // it is on its way
+	default: // a request is already pending
 	}
 	ticker := time.NewTicker(retryEvery)
 	defer ticker.Stop()
@@ -176,7 +177,7 @@ func (a *Agent) Drain(ctx context.Context) {
 func (a *Agent) queueRejection(r *parleyv1.Refused) {
 	select {
 	case a.refusals <- r:
-	default: // the coordinator knows what it has taken away; this is for people
+	default: // dropping it is harmless: these reports only inform users
 	}
 }
 
@@ -249,8 +250,9 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	return s.receive(ctx, address)
 }
 
-// rolesUnder returns the roles that the node offers to a coordinator. One with other training rules gets no trainer and
-// no server, since releases up to 0.3.0 would mix their work with that of their own nodes.
+// rolesUnder returns the roles that the node offers to a coordinator. If their training rules (job.RunRules) differ, it
+// omits trainer and ps, because a coordinator of release 0.3.0 or earlier would use this node together with nodes that
+// compute differently.
 func (a *Agent) rolesUnder(ctx context.Context, coordinator grpc.ClientConnInterface) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, coordinatorAge/2) // gossip may name another one by then
 	defer cancel()

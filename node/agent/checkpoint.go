@@ -23,7 +23,7 @@ import (
 	"parley/ps"
 )
 
-// probeWithin bounds the look at the location of checkpoints.
+// probeWithin is the timeout for probing the checkpoint location.
 const probeWithin = 10 * time.Second
 
 // jobStorage is this node's access to the checkpoints of a job, and to the published versions of a stream.
@@ -32,7 +32,7 @@ type jobStorage struct {
 	mu    sync.Mutex
 	store checkpoint.Store // nil before it was opened
 	to    string
-	own   string // the directory of this node that stands in for to, if only the client has that
+	own   string // a local directory used in place of to, if that exists only on the client
 	owner checkpoint.Owner
 	made  []string // directories that were not there before the job, the deepest first
 	wrote map[param.RangeID]lastWrittenPart
@@ -42,8 +42,8 @@ type jobStorage struct {
 // checkpoint.
 type lastWrittenPart struct {
 	in    string              // directory of the checkpoint
-	whole checkpoint.BasePart // the part itself, or the one that it stands on
-	at    param.Version       // of that
+	whole checkpoint.BasePart // the range's last full part: this one, or its base if it is incremental
+	at    param.Version       // the version of whole
 }
 
 // openStore returns the place of a job's checkpoints.
@@ -160,16 +160,16 @@ func (w *jobStorage) cleanUpProbe(donePlan string) {
 	if store, err := w.opened(); err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), probeWithin)
 		defer cancel()
-		if donePlan != "" && w.own != "" { // no user would find them there
+		if donePlan != "" && w.own != "" { // users cannot reach checkpoints in the node's own directory
 			os.RemoveAll(w.own)
 		} else if donePlan != "" {
 			if err := checkpoint.MarkDone(ctx, store, w.owner, donePlan); err != nil {
 				w.agent.config.Logger.Warn("later jobs will not prune the checkpoints of this one", "job", w.id, "error", err)
 			}
 		}
-		checkpoint.EndProbe(ctx, store, string(w.id)) // a file too many does no harm
+		checkpoint.EndProbe(ctx, store, string(w.id)) // a leftover probe file does no harm
 		for _, folder := range w.made {
-			os.Remove(folder) // fails where there is anything
+			os.Remove(folder) // fails unless it is empty
 		}
 	}
 }
@@ -226,7 +226,7 @@ type snapshotWriter struct {
 	copies  *semaphore.Weighted
 	mu      sync.Mutex
 	left    int
-	over    bool // told
+	over    bool // the response has been sent
 	// JSON of checkpoint.Part, by range.
 	parts map[uint32][]byte
 }
@@ -309,7 +309,8 @@ func (w *jobStorage) commit(m *parleyv1.Commit) {
 	})
 }
 
-// complete returns the directories of the checkpoints that are left, none if they all are.
+// complete writes a checkpoint's manifest, and prunes old checkpoints. It returns the directories of those that remain,
+// or nil if none was removed.
 func (w *jobStorage) complete(m *parleyv1.Commit) (kept []string, err error) {
 	store, err := w.opened()
 	if err != nil {

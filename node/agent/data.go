@@ -34,8 +34,8 @@ type jobData struct {
 	task     taskState
 	peers    peerSet
 	decoding sync.Map // of setSplit to *decodeTask
-	// decodeTicks grows while a split is decoded, here or by a trainer that this one waits for. A worker
-	// that waits for that is not stuck.
+	// decodeTicks increases while a split is being decoded, here or on a trainer that this one waits for. It is added
+	// to each worker's activity counter, so that a worker that waits for decoding does not count as stalled.
 	decodeTicks atomic.Uint64
 }
 
@@ -85,11 +85,11 @@ func (w *jobData) dataset(test bool) *datashard.Scanner {
 	return w.train
 }
 
-// clusterDecodedBytes is how much of its decoded splits a trainer of a cluster keeps in memory. It has a
-// data directory for the rest, which the page cache serves nearly as fast.
+// clusterDecodedBytes is how many bytes of decoded splits a trainer in a cluster keeps in memory. The rest goes to
+// files in its data directory, which the page cache serves nearly as fast.
 const clusterDecodedBytes = 16 << 20
 
-// openDataset opens a dataset. It notes the table that a store or a catalog has for it.
+// openDataset opens a dataset. If it comes from a store or a catalog, the version of its table is stored in *found.
 func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found **plan.TableVersion) (*datashard.Scanner, error) {
 	config, data := &w.agent.config, &j.Data
 	options := datashard.Options{TempDir: config.DataDir, Remote: config.Remote, Permit: config.Permit,
@@ -199,7 +199,7 @@ func (w *jobData) fit(m *parleyv1.Fit) {
 	w.peers.update(m.GetTrainers(), m.GetPass())
 	w.group.Go(func() {
 		if err := w.runUnits(m); err != nil && w.ctx.Err() == nil {
-			for _, u := range m.GetUnits() { // the coordinator has those that were done
+			for _, u := range m.GetUnits() { // the coordinator ignores this for units that are already done
 				w.fitted(&parleyv1.Fitted{Unit: u, Fault: rpc.Fault(err)})
 			}
 		}

@@ -16,8 +16,9 @@ type DatasetCache struct {
 		sync.Mutex
 		entries map[string]*cachedDataset
 	}
-	// last is the large transform that was decoded last, for as long as a dataset uses it. The same one comes
-	// again with the test data, with the manifest that follows the sample, and for each trainer of the process.
+	// last caches the large transform that was decoded most recently, for as long as a dataset uses it. The same
+	// transform arrives several times: with the test data, with the manifest after sampling, and once for each trainer
+	// of the process.
 	last struct {
 		sync.Mutex
 		digest    [sha256.Size]byte

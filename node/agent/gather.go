@@ -25,15 +25,15 @@ type parameterWriter struct {
 	client   *psclient.Client
 	ranges   int
 	layout   *kind.Layout
-	tail     []float32        // keys behind those of the columns
-	all      []float32        // those of the columns, where the file has a row across them; else nil
+	tail     []float32        // the parameters after those of the columns, such as the bias
+	all      []float32        // all columns' parameters, if they must be in memory at once; else nil
 	finisher trainer.Finisher // nil for most kinds
 	measured []float64        // by the Assemble hook
 
-	correction float32 // of the output bias: see plan.Correction
+	correction float32 // added to the output bias: see plan.Correction
 
 	scaling    *scaling.Scaling    // of the parameters on the servers; nil for none
-	conversion *scaling.Conversion // to raw units; nil where none is left to do
+	conversion *scaling.Conversion // to the units of the raw features; nil if unneeded or already applied
 
 	norm    linalg.Norms // of the values that the penalty is on, in the order of the keys
 	l1, l2  float64
@@ -107,8 +107,9 @@ func (g *parameterWriter) factored(column uint32, values []float32) []float32 {
 	return products
 }
 
-// withoutLatentFactors returns whole columns of a factorization machine with 0 for all but the weights. Under
-// stagewise, model.l2 applies to these alone, and may be thousands of times the penalty of the latent factors.
+// withoutLatentFactors returns a copy of whole columns of a factorization machine, with the latent factors set to 0.
+// With the stagewise solver, model.l2 applies only to the linear weights, and may be thousands of times the penalty of
+// the factors, so including those would overstate the objective.
 func withoutLatentFactors(m *job.Model, columns []float32) []float32 {
 	width, weights := m.FactorWidth()
 	columns = slices.Clone(columns)
@@ -153,7 +154,8 @@ func (g *parameterWriter) writeTensor(ctx context.Context, to *artifact.Writer, 
 	})
 }
 
-// writeTransposed writes a row for each key of the columns. It transposes a cache line of each column at a time.
+// writeTransposed writes columns, which has width parameters for each column, as width rows. It transposes 16
+// parameters of each column at a time, which is one cache line.
 func writeTransposed(to *artifact.Writer, columns []float32, width int) error {
 	const lineKeys = 16
 	n := len(columns) / width

@@ -28,7 +28,8 @@ type sparseSaver struct {
 	dial  func(address string) (grpc.ClientConnInterface, error)
 }
 
-// localBlocks bounds the blocks that a node writes at a time for lack of a shared directory: each holds a part in memory.
+// localBlocks bounds how many blocks this node writes at a time in place of servers that cannot reach its directory.
+// Each such write buffers data in memory.
 const localBlocks = 2
 
 // errMostlyStored says that a model is better saved densely.
@@ -130,7 +131,7 @@ func (s *sparseSaver) writeBlocks(ctx context.Context, newBlock func() (string, 
 						continue
 					}
 				}
-				if blocks[i].Dir, err = newBlock(); err != nil { // the server may still write to the other one
+				if blocks[i].Dir, err = newBlock(); err != nil { // use a new directory: the server may still be writing to the first one
 					return err
 				}
 				local <- struct{}{}
@@ -225,13 +226,13 @@ func (s *sparseSaver) assembler(visit func(column uint32, row []float32) error) 
 	return &columnAssembler{visit: visit, end: l.TailKey(), column: -1, row: make([]float32, l.Width), tail: make([]float32, l.Tail)}
 }
 
-// columnAssembler makes whole columns of what ranges hold. Ranges of a full-batch method hold single keys, and may
-// end within a column.
+// columnAssembler joins the pieces read from ranges into whole model columns, and passes each to visit. The ranges of a
+// full-batch method hold individual parameters, so a range may end in the middle of a column.
 type columnAssembler struct {
 	visit  func(column uint32, row []float32) error
-	needed []scaling.ColumnSpan // that are visited even if no range holds them
-	end    param.Key            // of the keys of the columns
-	column int64                // that row is of; -1 at first
+	needed []scaling.ColumnSpan // columns to visit even if no range stores them
+	end    param.Key            // the first key after the columns
+	column int64                // the column being assembled in row; -1 at first
 	row    []float32
 	tail   []float32
 }
@@ -254,7 +255,7 @@ func (a *columnAssembler) add(p psclient.Piece) error {
 	return nil
 }
 
-// advance visits the current column, and the needed ones in front of the next.
+// advance moves on to the column next. It first visits the current column, and any needed columns before next.
 func (a *columnAssembler) advance(next int64) error {
 	for a.column < next {
 		if a.column >= 0 {

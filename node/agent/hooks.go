@@ -20,11 +20,13 @@ import (
 // The hooks of a model kind that a node calls (kind.Hooks), in the order of a job's life cycle.
 type (
 	preparer interface {
-		// Prepare adds to what was found in the sample of a supervised job. The coordinator puts that into the manifest.
+		// Prepare analyzes the sample of a supervised job, and adds its results to found, which the coordinator stores
+		// in the manifest.
 		Prepare(ctx context.Context, sample *choice.Sample, found *plan.SampleStatistics) error
 	}
 	tuner interface {
-		// Tune replaces the sample of a job, and returns its Manifest.Prepared. config has the rows, but no plan.
+		// Tune runs in place of the usual sampling step, and returns the job's Manifest.Prepared. config gives access
+		// to the rows, but has no plan yet.
 		Tune(ctx context.Context, j *job.Job, train *plan.Manifest, config *trainer.Config) ([]byte, error)
 	}
 	initializer interface {
@@ -47,11 +49,12 @@ type (
 		Gather(files map[string][]byte, j *job.Job, parts []io.Reader) error
 	}
 	converter interface {
-		// Conversion is for a kind whose saved parameters are not those on the servers.
+		// Conversion returns what converts the servers' parameters to the saved ones, for a kind where the two differ.
 		Conversion(*job.Job) trainer.Finisher
 	}
 	linearEmbedder interface {
-		// FromLinear returns parameters that compute a linear model, which the kind's search has preferred.
+		// FromLinear returns parameters with which a model of this kind computes the given linear model. It is used
+		// when the hyperparameter search has found the linear model to be best.
 		FromLinear(j *job.Job, layers plan.Layers, linear []float32) []float32
 	}
 	assembler interface {

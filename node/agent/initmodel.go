@@ -30,7 +30,7 @@ func (w *jobRanges) applyWarmStart(m *parleyv1.Create, ranges []*ps.Range) error
 	}
 	defer end()
 	b, err := openWarmStart(dir, j, m)
-	if err != nil && dir != j.Model.Init { // of a copy, whose name says nothing
+	if err != nil && dir != j.Model.Init { // dir is a temporary copy, so name the original
 		err = fmt.Errorf("copy of %s: %w", j.Model.Init, err)
 	}
 	if err != nil {
@@ -68,7 +68,7 @@ func (a *Agent) mayRead(model string) error {
 		return a.config.Permit.Read(model) // whose error lists only --data-roots
 	}
 	for _, folder := range []string{model, filepath.Join(model, artifact.ModelDir)} {
-		files, _ := os.ReadDir(folder) // a URL has none, and who opens the model says what is missing
+		files, _ := os.ReadDir(folder) // errors are ignored: a URL has no directory, and opening the model reports what is missing
 		for _, f := range files {
 			if f.IsDir() {
 				continue

@@ -87,8 +87,8 @@ func (a *Agent) checkOrphans(now time.Time) {
 	}
 }
 
-// drop ends the work on a job. end is the coordinator's order, nil if the node gives up by itself.
-// A node that is disowned has lost the job to others.
+// drop ends this node's work on a job. end is the coordinator's order, or nil if the node gives up by itself. If end is
+// marked as disowned, the job continues on other nodes.
 func (a *Agent) drop(id param.JobID, reason string, end *parleyv1.End) {
 	a.mu.Lock()
 	w := a.mu.jobs[id]
@@ -103,7 +103,7 @@ func (a *Agent) drop(id param.JobID, reason string, end *parleyv1.End) {
 		w.disown()
 	}
 	w.stop(reason)
-	a.group.Go(func() { // it may take a moment, and heartbeats may not
+	a.group.Go(func() { // in the background, so as not to delay heartbeats
 		if end != nil && !end.GetDisowned() && !end.GetAgain() { // else the job may go on, and other servers need the probe file
 			w.storage.cleanUpProbe(end.GetDonePlan())
 		}

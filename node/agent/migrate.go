@@ -14,8 +14,8 @@ import (
 
 // migrateSnapshot adapts a snapshot of release 0.2.1 or earlier to a range that continues at the given version.
 func migrateSnapshot(s *ps.Snapshot, spec ps.Spec, version param.Version) {
-	// What ranges have gained since then lies at the end of their state, and begins as 0: the momentum of many workers,
-	// the clock of lazy L2, and the Hessian and the prior of nmf.
+	// State that later releases added comes at the end of a range's state and starts at 0, so padding suffices. That
+	// covers the momentum for many workers, the clock of lazy L2, and the Hessian and the prior of nmf.
 	pad := func(x []float32, n int) []float32 { return append(x, make([]float32, max(0, n-len(x)))...) }
 	if spec.FullBatch() != nil {
 		s.Memory = pad(s.Memory, len(ps.NewRange(spec).Snapshot().Memory))

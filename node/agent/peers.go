@@ -27,7 +27,7 @@ const (
 type peerSet struct {
 	mu        sync.Mutex
 	addresses []string
-	passes    []string // of the job, the newest last: a new coordinator may issue another one
+	passes    []string // the job's access secrets, newest last: a new coordinator may issue another
 	failed    map[string]time.Time
 	// substitutes are the trainers that have decoded splits in place of their holders.
 	substitutes map[setSplit]string
@@ -70,8 +70,8 @@ func (p *peerSet) accepts(pass string) bool {
 	return pass != "" && slices.Contains(p.passes, pass)
 }
 
-// choose returns the trainer to ask for a split, which may be self. If its holder has failed, all trainers
-// rank the others alike (rendezvous hashing), so that the split is decoded once more and not by each.
+// choose returns the trainer to ask for a split's rows, which may be self. If the holder has failed, it picks a
+// substitute by rendezvous hashing. All trainers then pick the same one, so the split is decoded only once more.
 func (p *peerSet) choose(split setSplit, holder, self string, now time.Time) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -104,8 +104,8 @@ func (p *peerSet) fail(address string, now time.Time) bool {
 	return !known
 }
 
-// fetchRows returns the datashard.PeerFunc of one of the job's datasets. Whatever goes wrong on another
-// trainer, the rows are decoded elsewhere, in the end here, where a fault of the data shows too.
+// fetchRows returns the datashard.PeerFunc of one of the job's datasets. After any error from a trainer it tries a
+// substitute, and finally returns nil, so that the rows are decoded locally. Errors in the data itself surface then.
 func (w *jobData) fetchRows(test bool) datashard.PeerFunc {
 	return func(ctx context.Context, holder string, r datashard.ExtentRequest, buffer *[]byte) (*datashard.Extent, error) {
 		self := w.agent.config.Bind

@@ -18,7 +18,8 @@ func (w *jobRunner) stagedDir() string {
 	return filepath.Join(w.agent.config.DataDir, "staged", string(w.id))
 }
 
-// publish stages a model or installs it. The coordinator has given up an earlier order that still runs.
+// publish stages or installs a model. It cancels an earlier such order that is still running, since the coordinator has
+// abandoned that one.
 func (w *jobRunner) publish(o *streamjob.Order, m *parleyv1.StreamOrder) {
 	s := &w.stream
 	if s.cancel != nil {

@@ -182,7 +182,7 @@ func (w *jobRanges) sendRange(stream grpc.ClientStreamingClient[parleyv1.AdoptPi
 	if y.Spec.Penalty != nil {
 		first.Create.Penalty = rpc.Pack(y.Spec.Penalty)
 	}
-	if err := sendSections(stream, first, sections); err != nil && !errors.Is(err, io.EOF) { // of which the answer tells more
+	if err := sendSections(stream, first, sections); err != nil && !errors.Is(err, io.EOF) { // on io.EOF, CloseAndRecv returns the actual error
 		return rpc.FromError(err)
 	}
 	_, err := stream.CloseAndRecv()
@@ -231,7 +231,7 @@ func (h *HandoverService) Adopt(stream grpc.ClientStreamingServer[parleyv1.Adopt
 	}
 	id := param.JobID(first.GetCreate().GetJob())
 	sections, err := receiveSections(stream, sizeOf(specs[0]), func(received int64) error {
-		return h.ranges.CheckMemory(id, max(received, specs[0].Bytes())) // the range is made beside its sections
+		return h.ranges.CheckMemory(id, max(received, specs[0].Bytes())) // building the range takes memory in addition to the received data
 	})
 	if err != nil {
 		return err
@@ -256,8 +256,8 @@ func (h *HandoverService) Adopt(stream grpc.ClientStreamingServer[parleyv1.Adopt
 	return stream.SendAndClose(&parleyv1.AdoptReply{})
 }
 
-// sizeOf bounds the bytes of a range that is handed over: its keys' state, the undo,
-// and a contribution of each worker.
+// sizeOf returns an upper bound on the bytes of a range that is handed over: the state of its keys, the data to
+// reconstruct its previous version, and one contribution from each worker.
 func sizeOf(s ps.Spec) int {
 	return 1<<20 + s.Span.Len()*(4*s.Slots()+8)*(2+s.Workers)
 }
@@ -324,8 +324,8 @@ func (w *jobRanges) ensureMemory(bytes int64) error {
 	return server.CheckMemory(w.id, bytes)
 }
 
-// reserveNew sets memory aside for ranges that begin without a checkpoint. It fails too if they could not grow to
-// the share of their keys that the data is known to use.
+// reserveNew reserves memory for ranges that start without a checkpoint. used is the fraction of all keys that the data
+// is known to use. It also fails if there would be no memory for the ranges to grow to that fraction.
 func (w *jobRanges) reserveNew(specs []ps.Spec, used float64) (release func(), err error) {
 	bytes, grown := int64(0), int64(0)
 	for _, spec := range specs {

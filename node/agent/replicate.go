@@ -13,7 +13,7 @@ import (
 // replicaClients are the connections to the servers that hold replicas of this node's ranges.
 type replicaClients struct {
 	client  *psclient.Client // nil before there was one
-	servers []string         // that have them, by range
+	servers []string         // the address of each range's replica
 	cancel  map[param.RangeID]context.CancelFunc
 }
 
@@ -53,7 +53,8 @@ func (w *jobRanges) replicate(m *parleyv1.CopyOrder) {
 	})
 }
 
-// routeReplica says where the replica of a range is from now on. What was for an earlier one ends.
+// routeReplica sets the address of a range's replica, and cancels replication to the previous one. It returns the
+// context for the new replication.
 func (w *jobRanges) routeReplica(id param.RangeID, to string, ranges int) context.Context {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -86,9 +87,10 @@ func (w *jobRanges) cancelReplication(id param.RangeID) {
 // on the other server, so sending all at once would need several times the memory of the model.
 const replicaTransfers = 2
 
-// startReplication sends a range as it is to another server, and from then on what changes it.
+// startReplication sends a snapshot of a range to another server, and then keeps forwarding its updates.
 func (w *jobRanges) startReplication(ctx context.Context, m *parleyv1.CopyOrder, ready func(error)) error {
-	if !m.GetWhole() { // else the range is moving, which only one does at a time, and workers wait for it
+	// A range that has just moved skips the limit: only one moves at a time, and workers are waiting for it.
+	if !m.GetWhole() {
 		if err := w.transfers.Acquire(ctx, 1); err != nil {
 			return err
 		}

@@ -87,7 +87,7 @@ func (w *jobRanges) restore(store checkpoint.Store, m *parleyv1.Create, specs []
 	return ranges, group.Wait()
 }
 
-// restoreConcurrency is how many parts are read at once: what takes time is the store.
+// restoreConcurrency is how many checkpoint parts are read at once, to overlap the waits for the storage.
 const restoreConcurrency = 4
 
 // partReader returns the snapshot in a part of the checkpoint dir.

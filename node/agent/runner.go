@@ -21,12 +21,12 @@ import (
 	"parley/trainer"
 )
 
-// jobRunner is this node's work for one job. Its order loop executes the job's orders one at a time, and may wait
-// for a range that computes. Slow orders run in further goroutines. It runs the workers and saves the model, and
-// leaves the data, the ranges and the storage to its parts, none of which refers to it.
+// jobRunner is this node's work for one job. Its order loop executes the job's orders one at a time, and may block on a
+// range that is computing. Slow orders continue in goroutines of their own. The runner itself runs the workers and
+// saves the model. It delegates the rest to jobData, jobRanges and jobStorage, which do not refer back to it.
 type jobRunner struct {
 	*jobScope
-	orders *rpc.Queue[func()] // few: the coordinator waits for the responses
+	orders *rpc.Queue[func()] // unbounded, but short: the coordinator waits for responses
 
 	memory  *trainerMemory
 	data    *jobData
@@ -114,7 +114,7 @@ var (
 func (w *jobRunner) prepare(m *parleyv1.Prepare) {
 	w.data.peers.update(m.GetTrainers(), m.GetPass())
 	w.mu.Lock()
-	w.routed = nil // the order has a later route
+	w.routed = nil // this order has newer server addresses
 	w.mu.Unlock()
 	w.group.Go(func() {
 		err := w.setUp(m)
@@ -209,8 +209,8 @@ func (w *jobRunner) assign(m *parleyv1.Assign) {
 	}
 }
 
-// unprepared is the error for an order that precedes Prepare. That is a bug of the coordinator, which would hang
-// without a response.
+// unprepared returns the error for an order that arrives before Prepare. That would be a bug in the coordinator, but it
+// still gets a response, since the job would otherwise hang.
 func (w *jobRunner) unprepared() error {
 	return param.Errorf(param.NotOwner, "job %s was not prepared on this node", w.id)
 }
@@ -235,7 +235,7 @@ func (w *jobRunner) evaluate(m *parleyv1.Evaluate) {
 			err = h.Evaluate(w.ctx, units)
 		}
 		if err != nil && w.ctx.Err() == nil {
-			for _, u := range units { // the coordinator has those that were done
+			for _, u := range units { // the coordinator ignores this for units that are already done
 				w.report(trainer.Outcome{Unit: &u, Err: err})
 			}
 		}
@@ -261,8 +261,8 @@ func (w *jobRunner) report(o trainer.Outcome) {
 		Released: o.Released, Spent: rpc.Spent(o.Spent), Fault: rpc.Fault(o.Err)}}})
 }
 
-// refused keeps for the next heartbeat that a worker was rejected: this session may
-// be over already.
+// refused logs that a worker was rejected, and queues a report for the next heartbeat. It is not sent directly, because
+// the current session may already be over.
 func (w *jobRunner) refused(id param.Worker, term param.Term, message string) {
 	w.agent.config.Logger.Warn("a worker of this node was rejected: its term is stale", "job", w.id, "worker", id, "term", term, "error", message)
 	w.agent.queueRejection(&parleyv1.Refused{Job: string(w.id), Worker: uint32(id), Term: uint64(term), Message: message})

@@ -46,7 +46,8 @@ func (w *jobData) requireForSample(sample *scaling.Sample) error {
 	return w.memory.Require(selfcheck.SampleBytes(sample), purpose, advice)
 }
 
-// maxLogOffsetRange is about where the ratio of two means leaves the range of float32.
+// maxLogOffsetRange bounds the spread of data.offset under the log link. Offsets that differ by d scale the means by
+// e^d, and e^80 is close to the largest float32.
 const maxLogOffsetRange = 80
 
 // statistics samples a dataset that uses the manifest train.

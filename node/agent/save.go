@@ -28,14 +28,14 @@ import (
 func (w *jobRunner) save(m *parleyv1.Save) {
 	ctx, cancel := context.WithCancel(w.ctx)
 	if w.saving != nil {
-		w.saving() // servers were lost: it asks for ranges where there are none
+		w.saving() // cancel the earlier save, which reads from servers that were lost
 	}
 	w.saving = cancel
 	w.group.Go(func() {
 		defer cancel()
 		saved, dir := &parleyv1.Saved{Job: string(w.id)}, filepath.Join(modelDir(w.agent.config.DataDir), string(w.id))
 		model, g, err := w.writeModel(ctx, m, dir)
-		for w.agent.isDiskFull(err) { // all that was learned is here: it is worth the wait
+		for w.agent.isDiskFull(err) { // wait for free space instead of losing the trained model
 			clock.Sleep(ctx, diskFullRetry)
 			model, g, err = w.writeModel(ctx, m, dir)
 		}
@@ -108,7 +108,8 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 		}
 	}
 	model, err := artifact.Save(output, g.described.Model, files,
-		func(to *artifact.Writer) error { return g.write(ctx, to) }, true) // a coordinator that was restarted asks again
+		// Overwrite an existing model, since a restarted coordinator repeats the order.
+		func(to *artifact.Writer) error { return g.write(ctx, to) }, true)
 	return model, g, err
 }
 
@@ -129,7 +130,8 @@ func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save) (*parameterWriter
 	}
 	g := &parameterWriter{job: j, described: described, client: client, ranges: len(m.GetRanges()), layout: model.Layout(),
 		scaling: described.Scaling, finisher: conversionOf(j), correction: plan.Correction(j)}
-	// The penalties of ftrl are not on the scale of a mean loss, and a prior is not on the servers any more.
+	// Leave the penalty out of the objective where it cannot be computed here: that of ftrl is not on the scale of a
+	// mean loss, and a prior is no longer on the servers. Some methods already include it in their loss.
 	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && !j.Method().LossHasPenalty && (solver == nil || !solver.Prior) {
 		g.factors = g.scaling.Penalty(param.Key(g.layout.Keys()))
 		g.l1, g.l2 = g.factors.L1(j.Model.L1), j.Model.L2

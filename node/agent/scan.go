@@ -53,7 +53,7 @@ func (w *jobData) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 		return response, nil
 	}
 	test, err := w.manifest(w.test, m.GetTest(), w.tables[1])
-	if err == nil && j.Task == nil { // a task has a model for each
+	if err == nil && j.Task == nil { // in a scoring task, each dataset is read by its own model
 		err = test.ReadLike(train.Manifest)
 	}
 	if err != nil {
@@ -102,7 +102,8 @@ func (w *jobData) manifest(d *datashard.Scanner, shared *parleyv1.SharedScan, ta
 	if err != nil {
 		return nil, err
 	}
-	if shared != nil { // this node may have opened the pinned job, which says less of its table
+	// This node may have opened the pinned job, so the listing knows more about the table.
+	if shared != nil {
 		scan.Manifest.Table = nil
 	}
 	scan.Manifest.SetTable(listing.Table)

@@ -67,7 +67,7 @@ func (w *jobScope) fail(err error) {
 // logPanic logs a panic with its stack, and returns the error for its job.
 func (a *Agent) logPanic(id param.JobID, p *panics.Panic) error {
 	a.config.Logger.Error("panic in the work of a job", "job", id, "panic", fmt.Sprint(p.Value), "stack", p.Stack)
-	if a.config.Embedded { // which has no log
+	if a.config.Embedded { // an embedded cluster has no log, so include the stack
 		return fmt.Errorf("panic: %v: this is a bug in Parley: report it with this stack:\n%s", p.Value, p.Stack)
 	}
 	return fmt.Errorf("panic on node %s: %v: this is a bug in Parley: report it with the stack from that node's log",

@@ -140,8 +140,8 @@ func (s *session) checkLease(now time.Time, passed time.Duration, address string
 	return nil
 }
 
-// sendRejections sends the rejections that are waiting. They count as told when the
-// heartbeat behind them is acknowledged: this session may be over and not know it.
+// sendRejections sends the queued reports of rejected workers. Each is kept until the following heartbeat is
+// acknowledged, so that it can be resent if this session turns out to have been dead.
 func (s *session) sendRejections(sequence uint64) {
 	for {
 		select {
@@ -235,7 +235,7 @@ func (s *session) rangeStatus() (all []*parleyv1.RangeStatus) {
 		for _, w := range x.Missing[:min(len(x.Missing), maxReportedMissing)] {
 			r.Missing = append(r.Missing, uint32(w))
 		}
-		if x.Range == 0 { // one range's tallies are as good as all
+		if x.Range == 0 { // all ranges have the same epoch totals, so only the first sends them
 			first := min(s.told[jobEra{x.Job, x.Era}], len(x.Tallies))
 			r.FirstTally = uint32(first)
 			for i := first; i < len(x.Tallies); i++ {
@@ -263,7 +263,7 @@ func (s *session) receive(ctx context.Context, address string) error {
 	for {
 		m, err := s.stream.Recv()
 		if p := m.GetPiece(); p != nil {
-			s.acknowledge(0) // the answers to heartbeats are behind it
+			s.acknowledge(0) // a piece proves that the coordinator is alive; the acknowledgements queue behind it
 			err = pieces.Add(p, m)
 		}
 		if err != nil {

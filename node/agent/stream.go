@@ -137,7 +137,7 @@ func (w *jobRunner) respond(ticket uint64, work func() (streamjob.Report, error)
 
 func (w *jobRunner) streamReport(r streamjob.Report, err error) {
 	text, invalid := json.Marshal(r)
-	if invalid != nil { // a sum of scores
+	if invalid != nil { // only a NaN or infinite sum of scores cannot be encoded
 		r.Scored, err = streamjob.Scored{}, param.Errorf(param.Diverged, "the loss on new rows is not finite: the model has diverged: lower optimizer.rate, or check the rows for extreme values")
 		text, _ = json.Marshal(r)
 	}

@@ -29,7 +29,7 @@ type stepRows struct {
 	ctx     context.Context // ends with the next step
 	cancel  context.CancelFunc
 	entry   streamjob.Entry
-	first   bool // of the model
+	first   bool // this is the model's first step, so it is still untrained
 	history outlier.History
 	bounds  linalg.MeanBounds
 	plan    *plan.Plan
@@ -53,8 +53,8 @@ func (w *jobRunner) beginStep(host *trainer.Host, o *streamjob.Step) {
 // sourceRetry is the pause before a worker asks an unavailable source again.
 const sourceRetry = time.Second
 
-// Load returns the usable rows of a shard. A worker that has moved here may have to wait for the source. Its
-// assignment owns that wait, and the coordinator is told of it.
+// Load returns the usable rows of a shard. A worker that has moved here may have to wait for an unavailable source. The
+// wait lasts until the worker's assignment ends, and is reported to the coordinator.
 func (s *stepRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowBuffer) (*batch.CSR, error) {
 	if rows, ok := s.parsed.Load(id); ok {
 		return rows.(*batch.CSR), nil
@@ -75,7 +75,8 @@ func (s *stepRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowBuffe
 	}
 }
 
-// read returns all rows of a worker, which are clipped together, and leaves them for Load.
+// read returns all shards of a worker, and caches them for Load. They are read together because outliers are clipped
+// over all of the worker's rows.
 func (s *stepRows) read(ctx context.Context, w param.Worker, found *feed.Findings) ([]*batch.CSR, error) {
 	ids := s.plan.ShardsOf(w)
 	if len(ids) == 0 {

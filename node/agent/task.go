@@ -60,7 +60,8 @@ func (w *jobData) taskSource(j *job.Job, test bool, from job.Source) (s datashar
 	return s, err
 }
 
-// openModel opens and verifies a model of a task. It pins a version of a stream, since the client may lack the permission.
+// openModel opens and verifies a model of a task. If it is a published version of a stream, the node pins it so that
+// the stream does not delete it meanwhile. The client may lack the permission to do that itself.
 func (w *jobData) openModel(m *taskModel, name string, u job.Upload) error {
 	dir, end, err := w.agent.model(w.ctx, name, u)
 	if err == nil {

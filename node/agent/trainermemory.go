@@ -17,14 +17,16 @@ import (
 type trainerMemory struct {
 	*jobScope
 	watching sync.Once
-	began    atomic.Int64 // when the watch did, in nanoseconds; 0 before
-	required atomic.Int64 // the largest allocation that has asked
+	began    atomic.Int64 // when watching began, in Unix nanoseconds; 0 before
+	required atomic.Int64 // the largest allocation passed to Require
 }
 
 const (
-	// negligibleBytes are not checked: a small job goes on beside whatever fills the node.
+	// negligibleBytes is the size up to which allocations are not checked, so that a small job can continue on a node
+	// that another job has filled.
 	negligibleBytes = 1 << 20
-	// The memory is looked at before it can have filled up at fillRate bytes a second, within these bounds.
+	// The next memory check is due when the free memory would run out at fillRate bytes per second, but no sooner than
+	// minWatchInterval and no later than maxWatchInterval.
 	fillRate, minWatchInterval, maxWatchInterval = 4 << 30, 5 * time.Millisecond, time.Second
 	// freeingTime is how long the memory of a failed job may take to be freed. No other job fails for it meanwhile.
 	freeingTime = 3 * time.Second

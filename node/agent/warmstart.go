@@ -48,10 +48,11 @@ func newWarmStart(b *artifact.WarmStart, to artifact.ModelDescription, j *job.Jo
 	return w, nil
 }
 
-// set sets a range to the earlier parameters. Those that the earlier model lacks are as drawn.
+// set initializes a range with the earlier model's parameters. Those that the earlier model lacks get their values from
+// drawn, or 0 if that is nil.
 func (w *warmStart) set(r *ps.Range, drawn ps.Initializer) error {
 	span, whole := r.Spec().Span, w.widened(r.Spec().Span)
-	linear := drawn == nil && len(w.layout.Tensors) == 2 // whose weights stay 0 without rows
+	linear := drawn == nil && len(w.layout.Tensors) == 2 // in a linear model, the weights of unused columns stay 0
 	if span.Lo < w.layout.TailKey() && (r.Spec().Wide || linear && w.IsSparse()) {
 		return w.setSparse(r)
 	}

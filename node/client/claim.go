@@ -62,14 +62,15 @@ func (p claimLocation) has(ctx context.Context, file string) (bool, error) {
 	return err == nil, nil // a directory that cannot be read is not the client's
 }
 
-// hasResults reports whether the results of a job are there already, by the model that its report names.
+// hasResults reports whether the output already has a job's results: a report that names the model with this hash, and
+// the model itself.
 func (p claimLocation) hasResults(ctx context.Context, sha256 string) bool {
 	var got artifact.Report
 	text, err := p.read(ctx, artifact.ReportFile)
 	if err != nil || json.Unmarshal(text, &got) != nil || got.ModelSHA256 != sha256 || sha256 == "" {
 		return false
 	}
-	whole, _ := p.has(ctx, artifact.ModelDir+"/"+artifact.ModelFile) // an object store gets it after the report
+	whole, _ := p.has(ctx, artifact.ModelDir+"/"+artifact.ModelFile) // uploaded after the report, so check it too
 	return whole
 }
 
@@ -116,7 +117,7 @@ func Claim(ctx context.Context, output string, force bool, options source.Option
 func Unclaim(ctx context.Context, output string, c *parleyv1.Claim, options source.Options) {
 	p := claimLocationOf(output, options)
 	defer p.close()
-	_ = p.remove(ctx, c) // a file too many does no harm
+	_ = p.remove(ctx, c) // a leftover claim file does no harm
 }
 
 // mayWrite checks the policy for an output and the files that are appended to. Other files are replaced, so links do

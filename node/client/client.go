@@ -38,7 +38,8 @@ const (
 	electionTimeout   = 10 * time.Second
 	retryInterval     = 100 * time.Millisecond
 	slowRetryInterval = time.Second // while a standalone coordinator is down
-	// maxAttemptTime caps what one attempt adds to an outage. It takes longer only if this process was suspended.
+	// maxAttemptTime caps how much one connection attempt adds to the measured length of an outage. An attempt takes
+	// longer only if this process was suspended, which must not count against the coordinator.
 	maxAttemptTime = idleTimeout + connectTimeout + slowRetryInterval
 )
 
@@ -109,7 +110,8 @@ func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitReq
 	}
 }
 
-// checkRules rejects a job that is newer than the coordinator. One of 0.2.1 would accept it, and apply its own rules.
+// checkRules rejects a job whose training rules are newer than the coordinator's. The client must check this, because a
+// coordinator of release 0.2.1 would accept the job and silently apply its own rules.
 func (c *Client) checkRules(ctx context.Context, j *job.Job) error {
 	d, err := parleyv1.NewClusterClient(c.conn).Describe(ctx, &parleyv1.DescribeRequest{})
 	if err != nil || max(2, int(d.GetRules())) >= j.Run.Rules { // 0.2.1 has version 2, and does not send it

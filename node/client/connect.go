@@ -108,9 +108,9 @@ func describe(ctx context.Context, network rpc.Network, address string) (d *parl
 	return d, from.Addr.String(), err
 }
 
-// leaderOf returns where to reach the coordinator. When it is the node that was
-// asked, that is the address which it was asked at: the one that it is known by in
-// the cluster may not be reachable from here (a published port of a container, NAT).
+// leaderOf returns the address at which to reach the coordinator. If the node that was asked is the coordinator, that
+// is the address asked, because its address within the cluster may not be reachable from here, as behind NAT or a
+// container's published port.
 func leaderOf(d *parleyv1.DescribeReply, asked string) string {
 	if leads(d) {
 		return asked

@@ -16,8 +16,8 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// A leader that has been silent for leaderCheckDelay may have been replaced. The others are then asked, each of them every
-// leaderPollInterval and for leaderSearchTimeout, until one says that it leads.
+// A leader that has been silent for leaderCheckDelay may have been replaced. The client then polls all coordinators
+// every leaderPollInterval, for up to leaderSearchTimeout, until one reports that it is the leader.
 const (
 	leaderCheckDelay    = time.Second
 	leaderPollInterval  = 200 * time.Millisecond

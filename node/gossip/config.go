@@ -90,8 +90,9 @@ func (c *Config) validate() error {
 	return errors.Join(faults...)
 }
 
-// tuned returns settings that detect a failure in about 3 s; memberlist's LAN defaults take 7 s. Failover depends on
-// sessions with the coordinator, not on gossip, so half a second is not worth ten times the cost.
+// tuned returns memberlist settings that detect a failure in about 3 s, where its LAN defaults take 7 s. Detection in
+// half a second would cost ten times as much and gain little, since failover depends on the coordinator's sessions, not
+// on gossip.
 func (c *Config) tuned() *memberlist.Config {
 	mc := memberlist.DefaultLANConfig()
 	mc.Name, mc.Label = c.Name, c.Label

@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// repeatWindow is how long a line that memberlist repeats goes to Debug: the
-	// probes of one dead member alone would give ten a second.
+	// repeatWindow is the period within which repeats of a memberlist log line are demoted to Debug. The probes of a
+	// single dead member would otherwise flood the log.
 	repeatWindow = 10 * time.Second
-	// warnAfterRepeats lines of a kind within repeatWindow are worth a warning. Fewer come from
-	// nodes that are busy, and the next packet repairs what they tell of.
+	// warnAfterRepeats is how many similar lines within repeatWindow cause a warning. Fewer usually come from a busy
+	// node, and the next packet corrects the problem.
 	warnAfterRepeats = 20
 	// maxTracked bounds the maps that suppress repeated lines.
 	maxTracked = 1024
@@ -84,8 +84,8 @@ func (w *logWriter) Write(line []byte) (int, error) {
 		level = slog.LevelInfo
 	}
 	text := parts[2]
-	// A connection that ends before it has said anything has no label either: a probe
-	// that came too late.
+	// An empty label does not mean another cluster: it comes from a connection that closed before it sent anything,
+	// such as a probe that timed out.
 	if m := labelPattern.FindStringSubmatch(text); m != nil && m[1] != "" {
 		w.warnOtherCluster(m[1], m[2])
 		return len(line), nil
@@ -102,8 +102,8 @@ func (w *logWriter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// warnOtherCluster warns of a peer of another label, once a host and label: its next
-// connection comes from another port, seconds later.
+// warnOtherCluster warns of a peer with another cluster label. It warns once for each host and label, ignoring the
+// port, since the peer retries from a new port every few seconds.
 func (w *logWriter) warnOtherCluster(label, from string) {
 	host, _, err := net.SplitHostPort(from)
 	if err != nil {

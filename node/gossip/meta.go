@@ -36,7 +36,7 @@ type RaftState struct {
 	Size    int    `json:"n,omitempty"` // of the group that it was started for
 	Belongs bool   `json:"b,omitempty"` // it is in a group
 	Out     bool   `json:"x,omitempty"` // it was removed from the group, and counts for nothing
-	Old     bool   `json:"o,omitempty"` // it has existing jobs, with which the group has to begin
+	Old     bool   `json:"o,omitempty"` // it has jobs from running standalone, which a new group must take over
 	Leads   uint64 `json:"l,omitempty"` // the term in which it leads, 0 if it does not
 }
 

@@ -13,9 +13,8 @@ import (
 // aloneRetryInterval caps RejoinEvery for a node without peers, which may have started before them or their DNS records.
 const aloneRetryInterval = time.Second
 
-// rejoin joins the seeds that are no members, at once and then periodically.
-// Without it, two halves of a cluster that lost sight of each other for longer
-// than memberlist gossips to the dead (30 s) would stay apart for ever.
+// rejoin joins the seeds that are not members, at once and then periodically. memberlist stops contacting dead nodes
+// after 30 s, so without this a longer network partition would never heal.
 func (c *Cluster) rejoin(ctx context.Context, list *memberlist.Memberlist) {
 	complained := false
 	for {

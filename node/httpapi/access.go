@@ -35,7 +35,8 @@ func (a *api) authorize(r route) http.HandlerFunc {
 	return func(w http.ResponseWriter, q *http.Request) {
 		token := bearer(q)
 		if token == "" && (r.access == accessRead || strings.HasPrefix(r.pattern, "GET /jobs/")) && strings.Contains(q.Header.Get("Accept"), "text/html") {
-			show(w, http.StatusOK, "enter.html", pageData{}) // a browser that opens a page cannot send a token
+			// A browser sends no token when it navigates to a page, so serve the page that asks for one.
+			show(w, http.StatusOK, "enter.html", pageData{})
 			return
 		}
 		ctx := context.WithValue(q.Context(), tokenKey{}, token)

@@ -121,7 +121,7 @@ func (p *clusterView) filter(all []Job) (found []*Job) {
 	return found
 }
 
-// state is the phase of a job, with all phases of a running one as one.
+// state returns the job's phase if it is queued or over, and otherwise "running".
 func (j *Job) state() string {
 	if j.Over() || coordinator.Phase(j.Phase) == coordinator.Queued {
 		return j.Phase

@@ -215,7 +215,8 @@ func (s *Stream) keepAlive() {
 			return
 		default:
 			asked, next = true, pingTimeout
-			_ = s.queueControl(appendFrameHeader(nil, 8, framePing, 0, 0), make([]byte, 8)) // if the queue is full, the timeout ends the stream
+			// If the control queue is full, the ping goes unanswered and the timeout ends the stream.
+			_ = s.queueControl(appendFrameHeader(nil, 8, framePing, 0, 0), make([]byte, 8))
 		}
 		timer.Reset(next)
 	}

@@ -39,7 +39,7 @@ func (h *headerCodec) init() {
 func (h *headerCodec) encode(fields ...string) []byte {
 	h.encoded.Reset()
 	for i := 0; i < len(fields); i += 2 {
-		_ = h.encoder.WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1]}) // writing to a bytes.Buffer cannot fail
+		_ = h.encoder.WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1]}) // cannot fail in memory
 	}
 	return h.encoded.Bytes()
 }
