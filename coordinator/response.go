@@ -63,7 +63,7 @@ type SnapshotResponse struct {
 // CommitCheckpointResponse is the response to CommitCheckpointOrder.
 type CommitCheckpointResponse struct {
 	Checkpoint
-	Kept []string // directories of the checkpoints that are still there; nil if none was removed
+	Kept []string // directories of the checkpoints left after pruning; nil if pruning failed
 	Err  error
 }
 
@@ -71,7 +71,7 @@ type CommitCheckpointResponse struct {
 type FitResponse struct {
 	Unit   plan.Unit
 	Merged []plan.Unit // further units that Fit and Bad include
-	Fit    []byte      // of feature.Fit, or the result of a unit of a scan
+	Fit    []byte      // the encoded statistics, or the result of a unit of a scan or a task
 	Bad    []plan.BadRow
 	Err    error
 }

@@ -19,7 +19,7 @@ type coordinatorNode struct {
 	world    *World
 	member   int // of the Raft group
 	machine  *coordinator.Machine
-	open     bool // its process lives, and takes itself for the leader
+	open     bool // its process is alive, and it believes that it is the leader
 	sessions map[param.NodeID]*session
 	orders   []coordinator.Order // not sent yet: they may wait until what has led to them is persisted
 	writing  bool
@@ -30,7 +30,7 @@ type coordinatorNode struct {
 // CoordinatorGroup is a group of coordinators that replicate the job's state. It announces its leader with
 // World.Lead.
 type CoordinatorGroup interface {
-	// Commit has them remember what the member that leads has decided, and calls done when a majority does.
+	// Commit replicates the state of the leading member, and calls done once a majority has stored it.
 	Commit(member int, state []byte, done func())
 }
 
@@ -128,7 +128,8 @@ func (o *coordinatorNode) leave(n *node, reason string) {
 
 // route takes the machine's orders and events.
 func (o *coordinatorNode) route() {
-	if w := o.world; w.planned == nil { // an order may arrive when a coordinator leads that has no plan yet
+	// Keep the plan for the nodes: an order may reach one after a new leader, which has no plan yet, took over.
+	if w := o.world; w.planned == nil {
 		w.planned = o.machine.Plan()
 	}
 	if o.world.config.Observed {
@@ -201,7 +202,8 @@ func (w *World) persist(o *coordinatorNode, state []byte, done func()) {
 		return
 	}
 	w.After(w.UpTo(20*time.Millisecond), func() {
-		if w.leader == o && (o.open || w.Chance(0.5)) { // nobody takes it from a coordinator that was replaced
+		// A replaced coordinator's write is lost, and a dead one's may be.
+		if w.leader == o && (o.open || w.Chance(0.5)) {
 			w.written = state
 			done()
 		}

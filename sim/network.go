@@ -26,7 +26,8 @@ func (w *World) transmit(from, to param.NodeID, deliver func()) {
 	}
 }
 
-// arrive lets a node take a message in a while, or later if it stands still then.
+// arrive delivers a message to a node after the delay in. If the node is a stalled server, delivery waits until it
+// resumes.
 func (w *World) arrive(to param.NodeID, in time.Duration, deliver func()) {
 	w.After(in, func() {
 		if s := w.servers[to]; s != nil && s.still > w.Now() {

@@ -56,7 +56,7 @@ func (t *trainerNode) member() coordinator.Member {
 	return coordinator.Member{Node: t.name, Bind: string(t.name), Trainer: true, Cores: t.draw(0, 1, 1, 2, 4)}
 }
 
-// draw returns one of some values, which follows from the node and a key. It is 1 unless Config.Uneven is set.
+// draw picks one of values by a hash of the seed, the node and key. It returns 1 unless Config.Uneven is set.
 func (t *trainerNode) draw(key uint64, values ...float64) float64 {
 	if t.world.config.Uneven == 0 {
 		return 1

@@ -6,11 +6,11 @@ import (
 	"parley/internal/param"
 )
 
-// longestOutage is a little less than a job waits for a node.
+// longestOutage is a little shorter than the time for which a job waits for a node, so that jobs must survive it.
 const longestOutage = 4 * time.Minute
 
-// outage kills all nodes of some roles, or of all. They start again in any order, and minutes apart. The other faults
-// happen once more when each role is back.
+// outage kills all nodes of a random subset of the roles. They restart in random order, up to minutes apart. The other
+// faults are scheduled again for the time when every role is back.
 func (w *World) outage() {
 	if w.Now() < w.down || w.replacing {
 		return

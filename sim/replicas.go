@@ -84,7 +84,7 @@ func (s *serverNode) replicate(o *coordinator.ReplicateOrder) {
 	})
 }
 
-// stopReplication ends the replica of a range: what has waited for it is answered.
+// stopReplication stops replicating a range, and sends the responses that were waiting for the replica.
 func (s *serverNode) stopReplication(id param.RangeID) {
 	f := s.followers[id]
 	delete(s.followers, id)
@@ -201,7 +201,7 @@ func (s *serverNode) promote(o *coordinator.PromoteReplicaOrder) {
 			if _, _, err := r.Fence(param.Worker(worker), term); err != nil {
 				panic(err)
 			}
-			w.terms[id][param.Worker(worker)] = term // whatever a coordinator had asked of the range that is gone
+			w.terms[id][param.Worker(worker)] = term // the new term replaces any that the lost range had
 		}
 		w.Faults.Promoted++
 	}

@@ -21,13 +21,13 @@ type serverNode struct {
 	waiting map[ps.PullTicket]func(ps.PullResponse)
 	tickets ps.PullTicket
 	due     *coordinator.Checkpoint
-	wanted  []param.RangeID          // for it
-	parts   map[param.RangeID][]byte // of it
+	wanted  []param.RangeID          // the ranges to write for the checkpoint due
+	parts   map[param.RangeID][]byte // the parts of it that are written
 
 	staged     stagedModel
 	publishing *coordinator.StreamOrder
 
-	still     time.Duration // until then it does nothing
+	still     time.Duration // the server is stalled until this time
 	followers map[param.RangeID]*replicaStream
 	copies    map[param.RangeID]*ps.Range // of ranges on other servers
 }
@@ -83,8 +83,8 @@ func (w *World) killServer() {
 	}
 }
 
-// killReplicated ends a server, once, unless a range has no replica at the moment. A coordinator that is to die does so at the
-// same time, or just when it has told the replicas to take over.
+// killReplicated kills one server, once per run, and only while every range has a ready replica. If Config.OfficeKills
+// is set, the coordinator dies too: either at the same moment, or just after it has ordered the failover.
 func (w *World) killReplicated() {
 	if w.Now() >= w.copied && !w.struck {
 		w.struck = true
@@ -110,7 +110,8 @@ func (w *World) drainServer() {
 		if !s.alive {
 			return
 		}
-		if x := s.session; x != nil && x.coordinator.sessions[s.name] == x { // it says so to each coordinator
+		// The drain is repeated to each new coordinator.
+		if x := s.session; x != nil && x.coordinator.sessions[s.name] == x {
 			x.coordinator.machine.Drain(w.clock(), s.name)
 			x.coordinator.route()
 			if !x.coordinator.machine.Placement().Busy(s.name) {
@@ -252,10 +253,10 @@ func (s *serverNode) yield(o *coordinator.MoveRangeOrder) {
 	s.due = nil
 	h, era := r.Handover(), s.era
 	delete(s.ranges, o.Range)
-	f := s.followers[o.Range] // it counts until the range is in service elsewhere
+	f := s.followers[o.Range] // the replica stays valid until the range is served elsewhere
 	delete(s.followers, o.Range)
 	if f != nil {
-		f.gate.Drop() // it is asked again
+		f.gate.Drop() // the senders of the waiting requests retry them
 	}
 	w.After(w.UpTo(w.config.Delay), func() {
 		if !s.alive {

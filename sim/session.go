@@ -12,7 +12,7 @@ type node struct {
 	world   *World
 	name    param.NodeID
 	alive   bool
-	cut     bool     // off from the coordinator
+	cut     bool     // it is partitioned from the coordinator
 	session *session // nil before the first
 	role    nodeRole
 	ended   int // how often it has dropped its work
@@ -97,7 +97,7 @@ func (n *node) later(within time.Duration, finish func()) {
 	})
 }
 
-// deliver does something at the node, unless it hears this coordinator no more.
+// deliver runs do on the node a moment later, unless the node has died, is partitioned or has another session by then.
 func (s *session) deliver(do func()) {
 	n := s.node
 	n.world.arrive(n.name, time.Millisecond, func() {
@@ -107,7 +107,7 @@ func (s *session) deliver(do func()) {
 	})
 }
 
-// tell sends an answer to the coordinator, if there is a way.
+// tell sends a response to the coordinator. It is dropped if the node is dead, partitioned or without a session.
 func (n *node) tell(a coordinator.Response) {
 	s := n.session
 	if !n.alive || n.cut || s == nil {

@@ -153,7 +153,8 @@ func (w *World) install(m stagedModel, r *coordinator.Result) (version int, err 
 	for offset := range r.Rows {
 		checksum += rowChecksum(offset)
 	}
-	whole := r.Stream.Offsets[partition] == r.Rows // the rows of a segment that is only begun are shuffled
+	// The checksum is known only for whole segments, since a segment's rows are learned in shuffled order.
+	whole := r.Stream.Offsets[partition] == r.Rows
 	for id, total := range m.totals {
 		if total.Rows != r.Rows || total != m.totals[0] || whole && total.Loss != checksum {
 			panic(fmt.Sprintf("range %d is published with %+v instead of %d rows with the checksum %v", id, total, r.Rows, checksum))

@@ -17,7 +17,7 @@ type workerDriver struct {
 	worker  *trainer.Worker
 	step    *streamStep // nil unless the job trains on a stream
 	keys    []uint32
-	last    bool // the pull behind the last round
+	last    bool // the current pull is the final one, after the last round
 	release bool
 	until   param.Round
 	ticks   uint64
@@ -62,8 +62,8 @@ func (h *workerDriver) compute() {
 		n := i % len(h.keys)
 		state[i] = learn(h.worker.ID, h.worker.Round(), h.keys[n], i/len(h.keys), state[i], all)
 		if h.node.world.disowned(h.worker.ID, h.worker.Term) {
-			// Whatever a worker does after its term has ended on every server must
-			// not count: so it does something else.
+			// A worker that is fenced on every range must have no effect. Corrupt its contribution, so that the result
+			// would differ if it were applied.
 			state[i] += 1
 		}
 	}
@@ -180,8 +180,8 @@ func keysOf(w param.Worker, r param.Round, keys uint32) (out []uint32) {
 	return out
 }
 
-// digest stands for what all keys of a batch have to do with each other: a row's
-// gradient depends on the state of each of its keys, whatever range they are in.
+// digest hashes all pulled values. Mixing it into each contribution mimics a real gradient, which depends on all
+// parameters of the batch, whichever range they are in.
 func digest(state []float32) uint64 {
 	words := make([]uint64, len(state))
 	for i, v := range state {
@@ -190,8 +190,8 @@ func digest(state []float32) uint64 {
 	return hash(words...)
 }
 
-// learn is the change to one value of a key's state: every bit of the state
-// counts, and the accumulator only grows.
+// learn returns a worker's simulated change to one slot of a key's state. It depends on every bit of the pulled state,
+// through the digest all. For slots above 0, which are the optimizer's accumulators, it is never negative.
 func learn(w param.Worker, r param.Round, key uint32, slot int, value float32, all uint64) float32 {
 	noise := float32(hash(uint64(w), uint64(r), uint64(key), uint64(slot), all)%1000)/1000 - 0.5
 	if slot > 0 {

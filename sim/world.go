@@ -35,19 +35,18 @@ type Config struct {
 	Kills    int           // trainers that die at random moments
 	Stops    int           // trainers that are cut off from the coordinator for a while, and work on meanwhile
 	Joins    int           // trainers that come at random moments
-	// ServerKills are servers that die at random moments, each with another one that
-	// comes a while later; ServerJoins are more that come, Drains such that leave in
-	// good order.
+	// ServerKills is the number of servers that die at random moments; each is replaced a while later. ServerJoins is
+	// the number of additional servers that join, and Drains of those that leave gracefully.
 	ServerKills, ServerJoins, Drains int
-	ServerStops                      int  // servers that are cut off from the coordinator for a while, and serve on meanwhile
-	KillCopied                       bool // a server dies, once, while each range has a replica; and the coordinator with it, if any dies
-	Cuts                             int  // links that fail in one direction for a while
-	Stalls                           int  // servers that pause for a while
-	Jumps                            int  // of the coordinator's clock
-	OfficeKills                      int  // coordinators that die, and another one takes their place
-	Takeovers                        int  // coordinators that are replaced, and do not know it for a while
-	// Full is the chance that a server cannot write its part of a checkpoint, and Damage that of a part to be
-	// damaged when it is read.
+	ServerStops                      int // servers cut off from the coordinator for a while, but still serving
+	// KillCopied kills one server while every range has a replica. With OfficeKills, the coordinator dies with it.
+	KillCopied  bool
+	Cuts        int // links that fail in one direction for a while
+	Stalls      int // servers that pause for a while
+	Jumps       int // forward jumps of the coordinator's clock
+	OfficeKills int // coordinators that die, and another one takes their place
+	Takeovers   int // coordinators that are replaced, and do not know it for a while
+	// Full is the probability that writing a part of a checkpoint fails, and Damage that a part is corrupt when read.
 	Full, Damage float64
 	Span         time.Duration // faults occur within this time
 	Stagger      time.Duration // the first nodes start within it
@@ -58,8 +57,8 @@ type Config struct {
 	Storage                 *Storage // as an earlier run has left it; nil is an empty one
 	Force                   bool     // a stream job starts from scratch
 	Observed                bool     // the status is requested after every input of the coordinator
-	// Council makes several coordinators that agree by themselves, on the event queue of the run. nil: one at a time leads, and the
-	// next one knows what was persisted.
+	// Council, if set, creates a replicated group of coordinators on the run's event queue, which elects its own
+	// leader. If nil, there is one coordinator at a time, and the next one starts from the persisted state.
 	Council func(*World) CoordinatorGroup
 	// Uneven, unless it is 0, is the seed for the cores of the trainers, and for speeds that change during the job.
 	Uneven uint64
@@ -73,7 +72,7 @@ func (c Config) coordinatorKills() int {
 	return c.OfficeKills
 }
 
-// successors reports whether there is more than one coordinator.
+// successors reports whether another coordinator may take over during the run, so that state must be persisted.
 func (c Config) successors() bool { return c.OfficeKills+c.Takeovers+c.Outages > 0 || c.Council != nil }
 
 // World is the simulated cluster of one run.
@@ -81,14 +80,14 @@ type World struct {
 	*eventqueue.Queue
 	config   Config
 	leader   *coordinatorNode // that leads, or did last; nil before the first
-	group    CoordinatorGroup // nil without
+	group    CoordinatorGroup // nil without Config.Council
 	written  []byte           // the persisted state of the job
 	nodes    []*node
 	servers  map[param.NodeID]*serverNode
 	trainers map[param.NodeID]*trainerNode
 	names    []param.NodeID // of trainers, in order of birth
 	hosts    []param.NodeID // of servers, in order of birth
-	// terms is by range and worker the term that the range asks for.
+	// terms is the lowest term that each range accepts from each worker.
 	terms      map[param.RangeID]map[param.Worker]param.Term
 	storage    *Storage      // that the nodes see
 	unreadable time.Duration // until then the storage fails
@@ -99,9 +98,9 @@ type World struct {
 	manifest   *plan.Manifest         // that the coordinator has been told
 	copied     time.Duration          // from then on each range has a replica that is ready for failover; horizon while one has none
 	struck     bool                   // killReplicated has ended a server
-	doomed     bool                   // the coordinator dies when it has replicas take over
-	closed     map[link]time.Duration // until when
-	ahead      time.Duration          // of the coordinator's clock
+	doomed     bool                   // the coordinator will die right after it orders a failover
+	closed     map[link]time.Duration // the time until which each link drops messages
+	ahead      time.Duration          // how far the coordinator's clock has jumped forward
 	Faults     FaultCounts
 }
 
@@ -111,7 +110,7 @@ type FaultCounts struct {
 	Servers, Drains     int
 	ServerStops         int
 	Promoted            int // replicas that have taken the place of ranges
-	Rewinds, Moves      int // that the machine has told of
+	Rewinds, Moves      int // rollbacks and range moves that the coordinator has logged
 	Checkpoints         int
 	Unwritten           int // parts of checkpoints
 	Stalls, Jumps       int
@@ -120,11 +119,11 @@ type FaultCounts struct {
 	Damaged             int // parts of checkpoints
 	Coordinators        int // that were replaced
 	Dropped, Repeated   int
-	Blocked             int // messages on a way that was closed
-	Undone              int // pulls that were answered from a range's undo
+	Blocked             int // messages dropped on a cut link
+	Undone              int // pulls answered from a range's previous version
 	Refused             int // messages that were rejected by their term
 	Reshared, Partial   int // changes of the trainers' speeds; rounds that a trainer pushed for only some of its workers
-	Apart               int // contributions of teams that were rejected, to be made by each member
+	Apart               int // combined pushes that were rejected, and resent by each worker
 }
 
 // clock is the virtual time as the machine is told it.
@@ -138,7 +137,7 @@ const horizon = 12 * time.Minute
 
 var errHung = errors.New("hung")
 
-// limits are those of a cluster with shorter patience.
+// limits are coordinator.DefaultLimits with shorter timeouts.
 var limits = coordinator.Limits{Start: 30 * time.Second, Trainer: 5 * time.Minute, Release: time.Second, Stall: 5 * time.Second, Tries: 4,
 	Checkpoint: 5 * time.Second, Move: 5 * time.Second, Takeover: 5 * time.Second, Return: time.Second}
 
@@ -169,7 +168,8 @@ func Run(a *eventqueue.Queue, config Config) ([]float32, FaultCounts, error) {
 			continue
 		}
 		if over, err := w.leader.machine.Ended(); over {
-			if w.leader.machine.Phase() == coordinator.Stopped { // see tick
+			// coordinatorNode.tick stops an endless job, which is no failure.
+			if w.leader.machine.Phase() == coordinator.Stopped {
 				err = nil
 			}
 			return w.result, w.Faults, err

@@ -39,7 +39,7 @@ type jobRecord struct {
 	written   writtenState
 	committed committedState
 	dirty     bool            // it may have changed, and has to be persisted
-	delivery  *resultDelivery // of its results, nil if its client writes them
+	delivery  *resultDelivery // how its results reach the output; nil if that is not tracked
 
 	tasks []coordinator.BackgroundTask // to be done, in order
 	busy  bool                         // runTasks is running

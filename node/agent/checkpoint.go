@@ -309,8 +309,8 @@ func (w *jobStorage) commit(m *parleyv1.Commit) {
 	})
 }
 
-// complete writes a checkpoint's manifest, and prunes old checkpoints. It returns the directories of those that remain,
-// or nil if none was removed.
+// complete writes a checkpoint's manifest, and prunes old checkpoints. It returns the directories of the complete
+// checkpoints that remain, or nil if pruning failed.
 func (w *jobStorage) complete(m *parleyv1.Commit) (kept []string, err error) {
 	store, err := w.opened()
 	if err != nil {

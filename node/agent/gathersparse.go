@@ -131,7 +131,8 @@ func (s *sparseSaver) writeBlocks(ctx context.Context, newBlock func() (string, 
 						continue
 					}
 				}
-				if blocks[i].Dir, err = newBlock(); err != nil { // use a new directory: the server may still be writing to the first one
+				// Use a new directory, since the server may still be writing to the first one.
+				if blocks[i].Dir, err = newBlock(); err != nil {
 					return err
 				}
 				local <- struct{}{}

@@ -68,7 +68,8 @@ func (a *Agent) mayRead(model string) error {
 		return a.config.Permit.Read(model) // whose error lists only --data-roots
 	}
 	for _, folder := range []string{model, filepath.Join(model, artifact.ModelDir)} {
-		files, _ := os.ReadDir(folder) // errors are ignored: a URL has no directory, and opening the model reports what is missing
+		// Errors are ignored: a URL has no directory, and opening the model reports what is missing.
+		files, _ := os.ReadDir(folder)
 		for _, f := range files {
 			if f.IsDir() {
 				continue

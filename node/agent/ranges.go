@@ -182,7 +182,8 @@ func (w *jobRanges) sendRange(stream grpc.ClientStreamingClient[parleyv1.AdoptPi
 	if y.Spec.Penalty != nil {
 		first.Create.Penalty = rpc.Pack(y.Spec.Penalty)
 	}
-	if err := sendSections(stream, first, sections); err != nil && !errors.Is(err, io.EOF) { // on io.EOF, CloseAndRecv returns the actual error
+	// After io.EOF, CloseAndRecv returns the actual error.
+	if err := sendSections(stream, first, sections); err != nil && !errors.Is(err, io.EOF) {
 		return rpc.FromError(err)
 	}
 	_, err := stream.CloseAndRecv()
@@ -231,7 +232,8 @@ func (h *HandoverService) Adopt(stream grpc.ClientStreamingServer[parleyv1.Adopt
 	}
 	id := param.JobID(first.GetCreate().GetJob())
 	sections, err := receiveSections(stream, sizeOf(specs[0]), func(received int64) error {
-		return h.ranges.CheckMemory(id, max(received, specs[0].Bytes())) // building the range takes memory in addition to the received data
+		// Building the range takes memory in addition to the received data.
+		return h.ranges.CheckMemory(id, max(received, specs[0].Bytes()))
 	})
 	if err != nil {
 		return err

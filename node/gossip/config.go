@@ -90,9 +90,8 @@ func (c *Config) validate() error {
 	return errors.Join(faults...)
 }
 
-// tuned returns memberlist settings that detect a failure in about 3 s, where its LAN defaults take 7 s. Detection in
-// half a second would cost ten times as much and gain little, since failover depends on the coordinator's sessions, not
-// on gossip.
+// tuned returns memberlist settings that detect a failure in about 3 s, where its LAN defaults take 7 s. Still faster
+// detection is not worth its cost, since failover depends on the coordinator's sessions, not on gossip.
 func (c *Config) tuned() *memberlist.Config {
 	mc := memberlist.DefaultLANConfig()
 	mc.Name, mc.Label = c.Name, c.Label

@@ -28,11 +28,11 @@ const (
 	streamWriteTimeout = 10 * time.Second
 	// sendBytes is the socket send buffer of an event stream. The default of megabytes would hide a stalled client.
 	sendBytes = 8 << 10
-	// pausePerStream, times the number of open streams, is the pause after a write. So hundreds of streams cost no more
-	// than fifty.
+	// pausePerStream, times the number of open streams, is how long a stream pauses after each write. That caps the
+	// total rate of writes, however many streams are open.
 	pausePerStream = 10 * time.Millisecond
-	// outcomeID is the event ID of an outcome. Browsers reopen a closed stream with Last-Event-ID, and this one says
-	// that it is complete.
+	// outcomeID is the event ID of a job's outcome. A browser reopens a closed stream with the last ID that it got as
+	// Last-Event-ID, so this value tells the server that nothing is left to send.
 	outcomeID = 1<<31 - 1
 )
 
@@ -79,8 +79,8 @@ func (a *api) events(w http.ResponseWriter, q *http.Request) {
 	}
 }
 
-// askToRetry tells a client that cannot be served now to ask again in 5 seconds, if it is
-// one that does so. Browsers give up for good after any status but 200.
+// askToRetry tells an event-stream client that cannot be served now to retry in 5 seconds, and reports whether the
+// client is one. It responds with status 200, because browsers stop reconnecting after any other.
 func askToRetry(w http.ResponseWriter, q *http.Request) bool {
 	if !strings.Contains(q.Header.Get("Accept"), "text/event-stream") {
 		return false
@@ -159,14 +159,14 @@ func (s *eventStream) begin(ctx context.Context) {
 		c = secure.NetConn()
 	}
 	if plain, ok := c.(*net.TCPConn); ok {
-		plain.SetWriteBuffer(sendBytes) // where it fails the client is dropped later
+		plain.SetWriteBuffer(sendBytes) // on failure, a stalled client is only detected later
 	}
-	s.control.SetReadDeadline(time.Time{}) // where it is not supported there is none
+	s.control.SetReadDeadline(time.Time{}) // a writer that does not support deadlines has none to lift
 	s.w.Header().Set("Content-Type", "text/event-stream")
 	s.w.WriteHeader(http.StatusOK)
 }
 
-// withoutRows leaves out the rows of a quarantine: they may be many megabytes.
+// withoutRows returns an event without its list of quarantined rows, which may take many megabytes.
 func withoutRows(line json.RawMessage) json.RawMessage {
 	var e artifact.Event
 	if !bytes.Contains(line, []byte(`"rows":[`)) || json.Unmarshal(line, &e) != nil {

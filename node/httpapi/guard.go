@@ -37,8 +37,8 @@ func (a *api) guard(next http.Handler) http.Handler {
 	})
 }
 
-// anyHostPaths are paths that answer to any name, since Prometheus, load balancers and supervisors ask by
-// names that the node does not know. They tell no more than counts and states.
+// anyHostPaths are exempt from the check of the Host header, since Prometheus, load balancers and supervisors use names
+// that the node does not know. They reveal only counts and states.
 var anyHostPaths = []string{"/metrics", "/healthz", "/readyz"}
 
 func hostOf(hostport string) string {
@@ -79,7 +79,8 @@ func crossSite(q *http.Request) bool {
 // problem writes an RFC 9457 problem response.
 func problem(w http.ResponseWriter, code int, detail string) { writeProblem(w, code, detail, nil) }
 
-// writeError writes an error; invalid is the code for those that blame the input.
+// writeError writes err as a problem response, with a status that follows from its kind. invalid is the status to use
+// for param.Invalid.
 func writeError(w http.ResponseWriter, err error, invalid int) {
 	code := http.StatusInternalServerError
 	switch param.KindOf(err) {

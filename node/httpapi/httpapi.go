@@ -96,7 +96,8 @@ type api struct {
 	modelViews modelViews
 }
 
-// route is an http.ServeMux pattern with its handler. Literals are unkeyed, so that none compiles without an access level.
+// route is an http.ServeMux pattern with its handler. Its literals omit the field names, so that a route without an
+// access level does not compile.
 type route struct {
 	pattern string
 	access  accessLevel

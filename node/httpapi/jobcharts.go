@@ -17,7 +17,7 @@ import (
 	"parley/internal/report/chart"
 )
 
-// line returns a series, with dots if they are few.
+// line returns a chart series through points, and marks each with a dot if there are few.
 func line(name string, points []chart.Point) chart.Series {
 	for i, p := range points {
 		points[i].Tip = figure(p.Y)
@@ -61,7 +61,8 @@ func (p *jobView) Loss() *float64 {
 	return p.Job.Loss
 }
 
-// Ending says why a job that is done has its number of epochs, or "" if it was simply given them.
+// Ending says why a finished job ended after its number of epochs, such as "converged". It returns "" if the job simply
+// ran the epochs that it was given.
 func (p *jobView) Ending() string {
 	epochs, tried := p.Result.Epochs, p.curve("progressive_loss")
 	switch {
@@ -79,8 +80,8 @@ func (p *jobView) Ending() string {
 	return "stopped early"
 }
 
-// lossCurves returns the loss of a full-batch method and a note on it. A fit that precedes the tuning is a series of
-// its own, so that no line crosses the epochs between.
+// lossCurves returns the loss curves of a full-batch method, and a note that explains them. A fit that precedes the
+// tuning gets a separate series, so that no line is drawn across the tuning epochs.
 func (p *jobView) lossCurves() (note string, series []chart.Series) {
 	final, search, first := p.curve("loss"), p.curve("search_loss"), 0
 	for len(search) > 0 && first < len(final) && final[first].X < search[0].X {
@@ -126,7 +127,7 @@ func (p *jobView) Curves() chart.HTML {
 	return chart.Grid(append(cards, p.throughput())...)
 }
 
-// Below fewEpochs, the progressive loss is drawn by time.
+// With fewer than fewEpochs epochs, the progressive loss is plotted against time. progressive is that chart's note.
 const fewEpochs, progressive = 5, "Each row is scored just before it is learned from."
 
 func (p *jobView) lossByTime() (points []chart.Point) {
@@ -232,7 +233,9 @@ func (p *jobView) Speed() float64 {
 		rows, took = rows+s.Rows, took+s.To-s.From
 	}
 	switch {
-	case p.Result != nil && rows <= 2*p.Job.Rows: // with more, the report has the time of trials but not their rows
+	// If the timeline has far more rows than the job, it includes trials. The report's rate is then too low, since it
+	// includes their time but not their rows.
+	case p.Result != nil && rows <= 2*p.Job.Rows:
 		return p.Result.RowsPerSecond
 	case len(all) == 0 || p.Job.Over() && p.Result == nil:
 		return 0
@@ -247,7 +250,8 @@ func (p *jobView) throughput() chart.HTML {
 	for _, s := range p.completeSlices() {
 		points = append(points, chart.Point{X: s.To.Seconds() / size, Y: float64(s.Rows) / (s.To - s.From).Seconds()})
 	}
-	if len(points) < 3 || p.Job.Over() && len(points) < 6 { // those of a short job only show when heartbeats arrived
+	// With so few points, the chart would show only the timing of heartbeats.
+	if len(points) < 3 || p.Job.Over() && len(points) < 6 {
 		return ""
 	}
 	return chart.Card("Throughput", chart.XY{X: p.timeAxis(), Y: chart.Axis{Label: "rows per second", Max: 1}, Series: []chart.Series{{Points: points}}}.HTML())
@@ -281,7 +285,8 @@ func (p *jobView) Diagnosis() string {
 	return fmt.Sprintf("No worker holds up the others. %s of the time goes into %s.", percent(float64(sum[largest])/float64(sum.Total())), stepAdvice[coordinator.Activities[largest]])
 }
 
-// keepsUp reports whether a stream job is limited by its source, so that the shares of a round mean nothing.
+// keepsUp reports whether a stream job is limited by its source. The breakdown of a round's time then says nothing
+// about a bottleneck.
 func (p *jobView) keepsUp() bool {
 	s := p.Job.StreamState()
 	if s == nil {
@@ -291,7 +296,7 @@ func (p *jobView) keepsUp() bool {
 	for _, w := range p.History.Timing.Workers {
 		busiest = max(busiest, w.Spent.Total())
 	}
-	const backlog = 10_000 // rows; fewer are learned in a moment
+	const backlog = 10_000 // rows; a smaller backlog clears almost at once
 	return p.Job.isIdleStream() || s.Pending < backlog && busiest.Seconds() < p.Job.Seconds/10
 }
 

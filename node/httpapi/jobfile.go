@@ -13,7 +13,7 @@ import (
 	"parley/internal/job"
 )
 
-// setting is a node of a job in its canonical form, which has every key and also what Parley has derived.
+// setting is a node in the JSON tree of a canonical job. That form has every key, including those that Parley derived.
 type setting struct {
 	key, path string // key is empty in a list
 	value     string // JSON, of a leaf
@@ -122,9 +122,10 @@ type jobFile struct {
 // maxParses bounds the search for the shortest file, for jobs with thousands of features.
 const maxParses = 1000
 
-// newJobFile finds a short job file that gives the canonical job spec, since the coordinator does not have the original.
-// Which keys a file leaves out matters, because Parley chooses those, and only the parser knows how. So this searches:
-// first from a file that says nothing about training, and if that fails from one that has all keys.
+// newJobFile reconstructs a short job file that parses to the canonical job spec, since the coordinator does not keep
+// the original. Omitting a key matters, because Parley then chooses its value, and only the parser knows the outcome.
+// So this searches by trial: first from a file without training settings and, if that does not reproduce spec, from one
+// with all keys.
 func newJobFile(spec []byte) *jobFile {
 	f := searchFile(spec, "model", "optimizer", "run", "data.text.")
 	if len(f.Differs) > 0 {
@@ -135,7 +136,8 @@ func newJobFile(spec []byte) *jobFile {
 	return f
 }
 
-// searchFile begins without the keys that have some prefixes. It adds each key that brings the parsed file closer to spec, and omits each that does not.
+// searchFile is a greedy search for a job file. It starts without the keys that have one of the prefixes in without. It
+// then adds each key that brings the parsed file closer to spec, and drops each whose absence does no harm.
 func searchFile(spec []byte, without ...string) *jobFile {
 	f := &jobFile{root: readSetting("", "", spec)}
 	f.wanted = valuesOf(f.root)

@@ -165,7 +165,7 @@ var rowNames = map[string]string{"train": "training", "holdout": "validation", "
 // Rows names the rows that the score is of.
 func (s *Score) Rows() string { return rowNames[s.Set] }
 
-// Quality returns the charts of a classifier on the rows that say most about it.
+// Quality returns a classifier's charts for the test set, or else the validation set, or else the training set.
 func (p *jobView) Quality() chart.HTML {
 	set, metrics := report.MainSet(&p.Result.Report.Metrics)
 	e := p.Result.Evaluation

@@ -52,8 +52,8 @@ func boolValue(b bool) float64 {
 	return 0
 }
 
-// handler answers scrapes. When the coordinator does not answer the scrape fails,
-// so that it shows.
+// handler serves the metrics. If the coordinator does not respond, the scrape fails, so that Prometheus shows the
+// outage.
 func (m *metrics) handler() http.Handler {
 	return &scrapeCache{next: http.HandlerFunc(m.gather), last: map[string]*cachedResponse{}}
 }

@@ -60,7 +60,8 @@ func (a *api) model(w http.ResponseWriter, q *http.Request) {
 	}
 	switch {
 	case err != nil && out.begun:
-		panic(http.ErrAbortHandler) // breaks the connection, so that the client does not take a part for the whole
+		// Abort the connection, so that the client does not mistake a truncated archive for a complete one.
+		panic(http.ErrAbortHandler)
 	case err != nil:
 		writeError(w, err, http.StatusServiceUnavailable)
 	}

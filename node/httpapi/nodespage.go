@@ -30,7 +30,8 @@ const (
 	fullShare = 0.9
 )
 
-// newNodeTable lists up to so many nodes, in the order of a key. Lost ones come first, but take at most half of the rows.
+// newNodeTable returns a table of up to most nodes, sorted by key. Lost nodes come first, but take at most half of the
+// rows.
 func newNodeTable(s *Status, key string, most int) nodeTable {
 	t := nodeTable{Status: s}
 	for i := range s.Members {
@@ -55,7 +56,8 @@ func newNodeTable(s *Status, key string, most int) nodeTable {
 	return t
 }
 
-// measure returns what a sort key stands for. load is coarse, so that rows do not change places all the time.
+// measure returns the node's value for a sort key. The value for "load" is coarse, so that rows do not swap places with
+// every refresh.
 func (m *Member) measure(key string) float64 {
 	switch {
 	case key == "memory":

@@ -8,8 +8,8 @@ import (
 	"parley/internal/param"
 )
 
-// result responds with the outcome of a job that is over. Until then it is 404, which is the status that a
-// deferrable sensor of Airflow waits on.
+// result responds with the outcome of a job that has ended. Until then it responds with 404, because that is the status
+// on which a deferrable Airflow sensor keeps waiting.
 func (a *api) result(w http.ResponseWriter, q *http.Request) {
 	found, err := a.find(q)
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 // maxBody bounds the body of a request, which is as much as a job file may have.
 const maxBody = 1 << 20
 
-// jobTypes are the content types of a job file. No form of a web page can send
-// them.
+// jobTypes are the content types accepted for a job file. An HTML form cannot send any of them, which protects against
+// cross-site request forgery.
 var jobTypes = []string{"application/json", "application/yaml", "application/x-yaml", "text/yaml"}
 
 // jsonOnly is the content type of all other request bodies.

@@ -193,13 +193,14 @@ func (c *Client) findExperiment(ctx context.Context) error {
 	if name := c.config.Experiment; name == "" {
 		err = c.get(ctx, "experiments/get", "experiment_id", c.config.ExperimentID, &reply)
 	} else if err = c.get(ctx, "experiments/get-by-name", "experiment_name", name, &reply); hasCode(err, "RESOURCE_DOES_NOT_EXIST") {
-		if err = c.post(ctx, "experiments/create", map[string]any{"name": name}, &reply); hasCode(err, "RESOURCE_ALREADY_EXISTS") { // somebody else was faster
+		// Another client has created it in the meantime.
+		if err = c.post(ctx, "experiments/create", map[string]any{"name": name}, &reply); hasCode(err, "RESOURCE_ALREADY_EXISTS") {
 			err = c.get(ctx, "experiments/get-by-name", "experiment_name", name, &reply)
 		}
 	}
 	id := cmp.Or(reply.Created, reply.Experiment.ID)
 	switch {
-	case errors.Is(err, errRejected): // which is not the fault of one run
+	case errors.Is(err, errRejected): // use %v, so that this does not count as the rejection of one run
 		return fmt.Errorf("experiment %q: %v", cmp.Or(c.config.Experiment, c.config.ExperimentID), err)
 	case err != nil:
 		return err

@@ -130,7 +130,8 @@ func (c *Client) search(ctx context.Context, tag pair, deletedToo bool) (*stored
 	return nil, err
 }
 
-// The sizes of a batch. MLflow takes 1,000 metrics or 100 pairs, in at most 1 MB. JSON may take six bytes for one.
+// The sizes of a log-batch request. MLflow accepts 1,000 metrics or 100 parameters or tags, in at most 1 MB. batchPairs
+// is lower because values can be long, and JSON escaping may turn one byte into six.
 const (
 	batchMetrics = 1000
 	batchPairs   = 25

@@ -89,7 +89,8 @@ func (r *Record) identity() string {
 	return digest(r.Setting("name"), r.History.Start.UnixNano())
 }
 
-// earlySettings are those that Parley never chooses. MLflow cannot change a parameter, so the others wait for the end.
+// earlySettings are the job keys that are logged while the job runs, because Parley never changes them. MLflow does not
+// allow a logged parameter to change, so all others are logged when the job ends.
 var earlySettings = []string{"name", "output", "model.kind", "data.train.path", "data.test.path", "data.label.column", "run.seed"}
 
 func (r *Record) params() (all []pair) {

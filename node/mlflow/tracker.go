@@ -32,7 +32,8 @@ const (
 	maxRejections = 3                // of one job, which is then given up
 	// maxPending bounds the jobs that wait to be logged. It is above what a coordinator retains.
 	maxPending = 12_000
-	// roundTime is after how long a round leaves the older jobs for the next one, so that running jobs stay current.
+	// roundTime is how long a polling round may last before it leaves the older jobs to the next round, so that running
+	// jobs stay up to date.
 	roundTime = 10 * time.Second
 )
 

@@ -4,8 +4,9 @@ import (
 	"encoding/json"
 )
 
-// Gossip stores the last known addresses of the other members, since gossip forgets dead nodes. It lets a member name
-// missing peers, and find them after a restart without its seed. It is only a hint, so I/O errors are tolerated.
+// addressFile stores the last known addresses of the other members, since gossip forgets dead nodes. It lets a member
+// name missing peers, and find them after a restart even if its seed is gone. It is only a hint, so I/O errors are
+// tolerated.
 
 const addressFile = "addresses"
 

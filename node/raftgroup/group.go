@@ -42,8 +42,8 @@ const (
 // Config connects a member to its transport, its state machine and gossip.
 type Config struct {
 	Dir  string // for the member's ID and log
-	Size int    // the members that the group is to have; 0 leaves that to those who want to join
-	// Old says that there are existing jobs, which the group has to begin with.
+	Size int    // the target number of members; 0 uses the size that joining members ask for
+	// Old says that this member has jobs from running standalone, which must become the group's initial state.
 	Old bool
 	// Others returns the other coordinators known from gossip.
 	Others func() []Member
@@ -228,7 +228,7 @@ func (c *Group) Step(message []byte) error {
 	defer c.wakeUp()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.mu.node == nil { // a group has taken this member in
+	if c.mu.node == nil { // a first message means that a group has added this member
 		if err := c.startRaftLocked(); err != nil {
 			return err
 		}

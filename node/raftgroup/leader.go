@@ -66,9 +66,9 @@ func (c *Group) electIfAloneLocked() {
 	}
 }
 
-// checkQuorumLocked deposes a leader that has not heard from a quorum for electionTicks. The followers may
-// still receive its heartbeats, and hold no election while they do. The library takes up to twice as long to
-// notice, so its clock is advanced until it has.
+// checkQuorumLocked makes a leader step down if it has not heard from a quorum for electionTicks. Its followers may
+// still receive its heartbeats, and would then never elect another. The Raft library takes up to twice as long to
+// notice, so its clock is ticked forward until it does.
 func (c *Group) checkQuorumLocked() {
 	if c.mu.ticks < electionTicks || c.hasQuorumLocked(c.votersLocked(), c.mu.ticks-electionTicks) {
 		return

@@ -84,7 +84,8 @@ func (c *Group) reconcile() error {
 		return nil
 	}
 	sure := c.bootstrapping || c.config.Size == 1
-	if c.bootstrapping = c.JoinWaitReason() == ""; !c.bootstrapping || !sure { // gossip may not know all of them yet
+	// Bootstrap only if two reconciles in a row agree, since gossip may not know all coordinators yet.
+	if c.bootstrapping = c.JoinWaitReason() == ""; !c.bootstrapping || !sure {
 		return nil
 	}
 	c.config.Logger.Info("bootstrapping a new Raft group", "id", c.id, "size", c.config.Size)
@@ -209,7 +210,8 @@ func (c *Group) Remove(ctx context.Context, id ID) error {
 	}
 }
 
-// remove is one try of Remove, which was asked for before the tick since.
+// remove makes one attempt for Remove, and reports whether the member is out of the group. Only messages from the tick
+// since on count as proof that the remaining members respond.
 func (c *Group) remove(id ID, since int) (out bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

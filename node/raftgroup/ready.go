@@ -87,8 +87,8 @@ func (c *Group) handleReady(ctx context.Context) error {
 	return nil
 }
 
-// applyConfChangeLocked changes the group, if an entry says so. It does not wait until the entries before are applied: the library
-// has to know the members.
+// applyConfChangeLocked applies an entry if it changes the membership. It does so ahead of earlier entries that are
+// still queued, because the Raft library needs the current members.
 func (c *Group) applyConfChangeLocked(e *raftpb.Entry) error {
 	if e.GetType() != raftpb.EntryType_EntryConfChange {
 		return nil

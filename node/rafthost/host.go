@@ -193,8 +193,8 @@ func (h *Host) raftState() gossip.RaftState {
 	return gossip.RaftState{ID: uint64(h.ID()), Size: h.config.Size, Belongs: h.Joined(), Out: h.Removed(), Old: h.hasJobs, Leads: term}
 }
 
-// leaderAnnouncements is how often a new leader announces itself. One broadcast misses about one node in fifty, which
-// would be declared lost before it found the leader.
+// leaderAnnouncements is how many times a new leader announces itself by gossip. A single broadcast misses about one
+// node in fifty, and such a node would be declared lost before it found the leader.
 const leaderAnnouncements = 3
 
 // announceChanges publishes each change of the Raft state.
@@ -212,7 +212,8 @@ func (h *Host) announceChanges(ctx context.Context) {
 	}
 }
 
-// logWaitReason logs why this coordinator takes no part, once, when that has been the same for a while.
+// logWaitReason logs why this coordinator is not taking part in the group. It logs each reason once, after it has
+// persisted for a while.
 func (h *Host) logWaitReason(ctx context.Context) {
 	for before, said := "", ""; ; {
 		if !clock.Sleep(ctx, leaderlessFor/2) {

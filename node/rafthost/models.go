@@ -76,8 +76,9 @@ func (h *Host) dropModel(job string) {
 // replicateTimeout bounds the time in which other coordinators copy a new model.
 const replicateTimeout = 10 * time.Minute
 
-// ReplicateModel returns when a majority has the model that this node has just written. The job is done only then, so no single
-// death loses a finished model. If the others cannot take it, the job ends all the same, and they try again later.
+// ReplicateModel returns once a majority of the coordinators has the model that this node has just written. The job
+// counts as done only then, so no single failure loses a finished model. If the others cannot copy it, the job still
+// ends, and they retry later.
 func (h *Host) ReplicateModel(ctx context.Context, job param.JobID) {
 	var asking sync.WaitGroup
 	defer asking.Wait()

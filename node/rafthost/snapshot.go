@@ -25,11 +25,11 @@ const (
 // JobDirs returns a directory of jobs, and the names that it has while a snapshot is installed.
 func JobDirs(dir string) []string { return []string{dir, dir + newSuffix, dir + oldSuffix} }
 
-// snapshotIdleTimeout bounds the wait for each piece of a copy. Meanwhile this coordinator does not vote, and the one that it copies
-// from may be a leader that has stopped.
+// snapshotIdleTimeout bounds the wait for each piece of a snapshot. It is short because this coordinator cannot vote
+// during the transfer, and the sender may be a leader that has just failed.
 const snapshotIdleTimeout = 3 * time.Second
 
-// fetch replaces the local jobs by a snapshot of those of another coordinator, which has applied an entry.
+// fetch replaces the local jobs with a snapshot from the coordinator from, which must have applied the log up to index.
 func (h *Host) fetch(ctx context.Context, from raftgroup.ID, index uint64) error {
 	conn, err := h.dial(from)
 	if err != nil {
@@ -65,7 +65,8 @@ func (h *Host) fetch(ctx context.Context, from raftgroup.ID, index uint64) error
 	}
 }
 
-// installSnapshot makes a copy the directory of jobs. Jobs may have ended meanwhile, and others been removed.
+// installSnapshot makes the directory next the job store. It then has the models of newly finished jobs copied, and
+// deletes those of removed jobs.
 func (h *Host) installSnapshot(next string) error {
 	dir := h.config.JobsDir
 	before, _ := os.ReadDir(dir) // there may be none

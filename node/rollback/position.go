@@ -17,7 +17,8 @@ import (
 	"parley/internal/stream/segment"
 )
 
-// countWithin bounds the counting of skipped rows, during which the bad model is still served.
+// countWithin limits the time spent counting the rows that a rollback skips, since the bad model is still being served
+// meanwhile.
 const countWithin = 30 * time.Second
 
 // reposition sets where training continues from a checkpoint. It contacts the source only if the checkpoint cannot tell.
@@ -70,8 +71,8 @@ func startAt(offsets map[string]int64) segment.Start {
 	return start
 }
 
-// skip returns the position of Start, and records the rows before it that the version lacks: those from a position on,
-// which is nil if it is unknown, and some pending ones.
+// skip returns the position that Start names, and records how many rows the rollback skips: those between from and that
+// position, plus pending. from is nil if the version's position is unknown, and the count then stays unset.
 func (r *rollback) skip(ctx context.Context, source stream.Source, from *segment.Position, pending int64) (segment.Position, error) {
 	start, err := r.Start.Parse()
 	if err != nil {
@@ -86,7 +87,7 @@ func (r *rollback) skip(ctx context.Context, source stream.Source, from *segment
 	overlaps := start.Time.Before(published)
 	if from != nil {
 		rows, err := r.rowsBetween(ctx, source, *from, to)
-		if err == nil { // unreadable rows may be the very reason to skip
+		if err == nil { // a failed count is no error: unreadable rows may be why the user skips
 			overlaps = rows < 0
 		}
 		if err == nil && !overlaps {

@@ -231,7 +231,7 @@ func (r *rollback) commit(ctx context.Context, from storedCheckpoint) error {
 	s.Offsets = r.record.ToOffsets
 	s.Versions = append(recent, v)
 	s.Rollbacks = append(s.Rollbacks, r.record)
-	if err := r.checkStopped(ctx); err != nil { // counting rows takes a while
+	if err := r.checkStopped(ctx); err != nil { // check again: a job may have started while rows were counted
 		return err
 	}
 	dir, err := r.writeCheckpoint(ctx, from)

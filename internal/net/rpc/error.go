@@ -55,9 +55,9 @@ var byCode = map[codes.Code]param.ErrorKind{
 	codes.DataLoss:          param.Corrupt,
 }
 
-// Error turns a handler's error into a gRPC status with err's text and, in its details, err's kind. An error that has a
-// status and no kind keeps its status; context errors keep their code. Servers of this package apply it to all that
-// handlers return; io.EOF and nil pass.
+// Error converts a handler's error to a gRPC status that has err's text and, in its details, err's kind. An error that
+// has a status but no kind keeps its status, and context errors get their standard codes. It returns nil for nil. This
+// package's servers apply it to every error that a handler returns.
 func Error(err error) error {
 	var kinded *param.Error
 	switch {
