@@ -9,8 +9,9 @@ import (
 // noColumn is the column of a row without a nonzero in a slot.
 const noColumn = ^uint32(0)
 
-// slotMatrix holds what the features contribute to the rows of a batch. A slot has at most one nonzero
-// per row. Each feature has a slot, and its missing indicator the next one.
+// slotMatrix holds the nonzeros that the features give the rows of a batch, before they are assembled into sparse rows.
+// A slot is an array with at most one (column, value) pair per row. Each feature fills one slot, and its missing
+// indicator, if it has one, the next.
 type slotMatrix struct {
 	first        []int // slot of each feature
 	slots        int
@@ -112,8 +113,8 @@ func (a *Applier) appendOffset(dst *batch.CSR, in *batchParser, row int) {
 	dst.Values = append(dst.Values, float32(in.number(a.binding.offset).values[row]))
 }
 
-// vacateColumn moves what the unfinished row of dst has in the last column to the column before. With 32 hash bits there
-// is no column behind the hashed ones, so the offset takes the last of these.
+// vacateColumn frees the model's last column for data.offset in the row that is being appended to dst, by moving a
+// value there to the column before. This is needed with 32 hash bits, where the hashed features can take every column.
 func vacateColumn(dst *batch.CSR, column uint32) {
 	first, last := int(dst.Offsets[len(dst.Offsets)-1]), len(dst.Columns)-1
 	if last < first || dst.Columns[last] != column {

@@ -42,8 +42,9 @@ type inferredColumnStats struct {
 	nonNumeric bool // some cell is not a number
 	values     categoryCounts
 	times      datetimePartCounts
-	// numbers counts the numbers as categories while the type is undecided, since codes such as 84432565 occur among
-	// those such as fed01255. It is full once the column seems to be numeric, and nil if it is not needed.
+	// numbers counts the numeric cells as categories while the column's type is undecided, since a column of ids such
+	// as fed01255 also has ids that parse as numbers, such as 84432565. It stops counting (is marked full) once the
+	// column seems to be numeric, and is nil if it is not needed.
 	numbers *categoryCounts
 
 	described *coltype.CategoryStats // caches categoryStats; nil after values has changed
@@ -69,9 +70,10 @@ func (f *Fit) checkAuto(in *batchParser) {
 	}
 }
 
-// add counts the cells of a column, as categories too if categories is set. Those of a column that seems to be
-// numeric are not counted as categories: that would take most of the time, and few such columns turn out to be
-// categorical. These need a second pass (see Fit.Settle). Only standardization needs squares.
+// add updates the statistics with a column of a batch. If categories is set, it also counts the cells as categories,
+// unless the column seems to be numeric: that would take most of the time, and the few such columns that turn out to be
+// categorical get a second pass (see Fit.Settle). squares asks for the sum of squares, which only standardization
+// needs.
 func (a *inferredColumnStats) add(in *batchParser, column int, categories, squares bool) {
 	if a.reading.IsTime() {
 		a.times.add(in, column)
@@ -107,7 +109,8 @@ func (a *inferredColumnStats) dropIfNumeric() {
 	}
 }
 
-// adoptNumbers makes the numbers categories.
+// adoptNumbers merges the counts of the numeric cells into those of the other categories, for a column that has turned
+// out to be categorical.
 func (a *inferredColumnStats) adoptNumbers() {
 	a.values.merge(a.numbers)
 	if a.values.full {
@@ -180,7 +183,7 @@ func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, 
 		}
 		t.config.Features = append(t.config.Features, featureSpec{Kind: numeric, Column: name, Scale: 1, Standardize: true})
 	case t.config.HashBits == 0 && a.values.full && t.config.Rules.Has(compat.IDNames) && coltype.IsIDName(name, t.config.Rules):
-		return nil // see Dropped
+		return nil // the id column gets no feature, and Fit.Dropped warns of that
 	case t.config.HashBits == 0 && a.values.full:
 		bound := fmt.Sprintf("%d distinct categories", a.values.limit)
 		if t.config.Rules.Has(compat.LargeDictionaries) {

@@ -12,19 +12,22 @@ import (
 const (
 	// AnyValue stands for an unseen value, and PartSeparator between values. Both are ASCII control characters.
 	AnyValue, PartSeparator = "\x1e", "\x1f"
-	// maxPatterns bounds the combinations of a cross times the subsets of its parts. A larger cross has no
-	// Averages. It needs a penalty, under which its effects average nearly 0 anyway.
+	// maxPatterns bounds the size of Averages: the number of combinations of a cross times the number of subsets of its
+	// parts. A larger cross gets no Averages. It needs regularization, which keeps the mean of its weights near 0
+	// anyway.
 	maxPatterns = 1 << 17
 	// maxAveraged bounds the nonzeros that a row gets for one combination.
 	maxAveraged = 1024
 )
 
-// Averages say what stands for a combination with unseen values, in a crossed feature or one with slopes: the mean
-// over the known values in their place. Centering the weights cannot do that, since the part that
-// belongs to a known value may have no column to move to.
+// Averages describe how a crossed feature, or one with slopes, encodes a combination with a value that training has not
+// seen: as the mean over the known values of that part. For example, (Oslo, unseen) gets the mean weight of all
+// combinations (Oslo, x). Centering the weights cannot replace this, since Oslo alone may have no column that could
+// take up that mean.
 type Averages struct {
 	Known []map[string]bool // the values of each part
-	// Cells has the positions of the combinations that stand for a pattern: values or AnyValue, joined by PartSeparator.
+	// Cells maps a pattern to the positions of the known combinations that match it. A pattern has a value or AnyValue
+	// for each part, joined by PartSeparator.
 	Cells map[string][]uint32
 }
 
@@ -43,7 +46,9 @@ func newAverages(b *fittedFeature, f *featureSpec) *Averages {
 	for range parts {
 		v.Known = append(v.Known, map[string]bool{})
 	}
-	subsets := 1<<parts - int(bit(f.Slope == "")) // without slopes, the mean of all combinations is in the bias: see OneHot
+	// Each bit mask below subsets marks some parts as unseen. Without slopes, the mask of all parts is left out,
+	// because the bias already holds the mean of all combinations (see OneHot).
+	subsets := 1<<parts - int(bit(f.Slope == ""))
 	for cell := range len(b.Values) / parts {
 		for unseen := 1; unseen < subsets; unseen++ {
 			pattern := slices.Clone(b.Values[cell*parts:][:parts])

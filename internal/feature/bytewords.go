@@ -16,7 +16,8 @@ func bit(is bool) byte {
 	return 0
 }
 
-// bytesBetween has the high bit of each byte of a word that is from low to high. All bytes must be ASCII.
+// bytesBetween returns a mask with the high bit set in each byte of word whose value is from low to high. All bytes
+// must be ASCII.
 func bytesBetween(word, low, high uint64) uint64 {
 	return (word + eachByte*(0x80-low)) &^ (word + eachByte*(0x7F-high)) & highBits
 }
@@ -29,10 +30,11 @@ func digitsValue(word uint64, size uint32) uint32 {
 	return uint32(v * (10000<<32 + 1) >> 32)
 }
 
-// isPlainName reports whether a cell is certainly no number, amount, time or missing value, as most
-// hexadecimal ids are not: a small letter touches a digit where cell.MayBeNumberOrTime rules that out, some
-// letter is no exponent, and the ends are not those of cell.MayBeAmount. word has the first bytes, which are
-// ASCII, digits is bytesBetween of these, and last is the last byte of the cell.
+// isPlainName is a fast test that spares most hexadecimal ids the parsers: if it is true, the cell is certainly no
+// number, amount, time or missing value. It requires a lower-case letter next to a digit in a way that
+// cell.MayBeNumberOrTime rules out, a letter other than the exponent e, and first and last bytes that cell.MayBeAmount
+// rules out. word has the cell's first bytes, which must be ASCII, digits is the bytesBetween mask of its digits, and
+// last is the cell's last byte.
 func isPlainName(word, digits uint64, last byte) bool {
 	letters := bytesBetween(word, 'a', 'j')
 	touching := letters<<8&digits | digits<<8&letters&^bytesBetween(word, 'a', 'a')

@@ -83,7 +83,7 @@ func (d *categoryCounts) addColumn(in *batchParser, column int, filter cellFilte
 	if d.full {
 		return
 	}
-	for i, id := range ids { // apart from the lookups, so that cache misses overlap
+	for i, id := range ids { // a loop separate from the lookups, so that its cache misses overlap
 		if id >= 0 {
 			d.counts[id] += rows.of(i)
 		}
@@ -97,7 +97,7 @@ func (d *categoryCounts) idsOf(in *batchParser, column int, rows frequencies, fi
 	if filter != allCells {
 		n = in.number(column)
 	}
-	if filter != onlyNumbers { // which are few
+	if filter != onlyNumbers { // numeric cells are too few for prefetching to pay
 		in.prefetch(&d.names, column)
 	}
 	in.ids = buffer.Resize(in.ids, in.b.Rows)

@@ -8,12 +8,13 @@ import (
 	"parley/internal/rows/table"
 )
 
-// The values of a dictionary-encoded column are parsed, profiled, hashed and looked up once, by the
-// code for plain columns: a second batchParser sees them as its rows. The results are then counted
-// with the frequencies of the codes, or copied to the rows. This is only a shortcut. Code that has
-// none gets the expanded column from batchParser.column.
+// A dictionary-encoded column has a short list of distinct values and a code for each row. Each value is parsed,
+// profiled, hashed and looked up only once: a second batchParser presents the values as the rows of a plain column. The
+// results are then weighted by the frequencies of the codes, or copied to the rows. This is only an optimization.
+// Functions without such a fast path get the decoded column from batchParser.column.
 
-// columnCodes are the codes of a column of a batch. They outlive its expansion.
+// columnCodes holds the code of each row of a dictionary-encoded column. The codes stay available after the batch's
+// column has been decoded to a plain one.
 type columnCodes struct {
 	codes       []byte // nil for a plain column
 	values      int
@@ -115,7 +116,8 @@ func (in *batchParser) countMissing(column int) (n int64) {
 	return n
 }
 
-// expand sets n to the numbers that the good rows have, given those of the values.
+// expand fills n with one parsed number per row, given the parsed dictionary values and each row's code. Bad rows
+// become absent.
 func (n *numericCells) expand(values *numericCells, codes []byte, in *batchParser) {
 	n.values = table.Gather(n.values, values.values, codes)
 	n.states = table.Gather(n.states, values.states, codes)
@@ -183,7 +185,8 @@ type codedSlot struct {
 	values  [table.MaxCodes]float32
 }
 
-// fillCodedNumbers is fillOrdinary for a feature whose values were prepared. It is false if they were not.
+// fillCodedNumbers is fillOrdinary for a dictionary-encoded column: it computes each distinct value once, and copies
+// the results to the rows. It returns false if prepareValues gave no numbers or fillOrdinary does not apply.
 func (a *Applier) fillCodedNumbers(in *batchParser, i int, column uint32, columns []uint32, values []float32) bool {
 	prepared, s := a.binding.preparedValues[i], &a.coded
 	if len(prepared) == 0 || !a.t.fitted[i].fillOrdinary(&a.binding.Features[i], prepared, column, s.columns[:], s.values[:]) {

@@ -209,8 +209,9 @@ func (c *planCompiler) text(sparse bool) {
 	}
 }
 
-// keepVocabulary undoes the defaults that a topic model has for raw text. A job gets them before it is known whether its
-// Arrow or Parquet files hold documents or a matrix.
+// keepVocabulary turns off the automatic stop words and vocabulary pruning of a topic model, for input that is already
+// a matrix of term counts. These defaults are meant for raw text, but a job gets them before it is known which of the
+// two its Arrow or Parquet files hold.
 func keepVocabulary(o *text.Options) {
 	if o.Stop == "auto" {
 		o.Stop = "none"

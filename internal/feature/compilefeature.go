@@ -73,7 +73,7 @@ func (c *planCompiler) readings() {
 		}
 		if c.plan.spec.Split.ByTime() && c.plan.spec.Split.Time == name &&
 			(reading == cell.AsTime || reading == cell.AsNumber) && !auto.Has(name) && !r.isNumeric(name) {
-			continue // it is only for the split
+			continue // the type applies only to data.split.time, so no feature conflicts with it
 		}
 		numericLabel := reading == cell.AsNumber && r.Label != nil && r.Label.Column == name
 		numericTime := reading == cell.AsTime && r.Rules.Has(compat.NumericTimes) && r.isNumeric(name)

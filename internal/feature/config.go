@@ -31,16 +31,16 @@ type featureConfig struct {
 	// User and Item are the id columns of Events.
 	User string `json:"user,omitempty"`
 	Item string `json:"item,omitempty"`
-	// LabelCodes says that labels are numbers and the classes are named by them. LabelOffset is
-	// subtracted from labels. A fit sets both where float32 would lose too much.
+	// LabelCodes says that numeric labels are treated as class names. LabelOffset is subtracted from numeric labels. A
+	// fit sets them where rounding the labels to float32 would lose too much precision.
 	LabelCodes  bool    `json:"label_codes,omitempty"`
 	LabelOffset float64 `json:"label_offset,omitempty"`
 	// Read has the known types and notations of columns. A Transform keeps only those that parsing needs.
 	Read map[string]cell.Reading `json:"read,omitempty"`
 	// Rare lists, sorted, the JSON fields that most training rows lack. Other data may lack them altogether.
 	Rare []string `json:"rare,omitempty"`
-	// Zones are, by column, the time zones that the times of the training data agree with. A time
-	// that agrees with none of them is converted to the first.
+	// Zones lists, for each datetime column, the time zones that are consistent with the UTC offsets in the training
+	// data. A datetime whose offset fits none of them is converted to the first.
 	Zones map[string][]string `json:"zones,omitempty"`
 	// Rules is data.rules. It is saved as the version of the Transform.
 	Rules compat.DataRules `json:"-"`
@@ -93,9 +93,10 @@ type featureSpec struct {
 	// Spline and Monotone constrain the curve of a numeric feature in an additive model.
 	Spline   int    `json:"spline,omitempty"`
 	Monotone string `json:"monotone,omitempty"`
-	// Slope is the column of a numeric feature, whose value a category has in place of 1.
+	// Slope names a numeric column. If it is set, the model column of a row's category holds that number instead of 1,
+	// so that the model learns a slope for each category.
 	Slope string `json:"slope,omitempty"`
-	// Factors are the columns of more numeric features, which that value is multiplied by.
+	// Factors name further numeric columns by which the number of Slope is multiplied.
 	Factors []string `json:"factors,omitempty"`
 	// Binary says that the numbers of the training data were 0 and 1, so false and true are read as these.
 	Binary bool `json:"binary,omitempty"`
@@ -158,9 +159,9 @@ const (
 func (r *featureConfig) needsFit(f featureSpec) bool {
 	switch {
 	case r.Rules.Has(compat.TimeZones) && (f.readsTimes() || r.Read[f.Column].IsTime()):
-		return true // for the time zone
+		return true // the fit infers the column's time zone
 	case r.Rules.Has(compat.Products) && (f.Slope != "" || f.MinCount > 1 || slices.ContainsFunc(f.Parts, r.mayMultiply)):
-		return true // for centers, products and warnings
+		return true // the fit centers slopes, finds numeric products, and counts categories for warnings
 	case f.Kind == numeric:
 		return f.Standardize || !f.Refuse
 	}

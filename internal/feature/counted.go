@@ -6,8 +6,8 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// findCounts sets how many rows each row of a batch stands for, if the weights are counts. Labels, dictionaries,
-// means and bins are then those of the single rows.
+// findCounts fills in.counts if the sample weights are counts of identical rows. The statistics of labels, categories,
+// means and bins then come out as if each row were repeated that often.
 func (f *Fit) findCounts(in *batchParser, first BatchOrigin) {
 	if !f.plan.spec.Counted || in.binding.weight < 0 {
 		return
@@ -15,7 +15,7 @@ func (f *Fit) findCounts(in *batchParser, first BatchOrigin) {
 	in.counts = buffer.Resize(in.counts, in.b.Rows)
 	for row, w := range in.number(in.binding.weight).values[:in.b.Rows] {
 		in.counts[row] = max(1, batch.Count(w))
-		if f.held != nil && f.plan.spec.holdsOutAtRandom() { // a part of the row may be held out
+		if f.held != nil && f.plan.spec.holdsOutAtRandom() { // the holdout may take some of the row's repetitions
 			in.counts[row] = f.trainedCount(first.position(row), in.counts[row])
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"parley/internal/parse/cell"
 )
 
-// maxFine is the number of combinations up to which a cross with bins counts exact numbers. Beyond it, they are rounded
-// to the grid of the quantile sketch.
+// maxFine bounds the distinct keys of a cross with a binned part, which contain the exact numbers (see withBins).
+// Beyond it, the numbers are rounded to the grid of the quantile sketch to save memory.
 const maxFine = 1 << 20
 
 // withBins reports whether feature i is a cross with a binned part. Bin edges are only known after the fit, which

@@ -77,7 +77,9 @@ func (c *datetimePartCounts) finish(t *Transform, name string, r cell.Reading, s
 	if spec.Trees && c.seconds.Min < c.seconds.Max && !slices.Contains(parts, coltype.TrendPart) {
 		parts = append(parts, coltype.TrendPart)
 	}
-	if spec.Stream && t.config.HashBits > 0 && !slices.Contains(parts, "weekday") { // its head is often shorter than a week
+	// A stream is fitted to its first rows, which often span less than a week, so TimeFeatures leaves the weekday out.
+	// Later rows will have all weekdays, and hashing gives them columns without having seen them.
+	if spec.Stream && t.config.HashBits > 0 && !slices.Contains(parts, "weekday") {
 		parts = append(parts, "weekday")
 	}
 	if c.labels.DayMatters() {
@@ -128,7 +130,8 @@ func (c *datetimePartCounts) code(codec *stats.Codec) {
 		c.labels.Code(codec)
 	}
 	for i, part := range clockParts {
-		if part == cell.Day && c.labels == nil { // the statistics of older jobs keep their encoding
+		// Jobs under older data rules (see labels) have no day of the month in their encoded statistics.
+		if part == cell.Day && c.labels == nil {
 			continue
 		}
 		for value := range c.counts[i] {

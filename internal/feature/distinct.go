@@ -22,7 +22,9 @@ const counterBits = 11
 
 // valueCounter is the memory for counting numbers.
 type valueCounter struct {
-	slots  []uint32 // by hash: where a value may be in the list. Stale slots do no harm
+	// slots maps the hash of a value to its likely position in the list of counts. It is never cleared, since each hit
+	// is verified.
+	slots  []uint32
 	chosen []float64
 	good   valueCounts
 	first  []int32 // see repeats
@@ -39,7 +41,8 @@ func (c *valueCounter) count(dst []stats.ValueCount, chosen []float64) []stats.V
 	for _, x := range chosen {
 		b := math.Float64bits(x)
 		slot := &slots[counterSlot(b)]
-		if i := int(*slot); i < len(dst) && math.Float64bits(dst[i].Value) == b && i < n { // i < n is hard to predict
+		// The test i < n comes last because its branch is hard to predict.
+		if i := int(*slot); i < len(dst) && math.Float64bits(dst[i].Value) == b && i < n {
 			dst[i].Rows++
 			continue
 		}

@@ -11,9 +11,9 @@ import (
 	"parley/internal/rows/dictionary"
 )
 
-// Events describes rows that are events: a user has had an item, with a weight (see batch.CSR.Event). Unlike
-// categories, ids match only as they are written, except that 17.0 is 17 (see ID). None is rare or stands for a
-// missing value.
+// Events describes a dataset of implicit feedback: each row says that a user has interacted with an item, with a weight
+// (see batch.CSR.Event). Unlike categories, ids must match exactly as written, except that 17.0 is 17 (see ID). Rare
+// ids are not merged, and there is no id for a missing value.
 type Events struct {
 	// User, Item and Weight are column names. Weight is empty if all weights are 1.
 	User, Item, Weight string

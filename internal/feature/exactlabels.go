@@ -35,8 +35,8 @@ const UnseenClass = -1
 const (
 	// leastCode is the magnitude from which float32 cannot represent all integers.
 	leastCode = 1 << 24
-	// Labels that are farLabels times as far from 0 as from each other have about a thousand
-	// values of float32 between them, or fewer.
+	// farLabels is the ratio of the labels' magnitude to their range at which float32 gets too coarse: it then has only
+	// about a thousand distinct values within that range.
 	farLabels = 1e4
 	// With ForAny, up to fewCodes distinct integers are classes.
 	fewCodes = 32

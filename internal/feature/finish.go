@@ -51,7 +51,8 @@ func (f *Fit) Finish() (*Transform, error) {
 	t.config.Read = formatsOf(f.Readings(), t.config.needs())
 	f.finishTimes(t)
 	f.finishInfinities(t)
-	for i := 0; p.spec.Stream && i < len(t.fitted); i++ { // a stream goes on beyond the range of its head
+	// A stream is fitted to its first rows only. Later rows may exceed their range, so it is not kept.
+	for i := 0; p.spec.Stream && i < len(t.fitted); i++ {
 		t.fitted[i].Range = nil
 	}
 	f.markBinary(t)
@@ -86,13 +87,13 @@ func (f *Fit) finishFeatures(t *Transform) error {
 			t.fitted[i].setOpen(m, f.plan.spec.AnyScale || len(spec.Logs) > 0)
 			t.fitted[i].Indicator, spec.Standardize = m.Missing > 0, true
 		} else if spec.Kind != category && m.Present == 0 && f.held != nil && f.held.features[i].moments.Present > 0 {
-			t.fitted[i] = withoutNumbers(spec) // since only held-out rows have some
+			t.fitted[i] = withoutNumbers(spec) // only held-out rows have numbers in this column
 		} else if spec.Kind != category {
 			if err := f.features[i].finish(&t.fitted[i], spec, f.plan.paths[i], t.config.Rules); err != nil {
 				return err
 			}
 			if f.plan.spec.Inference && spec.Kind == numeric && m.NarrowerThan(narrowForInference) {
-				spec.Standardize = true // as in finish
+				spec.Standardize = true // center it, as featureStats.finish does for narrow ranges
 			}
 		}
 	}
@@ -137,10 +138,12 @@ func (f *featureStats) finish(b *fittedFeature, spec *featureSpec, path string, 
 	}
 	b.set(f.moments, spec.Standardize, rules)
 	if spec.Monotone != "" {
-		b.Far = 0 // the mean in place of an outlier would break the order
+		b.Far = 0 // keep outliers: replacing them by the mean would break monotonicity
 	}
 	if rules.Has(compat.LargeOffsets) && f.moments.NarrowerThan(narrow) {
-		spec.Standardize = true // with a deviation of 1 the unit stays, and the bias takes the offset
+		// Center the feature, so that float32 can tell its values apart. The deviation is 1 unless the job standardizes
+		// it, so the unit stays the same, and the bias absorbs the shift.
+		spec.Standardize = true
 	}
 	return nil
 }
@@ -175,7 +178,8 @@ func (b *fittedFeature) choose(d *categoryCounts, parts int, minCount int64) {
 			keys, bytes = keys+1, bytes+len(d.names.Key(id))
 		}
 	}
-	kept := dictionary.Dictionary{List: dictionary.NewList(keys, bytes)} // often a small part of d, so it is sorted by itself
+	// The frequent categories are often a small part of d, so they are copied out and only the copy is sorted.
+	kept := dictionary.Dictionary{List: dictionary.NewList(keys, bytes)}
 	var frequent []byte
 	most := int64(0)
 	b.Other = b.Other || d.singles.Distinct > 0

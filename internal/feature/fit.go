@@ -245,7 +245,8 @@ func (f *Fit) addCategories(in *batchParser, i int) {
 		f.addClock(in, i)
 		return
 	}
-	respelled := f.binding.Rules.Has(compat.BooleanDigits) && (f.binding.Features[i].Slope != "" || f.binding.HashBits > 0) // by partValue
+	// partValue may change the spelling of such a feature's categories, so its cells cannot be counted as they are.
+	respelled := f.binding.Rules.Has(compat.BooleanDigits) && (f.binding.Features[i].Slope != "" || f.binding.HashBits > 0)
 	if len(parts) == 1 && parts[0].Time == "" && parts[0].Bins == nil && !respelled {
 		d.addColumn(in, f.binding.parts[i][0], allCells)
 		return

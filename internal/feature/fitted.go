@@ -66,7 +66,8 @@ func Spellings(name string) []string {
 	return []string{name, canonical, canonical + ".0"}
 }
 
-// Category returns what the text of a cell is to a part of an unhashed feature, spelled as Values would have it.
+// Category returns the category that a cell's text means in one part of an unhashed feature, in the spelling that
+// Values uses.
 func (f Fitted) Category(part int, text string, rules *CellRules) string {
 	x, isNumber := rules.Read[f.Parts[part].Column].Number([]byte(text))
 	if slices.Contains(rules.Markers, text) || isNumber && slices.Contains(rules.Codes, x) && !cell.IsPadded([]byte(text)) {
@@ -96,7 +97,8 @@ func (f Fitted) Category(part int, text string, rules *CellRules) string {
 // keys are true, false and numbers.
 func (f Fitted) ByCanonical() map[string]uint32 { return f.index().byCanonical }
 
-// Aliases returns the booleans that a part of a cross knows only in their other spelling, each with that spelling.
+// Aliases returns pairs (alias, known) for one part of a cross: a spelling of a boolean that the training data lacks,
+// such as 1, and the one that it has instead, such as true.
 func (f Fitted) Aliases(part int) (pairs [][2]string) {
 	for _, name := range sortedKeys(booleanAliases) {
 		if f.aliases != nil && f.aliases[part][name] {

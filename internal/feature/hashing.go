@@ -53,8 +53,8 @@ func (a *Applier) hashName(in *batchParser, i, row int) uint32 {
 // maxHashedCategories bounds the categories that are counted under hashing, which is meant to save memory.
 const maxHashedCategories = 1 << 16
 
-// countsHashed reports whether a Fit counts the categories of feature i although they are hashed: for findProduct,
-// or for the warnings about the head of a stream.
+// countsHashed reports whether a Fit counts the categories of feature i although hashing needs no dictionary. The
+// counts are needed by findProduct, and for the warnings about the first rows of a stream.
 func (p *Plan) countsHashed(i int) bool {
 	r := &p.config
 	parts := r.Features[i].Parts
@@ -92,9 +92,9 @@ func murmurFinish(h uint32) uint32 {
 	return h ^ h>>16
 }
 
-// hashShortCells sets dst to the masked hashes of the prefix followed by each cell of a Text column.
-// It leaves out, as noColumn, cells of more than 8 bytes, those at the very end of the text, and those
-// whose category may be spelled differently from the cell.
+// hashShortCells sets dst[row] to hash(prefix + cell) & mask for the cells of a Text column. It sets noColumn for cells
+// that need the general path: those of more than 8 bytes, those too near the end of the buffer for an 8-byte load, and
+// those whose category may be spelled differently from the cell.
 func (p murmurPrefix) hashShortCells(dst []uint32, c *table.Column, mask uint32) {
 	text, starts, ends := c.Text, c.Start[:len(dst)], c.End[:len(dst)]
 	pending := p.length % 4

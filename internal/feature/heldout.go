@@ -100,7 +100,8 @@ func (f *Fit) AllRows() *Fit {
 	for i := range f.auto {
 		f.all.auto[i].describeBoth(&f.auto[i], &f.held.auto[i])
 	}
-	if f.plan.spec.FitsTrainingRows && f.exact.least <= f.exact.most { // the offset of the labels follows from their range
+	// The label offset is derived from this range, so it must be the range of the training rows alone.
+	if f.plan.spec.FitsTrainingRows && f.exact.least <= f.exact.most {
 		f.all.exact.least, f.all.exact.most = f.exact.least, f.exact.most
 	}
 	return f.all

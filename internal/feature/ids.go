@@ -97,7 +97,8 @@ func (s *idSet) merge(other *idSet) {
 	s.others.Merge(&other.others)
 }
 
-// code leaves the ids unsorted. Most rows of a unit have a user of their own, so sorting would cost more than reading.
+// code encodes or decodes the set. It does not sort the ids: in one unit of the data most users occur only once, so
+// sorting would cost more than reading the rows.
 func (s *idSet) code(c *stats.Codec) {
 	stats.CodeList(c, &s.small, func(word *uint64) { *word = c.Uvarint(*word) })
 	for i := range c.Len(s.others.Len(), 2) {

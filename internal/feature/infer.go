@@ -122,7 +122,8 @@ func (f *Fit) reading(name string) cell.Reading {
 // categoryStatsOf describes the values of an inferred column as categories.
 func (f *Fit) categoryStatsOf(column, auto int) coltype.CategoryStats {
 	n := f.auto[auto].categoryStats()
-	if f.plan.spec.Counted { // these are sums over the single rows, which the profile does not count
+	// Bytes and Words are weighted by the row counts and the profile is not, so the two cannot be compared.
+	if f.plan.spec.Counted {
 		n.Bytes, n.Words = 0, 0
 	}
 	n.RowNumbers = f.profiles[column].Fractions+f.profiles[column].Others == 0 && f.numbersRows(column)
@@ -137,7 +138,7 @@ func (f *Fit) Readings() map[string]cell.Reading {
 	if f.plan.sparse || !f.plan.config.Rules.Has(compat.TypeInference) {
 		return nil
 	}
-	f.eachAuto(func(i int) { f.auto[i].categoryStats() }) // which they keep
+	f.eachAuto(func(i int) { f.auto[i].categoryStats() }) // fills their caches in parallel
 	out := map[string]cell.Reading{}
 	for _, name := range f.plan.names {
 		if r := f.reading(name); r != cell.Undecided {
@@ -147,8 +148,9 @@ func (f *Fit) Readings() map[string]cell.Reading {
 	return out
 }
 
-// Settle completes the statistics for the given readings, after which no rows may be added. It is false if they include
-// rows that are bad under these, or lack counts: then the rows need a second pass with the readings in Spec.Read.
+// Settle completes the statistics for the given column types, after which no rows may be added. It returns false if the
+// statistics are not valid for these types, because they include rows that would now be bad or lack needed category
+// counts. The rows then need a second pass with the readings in Spec.Read.
 func (f *Fit) Settle(readings map[string]cell.Reading) bool {
 	if f.held != nil && !f.held.Settle(readings) {
 		return false
@@ -172,7 +174,8 @@ func (f *Fit) Settle(readings map[string]cell.Reading) bool {
 		}
 	}
 	if len(mixed) > 0 {
-		f.settled = readings // types are inferred from the categories without numbers
+		// Keep the types: inferring them again, with the numbers among the categories, could change them.
+		f.settled = readings
 	}
 	f.eachAuto(func(i int) {
 		if mixed[i] {
@@ -198,7 +201,8 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 			continue
 		}
 		profile := f.profiles[i]
-		if f.plan.spec.Trees || f.events != nil { // outliers are kept, and Revised tells of text
+		// Leave out the notes on outliers and on text. These models keep outliers, and Revised reports text columns.
+		if f.plan.spec.Trees || f.events != nil {
 			profile.Magnitudes, names.Words = stats.MagnitudeHistogram{}, 0
 		}
 		if d := profile.Decision(name, f.plan.spec.Kinds[name], r, names); d != nil {

@@ -62,7 +62,9 @@ func (f *Fit) finishInfinities(t *Transform) {
 			switch seen := f.profiles[f.plan.index.Of(spec.Column)].Infinite[max(0, sign)] > 0; {
 			case b.Range == nil:
 			case f.plan.spec.Trees:
-				const far = 1e6 // so that the finite numbers of later rows do not pass it either
+				// The stand-in lies this many times the range beyond the training data, so that finite numbers in new
+				// rows do not reach it either.
+				const far = 1e6
 				step := float64(far * max(b.Range[1]-b.Range[0], math.Abs(b.Range[end]), b.Deviation))
 				beyond := b.Range[end] + math.Copysign(step, float64(sign)*spec.Scale)
 				ends[end] = min(max(beyond, -math.MaxFloat32), math.MaxFloat32)

@@ -108,7 +108,7 @@ func (n *numericCells) copyTyped(numbers []float64) {
 	for row, x := range numbers[:len(values)] {
 		values[row] = x + 0 // -0 is written as 0
 		if state := states[row]; x-x == 0 {
-			states[row] = state - state>>1*unparsed // present, unless it is absent
+			states[row] = state - state>>1*unparsed // without a branch: unparsed becomes present, and absent stays
 		}
 	}
 }

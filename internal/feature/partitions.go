@@ -17,8 +17,9 @@ import (
 // CategoryPartitions is the number of partitions, and so the most cores that can merge them.
 const CategoryPartitions = 32
 
-// keptSingles is how many values that occur once a partition keeps of a column, in the order of their names. They are
-// enough for the examples in warnings, and for the most frequent values that the baseline for drift lists.
+// keptSingles is how many of a column's values that occur only once are kept by name in each partition: the first in
+// the order of their names. That is enough for the examples in warnings, and for the most frequent values that the
+// baseline for drift lists.
 const keptSingles = 1024
 
 // partitionSection has the counts of one column in a partition. An encoded partition is a sequence of sections, so
@@ -207,7 +208,8 @@ func (c *reducedColumn) section(s *partitionSection, side int) {
 	drops := make([]int64, len(counts)) // 1 for the values that may be dropped
 	for id, n := range counts {
 		name := c.names.Key(id)
-		// A new row's 3.0 is no unseen value if training has seen 3, which only the final Fit can tell.
+		// Outside the training rows, keep values that have a canonical spelling. 3.0 is not an unseen category if
+		// training has seen 3, but 3 may be in another partition, so only the final Fit can tell.
 		drops[id] = int64(bit(n == 1 && c.total[id] == 1 && string(name) != missing && (side == 0 || cell.AppendCanonical(nil, name) == nil)))
 	}
 	for _, id := range stats.MostFrequent(len(counts), keptSingles, func(id int) int64 { return drops[id] }, c.names.Key) {

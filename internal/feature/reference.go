@@ -178,8 +178,9 @@ func (t *Transform) numberUnit(i int) ColumnUnit {
 	return u
 }
 
-// slopeUnits sets the units of feature i, which has slopes. Centering its numbers has added multiples of its main
-// effects. Without main effects the center is a part of the model, and so of the quantity ColumnUnit.Of.
+// slopeUnits sets the ColumnUnits of feature i, which has slopes. A centered slope column is (x - center) * indicator,
+// so it includes a multiple of the category's main effect, which goes into Terms. If there is no main effect, the
+// center cannot be separated out, and appears in ColumnUnit.Of instead.
 func (t *Transform) slopeUnits(units []ColumnUnit, names []string, i int) {
 	b, f := &t.fitted[i], &t.config.Features[i]
 	var of []string

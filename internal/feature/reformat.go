@@ -21,9 +21,9 @@ func (t *Transform) NumericInputs() (names []string) {
 	return names
 }
 
-// Restyled returns a Transform that reads numbers as a sample of new rows writes them, and a note
-// for each column where that is not as in the training data. The sample has the columns of names,
-// which are NumericInputs. commas is coltype.Profile.Commas.
+// Restyled returns a copy of t that parses numbers in the notation of a sample of new rows, such as with decimal
+// commas, and a note for each column whose notation differs from the training data's. names are the columns of the
+// sample, which must be NumericInputs. commas says that the files are comma-separated.
 func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (*Transform, []string) {
 	restyled, notes := *t, []string(nil)
 	restyled.config.Read = map[string]cell.Reading{}

@@ -60,10 +60,12 @@ func (c *planCompiler) sloped(x pendingCross) {
 // isCross reports whether the feature has combinations or slopes.
 func (f *featureSpec) isCross() bool { return len(f.Parts) > 1 || f.Slope != "" }
 
-// isProduct reports whether the feature is a product of numbers alone. It has one column, as if for (other).
+// isProduct reports whether the feature is a product of numeric features without a categorical part. Its single model
+// column is laid out like the category (other).
 func (f *featureSpec) isProduct() bool { return f.Slope != "" && len(f.Parts) == 0 }
 
-// Numbers returns the columns of the numeric features whose product a category has in place of 1.
+// Numbers returns the numeric columns of a feature with slopes, or nil for other features. Their product is the value
+// of the row's category, instead of 1.
 func (f *featureSpec) Numbers() []string {
 	if f.Slope == "" {
 		return nil
@@ -78,7 +80,8 @@ func (f featureSpec) withNumbers(columns []string) featureSpec {
 	return f
 }
 
-// mayMultiply reports whether a part of a cross is a feature only as a number, and free to have slopes.
+// mayMultiply reports whether a part of a cross may be used as a numeric factor instead of as categories: its column is
+// a numeric feature without a monotone constraint, and is neither binned here nor a categorical feature too.
 func (r *featureConfig) mayMultiply(p categorySource) bool {
 	at := r.numberOf(p.Name)
 	return at >= 0 && p.Bins == nil && r.Features[at].Monotone == "" && r.categoryOf([]categorySource{p}) < 0
@@ -157,9 +160,9 @@ func (f *featureSpec) keyFrom(other *featureSpec, combination []string) string {
 	return string(key)
 }
 
-// centerSlopes sets the centers and the deviation of feature i, which has slopes. Far from 0, a number would make its
-// columns nearly collinear with their main effects. So it is centered if the job has those, which leaves the possible
-// models the same. Training scales the columns, unless they are hashed.
+// centerSlopes sets the centers and the deviation of feature i, which has slopes. If a number is far from 0, its slope
+// columns are nearly collinear with the main effects of the categories. So it is centered if the job has those main
+// effects, which then absorb the shift. Only hashed columns are scaled here, since training scales the others.
 func (f *Fit) centerSlopes(t *Transform, i int) {
 	r, spec, b := &t.config, &t.config.Features[i], &t.fitted[i]
 	if w := &f.plan.warm; w.continues(i) {

@@ -45,7 +45,8 @@ func (t *Transform) Spans() (spans []Span) {
 		s := Span{Name: f.name(), Column: f.Column, First: b.base, End: b.base + uint32(b.width(f)), Numeric: f.Kind == numeric, Order: b.order(f),
 			OneHot: f.Kind == binned || len(f.Parts) == 1 && f.Slope == "", Product: f.isProduct(), Spline: f.Spline, Trend: f.Trend,
 			Time: f.Trend || t.config.Read[f.Column].IsTime(), spec: f, fitted: b}
-		if t.config.Read[f.Column] == cell.TimeOfDay { // later rows have the same times again, so nothing is a forecast
+		// Times of day recur daily, so later rows are no extrapolation, and the feature is not treated as a timeline.
+		if t.config.Read[f.Column] == cell.TimeOfDay {
 			s.Trend, s.Time = false, false
 		}
 		s.Complete = s.Numeric && b.Complete
@@ -127,7 +128,8 @@ func (s *Span) IsTimeline(splitColumn string) bool {
 // Range returns the least and the greatest value of a timeline in the training data.
 func (s *Span) Range() (least, most float32) { return s.fitted.bounds(s.spec, 0) }
 
-// Month returns the month of a datetime feature's value, from 0. The addition keeps a rounded midnight on its day.
+// Month returns the month of a datetime feature's value, from 0. It adds 0.01 days, so that a midnight that float32 has
+// rounded down does not fall on the day before.
 func (s *Span) Month(value float32) int {
 	return cell.UnixDay(int64(max(-1e6, min(s.Raw(value)+0.01, 1e6)))).Part(cell.Month) - 1
 }

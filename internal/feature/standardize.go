@@ -8,7 +8,8 @@ import (
 	"parley/internal/numeric/stats"
 )
 
-// Ranges of numbers relative to their magnitude, below which a feature is centered before it is rounded to float32.
+// A feature whose range, relative to its magnitude, is below these thresholds is centered before it is rounded to
+// float32. Each comment says what rounding would do otherwise.
 const (
 	narrow             = 0x1p-14 // float32 would resolve only about a thousand values
 	narrowForInference = 0x1p-8  // a coefficient would move by a noticeable part of its standard error
@@ -32,11 +33,12 @@ func (b *fittedFeature) set(m stats.ExactMoments, standardize bool, rules compat
 	b.cover(&m, rules)
 }
 
-// openRange bounds the values of a feature without a known scale, for models that need standardized inputs.
+// openRange is how far a feature that setOpen has fitted may deviate from its center before it is clamped. Its scale is
+// unknown, and some models need inputs of about standard size.
 const openRange = 4
 
-// setOpen fits a feature that is constant or missing in the head of a stream, and may vary later. It is centered on
-// that constant, and not scaled.
+// setOpen fits a feature that is constant or missing in the first rows of a stream, but may vary later. It is centered
+// on that constant and not scaled. Unless the model accepts any scale, it is clamped to ±openRange.
 func (b *fittedFeature) setOpen(m *stats.ExactMoments, anyScale bool) {
 	b.Deviation = 1
 	if m.Present > 0 {

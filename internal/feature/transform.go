@@ -51,12 +51,14 @@ type fittedFeature struct {
 	Centers []float64 `json:"centers,omitempty"`
 	// Indicator says that the feature has a missing indicator column.
 	Indicator bool `json:"indicator,omitempty"`
-	// Complete says that no training row has needed the indicator, which a feature of trees has all the same.
+	// Complete says that no training row was missing this number. Features of tree models have an indicator even then
+	// (see markMissing).
 	Complete bool `json:"complete,omitempty"`
 	// Edges are the bounds of bins, ascending.
 	Edges []float64 `json:"edges,omitempty"`
-	// Values are the sorted categories that have a column; a cross has one entry for each part of each. Other says that
-	// the remaining categories share a column. Its elements must not be assigned (see dictionary.List.FrozenStrings).
+	// Values are the sorted categories that have a column. For a cross, each combination takes one consecutive entry
+	// per part. The elements must not be assigned (see dictionary.List.FrozenStrings). Other says that all remaining
+	// categories share one column.
 	Values binarySafeStrings `json:"values,omitempty"`
 	Other  bool              `json:"other,omitempty"`
 	// Reference is the position of the reference level among the categories, from 1, under model.inference.
@@ -64,9 +66,9 @@ type fittedFeature struct {
 
 	frequent   int                  // during a fit: the position of the most frequent category, from 1
 	base       uint32               // first column
-	buildIndex func() categoryIndex // does so once; nil for numbers and hashed features
+	buildIndex func() categoryIndex // builds on the first call; nil for numeric and hashed features
 	byTimePart []uint32             // the column of each value of a datetime part
-	aliases    []map[string]bool    // for each part of a cross, the booleans that it knows only by their booleanAliases
+	aliases    []map[string]bool    // by part of a cross: the booleans to respell through booleanAliases
 	averages   func() *Averages     // computes them once; nil if the feature has none
 }
 

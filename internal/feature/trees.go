@@ -26,7 +26,7 @@ func (f *Fit) finishForTrees(t *Transform) error {
 		case spec.Slope != "" && !spec.isProduct():
 			return param.Errorf(param.Invalid, "%s: %s would have a slope for each category, which trees cannot split: remove the cross", f.plan.paths[i], spec.name())
 		case spec.isCross():
-			b.Other = true // in place of Averages
+			b.Other = true // unseen combinations go to (other), since trees cannot use Averages
 		case spec.Kind == numeric:
 			if inferred := i >= len(f.features); !spec.Trend && !f.plan.warm.continues(i) && (inferred || !spec.Standardize) {
 				spec.Standardize = b.fitFloat32()
@@ -46,16 +46,18 @@ func (f *Fit) finishForTrees(t *Transform) error {
 	return nil
 }
 
-// markMissing adds an indicator if the training rows have not needed one. A split can then send a missing number to its
-// larger side. The mean would go to the smaller one where a column is skewed. A constant has no splits.
+// markMissing adds a missing indicator to a feature that had no missing values in training. With it, a split can send a
+// missing number to the child with more rows, whereas the imputed mean of a skewed column would go to the smaller
+// child. A constant feature is never split, and needs none.
 func (b *fittedFeature) markMissing(rules compat.DataRules) {
 	if rules.Has(compat.TreeIndicators) && !b.Indicator && !b.Constant {
 		b.Indicator, b.Complete = true, true
 	}
 }
 
-// fitFloat32 reports whether float32 needs a feature to be centered, and sets its scale. Others are not, since
-// subtracting the mean of a heavy tail would make the small numbers equal.
+// fitFloat32 sets the scale of a numeric feature of trees, and reports whether it must be centered because float32
+// could not tell its values apart. Other features are not centered: subtracting the large mean of a heavy-tailed column
+// would round its small numbers to the same value.
 func (b *fittedFeature) fitFloat32() (center bool) {
 	const tiny = 1e-30
 	b.Deviation = 1
@@ -85,8 +87,8 @@ func (f *Fit) whyNotForTrees(name string) string {
 	return ""
 }
 
-// limited returns the categories that may get a column: for trees the most frequent ones, and one without rows, which
-// stands for the others.
+// limited returns the categories that may get a column. For trees these are the maxTreeCategories most frequent ones,
+// plus one with a count of 0, which makes the feature get a column for (other).
 func (p *Plan) limited(d *categoryCounts) *categoryCounts {
 	if !p.spec.Trees || len(d.counts) <= maxTreeCategories {
 		return d
@@ -125,8 +127,9 @@ func (d *categoryCounts) exceedsTrees(minCount int64) bool {
 	return 100*cut > rows
 }
 
-// NewCategories lists the columns of a span, relative to First, whose categories the feature lacked before a warm start.
-// other says that it counted them as (other), which is the last column of both spans.
+// NewCategories returns the columns of s, relative to First, whose categories a warm start has added. before is the
+// same feature in the earlier model. other reports whether that model put such categories in (other), which is the last
+// column of both spans.
 func (s *Span) NewCategories(before *Span) (added []uint32, other bool) {
 	now, known := s.fitted.index().names, before.fitted.index().names
 	if now == nil {

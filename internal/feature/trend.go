@@ -28,9 +28,10 @@ func (in *batchParser) timeNumbers(n *numericCells, column int) *numericCells {
 	return n
 }
 
-// extend sets how far the trend of the days from first to last is extrapolated: by their span, if that is at least a
-// year. A rise over some weeks is more often seasonal, so a shorter span is multiplied by its fraction of a year: three
-// months give 22 days. Limits from a warm start move only as far as the new days require.
+// extend sets the Limits of a trend whose training data runs from day first to day last. The trend is extrapolated by
+// the length of that span if it is at least a year. A rise over a shorter span is more often seasonal, so that span is
+// multiplied by its fraction of a year: three months give 22 days. Limits from a warm start move only as far as the new
+// days require.
 func (b *fittedFeature) extend(first, last float64) {
 	least, most := first, last
 	if b.Limits != nil {

@@ -14,9 +14,9 @@ var clockRanges = map[string][2]int{"minute": {0, 59}, "hour": {0, 23}, "weekday
 // HashesNames reports whether t hashes the features of named columns. t may be nil.
 func (t *Transform) HashesNames() bool { return t != nil && !t.sparse && t.config.HashBits > 0 }
 
-// Unhashed lays the features of t out as if they were not hashed, without terms, and returns the hashed column of each
-// column. The result only describes features, and cannot be applied. Its categories are made of the known ones of
-// each input column, and are those whose hashed column is kept.
+// Unhashed returns a copy of t that is laid out as if its features were not hashed, without text terms, and the hashed
+// column for each column of that copy. The copy only describes features, and cannot be applied. Its categories are the
+// combinations of the known values of each input column whose hashed column satisfies keep.
 func (t *Transform) Unhashed(known map[string][]string, keep func(column uint32) bool) (*Transform, []uint32) {
 	u := &Transform{config: t.config, fitted: slices.Clone(t.fitted)}
 	u.config.HashBits, u.config.Offset = 0, ""

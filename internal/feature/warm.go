@@ -20,7 +20,7 @@ type warmStart struct {
 	*WarmStartModel
 	fitted  []*fittedFeature // the earlier model's state of the Plan's first features
 	dropped []string         // its features that the job or the data no longer has
-	// words and zeroBased are of the new rows, if these are sparse.
+	// words and zeroBased say how the columns of the new rows are named or numbered, if those are sparse.
 	words     []string
 	zeroBased bool
 }
@@ -206,7 +206,8 @@ func (f *Fit) continueNumbers(i int) fittedFeature {
 	w := &f.plan.warm
 	b := *w.fitted[i]
 	if m := f.features[i].moments; b.Constant && m.Present > 0 && !(m.Constant() && stats.IsConstant(min(b.Mean, m.Min()), max(b.Mean, m.Max()))) {
-		b.set(m, f.plan.config.Features[i].Standardize, f.plan.config.Rules) // nothing was learned in its old units
+		// The feature was constant and now varies. The earlier model learned nothing from it, so it can be rescaled.
+		b.set(m, f.plan.config.Features[i].Standardize, f.plan.config.Rules)
 	}
 	if b.Range != nil {
 		b.cover(&f.features[i].moments, f.plan.config.Rules)

@@ -73,8 +73,8 @@ func (d *categoryCounts) similar() []string {
 	return nil
 }
 
-// manyUnique reports whether over a quarter of the rows have a category of their own, or three quarters
-// where min_count merges those.
+// manyUnique reports whether over a quarter of the rows have a category that occurs only once. If min_count merges such
+// categories into (other), the threshold is three quarters.
 func (d *categoryCounts) manyUnique(minCount int64) bool {
 	var once, rows int64
 	for _, n := range d.counts {
@@ -92,7 +92,8 @@ func (f *Fit) MissingCodes() (all []param.Warning) {
 	for i, name := range f.plan.names {
 		l := &f.profiles[i]
 		values, rows := l.SuspectedMissingCodes()
-		if values == "" || f.profileModes[i] != profileNumbers || i == f.binding.label && len(l.Tails[0]) < stats.TailSize { // classes
+		// A label with few distinct values is skipped too: its numbers are classes, not codes for missing values.
+		if values == "" || f.profileModes[i] != profileNumbers || i == f.binding.label && len(l.Tails[0]) < stats.TailSize {
 			continue
 		}
 		if r := f.reading(name); r != cell.Undecided && !r.IsNumber() {

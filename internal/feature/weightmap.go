@@ -26,7 +26,8 @@ func mapKey(m map[string]float64, keys *coltype.Spellings, cell []byte) (string,
 	return "*", hasRest
 }
 
-// weights returns the sample weights of the batch, which must have their column. A cell that data.weight.map lacks is wrong.
+// weights returns the sample weights of the batch, which must have a weight column. A cell that data.weight.map does
+// not list gets the state wrong.
 func (in *batchParser) weights() *numericCells {
 	b, n := in.binding, &in.mapped
 	if b.WeightMap == nil {

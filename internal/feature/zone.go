@@ -16,8 +16,8 @@ import (
 // Datetime features follow the local clock. So that an instant gives the same features in whatever zone it is written,
 // a Transform keeps each column's zone in the training data, and converts to it (compat.TimeZones).
 
-// localize converts the datetimes of a column to the zone of its schema, and then to the first zone of the training
-// data, unless they agree with one of these.
+// localize converts the datetimes of a column to the time zone in its schema, if any. Those whose UTC offset then fits
+// none of the training data's zones are converted to the first of these zones.
 func (t *datetimeCells) localize(c *table.Column, training []*time.Location) {
 	var own *time.Location
 	if c.Zone != "" {

@@ -224,8 +224,8 @@ func New(set plan.Set, s feature.Spec, m *plan.Manifest) (*Collector, error) {
 	return f, nil
 }
 
-// sum returns the sum of the parts so far. It takes kilobytes for each column, so it is not made by New,
-// which the coordinator calls while it holds its lock.
+// sum returns the Fit into which the units are merged, and creates it on first use. A Fit takes kilobytes for each
+// column, too much to allocate in New, which the coordinator calls while it holds its lock.
 func (f *Collector) sum() *feature.Fit {
 	if f.fit == nil {
 		f.fit = f.plan.NewFit()

@@ -76,8 +76,9 @@ func (s *FoldSearch) EndPass() error {
 	return nil
 }
 
-// chooseReading decides by the majority whether the column has numbers or times. It reports whether the
-// keys of this pass are not those of the reading.
+// chooseReading decides from the majority of its cells whether the split column has numbers or datetimes, and whether
+// dates have the day or the month first. again reports that this pass computed some keys differently, and must be
+// repeated.
 func (s *FoldSearch) chooseReading() (again bool, err error) {
 	k, column := s.kinds, s.folds.Column
 	dates, r := max(k.DayFirst, k.MonthFirst), cell.AsTime
@@ -122,8 +123,9 @@ func (s *FoldSearch) target(fold int) int64 {
 	return min(rows, int64(math.Ceil(float64(float64(fold)*s.spec.Holdout)*float64(rows)*(1-1e-12))))
 }
 
-// coarse returns the buckets with several keys that a boundary may have to divide: those with more than
-// 1% of the rows, and those in which the holdout by time begins and ends.
+// coarse returns the key ranges that the next pass must count more finely, because a fold boundary may fall inside
+// them. These are the buckets with several keys that have more than 1% of the rows, or in which a holdout by time
+// begins or ends.
 func (s *FoldSearch) coarse() (pending []plan.KeyRange) {
 	for i, b := range s.buckets {
 		divides := func(fold int) bool {
@@ -136,7 +138,7 @@ func (s *FoldSearch) coarse() (pending []plan.KeyRange) {
 	return pending
 }
 
-// nearest returns the boundary between buckets, from least to most, that has closest to so many rows before it.
+// nearest returns the index i, clamped to [least, most], of the bucket boundary for which before[i] is closest to rows.
 func nearest(before []int64, rows int64, least, most int) int {
 	i, _ := slices.BinarySearch(before, rows)
 	if i > 0 && (i == len(before) || rows-before[i-1] < before[i]-rows) {

@@ -17,7 +17,8 @@ type Grouping struct {
 	Rows    int    // with a positive weight
 	Invalid string // a weight that cannot be a count, or ""
 
-	// The keys are hashes. A cell is the rows with equal features, and a pair those with an equal label too.
+	// A cell is a group of rows with equal features, and a pair is a group with equal features and label. The maps are
+	// keyed by hashes of these.
 	labelsOfCell        map[uint64]int
 	pairs, distinctRows map[uint64]bool
 	mixedCells          int // with several labels
@@ -66,15 +67,16 @@ func (g *Grouping) Add(r GroupedRow) {
 // Whole reports whether the weights are whole numbers, and not all equal.
 func (g *Grouping) Whole() bool { return g.Invalid == "" && g.least < g.most }
 
-// Unique reports whether equal features occur with different labels, but hardly ever with the same one, as they
-// would in single rows.
+// Unique reports whether rows with equal features often differ in their label, but hardly ever have the same one. That
+// suggests aggregation, since raw rows would repeat labels too.
 func (g *Grouping) Unique() bool {
 	conflicts, repeats := len(g.pairs)-len(g.labelsOfCell), g.Rows-len(g.pairs)
 	return conflicts > min(20, g.Rows/20) && 100*repeats <= conflicts
 }
 
-// Aggregated reports whether the weights look like counts. Rows that were also grouped by a column that is
-// not read are not Unique, but differ in their weights. Labels that never recur are the means of groups.
+// Aggregated reports whether the weights look like counts of identical rows. It also accepts rows that were grouped by
+// a further column that the job does not read: they are not Unique, but differ in their weights. It rejects labels that
+// rarely recur, since those are more likely the means of groups.
 func (g *Grouping) Aggregated() bool {
 	stacked := 10*g.mixedCells >= 9*len(g.labelsOfCell) && 10*len(g.distinctRows) >= 9*g.Rows
 	return g.Whole() && 2*len(g.heavyLabels) <= g.heavyRows && (g.Unique() || stacked)

@@ -72,8 +72,8 @@ func (f *Collector) addSplit(s *SplitStats) error {
 	return nil
 }
 
-// countHeldLabels sets how many rows of each label are not trained on. It has to come before the fit of
-// the training rows gets the labels of all rows.
+// countHeldLabels sets how many rows of each label are not trained on. It must be called before Fit.UseAllLabels, which
+// adds the held-out labels to the counts of the training rows.
 func (f *Collector) countHeldLabels(m *plan.Manifest) {
 	labels := f.total().Summary().Labels
 	if m.LabelCodes {

@@ -11,7 +11,8 @@ import (
 	"parley/internal/plan"
 )
 
-// maxBuckets bounds a histogram of sort keys. A pass over the rows narrows a search by half as much or more.
+// maxBuckets bounds the size of a histogram of sort keys. Each pass over the rows narrows the range of keys to search
+// by a factor of at least maxBuckets/2.
 const maxBuckets = 4096
 
 // keyBucket counts rows. Both ends of its range are keys that rows have.

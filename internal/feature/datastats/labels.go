@@ -46,14 +46,15 @@ func manifestLabels(labels []feature.Label) (all []plan.Label) {
 	return all
 }
 
-// recode makes the labels of a manifest those of the rows that a transform makes.
+// recode updates the labels in a manifest to match the Transform's label coding: as class codes, or relative to an
+// offset.
 func (f *Collector) recode(m *plan.Manifest, codes bool, offset float64) {
 	m.LabelCodes, m.LabelOffset = codes, offset
 	switch {
 	case codes:
 		labels, more := f.total().AllRows().Codes()
 		m.Labels, m.MoreLabels, m.Least = manifestLabels(labels), more, nil
-	case offset != 0 && m.Least != nil: // they were counted after rounding
+	case offset != 0 && m.Least != nil: // the label counts are of values rounded without the offset: drop them
 		m.Labels, m.MoreLabels = nil, true
 		m.Least.Value = float32(float64(m.Least.Value) - offset)
 	}

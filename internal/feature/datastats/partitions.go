@@ -14,8 +14,9 @@ import (
 
 const partitionsMagic = "PCAT\x01"
 
-// Up to fewPartitionBytes, a Collector merges the partitions sooner than it could send them. It also merges them itself
-// beyond maxPartitionBytes, since their size has no bound, whereas that of a merged dictionary has.
+// A Collector merges the partitions itself if they total at most fewPartitionBytes, which is faster than sending them
+// to trainers. It also does so beyond maxPartitionBytes to bound its memory: unmerged partitions grow with the data,
+// whereas a merged dictionary has a size limit.
 const fewPartitionBytes, maxPartitionBytes = 1 << 20, 256 << 20
 
 var errMalformedPartitions = param.Errorf(param.Invalid, "malformed partitions of the categories")

@@ -27,7 +27,7 @@ type QualityReport struct {
 	Faults  []feature.QualityFault `json:"faults"`  // of the dataset as a whole
 	Passed  bool                   `json:"passed"`
 
-	doubts []string // decisions that have made bad rows
+	doubts []string // descriptions of the inferred column types that made rows bad
 }
 
 // Report returns what was found, for a dataset with the manifest that Scan made.
@@ -78,7 +78,8 @@ func (f *Collector) quality(m *plan.Manifest, s *feature.Summary) error {
 // Error lists the counts by reason and the first bad rows. A single bad row takes one line.
 func (e *QualityError) Error() string {
 	r := &e.Report
-	junk := len(r.Reasons) == 1 && r.Reasons[0].Code == "binary" && r.BadRows == r.Rows // one place says all
+	// If all rows are bad because the file is binary, one example is enough.
+	junk := len(r.Reasons) == 1 && r.Reasons[0].Code == "binary" && r.BadRows == r.Rows
 	if (r.BadRows == 1 || junk) && r.Allowed == 0 && len(r.Faults) == 0 {
 		return display.Join(append([]string{describe(r.Places[0])}, r.doubts...))
 	}

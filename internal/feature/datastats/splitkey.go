@@ -24,7 +24,8 @@ const MissingKey = math.MaxUint64
 // CellKinds counts the cells of the split column by type.
 type CellKinds struct {
 	Missing, Numbers, Times, Others int64
-	// cell.DayFirst and cell.MonthFirst count the dates that need an order of day and month, and are valid in this one.
+	// DayFirst and MonthFirst count the dates such as 01/02/2024 that are valid when read in that order. An ambiguous
+	// date counts in both.
 	DayFirst, MonthFirst int64
 }
 
@@ -141,7 +142,9 @@ func (k *SplitKeys) ordered(rank uint64) uint64 {
 	return linalg.Mix(rank)
 }
 
-// ofText returns the key of a group. Spellings that a categorical feature may take for one are one group.
+// ofText returns the sort key of a cell that was not parsed as a number or datetime. In a split by group it hashes the
+// normalized text, so that spellings of one category form one group. In a split by time it only counts the cell in
+// Kinds, and returns false.
 func (k *SplitKeys) ofText(text []byte) (uint64, bool) {
 	if !k.folds.ByTime() {
 		if !cell.IsASCII(text) {

@@ -13,8 +13,8 @@ func lexiconOptions(s feature.Spec) lexicon.Options {
 	return lexicon.Options{Text: s.Text, Rules: s.Rules, Supervised: s.Target != feature.NoTarget}
 }
 
-// AfterSurvey returns the manifest for another pass over the training rows if this one, over m, has only surveyed
-// their text. Otherwise it returns nil, and Train may be called.
+// AfterSurvey returns the manifest for another pass over the training rows if the pass over m has only collected the
+// term counts from which stop words, stems and phrases are chosen. Otherwise it returns nil, and Train may be called.
 func (f *Collector) AfterSurvey(m *plan.Manifest) (*plan.Manifest, error) {
 	t, counts := f.spec.Text, f.total().Terms()
 	if counts == nil || counts.Lexicon() == nil || counts.Lexicon().Pending == "" {
