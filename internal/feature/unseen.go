@@ -122,7 +122,7 @@ func (n *unseenCategoryStats) notable(share float64) bool {
 // warm start, which b includes.
 func unseenCategoriesOf(b *fittedFeature, train, test *categoryCounts) (n unseenCategoryStats) {
 	n.trained, n.once = train.singles.Distinct, train.singles.Distinct
-	n.rows, n.unseen = test.singles.Distinct, test.singles.Distinct // these occur once in all data, so never in training
+	n.rows, n.unseen = test.singles.Distinct, test.singles.Distinct // they occur once, so not in training
 	for _, rows := range train.counts {
 		n.trained += rows
 		n.once += int64(bit(rows == 1))

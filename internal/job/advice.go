@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// alternative is the advice at the end of a fault, after ", or ": to set another key.
+// alternative records that the text of a fault ends with ", or " and the advice to set another key, so that pruneAdvice
+// can test that advice.
 type alternative struct {
 	fault     int      // its position among the faults
 	path      string   // of the fault's key
@@ -29,8 +30,8 @@ func (c *checker) faultOr(overrides []string, path, format string, args ...any) 
 	c.fault(path, format, args...)
 }
 
-// pruneAdvice removes the alternatives that would leave their fault, or cause a new one. retry checks the job with one
-// more override.
+// pruneAdvice cuts an alternative from its fault's text if following it would not fix the fault, or would cause a new
+// one. retry checks the job with one more override.
 func (c *checker) pruneAdvice(retry func(override string) *checker) {
 	for _, a := range c.alternatives {
 		works := func(override string) bool {
@@ -43,7 +44,8 @@ func (c *checker) pruneAdvice(retry func(override string) *checker) {
 	}
 }
 
-// isDefault reports whether a key is known not to be set, so that no message may blame it.
+// isDefault reports whether the user is known not to have set a key, so that error messages do not tell them to remove
+// it. It is false for a job that was not parsed, where this is unknown.
 func (c *checker) isDefault(path string) bool {
 	return c.at != nil && !c.given(path)
 }

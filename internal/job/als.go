@@ -15,7 +15,8 @@ type ALSOptions struct {
 // alsTolerance is the default of model.tolerance for als: the share by which a pass must lower the objective.
 const alsTolerance = 0.001
 
-// applyDefaults takes run.epochs for model.passes. Either one fixes the number of passes, unless there is a tolerance too.
+// applyDefaults accepts run.epochs as a synonym of model.passes. If the job sets either, model.tolerance gets no
+// default, so that exactly that many passes run.
 func (*ALSOptions) applyDefaults(d *decoder, j *Job) {
 	switch {
 	case d.given("model.passes"):
@@ -26,7 +27,7 @@ func (*ALSOptions) applyDefaults(d *decoder, j *Job) {
 	}
 }
 
-// notForEvents lists the keys below data that events lack, each with what to do.
+// notForEvents lists the keys below data that a job on implicit feedback rejects, each with advice for the message.
 var notForEvents = []struct{ key, advice string }{
 	{"label", "set data.weight for the strength of an event, or use model.kind fm to predict ratings"},
 	{"features", "remove it, or use model.kind fm with a label"},

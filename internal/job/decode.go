@@ -26,7 +26,9 @@ func (d *decoder) mapping(path string, n *yamlNode, v reflect.Value) {
 	for _, e := range n.entries {
 		p := join(path, printable(e.key))
 		f, ok := findKey(fields, e.key)
-		ok = ok && (!f.rule.auto || applies(d.kind, p)) // in other tools alpha and eta mean something else
+		// Reject lda's alpha and eta as unknown for other kinds, so that they get a suggestion: in other tools these
+		// names mean the penalty and the learning rate.
+		ok = ok && (!f.rule.auto || applies(d.kind, p))
 		if ok {
 			d.at[p] = e.at
 		}
@@ -35,7 +37,8 @@ func (d *decoder) mapping(path string, n *yamlNode, v reflect.Value) {
 			if e.value.shape == scalar {
 				d.derived[p] = e.value.text
 			}
-			if path == "optimizer" && len(n.entries) == 1 { // any other key of the optimizer would select adagrad
+			// A section with only a derived setting must not count as given, since that would select adagrad.
+			if path == "optimizer" && len(n.entries) == 1 {
 				delete(d.at, path)
 			}
 		case !ok:

@@ -14,8 +14,8 @@ import (
 // draftName stands for the file of a drafted job, in messages and as a file of the working directory.
 const draftName = "drafted job"
 
-// Given returns what overrides alone say, so that a job can be drafted around them. The result is no valid job: only
-// the keys, their types and the model kind are checked.
+// Given decodes the overrides alone, without a job file or defaults, so that a drafted job can respect what the user
+// has set. The result is not a valid job: only the keys, their types and the model kind are checked.
 func Given(overrides []string) (*Job, error) {
 	r := newFaultCollector(textSource{name: draftName, overrides: normalizeOverrides(overrides)})
 	tree, j := &yamlNode{shape: mapping}, new(Job)

@@ -22,11 +22,12 @@ type ResolvedFM struct {
 	ExpectedLabel bool `json:"expected_label,omitempty" jsonschema:"-"`
 	// Outputs is the number of classes under the softmax loss, and otherwise 0.
 	Outputs int `json:"outputs,omitempty" jsonschema:"-"`
-	// Unpaired are the columns whose factors stagewise does not train.
+	// Unpaired are the columns that stagewise leaves out of pairwise interactions, by not training their factors.
 	Unpaired []uint32 `json:"unpaired,omitempty" jsonschema:"-"`
 	// Adaptive says that adagrad adapts to the rows whatever the loss: see Model.Adapts.
 	Adaptive bool `json:"adaptive,omitempty" jsonschema:"-"`
-	// Clip is set in a linear job that is saved as an fm whose predictions have these bounds.
+	// Clip has the least and greatest prediction. It is set when an fm job is trained as a linear model, and applies to
+	// the fm that is saved from it.
 	Clip []float32 `json:"clip,omitempty" jsonschema:"-"`
 }
 
@@ -48,15 +49,15 @@ func (d *decoder) givesOptimizer() bool {
 
 // AutoLossOptions constrains the loss that is inferred for a factorization machine.
 type AutoLossOptions struct {
-	// Squared says that numeric labels keep the squared loss: the job has a rate, a penalty or a
-	// metric in its units.
+	// Squared says that numeric labels must get the squared loss, because the job sets a learning rate, a penalty or a
+	// stopping rule whose meaning depends on the loss.
 	Squared bool `json:"squared,omitempty"`
 	// Rate says that optimizer.rate is the default.
 	Rate bool `json:"rate,omitempty"`
 }
 
-// applyDefaults leaves the loss to the labels, unless the job sets it or one of its metrics, and leaves the training
-// settings to the data, unless the job tunes them.
+// applyDefaults marks the loss to be inferred from the labels, unless the job sets it or a stopping metric. It marks
+// the training settings to be chosen from the data, unless the job sets the optimizer or the regularization.
 func (*FMOptions) applyDefaults(d *decoder, j *Job) {
 	m, regularized := &j.Model, d.givenAny(regularizationKeys...)
 	if !d.namesLoss(j) && (!d.given("run.stop.metric") || m.Init != "") {

@@ -59,7 +59,8 @@ func (d *decoder) defaultLoss(j *Job) {
 	}
 }
 
-// ContinueLoss takes the parameter of a loss that the job has inherited from the model that it continues.
+// ContinueLoss copies the parameter of the loss, such as the Tweedie power, from the earlier model of a warm start,
+// unless the job sets it.
 func (m *Model) ContinueLoss(earlier *Model) {
 	if key := m.RowLoss().Key; key != "" && m.lossParameter(key).IsZero() {
 		m.lossParameter(key).Set(earlier.lossParameter(key))

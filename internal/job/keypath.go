@@ -40,7 +40,7 @@ func split(path string) []pathStep {
 			var digits string
 			digits, indexes, _ = strings.Cut(indexes[1:], "]")
 			index, err := strconv.Atoi(digits)
-			if err != nil { // there are none
+			if err != nil { // "[]" has no index
 				index = -1
 			}
 			t = typeOfItem(t)

@@ -7,7 +7,8 @@ type LDAOptions struct {
 	Eta   float64 `json:"eta,omitempty" jsonschema:"minimum=1e-6,maximum=1e6,auto" jsonschema_description:"Dirichlet prior of each term in a topic, for lda; auto (the default) learns it."`
 }
 
-// AutoTopics says which settings of a topic model have their defaults. Its Defaults hook reports them, and then clears it.
+// AutoTopics records which settings of a topic model were left at their defaults. The kind's Defaults hook reports them
+// as decisions, and then removes this record from the job.
 type AutoTopics struct {
 	Batch     bool `json:"batch,omitempty"`
 	Passes    bool `json:"passes,omitempty"`

@@ -22,7 +22,7 @@ func (o *LinearOptions) optimizer(d *decoder, j *Job) string {
 	case d.given("run.tolerance"):
 		fullBatch = "newton"
 	}
-	if j.IsStream() { // the error is then about the key that needs several passes
+	if j.IsStream() { // select no optimizer, so that the error names the key that a stream rejects
 		return ""
 	}
 	return fullBatch
@@ -61,8 +61,9 @@ func (*LinearOptions) applyDefaults(d *decoder, j *Job) {
 	}
 }
 
-// defaultChosenFTRL gives an ftrl that model.l1 has selected small batches and little damping, with which it learns
-// about as fast as adagrad. A warm start keeps the small steps, which do not overwrite its weights.
+// defaultChosenFTRL sets the defaults of ftrl when model.l1, not optimizer.kind, has selected it: small batches and a
+// small beta, with which it learns about as fast as adagrad. A warm start keeps the usual beta, whose smaller steps do
+// not overwrite the initial weights.
 func (d *decoder) defaultChosenFTRL(j *Job) {
 	if j.Optimizer.Kind != "ftrl" || d.given("optimizer.kind") {
 		return
@@ -88,7 +89,7 @@ func (d *decoder) autoSettings(j *Job) *AutoSettings {
 		return nil
 	case key == "" || j.Additive():
 		return &AutoSettings{Rules: OpenRules, L2: !d.given("model.l2"), KeepEpochs: d.given("run.epochs")}
-	case j.NamesPath(): // it has the defaults that it would have if it were chosen
+	case j.NamesPath(): // naming quasi_newton gives the same defaults as when it is chosen automatically
 		lasso := j.Model.L1 != 0
 		return &AutoSettings{Rules: OpenRules, L2: !lasso && !d.given("model.l2"), KeepEpochs: lasso || d.given("run.epochs")}
 	case key == "model.l1" && j.Optimizer.Kind == "lbfgs":

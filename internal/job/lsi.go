@@ -9,7 +9,7 @@ type LSIOptions struct {
 // Panel returns the number of vectors that a pass multiplies: Block, rounded up to the 16 that the kernel takes at once.
 func (o *LSIOptions) Panel() int { return ceilDiv(o.Block, 16) * 16 }
 
-// MeasuredTogether is the number of topics whose residuals one of the last passes of lsi computes.
+// MeasuredTogether is the number of topics whose residuals lsi computes in one pass, at the end of training.
 const MeasuredTogether = 64
 
 // LeastPasses returns the minimum number of passes of lsi: a first one, enough to find a vector for each topic, and

@@ -25,7 +25,8 @@ type NetworkOptions struct {
 // stoppedEpochs is the default of run.epochs for networks with early stopping.
 const stoppedEpochs = 1000
 
-// streamNetworkRate is the default rate of adam on a stream: there is one pass, and the average of the weights removes the noise.
+// streamNetworkRate is the default learning rate of adam on a stream. It is high because there is only one pass, and
+// averaging the weights over time removes the noise of large steps.
 const streamNetworkRate = 0.01
 
 func (o *NetworkOptions) applyDefaults(d *decoder, j *Job) {
@@ -49,7 +50,7 @@ func (o *NetworkOptions) applyDefaults(d *decoder, j *Job) {
 // defaultNetworkEpochs leaves the number of epochs to early stopping, or else to a Search.
 func (d *decoder) defaultNetworkEpochs(j *Job) {
 	if j.Run.Stop != nil {
-		if j.Optimizer.Schedule != "cosine" { // whose rates depend on the last epoch
+		if j.Optimizer.Schedule != "cosine" { // the cosine schedule depends on run.epochs, so that must stay
 			j.Run.Epochs = stoppedEpochs
 		}
 		return
@@ -92,7 +93,9 @@ func (o *NetworkOptions) check(c *checker, j *Job) {
 		c.fault("model.hidden", "cannot be used together with model.layers, which has the hidden layers too; keep one of them")
 	}
 	switch {
-	case embeds && n > 8: // with the embedding and the output there are 10 layers, whose one-digit names sort in order
+	// With embedding and output, 8 hidden layers make 10. Tensors are sorted by name, so their numbers must have one
+	// digit.
+	case embeds && n > 8:
 		c.fault("model.layers", "must have at most 8 items for model.kind %s, the hidden layers, not %d", m.Kind, n)
 	case embeds || n == 0:
 	case n == 1:

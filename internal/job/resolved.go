@@ -70,8 +70,8 @@ type AutoSettings struct {
 	L2    bool `json:"l2,omitempty"`
 	// KeepEpochs says that run.epochs is not chosen either.
 	KeepEpochs bool `json:"keep_epochs,omitempty"`
-	// Given says that the job names its optimizer, or has a key that selects one. Only newton's solver is then
-	// chosen, or those of L2, Batch, Rate and Workers that are true.
+	// Given says that the job names its optimizer, or has a key that selects one. Then only newton's solver settings
+	// are chosen from the data, and those settings whose field L2, Batch, Rate or Workers is true.
 	Given   bool `json:"given,omitempty"`
 	Batch   bool `json:"batch,omitempty"`
 	Rate    bool `json:"rate,omitempty"`
@@ -99,8 +99,8 @@ type TrialFold struct {
 	Fold  int `json:"fold"`
 }
 
-// isDerived reports whether the decoder ignores a derived setting. This lets users submit the canonical JSON of a job
-// that names its optimizer.
+// isDerived reports whether a key is a derived setting, which the decoder skips instead of rejecting it as unknown.
+// This lets users submit the canonical JSON of a job that names its optimizer as a job file.
 func isDerived(path string, value *yamlNode) bool {
 	if path == "open" {
 		return slices.ContainsFunc(value.entries, func(e mappingEntry) bool { return e.key == "given" })

@@ -13,7 +13,7 @@ import (
 // IsWhole reports whether the key at a path takes an integer.
 func IsWhole(path string) bool {
 	t := typeAt(path)
-	if t != nil && t.Kind() == reflect.Pointer { // of a key for which 0 differs from the default
+	if t != nil && t.Kind() == reflect.Pointer { // a key is a pointer if 0 must differ from unset
 		t = t.Elem()
 	}
 	return t != nil && (t.Kind() == reflect.Int || t.Kind() == reflect.Uint64 || t.Kind() == reflect.Int64)
@@ -97,7 +97,7 @@ func keyIn(n *yaml.Node, key string) int {
 	return -1
 }
 
-// entryOf returns the value of a key in a mapping, which gets the key if it lacks it.
+// entryOf returns the value node of a key in the mapping n. If the key is absent, it is appended with a null value.
 func entryOf(n *yaml.Node, key string) *yaml.Node {
 	if i := keyIn(n, key); i >= 0 {
 		return n.Content[i+1]

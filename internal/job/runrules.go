@@ -36,7 +36,8 @@ func (j *Job) SparseCounts() bool {
 	return j.Model.About().Values == kind.TermCounts && j.Run.Rules >= 3 && !j.IsStream()
 }
 
-// MayHaveShortState reports whether checkpoints may lack the state that ranges have gained since release 0.2.1.
+// MayHaveShortState reports whether the job's checkpoints may be from release 0.2.1 or earlier, and so lack the parts
+// of a range's state that were added later.
 func (j *Job) MayHaveShortState() bool { return j.Run.Rules < 3 }
 
 // Renewed returns the job under this release's training rules. A job is renewed once its features are fitted.
@@ -46,7 +47,7 @@ func (j *Job) Renewed() *Job {
 	}
 	renewed := *j
 	renewed.Run.Rules = RunRules
-	if j.HasRawUnits() { // these releases left out what the parser derives today
+	if j.HasRawUnits() { // jobs of these rules lack settings that the parser now derives, so add them
 		renewed.Model.RawPenalty = j.Model.L1 != 0 || j.Model.L2 != 0
 		if j.Open == nil && j.Optimizer.Kind == "newton" {
 			renewed.Open = &AutoSettings{Rules: OpenRules, Given: true}
@@ -62,7 +63,8 @@ func (j *Job) HasRetiredSolver() bool {
 	return j.Method().Name == "lbfgs" || j.Method().Name == "newton" && (s == nil || s.Exact && !s.Damped)
 }
 
-// Continuing returns the completed job of a checkpoint, with the data, the locations and the limits on nodes of j.
+// Continuing returns the job with which j resumes from a checkpoint. It has the settings of completed, the checkpoint's
+// job with all automatic choices made, but the name, data, paths and node limits of j.
 func (j *Job) Continuing(completed *Job) *Job {
 	next := *completed
 	next.Name, next.Output, next.Data, next.Uploads, next.Model.Init = j.Name, j.Output, j.Data, j.Uploads, j.Model.Init
@@ -70,8 +72,8 @@ func (j *Job) Continuing(completed *Job) *Job {
 	return &next
 }
 
-// MayComplete reports whether a completed job can have come from j. It compares the main settings that j does not
-// leave open, since the choices of an earlier release cannot be repeated.
+// MayComplete reports whether completed, a job with all automatic choices made, can have resulted from j. It compares
+// only the main settings that j fixes, since the choices of an earlier release cannot be repeated.
 func (j *Job) MayComplete(completed *Job) bool {
 	m, c := &j.Model, &completed.Model
 	if j.Run.Rules != completed.Run.Rules || j.Run.Seed != completed.Run.Seed || m.InitSHA256 != c.InitSHA256 {

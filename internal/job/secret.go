@@ -22,7 +22,7 @@ var (
 // secrets.
 func Program(command string) string {
 	name, _, _ := strings.Cut(strings.TrimSpace(command), " ")
-	if !program.MatchString(name) { // such as a variable that is set first
+	if !program.MatchString(name) { // such as PASSWORD=x before the program's name
 		return redacted
 	}
 	return name
@@ -51,7 +51,8 @@ func Shown(path string) string {
 	hosts, file, _ := strings.Cut(rest, "/")
 	user := strings.LastIndexByte(hosts, '@') + 1
 	if strings.Contains(query, "@") || !host.MatchString(hosts[user:]) ||
-		(IsStore(path) || IsBroker(path)) && strings.Contains(file, "@") { // a password has a /, ? or # in it
+		// A password with /, ? or # makes the URL ambiguous, so all of it is redacted.
+		(IsStore(path) || IsBroker(path)) && strings.Contains(file, "@") {
 		return at + redacted
 	}
 	if user > 0 {

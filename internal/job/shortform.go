@@ -24,7 +24,7 @@ func (n *yamlNode) expandShortForm(t reflect.Type) {
 	if t == nil || n.shape == mapping || n.isNull() {
 		return
 	}
-	if t == reflect.TypeFor[StopWords]() && n.shape == list { // these words and no others
+	if t == reflect.TypeFor[StopWords]() && n.shape == list { // a list is short for {language: none, words: list}
 		words, none := *n, yamlNode{at: n.at, tag: "!!str", text: "none"}
 		*n = yamlNode{at: n.at, shape: mapping, entries: []mappingEntry{{"language", n.at, &none}, {"words", n.at, &words}}}
 		return
@@ -71,7 +71,8 @@ func normalizeOverrides(overrides []string) []string {
 	}
 	for i, text := range all {
 		path, value, found := strings.Cut(text, "=")
-		if short := strings.TrimSpace(path); found && short != path && short != "" && typeAt(path) == nil { // a name of a mapping may end with a space
+		// Leave a path that is valid as it stands: a name in a mapping such as data.label.map may end with a space.
+		if short := strings.TrimSpace(path); found && short != path && short != "" && typeAt(path) == nil {
 			all[i] = short + "=" + strings.TrimSpace(value)
 		}
 	}

@@ -221,7 +221,8 @@ func (j *Job) StreamSettings() map[string]string {
 	m.Threshold, m.OpenLoss = nil, nil
 	o.Rate = 0
 	all := map[string]string{"model.init": fmt.Sprint(j.Model.Init != "")}
-	if j.HasPenaltyFactors() { // so that releases without them do not continue the stream
+	// The extra key makes releases without penalty factors refuse to continue this stream.
+	if j.HasPenaltyFactors() {
 		all["model.penalty_factors"] = "true"
 	}
 	for section, values := range map[string]any{

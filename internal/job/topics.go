@@ -18,11 +18,11 @@ func (d *decoder) defaultVocabulary(j *Job) {
 	var keys []string
 	if t.Analyzer == "word" && !d.given("data.text.stop.language") {
 		t.Stop.Language, keys = auto, append(keys, "stop")
-		if j.IsStream() { // whose checkpoints from earlier releases continue only with equal settings
+		if j.IsStream() { // a stream resumes only with equal settings, and older checkpoints have english
 			t.Stop.Language = "english"
 		}
 	}
-	// A job of lsi or nmf that selects its own terms gets those of scikit-learn's vectorizers.
+	// An lsi or nmf job that sets any of these keys gets no automatic pruning, as with scikit-learn's vectorizers.
 	selects := d.givenAny("data.text.stop", "data.text.words_only", "data.text.min_df", "data.text.max_df", "data.text.max_terms")
 	if k.Values == kind.TermCounts || !selects && t.Analyzer == "word" {
 		keys = append(keys, d.defaultLimits(t, !j.IsStream())...)

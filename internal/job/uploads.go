@@ -21,13 +21,14 @@ type Uploads struct {
 type Upload struct {
 	Name string `json:"name"`
 	Path string `json:"path"`
-	// The others are what listing a dataset has found.
+	// The remaining fields hold what the client found when it listed the dataset.
 	Format   string          `json:"format,omitempty"`
 	Table    string          `json:"table,omitempty"` // Delta or Iceberg
 	Warnings []param.Warning `json:"warnings,omitempty"`
 }
 
-// Has reports whether a path was uploaded. That of a table may have been pinned to a metadata file since.
+// Has reports whether a path was uploaded. For a table it also accepts paths below it, since the job may have been
+// pinned to one of its metadata files.
 func (u Uploads) Has(path string) bool {
 	for _, in := range u.Inputs {
 		if in.Path == path || in.Table != "" && strings.HasPrefix(path, in.Path) {

@@ -12,14 +12,13 @@ import (
 	"parley/internal/param"
 )
 
-// ClassWeights returns what the weights of rows are multiplied by in training, by class in
-// the order of the labels, or nil. Given weights are scaled to the mean 1. Balanced ones are, of n rows,
-// n_k of class k of K,
+// ClassWeights returns the factor by which training multiplies the row weights of each class, in the order of the
+// labels, or nil. Weights that the job lists are scaled to a mean of 1. With balanced, class k gets
 //
 //	n / (K · n_k)
 //
-// so that the rows of all classes weigh as much together, and a row 1 in the mean: that is
-// scikit-learn's class_weight="balanced". Only training rows are counted.
+// for n training rows, K classes and n_k training rows of class k. All classes then have the same total weight, and the
+// mean row weight is 1, as with scikit-learn's class_weight="balanced".
 func (p *Plan) ClassWeights() []float32 {
 	m := &p.Job.Model
 	if given, _ := p.GivenClassWeights(); given != nil { // the coordinator has checked them
@@ -35,8 +34,9 @@ func (p *Plan) ClassWeights() []float32 {
 	return weights
 }
 
-// WeighsStop reports whether run.stop watches the loss with class weights, as training minimizes it. The unweighted loss
-// keeps falling while overfitting undoes the weights, so it would stop far too late. Other metrics are never weighted.
+// WeighsStop reports whether early stopping uses the loss with class weights, which is what training minimizes. The
+// unweighted loss keeps falling while overfitting undoes the effect of the weights, so stopping on it would come far
+// too late. Other metrics are never weighted.
 func (p *Plan) WeighsStop() bool {
 	j := p.Job
 	if j.Run.Stop == nil || j.Model.ClassWeight == "" {

@@ -8,9 +8,10 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// Expansion says how rows whose weights are counts become the rows that a job trains on
-// (docs/adr/0045-counts.md). A row's count is divided among the folds as its single rows would be, and each
-// share becomes copies of the row. The copies of a group of shards are shuffled, and cut into new shards.
+// Expansion describes how aggregated rows, whose weights count identical observations (single rows), are expanded into
+// the rows that a job trains on (docs/adr/0045-counts.md). A row's count is divided among the folds as its observations
+// would be, and each fold's share becomes weighted copies of the row. The copies from a group of shards are shuffled,
+// and cut into new shards.
 type Expansion struct {
 	Holdout float64 // as in job.Data
 	Fold    int
@@ -19,9 +20,10 @@ type Expansion struct {
 	// GroupShards is the number of the data's shards in a group, and ShardRows the most rows of a new shard.
 	GroupShards int
 	ShardRows   int64
-	Groups      []int64 // the number of copies of each
+	Groups      []int64 // the number of copies in each group
 	FoldCounts  []byte  // of the new shards, as in Folds.Counts
-	// TrainCopies stand for TrainRows single rows with so many nonzeros.
+	// TrainCopies is the number of copies that are trained on. TrainRows and TrainNonzeros count the single rows that
+	// they stand for, and the nonzeros of those.
 	TrainCopies, TrainRows int64
 	TrainNonzeros          float64
 }
@@ -79,7 +81,7 @@ func (e *Expansion) divide(m *Manifest, rows *batch.CSR, i int) (shares [FoldHel
 	case split && (rows.Folds[i] == FoldHeldOut || len(m.Folds.Cuts) > 0):
 		shares[rows.Folds[i]] = n
 		return shares
-	case split: // all training rows have one key
+	case split: // all training rows have the same split key, so their folds are drawn at random
 	default:
 		shares[FoldHeldOut] = HeldOutCount(row, n, m.Rows, e.Holdout, e.Fold)
 	}
@@ -90,7 +92,8 @@ func (e *Expansion) divide(m *Manifest, rows *batch.CSR, i int) (shares [FoldHel
 // HeldOutCount is HeldOut for a row that stands for n single rows: it returns how many of them are held out. rows is
 // the number of rows of the dataset.
 func HeldOutCount(row, n, rows int64, fraction float64, fold int) (held int64) {
-	const few = 16 // up to which rows are held out one by one, so that each data.fold has others
+	// Up to this count each observation is assigned by itself, so that different values of data.fold never overlap.
+	const few = 16
 	if n > few {
 		g := newGenerator(forHoldout, uint64(row), uint64(fold))
 		return g.binomial(n, fraction)

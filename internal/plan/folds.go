@@ -7,8 +7,8 @@ import (
 	"parley/internal/param"
 )
 
-// Under data.split each row has a fold. Those of training rows are 1 to param.Parts, and take turns to
-// validate hyperparameters. The other rows have one of these.
+// Under data.split each row has a fold. Training rows have the folds 1 to param.Parts, which cross-validate
+// hyperparameters. Rows that are not trained on have one of these constants.
 const (
 	FoldHeldOut = param.Parts + 1
 	// FoldUnused has the rows that are later than those held out by time.
@@ -24,7 +24,7 @@ type Folds struct {
 	// Pending are the keys whose rows are being counted. The fields below are set once there are none.
 	Pending []KeyRange `json:",omitempty"`
 	Held    *KeyRange  `json:",omitempty"` // nil without data.holdout
-	// Cuts are the first keys of the folds from 2 on. There are none if all training rows have one key.
+	// Cuts are the smallest keys of training folds 2, 3 and so on. It is empty if all training rows have the same key.
 	Cuts []uint64 `json:",omitempty"`
 	// Counts has the good rows of each shard in each training fold, as AppendFoldCounts encodes them.
 	Counts []byte `json:",omitempty"`

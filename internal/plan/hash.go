@@ -68,12 +68,12 @@ func writeString(h hash.Hash, text []byte) {
 func (p *Plan) hashedSettings() []byte {
 	model, wire := p.Job.Model, p.Job.Run.Wire
 	model.Init = ""            // a path: InitSHA256 stands for what is there
-	if p.Job.Run.Stop == nil { // whose metric may depend on it
+	if p.Job.Run.Stop == nil { // the threshold affects the parameters only through early stopping
 		model.Threshold = nil
 	}
 	model.AutoKeys = slices.DeleteFunc(slices.Clone(model.AutoKeys), func(key string) bool { return key == "run.ranges" })
 	if wire == "f32" {
-		wire = "" // so that jobs have the hash that they had before there was another
+		wire = "" // the default is left out, to keep the hashes in existing checkpoints valid
 	}
 	ranges := 0
 	if wire == "int8" {

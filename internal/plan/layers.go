@@ -15,7 +15,8 @@ type Layers []int
 // LayersFor returns the layers of a network, or nil. The first layer of wide_deep is the embedding, with model.dim
 // outputs for each categorical field and one for each numeric field.
 func LayersFor(j *job.Job, train *Manifest) Layers {
-	if j.Model.Dim == 0 && train.Earlier != nil && len(j.Model.Layers) > 0 { // the job cannot count the columns that are kept
+	// A warm start adds the earlier model's columns to those of the data, so the job's input size is replaced.
+	if j.Model.Dim == 0 && train.Earlier != nil && len(j.Model.Layers) > 0 {
 		return append(Layers{int(train.Columns)}, j.Model.Layers[1:]...)
 	}
 	if j.Model.Dim == 0 {

@@ -40,15 +40,15 @@ type Manifest struct {
 	// MoreLabels says that the dataset has too many distinct labels (param.TooManyLabels), and that
 	// Labels is empty therefore.
 	MoreLabels bool
-	// LabelCodes says that the classes are named by labels that float32 cannot tell apart.
-	// LabelOffset is what was subtracted from labels whose spread it cannot hold.
+	// LabelCodes says that numeric labels are treated as class names, because float32 cannot tell them apart.
+	// LabelOffset was subtracted from labels that are too far from 0, relative to their range, for float32.
 	LabelCodes  bool    `json:",omitempty"`
 	LabelOffset float64 `json:",omitempty"`
 	// Least is the smallest label, nil where labels are names or nobody has read them.
 	Least *Label `json:",omitempty"`
 	// Unlabelled counts the lines of vw text that are no rows since they have no label.
 	Unlabelled int64 `json:",omitempty"`
-	// Filtered counts the rows of files that where excludes. They are not among Rows.
+	// Filtered counts the rows of files that the source's where filter excludes. They are not among Rows.
 	Filtered int64 `json:",omitempty"`
 	// Largest is the value of the largest magnitude in sparse input, or nil if it is unknown.
 	Largest *FeatureValue `json:",omitempty"`
@@ -102,7 +102,7 @@ type Manifest struct {
 	Baseline json.RawMessage `json:",omitempty"`
 	// Fields are the features, by their columns, ascending; nil if they are unknown.
 	Fields []batch.Field `json:",omitempty"`
-	// Layout is zero unless this is the head of a stream.
+	// Layout is set only in the manifest of a stream's first rows, to which its features are fitted.
 	Layout segment.Layout `json:",omitzero"`
 	// Earlier is nil without a warm start.
 	Earlier *WarmStartInfo `json:",omitempty"`

@@ -5,10 +5,11 @@ import (
 	"parley/internal/plan/scaling"
 )
 
-// Seed names a checkpoint of a retired solver, whose weights a job starts from.
+// Seed names a checkpoint that was written by a solver that this release no longer has. A resumed job starts from its
+// weights.
 type Seed struct {
 	Dir      string           // within the checkpoint location
-	Leaf     uint64           // its ranges begin at multiples of so many keys
+	Leaf     uint64           // the checkpoint's ranges begin at multiples of this number of keys
 	From, To *scaling.Scaling // the units of its weights and of the job's; nil for raw units
 }
 

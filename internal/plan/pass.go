@@ -1,6 +1,7 @@
 package plan
 
-// The sets of the units of a task (job.Task). Its one unit of SetNextPass plans a Pass, whose units are of SetPass.
+// A task (job.Task) alternates between two sets of work units. The single unit of SetNextPass plans the next Pass, and
+// the units of SetPass carry it out.
 const (
 	SetNextPass Set = "next-pass"
 	SetPass     Set = "pass"

@@ -28,9 +28,9 @@ type Plan struct {
 	HeldOut   int64            // rows held out
 
 	kept  []int64     // each shard's rows that are trained on
-	first param.Round // of the plan of a step, else 0
+	first param.Round // the first round of a stream step's plan; 0 in other plans
 	data  *dataHash   // shared by the plans that For makes
-	// firstPermutation returns that of the shards in the first epoch, which it computes once.
+	// firstPermutation returns the order of the shards in the first epoch. It is computed once.
 	firstPermutation func() []param.ShardID
 }
 
@@ -127,7 +127,7 @@ func (p *Plan) isTraining(row int64) bool {
 // cutKeys divides the keys into ranges: as a full-batch method aligns them, or at whole columns.
 func (p *Plan) cutKeys() []Range {
 	n, method := p.Job.Run.Ranges, p.Job.Method()
-	if method.Dense { // a contribution has two numbers a key, and is one message a range
+	if method.Dense { // a contribution has two numbers per key, and a range's part must fit into one message
 		n = max(n, p.leastRanges(p.Keys, 2))
 	}
 	switch {
@@ -188,15 +188,15 @@ func (p *Plan) Position(r param.Round) (epoch int, step int64) {
 	return int(r / p.PerEpoch), int64(r % p.PerEpoch)
 }
 
-// redealtRows is the size up to which shards are dealt to the workers anew in each epoch. That mixes few
-// rows better, and every trainer can afford to parse them all.
+// redealtRows is the number of rows up to which shards are reassigned to the workers in each epoch. That mixes a small
+// dataset better, and every trainer can afford to parse all of it.
 const redealtRows = 1 << 16
 
 func (p *Plan) redeals() bool { return p.Train.Rows <= redealtRows }
 
-// shardsOf returns a worker's data shards in the order of an epoch. It has every w-th shard of a
-// permutation. It keeps those of the first epoch and only reorders them, so that its trainer fetches,
-// parses and caches no other rows.
+// shardsOf returns a worker's data shards in the order of an epoch. The workers take turns at the shards of a random
+// permutation. Unless the data is small (see redealtRows), a worker keeps its shards from the first epoch and only
+// reorders them, so that its trainer fetches, parses and caches no other rows.
 func (p *Plan) shardsOf(epoch int, w param.Worker) (own []param.ShardID) {
 	var order []param.ShardID
 	redealt := p.redeals()

@@ -83,8 +83,8 @@ func HeldOut(row int64, fraction float64, fold int) bool {
 	return place >= float64(fold)*fraction && place < float64(fold+1)*fraction
 }
 
-// Part returns the cross-validation fold, from 1 to param.Parts, of row i of a shard. A trial does not train
-// on one fold of data.split, so the later ones move up.
+// Part returns the cross-validation fold, from 1 to param.Parts, of row i of a shard. A trial excludes one fold of
+// data.split for its own validation, so the folds after that one are renumbered to close the gap.
 func (p *Plan) Part(rows *batch.CSR, i int) int {
 	if !p.Train.HasFolds() {
 		return randomPart(p.Job.Run.Seed, rows.FirstRow+int64(i))

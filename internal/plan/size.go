@@ -20,7 +20,8 @@ const (
 )
 
 const (
-	// rangeKeys bounds a range, which a server copies whole for checkpoints and moves. Wide models count the keys in use.
+	// rangeKeys bounds the keys of a range, since a server copies it whole for checkpoints and moves. In wide models
+	// only the keys in use count.
 	rangeKeys = 1 << 23
 	// wideRangeKeys bounds the span of a wide model's range, and mostWideRanges their number: every round
 	// has two messages for each range and worker.
@@ -54,9 +55,9 @@ func (p *Plan) MaySaveSparse() bool {
 
 // SparseSave says how a model is saved in the sparse format.
 type SparseSave struct {
-	Wide bool // else it is saved so only if that halves its size
-	// Blocks is the number of equal runs of columns that are written independently. Files end where they do, so it
-	// follows from data and model alone.
+	Wide bool // if false, the sparse format is used only if it halves the model's size
+	// Blocks is the number of equal runs of columns that are written independently. It determines where the saved files
+	// end, so it depends only on the data and the model, not on the cluster.
 	Blocks int
 	Ends   []param.Key // of the ranges
 }
@@ -78,8 +79,8 @@ func (p *Plan) SparseSave() *SparseSave {
 // Hashed reports whether the columns are hashes, so that those in use are evenly spread over the ranges.
 func (p *Plan) Hashed() bool { return p.Train.Hashed || p.Job.Data.Hash != nil }
 
-// UsedKeys bounds the parameters of the columns that the training rows have, by the sample. At most, further
-// rows bring as many new columns as the sampled ones did.
+// UsedKeys estimates from the sample how many parameters belong to columns that occur in the training rows. least
+// counts the sample's columns, and most assumes that all other rows bring new columns at the same rate.
 func (p *Plan) UsedKeys() (least, most int64) {
 	s, all := p.Train.Statistics, int64(p.Bias())
 	if s == nil || s.Rows == 0 {
@@ -89,7 +90,8 @@ func (p *Plan) UsedKeys() (least, most int64) {
 	return least, int64(min(float64(all), float64(least)*max(1, float64(p.Train.Rows)/float64(s.Rows))))
 }
 
-// leastRanges returns how many ranges the keys below an end need, if each key counts so many times.
+// leastRanges returns how many ranges the keys below end need to stay within rangeKeys each, if every key takes times
+// values.
 func (p *Plan) leastRanges(end param.Key, times int64) int {
 	if !p.Wide() {
 		return int((times*int64(end) + rangeKeys - 1) / rangeKeys)
@@ -99,8 +101,8 @@ func (p *Plan) leastRanges(end param.Key, times int64) int {
 	return int(max(bySpan, min(mostWideRanges, 1+times*used/rangeKeys)))
 }
 
-// DefersL2 reports whether the servers apply the L2 penalty of untouched parameters when these are next
-// read, for a mini-batch method whose penalty is on so many.
+// DefersL2 reports whether a mini-batch job applies its L2 penalty lazily: a parameter that a round does not touch is
+// shrunk only when it is next read. That is done with bsp if the number of penalized parameters is large.
 func DefersL2(j *job.Job, penalized param.Key) bool {
 	least := param.Key(cmp.Or(j.Model.About().EagerL2Keys, 1<<20+1))
 	return j.Run.Consistency == "bsp" && penalized > least

@@ -18,15 +18,16 @@ type Step struct {
 	Last          bool // of its segment
 }
 
-// Segments, steps and batches grow with the rows that were learned, so that a young model is updated and
-// measured often, and an old one cheaply.
+// A stream's segments, steps and batches grow with the number of rows learned so far, so that the model is updated and
+// evaluated often at first, and with less overhead later.
 const (
 	// A segment or a step has at most 1/growth of the rows before it.
 	growth = 4
 	// A batch of local steps has at most 1/batchGrowth of the rows that its worker has learned.
 	batchGrowth, minStreamBatch = 16, 16
 	minSegmentRows, minStepRows = 8192, 256
-	// These bound what a step has for each worker: its rows are in memory, and nothing is published during it.
+	// These bound the rows, nonzeros and rounds of one worker in a step, since a step's rows are held in memory and no
+	// model is published during it.
 	maxStepRows, maxStepValues, maxStepRounds = 1 << 16, 1 << 22, 64
 	// rowBytes converts a number of rows to a size, for sources that cannot count rows.
 	rowBytes, maxSegmentBytes = 256, 64 << 20

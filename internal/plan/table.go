@@ -14,9 +14,10 @@ import (
 type TableVersion struct {
 	Kind    string `json:"kind"`              // Delta, Iceberg or store
 	Version int64  `json:"version,omitempty"` // of Delta; of Iceberg the id of the snapshot
-	Records string `json:"records,omitempty"` // the file that says what the version has; its whole path if a catalog has told it
-	// Staged is the directory that the rows of a store were written to, and Snapshot names what
-	// the store had then, if it can.
+	// Records is the metadata file that describes the version: its full path, if a catalog has supplied that.
+	Records string `json:"records,omitempty"`
+	// Staged is the directory to which the rows of a store were copied. Snapshot identifies the store's state at that
+	// time, if the store supports that.
 	Staged   string `json:"staged,omitempty"`
 	Format   string `json:"format,omitempty"` // of these files
 	Snapshot string `json:"snapshot,omitempty"`
@@ -67,8 +68,8 @@ func (t TableVersions) Pin(j *job.Job) *job.Job {
 	return &pinned
 }
 
-// SetTable completes the table of a manifest with what was known of it before its records were read,
-// and adds its warnings to those of the manifest.
+// SetTable adds to m.Table what was known before the table's files were listed (before, which may be nil), and adds the
+// table's warnings to those of the manifest.
 func (m *Manifest) SetTable(before *TableVersion) {
 	m.Table = m.Table.found(before)
 	if m.Table != nil {
@@ -76,8 +77,8 @@ func (m *Manifest) SetTable(before *TableVersion) {
 	}
 }
 
-// found returns the table with what was known of it before its records were read: where the rows
-// of a store were written to, or the whole path of the records. before is nil if nothing was.
+// found combines t with what was known before the table's files were listed: the staging directory of a store, or the
+// full path of the metadata file. before may be nil.
 func (t *TableVersion) found(before *TableVersion) *TableVersion {
 	if before == nil || before.Staged != "" || t == nil {
 		return cmp.Or(before, t)
@@ -91,7 +92,7 @@ func (t *TableVersion) found(before *TableVersion) *TableVersion {
 func (t *TableVersion) Pin(s job.Source) job.Source {
 	if t.Staged != "" {
 		s.Path, s.Format, s.Table, s.Query, s.Order = t.Staged, t.Format, "", "", ""
-		if t.Kind != "command" { // a database has applied it
+		if t.Kind != "command" { // a database has applied the filter already
 			s.Where = ""
 		}
 		return s
@@ -104,8 +105,8 @@ func (t *TableVersion) Pin(s job.Source) job.Source {
 		s.Version, s.AsOf = job.NumberOf(t.Version), ""
 		return s
 	}
-	// The columns may have other names and types than when the snapshot was made: the records
-	// have both. They also know where branches and tags were.
+	// Pin the Iceberg metadata file instead of the snapshot id. It records the current column names and types, which
+	// may differ from the snapshot's, and which snapshot each branch and tag pointed to.
 	if !strings.HasSuffix(s.Path, t.Records) {
 		s.Path = strings.TrimRight(s.Path, "/") + "/" + t.Records
 	}

@@ -66,7 +66,7 @@ type Unit struct {
 	Term   param.Term
 }
 
-// Units returns how many units so many data shards make.
+// Units returns the number of units into which a number of data shards is grouped.
 func Units(shards int) int { return (shards + UnitShards - 1) / UnitShards }
 
 // Shards returns the unit's part of a manifest's data shards.

@@ -11,19 +11,20 @@ import (
 
 // A worker learns from rows in random order within a window of shards, and holds that window in memory.
 const (
-	// windowRows is the usual size of a window. It has 32 shards or more, so a batch of a dataset that is
-	// sorted by label has each label in about its share; the last one too, whose rows the model has seen last.
+	// windowRows is the usual size of a shuffle window. With its 32 or more shards, each batch has about the overall
+	// label frequencies even if the data is sorted by label. That includes the last batch, which affects the model
+	// most.
 	windowRows = 32 << 10
 	// minWindowRows is the size of the smallest windows: 8 shards or more. Windows are stratified, which
 	// mixes sorted rows about as well as four times as many random shards do.
 	minWindowRows = 8 << 10
-	// allWindowRows is what the windows of many workers have together. A round combines all of them, so it
-	// is mixed as well as a round of few workers.
+	// allWindowRows is the total size of all workers' windows when there are many workers. Each window can then be
+	// smaller, since a round combines rows from all of them.
 	allWindowRows = 16 * windowRows
-	// From manyWorkers on, a round of the smallest windows has as many shards as that of the usual four
-	// workers. With fewer, data in the order of time is learned less reliably.
+	// manyWorkers is the number of workers at which windows of minWindowRows give a round as many shards as the usual
+	// four workers have with windowRows. With fewer shards, data that is sorted by time is learned less reliably.
 	manyWorkers = 16
-	// Up to fewRows all windows together take little memory.
+	// fewRows is the size of a dataset up to which windows are not shrunk, since all together take little memory.
 	fewRows = 8 * windowRows
 )
 

@@ -51,7 +51,7 @@ var kinds = []Kind{
 
 	{Name: "lsi", For: "topics", Component: "topic", Dense: true, Method: "lanczos", tensors: topicTensors,
 		Keys:    map[string]string{"topics": "100", "tolerance": "1e-6", "block": "16", "passes": "200", "center": Optional},
-		Workers: 4}, // few, since each sends a panel in every pass
+		Workers: 4}, // few, since each sends a block of dense vectors in every pass
 
 	{Name: "lda", For: "topics", Component: "topic", Dense: true, Method: "online_em", tensors: dirichletTensors,
 		Keys:         map[string]string{"topics": "100", "alpha": Optional, "eta": Optional, "tolerance": Optional, "passes": "100"},
@@ -91,14 +91,14 @@ func network(k Kind) Kind {
 var methods = []Method{
 	{Name: "minibatch", Loss: "progressive loss", LossMetric: "progressive_loss"},
 
-	// The method quasi_newton trains these jobs. This entry has their defaults, and the rounds and ranges of their
-	// checkpoints from releases up to 0.3.0.
+	// Jobs with the optimizer lbfgs are trained by quasi_newton. This entry has their defaults, and describes the
+	// rounds and ranges of their checkpoints from releases up to 0.3.0.
 	optimizer(Method{Name: "lbfgs", Epochs: 500, Tolerance: 1e-6, AlignKeys: 16}),
 	optimizer(Method{Name: "newton", ValuesPerColumn: 0.5, Epochs: 500, Tolerance: 1e-6, AlignKeys: 256}),
-	// A sweep takes a pass for each group of columns.
+	// One Gibbs sweep over all parameters takes a pass over the rows for each group of columns, hence the many epochs.
 	optimizer(Method{Name: "gibbs", Epochs: 10_000, Stochastic: true, SelfTuning: true, AlignColumns: 16}),
 	optimizer(Method{Name: "stagewise", Epochs: 500, Tolerance: 1e-6, SelfTuning: true, AlignColumns: 16}),
-	// It is the default where the exact Hessian is too large. Its ranges are aligned as param.PathSettings says.
+	// quasi_newton is the default where the exact Hessian is too large. param.PathSettings aligns its ranges.
 	{Name: "quasi_newton", ValuesPerColumn: 0.5, Optimizer: true, Dense: true, Rounds: 5, Epochs: 500, Loss: "training loss", LossMetric: "loss"},
 	// model.inference selects it, in place of newton. All its parameters are in one range.
 	{Name: "irls", Optimizer: true, Unscaled: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6,

@@ -76,8 +76,8 @@ func classTensors(s ModelSizes) []Tensor {
 	return s.withEffects(across("weights", s.Classes, s.Columns), s.Classes)
 }
 
-// withEffects returns the tensors of a linear kind. The keys of an additive model's effects are like those
-// of further columns.
+// withEffects returns the tensors of a linear kind: weights, the effects of an additive model if it has any, and
+// biases. Effects are laid out like the weights of further columns, with one key per output.
 func (s ModelSizes) withEffects(weights Tensor, outputs int) []Tensor {
 	if s.Effects == 0 {
 		return []Tensor{weights, behind("bias", outputs)}

@@ -12,34 +12,37 @@ import (
 )
 
 const (
-	// wantedRounds is how many rounds a run of adagrad should have. Workers exchange what they have
-	// learned only between rounds, so a few large batches leave each alone with its own rows.
+	// wantedRounds is the number of rounds that the default batch size aims for, with batches of at least smallestBatch
+	// rows. Workers exchange updates only between rounds, so with a few large batches each would learn mostly from its
+	// own rows.
 	wantedRounds, smallestBatch = 100, 8
 	// Up to oneWorkerRows there is one worker: averaging would divide the few steps among several.
 	oneWorkerRows = 4096
-	// Softmax on text has a worker for so many documents. Averaging shortens the steps of frequent terms
-	// but not those of rare ones, which overfits a small corpus.
+	// workerDocuments is the number of documents per worker for softmax on text. Averaging over more workers shortens
+	// the steps of frequent terms but not those of rare ones, which overfits a small corpus.
 	workerDocuments = 1 << 15
-	// With far fewer than enoughSteps rows in all epochs, the rate grows by up to maxBoost.
+	// If rows times epochs is far below enoughSteps, the learning rate is raised, by at most the factor maxBoost.
 	enoughSteps, maxBoost = 2e5, 4
 	// The rate of softmax is softmaxRate over the mean squared norm of a row.
 	softmaxRate, softmaxDamping = 20, 3
-	// On normalized documents it is documentRate times the logarithm of the classes, of which up to manyClasses count.
+	// On normalized documents, the rate of softmax is proportional to documentRate * log(min(classes, manyClasses)).
 	documentRate, manyClasses = 10, 20
-	// Other features are far larger than terms. Beside them, rate and damping are divided by mixedDivisor, which
-	// shortens their steps and keeps those of rare terms.
+	// mixedDivisor divides the rate and the damping if text is mixed with other features, whose values are far larger
+	// than those of terms. That shortens the steps of those features, and leaves the steps of rare terms the same.
 	mixedDivisor = 8
 	// A warm start with fewer than warmRows takes smaller steps.
 	warmRows = 20_000
 	// MaxPenalizedKeys bounds a penalized model that is not wide, since every parameter takes part in every round.
 	MaxPenalizedKeys = 1 << 20
-	// From largeRows on, many workers need fewer rounds.
+	// From largeRows training rows on, a job with more than 4 workers aims for half of wantedRounds.
 	largeRows = 1_000_000
-	// sparsePrecision over the rows is the default penalty for sparse data. It suits weak signals, such as clicks.
+	// sparsePrecision divided by the number of rows is the default L2 strength for sparse data. It suits weak signals,
+	// such as clicks.
 	sparsePrecision = 8
 )
 
-// adagrad chooses what a job of a linear kind leaves open of adagrad, and says which key selected it.
+// adagrad chooses the unset workers, batch size, learning rate and L2 strength of a linear model that is trained by
+// adagrad. Its decisions also name the job key that selected adagrad, if one did.
 func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all []Decision) {
 	if open.SelectedBy != "" {
 		all = append(all, Decision{"optimizer.kind", "adagrad", fmt.Sprintf("%s selects it; without that key, newton trains until the model has converged", open.SelectedBy)})
@@ -48,7 +51,8 @@ func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all 
 		all = append(all, x.limitWorkers(j, p)...)
 	}
 	rounds := wantedRounds
-	if j.Run.Workers > 4 && x.TrainRows >= largeRows { // with server momentum fewer do as well, and larger batches are faster
+	// With momentum on the servers, fewer rounds learn as well, and larger batches are faster.
+	if j.Run.Workers > 4 && x.TrainRows >= largeRows {
 		rounds /= 2
 	}
 	batch := max(smallestBatch, int(x.TrainRows)*j.Run.Epochs/(j.Run.Workers*rounds))
@@ -56,7 +60,7 @@ func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all 
 		j.Run.Batch = batch
 		all = append(all, Decision{"run.batch", batch, fmt.Sprintf("so that %.0f rows give enough updates", x.TrainRows)})
 	}
-	if j.Model.Init != "" { // large steps, or a penalty, would make it forget
+	if j.Model.Init != "" { // large steps or a penalty would erase what the initial model has learned
 		if open.Rate && x.weightedRows() < warmRows {
 			root := math.Sqrt(x.weightedRows() / warmRows)
 			j.Optimizer.Rate *= float64(root * math.Sqrt(root))
@@ -101,7 +105,8 @@ func (x *Problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 		o.Rate, o.Damping = x.documentSteps(j)
 		return []Decision{{"optimizer.rate", o.Rate, "it suits normalized documents"}}
 	case x.loss.Labels == objective.Classes:
-		if j.Model.RawPenalty && !j.HasPenaltyFactors() && train.Sparse || hasUnscaledTerms(j) { // of unknown norm
+		// The norm of such rows is unknown, so the default rate stays.
+		if j.Model.RawPenalty && !j.HasPenaltyFactors() && train.Sparse || hasUnscaledTerms(j) {
 			return nil
 		}
 		o.Rate, o.Damping = min(softmaxRate/(x.Nonzeros+1), softmaxRate/4), softmaxDamping
@@ -122,7 +127,7 @@ func (x *Problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 func (x *Problem) documentSteps(j *job.Job) (rate, damping float64) {
 	rate = documentRate * linalg.Log(max(2, min(x.width, manyClasses))) / math.Sqrt(float64(j.Run.Epochs))
 	if t := j.Data.Text; t != nil {
-		rate /= float64(max(1, len(t.Field))) // each column has the norm 1
+		rate /= float64(max(1, len(t.Field))) // each text column has norm 1, so the squared norms add up
 		if len(j.Data.Features) > 0 {
 			return rate / mixedDivisor, float64(softmaxDamping) / mixedDivisor
 		}
@@ -130,7 +135,8 @@ func (x *Problem) documentSteps(j *job.Job) (rate, damping float64) {
 	return rate, softmaxDamping
 }
 
-// hasUnscaledTerms reports whether the terms of documents that are not normalized may be far from 1. Most counts are 1.
+// hasUnscaledTerms reports whether the term values of unnormalized documents may be far from 1. That holds for tf-idf,
+// whereas most plain counts are 1.
 func hasUnscaledTerms(j *job.Job) bool {
 	return j.Data.Text != nil && j.Data.Text.Weight == "tfidf"
 }

@@ -5,7 +5,8 @@ import (
 	"parley/internal/plan"
 )
 
-// Counts tells whether the weights were taken for counts. If so the job says it, and so does its saved model.
+// Counts returns the decision on whether the sample weights are counts of identical rows, if the data has decided that.
+// If they are, the returned job sets data.weight.counts, so that the saved model records it.
 func Counts(given *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
 	if train.WhyCounted == "" {
 		return given, nil

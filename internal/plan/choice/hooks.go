@@ -38,7 +38,8 @@ type Searcher interface {
 	SavedAs(p *plan.Plan, linear *job.Job) *job.Job
 }
 
-// MaxEmbeddedKeys bounds a model that is made of its Baseline, since it is in one node's memory while it is saved.
+// MaxEmbeddedKeys bounds the parameters of a model that is built from its linear Baseline, when a search has chosen
+// that. The whole model is in one node's memory while it is saved.
 const MaxEmbeddedKeys = 1 << 26
 
 // Baseline returns the default job of the linear kind on the rows of another kind's plan, without those

@@ -16,20 +16,23 @@ import (
 )
 
 const (
-	// A warm start with fewer than freeBiasRows has a prior on the bias too: their mean label is noisy.
+	// A warm start with fewer than freeBiasRows rows regularizes the bias too, since their mean label is noisy.
 	freeBiasRows = 500
-	// maxExactKeys bounds the exact Hessian: each worker sends its square in every pass.
+	// maxExactKeys bounds the parameters of a model that newton solves with the exact Hessian. In every pass each
+	// worker sends a matrix whose size is quadratic in that number.
 	maxExactKeys = 2048
 	// maxFullBatchKeys bounds the parameters in use of a wide model: a trainer needs about 100 bytes for each.
 	// Without hashing all may be in one range, whose part of a gradient has to fit into a message.
 	maxFullBatchKeys, maxFullBatchRange = 1 << 25, 1 << 22
-	// thoroughKeys is up to where conjugate gradients solve each step to the last digits.
+	// thoroughKeys is the number of parameters up to which conjugate gradients solve each Newton step to full
+	// precision.
 	thoroughKeys = 256
-	// The tolerances of newton with the exact Hessian, where digits are cheap, and without it.
+	// The default tolerances of newton. With the exact Hessian it is tighter, since more precision costs few passes.
 	exactTolerance, iterativeTolerance = 1e-3, 1e-2
 	// Up to smallPassWork operations in a pass, hundreds of passes take about a second.
 	smallPassWork = 3e6
-	// totalWork bounds the operations of all passes of newton, within these numbers of passes.
+	// The default limit on newton's passes is totalWork operations divided by those of one pass, clamped to [minPasses,
+	// maxPasses].
 	totalWork, minPasses, maxPasses = 2e11, 200, 10_000
 )
 
@@ -75,12 +78,14 @@ func (x *Problem) PassWork() float64 {
 	return float64(x.TrainRows*(float64(2*x.Nonzeros*x.width)+row)) + float64(50*x.keys) + round
 }
 
-// exactWork is the same for a pass that sends the Hessian of so many keys, and for its factorization.
+// exactWork estimates the operations of a pass that computes the exact Hessian of a model with keys parameters,
+// including its factorization.
 func (x *Problem) exactWork(keys float64) float64 {
 	return float64(x.TrainRows*x.Squares*x.width*x.width/2) + float64(keys*keys*(keys/16+20))
 }
 
-// informative returns how many rows tell something: for rare labels, those that have one.
+// informative returns the effective number of rows that carry information: those outside the majority class for
+// classes, those with a positive label for counts, and otherwise all.
 func (x *Problem) informative() float64 {
 	rows := x.TrainRows * x.Effective
 	switch {
@@ -92,8 +97,8 @@ func (x *Problem) informative() float64 {
 	return rows
 }
 
-// asymptotic reports whether there are enough rows for an information criterion to hold. It assumes
-// independent rows, which data.split says that they are not.
+// asymptotic reports whether there are enough rows to choose the penalty by an information criterion instead of by
+// cross-validation. The criterion assumes independent rows, so it is never used with data.split.
 func (x *Problem) asymptotic() bool {
 	if x.folds != nil {
 		return false
@@ -152,7 +157,8 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		j.Run.Tolerance = p.Job.Run.Tolerance
 	}
 	if open.L2 && x.shares != nil && len(p.Train.AbsentClasses()) == len(x.shares)-1 {
-		// Rows of one class would have any search, and a free bias, predict that class alone.
+		// All rows of this warm start have one class. A penalty search, or an unpenalized bias, would make the model
+		// predict only that class, so all parameters get a fixed strong penalty.
 		j.Model.L2, j.Model.PenalizeBias, solver.Prior = 1, true, true
 		solver.Mean = 0
 	} else if open.L2 {
@@ -195,15 +201,16 @@ func (x *Problem) converge(j *job.Job) {
 func (x *Problem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param.NewtonSettings) string {
 	switch {
 	case solver.Thorough:
-	case train.Expansion != nil && len(train.Expansion.Groups) > 1: // the copies are nearly as sorted as the table
+	// Expanded counts are shuffled only within groups, so they stay nearly as sorted as the table, which hurts adagrad.
+	case train.Expansion != nil && len(train.Expansion.Groups) > 1:
 	case x.loss.Margins && (train.Sparse || j.Data.Text != nil) && x.sparse():
 		return "on sparse rows, hinge generalizes better with early stopping than at the optimum"
 	}
 	return ""
 }
 
-// damp completes the settings of a linear kind with the exact Hessian, or gives that up if the Hessians of all folds
-// would not fit into a message.
+// damp sets up damped Newton steps for a linear kind with the exact Hessian. It switches to conjugate gradients instead
+// if the Hessians of all cross-validation folds would not fit into a message.
 func (x *Problem) damp(s *param.NewtonSettings, keys float64, searches bool) {
 	if searches && !x.asymptotic() && float64(x.searchFolds(true))*keys*keys > 2*maxExactKeys*maxExactKeys {
 		s.Exact, s.Thorough = false, x.keys <= thoroughKeys
@@ -217,9 +224,10 @@ func (x *Problem) damp(s *param.NewtonSettings, keys float64, searches bool) {
 	}
 }
 
-// solver returns how newton works on a model with so many keys. searches says that the penalty is open.
+// solver returns the settings of newton for a model with keys parameters. searches says that newton also has to choose
+// the L2 strength.
 func (x *Problem) solver(keys float64, searches bool) *param.NewtonSettings {
-	passes := 30.0 // of conjugate gradients that one Hessian is worth
+	passes := 30.0 // the exact Hessian is used if it costs at most this many passes of conjugate gradients
 	if !searches || x.asymptotic() || keys <= thoroughKeys {
 		passes = 100
 	}
@@ -277,14 +285,15 @@ func (x *Problem) searchFolds(damped bool) int {
 // penaltyUnit returns the L2 strength of a standard normal prior on standardized weights.
 func penaltyUnit(s *param.NewtonSettings) float64 { return cmp.Or(s.Dispersion, 1) / s.Rows }
 
-// penaltyRange returns an L2 strength that leaves nearly the null model, or the earlier one, and a usual strength.
+// penaltyRange returns two L2 strengths for the penalty search: first is so strong that the model stays near the null
+// model (or the initial model of a warm start), and usual is a typical best value.
 func (x *Problem) penaltyRange(j *job.Job) (first, usual float64) {
 	s := j.Run.Solver
 	unit := penaltyUnit(s)
 	switch {
 	case s.Prior:
 	case x.documents(j):
-		return 10 * unit, 0.1 * unit // their values are small
+		return 10 * unit, 0.1 * unit // normalized terms have small values, and need large weights
 	case x.Nonzeros < 0.01*float64(x.Used):
 		return 1000 * unit, 10 * unit
 	}

@@ -33,7 +33,7 @@ func Loss(j *job.Job, train *plan.Manifest, oneOutput bool) Decision {
 // those of a quantity.
 func labelKind(train *plan.Manifest) (objective.LabelType, string) {
 	const (
-		fewClasses   = 32 // up to which codes may have gaps, and classes may be rare
+		fewClasses   = 32 // more classes than this must be numbered without gaps, and be about equally frequent
 		rowsPerClass = 5
 		evenCounts   = 3
 		forNumbers   = "; set model.loss if they are classes"
@@ -44,7 +44,7 @@ func labelKind(train *plan.Manifest) (objective.LabelType, string) {
 		return objective.TwoClasses, "the labels have two values"
 	case train.LabelNames() != nil || train.MoreLabels && train.Least == nil:
 		return objective.Classes, "the labels are strings"
-	case n == 1: // the check of the labels refuses it
+	case n == 1: // the label check rejects such data later
 		return objective.Classes, "all rows have the same label"
 	case n == 0 || slices.ContainsFunc(labels, func(l plan.Label) bool { return l.Value != float32(int64(l.Value)) }):
 		return objective.Numbers, "the labels are numbers"

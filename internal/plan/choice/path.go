@@ -10,8 +10,9 @@ import (
 	"parley/internal/plan"
 )
 
-// lbfgs completes a job whose optimizer is lbfgs: the quasi-Newton method with the job's own penalty, until
-// run.tolerance. If only model.l1 has selected it, then large data stops sooner, as it does without L1.
+// lbfgs completes a job whose optimizer is lbfgs. The quasi-Newton method trains it with the job's own penalty until
+// run.tolerance is reached. If lbfgs was only implied by model.l1 and the data is large, it uses the looser stopping
+// rule of quasi_newton, as a job without L1 would.
 func (x *Problem) lbfgs(j *job.Job, p *plan.Plan) (decisions []Decision) {
 	if p.Job.Open != nil && x.PassWork() > smallPassWork {
 		j.Optimizer.Kind, j.Run.Tolerance = "quasi_newton", 0
@@ -22,13 +23,14 @@ func (x *Problem) lbfgs(j *job.Job, p *plan.Plan) (decisions []Decision) {
 	return decisions
 }
 
-// followPath has the quasi-Newton method train a job that has its solver and its folds.
+// followPath sets up the quasi-Newton method, which trains along a regularization path from strong to weak penalties.
+// j.Run.Solver and j.Run.Parts must be set already.
 func (x *Problem) followPath(j *job.Job, p *plan.Plan) {
 	const blocks, minBlockColumns, maxBlockKeys = 1024, 256, 1 << 22
 	s := &param.PathSettings{Columns: p.Train.Columns, Outputs: p.Width, History: 8, AllKeys: !p.Train.Sparse && !p.Hashed() && !p.Wide()}
 	s.Tolerance = j.Run.Tolerance
 	s.BlockColumns = max(1, min(max(minBlockColumns, int(s.Columns/blocks)), maxBlockKeys/s.Outputs))
-	if x.keys > 1<<17 { // the history would take longer than the rows
+	if x.keys > 1<<17 { // with so many parameters, a long L-BFGS history would cost more than a pass over the rows
 		s.History = 4
 	}
 	if j.Run.Parts == 1 && x.informative() < 3000 && x.PassWork() <= 2*smallPassWork { // one fold would be noisy
@@ -51,14 +53,16 @@ func (x *Problem) followPath(j *job.Job, p *plan.Plan) {
 	x.setStrengths(s, j)
 	s.LogLink = x.loss.Labels == objective.Counts
 	s.BoundSteps = !x.documents(j) && !x.loss.IsLeastSquares()
-	// Terms are hardly correlated, and with L1 each class would need a matrix for its own nonzero weights.
+	// Documents get no head (see setHead), since terms are hardly correlated. Nor do several classes with L1, since
+	// each would need a matrix for its own nonzero weights.
 	if !x.documents(j) && (j.Model.L1 == 0 || s.Outputs == 1) {
 		x.setHead(s)
 	}
 	solver.Path = s
 }
 
-// typicalLoss returns that of a row of a regression under the null model. Of counts it is that of a row with an event.
+// typicalLoss returns the mean loss of a row of a regression under the null model. For counts it is the total loss
+// divided by the number of rows with a positive label.
 func (x *Problem) typicalLoss(s *param.NewtonSettings) float64 {
 	if x.loss.Labels == objective.Counts {
 		return x.Deviance * float64(x.Rows) / float64(max(1, x.Events))
@@ -66,7 +70,8 @@ func (x *Problem) typicalLoss(s *param.NewtonSettings) float64 {
 	return s.NullLoss
 }
 
-// setStrengths sets the regularization path. It has powers of ten, and half of them where the best strength usually is.
+// setStrengths sets the L2 strengths of the regularization path. They fall by a factor of 10, and by √10 in the range
+// where the best strength usually is.
 func (x *Problem) setStrengths(s *param.PathSettings, j *job.Job) {
 	solver := j.Run.Solver
 	unit := penaltyUnit(solver)
@@ -78,14 +83,16 @@ func (x *Problem) setStrengths(s *param.PathSettings, j *job.Job) {
 		for strength < min(first, 1e5*unit)/2 {
 			strength *= 10
 		}
-		s.Strengths = []float64{100 * strength}           // it stands for the prior itself
-		if x.documents(j) && x.loss.Labels.AreClasses() { // they are separated by then, and would only get overconfident
+		s.Strengths = []float64{100 * strength} // so strong that the fit stays at the prior
+		// End the path early: the classes are separated by then, and weaker penalties only make the model
+		// overconfident.
+		if x.documents(j) && x.loss.Labels.AreClasses() {
 			last = 1e-3 * unit / 2
 		}
 	case j.Model.Init != "":
 		return
 	default: // the path only leads to the job's own penalty
-		if x.loss.Labels != objective.Counts { // whose dispersion may fall far below that of the null model
+		if x.loss.Labels != objective.Counts { // the dispersion of counts may fall far below that of the null model
 			s.Damping = 1e-3 * usual
 		}
 		last = 2 * max(j.Model.L2, s.Damping)
@@ -106,7 +113,8 @@ func (x *Problem) setStrengths(s *param.PathSettings, j *job.Job) {
 	}
 }
 
-// setHead chooses as many head columns and sampled rows as cost a fraction of the passes.
+// setHead chooses the head: the most frequent columns, whose Hessian is estimated from a sample of the rows as a
+// preconditioner. Their number and the sample rate are limited so that this costs a fraction of the passes.
 func (x *Problem) setHead(s *param.PathSettings) {
 	const maxEntries = 1 << 15
 	n := float64(min(len(x.Frequent), maxEntries/s.Outputs))

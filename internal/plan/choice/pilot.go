@@ -66,7 +66,7 @@ func clearlyLower(a, b []float64) bool {
 // pilot is a factorization machine, possibly of rank 0, that adagrad fits to four fifths of a sample.
 type pilot struct {
 	rows              *batch.CSR // standardized
-	places            []uint32   // of the column of each value, among the columns in use
+	places            []uint32   // for each nonzero, the position of its column among the used columns
 	counts            []float64  // the training rows of each column
 	train, validation []int
 	loss              *objective.Objective

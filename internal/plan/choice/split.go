@@ -6,7 +6,7 @@ import (
 	"parley/internal/plan"
 )
 
-// Split tells where the split of the training data fell. f may be nil.
+// Split returns the decision that reports which rows data.split has held out. f may be nil.
 func Split(f *plan.Folds) []Decision {
 	if f == nil {
 		return nil

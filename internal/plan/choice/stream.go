@@ -6,15 +6,16 @@ import (
 	"parley/internal/plan"
 )
 
-// logisticBoost multiplies the rate of adagrad for logistic regression on a stream. The average of the weights removes the noise of larger steps.
+// logisticBoost multiplies the rate of adagrad for logistic regression on a stream. Streams average their weights over
+// time, which removes the noise of the larger steps.
 const logisticBoost = 2
 
-// stream completes a stream job. The plan is over the head of the stream, whose size says nothing about the number
-// of rows to come.
+// stream chooses the unset settings of a stream job. The plan covers only the first rows of the stream, whose number
+// says nothing about the rows to come.
 func stream(p *plan.Plan) (*job.Job, []Decision) {
 	j := *p.Job
 	var all []Decision
-	if j.AutoHash && len(p.Train.Fields) > 0 { // the head was fitted without it
+	if j.AutoHash && len(p.Train.Fields) > 0 { // the fit has dropped hashing, since all features are numeric
 		j.Data.Hash = nil
 	} else if j.AutoHash {
 		all = append(all, Decision{"data.hash.bits", j.Data.Hash.Bits, "feature hashing lets the model learn categories, terms and feature ids that first occur later in the stream"})

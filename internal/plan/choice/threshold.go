@@ -16,8 +16,9 @@ type Threshold struct {
 	Warnings  []param.Warning
 }
 
-// ApplyThreshold settles model.threshold from the evaluation of a model, and changes the summaries to count
-// the classes that the saved model predicts, which is corrected for data.negative_rate.
+// ApplyThreshold determines the decision threshold that model.threshold asks for from a model's evaluation. It updates
+// the summaries, so that their counts of predicted classes are those of the saved model, with that threshold and the
+// correction for data.negative_rate.
 func ApplyThreshold(j *job.Job, sums map[plan.Set]*metric.Summary) (t Threshold) {
 	for set, s := range sums {
 		if set != plan.SetTest && j.Data.Downsampled() { // the test data was evaluated with the correction

@@ -7,16 +7,16 @@ import (
 	"parley/internal/plan"
 )
 
-// Where the model depends on the workers, their default number doubles whenever the data grows fourfold. So each
-// worker's share grows as well, and what a worker costs in each round stays small beside the time for its rows.
+// For methods whose result depends on the number of workers, the default number doubles whenever the data grows
+// fourfold. Each worker's rows then grow as well, so its fixed cost per round stays small beside its computation.
 const (
-	// A row costs as much time as rowValues nonzeros. Rows that nobody has sampled, those of lsi, count
-	// as unsampledValues: Manifest.Nonzeros is known for some formats only, and the model must not
-	// depend on the format.
+	// The fixed cost of a row equals that of rowValues nonzeros. Without sample statistics, as for lsi, a row is
+	// assumed to have unsampledValues nonzeros. Manifest.Nonzeros cannot be used instead: only some formats have it,
+	// and the model must not depend on the format.
 	rowValues, unsampledValues = 8, 40
-	// From firstSize values on there are firstWorkers.
+	// The default rises to firstWorkers when the size of the data, in nonzeros, reaches firstSize.
 	firstSize, firstWorkers = 1 << 25, 8
-	// maxAutoWorkers bounds the memory of a single trainer that has to run them all.
+	// maxAutoWorkers limits the default, since a single trainer may have to hold all workers in memory.
 	maxAutoWorkers = 64
 	// minWorkerRows keeps a few very long rows from being divided further.
 	minWorkerRows = 4096
@@ -52,9 +52,9 @@ func nonzerosOf(p *plan.Plan) float64 {
 // in each pass. Beyond maxAutoWorkers their number doubles only when the data grows fourfold, up to maxBlocks.
 const blockValues, maxBlocks = 1 << 20, 256
 
-// blocksFor returns as many workers as the rows can keep busy under such a method, so that any cluster can share them
-// evenly. The number follows from the data alone, since it determines the order of the sums. It is 0 for small data and
-// for other methods.
+// blocksFor returns the default number of workers for a method with kind.Method.ValuesPerColumn: as many as the rows
+// can keep busy, so that any cluster can share them evenly. It must not depend on the cluster, since it determines the
+// order of floating-point sums. It is 0 for small data and for other methods.
 func blocksFor(method *kind.Method, p *plan.Plan) (workers int) {
 	perColumn, values := method.ValuesPerColumn, float64(p.TrainRows)*(nonzerosOf(p)+rowValues)
 	if perColumn == 0 {
@@ -72,13 +72,13 @@ func blocksFor(method *kind.Method, p *plan.Plan) (workers int) {
 	return workers
 }
 
-// A range has at least rangeKeys parameters, so that its work is worth its messages. Each trainer sends each range
-// several in every pass, which is why there are at most maxAutoRanges.
+// By default a range has at least rangeKeys parameters, so that its work is worth its messages. There are at most
+// maxAutoRanges, since each trainer sends several messages to each range in every pass.
 const rangeKeys, maxAutoRanges = 1 << 14, 32
 
-// Ranges returns run.ranges for a completed job that has left it open, on a cluster with so many servers, which have so
-// many cores in all. The model does not depend on it. Only methods that send large parts of the model in every round gain
-// from more than the default.
+// Ranges returns run.ranges for a completed job that has left it unset, given the cluster's number of servers and their
+// total cores. The trained model does not depend on it. Only methods that send large parts of the model in every round
+// gain from more ranges than the default.
 func Ranges(p *plan.Plan, servers, cores int) int {
 	j := p.Job
 	if j.Run.Wire == "int8" || slices.Contains(j.Model.AutoKeys, "run.ranges") || !j.Method().FullBatch() && !j.SparseCounts() {
@@ -87,7 +87,7 @@ func Ranges(p *plan.Plan, servers, cores int) int {
 	if j.SparseCounts() { // a range of lda updates its sparse counts on one core
 		servers = max(servers, cores)
 	}
-	if j.Model.About().OwnTail { // whose range is tiny
+	if j.Model.About().OwnTail { // the tail has a tiny range of its own, which keeps no server busy
 		servers++
 	}
 	return max(j.Run.Ranges, min(servers, maxAutoRanges, int(p.Keys/rangeKeys)))

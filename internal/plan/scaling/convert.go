@@ -201,7 +201,7 @@ func (c *Conversion) rescale(first uint32, keys []float32) {
 		}
 		if own != nil || scale != 1 || c.factor != 1 || c.shape.Pairs {
 			c.column(keys[:w], values, scale, own)
-		} else if c.rest == 1 { // nothing changes before the next column that is listed
+		} else if c.rest == 1 { // skip the unchanged columns up to the next one with a scale or a constant
 			same := uint32(len(keys)/w - 1)
 			if len(columns) > 0 {
 				same = min(same, columns[0].Column-column-1)
@@ -313,7 +313,8 @@ func (c *Conversion) hidden(tail []float64) {
 			}
 		}
 		switch scale := find(c.columns, c.rest, columns.First).Scale; {
-		case number && scale == withheld: // training saw a constant here, which moves into the next layer's biases
+		// Training did not see this column, so its unit was constant. Fold it into the next layer's biases.
+		case number && scale == withheld:
 			for i := unit; i < len(second); i += s.Units {
 				tail[s.HiddenBias+s.Units+i/s.Units] += float64(second[i] * biases[unit])
 				second[i] = 0

@@ -66,7 +66,8 @@ func (p *Penalty) balance(s *Shape, labelScale float64) {
 	linalg.Scale(p.Tail, float32(share))
 	linalg.Scale(p.Tail[s.Last.First:s.Last.End], float32(1/labelScale))
 	s.eachField(func(_ ColumnSpan, number bool, unit int) {
-		for i := int(s.Second.First) + unit; number && i < int(s.Second.End); i += s.Units { // it has no embedding
+		// A numeric field has no embedding, so its weights in the second layer take the embedding's share too.
+		for i := int(s.Second.First) + unit; number && i < int(s.Second.End); i += s.Units {
 			p.Tail[i] *= float32(share)
 		}
 	})
@@ -105,8 +106,9 @@ func (p *Penalty) AppendFactors(dst []float32, key param.Key, n int) []float32 {
 // smallLabel is the scale of a label below which a network needs relieveHiddenLayers.
 const smallLabel = 0.5
 
-// adaptToPenalty changes the standardization of a job with an explicit penalty. Scales only precondition that job, so
-// none is so small that the penalty's curvature far exceeds that of the loss.
+// adaptToPenalty adjusts the standardization of a job with an explicit penalty. There, scales do not change the optimum
+// and act only as a preconditioner. Small scales are raised, since they would make the curvature of the penalty far
+// exceed that of the loss.
 func (s *Scaling) adaptToPenalty(m *job.Model, freeBias bool) {
 	least := min(1, math.Sqrt(m.L2))
 	s.Columns, s.Rest = slices.Clone(s.Columns), max(s.Rest, least)

@@ -122,7 +122,8 @@ func (s *Scaling) scaleLabel(j *job.Job, stats *Statistics, labels []int64, free
 	}
 	switch {
 	case m.Quantile > 0:
-		if stats.Spread > 0 && !(unscaled && (m.L2 > 0 || j.Optimizer.Kind == "ftrl")) { // l1 has the unit of the loss
+		// Scaling the label multiplies the pinball loss and an L1 penalty alike, so L1 does not prevent it.
+		if stats.Spread > 0 && !(unscaled && (m.L2 > 0 || j.Optimizer.Kind == "ftrl")) {
 			s.LabelScale = stats.Spread
 		}
 		s.Smoothing = float64(m.Quantile*(1-m.Quantile)) / 2 * stats.Spread / s.LabelScale
@@ -165,7 +166,8 @@ func centersOnly(columns []Column) (centered []Column) {
 func nullMargins(m *job.Model, stats *Statistics, labels []int64) []float64 {
 	loss, shares := m.Objective(nil), stats.Shares(labels)
 	switch {
-	case loss.Labels != objective.Counts && len(shares) < 2, loss.Labels == objective.TwoClasses && len(shares) != 2: // the job is refused
+	// A job with the wrong number of classes is rejected elsewhere.
+	case loss.Labels != objective.Counts && len(shares) < 2, loss.Labels == objective.TwoClasses && len(shares) != 2:
 		return nil
 	case loss.Function != nil:
 		return []float64{loss.NullMargin(objective.LabelStatistics{Rate: stats.Rate, Shares: shares})}

@@ -12,8 +12,8 @@ import (
 // Statistics describe a sample of the training rows. Means are weighted, so rows of weight 0
 // count for nothing.
 type Statistics struct {
-	// Rows is the size of the sample. Effective is Kish's effective sample size as a share of it,
-	// which is above 1 if a training row stands for several.
+	// Rows is the size of the sample. Effective is Kish's effective sample size divided by Rows. It can exceed 1 if
+	// each training row stands for several observations (see Sample.Expanded).
 	Rows       int64
 	Effective  float64
 	MeanWeight float64
@@ -67,8 +67,8 @@ type Sample struct {
 	Rows    *batch.CSR
 	Columns int64
 	Labels  []float32 // the distinct ones, ascending; nil if there are too many
-	// Raw says that any column may be in any unit. Otherwise only Numbers are, and the others are
-	// one-hot, terms or standardized already.
+	// Raw says that every column may have an arbitrary unit, and so may need scaling. Otherwise only the columns in
+	// Numbers do, and the others are one-hot, terms or standardized already.
 	Raw        bool
 	Numbers    []uint32
 	Categories []ColumnSpan // one-hot features of which each row has exactly one column

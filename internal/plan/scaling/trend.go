@@ -12,7 +12,8 @@ import (
 const (
 	// weakTrend is the squared correlation with the label below which a time trend is weak.
 	weakTrend = 0.005
-	// withheld is the scale of a column that training does not see: its values and its saved weights round to 0.
+	// withheld is a scale so large that it hides a column from training: its standardized values and its saved weights
+	// round to 0.
 	withheld = 1e300
 )
 
@@ -67,9 +68,9 @@ func squaredCorrelation(rows *batch.CSR, column uint32, classes bool) float64 {
 	return between / x.Weight / float64(deviation*deviation)
 }
 
-// Withheld returns the columns that a job's model is trained without: the weak trends, for a new network.
-// It would use them to fit passing events, such as a day of bad weather. Validation rows share these
-// events, so no search notices, and later rows get the last slope extrapolated.
+// Withheld returns the columns to hide from training: the weak time trends, for a network without a warm start. The
+// network would use them to fit one-off events, such as a day of bad weather, and extrapolate the last slope to later
+// rows. Validation would not reveal that, since its rows share these events.
 func (s *Statistics) Withheld(m *job.Model) []uint32 {
 	if s == nil || !m.About().OverfitsTrends || m.Init != "" {
 		return nil
@@ -77,7 +78,8 @@ func (s *Statistics) Withheld(m *job.Model) []uint32 {
 	return s.WeakTrends
 }
 
-// withhold returns the standardization of the columns, with the scale withheld for each column in more.
+// withhold hides the columns in more from training, by giving them a huge scale that rounds their values to 0. It
+// returns columns with those entries added or replaced, sorted, and does not modify its argument.
 func withhold(columns []Column, more []uint32) []Column {
 	if len(more) == 0 {
 		return columns
