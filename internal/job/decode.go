@@ -26,8 +26,8 @@ func (d *decoder) mapping(path string, n *yamlNode, v reflect.Value) {
 	for _, e := range n.entries {
 		p := join(path, printable(e.key))
 		f, ok := findKey(fields, e.key)
-		// Reject lda's alpha and eta as unknown for other kinds, so that they get a suggestion: in other tools these
-		// names mean the penalty and the learning rate.
+		// A key that accepts auto counts as unknown for kinds that lack it, so that it gets a suggestion: in other
+		// tools alpha and eta mean the penalty and the learning rate.
 		ok = ok && (!f.rule.auto || applies(d.kind, p))
 		if ok {
 			d.at[p] = e.at

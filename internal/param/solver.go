@@ -9,8 +9,8 @@ type NewtonSettings struct {
 	// share their passes. Barrier is the damping of the first pass, and 0 for a loss that is not an objective.Barrier.
 	Damped  bool    `json:"damped,omitempty"`
 	Barrier float64 `json:"barrier,omitempty"`
-	// Thorough says that there are few parameters, so that nearly collinear features are worth
-	// resolving: conjugate gradients and the search for a penalty do not end on a plateau.
+	// Thorough says that the model is small enough to resolve nearly collinear features: conjugate gradients and the
+	// penalty search then continue when their progress stalls for a while.
 	Thorough bool `json:"thorough,omitempty"`
 	// Criterion says that the penalty is chosen by AIC or GCV, from the exact Hessian.
 	Criterion bool `json:"criterion,omitempty"`
@@ -21,8 +21,8 @@ type NewtonSettings struct {
 	// Dispersion is that of the likelihood. It is 0 for the squared loss, where it is estimated
 	// from the residuals.
 	Dispersion float64 `json:"dispersion,omitempty"`
-	// Deviance is half that of the null model, for counts. Their Dispersion is the null model's too,
-	// and falls in proportion to the deviance that is left.
+	// Deviance is half the mean deviance of the null model, for counts. Dispersion is then that of the null model too,
+	// and the solver scales it down in proportion to the remaining deviance.
 	Deviance float64 `json:"deviance,omitempty"`
 	// NullLoss is the size of the null model's mean loss above that of a perfect model.
 	NullLoss float64 `json:"null_loss"`
@@ -61,7 +61,8 @@ type PathSettings struct {
 	Usual     int       `json:"usual,omitempty"`
 	// Damping is the least L2 strength in the preconditioner.
 	Damping float64 `json:"damping"`
-	// BoundSteps says that the curvature changes much when a weight changes by a few units.
+	// BoundSteps limits the step of each weight to a few units. It is for losses whose curvature changes much over that
+	// distance, so that the Newton step of a rare column would overshoot.
 	BoundSteps bool `json:"bound_steps,omitempty"`
 	LogLink    bool `json:"log_link,omitempty"`
 	// Head has the columns whose correlations precondition the steps, ascending. These are measured on SampleRate of the rows.

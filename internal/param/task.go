@@ -6,11 +6,12 @@ import "math"
 // one round.
 type FullBatchTask int
 
-// The tasks. A slot is one of the values that workers pull for each key.
+// The tasks. Workers pull several values for each key, called slots, so slot 0 is the vector of all first values:
+// usually the parameters at which to evaluate the model.
 const (
 	Diagonal       FullBatchTask = iota // the gradient at slot 0, and the diagonal of the Hessian there
 	Gradient                            // the gradient at slot 0
-	Product                             // the Hessian at slot 1, the point of the last gradient, times slot 0
+	Product                             // the Hessian at slot 1 (the last gradient's point) times slot 0
 	Hessian                             // the gradient at slot 0, and the columns of the Hessian there
 	Over                                // nothing: the method has ended
 	ValidationLoss                      // the loss at slot 0 on the held-out fold
@@ -25,10 +26,10 @@ func Blocks(width int) FullBatchTask { return blocks + FullBatchTask(width) }
 // MostGroups bounds the groups of columns that rounds of Blocks are for.
 const MostGroups = 32
 
-// NoPlace stands for a column that a round of Blocks is not for.
+// NoPlace marks a column that is not in the group that a round of Blocks covers.
 const NoPlace = ^uint32(0)
 
-// Block returns the parameters of a column if the task is one of Blocks, else 0.
+// Block returns the width that was passed to Blocks, or 0 for other tasks.
 func (t FullBatchTask) Block() int {
 	if t > foldHessians {
 		return 0
@@ -39,9 +40,9 @@ func (t FullBatchTask) Block() int {
 // weightHessians is above all tasks of Blocks.
 const weightHessians FullBatchTask = mostTasks / 2
 
-// WeightHessian is Hessian for the weights alone of a factorization machine that has so many keys
-// for each weight. The contribution begins with what a linear model would push, and is padded to a
-// whole number of floats a key.
+// WeightHessian returns the task Hessian restricted to the linear weights of a factorization machine, which has
+// keysPerWeight keys for each of them. The contribution is what a linear model would push, padded to a whole number of
+// floats per key.
 func WeightHessian(keysPerWeight int) FullBatchTask {
 	return weightHessians + FullBatchTask(keysPerWeight)
 }
@@ -52,12 +53,13 @@ func (t FullBatchTask) KeysPerWeight() int { return int(max(0, t-weightHessians)
 // foldHessians is above all tasks of Blocks, and below those of WeightHessian.
 const foldHessians = weightHessians - Parts
 
-// FoldSlot is the first slot of the folds' models in FoldHessians. They are changes of slot 0.
+// FoldSlot is the slot of the first fold's model in FoldHessians, and the other folds follow. Each model is stored as
+// its difference from slot 0.
 const FoldSlot = 2
 
-// FoldHessians returns the task that has a model for each of the first folds. For each, workers push what Hessian asks for
-// of the other folds' rows, and the gradient of the fold's own. Four more scalars for each model are the loss and the
-// sample weight of these two sets of rows.
+// FoldHessians returns the task that trains one cross-validation model for each of the first folds in a single pass.
+// For each model, workers push the gradient and Hessian of its training rows (the other folds), the gradient of its
+// validation rows (its own fold), and four scalars: the loss and the total weight of both sets.
 func FoldHessians(folds int) FullBatchTask { return foldHessians + FullBatchTask(folds) }
 
 // Folds is the inverse of FoldHessians, and 0 for other tasks.
@@ -74,29 +76,31 @@ const Parts = 5
 // PairPasses bounds the passes over the rows that the optimizer stagewise takes to fit factors.
 const PairPasses = 250
 
-// StagewisePasses returns the most passes of stagewise, if each of its three runs of newton may
-// take so many.
+// StagewisePasses returns the limit on the passes of stagewise, if each of its three runs of newton may take linear
+// passes.
 func StagewisePasses(linear int) int { return 3*linear + PairPasses }
 
 // LinearPasses is the inverse of StagewisePasses.
 func LinearPasses(stagewise int) int { return (stagewise - PairPasses) / 3 }
 
-// mostTasks is above all tasks: a column has up to 257 parameters.
+// mostTasks exceeds all task numbers, including Blocks for the widest column, which has 257 parameters.
 const mostTasks = 1024
 
 // In encodes a task with the fold that it holds out, or that ValidationLoss evaluates. Folds count from 1; 0 is none.
 func (t FullBatchTask) In(part int) int { return int(t) + mostTasks*part }
 
-// A part may carry the stage of smoothing (see SmoothingAt) in its higher bits.
+// partBits is the number of low bits that hold the fold number (part) in WithStage. The higher bits hold the stage of
+// smoothing (see SmoothingAt).
 const partBits = 4
 
-// WithStage returns a part together with a stage.
+// WithStage packs a fold number and a smoothing stage into one integer.
 func WithStage(part, stage int) int { return part | stage<<partBits }
 
 // SplitStage is the inverse of WithStage.
 func SplitStage(both int) (part, stage int) { return both & (1<<partBits - 1), both >> partBits }
 
-// WithDamping returns a stage together with the leading bits of a damping (NewtonSettings.Damped).
+// WithDamping packs a smoothing stage and the leading 12 bits of a float32 damping (NewtonSettings.Damped) into one
+// integer.
 func WithDamping(stage int, damping float64) int {
 	return WithStage(stage, int(math.Float32bits(float32(damping))>>20))
 }

@@ -24,7 +24,8 @@ const (
 	// manyWorkers is the number of workers at which windows of minWindowRows give a round as many shards as the usual
 	// four workers have with windowRows. With fewer shards, data that is sorted by time is learned less reliably.
 	manyWorkers = 16
-	// fewRows is the size of a dataset up to which windows are not shrunk, since all together take little memory.
+	// fewRows is the dataset size up to which WindowIsBatch is false, since all windows together take little memory
+	// anyway.
 	fewRows = 8 * windowRows
 )
 

@@ -24,7 +24,8 @@ func metricsOf(j *job.Job) []string {
 	return slices.Concat(kind.Of("linear").Loss("").Metrics, kind.Of("logistic").Loss("").Metrics)
 }
 
-// redefines reports whether a job has a metric by this name that is not the baseline's.
+// redefines reports whether a metric means something else for j than for the baseline, such as the pinball loss of
+// another quantile, so that their values cannot be compared.
 func (t *Tuner) redefines(j *job.Job, metric string) bool {
 	a, b := &t.job.Model, &j.Model
 	switch metric {
@@ -51,7 +52,8 @@ func (t *Tuner) checkMetric() error {
 	return nil
 }
 
-// commonMetric returns the default metric of the baseline that the most variants share with it.
+// commonMetric returns the metric by which trials are compared: of the baseline's defaultMetrics, the one that the most
+// variants report with the same meaning.
 func (t *Tuner) commonMetric(baseline *artifact.Metrics) string {
 	best, most, names := "", -1, defaultMetrics
 	if t.job.Model.ClassWeight != "" {

@@ -131,7 +131,7 @@ func (t *Tuner) loss(trial *Trial) float64 {
 	switch {
 	case trial.Value == nil:
 		return math.NaN()
-	case job.HigherIsBetter(t.metric), t.metric == "coverage": // of items; that of a quantile cannot be tuned
+	case job.HigherIsBetter(t.metric), t.metric == "coverage": // of recommended items; quantile coverage is not tunable
 		return -*trial.Value
 	}
 	return *trial.Value

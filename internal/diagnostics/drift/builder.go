@@ -197,7 +197,7 @@ func (s *sampledColumn) categories(whole bool) Column {
 		f.Values, f.Counts = append(f.Values, string(keys.Key(id))), append(f.Counts, counts[id])
 	}
 	c := categoryColumn(f)
-	// A sample in which no category is rare has most likely met them all (Good, 1953).
+	// If every category occurs more than rare times, the sample most likely contains all categories (Good, 1953).
 	const rare = 5
 	c.Complete = c.Counts[len(c.Values)] == 0 && (whole || len(counts) > 0 && slices.Min(counts) > rare)
 	return c

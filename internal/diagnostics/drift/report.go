@@ -97,10 +97,10 @@ func (c *Column) bins(found *ColumnCounts) (all []Bin) {
 	return all
 }
 
-// expected returns the range of rows that each bin, and then the missing values, can expect in another sample of the
-// training data. That is their count, but for rare categories: these were ranked by the same rows that they were
-// counted in, and the lucky ones come first. If N(r) categories have r rows, each expects (r+1)·N(r+1)/N(r) (Good, 1953).
-// What they lose goes to the categories that are not listed.
+// expected returns bounds on the number of rows that each bin, and last the missing values, would have in another
+// sample of the training data. Usually both are the training count. But rare categories were selected for their counts,
+// which are therefore biased upwards. They get the Good-Turing estimate: if N(r) categories have r rows, each expects
+// (r+1)·N(r+1)/N(r) (Good, 1953). The rows that they lose go to the bin of unlisted categories.
 func (c *Column) expected() (least, most []float64) {
 	const rare, many = 100, 10
 	for _, n := range c.Counts {
@@ -121,13 +121,14 @@ func (c *Column) expected() (least, most []float64) {
 		last, truncated := c.Counts[other-1], c.Counts[other] > 0
 		most[i] = max(most[i], estimate)
 		least[i] = min(least[i], estimate)
-		if truncated && n == last { // N(r) is larger by an unknown number
+		if truncated && n == last { // the list is cut off at this count, so N(r) is larger than it shows
 			least[i] = 0
 		}
 		if n == 1 || truncated && n <= last+1 {
 			most[other] += float64(n)
 		}
-		least[i] = max(least[i], float64(n)-float64(3*math.Sqrt(float64(n)))) // luck explains no more
+		// Chance explains at most three Poisson standard deviations.
+		least[i] = max(least[i], float64(n)-float64(3*math.Sqrt(float64(n))))
 	}
 	return least, most
 }

@@ -22,7 +22,8 @@ func (s Score) Shift() float64 {
 	return s.PSI
 }
 
-// falseAlarms is the significance level of all columns together. It leaves a margin to the 1% that is promised.
+// falseAlarms is the significance level of the tests of all columns together. It is below the documented false alarm
+// rate of 1%, as a safety margin.
 const falseAlarms = 0.005
 
 // pValue tests whether m training rows and n new ones have one distribution over the bins. The G-test finds any
@@ -36,8 +37,9 @@ func (c *Column) pValue(bins []Bin, m, n float64) float64 {
 		rank += float64((b.New - b.Training) * (below + float64(pooled/2)))
 		below += pooled
 	}
-	// Categories are pooled in the order of their training counts, so the bins keep the luck of each of them. They
-	// have no order that ranks could use. A rare category adds more than 1 to G; the factor is from simulations.
+	// Categories are pooled in the order of their training counts, so their sampling noise does not cancel within a
+	// bin, and each adds degrees of freedom. A rare one adds more than 1 to G: the factor 1.5 is from simulations.
+	// Categories have no order, so the rank-sum test is skipped for them.
 	degrees := float64(max(1, len(bins)-1)) + 1.5*float64(max(0, c.luckyCategories()-len(bins)))*n/(m+n)
 	ratio := max(1, g/degrees)
 	p := linalg.Exp(degrees * (1 - ratio + linalg.Log(ratio)) / 2)
@@ -47,8 +49,8 @@ func (c *Column) pValue(bins []Bin, m, n float64) float64 {
 	return min(p, 2*linalg.Exp(-6*rank*rank*m*n/(m+n)))
 }
 
-// luckyCategories counts the categories whose luck is in the bins. Column.expected has removed most of that of the
-// categories with one row.
+// luckyCategories returns the number of categories whose sampling noise inflates the G statistic. Few of those with a
+// single row count, since Column.expected has corrected for most of their noise.
 func (c *Column) luckyCategories() int {
 	const mostSingles = 30
 	if first := slices.Index(c.Counts, 1); first >= 0 {

@@ -51,8 +51,8 @@ func Features(s *scaling.Sample, labels objective.LabelType) (leaks []uint32) {
 	return t.predictors(s, bound)
 }
 
-// ByPresence reports whether it predicts the label almost perfectly that a row has any of some columns, such as the
-// terms of a text that only one class has.
+// ByPresence reports whether the label can be predicted almost perfectly from whether a row has any of the columns that
+// among selects. An example is a text column that is filled in only for one class.
 func ByPresence(s *scaling.Sample, labels objective.LabelType, among func(column uint32) bool) bool {
 	t := targetOf(s, labels)
 	if t.others < leakRows || t.classes > maxClasses {
@@ -85,8 +85,8 @@ func subsample(s *scaling.Sample, stride int) *scaling.Sample {
 	return &scaling.Sample{Rows: rows, Columns: s.Columns, Labels: s.Labels, Categories: s.Categories}
 }
 
-// mayLeak reports whether a feature can have an error within bound on a sample, given a part of it. A rule's
-// error on the whole is at least the best rule's on the part, where useless features exceed the bound already.
+// mayLeak is a cheap screening on a subsample: if it is false, no feature has an error within bound on the whole
+// sample. That holds because errors are sums over rows, so the best error on a part is a lower bound.
 func mayLeak(part *scaling.Sample, labels objective.LabelType, bound float64) bool {
 	t := targetOf(part, labels)
 	t.screening = true
@@ -117,8 +117,8 @@ func (t *Target) predictors(s *scaling.Sample, bound float64) (leaks []uint32) {
 	return leaks
 }
 
-// suspects returns the columns of the sample that are categories or have at least so many values, and the
-// rows with only these, numbered in that order. A rarer column cannot predict the label alone.
+// suspects returns the columns that could leak the label: categories, and columns with at least least nonzeros, since a
+// rarer one cannot predict the label alone. rows is the sample reduced to these columns, renumbered from 0.
 func suspects(s *scaling.Sample, least int) (columns []uint32, rows *batch.CSR) {
 	used, places := s.Used(), s.Places()
 	numbers := make([]uint32, len(used)+1) // first the counts, then 1 + the suspect's number, or 0

@@ -8,8 +8,9 @@ import (
 	"parley/internal/plan"
 )
 
-// downsampledTest warns of test data whose odds of a positive row are nearer to those of the training
-// rows than to those of their population. Its metrics are then those of rows that the model is not for.
+// downsampledTest warns if the test data seems to be downsampled like the training data: its odds of a positive row are
+// nearer to those in training than to those that data.negative_rate implies. Its metrics are then misleading, since the
+// model's probabilities are corrected for the full population.
 func downsampledTest(r *Result, train *metric.Summary) *param.Warning {
 	const leastPositives, largestRate = 20, 0.5
 	test, data := r.Summaries[plan.SetTest], &r.Plan.Job.Data

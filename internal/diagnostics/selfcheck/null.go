@@ -12,11 +12,11 @@ import (
 // perfect predictions.
 type nullComparison struct {
 	model, loss float64
-	// noise is by how much the null model may be better by chance. It was fitted to these very rows,
-	// and the model was not, unless they are its training rows.
+	// noise is how much better the null model may look by chance. It is fitted to the rows being compared, which the
+	// model has not seen unless they are its training rows.
 	noise  float64
 	metric string
-	shown  float64 // the metric is so many times a loss
+	shown  float64 // the factor that converts a loss to the metric in messages
 }
 
 func (c nullComparison) gain() float64 { return c.loss - c.model }
@@ -43,7 +43,7 @@ func nullOf(p *plan.Plan, set plan.Set, s *metric.Summary) (c nullComparison, ok
 		c.loss = entropy([]float64{share, 1 - share})
 	case metric.MarginClassification:
 		c.loss, c.metric = 2*min(share, 1-share), "hinge_loss"
-		c.noise = 0.05 // the solvers round the corner of this loss, where the null model has most rows
+		c.noise = 0.05 // solvers smooth the hinge's corner, where the null model has most rows
 	case metric.Multiclass:
 		shares := classShares(p, set, s)
 		c.model, c.loss, unit = s.Deviance/s.Weight/2, entropy(shares), float64(len(shares))

@@ -18,12 +18,11 @@ const (
 	rowsPerParameter = 10
 )
 
-// Optimum returns an upper bound of the share of the null model's loss that a converged linear model
-// leaves, for a job that trains for a given number of epochs. Stochastic gradient methods are slow on
-// correlated features, and their loss then looks converged when it is not, so only a fit by Newton's method
-// tells. It returns 0 for other jobs, for several classes, and for samples that are too wide or too small.
-//
-// The bound includes an explicit penalty, since the optimum's loss is at most the objective of any model.
+// Optimum returns an upper bound on the loss of a converged linear model, as a fraction of the null model's loss, for a
+// job that trains for a fixed number of epochs. It fits the sample by Newton's method, since stochastic gradient
+// methods are slow on correlated features, and their loss can look converged when it is not. It returns 0 for other
+// jobs, for several classes, and for samples that are too wide or too small. The bound includes an explicit penalty,
+// since the optimum's loss is at most the objective of any model.
 func Optimum(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) float64 {
 	m, loss := &j.Model, j.Model.Objective(sample.Labels)
 	_, isGLM := loss.Function.(objective.Family)
@@ -38,7 +37,7 @@ func Optimum(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) floa
 		return 0
 	}
 	s := scaling.New(j, stats, scaling.Shape{}, nil)
-	if s.Offset != nil { // the null model of the metrics has none
+	if s.Offset != nil { // the metrics' null model has no offset, so the losses would not compare
 		return 0
 	}
 	s.LossScale = 0 // which Newton's method does not need
@@ -56,11 +55,13 @@ func Optimum(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) floa
 // reference is the problem of the reference fit, on standardized rows.
 type reference struct {
 	smallfit.Problem
-	parameters  int
-	columns     []uint32 // of the parameters from 1 on
-	sampled     float64  // the share of the sample's rows that it has
-	weight      float64  // of these rows
-	informative float64  // their effective number, or that of those in the minority class or with a count
+	parameters int
+	columns    []uint32 // of the parameters from 1 on
+	sampled    float64  // the share of the sample's rows that it has
+	weight     float64  // of these rows
+	// informative is the effective number of these rows. For classes only the minority counts, and for counts only the
+	// rows with a positive label.
+	informative float64
 }
 
 func newReference(sample *scaling.Sample, s *scaling.Scaling, loss *objective.Objective) *reference {

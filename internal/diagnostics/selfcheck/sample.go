@@ -45,7 +45,7 @@ func OfSample(sample *scaling.Sample, labels objective.LabelType, features Featu
 // leakageWarnings warns of features that alone predict the label, and of texts that only some labels have.
 func leakageWarnings(sample *scaling.Sample, labels objective.LabelType, features Features) []param.Warning {
 	leaks := leakage.Features(sample, labels)
-	if !labels.AreClasses() { // a number often follows a trend or a season
+	if !labels.AreClasses() { // a numeric label often follows a trend or a season, which is no leak
 		leaks = slices.DeleteFunc(leaks, features.IsTime)
 	}
 	subject, advice := listed(leaks, features), ""
@@ -79,7 +79,8 @@ func SampleBytes(sample *scaling.Sample) int64 {
 	return sample.MeasureBytes() + 4*int64(used) + 16*int64(len(sample.Rows.Columns)-used)
 }
 
-// offsetUnit returns the size of the differences in an offset that matter.
+// offsetUnit returns the scale against which differences in data.offset are judged: the label's standard deviation if
+// the offset is subtracted from the label, and otherwise 1, since it is added to the margin.
 func offsetUnit(s *scaling.Statistics) float64 {
 	if s.Offset.InLabel {
 		return cmp.Or(s.LabelDeviation, math.Inf(1))

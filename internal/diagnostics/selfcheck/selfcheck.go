@@ -29,7 +29,7 @@ type Result struct {
 	Exhausted bool
 	// Fixed says that the number of epochs was not chosen by early stopping.
 	Fixed bool
-	// UnseenClasses says that the test loss is that of classes which no model could predict, in part.
+	// UnseenClasses says that some test rows have classes that the training data lacks, which inflates the test loss.
 	UnseenClasses bool
 }
 
@@ -39,7 +39,8 @@ const (
 	farMean = 0.05
 	// aboveNull is the share of the null model's loss by which a loss must exceed it to count.
 	aboveNull = 0.01
-	// A loss that moves by these shares of the gain over the null model is worth a warning.
+	// These are fractions of the model's gain over the null model. A warning is due if the loss still falls by
+	// stillFalling at the end of training, or if the saved model's loss exceeds the logged one by worseSaved.
 	stillFalling, worseSaved = 0.05, 0.1
 )
 
@@ -134,8 +135,9 @@ func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	return warning("not_converged", "the training loss was still falling in the last epoch, from %.4g to %.4g, so the model has not converged: raise run.epochs, or leave it out", r.Losses[n-2], r.Losses[n-1])
 }
 
-// underfits reports whether a loss is clearly above that of the optimum, both as shares of the null
-// model's: by a tenth of the optimum's loss or gain, or by half of it where the fit is nearly perfect.
+// underfits reports whether a model's loss (share) is clearly above that of the optimum. Both are fractions of the null
+// model's loss. The gap must exceed aboveNull and a tenth of the optimum's loss or gain, whichever is less, or else
+// half of the optimum's loss, which matters where the fit is nearly perfect.
 func underfits(share, optimum float64) bool {
 	gap := share - optimum
 	return optimum < 1 && (gap > max(aboveNull, 0.1*min(optimum, 1-optimum)) || gap > max(1e-4, 0.5*optimum))
@@ -144,7 +146,7 @@ func underfits(share, optimum float64) bool {
 // overfits reports whether other rows have a loss that exceeds the training loss by more than a gap.
 func overfits(r *Result, train *metric.Summary, gap float64) bool {
 	for set, s := range r.Summaries {
-		if set == plan.SetTest && r.Plan.Job.Data.Downsampled() { // whose loss is of other rows
+		if set == plan.SetTest && r.Plan.Job.Data.Downsampled() { // its class balance differs from that of training
 			continue
 		}
 		if s.MeanLoss()-train.MeanLoss() > gap {
@@ -163,7 +165,7 @@ func constantLabel(_ *Result, train *metric.Summary) *param.Warning {
 
 // worseThanNull tells of the first set of rows on which a constant prediction does better.
 func worseThanNull(r *Result, train *metric.Summary) *param.Warning {
-	if r.Plan.Job.Data.Offset != nil { // such a model cannot be a constant
+	if r.Plan.Job.Data.Offset != nil { // with an offset, the model cannot predict a constant
 		return nil
 	}
 	for _, set := range []plan.Set{plan.SetTrain, plan.SetHoldout, plan.SetTest} {
@@ -262,9 +264,9 @@ func wrongClassShares(r *Result, s *metric.Summary) *param.Warning {
 	return nil
 }
 
-// wrongCoverage compares the share of the labels up to their prediction with model.quantile. The optimum
-// passes through up to one row for each parameter, and more where labels are tied, which may count either way.
-// So only a stochastic optimizer, on labels with many values, is judged by it.
+// wrongCoverage warns if the fraction of labels at or below their prediction is far from model.quantile. Even the
+// optimum can miss it: it fits up to one row per parameter exactly, more if labels are tied, and these may count on
+// either side. So the check applies only to stochastic optimizers, and to labels with many distinct values.
 func wrongCoverage(r *Result, s *metric.Summary) *param.Warning {
 	p, covered, stats := r.Plan, s.Covered/s.Weight, r.Plan.Train.Statistics
 	labels := p.Train.LabelRows()
@@ -284,7 +286,8 @@ func wrongCoverage(r *Result, s *metric.Summary) *param.Warning {
 
 func savedWorse(r *Result, train *metric.Summary) *param.Warning {
 	null, ok := nullOf(r.Plan, plan.SetTrain, train)
-	if !ok || len(r.Losses) == 0 || r.Plan.Job.HasRawUnits() && r.Plan.Job.Data.Weight != nil { // whose logged losses are not means
+	// Weighted jobs under the oldest training rules logged losses that are not means.
+	if !ok || len(r.Losses) == 0 || r.Plan.Job.HasRawUnits() && r.Plan.Job.Data.Weight != nil {
 		return nil
 	}
 	if r.Plan.Job.Method().Validates { // the saved model is that of an earlier epoch

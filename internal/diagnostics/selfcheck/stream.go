@@ -11,10 +11,12 @@ import (
 )
 
 const (
-	// A progressive loss includes what the model has learned since, so it counts only if it is of minStreamRows,
-	// and exceeds the null model's by the share streamAboveNull.
+	// The progressive loss includes errors that the model has since learned from, so it overstates the current loss. It
+	// causes a warning only if it covers minStreamRows rows and exceeds the null model's by the fraction
+	// streamAboveNull.
 	minStreamRows, streamAboveNull = 500, 0.05
-	// farLabels is how many deviations of the head's labels later ones may be from their mean.
+	// farLabels is how far later labels may be from the mean of the stream's first rows, in standard deviations of
+	// those rows, before a warning.
 	farLabels = 30
 )
 
@@ -51,7 +53,8 @@ func labelScale(head *scaling.Statistics, recent *metric.Summary) *param.Warning
 	}
 	distance := math.Hypot(math.Sqrt(recent.M2/recent.Weight), recent.Mean-head.LabelMean)
 	from, rounding := "the mean of the head of the stream, where the standard deviation", 1e-6*math.Abs(head.LabelMean)
-	if head.Offset != nil { // the statistics are of label minus offset, and of the summary only the errors are
+	// head describes label minus offset, which recent does not record, so compare the prediction errors instead.
+	if head.Offset != nil {
 		distance, rounding = math.Sqrt(2*recent.MeanLoss()), rounding+head.Offset.Resolution
 		from = "their predictions, and in the head of the stream the standard deviation of label minus offset"
 	}

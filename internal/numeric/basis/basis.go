@@ -15,8 +15,8 @@ import (
 	"slices"
 )
 
-// Basis has the terms of an additive model, and the strengths of their penalties. Penalties have an
-// element for each output, and are relative to the sum of the rows' losses.
+// Basis has the terms of an additive model, and their regularization strengths. Each list of penalties has one element
+// per output, and is added to the sum of the rows' losses, not to their mean.
 type Basis struct {
 	// Columns is the number of columns of the rows.
 	Columns uint32 `json:"columns"`
@@ -26,7 +26,7 @@ type Basis struct {
 	Terms []Term `json:"terms,omitempty"`
 	// Groups are the features whose columns have plain weights, ascending.
 	Groups []Group `json:"groups,omitempty"`
-	// Slopes are the penalties of the straight parts of the curves.
+	// Slopes has, for each output, the L2 strength on the linear parts of the curves.
 	Slopes []float32 `json:"slopes,omitempty"`
 	// Smoothing is the width of the corner of the pinball loss in training, or 0.
 	Smoothing float64 `json:"smoothing,omitempty"`
@@ -37,7 +37,8 @@ type Basis struct {
 // MaxNodes bounds the nodes of an axis.
 const MaxNodes = 255
 
-// Axis maps the columns from First up to End, exclusive, to nodes.
+// Axis maps the columns of one feature, from First up to End, exclusive, to nodes: the knots of a numeric feature, or
+// the categories of a categorical one. A term has an effect for each node.
 type Axis struct {
 	First uint32 `json:"first"`
 	End   uint32 `json:"end"`
@@ -49,7 +50,7 @@ type Axis struct {
 	Levels []uint32 `json:"levels,omitempty"`
 	// Ordered is the number of leading Levels that are neighbours, as hours are.
 	Ordered int `json:"ordered,omitempty"`
-	// Shares are those of the training rows at each node.
+	// Shares has the fraction of the training rows at each node.
 	Shares []float32 `json:"shares"`
 	// Monotone is 1 for a curve that never falls as the column rises, and -1 for one that never rises.
 	Monotone int `json:"monotone,omitempty"`
@@ -68,7 +69,8 @@ type Term struct {
 	Importance float32 `json:"importance"`
 }
 
-// Group is the columns from First up to End, except those of numeric axes, with one L2 penalty.
+// Group is a run of columns with ordinary linear weights that share one L2 strength: those from First up to End, except
+// the columns of numeric axes.
 type Group struct {
 	First      uint32    `json:"first"`
 	End        uint32    `json:"end"`
@@ -80,10 +82,10 @@ type Group struct {
 // Numeric reports whether the axis is that of a numeric feature.
 func (a *Axis) Numeric() bool { return len(a.Knots) > 0 }
 
-// Nodes returns their number.
+// Nodes returns the number of nodes of the axis.
 func (a *Axis) Nodes() int { return len(a.Shares) }
 
-// Chain returns how many of the leading nodes are neighbours.
+// Chain returns how many of the leading nodes have an order: the knots, or the Ordered levels.
 func (a *Axis) Chain() int { return max(len(a.Knots), a.Ordered) }
 
 // NodeOf returns the node of a column of a categorical axis, counted from First.
@@ -122,7 +124,7 @@ func (b *Basis) HasCurve(column uint32) bool {
 	return b.HasTerms() && slices.ContainsFunc(b.Axes, func(a Axis) bool { return a.Numeric() && a.First <= column && column < a.End })
 }
 
-// Check reports what no search could have made.
+// Check returns an error if an axis, term or group is inconsistent, as in a damaged model file.
 func (b *Basis) Check() error {
 	for i := range b.Axes {
 		if a := &b.Axes[i]; !a.valid() || a.End > b.Columns || i > 0 && a.First < b.Axes[i-1].First {

@@ -2,8 +2,8 @@ package basis
 
 import "math"
 
-// Place is where a row is on an axis: a node in the upper 8 bits, and below them the share of the next
-// node, in units of 2⁻²⁴. So both shares are exact float32s, and add up to 1.
+// Place is a row's position on an axis, for linear interpolation. The upper 8 bits hold a node, and the lower 24 the
+// weight of the next node, in units of 2⁻²⁴. The weights of both nodes are thus exact float32s that add up to 1.
 type Place uint32
 
 // Nowhere is the place of a row with an unseen category, or beyond the knots of a bounded axis.
@@ -47,7 +47,7 @@ type Locator struct {
 	all    int       // effects
 }
 
-// NewLocator returns that of a valid Basis.
+// NewLocator returns a Locator for b, which must be valid.
 func NewLocator(b *Basis) *Locator {
 	l := &Locator{Basis: b, nodes: make([][]uint8, len(b.Axes))}
 	for i := range b.Axes {
@@ -94,8 +94,9 @@ func (l *Locator) Locate(places []Place, columns []uint32, values []float32) {
 	}
 }
 
-// Expand appends a row with a column for each effect, behind its own columns. Columns that the model does
-// not know follow those. places are the row's.
+// Expand appends the expanded form of a row to toColumns and toValues: its own nonzeros, then those in the columns of
+// the effects, then its columns that the model does not know, shifted past the effects. places is the result of Locate
+// for the row.
 func (l *Locator) Expand(toColumns []uint32, toValues []float32, columns []uint32, values []float32, places []Place) ([]uint32, []float32) {
 	known := len(columns)
 	for known > 0 && columns[known-1] >= l.Columns {

@@ -2,8 +2,8 @@ package metric
 
 import "encoding/json"
 
-// Pack prepares a summary for encoding. Messages and checkpoints have one field, Counted, for LabelSum and
-// Covered, since no kind uses both.
+// Pack prepares a summary for encoding by moving LabelSum and Covered into Counted. Messages and checkpoints have only
+// that one field for both, since no Kind uses both.
 func (s *Summary) Pack() {
 	s.Counted = s.LabelSum + s.Covered
 	s.LabelSum, s.Covered = 0, 0

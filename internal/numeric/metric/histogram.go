@@ -11,8 +11,8 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// Histogram counts the rows of each class by score. A score is kept as the
-// order-preserving image of its float32 value: images compare as the scores do.
+// Histogram counts the rows of each class by score. A score is stored as its image: an integer that is derived from its
+// float32 bits and has the same order as the scores (see orderedBits).
 type Histogram struct {
 	Images    []uint32 `json:"images,omitempty"` // ascending, each once
 	Positives []int64  `json:"positives,omitempty"`

@@ -46,12 +46,14 @@ type Summary struct {
 	Unknown int64   `json:"unknown"` // nonzeros in columns that the model does not have
 	Weight  float64 `json:"weight"`  // sum of the rows' weights
 	Loss    float64 `json:"loss"`    // sum of the objective's row losses, each times its weight
-	// Excess is the weighted sum of the predicted means less the labels, which are 0 and 1 for two classes.
+	// Excess is the weighted sum of (predicted mean - label), where the labels of two classes are 0 and 1.
 	Excess float64 `json:"excess,omitempty"`
-	// Bounds clip the predicted counts and amounts that are added, and Bounded counts these rows. Neither is merged.
+	// Bounds clips the predictions of Counts and Amounts as rows are added, and Bounded counts the clipped rows. Merge
+	// ignores both.
 	Bounds  linalg.MeanBounds `json:"-"`
 	Bounded int64             `json:"-"`
-	// ByCount says that the weights that are added are counts: a classifier's row counts as so many, also in Rows.
+	// ByCount says that sample weights are counts of identical rows. A classifier's row then counts that many times,
+	// also in Rows.
 	ByCount bool `json:"-"`
 
 	// Ranking is that of a model that recommends, which has no other metrics.
@@ -63,8 +65,8 @@ type Summary struct {
 	TrueNegative  int64     `json:"true_negative,omitempty"`
 	FalseNegative int64     `json:"false_negative,omitempty"`
 	Scores        Histogram `json:"scores"`
-	// NegativeRate is the rate at which negative rows were downsampled, or 0. Scores are those before the
-	// correction then, and accuracy, precision and f1 are estimates for the population.
+	// NegativeRate is the rate at which negative rows were downsampled, or 0. If it is set, Scores holds uncorrected
+	// scores, and accuracy, precision and f1 are estimates for the population before downsampling.
 	NegativeRate float64 `json:"-"`
 	// Calibration has Bins elements for Classification, unless there are no rows.
 	Calibration []CalibrationBin `json:"calibration,omitempty"`
@@ -271,7 +273,7 @@ func sumOf(weights []float32, n int) float64 {
 	return sum
 }
 
-// become fixes the kind of a summary at its first rows.
+// become sets the Kind of s when its first rows are added. It panics if s has another Kind already.
 func (s *Summary) become(k Kind) {
 	if s.Kind != "" && s.Kind != k {
 		panic("metric: rows of two kinds in one summary")

@@ -45,10 +45,11 @@ func (s *Summary) recordTwoClasses(k Kind, margins, losses []float64, positive [
 	}
 }
 
-// Probability returns that of the positive class, of Classification.
+// Probability returns the probability of the positive class. It is only for the kind Classification.
 func (o *Outcome) Probability() float64 { return linalg.Sigmoid(o.Margin) }
 
-// MarkUnseen makes a row an error, as AddUnseen does. The model has so many classes.
+// MarkUnseen counts a row whose class the model lacks as misclassified, as AddUnseen does. classes is the model's
+// number of classes.
 func (o *Outcome) MarkUnseen(classes int) {
 	o.Unseen, o.Loss, o.LogLoss = true, unseenLogLoss, unseenLogLoss
 	if o.Kind == MarginClassification {
@@ -153,7 +154,8 @@ func (s *Summary) addError(o *Outcome) {
 func (o *Outcome) Decide(threshold float64) {
 	score := o.Margin
 	switch {
-	case o.Kind == Classification && threshold != 0.5: // at which the margin has decided, more exactly
+	// At 0.5, the sign of the margin has set the class already, without the rounding of the probability.
+	case o.Kind == Classification && threshold != 0.5:
 		score = o.Probability()
 	case o.Kind != MarginClassification:
 		return

@@ -63,8 +63,8 @@ func (s *Summary) Decide(threshold float64) {
 	s.FalseNegative, s.TrueNegative = positives-s.TruePositive, negatives-s.FalsePositive
 }
 
-// BestCut returns the threshold that no other one is better than, and of equal ones the highest. It is false if
-// there are no positive rows, or all have the probability 0.
+// BestCut returns the best threshold in the order that better defines, and the highest one in a tie. ok is false if
+// there are no positive rows, or all rows have the probability 0.
 func (s *Summary) BestCut(better func(a, b Cut) bool) (best Cut, ok bool) {
 	positives := float64(s.TruePositive + s.FalseNegative)
 	var right, wrong int64

@@ -7,9 +7,9 @@ const unseenLogLoss = 34.538776394910684
 // unseenHingeLoss is that of a row on the margin of the wrong side.
 const unseenHingeLoss = 2
 
-// AddUnseen adds rows whose class is none of the model's so many classes, each as an error. o is
-// their summary, measured as if they were of the first class. They are not part of the AUC and
-// the calibration.
+// AddUnseen adds rows whose class the model lacks, each as misclassified. classes is the model's number of classes, and
+// o is the summary of these rows, evaluated as if they were of the first class. They do not count in the AUC or the
+// calibration.
 func (s *Summary) AddUnseen(o *Summary, classes int) {
 	if o.Rows == 0 {
 		return
@@ -25,7 +25,7 @@ func (s *Summary) AddUnseen(o *Summary, classes int) {
 		for key, rows := range o.Confusion {
 			predicted := int(key % MaxClasses)
 			actual := classes
-			if actual == MaxClasses { // no number is left, and any other class makes it an error
+			if actual == MaxClasses { // no class number is left for unseen rows, so use any wrong class
 				actual = predicted ^ 1
 			}
 			part.Confusion[pair(actual, predicted)] += rows
@@ -36,8 +36,8 @@ func (s *Summary) AddUnseen(o *Summary, classes int) {
 	s.FalsePositive, s.FalseNegative = s.FalsePositive+o.FalsePositive, s.FalseNegative+o.TrueNegative
 }
 
-// ClassRows returns how many rows each of the model's so many classes has, nil where the rows are
-// of no classes. No row may be of an unseen class.
+// ClassRows returns the number of rows in each of the model's classes, or nil if s is not of a classifier. No row may
+// be of an unseen class.
 func (s *Summary) ClassRows(classes int) []int64 {
 	switch s.Kind {
 	case Classification, MarginClassification:

@@ -43,7 +43,8 @@ func (logistic) HessianFromGradient(gradient float64, _ float32) float64 {
 
 func (logistic) Barrier(margin float64, _ float32) float64 { return logitBarrier(margin) }
 
-// logitBarrier falls like HessianBound. With the squared margin more steps fail on rare classes.
+// logitBarrier is the damping curvature of the logistic loss (see Barrier). Like HessianBound it decays as 1/|margin|.
+// With 1/margin², more Newton steps fail on rare classes.
 func logitBarrier(margin float64) float64 { return 1 / (1 + math.Abs(margin)) }
 
 func bernoulliVariance(p float64) float64 { return float64(p * (1 - p)) }

@@ -56,7 +56,8 @@ func (m *multinomial) Gradient(margins []float64, y int) float64 {
 // and avoids slow subnormal products.
 const negligible = 1e-25
 
-// Derivatives has the Hessian diag(q) − q·qᵀ/Σq, where q are the probabilities plus the barriers of their logarithms.
+// Derivatives uses the Hessian diag(q) − q·qᵀ/Σq, where q_k is the probability p_k plus damping·logitBarrier(ln p_k).
+// Without damping that is the exact Hessian.
 func (m *multinomial) Derivatives(gradient, hessian, margins []float64, y int, weight, damping float64) float64 {
 	linalg.Exclude(margins, m.absent)
 	logSum := linalg.Softmax(gradient, margins)

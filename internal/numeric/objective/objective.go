@@ -137,7 +137,8 @@ func (c clipped) Gradient(margin float64, label float32) (loss, gradient float64
 	return loss, max(-c.bound, min(gradient, c.bound))
 }
 
-// TypicalSquaredGradient returns that of an untrained model, or 0 if it depends on the scale of the labels.
+// TypicalSquaredGradient returns the typical squared gradient of a row under an untrained model, or 0 if that depends
+// on the scale of the labels.
 func (o *Objective) TypicalSquaredGradient() float64 {
 	if f, ok := o.Function.(interface{ typicalSquaredGradient() float64 }); ok {
 		return f.typicalSquaredGradient()

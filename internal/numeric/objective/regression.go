@@ -30,7 +30,8 @@ func (squared) HessianBound(float64) float64                 { return 1 }
 func (squared) Information(float64) float64                  { return 1 }
 func (squared) NullMargin(s LabelStatistics) float64         { return s.Mean }
 
-// LogLikelihood returns only the term of the weight. The rest follows from the deviance of all rows.
+// LogLikelihood returns only the term that depends on the row's weight, ln(weight)/2. The rest of the Gaussian
+// log-likelihood follows from the deviance of all rows.
 func (squared) LogLikelihood(_ float64, _ float32, weight, _ float64) float64 {
 	return linalg.Log(weight) / 2
 }

@@ -64,9 +64,9 @@ func saturated(y, p, dispersion float64) float64 {
 	return poissonGammaSeries(events/(2-p), (2-p)/(p-1)) - logY
 }
 
-// poissonGammaSeries returns ln(y·f(y)) at the mean y of a sum of gamma variables of some shape, whose number
-// is Poisson with the mean events (Dunn, Smyth, Statistics and Computing 2005). The terms form a bell, so
-// one for each standard deviation is enough.
+// poissonGammaSeries returns ln(y·f(y)), where f is the density of a compound Poisson-gamma variable and y its mean.
+// events is the Poisson mean and shape the gamma shape (Dunn, Smyth, Statistics and Computing 2005). The terms of the
+// series form a bell curve, so summing one per standard deviation is enough.
 func poissonGammaSeries(events, shape float64) float64 {
 	total := float64(events * shape) // y over the scale
 	z := linalg.Log(events) + float64(shape*linalg.Log(total))

@@ -28,8 +28,8 @@ func (s *Sorter) room(n int) []uint64 {
 	return s.spare[:n]
 }
 
-// Sort sorts keys stably by their bits from low on, of which width may be set and
-// none above: what is below low goes along.
+// Sort sorts keys stably by the width bits that begin at bit low. All higher bits must be 0. The bits below low are a
+// payload that does not affect the order.
 func (s *Sorter) Sort(keys []uint64, low, width int) {
 	if len(keys) <= few {
 		insertion(keys, low)

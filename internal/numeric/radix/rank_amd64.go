@@ -2,25 +2,25 @@ package radix
 
 import "golang.org/x/sys/cpu"
 
-// wide is set at start and by tests.
+// wide says that the AVX2 kernel is used. It is set at start and by tests.
 var wide = cpu.X86.HasAVX2
 
-// A key that is ranked has indexBits for its number, so that none are equal, and as many of
-// its own as an int32 has left, but for the sign.
+// rank compares keys as non-negative int32s: the leading rankBits of the key, followed by indexBits with its position,
+// which makes all of them distinct and the sort stable.
 const (
-	most      = 80 // keys
+	most      = 80 // the most keys that rank sorts
 	indexBits = 7
 	rankBits  = 31 - indexBits
 )
 
-// ranks is what keys are compared by, and which place each gets.
+// ranks is the memory of the kernel: the shortened keys, and the position of each in sorted order.
 type ranks struct {
 	keys   [most]int32
 	places [most]uint32
 }
 
-// rank sorts few keys by comparing each with all, which takes no branches, and reports that
-// it has.
+// rank sorts a short list by comparing each key with all others, which needs no branches. It returns false and does
+// nothing if the list is too long or AVX2 is not available.
 func (s *Sorter) rank(keys []uint64, low, width int) bool {
 	if !wide || len(keys) > most {
 		return false
@@ -37,7 +37,7 @@ func (s *Sorter) rank(keys []uint64, low, width int) bool {
 	}
 	copy(keys, sorted)
 	if rest > 0 {
-		insertion(keys, low) // hardly any is out of order
+		insertion(keys, low) // order by the uncompared bits, which moves few keys
 	}
 	return true
 }

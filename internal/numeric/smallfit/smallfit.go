@@ -91,7 +91,8 @@ func (p *Problem) newtonStep(f *Fit) ([]float64, *mat.Cholesky) {
 		linalg.ScatterAxpy(g, columns, values, gradients[i])
 		linalg.ScatterOuter(h, n, columns, values, hessians[i])
 	}
-	damping := h[0] / float64(100*rows) // a hundredth of a row, for collinear columns
+	// A ridge of 1% of one row's curvature keeps the Hessian invertible if columns are collinear.
+	damping := h[0] / float64(100*rows)
 	for j := range n {
 		h[j*n+j] += damping
 	}

@@ -102,8 +102,8 @@ func (l *smallestValues) add(x float64, rows int64) {
 	*l = (*l)[:min(len(*l), TailSize)]
 }
 
-// Tails counts the distinct values at both ends of a column, to detect missing value codes: the
-// smallest, and the largest negated.
+// Tails counts the distinct values at both ends of a column, to detect missing value codes such as -999. Element 0 has
+// the smallest values, and element 1 the largest ones, negated.
 type Tails [2]smallestValues
 
 // Add counts a value that occurs in a number of rows.

@@ -89,7 +89,7 @@ func twoSum(a, b float64) (sum, rest float64) {
 	return sum, (a - (sum - part)) + (b - part)
 }
 
-// mostTimes keeps a multiple of 32 bits below 2^53.
+// mostTimes bounds the count n by which Add multiplies a 32-bit part of a number, so that the product stays below 2^53.
 const mostTimes = 1 << 20
 
 // addSquare adds x² n times. The square is split exactly into its rounding and the rest,

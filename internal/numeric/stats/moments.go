@@ -91,9 +91,9 @@ func (m *ExactMoments) NarrowerThan(share float64) bool {
 // SingleValued reports whether there is at most one distinct value.
 func (m *ExactMoments) SingleValued() bool { return m.Present == 0 || m.Min() == m.Max() }
 
-// IsConstant reports whether the numbers from least to most differ by rounding alone. A real
-// spread around a large offset, such as 1e9 ± 10, is as narrow as the rounding of float32. So
-// that rounding is only assumed of small numbers that are float32 values.
+// IsConstant reports whether the numbers from least to most differ by rounding alone. Relative to its offset, a real
+// spread such as 1e9 ± 10 is as narrow as float32 rounding. So float32 rounding is assumed only if both ends are small
+// and are float32 values, and otherwise only that of float64.
 func IsConstant(least, most float64) bool {
 	const rounding64 = 0x1p-42 // the relative error of arithmetic in float64, or of text with 15 digits
 	const rounding32 = 0x1p-21 // a few units in the last place of a float32

@@ -66,13 +66,14 @@ func (b *Block) Append(parts []*CSR, rows []Row, bias uint32) {
 }
 
 const (
-	// copiedRows are copied at a time, and while one is, the one fetchRows later is prefetched.
+	// copyRows copies up to copiedRows rows in one call, and prefetches fetchRows rows ahead.
 	copiedRows, fetchRows = 64, 8
 	// copyRoom is how many numbers behind the rows copyRows may overwrite.
 	copyRoom = 8
 )
 
-// extend returns s with n elements and copyRoom. It grows by a little more, since batches differ in size.
+// extend returns s with length n, and with at least copyRoom spare capacity. It allocates an eighth more than needed,
+// since batches differ in size.
 func extend[T any](s []T, n int) []T {
 	if cap(s) < n+copyRoom {
 		s = append(make([]T, 0, n+n/8+copyRoom), s...)
@@ -141,7 +142,8 @@ func appendFactors(dst []float32, before int, parts []*CSR, rows []Row, of func(
 	return dst
 }
 
-// mayHaveFactors searches the shorter list: a small batch can come from a shuffle window of thousands of parts.
+// mayHaveFactors reports whether any of the rows may have weights or exposures, as selected by of. It scans the rows or
+// the parts, whichever are fewer: a small batch can come from a shuffle window of thousands of parts.
 func mayHaveFactors(parts []*CSR, rows []Row, of func(*CSR) []float32) bool {
 	if len(rows) < len(parts) {
 		return slices.ContainsFunc(rows, func(r Row) bool { return of(parts[r.Part]) != nil })

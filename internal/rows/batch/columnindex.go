@@ -16,8 +16,8 @@ type ColumnIndex struct {
 	limit   int64    // of the columns
 	sorted  []uint32 // distinct
 	pending []uint64 // marked since the list was sorted
-	starts  []uint32 // where in sorted the columns with each value of the leading bits begin
-	shift   int      // that leaves these bits
+	starts  []uint32 // by column>>shift: the position in sorted where those columns begin
+	shift   int      // reduces a column to its index in starts
 }
 
 // A bitmap takes a byte for 4 columns. These limits bound one to 16 MB, and several that are kept together to 256 MB.

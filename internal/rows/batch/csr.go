@@ -42,7 +42,7 @@ type RowBuffer struct {
 // Room returns an uninitialized buffer of n words, valid until the next call, for reading all rows at once.
 func (s *RowBuffer) Room(n int) []uint32 {
 	if have := cap(s.memory); have < n {
-		s.memory = make([]uint32, n, n+min(n, have)/8) // a little more where it is used again
+		s.memory = make([]uint32, n, n+min(n, have)/8) // with some slack if the buffer is being reused
 	}
 	return s.memory[:n]
 }
@@ -64,7 +64,8 @@ func (s *RowBuffer) Copy(c *CSR) *CSR {
 // Rows returns the number of rows.
 func (c *CSR) Rows() int { return len(c.Labels) }
 
-// LastValue returns the value of row i in a column that no other follows, or 0.
+// LastValue returns the value of row i in the given column, or 0 if it has none. It looks only at the row's last
+// nonzero, so column must be the highest one, such as that of data.offset.
 func (c *CSR) LastValue(i int, column uint32) float32 {
 	end := c.Offsets[i+1]
 	if end == c.Offsets[i] {
@@ -106,8 +107,8 @@ func (c *CSR) Known(i, d int) (columns []uint32, values []float32, unknown int) 
 	return c.Columns[lo:hi], c.Values[lo:hi], unknown
 }
 
-// Add appends rows, which are empty unless keep holds for them. The first ones say where
-// the others follow.
+// Add appends all rows of rows to c, but leaves out the nonzeros of those for which keep is false. The first call sets
+// c.FirstRow.
 func (c *CSR) Add(rows *CSR, keep func(i int) bool) {
 	if len(c.Offsets) == 0 {
 		c.FirstRow, c.Offsets = rows.FirstRow, append(c.Offsets, 0)

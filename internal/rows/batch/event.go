@@ -5,9 +5,10 @@ import (
 	"math"
 )
 
-// The row of an event has one nonzero, whose column is the item and whose value is the weight. Its label is the float32
-// that lies as many steps above 1 as the user's index says, since indices above 2^24 have no exact float32.
-// An unknown item has column 0 and a negative value, which encodes its number in the same way.
+// An event (implicit feedback) is stored as a row with one nonzero, whose column is the item and whose value is the
+// weight. The label holds the user as the float32 with the bits firstUserBits + index, since float32 cannot represent
+// all integers above 2^24. An unknown item has column 0 and a negative value, whose magnitude encodes its UnknownID in
+// the same way.
 const firstUserBits = 0x3f800000
 
 // UnknownID returns a negative number for an id that has no index. It is a hash, so that metrics can tell such ids apart.

@@ -19,7 +19,8 @@ type Dictionary struct {
 	indexed int    // keys that have a slot
 }
 
-// slot holds a key. Up to 8 bytes, word and size determine the key; of longer ones word is a hash.
+// slot is an entry of the hash table. A key of up to 8 bytes is fully determined by word and size. For a longer key,
+// word is its hash.
 type slot struct {
 	word uint64
 	size uint32 // 1 more than the length of the key; 0: free

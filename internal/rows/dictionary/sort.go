@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// Up to fewKeys keys, and keys that agree in deepest bytes, are sorted by comparing them.
+	// The radix sort switches to comparisons for at most fewKeys keys, and for keys whose first deepest bytes are
+	// equal.
 	fewKeys = 4
 	deepest = 128
 )

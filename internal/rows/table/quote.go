@@ -19,8 +19,8 @@ func Quote[T string | []byte](text T) string {
 	return strconv.Quote(string(text[:cut])) + "..."
 }
 
-// EncodingHint is the end of a message on a line that is no text: it says what the first
-// bytes look like, a compressed file that lacks its suffix or text in UTF-16.
+// EncodingHint returns advice to append to the error about a line that is not text, if its first bytes show a
+// compressed file or UTF-16. Otherwise it returns "".
 func EncodingHint[T string | []byte](line T) string {
 	const compressed, wide = "; if it is compressed, its name must end in ", "; it looks like UTF-16: convert it, for example with iconv -f UTF-16 -t UTF-8"
 	for _, magic := range []struct{ prefix, advice string }{{"\x1F\x8B", compressed + ".gz"}, {"\x28\xB5\x2F\xFD", compressed + ".zst"}, {"\xFF\xFE", wide}, {"\xFE\xFF", wide}} {

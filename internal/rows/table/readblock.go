@@ -122,7 +122,8 @@ func (b *Batch) readCoded(c *Column, codes, values []byte, n int) (flags byte, o
 	return flags, true
 }
 
-// keep returns a copy of some bytes of a block: other readers append to the slices of a batch that they reuse.
+// keep copies bytes of a block into the batch's own memory. The batch must not alias the block, since other readers
+// that reuse the batch append to its slices.
 func (b *Batch) keep(data []byte) []byte {
 	begin := len(b.text)
 	b.text = append(b.text, data...)

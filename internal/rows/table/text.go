@@ -6,9 +6,8 @@ import (
 	"parley/internal/linalg/buffer"
 )
 
-// Begin makes b a batch of so many Text columns and no rows, and keeps its
-// memory. A parser then takes room for rows with Reserve, fills the cells, counts
-// Rows, and calls End.
+// Begin resets b to an empty batch with the given number of Text columns, and keeps its memory. A parser then calls
+// Reserve, fills the cells, increments Rows, and calls End.
 func (b *Batch) Begin(columns int) {
 	b.Rows, b.Bad = 0, b.Bad[:0]
 	b.Columns = buffer.Resize(b.Columns, columns)
@@ -19,8 +18,8 @@ func (b *Batch) Begin(columns int) {
 	}
 }
 
-// Reserve makes Start, End and Missing of all columns at least so many rows long,
-// and keeps the cells of the rows there are. What it adds is undefined.
+// Reserve extends Start, End and Missing of all columns to at least the given number of rows. Existing rows are kept,
+// and the new elements are undefined.
 func (b *Batch) Reserve(rows int) {
 	for i := range b.Columns {
 		c := &b.Columns[i]
@@ -30,7 +29,7 @@ func (b *Batch) Reserve(rows int) {
 
 func reserve[T any](s []T, n int) []T { return slices.Grow(s, max(n-len(s), 0))[:max(n, len(s))] }
 
-// End cuts the columns to the rows there are; their cells are in text.
+// End completes a batch: it truncates the columns to b.Rows, and sets text as the buffer that their cells refer to.
 func (b *Batch) End(text []byte) {
 	for i := range b.Columns {
 		c := &b.Columns[i]

@@ -41,7 +41,8 @@ func parseList(list string) []string {
 	return text.Words(strings.Fields(comments.ReplaceAllString(list, "")))
 }
 
-// longLists add adverbs, numerals and general verbs, which the core lists lack, and which would lead topics too.
+// longLists are the extended stop lists for topic models. They add adverbs, numerals and general verbs, which the core
+// lists lack, and which would otherwise be among the top terms of topics.
 var longLists = map[string]string{
 	"english": stopwords.StopWordsEn, "french": stopwords.StopWordsFr, "german": stopwords.StopWordsDe,
 	"russian": stopwords.StopWordsRu + russianPronouns, "spanish": stopwords.StopWordsEs, "chinese": chineseAuxiliaries,
@@ -55,7 +56,7 @@ const (
 	chineseAuxiliaries = `没有 不能 不会 不可 不要 不必 不用 可能 能够 应该 必须 已经`
 )
 
-// subjects are the words of longLists that a document may be about. They are kept.
+// subjects are the words in longLists that can be the subject of a document, and so are not treated as stop words.
 const subjects = `
 act auth cause causes date effect ending fix home id index information invention kg km line mg million ml mug new old
 page pages research results right run section shed stop tip value words world zero
@@ -113,8 +114,8 @@ func stopWords(languages ...string) (words []string) {
 	return words
 }
 
-// A language is detected if its stop words are leastShare of all words. Its chanceWords most frequent ones do not
-// count, since they may be words of another language.
+// A language is detected if its stop words make up leastShare of all words. The chanceWords most frequent of these stop
+// words are not counted, since they may happen to be words of another language.
 const leastShare, chanceWords = 0.01, 3
 
 // detect returns the languages of the counted documents, the main one first. A word counts for only one of them.
