@@ -7,15 +7,15 @@ import (
 	"parley/internal/linalg"
 )
 
-// activeKeys is the set of parameters in a span that the data uses. Only these are stored. Values are
-// slot-major.
+// activeKeys is the set of parameters in a span that occur in the training data. A range stores state only for these,
+// in slot-major arrays that are indexed by a key's position in the set.
 type activeKeys struct {
 	span      int      // the number of keys in the span
-	below     int      // the leading keys of the span that are regularized
+	below     int      // how many keys at the start of the span are regularized
 	open      bool     // the first round may still add keys
 	keys      []uint32 // offsets, ascending; nil: all of the span
 	n         int      // the number of active keys
-	penalized int      // the leading active keys that are regularized
+	penalized int      // how many of the active keys are regularized; they come first
 }
 
 // activate sets the active parameters, nil for the whole span, and takes ownership of the slice.
@@ -102,7 +102,8 @@ func (h *activeKeys) gather(dst, values []float32, offsets []uint32) {
 	}
 }
 
-// expand expands the leading slots of some active parameters to all active ones, with zeros for the rest.
+// expand takes slot-major values for a subset of the active keys, and returns values for all active keys, with zeros
+// for those not in offsets.
 func (h *activeKeys) expand(values []float32, offsets []uint32, slots int) []float32 {
 	m := len(offsets)
 	if m == h.n {
@@ -152,17 +153,18 @@ func unionKeys(a, b []uint32) (both []uint32, places [2][]uint32) {
 	return both[:n], [2][]uint32{left, right}
 }
 
-// keyUnion is the union of the keys of two teams. Their keys are usually the same in each pass, so a range keeps it.
+// keyUnion caches the union of the key lists of two teams (param.WorkerTeam) whose contributions are added. The lists
+// are usually the same in every pass, so the union is computed only when they change.
 type keyUnion struct {
 	terms  [2][]uint32 // the keys of the left and of the right team
 	both   []uint32
 	places [2][]uint32 // as unionKeys returns them
 	spare  []float32   // memory for the sum, or nil while that is in use
-	used   bool        // in the current round
+	used   bool        // the current round has needed this union
 }
 
-// add returns the sum of two contributions that have the given number of float32s for each of their keys, followed by
-// the same number of scalars. done says that the sum is no longer needed.
+// add returns the sum of two contributions. Each has slots float32s for each of its keys, followed by equally many
+// scalars. The caller calls done when it no longer needs the sum, whose memory is then reused.
 func (u *keyUnion) add(left, right *Push, slots int) (change []float32, done func()) {
 	if !slices.Equal(u.terms[0], left.Offsets) || !slices.Equal(u.terms[1], right.Offsets) {
 		u.terms = [2][]uint32{slices.Clone(left.Offsets), slices.Clone(right.Offsets)}

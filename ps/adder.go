@@ -10,8 +10,8 @@ import (
 // sparseAddend is one sparse vector of a sum: ascending columns and their values.
 type sparseAddend struct {
 	offsets []uint32
-	counts  []uint32    // how many contributions each is the sum of; nil: one
-	values  [][]float32 // by float of a contribution
+	counts  []uint32    // for each column, the number of contributions already summed in it; nil means 1
+	values  [][]float32 // one slice for each slot of a contribution
 }
 
 // sumChunk is a piece of a sparse sum: some columns with their summed values.
@@ -21,8 +21,8 @@ type sumChunk struct {
 	sums            []float32 // the buffer behind values, with a stride of sparseAdder.room
 }
 
-// chunkKeys is the least size of a chunk: large enough for the cache misses of its lookups to overlap, and small enough
-// to stay in the cache.
+// chunkKeys is the minimum number of keys in a sumChunk: large enough for the cache misses of looking them up to
+// overlap, and small enough for the chunk to stay in the cache.
 const chunkKeys = 1 << 11
 
 // A block is a run of keys whose sums fit in a core's cache, and at least one column.
@@ -35,7 +35,7 @@ const (
 // for the block, and then extracts the touched columns. So nothing is searched or compared, and the additions
 // to each parameter happen in the order of the addends.
 type sparseAdder struct {
-	floats int // per key of a contribution
+	floats int // the number of floats that a contribution has for each key
 	width  int // keys of a column
 	bits   int // log2 of the columns in a block
 	room   int // the capacity of one slot of a chunk
@@ -112,7 +112,7 @@ func (a *sparseAdder) visitChunks(s sparseAddend, visit func(p *sumChunk)) {
 	}
 }
 
-// ones are the counts of a single contribution.
+// ones serves as the counts of an addend that is a single contribution.
 var ones = slices.Repeat([]uint32{1}, chunkKeys)
 
 // compactSlots makes the slots of the chunk contiguous.
@@ -147,7 +147,7 @@ func (a *sparseAdder) addToBlock(s *sparseAddend, number uint32) {
 	}
 }
 
-// table returns the sums of the numbered block, of one float of the contributions.
+// table returns the accumulator for slot f of the block with the given number.
 func (a *sparseAdder) table(f int, number uint32) linalg.Table {
 	return linalg.Table{Data: a.block.values[f], Width: a.width, First: number << a.bits}
 }
@@ -160,7 +160,8 @@ func (b *sumBlock) touch(column, count uint32) {
 	b.summary[column/4096] |= 1 << (column / 64 % 64)
 }
 
-// mark touches the leading columns of an addend that lie in the numbered block of 1<<bits, and returns how many they are.
+// mark records which columns of the block with the given number an addend touches, and returns how many. A block has
+// 1<<bits columns, and the addend must not start before it.
 func (b *sumBlock) mark(s *sparseAddend, number uint32, bits int) int {
 	first, size := number<<bits, uint32(1)<<bits
 	for i, o := range s.offsets {
@@ -176,8 +177,9 @@ func (b *sumBlock) mark(s *sparseAddend, number uint32, bits int) int {
 	return len(s.offsets)
 }
 
-// addKeys is mark and the addition in one loop, for a contribution of one or two floats to columns of one key.
-// With many workers, each has only a few keys in a block, and the end of every loop is a mispredicted branch.
+// addKeys does the work of mark and adds the values in the same loop. It handles the common case of one key per column
+// and one or two floats per key. With many workers, each has only a few keys in a block, so the mispredicted branch at
+// the end of every additional loop would be costly.
 func (b *sumBlock) addKeys(s *sparseAddend, number uint32) int {
 	last := len(s.values) - 1
 	x, y := s.values[0][:len(s.offsets)], s.values[last][:len(s.offsets)]
@@ -195,7 +197,7 @@ func (b *sumBlock) addKeys(s *sparseAddend, number uint32) int {
 	return len(s.offsets)
 }
 
-// flushBlock moves the sums of the block to the end of the part, and leaves the block empty.
+// flushBlock appends the sums of the block to the current chunk, a.part, and clears the block.
 func (a *sparseAdder) flushBlock(number uint32) {
 	b, p, mask, at := a.block, &a.part, uint32(1)<<a.bits-1, len(a.part.offsets)
 	for i, words := range b.summary {

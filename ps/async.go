@@ -16,9 +16,9 @@ import (
 // bits than before, for the ranges that lack them. The other ranges ignore these.
 type asyncClocks struct {
 	clocks     []param.Round // by worker, its next round
-	behind     int           // workers at the least clock
+	behind     int           // the number of workers whose clock is the smallest
 	parameters *asyncParameters
-	window     int64 // rows since the last full window
+	window     int64 // rows applied in the current window of contributions (see asyncParameters)
 }
 
 func newAsyncClocks(spec Spec) *asyncClocks {
@@ -36,7 +36,7 @@ func (a *asyncClocks) slowest() (ws []param.Worker) {
 	return ws
 }
 
-// tick advances a worker's clock, and reports whether that advances the least.
+// tick advances a worker's clock, and reports whether the smallest clock, least, advances as a result.
 func (a *asyncClocks) tick(w param.Worker, least param.Round) bool {
 	a.clocks[w]++
 	if a.clocks[w] > least+1 {

@@ -16,7 +16,7 @@ const recentSlots = 2
 // estimated from recent contributions. These are counted in windows of W, the number of workers. The estimate
 // is the larger of the counts in the last full window and in the current one.
 type asyncParameters struct {
-	rowStore  // of the rule's slots and the recent ones
+	rowStore  // has the rule's slots, followed by recentSlots
 	layout    columnLayout
 	rule      optim.Rule
 	penalized int
@@ -25,7 +25,7 @@ type asyncParameters struct {
 	fresh     []float32
 	change    []float32
 	counts    []uint32
-	all       *denseUpdate // for a rule that has to see all keys
+	all       *denseUpdate // nil unless the rule must be applied to all keys, not just the touched ones
 }
 
 // denseUpdate is a sparse contribution expanded to all parameters.
@@ -76,7 +76,7 @@ func (t *asyncParameters) applyPart(offsets []uint32, round optim.RoundInfo, win
 		t.counts[i] = countTouch(&windows[i], &counts[i], window)
 	}
 	t.capCounts(t.counts)
-	penalized := 0 // of a rule that sees all keys: its penalty comes once a window
+	penalized := 0 // if t.all is set, applyAll applies the penalty instead, once per window
 	if t.all == nil {
 		penalized = countBelow(offsets, t.penalized/t.layout.width) * t.layout.width
 		round.Factors = t.factors.of(offsets)

@@ -13,16 +13,16 @@ type denseParameters struct {
 	rule    optim.Rule
 	factors optim.PenaltyFactors
 	old     []float32       // the previous version
-	readers [2]*readerCount // responses that borrow state and old
+	readers [2]*readerCount // count the pull responses that still refer to state and to old
 	change  []float32       // the sum of contributions
 	empty   bool            // there is no contribution yet, and change is stale
 	first   *Push           // the only contribution so far, which stands in for change; or nil
 	begun   bool            // finite has already copied the next contribution to change
-	touched []uint32        // by column: the partial contributions that touched it
+	touched []uint32        // for each column, the number of partial contributions (not of all columns) to it
 	counts  []uint32        // by key: all contributions that touched it
-	whole   uint32          // contributions of all columns
+	whole   uint32          // the number of contributions that have all columns
 	partly  bool            // the round has partial contributions
-	alike   uint32          // otherwise, the value of all elements of touched
+	alike   uint32          // if no contribution is partial, the count that every element of touched has
 }
 
 func newDenseParameters(l columnLayout, rule optim.Rule) *denseParameters {
@@ -31,8 +31,10 @@ func newDenseParameters(l columnLayout, rule optim.Rule) *denseParameters {
 		change:  make([]float32, l.n*rule.Pushed()), touched: make([]uint32, l.columns()), empty: true}
 }
 
-// finite reports whether a contribution has no NaN or Inf; if so, it must be added next. The same pass turns a round's
-// first full contribution into the sum: without a copy, unless it has -0.
+// finite reports whether a contribution has no NaN or Inf. If it returns true, add must be called next with the same
+// contribution. That is because, to save a pass over memory, finite also starts the round's sum if the first
+// contribution has all columns. It uses the contribution in place, unless that has a -0, which adding to 0 would turn
+// into +0.
 func (t *denseParameters) finite(p *Push) bool {
 	if !t.empty || len(p.Offsets) != t.columns() {
 		return linalg.Finite(p.Change)
@@ -155,7 +157,9 @@ func (t *denseParameters) sum() (s PartialSum) {
 	for _, m := range t.touched {
 		n += int(min(m, 1))
 	}
-	s.Offsets, s.Counts = make([]uint32, n+1), make([]uint32, n+1) // one more, as a branch for each column would take longer
+	// The loop also writes untouched columns, and then overwrites them. That avoids a branch, but needs a spare
+	// element.
+	s.Offsets, s.Counts = make([]uint32, n+1), make([]uint32, n+1)
 	at := 0
 	for o, m := range t.touched {
 		s.Offsets[at], s.Counts[at] = uint32(o), m
@@ -168,7 +172,8 @@ func (t *denseParameters) sum() (s PartialSum) {
 	return s
 }
 
-// sumToAll returns a copy of the sum and then the number of contributions, or nil if any of them was partial.
+// sumToAll returns a copy of the sum with the number of contributions appended. It returns nil unless there are
+// contributions and each of them has all columns.
 func (t *denseParameters) sumToAll() []float32 {
 	if t.partly || t.whole == 0 {
 		return nil

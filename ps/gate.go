@@ -14,12 +14,12 @@ import (
 // when the replica has caught up. Contributions to the round in progress may already have been acknowledged
 // by then, so the replica can take over only after one more update.
 type ReplicationGate[T any] struct {
-	sent, acked  int64 // how many changes of the range were sent to the replica, and how many it has
+	sent, acked  int64 // the number of updates sent to the replica, and acknowledged by it
 	closed       bool
-	whole        bool  // nothing was answered before it closed
+	whole        bool  // the range has sent no response before the gate closed (see MarkFresh)
 	from         int64 // how many were sent when the gate closed
 	held         []heldResponse[T]
-	unackedSince []time.Time // when the changes were sent that the replica lacks, once the gate is closed
+	unackedSince []time.Time // the send times of the unacknowledged updates, once the gate is closed
 }
 
 // heldResponse waits until the replica has acknowledged a number of updates.

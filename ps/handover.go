@@ -11,7 +11,7 @@ import (
 type Handover struct {
 	Snapshot *Snapshot
 	Undo     *UndoRecord // nil: the previous version cannot be read
-	Sum      PartialSum  // of the contributions whose turn has come
+	Sum      PartialSum  // the contributions that were already added, in worker order
 	Pushes   []Push      // contributions that are not in Sum yet, by worker; without Done
 	Terms    []param.Term
 }

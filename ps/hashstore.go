@@ -21,14 +21,16 @@ type keyStore interface {
 
 // listedRows is a store that has rows for only some columns.
 type listedRows interface {
-	// eachColumn calls visit with them, some at a time and in order. visit may drop them.
+	// eachColumn calls visit with the offsets of the columns that have rows, in ascending batches. visit may drop these
+	// columns from the store.
 	eachColumn(visit func(offsets []uint32))
 	// bytes returns the memory of the store, and freezeBytes what a frozen copy takes beside it.
 	bytes() int64
 	freezeBytes() int64
 }
 
-// maxPagedColumns is the size of a model up to which the heads of pages, two bits a column, are affordable.
+// maxPagedColumns is the largest number of columns of a model for which a pagedStore is used. Its page headers take two
+// bits for every column, used or not, so wider models use a hashStore.
 const maxPagedColumns = 1 << 28
 
 // newKeyStore returns a store with a key for each column of a range.
@@ -54,8 +56,8 @@ func newHashStore(n, slots int, draw func(weights []float32, offset uint32)) *ha
 	return &hashStore{n: n, slots: slots, draw: draw, entries: first, table: make([]float32, first*(1+slots))}
 }
 
-// home returns where the search for a key begins, as an index into the table. Homes are in the order of the
-// hashes, so growing the table writes it from end to end.
+// home returns the index in the table at which probing for a key begins. It grows with the key's hash, so rehashing
+// into a larger table writes that table sequentially.
 func (t *hashStore) home(o uint32) int {
 	o *= 0x9E3779B1
 	return int(uint64((o^o>>15)*0x85EBCA6B)*uint64(t.entries)>>32) * (1 + t.slots)
@@ -148,7 +150,7 @@ func (t *hashStore) drop(offsets []uint32) {
 		if !found {
 			continue
 		}
-		// Later entries move up unless that would put them in front of their homes.
+		// Backward-shift deletion: a later entry fills the hole, unless it would then precede its home position.
 		for at := t.next(hole); math.Float32bits(t.table[at]) != 0; at = t.next(at) {
 			if home := t.home(math.Float32bits(t.table[at]) - 1); (at-home+size)%size >= (at-hole+size)%size {
 				copy(t.table[hole:], t.table[at:at+stride])

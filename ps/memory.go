@@ -58,8 +58,8 @@ func sparseBytes(r rowStore) int64 {
 	return 0
 }
 
-// PendingKeyBytes returns the memory that the range will allocate at once for each key of the round
-// that it gathers. That is 0 except in the first round of a full-batch method.
+// PendingKeyBytes returns the bytes per pushed key that the range will allocate when the current round completes. It is
+// 0 except in the first round of a full-batch method, which determines the keys that are stored.
 func (r *Range) PendingKeyBytes() int64 {
 	if state, ok := stateOf(r.parameters).(SparseState); ok {
 		return state.PendingKeyBytes()
@@ -67,8 +67,8 @@ func (r *Range) PendingKeyBytes() int64 {
 	return 0
 }
 
-// FreezeBytes returns the memory that Freeze allocates. Large sparse ranges share their rows with the
-// FrozenRange, which tells what it needs later.
+// FreezeBytes returns the memory that Freeze allocates. Large sparse ranges share their rows with the FrozenRange, so
+// these are not counted here: FrozenRange.Bytes is the memory for copying them later.
 func (r *Range) FreezeBytes() int64 {
 	switch t := r.parameters.(type) {
 	case *sparseParameters:

@@ -73,8 +73,8 @@ type SparseState interface {
 	Bytes() int64
 	// PendingKeyBytes implements Range.PendingKeyBytes.
 	PendingKeyBytes() int64
-	// Stored returns the offsets of the parameters that it holds, nil for all. ReadWeights is Weights and SetKeys
-	// is SetWeights for some parameters.
+	// Stored returns the offsets of the parameters that the state holds, or nil if it holds all. ReadWeights and
+	// SetKeys are like Weights and SetWeights, but only for the parameters at the given offsets.
 	Stored() []uint32
 	ReadWeights(dst []float32, offsets []uint32)
 	SetKeys(offsets []uint32, w []float32)
@@ -182,7 +182,8 @@ func (t *fullBatchParameters) setWeights(w []float32)          { t.state.SetWeig
 func (t *fullBatchParameters) save(s *Snapshot)                { t.state.Save(s) }
 func (t *fullBatchParameters) undo() *UndoRecord               { return &UndoRecord{Values: t.state.Undo()} }
 
-// sum is empty: an incomplete round is handed over as the contributions of its teams.
+// sum returns an empty sum. When a range moves in the middle of a round, its pending contributions are handed over in
+// Handover.Pushes instead.
 func (t *fullBatchParameters) sum() PartialSum {
 	return PartialSum{Offsets: []uint32{}, Counts: []uint32{}, Values: []float32{}}
 }

@@ -16,7 +16,7 @@ func (t *pagedStore) noRow() *float32 { return &t.zeros[0] }
 // copy shares count as missing.
 func (t *pagedStore) locatePortably(rows []*float32, offsets []uint32, writable bool) {
 	var sum uint64
-	for _, o := range offsets { // loads that do not wait for one another
+	for _, o := range offsets { // prefetch the page headers: these loads are independent, so their misses overlap
 		sum += t.pages[o>>pageBits].words[0]
 	}
 	runtime.KeepAlive(sum)
@@ -104,7 +104,7 @@ func storeRow(row *float32, src []float32, m, slots int) {
 // makeWritable gives ascending keys rows that no frozen copy shares.
 func (t *pagedStore) makeWritable(offsets []uint32) {
 	var sum float32
-	for _, o := range offsets { // prefetch the rows that have to make way
+	for _, o := range offsets { // prefetch the rows that the insertions will shift
 		p := &t.pages[o>>pageBits]
 		if r, _ := p.rank(o); r*t.slots < len(p.rows) {
 			sum += p.rows[0] + p.rows[r*t.slots]

@@ -21,13 +21,13 @@ const (
 type pagedStore struct {
 	n       int
 	slots   int
-	keys    int // that have rows
+	keys    int // the number of keys that have rows
 	pages   []rowPage
 	zeros   []float32                              // stands in for missing rows
 	draw    func(weights []float32, offset uint32) // nil: they begin at zero
-	fresh   []uint32                               // of an insertion
+	fresh   []uint32                               // scratch: the keys that an insertion adds
 	missing []uint32                               // keys of a write that have no writable row
-	places  []int                                  // of these among all
+	places  []int                                  // the index of each missing key among the offsets of the write
 	// generation counts the frozen copies. A page of an earlier generation is copied on write.
 	generation uint32
 }

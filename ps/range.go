@@ -44,10 +44,10 @@ type Spec struct {
 	Workers   int              // each contributes once a round
 	Penalized param.Key        // keys below this one, whole columns, are subject to l2
 	Penalty   *scaling.Penalty // the factors of l2 and l1; nil for none
-	PerTally  param.Round      // rounds per LossTally, which is an epoch
+	PerTally  param.Round      // the number of rounds in an epoch; a LossTally is recorded after each
 	Method    Method
 	Dense     bool            // rounds update most keys
-	Wide      bool            // the model is too large for any per-key memory
+	Wide      bool            // the model is too large to allocate memory for keys that are not in use
 	Initial   Initializer     // the initial weights under an update rule; nil for zeros
 	Admission AdmissionPolicy // only for BSP with a lazy rule
 	Mode      ConsistencyMode

@@ -46,8 +46,9 @@ func (p *Push) clone() Push {
 	return c
 }
 
-// applyAsUpdate computes the next version, and returns a copy of the summed contributions. The number of contributions
-// to each column follows the values. If all were to all columns, it has no offsets and a single count.
+// applyAsUpdate computes the next version, and returns the update for the replica: a copy of the summed contributions,
+// with the number of contributions to each column appended to Change. If every contribution had all columns, the update
+// has no offsets and a single count.
 func (r *Range) applyAsUpdate() Push {
 	p := Push{Term: r.terms[0], Others: slices.Clone(r.terms[1:]), Round: param.Round(r.version), Rows: r.round.tally.Rows, Loss: r.round.tally.Loss}
 	sum := r.applySum()

@@ -14,17 +14,17 @@ import (
 // a full-batch method, contributions are added along the tree of param.WorkerTeam instead, so that trainers can do
 // part of the sum.
 type roundCollector struct {
-	teams       *param.TreeSum[*Push] // of a full-batch method
+	teams       *param.TreeSum[*Push] // adds the contributions under a full-batch method; nil otherwise
 	unions      map[param.WorkerTeam]*keyUnion
 	contributed []bool  // by worker
-	waiting     []*Push // by worker: came before its turn
-	next        int     // the worker whose turn it is
+	waiting     []*Push // by worker: a contribution that waits for those of lower-numbered workers
+	next        int     // the worker whose contribution is added next
 	parameters  roundParameters
 	tally       LossTally
 	undo        bool // the parameters have the previous version
 	usesUnions  bool // some of the unions were needed in this round
 	replicating bool // lastSum is to be kept
-	lastSum     Push // of a full-batch method: the last contribution of all workers
+	lastSum     Push // under a full-batch method, the last round's total, for the replica
 }
 
 func newRoundCollector(spec Spec) *roundCollector {
@@ -85,7 +85,8 @@ func (g *roundCollector) join(left, right *Push) *Push {
 		sum.Offsets, sum.Change, sum.Done = union.both, change, done
 	}
 	sum.Rows, sum.Loss = left.Rows+right.Rows, left.Loss+right.Loss
-	sum.Others = slices.Concat(left.Others, []param.Term{right.Term}, right.Others) // first, since sum may be right
+	// sum may be the same Push as right, so right.Term is read here, before sum.Term is overwritten.
+	sum.Others = slices.Concat(left.Others, []param.Term{right.Term}, right.Others)
 	sum.Worker, sum.Term = left.Worker, left.Term
 	other.Release()
 	return sum

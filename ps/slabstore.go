@@ -21,8 +21,9 @@ type slabStore struct {
 	rows   uint32   // allocated so far; row 0 is all zeros
 	free   []uint32 // rows that can be reused
 
-	// While frozen copies exist, shared has a bit for each of their rows. A write replaces such a row, and retires it
-	// until the last copy is released.
+	// Copy-on-write state. frozenCount is the number of live frozen copies, and shared has a bit for each row that they
+	// refer to. A write to such a row allocates a new one, and lists the old one in retired until the last copy is
+	// released.
 	frozenCount *atomic.Int32
 	shared      []uint64
 	retired     []uint32
@@ -35,7 +36,8 @@ type slabStore struct {
 // slabFloats bounds the size of a slab. Its pages take no memory until they are written.
 const slabFloats = 1 << 22
 
-// smallFloats is how much of the first slab has small pages, so that a range with few rows takes little memory.
+// smallFloats is the number of floats at the start of the first slab that do not use huge pages, so that a range with
+// few rows takes little memory.
 const smallFloats = 1 << 19
 
 // rowSlab is a block of rows outside the Go heap, where it does not raise the garbage collector's target. Its
@@ -228,7 +230,7 @@ func (t *slabStore) freeze() frozenRows {
 	for i := range t.shared {
 		t.shared[i] = ^uint64(0)
 	}
-	t.shared[len(t.shared)-1] >>= 63 & -t.rows // there are no rows beyond
+	t.shared[len(t.shared)-1] >>= 63 & -t.rows // clear the bits beyond the last row
 	for _, r := range t.free {                 // not in the copy
 		t.shared[r>>6] &^= 1 << (r & 63)
 	}

@@ -19,7 +19,7 @@ type Snapshot struct {
 	Offsets []uint32      // ascending columns, relative to the span; nil for all
 	State   []float32     // slot-major
 	Recent  []uint32      // the touch counters of ssp and asp, laid out as State; nil in bsp
-	Memory  []float32     // of a full-batch method, in words; else nil
+	Memory  []float32     // the other state of a full-batch method (State.Save); otherwise nil
 	Seen    []uint32      // of Admission: columns, the contributions to each, and the version of the last one; else nil
 	Window  int64         // in ssp and asp, the rows of the window that is running
 	L2Clock [2]float64    // of optim.DeferredL2: at the version, and at the one before
@@ -219,7 +219,7 @@ func mismatch(what string, spec Spec, v param.Version, format string, args ...an
 
 // ascending reports whether the offsets are strictly ascending and below n.
 func ascending(offsets []uint32, n int) bool {
-	if !linalg.Ascending(offsets) { // which is fast, but also false from 2³⁰ on
+	if !linalg.Ascending(offsets) { // the fast check also fails for offsets of 2³⁰ or more, so check again
 		for i := 1; i < len(offsets); i++ {
 			if offsets[i] <= offsets[i-1] {
 				return false

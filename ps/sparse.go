@@ -16,19 +16,19 @@ type sparseParameters struct {
 	factors         factorLookup
 	adder           sparseAdder
 	pending         []*Push // not added up yet, in worker order
-	keys            int     // in pending
-	limit           int     // of keys in pending
+	keys            int     // the number of keys in pending
+	limit           int     // pending is added up when it has this many keys
 	counts          []uint32
 	now             columnList // the sum so far, without pending
 	spare           columnList
 	recorded        *columnList       // if not nil, apply copies the sum here
 	expectedColumns int               // the capacity for the next recorded sum
 	admission       *admissionTracker // nil: columns live for ever
-	deferred        *optim.DeferredL2 // the rule, if it is one
+	deferred        *optim.DeferredL2 // the rule if it is a DeferredL2, otherwise nil
 	clocks          [2]float64        // of deferred: at the current version, and at the previous one
-	whole           []float32         // all slots of columns of which only some are read
+	whole           []float32         // scratch for readLeading
 	dirty           *dirtyColumns
-	last            columnList // the leading slots of the columns that the last round changed, before it
+	last            columnList // the undo record: the previous values of the columns that the last round changed
 	old             []float32
 	fresh           []float32
 	sources         []sparseAddend
@@ -200,7 +200,8 @@ func (t *sparseParameters) read(dst []float32, offsets []uint32) {
 	t.readAged(dst, offsets, 0)
 }
 
-// readAged reads rows, and applies the deferred penalty and expiry up to the current version minus ago.
+// readAged reads columns as they are ago versions before the current one, with respect to the deferred L2 penalty and
+// to expiry. It does not undo updates.
 func (t *sparseParameters) readAged(dst []float32, offsets []uint32, ago int) {
 	switch m := len(offsets) * t.layout.width; {
 	case t.deferred == nil:
@@ -216,7 +217,8 @@ func (t *sparseParameters) readAged(dst []float32, offsets []uint32, ago int) {
 	}
 }
 
-// readLeading reads the leading slots under deferred, which needs all of them, in pieces that stay in the cache.
+// readLeading reads only the leading slots of some columns, with the deferred L2 penalty applied up to clock. Applying
+// it needs all slots, so these are read into t.whole, in pieces that fit in the cache.
 func (t *sparseParameters) readLeading(dst []float32, offsets []uint32, clock float64) {
 	w, at := t.layout.width, 0
 	for some := range slices.Chunk(offsets, max(fetchColumns, readKeys/w)) {

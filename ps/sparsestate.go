@@ -21,9 +21,10 @@ type SparseSolver interface {
 	Penalty() float64
 	// Sums describes the contributions to the current round.
 	Sums(round param.Round) SumLayout
-	// Step computes the next version from the slot-major sums of the stored keys, and the words of the scalars.
+	// Step computes the next version. sums are the slot-major sums for the stored keys, and scalars the summed
+	// float64s, encoded as by linalg.AppendWords.
 	Step(round param.Round, sums, scalars []float32)
-	// Attachment computes that of the current version, which is v, from the state.
+	// Attachment returns the data that follows the parameters in responses to pulls of the current version, v.
 	Attachment(v param.Version) []float32
 }
 
@@ -77,7 +78,7 @@ func (t *solverState) allocate(keys []uint32) {
 	t.solver.Begin(optim.Vectors{State: t.state, Keys: t.n, Penalized: t.penalized, Factors: factors, Key: key})
 }
 
-// admit adds the keys of the first round to those that have initial weights.
+// admit fixes the set of stored keys: those pushed in the first round, and those that have warm-start weights.
 func (t *solverState) admit(offsets []uint32) {
 	if t.allKeys {
 		t.start(nil, t.spread(t.state[:t.n]))
@@ -103,7 +104,7 @@ func (t *solverState) Apply(p *Push) {
 		if t.open {
 			t.admit(p.Offsets)
 		}
-		copy(t.old, t.state) // only passes pull parameters
+		copy(t.old, t.state) // workers pull parameters only for passes, so other rounds need no undo copy
 		sums = t.expand(sums, p.Offsets, perKey)
 	}
 	t.solver.Step(p.Round, sums, scalars)

@@ -19,7 +19,8 @@ type Step struct {
 	// Fold, Weight and Done are as in optim.Progress.
 	Fold         int
 	Weight, Done float64
-	// Excess is the convergence measure of an accepted step over its threshold, or 0 if there is none.
+	// Excess is the convergence measure divided by its threshold, so the method converges when it falls to 1. It is 0
+	// if the step was not accepted or the method has no threshold.
 	Excess float64
 }
 
@@ -35,7 +36,8 @@ func (r *Range) progress() *optim.Progress {
 	return nil
 }
 
-// recordStep records the epoch that a round has ended, if it has. before is the progress before that round.
+// recordStep appends a Step if the round that was just applied has ended an epoch. before is the method's progress
+// before that round.
 func (r *Range) recordStep(before *optim.Progress) {
 	if before == nil || param.Round(r.version)%r.spec.PerTally != 0 {
 		return

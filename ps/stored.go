@@ -9,8 +9,8 @@ import (
 
 // This file reads and sets weights in time and memory proportional to the columns in use.
 
-// Stored returns the offsets of some columns, ascending, such that Values is 0 for all others. That holds
-// only if the range is Wide or its weights begin at 0.
+// Stored returns the ascending offsets of the columns for which the range stores values. If the range is Wide or its
+// weights start at 0, Values returns 0 for all other columns.
 func (r *Range) Stored() []uint32 {
 	if state, ok := stateOf(r.parameters).(SparseState); ok {
 		if keys := state.Stored(); keys != nil {

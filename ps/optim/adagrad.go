@@ -11,10 +11,9 @@ import (
 // of the loss, without those of the penalty, as in its composite form.
 type adagrad struct {
 	rate float64
-	// epsilon is added to the accumulator's root. It only has to keep a zero
-	// gradient from dividing by zero: at 1e-8 no key's rate depends on it. A large
-	// one (1) makes a pass over dense or binary features better, but takes the
-	// invariance to a feature's scale away: tf-idf learns many times slower then.
+	// epsilon is added to the square root of the accumulator, to avoid dividing by zero. At 1e-8 it does not affect the
+	// learning rates. A large value, such as 1, improves a single pass over dense or binary features, but makes
+	// learning depend on the scale of a feature: tf-idf features then learn many times more slowly.
 	epsilon float64
 	penalty l2Step
 }

@@ -8,34 +8,31 @@ import (
 	"parley/internal/linalg"
 )
 
-// normalizedAdaGrad is AdaGrad for sparse rows whose learning rate needs no tuning: one suits data with
-// few and with many features in a row, of whatever scales, and one pass over it as well
-// as many. It differs from adagrad in four things.
+// normalizedAdaGrad is AdaGrad for sparse rows, with a learning rate that needs no tuning: the same rate suits any
+// number of features per row, any feature scales and any number of epochs. It differs from adagrad in four ways.
 //
-//   - Features are normalised (Ross, Mineiro, Langford, "Normalized online learning",
-//     UAI 2013), by what a worker has before it: s_j is the largest |x_j| of its batch (one
-//     for all rare features), and d the mean number of features in a row. A key's
-//     accumulator grows by d·s_j² times the squared gradient, so that its learning rate, rate/√a_j,
-//     is in proportion to 1/(s_j·√d); the server need not know of it.
-//   - A key begins with the accumulator of one gradient of the size that is usual, so the
-//     first rows that have a rare feature do not decide alone what it weighs.
-//   - Of R rounds, in round r, the learning rate is that of the first times √(1 - r/R), r with its
-//     fraction.
-//   - The server gives a key the mean of what the accumulators grew by, as it does with
-//     the weights. Each worker steps as one that has seen its own rows alone, and the
-//     mean is better than any: more workers do not make the steps smaller.
+//   - Features are normalized (Ross, Mineiro, Langford, "Normalized online learning", UAI 2013) by statistics of the
+//     worker's batch: s_j is the largest |x_j| (rare features share one value), and d the mean number of features in a
+//     row. A key's accumulator grows by d·s_j² times the squared gradient, so its learning rate, rate/√a_j, is
+//     proportional to 1/(s_j·√d). The server need not know these statistics.
+//   - An accumulator starts as if it had seen one gradient of typical size, so that the first rows with a rare feature
+//     do not determine its weight alone.
+//   - In round r of R, the learning rate is multiplied by √(1 - r/R), where r also counts fractions of a round.
+//   - The server averages the workers' changes to an accumulator instead of summing them, as it does for the weights.
+//     So adding workers does not make the steps smaller.
 type normalizedAdaGrad struct {
 	adagrad
 	rounds       float64 // of the run
 	sparseStream bool    // as in Settings
 }
 
-// adaptiveEpsilon keeps a feature whose values are all 0 from dividing by 0, and is less than the root
-// of any accumulator.
+// adaptiveEpsilon avoids a division by 0 for a feature whose values are all 0. It is negligible beside the square root
+// of any nonzero accumulator.
 const adaptiveEpsilon = 1e-30
 
-// Accumulators are in units of 1024 gradients, and rates in those of its root: so they are
-// about as large as weights, and both keep their digits in a block of wire int8.
+// Accumulators are stored divided by unit, and the learning rate is divided by its square root to compensate. That
+// makes accumulators about as large as weights, so both keep their precision when the int8 wire encoding quantizes them
+// with a common scale.
 const (
 	unit     = 1 << 10
 	unitRoot = 1 << 5
@@ -44,8 +41,8 @@ const (
 // decay returns the factor of the learning rate in a round, which may be fractional.
 func (r normalizedAdaGrad) decay(round float64) float64 { return math.Sqrt(max(0, 1-round/r.rounds)) }
 
-// learnScratch is the memory of LearnRows. What a pass over all nonzeros looks up is apart from the keys, so
-// that it fits in the processor's cache.
+// learnScratch is the reusable memory of LearnRows. counts and largest are looked up for every nonzero, so they are
+// kept in compact arrays, separate from keys, that fit in the processor's cache.
 type learnScratch struct {
 	keys    []linalg.ScaledWeight
 	counts  []uint16 // by key: the sampled rows that have it
@@ -54,9 +51,9 @@ type learnScratch struct {
 
 var learnScratches = sync.Pool{New: func() any { return new(learnScratch) }}
 
-// LearnRows takes a step for each row of a block whose nonzeros are given as in batch.Block, from the state of
-// its keys, and replaces that state with what the steps changed. gradient returns the derivative of row i's
-// loss at a margin, and usual is the squared derivative that keys begin with.
+// LearnRows takes one step for each row of a block, whose nonzeros are given as in batch.Block. state has the weights
+// and accumulators of the block's keys, and is overwritten with their changes. gradient returns the derivative of row
+// i's loss at a margin. usual is a typical squared derivative, from which new accumulators are initialized.
 func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, values []float32, round int64, usual float64,
 	gradient func(i int, margin float64) float32) {
 	rows, n := len(offsets)-1, len(state)/2
@@ -91,7 +88,7 @@ func (s *learnScratch) raiseSmallScales(values []float32, rows int) {
 	if rows >= few*rareColumnRatio {
 		return
 	}
-	var sum, n uint64 // of the bits, as in findRare
+	var sum, n uint64 // averaging the bits of floats approximates their geometric mean
 	for _, v := range values {
 		if v != 0 {
 			sum += uint64(math.Float32bits(min(max(v, -v), 1)))
@@ -105,8 +102,8 @@ func (s *learnScratch) raiseSmallScales(values []float32, rows int) {
 	}
 }
 
-// setKeys gives each key the scale d·s_j², and those without an accumulator that of one usual gradient. rare
-// is s_j² of rare keys.
+// setKeys fills s.keys, and gives each key the scale d·s_j², where d is density. An accumulator that is still 0 is
+// initialized as if it had seen one gradient of typical size. rare is the s_j² that all rare keys share.
 func (s *learnScratch) setKeys(weights, squares []float32, rare, density, usual float32) {
 	keys, largest, squares := s.keys[:len(weights)], s.largest[:len(weights)], squares[:len(weights)]
 	for j, weight := range weights {
@@ -116,7 +113,7 @@ func (s *learnScratch) setKeys(weights, squares []float32, rare, density, usual 
 			square = x * x
 		}
 		scale, sum := density*square, math.Float32bits(squares[j])
-		if first := math.Float32bits(float32(usual*square) * scale); sum<<1 == 0 { // as bits, which takes no branch
+		if first := math.Float32bits(float32(usual*square) * scale); sum<<1 == 0 { // integer comparison avoids a branch
 			sum = first
 		}
 		k := &keys[j]
@@ -124,7 +121,8 @@ func (s *learnScratch) setKeys(weights, squares []float32, rare, density, usual 
 	}
 }
 
-// rareKey is above the bits of all magnitudes, so the search for the largest never writes it.
+// rareKey marks a rare key in learnScratch.largest. It exceeds the bits of every float's magnitude, so taking the
+// maximum never overwrites it.
 const rareKey = math.MaxInt32
 
 // A column gets a scale of its own if more than one in rareColumnRatio rows have it.
@@ -143,7 +141,7 @@ func (s *learnScratch) findRare(offsets, index []uint32, values []float32) (squa
 			counts[j]++
 		}
 	}
-	sum, n := uint64(0), uint64(0) // of the bits, which are about a logarithm
+	sum, n := uint64(0), uint64(0) // the bits of a float are roughly linear in its logarithm
 	for i := 0; i < rows; i += step {
 		index := index[offsets[i]:offsets[i+1]]
 		for k, v := range values[offsets[i]:][:len(index)] {
@@ -165,8 +163,8 @@ func (s *learnScratch) findRare(offsets, index []uint32, values []float32) (squa
 	return math.Float32frombits(uint32(sum / n))
 }
 
-// factorWarmup is the initial accumulator of factors, relative to that of a weight. Interactions need dozens of rows to
-// show, and factors that follow the first few overfit.
+// factorWarmup is the initial accumulator of a factor relative to that of a weight, and makes the factors' first steps
+// smaller. It takes dozens of rows to estimate an interaction, so factors that follow the first few rows overfit.
 const factorWarmup = 100
 
 // BeginFactors is LearnRows for a factorization machine, and returns the step for row i. A column has a weight and rank

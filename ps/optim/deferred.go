@@ -37,8 +37,8 @@ const (
 // idleStep is what a rule does to keys that a round does not touch.
 type idleStep struct {
 	amount      func(RoundInfo) float64
-	weights     int // the leading slots, which shrink
-	accumulator int // its slot; 0 for none
+	weights     int // the number of leading slots that the penalty shrinks
+	accumulator int // the slot of the accumulator; 0 if the rule has none
 	epsilon     float64
 }
 
@@ -51,7 +51,8 @@ func DeferL2(rule Rule) Rule {
 	return rule
 }
 
-// idleStepOf returns the zero value for a rule without a closed form, such as the moving average of LDA.
+// idleStepOf returns the idleStep of a rule, or the zero value if its effect on untouched keys has no closed form, as
+// with the moving average of LDA.
 func idleStepOf(rule Rule) idleStep {
 	switch r := rule.(type) {
 	case sgd:
@@ -85,7 +86,7 @@ func idleStepOf(rule Rule) idleStep {
 	return idleStep{}
 }
 
-// untouched returns the amount of a round for a key that it does not touch.
+// untouched returns how much a round penalizes a key that it does not touch: the amount in the formula of DeferredL2.
 func (p l2Step) untouched(round RoundInfo) float64 {
 	return float64(float64(round.Steps*p.rate) * p.shares[0])
 }
@@ -140,8 +141,8 @@ func (r DeferredL2) CatchUp(state []float32, clock float64, factors PenaltyFacto
 	}
 }
 
-// Restart catches a state with all slots up to a clock, and sets the clocks that run to ClockStart. It reports
-// whether there are any.
+// Restart applies the outstanding penalty up to clock, like CatchUp, and then resets the clocks of all penalized keys
+// to ClockStart. It reports whether there are any such keys.
 func (r DeferredL2) Restart(state []float32, clock float64, factors PenaltyFactors) (changed bool) {
 	r.CatchUp(state, clock, factors)
 	clocks := state[len(state)-len(state)/r.Slots():]

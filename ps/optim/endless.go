@@ -7,12 +7,12 @@ import (
 	"parley/internal/linalg"
 )
 
-// The model of a stream averages about the last 1/averagedShare of a weight's history, of which it remembers
-// historyRows. AdaGrad's accumulators remember accumulatedRows, so that its steps stop shrinking.
+// The model of a stream averages each weight over about the last 1/averagedShare of the rows seen, counting at most
+// historyRows. AdaGrad's accumulators decay over about accumulatedRows rows, so that the steps do not shrink for ever.
 const averagedShare, historyRows, accumulatedRows = 4, 1 << 20, 1 << 24
 
-// initialRows is how many rows the weights of a warm start count for in the average, since the rule's first steps are
-// as large as those from scratch.
+// initialRows is the number of rows that the weights of a warm start count as in the moving average. Without it the
+// rule's first steps, which are as large as when training from scratch, would replace these weights at once.
 const initialRows = 1 << 15
 
 // endless is the servers' half of a rule in a run without an end, where the learning rate cannot decay to 0. The model
@@ -35,7 +35,8 @@ type endless struct {
 // Endless returns the servers' half of a rule for a stream. Workers pass what they pull to OwnState.
 func Endless(rule Rule, adagrad, warm bool) Rule { return endless{rule, adagrad, warm} }
 
-// OwnState turns what a worker has pulled from Endless, with so many slots, into the state of the rule itself.
+// OwnState converts, in place, values pulled from an Endless rule into the state of the wrapped rule: it adds the
+// average back to the weight, and drops the average's slot. slots is the number of slots in pulled.
 func OwnState(pulled []float32, slots int) []float32 {
 	n := len(pulled) / slots
 	linalg.AddTo(pulled[n:2*n], pulled[:n])

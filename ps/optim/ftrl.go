@@ -8,8 +8,8 @@ import "parley/internal/linalg"
 // n; it is kept so that a pull need not compute it. A state starts at zeros, or with
 // weights alone: z = -w·β/α then centers the first proximal term on them.
 //
-// Its penalties are the paper's: λ1 and λ2 stand once beside the sum of all
-// gradients so far and do not grow with it, so a longer run has a weaker penalty.
+// Its penalties are the paper's: λ1 and λ2 apply to the sum of all gradients so far, not to their mean, so a longer run
+// has a weaker penalty.
 type ftrl struct {
 	gradientRule
 	l1, beta float64

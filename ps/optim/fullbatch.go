@@ -35,9 +35,9 @@ type FullBatchOptimizer interface {
 	// Gather takes the sums over all rows: the task's values, slot-major, the loss and the sample weight. It does
 	// not change the slots that workers pull.
 	Gather(sums []float32, loss, weight float64)
-	// Sum sets dst to the terms of keys lo to hi-1, after Gather.
+	// Sum sets dst to the share that keys lo to hi-1 have in the terms. It is called after Gather.
 	Sum(dst []float64, lo, hi int)
-	// Move takes the terms of all keys of all ranges.
+	// Move computes the next trial point from the terms, summed over all keys of all ranges.
 	Move(totals []float64)
 }
 

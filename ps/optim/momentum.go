@@ -2,9 +2,9 @@ package optim
 
 import "parley/internal/linalg"
 
-// momentum is gradient descent with momentum as PyTorch's SGD has it, without
-// dampening: slot 0 is the weight, slot 1 the buffer. A key's buffer decays in the
-// rounds that touch the key, as its moments in PyTorch's SparseAdam.
+// momentum is gradient descent with momentum, as in PyTorch's SGD without dampening. Slot 0 is the weight, and slot 1
+// the momentum buffer. A key's buffer decays only in rounds that touch the key, like the moments of PyTorch's
+// SparseAdam.
 type momentum struct {
 	gradientRule
 	momentum float64

@@ -98,7 +98,7 @@ type Rule interface {
 
 // RoundInfo describes the round that a rule applies.
 type RoundInfo struct {
-	Number int64   // of rounds applied before; in ssp and asp, of contributions
+	Number int64   // the number of rounds applied so far; in SSP and ASP, the number of contributions
 	Turn   int64   // rounds of the run before this one
 	Rows   int64   // in the contributions
 	Seen   int64   // rows of all rounds so far, including this one; 0 in ssp and asp

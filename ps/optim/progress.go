@@ -9,16 +9,18 @@ type Progress struct {
 	// Fold is the fold that the current pass holds out, from 1, and Weight the sample weight of the other rows.
 	Fold   int
 	Weight float64
-	// Auxiliary says that the current pass is not over a trial point, but a Hessian product or a validation.
+	// Auxiliary is true if the current pass computes a Hessian product or a validation loss, instead of evaluating a
+	// trial point.
 	Auxiliary bool
-	// The method converges when Measure has fallen to Threshold, which is 0 if it has no such rule. A Measure
-	// of 0 stands for the last decrease of Objective.
+	// The method has converged when Measure falls to Threshold. Threshold is 0 if the method has no such criterion. If
+	// Measure is 0, the last decrease of Objective is used in its place.
 	Measure, Threshold float64
 	// Done is the completed share of a method with a fixed amount of work, otherwise 0.
 	Done float64
 }
 
-// Auxiliary reports whether the pass of a task is not over a trial point.
+// Auxiliary reports whether a task computes a Hessian product or a validation loss, instead of evaluating a trial
+// point.
 func Auxiliary(task param.FullBatchTask) bool {
 	return task == param.Product || task == param.ValidationLoss
 }

@@ -12,7 +12,7 @@ type Schedule struct {
 	Warmup float64 `json:"warmup,omitempty"` // rounds in which the learning rate rises evenly
 	Rounds int64   `json:"rounds,omitempty"` // of the run, for cosine and adaptive steps
 	Every  int64   `json:"every,omitempty"`  // rounds between two steps, or between the ends of two cooldowns
-	Factor float64 `json:"factor,omitempty"` // of a step
+	Factor float64 `json:"factor,omitempty"` // multiplies the learning rate at each step of "step"
 }
 
 // At returns what the learning rate is multiplied by in a round, counted from 0: with t rounds

@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-// copyBytes is the size of a message of the plain copy.
+// copyBytes is the size of one write in the baseline transfer.
 const copyBytes = 1 << 20
 
-// copy sends messages of zeros to all servers in turn. This is what a simple program reaches
-// over TCP, or over crypto/tls when the requests are encrypted too.
+// copy measures the baseline: it writes blocks of zeros to all servers in turn. That is the throughput of a simple
+// program over TCP, or over crypto/tls if the benchmark's requests are encrypted.
 func (d *benchClient) copy(long time.Duration) (x measurement, err error) {
 	var conns []halfCloser
 	for _, a := range d.setup.Servers {
@@ -49,7 +49,7 @@ func (d *benchClient) copy(long time.Duration) (x measurement, err error) {
 	return x, nil
 }
 
-// halfCloser is a connection that can end in one direction.
+// halfCloser is a connection whose sending side can be closed separately.
 type halfCloser interface {
 	net.Conn
 	CloseWrite() error
@@ -59,7 +59,7 @@ func dialCopy(ctx context.Context, address string, secure bool) (net.Conn, error
 	if !secure {
 		return new(net.Dialer).DialContext(ctx, "tcp", address)
 	}
-	// The server is a process of this measurement, and gets nothing but zeros.
+	// The certificate is not verified: the server is one of the benchmark's own processes, and is sent only zeros.
 	d := tls.Dialer{Config: &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true}}
 	return d.DialContext(ctx, "tcp", address)
 }
@@ -88,7 +88,8 @@ func selfSignedCertificate() (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
 }
 
-// serveSinks reads what copies send, and says how much it was.
+// serveSinks is the receiving side of the baseline transfer. It discards what each connection sends, and replies with
+// the number of bytes.
 func serveSinks(ctx context.Context, l net.Listener) {
 	stop := context.AfterFunc(ctx, func() { _ = l.Close() })
 	defer stop()

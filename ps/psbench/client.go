@@ -19,7 +19,8 @@ import (
 	"parley/ps/psclient"
 )
 
-// Drive is a client process: it measures what it is told to until in ends or ctx.
+// Drive is the main function of a client process. It reads the names of phases from in, runs each, and writes its
+// measurement to out. It returns when in or ctx ends.
 func Drive(ctx context.Context, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -79,8 +80,8 @@ func (d *benchClient) close() {
 	}
 }
 
-// load returns a job of the client. Its requests have n keys, of the lists or, if
-// there are none, the first ones of each range.
+// load starts a client for the benchmark job of the given kind, and returns its workload. Each request has n keys,
+// taken from l, or the first n keys of the range if l is nil.
 func (d *benchClient) load(kind string, n int, l *keyLists) *workload {
 	config := psclient.Config{Job: jobOf(kind, d.setup.Index), Dial: d.dial, Logger: slog.New(slog.DiscardHandler)}
 	for _, a := range d.setup.Servers {
@@ -136,7 +137,7 @@ func (d *benchClient) measure(name string) (measurement, error) {
 	case "sparse-insert":
 		l, next = d.sparse, withKeyLists(d.sparse.lists.fresh, d.sparse.push)
 	}
-	if _, err := l.run(long/5, inFlight[name], next); err != nil { // lists become known, pools full
+	if _, err := l.run(long/5, inFlight[name], next); err != nil { // warm up the key list caches and buffer pools
 		return measurement{}, err
 	}
 	before := l.client.Stats()
@@ -185,7 +186,7 @@ func withKeyLists(list func() []uint32, next func() *exchange.Request) func() *e
 	return func() *exchange.Request {
 		r := next()
 		r.Offsets = list()
-		r.Change = r.Change[:min(len(r.Change), len(r.Offsets))] // that of a pull is empty
+		r.Change = r.Change[:min(len(r.Change), len(r.Offsets))] // a pull has no Change
 		return r
 	}
 }

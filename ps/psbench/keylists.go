@@ -11,7 +11,7 @@ const sparseKeys = 100_000
 // keyLists generates the lists of parameter indices for a workload.
 type keyLists struct {
 	known  [][]uint32
-	free   [][]uint32 // of fresh ones
+	free   [][]uint32 // recycled buffers for mixed and fresh
 	count  int
 	cut    int // where the last list of mixed was cut
 	shift  uint32
@@ -53,19 +53,18 @@ func (l *keyLists) next() []uint32 {
 	return l.known[l.count%len(l.known)]
 }
 
-// mixed returns a list that was not there before, of keys that were: the first of one
-// known list and the last of another.
+// mixed returns a list that the server has not cached, although it has seen all of its keys: the start of one known
+// list, followed by the end of another.
 func (l *keyLists) mixed() []uint32 {
 	first, last := l.next(), l.known[(l.count+1)%len(l.known)]
-	l.cut = (l.cut + len(first)*5/13) % len(first) // all over the list, and not soon the same
+	l.cut = (l.cut + len(first)*5/13) % len(first) // the stride spreads the cuts and rarely repeats one
 	at, _ := slices.BinarySearch(last, first[l.cut])
 	last = last[at:]
 	out := append(l.empty(), first[:l.cut]...)
 	return append(out, last[:min(len(last), len(first)-l.cut)]...)
 }
 
-// fresh returns a known list moved by as much as none was before: of keys that nobody
-// has asked for.
+// fresh returns a known list shifted by a new amount, so that most of its keys are new to the server.
 func (l *keyLists) fresh() []uint32 {
 	l.shift = l.shift%(l.shifts-1) + 1
 	out := l.empty()
@@ -75,7 +74,7 @@ func (l *keyLists) fresh() []uint32 {
 	return out
 }
 
-// empty returns room for a list.
+// empty returns an empty buffer with the capacity for one list.
 func (l *keyLists) empty() []uint32 {
 	n := len(l.free)
 	if n == 0 {

@@ -22,25 +22,24 @@ import (
 	"parley/internal/param"
 )
 
-// Config says what to measure with.
+// Config is the configuration of a benchmark run.
 type Config struct {
 	Servers int // processes, at least 1
-	// Replicas is how many servers have each range: 1, or 2. With 2, another process for each server has copies of its
-	// ranges.
+	// Replicas is the number of servers that hold each range, 1 or 2. With 2, each server gets a second process for its
+	// replicas.
 	Replicas int
 	Clients  int     // processes, at least 1; each has jobs of its own
-	Seconds  float64 // that a phase takes, above 0
-	// Space is the logarithm of the number of keys of the sparse jobs, 18 to 28.
+	Seconds  float64 // the duration of each phase, above 0
+	// Space is the base-2 logarithm of the number of keys of a sparse job, from 18 to 28.
 	Space int
-	// Secure has the processes encrypt what they send, as in a cluster that has keys. The plain
-	// copy is over TLS then.
+	// Secure makes the processes use TLS, for the baseline transfer too.
 	Secure bool
 	// Command returns the command line of a process with the given role, "server" or
 	// "client".
 	Command func(role string) []string
 }
 
-// Validate reports what Run would not survive. The error is Invalid.
+// Validate returns an Invalid error if a field is out of range.
 func (c Config) Validate() error {
 	switch {
 	case c.Servers < 1 || c.Servers > 64:
@@ -60,8 +59,8 @@ func (c Config) Validate() error {
 // Results are sums over the clients, but for the latencies, which are means. GB
 // are 10^9 bytes, Mkeys 10^6 keys.
 type Results struct {
-	// RawTCP is the plain copy. If Config.Secure is set there is RawTLS in its place, and what
-	// pushes and pulls reach of it.
+	// RawTCP is the throughput of the baseline transfer. With Config.Secure, RawTLS is set instead, and PushOfTLS and
+	// PullOfTLS are the throughput of dense pushes and pulls as a fraction of it.
 	RawTCP    float64 `json:"raw_tcp_gb_per_s,omitempty"`
 	RawTLS    float64 `json:"raw_tls_gb_per_s,omitempty"`
 	PushOfTLS float64 `json:"dense_push_of_raw_tls,omitempty"`
@@ -75,8 +74,8 @@ type Results struct {
 	SparsePullNew float64 `json:"sparse_pull_new_mkeys_per_s"`
 	// SparseInsert is pushes of keys that the server has no values of yet.
 	SparseInsert float64 `json:"sparse_insert_mkeys_per_s"`
-	// KnownBytes are those on the wire for a key of a push whose list is known, and
-	// NewBytes for one whose list is new.
+	// KnownBytes is the bytes sent per key for a push whose key list the server has cached, and NewBytes the same for a
+	// push with a new key list.
 	KnownBytes float64 `json:"sparse_bytes_per_key"`
 	NewBytes   float64 `json:"sparse_new_bytes_per_key"`
 	SmallOps   float64 `json:"small_ops_per_s"`
@@ -96,8 +95,7 @@ type benchPhase struct {
 	keep func(r *Results, x measurement)
 }
 
-// phases in their order. The plain copy comes twice: a machine is not as fast at
-// all times.
+// phases lists the measurements in order. The baseline is measured twice, because a machine's speed varies over time.
 var phases = []benchPhase{
 	{"copy", func(r *Results, x measurement) { r.RawTCP = x.Bytes / x.Seconds / 1e9 }},
 	{"dense-push", func(r *Results, x measurement) { r.DensePush = x.Bytes / x.Seconds / 1e9 }},
@@ -178,7 +176,7 @@ func Run(ctx context.Context, config Config) (Results, error) {
 // benchRun is the set of processes of one benchmark run.
 type benchRun struct {
 	config           Config
-	keys             string // directory, empty for none
+	keys             string // the directory of the TLS credentials; empty without TLS
 	servers, clients []*childProcess
 	fail             func(error) // ends all processes
 	watching         sync.WaitGroup
@@ -195,9 +193,9 @@ type childProcess struct {
 // serverSetup and clientSetup are the first message to a process. A server responds with its addresses.
 type serverSetup struct {
 	Index, Servers, Clients, Space int
-	Keys                           string // directory of the keys, empty for none
-	Copies                         bool   // its ranges are copies
-	CopyAt                         string // the process with copies of its ranges, empty for none
+	Keys                           string // the directory of the TLS credentials; empty without TLS
+	Copies                         bool   // the process holds replicas
+	CopyAt                         string // the address of the process that holds its replicas, if any
 }
 type clientSetup struct {
 	Index, Space int
@@ -291,7 +289,7 @@ func (b *benchRun) end() {
 	defer late.Stop()
 	b.watching.Wait()
 	for _, p := range all {
-		_ = p.command.Wait() // nothing is lost with them
+		_ = p.command.Wait() // the exit status does not affect the results
 	}
 }
 

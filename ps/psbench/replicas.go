@@ -13,11 +13,11 @@ import (
 	"parley/ps/psserver"
 )
 
-// view is that of all replicas.
+// view is the view number of all replicas. The benchmark never replaces a replica, so it is constant.
 const view = 1
 
-// replicateAll has the replicas of all ranges follow them until ctx ends, as run.replicas does. They are in the process at
-// o.CopyAt, and as new as the ranges. fail is told when a replica cannot follow any more.
+// replicateAll sends the updates of all ranges to their replicas until ctx ends, as with run.replicas. The replicas are
+// in the process at o.CopyAt, and start in the same initial state as the ranges. fail is called if replication fails.
 func replicateAll(ctx context.Context, group *sync.WaitGroup, ranges *psserver.Server, o serverSetup, over rpc.TCP, fail func(error)) error {
 	conn, err := over.Dial(o.CopyAt, rpc.Data)
 	if err != nil {

@@ -27,7 +27,8 @@ func jobOf(kind string, client int) param.JobID {
 	return param.JobID(fmt.Sprintf("%s-%d", kind, client))
 }
 
-// Serve is a server process: it has a range of each job, or a copy of one, until in ends or ctx.
+// Serve is the main function of a server process. It holds one range, or its replica, of each benchmark job, and
+// returns when in or ctx ends.
 func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -58,7 +59,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	defer group.Wait()
 	defer cancel(nil)
 	group.Go(func() { serveSinks(ctx, copies) })
-	group.Go(func() { // the other side closes it when it is done with us
+	group.Go(func() { // the parent process closes in to stop this one
 		_, _ = io.Copy(io.Discard, decoder.Buffered())
 		_, _ = io.Copy(io.Discard, in)
 		cancel(nil)
@@ -79,8 +80,8 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	return err
 }
 
-// jobShapes are the jobs of a client. A penalty, if only of 0 keys, makes a range walk
-// all its keys in every round, which suits those that are pushed as a whole.
+// jobShapes returns the jobs of one client. The dense and small jobs have an L2 penalty because that makes a range
+// update all its keys in every round, even if none is regularized. That suits jobs whose pushes have all keys.
 func jobShapes(o serverSetup) []jobShape {
 	return []jobShape{{"dense", denseKeys, 1}, {"small", smallKeys, 1}, {"sparse", 1 << o.Space / o.Servers, 0}}
 }

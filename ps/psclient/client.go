@@ -24,13 +24,12 @@ import (
 // Config says where a job's ranges are.
 type Config struct {
 	Job     param.JobID
-	Pass    string   // opens the job's ranges; empty where they have none
-	Servers []string // address by range; empty: nothing is asked of the range
-	// Encoding of the values of pulls and pushes: shorter ones lose precision, and
-	// what is lost is part of the result (wire.Encoding.Round tells it).
+	Pass    string   // the job's access token; empty if its ranges are not protected
+	Servers []string // the address of each range's server; empty for a range that gets no requests
+	// Encoding is the wire format of pulled and pushed values. The shorter formats lose precision, which affects the
+	// trained model. wire.Encoding.Round reproduces the rounding.
 	Encoding wire.Encoding
-	// Dial returns the connection to an address; connections are shared and stay
-	// the dialler's.
+	// Dial returns the connection to an address. Connections may be shared, and the Client never closes them.
 	Dial   func(address string) (grpc.ClientConnInterface, error)
 	Logger *slog.Logger
 }
@@ -127,7 +126,7 @@ func (c *Client) Route(servers []string) {
 	for _, address := range slices.Compact(slices.Sorted(slices.Values(old))) {
 		l := c.mu.links[address]
 		if l == nil {
-			continue // the route before led there, and nothing was sent since
+			continue // no request has been sent to this address
 		}
 		for _, p := range l.removePending(moved) {
 			if to := servers[p.request.Range.Original()]; to != "" {

@@ -24,14 +24,14 @@ type serverLink struct {
 	client  *Client
 	address string
 	cancel  context.CancelFunc // of run; set under the client's lock
-	room    chan struct{}      // capacity 1: unacknowledged has shrunk
+	room    chan struct{}      // signaled when unacknowledged shrinks; capacity 1
 	mu      struct {
 		sync.Mutex
 		last    uint64
 		pending map[uint64]*pendingRequest
 		queue   *rpc.Queue[uint64] // ids, for the current stream
-		// unacknowledged is the bytes of pushes that were sent and not answered. Pulls
-		// do not count: they may be held for long, by what only later pushes bring.
+		// unacknowledged is the size in bytes of the pushes that await a response. Pulls are not counted: a pull may be
+		// held until later pushes arrive, so it must not block them.
 		unacknowledged int
 	}
 }
@@ -41,13 +41,13 @@ type pendingRequest struct {
 	ctx      context.Context
 	request  *exchange.Request
 	reply    func(exchange.Reply)
-	bytes    int           // of unacknowledged
+	bytes    int           // its share of serverLink.mu.unacknowledged
 	sendKeys bool          // the server has asked for the key list
 	pause    time.Duration // before it is sent again
 }
 
-// Pauses before a request is sent again whose range is not where it should be: it
-// may be on its way there.
+// Bounds of the backoff before a request is resent to a server that did not have its range. The range may be moving
+// there.
 const (
 	minRerouteDelay = 50 * time.Millisecond
 	maxRerouteDelay = 500 * time.Millisecond
@@ -83,7 +83,7 @@ func (l *serverLink) removePending(of func(param.RangeID) bool) (out []*pendingR
 	return out
 }
 
-// close ends the link, which nothing waits for any more.
+// close stops the link's stream. The link must have no pending requests.
 func (l *serverLink) close() {
 	if l.cancel != nil {
 		l.cancel()
@@ -98,8 +98,8 @@ func (l *serverLink) acknowledgeLocked(p *pendingRequest) {
 	}
 }
 
-// Pauses between attempts to open a stream. The job's coordinator decides how
-// long it makes sense to go on: it ends the job when the server's lease has.
+// Bounds of the backoff between attempts to open a stream. The attempts never give up: it is the coordinator that
+// decides, by the server's lease, whether the server has failed.
 const (
 	minReconnectDelay = 20 * time.Millisecond
 	maxReconnectDelay = 500 * time.Millisecond
@@ -174,8 +174,8 @@ func (l *serverLink) stream(ctx context.Context) error {
 	}
 }
 
-// requeue makes a queue for a new stream, with all that is pending, in order; it
-// forgets what nobody waits for any more.
+// requeue returns the send queue for a new stream, filled with the pending requests in their original order. It drops
+// those whose context has ended.
 func (l *serverLink) requeue() *rpc.Queue[uint64] {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -53,9 +53,9 @@ func (c *Client) Values(ctx context.Context, offsets [][]uint32) ([]float32, err
 // readColumns bounds the columns of a request of Values.
 const readColumns = 1 << 16
 
-// Range reads the weights of one range, of one version, in pieces, in key order;
-// piece may keep what it is given. It goes on where it was when the server breaks off or
-// the range moves, until ctx ends; then the error is that of the last attempt.
+// Range reads the weights of one range at a single version, and passes them to piece in parts, in key order. piece may
+// keep its argument. If the stream breaks or the range moves, Range resumes where it stopped. It retries until ctx
+// ends, and then returns the error of the last attempt.
 func (c *Client) Range(ctx context.Context, id param.RangeID, piece func([]float32) error) error {
 	r := rangeReader{client: c, id: id, piece: func(p Piece) error { return piece(p.Weights) }}
 	return r.readAll(ctx)
@@ -71,11 +71,11 @@ func (c *Client) Result(ctx context.Context, id param.RangeID) (words []float32,
 	return words, err
 }
 
-// aheadPieces bounds the pieces that Ranges reads before they are taken: 32 MB.
+// aheadPieces is the number of pieces that Ranges may read ahead of its callback, 32 MB in all.
 const aheadPieces = 32
 
-// Ranges is Range for the first n ranges, one after the other. It reads on while
-// piece works.
+// Ranges is like Range for ranges 0 to n-1, in order. It calls piece on a separate goroutine, so that downloading
+// overlaps with processing.
 func (c *Client) Ranges(ctx context.Context, n param.RangeID, piece func([]float32) error) error {
 	group, ctx := panics.WithContext(ctx)
 	pieces := make(chan []float32, aheadPieces)
@@ -115,7 +115,7 @@ type Piece struct {
 	Width   int       // keys of its columns
 }
 
-// Stored is Range for only the columns that the range holds of some keys: see ps.Range.Stored.
+// Stored is like Range, but reads only the columns within keys for which the range stores values (ps.Range.Stored).
 func (c *Client) Stored(ctx context.Context, id param.RangeID, keys param.Span, piece func(Piece) error) error {
 	r := rangeReader{client: c, id: id, stored: keys, piece: piece}
 	return r.readAll(ctx)
@@ -129,7 +129,7 @@ func (r *rangeReader) readAll(ctx context.Context) error {
 		switch {
 		case err == nil || r.failed:
 			return err
-		case last != nil && errors.Is(err, context.DeadlineExceeded): // it was cut off: the one before says more
+		case last != nil && errors.Is(err, context.DeadlineExceeded): // the previous error is more informative
 			err = last
 		case !param.IsUnavailable(err):
 			return err
@@ -147,9 +147,9 @@ type rangeReader struct {
 	id      param.RangeID
 	offsets []uint32   // of columns; empty: all
 	result  bool       // see Result
-	stored  param.Span // in place of offsets, unless it is empty
+	stored  param.Span // if not empty, read the stored columns of this span instead of offsets
 	piece   func(Piece) error
-	read    int    // weights
+	read    int    // the number of weights delivered so far
 	next    int64  // with stored: the offset behind the last that was read
 	version uint64 // of what was read
 	failed  bool   // piece returned an error
@@ -200,7 +200,7 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 	}
 }
 
-// skipStored takes the columns that were read before out of a piece.
+// skipStored removes from a piece the columns that an earlier attempt has already delivered.
 func (r *rangeReader) skipStored(p *Piece) error {
 	if p.Width < 1 || len(p.Weights) != len(p.Offsets)*p.Width {
 		return param.Errorf(param.Invalid, "range %d: %d weights for %d columns of width %d", r.id, len(p.Weights), len(p.Offsets), p.Width)

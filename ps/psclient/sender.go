@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// frameBytes is the size from which requests are not put into one frame.
+	// frameBytes is the size up to which several requests are packed into one frame.
 	frameBytes = 1 << 20
-	// windowBytes bounds the pushes that are under way: a server that is slow to
-	// read does not make this process grow, nor its own.
+	// windowBytes bounds the bytes of unacknowledged pushes, so that a slow server does not cause unbounded buffering
+	// on either side.
 	windowBytes = 64 << 20
 )
 
@@ -23,7 +23,7 @@ type frameSender struct {
 	link   *serverLink
 	stream grpc.ClientStream
 	frame  wire.Frame
-	bytes  int // of the frame, at most
+	bytes  int // an upper bound on the size of frame
 }
 
 func newFrameSender(l *serverLink, s grpc.ClientStream) *frameSender {
@@ -102,12 +102,13 @@ func (l *serverLink) lookup(id uint64) (p *pendingRequest, whole bool, done func
 	return p, p.sendKeys, p.request.Refs.Retain()
 }
 
-// reserve counts a push as under way, unless there is too much already.
+// reserve adds a push to the unacknowledged bytes. It returns false, and adds nothing, if these would exceed
+// windowBytes.
 func (l *serverLink) reserve(id uint64, p *pendingRequest, bytes int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.mu.pending[id] != p: // it moved: send it or not
+	case l.mu.pending[id] != p: // no longer pending on this link, so there is nothing to count
 		return true
 	case l.mu.unacknowledged > 0 && l.mu.unacknowledged+bytes > windowBytes:
 		return false

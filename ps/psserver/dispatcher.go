@@ -22,11 +22,11 @@ type rangeDispatcher struct {
 	out    *replyQueue
 	room   *semaphore.Weighted // in bytes
 	group  panics.WaitGroup
-	next   *rangeRequest // for the next request; the reader's until it is put
+	next   *rangeRequest // the stream's reader decodes into this, until enqueue takes it
 	mu     struct {
 		sync.Mutex
-		waiting map[*hostedRange][]*rangeRequest // of each range that is being stepped
-		last    rangeName                        // that was asked for
+		waiting map[*hostedRange][]*rangeRequest // the queue of each range that has a goroutine in work
+		last    rangeName                        // the range of the latest request
 	}
 }
 
@@ -69,7 +69,7 @@ func (l *rangeDispatcher) enqueue(ctx context.Context) error {
 	return nil
 }
 
-// work steps a range until nothing waits for it.
+// work handles the queued requests of a range until its queue is empty.
 func (l *rangeDispatcher) work(h *hostedRange) {
 	for {
 		l.mu.Lock()

@@ -61,8 +61,8 @@ func (s *Server) Exchange(stream grpc.ServerStream) (err error) {
 	}
 }
 
-// recovered takes the result of recover. If that is a panic, it fails the job, and returns an error on which clients wait
-// for the job's end.
+// recovered handles the result of recover. After a panic it fails the job and returns a NotOwner error, which makes
+// clients retry until the job is stopped. Otherwise it returns nil.
 func (s *Server) recovered(job param.JobID, value any) error {
 	if value == nil {
 		return nil
@@ -108,8 +108,8 @@ type rangeRequest struct {
 	r wire.Request
 }
 
-// admit returns the range that a request is for, with the request's keys in place,
-// or answers it.
+// admit returns the range that a request addresses, and resolves the request's key list. If either fails, it replies to
+// the request and returns nil.
 func (s *Server) admit(receiver *wire.Receiver, r *wire.Request, out *replyQueue) *hostedRange {
 	refuse := responseTarget{out: out, id: r.ID, hold: r.Hold()}.reject
 	h, err := s.authorizedRange(r.Job, r.Range)
@@ -143,8 +143,8 @@ func (s *Server) handle(x *rangeRequest, out *replyQueue) {
 	s.noteGrowth(max(buffers, s.serveRequest(x, out)))
 }
 
-// serveRequest steps a range with one request, and returns by how many bytes the range has grown. Responses, also
-// those that it sets free for others, go to the outboxes of those who asked.
+// serveRequest passes one request to its range, and returns the number of bytes by which the range has grown. A push
+// may also release the held pulls of other streams. Each response goes to the reply queue of its own request's stream.
 func (s *Server) serveRequest(x *rangeRequest, out *replyQueue) (grown int64) {
 	h, r := x.h, &x.r
 	h.mu.Lock()
@@ -188,7 +188,8 @@ func (h *hostedRange) serveReplicaLocked(r *wire.Request, w responseTarget) {
 	h.publishProgressLocked()
 }
 
-// digestLocked tells the digest of some columns, in two numbers that are exact as floats.
+// digestLocked responds with the digest of the requested columns, split into two 16-bit halves, which float32
+// represents exactly.
 func (h *hostedRange) digestLocked(r *wire.Request, w responseTarget) {
 	if applied := h.mu.r.Applied(); int64(r.Round) != applied {
 		w.reject(param.Errorf(param.Stale, "this is a replica, which has applied %d updates", applied))

@@ -23,9 +23,10 @@ import (
 // ranges' own estimates say which job it belongs to.
 
 const (
-	// maxHeadroom bounds the tenth of the limit that is kept free, for what happens between two checks.
+	// maxHeadroom caps the headroom: the tenth of the limit that is kept free for growth between two checks.
 	maxHeadroom = 512 << 20
-	// negligible allocations are not checked: a small job goes on beside whatever fills the node.
+	// negligible is the size of allocations that are too small to check, so that a small job can run on a node that is
+	// otherwise full.
 	negligible = 1 << 20
 	// leastShare says that a job below 1/leastShare of the limit is never evicted: that would not help.
 	leastShare = 20
@@ -46,8 +47,8 @@ type memoryGuard struct {
 		reserved int64
 		released chan struct{}         // closed when a reservation ends
 		checked  map[param.JobID]int64 // the bytes of each job at the last check
-		// excused is the memory in use that evicts no further job, while that of the last evicted one is
-		// still being freed. It is 0 at other times.
+		// excused is the memory usage up to which no further job is evicted, because the memory of the last evicted job
+		// is still being freed. It is 0 at other times.
 		excused int64
 	}
 }
@@ -203,8 +204,9 @@ func (s *Server) noteGrowth(bytes int64) {
 	g.growth.Store(min(max(u.Free()/2, minGrowth), maxGrowth))
 }
 
-// relieveLocked collects the garbage of a server that overflows, and evicts a job unless that frees a good part of
-// the headroom again. With less, collections would follow each other and hold up all jobs. It returns the usage then.
+// relieveLocked handles a server that is over its limit, and returns the usage after a garbage collection. It evicts a
+// job unless the collection leaves half the headroom free. With less, collections would run back to back and stall all
+// jobs.
 func (s *Server) relieveLocked(full MemoryUsage) MemoryUsage {
 	g := &s.memory
 	job := g.victimLocked(full)
@@ -235,7 +237,7 @@ func (g *memoryGuard) victimLocked(u MemoryUsage) (culprit param.JobID) {
 	return culprit
 }
 
-// evict drops the ranges of a job. Whoever asks for them gets the error, until they are made anew.
+// evict drops the ranges of a job. Requests for them fail with err until they are created again.
 func (s *Server) evict(job param.JobID, err error) {
 	s.mu.Lock()
 	ranges := s.mu.jobs[job]

@@ -13,24 +13,25 @@ import (
 type replicaLink struct {
 	gate      ps.ReplicationGate[deferredResponse]
 	client    ReplicaClient // nil until the replica is on its server
-	queue     []ps.Push     // what has changed the range before that
+	queue     []ps.Push     // updates that wait for client to be set
 	ready     func(error)
 	notified  bool      // ready was called
-	comparing bool      // the replica is asked for its digest
-	compare   time.Time // not before
+	comparing bool      // a digest request to the replica is in flight
+	compare   time.Time // the earliest time of the next comparison
 }
 
 // ReplicaClient sends updates to the server of a replica, in order.
 type ReplicaClient interface {
-	// Send sends something that has changed the range. done is called when the replica has it, or when the replica
-	// cannot follow any more.
+	// Send sends one update of the range. done is called when the replica has applied it, or with an error if
+	// replication has failed.
 	Send(p ps.Push, done func(error))
-	// Digest asks for that of some columns after a number of changes (ps.Range.Digest). The error says why the replica
-	// does not tell.
+	// Digest requests the replica's checksum of some columns (ps.Range.Digest), as of the given number of applied
+	// updates. It calls tell with the checksum or an error.
 	Digest(offsets []uint32, applied int64, tell func(uint32, error))
 }
 
-// A range is compared with its replica as often as compareEvery. compareShare is the part of the time that this may take.
+// A range compares digests with its replica at most once per compareEvery, and spends at most 1/compareShare of its
+// time on computing them.
 const (
 	compareEvery = time.Second
 	compareShare = 200
@@ -193,8 +194,8 @@ func (h *hostedRange) passPushLocked(round param.Round, id uint64, out *replyQue
 	return h.mu.follower.gate.PassPush(h.mu.r, round, deferredResponse{func() { tell(nil) }, tell})
 }
 
-// passFence reports whether a fence may be confirmed now. Otherwise it waits until the replica has all updates, since
-// workers will not repeat earlier rounds.
+// passFence reports whether a fence may be confirmed now. If not, it calls done once the replica has all updates.
+// Workers will not repeat the rounds before the fence, so a failover must not lose these.
 func (h *hostedRange) passFence(done func(error)) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -11,12 +11,11 @@ import (
 	"parley/internal/process/clock"
 )
 
-// maxReplyQueueBytes bounds what waits to be sent over a stream: beyond it no request of
-// the stream is read. Responses that other streams set free still come in; they are
-// bounded by the pulls that were read.
+// maxReplyQueueBytes is the size of a stream's queued replies above which the server stops reading its requests. Pushes
+// on other streams can still add responses to held pulls, but only to those that were already read.
 const maxReplyQueueBytes = 64 << 20
 
-// frameBytes is the size from which replies are not put into one frame.
+// frameBytes is the size up to which several replies are packed into one frame.
 const frameBytes = 1 << 20
 
 // replyQueue holds the replies that wait to be sent on a stream. put never blocks.
@@ -35,7 +34,7 @@ func (o *replyQueue) put(r wire.Reply) {
 	o.queue.Put(r)
 }
 
-// wait returns when the peer has read enough, or with ctx.
+// wait blocks until the queue has at most maxReplyQueueBytes, or ctx ends.
 func (o *replyQueue) wait(ctx context.Context) {
 	for o.bytes.Load() > maxReplyQueueBytes {
 		select {

@@ -38,7 +38,7 @@ type Server struct {
 		eras    map[param.JobID]int    // of the last Create
 		passes  map[param.JobID]string // see Protect
 		evicted map[param.JobID]error  // why jobs have lost their ranges here
-		dropped []*hostedRange         // replicas that still compute, and hold up the others on their stream
+		dropped []*hostedRange         // dropped replicas that are still computing, which blocks their stream
 	}
 }
 
@@ -56,11 +56,11 @@ func New() *Server {
 type hostedRange struct {
 	job            param.JobID
 	era            int          // of Create
-	columns, width int64        // of the span, and the keys of each
-	floats         int          // of a column that a pull brings
+	columns, width int64        // the number of columns, and of keys per column
+	floats         int          // the number of floats that a pull returns per column
 	pushed, pulled atomic.Int64 // bytes of values
 	moving         atomic.Bool  // the range is on its way to another server
-	isReplica      atomic.Bool  // the range is on another server, which tells this one what changes it
+	isReplica      atomic.Bool  // this is a replica, which gets its updates from the primary
 
 	bytes, pendingKeyBytes atomic.Int64 // last read from ps.Range
 
@@ -84,7 +84,7 @@ type responseTarget struct {
 	out      *replyQueue
 	id       uint64
 	encoding wire.Encoding   // that the response is to have
-	hold     *wire.BufferRef // on the pull's keys
+	hold     *wire.BufferRef // keeps the buffer with the pull's keys alive
 }
 
 // Create replaces the ranges of a job. The error is Invalid for a duplicate range, and Stale for an old era.
@@ -209,8 +209,8 @@ func (h *hostedRange) retireLocked(err error) {
 	}
 }
 
-// Fence raises the terms of workers on some ranges of a job. It tells for each worker the round that it
-// has to contribute to next, the least over the ranges.
+// Fence raises the terms of workers on some ranges of a job. It calls tell with the round at which each worker must
+// resume: the earliest that any of the ranges still needs from it.
 func (s *Server) Fence(job param.JobID, ids []param.RangeID, workers []param.Worker, terms []param.Term, tell func([]param.Round, error)) {
 	ranges, err := s.findRanges(job, ids)
 	if err != nil {

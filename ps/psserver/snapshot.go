@@ -14,11 +14,10 @@ type scheduledSnapshot struct {
 	deliver        func(*ps.FrozenRange)
 }
 
-// Snapshot has a snapshot taken of some ranges of a job when each is at the version:
-// take is called for each, with the lock of the range, and must not block. A range
-// is asked for one snapshot at a time: the last one. passed says that one of them
-// was beyond the version already, and that its snapshot will not come. since says of
-// which version the caller has a whole one: see ps.Range.Freeze.
+// Snapshot schedules a snapshot of each range in since, to be taken when the range reaches version. take is then called
+// with the range's lock held, and must not block. A range has at most one scheduled snapshot, so a later call replaces
+// an earlier one. passed is true if some range is already beyond version, and so will deliver no snapshot. since maps
+// each range to the version of the caller's last full snapshot of it (see ps.Range.Freeze).
 func (s *Server) Snapshot(job param.JobID, since map[param.RangeID]param.Version, version param.Version,
 	take func(param.RangeID, *ps.FrozenRange)) (passed bool, err error) {
 	all, err := s.findRanges(job, slices.Collect(maps.Keys(since)))
@@ -72,7 +71,8 @@ func (s *Server) Yield(job param.JobID, id param.RangeID) (*RangeTransfer, error
 	h.moving.Store(true)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.retireLocked(moved(job, id)) // its copy counts until it is in service elsewhere
+	// The range stays on this server, and counts toward its memory, until Forget completes the move.
+	h.retireLocked(moved(job, id))
 	return &RangeTransfer{Spec: h.mu.r.Spec(), Era: h.era, Pass: pass, Handover: h.mu.r.Handover()}, nil
 }
 
