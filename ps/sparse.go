@@ -17,7 +17,7 @@ type sparseParameters struct {
 	adder           sparseAdder
 	pending         []*Push // not added up yet, in worker order
 	keys            int     // the number of keys in pending
-	limit           int     // pending is added up when it has this many keys
+	limit           int     // pending is added up once its keys exceed this and those of now
 	counts          []uint32
 	now             columnList // the sum so far, without pending
 	spare           columnList

@@ -21,7 +21,7 @@ type batchSource struct {
 	worker param.Worker
 	loaded func() // is called after each shard that is loaded
 
-	epoch   int // of windows; -1 at first
+	epoch   int // the epoch that windows is for; -1 at first
 	windows []plan.ShuffleWindow
 	cached  int // number of the window in rows; -1 for none
 	rows    windowRows
@@ -126,7 +126,7 @@ func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 	}
 	f.cached = n
 	dst.order = f.plan.Order(f.epoch, f.worker, n, window, dst.parts)
-	if f.plan.Job.IsStream() { // whose shards lack their bad rows
+	if f.plan.Job.IsStream() { // a stream's shards omit bad rows, so they may be shorter than planned
 		dst.order = slices.DeleteFunc(dst.order, func(r batch.Row) bool { return int(r.Row) >= dst.parts[r.Part].Rows() })
 	}
 	return nil

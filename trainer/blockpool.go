@@ -9,9 +9,9 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// blockPool lends a bounded number of blocks to a host's workers, so that its memory follows its cores and not
-// its workers. A worker holds one from building a batch to pushing its contribution. It is safe for
-// concurrent use.
+// blockPool lends a bounded number of blocks to a host's workers, so that the host's memory grows with its cores and
+// not with its workers. A worker holds one from building a batch to pushing its contribution. It is safe for concurrent
+// use.
 //
 // Blocks go to the earliest round first, and within it in worker order, in which the servers add contributions.
 // A holder may wait for a version that needs the contribution of a worker without a block, as after a failover.
@@ -33,8 +33,9 @@ type blockLease struct {
 	block   *batch.Block
 }
 
-// blocksFor returns how many blocks keep the cores busy: for each, one batch that is built, one that is learned
-// from, and two that wait for the servers. Small batches take little memory, and mostly wait.
+// blocksFor returns how many blocks are needed to keep the cores busy. Each core gets four: one being built, one being
+// learned from, and two waiting for the servers. Small batches get more, since they take little memory and spend most
+// of their time waiting.
 func blocksFor(batchRows, cores int) int { return max(4*cores, (64<<10)/max(1, batchRows)) }
 
 func compareLeases(a, b *blockLease) int {

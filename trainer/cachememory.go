@@ -7,13 +7,15 @@ import (
 	"parley/internal/param"
 )
 
-// residentBytes is the CacheMemory of all jobs in the process that is not on disk. It may take a share of the node's limit.
+// residentBytes is the total size of the CacheMemory allocations that are in memory, over all jobs in the process. It
+// may reach the fraction residentShare of the node's memory limit.
 var residentBytes atomic.Int64
 
 const residentShare = 0.4
 
-// CacheMemory returns zeroed memory for what a method derives from its rows. If the node has too little, it is a mapped
-// temporary file, which is valid only while owner is reachable. what names the contents, for the error.
+// CacheMemory returns size zeroed bytes for data that a training method derives from its rows. If the node is short of
+// memory, they are backed by a temporary file and onDisk is true. They are valid only while owner is reachable. what
+// names the contents in the error message.
 func CacheMemory[T any](c *Config, owner *T, size int, what string) (memory []byte, onDisk bool, err error) {
 	resident := residentBytes.Add(int64(size))
 	if size == 0 || c.Memory == nil || c.Memory.Limit() <= 0 || float64(resident) <= residentShare*float64(c.Memory.Limit()) {

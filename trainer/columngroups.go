@@ -18,11 +18,11 @@ import (
 //
 // The groups depend only on the data, so they are the same on all trainers.
 type columnGroups struct {
-	starts []uint32 // of runs of columns, ascending
+	starts []uint32 // the first column of each run of adjacent columns, such as a feature; ascending
 	of     []int    // the group of each run
 	count  int
-	// withBias is the group that the bias moves with: the first category that has many columns. It is
-	// -1 if the bias moves by itself.
+	// withBias is the group in whose pass the bias is updated too: that of the first large categorical feature. It is
+	// -1 if the bias has a pass of its own.
 	withBias int
 }
 
@@ -92,7 +92,8 @@ func findGroups(ctx context.Context, p *plan.Plan, data ShardLoader) (*columnGro
 // adjacentColumns is two neighbouring columns of a row.
 type adjacentColumns struct{ left, right uint32 }
 
-// splitIntoRuns returns the starts of the fewest runs of columns such that no pair is within one.
+// splitIntoRuns divides the columns into the fewest runs of adjacent columns such that the two columns of each pair are
+// in different runs. It returns the first column of each run.
 func splitIntoRuns(pairs []adjacentColumns) []uint32 {
 	slices.SortFunc(pairs, func(a, b adjacentColumns) int { return int(a.right) - int(b.right) })
 	starts := []uint32{0}
@@ -167,9 +168,9 @@ type columnSelection struct {
 	places []uint32
 }
 
-// selections returns the columns of each pass of a sweep: the bias, and then each group. columns are those of a
-// worker's rows, or nil for all n. A last selection is for the first pass: it updates the bias, but lists all columns so
-// that the servers allocate them.
+// selections returns the columns that each kind of pass updates: first the bias, and then each group. columns are those
+// in a worker's rows, or nil for all n. An extra selection at the end is for the job's first pass, which updates only
+// the bias but lists all columns, so that the servers allocate them.
 func (g *columnGroups) selections(columns []uint32, n uint32, setOf func([]uint32) columnSet) []columnSelection {
 	lists := make([][]uint32, 2+g.count)
 	all, first := make([]columnSelection, len(lists)), 1+g.count

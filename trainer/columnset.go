@@ -100,7 +100,7 @@ func (v *columnValues) add(other *columnValues, pool *sizedPool[float32]) {
 		}
 	}
 	starts = append(starts, before)
-	slots := max(v.slots, other.slots) // values without columns do not know them
+	slots := max(v.slots, other.slots) // an operand without columns may have slots == 0
 	sum := columnValues{union, v.width, slots, pool.Get(before[2] * v.width * slots)}
 	const chunksPerTask = 16
 	parallel.Spans(len(starts)-1, chunksPerTask, len(sum.values), func(lo, hi int) {

@@ -8,8 +8,10 @@ import (
 
 // Contribution is what a team of workers gives to a round of a full-batch method.
 type Contribution struct {
-	Parts   [][]float32 // by range: float32s, followed by scalars
-	Scalars int         // the number of float64s at the end of each part (linalg.AppendWords); a shorter part has only such
+	Parts [][]float32 // by range: float32s, followed by scalars
+	// Scalars is the number of float64s at the end of each part (linalg.AppendWords). A part that is too short for that
+	// many consists entirely of float64s.
+	Scalars int
 	Rows    int64
 	Loss    float64
 	Pool    *BufferPool[float32] // recycles the Parts once they are added to others, or pushed; may be nil

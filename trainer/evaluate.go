@@ -89,7 +89,7 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 	return sum, nil
 }
 
-// runLoader is a ShardLoader that can load a part of a shard.
+// runLoader is a ShardLoader that can load just a run of consecutive rows of a shard.
 type runLoader interface {
 	LoadRun(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error)
 }
@@ -102,7 +102,8 @@ func loadMeasured(ctx context.Context, shards ShardLoader, s plan.Shard, run boo
 	return shards.Load(ctx, s.ID, spare)
 }
 
-// collectRows appends the rows within s for which keep holds. They cannot be selected later, as they lose their positions.
+// collectRows appends to dst the rows within s for which keep is true. The filter must be applied now, since it depends
+// on the rows' positions in their shard, which copying loses.
 func collectRows(dst, rows *batch.CSR, s plan.Shard, keep func(i int) bool) {
 	dst.Reserve(0, 0)
 	first := int(s.FirstRow - rows.FirstRow)
@@ -113,7 +114,8 @@ func collectRows(dst, rows *batch.CSR, s plan.Shard, keep func(i int) bool) {
 	}
 }
 
-// weightsFor returns the parameters that evaluate rows of a set. If it has to read them, it renumbers the rows' columns.
+// weightsFor returns the parameters with which to evaluate rows of a set. If the model was not read whole, it fetches
+// only those that the rows use, and renumbers the rows' columns to match.
 func (h *Host) weightsFor(ctx context.Context, model evaluationModel, set plan.Set, rows *batch.CSR) ([]float32, error) {
 	switch {
 	case model.weights != nil && set == plan.SetTest:
@@ -146,14 +148,14 @@ func (h *Host) dataOf(set plan.Set) (*plan.Manifest, ShardLoader) {
 func (h *Host) NewSummary(set plan.Set) *metric.Summary {
 	manifest, _ := h.dataOf(set)
 	sum, p := metric.NewSummary(manifest.Rows), h.config.Plan
-	// The weights of training rows include those of their classes.
+	// With class weights, the weights of training rows are no longer counts.
 	sum.ByCount = p.Train.Counted && (set == plan.SetTest || set == plan.SetHoldout || p.Job.Model.ClassWeight == "")
 	return sum
 }
 
-// LoadSet returns a shard of a set's data in its own units, for a worker whose method validates by itself. The filter selects
-// the rows of the set, except for those of classes that the model lacks. The rows of run.stop have class weights if the
-// plan says so.
+// LoadSet returns an unstandardized shard of a data set, for a method that computes its own validation metrics. The
+// returned filter selects the rows that belong to the set, except test rows of classes that the model lacks. The rows
+// for run.stop get class weights if Plan.WeighsStop is true.
 func (h *Host) LoadSet(a Assignment, set plan.Set, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, func(i int) bool, error) {
 	_, shards := h.dataOf(set)
 	if p := h.config.Plan; set == plan.StopSet(p.Job) && p.WeighsStop() {
@@ -205,7 +207,7 @@ func (h *Host) measure(model Model, set plan.Set, rows *batch.CSR, keep func(i i
 	model.Evaluate(rows, func(i int) bool { return keep(i) && known(i) }, weights, into)
 	asFirst, unseen := *rows, metric.NewSummary(0)
 	unseen.ByCount = into.ByCount
-	if !h.config.Plan.Job.Model.ExpectedLabel { // whose errors are measured against the real labels
+	if !h.config.Plan.Job.Model.ExpectedLabel { // expected labels must be compared with the real ones
 		asFirst.Labels = slices.Repeat(classes[:1], rows.Rows())
 	}
 	model.Evaluate(&asFirst, func(i int) bool { return keep(i) && !known(i) }, weights, unseen)

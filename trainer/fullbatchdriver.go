@@ -21,7 +21,7 @@ type fullBatchDriver struct {
 	runs    map[param.Worker]*activeWorker // of the members
 	replies chan exchange.Reply
 	wakeup  chan struct{}   // capacity 1: updateMembers has something to do
-	readers chan struct{}   // one element for each worker that prepares
+	readers chan struct{}   // a semaphore that limits the concurrent calls of Prepare
 	joins   []pendingMember // guarded by the host's lock
 	// releasing says that a member has been asked to leave since the last call of updateMembers.
 	releasing atomic.Bool
@@ -43,7 +43,7 @@ func (h *Host) joinLocked(m GroupMember, r *activeWorker) {
 			replies: make(chan exchange.Reply, 2*len(h.config.Plan.Ranges)), wakeup: make(chan struct{}, 1)}
 		t.method = sync.OnceValue(func() FullBatch { return h.config.FullBatch(h) })
 		h.mu.driver = t
-		ctx, cancel := context.WithCancel(context.WithoutCancel(r.ctx)) // members have their own
+		ctx, cancel := context.WithCancel(context.WithoutCancel(r.ctx)) // the driver outlives its first member
 		h.group.Go(func() { defer cancel(); t.work(ctx) })
 	}
 	j := pendingMember{m, r, make(chan error, 1)}
@@ -59,8 +59,9 @@ func (h *Host) joinLocked(m GroupMember, r *activeWorker) {
 	t.wake()
 }
 
-// prepare reads what a worker needs, when it is its turn. A host may get hundreds of workers at once, and each needs
-// buffers while it reads. A worker that waits for the others, before or afterwards, is not stalled.
+// prepare calls FullBatch.Prepare for a worker, once a reader slot is free. The slots bound memory: a host may get
+// hundreds of workers at once, and each needs buffers while it reads. Before and after its turn the worker is marked as
+// waiting, so that the coordinator does not consider it stalled.
 func (t *fullBatchDriver) prepare(r *activeWorker) error {
 	select {
 	case t.readers <- struct{}{}:
@@ -260,7 +261,7 @@ func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 	if !compute(present) {
 		return
 	}
-	for _, r := range runs { // the members that have finished early have waited for this host, not for others
+	for _, r := range runs { // waiting for the other members counts as computing time
 		r.clock.lap(computing)
 	}
 	requests := t.group.Push()
@@ -299,8 +300,9 @@ func (t *fullBatchDriver) computeTeams(present []*GroupMember) bool {
 	return true
 }
 
-// computeMembers is computeTeams for each member by itself. When a member is to leave, it starts no further ones. A slow
-// host thus pushes what it has, and gives up its workers without making the job wait for its whole pass.
+// computeMembers is like computeTeams, but computes each member's contribution separately. Once a member has been asked
+// to leave, it starts no further ones. A slow host thus pushes what it has, and gives up its workers without making the
+// job wait for its whole pass.
 func (t *fullBatchDriver) computeMembers(present []*GroupMember) bool {
 	var sum sync.Mutex
 	joinUnlocked := func(left, right *Contribution) *Contribution {
@@ -316,7 +318,7 @@ func (t *fullBatchDriver) computeMembers(present []*GroupMember) bool {
 	var failed atomic.Bool
 	contribute := func(i int) {
 		x, err := t.method().Contribute(runs[i])
-		for _, r := range runs { // those that wait for a core, or for the others, are not stalled
+		for _, r := range runs { // counts as progress for all, so that waiting members do not look stalled
 			r.ticks.Add(1)
 		}
 		if failures[i] = err; err != nil {
@@ -343,11 +345,13 @@ func (t *fullBatchDriver) computeMembers(present []*GroupMember) bool {
 	return !failed.Load()
 }
 
-// leastLoneMembers is how many sums of single members even a host with one core computes for each pull.
+// leastLoneMembers is the lowest limit for limitLoneMembers, so that a host with few cores need not pull again after
+// every few members.
 const leastLoneMembers = 8
 
-// limitLoneMembers returns the first members, of which at most limit push alone. Their sums are not added to others, so
-// all are in memory until the push. The remaining members are computed after that.
+// limitLoneMembers returns the longest prefix of present in which at most limit members push alone. The contributions
+// of such members are not summed, so all of them stay in memory until the push. The remaining members are computed
+// after it.
 func limitLoneMembers(present []*GroupMember, limit int) []*GroupMember {
 	for i, m := range present {
 		if m.alone {

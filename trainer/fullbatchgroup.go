@@ -32,8 +32,8 @@ type GroupMember struct {
 	Term   param.Term
 	Round  param.Round // its next round
 	Until  param.Round // it ends before this one
-	Leaves bool        // at the next boundary
-	alone  bool        // its team's contribution to the round was rejected
+	Leaves bool        // it is to leave at the next round boundary
+	alone  bool        // it must push separately, since its team's contribution was rejected
 }
 
 // NewFullBatchGroup returns an empty group. workers is the job's total, and pulled the floats per pulled parameter.
@@ -138,7 +138,8 @@ func (c *FullBatchGroup) Contribution(change []float32, scalars []float64) *Cont
 // Add takes the contribution of a member in the round.
 func (c *FullBatchGroup) Add(m *GroupMember, x *Contribution) { c.add(m, x, (*Contribution).join) }
 
-// add is Add with the function that sums two teams. The group may be used by others while that runs.
+// add is like Add, but sums two teams' contributions with join. While join runs, other goroutines may use the group, so
+// join can release the caller's lock.
 func (c *FullBatchGroup) add(m *GroupMember, x *Contribution, join func(left, right *Contribution) *Contribution) {
 	x.team = param.WorkerTeam{First: m.ID, Size: 1}
 	if m.alone {

@@ -13,8 +13,9 @@ import (
 // DampedHessian is a linear model that supports param.NewtonSettings.Damped.
 type DampedHessian interface {
 	GradientAccumulator
-	// DampedHessian is Accumulate with the Hessian, to which each row adds the damping times its objective.Barrier
-	// and its gram.MeanSquare: a step moves the margins of rows with large values most.
+	// DampedHessian is like Accumulate, but also sums the Hessian. Each row's second derivative is increased by damping
+	// times its objective.Barrier times its gram.MeanSquare. The last factor damps rows with large values more, since a
+	// step moves their margins most.
 	DampedHessian(rows *batch.CSR, keep func(i int) bool, point []float32, damping float64, gradient []float64,
 		hessian *gram.Sum) (n int64, loss float64)
 }
@@ -28,7 +29,7 @@ type hessianSums struct {
 	gram                       *gram.Sum
 }
 
-// hessianPass is learn for the tasks Hessian and FoldHessians of a DampedHessian.
+// hessianPass replaces learn for the tasks Hessian and FoldHessians, if the model is a DampedHessian.
 func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 	pass := p.Begin(a, p.state) // an exact Hessian has all columns
 	d := int(p.Plan.Keys)
@@ -51,7 +52,8 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 		m.gram.Finish()
 		if m.heldOut != nil {
 			mirror(m.hessian, d)
-			if !(linalg.Dot(m.heldOut, m.heldOut) < maxGradientNorm) { // the penalty is bad, but the step may be good
+			// If only the held-out gradient overflows, report a huge validation loss but keep the training sums.
+			if !(linalg.Dot(m.heldOut, m.heldOut) < maxGradientNorm) {
 				clear(m.heldOut)
 				m.heldOutLoss = OverflowLoss
 			}

@@ -26,7 +26,8 @@ type Config struct {
 	Pulled int // floats per parameter of what workers pull
 	// Evaluator, if not nil, computes the metrics in place of Model.
 	Evaluator Model
-	// Assemble makes the tail of a Compiler from the result of the first range. It is nil for other models.
+	// Assemble builds the parameters of a variable-size model (a Compiler), such as boosted trees, from the result of
+	// the first range (ps.ResultState). It is nil for other models.
 	Assemble func(result []float32) (tail []float32, measured []float64, err error)
 	// TempDir is for caches that do not fit into memory.
 	TempDir string
@@ -43,7 +44,8 @@ type Config struct {
 	Now func() time.Time
 	// Report gets the outcomes of workers and evaluations, on their goroutines. It must not block for long.
 	Report func(Outcome)
-	// OnPanic gets the panics of workers, and has to cancel all assignments. If it is nil, Close continues them.
+	// OnPanic is called when a worker panics, and must cancel all assignments. If it is nil, Close panics again with
+	// the same value.
 	OnPanic func(*panics.Panic)
 }
 
@@ -79,7 +81,7 @@ type Host struct {
 	raw      ShardLoader // the training data with class weights, but not standardized
 	scaler   *scaling.RowScaler
 	data     atomic.Pointer[epochData] // of the current step of a stream, else nil
-	builders chan struct{}             // one for each batch that is being built
+	builders chan struct{}             // a semaphore that limits how many batches are built at once
 	blocks   *blockPool
 	states   BufferPool[float32] // of what workers pull and push
 	memory   memoryBudget
@@ -118,14 +120,15 @@ func NewHost(config Config) *Host {
 		config.Train = onlyNonnegative(config.Train, config.Plan.Train, k.Name)
 		config.Test = onlyNonnegative(config.Test, config.Held, k.Name)
 	}
-	// More builders than cores would only hold up the workers that can learn.
+	// Building more batches at once than there are cores would only delay the workers whose batches are ready.
 	h := &Host{config: config, held: config.Train, builders: make(chan struct{}, runtime.GOMAXPROCS(0)),
 		ranges: NewPartitioner(config.Plan.Ranges), scaler: config.Plan.Scaling.Rows()}
 	h.memory.guard = config.Memory
 	if config.Memory != nil {
 		h.memory.limit = config.Memory.Limit()
 	}
-	h.blocks = &blockPool{limit: h.blockLimit(h.batchBytes(h.maxBatchKeys()))} // until a batch is known
+	// Assume the largest possible batch until admitBatch has seen a real one.
+	h.blocks = &blockPool{limit: h.blockLimit(h.batchBytes(h.maxBatchKeys()))}
 	h.raw, h.config.Train = h.forTraining(config.Train)
 	h.unseen = config.Plan.UnseenClasses(config.Held) != nil
 	h.group.OnPanic = config.OnPanic
@@ -162,7 +165,7 @@ func (h *Host) Assign(ctx context.Context, w param.Worker, term param.Term, star
 		h.joinLocked(GroupMember{ID: w, Term: term, Round: start, Until: until}, r)
 		return
 	}
-	batches := newBatchPrefetcher(h, w, until) // now, before another step is set
+	batches := newBatchPrefetcher(h, w, until) // here, since SetStep may be called before the goroutine runs
 	h.group.Go(func() { h.work(ctx, w, r, batches, start, until) })
 }
 
@@ -230,7 +233,8 @@ func (h *Host) hosted() int {
 // Computing reports whether a worker is in a computation now.
 func (h *Host) Computing() bool { return h.busy.Load() > 0 }
 
-// compute runs a computation that waits for no I/O. It is no stall, however long it takes.
+// compute runs f, which must not wait for I/O. Meanwhile Computing reports true, so that a long computation is not
+// taken for a stall.
 func (h *Host) compute(f func()) {
 	h.busy.Add(1)
 	defer h.busy.Add(-1)

@@ -10,20 +10,22 @@ import (
 type MemoryGuard interface {
 	// Limit returns how many bytes the node may use in all, or 0 if that is unknown.
 	Limit() int64
-	// Require returns an error unless so many more bytes are free, and has then failed the job. purpose
-	// and advice are for the message.
+	// Require checks that the given number of additional bytes is free. If not, it fails the job and returns an error,
+	// whose message includes purpose and advice.
 	Require(bytes int64, purpose, advice string) error
 }
 
-// MemoryEstimator is a FullBatch whose memory does not follow from its Keys.
+// MemoryEstimator is a FullBatch that estimates its own memory, because that cannot be derived from the number of keys
+// that it pulls.
 type MemoryEstimator interface {
-	// RoundBytes returns the memory for a round of some workers, of which so many compute at a time.
+	// RoundBytes returns the memory that a round needs for the given number of workers, if concurrent of them compute
+	// at a time.
 	RoundBytes(workers, concurrent int) int64
 }
 
 // WorkerSizer is a FullBatch whose workers each need much memory while they compute.
 type WorkerSizer interface {
-	// WorkerBytes returns the most that one needs.
+	// WorkerBytes returns the most memory that one worker needs.
 	WorkerBytes() int64
 }
 
@@ -54,7 +56,8 @@ func (b *memoryBudget) require(bytes int64, purpose, advice string) error {
 	return b.guard.Require(bytes, purpose, advice)
 }
 
-// requireRound returns the bytes of the largest round, including this one.
+// requireRound checks the memory for a round that needs the given bytes, and returns the bytes of the largest round so
+// far. purpose is a format for the error message, with a verb for keys.
 func (b *memoryBudget) requireRound(bytes, keys int64, purpose, advice string) (largest int64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -107,8 +110,8 @@ func (h *Host) admitBatch(bytes int64, keys int) error {
 	return err
 }
 
-// admitFullBatch checks the memory for a round of a full-batch method: each parameter has its offset, its floats as they arrive
-// and as the state, a float64 sum, and what is pushed of that.
+// admitFullBatch checks the memory for a round of a full-batch method that pulls the given number of keys. Each key
+// needs its offset, two copies of its pulled floats (the response and the state), a float64 sum and a pushed float32.
 func (h *Host) admitFullBatch(keys int64) error {
 	_, err := h.memory.requireRound(keys*(4+2*4*int64(h.config.Pulled)+8+4), keys, "the %d parameters that a full-batch method has on each trainer",
 		"use a mini-batch optimizer such as adagrad where the model has one")

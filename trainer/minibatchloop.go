@@ -42,7 +42,8 @@ func (s *minibatchLoop) rounds(ctx context.Context) (released bool, err error) {
 		s.batches.release()
 		s.run.round.Store(uint64(s.worker.Round()))
 	}
-	return false, s.pull(ctx, s.host.ranges.None()) // the last version exists everywhere: all is applied
+	// An empty pull of the final version waits until every range has applied all contributions.
+	return false, s.pull(ctx, s.host.ranges.None())
 }
 
 // awaitBlock handles replies until the round's batch has a block. The worker waits for others meanwhile, so
@@ -109,7 +110,7 @@ func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped 
 	return false, nil
 }
 
-// packedRound is round for a PackedLearner, whose responses are all attachment.
+// packedRound is like round, but for a PackedLearner, which decodes the raw pull responses itself.
 func (s *minibatchLoop) packedRound(ctx context.Context, block *batch.Block, columns *ColumnPartition) (stopped bool, err error) {
 	if err := s.pull(ctx, columns); err != nil {
 		return false, err
@@ -158,7 +159,8 @@ func (h *Host) diverged(w param.Worker, round param.Round, where string) error {
 		round, where, rows, h.config.Plan.Train.Far())
 }
 
-// partitionOf returns the columns that a block needs. In a network the bias column stands for the dense tail.
+// partitionOf returns the columns that a block needs, split by range. In a neural network, the bias column stands for
+// all parameters after the first layer's weights.
 func (s *minibatchLoop) partitionOf(block *batch.Block) *ColumnPartition {
 	if _, stops := s.host.config.Model.(SelfStopper); block.Rows() == 0 && !stops {
 		return s.host.ranges.None()

@@ -18,7 +18,7 @@ type optimizerWorkers struct {
 	terms   int // see NewOptimizerWorkers
 	gathers bool
 	groups  lazyColumnGroups
-	number  int       // of the pair of rounds
+	number  int       // the index of the current pair of rounds
 	state   []float32 // of the keys, slot-major
 	task    param.FullBatchTask
 	part    int       // the fold that the task holds out or validates on
@@ -62,7 +62,7 @@ func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 	return p.task == param.Over, nil
 }
 
-// smooth rounds the corner of the pinball loss as a stage asks for.
+// smooth sets the width over which the corner of the pinball loss is smoothed, for the given stage.
 func (p *optimizerWorkers) smooth(stage int) {
 	plan := p.Plan
 	if model, ok := p.Model.(Smoother); ok && plan.Scaling != nil && plan.Scaling.Smoothing > 0 {
@@ -132,7 +132,7 @@ func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
 		n, l := p.accumulate(pass, data, keep, i, sums)
 		loss += l
 		weight += weightOf(data.Weights, n, keep)
-		if p.part > 0 { // the tally counts the rows of all folds
+		if p.part > 0 { // report held-out rows too, so that every epoch counts all rows
 			n = count(data.Rows(), p.host.rowFilter(plan.SetTrain, data))
 		}
 		rows += n

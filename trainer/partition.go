@@ -59,7 +59,8 @@ func (r *Partitioner) Partition(columns []uint32) *ColumnPartition {
 	return c
 }
 
-// Keys splits the keys of ascending columns of a width among ranges of single keys, as full-batch methods have them.
+// Keys is like Partition, but for the ranges of full-batch methods, which address single keys instead of columns. It
+// expands each of the ascending columns to its width keys.
 func (r *Partitioner) Keys(columns []uint32, width int) *ColumnPartition {
 	c, w := r.None(), param.Key(width)
 	for i, x := range r.list {

@@ -82,7 +82,8 @@ func (b *batchPrefetcher) build(ctx context.Context, lease *blockLease) (err err
 		return context.Cause(ctx)
 	}
 	block := lease.block
-	b.feed.loaded = func() { b.host.tickQueued(lease.round) } // parsing a whole window can take longer than a stall
+	// Report progress after each shard, since loading a whole window can exceed the stall timeout.
+	b.feed.loaded = func() { b.host.tickQueued(lease.round) }
 	b.host.config.Slow(func() {
 		err = b.feed.batch(ctx, lease.round, block)
 		if p, ok := b.host.config.Model.(BatchPreparer); ok && err == nil {

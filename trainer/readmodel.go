@@ -85,7 +85,8 @@ func (h *Host) assemble(ctx context.Context, e *evaluationModel) error {
 	return err
 }
 
-// observe gives a conversion the parameters that it needs, some columns at a time.
+// observe reads the parameters that c needs in order to convert weights to the original units, and passes them to it in
+// batches.
 func (h *Host) observe(ctx context.Context, c *scaling.Conversion) error {
 	if c == nil {
 		return nil
@@ -107,7 +108,8 @@ func (h *Host) observe(ctx context.Context, c *scaling.Conversion) error {
 	return nil
 }
 
-// values returns the parameters of some columns, and then the tail.
+// values returns the parameters of some columns, followed by the tail: the parameters that belong to no column, such as
+// the biases.
 func (h *Host) values(ctx context.Context, columns []uint32) ([]float32, error) {
 	p := h.config.Plan
 	columns = append(slices.Clone(columns), uint32(p.Train.Columns))

@@ -17,13 +17,13 @@ import (
 // feature hashing or large ids most columns may be unused, and these are never pulled, summed or pushed.
 type hostRowCache struct {
 	host    *Host
-	exact   bool                             // a worker lists no unused column
+	exact   bool                             // workers list only the columns that they use, even if that is nearly all
 	columns []uint32                         // those that the host pulls, and then the bias; nil if it pulls all
 	places  *batch.ColumnIndex               // numbers those columns; nil if it pulls all
 	current map[param.Worker]*workerRowCache // the workers that these columns are for
-	widest  int                              // the most columns that one of them has
+	widest  int                              // the largest number of columns of one worker
 	bytes   atomic.Int64                     // of the cached rows
-	budget  int64                            // the most of these
+	budget  int64                            // the limit on bytes
 	buffers sync.Pool                        // of *shardBuffers
 	mu      struct {
 		sync.Mutex
@@ -38,7 +38,7 @@ type workerRowCache struct {
 	bytes      int64              // of these
 	places     *batch.ColumnIndex // numbers the worker's columns; nil if it has all
 	within     columnSet          // its columns and the bias, among those that the host pulls
-	curvatures [][]float64        // by shard, at the point of the Hessian products; empty if unknown
+	curvatures [][]float64        // each shard's second derivatives for Hessian products; empty if unknown
 	scratch    []float64
 	selections []columnSelection // for tasks of param.Blocks; nil until they are needed
 }
@@ -202,7 +202,7 @@ func (a *hostRowCache) keysOf(set columnSet, pulled *ColumnPartition) *ColumnPar
 	return a.host.ranges.Keys(columns, width)
 }
 
-// placed returns rows with the worker's numbers for their columns. It may use the memory of dst.
+// placed returns rows with their columns renumbered to the worker's own numbering. It may use the memory of dst.
 func (o *workerRowCache) placed(rows, dst *batch.CSR) *batch.CSR {
 	if o.places == nil {
 		return rows

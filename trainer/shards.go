@@ -23,7 +23,8 @@ func (s mappedShards) Load(ctx context.Context, id param.ShardID, spare *batch.R
 	return s.apply(rows, spare)
 }
 
-// forTraining returns rows with the weights of their classes, in their own units and standardized.
+// forTraining applies the class weights to rows. It returns two loaders of the result: one in the original units, and
+// one standardized.
 func (h *Host) forTraining(rows ShardLoader) (raw, standardized ShardLoader) {
 	p := h.config.Plan
 	if weights := p.ClassWeights(); weights != nil {

@@ -21,7 +21,7 @@ type SparseWorkers struct {
 	Model   Model
 	rows    *hostRowCache
 	none    *ColumnPartition
-	sums    sizedPool[float64] // of zeros
+	sums    sizedPool[float64] // its buffers are all zeros
 	floats  sizedPool[float32]
 	parts   BufferPool[float32]
 	pushed  map[param.WorkerTeam]pushedKeys // what each team has pushed last; only the driver's goroutine uses it
@@ -42,7 +42,8 @@ func NewSparseWorkers(h *Host, exact bool) *SparseWorkers {
 // Prepare implements FullBatch.
 func (w *SparseWorkers) Prepare(a Assignment) error { return w.rows.read(a) }
 
-// Partition returns the keys of a round, which is a pass or has none.
+// Partition returns the keys that a round pulls: those of all the host's rows if the round is a pass over the data, and
+// otherwise none.
 func (w *SparseWorkers) Partition(pass bool) *ColumnPartition {
 	if !pass {
 		return w.none

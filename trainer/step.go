@@ -32,7 +32,8 @@ type Scorer struct {
 	set   plan.Set
 }
 
-// NewScorer returns a Scorer for about so many rows of a set. For a few rows it reads only the parameters that they need.
+// NewScorer returns a Scorer for a set. rows is about how many rows it will score. If they are few, it reads only the
+// parameters that they need, instead of the whole model.
 func (h *Host) NewScorer(ctx context.Context, set plan.Set, rows int64) (*Scorer, error) {
 	p := h.config.Plan
 	_, finishes := h.config.Model.(Finisher)
@@ -65,7 +66,8 @@ func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summ
 	return nil
 }
 
-// boundsOf returns the bounds of the means of a block. They cover its labels, whose level may just have risen.
+// boundsOf returns the limits on the predicted mean for a block of a stream, or the zero value for none. The upper
+// limit is raised to the block's largest label, since labels may have grown since the limits were set.
 func (h *Host) boundsOf(b *batch.Block) (bounds linalg.MeanBounds) {
 	step := h.data.Load()
 	if step == nil || step.bounds == bounds || b.Rows() == 0 {

@@ -56,24 +56,28 @@ type BatchPreparer interface {
 	Prepare(b *batch.Block)
 }
 
-// SelfStopper is a Learner whose parameters say when training has converged. All its workers pull the tail in
-// every round, even without rows, so all stop in the same one.
+// SelfStopper is a Learner that can tell from its parameters when training has converged. Its workers pull the tail
+// (the parameters after the last column) in every round, even if they have no rows, so all stop in the same round.
 type SelfStopper interface {
 	// Stopped reports whether training ends before the round that pulled this state.
 	Stopped(state []float32) bool
 }
 
-// Finisher is a Model whose parameters on the servers are not those that it predicts with.
+// Finisher is a Model whose parameters on the servers must be converted before it can predict, such as LDA's counts to
+// probabilities.
 type Finisher interface {
 	// Finish converts all parameters of the servers to those of the saved model.
 	Finish(parameters []float32)
-	// Unfinish converts whole columns of a saved model back, given its tail and its number of columns.
+	// Unfinish is the inverse of Finish, in place, for the parameters of some whole columns of a saved model. tail is
+	// the model's parameters after the last column, and all is its total number of columns.
 	Unfinish(columns, tail []float32, all int64)
 }
 
-// Compiler is a Model of kind.Kind.VariableSize, which decodes its parameters once.
+// Compiler is a Model whose size is not known before training (kind.Kind.VariableSize), such as boosted trees. Its
+// parameters must be decoded once before it can predict.
 type Compiler interface {
-	// Compile returns the model that predicts with the tail of some parameters. The error is param.Corrupt.
+	// Compile decodes tail, the parameters that belong to no column, and returns a model that predicts with them. The
+	// error is param.Corrupt.
 	Compile(tail []float32) (Model, error)
 }
 
@@ -103,7 +107,8 @@ type HessianMultiplier interface {
 	Product(rows *batch.CSR, keep func(i int) bool, curvatures []float64, direction []float32, product []float64) (n int64)
 }
 
-// Smoother is a GradientAccumulator whose loss may have a corner that the optimizer narrows in stages.
+// Smoother is a GradientAccumulator whose loss may have a corner, as the pinball loss has. The corner is smoothed over
+// a width that the optimizer reduces in stages.
 type Smoother interface {
 	// Smooth sets the width of the corner for the sums that follow.
 	Smooth(width float64)

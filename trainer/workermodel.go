@@ -9,11 +9,11 @@ import (
 	"parley/internal/plan"
 )
 
-// WorkerModel is a Model of which each worker derives a part from its rows and the parameters, such as the vectors of
-// its users. The number of an evaluation unit is that of a worker.
+// WorkerModel is a Model of which some parts are not on the servers, but are computed by each worker from its rows and
+// the parameters, such as the vectors of the worker's users in ALS. Each evaluation unit has the number of a worker.
 type WorkerModel interface {
 	Model
-	// EvaluateWorkers makes the parts of some workers, and reports the summaries of each.
+	// EvaluateWorkers computes the given workers' parts of the model, and calls report with each worker's metrics.
 	EvaluateWorkers(ctx context.Context, h *Host, workers []param.Worker, report func(param.Worker, map[plan.Set]*metric.Summary)) error
 	// ReadPart copies bytes of an evaluated worker's part from an offset on, and returns their number, which is 0 at the end.
 	ReadPart(dst []byte, w param.Worker, offset int64) (int, error)

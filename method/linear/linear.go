@@ -53,7 +53,8 @@ func New(loss *objective.Objective, rule Stepper) *Model {
 	return m
 }
 
-// Sharpen makes full-batch sums use the loss with objective.Smoothing.Sharp set. Call it before the model is used.
+// Sharpen makes full-batch sums use nearly the true Hessian of the hinge loss instead of an upper bound
+// (objective.Smoothing.Sharp). Call it before the model is used.
 func (m *Model) Sharpen() { m.smooth = m.loss.Smoothed(objective.Smoothing{Sharp: true}) }
 
 // Smooth implements trainer.Smoother.

@@ -12,13 +12,16 @@ import (
 // generalized cross-validation for the squared loss (Golub, Heath, Wahba, Technometrics 1979).
 
 const (
-	// The criterion is evaluated at these powers of ten of the first penalty.
+	// The criterion is evaluated on this grid of levels. A level multiplies the initial L2 strength by 10^level.
 	lowestLevel, highestLevel, levelStep = -9.0, 8.0, 0.125
-	// maxSelections bounds how often the penalty changes: each change moves the Hessian too.
+	// maxSelections limits how often the penalty is chosen. Each change moves the optimum, and with it the Hessian on
+	// which the choice was based.
 	maxSelections = 3
-	// The quadratic model is good enough where a step predicts less than this share of the gain.
+	// The penalty is chosen only near the optimum, where the quadratic model is accurate: when a Newton step predicts a
+	// decrease of at most this fraction of the total decrease so far (the gain).
 	nearlyQuadratic = 1e-3
-	// Damped steps stay where it holds, so they may predict this share of the gain, up to a share of the objective.
+	// Damped steps stay where the quadratic model is accurate, so with damping the penalty is chosen sooner: when the
+	// predicted decrease is at most dampedGain of the gain and dampedObjective of the objective.
 	dampedGain, dampedObjective = 0.01, 0.05
 )
 
@@ -43,7 +46,7 @@ func (g *GLM) selectPenalty(totals []float64) bool {
 		if rest := 1 - freedom/g.Rows; g.Dispersion == 0 {
 			score = max(fit, 0) / float64(rest*rest)
 		}
-		if score < least-float64(0.01*g.noise(max(fit, 0))) { // on a plateau the stronger penalty stays
+		if score < least-float64(0.01*g.noise(max(fit, 0))) { // on a near tie, keep the stronger penalty
 			level, least = at, score
 		}
 	}
@@ -60,8 +63,8 @@ func (g *GLM) selectPenalty(totals []float64) bool {
 	return true
 }
 
-// ridgePath is the quadratic model of the loss around a point, with the biases at their best, in
-// the basis of the Hessian's eigenvectors.
+// ridgePath is the quadratic approximation of the loss around a point, minimized over the biases. It is expressed in
+// the Hessian's eigenvectors, in which the optimum for any L2 strength has a closed form.
 type ridgePath struct {
 	loss, biases                     float64
 	eigenvalues, gradient, distances []float64

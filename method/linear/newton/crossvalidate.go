@@ -15,16 +15,18 @@ import (
 // so they choose alike.
 
 const (
-	// A loss has clearly risen above the least one if by clearRise of the null model's loss. A
-	// thorough search goes on up to steepRise: between nearly collinear features there may be a
-	// signal that only a much weaker penalty lets through.
+	// A fold's path ends when its validation loss exceeds the lowest so far by clearRise times the null model's loss. A
+	// thorough search continues up to steepRise, since nearly collinear features may carry a signal that only a much
+	// weaker penalty lets through.
 	clearRise, steepRise = 0.01, 0.25
-	// A level that gains less than this share of what the path has gained is the last one.
+	// The path also ends when a level lowers the validation loss by less than this fraction of the total improvement so
+	// far.
 	littleGain = 0.002
 	// Levels whose total losses differ by less than tieNats count as equally good.
 	tieNats = 0.3
-	// Each level beyond the usual ones has to gain so many nats. A category without a single event
-	// has none in the held-out rows either, so their loss falls for ever as its weight runs away.
+	// weakCost is the nats of log-likelihood that each level beyond MinLevels must gain to be chosen. Without it, a
+	// category that has no positive label would favor ever weaker penalties: its held-out rows have none either, so
+	// their loss keeps falling as its weight diverges.
 	weakCost = 0.5
 )
 
@@ -58,7 +60,7 @@ func (g *GLM) recordFoldLoss() {
 		g.level = -g.bestLevel()
 		g.foldsDone = g.folds
 	}
-	if g.folds > 1 { // the next fold's rows were trained on
+	if g.folds > 1 { // start over: this model has seen the next fold's held-out rows
 		copy(g.Slot(optim.SlotTrialPoint), g.Slot(slotStart))
 		copy(g.Slot(optim.SlotPoint), g.Slot(slotStart))
 		g.begun = false
@@ -75,7 +77,7 @@ func (g *GLM) tryWeakerPenalty(path []float64) bool {
 	switch {
 	case level+1 >= min(g.Levels, param.MaxLevels):
 		return false
-	case level == 0 || len(sums) > 0 && level <= slices.Index(sums, slices.Min(sums)): // other folds went further
+	case level == 0 || len(sums) > 0 && level <= slices.Index(sums, slices.Min(sums)): // go one level past the earlier folds' best
 		return true
 	case g.Thorough:
 		return last <= least+float64(steepRise*g.NullLoss)
@@ -88,7 +90,8 @@ func (g *GLM) tryWeakerPenalty(path []float64) bool {
 	return gain > littleGain*min(path[0]-least, g.NullLoss) || g.Dispersion == 0 && gain > 10*littleGain*last
 }
 
-// bestLevel returns the level, with its fraction, that the folds prefer.
+// bestLevel returns the level with the lowest validation loss over the folds, preferring the stronger penalty on a tie.
+// The result is fractional, since it is interpolated between the neighboring levels.
 func (g *GLM) bestLevel() float64 {
 	sums, weight := slices.Clone(g.heldOutLoss[:g.depth]), g.heldOutWeight
 	nat := float64(g.noise(slices.Min(sums)/max(weight, math.SmallestNonzeroFloat64)) * weight)

@@ -50,7 +50,8 @@ func (g *GLM) hessian(margin float64) []float64 {
 // stepExactly takes an exact Newton step from the point that was just accepted.
 func (g *GLM) stepExactly(totals []float64) {
 	decrease := g.solve(g.Penalty())
-	// Where the damping dominates the Hessian, the decrease that is left may be as large as the geometric mean.
+	// Damping shortens the step, so decrease may underestimate what is left to gain. If the damping dominates the
+	// Hessian, that can be as much as the geometric mean of the two.
 	left := max(decrease, math.Sqrt(decrease*g.damping))
 	near := g.converged(left, totals[termBiases])
 	if g.shouldSelectPenalty(left) {
@@ -69,9 +70,10 @@ func (g *GLM) stepExactly(totals []float64) {
 	g.startLineSearch()
 }
 
-// The damping (objective.Barrier) follows dampingShare of the predicted decrease, as the barrier of an interior point
-// method follows the duality gap. A failed step multiplies it by dampingRise. Others multiply it by dampingFall at the
-// least, unless the decrease has fallen so far that the convergence is quadratic.
+// Damping adds curvature to each row (objective.Barrier), which shortens Newton steps while the optimum is far away.
+// Its target is dampingShare of the predicted decrease, much as an interior point method ties its barrier to the
+// duality gap. A rejected step multiplies the damping by dampingRise. An accepted step multiplies it by dampingFall, or
+// lowers it further if the predicted decrease is already very small, but never below the target.
 const dampingShare, dampingRise, dampingFall = 0.05, 3, 0.3
 
 func (g *GLM) targetDamping() float64 { return dampingShare * min(g.NullLoss, -g.predicted) }
@@ -84,7 +86,8 @@ func (g *GLM) raiseDamping() {
 
 func (g *GLM) lowerDamping() {
 	if g.Barrier > 0 {
-		harmless := min(dampingFall*g.threshold(), 0.01/g.Rows) // all rows together get a fraction of one row's curvature
+		// The floor is too small to matter: summed over all rows, it is a fraction of one row's curvature.
+		harmless := min(dampingFall*g.threshold(), 0.01/g.Rows)
 		g.damping = max(min(dampingFall*g.damping, dampingRise*-g.predicted), g.targetDamping(), harmless)
 	}
 }

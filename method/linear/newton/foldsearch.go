@@ -19,7 +19,7 @@ import (
 // use the other slots of the final model meanwhile. One range has all keys.
 type foldSearch struct {
 	*GLM
-	models []*GLM // their heldOutLoss[0] and heldOutWeight are those of the last pass
+	models []*GLM // one per fold; their heldOutLoss[0] and heldOutWeight are from the last pass
 }
 
 const (
@@ -161,8 +161,9 @@ func (s *foldSearch) solveFolds(models []*GLM) (decrease float64) {
 	return decrease
 }
 
-// recordLevel records the validation loss that the steps predict, and reports whether that is certain enough. The
-// training rows' curvature stands for that of the held-out rows. visited says that the last pass was for this level.
+// recordLevel predicts the validation loss after the folds' pending Newton steps, using the curvature of the training
+// rows in place of that of the held-out rows. If the prediction is accurate enough, it records it as the current
+// level's loss and returns true. visited is true if the last pass evaluated this level.
 func (s *foldSearch) recordLevel(visited bool) bool {
 	var loss, weight, decrease, change, negligible float64
 	for _, m := range s.models {

@@ -22,7 +22,7 @@ type GLM struct {
 	param.NewtonSettings
 	folds      int     // of the cross-validation; 0 for none
 	maxPasses  int     // of the job
-	dispersion float64 // for noise; Move and Progress derive it anew
+	dispersion float64 // the current estimate, used by noise; recomputed, so not checkpointed
 	glmState
 }
 
@@ -84,14 +84,15 @@ const (
 )
 
 const (
-	// searchTolerance is the finest tolerance of models that are only compared.
+	// searchTolerance is the tightest tolerance for the models of the cross-validation, which are only compared.
 	searchTolerance = 0.03
-	// The mean prediction may differ from the mean label by biasShare of the tolerance, and by
-	// leastBias in any case, which float32 biases can still reach.
+	// At convergence, the mean prediction may differ from the mean label by the fraction biasShare·tolerance. The bound
+	// is at least leastBias, since float32 biases cannot be more accurate.
 	biasShare, leastBias = 0.05, 1e-5
 	// resolution is the share of the null model's loss that rounding the weights to float32 costs.
 	resolution = 1e-14
-	// Conjugate gradients go on until r·z has fallen to this share.
+	// Conjugate gradients continue until the preconditioned residual r·z has fallen to this fraction of its initial
+	// value. thoroughForcing applies with Thorough.
 	forcing, thoroughForcing = 0.1, 1e-4
 )
 
@@ -185,7 +186,8 @@ func (g *GLM) evaluateTrial(totals []float64) {
 		g.begun = true
 		g.initial = objective
 	}
-	if !first && objective >= best && totals[termGradient] >= g.gradientNorm { // the step is lost in float32
+	// Neither the objective nor the gradient has improved, so the step is below float32 precision.
+	if !first && objective >= best && totals[termGradient] >= g.gradientNorm {
 		g.end()
 		return
 	}
@@ -201,7 +203,8 @@ func (g *GLM) evaluateTrial(totals []float64) {
 	}
 }
 
-// converged reports whether a decrease of the objective is negligible, and the biases are right.
+// converged reports whether a decrease of the objective is negligible and, in the final fit, the mean prediction
+// matches the mean label. biases is the squared norm of the biases' gradient.
 func (g *GLM) converged(decrease, biases float64) bool {
 	if g.smoothingStage > 0 {
 		return decrease <= float64(centered*g.smoothingWidth())
@@ -220,13 +223,14 @@ func (g *GLM) threshold() float64 {
 	}
 	objective := g.objective
 	gain := g.initial - objective
-	if g.Dispersion == 0 { // a nearly perfect regression is measured by what is left
+	if g.Dispersion == 0 { // squared loss: for a near-perfect fit, use the remaining loss as the scale
 		gain = min(gain, objective)
 	}
 	return max(float64(tolerance*tolerance)*max(gain, g.noise(objective)), resolution*g.NullLoss)
 }
 
-// noise returns twice the expected decrease of a mean loss from one useless parameter.
+// noise returns dispersion / rows, the scale of the mean loss's sampling noise. Fitting one useless parameter lowers
+// the mean training loss by half of this on average.
 func (g *GLM) noise(loss float64) float64 {
 	if g.Dispersion == 0 {
 		return 2 * loss / g.Rows
@@ -234,7 +238,7 @@ func (g *GLM) noise(loss float64) float64 {
 	return g.dispersion / g.Rows
 }
 
-// conjugate takes a step of conjugate gradients, and ends them if it was enough.
+// conjugate takes one conjugate gradient step, and starts the line search once the Newton step is accurate enough.
 func (g *GLM) conjugate(totals []float64) {
 	gain, next := g.conjugateStep(totals)
 	share := forcing

@@ -5,7 +5,7 @@ import "math"
 const (
 	armijo        = 1e-4  // the fraction of the predicted decrease that a step must achieve
 	flatTolerance = 1e-10 // a relative change of the objective that counts as none
-	maxBacktracks = 20    // after which a step is lost in rounding, and the optimizer ends
+	maxBacktracks = 20    // after this many the step is below rounding error, and the optimizer ends
 	shrinkMin     = 0.1
 	shrinkMax     = 0.5
 )

@@ -32,7 +32,7 @@ type newton struct {
 type newtonState struct {
 	lineSearch
 	task param.FullBatchTask
-	// initial is the reference of the stopping rule, taken at the first point: its objective.
+	// initial is the objective at the first point. The stopping rule measures the total decrease from it.
 	initial   float64
 	predicted float64 // q(s), which is half the directional derivative along s
 	cgSteps   int     // since the accepted point
@@ -57,20 +57,21 @@ const (
 	slotResidual = 2 + iota // the gradient of a trial point, then -g - H·s
 	slotStep                // s
 	slotProduct             // H·d
-	slotInverse             // of the preconditioner's diagonal
+	slotInverse             // the inverse of the diagonal preconditioner
 	slotHessian
 )
 
-// The terms of a product with H. r is the residual, and z the preconditioned residual.
+// These index the sums over all keys (the terms) after a Hessian-vector product. r is the residual, and z the
+// preconditioned residual.
 const (
 	termRR = iota // r·z
 	termDH        // d·Hd
 	termZH        // z·Hd
-	termHH        // Hd·Hd by the preconditioner
+	termHH        // Hd·Hd, weighted by the inverse preconditioner
 	newtonTerms
 )
 
-// The terms of a trial point.
+// These index the sums over all keys after the evaluation of a trial point.
 const (
 	termDistance = iota // the squared distance of the regularized keys from the prior
 	termGradient        // the squared norm of the gradient
@@ -81,7 +82,7 @@ const (
 const (
 	// Conjugate gradients end when a step lowers q by less than cgTruncation times the mean step.
 	cgTruncation = 0.3
-	// maxCGSteps ends them on objectives that have no minimum.
+	// maxCGSteps limits the conjugate gradient steps, which might never end if the objective has no minimum.
 	maxCGSteps = 250
 )
 
@@ -114,14 +115,14 @@ func (m *newton) gather(sums []float32, loss, weight, l2 float64) {
 	})
 }
 
-// precondition returns the inverse of the preconditioner's diagonal, where the Hessian's is
-// v. Were it 1/v, rare columns would move as readily as common ones, and the first steps
-// would fit them to noise: with v to the power of 5/8, text and hashed categories take half
-// as many passes. Columns of large values need the whole of v, whatever their unit.
+// precondition returns the inverse preconditioner for a key whose diagonal element of the Hessian is v. Below 1 it uses
+// v^(5/8) in place of v. With plain 1/v, rare columns would move as fast as common ones and be fitted to noise in the
+// first steps, which doubles the passes on text and hashed categories. From 1 on it uses v itself, which compensates
+// for columns with large values.
 func precondition(v float64) float32 {
 	switch {
 	case !(v > 0):
-		return 1 // of a column without values, which never moves
+		return 1 // a column without values, whose weight never moves
 	case v < 1:
 		root := math.Sqrt(v)
 		v = float64(root * math.Sqrt(math.Sqrt(math.Sqrt(v))))

@@ -2,17 +2,18 @@ package newton
 
 import "parley/internal/param"
 
-// The pinball loss has no curvature, so GLM follows the central path of an interior point method. Workers round
-// the corner of the loss. The first stage has a wide corner, and chooses the penalty. Each further stage narrows the
-// corner, and starts from the optimum of the stage before.
+// The pinball loss has no curvature, so workers smooth its corner, and GLM minimizes it in stages, like an interior
+// point method. The first stage smooths over a large width, and chooses the penalty. Each further stage reduces the
+// width, and starts from the optimum of the stage before.
 
 const (
-	// The last width is this share of the mean loss or, since outliers inflate that, of the first width.
-	// Conjugate gradients get slower as the corner gets narrower.
+	// The stages end when the width is at most this fraction of both the objective and the first width. (The objective
+	// alone may be inflated by outliers.) exactWidth applies with Thorough. iterativeWidth is larger, because conjugate
+	// gradients slow down as the width shrinks.
 	exactWidth, iterativeWidth = 5e-4, 0.02
 	// lastStage has a width near the resolution of float32 parameters.
 	lastStage = 10
-	// centered is the share of the width that a stage may leave of its objective.
+	// A stage after the first has converged when the remaining decrease is at most centered times its width.
 	centered = 1e-3
 )
 

@@ -12,9 +12,9 @@ import (
 type Settings struct {
 	L2        float64
 	Tolerance float64               // of the stopping rule, in (0, 1)
-	Parts     int                   // the folds that cross-validate L2; 0 keeps L2
-	Passes    int                   // the job's limit, which bounds that search
-	Solver    *param.NewtonSettings // those that package choice derives from the data
+	Parts     int                   // the number of folds for cross-validating L2; 0 uses L2 as given
+	Passes    int                   // the job's limit on passes, which also bounds the search for L2
+	Solver    *param.NewtonSettings // the settings that package choice derives from the data
 }
 
 // New checks the settings, and returns the optimizer. Its errors are Invalid and name the setting.

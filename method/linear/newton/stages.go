@@ -8,7 +8,7 @@ import "parley/ps/optim"
 func (g *GLM) FixPenalty(l2 float64) {
 	g.l2 = l2
 	g.folds, g.Criterion = 0, false
-	g.Prior = g.Prior && g.Exact // the prior is 0, not where conjugate gradients begin
+	g.Prior = g.Prior && g.Exact // conjugate gradients start from nonzero weights, which are not a prior
 }
 
 // Reset begins a new minimization. With the exact Hessian it starts from 0. Conjugate gradients start from the weights
@@ -20,7 +20,7 @@ func (g *GLM) Reset(start func(i int) float32) {
 	if g.Exact {
 		return
 	}
-	g.begun, g.initial = begun, initial // convergence is still measured by the gain over 0
+	g.begun, g.initial = begun, initial // convergence stays relative to the objective at weights of 0
 	point := g.Slot(optim.SlotPoint)
 	for i := range point {
 		point[i] = start(i)

@@ -47,8 +47,10 @@ type rangeState struct {
 	sums      [maxPendingSums][]float64 // the encoded sums of groups of adjacent leaves
 	scratch   sync.Pool                 // a pool of *leafScratch
 
-	version     param.Version
-	attachments [2]panelAttachment // the attachments of this version and of the previous one
+	version param.Version
+	// attachments has the data that pulls return: element 0 for the current version, and element 1 for the previous
+	// one, which a worker needs if it repeats a round after a failure.
+	attachments [2]panelAttachment
 }
 
 // workerState is what worker 0 needs from earlier rounds. The first range stores it, so that the worker can move to

@@ -55,7 +55,8 @@ func (t *rangeState) Load(s *ps.Snapshot) error {
 	return nil
 }
 
-// Undo returns the length of the part of the previous attachment that all workers get, and then the attachment.
+// Undo returns the previous version's attachment, preceded by the length of its head and panel, which all workers get.
+// The rest of the attachment is for worker 0 only.
 func (t *rangeState) Undo() []float32 {
 	a := t.attachments[1]
 	common := len(a.head) + len(a.panel)

@@ -9,7 +9,8 @@ import (
 
 // This file applies worker 0's contributions to a rangeState.
 
-// leafScratch is the scratch memory of one goroutine for the rows of a leaf.
+// leafScratch is the working memory with which one goroutine processes a leaf: a group of leafRows consecutive rows of
+// the range's matrices, which is the unit of both parallel work and summation.
 type leafScratch struct {
 	w, product []float64 // the leaf's rows of W, before and after a multiplication
 	singles    []float32

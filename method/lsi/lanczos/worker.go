@@ -16,7 +16,7 @@ type hostWorkers struct {
 	solver      *Lanczos
 	panel       []float32   // the panel of phase 0, stored stripe by stripe; see sumsAtOnce
 	mean        []float32   // with Center, the mean of the data column of each row of the panel
-	attachments [][]float32 // each range's attachment, from its partial sums on
+	attachments [][]float32 // each range's attachment, without the header and the panel
 	sums        trainer.BufferPool[float64]
 	parts       trainer.BufferPool[float32]
 	grams       sync.Map // of param.Worker to *gramMultiplier
