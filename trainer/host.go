@@ -44,8 +44,7 @@ type Config struct {
 	Now func() time.Time
 	// Report gets the outcomes of workers and evaluations, on their goroutines. It must not block for long.
 	Report func(Outcome)
-	// OnPanic is called when a worker panics, and must cancel all assignments. If it is nil, Close panics again with
-	// the same value.
+	// OnPanic is called when a worker panics, and must cancel all assignments. If it is nil, Close re-raises the panic.
 	OnPanic func(*panics.Panic)
 }
 

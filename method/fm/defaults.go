@@ -103,9 +103,8 @@ func areClassCodes(labels []plan.Label) bool {
 }
 
 // areRatings reports whether the data looks like ratings: rows of two categorical features with many values, such as a
-// user and an item. If the labels are a few grades, rows may have some further features. With other labels they may
-// not, because those can have little noise, and Gibbs sampling then fits further features worse than a linear model
-// does.
+// user and an item. Additional features are allowed only if the labels are a few distinct grades. Other labels can have
+// little noise, and Gibbs sampling then fits additional features worse than a linear model does.
 func areRatings(j *job.Job, m *plan.Manifest) bool {
 	s, large := m.Statistics, largeCategories(m)
 	if s == nil || j.Data.Text != nil || j.Data.Hash != nil || m.Hashed || large < 2 {

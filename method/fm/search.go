@@ -77,7 +77,7 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 func (s *factorSearch) choose() (*job.Job, []choice.Decision) {
 	without, with := s.compare(precisions[0])
 	switch gain := 1 - with/without; {
-	// Require worse, since equal losses may only mean that the factors have not moved.
+	// The factors must be clearly worse: equal losses may only mean that they have not moved yet.
 	case gain < -noticeable && s.onlyOverfits():
 		j, more := linearTwin(s.plan, nil)
 		const why = "factors do not lower the validation loss in short trials, so the saved fm has factors of 0"

@@ -20,8 +20,8 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 	decisions := s.setSteps()
 	best := s.first()
 	s.singleRows = s.rows
-	// If rows stand for several counted rows each, take as many epochs as equal one epoch over the expanded rows, up to
-	// a limit.
+	// If each row stands for several observations (counted rows), train for at least as many epochs as equal one epoch
+	// over all observations, counting at most mostSearched of them.
 	if p.Train.Expansion != nil {
 		s.singleRows = p.Train.Expansion.TrainRows
 		best.epochs = max(best.epochs, int((min(s.singleRows, mostSearched)+s.rows/2)/s.rows))

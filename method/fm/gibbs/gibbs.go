@@ -24,9 +24,9 @@ import (
 // (Rao-Blackwellization). Predictions are invariant to a rotation of all factors, and drifting rotations would shrink
 // the average. So each sweep first rotates the factors to match it.
 type gibbsSampler struct {
-	width  int // K
+	width  int // K, the number of parameters per column: a weight and its factors
 	seed   uint64
-	binary bool // the precision of the labels is 1, as for two classes
+	binary bool // the labels are two classes, so their precision a is fixed at 1
 	optim.Vectors
 
 	loss, rows float64 // of the last pass
@@ -34,35 +34,37 @@ type gibbsSampler struct {
 	sweeps     int     // begun so far
 	variance   float64 // of the labels
 	weight     float64 // the total sample weight
-	group      int     // of columns, which the next pass is for; the first of a sweep is 0
+	group      int     // the group of columns that the next pass samples; 0 at the start of a sweep
 	done       bool
-	groupMeans []float64 // K for each group
+	groupMeans []float64 // the prior means of each group of columns, K values each
 }
 
 const (
-	// burnInSweeps are discarded.
+	// burnInSweeps is the number of initial sweeps that are left out of the average.
 	burnInSweeps = 25
-	// meanSweeps are averaged.
+	// meanSweeps is the number of sweeps after the burn-in that are averaged into the model.
 	meanSweeps = 75
-	// refitSweeps follow, for the columns with the curvature of over frequentRows rows, where the prior hardly matters.
+	// Training ends with refitSweeps sweeps of refit. They update only columns whose curvature exceeds that of
+	// frequentRows rows, since they ignore the prior, which hardly matters for such columns.
 	refitSweeps, frequentRows = 5, 200
-	// firstFactors is how large factors are at first, in units of the labels' deviation.
+	// firstFactors is the standard deviation of the initial factors, for standardized labels and features.
 	firstFactors = 0.1
 )
 
 // The slots after SlotTrialPoint, which has the last draw, and SlotPoint, which has the average.
 const (
-	slotColumn = 2 + iota // of a column: the bits of its first key, and the mean square of its values
+	slotColumn = 2 + iota // per column: its first key (as float bits), then its values' mean square
 	slotSums              // what the workers have pushed
 )
 
-// The terms begin with K sums of squares and K sums, over the columns of the current group. These follow:
+// The sums over all ranges (the terms) begin with K sums of squares and K plain sums of the parameters, over the
+// columns of the current group. These constants index the terms that follow.
 const (
 	termColumns   = iota // the number of those columns
-	termBias             // the gradient at the bias, if the round is for that
-	termCurvature        // the curvature there
-	termCovered          // the curvature at the weights of the columns
-	termRotation         // the products of all factors now and their means, summed over all columns
+	termBias             // the negative gradient of the bias; 0 unless this pass updates the bias
+	termCurvature        // the second derivative for the bias; likewise
+	termCovered          // the summed second derivatives for the weights of the group's columns
+	termRotation         // from here on: the products of current and averaged factors, for alignFactors
 )
 
 func (m *gibbsSampler) Shape() optim.Shape {
@@ -81,10 +83,11 @@ func (m *gibbsSampler) Task() param.FullBatchTask {
 	return param.Blocks(m.width)
 }
 
-// Part implements [optim.FullBatchOptimizer]: all rows count in each round.
+// Part implements [optim.FullBatchOptimizer]. It returns 0, since no fold is held out.
 func (m *gibbsSampler) Part() int { return 0 }
 
-// Penalty implements [optim.FullBatchOptimizer]: each group of columns has its own, which is drawn with them.
+// Penalty implements [optim.FullBatchOptimizer]. It returns 0, since there is no single L2 strength: each group of
+// columns has its own prior, which updatePrior estimates.
 func (m *gibbsSampler) Penalty() float64 { return 0 }
 
 func (m *gibbsSampler) Loss() float64 { return m.loss }
@@ -97,8 +100,8 @@ func (m *gibbsSampler) Begin(v optim.Vectors) {
 	}
 }
 
-// column returns the first key of the column at a place, and the mean square of its values. The prior is scaled by
-// that, so the unit of a feature does not matter.
+// column returns the first key of the column that starts at position at of the state, and the mean square of the
+// column's values. The prior precision is multiplied by that mean square, so the unit of a feature does not matter.
 func (m *gibbsSampler) column(at int) (key uint32, square float64) {
 	of := m.State[slotColumn*m.Keys+at:]
 	return math.Float32bits(of[0]), float64(of[1])
@@ -109,7 +112,8 @@ func (m *gibbsSampler) Gather(sums []float32, loss, rows float64) {
 	copy(m.State[slotSums*m.Keys:], sums)
 }
 
-// inCurrentGroup reports whether the round is for the column at a place.
+// inCurrentGroup reports whether this pass samples the column that starts at position at. Workers push a positive
+// curvature only for such columns.
 func (m *gibbsSampler) inCurrentGroup(at int) bool {
 	return m.State[(slotSums+1)*m.Keys+at] > 0
 }
@@ -152,7 +156,7 @@ func (m *gibbsSampler) Move(totals []float64) {
 	}
 	more := totals[2*m.width:]
 	shift := 0.0                 // of the bias
-	if more[termCurvature] > 0 { // the round is for the bias, with which a sweep begins
+	if more[termCurvature] > 0 { // this pass updates the bias, which begins a sweep
 		m.sweeps++
 	}
 	if m.sweeps > burnInSweeps+meanSweeps {
@@ -178,16 +182,16 @@ func (m *gibbsSampler) Move(totals []float64) {
 	m.passes++
 }
 
-// refit fits the bias and the weights of frequent columns to the mean of the factors. Factors of
-// different columns are correlated, so the pairs of their means are not the mean of their pairs, and
-// with many values in a row the difference adds up. The last round is for the bias alone, so the mean
-// prediction is the mean label.
+// refit adjusts the bias and the weights of frequent columns by Newton steps, with the factors fixed at their averages.
+// That is needed because factors of different columns are correlated: the interactions of the averaged factors differ
+// from the average interactions, and the error adds up in rows with many nonzeros. The last pass updates only the bias,
+// so that the mean prediction equals the mean label.
 func (m *gibbsSampler) refit(more []float64) {
 	state, n := m.State, m.Keys
 	sweep, begins := m.sweeps-burnInSweeps-meanSweeps, more[termCurvature] > 0
 	trial, point := m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint)
 	switch {
-	case begins && sweep == 1: // the sums are of the last draw
+	case begins && sweep == 1: // these sums are from the last draw, not the average, so take no step
 	case begins:
 		if m.Penalized < n {
 			point[m.Penalized] += float32(more[termBias] / more[termCurvature])
@@ -228,7 +232,7 @@ func (m *gibbsSampler) initialize(more []float64) {
 	m.variance, m.weight = variance, more[termCurvature]
 	size := float64(firstFactors * math.Sqrt(math.Sqrt(variance)))
 	for at := 0; at < m.Penalized; at += m.width {
-		squares, values := state[slotSums*n+at], state[(slotSums+1)*n+at] // see param.Blocks
+		squares, values := state[slotSums*n+at], state[(slotSums+1)*n+at] // the first pass pushes these statistics
 		if !(squares > 0) {
 			continue
 		}
@@ -341,13 +345,13 @@ func (m *gibbsSampler) updatePrior(means, totals []float64) []float64 {
 	columns := totals[2*m.width+termColumns]
 	lambda := make([]float64, m.width)
 	covers := !m.binary && math.Abs(totals[2*m.width+termCovered]-m.weight) <= float64(1e-5*m.weight)
-	if columns < 2 { // a standardized number has the curvature of a category too
+	if columns < 2 { // one standardized numeric column could pass the test above too
 		covers = false
 	}
 	clear(means)
 	for f := range lambda {
 		squares, usual := totals[f], m.variance
-		if f > 0 { // a product of two factors is in units of the labels
+		if f > 0 { // a product of two factors has the labels' unit, so each has its square root
 			usual = math.Sqrt(m.variance)
 			if sum := totals[m.width+f]; covers {
 				means[f] = sum / (1 + columns)
@@ -367,7 +371,8 @@ func newColumnSampler(width int) *columnSampler {
 	return &columnSampler{vector(), vector(), make([]float64, width*width), vector(), vector()}
 }
 
-// sample computes the conditional mean, and transforms noise to the conditional covariance.
+// sample sets d.mean to the column's conditional mean, and transforms the standard normal d.noise so that it has the
+// conditional covariance. Their sum is the new draw.
 func (d *columnSampler) sample(now, sums []float32, n int, precision, shift float64) {
 	width := len(now)
 	linalg.Curvature(d.matrix, width, sums[n:], n, precision)
@@ -385,7 +390,8 @@ func (d *columnSampler) sample(now, sums []float32, n int, precision, shift floa
 	}
 }
 
-// Progress implements [optim.FullBatchOptimizer]. Every draw is accepted, so their count stands for the objective.
+// Progress implements [optim.FullBatchOptimizer]. A change of Objective signals an accepted step, and every draw is
+// accepted, so it reports the number of passes there.
 func (m *gibbsSampler) Progress() optim.Progress {
 	sweeps := float64(burnInSweeps + meanSweeps + 1 + refitSweeps)
 	return optim.Progress{Objective: float64(m.passes), Done: min(1, float64(m.sweeps)/sweeps)}

@@ -9,7 +9,7 @@ import (
 
 // Settings configure the sampler.
 type Settings struct {
-	Block   int // the parameters of a column
+	Block   int // the number of parameters per column: its weight and its factors
 	Seed    uint64
 	Classes bool // the labels are classes, not numbers
 }

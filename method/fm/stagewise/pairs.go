@@ -10,35 +10,36 @@ import (
 	"parley/ps/optim"
 )
 
-// This file has the stages of stagewise that move the factors.
+// This file has the stages of stagewise that train the factors.
 //
-// Factors of 0 are a minimum as long as their penalty is above the largest eigenvalue of the
-// loss's Hessian with respect to them. Power iteration estimates it, and the path begins just below.
-// For each penalty some quasi-Newton steps continue from the result of the one before.
+// All-zero factors are a local minimum as long as their L2 strength exceeds the largest eigenvalue, in magnitude, of
+// the loss's Hessian with respect to them. Power iteration estimates that eigenvalue, and the regularization path
+// starts just below it. At each strength, a few quasi-Newton steps continue from the previous strength's result.
 
 const (
 	probes     = 5   // steps of the power iteration
-	probeNorm  = 0.1 // of its vector, small enough for the gradient to be linear in it
+	probeNorm  = 0.1 // the norm of the iterated vector; small, so the gradient is linear in it
 	penaltyCut = 0.4 // the ratio of a penalty to the one before
-	pathLength = 14  // the most penalties
+	pathLength = 14  // the maximum number of penalties on the path
 	pathSteps  = 12  // passes for each of them
-	// jitter is the deviation of the noise that factors get with each penalty. A factor that a
-	// stronger penalty has brought to 0 has no gradient.
+	// jitter is the standard deviation of the noise that is added to the factors at each new penalty. Without it,
+	// factors that a stronger penalty has shrunk to 0 would have no gradient, and would stay 0.
 	jitter = 0.005
-	// evidence is the log likelihood ratio on the validation rows that pairs need. If the linear
-	// model were true, chance would reach it once in e^evidence times at most (Markov's inequality). It
-	// is only an estimate, which a single confident error can cost 5, so the bound is generous.
+	// evidence is the log-likelihood ratio over the linear model that the interactions must reach on the validation
+	// rows. If the linear model were true, that would happen with a probability of at most e^-evidence (Markov's
+	// inequality). The threshold is high because the ratio is noisy: one confidently wrong row can change it by 5.
 	evidence = 10
 	// noticeable is the share of the validation loss that counts as a change along the path.
 	noticeable = 1e-3
 )
 
-// The search, the baseline and the last fit of the weights take param.LinearPasses each, and
-// the other stages fit into param.PairPasses.
+// This fails to compile unless the stages that train the factors fit into param.PairPasses passes. The three stages
+// that fit only the weights have param.LinearPasses each.
 const _ uint = param.PairPasses - (2 + probes + pathLength*(pathSteps+1) + 2*pathSteps) - 1
 
-// The terms. With the gradient g at the trial point, the step s that led there, the change y of
-// the gradient along it, and the preconditioner P:
+// These index the sums over all keys (the terms) in the stages that train the factors. The letters name dot products: g
+// is the gradient at the trial point, s the step that led there, y the change of the gradient over that step, and P the
+// preconditioner. For example, pairYPG is y·P·g.
 const (
 	pairWeights = iota // the squared distance of the weights from the starting point
 	pairFactors        // that of the factors
@@ -46,15 +47,16 @@ const (
 	pairSG
 	pairYPY
 	pairYPG
-	pairGG // of the factors alone
+	pairGG // g·g, over the factors only
 	pairTerms
 )
 
-// isFactor reports whether a place is that of a column's factor.
+// isFactor reports whether position i of the state holds a factor, rather than a weight or a bias.
 func (m *stagewiseFM) isFactor(i int) bool { return i < m.Penalized && i%m.width >= m.outputs }
 
-// penalties returns the l2 of the weights and of the factors. The linear model mistook the effect of pairs for noise,
-// and so may have chosen too large an l2: weights are penalized no more than factors.
+// penalties returns the L2 strengths of the weights and of the factors. The weights' strength is capped at the
+// factors', because the linear model that chose it saw the interactions as noise, and may have chosen too large a
+// value.
 func (m *stagewiseFM) penalties() (weights, factors float64) {
 	return min(m.weightsL2, m.factorsL2), m.factorsL2
 }
@@ -144,7 +146,7 @@ func (m *stagewiseFM) jitterFactors() {
 	m.eachUnpaired(func(lo, hi int) { copy(trial[lo:hi], m.Slot(optim.SlotPoint)[lo:hi]) })
 }
 
-// eachUnpaired calls visit with the places of the factors of each held column that has no pairs.
+// eachUnpaired calls visit with the bounds of the factors of each column in Settings.Unpaired that this range stores.
 func (m *stagewiseFM) eachUnpaired(visit func(lo, hi int)) {
 	for _, column := range m.settings.Unpaired {
 		i, held := slices.BinarySearchFunc(m.columnKeys(), column*uint32(m.width), func(bits float32, key uint32) int {
@@ -186,9 +188,9 @@ func (m *stagewiseFM) descend(totals []float64) {
 	}
 }
 
-// quasiNewtonStep moves the accepted point to the trial point, and that by the direction of L-BFGS with
-// one pair of vectors: -γ·P·(g - a·y) + c·s. Where the curvature along s is negative, as it is near
-// factors of 0, it repeats s and adds a longer gradient step.
+// quasiNewtonStep accepts the trial point, and sets the next one by an L-BFGS step with a history of one: -γ·P·(g -
+// a·y) + c·s. If the curvature along s is not positive, as happens near factors of 0, it instead repeats the step s and
+// adds a gradient step of up to twice the previous scale.
 func (m *stagewiseFM) quasiNewtonStep(totals []float64) {
 	gamma, a, c := m.stepScale, 0.0, 0.0
 	switch sy := totals[pairSY]; {
@@ -247,12 +249,12 @@ func (m *stagewiseFM) pairsHelp() bool {
 	if m.settings.Classes {
 		return baseline-least > evidence
 	}
-	// Normal errors whose variance is estimated.
+	// For the squared loss, this is the log-likelihood ratio under normal errors with an estimated variance.
 	return least < baseline && float64(m.weight/2*linalg.Log(baseline/max(least, math.SmallestNonzeroFloat32))) > evidence
 }
 
 func (m *stagewiseFM) withoutPairs() {
 	copy(m.Slot(optim.SlotPoint), m.Slot(slotOrigin))
-	m.publishWeights(param.Over) // those of the baseline
+	m.publishWeights(param.Over) // restore the baseline's weights
 	m.beginWeights(stageWeights)
 }

@@ -11,8 +11,8 @@ import (
 
 // Settings configure the optimizer.
 type Settings struct {
-	Linear   newton.Settings // of the stages that fit the weights, with the job's limit of passes
-	Block    int             // the parameters of a column
+	Linear   newton.Settings // for the stages that fit only the weights
+	Block    int             // the number of parameters per column: its weights and its factors
 	Outputs  int             // how many of them are weights; 0 stands for 1
 	Seed     uint64
 	Classes  bool     // the labels are classes, not numbers

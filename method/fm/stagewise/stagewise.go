@@ -23,8 +23,8 @@ import (
 // still equals the mean label. All penalties are on the distance from the starting point, which
 // makes an earlier model the prior of a warm start.
 //
-// newton runs on a state of its own that has the weights alone, as changes of the starting point.
-// Workers' Hessian products are of the weights alone too.
+// The Newton solver has a separate state with only the weights, stored as differences from the starting point. The
+// workers' Hessian products also cover only the weights.
 type stagewiseFM struct {
 	settings Settings
 	width    int         // keys of a column: its weights, then its factors
@@ -38,7 +38,7 @@ type stagewiseFM struct {
 	loss, weight         float64 // sums over the rows of the last pass
 	weightsL2, factorsL2 float64
 	objective            float64 // at the accepted point
-	stepScale            float64 // of a preconditioned gradient step
+	stepScale            float64 // the multiplier of the preconditioned gradient, γ in quasiNewtonStep
 	baselineLoss         float64 // the validation loss without pairs
 	bestLoss, bestL2     float64 // the least validation loss, and its factorsL2
 	trials               int     // penalties on the path so far
@@ -57,7 +57,7 @@ const (
 	slotNewGradient             // the gradient at the trial point
 	slotOldGradient             // the gradient at the accepted point
 	slotPrecondition            // the inverse of the Hessian's diagonal
-	slotWeights                 // and the following ones: the state of newton, then the first key of each column
+	slotWeights                 // from here on: the Newton solver's state, then each column's first key
 )
 
 type stage int
@@ -78,7 +78,7 @@ const (
 // isLinear reports whether newton runs in a stage.
 func (s stage) isLinear() bool { return s == stageSearch || s == stageBaseline || s == stageWeights }
 
-// validationPart is the fold that validates the pairs.
+// validationPart is the fold that is held out to test whether interactions help.
 const validationPart = 1
 
 func (m *stagewiseFM) Shape() optim.Shape {
@@ -235,7 +235,8 @@ func (m *stagewiseFM) moveWeights(totals []float64) {
 	}
 }
 
-// beginWeights starts newton anew, from the weights and with the factors of the accepted point.
+// beginWeights enters a stage that fits only the weights. It restarts the Newton solver from the accepted point, whose
+// factors stay fixed.
 func (m *stagewiseFM) beginWeights(stage stage) {
 	point, origin := m.Slot(optim.SlotPoint), m.Slot(slotOrigin)
 	m.linear.Reset(func(i int) float32 { return point[m.weightKey(i)] - origin[m.weightKey(i)] })
@@ -257,7 +258,7 @@ func (m *stagewiseFM) publishWeights(task param.FullBatchTask) {
 	for i, x := range m.linear.Slot(optim.SlotTrialPoint) {
 		at := m.weightKey(i)
 		trial[at] = x
-		if task != param.Product { // else it is a direction
+		if task != param.Product { // for a Hessian product, x is a direction and not a point
 			trial[at] += start[at]
 		}
 	}

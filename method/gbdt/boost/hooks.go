@@ -71,8 +71,8 @@ func hasMonotone(j *job.Job) bool {
 	return slices.ContainsFunc(j.Data.Features, func(f job.Feature) bool { return f.Monotone != "" })
 }
 
-// complete fills in the keys that the job file leaves out, and returns the choices with their reasons.
-// Comparisons of runs take the values that were used from them.
+// complete fills in the keys that the job file leaves out, and returns these choices with their reasons. Comparisons of
+// runs read the values that were used from the returned decisions.
 func (s *setup) complete(j *job.Job) []choice.Decision {
 	// The job gets one more parameter range for every rangeBins bins in a tree's histograms. With less work than that,
 	// a range is not worth its extra messages.

@@ -77,7 +77,8 @@ func (g *GLM) tryWeakerPenalty(path []float64) bool {
 	switch {
 	case level+1 >= min(g.Levels, param.MaxLevels):
 		return false
-	case level == 0 || len(sums) > 0 && level <= slices.Index(sums, slices.Min(sums)): // go one level past the earlier folds' best
+	// Always try a second level, and go one level past the best one of the earlier folds.
+	case level == 0 || len(sums) > 0 && level <= slices.Index(sums, slices.Min(sums)):
 		return true
 	case g.Thorough:
 		return last <= least+float64(steepRise*g.NullLoss)
