@@ -85,8 +85,8 @@ func (m *Model) offset() string {
 	return ""
 }
 
-// check rejects an input of a new model that the clients do not send, or that it would read as another type than they
-// mean.
+// check returns an error if an input of a new model would break the served model's clients: it is required although
+// they need not send it, or it is a number or time that they send with another type or format.
 func (c *inputContract) check(in feature.Input) error {
 	switch sent, ok := c.sent[in.Name]; {
 	case !in.Optional && (!ok || sent.Optional):

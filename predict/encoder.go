@@ -25,12 +25,12 @@ type Cell struct {
 	Zone string
 }
 
-// Float returns the cell for a float of 32 or 64 bits, and writes its text into room. NaN gives a missing cell.
+// Float returns the cell for a float of 32 or 64 bits, using room as the buffer for its text. NaN gives a missing cell.
 func Float(room []byte, x float64, bits int) Cell {
 	switch {
 	case x != x:
 		return Cell{Missing: true}
-	case bits == 32 && x != math.Trunc(x): // the shortest text is what somebody has meant: 0.1, not 0.10000000149
+	case bits == 32 && x != math.Trunc(x): // use the shortest float32 text: 0.1, not 0.10000000149
 		return Cell{Text: strconv.AppendFloat(room[:0], x, 'g', -1, 32), Plain: true}
 	}
 	return Cell{Text: table.AppendNumber(room[:0], x), Plain: true, Binary: true}

@@ -22,7 +22,8 @@ func (c *Corpus) Kept(ctx context.Context, found []int64, asJSON bool) ([][]stri
 	})
 }
 
-// Beginnings returns the first bytes of some rows' cells, in those of the named columns that the data has.
+// Beginnings returns, for each row in found, the first length bytes of its cells in the named columns. Names that the
+// data lacks are skipped.
 func (c *Corpus) Beginnings(ctx context.Context, found []int64, length int, names ...string) ([][]string, error) {
 	return c.lookup(ctx, "beginnings-"+c.key(fmt.Sprint(length, names)), found, func(add func([]string)) error {
 		var columns []int
@@ -48,7 +49,8 @@ func (c *Corpus) Beginnings(ctx context.Context, found []int64, length int, name
 	})
 }
 
-// lookup returns some rows of a cached table. If one is missing, it calls scan, which adds all rows in order.
+// lookup returns the rows in found from the cached table with the given name. On a cache miss it calls scan, which must
+// pass every row of the table to add, in order, and caches these rows.
 func (c *Corpus) lookup(ctx context.Context, name string, found []int64, scan func(add func([]string)) error) ([][]string, error) {
 	cells := make([][]string, len(found))
 	wanted := map[int64][]int{} // positions in found, by block

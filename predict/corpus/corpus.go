@@ -23,11 +23,12 @@ const version = 1
 type Corpus struct {
 	Reader offline.Reader
 	Input  offline.Input
-	Model  *predict.Scorer   // verified, since a damaged copy has the same cache keys as the intact model
-	Cache  *shardcache.Cache // nil for none
+	// Model must have had its hashes verified, since a damaged copy has the same cache keys as the intact model.
+	Model *predict.Scorer
+	Cache *shardcache.Cache // nil for none
 
-	filesKey string           // of the model and the stamps of the files; empty if these cannot be trusted
-	rowsKey  string           // of the model and the hash of the rows
+	filesKey string           // cache key from the model and the file stamps; empty if they are not trusted
+	rowsKey  string           // cache key from the model and the hash of the rows
 	data     *offline.Dataset // nil until it is needed
 }
 
@@ -37,7 +38,8 @@ type summary struct {
 	Warnings []string
 }
 
-// key returns the cache key for the model and an identity of the data. Without the latter, it is empty.
+// key returns the cache key for the model and the data, which is identified by a stamp or a hash. It returns "" if data
+// is empty.
 func (c *Corpus) key(data string) string {
 	if data == "" {
 		return ""
@@ -45,7 +47,8 @@ func (c *Corpus) key(data string) string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, version, c.Model.Stored.JobSHA256, c.Model.Stored.Files, data)))
 }
 
-// identify sets the keys. It reads the data unless the cache knows these versions of its files.
+// identify sets filesKey and rowsKey. It reads the data to hash its rows, unless the cache already has that hash for
+// the current stamps of the files.
 func (c *Corpus) identify(ctx context.Context) error {
 	stamp, changed := c.Input.Stamp(ctx, c.Model.Stored)
 	if c.Cache.Trusts(changed) {
@@ -93,7 +96,7 @@ func (c *Corpus) Vectors(ctx context.Context, f func(vectors []float64)) error {
 	return c.vectors(ctx, f, func(int) bool { return false })
 }
 
-// vectors is Vectors once the keys are set. It asks skip before it loads a block from the cache.
+// vectors is Vectors once the cache keys are set. It leaves out the cached blocks for which skip returns true.
 func (c *Corpus) vectors(ctx context.Context, f func([]float64), skip func(block int) bool) error {
 	var s summary
 	var blocks int
@@ -133,7 +136,8 @@ func (c *Corpus) loadVectors(f func([]float64), skip func(block int) bool) (bloc
 	}
 }
 
-// computeVectors passes the vectors from a block on to f, and caches them.
+// computeVectors computes the vectors of the given block and all later ones, caches them with their sketches, and
+// passes them to f.
 func (c *Corpus) computeVectors(ctx context.Context, block int, f func([]float64)) (offline.Notes, error) {
 	if err := c.open(ctx); err != nil {
 		return offline.Notes{}, err

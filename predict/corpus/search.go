@@ -12,8 +12,9 @@ import (
 	"parley/predict/offline"
 )
 
-// Search returns the top documents by their cosine with a vector. The result is exact, but most cached blocks are ruled
-// out by their sketches, which have a quarter of the size.
+// Search returns the top documents by cosine similarity to query. It first scans the sketches, which are float16 copies
+// of the cached blocks at a quarter of their size, and then loads only the blocks that can hold a top document. The
+// result is exact.
 func (c *Corpus) Search(ctx context.Context, query []float64, top int) ([]predict.Neighbour, error) {
 	const sketchError = 1e-3 // twice the most by which float16 changes a cosine
 	if err := c.identify(ctx); err != nil {
@@ -31,7 +32,8 @@ func (c *Corpus) Search(ctx context.Context, query []float64, top int) ([]predic
 	return search.Found(), err
 }
 
-// sketch returns vectors of k elements at unit length, as float16 and transposed.
+// sketch returns a low-precision copy of vectors of k elements each: normalized to unit length, rounded to float16, and
+// transposed to [k, vectors].
 func sketch(vectors []float64, k int) []uint16 {
 	rows, units := len(vectors)/k, make([]float32, len(vectors))
 	for i := range rows {

@@ -14,17 +14,17 @@ import (
 // maxSegments bounds the distinct values of a column of Options.By.
 const maxSegments = 10_000
 
-// Accumulator has what an Evaluator has found in some consecutive rows. Its size is bounded, whatever their number.
-// The zero value has no rows.
+// Accumulator holds the statistics that an Evaluator has collected from consecutive rows. Its size is bounded, whatever
+// the number of rows. The zero value has no rows.
 type Accumulator struct {
 	All      Partition   // one group, named ""
 	Other    Partition   // the same for the model that it is compared with
 	Segments []Partition // one for each column of Options.By; see segmentKey
 	// Folds divide the rows at random, for the model and for the other one.
 	Folds         [2]Partition
-	Notes         [2]offline.Notes // likewise
+	Notes         [2]offline.Notes // for the model and for the other one
 	Drift         drift.Counts
-	UnseenClasses int64 // rows
+	UnseenClasses int64 // the number of rows whose class the model lacks
 }
 
 // Encode returns the accumulator as bytes, for another process of the same version of Parley.
@@ -76,8 +76,9 @@ func (e *Evaluator) Merge(dst, next *Accumulator) error { return e.merge(dst, ne
 
 func allLevels(*Partition) int { return maxLevels }
 
-// partLevels limits the levels of a partition in one part. Up to maxLevels rows, ranks are exact. Beyond that the parts
-// are kept small, since on a cluster they all pass through the coordinator.
+// partLevels returns how many Levels (distinct scores) a partition may keep for one part of the rows. For a dataset of
+// up to maxLevels rows it keeps all, so that rank metrics such as AUC are exact. For larger ones the limit is low,
+// since on a cluster the accumulators of all parts pass through the coordinator.
 func (e *Evaluator) partLevels(p *Partition) int {
 	switch {
 	case e.models[0].data.Rows <= maxLevels:

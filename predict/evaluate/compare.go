@@ -21,15 +21,17 @@ type Comparison struct {
 	Differences map[string]Difference `json:"differences"`
 }
 
-// Difference is that of one metric, with its confidence interval. The bounds are nil if there are too few rows for one.
+// Difference is the difference between two models in one metric, with its confidence interval. The bounds are nil if
+// there are too few rows for an interval.
 type Difference struct {
 	Difference float64  `json:"difference"`
 	Low        *float64 `json:"low"`
 	High       *float64 `json:"high"`
 }
 
-// notCompared are the metrics without a difference. The labels are the same, and ece is biased by an amount that
-// depends on the model and the number of rows, so no interval around it would keep its promise.
+// notCompared are the metrics for which no difference is reported. mean_label is the same for both models. ece is
+// biased by an amount that depends on the model and the number of rows, so a confidence interval around it would not
+// have its nominal coverage.
 var notCompared = []string{"mean_label", "ece", "weighted_ece"}
 
 // sharesLoss reports whether the loss of one model is defined on the means that another predicts.
@@ -61,7 +63,8 @@ func (a *Accumulator) unlikeMetrics() []string {
 	return nil
 }
 
-// foldOf assigns a row to one of 256 folds at random. Their number makes the width of an interval exact to about 4%.
+// foldOf assigns a row to one of 256 jackknife folds by a hash of its number. With this many folds, the estimated width
+// of a confidence interval has a relative error of about 4%.
 func foldOf(row int64) byte { return byte(linalg.Mix(uint64(row)+0x9E3779B97F4A7C15) >> 56) }
 
 // jackknifeLevels bounds the levels of the rankings that are merged again for each fold.
@@ -86,8 +89,8 @@ func (e *Evaluator) compare(a *Accumulator, own map[string]float64) *Comparison 
 	return c
 }
 
-// replicatesOf returns the metrics of all rows but those of one fold, for each fold. They lack the label offset, which
-// does not change their variance.
+// replicatesOf returns the jackknife replicates: for each fold, the metrics of all rows outside it. They are computed
+// without the label offset, which does not change their variance.
 func replicatesOf(p *Partition) []map[string]float64 {
 	j := jackknife{dropped: p.Dropped}
 	folds := foldsOf(p)
@@ -121,7 +124,8 @@ func (j *jackknife) union(parts ...*Tally) *Tally {
 	return sum
 }
 
-// leaveOut adds the replicates of some folds, given the rows of all others. Halving them takes two merges a fold.
+// leaveOut appends the replicate of each of folds. others is the tally of all remaining folds. It recurses on both
+// halves, so that it needs two merged tallies per fold instead of summing all other folds for each one.
 func (j *jackknife) leaveOut(folds []*Tally, others *Tally) {
 	if len(folds) == 1 {
 		j.replicates = append(j.replicates, others.metrics(0))

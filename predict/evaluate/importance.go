@@ -36,8 +36,8 @@ type sample interface {
 	shuffled(column int) func(from []int32, first, end int) *batch.CSR
 }
 
-// Each column is scored on importanceRows rows over all its permutations, or on fewer where all columns together
-// would take more than importanceValues values.
+// These limit the work of permutation importance. Each column is scored on about importanceRows rows, summed over its
+// permutations, or on fewer if all columns together would need more than importanceValues feature values.
 const (
 	importanceRows   = 150_000
 	importanceValues = 200_000_000
@@ -119,7 +119,7 @@ func (m *subject) readSample(ctx context.Context, warn func(string, ...any)) (s 
 	return s, budget, err
 }
 
-// measure returns the metrics of a sample, except those of ranks.
+// measure returns the metrics of a sample under the permutation from. Rank metrics such as AUC are left out.
 func (m *subject) measure(features func(from []int32, first, end int) *batch.CSR, from []int32) (_ map[string]float64, err error) {
 	var sum metric.Summary
 	var outcomes []metric.Outcome
@@ -147,7 +147,7 @@ func permutations(n, count int) (all [][]int32) {
 	return all
 }
 
-// readPieces returns what keep makes of each batch of a sample, in order.
+// readPieces reads a sample of the rows, calls keep with each of its batches, and returns the results in order.
 func readPieces[T any](ctx context.Context, set *datashard.Loader, rows int64, keep func(b *offline.Batch, good []int) *T) ([]*T, error) {
 	pieces := make([]*T, datashard.SamplePieces)
 	err := set.ReadSample(ctx, rows, true, func(piece int, b *offline.Batch, good []int) { pieces[piece] = keep(b, good) })

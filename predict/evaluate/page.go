@@ -9,7 +9,7 @@ import (
 	"parley/internal/report/chart"
 )
 
-// The page draws so many columns at most. Its tables have all.
+// The page draws at most this many bars, histograms, and bins per histogram. Its tables are complete.
 const shownBars, shownHistograms, shownBins = 20, 6, 14
 
 // Page returns the HTML report. model and data are their names.
@@ -65,7 +65,7 @@ func (r *Result) curveCards() []chart.HTML {
 	if len(r.Curve) > 0 {
 		roc, pr := []chart.Point{{}}, []chart.Point{}
 		for _, p := range r.Curve {
-			before := roc[len(roc)-1].Y // steps, whose area is the average precision
+			before := roc[len(roc)-1].Y // draw steps, so that the area is the average precision
 			roc = append(roc, chart.Point{X: p.FalsePositiveRate, Y: p.Recall})
 			pr = append(pr, chart.Point{X: before, Y: p.Precision}, chart.Point{X: p.Recall, Y: p.Precision})
 		}
@@ -102,7 +102,8 @@ func (r *Result) quantileChart(x, y string) chart.HTML {
 		chart.Text("Each dot is a group of similar predictions. Dots above the dashed line are predicted too low.")
 }
 
-// gainCard is for labels that add up, such as counts and amounts.
+// gainCard returns the cumulative gain chart. It is empty unless the labels are nonnegative quantities that can be
+// summed, such as counts and amounts.
 func (r *Result) gainCard() chart.HTML {
 	points := []chart.Point{{}}
 	for _, g := range r.Percentiles {
@@ -160,7 +161,8 @@ func (r *Result) driftCards() []chart.HTML {
 	return []chart.HTML{chart.Grid(chart.Card("Population stability index", bars.HTML(), legend), r.DriftTable().card()), chart.Grid(histograms...)}
 }
 
-// histogram draws the shares of the bins. Of too many it takes those that changed most, in their order.
+// histogram draws each bin's share of the training rows and of the evaluated rows. If there are more than shownBins, it
+// draws those that changed most, in their original order.
 func histogram(bins []drift.Bin) chart.HTML {
 	change := func(b drift.Bin) float64 { return max(b.New-b.Training, b.Training-b.New) }
 	bars := chart.Bars{Series: []string{"training data", "these rows"}}

@@ -6,11 +6,11 @@ import (
 	"parley/internal/numeric/radix"
 )
 
-// Level has the rows with one score.
+// Level is one bin of a Ranking: the totals of all rows that have the same score.
 type Level struct {
 	Key             uint32 // see keyOf
 	Rows, Positives int64
-	// Weight is that of the rows, times their exposure. Label and Prediction are weighted sums.
+	// Weight is the sum of the rows' sample weights, each times its exposure. Label and Prediction are weighted sums.
 	Weight, Label, Prediction float64
 }
 
@@ -36,7 +36,8 @@ func (l *Level) counts(weighted bool) (positives, negatives float64) {
 	return float64(l.Positives), float64(l.Rows - l.Positives)
 }
 
-// Ranking is a histogram of scores. All methods but sorted and coarsened need ascending keys, each once.
+// Ranking is a histogram of scores, from which rank metrics such as AUC are computed. Its methods require keys that are
+// sorted and distinct, except that coarsened also accepts duplicates.
 type Ranking []Level
 
 // sorter has the memory for sorting rankings.
@@ -45,7 +46,7 @@ type sorter struct {
 	order []uint64
 }
 
-// sorted returns r in ascending order, with the lowest bits of its keys cleared, and each key once.
+// sorted returns r in ascending order, with the lowest dropped bits of each key cleared, and equal keys merged.
 func (s *sorter) sorted(r Ranking, dropped int) Ranking {
 	s.order = s.order[:0]
 	for i := range r {
@@ -65,7 +66,8 @@ func (s *sorter) sorted(r Ranking, dropped int) Ranking {
 	return out
 }
 
-// with appends a level whose key is not below the last one.
+// with appends a level after clearing the lowest dropped bits of its key, or adds it to the last level if their keys
+// are then equal. Levels must be passed in ascending order.
 func (r Ranking) with(l *Level, dropped int) Ranking {
 	key := l.Key >> dropped << dropped
 	if n := len(r); n > 0 && r[n-1].Key == key {
@@ -112,7 +114,8 @@ func (r Ranking) areas(weighted bool) (auc, precision float64, ok bool) {
 	return pairs / float64(2*above*below), precision / above, above > 0 && below > 0
 }
 
-// bounds returns by how much the unweighted areas can differ from those of any order of the rows within the levels.
+// bounds returns the largest errors of the unweighted AUC and average precision that can result from treating the rows
+// within each level as ties, whatever their true order is.
 func (r Ranking) bounds() (auc, precision float64) {
 	var above, below float64
 	for i := len(r) - 1; i >= 0; i-- {
@@ -128,7 +131,8 @@ func (r Ranking) bounds() (auc, precision float64) {
 // CurvePoint is a point of the ROC and precision-recall curves.
 type CurvePoint struct{ FalsePositiveRate, Recall, Precision float64 }
 
-// curve returns the points of some thresholds, from the highest down: enough to draw both curves.
+// curve returns points of the ROC and precision-recall curves, from the highest threshold down. It omits points that
+// are too close together to matter in a chart.
 func (r Ranking) curve() (points []CurvePoint) {
 	const step = 1.0 / 400
 	total := r.total()

@@ -18,7 +18,7 @@ type tableSample struct {
 	set    *datashard.Loader
 	cells  table.Batch // as text
 	inputs []string
-	at     []int // of the inputs in cells
+	at     []int // the column of cells that holds each input
 }
 
 func readTableSample(ctx context.Context, set *datashard.Loader, rows int64) (sample, error) {
@@ -67,7 +67,7 @@ func (s *tableSample) shuffled(column int) func(from []int32, first, end int) *b
 		b.Rows, b.Bad = end-first, b.Bad[:0]
 		for i := range b.Columns {
 			to, all := &b.Columns[i], &s.cells.Columns[i]
-			// The applier changes Missing, so all is copied.
+			// The slices are copied, because the applier modifies Missing.
 			*to = table.Column{Text: all.Text, Zone: all.Zone, Start: append(to.Start[:0], all.Start[first:end]...), End: append(to.End[:0], all.End[first:end]...),
 				Missing: append(to.Missing[:0], all.Missing[first:end]...), Plain: append(to.Plain[:0], all.Plain[first:end]...)}
 		}

@@ -23,13 +23,15 @@ type CalibrationBin struct {
 	MeanProbability float64 `json:"mean_probability"`
 }
 
-// LiftGroup is a quantile of the rows by prediction. Its means are weighted, and those of counts are rates.
+// LiftGroup is a row of the lift table: one quantile of the rows, ordered by prediction. Its means are weighted, and
+// for models of counts they are per unit of exposure.
 type LiftGroup struct {
 	Rows           int64   `json:"rows"`
 	MeanPrediction float64 `json:"mean_prediction"`
 	MeanLabel      float64 `json:"mean_label"`
-	// Share is that of this group and those before it in the total weight, and Gain their share of the labels' sum. Lift is
-	// MeanLabel over that of all rows. Gain and Lift are nil unless that is above 0.
+	// Share and Gain are the fractions of the total weight and of the sum of all labels that fall in this group and
+	// those before it. Lift is MeanLabel divided by the mean label of all rows. Gain and Lift are nil unless that
+	// overall mean is positive.
 	Share float64  `json:"cumulative_share"`
 	Gain  *float64 `json:"cumulative_gain"`
 	Lift  *float64 `json:"lift"`

@@ -12,15 +12,16 @@ type Tally struct {
 	// Prediction and Label are weighted sums, without the label offset. Correct is the weight of the rows
 	// whose class is predicted.
 	Prediction, Label, Correct float64
-	// Weighted says that some sample weight is not 1, and Expected that classes are predicted as a number.
+	// Weighted is set if some sample weight is not 1. Expected is set if the model predicts the expected value of the
+	// class labels instead of a class.
 	Weighted, Expected bool
-	// Repeats is the sum of those of the outcomes.
+	// Repeats is the sum of metric.Outcome.Repeats: the number of further rows that counted rows stand for.
 	Repeats int64
 	// Miscalibration is the weighted sum of the probabilities less the labels, by calibration bin.
 	Miscalibration [metric.Bins]float64
 }
 
-// rows returns the number of rows as the data has them.
+// rows returns the number of rows in the data, in which a counted row is one row whatever its count.
 func (t *Tally) rows() int64 { return t.Summary.Rows - t.Repeats }
 
 // row is an outcome with what all tallies derive from it.
@@ -139,7 +140,8 @@ func (t *Tally) errorBounds(dropped int) map[string]float64 {
 	return map[string]float64{"auc": auc, "pr_auc": precision}
 }
 
-// Limits of the levels of all rankings of a Partition. Those of numbers only make tables and charts.
+// These limit the total number of levels in the rankings of a Partition. Models other than binary classifiers get the
+// lower limit, since their rankings are only used for tables and charts.
 const (
 	maxLevels       = 1 << 20
 	maxNumberLevels = 1 << 14
@@ -149,8 +151,8 @@ const (
 // drop as many low bits of their keys as it takes.
 type Partition struct {
 	Groups  map[string]*Tally
-	Levels  int // of all rankings, sorted or not
-	Dropped int // bits
+	Levels  int // the total length of all rankings, sorted or not
+	Dropped int // the number of low bits that are cleared in all keys
 }
 
 // add adds a row to a group. Predicted numbers are ranked only if rankNumbers is set.
@@ -191,7 +193,8 @@ func (p *Partition) merge(o *Partition, levels int, s *sorter) error {
 	return nil
 }
 
-// limit returns the most levels that are kept, given those for two classes.
+// limit returns the most levels that the partition keeps: levels for a binary classifier, and maxNumberLevels for other
+// models.
 func (p *Partition) limit(levels int) int {
 	for _, t := range p.Groups {
 		if !isBinary(t.Summary.Kind) {

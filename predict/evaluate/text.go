@@ -87,7 +87,8 @@ func (d Difference) winner(metric string) string {
 	return "other"
 }
 
-// WithClassNames returns the result with the classes written as in the data. Programs rely on the labels instead.
+// WithClassNames returns a copy of the result for display, whose confusion matrix names the classes as the data does.
+// The original keeps the labels, which programs rely on.
 func (r *Result) WithClassNames() *Result {
 	named := *r
 	if c := r.Confusion; c != nil && c.Names != nil {

@@ -23,7 +23,7 @@ func TrainingCharts(metrics map[string]float64, e *artifact.Evaluation, scores *
 	for i := 0; scores != nil && i < len(scores.Images); i++ {
 		ranking = append(ranking, Level{Key: scores.Images[i], Rows: scores.Positives[i] + scores.Negatives[i], Positives: scores.Positives[i]})
 	}
-	usual := 0.0 // of margins
+	usual := 0.0 // the default threshold: 0 for margins, 0.5 for probabilities
 	if _, probabilities := metrics["logloss"]; probabilities {
 		usual = 0.5
 	}

@@ -18,7 +18,7 @@ type unitReader struct {
 	*Evaluator
 	sum      *Accumulator
 	outcomes [2][]metric.Outcome // of a batch, for each model
-	skip     []bool              // its rows that are bad for either
+	skip     []bool              // the rows of the batch that are bad for either model
 	key      []byte
 }
 
@@ -67,7 +67,8 @@ func (e *Evaluator) readUnit(ctx context.Context, u offline.Unit) (a *Accumulato
 
 func (r *unitReader) addBatch(ctx context.Context, b *offline.Batch) error {
 	r.skip = append(r.skip[:0], make([]bool, b.Features.Rows())...)
-	if r.options.Unlabeled && len(r.models[0].Stored.Labels) > 0 { // or all rows would be of an unseen class
+	// Unlabeled rows get a known label as a placeholder. Otherwise all would count as rows of an unseen class.
+	if r.options.Unlabeled && len(r.models[0].Stored.Labels) > 0 {
 		for i := range b.Features.Labels {
 			b.Features.Labels[i] = r.models[0].Stored.Labels[0]
 		}
@@ -130,7 +131,7 @@ func (r *unitReader) sameLabel(own, other *metric.Outcome) bool {
 	case len(a.Classes) == 0 || len(b.Classes) == 0: // labels are float32, each relative to its model's offset
 		x, y := own.Label+a.Stored.LabelOffset, other.Label+b.Stored.LabelOffset
 		return math.Abs(x-y) <= 1e-6*(math.Abs(own.Label)+math.Abs(other.Label))+1e-12*math.Abs(x)
-	case isBinary(own.Kind) || isBinary(other.Kind): // whose names may differ by data.label.map
+	case isBinary(own.Kind) || isBinary(other.Kind): // compare indices: data.label.map may change the names
 		return own.Actual == other.Actual
 	}
 	return a.Classes[own.Actual] == b.Classes[other.Actual]
@@ -160,7 +161,8 @@ func (r *unitReader) addRow(b *offline.Batch, i int) {
 	}
 }
 
-// addToFolds adds the row at a position to its fold of the jackknife. A count is divided as its single rows would be.
+// addToFolds adds the row at a position to its fold of the jackknife. A counted row, which stands for several equal
+// rows, is spread over the folds as those rows would be.
 func (r *unitReader) addToFolds(folds *Partition, whole *row, position int64) {
 	if whole.Repeats <= 0 {
 		r.key = append(r.key[:0], foldOf(position))

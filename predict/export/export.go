@@ -49,8 +49,8 @@ func SQL(o sql.Options) Format {
 	return Format{"sql", func(w io.Writer, m *artifact.Model) error { return sql.Write(w, m, o) }}
 }
 
-// vw is why there is no format of that name. That there is no way back from a
-// readable model says https://github.com/VowpalWabbit/vowpal_wabbit/issues/1046.
+// vw is the error text that explains why there is no export to Vowpal Wabbit. On loading its readable models, see
+// https://github.com/VowpalWabbit/vowpal_wabbit/issues/1046.
 const vw = "Vowpal Wabbit loads only its own binary models (-i), whose layout is not documented; " +
 	"it cannot read the text models that it writes (--readable_model, --invert_hash)"
 
@@ -77,8 +77,8 @@ func Find(name string) (Format, error) {
 	return Format{}, param.Errorf(param.Invalid, "unknown format %q: %s", name, choose)
 }
 
-// Write writes m to w. A model that the format has no place for is rejected with
-// param.Invalid before anything is written; damage is param.Corrupt.
+// Write writes m to w. A model that the format cannot represent is rejected with param.Invalid before anything is
+// written. The error for a damaged model is param.Corrupt.
 func (f Format) Write(w io.Writer, m *artifact.Model) error {
 	if m.Kind == "gbdt" && f.Name != "lightgbm" && f.Name != "npz" && f.Name != "safetensors" {
 		return param.Errorf(param.Invalid, "%s is not for the trees of %s: choose lightgbm, or score with parley predict or parley serve", f.Name, m.Kind)
@@ -89,7 +89,8 @@ func (f Format) Write(w io.Writer, m *artifact.Model) error {
 		}
 		return numpyFactors(w, m)
 	}
-	storedOnly := m.IsLinear() && (f.Name == "csv" || f.Name == "sql") // sql has only hashed columns in such numbers
+	// These formats can leave out the columns that a sparse model does not store.
+	storedOnly := m.IsLinear() && (f.Name == "csv" || f.Name == "sql")
 	if !m.FitsDense() && !storedOnly {
 		return param.Errorf(param.Invalid, "%s would have all %d parameters, but only the %d columns that were trained are stored: choose csv for a linear model, or read the model's own safetensors files (docs/formats/model.md)",
 			f.Name, m.Layout().Keys(), m.Sparse.Columns)

@@ -14,11 +14,9 @@ import (
 	"parley/internal/param"
 )
 
-// solvers name, by the kind of a model, the solver_type of liblinear whose
-// predictions are those of the kind: L2R_LR also gives probabilities, and MCSVM_CS
-// takes the largest of one margin a class, as softmax does, but gives none. (Those
-// that liblinear makes of several margins are not softmax's, but those of classes that
-// were learned each against the rest.)
+// solvers maps a model kind to the solver_type under which liblinear makes the same predictions. L2R_LR also gives
+// probabilities. softmax uses MCSVM_CS, which predicts the class with the largest margin but gives no probabilities:
+// liblinear's multiclass probabilities are one-vs-rest, and would differ from those of softmax.
 var solvers = map[string]string{
 	"logistic": "L2R_LR",
 	"hinge":    "L2R_L1LOSS_SVC_DUAL",
@@ -27,9 +25,8 @@ var solvers = map[string]string{
 	"quantile": "L2R_L1LOSS_SVR_DUAL",
 }
 
-// liblinear writes the text that liblinear's save_model writes and its load_model
-// reads: a header, then a line of weights a feature, the bias last as the weight of
-// a feature that is always 1.
+// liblinear writes the text format of liblinear's save_model and load_model: a header, and then one line of weights per
+// feature. The bias comes last, as the weight of a feature that is always 1.
 func liblinear(w io.Writer, m *artifact.Model) error {
 	if err := m.RefuseAdditive("liblinear has one weight per column", "choose sql, npz or safetensors"); err != nil {
 		return err
@@ -56,11 +53,11 @@ func liblinear(w io.Writer, m *artifact.Model) error {
 	if loss.Margins { // liblinear decides at the margin 0
 		l.Bias[0] -= m.DecisionThreshold()
 	}
-	share := 1.0 // of the difference of two margins, as weigh has it
+	share := 1.0 // scales the difference of two classes' weights: see appendWeights
 	if m.OneAgainstRest() {
-		solver, share = "L2R_LR", 0.5 // of two classes each margin is the other's negative
+		solver, share = "L2R_LR", 0.5 // with two classes, the difference is twice the margin
 	} else if loss.Labels == objective.Classes && classes == 2 {
-		solver = "L2R_LR" // of one margin, as weigh makes it
+		solver = "L2R_LR" // appendWeights reduces the two margins to one
 	}
 	out := bufio.NewWriter(w)
 	fmt.Fprintf(out, "solver_type %s\nnr_class %d\n%snr_feature %d\nbias 1\nw\n", solver, classes, labels, m.Columns)
@@ -77,9 +74,9 @@ func liblinear(w io.Writer, m *artifact.Model) error {
 	return out.Flush()
 }
 
-// appendWeights appends the weights of a feature as decimals that read back as the same
-// float64. liblinear has one margin for two classes, whose sigmoid is the softmax
-// of two: a share of that of the second class less that of the first.
+// appendWeights appends the weights of a feature as decimals that read back as the same float64. For two classes
+// liblinear has a single weight, so it appends share·(weights[1] - weights[0]): the sigmoid of the difference of two
+// margins equals their softmax.
 func appendWeights[T float32 | float64](line []byte, weights []T, share float64) []byte {
 	if len(weights) == 2 {
 		return append(strconv.AppendFloat(line, share*(float64(weights[1])-float64(weights[0])), 'g', -1, 64), ' ')
@@ -90,8 +87,8 @@ func appendWeights[T float32 | float64](line []byte, weights []T, share float64)
 	return line
 }
 
-// labelsOf returns the line of labels, none for a regression. Of two classes the
-// first label is the one of margins above 0, the positive one.
+// labelsOf returns the header line that lists the labels, or "" for a regression. With two classes the positive one
+// comes first, since liblinear predicts the first label for margins above 0.
 func labelsOf(m *artifact.Model, classes int) (string, error) {
 	if !kind.Of(m.Kind).Loss("").Labels.AreClasses() {
 		return "", nil

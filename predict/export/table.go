@@ -49,7 +49,8 @@ func table(w io.Writer, m *artifact.Model) error {
 		return out.Write(record)
 	}
 	bits := 32
-	if len(m.Centers) > 0 || m.LabelOffset != 0 { // the bias is large beside the predictions' spread
+	// The bias then includes a large constant, and as a float32 would lose digits that matter to the predictions.
+	if len(m.Centers) > 0 || m.LabelOffset != 0 {
 		bits = 64
 	}
 	record[0] = "bias"
@@ -71,8 +72,8 @@ func table(w io.Writer, m *artifact.Model) error {
 	return out.Error()
 }
 
-// asText puts an apostrophe in front of a name that a spreadsheet would run as a formula. Numbers
-// with a sign are none, and neither is a sign alone.
+// asText puts an apostrophe in front of a name that a spreadsheet would run as a formula. Signed numbers and a lone
+// sign are not formulas, and stay as they are.
 func asText(name string) string {
 	trimmed := strings.TrimSpace(name)
 	if _, number := decimal.Float64([]byte(trimmed)); number || len(trimmed) < 2 || !strings.Contains("=+-@", trimmed[:1]) {

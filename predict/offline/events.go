@@ -15,7 +15,7 @@ import (
 	"parley/predict/recommend"
 )
 
-// OfEvents returns the input as ReadEvents needs it.
+// OfEvents returns the input prepared for ReadEvents: labeled, and with the model's user and item columns kept.
 func (in Input) OfEvents(m *recommend.Model) Input {
 	in.Keep, in.Labeled = []string{m.User, m.Item}, true
 	return in
@@ -72,7 +72,8 @@ func (e *Events) requestOf(m *recommend.Model, id []byte) *recommend.Request {
 	return &e.Requests[i]
 }
 
-// idSource is Input.source for a list of ids. It needs nothing of the model, and what is no table is read as lines.
+// idSource is Input.source for a list of ids. It does not depend on the model. A file whose name indicates no format is
+// read as one id per line.
 func (in Input) idSource() datashard.Source {
 	s := datashard.Source{Path: in.Path, Format: in.Format, Columns: in.Columns, Where: in.Where,
 		Version: job.TableVersion(in.Version), AsOf: in.AsOf, Unlabeled: true, Fitted: new(datashard.FittedInput)}

@@ -29,7 +29,7 @@ type Input struct {
 	Path   string
 	Format string // empty: from the extension of Path, else that of the training data
 	Vocab  string // vocabulary file of uci-bow data; empty: the one next to Path, if any
-	Where  string // row filter for Delta and Iceberg tables
+	Where  string // row filter for formats with columns, as in datashard.Source
 	// Version and AsOf choose a version of a Delta or Iceberg table, as in datashard.Source.
 	Version, AsOf string
 	// Columns names the columns of a csv or tsv file without a header. It replaces the setting of the training
@@ -114,7 +114,8 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 	return datashard.Source{Format: j.Data.Train.RowFormat(), Columns: j.Data.Train.Columns, Spec: feature.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
 }
 
-// WithPaths returns the input with the column path kept, if it has the format documents and keeps no others.
+// WithPaths returns the input with Keep set to the column "path", which names each document's file. Inputs that are not
+// in the format documents, or that already keep columns, are returned unchanged.
 func (in Input) WithPaths(m *artifact.Model) Input {
 	if source, err := in.source(m); err == nil && source.Format == job.Documents && len(in.Keep) == 0 {
 		in.Keep = []string{"path"}

@@ -16,7 +16,7 @@ import (
 type Summary struct {
 	Users int `json:"users"`
 	Items int `json:"items"`
-	Pairs int `json:"pairs"` // distinct ones of a user and an item
+	Pairs int `json:"pairs"` // distinct (user, item) pairs
 	Rank  int `json:"rank"`
 	als.Objective
 	Popular []PopularItem `json:"popular"`
@@ -29,7 +29,7 @@ type PopularItem struct {
 	Similar []string `json:"similar"`
 }
 
-// Summarize returns the summary of a model with so many of its most popular items.
+// Summarize returns the summary of a model, which lists its top most popular items.
 func Summarize(stored *artifact.Model, top int) (*Summary, error) {
 	const shownSimilar = 5
 	m, err := Open(stored)
@@ -52,8 +52,8 @@ func Summarize(stored *artifact.Model, top int) (*Summary, error) {
 	return s, nil
 }
 
-// wellKnown returns the items with enough users to be shown as neighbours. The vector of an item with a single user points
-// the way that user's does, so it is close to that user's popular items whatever it is.
+// wellKnown returns the items with enough users to be shown as similar items. The vector of an item with a single user
+// is parallel to that user's vector, so it would seem similar to that user's popular items even if unrelated.
 func (m *Model) wellKnown() (items []uint32) {
 	const fewUsers = 5
 	users := float64(m.Users.Len())

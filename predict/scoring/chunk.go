@@ -14,8 +14,9 @@ import (
 	"parley/predict/offline"
 )
 
-// evidence records what determines the output schema in some rows. It merges by union, so one pass over all rows
-// corrects a wrong guess.
+// evidence records the facts about some rows that determine the output schema: which types their kept cells rule out,
+// and whether any row is bad. The schema is guessed from the evidence of the first rows. Evidence merges by union, so
+// one pass over all rows is enough to correct a wrong guess.
 type evidence struct {
 	Kept []typeSet // for each kept column
 	Bad  bool      // some row is bad
@@ -49,7 +50,8 @@ func (s *scorer) guess(ctx context.Context) (e evidence, err error) {
 	return e, err
 }
 
-// sameColumns reports whether a and b give the same output schema. In JSON only bad rows have the field error.
+// sameColumns reports whether a and b give the same output schema. Bad rows add the column error, except to Lines and
+// to jsonl, where only the bad rows themselves have that field.
 func (s *scorer) sameColumns(a, b evidence) bool {
 	for i := range s.kept {
 		if s.kept[i].typeFor(a.Kept[i]) != s.kept[i].typeFor(b.Kept[i]) {

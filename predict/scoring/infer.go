@@ -56,8 +56,9 @@ func inferredColumn(name, format string) keptColumn {
 	}}
 }
 
-// Codes such as 501.1 and 501.10 would be one double. So a typeSet also records the decimals that numbers have, from the
-// bit writtenDecimals on, and those that they would have with fewer trailing zeros, from shortenedDecimals on.
+// Codes such as 501.1 and 501.10 must stay strings, since as doubles they would be equal. To detect them, a typeSet has
+// two more groups of trackedDecimals bits. Bit writtenDecimals+n says that some number is written with n decimals, and
+// bit shortenedDecimals+n that some number would have n decimals after dropping trailing zeros.
 const (
 	trackedDecimals   = 4
 	writtenDecimals   = asString + 1

@@ -142,7 +142,8 @@ func (o *Output) begin(ctx context.Context, run string) error {
 	return o.removeAll(ctx, o.staging, func(name string) bool { return name != o.marker })
 }
 
-// owner returns the content of the marker. Attempts that write in place must not overlap; others have their own directories.
+// owner returns the content of the marker file. If parts are written in place, it includes the attempt, so that writers
+// of an earlier attempt are stopped. Otherwise each attempt has its own staging directory.
 func (o *Output) owner(run string, attempt int) string {
 	if !o.inPlace() {
 		attempt = 0
@@ -157,7 +158,8 @@ func (o *Output) mark(ctx context.Context, run string, attempt int) error {
 	})
 }
 
-// checkOwner stops a node that sees another directory than the others, or whose run is over.
+// checkOwner returns an error unless the marker file names this run. That stops a node that does not share the
+// directory with the others, or whose run has ended or been replaced.
 func (o *Output) checkOwner(ctx context.Context, run string, attempt int) error {
 	text, err := o.read(ctx, o.marker)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && string(text) != o.owner(run, attempt) {

@@ -97,7 +97,7 @@ func (o *Options) Check(s *predict.Scorer) error {
 		return param.Errorf(param.Invalid, "--threshold %v: must be a probability from 0 to 1, or a finite margin for hinge", *t)
 	case !o.Probabilities || s.HasProbabilities():
 		return nil
-	case !binary || loss.Margins || o.Format == Lines: // these lines are probabilities already
+	case !binary || loss.Margins || o.Format == Lines: // a binary classifier's lines are probabilities already
 		return param.Errorf(param.Invalid, "--probabilities requires a multiclass model, and %s is a %s model without class probabilities: omit the flag", m.Dir(), m.Kind)
 	}
 	return nil
@@ -202,7 +202,8 @@ func (s *scorer) chunkRows() int64 {
 	return rows
 }
 
-// units divides the rows into units of at most so many. They are smaller where kept cells could take too much memory.
+// units divides the dataset into units of at most the given number of rows. They are smaller where kept cells could
+// take too much memory.
 func (s *scorer) units(most int64) (units []offline.Unit) {
 	if len(s.kept) == 0 {
 		return s.data.Units(most)
@@ -212,7 +213,8 @@ func (s *scorer) units(most int64) (units []offline.Unit) {
 	var bytes int64
 	for _, split := range m.Splits {
 		width := 1 + m.Files[split.File].Bytes/max(1, int64(split.Parts)*split.Rows)
-		limit := int64(chunkBytes * 3 / 2) // which only rows far wider than the average reach
+		// Only rows that are far wider than the average reach this limit.
+		limit := int64(chunkBytes * 3 / 2)
 		if width*offline.BatchRows > batchBytes {
 			limit = batchBytes
 		}

@@ -67,7 +67,7 @@ func (itemView) Read(m *artifact.Model, top int, _ bool) (Learned, error) {
 	return l, nil
 }
 
-// topicView leaves the topics to parley topics and to the topic browser.
+// topicView is the view of topic models. It does not list the topics, which parley topics and the topic browser show.
 type topicView struct{ general }
 
 func (topicView) Words(j *job.Job, _ *artifact.Report) Words {

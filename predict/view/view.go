@@ -20,8 +20,9 @@ import (
 type View interface {
 	// Words returns the phrases that describe a job's model. The report of its training may be nil.
 	Words(*job.Job, *artifact.Report) Words
-	// Read returns what a model has learned, in lists whose length follows top. With draw it also returns a page, or
-	// a param.Invalid error if the model has nothing to draw.
+	// Read returns what a model has learned, such as its largest weights or most important features. top limits these
+	// lists: to top weights of each sign, 2·top features or effects, or top items. If draw is set, Read also fills
+	// Learned.Page, or returns a param.Invalid error if the model has nothing to draw.
 	Read(m *artifact.Model, top int, draw bool) (Learned, error)
 }
 
@@ -63,7 +64,7 @@ type Learned struct {
 	Recommender *recommend.Summary      `json:"recommender,omitempty"`
 	*trees.Summary
 
-	Features int64              `json:"-"` // their number, or 0 if each column counts as one
+	Features int64              `json:"-"` // the number of features, or 0 if it equals that of the columns
 	Tables   []*strings.Builder `json:"-"` // each with lines of tab-separated cells, which are escaped already
 	Subject  string             `json:"-"` // of the page, such as "Effects"
 	Page     []chart.HTML       `json:"-"`

@@ -22,7 +22,7 @@ type levels struct {
 	listed     map[string]bool
 }
 
-// add lists a value, unless Python would take it for an earlier one.
+// add appends a value with its category, unless it equals an earlier value in Python, where True == 1.
 func (l *levels) add(value any, category uint32) {
 	text, err := json.Marshal(value)
 	key := string(cell.BooleanDigit(text))
@@ -33,7 +33,7 @@ func (l *levels) add(value any, category uint32) {
 
 func newLevels() *levels { return &levels{values: []json.RawMessage{}, listed: map[string]bool{}} }
 
-// input returns the input in which NaN and all values that are not listed have the category rest.
+// input returns the categorical input with these values. NaN and all unlisted values are treated as the category rest.
 func (l *levels) input(name string, rest uint32) input {
 	codes := []string{"-1"}
 	for code := range l.values {
@@ -56,8 +56,8 @@ func goesLeft(n *gbdt.Node, category uint32) bool {
 	return listed
 }
 
-// indexOf returns a function that finds the category of a name. That of an unknown one is the column of the other
-// categories, or else beyond the feature, so that no split lists it.
+// indexOf returns a function that maps a category's name to its index in names. An unknown name gets len(names). That
+// is the column for rare and unseen categories if the feature has one, and otherwise an index that no split lists.
 func indexOf(names []string) func(string) uint32 {
 	index := map[string]uint32{}
 	for i, name := range names {
@@ -115,7 +115,8 @@ func literalOf(category string) string {
 	return string(cell.AppendCanonical(nil, []byte(category)))
 }
 
-// timePartInput lists the unseen values of a datetime part too, so that they are not taken for missing ones.
+// timePartInput returns the categorical input for a part of a datetime, such as the hour. It also lists the values that
+// training has not seen, so that they are not taken for missing ones.
 func (e *exporter) timePartInput(name string, f feature.Fitted, rules *feature.CellRules) input {
 	l, find, part := newLevels(), indexOf(f.Values), f.Parts[0]
 	first, end, about := 0, 60, part.Time
@@ -137,7 +138,8 @@ func (e *exporter) timePartInput(name string, f feature.Fitted, rules *feature.C
 	return l.input(name, find(feature.MissingCategory))
 }
 
-// crossInput takes the combinations as the names of the feature's columns have them.
+// crossInput returns the categorical input for a crossed feature. Its values are the combinations of categories,
+// spelled as in the names of the feature's model columns.
 func (e *exporter) crossInput(name string, f feature.Fitted, columns []string) input {
 	l := newLevels()
 	for i, column := range columns {

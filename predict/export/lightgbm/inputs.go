@@ -189,10 +189,11 @@ func (e *exporter) splitsAtEdges(number int, f feature.Fitted) bool {
 // maxThreshold stands for infinity in LightGBM's files, and anyNumber is the range of a numeric input.
 const maxThreshold, anyNumber = 1e300, "[-1e300:1e300]"
 
-// lastWhere returns the greatest float64 with a property that all smaller ones have too. Unlike the inverse of a
-// transform, a search accounts for every rounding on the way to the float32 that the trees compare.
+// lastWhere returns, by bisection, the greatest float64 for which holds is true. holds must be true for all smaller
+// numbers too. Unlike inverting the feature transform, a search accounts for every rounding between the raw value and
+// the float32 that the trees compare.
 func lastWhere(holds func(float64) bool) float64 {
-	number := func(rank int64) float64 { // ascends through all float64s
+	number := func(rank int64) float64 { // maps consecutive integers to consecutive float64s
 		return math.Copysign(math.Float64frombits(uint64(max(rank, -rank))), float64(rank))
 	}
 	low := -int64(math.Float64bits(maxThreshold))

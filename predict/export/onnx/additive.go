@@ -24,7 +24,8 @@ func (g *modelGraph) effects(b *basis.Basis) (slots []slot) {
 	return slots
 }
 
-// neighbour is a node of an axis or a pair, and a row's share of it. The share is 0 for basis.Nowhere.
+// neighbour is one of the nodes that a row is interpolated between, on an axis or on the grid of a pair, with its
+// interpolation weight. That share is 0 for a row at basis.Nowhere.
 type neighbour struct{ node, share string }
 
 func (g *modelGraph) crossed(outer []neighbour, inner *basis.Axis) (corners []neighbour) {

@@ -11,15 +11,16 @@ import (
 	"parley/internal/parse/cell"
 )
 
-// category returns the position of a row's category. The known ones are followed by the patterns of the feature's
-// Averages, and then by one position for all others.
+// category returns the position of a row's category in the feature's table of weights. The table has the known
+// categories, then the partly unseen combinations of feature.Averages, and then one position for all others.
 func (g *featureGraph) category(f feature.Fitted) (position string, err error) {
 	combinations := slices.Collect(slices.Chunk([]string(f.Values), len(f.Parts)))
 	known := combinations
 	for _, pattern := range f.Averages().Patterns() {
 		combinations = append(combinations, strings.SplitN(pattern, feature.PartSeparator, len(f.Parts)))
 	}
-	prefixes := make([]int64, len(combinations)) // the id of each by the parts so far, which keeps keys small
+	// Combinations are renumbered after each part, by the parts so far, which keeps the lookup keys small.
+	prefixes := make([]int64, len(combinations))
 	for part := range f.Parts {
 		values := numbering[string]{}
 		for _, c := range known {
@@ -104,7 +105,8 @@ func (g *featureGraph) hasEmptyCategory(column string) bool {
 	return false
 }
 
-// idByNumber looks x up among categories that are numbers. They are in the notation of a column, unless that is "".
+// idByNumber returns the id of the category whose numeric value is x. The categories are parsed in the number format of
+// column, or in the default format if column is "".
 func (g *featureGraph) idByNumber(x, column string, values numbering[string]) (string, error) {
 	missing := math.Inf(-1)
 	numbers, names := numbering[float64]{missing: int64(len(values))}, map[float64]string{}

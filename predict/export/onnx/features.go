@@ -172,7 +172,8 @@ func (g *featureGraph) isInfinity(f feature.Fitted, sign int) string {
 	return g.op("Equal", g.number(f.Column), math.Inf(sign))
 }
 
-// withStandIns returns x, but a function of the feature's stand-in where its input is an infinity that it accepts.
+// withStandIns returns x, except in rows whose input is an infinity for which the feature has a substitute value
+// (feature.Fitted.StandIn). These get of(substitute).
 func (g *featureGraph) withStandIns(f feature.Fitted, x string, of func(standIn float64) float64) string {
 	for _, sign := range []int{-1, 1} {
 		if standIn, ok := f.StandIn(sign, &g.rules); ok && f.Infinite == 0 {
@@ -184,10 +185,11 @@ func (g *featureGraph) withStandIns(f feature.Fitted, x string, of func(standIn 
 
 func (g *featureGraph) isMissing(f feature.Fitted) string { return g.op("IsNaN", g.scaled(f)) }
 
-// threshold returns the least scaled number whose logarithms reach some bound. The bound of outliers is exactly a
-// value of the data, so the comparison must not depend on the last bit of the runtime's logarithm.
+// threshold returns, by bisection, the least scaled number for which reaches is true after the feature's logarithms.
+// The graph compares with it before taking logarithms: an outlier bound is exactly a value of the data, so the
+// comparison must not depend on the last bit of the ONNX runtime's logarithm.
 func threshold(f feature.Fitted, reaches func(y float64) bool) float64 {
-	number := func(rank int64) float64 { // ascends through all float64s
+	number := func(rank int64) float64 { // maps consecutive integers to consecutive float64s
 		return math.Copysign(math.Float64frombits(uint64(max(rank, -rank))), float64(rank))
 	}
 	high := int64(math.Float64bits(math.Inf(1)))

@@ -50,8 +50,8 @@ func (g *modelGraph) build(j *job.Job) error {
 	return nil
 }
 
-// maxUnrolled is the number of columns up to which the matrix of a factorization machine has a slot for each, so that
-// its sums are rounded as in predict.
+// maxUnrolled is the most columns for which the input matrix of a factorization machine is split into one slot per
+// column. Its sums are then taken in the same order, and rounded in the same way, as in predict.
 const maxUnrolled = 256
 
 // addMatrix adds the input of a model of sparse rows. t may be nil.
@@ -96,7 +96,8 @@ func (g *modelGraph) center() {
 	slices.SortStableFunc(g.slots, func(a, b slot) int { return a.first - b.first })
 }
 
-// margins returns them as [rows, outputs]. The keys of a column are its weight for each output, and then its factors.
+// margins adds the nodes that compute the margins, of shape [rows, outputs]. keys are the model's parameters: for each
+// column, its weight for each output and then its factors.
 func (g *modelGraph) margins(keys []float32, settings *job.Model) string {
 	width, outputs := g.model.Layout().Width, 1
 	if g.model.TellsClasses() {
@@ -115,7 +116,7 @@ func (g *modelGraph) margins(keys []float32, settings *job.Model) string {
 		terms = append(terms, g.required(g.op("Log", g.round(g.number(name)))))
 	}
 	margins := g.fold("Add", terms)
-	g.reject(g.op("IsNaN", g.op("ReduceSum", g.op("Sub", margins, margins), vector([]int64{1})))) // one is not finite
+	g.reject(g.op("IsNaN", g.op("ReduceSum", g.op("Sub", margins, margins), vector([]int64{1})))) // x - x is NaN unless x is finite
 	return margins
 }
 

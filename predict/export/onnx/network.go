@@ -15,11 +15,11 @@ import (
 type networkGraph struct {
 	*graph
 	input string // the name of the rows, after their centers are subtracted
-	gelu  bool   // there are its constants
+	gelu  bool   // the constants of GELU have been added
 }
 
-// build adds the input x [rows, columns], a Gemm and the activation for each layer, and the output. wide_deep has
-// the embeddings in front, and the wide part beside.
+// build adds the input x [rows, columns], a Gemm and an activation for each layer, and the output. For wide_deep it
+// also adds the embeddings before the first layer, and the wide part in parallel with the layers.
 func (g *networkGraph) build(m *artifact.Model, j *job.Job) error {
 	layers, dim := plan.Layers(m.Sizes().Layers), m.Sizes().Factors
 	g.addInput("x", floatType, m.Columns, "the feature matrix")
@@ -135,7 +135,8 @@ func (g *networkGraph) linear(columns int64, outputs int) string {
 	return g.node("MatMul", "linear", nil, g.input, g.node("Reshape", "weights", nil, "wide", "column"))
 }
 
-// pairs adds what a factorization machine has: half of the sum of (x·E)² - x²·E².
+// pairs adds the pairwise interactions of a factorization machine: half of the sum of (x·E)² - x²·E², where E are the
+// embeddings.
 func (g *networkGraph) pairs(dim int) string {
 	halves := slices.Repeat([]float32{0.5}, dim)
 	g.addConstant("halves", tensor(halves, int64(dim), 1))

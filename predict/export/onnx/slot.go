@@ -7,9 +7,9 @@ import (
 	"parley/internal/feature"
 )
 
-// slot has the rows' values in some consecutive columns of the model. Either it is dense, and value is [rows, columns].
-// Or each row has a position, and there its value, or 1 if that is "". The positions of the columns are followed by
-// those of the patterns of averages, and by one without any effect.
+// slot holds the rows' values in a run of consecutive model columns, in one of two forms. In a dense slot, value is a
+// matrix [rows, columns]. In a one-hot slot, position says which column each row has, and value is its value there, or
+// "" for 1. The positions after the last column stand for the patterns of averages, and a final one has no effect.
 type slot struct {
 	first, columns  int
 	value, position string
@@ -25,8 +25,9 @@ type parameters struct {
 	of    func(column int) []float32
 }
 
-// table returns the vector of each position, or of each column of a dense slot. That of a pattern combines those
-// of its cells, times their share.
+// table returns a matrix with the parameter vector of each position, or of each column of a dense slot. The vector of a
+// pattern of averages is that of the columns that it covers, reduced with combine and multiplied by the pattern's
+// share.
 func (s *slot) table(p parameters, combine func(total, x float64) float64) message {
 	var rows []float32
 	for i := range s.columns {

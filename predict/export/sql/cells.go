@@ -57,7 +57,8 @@ func (q *query) cell(column string) term {
 // number returns a column as a number, NULL if it is missing.
 func (q *query) number(column string) term { return q.numberIn(column, q.cell(column)) }
 
-// numberIn is number for a given text of the column. Under the conditions of except, other text is NULL too, and no fault.
+// numberIn is like number, but parses the given text of the column. Text that is not a number gives NULL, and also
+// rejects the row unless one of the conditions in except holds.
 func (q *query) numberIn(column string, cell term, except ...term) term {
 	x := q.readNumber(column, cell)
 	q.reject(list(" AND NOT ", append([]term{sqlf("%s IS NULL AND %s IS NOT NULL", x, cell)}, except...)))

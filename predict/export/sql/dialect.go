@@ -22,7 +22,8 @@ type dialect struct {
 	postgres bool
 	// Formats of expressions.
 	match, normalize, typeName, xor, hex, parseHex string
-	// transform maps the elements _parley_x of an array. reduce takes so many steps _parley_i from _parley_h = 0.
+	// transform is the format of an expression that maps each element _parley_x of an array. reduce is that of a loop
+	// with the counter _parley_i and the accumulator _parley_h, which starts at 0.
 	transform, reduce string
 	// The names of types, as typeName gives them.
 	textTypes, zonedType string
@@ -47,7 +48,8 @@ func dialectOf(name string) (*dialect, error) {
 	return nil, param.Errorf(param.Invalid, "unknown dialect %q: choose one of %s", name, strings.Join(Dialects, ", "))
 }
 
-// fold returns what the database tells an identifier from others by.
+// fold returns the form in which the database compares a quoted identifier: DuckDB ignores ASCII case, and PostgreSQL
+// ignores all but the first 63 bytes.
 func (d *dialect) fold(name string) string {
 	const postgresBytes = 63
 	if !d.postgres {

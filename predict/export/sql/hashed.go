@@ -17,8 +17,9 @@ type hashedWeights struct {
 	known   map[string][]string // the frequent categories of each input, which show how it is spelled
 }
 
-// unhash sets q.hashed, for the categories. It returns the other features with columns of their own, and the result
-// of weightsOf for these.
+// unhash separates the features of a hashed model. It stores the weights for hashed categories in q.hashed. It returns
+// a transform in which the other features have columns of their own, with their weights and the bias as weightsOf
+// returns them.
 func (q *query) unhash(m *artifact.Model, t *feature.Transform) (*feature.Transform, [][]float32, []float64, error) {
 	baseline, err := explain.Baseline(m)
 	if err != nil {
@@ -55,8 +56,8 @@ func (q *query) unhash(m *artifact.Model, t *feature.Transform) (*feature.Transf
 	return plain, weights, l.Bias, err
 }
 
-// addHashed appends what the categorical ones of some features add to each output. They share one array, so that the
-// statement has the hash function and the weights once.
+// addHashed appends to each output's terms the effects of the categorical features in some. Their values are hashed as
+// one array, so that the hash function and the weights appear only once in the statement.
 func (q *query) addHashed(terms [][]term, some, all []feature.Fitted) {
 	var names, values []term
 	for _, f := range some {

@@ -67,11 +67,11 @@ type query struct {
 	*dialect
 	rules   feature.CellRules
 	hashed  *hashedWeights  // nil without hashing
-	fields  []string        // of DuckDB, the inputs that may be nested: see withFields
+	fields  []string        // for DuckDB, the inputs that may be nested: see withFields
 	stages  [][]string      // items of select lists
 	names   []string        // of all intermediate columns
 	known   map[string]term // their names by their expressions
-	blocks  []string        // of PostgreSQL, before the stages: see addBlock
+	blocks  []string        // for PostgreSQL, the joins before the stages: see addBlock
 	invalid []term          // conditions under which predict rejects a row
 }
 
@@ -137,7 +137,8 @@ func (q *query) lateral(table, outputs string) string {
 // blockFeatures is the number of features whose intermediate columns surely fit into PostgreSQL's 1,664.
 const blockFeatures = 40
 
-// addBlock adds a lateral join that has the stages of another query to itself, and returns the sums of its terms.
+// addBlock wraps the stages of inner in a single lateral join, so that their intermediate columns do not count against
+// the column limit of q. It returns the sum of the terms of each output.
 func (q *query) addBlock(inner *query, terms [][]term) (sums []term) {
 	name := fmt.Sprint("_parley_block", len(q.blocks)+1)
 	items := []string{fmt.Sprintf("%s AS %s_invalid", join(" OR ", append(inner.invalid, term{text: "false"})), name)}
@@ -159,8 +160,9 @@ func (q *query) joins() string {
 		for items := range slices.Chunk(stage, mostColumns) {
 			n++
 			step := strings.Join(items, ",\n    ")
-			// PostgreSQL may memoize a step, by a key with a column for each reference to an earlier one, and then fails
-			// if these are too many. It does not if one of them is JSON, which it cannot hash.
+			// PostgreSQL may memoize a lateral join. The cache key has a column for each reference to an earlier step,
+			// and the query fails if there are too many. A reference to a JSON value, which cannot be hashed, prevents
+			// memoization.
 			if strings.Count(step, "_parley")+strings.Count(step, "input.") > mostColumns {
 				fmt.Fprintf(&b, "CROSS JOIN (SELECT CAST('0' AS JSON) AS _parley_json OFFSET 0) AS _parley_uncached%d\n", n)
 				step += fmt.Sprintf("\n  WHERE _parley_uncached%d._parley_json IS NOT NULL", n)
