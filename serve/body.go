@@ -18,12 +18,12 @@ const (
 	smallBytes    = 32 << 10  // calls with a body up to this size never queue
 	keptBytes     = 256 << 10 // buffers up to this size are reused
 	largeBytes    = 1 << 20   // calls above this size are large
-	reservedBytes = 64 << 20  // the part of the budget that is reserved for other calls than large ones
+	reservedBytes = 64 << 20  // the extra budget that large calls cannot use
 )
 
 // memoryBudget bounds the total memory of all request and response bodies.
 type memoryBudget struct {
-	most int64 // for large calls
+	most int64 // the limit for large calls; others may exceed it by reservedBytes
 	used atomic.Int64
 }
 

@@ -32,7 +32,7 @@ type call struct {
 	top         int // number of documents, features or items to list per row
 	includeSeen bool
 	warnings    []string // about the unknown names in the request
-	mistakes    []string // those of them with a likely meaning, which the body of the response has too
+	mistakes    []string // the warnings that suggest a correction; the response body repeats them
 	contentType []string
 
 	sink     decode.Sink

@@ -80,7 +80,7 @@ type output struct {
 	signature signature
 	layout    layout
 	text      []byte
-	tail      string // what follows the rows, and in a tensor their number
+	tail      string // what follows the rows; in a tensor, it follows the row count of the shape
 }
 
 // addOutput adds an output, which begins with head.

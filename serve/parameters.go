@@ -27,7 +27,8 @@ const (
 	maxTop     = 1000
 )
 
-// readParameters reads the parameters that all APIs have. others are those that the API has besides.
+// readParameters reads the request parameters that are common to all APIs, and warns of unknown ones. others are
+// further names that the caller's API accepts.
 func (c *call) readParameters(parameters jsonl.Cursor, others []string) (err error) {
 	if items := parameters.Member(predict.ItemsField); items.Peek() == '[' && c.version.Output == predict.Items {
 		return errors.New("a request cannot limit the candidates: remove items from its parameters, and filter a longer list")

@@ -155,7 +155,7 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 		return false, err
 	}
 	if old != nil {
-		freeMemory() // a slow request may have held the version before the old one
+		freeMemory() // free an earlier version that a slow request kept alive at the last reload
 	}
 	loaded, err := w.loader.Load(ctx)
 	if err == nil || param.KindOf(err) == param.Corrupt || errors.Is(err, require.ErrUnmet) { // other errors may be transient

@@ -93,8 +93,9 @@ type checkedSet struct {
 	Columns []checkedColumn `json:"columns"` // those that were read
 	// Decisions describe the columns that need special handling, as in report.json.
 	Decisions []coltype.Decision `json:"decisions"`
-	// ModelColumns and Classes are the first and last entry of model.layers for an mlp. They are set only for
-	// training data that passes, and Classes only if the labels can be classes.
+	// ModelColumns and Classes are the numbers of the model's inputs and classes, which an mlp needs as the first and
+	// last entry of model.layers. They are set only for training data that passes the check, and Classes only if the
+	// labels can be classes.
 	ModelColumns int64 `json:"model_columns,omitempty"`
 	Classes      int   `json:"classes,omitempty"`
 }

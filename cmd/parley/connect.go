@@ -38,8 +38,8 @@ func clusterFlag(c *cobra.Command, address *string) {
 	clusterFlags(c, address, defaultCluster, "address of any agent of the cluster")
 }
 
-// clusterCommand completes a command that runs with a client of --cluster. It validates its other flags in PreRunE,
-// so that a usage error does not wait for the connection.
+// clusterCommand adds --cluster to c, and makes c call run with a connected client. c should validate its other flags
+// in PreRunE, so that a usage error does not wait for the connection.
 func clusterCommand(c *cobra.Command, run func(ctx context.Context, cl *client.Client, args []string) error) *cobra.Command {
 	var address string
 	clusterFlag(c, &address)
@@ -118,7 +118,8 @@ func tokenAt(ctx context.Context, address string) (t pki.Token, given bool, err 
 	if t, given = saved[address]; given {
 		return t, true, nil
 	}
-	if _, fits := pki.Wanted(ctx, address, slices.Collect(maps.Values(saved))...); fits != nil { // another node of the same cluster
+	// A token that was saved for another node of the same cluster works too.
+	if _, fits := pki.Wanted(ctx, address, slices.Collect(maps.Values(saved))...); fits != nil {
 		return *fits, true, nil
 	}
 	return t, false, nil

@@ -20,9 +20,9 @@ func abortOnCrash() {
 	}
 }
 
-// runAsChild runs the command line in a child process, passes signals on to it, and returns its exit
-// code: 128 plus the signal's number if one ended it. It is for process 1 of a container, which the
-// kernel protects from its own SIGABRT, so that Go exits with 2 after all.
+// runAsChild runs the command line in a child process, passes signals on to it, and returns its exit code, which is 128
+// plus the signal's number if one ended it. This is needed when Parley is process 1 of a container: the kernel ignores
+// that process's own SIGABRT, so a crash would exit with 2 despite abortOnCrash.
 func runAsChild() (code int, started bool) {
 	self, err := os.Executable()
 	if err != nil {

@@ -38,7 +38,8 @@ func (o *dataOptions) check() error {
 	return nil
 }
 
-// blocks returns the result of cache as an interface, which is nil if that is.
+// blocks returns the result of cache as a datashard.BlockCache. Without a cache it returns a nil interface, not one
+// that holds a nil pointer.
 func (o *dataOptions) blocks(trim bool) datashard.BlockCache {
 	if cache := o.cache(trim); cache != nil {
 		return cache

@@ -15,7 +15,8 @@ import (
 // draftFile is the name of a drafted job in its output.
 const draftFile = "job.yaml"
 
-// draftMark begins the last line of such a file.
+// draftMark begins the last line of a drafted job file. The checksum that follows it shows whether the user has edited
+// the file.
 const draftMark = "# Edit this file freely. A new draft sets it aside unless it still has the checksum "
 
 func withChecksum(text []byte) []byte {

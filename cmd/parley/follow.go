@@ -25,7 +25,8 @@ func follow(ctx context.Context, cl *client.Client, o trainOptions, j *job.Job, 
 		p.line("job %s on the cluster of %s", id, o.cluster)
 	}
 	log := client.NewEventWriter(to, j, resume)
-	if _, err := artifact.Open(to.Dir); err == nil && !j.IsStream() { // openOutput has allowed it
+	// The output already has a model, and openOutput has checked that it may be replaced.
+	if _, err := artifact.Open(to.Dir); err == nil && !j.IsStream() {
 		log.Replaces = true
 	}
 	defer log.Close()
@@ -100,7 +101,8 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 	if err != nil {
 		return exit(exitFailed, err)
 	}
-	if o.cluster == "" { // the embedded servers may end before they have done it
+	// The embedded servers may be shut down before they have marked the checkpoints as done.
+	if o.cluster == "" {
 		withCheckpoints(log.Job, func(ctx context.Context, s checkpoint.Store) error {
 			return checkpoint.MarkDone(ctx, s, checkpoint.OwnerOf(log.Job.Public().Canonical()), report.PlanSHA256)
 		})
@@ -117,7 +119,7 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 		}
 		return nil
 	}
-	j := *log.Job // it names the staged files of a database source
+	j := *log.Job // this copy names the staged files of a database source
 	if m, err := artifact.Open(to.Dir); err == nil && terminalWidth() > 0 {
 		if trained, err := m.MadeBy(); err == nil {
 			j.Model = trained.Model // with what was chosen from the data

@@ -45,9 +45,10 @@ func tuneCollector() {
 	tune(new(sentinel))
 }
 
-// garbagePercent returns the GOGC for a live heap of which pointers bytes contain pointers. Parameters and rows
-// contain none, so collection is cheap however large they are. Categories consist of pointers that every
-// collection must scan, so such a heap gets Go's default of 100 percent.
+// garbagePercent returns the GOGC that allows garbage bytes of garbage on a heap of live bytes. pointers is how many of
+// those bytes the collector must scan. Parameters and rows need no scanning, so frequent collections are cheap however
+// large they are. A heap of mostly pointers, such as categories, is slow to collect, and gets up to Go's default of
+// 100.
 func garbagePercent(garbage, live, pointers int64) int {
 	const least = 4 << 20 // Go's minimum heap size
 	live = max(least, live)

@@ -204,7 +204,8 @@ func fetch(ctx context.Context, cl *client.Client, id, dir string, force, asJSON
 		}
 		return printFetched(report, dir, asJSON)
 	}
-	if !isDone(found.GetPhase()) && found.GetReport() == nil { // it has one while its results are being written
+	// A job that is still writing its results is not done, but already has a report and a model.
+	if !isDone(found.GetPhase()) && found.GetReport() == nil {
 		return failuref("job %s is %s: only a job that has completed successfully has a model", id, found.GetPhase())
 	}
 	j, err := job.Decode(found.GetSpec())

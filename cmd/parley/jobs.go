@@ -77,7 +77,8 @@ Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 	})
 }
 
-// outOf formats a count of epochs or rounds with their total. On a terminal, callers hide one that is only a limit.
+// outOf formats a count of epochs or rounds with its total, or alone if hideTotal is set. Callers hide the total on a
+// terminal if it is only an upper limit.
 func outOf(done, total any, separator string, hideTotal bool) string {
 	if hideTotal {
 		return fmt.Sprint(done)

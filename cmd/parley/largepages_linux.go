@@ -29,8 +29,8 @@ func useLargePages() {
 	}
 	size := min(maxHugeHeap, uint64(machine.Totalram)*uint64(machine.Unit)/4) &^ (page - 1)
 	percent := debug.SetGCPercent(-1)
-	// Go clears all of an allocation that begins in memory of the heap that was used before. This one fills
-	// such memory, so that the next one is not touched and takes no memory.
+	// Go zeroes an entire allocation if it begins in heap memory that was used before. The allocation used takes up
+	// that memory, so that reserve gets fresh pages, which are never touched and need no physical memory.
 	var heap runtime.MemStats
 	runtime.ReadMemStats(&heap)
 	used := make([]byte, heap.HeapSys)

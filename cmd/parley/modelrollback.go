@@ -39,7 +39,8 @@ error, no such version, or the job is still running.`,
 	f.StringVar(&r.Source, "source", "", "path or URL of the stream, if it has moved or has a password")
 	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		start, _ := r.Start.Parse() // the error offers more than this flag takes
+		// The error is replaced below, because its message suggests values that this flag does not accept.
+		start, _ := r.Start.Parse()
 		switch {
 		case r.To < 1:
 			return usageErrorf("--to must be the number of a directory in OUTPUT/versions")

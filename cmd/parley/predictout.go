@@ -271,7 +271,8 @@ func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, co
 	if _, runs := job.Command(f.rows.Path); f.task.stage == "" && (runs || job.IsStore(f.rows.Path)) {
 		dir, name := path.Split(strings.TrimRight(sharedPath(f.out), "/"))
 		f.task.stage = dir + "." + name + ".stage"
-		download = nil // the trainers must share that directory
+		// The rows are staged beside the output, so the trainers must share its directory and nothing is downloaded.
+		download = nil
 		defer removeStaged(ctx, remote, f.task.stage)
 	}
 	claim, release := out.Claim(f.Run)

@@ -364,7 +364,7 @@ func testPath(j *job.Job) string {
 	if j.Data.Test != nil {
 		return j.Data.Test.Path
 	}
-	if job.IsBroker(j.Data.Train.Path) { // which only training reads
+	if job.IsBroker(j.Data.Train.Path) { // only training can read from a message broker
 		return "FILE"
 	}
 	return j.Data.Train.Path

@@ -43,7 +43,7 @@ func printBackoff(why string, pause time.Duration) {
 // be read; the error surfaces later, when the data is opened.
 func formatDetector(ctx context.Context) func(url string) string {
 	return func(url string) string {
-		// The data may be reachable only from the cluster.
+		// Give up after a while, since the data may be reachable only from the cluster.
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
 		remote := newRemote()

@@ -46,7 +46,8 @@ or invalid data detected before training; 3 cluster unreachable; 4 a model fails
 		},
 	}
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		if c.HasSubCommands() && c.Flags().NArg() > 0 { // the flag is one of the command that was meant
+		// The subcommand is misspelled, and the flag probably belongs to it. Report the subcommand, not the flag.
+		if c.HasSubCommands() && c.Flags().NArg() > 0 {
 			return unknownCommand(c, c.Flags().Arg(0))
 		}
 		return usageErrorf("%w%s (see %s --help)", err, jobKeyHint(c, err), c.CommandPath())

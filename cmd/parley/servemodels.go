@@ -54,8 +54,8 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 	return entries, nil
 }
 
-// requirementsOf returns the requirements of each model, given its --require-data. Those without NAME= apply to all
-// models that have such rows.
+// requirementsOf parses the values of --require into a list for each model. names and rows have each model's name and
+// its --require-data. A value without NAME= applies to all models that have --require-data.
 func requirementsOf(values, names, rows []string) ([]require.List, error) {
 	lists := make([]require.List, len(names))
 	for _, value := range values {

@@ -87,7 +87,7 @@ type similarDocument struct {
 func (d similarDocument) MarshalJSON() ([]byte, error) {
 	text, err := json.Marshal(d.Neighbour)
 	for i := 0; err == nil && i < len(d.names); i++ {
-		name, _ := json.Marshal(d.names[i]) // of a string it never fails
+		name, _ := json.Marshal(d.names[i]) // marshaling a string never fails
 		text = fmt.Appendf(text[:len(text)-1], ",%s:%s}", name, d.values[i])
 	}
 	return text, err
@@ -185,7 +185,8 @@ func (o *similarOptions) print(ctx context.Context, documents *corpus.Corpus, fo
 	return nil
 }
 
-// addPaths adds the path of each document, as JSON, to the kept columns of a corpus of files. It returns their names.
+// addPaths appends each document's path, as JSON, to its kept cells, if the corpus has one file per document. It
+// returns the names of the kept columns, including that one.
 func addPaths(ctx context.Context, documents *corpus.Corpus, rows []int64, names []string, kept [][]string) ([]string, error) {
 	const pathBytes = 4096
 	in := documents.Input
@@ -194,7 +195,7 @@ func addPaths(ctx context.Context, documents *corpus.Corpus, rows []int64, names
 	}
 	paths, err := documents.Beginnings(ctx, rows, pathBytes, "path")
 	for i, cells := range paths {
-		path, _ := json.Marshal(strings.Join(cells, "")) // of a string it never fails
+		path, _ := json.Marshal(strings.Join(cells, "")) // marshaling a string never fails
 		kept[i] = append(kept[i], string(path))
 	}
 	return append(slices.Clip(names), "path"), err

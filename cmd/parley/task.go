@@ -56,8 +56,8 @@ func (o *taskFlags) job(t job.Task, rows predictRows, output string) (*job.Job, 
 	return job.NewTask(t, source, sharedPath(o.stage), sharedPath(output)), nil
 }
 
-// pin returns the path by which a job reads a model. For the output of a stream that is its current version, which is
-// kept until release is called.
+// pin returns the path from which a job should read a model. If model is the output of a stream job, that is the path
+// of its current version, which is protected from pruning until release is called.
 func (o *taskFlags) pin(ctx context.Context, model string) (path string, release func()) {
 	if o.cluster == "" || model == "" {
 		return model, func() {}
@@ -78,8 +78,9 @@ func sharedPath(path string) string {
 	return path
 }
 
-// run uploads the files of a task with its models, runs its job, and returns the result. If the trainers do not share
-// out, which may be nil, it downloads that under the name of the run.
+// run uploads the files and models of a task, runs its job, and returns the result. out is the task's output, or nil.
+// If the trainers cannot write there, run downloads the output from the cluster afterwards. The argument run is the
+// name of this run, as in scoring.Options.
 func (o *taskFlags) run(ctx context.Context, j *job.Job, models []*artifact.Model, out *scoring.Output, run string) ([]byte, error) {
 	cl, err := checkAndConnect(ctx, o.cluster)
 	if err != nil {

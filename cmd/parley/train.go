@@ -212,7 +212,7 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 	if !resume && !o.detach && !j.IsStream() {
 		warnResumable(j)
 	}
-	if !resume { // on resume the checkpoint has the parameters, and the job their SHA-256
+	if !resume { // a resumed job gets its parameters from the checkpoint
 		_, err := applyWarmStart(ctx, j)
 		if err != nil && (!j.IsStream() || o.restart || !continueWarmStart(ctx, j)) {
 			return err
@@ -351,8 +351,9 @@ func applyWarmStart(ctx context.Context, j *job.Job) (m *warmstart.Model, err er
 	return m, m.Apply(j)
 }
 
-// continueWarmStart reports whether a stream job can do without its model.init, which may be a version that has been
-// pruned since. It can if it has published a model: that has the same features, and the checkpoints have the weights.
+// continueWarmStart is the fallback for a stream job whose model.init cannot be used, for example because that version
+// has been pruned. It applies the job's own published model instead, and reports whether that worked. That model has
+// the same features, and the weights come from the checkpoints.
 func continueWarmStart(ctx context.Context, j *job.Job) bool {
 	initial := j.Model.Init
 	j.Model.Init = j.Output

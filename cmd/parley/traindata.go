@@ -81,8 +81,8 @@ func trainOnData(ctx context.Context, o trainOptions, path string, overrides []s
 	return err
 }
 
-// mayMeanDocuments reports whether a job suits the folders of documents in a directory, whose format was guessed from a
-// table beside them.
+// mayMeanDocuments reports whether the user probably wants to train on the folders of documents in a directory,
+// although its format was guessed from a table beside them. The signs are the label "folder" or a topic model.
 func mayMeanDocuments(given *job.Job, overrides []string) bool {
 	set, err := job.Given(overrides)
 	if err != nil || set.Data.Train.Format != "" || given.Data.Train.Format == job.Documents {
@@ -102,7 +102,8 @@ func launchDraft(ctx context.Context, o trainOptions, j *job.Job, text []byte) e
 		return launch(ctx, o, j, false)
 	}
 	err := launch(ctx, o, j, false)
-	if err != nil && codeOf(err) != exitInterrupted { // the earlier model stays, and so does its job
+	// Training failed and the earlier model is still there, so its job file is not replaced either.
+	if err != nil && codeOf(err) != exitInterrupted {
 		return err
 	}
 	return cmp.Or(saveDraft(o.jobFile, text), err)
@@ -163,8 +164,11 @@ func draftJob(ctx context.Context, given *job.Job, overrides []string) (*job.Job
 	if err != nil {
 		return nil, nil, err
 	}
-	var shortest error                                                         // with the fewest faults, which is that of the model that the overrides are for
-	for richest := survey.TreeModel; richest >= survey.PlainModel; richest-- { // an override such as model.l1 needs a simpler one
+	// If no draft accepts the overrides, report the error with the fewest faults: its draft is probably for the model
+	// that the user meant.
+	var shortest error
+	// Try simpler models in turn, since an override such as model.l1 does not apply to trees.
+	for richest := survey.TreeModel; richest >= survey.PlainModel; richest-- {
 		draft, notes, err := s.DraftFor(given, richest)
 		if err != nil {
 			return nil, nil, err

@@ -58,7 +58,8 @@ func (o *tuneOptions) draftJob(ctx context.Context, path string, overrides []str
 	if err != nil {
 		return err
 	}
-	// The draft has the overrides now, with paths that are relative to it. Those of the model stay, so that they are not tuned.
+	// The overrides are now part of the draft, with their paths made relative to it, so they are removed from the
+	// arguments. The model.* overrides stay, so that the search does not tune those keys.
 	o.search.Args = slices.DeleteFunc(o.search.Args, func(arg string) bool {
 		return !search.IsSpace(arg) && (!strings.HasPrefix(arg, "model.") || strings.HasPrefix(arg, "model.init="))
 	})
@@ -79,7 +80,7 @@ func tunedOutput(output string) string {
 // trainCommandLine returns the command that trains the best job, without replacing the model of the baseline.
 func (o *tuneOptions) trainCommandLine(baseline *job.Job) string {
 	line := "parley train " + quoted(o.out)
-	if strings.Contains(baseline.Output, "://") { // which may have a model
+	if strings.Contains(baseline.Output, "://") { // a remote output may already hold a model
 		line += " " + quoted("output="+strings.TrimRight(job.Shown(baseline.Output), "/")+"-tuned")
 	} else if free := tunedOutput(baseline.Output); free != baseline.Output {
 		if below, err := filepath.Rel(filepath.Dir(sharedPath(o.out)), free); err == nil { // overrides are relative to the job file

@@ -37,7 +37,7 @@ func Inputs(inputs jsonl.Cursor) Source {
 // knows reports whether the model reads a field, or fields below it.
 func (s *Sink) knows(name []byte) bool { return s.Model.Reads(name) || s.Model.ReadsWithin(name) }
 
-// element reads the value of a column for a row. A column of the shape [n, 1] has brackets around each.
+// element reads one row's value of a column. In a column of shape [n, 1], each value is an array of one element.
 func (s *Sink) element(name []byte, c *jsonl.Cursor) {
 	switch {
 	case c.Peek() == '[' && !s.Model.ReadsWithin(name) && length(*c) == 1:

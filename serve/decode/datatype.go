@@ -78,8 +78,8 @@ func (d datatype) cut(room, data []byte) (cell predict.Cell, rest []byte) {
 	return predict.Float(room, math.Float64frombits(bits), 64), rest
 }
 
-// round makes a number of JSON what it would be in a binary tensor. Clients write 0.1 of 32 bits as 0.10000000149011612,
-// and the id 3 as 3.0.
+// round normalizes a JSON number to the text that the same value would get in a binary tensor. This undoes the
+// formatting of clients, which write the float32 0.1 as 0.10000000149011612, and the id 3 as 3.0.
 func (d datatype) round(room []byte, cell predict.Cell) predict.Cell {
 	if d == (datatype{floats, 4}) && cell.Plain {
 		if x, ok := decimal.Float64(cell.Text); ok && x == float64(float32(x)) {

@@ -12,7 +12,7 @@ import (
 // Header says whether the first line of a csv has names. The values are those of the parameter header of text/csv.
 type Header string
 
-// What a client can say of the first line. If it says nothing, the fields of the model decide.
+// The values of Header. Without one, the first line is a header if it names the model's fields.
 const (
 	Present Header = "present"
 	Absent  Header = "absent"
@@ -26,14 +26,16 @@ type layout struct {
 	records []byte // the text from the first row on
 }
 
-// layoutOf looks at the first line of a text that is not blank.
+// layoutOf determines the layout of a csv from its first line that is not blank, which may be a header or a row.
 func (s *Sink) layoutOf(text []byte, comma byte, header Header) (layout, error) {
 	start := bytes.TrimLeft(text, "\r\n")
 	first, err := firstLine(start, comma)
 	if other, otherErr := firstLine(start, csv.Separator(start, 0)); otherErr == nil && header != Absent && s.isHeader(other.names) {
 		return other, nil
 	}
-	const unlikely = 16 // a row rarely has this many consecutive integers, but the header that pandas gives an array does
+	// A first line of at least this many consecutive integers is ambiguous: it is probably the header that pandas
+	// writes for an array, but could be a row.
+	const unlikely = 16
 	switch {
 	case err != nil:
 		return first, err

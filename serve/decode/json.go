@@ -17,8 +17,8 @@ func Instances(rows jsonl.Cursor) Source {
 	return func(s *Sink) error { return s.each(rows, (*Sink).instance) }
 }
 
-// Examples reads the examples of TensorFlow Serving's regress method: objects whose values may be
-// in arrays of one. Each also gets the fields of context, which may be nowhere.
+// Examples reads the examples of TensorFlow Serving's regress method: objects whose values may be wrapped in arrays of
+// one element. Each example also gets the fields of context, if the request has one.
 func Examples(examples, context jsonl.Cursor) Source {
 	return func(s *Sink) error {
 		if first := context.Peek(); first != 0 && first != '{' {
@@ -104,7 +104,7 @@ func columnNames(c jsonl.Cursor) (names [][]byte, numbered bool, err error) {
 
 var errColumns = fmt.Errorf("there are more than %d columns: send rows as objects, or sparse ones as text", MaxColumns)
 
-// countFrom reports whether names are whole numbers, one after the other.
+// countFrom reports whether names are the consecutive integers first, first+1, and so on.
 func countFrom(first int, names [][]byte) bool {
 	for i, name := range names {
 		if string(name) != strconv.Itoa(first+i) {

@@ -12,7 +12,7 @@ import (
 	"parley/predict"
 )
 
-// Parquet reads a table. Its pages may unpack to so many bytes in all.
+// Parquet reads the rows of a Parquet file. most limits the total decompressed size of its pages, in bytes.
 func Parquet(file []byte, most int64) Source {
 	return func(s *Sink) error {
 		if s.Model.Output == predict.Items { // a column with lists of items would be ignored

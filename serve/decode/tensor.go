@@ -16,7 +16,7 @@ type tensor struct {
 	rows, width int  // width is the number of values in a row
 	matrix      bool // it has more than one dimension
 	datatype    datatype
-	data        jsonl.Cursor // nowhere if the values are binary
+	data        jsonl.Cursor // the values in JSON; unset if they are binary
 	binary      []byte
 }
 
@@ -107,8 +107,8 @@ func tensorsOf(c jsonl.Cursor, binary []byte) (tensors []tensor, err error) {
 	return tensors, nil
 }
 
-// read takes what the JSON says of a tensor, and checks that it has as many values as its shape says. It returns
-// the binary data of the tensors behind it.
+// read parses the JSON description of a tensor, and checks that its data matches its shape. A binary tensor takes its
+// data from the start of binary, and rest is what remains for the following tensors.
 func (t *tensor) read(c jsonl.Cursor, binary []byte) (rest []byte, err error) {
 	if t.datatype, err = datatypeOf(c.Member("datatype").String()); err != nil {
 		return nil, err
@@ -153,7 +153,7 @@ func (t *tensor) readShape(c jsonl.Cursor) bool {
 	return t.rows > 0
 }
 
-// leaves counts the values in nested arrays. It is 0 if an array is empty, or has more values than its neighbour.
+// leaves counts the values in nested arrays. It returns 0 if an array is empty, or if the arrays are ragged.
 func leaves(c *jsonl.Cursor) (all int) {
 	if c.Peek() != '[' {
 		c.Skip()

@@ -65,7 +65,8 @@ func copyRows(ctx *build.Context) {
 	k.finish()
 }
 
-// eachWord runs the body for 8 columns at a time, with each one's bitmap word, up to a column beyond the last.
+// eachWord loops over the columns, 8 at a time, and runs body with each column and the address of its bitmap word. It
+// stops early at a column that is out of range.
 func (k *kernel) eachWord(body func(lane int, column reg.GPVirtual, word operand.Mem)) {
 	words, columns := k.pointer("words"), k.pointer("columns")
 	k.checked(columns, func() {

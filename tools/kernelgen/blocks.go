@@ -78,7 +78,7 @@ func mulTransposedStrip(c *build.Context) {
 	})
 }
 
-// addSingles adds the products of the float32 at a place and two registers to two others.
+// addSingles multiplies low and high by the float32 at the address at, and adds the products to acc[0] and acc[1].
 func (k *kernel) addSingles(acc []reg.VecVirtual, at operand.Mem, low, high reg.VecVirtual) {
 	x, y := k.YMM(), k.YMM()
 	k.VBROADCASTSS(at, x)

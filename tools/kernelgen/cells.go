@@ -118,7 +118,7 @@ func (m murmurSteps) scramble(x reg.VecVirtual) reg.VecVirtual {
 	return m.op(m.VPMULLD, m.rotate(m.op(m.VPMULLD, x, m.c1), 15), m.c2)
 }
 
-// step follows each whole block.
+// step mixes the hash after each whole block of 4 bytes: h = rotl(h, 13)*5 + a constant.
 func (m murmurSteps) step(h reg.VecVirtual) reg.VecVirtual {
 	h = m.rotate(h, 13)
 	return m.op(m.VPADDD, m.op(m.VPADDD, h, m.added), m.op(m.VPSLLD, h, operand.U8(2)))
@@ -162,7 +162,8 @@ func shortCells(ctx *build.Context) {
 	}, nil)
 }
 
-// digitValues returns what turns words of 8 digits, with zero bytes in front, into float64.
+// digitValues returns a function that converts each 64-bit lane of up to 8 ASCII digits, padded in front with zero
+// bytes, to a float64.
 func digitValues(k *cellKernel) func(word reg.VecVirtual) reg.VecVirtual {
 	nibbles, tens, hundreds, myriad, twoTo52 := k.each8(0xF), k.each32(0x010A010A), k.each32(1<<16|100), k.each64(10000), k.each64(0x433<<52)
 	return func(word reg.VecVirtual) reg.VecVirtual {

@@ -7,7 +7,7 @@ import (
 	"github.com/mmcloughlin/avo/reg"
 )
 
-// folds writes the folding of data that a CRC is taken of.
+// folds writes the kernel that reduces long data to 256 bytes with the same CRC, by carry-less multiplication.
 func folds(ctx *build.Context) {
 	k := begin(ctx, "foldAVX512", "func(state *[256]byte, x *byte, n int, powers *[2]uint64)",
 		"foldAVX512 replaces state by 256 bytes with the remainder of state and the n bytes of x behind it, a multiple of 256.")

@@ -6,7 +6,7 @@ import (
 	"github.com/mmcloughlin/avo/reg"
 )
 
-// combinations writes what combines contributions.
+// combinations writes the kernels of linalg.AddMean, Shrink and ShrinkAdaGrad.
 func combinations(c *build.Context) {
 	addMean(c)
 	shrink(c, "shrinkAVX2", false)
@@ -68,7 +68,7 @@ func shrink(ctx *build.Context, name string, adagrad bool) {
 		k.VDIVPD(step, v, v)
 		k.VCVTPD2PSY(v, x)
 		if adagrad {
-			// Where 0 < squares is not so, the weight keeps its bits.
+			// A weight stays unchanged unless its sum of squared gradients is positive.
 			const notLess = 0x15 // unordered too, quiet
 			zero := k.XMM()
 			k.VXORPS(zero, zero, zero)

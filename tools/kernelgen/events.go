@@ -49,7 +49,7 @@ func (k *eventKernel) write() {
 	k.finish()
 }
 
-// unlessLeft jumps unless so many events are left.
+// unlessLeft jumps to label if fewer than the given number of events remain.
 func (k *eventKernel) unlessLeft(events int, label string) {
 	end := k.GP64()
 	k.LEAQ(operand.Mem{Base: k.index, Disp: events}, end)
@@ -57,7 +57,8 @@ func (k *eventKernel) unlessLeft(events int, label string) {
 	k.JGT(operand.LabelRef(label))
 }
 
-// rowsOf returns the addresses of a matrix's rows for some events, which begin ahead of the current one.
+// rowsOf returns the addresses of a matrix's rows for consecutive events. The first of these is ahead events after the
+// current one.
 func (k *eventKernel) rowsOf(matrix, index string, ahead, events int) (rows []reg.Register) {
 	base := k.pointer(matrix)
 	if index == "rows" && !k.scatter {

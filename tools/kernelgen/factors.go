@@ -6,9 +6,8 @@ import (
 	"github.com/mmcloughlin/avo/reg"
 )
 
-// factors writes the kernels of factorization machines, for 8 factors of each
-// column, which a register holds. A row of the parameters is a column's weight, which they
-// leave alone, and its factors.
+// factors writes the kernels of factorization machines. Each works on 8 factors of a column, which fill one register. A
+// row of the parameters has the column's weight, which the kernels skip, and then its factors.
 func factors(c *build.Context) {
 	factorSums(c)
 	factorsSGD(c)
@@ -75,8 +74,8 @@ func factorSums(c *build.Context) {
 	})
 }
 
-// slope makes dst the derivatives with respect to the factors v: step is that with
-// respect to the weight.
+// slope sets dst = step * (sum - v*x), the derivatives with respect to the factors v of a column with the value x. step
+// is the derivative with respect to the column's weight.
 func (k *row) slope(dst, step, sum, v, x reg.VecVirtual) {
 	k.mul(dst, v, x)
 	k.sub(dst, sum, dst)

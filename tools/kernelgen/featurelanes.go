@@ -121,17 +121,17 @@ func markedFeatures(ctx *build.Context) {
 	k.finish()
 }
 
-// require keeps the features for which an unsigned comparison holds.
+// require marks the features as invalid for which the unsigned comparison of a with b fails.
 func (p *laneParser) require(a reg.VecVirtual, predicate operand.U8, b reg.VecVirtual) {
 	p.VPCMPUQ(predicate, b, a, p.valid, p.valid)
 }
 
-// requireRun keeps the features of which a length is 1 to 8 bytes.
+// requireRun marks the features as invalid whose length, given in bits, is not 1 to 8 bytes.
 func (p *laneParser) requireRun(length reg.VecVirtual) {
 	p.require(p.apply(p.VPSUBQ, p.eight, length), less, p.sixtyFour)
 }
 
-// between returns the length of what is between two positions.
+// between returns the length in bits of the text strictly between two positions.
 func (p *laneParser) between(from, to reg.VecVirtual) reg.VecVirtual {
 	return p.apply(p.VPSUBQ, p.eight, p.apply(p.VPSLLQ, operand.U8(3), p.apply(p.VPSUBQ, from, to)))
 }
@@ -148,13 +148,14 @@ func (p *laneParser) last(bytes, length reg.VecVirtual) reg.VecVirtual {
 	return p.apply(p.VPANDNQ, bytes, p.apply(p.VPSRLVQ, length, p.ones))
 }
 
-// number returns that of 8 digits, from which '0' has been taken away.
+// number returns the integer that the 8 digits of each lane spell. The digits are the bytes 0 to 9, not ASCII.
 func (p *laneParser) number(digits reg.VecVirtual) reg.VecVirtual {
 	halves := p.apply(p.VPMADDWD, p.hundreds, p.apply(p.VPMADDUBSW, p.tens, digits))
 	return p.apply(p.VPADDQ, p.apply(p.VPMULUDQ, p.myriad, halves), p.apply(p.VPSRLQ, operand.U8(32), halves))
 }
 
-// checkedNumber is number for the last bytes of a lane, which are no marks but may be punctuation.
+// checkedNumber is like number, for the last length bits of each lane. It marks a feature as invalid if these contain
+// punctuation instead of digits.
 func (p *laneParser) checkedNumber(bytes, length reg.VecVirtual) reg.VecVirtual {
 	digits := p.last(bytes, length)
 	p.VPTESTNMQ(p.punctuation, digits, p.valid, p.valid)
@@ -190,7 +191,8 @@ func (p *laneParser) value(tail, colon, end reg.VecVirtual, lanes reg.OpmaskVirt
 	return p.rounded(mantissa, negative)
 }
 
-// rounded is that of featureParser, with the sign.
+// rounded converts float64s to the bits of float32s, negated in the lanes of negative. Like featureParser.rounded, it
+// rejects values near the midpoint of two float32s, where rounding twice could give the wrong one.
 func (p *laneParser) rounded(d reg.VecVirtual, negative reg.OpmaskVirtual) reg.VecVirtual {
 	const middle = 1 << 28
 	p.require(p.apply(p.VPSUBQ, p.quads(middle-4), p.apply(p.VPANDQ, p.quads(2*middle-1), d)), greater, p.eight)

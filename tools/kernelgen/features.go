@@ -26,7 +26,8 @@ func features(ctx *build.Context) {
 	p := &featureParser{kernel: k, at: k.pointer("text"), others: k.GP64(), end: k.GP64()}
 	dst, least, id, value := k.pointer("dst"), k.pointer("least"), k.GP64(), k.GP64()
 	p.nibbles, p.tens, p.hundreds, p.myriads = k.all(0x0F0F0F0F), k.all(0x010A010A), k.all(0x00010064), k.all(0x00012710)
-	toLeast, nine := k.all(0x50505050), k.all(0x89898989) // the digits become the 10 least signed bytes
+	// Adding 0x50 maps the ASCII digits to the 10 smallest signed bytes, so that one comparison finds all non-digits.
+	toLeast, nine := k.all(0x50505050), k.all(0x89898989)
 	k.LEAQ(operand.Mem{Base: p.at, Index: k.count, Scale: 1, Disp: -featureWindow}, k.count)
 	k.XORQ(k.index, k.index)
 
@@ -69,15 +70,15 @@ func (p *featureParser) stopUnlessRoom() {
 	p.JGE(stop)
 }
 
-// behind addresses the byte at a distance from end.
+// behind returns the address of the byte that is distance bytes after p.end.
 func (p *featureParser) behind(distance int) operand.Mem {
 	return operand.Mem{Base: p.at, Index: p.end, Scale: 1, Disp: distance}
 }
 
 func (p *featureParser) compare(distance int, c byte) { p.CMPB(p.behind(distance), operand.U8(c)) }
 
-// digits reads the 1 to 8 digits that follow end, and moves end behind them. It returns one less than
-// their number.
+// digits parses the 1 to 8 digits that follow p.end into number, and advances p.end to the next non-digit. It returns
+// the count of digits minus one.
 func (p *featureParser) digits(number reg.GPVirtual) (more reg.GPVirtual) {
 	more, shift, x := p.GP64(), p.GP64(), p.XMM()
 	p.MOVQ(p.behind(1), number)

@@ -9,9 +9,9 @@ import (
 	"github.com/mmcloughlin/avo/reg"
 )
 
-// A kernel is a function that works on n elements, a multiple of the width of its
-// loop, at pointers that it is given. Nothing is fused: the portable twins round
-// every product, and so must these.
+// A kernel is an assembly function that is being generated. It takes pointers and a number of elements n, which is a
+// multiple of its loop's width. It must not use fused multiply-add: the portable Go version rounds every product, and
+// both must give the same bits.
 type kernel struct {
 	*build.Context
 	index, count reg.GPVirtual
@@ -29,7 +29,7 @@ func begin(c *build.Context, name, signature string, doc ...string) *kernel {
 	return k
 }
 
-// shift turns a number of elements, of a power of two of bytes, into one of bytes.
+// shift returns log2(size): the left shift that converts a number of elements of that size to bytes.
 func shift(size int) operand.U8 { return operand.U8(bits.Len(uint(size)) - 1) }
 
 // pointer loads a parameter.
@@ -58,8 +58,8 @@ func (k *kernel) constants(n int) (y []reg.VecVirtual) {
 	return y
 }
 
-// loop runs the body for the indices 0, step, 2·step, … below n, and then what
-// ends the function but its return.
+// loop emits a loop that runs body for the indices 0, step, 2·step, … below n. It then emits end, unless that is nil,
+// and the function's return.
 func (k *kernel) loop(step int, body func(), end func()) {
 	k.scan("loop", step, body)
 	if end != nil {
@@ -122,7 +122,7 @@ func (k *kernel) all(bits uint32) reg.VecVirtual {
 	return y
 }
 
-// untouched returns a mask of the current keys whose counts at a pointer are 0.
+// untouched returns a mask of the current 8 keys whose touch counts, in the array at p, are 0.
 func (k *kernel) untouched(p reg.Register) reg.VecVirtual {
 	y := k.YMM()
 	k.VPXOR(y, y, y)
@@ -130,7 +130,7 @@ func (k *kernel) untouched(p reg.Register) reg.VecVirtual {
 	return y
 }
 
-// keep puts what is at a pointer into the lanes that the mask has.
+// keep resets the lanes of y that are set in mask to their values in the array at old.
 func (k *kernel) keep(y, mask reg.VecVirtual, old reg.Register) {
 	k.VBLENDVPS(mask, k.at(old, 4), y, y)
 }

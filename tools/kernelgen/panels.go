@@ -8,8 +8,8 @@ import (
 	"github.com/mmcloughlin/avo/reg"
 )
 
-// panels writes the products with panels, for as many columns of the panel at a time
-// as two registers hold: 8, or 16 of 512 bits.
+// panels writes the kernels of linalg.AddMul and AddMulTransposed, which multiply by a panel: a tall float64 matrix
+// with few columns. Each takes two registers of the panel's columns at a time: 8 with AVX2, and 16 with AVX-512.
 func panels(c *build.Context) {
 	for _, single := range []bool{true, false} {
 		mulTransposed(c, 4, single, false)
@@ -21,7 +21,8 @@ func panels(c *build.Context) {
 	}
 }
 
-// element is how the kernels name and read the elements of the other matrix.
+// element returns the suffix of a kernel's name, the pointer type and the element size for the matrix that is
+// multiplied with the panel. Its elements are float32 if single is set, and else float64.
 func element(single bool) (suffix, goType string, size int) {
 	if single {
 		return "F32", "*float32", 4
@@ -29,14 +30,14 @@ func element(single bool) (suffix, goType string, size int) {
 	return "F64", "*float64", 8
 }
 
-// panel is a kernel that loops over what its parameter n counts.
+// panel is a kernel of a product with a panel.
 type panel struct {
 	*kernel
 	single bool
 	wide   bool // 512 bits
 }
 
-// path names the registers, for the names of kernels.
+// path returns the suffix of a kernel's name for the instruction set, and how many float64s two registers hold.
 func path(wide bool) (suffix string, columns int) {
 	if wide {
 		return "AVX512", 16
@@ -51,7 +52,7 @@ func (p *panel) register() reg.VecVirtual {
 	return p.YMM()
 }
 
-// broadcast returns a register of float64 that are the element at a place.
+// broadcast returns a register that has the element at m, as a float64, in all lanes.
 func (p *panel) broadcast(m operand.Mem) reg.VecVirtual {
 	y := p.register()
 	if p.single && p.wide {
@@ -68,7 +69,7 @@ func (p *panel) broadcast(m operand.Mem) reg.VecVirtual {
 	return y
 }
 
-// mulTransposed is for some columns of the other matrix at a time.
+// mulTransposed writes a kernel of linalg.AddMulTransposed that handles the given number of columns of a.
 func mulTransposed(c *build.Context, columns int, single, wide bool) {
 	suffix, goType, size := element(single)
 	registers, of := path(wide)
@@ -88,7 +89,7 @@ func mulTransposed(c *build.Context, columns int, single, wide bool) {
 	}, func() { k.put(sum, width, acc) })
 }
 
-// mul is for some rows of the panel at a time.
+// mul writes a kernel of linalg.AddMul that handles the given number of rows.
 func mul(c *build.Context, rows int, single, wide bool) {
 	suffix, goType, size := element(single)
 	registers, of := path(wide)
@@ -96,7 +97,7 @@ func mul(c *build.Context, rows int, single, wide bool) {
 	k := &panel{begin(c, name, "func(b *float64, a "+goType+", stride int, h *float64, width, n int)",
 		fmt.Sprintf("%s is AddMul for %d rows, %d columns of a panel b of some width, and n rows of h.", name, rows, of)), single, wide}
 	b, h := k.pointer("b"), k.pointer("h")
-	at := []reg.Register{k.pointer("a")} // of every third row
+	at := []reg.Register{k.pointer("a")} // pointers to every third row of a
 	stride, width := k.strides("stride", size), k.strides("width", 8)
 	for r := 3; r < rows; r += 3 {
 		next := k.GP64()
@@ -121,8 +122,7 @@ func mul(c *build.Context, rows int, single, wide bool) {
 	}, func() { k.put(b, width, acc) })
 }
 
-// addProducts adds the products of the element at a place and two registers to two
-// others.
+// addProducts multiplies low and high by the element at the address at, and adds the products to acc[0] and acc[1].
 func (p *panel) addProducts(acc []reg.VecVirtual, at operand.Mem, low, high reg.VecVirtual) {
 	x, y := p.broadcast(at), p.register()
 	p.VMULPD(low, x, y)
@@ -229,7 +229,7 @@ func (k *row) here(matrix reg.Register) reg.Register {
 	return r
 }
 
-// offset returns the bytes of a matrix before the row that the current element of index names.
+// offset returns the byte offset of the matrix row whose number is the current element of index.
 func (k *row) offset(index reg.Register) reg.Register {
 	r := k.GP64()
 	k.MOVL(k.at(index, 4), r.As32())
@@ -344,7 +344,7 @@ func prefetchMatrixRows(c *build.Context) {
 	}, nil)
 }
 
-// spectra writes what takes the time of a Spectrum.
+// spectra writes the inner loops of linalg.Spectrum, the symmetric eigensolver.
 func spectra(c *build.Context) {
 	for _, wide := range []bool{false, true} {
 		turnRows(c, wide)
@@ -353,7 +353,7 @@ func spectra(c *build.Context) {
 	}
 }
 
-// turnedColumns are those of the rows that turnRows works on.
+// turnedColumns is the width of the rows that turnRows rotates.
 const turnedColumns = 32
 
 func turnRows(c *build.Context, wide bool) {
@@ -389,7 +389,7 @@ func reflectRows(c *build.Context, wide bool) {
 	for i := range 8 * turnedColumns / k.bytes() {
 		sums = append(sums, k.register())
 		k.VXORPD(sums[i], sums[i], sums[i])
-		if wide { // there are too few of the others
+		if wide { // only AVX-512 has enough registers to hold the scales too
 			scale = append(scale, k.register())
 			k.VMOVUPD(operand.Mem{Base: scales, Disp: k.bytes() * i}, scale[i])
 		}

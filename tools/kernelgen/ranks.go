@@ -6,8 +6,8 @@ import (
 	"github.com/mmcloughlin/avo/reg"
 )
 
-// rankedRegisters is how many registers of keys are ranked at a time: with their ranks, as
-// many as there is room for.
+// rankedRegisters is how many registers of keys are ranked at a time. It is limited by the register file, since each
+// needs a second register for its ranks.
 const rankedRegisters = 5
 
 // ranks writes the ranking of few keys by comparing each with all.
@@ -32,7 +32,7 @@ func (k *kernel) rankAll(keys, ranks reg.Register) {
 		k.Label("others")
 		k.VPBROADCASTD(operand.Mem{Base: keys, Index: other, Scale: 4}, key)
 		for i := range own {
-			k.VPCMPGTD(key, own[i], greater) // -1 where it is
+			k.VPCMPGTD(key, own[i], greater) // -1 in the lanes where own[i] > key
 			k.VPSUBD(greater, less[i], less[i])
 		}
 		k.INCQ(other)

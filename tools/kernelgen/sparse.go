@@ -50,9 +50,9 @@ func (k *kernel) checked(index reg.Register, body func()) {
 	k.finish()
 }
 
-// wholeRow is checked for any number of nonzeros. The body gets the address of 8 columns, and their
-// values. In the last call the row's last nonzero fills the lanes that are left, and the mask has the
-// others. Before that the mask is nil. The caller ends the function.
+// wholeRow is like the method checked, but handles any number of nonzeros. body gets the address of 8 columns, and
+// their values. In its last call, the unused lanes repeat the row's last nonzero, and mask selects the used ones. In
+// earlier calls mask is nil. The caller emits the function's return.
 func (k *kernel) wholeRow(index, values reg.Register, body func(columns operand.Mem, values, mask reg.VecVirtual)) {
 	limit, left := k.limit(), k.GP64()
 	k.XORQ(k.index, k.index)
@@ -164,7 +164,7 @@ func gatherDot(ctx *build.Context, name, of string, size int) {
 	k.RET()
 }
 
-// column returns that of a nonzero behind the current one.
+// column loads the column of the nonzero that is behind positions after the current one.
 func (k *kernel) column(index reg.Register, behind int) reg.GPVirtual {
 	r := k.GP64()
 	k.MOVL(k.at(index, 4).Offset(4*behind), r.As32())
@@ -177,7 +177,8 @@ func scatterScaled(ctx *build.Context) {
 	state, index, values := k.pointer("state"), k.pointer("index"), k.pointer("values")
 	c := k.constants(3)
 	gradient, rate, epsilon := c[0], c[1], c[2]
-	k.wholeRow(index, values, func(columns operand.Mem, g, _ reg.VecVirtual) { // lanes of one column store the same
+	// The mask is not needed: the lanes that repeat the last nonzero all store the same result.
+	k.wholeRow(index, values, func(columns operand.Mem, g, _ reg.VecVirtual) {
 		var places [8]operand.Mem
 		for lane := range places {
 			places[lane] = k.element(state, scaledSize, columns, lane)

@@ -6,8 +6,8 @@ import (
 	"github.com/mmcloughlin/avo/reg"
 )
 
-// updates writes the update rules; their constants are in the order of the
-// arrays that internal/linalg passes.
+// updates writes the kernels of the optimizers' update rules. Each reads its constants from an array, in the order in
+// which internal/linalg passes them.
 func updates(c *build.Context) {
 	gradientDescent(c)
 	momentum(c, "momentumAVX2", false)
@@ -17,8 +17,8 @@ func updates(c *build.Context) {
 	ftrl(c)
 }
 
-// gradient returns g = sum*scale + l2*w; the constants begin with scale, l2 and
-// the mask of what may rest.
+// gradient returns a register with g = sum*scale + l2*w, the mean gradient plus the L2 term. c holds the kernel's
+// constants, of which c[0] is scale and c[1] is l2.
 func (k *kernel) gradient(sum reg.Register, w reg.VecVirtual, c []reg.VecVirtual) reg.VecVirtual {
 	g, p := k.YMM(), k.YMM()
 	k.mul(g, c[0], k.at(sum, 4))
@@ -27,7 +27,8 @@ func (k *kernel) gradient(sum reg.Register, w reg.VecVirtual, c []reg.VecVirtual
 	return g
 }
 
-// rest returns the mask of keys that keep their bits.
+// rest returns a mask of the keys that the update must leave unchanged: those that no contribution has touched. The
+// mask is empty if the constant c[2] is 0, which means that all keys are updated, as with an L2 penalty.
 func (k *kernel) rest(touched reg.Register, c []reg.VecVirtual) reg.VecVirtual {
 	m := k.untouched(touched)
 	k.VPAND(c[2], m, m)

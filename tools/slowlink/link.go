@@ -19,15 +19,15 @@ const (
 // link is one direction of a link. All connections share its bandwidth.
 type link struct {
 	delay time.Duration
-	loss  float64 // of a segment
+	loss  float64 // the probability that a segment is lost
 	rate  float64 // bytes per second, 0 without a bound
 	mu    struct {
 		sync.Mutex
-		free time.Time // when all that was sent has left
+		free time.Time // when the link will have transmitted all queued bytes
 	}
 }
 
-// send returns when n bytes that come now have left, and when they arrive if nothing is lost.
+// send queues n bytes at the time now. It returns when their transmission ends, and when they arrive if none is lost.
 func (l *link) send(now time.Time, n int) (left, arrives time.Time) {
 	left = now
 	if l.rate > 0 {
@@ -42,7 +42,7 @@ func (l *link) send(now time.Time, n int) (left, arrives time.Time) {
 	return left, left.Add(l.delay)
 }
 
-// loses says whether the link loses one of the segments of n bytes.
+// loses decides at random whether any of the segments that carry n bytes is lost.
 func (l *link) loses(n int) bool {
 	for ; n > 0; n -= segment {
 		if rand.Float64() < l.loss {

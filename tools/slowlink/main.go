@@ -1,5 +1,5 @@
-// Command slowlink stands before a host and makes the way to it slow: it forwards TCP and UDP on some ports, later,
-// with a bound on the bandwidth of each direction, and with losses.
+// Command slowlink is a proxy that simulates a slow network to a host. It forwards TCP and UDP on the given ports, and
+// adds delay, packet loss and a bandwidth limit in each direction.
 //
 //	slowlink -to HOST [-listen HOST] [-delay 20ms] [-mbit 10] [-loss 0.01] PORT...
 package main

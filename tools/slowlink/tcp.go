@@ -14,7 +14,7 @@ const chunk = 16 << 10
 // inFlight bounds the chunks on the way: 64 MB, more than any delay times bandwidth here.
 const inFlight = 4096
 
-// piece is on its way over a link.
+// piece is a chunk of data in flight, with the time at which it arrives.
 type piece struct {
 	data    []byte
 	arrives time.Time
@@ -45,7 +45,8 @@ func connect(near net.Conn, target string, there, back *link) {
 	both.Wait()
 }
 
-// pipe copies from src to dst over the link. What waits for bandwidth waits in the buffers of src.
+// pipe copies from src to dst over the link. It reads no faster than the bandwidth allows, so any backlog stays in the
+// socket buffers of src.
 func (l *link) pipe(dst, src *net.TCPConn) {
 	flying := make(chan piece, inFlight)
 	var delivered sync.WaitGroup
@@ -59,7 +60,7 @@ func (l *link) pipe(dst, src *net.TCPConn) {
 			if l.loses(n) {
 				arrives = arrives.Add(retransmission)
 			}
-			if arrives.Before(last) { // TCP hands nothing over before what was sent earlier
+			if arrives.Before(last) { // TCP delivers in order
 				arrives = last
 			}
 			last = arrives
@@ -77,7 +78,7 @@ func (l *link) pipe(dst, src *net.TCPConn) {
 	}
 }
 
-// deliver writes what has arrived, and at the end says that nothing follows.
+// deliver writes each piece to dst at its arrival time, and closes the write side of dst after the last one.
 func deliver(dst, src *net.TCPConn, flying <-chan piece) {
 	for p := range flying {
 		time.Sleep(time.Until(p.arrives))

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// idle is how long the way back of a sender is kept open.
+// idle is how long the connection for a sender's replies stays open without traffic.
 const idle = time.Minute
 
 // maxDatagram is the longest datagram that UDP carries.
@@ -40,7 +40,7 @@ func serveUDP(socket net.PacketConn, target string, there, back *link) error {
 	}
 }
 
-// answers forwards what comes back over c until it was idle.
+// answers forwards the replies that arrive on c over the link back, until a read times out.
 func answers(c net.Conn, write func([]byte), back *link) {
 	defer c.Close()
 	buffer := make([]byte, maxDatagram)
@@ -55,7 +55,7 @@ func answers(c net.Conn, write func([]byte), back *link) {
 	}
 }
 
-// throw writes a copy of the datagram when it arrives, unless it is lost.
+// throw sends a datagram over the link: unless it is lost, write is called with a copy at its arrival time.
 func (l *link) throw(datagram []byte, write func([]byte)) {
 	now := time.Now()
 	_, arrives := l.send(now, len(datagram))

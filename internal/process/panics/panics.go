@@ -67,8 +67,8 @@ func (g *WaitGroup) Go(f func()) {
 	})
 }
 
-// Do calls f in the caller's goroutine. A panic counts as one of the group, and is also returned as an error, for
-// whoever waits for the result of f.
+// Do calls f in the caller's goroutine. A panic is handled like that of any goroutine of the group, and is also
+// returned as an error, so that whoever waits for the result of f learns of it.
 func (g *WaitGroup) Do(f func() error) (err error) {
 	p := Catch(func() { err = f() })
 	switch {

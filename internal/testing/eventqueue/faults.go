@@ -11,7 +11,7 @@ import (
 // faultTrace records the faults injected in a run. A cause is one scheduled fault, or all mishaps of one kind.
 type faultTrace struct {
 	without []string       // the causes that this run leaves out
-	causes  []string       // the causes that had their turn
+	causes  []string       // the causes that have occurred in this run
 	planned int            // how many faults were planned
 	mishaps map[string]int // how often each kind has happened
 	lines   []string
@@ -29,7 +29,8 @@ func (a *Queue) Fault(span time.Duration, do func()) {
 	})
 }
 
-// Mishap is Chance for a small fault that happens often, such as a lost message. Shrink may leave out all of a kind.
+// Mishap is like Chance, for a minor fault that happens often, such as a lost message. Shrink may disable all mishaps
+// of one kind together.
 func (a *Queue) Mishap(p float64, kind string) bool {
 	if !a.Chance(p) || slices.Contains(a.without, kind) {
 		return false
@@ -45,8 +46,8 @@ func (a *Queue) Tell(format string, values ...any) {
 	a.lines = append(a.lines, fmt.Sprintf("%7.3f s  ", a.now.Seconds())+fmt.Sprintf(format, values...))
 }
 
-// Shrink plays a seed that goes wrong again and again, each time with one fault less, until the run needs all that are
-// left to go wrong. It returns their trace, which ends with the error of that run.
+// Shrink minimizes the faults of a failing seed. It replays the seed with one fault disabled at a time, and leaves that
+// fault out if the run still fails. It returns the trace of the minimal run, which ends with its error.
 func Shrink(seed uint64, run func(*Queue) error) string {
 	shortest := New(seed)
 	wrong := runRecovering(run, shortest)
@@ -54,7 +55,7 @@ func Shrink(seed uint64, run func(*Queue) error) string {
 		a := New(seed)
 		a.without = append(slices.Clone(shortest.without), shortest.causes[i])
 		if err := runRecovering(run, a); err != nil {
-			shortest, wrong, i = a, err, -1 // what was needed so far may not be needed any more
+			shortest, wrong, i = a, err, -1 // start over: earlier faults may now be unnecessary too
 		}
 	}
 	for _, cause := range shortest.causes {

@@ -28,13 +28,14 @@ func New(seed uint64) *Queue {
 // Now returns the simulated time.
 func (a *Queue) Now() time.Duration { return a.now }
 
-// After lets do happen in d. What is for the same moment happens in the order of the calls.
+// After schedules do to run after the simulated duration d. Events for the same time run in the order in which they
+// were scheduled.
 func (a *Queue) After(d time.Duration, do func()) {
 	a.sequence++
 	heap.Push(&a.events, event{at: a.now + d, sequence: a.sequence, do: do})
 }
 
-// Next lets the next event happen. It returns false if there is none.
+// Next runs the next event. It returns false if there is none.
 func (a *Queue) Next() bool {
 	if len(a.events) == 0 {
 		return false
@@ -45,7 +46,7 @@ func (a *Queue) Next() bool {
 	return true
 }
 
-// Chance is true with a probability.
+// Chance returns true with probability p.
 func (a *Queue) Chance(p float64) bool { return p > 0 && a.Random.Float64() < p }
 
 // UpTo returns a random time below d.

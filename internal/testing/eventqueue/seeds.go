@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// Each runs a simulation with many seeds, and tells how many went wrong, how to run the first of them again, and its minimized trace.
-// PARLEY_SIM_RUNS says how many there are instead of usual, and PARLEY_SIM_SEED which is the first. With fewer
-// than usual, the test ends there: some faults may never have happened.
+// Each runs a simulation with usual different seeds. If any fail, it reports their number, the command that replays the
+// first, and its minimized trace. PARLEY_SIM_RUNS overrides the number of seeds, and PARLEY_SIM_SEED sets the first.
+// With fewer seeds than usual the rest of the test is skipped, since some faults may never have occurred.
 func Each(t testing.TB, usual uint64, run func(*Queue) error) {
 	t.Helper()
 	if testing.Short() {

@@ -15,16 +15,15 @@ import (
 	"time"
 )
 
-// Copy is what differs on purpose between the two ends of a copy. Each entry stands for the
-// field that it names, and for all fields of that field which have no entry of their own.
+// Copy lists the intended differences between the source and the destination of a conversion. An entry applies to the
+// field that it names, and to all nested fields that have no entry of their own.
 type Copy struct {
 	Renamed map[string]string // fields of the source that arrive under another name
 	Left    map[string]string // fields of the source that do not arrive, and why
 	Other   map[string]string // fields of the destination that do not come from the source, and where they do come from
 }
 
-// Filled returns a struct whose exported fields all have values, each one of its own. Slices
-// have two elements.
+// Filled returns a struct whose exported fields are all set, to distinct values. Slices have two elements.
 func Filled[T any]() *T {
 	x, last := new(T), 0
 	fill(reflect.ValueOf(x).Elem(), &last)
@@ -70,8 +69,8 @@ func isBytes(t reflect.Type) bool {
 	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
 }
 
-// Check fails for each field of a Filled from that has not arrived in to, the struct that it
-// was copied to, and for each field of to that has come from nowhere.
+// Check fails the test for each field of from whose value is missing in to, and for each field of to that has no source
+// in from. from must come from Filled, and to is the result of converting it.
 func (c Copy) Check(t testing.TB, from, to any) {
 	t.Helper()
 	for _, fault := range c.faults(from, to) {
@@ -103,8 +102,7 @@ func (c Copy) faults(from, to any) (faults []string) {
 	return faults
 }
 
-// longestPrefixKey returns the key that a path falls under: the longest one that names it, or what it
-// is a part of.
+// longestPrefixKey returns the longest key of the map that is either path itself or the path of an enclosing field.
 func longestPrefixKey(of map[string]string, path string) (key string, ok bool) {
 	for key = path; ; key = key[:strings.LastIndexByte(key, '.')] {
 		if _, ok := of[key]; ok {
@@ -116,8 +114,8 @@ func longestPrefixKey(of map[string]string, path string) (key string, ok bool) {
 	}
 }
 
-// valuesByPath returns what a struct has, by path: several values where a slice is on the way. A
-// path that leads to nothing has none.
+// valuesByPath returns the values of a struct's fields, as text, by their paths. A path through a slice has a value for
+// each element.
 func valuesByPath(of any) map[string][]string {
 	all := map[string][]string{}
 	collect(all, "", reflect.ValueOf(of), true)

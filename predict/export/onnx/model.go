@@ -116,7 +116,8 @@ func (g *modelGraph) margins(keys []float32, settings *job.Model) string {
 		terms = append(terms, g.required(g.op("Log", g.round(g.number(name)))))
 	}
 	margins := g.fold("Add", terms)
-	g.reject(g.op("IsNaN", g.op("ReduceSum", g.op("Sub", margins, margins), vector([]int64{1})))) // x - x is NaN unless x is finite
+	// x - x is NaN unless x is finite.
+	g.reject(g.op("IsNaN", g.op("ReduceSum", g.op("Sub", margins, margins), vector([]int64{1}))))
 	return margins
 }
 
