@@ -33,7 +33,8 @@ func (m *Model) DenseCenters() []float32 {
 	return dense
 }
 
-// foldCenters moves a model's centers into the biases, which float64 can hold.
+// foldCenters subtracts weight·center of each centered column from the biases, so that the weights apply to uncentered
+// rows. The biases are float64, since these terms can be large.
 func (l *Linear) foldCenters(centers []scaling.Center) error {
 	var weight [1]float32
 	for k := range l.Bias {

@@ -127,9 +127,9 @@ func readColumns(file *TensorFile, columns []float32, width int, t *kind.Tensor)
 	if t.Width == width && !t.Across {
 		return file.ReadFloat32(columns, t.Name, 0)
 	}
-	// The tensor is read in pieces, so that a model takes its memory once.
+	// The tensor is read in pieces, so that no second copy of it is in memory.
 	all := len(columns) / width
-	const pieceValues = 200_000 // enough that each of hundreds of runs is worth a system call
+	const pieceValues = 200_000 // large enough for efficient reads even if a piece takes hundreds of them
 	size := max(1, min(all, pieceValues/t.Width))
 	runs, keys := 1, t.Width // the file goes through all columns runs times, with keys parameters of each column every time
 	if t.Across {

@@ -19,8 +19,9 @@ import (
 	"parley/internal/param"
 )
 
-// mappedFile is a safetensors file that is mapped into memory. It may be renamed or deleted meanwhile, but not on NFS.
-// Its memory is read only within catchFaults, and check says afterwards whether that was the model's content.
+// mappedFile is a safetensors file that is mapped into memory. It may be renamed or deleted meanwhile, except on NFS.
+// Its memory may be read only within catchFaults, and the reader must then call check to confirm that the file has not
+// changed.
 type mappedFile struct {
 	*TensorFile
 	memory []byte

@@ -14,8 +14,8 @@ import (
 	"parley/internal/plan"
 )
 
-// Sparse describes a model that stores only the columns whose parameters are not all zero. These are in part
-// files, and ParamsFile has the tail and the SHA-256 of each part.
+// Sparse describes a model that stores only the columns whose parameters are not all zero. These are in part files.
+// ParamsFile has the SHA-256 of each part, and the tail: the parameters after the last column, such as the bias.
 type Sparse struct {
 	Columns int64 `json:"columns"` // the number of columns that are stored
 	Parts   int   `json:"parts"`

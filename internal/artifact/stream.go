@@ -68,8 +68,9 @@ type StreamVersion struct {
 	RollbackOf int `json:"rollback_of,omitempty"`
 }
 
-// AddVersion returns a new list of at most keep versions, which ends with v and has no later one. If the list already
-// ends with that version, its entry is kept instead of v.
+// AddVersion returns a copy of list that ends with v, without any versions of the same or a higher number, and cut to
+// the newest keep entries, or RecentVersions if that is less. If list already ends with that version, its entry is kept
+// instead of v.
 func AddVersion(list []StreamVersion, v StreamVersion, keep int) []StreamVersion {
 	if n := len(list); n > 0 && list[n-1].Version == v.Version && list[n-1].Rows == v.Rows {
 		v = list[n-1]

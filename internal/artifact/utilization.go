@@ -11,7 +11,7 @@ type Utilization struct {
 	ByNode    []NodeUse   `json:"by_node"`
 }
 
-// Load has means over a span of time. They leave out nodes that only coordinate.
+// Load is the average use of cores and nodes over a span of time. Nodes that are only coordinators are left out.
 type Load struct {
 	Seconds   float64 `json:"seconds"`
 	BusyCores float64 `json:"busy_cores"`

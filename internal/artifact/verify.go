@@ -64,7 +64,8 @@ func (m *Model) verify(names []string) error {
 	if err == nil {
 		err = params.Close()
 	}
-	if _, missing := os.Stat(filepath.Join(m.dir, ParamsFile)); missing == nil && (m.Sparse == nil || faults[1] == nil) { // else verifyFiles said so
+	// Skip this error if verifyFiles has already reported its cause: a missing parameter file or a damaged part.
+	if _, missing := os.Stat(filepath.Join(m.dir, ParamsFile)); missing == nil && (m.Sparse == nil || faults[1] == nil) {
 		faults = append(faults, err)
 	}
 	return errors.Join(faults...)

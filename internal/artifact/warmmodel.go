@@ -48,7 +48,7 @@ func sourcesOf(names, earlier [][]byte) []int32 {
 	others := map[string]int32{} // by the name of the feature
 	for i := len(earlier) - 1; i >= 0; i-- {
 		next[i] = first[string(earlier[i])] - 1
-		first[string(earlier[i])] = int32(i) + 1 // so that 0 is none
+		first[string(earlier[i])] = int32(i) + 1 // plus 1, so that a missing name gives -1 below
 		if name, ok := bytes.CutSuffix(earlier[i], []byte(otherSuffix)); ok {
 			others[string(name)] = int32(i)
 		}

@@ -83,8 +83,8 @@ func (w *Writer) append(values []byte, kind DType) error {
 	return w.err
 }
 
-// reserve returns how many of n values go into the current tensor and one piece;
-// it is 0 when there is an error.
+// reserve returns how many of n values to write next, and counts them as written: no more than the current tensor still
+// lacks, and no more than pieceBytes hold. After an error it returns 0.
 func (w *Writer) reserve(n int, kind DType) int {
 	switch {
 	case w.current == len(w.tensors):

@@ -3,12 +3,10 @@ package linalg
 // The products in this file use float32 throughout, which is several times as fast as panel.go. They suit small
 // corrections, and partial sums that are accumulated in float64. Matrices are dense and row-major.
 
-// MulTransposedSingles sets product, an m×n matrix, to that of a transposed matrix of m
-// columns and one of n:
+// MulTransposedSingles sets the m×n matrix product to aᵀ·b, where a has m columns and b has n. It sums over the rows r
+// in order and in float32, so the rounding error grows with their number:
 //
 //	product[i*n+j] = Σ_r a[r*m+i] * b[r*n+j]
-//
-// one row r after the other. The fewer these are, the less is rounded away.
 func MulTransposedSingles(product, a []float32, m int, b []float32, n int) {
 	rows := checkBlocks(a, m, b, n)
 	if len(product) != m*n {

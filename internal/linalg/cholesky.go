@@ -53,9 +53,9 @@ func SolveTransposed(l []float64, x []float64) {
 	}
 }
 
-// Cholesky finds the upper triangular R with Rᵀ·R = g, an n×n matrix, and its inverse
-// S. Where a column depends on those before it, or its square in g is at most least,
-// the row in R and the column in S are zero. It returns the number of other columns.
+// Cholesky returns the upper triangular R with Rᵀ·R = g, for an n×n Gram matrix g, and the inverse S of R. A column
+// counts as linearly dependent if its pivot is at most least, or negligible beside its diagonal element. Its row in R
+// and its column in S are then zero. rank is the number of independent columns.
 func Cholesky(g []float64, n int, least float64) (r, s []float64, rank int) {
 	if len(g) != n*n {
 		panic(badMatrix)

@@ -14,9 +14,8 @@ func Add(dst, a, b []float32) {
 	}
 }
 
-// AddMean adds to each weight the mean of its changes over the touched[i] parts
-// that they are the sum of; a count is below 2^31. Where nothing touched it, the weight keeps its bits.
-// dst may be src:
+// AddMean adds to each weight the mean of its changes. change[i] is the sum of touched[i] contributions, a count that
+// must be below 2^31. A weight with a count of 0 stays unchanged. dst may be src:
 //
 //	dst[i] = src[i] + change[i] / touched[i]
 func AddMean(dst, src, change []float32, touched []uint32) {
@@ -32,9 +31,8 @@ func AddMean(dst, src, change []float32, touched []uint32) {
 	}
 }
 
-// Shrink takes an implicit step on the penalty w²/2, stable for any amount of
-// at least 0. The size of the step depends on how many parts touched the weight:
-// the last share holds for all counts beyond. In float64:
+// Shrink takes an implicit (proximal) step on the L2 penalty w²/2, which is stable for any amount ≥ 0. shares scales
+// the step by how many contributions touched the weight; its last element applies to all higher counts. In float64:
 //
 //	w[i] = w[i] / (1 + amount*shares[touched[i]])
 func Shrink(w []float32, touched []uint32, amount float64, shares []float64) {

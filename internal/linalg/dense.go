@@ -57,7 +57,7 @@ func BeginSum(dst, x []float32) (finite bool) {
 	return finite && Finite(x[k:])
 }
 
-// IsSum reports whether x is finite and has the bits that BeginSum would make of it: none of it is -0.
+// IsSum reports whether BeginSum would leave x unchanged and report it finite: x has no NaN, no infinity and no -0.
 func IsSum(x []float32) bool {
 	k, ok := wideIsSum(x)
 	return ok && Finite(x[k:]) && !slices.ContainsFunc(x[k:], func(v float32) bool { return math.Float32bits(v) == 1<<31 })
@@ -71,7 +71,7 @@ func Ascending(x []uint32) bool {
 	k, ok := wideAscending(x)
 	last, falls, all := x[k], uint32(0), x[k]
 	for _, v := range x[k+1:] {
-		falls |= v - last - 1 // its top bit says so
+		falls |= v - last - 1 // the top bit is set if v is not above last
 		all |= v
 		last = v
 	}
@@ -112,5 +112,5 @@ func SumSquares(x []float32) float64 {
 	return tree(rest[0], rest[1], rest[2], rest[3], rest[4], rest[5], rest[6], rest[7])
 }
 
-// square is exact: 48 bits of 53.
+// square returns x² exactly: the product has 48 significant bits, and a float64 holds 53.
 func square(x float32) float64 { return float64(float64(x) * float64(x)) }

@@ -73,7 +73,7 @@ func NewSpectrum(a []float64, n int) *Spectrum {
 // rowsTogether is how many rows of a matrix one goroutine takes at a time.
 const rowsTogether = 64
 
-// changedDot adds b·v to row, a·w before it, and returns the dot product with x.
+// changedDot adds a·w and then b·v to row, and returns the dot product of the updated row with x.
 func changedDot(row, v, w, x []float64, a, b float64) float64 {
 	if len(v) != len(row) || len(w) != len(row) || len(x) != len(row) {
 		panic(badLength)
@@ -105,13 +105,14 @@ func reflect(x []float64) (image, scale float64) {
 	return norm, 2 / (float64(x[0]*x[0]) + rest)
 }
 
-// Eigen returns the eigenvalues in descending order, and the last rows of the
-// matrix whose columns are the eigenvectors, row-major: of n rows, all.
+// Eigen returns the eigenvalues in descending order. vectors has the given number of last rows of the eigenvector
+// matrix, row-major, in which column j belongs to eigenvalue j. Pass n to get the whole eigenvectors.
 func (s *Spectrum) Eigen(rows int) (values, vectors []float64) {
 	if rows < 0 || rows > s.n {
 		panic(badMatrix)
 	}
-	// Each stripe has some elements of all vectors.
+	// The rows are divided into stripes, which are processed in parallel. A stripe has the same few elements of every
+	// eigenvector.
 	stripes := make([][]float64, (rows+turned-1)/turned)
 	parallel.Do(len(stripes), rows*s.n*s.n/8, func(i int) {
 		lo := i * turned
@@ -140,7 +141,7 @@ func (s *Spectrum) someRows(first, rows int) []float64 {
 		t[(first+i)*turned+i] = 1
 	}
 	var scales, sums [turned]float64
-	last := s.reflections[:n] // for the first, scales are 0
+	last := s.reflections[:n] // a placeholder in the first step, where scales is all 0
 	for k, scale := range s.scales {
 		next := s.reflections[k*n+k : (k+1)*n]
 		reflectRows(t[k*turned:], last[len(last)-len(next):], next, &scales, &sums)
@@ -185,7 +186,7 @@ type givensRotations struct {
 // rotationRun is a sequence of rotations upwards from row low. end is where their coefficients end.
 type rotationRun struct{ low, end int }
 
-// mostTurns bounds the buffer of rotations, which one run may exceed.
+// mostTurns is the size at which the buffered rotations are applied. The last run may exceed it.
 const mostTurns = 1 << 17
 
 // apply rotates the rows of all stripes, and empties the buffer.
@@ -200,7 +201,7 @@ func (r *givensRotations) apply(stripes [][]float64) {
 	r.turns, r.runs = r.turns[:0], r.runs[:0]
 }
 
-// turned is the width of a stripe.
+// turned is the width of a stripe: the number of elements of each eigenvector that are rotated together.
 const turned = 32
 
 // Turn applies Givens rotations to adjacent rows. turns has the cosine c and sine s of each. The first rotates row low

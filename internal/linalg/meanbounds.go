@@ -12,8 +12,8 @@ func NewMeanBounds(average, limit float64) MeanBounds {
 	return MeanBounds{Log(average) - meanSlack, Log(limit)}
 }
 
-// Clip returns the margin at which a row's loss and gradient are taken. A label beyond a bound moves it, so the
-// gradient keeps its sign.
+// Clip limits a margin to the bounds, and returns the margin at which the row's loss and gradient are computed. A bound
+// is widened for a row whose label is near or beyond it, so that clipping does not change the gradient's sign.
 func (b MeanBounds) Clip(margin float64, label float32) float64 {
 	switch {
 	case b == MeanBounds{}:

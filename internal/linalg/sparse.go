@@ -33,7 +33,7 @@ func GatherDot(index []uint32, values, weights []float32) float64 {
 	return tree(rest[0], rest[1], rest[2], rest[3], rest[4], rest[5], rest[6], rest[7])
 }
 
-// product is exact: 48 bits of 53.
+// product returns x·y exactly: the product has 48 significant bits, and a float64 holds 53.
 func product(x, y float32) float64 { return float64(float64(x) * float64(y)) }
 
 // ScatterSGD takes a step of gradient descent for a sparse row whose loss has
@@ -84,7 +84,8 @@ func MaxSquares(dst []float32, index []uint32, values []float32) {
 	}
 }
 
-// sqrt is the correctly rounded root: float64 has more than twice the bits.
+// sqrt returns the correctly rounded square root. Rounding twice is harmless, because float64 has more than twice the
+// precision of float32.
 func sqrt(x float32) float32 { return float32(math.Sqrt(float64(x))) }
 
 // ScatterAxpy adds a multiple of a sparse row to a dense vector:

@@ -63,7 +63,8 @@ func wideAdam(dst, src [3][]float32, sum []float32, touched []uint32, s AdamStep
 	return k
 }
 
-// restMask has all bits set where untouched keys rest, and none elsewhere.
+// restMask returns the kernels' mask for skipping keys: all bits are set if the update leaves untouched keys unchanged,
+// and none if it updates all keys.
 func (m GradientScale) restMask() float32 {
 	if m.rests(0) {
 		return math.Float32frombits(math.MaxUint32)

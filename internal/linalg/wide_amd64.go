@@ -84,13 +84,14 @@ func wideBeginSum(dst, x []float32) (int, bool) {
 	return k, k == 0 || beginSumAVX2(&dst[0], &x[0], k) == 0
 }
 
-// wideAscending leaves one element at least.
+// wideAscending also reports whether the leading elements ascend. It never takes the last element, since each is
+// compared with the next one.
 func wideAscending(x []uint32) (int, bool) {
 	k := whole(len(x) - 1)
 	return k, k == 0 || ascendingAVX2(&x[0], k) == 0
 }
 
-// wideSquares sets the partial sums.
+// wideSquares sets lanes to the 8 partial sums of the squares of the leading elements.
 func wideSquares(x []float32, lanes *[8]float64) int {
 	k := whole(len(x))
 	if k > 0 {

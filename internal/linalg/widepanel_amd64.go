@@ -128,7 +128,8 @@ func wideAddRows(sums []float64, offsets, index []uint32, values, matrix []float
 	for ; width-done >= 4; done += 4 {
 		addRows4AVX2(&sums[done], &matrix[done], &offsets[0], &index[0], &values[0], width, n)
 	}
-	if 0 < done && done < width && n == 1 { // the last four again, in a copy
+	// For the remaining columns, run the kernel on a copy of the last four, and keep only the new results.
+	if 0 < done && done < width && n == 1 {
 		last := [4]float64(sums[width-4:])
 		addRows4AVX2(&last[0], &matrix[width-4], &offsets[0], &index[0], &values[0], width, n)
 		return done + copy(sums[done:], last[4-(width-done):])
@@ -150,7 +151,8 @@ func wideScatterRows(sum []float64, index []uint32, values []float32, row []floa
 	for ; width-done >= 4; done += 4 {
 		scatterRows4AVX2(&sum[done], &row[done], &index[0], &values[0], width, len(index))
 	}
-	if 0 < done && done < width { // the last four again, with zeros for those that are done
+	// For the remaining columns, run the kernel on the last four, with zeros for those that are already done.
+	if 0 < done && done < width {
 		var last [4]float64
 		copy(last[4-(width-done):], row[done:])
 		scatterRows4AVX2(&sum[width-4], &last[0], &index[0], &values[0], width, len(index))
@@ -159,7 +161,8 @@ func wideScatterRows(sum []float64, index []uint32, values []float32, row []floa
 	return done
 }
 
-// wideGramRow returns whether it has done all. index continues with the columns of the next rows.
+// wideGramRow reports whether the kernels have done all the work. index extends beyond this row into the next ones,
+// whose matrix rows are prefetched.
 func wideGramRow(sum, y []float64, index []uint32, values, matrix []float32) bool {
 	n := len(values)
 	if !wide || n == 0 || len(y)%16 != 0 {

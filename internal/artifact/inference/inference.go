@@ -28,14 +28,15 @@ const (
 
 // Fit is a fitted generalized linear model, in the units of training (see package scaling).
 type Fit struct {
-	Columns            []int     // that are estimated, ascending
+	Columns            []int     // the columns that have an estimate, ascending
 	Estimates          []float64 // of the bias, and then of Columns
-	Covariance, Robust []float64 // of Estimates, square
+	Covariance, Robust []float64 // ordinary and sandwich covariance matrices of Estimates
 	Rows               int64
 	// Parameters is the number of Estimates, or the effective degrees of freedom under a penalty.
 	Parameters                                              float64
 	Deviance, NullDeviance, Dispersion, Likelihood, Pearson float64
-	// Combination returns a column without an estimate as a linear combination of those of Estimates.
+	// Combination expresses a column that has no estimate as a linear combination of the bias and Columns. It returns a
+	// coefficient for each element of Estimates.
 	Combination func(column int) []float64
 }
 
@@ -152,7 +153,8 @@ func leftOut(names []string, estimated []int, roles string) (references, omitted
 	return references, omitted
 }
 
-// toData undoes the centering of training, which has no scales, and the standardization of the features.
+// toData converts the estimates and their covariances to the units of the raw data. It undoes the centering of columns
+// in training, which does not rescale them in such a model, and the standardization of the features.
 func (f *Fit) toData(m artifact.ModelDescription, units []feature.ColumnUnit) {
 	for at, column := range f.Columns {
 		for _, term := range units[column].Terms {
@@ -168,7 +170,8 @@ func (f *Fit) toData(m artifact.ModelDescription, units []feature.ColumnUnit) {
 	f.Estimates[0] += m.Scaling.Intercept() + m.LabelOffset
 }
 
-// moveTerm moves what a term of the column of an estimate contributes to the estimates of the term's own column.
+// moveTerm adds term.Factor times estimate from to the estimate of term.Column. If that column has no estimate, the
+// amount is distributed over those of the columns that it is a linear combination of.
 func (f *Fit) moveTerm(from int, term feature.ColumnTerm) {
 	if at, ok := slices.BinarySearch(f.Columns, int(term.Column)); ok {
 		f.combine(at+1, 1, from, term.Factor)

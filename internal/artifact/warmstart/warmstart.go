@@ -85,7 +85,8 @@ func adopt(m *artifact.Model, j *job.Job) error {
 		return param.Errorf(param.Invalid, "%s has the loss %s, whose %s mean something else under the job's loss %s: set model.loss to %[2]s, or use another model", name, a.Name, frozen, b.Name)
 	}
 	was, is := &earlier.Data, &j.Data
-	if is.Hash == nil && (j.IsStream() || earlier.IsStream()) { // streams hash by default, so neither job need say it
+	// Stream jobs hash by default, so the two jobs may differ in data.hash although the user has set it in neither.
+	if is.Hash == nil && (j.IsStream() || earlier.IsStream()) {
 		is.Hash = was.Hash
 	}
 	if was.Text != nil && is.Text != nil {
@@ -109,7 +110,8 @@ func adopt(m *artifact.Model, j *job.Job) error {
 	return checkFeatures(name, was.Features, is.Features)
 }
 
-// continueText makes a job tokenize as the model did, where their settings may differ by their defaults alone.
+// continueText copies the analyzer and the stop words of the model (was) to the job (is), where the two may differ only
+// because of defaults. The job then tokenizes as the model did.
 func continueText(was, is *job.Text) {
 	if was.Analyzer == "" && is.Analyzer == "word" {
 		is.Analyzer = ""

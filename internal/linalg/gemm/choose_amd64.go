@@ -33,10 +33,11 @@ const tileRows = 4
 // The other arguments are as in block and kernel.multiply.
 type tileFunc func(n, depth int, a *float32, aRow, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
 
-// masks has the mask of n lanes at 16-n.
+// masks has 16 set lanes followed by 16 clear ones, so a load from &masks[16-n] gives a mask of the first n lanes.
 var masks = [32]int32{-1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1}
 
-// vectorKernel returns the kernel whose tiles have rows of 1, 2, ... vectors of so many lanes.
+// vectorKernel returns a kernel for vector registers with the given number of lanes. tiles[i] multiplies tiles that are
+// i+1 vectors wide.
 func vectorKernel(lanes int, tiles ...tileFunc) *kernel {
 	return &kernel{transpose: transposeVectors, multiply: func(b block, add bool) {
 		for j := 0; j < b.columns; j += lanes * len(tiles) {
@@ -45,7 +46,9 @@ func vectorKernel(lanes int, tiles ...tileFunc) *kernel {
 			if b.rows >= tileRows {
 				run(b.rows/tileRows, b.depth, &b.a[0], b.aRow, b.aStep, &b.b[j], b.bStep, &b.c[j], b.cRow, mask, add)
 			}
-			for i := b.rows - b.rows%tileRows; i < b.rows; i++ { // as a tile whose rows are all this one
+			// Each remaining row is computed as a tile with row strides of 0, so that all rows of the tile are this
+			// one.
+			for i := b.rows - b.rows%tileRows; i < b.rows; i++ {
 				run(1, b.depth, &b.a[i*b.aRow], 0, b.aStep, &b.b[j], b.bStep, &b.c[i*b.cRow+j], 0, mask, add)
 			}
 		}

@@ -67,7 +67,7 @@ func (s *Sum) Add(index []uint32, values []float32, curvatures ...float64) {
 	}
 }
 
-// pair returns packed from the columns i and j on.
+// pair returns the rest of packed, starting at the entry for the columns i ≤ j.
 func (s *Sum) pair(i, j int) []float64 { return s.packed[(i*s.columns-i*(i+1)/2+j)*s.width:] }
 
 func (s *Sum) addDense(curvatures []float64) {
@@ -166,7 +166,7 @@ func (s *Sum) unpack(block, triangle []float64) {
 	}
 }
 
-// MeanSquare returns that of a row's nonzero values and the 1 of its bias.
+// MeanSquare returns the mean of the squares of a row's nonzero values, counting the 1 of its bias as one of them.
 func MeanSquare(values []float32) float64 {
 	return (linalg.SumSquares(values) + 1) / float64(len(values)+1)
 }

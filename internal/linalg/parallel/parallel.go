@@ -12,13 +12,11 @@ import (
 	"parley/internal/process/panics"
 )
 
-// worthwhile is the work, in nanoseconds or so, below which another goroutine costs
-// more than it takes over.
+// worthwhile is the least work, roughly in nanoseconds, that justifies starting another goroutine.
 const worthwhile = 20_000
 
-// Do calls part with each number below n, from several goroutines if there is enough
-// work, which is about as many simple operations as it says, and returns when all
-// calls have.
+// Do calls part for each i from 0 to n-1, and returns when all calls have returned. work estimates their total cost in
+// simple operations, which decides how many goroutines are used.
 func Do(n, work int, part func(i int)) {
 	goroutines := min(n, runtime.GOMAXPROCS(0), 1+work/worthwhile)
 	if goroutines <= 1 {

@@ -19,7 +19,8 @@ type LeastSquares struct {
 	inverse []float32 // of the diagonal, or 0
 }
 
-// NewLeastSquares takes a symmetric matrix of n rows. An unknown whose row is 0 becomes 0.
+// NewLeastSquares returns a solver for a symmetric n×n Gram matrix and the L2 strength l2. An unknown whose diagonal
+// element plus l2 is 0 is set to 0.
 func NewLeastSquares(gram []float64, n int, l2 float64) *LeastSquares {
 	s := &LeastSquares{gram: linalg.Singles(gram[:n*n]), inverse: make([]float32, n)}
 	for k := range n {
@@ -62,7 +63,8 @@ func (s *LeastSquares) Sweep(x, b []float32) (change, largest float32) {
 	return change, largest
 }
 
-// Solve sweeps until nothing changes by more than a share of the largest element, or so many times.
+// Solve calls Sweep until the largest change is at most tolerance times the largest element of x, but at most sweeps
+// times.
 func (s *LeastSquares) Solve(x, b []float32, tolerance float32, sweeps int) {
 	for range sweeps {
 		if change, largest := s.Sweep(x, b); change <= tolerance*largest {

@@ -18,13 +18,14 @@ func Padded(topics int) int { return (topics + 7) &^ 7 }
 
 // Terms are the nonzeros of a document. Their number is a multiple of 4.
 type Terms struct {
-	starts []uint32 // of their rows in a table
+	starts []uint32 // the offset of each term's row in a table
 	last   uint32   // the largest of them
 	Counts []float32
 	Ratios []float32 // the counts, until Expect sets them
 }
 
-// Set takes the nonzeros of a sparse row, for tables of some width. It fills them up with counts of 0.
+// Set sets the terms to the nonzeros of a sparse row, for tables with rows of the given width. It pads them to a
+// multiple of 4 with counts of 0.
 func (t *Terms) Set(index []uint32, values []float32, width int) {
 	t.starts, t.Counts, t.last = t.starts[:0], append(t.Counts[:0], values...), 0
 	for _, i := range index {

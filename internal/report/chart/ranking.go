@@ -74,7 +74,7 @@ func (c Cell) html() HTML {
 	return h
 }
 
-// Leader is a Tile that also says whose figure it is.
+// Leader is a Tile with a best value, and the name of its owner, such as the run that achieved it.
 type Leader struct {
 	Tile
 	Owner Cell

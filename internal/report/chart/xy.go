@@ -22,7 +22,7 @@ type Series struct {
 	Dots   bool // marks each point
 }
 
-// Axis covers the points, and also Min to Max if these differ.
+// Axis configures an axis of a chart. Its range covers all points, and also Min to Max unless these are equal.
 type Axis struct {
 	Label    string
 	Min, Max float64

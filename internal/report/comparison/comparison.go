@@ -135,13 +135,13 @@ func Differing(runs []*Run) (keys []string) {
 	return keys
 }
 
-// settings writes the value of a setting, a text a run. Of lists, such as data.features,
-// it has the items that are not in those of all runs.
+// settings formats the value of a setting for each run. For a list, such as data.features, it leaves out the items that
+// all runs have.
 func settings(runs []*Run, key string) []string {
 	text, lists := make([]string, len(runs)), make([][]string, len(runs))
 	for i, r := range runs {
 		var items []json.RawMessage
-		json.Unmarshal(r.Settings[key], &items) // none where it is no list
+		json.Unmarshal(r.Settings[key], &items) // items stays empty if the value is not a list
 		for _, item := range items {
 			lists[i] = append(lists[i], string(item))
 		}
@@ -166,7 +166,8 @@ func settings(runs []*Run, key string) []string {
 	return text
 }
 
-// markStandardized marks the automatic L2 strengths if they stand beside explicit ones, whose units differ.
+// markStandardized appends "(standardized)" to the automatic L2 strengths if other runs have explicit ones. The former
+// apply to standardized features, so the numbers are not comparable.
 func markStandardized(runs []*Run, strengths []string) {
 	var automatic []int
 	explicit := false
@@ -189,7 +190,7 @@ func markStandardized(runs []*Run, strengths []string) {
 // sets are the sets of rows that metrics are of.
 var sets = []string{"train", "test", "holdout"}
 
-// Row is a line of a table, with a cell a run.
+// Row is a line of a table, with one cell for each run.
 type Row struct {
 	Title string
 	Cells []Cell

@@ -71,8 +71,8 @@ func (r *Run) drawn(by string) (list []drawnCurve) {
 	return list
 }
 
-// drawnPoints returns the points of a curve. The epochs of the loss are counted from the end of the job's own tuning,
-// so that the final fits of all runs start together.
+// drawnPoints returns the points of a curve to draw. If the job ran a cross-validation search before its final fit, the
+// epochs of its loss are counted from the end of that search, so that the final fits of all runs start together.
 func (r *Run) drawnPoints(id CurveID) []Point {
 	all, search := r.History.Curves[id], r.History.Curves[CurveID{"", "search_loss"}]
 	if id != (CurveID{"", "loss"}) || len(search) == 0 {
@@ -90,7 +90,8 @@ func (r *Run) drawnPoints(id CurveID) []Point {
 	return final
 }
 
-// lossName tells the losses apart that do not belong on one axis.
+// lossName returns the name of the run's training loss. Losses that are not comparable get different names, and so
+// different charts.
 func (r *Run) lossName() string {
 	switch names := metricNames([]*Run{r}, "train"); {
 	case r.Setting("model.multi_class") == "ovr":

@@ -68,7 +68,8 @@ func (r *Run) settingsWith(prefixes ...string) (list []string) {
 	return list
 }
 
-// mainSet returns the rows that say most about a model.
+// mainSet returns the name of the most informative set of rows that the run has metrics for: test, else holdout, else
+// train.
 func (r *Run) mainSet() string {
 	for _, set := range []string{"test", "holdout"} {
 		if len(r.metrics(set)) > 0 {
@@ -93,7 +94,8 @@ func metricNames(runs []*Run, set string) []string {
 	})
 }
 
-// dependency is something besides the rows that changes the meaning of some metrics.
+// dependency is a property of a run, other than its rows, that changes the meaning of some metrics. Runs that differ in
+// it cannot be compared by these metrics.
 type dependency struct {
 	metrics   string // their names; "" for all
 	onlyTrain bool

@@ -83,7 +83,7 @@ func (h *History) AddWindows(s *artifact.Stream) {
 	}
 }
 
-// extend adds a point to the curve of each metric, and drops those that it has from that step on.
+// extend adds a point at step to the curve of each metric. It replaces any points at that step or later.
 func (h *History) extend(set string, step int64, at time.Time, metrics artifact.MetricValues) {
 	if h.Curves == nil {
 		h.Curves = map[CurveID][]Point{}
@@ -92,7 +92,7 @@ func (h *History) extend(set string, step int64, at time.Time, metrics artifact.
 		if name == "rows" || name == "fold" {
 			continue
 		}
-		if name == "loss" && metrics["fold"] > 0 { // of cross-validation, on a part of the rows
+		if name == "loss" && metrics["fold"] > 0 { // the loss of a cross-validation fold
 			name = "search_loss"
 		}
 		id := CurveID{set, name}

@@ -114,7 +114,7 @@ func (p Page) section(g *group, charted bool) chart.HTML {
 			leaders = append(leaders, chart.Leader{Tile: chart.Tile{Name: "Best " + g.set + " " + name, Value: number(best[name][0].score(g.set, name))}, Owner: p.owner(best[name])})
 		}
 		if len(best[name]) == len(g.runs) {
-			best[name] = nil // marks on all would say nothing
+			best[name] = nil // all runs tie, so none is marked
 		}
 	}
 	parts = append(parts, chart.Leaders(leaders))

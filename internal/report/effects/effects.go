@@ -153,7 +153,7 @@ func (m *Model) weight(column uint32, k int) float64 {
 	return float64(m.keys[int(column)*m.outputs+k])
 }
 
-// effect returns one of a term's.
+// effect returns the parameter of a basis term at one of its nodes, for output k.
 func (m *Model) effect(term, node, k int) float64 {
 	return m.weight(m.basis.Columns+uint32(m.basis.First(term)+node), k)
 }
@@ -194,7 +194,8 @@ func (m *Model) decileAxis(s *feature.Span) *basis.Axis {
 	return a
 }
 
-// curveValues returns what a numeric feature adds at each node, less its mean.
+// curveValues returns what a numeric feature adds to the margin of output k at each node of its axis, centered on its
+// mean over the training rows.
 func (m *Model) curveValues(e *Effect, k int) []float64 {
 	a, values := e.axis, make([]float64, e.axis.Nodes())
 	for j := range values {
@@ -233,7 +234,7 @@ func (m *Model) weights(s *feature.Span, k int) (weights []float64) {
 	return weights
 }
 
-// categoryShares returns those of the training rows, or 0 for categories that were not counted.
+// categoryShares returns each category's share of the training rows, or 0 if it was not counted.
 func (m *Model) categoryShares(s *feature.Span) []float32 {
 	shares := make([]float32, s.End-s.First)
 	if a := m.axisAt(s.First); a != nil && !a.Numeric() {

@@ -140,7 +140,8 @@ func bulk(a *basis.Axis, s *feature.Span) (first, last int) {
 	return first, last
 }
 
-// density returns a histogram with bins of equal width. The rows of a knot are spread over the half way to its neighbours.
+// density returns a histogram of the training rows with bins of equal width. Each knot's share of the rows is spread
+// evenly between the midpoints to its two neighbours.
 func density(a *basis.Axis, first, last int, at func(knot int) float64) (bins []chart.Bin) {
 	n, from, to := min(40, last-first+1), min(at(first), at(last)), max(at(first), at(last))
 	for i := range n {
@@ -218,7 +219,7 @@ func nodeLabel(s *feature.Span, knot float32) string {
 	if s.Time {
 		return time.Unix(int64(x*86400), 0).UTC().Format(time.DateOnly)
 	}
-	if math.Abs(x) < 1e-6*math.Abs(s.Raw(1)-s.Raw(0)) { // what standardizing has left of 0
+	if math.Abs(x) < 1e-6*math.Abs(s.Raw(1)-s.Raw(0)) { // a 0 with the rounding error of standardization
 		x = 0
 	}
 	return number(x)

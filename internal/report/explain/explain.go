@@ -79,10 +79,11 @@ func (o *OutputWeights) add(w Weight, top int) {
 	}
 }
 
-// insert adds a weight of a column behind those of the list, which has at most top,
-// the heaviest first.
+// insert adds w to a list of at most top weights, which is sorted by descending magnitude. Weights must be inserted in
+// the order of their columns, so that the lower column wins a tie.
 func insert(list []Weight, w Weight, top int) []Weight {
-	if len(list) == top && (top == 0 || abs(w.Weight) <= abs(list[top-1].Weight)) { // most are
+	// Most weights are too small for a full list.
+	if len(list) == top && (top == 0 || abs(w.Weight) <= abs(list[top-1].Weight)) {
 		return list
 	}
 	at, _ := slices.BinarySearchFunc(list, w, func(a, b Weight) int {

@@ -22,7 +22,8 @@ func Baseline(m *artifact.Model) (*drift.Baseline, error) {
 	return b, nil
 }
 
-// nameHashed names the weights of a hashed model by the known features that have their columns.
+// nameHashed names the weights of a hashed model. Each gets the names of up to three known features that hash to its
+// column.
 func nameHashed(m *artifact.Model, weights map[int64][]*Weight) error {
 	t, err := m.Transform()
 	if err != nil || !t.HashesNames() {

@@ -114,7 +114,8 @@ func setTriplets(topics []Topic, file *artifact.TensorFile) error {
 	return nil
 }
 
-// setShares takes the sums of the topics' weights.
+// setShares sets each topic's Share in proportion to the sum of its weights, given in sums, times its entry in the
+// tensor topic_totals. It overwrites sums.
 func setShares(topics []Topic, sums []float64, file *artifact.TensorFile) error {
 	totals, err := file.Float32("topic_totals")
 	if err != nil {

@@ -30,8 +30,8 @@ func (m *magnitudes) add(p []float64) {
 	}
 }
 
-// threshold returns the lowest power of 2, or 0, for which the probabilities that reach it form at most so
-// many pairs within terms.
+// threshold returns the smallest probability to keep in the termIndex: the lowest power of 2, or 0, at which there are
+// at most limit pairs of kept probabilities of the same term.
 func (m *magnitudes) threshold(limit int64) float64 {
 	topics, pairs := make([]int64, len(m[0])), int64(0)
 	for level, counts := range m {

@@ -85,7 +85,7 @@ func (c *storeListing) add(ctx context.Context, s Store, dir string) error {
 	case err == nil:
 		c.complete, c.owners[dir] = append(c.complete, Entry{dir, m}), OwnerOf(m.Spec)
 	case isRemoved(err):
-		return nil // another node prunes
+		return nil // another node has just pruned this checkpoint
 	case ctx.Err() != nil || param.KindOf(err) == param.Retryable:
 		return err
 	default:

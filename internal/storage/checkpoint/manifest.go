@@ -119,7 +119,7 @@ func unseal(text []byte, dir string) (*Manifest, error) {
 	return &m, nil
 }
 
-// check finds faults that Commit must not write and Complete must not pass on.
+// check validates a manifest. It runs both before Commit writes one and after one is read.
 func (m *Manifest) check(dir string) error {
 	if err := checkDir(dir); err != nil {
 		return err

@@ -36,7 +36,7 @@ type jobSettings struct {
 }
 
 func settingsOf(spec []byte) (s jobSettings) {
-	_ = json.Unmarshal(spec, &s) // a job that cannot be read has no name, and so belongs to nobody else
+	_ = json.Unmarshal(spec, &s) // a job that cannot be parsed has no name, and so matches no other job's owner
 	return s
 }
 
@@ -83,9 +83,9 @@ type Candidate struct {
 	Optional bool
 }
 
-// Resumable returns the checkpoints that a job may resume from, the best one last, and the errors of
-// damaged ones that may be its own. These are the owner's. If there are none, they are all others,
-// because the output may have been moved. The error is Invalid if an earlier job of the owner still runs.
+// Resumable returns the checkpoints that a job may resume from, the best one last. These are the owner's checkpoints
+// or, if it has none, all in the store, because the output may have been moved. damaged has the errors of damaged
+// checkpoints that may be the owner's. The error is Invalid if an earlier job of the owner is still running.
 func Resumable(ctx context.Context, s Store, id param.JobID, owner Owner) (found []Candidate, damaged []error, err error) {
 	c, err := listIdleStore(ctx, s, id, owner)
 	if err != nil {
@@ -96,7 +96,8 @@ func Resumable(ctx context.Context, s Store, id param.JobID, owner Owner) (found
 	if foreign {
 		entries = slices.Clone(c.complete)
 	}
-	// A job that was started anew has newer checkpoints than one that had come further.
+	// Order the jobs by the highest version that they reached, not by time: a job that was restarted from scratch has
+	// newer checkpoints than one that had come further.
 	reached := map[param.JobID]param.Version{}
 	for _, e := range entries {
 		reached[e.Manifest.Job] = max(reached[e.Manifest.Job], e.Manifest.Version)
@@ -147,7 +148,8 @@ const (
 	releasePoll   = 100 * time.Millisecond
 )
 
-// listIdleStore looks through a store in which no other job of the owner runs.
+// listIdleStore lists the store. If another job of the owner is running, it waits up to releaseWithin for it to end,
+// and then returns an Invalid error.
 func listIdleStore(ctx context.Context, s Store, id param.JobID, owner Owner) (*storeListing, error) {
 	for began := time.Now(); ; {
 		c, err := listStore(ctx, s)
@@ -155,7 +157,7 @@ func listIdleStore(ctx context.Context, s Store, id param.JobID, owner Owner) (*
 			return nil, err
 		}
 		i := slices.IndexFunc(c.probes, func(other param.JobID) bool {
-			held, _ := probeHeld(s, other) // without locks, the job may be resumed
+			held, _ := probeHeld(s, other) // if the store has no locks, assume that the other job has ended
 			return other != id && held && verifyProbe(ctx, s, ownerPrefix+string(other), owner.text()) == nil
 		})
 		switch {

@@ -67,7 +67,8 @@ func verifyProbe(ctx context.Context, s Store, name, token string) error {
 	return nil
 }
 
-// holdTries bounds the attempts of Hold, a millisecond apart. probeHeld has its lock for a moment only.
+// holdTries bounds the attempts of Hold to take its lock, a millisecond apart. It retries because probeHeld takes an
+// exclusive lock for a moment.
 const holdTries = 100
 
 // Hold takes a shared lock on the probe file of a job, which tells other processes that the job is
@@ -87,7 +88,8 @@ func Hold(s Store, id param.JobID) (release func()) {
 	return func() { f.Close() }
 }
 
-// probeHeld reports whether a process holds the probe file of a job. After an error that is unknown.
+// probeHeld reports whether some process has locked the probe file of a job with Hold. An error means that this cannot
+// be determined.
 func probeHeld(s Store, id param.JobID) (bool, error) {
 	f, err := openProbe(s, id, os.O_RDWR) // NFS needs write access for an exclusive lock
 	if errors.Is(err, fs.ErrPermission) {

@@ -43,10 +43,9 @@ func Prune(ctx context.Context, s Store, id param.JobID, keep int, protect ...st
 	return left, nil
 }
 
-// supersededBy returns the checkpoints of other jobs that nobody needs once newest exists, the oldest
-// first. They have the same owner, and their job does not run. Either it has finished, or it has the
-// same plan and has not come further, so that resuming it would start from newest. A stream always continues from
-// its newest checkpoint, whatever the plan.
+// supersededBy returns the checkpoints of other jobs that newest makes obsolete, the oldest first. Such a checkpoint
+// has the same owner, and its job is not running. In addition, either that job has finished, or the checkpoint has the
+// same plan and no higher version than newest, or both are of stream jobs and it is the older one.
 func (c *storeListing) supersededBy(s Store, newest Entry) []Entry {
 	n := newest.Manifest
 	return slices.DeleteFunc(c.ownedBy(c.owners[newest.Dir]), func(e Entry) bool {
@@ -93,8 +92,9 @@ func haveCommon(all []Entry) bool {
 	return false
 }
 
-// unneeded returns the files that may go when the checkpoints in left stay. It only considers jobs
-// that have a checkpoint in pool. Of these only the job of newest runs, and may be writing a later one.
+// unneeded returns the files that can be removed if the checkpoints in left are kept. It considers only jobs that have
+// a checkpoint in pool. Among these only the job of newest is running, so its incomplete later checkpoints are spared:
+// they may still be being written.
 func (c *storeListing) unneeded(newest Entry, pool, left []Entry, protect []string) (manifests, parts []string) {
 	stay, needed := slices.Clone(protect), map[string]bool{}
 	for _, e := range left {

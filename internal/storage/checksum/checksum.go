@@ -7,7 +7,7 @@ import "hash/crc32"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Update returns the CRC32C of what sum is of with p behind it; that of nothing is 0.
+// Update returns the CRC32C of some data followed by p, given the CRC32C sum of that data. Start with a sum of 0.
 func Update(sum uint32, p []byte) uint32 {
 	sum, p = fold(sum, p)
 	return crc32.Update(sum, castagnoli, p)

@@ -12,16 +12,16 @@ var wide = cpu.X86.HasAVX512F && cpu.X86.HasAVX512VPCLMULQDQ
 
 const (
 	foldBytes = 256 // the distance over which data is folded
-	// leastBytes is the size from which on it pays to fold.
+	// leastBytes is the smallest input for which folding is faster than hash/crc32.
 	leastBytes = 2 << 10
 )
 
-// powers are what the halves of 16 bytes are multiplied by to stand foldBytes further
-// on. The product of two mirrored numbers is off by one bit, and a power stands in the
-// upper half of its 64.
+// powers are the constants by which the two halves of a 16-byte block are multiplied to move it foldBytes ahead. Their
+// exponents are reduced by 33: by 1 because a carry-less product of bit-reflected numbers is shifted by one bit, and by
+// 32 because a 32-bit power occupies the high-order coefficients of its 64-bit operand.
 var powers = [2]uint64{power(8*foldBytes + 64 - 33), power(8*foldBytes - 33)}
 
-// power returns x^n modulo the polynomial of the CRC, mirrored as all is.
+// power returns x^n modulo the CRC's polynomial, in the bit-reflected form that the CRC uses.
 func power(n int) uint64 {
 	x := uint32(1) << 31
 	for range n {
@@ -30,14 +30,15 @@ func power(n int) uint64 {
 	return uint64(x)
 }
 
-// states are the bytes at hand; hash/crc32 would have them on the heap each time.
+// states pools the buffers of fold. A local array would escape to the heap in each call, through hash/crc32.
 var states = sync.Pool{New: func() any { return new([foldBytes]byte) }}
 
-// fold takes the greater part of long data. It returns the sum with that, and the rest.
+// fold updates sum with as many whole blocks of foldBytes as p has, and returns it with the rest of p. It does nothing
+// if p is short or the processor lacks the instructions.
 //
-// A CRC is a remainder, so 256 bytes may be added, as polynomials, to those behind
-// them once they are multiplied by what x to the distance leaves. What is left in the
-// end are 256 bytes with the CRC of all.
+// A CRC is the remainder of a polynomial division. So a block can be removed by multiplying it by x^(8·foldBytes),
+// modulo the CRC's polynomial, and adding the product to the next block. One block remains, whose CRC is that of all
+// the data.
 func fold(sum uint32, p []byte) (uint32, []byte) {
 	if !wide || len(p) < leastBytes {
 		return sum, p

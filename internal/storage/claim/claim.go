@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 )
 
-// Claim says where a client has put the claim file of a run. The zero value passes everywhere.
+// Claim says where a client has put the claim file of a run. With the zero value, Shared is true on every node.
 type Claim struct {
-	Dir     string // the deepest directory on the way to the output that the client has
+	Dir     string // the output directory, or its deepest ancestor that exists on the client
 	Written bool   // the client has put a claim file there
 }
 
@@ -25,7 +25,8 @@ func Write(dir, run string) (c Claim, release func()) {
 	return c, func() { os.Remove(c.file(run)) }
 }
 
-// Shared reports whether this node shares a directory with the client. It accepts one that only the cluster has.
+// Shared reports whether this node sees the same directory as the client. It is also true if more of the path exists on
+// this node than on the client, since the directory may exist only on the cluster.
 func (c Claim) Shared(dir, run string) bool {
 	dir = ExistingDir(dir)
 	if len(dir) > len(c.Dir) {

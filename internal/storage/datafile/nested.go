@@ -68,7 +68,8 @@ func Unlisted(folder string) []string {
 	return slices.DeleteFunc(others, func(dir string) bool { return !hasFiles(dir, 8) })
 }
 
-// hasFiles assumes that a directory has files if it goes deeper than depth, as a cycle of links does.
+// hasFiles reports whether there are data files in or below a directory. It assumes so if the directory is unreadable
+// or nested deeper than depth, which ends the search in a cycle of links.
 func hasFiles(dir string, depth int) bool {
 	if isOutput(dir) {
 		return false

@@ -48,7 +48,9 @@ var types = []Type{
 	{Name: "an Arrow stream", Format: "arrow", matches: func(head []byte) bool {
 		return len(head) >= 8 && string(head[:4]) == "\xFF\xFF\xFF\xFF" && head[7] == 0
 	}},
-	{Name: "an old Arrow stream", Format: "arrow", matches: func(head []byte) bool { // the sizes of a schema and of its table
+	// This format has no magic number. It begins with the length of the schema message and the offset of its
+	// FlatBuffers table, which are both small and aligned.
+	{Name: "an old Arrow stream", Format: "arrow", matches: func(head []byte) bool {
 		return len(head) >= 8 && head[0]%8 == 4 && head[2] == 0 && head[3] == 0 && head[4]%4 == 0 && head[4] > 0 && string(head[5:8]) == "\x00\x00\x00"
 	}},
 	{Name: "an Excel workbook", advice: "save its sheet as csv (UTF-8)", matches: func(head []byte) bool {

@@ -45,7 +45,7 @@ func (p *Policy) Write(place string) error {
 	return err
 }
 
-// Also returns a Policy that allows to read what is below one more directory or URL.
+// Also returns a Policy that also allows reading below root, which is a directory or URL.
 func (p *Policy) Also(root string) *Policy {
 	if p == nil || p.Reads == nil {
 		return p
@@ -157,7 +157,8 @@ func resolve(path string) (string, error) {
 		if unresolved == nil {
 			return filepath.Join(real, rest), nil
 		}
-		// A write would create the target of a broken link. Any other missing file has been created since.
+		// Reject a broken link, since a write through it would create its target. If Lstat finds anything else that
+		// EvalSymlinks reported missing, it was created in between, which is no error.
 		if info, err := os.Lstat(at); err == nil && (info.Mode()&os.ModeSymlink != 0 || !os.IsNotExist(unresolved)) {
 			return "", param.Errorf(param.Invalid, "%s: %s is a broken symbolic link: correct or remove it", path, at)
 		}

@@ -67,12 +67,13 @@ func (a restClient) part(ctx context.Context, at location, address string, from,
 		return edit(req)
 	})
 	var r *statusError
-	odd := err == nil && strings.HasSuffix(resp.Header.Get("Content-Range"), "/0") // an emulator's "bytes 0--1/0"
+	// An emulator answers a range request for an empty object with the malformed "bytes 0--1/0".
+	odd := err == nil && strings.HasSuffix(resp.Header.Get("Content-Range"), "/0")
 	if odd {
 		resp.Body.Close()
 	}
 	if odd || errors.As(err, &r) && r.status == http.StatusRequestedRangeNotSatisfiable {
-		resp, err = a.get(ctx, at, address, edit) // it is empty, or shorter than it was
+		resp, err = a.get(ctx, at, address, edit) // ask without a range: the object is empty, or has shrunk
 	}
 	if err != nil {
 		return nil, nil, err

@@ -23,8 +23,8 @@ import (
 // chainTimeout bounds the search for credentials, which may start a program or ask a server.
 const chainTimeout = 30 * time.Second
 
-// usesInstanceMetadata reports whether the role of an EC2 instance is asked for. Unlike in the SDK it is not
-// by default: elsewhere every read of public data would wait for an address that does not respond.
+// usesInstanceMetadata reports whether credentials may come from the EC2 instance metadata service. Unlike in the SDK,
+// this is off by default: outside EC2, every read of public data would first wait for that service to time out.
 func usesInstanceMetadata(getenv func(string) string) bool {
 	disabled := strings.ToLower(getenv("AWS_EC2_METADATA_DISABLED"))
 	return disabled == "false" || disabled == "" && getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT") != ""
@@ -48,7 +48,7 @@ func (p *awsProfile) retrieve(getenv func(string) string, region string) (aws.Cr
 	if p.named {
 		options = append(options, config.WithSharedConfigProfile(p.name))
 	}
-	// A profile that names the instance as its credential_source asks for it too.
+	// A profile whose credential_source is the instance also enables the metadata service.
 	instance := usesInstanceMetadata(getenv) || p.config["credential_source"] == "Ec2InstanceMetadata"
 	if !instance {
 		options = append(options, config.WithEC2IMDSClientEnableState(imds.ClientDisabled))

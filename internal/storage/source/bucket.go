@@ -77,8 +77,8 @@ func refuseUnfinished(name string) error {
 	return param.Errorf(param.Invalid, "%s: is incomplete, because it is being written or its writer was interrupted: wait, or write it again", name)
 }
 
-// matching returns the objects that match a glob; hidden ones only if the pattern's
-// last part begins as they do.
+// matching returns the objects that match a glob. Hidden objects, whose names begin with "." or "_", match only if the
+// last element of the pattern begins with the same character.
 func (r *Remote) matching(ctx context.Context, s listableStore, at location) ([]Object, error) {
 	if _, err := path.Match(at.key, ""); err != nil {
 		return nil, param.Errorf(param.Invalid, "%s: malformed glob: close every [ and do not leave the brackets empty", at.name)

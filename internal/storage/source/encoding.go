@@ -12,8 +12,8 @@ import (
 	"parley/internal/param"
 )
 
-// packedSuffixes are the extensions of compressed files. Servers may add a Content-Encoding, but such files are
-// compressed only once.
+// packedSuffixes are the extensions of compressed files. Their Content-Encoding is ignored: servers may set it for such
+// a file although it is compressed only once.
 var packedSuffixes = []string{".gz", ".tgz", ".zst", ".bz2"}
 
 // isPacked reports whether an object's Content-Encoding must be decoded. Compressions other than gzip are rejected.

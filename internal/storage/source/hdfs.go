@@ -73,7 +73,7 @@ func hdfsPages(prefix string, deep bool, list func(ctx context.Context, folder, 
 				below = append(below, key+"/")
 			}
 		}
-		// The directory that is being listed stays the last one.
+		// If this directory has more pages, it must stay on top of the stack.
 		if after != "" {
 			folders = append(append(folders[:len(folders)-1], below...), folder)
 		} else {

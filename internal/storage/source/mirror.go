@@ -19,8 +19,8 @@ type etagChangedError struct{ error }
 func (m *etagChangedError) Is(target error) bool { return target == errRetagged }
 func (m *etagChangedError) Unwrap() error        { return m.error }
 
-// mirrorTries is how often a server is asked for its ETag before a change is believed. Of
-// two mirrors that take turns at random, one answers alone in one case of 16.
+// mirrorTries is how many times whyChanged requests the ETag before it accepts that the object has changed. If two
+// mirrors answer at random, the chance that all responses come from the same one is 1/16.
 const mirrorTries = 5
 
 // whyChanged replaces an ETag mismatch by a better error if its cause is mirrors that give one file different ETags.

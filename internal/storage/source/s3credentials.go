@@ -14,8 +14,8 @@ import (
 // expiredToken is S3's error code for expired session credentials.
 const expiredToken = "ExpiredToken"
 
-// credentialsMaxAge is how often credentials are reloaded. A file does not say when its session expires, but is renewed
-// minutes before.
+// credentialsMaxAge is how often credentials are reloaded. A credentials file does not say when its session expires,
+// but it is renewed some minutes before that, so this interval picks up the new keys in time.
 const credentialsMaxAge = time.Minute
 
 // awsCredentials is the credentials.Provider that signs requests to S3. It reloads the credentials
@@ -59,8 +59,8 @@ func (l *awsCredentials) IsExpired() bool {
 	return time.Since(l.mu.read) > credentialsMaxAge && (expires.IsZero() || time.Until(expires) < early)
 }
 
-// current returns the credentials, which it reads again if asked to. Those from before stay if there are
-// none: the file may be half written.
+// current returns the credentials, after reading them again if reload is set. If that finds no keys, the earlier ones
+// are kept, since the file may be half written.
 func (l *awsCredentials) current(reload bool) awsAccount {
 	var a awsAccount
 	var err error

@@ -176,8 +176,8 @@ func (u *Upload) whole() error {
 	})
 }
 
-// complete makes the object of its parts. If the response to a first request is lost,
-// a second one finds no upload any more, but the object.
+// complete assembles the object from its uploaded parts. If the response is lost, the retry fails with NoSuchUpload,
+// which counts as success if the object exists.
 func (u *Upload) complete() error {
 	again := false
 	return u.retry(func() error {

@@ -36,7 +36,7 @@ func (w *webStore) get(ctx context.Context, at location, tag string, from, to in
 		return nil, classifyConnError(at.name, err)
 	}
 	if user := at.url.User; user != nil {
-		// As a header, it goes along with redirects within the host.
+		// Send the credentials as a header, which net/http keeps on redirects to the same host.
 		password, _ := user.Password()
 		req.SetBasicAuth(user.Username(), password)
 	}

@@ -84,7 +84,8 @@ func (w *webHDFS) open(ctx context.Context, at location, from, to int64) (*http.
 		if err != nil {
 			return nil, param.Errorf(param.Corrupt, "%s: the namenode returned a malformed datanode URL: check that it supports WebHDFS", at.name)
 		}
-		// For some minutes, namenodes send clients to datanodes that are dead.
+		// A namenode keeps redirecting to a dead datanode for some minutes, so after a failure ask it once for another
+		// one.
 		resp, err = w.restClient.get(ctx, at, there.String(), asIs)
 		var later *transientError
 		if !errors.As(err, &later) || query.Has("excludedatanodes") {
