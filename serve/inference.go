@@ -79,7 +79,8 @@ func (c *call) addTensorOutputs(id string, wanted []signature) error {
 	if id != "" {
 		head += `"id":` + string(appendJSON(nil, id)) + ","
 	}
-	if len(c.mistakes) > 0 { // clients reject other keys, and parameters that are no scalars
+	// The warnings go into one string parameter, since clients reject unknown keys and non-scalar parameters.
+	if len(c.mistakes) > 0 {
 		head += `"parameters":{"warnings":` + string(appendJSON(nil, strings.Join(c.mistakes, "; "))) + "},"
 	}
 	head += `"outputs":[`

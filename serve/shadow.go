@@ -25,7 +25,8 @@ func (s *recordedPredictions) add(scores *predict.Scores) {
 	for row := range scores.Classes {
 		s.classes = append(s.classes, scores.Class(row))
 	}
-	for _, list := range scores.Items { // which is compared like a class, by a hash of its items
+	// A list of recommendations is compared like a class, by a hash of its items.
+	for _, list := range scores.Items {
 		hash := fnv.New64a()
 		for _, r := range list {
 			fmt.Fprintf(hash, "%q", r.Item)

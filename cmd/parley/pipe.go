@@ -41,7 +41,8 @@ type pipeRequest struct {
 	Features    bool   // return the features instead of predictions
 }
 
-// pipeResponse is a line of JSON. A request that fails gets null, and the ordinary commands explain why.
+// pipeResponse is a line of JSON. A request that fails gets null without a reason: the client can run the ordinary
+// command to get the error message.
 type pipeResponse struct {
 	Lines    string // as parley predict prints them
 	Warnings []string

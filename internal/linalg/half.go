@@ -53,11 +53,12 @@ func toFloat16(x float32) uint16 {
 	case b >= halfTooMuch:
 		return sign | 0x7c00
 	case b >= halfNormal:
-		// Another exponent bias, 13 bits less; a carry goes on into the exponent,
-		// and from the largest to infinity.
+		// Rebias the exponent, and round off 13 bits of the mantissa to nearest even. A carry moves into the exponent,
+		// and from the largest exponent to infinity.
 		return sign | uint16((b-(112<<23)+0xfff+b>>13&1)>>13)
 	}
-	// 0.5 has the value of its last bit at 2^-24: the addition rounds there.
+	// A subnormal half is a multiple of 2^-24. That is the last place of a float32 near 0.5, so adding 0.5 rounds to
+	// it.
 	return sign | uint16(math.Float32bits(math.Float32frombits(b)+0.5)-0x3f000000)
 }
 

@@ -19,7 +19,7 @@ func LowerTriangle(a []float64, n int) Triangle {
 	return t
 }
 
-// tile is how many rows go through a matrix together, so that it is read from memory once for all of them.
+// tile is how many rows are processed together, so that the matrix is read from memory once for all of them.
 const tile = 16
 
 // eliminate does step j of a forward substitution, for a vector that is 0 before from.

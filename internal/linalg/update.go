@@ -1,12 +1,10 @@
 package linalg
 
-// GradientScale says how the update kernels make a gradient of a sum of the gradients of
-// rows:
+// GradientScale says how the update kernels compute the gradient g from the sum of the rows' gradients:
 //
 //	g = sum[i]*Scale + L2*w[i]
 //
-// Where nothing touched a key, its state keeps its bits, unless L2 is above 0:
-// then all keys step.
+// A key that no contribution has touched is left unchanged, unless L2 is above 0 or All is set.
 type GradientScale struct {
 	Scale float32 // 1 over the number of rows
 	L2    float32 // of the penalty L2/2 · w², at least 0

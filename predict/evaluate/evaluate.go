@@ -110,7 +110,8 @@ func (o *Options) Inputs(model *predict.Scorer, in offline.Input) (all []offline
 	return all, o.check(model)
 }
 
-// readsLabels reports whether a model reads labels and weights. A topic model may need the latter.
+// readsLabels reports whether a model's rows are read with labels and sample weights. That includes a topic model with
+// data.weight, which ignores the labels but needs the weights.
 func (o *Options) readsLabels(m *predict.Scorer) bool {
 	return !o.Unlabeled && (lossOf(m).Labels != objective.Ignored || m.Job.Data.Weight != nil)
 }

@@ -129,7 +129,8 @@ func (d *Dataset) Read(ctx context.Context, u Unit, each func(*Batch) error) (No
 	return notes, nil
 }
 
-// rejectUndefined adds the rows that the model is not defined on to the bad ones, and sets their values to 0.
+// rejectUndefined marks the rows as bad whose values the model does not accept, such as negative counts, and sets these
+// rows' values to 0.
 func (d *Dataset) rejectUndefined(b *Batch) {
 	rows := &b.Features
 	for {

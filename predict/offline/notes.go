@@ -20,7 +20,7 @@ type Notes struct {
 	FirstBad   plan.BadRow `json:",omitzero"`
 	Blank      int64       `json:",omitempty"` // rows without a value in any input of the model
 	FirstBlank plan.BadRow `json:",omitzero"`
-	Empty      int64       `json:",omitempty"` // other rows than bad ones that have no feature of the model
+	Empty      int64       `json:",omitempty"` // rows that are not bad, but have no feature of the model
 	Unknown    int64       `json:",omitempty"` // values in columns beyond those of the model
 	Unseen     []int64     `json:",omitempty"` // as in feature.UnseenCounter
 

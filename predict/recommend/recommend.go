@@ -26,7 +26,7 @@ type Model struct {
 	saved      *als.Model
 	candidates []uint32 // nil for all items
 	withSeen   bool
-	// These take a pass over all items, and not every use needs them.
+	// These are computed on first use, since each takes a pass over all items and not every caller needs them.
 	index  func() *als.Index
 	solver func() *als.Solver
 }
@@ -66,7 +66,8 @@ func (m *Model) IncludingSeen(include bool) *Model {
 	return &other
 }
 
-// Prepare readies the model for serving: it speeds up single requests, and does what the first would wait for.
+// Prepare readies the model for serving. It builds the index and the solver, so that the first request need not wait
+// for them, and optimizes the index for single requests.
 func (m *Model) Prepare() {
 	m.index().PrepareSingles()
 	m.solver()

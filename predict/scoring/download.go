@@ -28,7 +28,8 @@ type spooledParts struct {
 
 func spooledPart(attempt int, name string) string { return fmt.Sprintf("%d/%s", attempt, name) }
 
-// spooled is a Destination in a Spool. That belongs to one run, so there is no owner to mark and nothing to replace.
+// spooled is a Destination that writes to a Spool. A Spool belongs to a single run, so unlike an Output it needs no
+// marker of its owner and never replaces an earlier output.
 type spooled struct{ Spool }
 
 // ToSpool returns the destination of a task whose client calls [Output.Download] afterwards.

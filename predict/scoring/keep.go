@@ -17,14 +17,16 @@ func isTyped(format string) bool { return format == "parquet" || format == "arro
 // keptColumn is an input column that is copied to the output.
 type keptColumn struct {
 	name string
-	// types are the candidates. It gets the first one that all cells fit, or else the last one.
+	// types are the candidate types, in the order of preference. The column gets the first one that all its cells fit,
+	// or else the last one.
 	types []columnar.Type
 	// fits returns which of the types a cell fits. It is nil if there is only one.
 	fits  func(c *table.Column, row int) typeSet
 	empty columnar.Type // the type if all cells are missing
 }
 
-// typeSet is a bit set over keptColumn.types. As evidence it has the types that some cell rules out, and hasValues.
+// typeSet is a bit set over keptColumn.types. Within an evidence, a set bit means that some cell does not fit that
+// type, and the bit hasValues that some cell is not missing.
 type typeSet uint16
 
 const hasValues typeSet = 1 << 15

@@ -82,7 +82,8 @@ func (o *Output) writeAs(ctx context.Context, name string, write func(io.Writer)
 	return o.explain(err)
 }
 
-// explain words an error of the file system for the output. The store would name a temporary file, and give advice on checkpoints.
+// explain rewords a file system error in terms of --out. The store's own message would name a temporary file, and give
+// advice on checkpoints.
 func (o *Output) explain(err error) error {
 	var errno syscall.Errno
 	switch {

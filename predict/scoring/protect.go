@@ -17,8 +17,9 @@ import (
 // resultNames matches what a training job writes to its output.
 const resultNames = `/(checkpoints|versions|rollback|(report|job)\.json|(events|quarantine)\.jsonl)(/|$)|/model$`
 
-// protected lists the paths that scores must not be written to. A name that is common elsewhere too is protected only
-// if all marker files are in the directory in which the match begins. Other paths cost no request to an object store.
+// protected lists the paths that scores must not overwrite. A pattern that also matches ordinary names applies only if
+// all its markers exist in the directory in which the match begins. Markers are looked up only after a match, so most
+// paths need no request to an object store.
 var protected = []struct {
 	owner, pattern string
 	markers        []string

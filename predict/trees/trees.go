@@ -75,12 +75,12 @@ type Summary struct {
 	Trees  int `json:"trees"`
 	Leaves int `json:"leaves"` // of all trees
 	Depth  int `json:"depth"`  // of the deepest leaf
-	// Expected is the margin of each output from which SHAP values count. It includes the label offset.
+	// Expected is the expected margin of each output, to which SHAP values are relative. It includes the label offset.
 	Expected    []float64    `json:"expected_margins"`
 	Importances []Importance `json:"importances"` // of all features, the largest first
 }
 
-// Importance is the part that a feature has in a forest.
+// Importance is a feature's importance in a forest: its share of the gain, and the number of its splits.
 type Importance struct {
 	Feature string  `json:"feature"`
 	Share   float64 `json:"importance"` // of the gain of all splits

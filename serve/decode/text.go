@@ -41,7 +41,8 @@ func CSV(text []byte, comma byte, header Header) Source {
 		}
 		l, err := s.layoutOf(text, comma, header)
 		for records := l.records; err == nil && len(records) > 0; {
-			if l.width > 1 && (records[0] == '\n' || records[0] == '\r') { // with one column, an empty line misses its cell
+			// Skip empty lines, unless there is only one column: then an empty line is a row with a missing value.
+			if l.width > 1 && (records[0] == '\n' || records[0] == '\r') {
 				records = records[1:]
 				continue
 			}

@@ -214,7 +214,9 @@ func (k *kernel) loadScaled(places [8]operand.Mem) (weights, squares, scales reg
 		var y [2]reg.VecVirtual
 		for j := range y {
 			y[j] = k.YMM()
-			k.VBROADCASTF128(places[2*i+j], y[j]) // after a write to its lower half, avo would keep the register from the start on
+			// Write the whole register first. If only its lower half were written, avo would consider it live from the
+			// start of the function.
+			k.VBROADCASTF128(places[2*i+j], y[j])
 			k.VINSERTF128(operand.U8(1), places[2*i+j+4], y[j], y[j])
 		}
 		fronts[i], backs[i] = k.YMM(), k.YMM()

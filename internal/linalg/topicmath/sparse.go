@@ -105,7 +105,7 @@ type Rounding struct {
 	Scale float32 // a factor of all counts
 	Least float32 // a smaller count becomes this or 0
 	Seed  uint32
-	clear uint32 // the bits that are no part of a count
+	clear uint32 // a mask of the bits to clear in each count before rounding
 }
 
 // AppendDense adds a row with a count for each topic, and clears the counts.

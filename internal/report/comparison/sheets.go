@@ -10,7 +10,8 @@ import (
 	"parley/internal/report/chart"
 )
 
-// line is a property of some runs: a row of the table that has them as columns, and a column of their ranking.
+// line is one metric or setting with its value in each run. It is a row in the side-by-side table, and a column in the
+// ranking.
 type line struct {
 	title chart.Cell
 	cells []chart.Cell // one for each run

@@ -43,7 +43,7 @@ func Escape(text string) string {
 	return b.String()
 }
 
-// Raw is an operand that is printed as it is. Whoever makes one has escaped what it has of users' text.
+// Raw is an operand that is printed without escaping. Whoever creates one must have escaped any untrusted text in it.
 type Raw string
 
 // Join makes one message of several lines, and escapes each.

@@ -187,8 +187,8 @@ func (c *CoherenceCounter) Add(rows *batch.CSR) {
 	}
 }
 
-// Coherence returns what was counted of a topic, nil of one without pairs of terms
-// that the documents have.
+// Coherence returns the coherence of a topic in the documents added so far. It is nil unless at least two of the
+// topic's terms occur in them.
 func (c *CoherenceCounter) Coherence(topic int) *Coherence {
 	n, pairs := len(c.terms[topic]), 0
 	sum := Coherence{}
@@ -204,7 +204,7 @@ func (c *CoherenceCounter) Coherence(topic int) *Coherence {
 			switch {
 			case both == 0:
 				sum.NPMI--
-			case both == c.documents: // always there: they say nothing about each other
+			case both == c.documents: // both terms are in every document, which counts as an NPMI of 0
 			default:
 				sum.NPMI += math.Log(share(both)/(share(da)*share(db))) / -math.Log(share(both))
 			}

@@ -18,7 +18,8 @@ var tokens = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 const (
 	longestToken = 200
 	probePrefix  = "probe-"
-	ownerPrefix  = "owner-" // not in the probe file, whose content older releases compare with its token
+	// The owner has a file of its own, because older releases expect the probe file to contain only its token.
+	ownerPrefix = "owner-"
 )
 
 func probeFile(token string) (string, error) {

@@ -116,9 +116,9 @@ func (a *notExistError) Is(target error) bool { return target == fs.ErrNotExist 
 
 func isMissing(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
-// probe asks for the first byte of an object, which tells in one request, of
-// any server, whether it is there and may be read, its size and version, and
-// whether ranges work. HEAD would leave out the last, and signed URLs refuse it.
+// probe requests the first byte of an object. On any server, this one request shows whether the object exists and is
+// readable, its size and version, and whether range requests work. A HEAD request would not show the last, and signed
+// URLs reject it.
 func (r *Remote) probe(ctx context.Context, store store, at location) (Object, error) {
 	var o Object
 	err := r.retry(ctx, at.name, func() error {

@@ -33,8 +33,8 @@ type Object struct {
 	Name string
 	// Size is in bytes.
 	Size int64
-	// Tag pins the content: the ETag, else the date of Last-Modified, else empty.
-	// Reads of another version fail; without a tag another length is noticed alone.
+	// Tag identifies the version of the content: the ETag, else the date of Last-Modified, else empty. Reads fail if
+	// the object has changed to another version. Without a tag, only a change of length is detected.
 	Tag string
 	// Modified is when it was written. It is known for objects below a prefix or of a glob.
 	Modified time.Time

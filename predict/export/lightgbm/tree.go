@@ -38,8 +38,8 @@ type tree struct {
 	boundaries                         []int // of the bitsets
 }
 
-// add adds a node and those below it. It returns the number of a split or the complement of that of a leaf, and the mean
-// of its leaves.
+// add adds a node and its subtree. id is the index of a split, or the bitwise complement of the index of a leaf, as in
+// LightGBM. mean is the mean of the subtree's leaf values, weighted by their rows.
 func (t *tree) add(node int32) (id int, mean float64) {
 	n := &t.source[node]
 	if n.IsLeaf() {

@@ -283,7 +283,8 @@ func (q *query) usualName(name term) term {
 	return name
 }
 
-// respelled adds to the exact lookup of a name one that finds booleans and numbers in any spelling.
+// respelled extends the exact lookup of a category's name with fallbacks that match booleans and numbers in any
+// spelling.
 func (q *query) respelled(exact, name term, canonical map[string]uint32) term {
 	const largest = "1e15" // of the whole numbers that are looked up by their digits
 	var whole []entry

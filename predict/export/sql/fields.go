@@ -19,9 +19,9 @@ func nestedFields(m *artifact.Model, inputs []feature.Input) (names []string) {
 	return names
 }
 
-// withFields returns a DuckDB subquery that adds an intermediate column for each of q.fields to a table. The table may
-// have a column of the whole name, or a struct, list or JSON that holds the field. So the nested value gets the whole name
-// as an alias, over which DuckDB prefers a column.
+// withFields returns a DuckDB subquery that adds an intermediate column for each of q.fields to a table. For a field
+// such as user.age, the table may have a column of that name, or a struct, list or JSON column user. To handle both,
+// the nested value is selected under the alias "user.age": DuckDB prefers a real column to an alias.
 func (q *query) withFields(table string) string {
 	var nested, chosen, names []string
 	for i, field := range q.fields {

@@ -57,7 +57,8 @@ func round(k *kernel) {
 	k.update(intAdd, noise, k.read(tables, 32))
 	one, mask, permute := k.constant(math.Float32bits(1)), k.constant(topicMask), k.permuter()
 	steps := map[int]vector{4: k.constant(4 * noiseStep % (1 << 32)), 1: k.constant(noiseStep)}
-	// Summed over the lanes that are kept, these give a mask of them in bits 0 to 3, and their bytes from bit 4 on.
+	// Lane i has the constant 0x40 + 1<<i. Their sum over the kept lanes has a mask of these lanes in bits 0 to 3, and
+	// their size in bytes from bit 4 on.
 	flags := map[int]vector{
 		4: k.set(k.newVector(16), assembled("VMOVQ $0x4200000041, $0x4800000044, Vd")),
 		1: k.set(k.newVector(16), assembled("VMOVS $0x41, Vd")),
