@@ -48,7 +48,7 @@ func (d *jobContext) send(to param.NodeID, o Order) {
 func (d *jobContext) emit(events ...Event) {
 	d.events = append(d.events, events...)
 	for _, e := range events {
-		if !slices.Contains([]string{"assignment", "epoch", "evaluation", "checkpoint", "publish", "quarantine"}, e.Kind) {
+		if !slices.Contains([]string{"assignment", "balance", "epoch", "evaluation", "checkpoint", "publish", "quarantine"}, e.Kind) {
 			clear(d.reportedWorkers)
 		}
 	}

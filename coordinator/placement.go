@@ -55,7 +55,7 @@ func (p *Placement) reportIdle(trainers []param.NodeID) {
 	} else if workers < len(trainers) {
 		why = fmt.Sprintf("run.workers is %d, and does not follow the cluster, since the model of a mini-batch method depends on it", workers)
 	}
-	p.logf("assignment", "", "%d of %d trainers have no work in the rounds: %s", idle, len(trainers), why)
+	p.logf("balance", "", "%d of %d trainers have no work in the rounds: %s", idle, len(trainers), why)
 }
 
 // measureSpeeds measures the trainers' speeds during a full-batch method, so that slow trainers get fewer workers.

@@ -154,6 +154,6 @@ func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]flo
 	for i, node := range trainers {
 		s.members.find(node).speed = capacities[i].speed
 	}
-	s.logf("assignment", slowest, "node %s takes %.2g s for a pass, and the others wait for it: moving workers, which should shorten a pass to %.2g s",
+	s.logf("balance", slowest, "node %s takes %.2g s for a pass, and the others wait for it: moving workers, which should shorten a pass to %.2g s",
 		slowest, seconds[slowest], after*unit)
 }

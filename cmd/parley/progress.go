@@ -66,7 +66,7 @@ const epochLineInterval = time.Second
 // Event and Status implement client.Watcher.
 func (p *progress) Event(e artifact.Event) {
 	switch e.Kind {
-	case artifact.EventJoin:
+	case artifact.EventJoin, artifact.EventBalance:
 		if !p.embedded {
 			p.line("%s", e.Message)
 		}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/artifact"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -21,5 +22,16 @@ func TestTimeLeft(t *testing.T) {
 		if got := strings.TrimPrefix(out.String(), "\r\x1b[K"); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
+	}
+}
+
+func TestProgressSaysWhyTrainersAreIdle(t *testing.T) {
+	const message = "2 of 6 trainers have no work in the rounds: run.workers is 4"
+	var out strings.Builder
+	p := &progress{out: &out}
+	p.Event(artifact.Event{Kind: artifact.EventAssignment, Message: "workers 0, 1 on node a from round 0"})
+	p.Event(artifact.Event{Kind: artifact.EventBalance, Message: message})
+	if got := out.String(); got != message+"\n" {
+		t.Errorf("%q, want %q", got, message)
 	}
 }

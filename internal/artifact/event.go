@@ -25,6 +25,7 @@ const (
 	EventDecision   EventKind = "decision"   // a column's type or a setting was chosen automatically
 	EventQuarantine EventKind = "quarantine" // bad rows were set aside
 	EventAssignment EventKind = "assignment" // workers were placed
+	EventBalance    EventKind = "balance"    // trainers have no work, or a slow one gives up workers
 	EventEpoch      EventKind = "epoch"      // an epoch ended
 	EventEvaluation EventKind = "evaluation" // metrics were taken
 	EventStop       EventKind = "stop"       // early stopping ended training, and the best epoch is kept

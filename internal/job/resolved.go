@@ -38,7 +38,7 @@ type Resolved struct {
 type ResolvedData struct {
 	// Rules is the version of the data rules that the job began with.
 	Rules compat.DataRules `json:"rules,omitempty" jsonschema:"-"`
-	// Earlier has the columns and labels of model.init, as a packed feature.Earlier. The submitting command sets it.
+	// Earlier has the columns and labels of model.init, as a packed feature.WarmStartModel. The submitting command sets it.
 	Earlier string `json:"earlier,omitempty" jsonschema:"-"`
 }
 
