@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -135,10 +136,7 @@ func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 // inFileOrder returns the positions of shards by ascending id. Small shards are stored together, so in this order
 // one read serves several.
 func inFileOrder(shards []param.ShardID) []int {
-	positions := make([]int, len(shards))
-	for i := range positions {
-		positions[i] = i
-	}
+	positions := buffer.Sequence[int](len(shards))
 	slices.SortFunc(positions, func(a, b int) int { return cmp.Compare(shards[a], shards[b]) })
 	return positions
 }

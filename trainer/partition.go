@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -19,13 +20,7 @@ type Partitioner struct {
 func NewPartitioner(list []plan.Range) *Partitioner {
 	r := &Partitioner{list: list, all: make([]func() []uint32, len(list))}
 	for i, x := range list {
-		r.all[i] = sync.OnceValue(func() []uint32 {
-			all := make([]uint32, x.Columns())
-			for o := range all {
-				all[o] = uint32(o)
-			}
-			return all
-		})
+		r.all[i] = sync.OnceValue(func() []uint32 { return buffer.Sequence[uint32](int(x.Columns())) })
 	}
 	return r
 }

@@ -148,8 +148,7 @@ func (c *Client) call(ctx context.Context, verb, method, query string, body []by
 }
 
 func unreachable(err error) error {
-	var u *url.Error
-	if errors.As(err, &u) {
+	if u, ok := errors.AsType[*url.Error](err); ok {
 		if err = u.Err; u.Timeout() {
 			return param.Errorf(param.Retryable, "no response within %v", requestTimeout)
 		}

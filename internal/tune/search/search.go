@@ -139,10 +139,8 @@ func (s *Search) bestCandidate() (best Settings, ok bool) {
 		return best, false
 	}
 	top := slices.MinFunc(s.tried, func(a, b trial) int {
-		if math.IsNaN(a.loss) != math.IsNaN(b.loss) {
-			return cmp.Compare(b2i(math.IsNaN(a.loss)), b2i(math.IsNaN(b.loss)))
-		}
-		return cmp.Compare(a.loss, b.loss)
+		// cmp.Compare puts NaN first. Negating and swapping its arguments keeps the order of numbers, and puts NaN last.
+		return cmp.Compare(-b.loss, -a.loss)
 	})
 	most := math.Inf(-1)
 	for i := range candidates {
@@ -167,13 +165,6 @@ func (s *Search) bestCandidate() (best Settings, ok bool) {
 // minImprovement is the smallest useful expected improvement, in standard deviations of the losses so far. Below it the
 // search explores instead.
 const minImprovement = 1e-3
-
-func b2i(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
-}
 
 func (s *Search) coordinates(at []float64) (all []float64) {
 	for i := range s.dimensions {
