@@ -153,10 +153,7 @@ func (a *Agent) Drain(ctx context.Context) {
 	if !a.inSession.Load() {
 		return
 	}
-	select {
-	case a.draining <- struct{}{}:
-	default: // a request is already pending
-	}
+	clock.Wake(a.draining)
 	ticker := time.NewTicker(retryEvery)
 	defer ticker.Stop()
 	for left := drainTimeout; left > 0 && a.inSession.Load(); {

@@ -12,6 +12,7 @@ import (
 	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )
@@ -113,12 +114,7 @@ func (s *session) heartbeats(ctx context.Context, address string) error {
 }
 
 // beatNow has a heartbeat sent at once.
-func (s *session) beatNow() {
-	select {
-	case s.poll <- struct{}{}:
-	default:
-	}
-}
+func (s *session) beatNow() { clock.Wake(s.poll) }
 
 // checkLease ends the session if the coordinator is silent or replaced, or if the node is idle and gossip names another one.
 func (s *session) checkLease(now time.Time, passed time.Duration, address string) error {

@@ -71,12 +71,7 @@ func (a *api) scale(w http.ResponseWriter, q *http.Request) {
 }
 
 // remove deletes a finished job.
-func (a *api) remove(w http.ResponseWriter, q *http.Request) {
-	found, err := a.find(q)
-	if err != nil {
-		writeError(w, err, http.StatusNotFound)
-		return
-	}
+func (a *api) remove(w http.ResponseWriter, q *http.Request, found *Job) {
 	ctx, cancel := context.WithTimeout(q.Context(), coordinatorTimeout)
 	defer cancel()
 	if err := a.Controller.Remove(ctx, found.ID); err != nil {

@@ -96,8 +96,7 @@ func writeError(w http.ResponseWriter, err error, invalid int) {
 		code = http.StatusUnauthorized
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	}
-	var faults job.Faults
-	errors.As(err, &faults)
+	faults, _ := errors.AsType[job.Faults](err)
 	writeProblem(w, code, err.Error(), faults)
 }
 

@@ -152,14 +152,14 @@ func (a *api) routes() []route {
 		{"GET /v1/members", accessRead, a.members},
 		{"GET /v1/jobs", accessRead, a.jobs},
 		{"POST /v1/jobs", accessSubmit, a.submit},
-		{"GET /v1/jobs/{id}", accessRead, a.job},
-		{"DELETE /v1/jobs/{id}", accessSubmit, a.remove},
+		{"GET /v1/jobs/{id}", accessRead, a.withJob(a.job)},
+		{"DELETE /v1/jobs/{id}", accessSubmit, a.withJob(a.remove)},
 		{"POST /v1/jobs/{id}/stop", accessSubmit, a.stop},
 		{"POST /v1/jobs/{id}/resume", accessSubmit, a.resume},
 		{"POST /v1/jobs/{id}/scale", accessSubmit, a.scale},
 		{"GET /v1/jobs/{id}/events", accessRead, a.events},
-		{"GET /v1/jobs/{id}/result", accessRead, a.result},
-		{"GET /v1/jobs/{id}/model", accessSubmit, a.model},
+		{"GET /v1/jobs/{id}/result", accessRead, a.withJob(a.result)},
+		{"GET /v1/jobs/{id}/model", accessSubmit, a.withJob(a.model)},
 	}
 	if a.Pprof {
 		all = append(all, profiles...)
@@ -195,13 +195,20 @@ func (a *api) members(w http.ResponseWriter, q *http.Request) {
 	}{s.Coordinator, s.Members, s.Lost, s.Coordinators})
 }
 
-func (a *api) job(w http.ResponseWriter, q *http.Request) {
-	j, err := a.find(q)
-	if err != nil {
-		writeError(w, err, http.StatusNotFound)
-		return
-	}
+func (a *api) job(w http.ResponseWriter, _ *http.Request, j *Job) {
 	writeJSON(w, http.StatusOK, j)
+}
+
+// withJob returns a handler that looks up the job that the path names, and passes it to handle.
+func (a *api) withJob(handle func(http.ResponseWriter, *http.Request, *Job)) http.HandlerFunc {
+	return func(w http.ResponseWriter, q *http.Request) {
+		j, err := a.find(q)
+		if err != nil {
+			writeError(w, err, http.StatusNotFound)
+			return
+		}
+		handle(w, q, j)
+	}
 }
 
 func (a *api) find(q *http.Request) (*Job, error) {

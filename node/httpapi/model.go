@@ -31,12 +31,7 @@ func (j *Job) whyNoModel() string {
 }
 
 // model streams the model of a job as a tar archive with the directory model.
-func (a *api) model(w http.ResponseWriter, q *http.Request) {
-	j, err := a.find(q)
-	if err != nil {
-		writeError(w, err, http.StatusNotFound)
-		return
-	}
+func (a *api) model(w http.ResponseWriter, q *http.Request, j *Job) {
 	model, file := j.ID, j.ID+".tar"
 	number := q.URL.Query().Get("version")
 	if number != "" || j.Stream != nil && !j.Done() {
@@ -55,7 +50,8 @@ func (a *api) model(w http.ResponseWriter, q *http.Request) {
 	allowTime(w, 2*downloadIdleTimeout)
 	archive := &modelArchive{tar: tar.NewWriter(out), tempDir: a.TempDir, time: j.Submitted.Truncate(time.Second)}
 	defer archive.dropSpool()
-	if err = a.Models.FetchModel(q.Context(), model, archive.write); err == nil {
+	err := a.Models.FetchModel(q.Context(), model, archive.write)
+	if err == nil {
 		err = archive.close()
 	}
 	switch {

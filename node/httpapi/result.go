@@ -10,12 +10,7 @@ import (
 
 // result responds with the outcome of a job that has ended. Until then it responds with 404, because that is the status
 // on which a deferrable Airflow sensor keeps waiting.
-func (a *api) result(w http.ResponseWriter, q *http.Request) {
-	found, err := a.find(q)
-	if err != nil {
-		writeError(w, err, http.StatusNotFound)
-		return
-	}
+func (a *api) result(w http.ResponseWriter, q *http.Request, found *Job) {
 	if !found.Over() {
 		w.Header().Set("Cache-Control", "no-store")
 		problem(w, http.StatusNotFound, fmt.Sprintf("job %s is %s, and has no result yet: ask again later", found.ID, found.Phase))
@@ -24,7 +19,7 @@ func (a *api) result(w http.ResponseWriter, q *http.Request) {
 	ctx, cancel := context.WithTimeout(q.Context(), coordinatorTimeout)
 	defer cancel()
 	var outcome *JobOutcome
-	err = a.Follower.Follow(ctx, found.ID, func(u JobUpdate) error {
+	err := a.Follower.Follow(ctx, found.ID, func(u JobUpdate) error {
 		outcome = u.Outcome
 		return nil
 	})
