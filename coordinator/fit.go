@@ -118,7 +118,11 @@ func (f *featureFit) again(j *job.Job) (*featureFit, error) {
 
 // advance distributes the units of the pass, and finishes it when all are read.
 func (x *fitter) advance() {
-	read := x.units.distribute(x.placement.readers(), x.fitting.order)
+	nodes := x.placement.readers()
+	if x.fitting.sample.round != nil {
+		nodes = x.tuners()
+	}
+	read := x.units.distribute(nodes, x.fitting.order)
 	if !read || x.fitting.concluding {
 		return
 	}
@@ -142,6 +146,8 @@ func (f *featureFit) order(list []plan.Unit) Order {
 	for _, u := range list {
 		if u.Set == plan.SetCategories {
 			o.Inputs = append(o.Inputs, f.partitions[u.Number])
+		} else if f.sample.round != nil {
+			o.Inputs = append(o.Inputs, f.sample.round)
 		}
 	}
 	return o

@@ -51,7 +51,7 @@ type Order struct {
 	Release  []Assignment
 	Fit      []plan.Unit // collect statistics of these rows; one FitResponse for each unit
 	Task     *TaskInput  // set with Fit if the units belong to a scoring task
-	Inputs   [][]byte    // set with Fit if the units are of plan.SetCategories: one for each
+	Inputs   [][]byte    // set with Fit if the units are of plan.SetCategories or a plan.TuningRound: one for each
 	Evaluate []plan.Unit // measure the model on these rows; one EvaluateResponse for each unit
 	Poll     bool        // send the status of ranges and workers now
 	Save     *SaveModelOrder

@@ -124,6 +124,8 @@ func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 
 func (t *trainingWorkflow) stage() string {
 	switch {
+	case t.tunes():
+		return "tuning hyperparameters"
 	case (t.phase == Scanning || t.phase == Fitting) && len(t.units.list) > 1 && !t.units.allDone():
 		return fmt.Sprintf("%d of %d parts done", t.units.finished(), len(t.units.list))
 	case t.over() || t.data.plan == nil:

@@ -8,6 +8,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
+	"parley/internal/process/panics"
 )
 
 // startSampling has one trainer compute the statistics by which rows are standardized, and another the
@@ -17,13 +18,16 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 	if !x.job.Model.About().IDsOnly { // drift is measured on features, and such a model has none
 		x.units.push(plan.SetBaseline, 0, 0)
 	}
-	x.units.push(plan.SetSample, 0, 0)
+	if x.job.Model.About().Tunes {
+		x.startTuningRound()
+	} else {
+		x.units.push(plan.SetSample, 0, 0)
+	}
 	if len(train.Transform) < slowTransform {
 		return
 	}
-	readers := x.placement.readers()
-	x.units.distribute(readers, fitOrder)
-	for _, node := range readers {
+	x.advance()
+	for _, node := range x.placement.readers() {
 		if x.units.on(node) == 0 {
 			x.send(node, fitOrder([]plan.Unit{}))
 		}
@@ -34,10 +38,48 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 // order during sampling, so that they decode it in the meantime.
 const slowTransform = 1 << 20
 
+// startTuningRound has each of the tuners run a trial.
+func (x *fitter) startTuningRound() {
+	// Each trainer reads all rows for its sample, and further trials would rarely be of use.
+	const maxUnits = 16
+	s, units := &x.fitting.sample, max(1, min(maxUnits, len(x.tuners())))
+	s.round = panics.Must(json.Marshal(plan.TuningRound{Units: units, Trials: s.trials})) // the trials were parsed as JSON
+	x.units.reset()
+	for number := range units {
+		x.units.push(plan.SetSample, number, 0)
+	}
+}
+
+// tuners returns the trainers that are about as fast as the fastest, since a round of tuning waits for all its trials.
+func (x *fitter) tuners() []param.NodeID {
+	const leastShare = 0.75
+	nodes, most := slices.Clone(x.placement.readers()), 0.0
+	for _, node := range nodes {
+		most = max(most, x.members.capacityOf(node).cores)
+	}
+	return slices.DeleteFunc(nodes, func(node param.NodeID) bool { return x.members.capacityOf(node).cores < leastShare*most })
+}
+
 // sampleResults are the responses to the units of startSampling.
 type sampleResults struct {
 	statistics, baseline []byte
 	sampler              param.NodeID // that sent the statistics
+
+	round  []byte            // the current plan.TuningRound; nil unless the kind tunes its settings
+	trials []json.RawMessage // the results of all its rounds so far
+}
+
+// addTrial keeps the trial of a unit's result, and reports whether tuning needs another round. All units of a round
+// agree on that.
+func (s *sampleResults) addTrial(result []byte) (unfinished bool) {
+	var found plan.SampleStatistics
+	if s.round == nil || json.Unmarshal(result, &found) != nil { // sampled reports the error
+		return false
+	}
+	if found.Trial != nil {
+		s.trials = append(s.trials, found.Trial)
+	}
+	return found.Unfinished
 }
 
 // sampled keeps the result of a unit of startSampling, and begins the job with the last one.
@@ -47,7 +89,12 @@ func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 	} else {
 		x.fitting.sample.statistics, x.fitting.sample.sampler = result, from.Node
 	}
+	unfinished := x.fitting.sample.addTrial(result)
 	if !x.units.allDone() {
+		return
+	}
+	if unfinished {
+		x.startTuningRound()
 		return
 	}
 	train, test, sample := *x.fitting.trainScan, x.fitting.testScan, x.fitting.sample

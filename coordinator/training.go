@@ -116,8 +116,15 @@ func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode 
 	return adoptWork
 }
 
+// tunes reports whether the trainers are in a plan.TuningRound.
+func (t *trainingWorkflow) tunes() bool {
+	return t.phase == Fitting && t.fitter.fitting.sample.round != nil
+}
+
 func (t *trainingWorkflow) waitsFor() (owner, why string) {
 	switch {
+	case t.tunes():
+		return orTrainer(t.units.readers(), "tunes the hyperparameters")
 	case t.phase == Fitting && t.fitter.fitting.concluding:
 		return "coordinator", "builds the features from the data statistics"
 	case t.phase == Fitting && t.fitter.fitting.partitions != nil:

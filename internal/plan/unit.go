@@ -2,6 +2,8 @@ package plan
 
 import (
 	"cmp"
+	"context"
+	"encoding/json"
 	"slices"
 
 	"parley/internal/job"
@@ -47,7 +49,8 @@ const SetSplit Set = "split"
 const SetCategories Set = "categories"
 
 // SetSample is the one unit that computes the statistics of the training data, and SetBaseline the one that
-// completes Manifest.Baseline. Each reads a sample, on a trainer of its own if there are two.
+// completes Manifest.Baseline. Each reads a sample, on a trainer of its own if there are two. A kind that
+// tunes its settings has a unit of SetSample for each trainer of a TuningRound.
 const (
 	SetSample   Set = "sample"
 	SetBaseline Set = "baseline"
@@ -169,7 +172,20 @@ type SampleStatistics struct {
 	Expansion  *Expansion      `json:",omitempty"`
 	Additive   *AdditiveSearch `json:",omitempty"`
 	Prepared   []byte          `json:",omitempty"`
+	// Unfinished says that tuning needs another TuningRound. Trial is then the result of the unit's trial, if it had one.
+	Unfinished bool            `json:",omitempty"`
+	Trial      json.RawMessage `json:",omitempty"`
 }
+
+// TuningRound is the input of the units of SetSample, for a kind with kind.Kind.Tunes. Each unit runs another trial. A
+// single unit runs all that remain.
+type TuningRound struct {
+	Units  int
+	Trials []json.RawMessage // the results of the earlier rounds, in any order
+}
+
+// TuningFunc runs one unit of a TuningRound. It is safe for concurrent use.
+type TuningFunc func(ctx context.Context, round TuningRound, unit int) (SampleStatistics, error)
 
 // SampleOrder returns the data shards in the order in which they join a sample: at random, so that
 // sorted data is represented, and the same for every seed.

@@ -31,6 +31,10 @@ type jobData struct {
 	train, test *datashard.Scanner
 	tables      [2]*plan.TableVersion // of train and test; nil for plain files
 
+	tuning struct {
+		sync.Mutex                 // held while the sample is read, so that it is read once
+		run        plan.TuningFunc // holds the sample, from the first round of tuning until training begins
+	}
 	task     taskState
 	peers    peerSet
 	decoding sync.Map // of setSplit to *decodeTask
@@ -362,6 +366,7 @@ func (w *jobData) fitter(d *datashard.Scanner, packed []byte) (*datashard.Fitter
 
 // openLoaders gives a host's configuration the datasets of a job, and returns the manifest of the training data.
 func (w *jobData) openLoaders(j *job.Job, m *parleyv1.Prepare, config *trainer.Config) (train *plan.Manifest, err error) {
+	w.endTuning()
 	if err := w.open(j); err != nil {
 		return nil, err
 	}

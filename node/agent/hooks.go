@@ -25,9 +25,10 @@ type (
 		Prepare(ctx context.Context, sample *choice.Sample, found *plan.SampleStatistics) error
 	}
 	tuner interface {
-		// Tune runs in place of the usual sampling step, and returns the job's Manifest.Prepared. config gives access
-		// to the rows, but has no plan yet.
-		Tune(ctx context.Context, j *job.Job, train *plan.Manifest, config *trainer.Config) ([]byte, error)
+		// Tune runs in place of the usual sampling step, for a kind with kind.Kind.Tunes. It reads what the trials need,
+		// and returns the function that runs them. Their last round finds the job's Manifest.Prepared. config gives
+		// access to the rows, but has no plan yet.
+		Tune(ctx context.Context, j *job.Job, train *plan.Manifest, config *trainer.Config) (plan.TuningFunc, error)
 	}
 	initializer interface {
 		// Init returns a function that sets the initial parameters from the key lo on, or nil for zeros.

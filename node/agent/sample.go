@@ -28,13 +28,50 @@ func (w *jobData) sampleUnits(j *job.Job, m *parleyv1.Fit) error {
 	}
 	return w.eachUnit(m.GetUnits(), func(ctx context.Context, u plan.Unit) (result []byte, _ any, err error) {
 		var found plan.SampleStatistics
-		if u.Set == plan.SetBaseline {
+		switch {
+		case u.Set == plan.SetBaseline:
 			result, err = rows.Baseline(ctx)
-		} else if found, err = w.statistics(rows, j, train); err == nil {
+			return result, nil, wrap("data.train", err)
+		case j.Model.About().Tunes:
+			found, err = w.tune(ctx, rows, j, train, m.GetResults(), u.Number)
+		default:
+			found, err = w.statistics(rows, j, train)
+		}
+		if err == nil {
 			result, err = json.Marshal(found)
 		}
 		return result, nil, wrap("data.train", err)
 	})
+}
+
+// tune runs a unit of a plan.TuningRound. inputs has that round once for each unit of the order.
+func (w *jobData) tune(ctx context.Context, d *datashard.Loader, j *job.Job, train *plan.Manifest, inputs [][]byte, unit int) (found plan.SampleStatistics, err error) {
+	var round plan.TuningRound
+	if len(inputs) == 0 || json.Unmarshal(inputs[0], &round) != nil {
+		return found, param.Errorf(param.Invalid, "the order to tune has no valid round: install the same version on all nodes")
+	}
+	run, err := w.tuningFunc(d, j, train)
+	if err != nil {
+		return found, err
+	}
+	return run(ctx, round, unit)
+}
+
+// tuningFunc returns the result of the kind's Tune hook, which it keeps for the later rounds.
+func (w *jobData) tuningFunc(d *datashard.Loader, j *job.Job, train *plan.Manifest) (_ plan.TuningFunc, err error) {
+	w.tuning.Lock()
+	defer w.tuning.Unlock()
+	if w.tuning.run == nil {
+		w.tuning.run, err = method.HooksOf(j).(tuner).Tune(w.ctx, j, train, &trainer.Config{Train: d, Memory: w.memory, TempDir: w.agent.config.DataDir})
+	}
+	return w.tuning.run, err
+}
+
+// endTuning frees the sample of the trials.
+func (w *jobData) endTuning() {
+	w.tuning.Lock()
+	defer w.tuning.Unlock()
+	w.tuning.run = nil
 }
 
 // requireForSample returns an error unless there is memory for the index of a sample, and then for its statistics.
@@ -52,10 +89,6 @@ const maxLogOffsetRange = 80
 
 // statistics samples a dataset that uses the manifest train.
 func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manifest) (found plan.SampleStatistics, err error) {
-	if h, ok := method.HooksOf(j).(tuner); ok {
-		found.Prepared, err = h.Tune(w.ctx, j, train, &trainer.Config{Train: d, Memory: w.memory, TempDir: w.agent.config.DataDir})
-		return found, err
-	}
 	if train.Counted {
 		expanded := *train
 		if expanded.Expansion, err = d.Expand(w.ctx); err != nil {

@@ -78,6 +78,9 @@ type Kind struct {
 	// PartsOnWorkers says that each worker holds a part of the model, such as the vectors of its users. Only that worker
 	// can evaluate its rows, and the parts are gathered when the model is saved.
 	PartsOnWorkers bool
+	// Tunes says that the kind's Tune hook chooses its settings, by trials that several trainers can run at once.
+	// It requires IDsOnly, since the rounds of tuning sample no baseline for drift.
+	Tunes bool
 	// Recommends says that the model ranks items for a user, and makes no predictions for rows.
 	Recommends bool
 	// Monotone says that the model keeps monotone constraints itself, without becoming an additive model.

@@ -44,7 +44,7 @@ var kinds = []Kind{
 		Space:        []string{"model.leaves=4..512", "model.min_rows=2..200", "model.l2=0.1..100", "model.column_fraction=0.3..1"}},
 
 	{Name: "als", For: "recommendations", Method: "als", tensors: itemTensors,
-		IDsOnly: true, Recommends: true, PartsOnWorkers: true, NoWarmStart: true,
+		IDsOnly: true, Recommends: true, PartsOnWorkers: true, Tunes: true, NoWarmStart: true,
 		Keys:         map[string]string{"rank": Optional, "alpha": Optional, "confidence": Optional, "tolerance": Optional, "passes": "50"},
 		TrainingKeys: []string{"model.l2", "run.epochs"}, Workers: 4, Dense: true, Metrics: []string{"ndcg_at_10", "recall_at_10", "coverage"},
 		Space: []string{"model.rank=8..256", "model.l2=1..1000", "model.alpha=0.1..100"}},

@@ -164,9 +164,11 @@ func TestSearch(t *testing.T) {
 	for model, warns := range map[string]bool{"rank: 3": false, "rank: 3, alpha: 1e-6": false, "rank: 3, l2: 1e12": true} {
 		r := newRig(t, model)
 		p := r.config.Plan
-		var err error
-		p.Train.Prepared, err = Hooks{}.Tune(t.Context(), p.Job, p.Train, &r.config)
+		tune, err := Hooks{}.Tune(t.Context(), p.Job, p.Train, &r.config)
 		check(t, err)
+		found, err := tune(t.Context(), plan.TuningRound{Units: 1}, 0)
+		check(t, err)
+		p.Train.Prepared = found.Prepared
 		if warnings := (Hooks{}).Warnings(&selfcheck.Result{Plan: p}); (len(warnings) > 0) != warns {
 			t.Errorf("%s: %s has the warnings %v", model, p.Train.Prepared, warnings)
 		}

@@ -25,29 +25,29 @@ type Hooks struct{}
 // maxValidatedEvents is the size up to which a job that needs no search still gets one trial: see Tune.
 const maxValidatedEvents = 500_000
 
-// Tune searches for the hyperparameters that the job leaves out. It does nothing if the coordinator is going to reject
-// the data. If a small job sets them all but has no test or holdout set, Tune runs a single trial, so that Warnings can
-// compare the model with recommending the most popular items.
-func (h Hooks) Tune(ctx context.Context, j *job.Job, train *plan.Manifest, config *trainer.Config) ([]byte, error) {
+// Tune prepares the search for the hyperparameters that the job leaves out. There is none if the coordinator is going to
+// reject the data. If a small job sets them all but has no test or holdout set, the search has a single trial, so that
+// Warnings can compare the model with recommending the most popular items.
+func (h Hooks) Tune(ctx context.Context, j *job.Job, train *plan.Manifest, config *trainer.Config) (plan.TuningFunc, error) {
 	given := settingsOf(j)
 	validates := j.Data.Test == nil && j.Data.Holdout == 0 && train.Rows <= maxValidatedEvents
 	if given.Rank > 0 && given.L2 > 0 && given.Alpha > 0 && !validates {
-		return nil, nil
+		return skipTuning, nil
 	}
 	shaped, _ := h.Shape(j, train)
 	config.Plan = plan.New(shaped, train)
 	if h.Check(config.Plan) != nil {
-		return nil, nil
+		return skipTuning, nil
 	}
 	s, err := readSample(ctx, config)
 	if err != nil {
 		return nil, err
 	}
-	found, err := choose(ctx, s, given)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(found)
+	return newSearch(s, given).runUnit, nil
+}
+
+func skipTuning(context.Context, plan.TuningRound, int) (plan.SampleStatistics, error) {
+	return plan.SampleStatistics{}, nil
 }
 
 // outcomeOf returns the result of the hyperparameter search. Its Trials is 0 if no search has run.

@@ -104,7 +104,8 @@ func (h *history) subset(numbers []int32, keep func(user int, item uint32) bool)
 // validate trains a model on each fold, and returns the ranking metrics of the held-out items over all folds.
 func (s *sample) validate(ctx context.Context, o settings) (*metric.Ranking, error) {
 	total, chunks := new(metric.Ranking), newChunking(s.events, o.width())
-	for _, g := range s.folds {
+	for _, fold := range s.folds {
+		g := &group{train: fold.train, held: fold.held} // other trials may use the fold at the same time
 		if err := g.prepare(s.config, o, chunks); err != nil {
 			return nil, err
 		}
@@ -118,6 +119,7 @@ func (s *sample) validate(ctx context.Context, o settings) (*metric.Ranking, err
 			some = append(some, cases[i])
 		}
 		total.Merge(rank(ctx, index, some))
+		runtime.KeepAlive(g)
 	}
 	return total, context.Cause(ctx)
 }

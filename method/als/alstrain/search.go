@@ -2,7 +2,6 @@ package alstrain
 
 import (
 	"cmp"
-	"context"
 	"math"
 	"slices"
 	"strconv"
@@ -62,13 +61,17 @@ type outcome struct {
 
 // search maximizes the NDCG of a sample by a pattern search over the settings that a job leaves out.
 type search struct {
-	*sample
-	given settings
-	means map[string]float64 // the mean of g(weight) over the pairs, for each confidence function g
+	*sample         // the current one, which is at first the thinned sample
+	whole   *sample // the same, if the sample is too small to be thinned
+	given   settings
+	means   map[string]float64 // the mean of g(weight) over the pairs, for each confidence function g
 	// noise estimates the largest singular value of a random matrix with the sample's shape and number of pairs, as
 	// √(pairs/users) + √(pairs/items). The L2 penalty removes components whose singular values are below its strength,
 	// so this is the scale at which it suppresses noise.
 	noise float64
+
+	// resultOf runs a trial on the current sample, or finds its result in another way.
+	resultOf func(x *search, t trial) (*metric.Ranking, error)
 
 	best   point
 	trials map[settings]*metric.Ranking // the results on the current sample, so that no trial is repeated
@@ -77,7 +80,14 @@ type search struct {
 	err    error
 }
 
-func newSearch(s *sample, given settings) *search {
+// trial identifies one fit of a search.
+type trial struct {
+	Every    int // tells the two samples apart, as sample.every
+	Settings settings
+}
+
+func newSearch(whole *sample, given settings) *search {
+	s := whole.thinned()
 	weights, users := s.folds[0].train.weights, s.folds[0].users()
 	uniform := !slices.ContainsFunc(weights, func(w float32) bool { return w != weights[0] })
 	switch {
@@ -88,7 +98,7 @@ func newSearch(s *sample, given settings) *search {
 	}
 	given.Epochs, given.Tolerance = min(given.Epochs, trialEpochs), max(given.Tolerance, trialTolerance)
 	pairs := float64(max(1, len(weights)))
-	x := &search{sample: s, given: given, means: map[string]float64{},
+	x := &search{sample: s, whole: whole, given: given, means: map[string]float64{},
 		noise: math.Sqrt(pairs/float64(users)) + math.Sqrt(pairs/float64(len(s.events)))}
 	for _, name := range confidences {
 		o, sum := als.Objective{Alpha: 1, Confidence: name}, 0.0
@@ -126,7 +136,7 @@ func rounded(x float64) float64 {
 }
 
 // score returns the summed NDCG of a point, or 0 after an error.
-func (x *search) score(ctx context.Context, p point) float64 {
+func (x *search) score(p point) float64 {
 	o := x.at(p)
 	if x.trials[o] == nil && x.err == nil {
 		scaled := o
@@ -134,7 +144,7 @@ func (x *search) score(ctx context.Context, p point) float64 {
 		if x.given.L2 > 0 {
 			scaled.L2 /= math.Sqrt(math.Sqrt(float64(x.every)))
 		}
-		x.trials[o], x.err = x.validate(ctx, scaled)
+		x.trials[o], x.err = x.resultOf(x, trial{x.every, scaled})
 		x.count, x.spent = x.count+1, x.spent+max(originRank, o.Rank)
 	}
 	if x.err != nil {
@@ -145,8 +155,8 @@ func (x *search) score(ctx context.Context, p point) float64 {
 
 // try applies a move to the best point if that raises the NDCG by more than the fraction gain, and reports whether it
 // did.
-func (x *search) try(ctx context.Context, move point, gain float64) bool {
-	better := x.score(ctx, x.best.plus(move)) > (1+gain)*x.score(ctx, x.best)
+func (x *search) try(move point, gain float64) bool {
+	better := x.score(x.best.plus(move)) > (1+gain)*x.score(x.best)
 	if better {
 		x.best = x.best.plus(move)
 	}
@@ -154,8 +164,8 @@ func (x *search) try(ctx context.Context, move point, gain float64) bool {
 }
 
 // climb repeats a move as long as it improves the NDCG, and reports whether it moved at all.
-func (x *search) climb(ctx context.Context, move point) (moved bool) {
-	for x.spent < rankBudget && x.try(ctx, move, leastGain) {
+func (x *search) climb(move point) (moved bool) {
+	for x.spent < rankBudget && x.try(move, leastGain) {
 		moved = true
 	}
 	return moved
@@ -163,18 +173,18 @@ func (x *search) climb(ctx context.Context, move point) (moved bool) {
 
 // optimize continues the search on a sample. It tries all moves until none helps, then doubles the rank if that helps,
 // and repeats. Most trials thus run at a low rank, where they are cheap.
-func (x *search) optimize(ctx context.Context, s *sample, moves [][2]point) {
+func (x *search) optimize(s *sample, moves [][2]point) {
 	x.sample, x.trials, x.spent = s, map[settings]*metric.Ranking{}, 0
-	x.score(ctx, x.best)
+	x.score(x.best)
 	for more := x.err == nil && x.trials[x.at(x.best)].Users >= leastCases; more; {
 		for i, idle := 0, 0; idle < len(moves); i++ {
 			idle++
-			if pair := moves[i%len(moves)]; x.climb(ctx, pair[0]) || x.climb(ctx, pair[1]) {
+			if pair := moves[i%len(moves)]; x.climb(pair[0]) || x.climb(pair[1]) {
 				idle = 1
 			}
 		}
 		more = x.at(x.best.plus(point{rank: 1})) != x.at(x.best) &&
-			(x.try(ctx, point{rank: 1}, leastRankGain) || x.try(ctx, point{rank: 1, l2: 1}, leastRankGain))
+			(x.try(point{rank: 1}, leastRankGain) || x.try(point{rank: 1, l2: 1}, leastRankGain))
 	}
 }
 
@@ -183,14 +193,16 @@ func (x *search) optimize(ctx context.Context, s *sample, moves [][2]point) {
 // The best l2 grows as a power of the number of users. The exponent is 0.5 where the penalty limits the model's
 // effective rank, and 0 where the rank itself does. Comparing the two samples estimates it; with only one sample it is
 // taken as 0.25. l2 is then extrapolated to all users.
-func choose(ctx context.Context, s *sample, given settings) (*outcome, error) {
-	thin, power := s.thinned(), 0.25
-	x := newSearch(thin, given)
-	x.optimize(ctx, thin, allMoves)
+//
+// choose works on a copy of the search, which can therefore be repeated. It gets the results of trials from resultOf.
+func (x search) choose(resultOf func(*search, trial) (*metric.Ranking, error)) (*outcome, error) {
+	thin, s, power := x.sample, x.whole, 0.25
+	x.resultOf = resultOf
+	x.optimize(thin, allMoves)
 	if thin != s {
 		before, doublings := x.best.l2, linalg.Log(float64(thin.every/s.every))/math.Ln2
 		x.best.l2 += int(doublings)
-		x.optimize(ctx, s, l2Moves)
+		x.optimize(s, l2Moves)
 		power = max(0, min(0.5, float64(x.best.l2-before)/4/doublings))
 	}
 	if x.err != nil {

@@ -63,12 +63,19 @@ func TestTrialRanksTheHeldOutPairs(t *testing.T) {
 	o, g := settings{Objective: als.Objective{L2: 2, Alpha: 1, Confidence: als.Linear}, Rank: 4, Epochs: 3}, s.folds[0]
 	got, err := s.validate(t.Context(), o)
 	check(t, err)
-	train, y := g.train.dense(items), matrixOf(fit(t.Context(), o, g, newChunking(s.events, o.width())).vectors, o.Rank)
+	chunks := newChunking(s.events, o.width())
+	check(t, g.prepare(s.config, o, chunks))
+	train, y := g.train.dense(items), matrixOf(fit(t.Context(), o, g, chunks).vectors, o.Rank)
 	for name, want := range rankingOf(newNaive(o, train).solve(t, y), y, train, g.held.dense(items)) {
 		if math.Abs(got.Metrics()[name]-want) > 0.02 { // the users of a trial are solved roughly, which may swap two items
 			t.Errorf("%s is %g, want %g", name, got.Metrics()[name], want)
 		}
 	}
+}
+
+// runTrials returns a search.resultOf that runs each trial.
+func runTrials(t *testing.T) func(*search, trial) (*metric.Ranking, error) {
+	return func(x *search, next trial) (*metric.Ranking, error) { return x.validate(t.Context(), next.Settings) }
 }
 
 // gridSearch returns the search of a log of 400 users and 100 items, with 1,600 pairs whose weights are 1 and 3.
@@ -109,7 +116,7 @@ func TestMovesNeedAGain(t *testing.T) {
 		trial.Model.NDCG = ndcg
 		x.trials[x.at(point{l2: l2})] = trial
 	}
-	if moved := x.climb(t.Context(), point{l2: 1}); !moved || x.best != (point{l2: 2}) {
+	if moved := x.climb(point{l2: 1}); !moved || x.best != (point{l2: 2}) {
 		t.Errorf("the search climbs to %+v", x.best)
 	}
 }
@@ -133,7 +140,7 @@ func TestPenaltyIsExtrapolatedToAllUsers(t *testing.T) {
 	s.folds = s.folds[:1]
 	outcomeOf := func(every int, l2 float64) *outcome {
 		s.every = every
-		found, err := choose(t.Context(), s, settings{Objective: als.Objective{L2: l2, Alpha: 1}, Rank: 3, Epochs: 3})
+		found, err := newSearch(s, settings{Objective: als.Objective{L2: l2, Alpha: 1}, Rank: 3, Epochs: 3}).choose(runTrials(t))
 		check(t, err)
 		return found
 	}
@@ -149,17 +156,18 @@ func TestSearchEndsAtALocalOptimum(t *testing.T) {
 	s := sampleOf(t, newEventLog(6, 100, 60, 1200))
 	s.folds = s.folds[:1]
 	x := newSearch(s, settings{Epochs: 4})
-	x.optimize(t.Context(), s, allMoves)
+	x.resultOf = runTrials(t)
+	x.optimize(s, allMoves)
 	check(t, x.err)
-	best := x.score(t.Context(), x.best)
-	if origin := x.score(t.Context(), point{}); best < 1.03*origin {
+	best := x.score(x.best)
+	if origin := x.score(point{}); best < 1.03*origin {
 		t.Errorf("%+v has the score %g, and the origin %g", x.at(x.best), best, origin)
 	}
 	if x.trials[x.at(x.best.plus(point{rank: 1}))] == nil {
 		t.Error("the search has not tried twice the best rank")
 	}
 	for _, move := range []point{{l2: 1}, {l2: -1}, {l2: 2}, {l2: -2}, {alpha: 2}, {alpha: -2}, {confidence: 1}, {confidence: 2}, {rank: -1}} {
-		if score := x.score(t.Context(), x.best.plus(move)); score > 1.001*best {
+		if score := x.score(x.best.plus(move)); score > 1.001*best {
 			t.Errorf("the move %+v raises the score from %g to %g", move, best, score)
 		}
 	}

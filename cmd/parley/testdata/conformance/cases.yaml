@@ -31,6 +31,11 @@ full:
       data: {<<: *events, weight: plays}
       model: {kind: als, rank: 6, l2: 8, alpha: 1, passes: 12}
       run: {workers: 3, ranges: 2}
+  als-defaults:
+    command: recommend
+    job:
+      data: {<<: *events, weight: plays, split: {time: day}}
+      model: als
   logistic:
     link: logit
     short: true
@@ -225,11 +230,6 @@ full:
 
 # These cover further losses and options, and are only compared with their stored results.
 variants:
-  als-defaults:
-    command: recommend
-    job:
-      data: {<<: *events, weight: plays, split: {time: day}}
-      model: als
   logistic-quasi-newton:
     job:
       data: {<<: *table, label: sold, weight: years, hash: 12}

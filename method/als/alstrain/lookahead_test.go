@@ -1,0 +1,106 @@
+package alstrain
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"math"
+	"math/rand/v2"
+	"testing"
+
+	"parley/internal/numeric/metric"
+	"parley/internal/plan"
+)
+
+type trialFunc = func(*sample, settings) (*metric.Ranking, error)
+
+// tuneInRounds does what the coordinator does with a number of trainers. It returns the outcome, and the number of
+// rounds that had trials.
+func tuneInRounds(x *search, units int, run trialFunc) (outcome []byte, rounds int, err error) {
+	for round := (plan.TuningRound{Units: units}); rounds < 100; rounds++ {
+		next := round
+		for unit := range units {
+			found, err := x.runUnitWith(round, unit, run)
+			if err != nil || !found.Unfinished {
+				return found.Prepared, rounds, err
+			}
+			if found.Trial != nil {
+				next.Trials = append(next.Trials, found.Trial)
+			}
+		}
+		round = next
+	}
+	return nil, rounds, errors.New("the search does not end")
+}
+
+// landscape returns made-up trials, whose NDCG has a peak at random settings. The best l2 depends on the sample.
+func landscape(seed uint64) trialFunc {
+	r := rand.New(rand.NewPCG(seed, 0))
+	rank, alpha, l2 := 3+4*r.Float64(), 4*r.NormFloat64(), 4+r.NormFloat64()
+	return func(s *sample, o settings) (*metric.Ranking, error) {
+		distance := math.Pow(math.Log2(float64(o.Rank))-rank, 2) + math.Pow(math.Log2(o.Alpha)-alpha, 2)/4 +
+			math.Pow(math.Log2(o.L2*math.Sqrt(float64(s.every)))-l2, 2) + float64(len(o.Confidence))/4
+		return &metric.Ranking{Users: 1000, Items: 100, Model: metric.RankingSums{NDCG: 200 / (1 + distance/20)}}, nil
+	}
+}
+
+// twoSampleSearch returns a gridSearch whose sample is the thinned one of another.
+func twoSampleSearch() *search {
+	x := gridSearch(settings{})
+	thin := *x.whole
+	thin.every = 4
+	x.sample = &thin
+	return x
+}
+
+// sequentially returns the outcome of a search that runs one trial after the other, and those trials.
+func sequentially(t *testing.T, x *search, run trialFunc) ([]byte, map[trial]bool) {
+	trials := map[trial]bool{}
+	found, err := x.choose(func(x *search, next trial) (*metric.Ranking, error) {
+		trials[next] = true
+		return run(x.sample, next.Settings)
+	})
+	check(t, err)
+	encoded, err := json.Marshal(found)
+	check(t, err)
+	return encoded, trials
+}
+
+func TestLookaheadChoosesTheSameInFewerRounds(t *testing.T) {
+	for seed := range uint64(3) {
+		x, run := twoSampleSearch(), landscape(seed)
+		want, trials := sequentially(t, x, run)
+		for units, leastSpeedup := range map[int]float64{1: 0, 2: 1.3, 8: 2.2} {
+			got, rounds, err := tuneInRounds(x, units, run)
+			check(t, err)
+			if !bytes.Equal(got, want) {
+				t.Errorf("seed %d: %d units choose %s, want %s", seed, units, got, want)
+			}
+			if float64(rounds)*leastSpeedup > float64(len(trials)) {
+				t.Errorf("seed %d: %d units need %d rounds for %d trials", seed, units, rounds, len(trials))
+			}
+		}
+	}
+}
+
+func TestOnlyNeededTrialsFailTheSearch(t *testing.T) {
+	x, run, broken := twoSampleSearch(), landscape(1), errors.New("broken")
+	want, needed := sequentially(t, x, run)
+	failures := 0
+	failing := func(fails func(trial) bool) trialFunc {
+		return func(s *sample, o settings) (*metric.Ranking, error) {
+			if fails(trial{s.every, o}) {
+				failures++
+				return nil, broken
+			}
+			return run(s, o)
+		}
+	}
+	got, _, err := tuneInRounds(x, 3, failing(func(next trial) bool { return !needed[next] }))
+	if err != nil || !bytes.Equal(got, want) || failures == 0 {
+		t.Errorf("after %d failures of other trials, got %s and %v, want %s", failures, got, err, want)
+	}
+	if _, _, err := tuneInRounds(x, 3, failing(func(next trial) bool { return next.Every == 1 })); !errors.Is(err, broken) {
+		t.Errorf("got %v for a trial that is needed", err)
+	}
+}
