@@ -94,15 +94,31 @@ func borrow(n int) *[]float32 {
 	return block
 }
 
+// stripe is the number of rows or columns of a square that one matrix product covers. Stripes let products skip most of
+// a triangle that is known, which changes no bit of the result.
+const stripe = 64
+
 // transform multiplies vectors by a matrix, in place.
 func transform(vectors []float32, by square) {
 	k, width, b := by.size(), padded(by.size()), linalg.Singles(by)
 	flush(b)
+	// depths has the number of rows that matter in each stripe of columns. The whitening basis is upper triangular.
+	depths := make([]int, (k+stripe-1)/stripe)
+	for i := range k {
+		for j, x := range row(b, i, k) {
+			if x != 0 {
+				depths[j/stripe] = i + 1
+			}
+		}
+	}
 	parallel.Spans(len(vectors), blockRows*width, len(vectors), func(lo, hi int) {
 		block := borrow(hi - lo)
 		defer blockPool.Put(block)
 		copy(*block, vectors[lo:hi])
-		gemm.Float32(gemm.AsIs, gemm.AsIs, (hi-lo)/width, k, k, *block, width, b, k, vectors[lo:hi], width)
+		for i, depth := range depths {
+			j := i * stripe
+			gemm.Float32(gemm.AsIs, gemm.AsIs, (hi-lo)/width, min(stripe, k-j), depth, *block, width, b[j:], k, vectors[lo+j:hi], width)
+		}
 	})
 }
 
@@ -124,7 +140,9 @@ func gramOf(n, rank int, vectors func(lo, hi int) []float32) square {
 		sum, product, doubles := make(square, rank*rank), make([]float32, rank*rank), []float64(nil)
 		for lo := first; lo < end; lo += blockRows {
 			x := vectors(lo, min(end, lo+blockRows))
-			gemm.Float32(gemm.Transposed, gemm.AsIs, rank, rank, len(x)/width, x, width, x, width, product, rank)
+			for i := 0; i < rank; i += stripe { // the matrix is symmetric, so a stripe of rows starts at the diagonal
+				gemm.Float32(gemm.Transposed, gemm.AsIs, min(stripe, rank-i), rank-i, len(x)/width, x[i:], width, x[i:], width, product[i*rank+i:], rank)
+			}
 			doubles = linalg.AppendDoubles(doubles[:0], product)
 			linalg.AddScaled(sum, doubles, 1)
 		}
@@ -133,6 +151,11 @@ func gramOf(n, rank int, vectors func(lo, hi int) []float32) square {
 	sum := make(square, rank*rank)
 	for _, part := range parts {
 		linalg.AddScaled(sum, part, 1)
+	}
+	for i := stripe; i < rank; i++ {
+		for j := range i {
+			sum[i*rank+j] = sum[j*rank+i]
+		}
 	}
 	return sum
 }
