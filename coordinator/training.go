@@ -72,7 +72,9 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 		t.probed(from, r)
 	case CommitCheckpointResponse:
 		t.checkpoints.announce(from.Node)
-	case SaveModelResponse: // a trainer was lost with its part of the model
+	case SaveModelResponse:
+		// Some kinds keep a part of the model on the trainers, such as the users of als. This response gets here only if
+		// such a trainer was lost during the save. Evaluating again has its successor rebuild that part.
 		t.startEvaluation()
 	case WorkerEnded:
 		if r.Err != nil {

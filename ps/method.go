@@ -38,8 +38,9 @@ type FullBatch interface {
 type State interface {
 	// Read fills dst with the leading slots of some parameters, slot-major.
 	Read(dst []float32, offsets []uint32, previous bool)
-	// Attachment returns what follows these values in the response to a pull, in pieces. A trainer
-	// pulls once for all of its workers, and w is the first of them.
+	// Attachment returns the method's own message to the workers, such as their next task. Its slices are concatenated
+	// and follow the parameters in the response to a pull. A trainer pulls once for all of its workers, and w is the
+	// first of them.
 	Attachment(w param.Worker, previous bool) [][]float32
 
 	// Accepts reports whether a contribution to the current round is well formed.

@@ -154,7 +154,8 @@ func annotated(e *format.SchemaElement) (table.Kind, func(parquetValues) valueAc
 	return table.Text, nil
 }
 
-// converted is annotated for the annotations of older writers.
+// converted returns a column's kind and the accessors of its values, according to the ConvertedType with which older
+// writers annotate it. The accessors are nil if there is no such annotation.
 func converted(e *format.SchemaElement) (table.Kind, func(parquetValues) valueAccessors) {
 	if !e.ConvertedType.Valid {
 		return table.Text, nil

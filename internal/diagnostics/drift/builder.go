@@ -66,7 +66,8 @@ type sampledColumn struct {
 	missing    int64
 }
 
-// NewBuilder returns a Builder that completes the result of OfFit.
+// NewBuilder returns a Builder that takes the histograms of categorical columns from counted, which OfFit has made from
+// all rows. It makes those of the other columns from a sample.
 func NewBuilder(counted *Baseline) *Builder {
 	b := &Builder{counted: map[string]Column{}, sparse: map[uint32]*sparseColumn{}}
 	for _, c := range counted.Columns {

@@ -40,7 +40,9 @@ type Request struct {
 	// Offsets are keys relative to the range's first. They must be strictly ascending and never change, since they are
 	// not copied within a process. Receiver.Keys sets those of a received request.
 	Offsets []uint32
-	Values  []float32 // of a push, slot-major
+	// Values are what a push contributes. Where each key has several floats (slots), the first of all keys come
+	// first, then the second of all keys, and so on.
+	Values []float32
 	// Done, unless it is nil, is called at most once, when Values are not read any more. Within a process they
 	// are then lent to the receiver, which must not change them.
 	Done ReleaseFunc

@@ -76,9 +76,9 @@ func blocksFor(method *kind.Method, p *plan.Plan) (workers int) {
 // maxAutoRanges, since each trainer sends several messages to each range in every pass.
 const rangeKeys, maxAutoRanges = 1 << 14, 32
 
-// Ranges returns run.ranges for a completed job that has left it unset, given the cluster's number of servers and their
-// total cores. The trained model does not depend on it. Only methods that send large parts of the model in every round
-// gain from more ranges than the default.
+// Ranges returns run.ranges for a job that has left it unset, given the cluster's number of servers and their total
+// cores. The job's other defaults must be filled in. The trained model does not depend on the result. Only methods that
+// send large parts of the model in every round gain from more ranges than the default.
 func Ranges(p *plan.Plan, servers, cores int) int {
 	j := p.Job
 	if j.Run.Wire == "int8" || slices.Contains(j.Model.AutoKeys, "run.ranges") || !j.Method().FullBatch() && !j.SparseCounts() {

@@ -219,7 +219,8 @@ func appendTexts(dst, text []byte, starts, ends []uint32, missing []bool) (whole
 	return appendScatteredTexts(dst, text, starts, ends, missing)
 }
 
-// appendScatteredTexts is appendTexts for cells of any length and position.
+// appendScatteredTexts appends the lengths of cells and then their bytes, wherever they are in text. It returns the
+// extended dst, and the number of bytes of each length: 1, or 4 if a cell is longer than 255 bytes.
 func appendScatteredTexts(dst, text []byte, starts, ends []uint32, missing []bool) (whole []byte, width int) {
 	width = 1
 	for i, start := range starts {

@@ -10,7 +10,7 @@ import (
 type phase int
 
 const (
-	idle      phase = iota // nothing, because the trees were finished before the step's last round
+	idle      phase = iota // nothing: each iteration has a fixed number of rounds, and its trees needed fewer
 	totaling               // the exactSums of block.totals, which go to the first range only
 	splitting              // a histogram for each request, divided among the ranges by column
 	renewing               // a residualHistogram for each leaf (quantile loss), which go to the first range only

@@ -17,19 +17,19 @@ import (
 //
 // The ranges hold an orthonormal basis V, and W = AᵀA·P for the panel P, which is the last block of V. Both have a row
 // for each column of the data. Worker 0 adds up the ranges' partial sums and decides what they do next. An epoch has
-// PhaseRounds rounds:
+// PhaseRounds rounds, which are called its phases:
 //
-//	0  workers multiply the panel by AᵀA; ranges have H = NᵀW for N, the last columns of V, and G = WᵀW
-//	1  W ← (W - N·H)·S;                   ranges have H' = VᵀW and G' = WᵀW
-//	2  W ← (W - V·H')·S' is the next panel, unless the end is due
+//	0  workers multiply the panel by AᵀA; ranges compute H = NᵀW for N, the last columns of V, and G = WᵀW
+//	1  W ← (W - N·H)·S;                   ranges compute H' = VᵀW and G' = WᵀW
+//	2  W ← (W - V·H')·S' is the next panel, unless the iteration ends here
 //
 // In exact arithmetic W is orthogonal to all of V except N: the last two blocks or, in the first epoch after a restart,
 // all of V. So H' is small, and float32 is enough for its products.
 //
 // W is orthonormalized by the factors S and S' of two Gram matrices (CholeskyQR2; Yamamoto, Nakatsukasa, Yanagisawa,
 // Fukaya, 2015). The last epochs measure the result: they multiply the Ritz vectors X, a few at a time, and compute
-// their singular values and residuals (phase 1). Rounding to float32 can mix large components into small ones. If a
-// residual exceeds the tolerance, X is refined by Rayleigh-Ritz (phase 2) and measured again.
+// their singular values and residuals. Rounding to float32 can mix large components into small ones. If a
+// residual exceeds the tolerance, X is refined by Rayleigh-Ritz and measured again.
 type Lanczos struct {
 	Topics    int     // the number of singular values and vectors wanted
 	Block     int     // the number of columns in a panel
