@@ -18,21 +18,11 @@ func blocks(c *build.Context) {
 	addMulStrip(c)
 }
 
-func (k *kernel) zeros(n int, of func() reg.VecVirtual) (acc []reg.VecVirtual) {
-	for i := range n {
-		acc = append(acc, of())
-		k.VXORPS(acc[i], acc[i], acc[i])
-	}
-	return acc
-}
-
 func mulTransposedTile(c *build.Context) {
 	k := begin(c, "mulTransposedTileAVX512", "func(product, a, b *float32, m, width, n int)",
 		"mulTransposedTileAVX512 is MulTransposedSingles for 16 columns of a, whose rows have m, 16 of b, whose rows have width, and n rows.")
 	product, a, b := k.pointer("product"), k.pointer("a"), k.pointer("b")
-	m, width := k.pointer("m"), k.pointer("width")
-	k.SHLQ(operand.U8(2), m)
-	k.SHLQ(operand.U8(2), width)
+	m, width := k.byteStrides()
 	acc := k.zeros(blockTile, k.ZMM)
 	k.loop(1, func() {
 		row := k.ZMM()
@@ -56,9 +46,7 @@ func mulTransposedStrip(c *build.Context) {
 	k := begin(c, "mulTransposedStripAVX2", "func(product, a, b *float32, m, width, n int)",
 		"mulTransposedStripAVX2 is mulTransposedTileAVX512 for 4 columns of a.")
 	product, a, b := k.pointer("product"), k.pointer("a"), k.pointer("b")
-	m, width := k.pointer("m"), k.pointer("width")
-	k.SHLQ(operand.U8(2), m)
-	k.SHLQ(operand.U8(2), width)
+	m, width := k.byteStrides()
 	acc := k.zeros(8, k.YMM)
 	k.loop(1, func() {
 		low, high := k.YMM(), k.YMM()
@@ -92,9 +80,7 @@ func addMulTile(c *build.Context) {
 	k := begin(c, "addMulTileAVX512", "func(b, a, h *float32, m, width, n int)",
 		"addMulTileAVX512 is AddMulSingles for 16 columns of a, whose rows have m, 16 of b and h, whose rows have width, and n rows.")
 	b, a, h := k.pointer("b"), k.pointer("a"), k.pointer("h")
-	m, width := k.pointer("m"), k.pointer("width")
-	k.SHLQ(operand.U8(2), m)
-	k.SHLQ(operand.U8(2), width)
+	m, width := k.byteStrides()
 	var tile []reg.VecVirtual
 	for range blockTile {
 		y := k.ZMM()
@@ -120,9 +106,7 @@ func addMulStrip(c *build.Context) {
 	k := begin(c, "addMulStripAVX2", "func(b, a, h *float32, m, width, n int)",
 		"addMulStripAVX2 is addMulTileAVX512 for 4 rows; n is 16.")
 	b, a, h := k.pointer("b"), k.pointer("a"), k.pointer("h")
-	m, width := k.pointer("m"), k.pointer("width")
-	k.SHLQ(operand.U8(2), m)
-	k.SHLQ(operand.U8(2), width)
+	m, width := k.byteStrides()
 	last := k.GP64()
 	k.LEAQ(operand.Mem{Base: a, Index: m, Scale: 2}, last)
 	k.ADDQ(m, last)
@@ -148,4 +132,12 @@ func addMulStrip(c *build.Context) {
 			k.ADDQ(width, b)
 		}
 	})
+}
+
+// byteStrides loads the parameters m and width, which count the float32 of a row, as numbers of bytes.
+func (k *kernel) byteStrides() (m, width reg.Register) {
+	m, width = k.pointer("m"), k.pointer("width")
+	k.SHLQ(shift(elementBytes), m)
+	k.SHLQ(shift(elementBytes), width)
+	return m, width
 }

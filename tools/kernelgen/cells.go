@@ -22,8 +22,7 @@ func beginCells(ctx *build.Context, name, results, doc string) *cellKernel {
 // faster than a gather on most processors.
 func (k *cellKernel) words(cells ...int) reg.VecVirtual {
 	address := func(cell int) operand.Mem {
-		start := k.GP64()
-		k.MOVL(k.at(k.starts, 4).Offset(4*cell), start.As32())
+		start := k.loadUint32(k.at(k.starts, 4).Offset(4 * cell))
 		k.CMPL(start.As32(), k.limit)
 		k.CMOVLHI(k.limit, start.As32())
 		return operand.Mem{Base: k.text, Index: start, Scale: 1}

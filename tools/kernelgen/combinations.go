@@ -44,12 +44,7 @@ func shrink(ctx *build.Context, name string, adagrad bool) {
 	lastScalar := k.Load(k.Param("last"), k.GP32())
 	k.VMOVD(lastScalar, last)
 	k.VPBROADCASTD(last, last)
-	array := k.pointer("c")
-	var c [3]reg.VecVirtual
-	for i := range c {
-		c[i] = k.YMM()
-		k.VBROADCASTSD(operand.Mem{Base: array, Disp: 8 * i}, c[i])
-	}
+	c := k.doubleConstants("c", 3)
 	k.loop(4, func() {
 		index, step, mask, v, x := k.XMM(), k.YMM(), k.YMM(), k.YMM(), k.XMM()
 		k.VPMINUD(k.at(touched, 4), last, index)
@@ -70,8 +65,7 @@ func shrink(ctx *build.Context, name string, adagrad bool) {
 		if adagrad {
 			// A weight stays unchanged unless its sum of squared gradients is positive.
 			const notLess = 0x15 // unordered too, quiet
-			zero := k.XMM()
-			k.VXORPS(zero, zero, zero)
+			zero := k.zeros(1, k.XMM)[0]
 			k.VCMPPS(operand.U8(notLess), k.at(squares, 4), zero, zero)
 			k.VBLENDVPS(zero, k.at(w, 4), x, x)
 		}

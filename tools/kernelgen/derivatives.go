@@ -58,12 +58,11 @@ func (k *lossKernel) sign() reg.VecVirtual                     { return k.number
 
 // number loads a constant into all lanes.
 func (k *lossKernel) number(x float32) reg.VecVirtual {
-	bits, y := math.Float32bits(x), k.YMM()
+	bits := math.Float32bits(x)
 	if _, ok := k.numbers[bits]; !ok {
 		k.numbers[bits] = k.ConstData(fmt.Sprintf("float%08x", bits), operand.U32(bits))
 	}
-	k.VBROADCASTSS(k.numbers[bits], y)
-	return y
+	return k.broadcastSingle(k.numbers[bits])
 }
 
 // rounded returns the current margins as float32, or their residuals.

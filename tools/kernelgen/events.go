@@ -66,8 +66,7 @@ func (k *eventKernel) rowsOf(matrix, index string, ahead, events int) (rows []re
 	}
 	numbers := k.at(k.pointer(index), 4)
 	for j := range events {
-		row := k.GP64()
-		k.MOVL(numbers.Offset(4*(ahead+j)), row.As32())
+		row := k.loadUint32(numbers.Offset(4 * (ahead + j)))
 		k.IMULQ(k.bytes, row)
 		k.ADDQ(base, row)
 		rows = append(rows, row)
@@ -108,10 +107,7 @@ func (k *eventKernel) prefetch(events int) {
 func (k *eventKernel) dots(label string, x []reg.Register) reg.VecVirtual {
 	p, sums := k.rowsOf("p", "rows", 0, len(x)), make([][2]reg.VecVirtual, len(x))
 	for j := range sums {
-		for part := range 64 / k.size {
-			sums[j][part] = k.vector()
-			k.VXORPS(sums[j][part], sums[j][part], sums[j][part])
-		}
+		copy(sums[j][:], k.zeros(64/k.size, k.vector))
 	}
 	k.across(label, func(part int, at func(reg.Register) operand.Mem) {
 		own, product := k.vector(), k.vector()
@@ -152,8 +148,7 @@ func (k *eventKernel) factors(dots reg.VecVirtual, events int) (factors []reg.Ve
 	move(k.at(k.pointer("weights"), 4), weights)
 	if k.scatter {
 		target := k.XMM()
-		parameter, _ := k.Param("target").Resolve() // the signature has it
-		k.VBROADCASTSS(parameter.Addr, target)
+		k.VBROADCASTSS(k.stacked("target"), target)
 		k.sub(dots, dots, target)
 		k.mul(dots, dots, weights)
 		k.sub(dots, dots, target)

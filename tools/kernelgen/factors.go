@@ -22,11 +22,7 @@ func addCurvature(c *build.Context) {
 		name+" is AddCurvature for 8 factors, and n diagonals. The scales are slope, curve*x and curve."), false, false}
 	sums, turned := k.pointer("sums"), k.pointer("h")
 	stride := k.strides("stride", 8)
-	var scales []reg.VecVirtual
-	for i, from := 0, k.pointer("scales"); i < 3; i++ {
-		scales = append(scales, k.YMM())
-		k.VBROADCASTSD(operand.Mem{Base: from, Disp: 8 * i}, scales[i])
-	}
+	scales := k.doubleConstants("scales", 3)
 	low, high := k.pair(turned)
 	add := func(i int, y, x operand.Op) {
 		to, sum := operand.Mem{Base: sums, Disp: 32 * i}, k.YMM()
@@ -49,21 +45,13 @@ func addCurvature(c *build.Context) {
 	}, nil)
 }
 
-// value returns the current nonzero's value in all lanes.
-func (k *row) value() reg.VecVirtual {
-	y := k.YMM()
-	k.VBROADCASTSS(k.at(k.values, 4), y)
-	return y
-}
-
 func factorSums(c *build.Context) {
 	k := beginRow(c, "factorSumsAVX2", "sums, squares, parameters *float32", 4, false, "factorSumsAVX2 is FactorSums for 8 factors, from those of the first row of the parameters on, and n nonzeros.")
 	sums, squares, parameters := k.pointer("sums"), k.pointer("squares"), k.pointer("parameters")
-	sum, square := k.YMM(), k.YMM()
-	k.VXORPS(sum, sum, sum)
-	k.VXORPS(square, square, square)
+	zeros := k.zeros(2, k.YMM)
+	sum, square := zeros[0], zeros[1]
 	k.loop(1, func() {
-		x, from := k.value(), k.here(parameters)
+		x, from := k.broadcastSingle(k.at(k.values, 4)), k.here(parameters)
 		k.mul(x, x, operand.Mem{Base: from})
 		k.add(sum, sum, x)
 		k.mul(x, x, x)
@@ -86,10 +74,9 @@ func factorsSGD(c *build.Context) {
 	k := beginRow(c, "factorsSGDAVX2", "parameters, sums, c *float32", 4, false, "factorsSGDAVX2 is FactorsSGD for 8 factors and n nonzeros; c is rate * gradient.")
 	parameters, sums := k.pointer("parameters"), k.pointer("sums")
 	scale := k.constants(1)[0]
-	sum := k.YMM()
-	k.VMOVUPS(operand.Mem{Base: sums}, sum)
+	sum := k.loadSingles(operand.Mem{Base: sums})
 	k.loop(1, func() {
-		x, at := k.value(), k.here(parameters)
+		x, at := k.broadcastSingle(k.at(k.values, 4)), k.here(parameters)
 		v, step, d := k.YMM(), k.YMM(), k.YMM()
 		k.VMOVUPS(operand.Mem{Base: at}, v)
 		k.mul(step, scale, x)
@@ -104,10 +91,9 @@ func factorsAdaGrad(c *build.Context) {
 	parameters, squares, sums := k.pointer("parameters"), k.pointer("squares"), k.pointer("sums")
 	constants := k.constants(3)
 	gradient, rate, epsilon := constants[0], constants[1], constants[2]
-	sum := k.YMM()
-	k.VMOVUPS(operand.Mem{Base: sums}, sum)
+	sum := k.loadSingles(operand.Mem{Base: sums})
 	k.loop(1, func() {
-		x, at := k.value(), k.here(parameters)
+		x, at := k.broadcastSingle(k.at(k.values, 4)), k.here(parameters)
 		apart := k.here(squares)
 		v, g, s := k.YMM(), k.YMM(), k.YMM()
 		k.VMOVUPS(operand.Mem{Base: at}, v)

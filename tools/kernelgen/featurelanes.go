@@ -257,9 +257,7 @@ func (k *kernel) scatterByRank(hashed, bits reg.Register, registers int) {
 		k.VPCMPUD(greater, other, own[i], behind)
 		k.VPADDD(one, ranks[i], behind, ranks[i])
 	}
-	k.INCQ(k.index)
-	k.CMPQ(k.index, k.count)
-	k.JLT(operand.LabelRef(loop))
+	k.countUp(k.index, k.count, loop)
 
 	columns, values, present, sum := k.pointer("columns"), k.pointer("values"), k.firstLanes(k.count), k.zero()
 	for i := range own {

@@ -12,8 +12,7 @@ func treeSplits(c *build.Context) {
 		"runSplitsAVX2 executes the n words of the program of a blockTree.")
 	sets, byCode, program := k.pointer("sets"), k.pointer("byCode"), k.pointer("program")
 	set := func(base reg.Register, word int) operand.Mem {
-		p := k.GP64()
-		k.MOVL(k.at(program, 4).Offset(4*word), p.As32())
+		p := k.loadUint32(k.at(program, 4).Offset(4 * word))
 		k.SHLQ(shift(64), p)
 		k.ADDQ(base, p)
 		return operand.Mem{Base: p}

@@ -40,8 +40,8 @@ func writeTile(c *build.Context, vectors int, wide bool) {
 	t := &tile{wide: wide, kernel: begin(c, name, "func(n, depth int, a *float32, aRow, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)",
 		fmt.Sprintf("%s is a tileFunc for rows of %d vectors.", name, vectors))}
 	a, dst := t.pointer("a"), t.pointer("c")
-	aRow, cRow := t.byteStride("aRow"), t.byteStride("cRow")
-	aStep, bStep := t.byteStride("aStep"), t.byteStride("bStep")
+	aRow, cRow := t.strides("aRow", elementBytes), t.strides("cRow", elementBytes)
+	aStep, bStep := t.strides("aStep", elementBytes), t.strides("bStep", elementBytes)
 	t.loadMask()
 	for i := range t.sums {
 		for range vectors {
@@ -58,23 +58,14 @@ func writeTile(c *build.Context, vectors int, wide bool) {
 	t.ADDQ(aStep, upper)
 	t.ADDQ(aStep, lower)
 	t.ADDQ(bStep, b)
-	t.DECQ(depth)
-	t.JNZ(operand.LabelRef("step"))
+	t.countDown(depth, "step")
 	for _, row := range t.sums {
 		t.storeRow(operand.Mem{Base: dst}, row)
 		t.ADDQ(cRow, dst)
 	}
 	t.LEAQ(operand.Mem{Base: a, Index: aRow, Scale: tileRows}, a)
-	t.DECQ(t.count)
-	t.JNZ(operand.LabelRef("tile"))
+	t.countDown(t.count, "tile")
 	t.finish()
-}
-
-// byteStride loads a parameter that counts float32s, as bytes.
-func (k *kernel) byteStride(name string) reg.Register {
-	r := k.pointer(name)
-	k.SHLQ(shift(elementBytes), r)
-	return r
 }
 
 // vector returns a register of 512 or 256 bits.
@@ -168,7 +159,7 @@ func (t *tile) step(a [tileRows]operand.Mem, b reg.Register) {
 func transposeBlocks(c *build.Context) {
 	k := begin(c, "transposeAVX2", "func(dst *float32, dstRow int, src *float32, srcRow, n int)",
 		"transposeAVX2 transposes 8 rows of n elements, a multiple of 4.")
-	dst, dstRow, src, srcRow := k.pointer("dst"), k.byteStride("dstRow"), k.pointer("src"), k.byteStride("srcRow")
+	dst, dstRow, src, srcRow := k.pointer("dst"), k.strides("dstRow", elementBytes), k.pointer("src"), k.strides("srcRow", elementBytes)
 	k.loop(4, func() {
 		var y, pairs [4]reg.VecVirtual
 		p := k.GP64()

@@ -51,10 +51,26 @@ func (k *kernel) slots(name string, n int) (p []reg.Register) {
 func (k *kernel) constants(n int) (y []reg.VecVirtual) {
 	array := k.pointer("c")
 	for i := range n {
-		r := k.YMM()
-		k.VBROADCASTSS(operand.Mem{Base: array, Disp: 4 * i}, r)
-		y = append(y, r)
+		y = append(y, k.broadcastSingle(operand.Mem{Base: array, Disp: 4 * i}))
 	}
+	return y
+}
+
+// doubleConstants broadcasts the first n float64 of the array that a parameter points to.
+func (k *kernel) doubleConstants(name string, n int) (y []reg.VecVirtual) {
+	array := k.pointer(name)
+	for i := range n {
+		y = append(y, k.YMM())
+		k.VBROADCASTSD(operand.Mem{Base: array, Disp: 8 * i}, y[i])
+	}
+	return y
+}
+
+// scalar broadcasts a parameter, a float64, to a register of 512 bits if wide is set, and otherwise of 256.
+func (k *kernel) scalar(name string, wide bool) reg.VecVirtual {
+	x, y := k.XMM(), k.vector(wide)
+	k.Load(k.Param(name), x)
+	k.VBROADCASTSD(x, y)
 	return y
 }
 
@@ -78,6 +94,19 @@ func (k *kernel) scan(label string, step int, body func()) {
 	k.JLT(operand.LabelRef(label))
 }
 
+// countUp ends a loop that begins at a label: it increments the counter, and repeats while that is below the limit.
+func (k *kernel) countUp(counter, limit operand.Op, label string) {
+	k.INCQ(counter)
+	k.CMPQ(counter, limit)
+	k.JLT(operand.LabelRef(label))
+}
+
+// countDown ends a loop that begins at a label: it decrements the counter, and repeats unless that is 0.
+func (k *kernel) countDown(counter operand.Op, label string) {
+	k.DECQ(counter)
+	k.JNZ(operand.LabelRef(label))
+}
+
 // finish returns from the function. It clears the upper lanes first, which would slow down SSE code.
 func (k *kernel) finish() {
 	k.VZEROUPPER()
@@ -98,10 +127,36 @@ func (k *kernel) at(p reg.Register, size uint8) operand.Mem {
 }
 
 // load returns the 8 current float32 at a pointer.
-func (k *kernel) load(p reg.Register) reg.VecVirtual {
+func (k *kernel) load(p reg.Register) reg.VecVirtual { return k.loadSingles(k.at(p, 4)) }
+
+// loadSingles returns the 8 float32 at an address.
+func (k *kernel) loadSingles(from operand.Mem) reg.VecVirtual {
 	y := k.YMM()
-	k.VMOVUPS(k.at(p, 4), y)
+	k.VMOVUPS(from, y)
 	return y
+}
+
+// broadcastSingle returns a register with a float32 in all 8 lanes.
+func (k *kernel) broadcastSingle(from operand.Op) reg.VecVirtual {
+	y := k.YMM()
+	k.VBROADCASTSS(from, y)
+	return y
+}
+
+// loadUint32 returns a register of 64 bits with a uint32, so that it can be used in addresses.
+func (k *kernel) loadUint32(from operand.Op) reg.GPVirtual {
+	r := k.GP64()
+	k.MOVL(from, r.As32())
+	return r
+}
+
+// zeros returns n registers of one size whose lanes are 0.
+func (k *kernel) zeros(n int, of func() reg.VecVirtual) (acc []reg.VecVirtual) {
+	for i := range n {
+		acc = append(acc, of())
+		k.VXORPS(acc[i], acc[i], acc[i])
+	}
+	return acc
 }
 
 // store writes the 8 current float32 at a pointer.

@@ -55,17 +55,14 @@ func mulRows(c *build.Context, columns int, wide bool) {
 	k.IMULQ(stride, from)
 	k.ADDQ(matrix, from)
 	v.addMultiple(sums, k.at(values, 4), operand.Mem{Base: from})
-	k.INCQ(k.index)
-	k.CMPQ(k.index, end)
-	k.JLT(operand.LabelRef("nonzero"))
+	k.countUp(k.index, end, "nonzero")
 	k.Label("store")
 	for i, sum := range sums {
 		v.move(sum, operand.Mem{Base: dst, Disp: i * int(sum.Size())})
 	}
 	k.ADDQ(k.stacked("dstStride"), dst)
 	k.ADDQ(k.stacked("step"), bounds)
-	k.DECQ(k.count)
-	k.JNZ(operand.LabelRef("row"))
+	k.countDown(k.count, "row")
 	k.Label("end")
 	k.Store(k.count, k.Return("left"))
 	k.finish()
@@ -163,10 +160,9 @@ const rowsAhead = 12
 func (m rowMove) write(c *build.Context) {
 	k := begin(c, m.name, "func(table *float32, height int, index *uint32, first uint32, packed *float32, width, n int) (taken int)",
 		m.name+" is "+m.of+". It stops at a row that is out of bounds.")
-	table, index, packed, width := k.pointer("table"), k.pointer("index"), k.pointer("packed"), k.byteStride("width")
+	table, index, packed, width := k.pointer("table"), k.pointer("index"), k.pointer("packed"), k.strides("width", elementBytes)
 	rowOf := func(i reg.Register) reg.GPVirtual {
-		r := k.GP64()
-		k.MOVL(operand.Mem{Base: index, Index: i, Scale: 4}, r.As32())
+		r := k.loadUint32(operand.Mem{Base: index, Index: i, Scale: 4})
 		k.SUBL(k.stacked("first"), r.As32())
 		return r
 	}
@@ -196,9 +192,7 @@ func (m rowMove) write(c *build.Context) {
 		k.JGE(operand.LabelRef(again))
 		k.Label(done)
 	}
-	k.INCQ(k.index)
-	k.CMPQ(k.index, k.count)
-	k.JLT(operand.LabelRef("row"))
+	k.countUp(k.index, k.count, "row")
 	k.Label("end")
 	k.Store(k.index, k.Return("taken"))
 	k.finish()

@@ -18,8 +18,7 @@ func pages(c *build.Context) {
 		"locateAMD64 is pagedStore.locate. check is 0 to accept pages of any generation, and else all ones.")
 	rows, pages, offsets, none := k.pointer("rows"), k.pointer("pages"), k.pointer("offsets"), k.pointer("none")
 	pageOf := func(i reg.Register) reg.GPVirtual {
-		p := k.GP64()
-		k.MOVL(operand.Mem{Base: offsets, Index: i, Scale: 4}, p.As32())
+		p := k.loadUint32(operand.Mem{Base: offsets, Index: i, Scale: 4})
 		k.SHRL(operand.U8(8), p.As32())
 		k.SHLQ(operand.U8(6), p)
 		k.ADDQ(pages, p)

@@ -45,12 +45,7 @@ func path(wide bool) (suffix string, columns int) {
 	return "AVX2", 8
 }
 
-func (p *panel) register() reg.VecVirtual {
-	if p.wide {
-		return p.ZMM()
-	}
-	return p.YMM()
-}
+func (p *panel) register() reg.VecVirtual { return p.vector(p.wide) }
 
 // broadcast returns a register that has the element at m, as a float64, in all lanes.
 func (p *panel) broadcast(m operand.Mem) reg.VecVirtual {
@@ -157,10 +152,8 @@ func (k *panel) storeDoubles(at reg.Register, y []reg.VecVirtual) {
 
 // pair loads the float64s at an address to two registers.
 func (k *panel) pair(at reg.Register) (low, high reg.VecVirtual) {
-	low, high = k.register(), k.register()
-	k.VMOVUPD(operand.Mem{Base: at}, low)
-	k.VMOVUPD(operand.Mem{Base: at, Disp: k.bytes()}, high)
-	return low, high
+	y := k.loadDoubles(at, 2*k.bytes()/8)
+	return y[0], y[1]
 }
 
 // accumulators loads two registers of each of some rows.
@@ -174,11 +167,9 @@ func (k *panel) accumulators(at, width reg.Register, rows int) (acc []reg.VecVir
 
 // put stores what accumulators has loaded.
 func (k *panel) put(at, width reg.Register, acc []reg.VecVirtual) {
-	i := 0
 	k.eachRow(at, width, len(acc)/2, func(row reg.Register) {
-		k.VMOVUPD(acc[i], operand.Mem{Base: row})
-		k.VMOVUPD(acc[i+1], operand.Mem{Base: row, Disp: k.bytes()})
-		i += 2
+		k.storeDoubles(row, acc[:2])
+		acc = acc[2:]
 	})
 }
 
@@ -231,8 +222,7 @@ func (k *row) here(matrix reg.Register) reg.Register {
 
 // offset returns the byte offset of the matrix row whose number is the current element of index.
 func (k *row) offset(index reg.Register) reg.Register {
-	r := k.GP64()
-	k.MOVL(k.at(index, 4), r.As32())
+	r := k.loadUint32(k.at(index, 4))
 	k.IMULQ(k.stride, r)
 	return r
 }
@@ -275,15 +265,12 @@ func addRows(c *build.Context, columns int, wide bool) {
 	k.JGE(operand.LabelRef("end"))
 	k.Label("nonzero")
 	k.gather(acc, operand.Mem{Base: k.here(matrix)})
-	k.INCQ(k.index)
-	k.CMPQ(k.index, last)
-	k.JLT(operand.LabelRef("nonzero"))
+	k.countUp(k.index, last, "nonzero")
 	k.Label("end")
 	k.storeDoubles(sums, acc)
 	k.LEAQ(operand.Mem{Base: sums, Index: k.stride, Scale: 2}, sums)
 	k.ADDQ(operand.U8(4), offsets)
-	k.DECQ(k.count)
-	k.JNZ(operand.LabelRef("row"))
+	k.countDown(k.count, "row")
 	k.finish()
 }
 
@@ -309,9 +296,7 @@ func gramRow(c *build.Context, wide bool) {
 	k.PREFETCHT1(operand.Mem{Base: sum, Index: at, Scale: 2})
 	k.PREFETCHT1(operand.Mem{Base: sum, Index: at, Scale: 2, Disp: 64})
 	k.gather(y, operand.Mem{Base: matrix, Index: at, Scale: 1})
-	k.INCQ(k.index)
-	k.CMPQ(k.index, k.count)
-	k.JLT(operand.LabelRef("gather"))
+	k.countUp(k.index, k.count, "gather")
 	for i := range y {
 		single, round := k.XMM(), k.VCVTPD2PSY
 		if wide {
@@ -417,7 +402,7 @@ func reduceRow(c *build.Context, wide bool) {
 	name := "reduceRow" + registers
 	k := &panel{begin(c, name, "func(row, v, w, x *float64, a, b float64, n int, lanes *[8]float64)", name+" is changedDot, with the 8 partial sums of Dot in lanes."), false, wide}
 	row, v, w, x, lanes := k.pointer("row"), k.pointer("v"), k.pointer("w"), k.pointer("x"), k.pointer("lanes")
-	a, b := k.constant("a"), k.constant("b")
+	a, b := k.scalar("a", wide), k.scalar("b", wide)
 	var sums []reg.VecVirtual
 	for range 8 * 8 / k.bytes() {
 		sum := k.register()
@@ -438,19 +423,11 @@ func reduceRow(c *build.Context, wide bool) {
 	}, func() { k.storeDoubles(lanes, sums) })
 }
 
-// constant broadcasts a parameter, a float64.
-func (p *panel) constant(name string) reg.VecVirtual {
-	x, y := p.XMM(), p.register()
-	p.Load(p.Param(name), x)
-	p.VBROADCASTSD(x, y)
-	return y
-}
-
 // doubles writes kernels of float64 vectors, of a multiple of 4 or 8 elements.
 func doubles(c *build.Context) {
 	k := begin(c, "addScaledAVX2", "func(dst, x *float64, scale float64, n int)", "addScaledAVX2 is AddScaled.")
 	dst, x := k.pointer("dst"), k.pointer("x")
-	scale := k.scalar("scale")
+	scale := k.scalar("scale", false)
 	k.loop(4, func() {
 		y := k.YMM()
 		k.VMULPD(k.at(x, 8), scale, y)
@@ -486,12 +463,4 @@ func doubles(c *build.Context) {
 		k.VMULPD(k.at(second, 8), a, a)
 		k.VMULPD(k.at(second, 8).Offset(32), b, b)
 	})
-}
-
-// scalar broadcasts a parameter, a float64.
-func (k *kernel) scalar(name string) reg.VecVirtual {
-	x, y := k.XMM(), k.YMM()
-	k.Load(k.Param(name), x)
-	k.VBROADCASTSD(x, y)
-	return y
 }

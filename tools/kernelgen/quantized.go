@@ -3,7 +3,6 @@ package main
 import (
 	"github.com/mmcloughlin/avo/build"
 	"github.com/mmcloughlin/avo/operand"
-	"github.com/mmcloughlin/avo/reg"
 )
 
 // quantizedScores writes the kernel that estimates the scores of a panel of items.
@@ -11,14 +10,9 @@ func quantizedScores(c *build.Context) {
 	k := begin(c, "mulCodesAVX2", "func(dst *[64]float32, x *float32, codes *int8, n int)",
 		"mulCodesAVX2 sets dst to the product of a vector of n elements and a matrix [n, 64].")
 	dst, x, row := operand.Mem{Base: k.pointer("dst")}, k.pointer("x"), operand.Mem{Base: k.pointer("codes")}
-	var sums [8]reg.VecVirtual
-	for i := range sums {
-		sums[i] = k.YMM()
-		k.VXORPS(sums[i], sums[i], sums[i])
-	}
+	sums := k.zeros(8, k.YMM)
 	k.loop(1, func() {
-		factor := k.YMM()
-		k.VBROADCASTSS(k.at(x, 4), factor)
+		factor := k.broadcastSingle(k.at(x, 4))
 		k.PREFETCHT0(row.Offset(2048))
 		for i, sum := range sums {
 			y := k.YMM()

@@ -35,9 +35,7 @@ func (k *kernel) rankAll(keys, ranks reg.Register) {
 			k.VPCMPGTD(key, own[i], greater) // -1 in the lanes where own[i] > key
 			k.VPSUBD(greater, less[i], less[i])
 		}
-		k.INCQ(other)
-		k.CMPQ(other, k.count)
-		k.JLT(operand.LabelRef("others"))
+		k.countUp(other, k.count, "others")
 		for i := range less {
 			k.VMOVDQU(less[i], k.at(ranks, 4).Offset(32*i))
 		}
@@ -68,9 +66,7 @@ func hashedRowRanks(ctx *build.Context) {
 	k.MOVL(k.at(features, 8), word)
 	k.MOVL(word, operand.Mem{Base: values, Index: rank, Scale: 4})
 	k.SUBQ(rank, twice)
-	k.INCQ(k.index)
-	k.CMPQ(k.index, k.count)
-	k.JLT(operand.LabelRef("scatter"))
+	k.countUp(k.index, k.count, "scatter")
 	k.Store(twice, k.ReturnIndex(0))
 	k.finish()
 }

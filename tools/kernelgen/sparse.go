@@ -98,8 +98,7 @@ func (k *kernel) lanesBelow(n reg.GPVirtual) (lanes, mask reg.VecVirtual) {
 
 // element returns the address of the element, of 4 or 16 bytes, of one of 8 columns.
 func (k *kernel) element(array reg.Register, size int, columns operand.Mem, lane int) operand.Mem {
-	r := k.GP64()
-	k.MOVL(columns.Offset(4*lane), r.As32())
+	r := k.loadUint32(columns.Offset(4 * lane))
 	if size == 4 {
 		return operand.Mem{Base: array, Index: r, Scale: 4}
 	}
@@ -166,9 +165,7 @@ func gatherDot(ctx *build.Context, name, of string, size int) {
 
 // column loads the column of the nonzero that is behind positions after the current one.
 func (k *kernel) column(index reg.Register, behind int) reg.GPVirtual {
-	r := k.GP64()
-	k.MOVL(k.at(index, 4).Offset(4*behind), r.As32())
-	return r
+	return k.loadUint32(k.at(index, 4).Offset(4 * behind))
 }
 
 func scatterScaled(ctx *build.Context) {
@@ -263,7 +260,7 @@ func maxMagnitudes(ctx *build.Context) {
 func scatterMultiple(ctx *build.Context, name, of string, squares bool) {
 	k := begin(ctx, name, "func(dst *float64, index *uint32, values *float32, n int, last uint32, scale float64) (taken int)", name+" is "+of+".")
 	dst, index, values := k.pointer("dst"), k.pointer("index"), k.pointer("values")
-	scale := k.scalar("scale")
+	scale := k.scalar("scale", false)
 	k.checked(index, func() {
 		here := k.at(values, 4)
 		for i := range 2 {

@@ -28,8 +28,7 @@ func (k *kernel) repeat(times string, body, end func()) {
 	left := k.pointer(times)
 	k.Label("next")
 	body()
-	k.DECQ(left)
-	k.JNZ(operand.LabelRef("next"))
+	k.countDown(left, "next")
 	if end != nil {
 		end()
 	}
@@ -38,16 +37,9 @@ func (k *kernel) repeat(times string, body, end func()) {
 
 // rowAt returns the address of the row of a table that starts[i] names.
 func (k *kernel) rowAt(table, starts reg.Register, i int) reg.Register {
-	row := k.GP64()
-	k.MOVL(operand.Mem{Base: starts, Disp: 4 * i}, row.As32())
+	row := k.loadUint32(operand.Mem{Base: starts, Disp: 4 * i})
 	k.LEAQ(operand.Mem{Base: table, Index: row, Scale: 4}, row)
 	return row
-}
-
-func (k *kernel) broadcast(from operand.Op) reg.VecVirtual {
-	y := k.YMM()
-	k.VBROADCASTSS(from, y)
-	return y
 }
 
 // group returns the addresses of the next 4 rows.
@@ -62,7 +54,7 @@ func (k *kernel) group(table, starts reg.Register) (rows []reg.Register) {
 func (k *kernel) addRows(sums, ratios reg.Register, rows []reg.Register) {
 	var each []reg.VecVirtual
 	for i := range 4 {
-		each = append(each, k.broadcast(operand.Mem{Base: ratios, Disp: 4 * i}))
+		each = append(each, k.broadcastSingle(operand.Mem{Base: ratios, Disp: 4 * i}))
 	}
 	k.scan("sums", 8, func() {
 		var y []reg.VecVirtual
@@ -136,7 +128,7 @@ func scatterOuter(c *build.Context) {
 	k := begin(c, "scatterSIMD", "func(table *float32, starts *uint32, values, x *float32, n, rows int)", "scatterSIMD is Scatter.")
 	table, starts, values, x := k.pointer("table"), k.pointer("starts"), k.pointer("values"), k.pointer("x")
 	k.repeat("rows", func() {
-		row, value := k.rowAt(table, starts, 0), k.broadcast(operand.Mem{Base: values})
+		row, value := k.rowAt(table, starts, 0), k.broadcastSingle(operand.Mem{Base: values})
 		k.scan("row", 8, func() {
 			y := k.YMM()
 			k.mul(y, value, k.at(x, 4))
@@ -167,7 +159,7 @@ func assign(c *build.Context) {
 	shares, topics, weights, table, counts, prior := k.pointer("shares"), k.pointer("topics"), k.pointer("weights"), k.pointer("table"), k.pointer("counts"), k.pointer("prior")
 	zero, one := k.zeros(1, k.YMM)[0], k.all(math.Float32bits(1))
 	k.repeat("rows", func() {
-		count, others, sum := k.broadcast(operand.Mem{Base: counts}), k.YMM(), k.zeros(1, k.YMM)[0]
+		count, others, sum := k.broadcastSingle(operand.Mem{Base: counts}), k.YMM(), k.zeros(1, k.YMM)[0]
 		k.sub(others, count, one)
 		k.VMAXPS(zero, others, others)
 		k.scan("weigh", 8, func() {
@@ -247,7 +239,7 @@ func unpack(c *build.Context) {
 	packed, table, starts, counts, width := k.pointer("packed"), k.pointer("table"), k.pointer("starts"), k.pointer("counts"), k.pointer("width")
 	weight := k.constants(1)[0]
 	k.repeat("rows", func() {
-		count := k.broadcast(operand.Mem{Base: counts})
+		count := k.broadcastSingle(operand.Mem{Base: counts})
 		k.mul(count, count, weight)
 		k.eachWindow(k.rowAt(table, starts, 0), packed, func(field func(int) operand.Mem, inRow, inPacked operand.Mem) {
 			y := k.YMM()
@@ -275,7 +267,7 @@ func sweep(c *build.Context) {
 		sums, other := k.zeros(vectors, k.YMM), k.GP64()
 		k.MOVQ(x, other)
 		k.scan("row", 1, func() {
-			g := k.broadcast(k.at(gram, 4))
+			g := k.broadcastSingle(k.at(gram, 4))
 			for i, sum := range sums {
 				y := k.YMM()
 				k.mul(y, g, operand.Mem{Base: other, Disp: size * i})
@@ -283,7 +275,7 @@ func sweep(c *build.Context) {
 			}
 			k.ADDQ(operand.U32(size*vectors), other)
 		})
-		by := k.broadcast(operand.Mem{Base: inverse})
+		by := k.broadcastSingle(operand.Mem{Base: inverse})
 		for i, sum := range sums {
 			y, old := k.YMM(), operand.Mem{Base: own, Disp: size * i}
 			k.VMOVUPS(operand.Mem{Base: b, Disp: size * i}, y)
