@@ -139,6 +139,7 @@ func (t *Transform) UnmarshalJSON(data []byte) error {
 	if err := read.check(j.Version); err != nil {
 		return param.Errorf(param.Corrupt, "read features: %v", err)
 	}
+	read.buildIndexes()
 	*t = read
 	return nil
 }

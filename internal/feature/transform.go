@@ -25,8 +25,6 @@ type Transform struct {
 	firstTerm uint32   // column of the first term
 
 	averaged []int // the features that have Averages
-	// buildIndexes builds the indexes of all features once, on several cores. It is nil if there are none.
-	buildIndexes func()
 }
 
 // fittedFeature holds the fitted state of a feature: mean and deviation, bin edges or categories.
@@ -78,8 +76,8 @@ type categoryIndex struct {
 	byCanonical map[string]uint32 // see indexByCanonical
 }
 
-// index returns the index of the feature's categories. It is built on first use, since the coordinator fits and saves
-// millions of categories without looking one up.
+// index returns the index of the feature's categories. It is built on first use, since all trainers wait while the
+// coordinator fits millions of categories, of which it looks none up.
 func (b *fittedFeature) index() categoryIndex {
 	if b.buildIndex == nil {
 		return categoryIndex{}
@@ -157,11 +155,6 @@ func (t *Transform) layOut(paths []string) error {
 			categorical = append(categorical, i)
 		}
 	}
-	const nanosecondsPerCategory = 100
-	fitted, cost := t.fitted, int(total)*nanosecondsPerCategory
-	t.buildIndexes = sync.OnceFunc(func() {
-		parallel.Do(len(categorical), cost, func(i int) { fitted[categorical[i]].index() })
-	})
 	for _, i := range categorical {
 		t.prepareLookups(i)
 		if t.config.Rules.Has(compat.AveragedUnseen) {
@@ -182,6 +175,12 @@ func (t *Transform) layOut(paths []string) error {
 	}
 	t.columns = min(total+int64(bit(t.config.Offset != "")), param.MaxColumns) // see appendOffset
 	return nil
+}
+
+// buildIndexes builds the indexes of all features now, on several cores, so that the first rows do not wait for them.
+func (t *Transform) buildIndexes() {
+	const nanosecondsPerCategory = 100
+	parallel.Do(len(t.fitted), int(t.firstTerm)*nanosecondsPerCategory, func(i int) { t.fitted[i].index() })
 }
 
 // prepareLookups sets up how the categories of feature i are found.
@@ -313,9 +312,6 @@ func (t *Transform) bindTo(r featureConfig, columns []string) (*Applier, error) 
 	var names []string
 	a.want, names = c.find(r.needs())
 	a.binding = r.bind(names)
-	if t.buildIndexes != nil {
-		t.buildIndexes()
-	}
 	a.prepare()
 	return a, nil
 }
