@@ -229,15 +229,19 @@ func (p *Plan) permutation(epoch int) []param.ShardID {
 // workers each shard comes once. They are consecutive, so that the trainer that has scanned them can run the worker
 // without fetching rows.
 func (p *Plan) Pass(w param.Worker) (ids []param.ShardID) {
-	for i := p.passStart(int(w)); i < p.passStart(int(w)+1); i++ {
+	for i, n := p.passStart(int(w), len(p.Train.Shards)), p.passStart(int(w)+1, len(p.Train.Shards)); i < n; i++ {
 		ids = append(ids, param.ShardID(i))
 	}
 	return ids
 }
 
-// passStart returns the first shard of Pass(w). With fewer shards than workers, the first workers have one each.
-func (p *Plan) passStart(w int) int {
-	shards := len(p.Train.Shards)
+// PassOf is like Pass, but selects from the shards of any data set.
+func (p *Plan) PassOf(w param.Worker, all []Shard) []Shard {
+	return all[p.passStart(int(w), len(all)):p.passStart(int(w)+1, len(all))]
+}
+
+// passStart returns the first of a worker's shards. With fewer shards than workers, the first workers have one each.
+func (p *Plan) passStart(w, shards int) int {
 	return min(shards, w*shards/min(max(1, shards), p.Job.Run.Workers))
 }
 

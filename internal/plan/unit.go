@@ -123,7 +123,7 @@ func (p *Plan) evaluationShards(u Unit, m *Manifest) (shards []Shard) {
 	}
 	workers := p.Job.Run.Workers
 	if p.Job.Method().FullBatch() {
-		own, part, parts := m.Shards[p.passStart(int(w)):p.passStart(int(w)+1)], u.Number/workers, p.unitsOfPass()
+		own, part, parts := p.PassOf(w, m.Shards), u.Number/workers, p.unitsOfPass()
 		return own[len(own)*min(part, parts)/parts : len(own)*min(part+1, parts)/parts]
 	}
 	for i := int(w) + u.Number/workers*workers*UnitShards; i < len(m.Shards) && len(shards) < UnitShards; i += workers {

@@ -36,7 +36,7 @@ func (c *column) code(codec *stats.Codec) {
 		codec.Require(d.stride == stride && d.bins > 0 && d.bins <= maxBins/max(1, stride))
 		stride *= d.bins
 	})
-	codec.Require(len(c.digits) > 0)
+	codec.Require(len(c.digits) == 1 || len(c.digits) > 1 && stride <= byteBins)
 }
 
 // layout assigns the features to columns. It affects speed and memory, but not the model.

@@ -2,6 +2,7 @@ package boost
 
 import (
 	"cmp"
+	"encoding/binary"
 	"runtime"
 	"slices"
 	"sync"
@@ -25,6 +26,7 @@ type scratch struct {
 
 	histogram []sums
 	long      []longBin
+	packed    []byte
 	gathered  int
 	floating  [chunkRows]derivatives
 	fixed     [chunkRows]sums
@@ -157,28 +159,60 @@ func cutPieces(requests []request, blocks []*block) (pieces []piece, total int) 
 	return pieces, total
 }
 
-// buildHistograms builds the histograms of a round's requests. parts[i] is the payload for range i, and receives that
-// range's columns of each histogram, in the order of the requests.
-func buildHistograms(parts [][]int64, l *layout, requests []request, blocks []*block) {
+// buildHistograms builds the histograms of a round's requests. It appends each range's columns of them to that range's
+// message in parts, in packed form.
+func buildHistograms(parts [][]float32, l *layout, requests []request, blocks []*block) {
 	pieces, rows := cutPieces(requests, blocks)
-	nodes := make([]struct {
-		sync.Mutex
-		begun bool
-	}, len(requests))
-	inParallel(len(pieces), (rows*len(l.columns)+len(pieces)*l.size())/2, func(i int, s *scratch) {
+	nodes := make([]pieceSum, len(requests))
+	for _, p := range pieces {
+		nodes[p.request].missing++
+	}
+	firsts, appending := l.divide(len(parts)), make([]sync.Mutex, len(parts))
+	inParallel(len(pieces), rows*len(l.columns)/2+2*len(pieces)*l.size(), func(i int, s *scratch) {
 		p := pieces[i]
-		built, node := s.build(l, &requests[p.request], blocks[p.lo:p.hi]), &nodes[p.request]
-		node.Lock()
-		defer node.Unlock()
-		for _, part := range parts {
-			size := len(part) / len(requests)
-			if dst := part[p.request*size:][:size]; node.begun {
-				add(dst, dst, built)
-			} else {
-				copy(dst, built)
-			}
-			built = built[size:]
+		r := &requests[p.request]
+		built, words := s.build(l, r, blocks[p.lo:p.hi]), binWords(r.long)
+		if !nodes[p.request].complete(built) {
+			return
 		}
-		node.begun = true
+		for c, column := range l.columns {
+			if !r.sample.includes(column) { // the search skips it, so it is sent as empty bins
+				clear(built[words*l.offsets[c] : words*l.offsets[c+1]])
+			}
+		}
+		for j := range parts {
+			s.packed = binary.LittleEndian.AppendUint32(s.packed[:0], uint32(p.request))
+			s.packed = r.pack(s.packed, built[words*l.offsets[firsts[j]]:words*l.offsets[firsts[j+1]]])
+			appending[j].Lock()
+			parts[j] = appendSection(parts[j], s.packed)
+			appending[j].Unlock()
+		}
 	})
+}
+
+// pieceSum sums the histograms of a node's pieces.
+type pieceSum struct {
+	sync.Mutex
+	missing int // the number of pieces that have not been added
+	sum     *[]int64
+}
+
+var pieceSums = sync.Pool{New: func() any { return new([]int64) }}
+
+// complete takes the histogram of a piece, and reports whether it was the last one. If so, it adds the others to it.
+func (p *pieceSum) complete(histogram []int64) bool {
+	p.Lock()
+	defer p.Unlock()
+	p.missing--
+	switch {
+	case p.sum == nil && p.missing > 0:
+		p.sum = pieceSums.Get().(*[]int64)
+		*p.sum = append((*p.sum)[:0], histogram...)
+	case p.missing > 0:
+		add(*p.sum, *p.sum, histogram)
+	case p.sum != nil:
+		add(histogram, histogram, *p.sum)
+		pieceSums.Put(p.sum)
+	}
+	return p.missing == 0
 }

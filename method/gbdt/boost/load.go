@@ -80,10 +80,9 @@ func (l *loader) blocksOf(w param.Worker, set plan.Set) [][]plan.Shard {
 	if set == plan.SetTest {
 		all = l.host.Config().Held.Shards
 	}
-	var own []plan.Shard
-	largest := int64(1)
-	for i := int(w); i < len(all); i += p.Job.Run.Workers {
-		own, largest = append(own, all[i]), max(largest, all[i].Rows)
+	own, largest := p.PassOf(w, all), int64(1)
+	for _, shard := range own {
+		largest = max(largest, shard.Rows)
 	}
 	most := int(maxBlockRows / largest)
 	blocks := make([][]plan.Shard, (len(own)+most-1)/most)

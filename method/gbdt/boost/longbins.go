@@ -49,7 +49,7 @@ func (f *scale) empty(dst []longBin, src []sums) {
 // searchLong is like search, but for long bins. It finds the split in rounded short bins, and then sums its two sides
 // from the exact long bins, so that a small leaf's value is accurate however large its sibling is.
 func (s *searcher) searchLong(columns []column, histogram []longBin, sample featureSample) candidate {
-	best := s.search(columns, s.shorten(columns, histogram), sample)
+	best := s.search(columns, s.shorten(columns, histogram, sample), sample)
 	for _, c := range columns {
 		i := slices.IndexFunc(c.digits, func(d digit) bool { return d.feature == int(best.feature) })
 		if i >= 0 && best.gain > 0 {
@@ -67,9 +67,9 @@ func (s *searcher) searchLong(columns []column, histogram []longBin, sample feat
 // shorten rounds a node's long bins to short ones, and sets the searcher's scale to theirs. It rounds cumulative sums
 // instead of single bins, so that all columns keep the same total, and the gain of a split does not depend on how the
 // columns are divided among ranges.
-func (s *searcher) shorten(columns []column, histogram []longBin) []sums {
+func (s *searcher) shorten(columns []column, histogram []longBin, sample featureSample) []sums {
 	var total longBin
-	for _, bin := range histogram[:columns[0].size()] {
+	for _, bin := range firstOf(histogram, columns, sample) {
 		total = total.plus(bin)
 	}
 	shift := 64 - bits.Len64(uint64(max(1, total.rows)))

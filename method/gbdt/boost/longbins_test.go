@@ -36,11 +36,12 @@ func rootSplit(t *testing.T, rows []derivatives, words []uint64, copies int64, r
 	for i, firsts := 0, l.divide(ranges); i < ranges; i++ {
 		var received task
 		sent := task{phase: splitting, limits: b.limits, requests: b.requests, columns: l.columns[firsts[i]:firsts[i+1]]}
+		sent.integers = sent.histogramWords()
 		if err := decode(encode(sent.code), received.code); err != nil {
 			t.Fatal(err)
 		}
 		s, size := &server{histograms: map[nodeID][]int64{}}, received.histogramWords()
-		own := report{candidates: s.search(&received, histogram[:size])}
+		own := report{candidates: s.search(&received, &contribution{integers: histogram[:size]})}
 		histogram = histogram[size:]
 		if i == 0 {
 			all = own

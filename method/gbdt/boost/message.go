@@ -1,6 +1,8 @@
 package boost
 
 import (
+	"encoding/binary"
+
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
@@ -20,11 +22,14 @@ const (
 // task tells a range what to do with the sums of a round. All trainers send a range the same task.
 type task struct {
 	phase    phase
-	entry    []byte // the entry to append to the log; only the first range gets it
+	integers int // how many the range sums in this round
 	limits   limits
 	columns  []column // the columns that this range owns
 	requests []request
 }
+
+// maxIntegers is more than any round sums, and keeps a malformed task from taking all memory.
+const maxIntegers = 1 << 27
 
 // histogramWords returns the size in 64-bit words of one node's histogram over the task's columns.
 func (t *task) histogramWords() int {
@@ -80,7 +85,8 @@ func (c *candidate) beats(o *candidate) bool {
 func (t *task) code(c *stats.Codec) {
 	stats.CodeInts(c, &t.phase)
 	c.Require(t.phase >= 0 && t.phase < phaseCount)
-	t.entry = c.Bytes(t.entry)
+	stats.CodeInts(c, &t.integers)
+	c.Require(t.integers >= 0 && t.integers <= maxIntegers)
 	if t.phase != splitting {
 		return
 	}
@@ -100,8 +106,9 @@ func (t *task) code(c *stats.Codec) {
 			stats.CodeInts(c, &l.node)
 			codeFloats(c, &l.lo, &l.hi)
 		})
-		c.Require(len(r.nodes) == 1 || len(r.nodes) == 2)
+		c.Require((len(r.nodes) == 1 || len(r.nodes) == 2) && r.long == t.requests[0].long)
 	})
+	c.Require(c.Failed() || t.integers == len(t.requests)*t.histogramWords())
 }
 
 func (r *report) code(c *stats.Codec) {
@@ -168,10 +175,17 @@ func decode(data []byte, code func(*stats.Codec)) error {
 // sectionWords returns the number of float32 words in a section that holds the given number of bytes.
 func sectionWords(bytes int) int { return 2 + (bytes+7)/8*2 }
 
+// appendZeros appends a section of zero bytes.
+func appendZeros(words []float32, bytes int) []float32 {
+	at := len(words)
+	words = append(words, make([]float32, sectionWords(bytes))...)
+	buffer.View[uint64](words[at:])[0] = uint64(bytes)
+	return words
+}
+
 func appendSection(words []float32, data []byte) []float32 {
 	at := len(words)
-	words = append(words, make([]float32, sectionWords(len(data)))...)
-	buffer.View[uint64](words[at:])[0] = uint64(len(data))
+	words = appendZeros(words, len(data))
 	copy(buffer.View[byte](words[at+2:]), data)
 	return words
 }
@@ -185,25 +199,48 @@ func cutSection(words []float32) (data []byte, rest []float32, ok bool) {
 	return buffer.View[byte](all[1:])[:all[0]], words[sectionWords(int(all[0])):], true
 }
 
-// contribution is a push to one range: two sections, and then the integers that are summed over the workers.
+// contribution is a push to one range. It has a section for each of the first four fields, and then one for each
+// packed histogram, in any order.
 type contribution struct {
-	task      []byte
-	summaries []byte // for run.stop: each worker's validation metric.Summary in JSON, in worker order
+	task []byte
+	// integers are summed over the workers. They are empty if they would all be 0. In a splitting round, they have the
+	// histograms of the requests, but trainers send these in packed instead.
 	integers  []int64
+	entry     []byte // the entry to append to the log; only the team of worker 0 sends it, to the first range
+	summaries []byte // for run.stop: each worker's validation metric.Summary in JSON, in worker order
+	packed    []float32
 }
 
 func parseContribution(words []float32) (c contribution, ok bool) {
+	var integers []byte
 	c.task, words, _ = cutSection(words)
-	c.summaries, words, ok = cutSection(words)
-	c.integers = buffer.View[int64](words)
+	integers, words, _ = cutSection(words)
+	c.entry, words, _ = cutSection(words)
+	c.summaries, c.packed, ok = cutSection(words)
+	c.integers = buffer.View[int64](integers)
 	return c, ok
 }
 
-// newContribution allocates a contribution and writes its two sections. It returns the whole message, and a view of its
-// integers, which are not initialized.
-func newContribution(task, summaries []byte, integers int, allocate func(n int) []float32) ([]float32, []int64) {
-	head := sectionWords(len(task)) + sectionWords(len(summaries))
-	words := allocate(head + 2*integers)
-	appendSection(appendSection(words[:0], task), summaries)
-	return words, buffer.View[int64](words[head:])
+// appendTo appends the contribution to words, without its packed histograms.
+func (c *contribution) appendTo(words []float32) []float32 {
+	words = appendSection(appendSection(words, c.task), buffer.View[byte](c.integers))
+	return appendSection(appendSection(words, c.entry), c.summaries)
+}
+
+// histograms returns the packed histogram of each of the round's requests, or nil for one without rows. The section of
+// a histogram begins with the request's index as a uint32. ok is false if the sections are malformed.
+func (c *contribution) histograms(requests int) (packed [][]byte, ok bool) {
+	packed = make([][]byte, requests)
+	for words := c.packed; len(words) > 0; {
+		var data []byte
+		if data, words, _ = cutSection(words); len(data) <= 4 {
+			return nil, false
+		}
+		i := binary.LittleEndian.Uint32(data)
+		if i >= uint32(requests) || packed[i] != nil {
+			return nil, false
+		}
+		packed[i] = data[4:]
+	}
+	return packed, true
 }

@@ -29,6 +29,22 @@ type featureSample struct{ seed, cutoff uint64 }
 
 func (s featureSample) hash(feature int) uint64 { return linalg.Mix(s.seed + uint64(feature)) }
 
+// includes reports whether the sample has one of a column's features. Trainers push only the bins of such columns.
+func (s featureSample) includes(c column) bool {
+	return slices.ContainsFunc(c.digits, func(d digit) bool { return s.hash(d.feature) <= s.cutoff })
+}
+
+// firstOf returns the bins of the first column that the sample includes, or none. They add up to the node's total.
+func firstOf[Bin any](histogram []Bin, columns []column, sample featureSample) []Bin {
+	for _, c := range columns {
+		if sample.includes(c) {
+			return histogram[:c.size()]
+		}
+		histogram = histogram[c.size():]
+	}
+	return nil
+}
+
 // fit returns the best value for a leaf with the sums s, and its gain. See step.
 func (l *leaf) fit(f *scale, s sums, l2 float64) (value, gain float64) {
 	return l.step(f.gradient(s), f.hessian(s)+l2)
@@ -76,7 +92,7 @@ const (
 // search returns the best split in the histograms of some columns.
 func (s *searcher) search(columns []column, histogram []sums, sample featureSample) (best candidate) {
 	s.total = sums{}
-	for _, bin := range histogram[:columns[0].size()] {
+	for _, bin := range firstOf(histogram, columns, sample) {
 		s.total = s.total.plus(bin)
 	}
 	if s.rows(s.total) < 2*s.MinRows {

@@ -15,7 +15,6 @@ import (
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
 	"parley/ps"
-	"parley/trainer"
 )
 
 // server is the state of a range. It implements ps.PackedState, ps.ResultState and ps.PriorState.
@@ -30,47 +29,103 @@ type server struct {
 
 	free      [][]int64
 	allocated int64
-	buffers   trainer.BufferPool[float32]
+
+	// The task of the current round is that of its first contribution. taskBytes is empty until then.
+	task      task
+	taskBytes []byte
+	sum       []float32 // the contribution in which Join sums all others; empty before the round's first Join
 }
 
 // Accepts implements ps.State.
 func (s *server) Accepts(p *ps.Push) bool {
 	c, ok := parseContribution(p.Change)
-	var t task
-	if !ok || len(p.Offsets) > 0 || decode(c.task, t.code) != nil {
+	if !ok || len(p.Offsets) > 0 || p.Worker > 0 && len(c.entry) > 0 {
 		return false
 	}
-	size := t.histogramWords()
+	if len(s.taskBytes) > 0 {
+		return bytes.Equal(c.task, s.taskBytes) && s.task.matches(&c)
+	}
+	var t task
+	if decode(c.task, t.code) != nil || !s.hasParents(&t) || !t.matches(&c) {
+		return false
+	}
+	s.task, s.taskBytes = t, append(s.taskBytes, c.task...)
+	return true
+}
+
+// hasParents reports whether the range has the histogram of each node that a task splits, and none of the new nodes.
+func (s *server) hasParents(t *task) bool {
+	size, seen := t.histogramWords(), map[nodeID]bool{}
+	isNew := func(id nodeID) bool {
+		defer func() { seen[id] = true }()
+		return !seen[id]
+	}
 	for _, r := range t.requests {
-		if len(r.nodes) > 1 && len(s.histograms[nodeID{r.tree, r.parent}]) != size {
+		if parent := (nodeID{r.tree, r.parent}); len(r.nodes) > 1 && (len(s.histograms[parent]) != size || !isNew(parent)) {
+			return false
+		}
+		if slices.ContainsFunc(r.nodes, func(l leaf) bool { return !isNew(nodeID{r.tree, l.node}) }) {
 			return false
 		}
 	}
-	return t.phase != splitting || len(c.integers) == size*len(t.requests)
+	return true
 }
 
-// Join implements ps.PackedState.
+// matches reports whether a contribution has the integers and histograms that the task asks for.
+func (t *task) matches(c *contribution) bool {
+	packed, ok := c.histograms(len(t.requests))
+	bins := offsetsOf(t.columns)[len(t.columns)]
+	return ok && (len(c.integers) == 0 || len(c.integers) == t.integers) &&
+		!slices.ContainsFunc(packed, func(data []byte) bool { return data != nil && !isPacked(data, bins) })
+}
+
+// Join implements ps.PackedState. Integer sums are the same in any order, so it adds both contributions to s.sum, which
+// is the result of the round's first Join. Each packed histogram is thus read once, and the range needs memory for only
+// one sum. The result has no integers unless it is s.sum, so the contributions that the range holds have the right
+// total whenever it moves to another server.
 func (s *server) Join(left, right *ps.Push) (offsets []uint32, change []float32, done func()) {
 	l, _ := parseContribution(left.Change)
 	r, _ := parseContribution(right.Change)
-	if !bytes.Equal(l.task, r.task) || len(l.integers) != len(r.integers) {
-		panic("boost: two trainers have grown different trees")
+	joined := contribution{task: s.taskBytes, entry: slices.Concat(l.entry, r.entry), summaries: slices.Concat(l.summaries, r.summaries)}
+	isSum := len(s.sum) == 0
+	if isSum {
+		s.sum = appendZeros(appendSection(s.sum, s.taskBytes), 8*s.task.integers)
 	}
-	change, integers := newContribution(l.task, slices.Concat(l.summaries, r.summaries), len(l.integers), s.buffers.Get)
-	add(integers, l.integers, r.integers)
-	return nil, change, func() { s.buffers.Put(change) }
+	head := sectionWords(len(s.taskBytes)) + sectionWords(8*s.task.integers)
+	integers := buffer.View[int64](s.sum[head-2*s.task.integers : head])
+	for _, p := range []*ps.Push{left, right} {
+		if &p.Change[0] == &s.sum[0] {
+			isSum = true
+		} else {
+			s.addTo(integers, p)
+		}
+	}
+	if !isSum {
+		return nil, joined.appendTo(nil), nil
+	}
+	s.sum = appendSection(appendSection(s.sum[:head], joined.entry), joined.summaries)
+	return nil, s.sum, nil
+}
+
+// addTo adds a contribution to the integers of a sum.
+func (s *server) addTo(integers []int64, p *ps.Push) {
+	c, _ := parseContribution(p.Change)
+	add(integers[:len(c.integers)], integers, c.integers)
+	packed, _ := c.histograms(len(s.task.requests))
+	size := s.task.histogramWords()
+	parallel.Do(len(packed), len(c.packed), func(i int) { s.task.requests[i].addPacked(integers[i*size:][:size], packed[i]) })
 }
 
 // Apply implements ps.State.
 func (s *server) Apply(sum *ps.Push) {
 	defer sum.Release()
 	c, _ := parseContribution(sum.Change)
-	var t task
-	_ = decode(c.task, t.code) // Accepts has already checked that the task decodes
+	t := &s.task
+	s.taskBytes, s.sum = s.taskBytes[:0], s.sum[:0]
 	var r report
 	switch t.phase {
 	case splitting:
-		r.candidates = s.search(&t, c.integers)
+		r.candidates = s.search(t, &c)
 	case renewing:
 		r.values = quantiles(buffer.View[residualHistogram](c.integers), s.job.Model.Quantile)
 	case totaling:
@@ -79,8 +134,8 @@ func (s *server) Apply(sum *ps.Push) {
 		clear(s.histograms)
 	}
 	if s.first {
-		s.history.log = append(s.history.log, bytes.Clone(t.entry))
-		s.allocated += int64(len(t.entry))
+		s.history.log = append(s.history.log, bytes.Clone(c.entry))
+		s.allocated += int64(len(c.entry))
 	}
 	s.previous, s.report = s.report, encode(r.code)
 }
@@ -88,7 +143,7 @@ func (s *server) Apply(sum *ps.Push) {
 var searchers = sync.Pool{New: func() any { return new(searcher) }}
 
 // search stores the histograms of the requested nodes, and returns their best splits.
-func (s *server) search(t *task, pushed []int64) []candidate {
+func (s *server) search(t *task, pushed *contribution) []candidate {
 	size, firsts := t.histogramWords(), []int{0}
 	for i, r := range t.requests {
 		firsts = append(firsts, firsts[i]+len(r.nodes))
@@ -102,15 +157,21 @@ func (s *server) search(t *task, pushed []int64) []candidate {
 	if size == 0 {
 		return candidates
 	}
-	parallel.Do(len(t.requests), len(pushed), func(i int) {
-		r, built := &t.requests[i], pushed[i*size:][:size]
+	packed, _ := pushed.histograms(len(t.requests))
+	parallel.Do(len(t.requests), 4*t.integers, func(i int) {
+		r := &t.requests[i]
+		built := s.histograms[nodeID{r.tree, r.nodes[0].node}]
+		if len(pushed.integers) > 0 {
+			copy(built, pushed.integers[i*size:])
+		} else {
+			clear(built)
+		}
+		r.addPacked(built, packed[i])
 		search := searchers.Get().(*searcher)
 		defer searchers.Put(search)
 		for j, l := range r.nodes {
-			histogram := s.histograms[nodeID{r.tree, l.node}][:size]
-			if j == 0 {
-				copy(histogram, built)
-			} else {
+			histogram := s.histograms[nodeID{r.tree, l.node}]
+			if j > 0 {
 				subtract(histogram, built)
 			}
 			search.limits, search.scale, search.leaf = t.limits, r.scale, l
@@ -125,7 +186,7 @@ func (s *server) search(t *task, pushed []int64) []candidate {
 }
 
 func (s *server) allocate(size int) (histogram []int64) {
-	if last := len(s.free) - 1; last >= 0 {
+	if last := len(s.free) - 1; last >= 0 && len(s.free[last]) == size {
 		histogram, s.free = s.free[last], s.free[:last]
 		return histogram
 	}
@@ -141,24 +202,32 @@ func (s *server) totals(c contribution) (values []float64) {
 		values = append(values, totals[i].value())
 	}
 	if len(c.summaries) > 0 && len(values) > 0 {
-		values[0] = s.stopMetric(c.summaries)
+		total := mergeSummaries(c.summaries)
+		if total == nil {
+			return nil // trainers reject a report without values, which fails the job
+		}
+		values[0] = s.stopMetric(total)
 	}
 	return values
 }
 
-// stopMetric returns the metric of run.stop, negated if it is maximized, or NaN if it is undefined. It is rounded
-// to float32, since its last bits depend on how the rows are divided among workers.
-func (s *server) stopMetric(summaries []byte) float64 {
-	var total *metric.Summary
+// mergeSummaries returns the total of contribution.summaries, or nil if they are malformed.
+func mergeSummaries(summaries []byte) (total *metric.Summary) {
 	for d := json.NewDecoder(bytes.NewReader(summaries)); d.More(); {
 		part := new(metric.Summary)
 		if d.Decode(part) != nil || total != nil && total.Merge(part) != nil {
-			panic("boost: a malformed summary of the validation rows")
+			return nil
 		}
 		if total == nil {
 			total = part
 		}
 	}
+	return total
+}
+
+// stopMetric returns the metric of run.stop, negated if it is maximized, or NaN if it is undefined. It is rounded
+// to float32, since its last bits depend on how the rows are divided among workers.
+func (s *server) stopMetric(total *metric.Summary) float64 {
 	choice.ApplyThreshold(s.job, map[plan.Set]*metric.Summary{plan.StopSet(s.job): total})
 	x, ok := total.Metrics()[s.job.Run.Stop.Metric]
 	switch {

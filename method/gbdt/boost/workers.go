@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"parley/internal/linalg/buffer"
-	"parley/internal/net/exchange"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -155,7 +154,7 @@ func (w *workers) ContributeTeam(team []trainer.Assignment) (c *trainer.Contribu
 			return
 		}
 		if summaries, err = w.summaries(members); err == nil {
-			c = w.contribution(&all, summaries)
+			c = w.contribution(team[0].Worker(), &all, summaries)
 		}
 	})
 	return c, err
@@ -236,60 +235,54 @@ func (w *workers) finishStep(blocks []*block, step, work int) {
 	})
 }
 
-// contribution returns what the given rows add to the current round. catchUp must have been called for them.
-func (w *workers) contribution(rows *workerRows, summaries []byte) *trainer.Contribution {
-	b := w.booster
-	c, integers := w.newContribution(summaries)
+// contribution returns what the given rows add to the current round. They belong to a team that begins with the worker
+// first, and catchUp must have been called for them.
+func (w *workers) contribution(first param.Worker, rows *workerRows, summaries []byte) *trainer.Contribution {
+	b, c, message := w.booster, new(trainer.Contribution), contribution{summaries: summaries}
+	if first == 0 {
+		message.entry = b.entry
+	}
 	switch b.phase {
-	case splitting:
-		buildHistograms(integers, w.loader.encoder.layout, b.requests, rows.training)
 	case renewing:
-		leaves, histograms := b.leaves(), buffer.View[residualHistogram](integers[0])
+		leaves := b.leaves()
+		histograms := make([]residualHistogram, len(leaves))
 		inParallel(len(leaves), 4*int(rows.counted), func(i int, _ *scratch) {
 			for _, k := range rows.training {
 				k.addResiduals(&histograms[i], leaves[i].tree, b.growers[leaves[i].tree], leaves[i].node)
 			}
 		})
+		message.integers = buffer.View[int64](histograms)
 	case totaling:
+		message.integers = make([]int64, b.totals()*exactWords)
 		loss := 0.0
 		for _, k := range rows.training {
-			add(integers[0], integers[0], buffer.View[int64](k.totals))
+			add(message.integers, message.integers, buffer.View[int64](k.totals))
 			loss += k.loss
 		}
 		if b.beginsIteration() && b.round > 0 { // rows and loss are reported once per epoch, in its last round
 			c.Rows, c.Loss = rows.counted, loss*b.WeightUnit/w.Plan.Train.Statistics.MeanWeight
 		}
 	}
+	c.Parts, c.Pool = w.messages(message), &w.buffers
+	if b.phase == splitting {
+		buildHistograms(c.Parts, w.loader.encoder.layout, b.requests, rows.training)
+	}
 	return c
 }
 
-// newContribution allocates the round's message for each range, and returns views of their integers. Those are zeroed,
-// except in a splitting round, where buildHistograms overwrites them.
-func (w *workers) newContribution(summaries []byte) (*trainer.Contribution, [][]int64) {
-	b, l, ranges := w.booster, w.loader.encoder.layout, len(w.Plan.Ranges)
-	c, integers, firsts := &trainer.Contribution{Parts: make([][]float32, ranges)}, make([][]int64, ranges), l.divide(ranges)
-	t := task{phase: b.phase, entry: b.entry, limits: b.limits, requests: b.requests}
-	for i := range ranges {
+// messages returns the round's message for each range, still without histograms. The first range gets the fields of
+// message, and the others only their tasks.
+func (w *workers) messages(message contribution) [][]float32 {
+	b, l := w.booster, w.loader.encoder.layout
+	parts := make([][]float32, len(w.Plan.Ranges))
+	t, firsts := task{phase: b.phase, limits: b.limits, requests: b.requests}, l.divide(len(parts))
+	for i := range parts {
 		t.columns = l.columns[firsts[i]:firsts[i+1]]
-		n := len(b.requests) * t.histogramWords()
-		switch {
-		case i == 0 && b.phase == totaling:
-			n = b.totals() * exactWords
-		case i == 0 && b.phase == renewing:
-			n = len(b.leaves()) * len(residualHistogram{})
-		}
-		c.Parts[i], integers[i] = newContribution(encode(t.code), summaries, n, w.buffers.Get)
-		t.entry, summaries = nil, nil
+		t.integers = len(message.integers) + len(b.requests)*t.histogramWords()
+		message.task = encode(t.code)
+		parts[i], message = message.appendTo(w.buffers.Get(0)), contribution{}
 	}
-	if b.phase != splitting {
-		clear(integers[0])
-	}
-	c.Refs = exchange.NewRefs(ranges, func() {
-		for _, part := range c.Parts {
-			w.buffers.Put(part)
-		}
-	})
-	return c, integers
+	return parts
 }
 
 // summaries returns the JSON metric.Summary of each worker's validation rows, concatenated. It returns nil unless the
