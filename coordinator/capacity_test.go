@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -76,8 +77,8 @@ type meteredJob struct {
 
 const meteredRounds = 5
 
-func newMeteredJob() *meteredJob {
-	c := &jobContext{data: jobData{plan: &plan.Plan{PerEpoch: meteredRounds}}}
+func newMeteredJob(kind string) *meteredJob {
+	c := &jobContext{data: jobData{plan: &plan.Plan{Job: &job.Job{Model: job.Model{Kind: kind}}, PerEpoch: meteredRounds}}}
 	j := &meteredJob{speedMeter: speedMeter{jobContext: c, workers: &workerSet{}}, nodes: []param.NodeID{"a", "b", "c", "d"}}
 	for _, node := range j.nodes {
 		c.members.add(Member{Node: node})
@@ -115,12 +116,26 @@ func TestSpeedsFollowLastingDelays(t *testing.T) {
 		{"a job that is about to end", 3, [][]float64{even, even, slowed}, 1},
 		{"passes too short to judge", 100, [][]float64{{0.01, 0.01, 0.01, 0.01}, {0.01, 0.01, 0.01, 0.1}}, 1},
 	} {
-		j := newMeteredJob()
+		j := newMeteredJob("lsi")
 		for _, seconds := range c.passes {
 			j.pass(c.limit, seconds...)
 		}
 		if first, last := j.members.capacityOf("a").speed, j.members.capacityOf("d").speed; first != 1 || math.Abs(last-c.want) > 1e-9 {
 			t.Errorf("%s: speeds %g and %g, want 1 and %g", c.why, first, last, c.want)
+		}
+	}
+}
+
+// A worker that moves late in a job of boosted trees would spend longer on the trees so far than the move saves.
+func TestSpeedsCountTheReplayOfTrees(t *testing.T) {
+	for kind, want := range map[string]float64{"lsi": 0.2, "gbdt": 1} {
+		j := newMeteredJob(kind)
+		for range 390 {
+			j.pass(394, 1, 1, 1, 1)
+		}
+		j.pass(394, 1, 1, 1, 5)
+		if got := j.members.capacityOf("d").speed; math.Abs(got-want) > 1e-9 {
+			t.Errorf("%s: the slow trainer has the speed %g, want %g", kind, got, want)
 		}
 	}
 }

@@ -128,7 +128,7 @@ func (x *planner) followServers(servers, cores int) {
 		return
 	}
 	before := len(x.data.plan.Ranges)
-	if x.divideKeys(choice.Ranges(x.data.plan, servers, cores)); len(x.data.plan.Ranges) > before {
+	if x.divideKeys(choice.Ranges(x.hooks, x.data.plan, servers, cores)); len(x.data.plan.Ranges) > before {
 		x.logf("assignment", "", "run.ranges: %d, since the cluster has %d parameter servers with %d cores", x.job.Run.Ranges, servers, cores)
 	}
 }

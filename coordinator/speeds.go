@@ -41,7 +41,7 @@ const (
 	// urgentTime in one.
 	worthwhileTime, urgentTime = 0.85, 0.5
 	// movePasses is the cost of moving a worker, in passes: fetching and parsing its rows on the new trainer takes
-	// about as long as that many passes over them.
+	// about as long as that many passes over them. Boosted trees must also be applied to them: see kind.Method.Replay.
 	movePasses = 8
 	// The number of remaining passes is unknown, since a method stops when it converges. It is estimated as the number
 	// done so far, but at least expectedPasses.
@@ -101,7 +101,7 @@ func (s *speedMeter) measure(trainers []param.NodeID, target param.Round) {
 	}
 	if longest >= minWindow {
 		s.start = now
-		s.adopt(trainers, seconds, min(int64(target/s.data.plan.PerEpoch)-done, max(done, expectedPasses)))
+		s.adopt(trainers, seconds, done, min(int64(target/s.data.plan.PerEpoch)-done, max(done, expectedPasses)))
 	}
 }
 
@@ -116,7 +116,7 @@ func isLevel(readings map[param.NodeID]passReading) bool {
 
 // adopt derives the trainers' speeds from their seconds per pass. It stores them in the members, which makes placement
 // move workers, only if the time saved over passesLeft passes exceeds the cost of the moves.
-func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]float64, passesLeft int64) {
+func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]float64, passesDone, passesLeft int64) {
 	capacities, held := make([]capacity, len(trainers)), make([]int, len(trainers))
 	unit, slowest := 0.0, trainers[0] // unit is the seconds for which a core of speed 1 computes a worker's pass
 	for i, node := range trainers {
@@ -139,8 +139,9 @@ func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]flo
 		}
 	}
 	shares, loading := sharesOf(capacities, len(s.workers.all), true), 0.0
+	passesOfMove := movePasses + s.data.plan.Job.Method().Replay*float64(passesDone)
 	for i, c := range capacities {
-		loading = max(loading, movePasses*c.time(max(0, shares[i]-held[i])))
+		loading = max(loading, passesOfMove*c.time(max(0, shares[i]-held[i])))
 	}
 	before, after := makespan(capacities, held), makespan(capacities, shares)
 	confirmed := s.suspect == slowest || after <= urgentTime*before

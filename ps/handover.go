@@ -159,7 +159,7 @@ func (r *Range) validateHandover(h *Handover) error {
 	}
 	for i := range h.Pushes {
 		p := &h.Pushes[i]
-		if int(p.Worker) < before || !p.team().Valid(r.spec.Workers) || !teams && len(p.Others) > 0 {
+		if int(p.Worker) < before || !r.isTeam(p) || !teams && len(p.Others) > 0 {
 			return bad("a contribution of worker %d is out of order", p.Worker)
 		}
 		before = int(p.Worker) + p.team().Size

@@ -89,7 +89,7 @@ type PackedState interface {
 	Bytes() int64
 	// Pack returns the whole response to a pull, in memory from allocate.
 	Pack(offsets []uint32, previous bool, allocate func(n int) []float32) []float32
-	// Join returns the sum of two contributions in new memory, which done releases.
+	// Join returns the sum of two contributions in memory of its own, which done releases, unless it is nil.
 	Join(left, right *Push) (offsets []uint32, change []float32, done func())
 }
 
@@ -100,6 +100,11 @@ type growingState interface{ Bytes() int64 }
 type PackedMethod struct{}
 
 func (PackedMethod) packed() {}
+
+// ExactMethod is embedded by a FullBatch with kind.Method.Exact. Its ranges take any run of workers as a team.
+type ExactMethod struct{}
+
+func (ExactMethod) exact() {}
 
 // ResultState is a State or Solver that computes more than parameters, such as their covariance.
 type ResultState interface {

@@ -32,6 +32,9 @@ func newRoundCollector(spec Spec) *roundCollector {
 	if spec.FullBatch() != nil {
 		g.teams, g.unions = param.NewTreeSum[*Push](spec.Workers), map[param.WorkerTeam]*keyUnion{}
 	}
+	if _, ok := spec.Method.(interface{ exact() }); ok {
+		g.teams = param.NewExactSum[*Push](spec.Workers)
+	}
 	return g
 }
 
@@ -198,9 +201,17 @@ func (r *Range) accept(p *Push) (advanced bool) {
 	return true
 }
 
+// isTeam reports whether the workers of a contribution form a team.
+func (r *Range) isTeam(p *Push) bool {
+	if r.round != nil && r.round.teams != nil {
+		return r.round.teams.Takes(p.team())
+	}
+	return p.team().Valid(r.spec.Workers)
+}
+
 // admitTeam calls admit for each worker of a contribution.
 func (r *Range) admitTeam(p *Push) (refused []PullResponse, err error) {
-	if len(p.Others) > 0 && (r.round == nil || r.round.teams == nil || !p.team().Valid(r.spec.Workers)) {
+	if len(p.Others) > 0 && (r.round == nil || r.round.teams == nil || !r.isTeam(p)) {
 		return nil, r.spec.errorf(param.Invalid, "%d workers starting at worker %d cannot contribute as a team", p.team().Size, p.Worker)
 	}
 	refused, err = r.admit(p.Worker, p.Term)

@@ -268,7 +268,9 @@ func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 	busy := runs[0].clock.read().Sub(began)
 	t.host.send(ctx, requests, t.replies)
 	for i, r := range runs {
-		r.busy.Add(int64(busy))
+		if r.computed += busy; round%t.host.config.Plan.PerEpoch == 0 {
+			r.busy.Store(int64(r.computed))
+		}
 		if present[i].Round > round {
 			r.clock.rounds.Add(1)
 		}
@@ -279,7 +281,7 @@ func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 
 // computeTeams adds the contribution of each team to the group, and reports whether all have succeeded.
 func (t *fullBatchDriver) computeTeams(present []*GroupMember) bool {
-	for _, team := range t.group.Teams() {
+	for _, team := range t.group.Teams(t.host.config.Plan.Job.Method().Exact) {
 		runs := make([]Assignment, len(team))
 		for i, m := range team {
 			runs[i] = t.runs[m.ID]

@@ -151,15 +151,15 @@ func (c *FullBatchGroup) add(m *GroupMember, x *Contribution, join func(left, ri
 	}
 }
 
-// Teams divides the members in the round into the largest teams.
-func (c *FullBatchGroup) Teams() (teams [][]*GroupMember) {
+// Teams divides the members in the round into the largest teams. If the sums are exact, any run of workers is one.
+func (c *FullBatchGroup) Teams(exact bool) (teams [][]*GroupMember) {
 	for rest := c.present; len(rest) > 0; {
 		size := 1
 		for n, m := range rest {
 			if m.alone || int(m.ID-rest[0].ID) != n {
 				break
 			}
-			if (param.WorkerTeam{First: rest[0].ID, Size: n + 1}).Valid(c.workers) {
+			if exact || (param.WorkerTeam{First: rest[0].ID, Size: n + 1}).Valid(c.workers) {
 				size = n + 1
 			}
 		}

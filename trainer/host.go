@@ -69,7 +69,8 @@ type WorkerStatus struct {
 	Ticks   uint64
 	Spent   param.WorkerTime // under this assignment
 	// Busy is how long the host has computed, for all its workers, in the rounds that this one has finished under this
-	// assignment. Only full-batch methods measure it.
+	// assignment. Only full-batch methods measure it. It is updated after the first round of each epoch, so that the
+	// trainers of an epoch report the same rounds, whenever their heartbeats come.
 	Busy time.Duration
 }
 
@@ -108,6 +109,8 @@ type activeWorker struct {
 	waiting atomic.Bool
 	busy    atomic.Int64 // see WorkerStatus.Busy
 	clock   phaseTimer
+
+	computed time.Duration // is like busy, but the driver of a full-batch method updates it in every round
 }
 
 // NewHost returns a host without work. Close ends it.

@@ -65,3 +65,23 @@ func TestTeamValid(t *testing.T) {
 		}
 	}
 }
+
+func TestExactSumTakesAnyRuns(t *testing.T) {
+	const letters = "abcdefghijk"
+	for seed := range uint64(50) {
+		random, sum := rand.New(rand.NewPCG(seed, 1)), NewExactSum[string](len(letters))
+		var teams []WorkerTeam
+		for first := 0; first < len(letters); first += teams[len(teams)-1].Size {
+			teams = append(teams, WorkerTeam{Worker(first), min(1+random.IntN(5), len(letters)-first)})
+		}
+		for n, i := range random.Perm(len(teams)) {
+			got, all := sum.Add(teams[i], letters[teams[i].First:][:teams[i].Size], func(a, b string) string { return a + b })
+			if !sum.Takes(teams[i]) || all != (n == len(teams)-1) || all && got != letters {
+				t.Fatalf("%v: after %d teams the sum is %q, %v", teams, n+1, got, all)
+			}
+		}
+		if sum.Takes(WorkerTeam{9, 3}) || sum.Takes(WorkerTeam{2, 0}) {
+			t.Fatal("a run without workers, or beyond the last one, is a team")
+		}
+	}
+}

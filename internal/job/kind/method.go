@@ -34,6 +34,11 @@ type Method struct {
 	// by default. A worker's sums cost time for each column of the model, so it must have at least this many nonzeros
 	// for each.
 	ValuesPerColumn float64
+	// Exact says that the sums of a full-batch method are the same in any order. A trainer computes one for all of its
+	// consecutive workers, so further workers cost nothing, and the method gets many by default.
+	Exact bool
+	// Replay is the share of each past epoch's work that a worker must repeat when it moves to another trainer.
+	Replay float64
 
 	// AlignKeys or AlignColumns says at multiples of how many parameters, or columns, the ranges
 	// of a full-batch method begin. Servers sum over blocks of this size, so that their sums do

@@ -29,6 +29,12 @@ type Defaulter interface {
 	Defaults(j *job.Job, p *plan.Plan) (*job.Job, []Decision)
 }
 
+// RangeLimiter is the hook of a kind whose traffic does not follow the number of its parameters.
+type RangeLimiter interface {
+	// MostRanges returns how many ranges would each have enough work to be worth their messages.
+	MostRanges(p *plan.Plan) int
+}
+
 // Searcher is the hook of a kind that tunes its settings by trial runs (job.Search).
 type Searcher interface {
 	// Search returns the next step, given the scores of the trials so far. It keeps no state, so the scores are

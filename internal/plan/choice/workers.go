@@ -1,8 +1,6 @@
 package choice
 
 import (
-	"slices"
-
 	"parley/internal/job/kind"
 	"parley/internal/plan"
 )
@@ -52,12 +50,12 @@ func nonzerosOf(p *plan.Plan) float64 {
 // in each pass. Beyond maxAutoWorkers their number doubles only when the data grows fourfold, up to maxBlocks.
 const blockValues, maxBlocks = 1 << 20, 256
 
-// blocksFor returns the default number of workers for a method with kind.Method.ValuesPerColumn: as many as the rows
-// can keep busy, so that any cluster can share them evenly. It must not depend on the cluster, since it determines the
-// order of floating-point sums. It is 0 for small data and for other methods.
+// blocksFor returns the default number of workers for a method with kind.Method.ValuesPerColumn or Exact: as many as the
+// rows can keep busy, so that any cluster can share them evenly. It must not depend on the cluster, since it determines
+// the order of floating-point sums. It is 0 for small data and for other methods.
 func blocksFor(method *kind.Method, p *plan.Plan) (workers int) {
 	perColumn, values := method.ValuesPerColumn, float64(p.TrainRows)*(nonzerosOf(p)+rowValues)
-	if perColumn == 0 {
+	if perColumn == 0 && !method.Exact {
 		return 0
 	}
 	columns := float64(p.Train.Columns)
@@ -79,10 +77,13 @@ const rangeKeys, maxAutoRanges = 1 << 14, 32
 // Ranges returns run.ranges for a job that has left it unset, given the cluster's number of servers and their total
 // cores. The job's other defaults must be filled in. The trained model does not depend on the result. Only methods that
 // send large parts of the model in every round gain from more ranges than the default.
-func Ranges(p *plan.Plan, servers, cores int) int {
+func Ranges(hooks kind.Hooks, p *plan.Plan, servers, cores int) int {
 	j := p.Job
-	if j.Run.Wire == "int8" || slices.Contains(j.Model.AutoKeys, "run.ranges") || !j.Method().FullBatch() && !j.SparseCounts() {
+	if j.Run.Wire == "int8" || !j.Method().FullBatch() && !j.SparseCounts() {
 		return j.Run.Ranges
+	}
+	if h, ok := hooks.(RangeLimiter); ok {
+		return max(j.Run.Ranges, min(servers, maxAutoRanges, h.MostRanges(p)))
 	}
 	if j.SparseCounts() { // a range of lda updates its sparse counts on one core
 		servers = max(servers, cores)

@@ -29,6 +29,7 @@ import (
 type Method struct {
 	ps.DenseMethod
 	ps.PackedMethod
+	ps.ExactMethod
 	Job *job.Job
 }
 

@@ -106,6 +106,18 @@ func (s *setup) describeStop(j *job.Job) string {
 	return fmt.Sprintf("validation on %d of %d folds chooses the number, and the model is fitted to all training rows", len(s.Folds)-1, param.Parts)
 }
 
+// MostRanges implements choice.RangeLimiter. A further server takes over some of the decoding and of the traffic of
+// every trainer, so it pays with fewer bins than a further range on one server (see complete).
+func (Hooks) MostRanges(p *plan.Plan) int {
+	const serverBins = 1 << 16
+	s := setupOf(p.Train)
+	if s == nil {
+		return 1
+	}
+	l := s.layout()
+	return min(len(l.columns), l.size()*s.Leaves/serverBins)
+}
+
 // Check rejects data that trees cannot be trained on.
 func (Hooks) Check(p *plan.Plan) error {
 	switch {

@@ -174,7 +174,7 @@ func (scarceMemory) Require(int64, string, string) error { return nil }
 func TestSameModelOnAnyCluster(t *testing.T) {
 	for _, x := range busyRecipes {
 		want, keys := newProblem(t, x).newCluster(t).train(t), x.keys
-		for _, size := range []struct{ workers, trainers, ranges int }{{1, 1, 2}, {5, 3, 3}, {6, 1, 7}} {
+		for _, size := range []struct{ workers, trainers, ranges int }{{1, 1, 2}, {7, 3, 3}, {6, 1, 7}} {
 			x.keys = fmt.Sprintf("%s run.workers=%d run.ranges=%d", keys, size.workers, size.ranges)
 			c := newProblem(t, x).newCluster(t)
 			if size.workers == 6 {
