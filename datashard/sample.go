@@ -11,6 +11,7 @@ import (
 	"parley/internal/linalg/parallel"
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
+	"parley/internal/process/panics"
 	"parley/internal/rows/batch"
 )
 
@@ -67,7 +68,7 @@ func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CS
 	if !l.source.ShortRuns || m.Rows <= size {
 		return l.loadEach(ctx, plan.SampleOrder(m))
 	}
-	return loadGroups(ctx, spreadRuns(m.Rows, 1+size/min(mostRuns, 1+m.Rows/leastSpacing)), l.LoadRun)
+	return loadGroups(ctx, spreadRuns(m.Rows, 1+size/min(mostRuns, 1+m.Rows/leastSpacing)), l.LoadRun, l.shared)
 }
 
 // spreadRuns divides the rows into runs of the given length, and yields them in groups. Each run starts about 0.618
@@ -104,20 +105,30 @@ func isTraining(rows *batch.CSR, i int, data *job.Data) bool {
 // loadEach yields the rows of shards in their order. It loads a few at a time, on several cores. The rows
 // are valid until the next ones. Those that are mostly for other trainers are not cached.
 func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*batch.CSR, error] {
-	return loadGroups(ctx, slices.Chunk(shards, min(8, 2*runtime.GOMAXPROCS(0))), l.loadOnce)
+	return loadGroups(ctx, slices.Chunk(shards, min(8, 2*runtime.GOMAXPROCS(0))), l.loadOnce, false)
 }
 
 const maxGroup, rowWork = 64, 100
 
-// loadGroups is loadEach for groups of up to maxGroup shards or runs, each of which is loaded in parallel.
+// loadGroups is loadEach for groups of up to maxGroup shards or runs, each of which is loaded in parallel. If
+// overlap is set, a whole group is requested at once, even by one core, so that it waits for other trainers only once.
 func loadGroups(ctx context.Context, groups iter.Seq[[]plan.Shard],
-	load func(context.Context, plan.Shard, *batch.RowBuffer) (*batch.CSR, error)) iter.Seq2[*batch.CSR, error] {
+	load func(context.Context, plan.Shard, *batch.RowBuffer) (*batch.CSR, error), overlap bool) iter.Seq2[*batch.CSR, error] {
 	return func(yield func(*batch.CSR, error) bool) {
 		var rows [maxGroup]*batch.CSR
 		var spare [maxGroup]batch.RowBuffer
 		var errs [maxGroup]error
 		for some := range groups {
-			parallel.Do(len(some), len(some)*int(some[0].Rows)*rowWork, func(i int) { rows[i], errs[i] = load(ctx, some[i], &spare[i]) })
+			one := func(i int) { rows[i], errs[i] = load(ctx, some[i], &spare[i]) }
+			if overlap {
+				var group panics.WaitGroup
+				for i := range some {
+					group.Go(func() { one(i) })
+				}
+				group.Wait()
+			} else {
+				parallel.Do(len(some), len(some)*int(some[0].Rows)*rowWork, one)
+			}
 			for i := range some {
 				if !yield(rows[i], errs[i]) {
 					return

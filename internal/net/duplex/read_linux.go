@@ -49,8 +49,6 @@ func (s *lowWaterReader) try(fd uintptr) bool {
 		n, err := syscall.Read(int(fd), s.p[s.n:])
 		switch {
 		case err == syscall.EINTR:
-		case err == syscall.EAGAIN && s.n > 0 && len(s.p) <= bufferBytes:
-			return true
 		case err == syscall.EAGAIN:
 			s.wakeAt(fd, len(s.p)-s.n)
 			return false
@@ -58,6 +56,9 @@ func (s *lowWaterReader) try(fd uintptr) bool {
 			s.err = err
 			return true
 		case n == 0:
+			return true
+		case len(s.p) <= bufferBytes: // another call would only find that nothing more has arrived
+			s.n = n
 			return true
 		default:
 			s.n += n

@@ -126,6 +126,7 @@ func countValues(nonzeros []float32, rows int) (distinct []valueCount) {
 	}
 	keys[len(nonzeros)] = uint64(sortKey(0))
 	new(radix.Sorter).Sort(keys, 0, 32)
+	distinct = make([]valueCount, 0, len(keys))
 	for i := range keys {
 		if key := uint32(keys[i]); i == 0 || keys[i] != keys[i-1] {
 			distinct = append(distinct, valueCount{value: math.Float32frombits(key ^ (uint32(int32(^key)>>31) | 1<<31))})

@@ -19,7 +19,7 @@ const groupBins, packedPadding = 64, 16
 // groupHeader describes the bins of a group.
 type groupHeader struct {
 	present uint64 // bit i says that bin i is not empty
-	// The first field of a bin is its gradient, with the sign in the lowest bit (zigzag coding).
+	// The first field of a bin is its gradient, in two's complement.
 	gradientBytes uint8
 	// A long bin then has its Hessian and its rows. A short bin has only one more field, of hessianBytes, with the
 	// Hessian in the low hessianBits, and the rows above them.
@@ -48,8 +48,11 @@ func (h groupHeader) bytes() int { return groupHeaderBytes + bits.OnesCount64(h.
 // it for each row moves the count down to the Hessian, with a multiplication in place of masks and shifts.
 func (h groupHeader) gap(f *scale) uint64 { return 1<<f.shift - 1<<h.hessianBits }
 
-func zigzag(x int64) uint64   { return uint64(x<<1 ^ x>>63) }
-func unzigzag(x uint64) int64 { return int64(x>>1) ^ -int64(x&1) }
+// magnitude returns a number with as many bits as x needs in two's complement.
+func magnitude(x int64) uint64 { return uint64(x ^ x<<1) }
+
+// signed reads a gradient from the low bytes of a word. unused is the number of bits above it.
+func signed(word uint64, unused uint8) int64 { return int64(word<<(unused&63)) >> (unused & 63) }
 
 // bytesFor returns the number of bytes that x needs, and maskOf the mask that selects that many.
 func bytesFor(x uint64) uint8   { return uint8(bits.Len64(x)+7) / 8 }
@@ -78,17 +81,17 @@ func (f *scale) packShort(dst []byte, bins []sums) (h groupHeader) {
 	var present, gradients, packed uint64
 	for i := len(bins) - 1; i >= 0; i-- {
 		bin := bins[i]
-		gradients, packed = gradients|zigzag(bin.gradient), packed|bin.packed
+		gradients, packed = gradients|magnitude(bin.gradient), packed|bin.packed
 		present = 2*present + (bin.packed|-bin.packed)>>63
 	}
 	shift := f.shift & 63
-	h = groupHeader{present: present, gradientBytes: bytesFor(gradients), hessianBits: uint8(bits.Len64(packed & (1<<shift - 1)))}
+	h = groupHeader{present: present, gradientBytes: bytesFor(gradients | 1), hessianBits: uint8(bits.Len64(packed & (1<<shift - 1)))}
 	gap := h.gap(f)
 	h.hessianBytes = bytesFor(packed - packed>>shift*gap)
 	second, step := int(h.gradientBytes&15), h.binBytes()
 	for at := 0; present != 0; at, present = at+step, present&(present-1) {
 		bin, fields := bins[bits.TrailingZeros64(present)], (*[16]byte)(dst[at:at+16])
-		binary.LittleEndian.PutUint64(fields[:], zigzag(bin.gradient))
+		binary.LittleEndian.PutUint64(fields[:], uint64(bin.gradient))
 		binary.LittleEndian.PutUint64(fields[min(second, 8):], bin.packed-bin.packed>>shift*gap)
 	}
 	return h
@@ -98,14 +101,14 @@ func packLong(dst []byte, bins []longBin) (h groupHeader) {
 	var present, gradients, hessians, rows uint64
 	for i := len(bins) - 1; i >= 0; i-- {
 		bin := bins[i]
-		gradients, hessians, rows = gradients|zigzag(bin.gradient), hessians|uint64(bin.hessian), rows|uint64(bin.rows)
+		gradients, hessians, rows = gradients|magnitude(bin.gradient), hessians|uint64(bin.hessian), rows|uint64(bin.rows)
 		present = 2*present + uint64(-bin.rows)>>63
 	}
-	h = groupHeader{present: present, gradientBytes: bytesFor(gradients), hessianBytes: bytesFor(hessians), rowBytes: bytesFor(rows)}
+	h = groupHeader{present: present, gradientBytes: bytesFor(gradients | 1), hessianBytes: bytesFor(hessians), rowBytes: bytesFor(rows)}
 	second, third, step := int(h.gradientBytes), int(h.gradientBytes+h.hessianBytes), h.binBytes()
 	for at := 0; present != 0; at, present = at+step, present&(present-1) {
 		bin := bins[bits.TrailingZeros64(present)]
-		binary.LittleEndian.PutUint64(dst[at:], zigzag(bin.gradient))
+		binary.LittleEndian.PutUint64(dst[at:], uint64(bin.gradient))
 		binary.LittleEndian.PutUint64(dst[at+second:], uint64(bin.hessian))
 		binary.LittleEndian.PutUint64(dst[at+third:], uint64(bin.rows))
 	}
@@ -141,22 +144,22 @@ func (f *scale) addPacked(histogram []int64, data []byte) {
 }
 
 func (f *scale) addShort(bins []sums, h groupHeader, data []byte) {
-	gradientMask, mask, shift, gap := maskOf(h.gradientBytes), maskOf(h.hessianBytes), h.hessianBits&63, h.gap(f)
+	unused, mask, shift, gap := 64-8*h.gradientBytes, maskOf(h.hessianBytes), h.hessianBits&63, h.gap(f)
 	second, step := int(h.gradientBytes&15), h.binBytes()
 	for at, present := 0, h.present; present != 0; at, present = at+step, present&(present-1) {
 		bin, fields := &bins[bits.TrailingZeros64(present)], (*[16]byte)(data[at:at+16])
-		bin.gradient += unzigzag(binary.LittleEndian.Uint64(fields[:]) & gradientMask)
+		bin.gradient += signed(binary.LittleEndian.Uint64(fields[:]), unused)
 		field := binary.LittleEndian.Uint64(fields[min(second, 8):]) & mask
 		bin.packed += field + field>>shift*gap
 	}
 }
 
 func addLong(bins []longBin, h groupHeader, data []byte) {
-	gradientMask, hessianMask, rowMask := maskOf(h.gradientBytes), maskOf(h.hessianBytes), maskOf(h.rowBytes)
+	unused, hessianMask, rowMask := 64-8*h.gradientBytes, maskOf(h.hessianBytes), maskOf(h.rowBytes)
 	second, third, step := int(h.gradientBytes), int(h.gradientBytes+h.hessianBytes), h.binBytes()
 	for at, present := 0, h.present; present != 0; at, present = at+step, present&(present-1) {
 		bin := &bins[bits.TrailingZeros64(present)]
-		bin.gradient += unzigzag(binary.LittleEndian.Uint64(data[at:]) & gradientMask)
+		bin.gradient += signed(binary.LittleEndian.Uint64(data[at:]), unused)
 		bin.hessian += int64(binary.LittleEndian.Uint64(data[at+second:]) & hessianMask)
 		bin.rows += int64(binary.LittleEndian.Uint64(data[at+third:]) & rowMask)
 	}
