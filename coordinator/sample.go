@@ -62,61 +62,67 @@ func (x *fitter) tuners() []param.NodeID {
 
 // sampleResults are the responses to the units of startSampling.
 type sampleResults struct {
-	statistics, baseline []byte
-	sampler              param.NodeID // that sent the statistics
+	baseline   []byte
+	statistics []sampleStatistics // one, or one for each unit of the current round of tuning
 
 	round  []byte            // the current plan.TuningRound; nil unless the kind tunes its settings
 	trials []json.RawMessage // the results of all its rounds so far
 }
 
-// addTrial keeps the trial of a unit's result, and reports whether tuning needs another round. All units of a round
-// agree on that.
-func (s *sampleResults) addTrial(result []byte) (unfinished bool) {
-	var found plan.SampleStatistics
-	if s.round == nil || json.Unmarshal(result, &found) != nil { // sampled reports the error
-		return false
-	}
-	if found.Trial != nil {
-		s.trials = append(s.trials, found.Trial)
-	}
-	return found.Unfinished
+// sampleStatistics is an encoded plan.SampleStatistics, with the trainer that has sent it.
+type sampleStatistics struct {
+	from    param.NodeID
+	encoded []byte
 }
 
-// sampled keeps the result of a unit of startSampling, and begins the job with the last one.
+// sampled keeps the result of a unit of startSampling. With the last one it begins the job, or the next round of tuning.
 func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
+	s := &x.fitting.sample
 	if set == plan.SetBaseline {
-		x.fitting.sample.baseline = result
+		s.baseline = result
 	} else {
-		x.fitting.sample.statistics, x.fitting.sample.sampler = result, from.Node
+		s.statistics = append(s.statistics, sampleStatistics{from.Node, result})
 	}
-	unfinished := x.fitting.sample.addTrial(result)
 	if !x.units.allDone() {
 		return
 	}
-	if unfinished {
-		x.startTuningRound()
-		return
-	}
-	train, test, sample := *x.fitting.trainScan, x.fitting.testScan, x.fitting.sample
+	results, found := s.statistics, make([]plan.SampleStatistics, len(s.statistics))
+	s.statistics = nil
 	x.background(func() error {
-		var found plan.SampleStatistics
-		if err := json.Unmarshal(sample.statistics, &found); err != nil {
-			return x.errorAt(sample.sampler, fmt.Errorf("data.train: statistics: %w", err))
-		}
-		train.Statistics = found.Statistics
-		train.Warnings = slices.Concat(train.Warnings, found.Warnings)
-		train.Expansion = found.Expansion
-		train.Baseline = nil
-		train.Additive, train.Prepared = found.Additive, found.Prepared
-		if len(sample.baseline) > 0 {
-			train.Baseline = sample.baseline
+		for i, r := range results {
+			if err := json.Unmarshal(r.encoded, &found[i]); err != nil {
+				return x.errorAt(r.from, fmt.Errorf("data.train: statistics: %w", err))
+			}
 		}
 		return nil
 	}, func() {
-		x.units.reset()
-		x.fitting, train.Unsampled = nil, false
-		x.planJob(&train, test)
+		if !found[0].Unfinished { // all units of a round agree on that
+			x.finishSampling(&found[0], s.baseline)
+			return
+		}
+		for _, unit := range found {
+			if unit.Trial != nil {
+				s.trials = append(s.trials, unit.Trial)
+			}
+		}
+		x.startTuningRound()
 	})
+}
+
+// finishSampling adds the results of sampling to the manifest, and plans the job.
+func (x *fitter) finishSampling(found *plan.SampleStatistics, baseline []byte) {
+	train, test := *x.fitting.trainScan, x.fitting.testScan
+	train.Statistics = found.Statistics
+	train.Warnings = slices.Concat(train.Warnings, found.Warnings)
+	train.Expansion = found.Expansion
+	train.Baseline = nil
+	train.Additive, train.Prepared = found.Additive, found.Prepared
+	if len(baseline) > 0 {
+		train.Baseline = baseline
+	}
+	x.units.reset()
+	x.fitting, train.Unsampled = nil, false
+	x.planJob(&train, test)
 }
 
 // planJob plans the job over its final manifests.

@@ -281,7 +281,7 @@ func (n *Node) assemble() {
 		}
 		n.coord = coordserver.New(coordserver.Config{Node: n.name, Label: n.config.Label, Version: n.config.Version, Leader: n.members.Coordinator,
 			Hooks: method.HooksOf,
-			Lease: coordserver.DefaultLease, ServerLease: coordserver.DefaultServerLease, Limits: n.config.Limits, Room: n.config.Room, Keep: n.config.Keep, Disk: n.disk, Outputs: n.outputs(), Dir: n.config.JobsDir, Group: group, Vanished: vanished, Observe: n.track, Logger: logger})
+			Lease: coordserver.DefaultLease, ServerLease: coordserver.DefaultServerLease, Limits: n.config.Limits, Room: n.config.Room, Keep: n.config.Keep, Resources: n.resources.Load, Outputs: n.outputs(), Dir: n.config.JobsDir, Group: group, Vanished: vanished, Observe: n.track, Logger: logger})
 	}
 	if n.raft != nil {
 		n.raft.Attach(n.coord, n.agent)
@@ -346,9 +346,7 @@ func (n *Node) Run(ctx context.Context) error {
 	group.Go(func() error { return n.server.Run(ctx) })
 	group.Go(func() error { return n.members.Run(ctx) })
 	group.Go(func() error { return n.agent.Run(ctx) })
-	if n.config.Gossip != nil || n.http != nil { // nobody looks at the nodes of an embedded cluster
-		group.Go(func() error { n.measureResources(ctx); return nil })
-	}
+	group.Go(func() error { n.measureResources(ctx); return nil })
 	if n.http != nil {
 		group.Go(func() error { return n.serveHTTP(ctx) })
 	}

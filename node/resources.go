@@ -19,8 +19,8 @@ type usage struct {
 	sent, received int64 // bytes
 }
 
-// measureResources keeps n.resources up to date until ctx ends. Heartbeats only read the result, since a
-// file system may take long to respond.
+// measureResources keeps n.resources up to date until ctx ends. Heartbeats and the coordinator only read the result,
+// since a file system may take long to respond.
 func (n *Node) measureResources(ctx context.Context) {
 	device := interfaceOf(n.listener.Addr())
 	before, at := measureUsage(device), time.Now()

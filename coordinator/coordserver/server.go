@@ -45,8 +45,9 @@ type Config struct {
 	Hooks func(*job.Job) kind.Hooks
 	// Room limits the running and queued jobs; the zero value is DefaultQueueLimits.
 	Room QueueLimits
-	// Disk returns the total and free bytes of the file system for models. It may be nil.
-	Disk func() (size, free int64, err error)
+	// Resources returns the node's latest measurements, or nil, without blocking. Their disk is that of the models.
+	// It may be nil.
+	Resources func() *parleyv1.Resources
 	// Keep says how long ended jobs are retained; the zero value is DefaultRetention.
 	Keep RetentionPolicy
 	// Outputs are the directories and URLs below which confined jobs may write. If empty, such jobs are rejected.

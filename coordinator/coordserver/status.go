@@ -162,7 +162,7 @@ func (r *jobRecord) describe(config *Config, now time.Time, events bool) *parley
 // diskSpaceWarning returns a warning if the model is known not to fit on the disk, or "".
 func (r *jobRecord) diskSpaceWarning(config *Config) string {
 	p := r.machine.Plan()
-	if config.Disk == nil || r.over || p == nil {
+	if config.Resources == nil || r.over || p == nil {
 		return ""
 	}
 	const perKey = 4 // bytes of a parameter
@@ -170,7 +170,8 @@ func (r *jobRecord) diskSpaceWarning(config *Config) string {
 	if p.MaySaveSparse() {
 		keys, _ = p.UsedKeys()
 	}
-	if _, free, err := config.Disk(); err == nil && free < perKey*keys {
+	node := config.Resources()
+	if free := node.GetDiskFree(); node.GetDisk() > 0 && free < perKey*keys {
 		return fmt.Sprintf("the model needs %.1f MB, but the data directory of the coordinator's node has only %.1f MB free: free some space, or the job will wait for it before saving",
 			float64(perKey*keys)/1e6, float64(free)/1e6)
 	}

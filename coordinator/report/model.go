@@ -58,7 +58,7 @@ func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
 	if train.Transform != nil {
 		files[artifact.TransformFile] = train.Transform
 		if t := (&feature.Transform{}); !train.Sparse || train.Hashed { // others keep their columns
-			if t.UnmarshalJSON(train.Transform) == nil && !t.KeepsColumns() { // of our own making
+			if t.UnmarshalUnindexed(train.Transform) == nil && !t.KeepsColumns() { // of our own making
 				names, terms = t.SplitNames()
 			}
 		}

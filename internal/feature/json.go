@@ -120,6 +120,16 @@ func cutTerms(data []byte) (*text.Vectorizer, []byte) {
 
 // UnmarshalJSON is the inverse of MarshalJSON. Its error is Corrupt if the Transform is inconsistent.
 func (t *Transform) UnmarshalJSON(data []byte) error {
+	if err := t.UnmarshalUnindexed(data); err != nil {
+		return err
+	}
+	t.buildIndexes()
+	return nil
+}
+
+// UnmarshalUnindexed is UnmarshalJSON for callers that look up no categories. It leaves their indexes to be built on
+// first use.
+func (t *Transform) UnmarshalUnindexed(data []byte) error {
 	terms, data := cutTerms(data)
 	lists, short := cutLongLists(data)
 	j, err := decodeTransform(short, terms)
@@ -139,7 +149,6 @@ func (t *Transform) UnmarshalJSON(data []byte) error {
 	if err := read.check(j.Version); err != nil {
 		return param.Errorf(param.Corrupt, "read features: %v", err)
 	}
-	read.buildIndexes()
 	*t = read
 	return nil
 }

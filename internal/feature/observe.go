@@ -197,8 +197,7 @@ func (f *Fit) Frequencies(t *Transform, top, longest int) (all []Frequencies) {
 			all, columns = append(all, Frequencies{Name: in.Name}), append(columns, d)
 		}
 	}
-	const nanosecondsPerCategory = 100
-	parallel.Do(len(all), int(t.firstTerm)*nanosecondsPerCategory, func(i int) {
+	parallel.Do(len(all), t.categoryWork(), func(i int) {
 		all[i] = columns[i].frequencies(all[i].Name, top, longest)
 	})
 	return all

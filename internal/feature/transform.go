@@ -179,9 +179,11 @@ func (t *Transform) layOut(paths []string) error {
 
 // buildIndexes builds the indexes of all features now, on several cores, so that the first rows do not wait for them.
 func (t *Transform) buildIndexes() {
-	const nanosecondsPerCategory = 100
-	parallel.Do(len(t.fitted), int(t.firstTerm)*nanosecondsPerCategory, func(i int) { t.fitted[i].index() })
+	parallel.Do(len(t.fitted), t.categoryWork(), func(i int) { t.fitted[i].index() })
 }
+
+// categoryWork estimates the nanoseconds that it takes to hash or sort all categories, for parallel.Do.
+func (t *Transform) categoryWork() int { return 100 * int(t.firstTerm) }
 
 // prepareLookups sets up how the categories of feature i are found.
 func (t *Transform) prepareLookups(i int) {

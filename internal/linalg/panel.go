@@ -8,6 +8,9 @@ import "slices"
 
 const badPanel = "linalg: a panel of another shape"
 
+// wideTile is how many columns or rows of the matrix the widest kernels take at a time.
+const wideTile = 12
+
 // AddMulTransposed adds the product of a transposed matrix and a panel to sum, an
 // m×n matrix:
 //

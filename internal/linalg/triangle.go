@@ -81,11 +81,10 @@ func (t Triangle) subtractKnown(first, end int, known []float64) {
 			known[k*factorPanel+j] = -x
 		}
 	}
-	const together = 12 // the rows that the widest kernel of AddMul multiplies at once
-	parallel.Spans(len(t)-first, 8*together, (len(t)-first)*first*factorPanel/8, func(lo, hi int) {
-		var sums [together * factorPanel]float64
-		left := make([]float64, together*first)
-		for rows := range slices.Chunk(t[first+lo:first+hi], together) {
+	parallel.Spans(len(t)-first, 8*wideTile, (len(t)-first)*first*factorPanel/8, func(lo, hi int) {
+		var sums [wideTile * factorPanel]float64
+		left := make([]float64, wideTile*first)
+		for rows := range slices.Chunk(t[first+lo:first+hi], wideTile) {
 			for r, row := range rows {
 				copy(left[r*first:], row[:first])
 				copy(sums[r*factorPanel:], row[first:min(end, len(row))])

@@ -12,10 +12,6 @@ import (
 // panelStrip is how many columns of a panel two registers hold.
 const panelStrip = 8
 
-// wideTile is how many columns or rows of the other matrix the kernels of 512 bits
-// take at a time, for twice as many columns of a panel.
-const wideTile = 12
-
 // wider says that the AVX-512 kernels are used. It is set at start and by tests.
 var wider = wide && cpu.X86.HasAVX512F && cpu.X86.HasAVX512DQ && os.Getenv("PARLEY_KERNELS") == ""
 

@@ -72,20 +72,24 @@ func Heaviest(m *artifact.Model, top int) ([]OutputWeights, error) {
 
 func (o *OutputWeights) add(w Weight, top int) {
 	switch {
-	case w.Weight > 0:
+	case w.Weight > cutoff(o.Positive, top):
 		o.Positive = insert(o.Positive, w, top)
-	case w.Weight < 0:
+	case -w.Weight > cutoff(o.Negative, top):
 		o.Negative = insert(o.Negative, w, top)
 	}
+}
+
+// cutoff returns the magnitude that a weight must exceed to enter a list of at most top weights. Most weights do not.
+func cutoff(list []Weight, top int) float32 {
+	if top == 0 || len(list) < top {
+		return 0
+	}
+	return abs(list[top-1].Weight)
 }
 
 // insert adds w to a list of at most top weights, which is sorted by descending magnitude. Weights must be inserted in
 // the order of their columns, so that the lower column wins a tie.
 func insert(list []Weight, w Weight, top int) []Weight {
-	// Most weights are too small for a full list.
-	if len(list) == top && (top == 0 || abs(w.Weight) <= abs(list[top-1].Weight)) {
-		return list
-	}
 	at, _ := slices.BinarySearchFunc(list, w, func(a, b Weight) int {
 		return cmp.Or(cmp.Compare(abs(b.Weight), abs(a.Weight)), cmp.Compare(a.Column, b.Column))
 	})

@@ -78,13 +78,12 @@ func Topics(m *artifact.Model, top int) ([]Topic, error) {
 			return nil, err
 		}
 		t := Topic{Topic: k, Terms: []Weight{}}
-		sum, least := 0.0, float32(0) // a term must exceed least to be listed
+		sum, least := 0.0, float32(0)
 		for c, v := range row {
-			if sum += float64(v); v <= least && v >= -least {
-				continue
-			}
-			if t.Terms = insert(t.Terms, Weight{Column: int64(c), Weight: v}, top); top > 0 && len(t.Terms) == top {
-				least = abs(t.Terms[top-1].Weight)
+			sum += float64(v)
+			if v > least || -v > least {
+				t.Terms = insert(t.Terms, Weight{Column: int64(c), Weight: v}, top)
+				least = cutoff(t.Terms, top)
 			}
 		}
 		sums[k] = sum
