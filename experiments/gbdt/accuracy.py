@@ -1,6 +1,8 @@
 """Compares the test losses of `model: gbdt`, LightGBM's defaults, and LightGBM with early stopping.
 
 PYTHONPATH=../gam python accuracy.py [NAME...]
+
+`TOOLS=parley` leaves out LightGBM.
 """
 
 import json
@@ -14,6 +16,7 @@ import tools
 from tables import TABLES, Table, split
 
 WORK = os.environ.get("WORK", "work")
+TOOLS = os.environ.get("TOOLS", "parley lightgbm stopped").split()
 TUNING = "diamonds concrete ames wages bikes doctors magic churn credit hpc satimage boston sacramento ionosphere"
 HELD_OUT = "computers hotels electricity check_times arrivals visits votes stops spambase phoneme segment vehicle"
 HELD_OUT += " college email"
@@ -46,12 +49,13 @@ def stopped(directory: str, table: Table) -> tuple[float, float]:
 
 
 def main(names: list[str]) -> None:
-    print("table\trows\ttuning\tparley\tseconds\tlightgbm\tseconds\tstopped\tseconds")
+    fit = {"parley": parley, "lightgbm": tools.lightgbm, "stopped": stopped}
+    print("table\trows\ttuning", *(f"{tool}\tseconds" for tool in TOOLS), sep="\t")
     for name in names:
         directory, table = f"{WORK}/{name}", TABLES[name]
         train, test = split(table.load())
         tools.write(directory, train, test)
-        results = ["{:.5g}\t{:.1f}".format(*tool(directory, table)) for tool in (parley, tools.lightgbm, stopped)]
+        results = ["{:.5g}\t{:.1f}".format(*fit[tool](directory, table)) for tool in TOOLS]
         print(name, len(train), "yes" if name in TUNING.split() else "no", *results, sep="\t", flush=True)
 
 
