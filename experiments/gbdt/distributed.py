@@ -1,6 +1,6 @@
 """Trains one job on clusters of processes on this machine. Every line has the same model hash.
 
-PYTHONPATH=../sharding python distributed.py trainers|latency|kills NAME [KEY=VALUE...]
+PYTHONPATH=../sharding python distributed.py latency|kills NAME [KEY=VALUE...]
 """
 
 import json
@@ -47,11 +47,6 @@ def measure(name: str, cluster: Cluster, count: int, job: Job, overrides: list[s
         report["model_sha256"][:12],
         flush=True,
     )
-
-
-def trainers(job: Job, overrides: list[str]) -> None:
-    for count in 1, 8:
-        measure(f"{count} trainers", Cluster(PARLEY, Path(WORK)), count, job, overrides)
 
 
 def latency(job: Job, overrides: list[str]) -> None:
@@ -114,4 +109,4 @@ if __name__ == "__main__":
     directory = Path(prepare(sys.argv[2])).resolve()
     job = json.loads((directory / "job.yaml").read_text())
     job["data"]["train"] = str(directory / "train.parquet")
-    {"trainers": trainers, "latency": latency, "kills": kills}[sys.argv[1]](job, sys.argv[3:])
+    {"latency": latency, "kills": kills}[sys.argv[1]](job, sys.argv[3:])

@@ -62,6 +62,10 @@ class Links:
             thread.join()
         self.read()
 
+    def sent(self) -> int:
+        """Returns the bytes that all processes have sent."""
+        return sum(count for (_, direction, _, _), count in self.sockets.items() if direction == "sent")
+
     def busiest(self) -> int:
         """Returns the most bytes that one process has sent, or received."""
         totals: Counter[tuple[int, str]] = Counter()

@@ -11,6 +11,7 @@ from pathlib import Path
 sys.path.extend(str(Path(__file__).resolve().parents[1] / name) for name in ("sharding", "als"))
 
 import clock
+import distributed_lightgbm
 import estimate
 import results
 from cluster import Failed
@@ -38,6 +39,16 @@ def measure(options: Options) -> None:
         for name, shape in shapes.items():
             with ConfinedCluster(options.parley, options.work) as cluster:
                 results.append(options.results, kind, name, cluster.measure(job, shape, options.set))
+
+
+def measure_lightgbm(options: Options) -> None:
+    for kind in options.kinds:
+        job = WORKLOADS[kind].job(data_of(options, kind))
+        if job["model"]["kind"] != "gbdt":
+            raise Failed(f"{kind} is no job of boosted trees")
+        with tempfile.TemporaryDirectory() as directory:
+            result = distributed_lightgbm.measure(job, options.nodes, Path(directory))
+        print(f"{kind}, LightGBM on {options.nodes} nodes: {result}", flush=True)
 
 
 def report(options: Options) -> None:
@@ -82,15 +93,18 @@ def parse_options() -> Options:
     estimated = commands.add_parser("measure", help="estimate jobs, and append them to the results")
     reported = commands.add_parser("report", help="print the table of the results, and write speedup.svg beside them")
     timed = commands.add_parser("clock", help="time jobs on containers with quotas")
-    for command, run in (estimated, measure), (reported, report), (timed, by_clock):
+    rival = commands.add_parser("lightgbm", help="estimate distributed LightGBM on the data of a job of boosted trees")
+    for command, run in (estimated, measure), (reported, report), (timed, by_clock), (rival, measure_lightgbm):
         command.set_defaults(run=run)
-    for command in estimated, timed:
+    for command in estimated, timed, rival:
         add = command.add_argument
         add("kinds", nargs="+", choices=WORKLOADS, metavar="KIND", help=", ".join(WORKLOADS))
-        add("--parley", type=program, default="parley", help="the binary")
         add("--work", type=absolute, default="work", help="the directory for generated data and temporary files")
         add("--data-path", type=kind_and_path, action="append", default=[], metavar="KIND=PATH", help="existing data")
         add("--scale", type=float, default=1, help="the share of the rows to generate")
+    for command in estimated, timed:
+        add = command.add_argument
+        add("--parley", type=program, default="parley", help="the binary")
         add("--set", action="append", default=[], metavar="KEY=VALUE", help="override a key of the jobs")
     for command in estimated, reported:
         command.add_argument("--results", type=absolute, default=HERE / "results.tsv")
@@ -98,6 +112,7 @@ def parse_options() -> Options:
     timed.add_argument("--scenarios", nargs="+", choices=clock.SCENARIOS, default=list(clock.SCENARIOS))
     timed.add_argument("--cores", type=float, default=1.6, help="of all nodes together")
     timed.add_argument("--slow-after", type=int, default=5, help="the passes before a node is slowed")
+    rival.add_argument("--nodes", type=int, default=16)
     options = parser.parse_args()
     if not options.check and "run" not in options:
         parser.error("give a command, or --check")

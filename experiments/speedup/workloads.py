@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import pyarrow as pa
 
 import data
 from cluster import Failed, Job
@@ -19,6 +20,21 @@ def clicks(root: Path, rows: int) -> Path:
     directory = root / f"clicks-{rows}"
     if not directory.exists():
         dataset.link(directory)
+    return directory
+
+
+def number_part(count: int, number: int) -> bytes:
+    """Rows like those of generated in ../gbdt/datasets.py: 30 numbers, of which 20 affect the label."""
+    random = np.random.default_rng([1, number])
+    x = random.standard_normal((30, count), dtype=np.float32)
+    margin = sum(np.sin(2 * x[i]) + x[i] * x[i + 10] for i in range(10)) / 2
+    label = (random.logistic(size=count) < margin).astype(int)
+    return data.parquet(pa.table({f"x{i}": column for i, column in enumerate(x)} | {"y": label}))
+
+
+def numbers(root: Path, rows: int) -> Path:
+    directory, each = root / f"numbers-{rows}", min(rows, data.PART_ROWS)
+    data.parts(directory, "parquet", -(-rows // each), lambda number: number_part(each, number))
     return directory
 
 
@@ -85,6 +101,8 @@ WORKLOADS = {
     "nmf": Workload(documents, 400_000, {}, {"kind": "nmf", "topics": 100}),
     "als": Workload(events, 20_000_000, {"user": "user", "item": "item"}, {"kind": "als"}),
     "gam": Workload(flights, 0, {"label": {"column": "delay", "above": 15}}, {"kind": "logistic", "gam": True}),
+    "gbdt-clicks": Workload(clicks, 4_000_000, {"label": "label"}, {"kind": "gbdt", "trees": 30}),
+    "gbdt-numbers": Workload(numbers, 5_000_000, {"label": "y"}, {"kind": "gbdt", "trees": 30}),
     "logistic-625k": Workload(clicks, 625_000, {"label": "label"}, {"kind": "logistic"}),
     "logistic-6m": Workload(clicks, 6_000_000, {"label": "label"}, {"kind": "logistic"}),
 }
