@@ -9,7 +9,7 @@ import (
 // row is touched in turn.
 func AdviseHugePages(floats []float32) {
 	const page = 2 << 20
-	if 4*len(floats) < 2*page {
+	if 4*len(floats) < page {
 		return
 	}
 	bytes := unsafe.Slice((*byte)(unsafe.Pointer(&floats[0])), 4*len(floats))
