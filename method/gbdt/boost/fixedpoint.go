@@ -27,8 +27,8 @@ type scale struct {
 }
 
 const (
-	// maxRows keeps the row counts of a model within 31 bits.
-	maxRows = 1<<31 - 1
+	// maxRows keeps the row counts of a model within 32 bits.
+	maxRows int64 = 1<<32 - 1
 	// valueBits is the number of bits that the sum of all absolute gradients takes in fixed point. It keeps every value
 	// within ±2⁵¹, the range in which rounder works.
 	valueBits = 50

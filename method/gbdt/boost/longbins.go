@@ -24,8 +24,8 @@ func (b longBin) plus(o longBin) longBin {
 // Hessian fewer than 16 bits.
 const longRows = 1 << 23
 
-// newLongScale is like newScale, but for long bins. Even with maxRows rows, an average row's Hessian keeps 19 bits
-// (valueBits - 31), as does its gradient.
+// newLongScale is like newScale, but for long bins. Even with maxRows rows, an average row's Hessian keeps 18 bits
+// (valueBits - 32), as does its gradient.
 func newLongScale(rows int64, gradients, hessians float64) scale {
 	// rowBits is the precision of an average row's Hessian. More bits would leave fewer for the count, so that trainers
 	// would have to empty their short bins more often.

@@ -82,11 +82,15 @@ func TestSumsAreRightUpToTheLimitOfRows(t *testing.T) {
 			want[side].hessian += float64(h)
 			want[side].rows++
 		}
-		for _, copies := range []int64{1, 63, 257, 1 << 12, 1 << 15, maxRows / int64(len(rows))} {
+		for _, copies := range []int64{1, 63, 257, 1 << 12, 1 << 15, 1 << 16, maxRows / int64(len(rows))} {
 			best, g := rootSplit(t, rows, words, copies, 1)
+			tolerance := 1e-3
+			if g.nodes[0].rows > math.MaxInt32 { // the last doubling of the rows leaves each one bit less
+				tolerance *= 2
+			}
 			for side, w := range want {
 				n, times := &g.nodes[1+side], float64(copies)
-				if !near(n.hessian, w.hessian*times, 1e-3) || !near(n.value, -w.gradient/w.hessian, 1e-3) || n.rows != int64(w.rows)*copies {
+				if !near(n.hessian, w.hessian*times, tolerance) || !near(n.value, -w.gradient/w.hessian, tolerance) || n.rows != int64(w.rows)*copies {
 					t.Errorf("%s, %d rows: a leaf has %d rows, the Hessians %g and the value %g, want %g, %g and %g",
 						name, g.nodes[0].rows, n.rows, n.hessian, n.value, w.rows*times, w.hessian*times, -w.gradient/w.hessian)
 				}
