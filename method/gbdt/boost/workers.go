@@ -292,17 +292,22 @@ func (w *workers) summaries(members []*workerRows) ([]byte, error) {
 	if j.Run.Stop == nil || w.booster.phase != totaling || !w.booster.beginsIteration() {
 		return nil, nil
 	}
-	texts, errs := make([][]byte, len(members)), make([]error, len(members))
+	all, scores := make([]*metric.Summary, len(members)), make([]metric.Histogram, len(members))
 	inParallel(len(members), 10*int(w.Plan.TrainRows), func(i int, s *scratch) {
-		sum := w.host.NewSummary(plan.StopSet(j))
+		all[i] = w.host.NewSummary(plan.StopSet(j))
 		for _, k := range members[i].validation {
-			w.observe(sum, k, s)
+			w.observe(all[i], k, s)
 		}
-		if j.Run.Stop.Metric != "auc" && j.Model.Threshold == nil && !j.Data.Downsampled() {
-			sum.Scores = metric.Histogram{}
-		}
-		texts[i], errs[i] = json.Marshal(sum)
+		scores[i], all[i].Scores = all[i].Scores, metric.Histogram{}
 	})
+	// The counts of scores are most of the bytes. They are exact in any order, so the first summary has them for all.
+	if j.Run.Stop.Metric == "auc" || j.Model.Threshold != nil || j.Data.Downsampled() {
+		all[0].Scores = metric.Union(scores)
+	}
+	texts, errs := make([][]byte, len(members)), make([]error, len(members))
+	for i, sum := range all {
+		texts[i], errs[i] = json.Marshal(sum)
+	}
 	return slices.Concat(texts...), cmp.Or(errs...)
 }
 
