@@ -78,11 +78,11 @@ func TestTreesWarnOfTheirDepth(t *testing.T) {
 
 func TestTreesLeaveOutTextAndRareCategories(t *testing.T) {
 	p := treeJobPlace(t)
-	p.writeGenerated("rows.csv", "shop,note,y", 13_000, func(i int, _ *rand.Rand) string {
+	p.writeGenerated("rows.csv", "shop,note,y", 405_000, func(i int, _ *rand.Rand) string {
 		return fmt.Sprintf("s%d,this is the note %d,%d", i/3, i, i%2)
 	})
 	r := p.trainReport("trees.yaml", "model.trees=1")
-	if r.Columns != 4095 || !warnsOf(&r, "many_categories") || !strings.Contains(p.read("out/report.json"), "trees cannot split") {
+	if r.Columns != 1<<17+1 || !warnsOf(&r, "many_categories") || !strings.Contains(p.read("out/report.json"), "trees cannot split") {
 		t.Errorf("%d columns, warnings %v, decisions %s", r.Columns, r.Warnings, r.Decisions)
 	}
 }
@@ -155,6 +155,24 @@ func TestTreesSendMissingNumbersToTheLargerSide(t *testing.T) {
 		lines := strings.Split(p.ok("predict", "out", "new.csv", "--explain=1"), "\n")
 		if missing, usual := lines[len(lines)-3], lines[len(lines)-2]; missing != usual {
 			t.Errorf("%v: a missing number gives %s, and most rows %s", overrides, missing, usual)
+		}
+	}
+}
+
+// Most of the 1,000 shops have too few rows for a split of their own. The label's noise has the deviation 0.5, and the
+// shops' effects 1.
+func TestTreesLearnManySmallCategories(t *testing.T) {
+	p := treeJobPlace(t)
+	effects := rand.New(rand.NewPCG(3, 4)).Perm(1000)
+	p.writeGenerated("rows.csv", "shop,day,y", 6000, func(i int, r *rand.Rand) string {
+		shop := r.IntN(len(effects))
+		return fmt.Sprintf("s%d,%d,%.3f", shop, i, float64(effects[shop])/290+r.NormFloat64()/2)
+	})
+	p.write("auto.yaml", "data: {train: rows.csv, holdout: 0.2}\nmodel: {kind: gbdt, leaves: 4}\noptimizer: {rate: 0.3}\noutput: out\n")
+	for split, learnable := range map[string]bool{"run.seed=1": true, "data.split.time=day": true, "data.split.group=shop": false} {
+		r := p.trainReport("auto.yaml", split)
+		if rmse := r.Metrics.Holdout["rmse"]; learnable && rmse > 0.66 || !learnable && (rmse < 1 || *r.Trees > 0) {
+			t.Errorf("%s: %d trees have the rmse %g", split, *r.Trees, rmse)
 		}
 	}
 }

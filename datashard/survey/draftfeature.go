@@ -107,8 +107,11 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 
 // minCount returns how many rows a category needs for a weight of its own. Merging the categories that occur only once
 // keeps a model small at little cost. But if most categories are that rare, many new rows would have one of them, so
-// all are kept.
+// all are kept. So are those of trees on a small table.
 func (d *jobDraft) minCount(c *Column) int64 {
+	if d.trees && d.survey.Rows <= feature.MostRowsWithSingles {
+		return 1
+	}
 	if !d.trees && d.ratings == nil && !c.About && c.Values >= 5*fewRows && 2*c.Distinct > c.Values {
 		return 1
 	}

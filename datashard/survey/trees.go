@@ -3,18 +3,16 @@ package survey
 import "slices"
 
 // SuitsTrees reports whether boosted trees are likely to predict the label better than an additive model: on a large
-// table without text, very many categories or very many classes.
+// table without text or very many classes.
 func (s *Survey) SuitsTrees() bool {
-	const leastRows, mostColumns, mostCategories = 100_000, 1000, 4000
+	const leastRows, mostColumns = 100_000, 1000
 	if s.Sparse != nil || s.Label == nil || s.Rows < leastRows || len(s.Columns) > mostColumns {
 		return false
 	}
 	if label := s.Label.Values; !label.isNumeric() && label.Distinct > 2*fewClasses {
 		return false
 	}
-	return !slices.ContainsFunc(s.Columns, func(c Column) bool {
-		return c.Type == Text || c.Type == Category && c.Distinct > mostCategories
-	})
+	return !slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Type == Text })
 }
 
 // treeModel writes the model section of boosted trees.

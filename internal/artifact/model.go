@@ -46,7 +46,7 @@ const (
 
 // Format is the highest version of model.json. A model has the lowest version that can hold it, so
 // that older builds open all that they can predict with.
-const Format = 6
+const Format = 7
 
 func (m *Model) format() int {
 	format := 1

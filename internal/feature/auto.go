@@ -161,7 +161,12 @@ func (f *Fit) eachAuto(visit func(i int)) {
 }
 
 // autoMinCount returns the min_count of the inferred columns.
-func (p *Plan) autoMinCount() int64 { return cmp.Or(p.spec.MinCount, AutoMinCount) }
+func (p *Plan) autoMinCount() int64 {
+	if p.spec.KeepsSingles {
+		return cmp.Or(p.spec.MinCount, 1)
+	}
+	return cmp.Or(p.spec.MinCount, AutoMinCount)
+}
 
 // finish adds the features that a column gives. categories is its feature if it is categorical.
 func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, p *Plan, categories fittedFeature) error {

@@ -69,8 +69,10 @@ type Spec struct {
 	Target LabelUse
 	// Inference asks for the reference levels of categories, and for numbers that lose no digits.
 	Inference bool
-	// Trees says that the model uses only the order of numbers, and takes neither text nor very many categories.
+	// Trees says that the model uses only the order of numbers, and takes no text.
 	Trees bool `json:",omitempty"`
+	// KeepsSingles says that the default min_count of inferred columns is 1.
+	KeepsSingles bool `json:",omitempty"`
 	// Earlier is the packed WarmStartModel, or empty. Words and ZeroBased say how the columns of sparse rows are named
 	// or numbered, if that is known.
 	Earlier   string

@@ -78,7 +78,7 @@ func eachSection(partition []byte, visit func(*partitionSection) error) error {
 // DetachCategories removes the categories of the inferred columns from f, and returns them in CategoryPartitions encoded
 // partitions. It returns nil and leaves f as it is if values that occur once can get a column.
 func (f *Fit) DetachCategories() [][]byte {
-	if s := &f.plan.spec; len(f.auto) == 0 || s.MinCount == 1 || s.Earlier != "" || s.Stream {
+	if s := &f.plan.spec; len(f.auto) == 0 || f.plan.autoMinCount() == 1 || s.Earlier != "" || s.Stream {
 		return nil
 	}
 	var sections [CategoryPartitions]partitionSection

@@ -15,8 +15,18 @@ import (
 
 // This file has what differs under Spec.Trees.
 
-// maxTreeCategories bounds the categories of a feature, so that each can have a bin of a histogram.
-const maxTreeCategories = 4094
+// MostRowsWithSingles is the size of a table up to which trees keep the categories that occur only once. The statistics
+// of such a category still help to predict its next row. In larger tables they would mostly fill the dictionaries.
+const MostRowsWithSingles = 1 << 17
+
+// maxTreeCategories returns the most categories that a feature keeps. Every trainer has the statistics of all of them.
+// Without statistics, each needs a bin of a histogram.
+func (p *Plan) maxTreeCategories() int {
+	if p.config.Rules.Has(compat.CategoryStatistics) {
+		return 1 << 17
+	}
+	return 4094
+}
 
 // finishForTrees makes the features of t keep the order of their numbers, and give a row at most one category.
 func (f *Fit) finishForTrees(t *Transform) error {
@@ -90,7 +100,8 @@ func (f *Fit) whyNotForTrees(name string) string {
 // limited returns the categories that may get a column. For trees these are the maxTreeCategories most frequent ones,
 // plus one with a count of 0, which makes the feature get a column for (other).
 func (p *Plan) limited(d *categoryCounts) *categoryCounts {
-	if !p.spec.Trees || len(d.counts) <= maxTreeCategories {
+	most := p.maxTreeCategories()
+	if !p.spec.Trees || len(d.counts) <= most {
 		return d
 	}
 	ids := make([]int, len(d.counts))
@@ -104,23 +115,23 @@ func (p *Plan) limited(d *categoryCounts) *categoryCounts {
 		return bytes.Compare(d.names.Key(a), d.names.Key(b))
 	})
 	top := newCategoryCounts(maxCategories)
-	for _, id := range ids[:maxTreeCategories] {
+	for _, id := range ids[:most] {
 		top.add(d.names.Key(id), d.counts[id])
 	}
-	top.add(d.names.Key(ids[maxTreeCategories]), 0)
+	top.add(d.names.Key(ids[most]), 0)
 	return &top
 }
 
-// exceedsTrees reports whether over 1% of the rows have a recurring category that is beyond maxTreeCategories.
-func (d *categoryCounts) exceedsTrees(minCount int64) bool {
+// exceedsTrees reports whether over 1% of the rows have a recurring category that is not among the most frequent.
+func (d *categoryCounts) exceedsTrees(most int, minCount int64) bool {
 	const recurring = 3
-	if d == nil || len(d.counts) <= maxTreeCategories {
+	if d == nil || len(d.counts) <= most {
 		return false
 	}
 	cut, rows := int64(0), d.singles.Distinct
 	for i, n := range slices.Sorted(slices.Values(d.counts)) {
 		rows += n
-		if i < len(d.counts)-maxTreeCategories && n >= max(recurring, minCount) {
+		if i < len(d.counts)-most && n >= max(recurring, minCount) {
 			cut += n
 		}
 	}

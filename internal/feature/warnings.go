@@ -25,7 +25,7 @@ func (f *Fit) CategoryWarnings(t *Transform) (all []param.Warning) {
 				similar = append(similar, spec.name()+" has "+strings.Join(pair, " and "))
 			}
 		}
-		if f.plan.spec.Trees && spec.isPlain() && counts[spec.name()].exceedsTrees(spec.MinCount) {
+		if f.plan.spec.Trees && spec.isPlain() && counts[spec.name()].exceedsTrees(f.plan.maxTreeCategories(), spec.MinCount) {
 			many = append(many, spec.name())
 		}
 		if i >= len(f.features) || f.plan.paths[i] == initPath {
@@ -35,7 +35,7 @@ func (f *Fit) CategoryWarnings(t *Transform) (all []param.Warning) {
 		if len(spec.Parts) > 1 && d.manyUnique(spec.MinCount) {
 			unique = append(unique, spec.name())
 		}
-		if f.plan.spec.Trees && len(spec.Parts) > 1 && d.exceedsTrees(spec.MinCount) {
+		if f.plan.spec.Trees && len(spec.Parts) > 1 && d.exceedsTrees(f.plan.maxTreeCategories(), spec.MinCount) {
 			many = append(many, spec.name())
 		}
 		if spec.MinCount > 1 && (t.config.HashBits > 0 || spec.isProduct()) {
@@ -49,7 +49,7 @@ func (f *Fit) CategoryWarnings(t *Transform) (all []param.Warning) {
 	}
 	warn(similar, "similar_categories", "some categories differ only in case or spelling, and are learned separately: %s: if they mean the same, spell them alike")
 	warn(unique, "sparse_cross", "many rows have a combination of their own in the cross %s, which does not generalize: list its numeric columns as numeric features, and set slope: true for their product or give them bins; otherwise cross fewer columns")
-	warn(many, "many_categories", fmt.Sprintf("trees tell only the %d most frequent categories of %%s apart, and treat the others as one: if these matter, add features that describe them, or use fm", maxTreeCategories))
+	warn(many, "many_categories", fmt.Sprintf("trees tell only the %d most frequent categories of %%s apart, and treat the others as one: if these matter, add features that describe them, or use fm", f.plan.maxTreeCategories()))
 	warn(unmerged, "min_count_unused", "min_count of %s has no effect, since hashed features (data.hash, the default of streams) and products have no dictionary of categories: remove it")
 	return all
 }

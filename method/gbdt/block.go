@@ -4,8 +4,6 @@ import (
 	"math/bits"
 	"slices"
 	"sync"
-
-	"parley/internal/rows/batch"
 )
 
 const blockRows = 512
@@ -66,7 +64,7 @@ func newBlockScorer(f *Forest, e *encoder) *blockScorer {
 	var program []uint32
 	leaves := 1
 	for _, t := range f.Trees {
-		compiled := s.compile(program[:0], t, f.Features)
+		compiled := s.compile(program[:0], t, f)
 		program, leaves = compiled.program, max(leaves, t.Leaves())
 		s.trees = append(s.trees, blockTree{slices.Clone(program), compiled.values})
 	}
@@ -81,7 +79,7 @@ func newBlockScorer(f *Forest, e *encoder) *blockScorer {
 }
 
 // compile appends the instructions of a tree to program.
-func (s *blockScorer) compile(program []uint32, t Tree, features []Feature) blockTree {
+func (s *blockScorer) compile(program []uint32, t Tree, f *Forest) blockTree {
 	values := make([]float64, 1<<bits.Len(uint(t.Leaves()-1)))
 	spans := make([]struct{ leaves, lo, hi uint32 }, len(t)) // lo and hi are positions in block.sets
 	for i := len(t) - 1; i >= 0; i-- {
@@ -99,18 +97,19 @@ func (s *blockScorer) compile(program []uint32, t Tree, features []Feature) bloc
 		spans[n.Left].lo, spans[n.Left].hi = lo, k
 		spans[n.Right].lo, spans[n.Right].hi = k, hi
 		program = append(program, lo, hi, k, uint32(bits.TrailingZeros32(k-allRows)))
-		program = s.appendCondition(program, n, features[n.Feature])
+		program = s.appendCondition(program, n, f)
 	}
 	return blockTree{program, values}
 }
 
 // appendCondition appends the count and the codes of an instruction.
-func (s *blockScorer) appendCondition(program []uint32, n *Node, x Feature) []uint32 {
-	switch {
+func (s *blockScorer) appendCondition(program []uint32, n *Node, f *Forest) []uint32 {
+	x := f.Features[n.Feature]
+	switch input, numeric := f.inputOf(n); {
 	case x.Numeric && n.MissingLeft && x.End > x.First+1:
-		return append(program, 2, s.first[n.Feature], s.lastLeft(n))
-	case x.Numeric:
-		return append(program, 1, s.lastLeft(n))
+		return append(program, 2, s.first[input], s.intervalOf(uint32(input), n.Threshold))
+	case numeric:
+		return append(program, 1, s.intervalOf(uint32(input), n.Threshold))
 	case len(n.Categories) == 0:
 		return append(program, 1, 0) // code 0 is unused, so no row goes left
 	}
@@ -123,7 +122,7 @@ func (s *blockScorer) appendCondition(program []uint32, n *Node, x Feature) []ui
 
 // addMargins scores one block of at most blockRows rows, which starts at row first. It adds the leaf values to the
 // margins in the order of the trees, so that the sums round as those of walker do.
-func (s *blockScorer) addMargins(margins []float64, rows *batch.CSR, first int) {
+func (s *blockScorer) addMargins(margins []float64, rows inputRows, first int) {
 	b, n := s.blocks.Get().(*block), len(margins)/s.outputs
 	defer s.blocks.Put(b)
 	s.load(b, rows, first, n)
@@ -144,18 +143,17 @@ func (s *blockScorer) addMargins(margins []float64, rows *batch.CSR, first int) 
 }
 
 // load encodes the n rows from first on, and fills b.byCode with them.
-func (s *blockScorer) load(b *block, rows *batch.CSR, first, n int) {
+func (s *blockScorer) load(b *block, rows inputRows, first, n int) {
 	clear(b.byCode)
 	for r := range n {
-		columns, values, _ := rows.Known(first+r, len(s.targets))
-		b.codes = s.encode(b.codes, columns, values)
+		b.codes = rows.encode(b.codes, s.encoder, first+r)
 		word, bit := r/8%8, uint64(1)<<(r%8*8+r/64)
 		for _, code := range b.codes {
 			b.byCode[code][word] |= bit
 		}
 	}
-	for feature, thresholds := range s.thresholds {
-		intervals := b.byCode[s.first[feature]+1:][:len(thresholds)]
+	for input, thresholds := range s.thresholds {
+		intervals := b.byCode[s.first[input]+1:][:len(thresholds)]
 		for i := 1; i < len(intervals); i++ {
 			set, lower := &intervals[i], &intervals[i-1]
 			for w := range set {

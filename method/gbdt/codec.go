@@ -62,12 +62,12 @@ func damaged(format string, values ...any) error {
 func (f *Forest) code(c *stats.Codec) {
 	codeInt(c, &f.Outputs, 1, math.MaxInt32)
 	var next int64
+	var feature int32
 	stats.CodeList(c, &f.Features, func(x *Feature) {
 		codeInt(c, &x.First, next, math.MaxUint32)
 		codeInt(c, &x.End, int64(x.First)+1, math.MaxUint32)
-		codeFlag(c, &x.Numeric)
-		c.Require(!x.Numeric || x.End-x.First <= 2)
-		next = int64(x.End)
+		f.codeType(c, x, feature)
+		next, feature = int64(x.End), feature+1
 	})
 	stats.CodeList(c, &f.Trees, func(t *Tree) {
 		size := len(*t)
@@ -80,6 +80,25 @@ func (f *Forest) code(c *stats.Codec) {
 		}
 	})
 	c.Require(f.Outputs > 0 && len(f.Trees)%f.Outputs == 0)
+}
+
+// codeType codes whether a feature is numeric, and its statistics. One integer says both: it is 1 for a numeric feature,
+// and otherwise twice the number of statistics.
+func (f *Forest) codeType(c *stats.Codec, x *Feature, feature int32) {
+	first, end := f.StatisticsOf(feature)
+	n := 2*(end-first) + int(oneIf(x.Numeric))
+	codeInt(c, &n, 0, math.MaxInt32)
+	if c.Decoding() {
+		x.Numeric = n == 1
+	}
+	c.Require(n%2 == 0 || x.Numeric && x.End-x.First <= 2)
+	for i := first; i < first+n/2 && !c.Failed(); i++ {
+		if c.Decoding() {
+			f.Statistics = append(f.Statistics, Statistic{Feature: feature})
+		}
+		stats.CodeList(c, &f.Statistics[i].Values, func(value *float32) { codeFloat(c, value) })
+		c.Require(len(f.Statistics[i].Values) == int(x.End-x.First)+1)
+	}
 }
 
 func (f *Forest) codeNode(c *stats.Codec, n *Node, nodes int64) {
@@ -100,6 +119,17 @@ func (f *Forest) codeNode(c *stats.Codec, n *Node, nodes int64) {
 		codeFloat(c, &n.Threshold)
 		codeFlag(c, &n.MissingLeft)
 		return
+	}
+	if first, end := f.StatisticsOf(n.Feature); first < end {
+		own := max(0, int(n.Statistic)-first) // 0 for a list of categories
+		codeInt(c, &own, 0, int64(end-first))
+		if own > 0 {
+			if c.Decoding() {
+				n.Statistic = int32(first + own)
+			}
+			codeFloat(c, &n.Threshold)
+			return
+		}
 	}
 	var next int64
 	stats.CodeList(c, &n.Categories, func(category *uint32) {

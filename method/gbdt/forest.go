@@ -14,6 +14,13 @@ type Feature struct {
 	Numeric    bool
 }
 
+// Statistic gives each category of a feature a number, such as the mean label of its training rows, so that a split can
+// divide any number of categories by one threshold.
+type Statistic struct {
+	Feature int32
+	Values  []float32 // one for each category, and a last one for rows without a category
+}
+
 // Node is a split or a leaf.
 type Node struct {
 	// Left and Right are the positions of the children, which follow their parent. Both are 0 in a leaf.
@@ -22,8 +29,10 @@ type Node struct {
 	// A number goes left if it is at most Threshold, and a missing one if MissingLeft is set.
 	Threshold   float32
 	MissingLeft bool
-	// Categories lists the categories that go left, in ascending order. All others go right, as do rows without a
-	// category.
+	// A split of a categorical feature has either a statistic or a list. If Statistic is not 0, the categories go left
+	// whose value in Forest.Statistics[Statistic-1] is at most Threshold. Otherwise Categories lists those that go left,
+	// in ascending order, and rows without a category go right.
+	Statistic  int32
 	Categories []uint32
 	Gain       float32 // how much the split lowered the loss, in a unit common to one job's trees
 	Value      float32 // what a leaf adds to the margin
@@ -41,9 +50,38 @@ func (t Tree) Leaves() int { return (len(t) + 1) / 2 }
 
 // Forest is an ensemble of trees. Tree i adds to the margin of output i mod Outputs.
 type Forest struct {
-	Outputs  int
-	Features []Feature // in ascending order of their columns
-	Trees    []Tree
+	Outputs    int
+	Features   []Feature   // in ascending order of their columns
+	Statistics []Statistic // in ascending order of their features, which are categorical
+	Trees      []Tree
+}
+
+// GoesLeft reports whether a split of a categorical feature sends a category left. A number beyond the feature's
+// categories stands for a row without one.
+func (f *Forest) GoesLeft(n *Node, category uint32) bool {
+	if n.Statistic > 0 {
+		values := f.Statistics[n.Statistic-1].Values
+		return values[min(int(category), len(values)-1)] <= n.Threshold
+	}
+	_, listed := slices.BinarySearch(n.Categories, category)
+	return listed
+}
+
+// StatisticsOf returns the positions in f.Statistics, from first up to but excluding end, of a feature's statistics.
+func (f *Forest) StatisticsOf(feature int32) (first, end int) {
+	compare := func(s Statistic, feature int32) int { return int(s.Feature - feature) }
+	first, _ = slices.BinarySearchFunc(f.Statistics, feature, compare)
+	end, _ = slices.BinarySearchFunc(f.Statistics, feature+1, compare)
+	return first, end
+}
+
+// inputOf returns the input that a split tests, and whether that is a number. The inputs of a forest are its features,
+// followed by its statistics.
+func (f *Forest) inputOf(n *Node) (input int32, numeric bool) {
+	if n.Statistic > 0 {
+		return int32(len(f.Features)) + n.Statistic - 1, true
+	}
+	return n.Feature, f.Features[n.Feature].Numeric
 }
 
 // Splits iterates over the splits of all trees.

@@ -25,6 +25,15 @@ func randomNumber(r *rand.Rand) float32 { return float32(r.IntN(81)-40) / 4 }
 
 func randomForest(r *rand.Rand, features []Feature, outputs int, leaves ...int) *Forest {
 	f := &Forest{Outputs: outputs, Features: features}
+	for i, x := range features {
+		for j := 0; !x.Numeric && j < i%3+1 && i != 2; j++ {
+			s := Statistic{Feature: int32(i)}
+			for range x.End - x.First + 1 {
+				s.Values = append(s.Values, randomNumber(r))
+			}
+			f.Statistics = append(f.Statistics, s)
+		}
+	}
 	leaf := func() Node {
 		return Node{Value: float32(r.NormFloat64() * math.Exp(-20*r.Float64())), Rows: 1 << r.IntN(16)}
 	}
@@ -32,7 +41,7 @@ func randomForest(r *rand.Rand, features []Feature, outputs int, leaves ...int) 
 		t := Tree{leaf()}
 		for t.Leaves() < size {
 			if i := r.IntN(len(t)); t[i].IsLeaf() {
-				t[i] = randomSplit(r, features, int32(len(t)))
+				t[i] = randomSplit(r, f, int32(len(t)))
 				t = append(t, leaf(), leaf())
 			}
 		}
@@ -42,12 +51,16 @@ func randomForest(r *rand.Rand, features []Feature, outputs int, leaves ...int) 
 	return f
 }
 
-func randomSplit(r *rand.Rand, features []Feature, children int32) Node {
-	swap := r.Int32N(2)
+func randomSplit(r *rand.Rand, f *Forest, children int32) Node {
+	swap, features := r.Int32N(2), f.Features
 	n := Node{Left: children + swap, Right: children + 1 - swap, Feature: r.Int32N(int32(len(features))), Gain: r.Float32()}
 	x := features[n.Feature]
 	if x.Numeric {
 		n.Threshold, n.MissingLeft = randomNumber(r), r.IntN(2) == 0
+		return n
+	}
+	if first, end := f.StatisticsOf(n.Feature); first < end && r.IntN(2) == 0 {
+		n.Statistic, n.Threshold = int32(1+first+r.IntN(end-first)), randomNumber(r)
 		return n
 	}
 	for category := range x.End - x.First {
@@ -104,7 +117,9 @@ func expectation(f *Forest, t Tree, at int32, row []float32, known uint) float64
 	x := f.Features[n.Feature]
 	own := row[x.First:x.End]
 	left := own[0] <= n.Threshold
-	if !x.Numeric {
+	if n.Statistic > 0 {
+		left = f.Statistics[n.Statistic-1].Values[slices.Index(append(slices.Clone(own), 1), 1)] <= n.Threshold
+	} else if !x.Numeric {
 		left = slices.Contains(n.Categories, uint32(slices.Index(own, 1)))
 	} else if len(own) == 2 && own[1] == 1 {
 		left = n.MissingLeft
@@ -127,7 +142,7 @@ func checkMargins(t *testing.T, s *scorer, rows *batch.CSR) {
 	for _, wide = range []bool{false, wide} {
 		for _, s.minBlockRows = range []int{1, blockRows, blockRows + 1} {
 			got := make([]float64, len(want))
-			s.addMargins(got, rows)
+			s.addMargins(got, inputRows{CSR: rows})
 			if !slices.Equal(got, want) {
 				t.Errorf("%d trees, SIMD %v, blocks from %d rows: the margins differ", len(s.Trees), wide, s.minBlockRows)
 			}
@@ -212,7 +227,7 @@ func TestDecodeRejectsOtherGraphs(t *testing.T) {
 		"no parent":     {leaf, leaf},
 		"too many rows": {{Left: 1, Right: 2}, leaf, full},
 	} {
-		if _, err := Decode((&Forest{1, testFeatures, []Tree{tree}}).Words()); param.KindOf(err) != param.Corrupt {
+		if _, err := Decode((&Forest{Outputs: 1, Features: testFeatures, Trees: []Tree{tree}}).Words()); param.KindOf(err) != param.Corrupt {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -265,10 +280,10 @@ func BenchmarkMargins(b *testing.B) {
 		s, _ := newScorer(randomForest(r, testFeatures, 1, slices.Repeat([]int{leaves}, 400)...))
 		for _, n := range []int{1, s.minBlockRows - 1, s.minBlockRows, blockRows} {
 			rows, margins := randomRows(r, testFeatures, n), make([]float64, n)
-			s.addMargins(margins, rows)
+			s.addMargins(margins, inputRows{CSR: rows})
 			b.Run(fmt.Sprintf("leaves=%d/rows=%d", leaves, n), func(b *testing.B) {
 				for b.Loop() {
-					s.addMargins(margins, rows)
+					s.addMargins(margins, inputRows{CSR: rows})
 				}
 			})
 		}

@@ -51,6 +51,13 @@ func (m *Model) Forest() *Forest { return m.scorer.Forest }
 // Margins returns the Outputs consecutive margins of each row, with its offset and exposure. Before Compile they are
 // those of a model without trees.
 func (m *Model) Margins(rows *batch.CSR, weights []float32) []float64 {
+	return m.MarginsWith(rows, weights, nil)
+}
+
+// MarginsWith is like Margins. But unless statistics is nil, it has the values of all Forest.Statistics for one row
+// after the other, which replace those of the rows' categories. Training needs that, since the stored values include
+// the labels of the training rows.
+func (m *Model) MarginsWith(rows *batch.CSR, weights, statistics []float32) []float64 {
 	margins := make([]float64, 0, rows.Rows()*m.Outputs())
 	for i := range rows.Rows() {
 		offset := 0.0
@@ -65,7 +72,7 @@ func (m *Model) Margins(rows *batch.CSR, weights []float32) []float64 {
 		}
 	}
 	if m.scorer != nil {
-		m.scorer.addMargins(margins, rows)
+		m.scorer.addMargins(margins, inputRows{rows, statistics})
 	}
 	return margins
 }

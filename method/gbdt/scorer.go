@@ -51,8 +51,24 @@ func minBlockRows(f *Forest, e *encoder) int {
 	return 2 + (block+perCode*e.codes()+perTree*len(f.Trees))/row
 }
 
+// inputRows are rows to be scored. statistics is nil, or as in Model.MarginsWith.
+type inputRows struct {
+	*batch.CSR
+	statistics []float32
+}
+
+// encode returns the codes of row i. It reuses the memory of dst.
+func (r inputRows) encode(dst []uint32, e *encoder, i int) []uint32 {
+	columns, values, _ := r.Known(i, len(e.targets))
+	if r.statistics == nil {
+		return e.encode(dst, columns, values, nil)
+	}
+	n := len(e.absent) - len(e.statistics)
+	return e.encode(dst, columns, values, r.statistics[i*n:][:n])
+}
+
 // addMargins adds the trees' leaf values to margins, which has Outputs consecutive elements for each row.
-func (s *scorer) addMargins(margins []float64, rows *batch.CSR) {
+func (s *scorer) addMargins(margins []float64, rows inputRows) {
 	var codes []uint32
 	next := 0
 	for block := range slices.Chunk(margins, blockRows*s.Outputs) {
@@ -62,8 +78,7 @@ func (s *scorer) addMargins(margins []float64, rows *batch.CSR) {
 			continue
 		}
 		for row := range slices.Chunk(block, s.Outputs) {
-			columns, values, _ := rows.Known(next, len(s.encoder.targets))
-			codes = s.encoder.encode(codes, columns, values)
+			codes = rows.encode(codes, s.encoder, next)
 			s.walker().addMargins(row, codes)
 			next++
 		}

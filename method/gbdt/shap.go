@@ -26,7 +26,7 @@ type shap struct {
 
 // shapValues returns the contribution of each feature to one margin of a row.
 func (s *scorer) shapValues(columns []uint32, values []float32, output int) []float64 {
-	x := shap{walker: s.walker(), points: s.quadrature(), codes: s.encoder.encode(nil, columns, values),
+	x := shap{walker: s.walker(), points: s.quadrature(), codes: s.encoder.encode(nil, columns, values, nil),
 		q: slices.Repeat([]float64{1}, len(s.Features)), values: make([]float64, len(s.Features))}
 	stack := make([]integrand, (s.depth+1)*len(x.points))
 	for i := output; i < len(s.Trees); i += s.Outputs {

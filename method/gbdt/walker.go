@@ -16,9 +16,9 @@ type walker struct {
 // step is a split in the form of a bitset test. Bit i says whether the code first+i goes left, for i < size. Bit size
 // is 0, and stands for all codes outside of that range.
 type step struct {
-	feature, first, size uint32
-	next                 [2]int32 // the right and the left child: an index into steps, or ^index into values
-	bitset               uint     // the index of the bitset's first bit in walker.bitsets
+	input, first, size uint32
+	next               [2]int32 // the right and the left child: an index into steps, or ^index into values
+	bitset             uint     // the index of the bitset's first bit in walker.bitsets
 }
 
 // cursor is the current node in one tree, encoded as in step.next.
@@ -34,13 +34,14 @@ func newWalker(f *Forest, e *encoder) *walker {
 			w.values = append(w.values, n.Value)
 			return ^int32(len(w.values) - 1)
 		}
-		s := step{feature: uint32(n.Feature), next: [2]int32{add(t, &t[n.Right]), add(t, &t[n.Left])}}
-		if x := f.Features[n.Feature]; x.Numeric {
-			s.first = e.first[n.Feature] + uint32(oneIf(!n.MissingLeft))
-			s.size = e.lastLeft(n) + 1 - s.first
+		input, numeric := f.inputOf(n)
+		s := step{input: uint32(input), next: [2]int32{add(t, &t[n.Right]), add(t, &t[n.Left])}}
+		if numeric {
+			s.first = e.first[input] + uint32(oneIf(!n.MissingLeft))
+			s.size = e.intervalOf(s.input, n.Threshold) + 1 - s.first
 			s.bitset = uint(64*ones) - uint(s.size)
 		} else {
-			w.addBitset(&s, n.Categories, e.targets[x.First:])
+			w.addBitset(&s, n.Categories, e.targets[f.Features[input].First:])
 		}
 		w.steps = append(w.steps, s)
 		return int32(len(w.steps) - 1)
@@ -66,7 +67,7 @@ func (w *walker) addBitset(s *step, categories []uint32, targets []target) {
 
 // side returns 1 if a row with these codes goes left at s, and 0 if it goes right.
 func (w *walker) side(s *step, codes []uint32) int {
-	excess := int64(codes[s.feature]-s.first) - int64(s.size)
+	excess := int64(codes[s.input]-s.first) - int64(s.size)
 	// This is bitset + min(code-first, size). The compiler would use a branch for min, since a load depends on it.
 	bit := s.bitset + uint(s.size) + uint(excess&(excess>>63))
 	return int(w.bitsets[bit/64] >> (bit % 64) & 1)

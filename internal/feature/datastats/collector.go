@@ -117,6 +117,7 @@ func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 		return Compile(s, m.Names, m.Sparse, m.Hashed)
 	}
 	s.Kinds, s.Commas, s.Locale, s.Counted = readings(m.Kinds), m.Commas, coltype.Locale(m.Locale), m.Counted
+	s.KeepsSingles = s.Trees && s.Rules.Has(compat.CategoryStatistics) && m.Rows <= feature.MostRowsWithSingles
 	if m.Counted {
 		s.Rows = m.Rows
 	}

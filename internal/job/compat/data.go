@@ -63,4 +63,6 @@ const (
 	ShortStopLists  DataBehavior = 6 // models with labels have stop lists without words of sentiment
 	FoldedSpellings DataBehavior = 6 // the two spellings of some Romanian and Russian letters are the same
 	TreeIndicators  DataBehavior = 6 // every number of trees has a missing indicator, so that none is imputed
+
+	CategoryStatistics DataBehavior = 6 // trees keep many more categories, and split them by their counts and mean labels
 )

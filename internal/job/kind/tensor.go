@@ -101,7 +101,7 @@ func factorTensors(s ModelSizes) []Tensor {
 // several ranges.
 func treeTensors(s ModelSizes) []Tensor {
 	trees := behind("trees", s.Words)
-	trees.Format = 6
+	trees.Format = 7
 	return []Tensor{columnWeights("", s.Columns), trees, behind("bias", max(1, s.Outputs))}
 }
 

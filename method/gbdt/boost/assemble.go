@@ -22,14 +22,26 @@ func (Hooks) Assemble(result []float32) (tail []float32, measured []float64, err
 	if err != nil {
 		return nil, nil, err
 	}
+	var numbers []int32
+	if b.Statistics != nil {
+		t, err := newStatistics(b.setup, b.tallies, forest)
+		if err != nil {
+			return nil, nil, err
+		}
+		numbers = t.save(forest)
+		for i, edges := range t.edges {
+			b.Features[b.firstStatistic()+i].Edges = edges
+		}
+	}
 	for _, t := range b.kept() {
-		forest.Trees = append(forest.Trees, b.convert(t))
+		forest.Trees = append(forest.Trees, b.convert(t, numbers))
 	}
 	return append(forest.Words(), bias...), b.measure(forest), nil
 }
 
-// convert turns a tree whose splits compare bins into a gbdt.Tree, whose splits compare raw feature values.
-func (s *setup) convert(t *tree) gbdt.Tree {
+// convert turns a tree whose splits compare bins into a gbdt.Tree, whose splits compare raw feature values. numbers
+// has the gbdt.Node.Statistic of each of the job's statistics.
+func (s *setup) convert(t *tree, numbers []int32) gbdt.Tree {
 	nodes := make(gbdt.Tree, len(t.values))
 	for i := range nodes {
 		nodes[i] = gbdt.Node{Value: t.values[i], Rows: t.counts[i]}
@@ -37,7 +49,10 @@ func (s *setup) convert(t *tree) gbdt.Tree {
 	for i, x := range t.splits {
 		n, f := &nodes[x.node], &s.Features[x.feature]
 		*n = gbdt.Node{Left: int32(2*i + 1), Right: int32(2*i + 2), Feature: x.feature, Gain: float32(min(x.gain/s.GainUnit, math.MaxFloat32)), Rows: n.Rows}
-		switch {
+		switch statistic := x.feature - int32(s.firstStatistic()); {
+		case statistic >= 0:
+			n.Feature = int32(s.Statistics.Features[int(statistic)/(1+len(s.Bias))])
+			n.Statistic, n.Threshold = numbers[statistic], f.Edges[x.below-1]
 		case f.Numeric && int(x.below) > len(f.Edges):
 			n.Threshold = math.MaxFloat32
 		case f.Complete: // no training row was missing, so missing numbers go to the larger child

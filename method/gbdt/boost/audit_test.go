@@ -25,6 +25,8 @@ type audit struct {
 	folds      []uint8       // by row
 	margins    [][][]float64 // by fit, row and output
 
+	statistics [][]float32 // by fit, in the form of gbdt.Model.MarginsWith
+
 	gain, bestFirstGain float64   // of all trees
 	scores, losses      []float64 // by the number of iterations: of the validation rows, and of the training rows
 }
@@ -60,7 +62,7 @@ func (a *audit) decodeFeatures() (features []naiveFeature) {
 	for i, span := range a.transform.Spans() {
 		f := naiveFeature{values: make([]float64, a.all.Rows()), monotone: float64(span.Monotone), order: span.Order}
 		if !span.Numeric && f.order == nil {
-			f.categories = int(span.End - span.First)
+			f.categories, f.binned = int(span.End-span.First), a.setup.Features[i].Categories
 		} else if span.Column == "x" { // the only feature with more values than bins
 			f.edges = a.setup.Features[i].Edges
 		}
@@ -153,6 +155,7 @@ func (a *audit) score() {
 // run checks all trees of a job, and then the predictions of its model.
 func (a *audit) run(result *trained) {
 	b := result.booster
+	a.addStatistics(result)
 	kept := len(result.Forest().Trees) / len(b.Bias)
 	for iteration := 0; ; iteration++ {
 		a.score()
@@ -170,7 +173,7 @@ func (a *audit) run(result *trained) {
 			a.checkTree(grown, iteration)
 		}
 		for _, grown := range trees { // the trees of all classes are fitted to the same margins
-			saved := a.setup.convert(grown)
+			saved := a.convert(grown)
 			for i, margins := range a.margins[grown.fit] {
 				at := int32(0)
 				for !saved[at].IsLeaf() {
@@ -183,7 +186,7 @@ func (a *audit) run(result *trained) {
 }
 
 func (a *audit) checkPredictions(result *trained) {
-	got, outputs := result.Margins(a.all, result.tail), result.Outputs()
+	got, outputs := result.MarginsWith(a.all, result.tail, a.statistics[0]), result.Outputs()
 	for _, i := range a.trains {
 		for output, want := range a.margins[0][i] {
 			if math.Abs(got[i*outputs+output]-want) > 1e-5 {
@@ -238,8 +241,8 @@ func (a *audit) sampleOf(grown *tree, iteration int) (rows, features []int) {
 func bagOf(g *grower, shards []shardRows) []uint16 {
 	n, everyRow := shards[len(shards)-1].hi, *g.setup
 	everyRow.Folds = make([]int, len(everyRow.Folds))
-	k, t := &block{rows: n, shards: shards, folds: slices.Repeat([]uint8{1}, n)}, &blockTree{order: make([]uint16, n)}
-	t.reset(n)
+	k, t := &block{rows: n, codes: make([]codes, 1), shards: shards, folds: slices.Repeat([]uint8{1}, n)}, &blockTree{order: make([]uint16, n)}
+	k.reset(t, 0)
 	inParallel(1, 0, func(_ int, s *scratch) { k.drawBag(t, &grower{tree: g.tree, seed: g.seed, setup: &everyRow}, s) })
 	return t.rows(0, inBag)
 }
@@ -255,7 +258,7 @@ type auditedTree struct {
 
 func (a *audit) checkTree(grown *tree, iteration int) {
 	j := a.plan.Job
-	x := &auditedTree{audit: a, nodes: a.setup.convert(grown), margins: a.margins[grown.fit], rate: j.Optimizer.Rate}
+	x := &auditedTree{audit: a, nodes: a.convert(grown), margins: a.margins[grown.fit], rate: j.Optimizer.Rate}
 	if x.nodes.Leaves() > j.Model.Leaves {
 		a.t.Fatalf("a tree has %d leaves", x.nodes.Leaves())
 	}

@@ -25,12 +25,17 @@ type binning struct {
 	// Complete says that a numeric feature has a missing-indicator column, but that no row of the job is missing the
 	// value, so that it needs no default bin.
 	Complete bool `json:",omitempty"`
+	// StatisticBins is not 0 for a statistic of a categorical feature. That is a numeric feature without columns, whose
+	// edges are chosen after the first round.
+	StatisticBins int `json:",omitempty"`
 }
 
 func (b *binning) hasDefault() bool { return !b.Numeric || b.End > b.First+1 && !b.Complete }
 
 func (b *binning) bins() int {
 	switch {
+	case b.StatisticBins > 0:
+		return b.StatisticBins
 	case !b.Numeric:
 		return len(b.Categories) + 1
 	case b.hasDefault():

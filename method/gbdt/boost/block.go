@@ -19,14 +19,15 @@ type block struct {
 	validation bool // the rows are the validation set of run.stop, so no tree is fitted to them
 	onDisk     bool
 
-	// The codes are stored column by column, which suits partitioning rows by a split: one-byte columns in narrow, and
-	// two-byte columns in wide. words repeats the narrow columns row by row, which suits building histograms.
-	narrow [][]uint8
-	wide   [][]uint16
-	words  []uint64
+	// codes has an element for each fit if the job has statistics, which differ between the fits, and otherwise one.
+	codes []codes
+	// pending is not nil while the codes lack the statistics. provisional says that the margins lack the trees of a warm
+	// start, which need the statistics too.
+	pending     *pendingRows
+	provisional bool
 
-	labels, weights, exposure []float32 // weights and exposure are nil if the job has none
-	folds                     []uint8
+	labels, weights, exposure []float32     // weights and exposure are nil if the job has none
+	folds                     []uint8       // all 0 in a validation block
 	margins                   [][][]float64 // the raw scores, indexed by fit (see setup.Folds), output and row
 	// For softmax, logSums has each row's log-sum-exp of the margins at the start of the iteration, by fit.
 	logSums [][]float64
@@ -39,6 +40,15 @@ type block struct {
 	loss   float64    // the training loss of the first fit, which is the model that is saved
 }
 
+// codes are the binned features of a block's rows. They are stored column by column, which suits partitioning rows by a
+// split: one-byte columns in narrow, and two-byte columns in wide. words repeats the narrow columns row by row, which
+// suits building histograms.
+type codes struct {
+	narrow [][]uint8
+	wide   [][]uint16
+	words  []uint64
+}
+
 // shardRows are the consecutive rows of a block that come from one shard. Floating-point sums and random numbers are
 // computed per shard, since shards, unlike blocks, do not depend on the number of workers.
 type shardRows struct {
@@ -49,6 +59,7 @@ type shardRows struct {
 // blockTree records which rows of a block are in each node of a growing tree, and the rows' derivatives for that tree.
 // order has the row indexes, arranged so that the rows of a node are contiguous.
 type blockTree struct {
+	*codes
 	derivatives []derivatives
 	order       []uint16
 	spans       [][2]span // for each node, the parts of order that hold its in-bag and its out-of-bag rows
@@ -95,10 +106,11 @@ var allRows = func() (rows [maxBlockRows]uint16) {
 	return rows
 }()
 
-// reset puts all rows into the root node, as in-bag rows.
-func (t *blockTree) reset(rows int) {
-	copy(t.order, allRows[:rows])
-	t.spans = append(t.spans[:0], [2]span{inBag: {0, int32(rows)}})
+// reset begins a tree of a fit: it puts all rows into the root node, as in-bag rows.
+func (k *block) reset(t *blockTree, fit int) {
+	t.codes = &k.codes[min(fit, len(k.codes)-1)]
+	copy(t.order, allRows[:k.rows])
+	t.spans = append(t.spans[:0], [2]span{inBag: {0, int32(k.rows)}})
 }
 
 // drawBag chooses the rows that a tree is fitted to. It excludes the validation fold of the tree's fit, and keeps each
@@ -138,10 +150,10 @@ func (k *block) follow(t *blockTree, r *routes, s *scratch) {
 			middle, rows := all.lo, t.order[all.lo:all.hi]
 			switch {
 			case len(rows) == 0:
-			case column < len(k.narrow):
-				middle += int32(partition(rows, s.rows[:], k.narrow[column], table))
+			case column < len(t.narrow):
+				middle += int32(partition(rows, s.rows[:], t.narrow[column], table))
 			default:
-				middle += int32(partition(rows, s.rows[:], k.wide[column-len(k.narrow)], table))
+				middle += int32(partition(rows, s.rows[:], t.wide[column-len(t.narrow)], table))
 			}
 			left[bag], right[bag] = span{all.lo, middle}, span{middle, all.hi}
 		}
@@ -154,7 +166,7 @@ func (k *block) finishStep(trees []routes, leaves [][]int, s *scratch) {
 	for i := range trees {
 		t, r := &k.trees[i], &trees[i]
 		if !k.begun {
-			t.reset(k.rows)
+			k.reset(t, r.fit)
 		}
 		k.follow(t, r, s)
 		margins := k.marginsOf(r.tree)
@@ -182,7 +194,7 @@ func (k *block) beginStep(b *booster, d *deriver, s *scratch) error {
 	clear(k.totals)
 	k.loss = 0
 	for i, g := range b.growers {
-		k.trees[i].reset(k.rows)
+		k.reset(&k.trees[i], g.fit)
 		k.drawBag(&k.trees[i], g, s)
 	}
 	if !d.derive(k, b, s) {

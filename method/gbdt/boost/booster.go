@@ -14,7 +14,7 @@ import (
 // A boosting iteration, which the coordinator sees as an epoch, adds one tree for each fit and output. It consists of
 // one or more steps, and the trees of a step grow together. A step takes setup.Rounds rounds: one for the histograms of
 // the roots, several for further splits, and one that updates the margins and sums the derivatives for the next step. A
-// job also begins with a round of that last kind.
+// job also begins with a round of that last kind, or with statistics of categories, with a tallying round before it.
 type booster struct {
 	*setup
 	round    param.Round
@@ -22,6 +22,7 @@ type booster struct {
 	phase    phase
 	requests []request
 
+	tallies []tally   // the sums of the categories, once the first round has found them
 	steps   [][]*tree // the trees of each finished step
 	growers []*grower // one for each tree of the current step
 	stopper stopper
@@ -35,6 +36,9 @@ func replay(log [][]byte) (*booster, error) {
 		return nil, errMalformed
 	}
 	b.entry, b.stopper.stopRule = log[0], b.Stop
+	if b.Statistics != nil {
+		b.phase = tallying
+	}
 	b.beginStep()
 	for _, entry := range log[1:] {
 		var r report
@@ -76,6 +80,8 @@ func (b *booster) advance(r *report, entry []byte) error {
 	b.round++
 	b.entry = entry
 	switch b.phase {
+	case tallying:
+		b.tallies, b.phase = r.tallies, totaling
 	case totaling:
 		b.requestRoots(r.values)
 	case renewing:
@@ -90,19 +96,21 @@ func (b *booster) advance(r *report, entry []byte) error {
 	return nil
 }
 
-// expects reports whether r has as many candidates and values as the current round asked for.
+// expects reports whether r has as many candidates, values and tallies as the current round asked for.
 func (b *booster) expects(r *report) bool {
-	nodes, values := 0, 0
+	nodes, values, tallies := 0, 0, 0
 	for _, x := range b.requests {
 		nodes += len(x.nodes)
 	}
 	switch b.phase {
+	case tallying:
+		tallies = len(b.Statistics.Features)
 	case totaling:
 		values = b.totals()
 	case renewing:
 		values = len(b.leaves())
 	}
-	return len(r.candidates) == nodes && len(r.values) == values
+	return len(r.candidates) == nodes && len(r.values) == values && len(r.tallies) == tallies
 }
 
 // These are indexes into the sums of a totaling round. The validation loss comes first. Each growing tree then has two

@@ -12,6 +12,8 @@ import (
 // encoder converts rows to the codes of a layout. It is immutable.
 type encoder struct {
 	*layout
+	// tallied lists the features that have statistics. Their cells have the bin in the low byte, and the category above.
+	tallied []int
 	targets []target     // indexed by the column of the input matrix
 	edges   []*edgeIndex // indexed by feature; nil for categorical features
 	absent  []uint32     // for each feature, the cell (see target) of a row that has no entry for it
@@ -29,13 +31,22 @@ type target struct {
 // value. Both are sort keys of NaNs, so no number collides with them.
 const missingCell, valueCell = math.MaxUint32, math.MaxUint32 - 1
 
-func newEncoder(l *layout, features []binning, columns int64) *encoder {
-	e := &encoder{layout: l, targets: slices.Repeat([]target{{feature: -1}}, int(columns)),
+func newEncoder(s *setup, columns int64) *encoder {
+	features := s.Features[:s.firstStatistic()]
+	e := &encoder{layout: s.layout(), targets: slices.Repeat([]target{{feature: -1}}, int(columns)),
 		edges: make([]*edgeIndex, len(features)), absent: make([]uint32, len(features))}
 	for i, f := range features {
 		e.absent[i] = uint32(len(f.Categories))
+		if s.Statistics != nil && slices.Contains(s.Statistics.Features, i) {
+			e.tallied = append(e.tallied, i)
+			for category := range f.End - f.First {
+				e.targets[f.First+category] = target{int32(i), category<<8 | e.absent[i]}
+			}
+			e.absent[i] |= (f.End - f.First) << 8
+		}
 		for bin, category := range f.Categories {
-			e.targets[f.First+category] = target{int32(i), uint32(bin)}
+			t := &e.targets[f.First+category]
+			*t = target{int32(i), t.cell&^0xff | uint32(bin)}
 		}
 		if !f.Numeric {
 			continue
@@ -58,9 +69,18 @@ func (e *encoder) encode(k *block, rows *batch.CSR, kept []int, memory []uint32)
 	memory = buffer.Resize(memory, (len(e.absent)+2)*stride)
 	codes, bins, cells := memory[:n], memory[stride:][:n], memory[2*stride:]
 	e.transpose(cells, stride, rows, kept)
+	for i, feature := range e.tallied {
+		own, categories := cells[feature*stride:][:n], k.pending.categories[i][k.rows:][:n]
+		for row, cell := range own {
+			categories[row], own[row] = cell>>8, cell&0xff
+		}
+	}
 	for c, column := range e.columns {
 		clear(codes)
 		for _, d := range column.digits {
+			if d.feature >= len(e.absent) { // a statistic, which addStatistics adds
+				continue
+			}
 			own := cells[d.feature*stride:][:n]
 			if edges := e.edges[d.feature]; edges != nil {
 				own = edges.locate(bins, own)
@@ -69,7 +89,7 @@ func (e *encoder) encode(k *block, rows *batch.CSR, kept []int, memory []uint32)
 				codes[i] += bin * uint32(d.stride)
 			}
 		}
-		e.store(k, c, codes)
+		e.store(&k.codes[0], c, k.rows, codes)
 	}
 	return memory
 }
@@ -146,20 +166,43 @@ func (x *edgeIndex) locate(bins, keys []uint32) []uint32 {
 	return bins
 }
 
-func (e *encoder) store(k *block, column int, codes []uint32) {
+// addStatistics completes the codes of a fit, which are still those of encode. tables are those of statistics.binTables.
+func (e *encoder) addStatistics(k *block, fit int, tables [][]uint8) {
+	own, codes, width := &k.codes[fit], make([]uint32, k.rows), len(tables)/len(e.tallied)
+	for c, column := range e.columns[:e.narrow] {
+		if !slices.ContainsFunc(column.digits, func(d digit) bool { return d.feature >= len(e.absent) }) {
+			continue
+		}
+		for i, code := range own.narrow[c][:k.rows] {
+			codes[i] = uint32(code)
+		}
+		for _, d := range column.digits {
+			if statistic := d.feature - len(e.absent); statistic >= 0 {
+				table := tables[statistic]
+				for i, category := range k.pending.categories[statistic/width][:k.rows] {
+					codes[i] += uint32(table[category*categoryCells+uint32(k.folds[i])]) * uint32(d.stride)
+				}
+			}
+		}
+		e.store(own, c, 0, codes)
+	}
+}
+
+// store writes the codes of a column, for the rows from first on.
+func (e *encoder) store(to *codes, column, first int, codes []uint32) {
 	if column >= e.narrow {
 		for i, code := range codes {
-			k.wide[column-e.narrow][k.rows+i] = uint16(code)
+			to.wide[column-e.narrow][first+i] = uint16(code)
 		}
 		return
 	}
-	dst := k.narrow[column][k.rows:][:len(codes)]
+	dst := to.narrow[column][first:][:len(codes)]
 	for i, code := range codes {
 		dst[i] = uint8(code)
 	}
-	if k.words != nil {
+	if len(to.words) > 0 && len(dst) > 0 {
 		stride := wordColumns * e.words()
-		byRow := buffer.View[uint8](k.words)[k.rows*stride+column:]
+		byRow := buffer.View[uint8](to.words)[first*stride+column:]
 		for i, code := range dst {
 			byRow[i*stride] = code
 		}

@@ -66,7 +66,7 @@ func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
 		t := &k.trees[r.tree]
 		for rows := t.rows(r.nodes[0].node, inBag); len(rows) > 0; {
 			n := min(len(rows), chunkRows-s.gathered)
-			s.gather(k, t, rows[:n])
+			s.gather(t, rows[:n])
 			rows = rows[n:]
 			if s.gathered < chunkRows {
 				continue
@@ -87,12 +87,12 @@ func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
 	return buffer.View[int64](s.histogram)
 }
 
-func (s *scratch) gather(k *block, t *blockTree, rows []uint16) {
+func (s *scratch) gather(t *blockTree, rows []uint16) {
 	gather(buffer.View[uint64](s.floating[s.gathered:]), buffer.View[uint64](t.derivatives), rows, 1)
 	for w := range s.words {
-		gather(s.words[w][s.gathered:], k.words[w:], rows, len(s.words))
+		gather(s.words[w][s.gathered:], t.words[w:], rows, len(s.words))
 	}
-	for c, codes := range k.wide {
+	for c, codes := range t.wide {
 		dst := s.wide[c][s.gathered:][:len(rows)]
 		for i, row := range rows {
 			dst[i] = codes[row]

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -38,6 +39,9 @@ func (Hooks) Prepare(_ context.Context, sample *choice.Sample, found *plan.Sampl
 	}
 	s := newSetup(p, sample.Rows, len(spans))
 	s.Features = binFeatures(sample, spans, s.Bins, s.Rows)
+	if sample.Job.Data.Rules.Has(compat.CategoryStatistics) {
+		s.chooseStatistics(p, spans, sample.Rows)
+	}
 	if s.Warm, err = newWarmStart(sample, spans); err != nil {
 		return err
 	}
@@ -90,7 +94,7 @@ func (s *setup) complete(j *job.Job) []choice.Decision {
 		choice.Decide("model.min_rows", m.MinRows, why),
 		choice.Decide("model.bins", m.Bins, why),
 		choice.Decide("model.row_fraction", m.RowFraction, why),
-		choice.Decide("model.column_fraction", m.ColumnFraction, fmt.Sprintf("%s and %d features", why, len(s.Features))),
+		choice.Decide("model.column_fraction", m.ColumnFraction, fmt.Sprintf("%s and %d features", why, s.firstStatistic())),
 		choice.Decide("model.l2", m.L2, "the default for this loss and these row weights"),
 		choice.Decide("optimizer.rate", s.Rate, why),
 	}, func(d choice.Decision) bool { return !isAuto(j, d.Key) })

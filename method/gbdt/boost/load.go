@@ -2,6 +2,7 @@ package boost
 
 import (
 	"slices"
+	"sync/atomic"
 	"unsafe"
 
 	"parley/internal/linalg"
@@ -19,10 +20,56 @@ type loader struct {
 	host    *trainer.Host
 	setup   *setup
 	encoder *encoder
-	// The initial margins are the predictions of model with the parameters bias: a constant, or the earlier model in a
-	// warm start.
-	model *gbdt.Model
-	bias  []float32
+	// The initial margins are the predictions of model with the parameters tail. That is null, which has no trees, or in
+	// a warm start the earlier model, whose trees are also in forest.
+	null, model *gbdt.Model
+	tail        []float32
+	forest      *gbdt.Forest
+	statistics  atomic.Pointer[statistics] // nil until they are known
+}
+
+// begin sets the model to which the job adds its trees. prior is as in setup.initial.
+func (l *loader) begin(prior []byte) (err error) {
+	l.model = l.null
+	if l.forest, l.tail, err = l.setup.initial(prior); err != nil || l.setup.Warm == nil {
+		return err
+	}
+	l.tail = append(l.forest.Words(), l.tail...)
+	model, err := l.null.Compile(l.tail)
+	if err == nil {
+		l.model = model.(*gbdt.Model)
+	}
+	return err
+}
+
+// inherits reports whether the initial margins depend on the job's statistics. See inherited.
+func (l *loader) inherits() bool { return len(l.forest.Statistics) > 0 && l.setup.Statistics != nil }
+
+// learnStatistics computes the statistics from the result of the tallying round.
+func (l *loader) learnStatistics(tallies []tally) error {
+	t, err := newStatistics(l.setup, tallies, l.forest)
+	if err != nil {
+		return err
+	}
+	for fit := range t.Folds {
+		t.bins = append(t.bins, t.binTables(fit))
+	}
+	l.statistics.Store(t)
+	return nil
+}
+
+// addStatistics completes the codes of a block, once the statistics are known.
+func (l *loader) addStatistics(k *block) {
+	for fit := len(k.codes) - 1; fit >= 0; fit-- { // the first fit has the codes from which the others start
+		if fit > 0 {
+			copy(k.codes[fit].words, k.codes[0].words)
+			for c, column := range k.codes[0].narrow {
+				copy(k.codes[fit].narrow[c], column)
+			}
+		}
+		l.encoder.addStatistics(k, fit, l.statistics.Load().bins[fit])
+	}
+	k.pending = nil
 }
 
 // workerRows are the rows of a worker.
@@ -46,7 +93,7 @@ func (l *loader) loadSet(a trainer.Assignment, set plan.Set) (blocks []*block, c
 	var spare batch.RowBuffer
 	var memory []uint32
 	for _, shards := range l.blocksOf(a.Worker(), set) {
-		k := &block{validation: set != plan.SetTrain}
+		k := &block{validation: set != plan.SetTrain, provisional: l.inherits() && l.statistics.Load() == nil}
 		if err := l.allocate(k, shards); err != nil {
 			return nil, 0, err
 		}
@@ -95,14 +142,6 @@ func (l *loader) blocksOf(w param.Worker, set plan.Set) [][]plan.Shard {
 // addRows appends the initial margins, labels, weights and folds of the rows listed in kept to a block. encoder.encode
 // must have stored their features already.
 func (l *loader) addRows(k *block, id param.ShardID, rows *batch.CSR, kept []int) {
-	margins := l.model.Margins(rows, l.bias)
-	for _, fit := range k.margins {
-		for output, dst := range fit {
-			for i, row := range kept {
-				dst[k.rows+i] = margins[row*len(fit)+output]
-			}
-		}
-	}
 	for i, row := range kept {
 		k.labels[k.rows+i] = rows.Labels[row]
 		if k.exposure != nil {
@@ -117,37 +156,75 @@ func (l *loader) addRows(k *block, id param.ShardID, rows *batch.CSR, kept []int
 			k.weights[k.rows+i] = float32(weight)
 		}
 	}
+	l.addMargins(k, rows, kept)
+	if width := 1 + len(l.setup.Bias); k.pending != nil && !k.validation {
+		terms := rowTerms(l.null, l.tail[len(l.tail)-len(l.setup.Bias):], rows)
+		for i, row := range kept {
+			l.setup.Statistics.quantize(k.pending.terms[(k.rows+i)*width:], terms[row*width:][:width])
+		}
+	}
 	k.shards = append(k.shards, shardRows{id, k.rows, k.rows + len(kept)})
 	k.rows += len(kept)
 }
 
+// addMargins stores the initial margins of the rows that addRows is adding.
+func (l *loader) addMargins(k *block, rows *batch.CSR, kept []int) {
+	var margins []float64
+	for fit, outputs := range k.margins {
+		if l.inherits() && !k.provisional {
+			margins = l.model.MarginsWith(rows, l.tail, l.statistics.Load().ofRows(k, fit, rows, kept))
+		} else if fit == 0 {
+			margins = l.model.Margins(rows, l.tail)
+		}
+		for output, dst := range outputs {
+			for i, row := range kept {
+				dst[k.rows+i] = margins[row*len(outputs)+output]
+			}
+		}
+	}
+}
+
 // foldOf returns the validation fold of a training row, counted from 1. To shrink fold 1 to setup.FoldShare of its
-// size, a hash of the row number moves the rest of its rows to fold 2.
+// size, a hash of the row number spreads the rest of its rows over the other folds.
 func (l *loader) foldOf(rows *batch.CSR, i int) uint8 {
-	fold := l.host.Plan().Part(rows, i)
-	if fold == 1 && float64(linalg.Mix(uint64(rows.FirstRow)+uint64(i))>>11) >= l.setup.FoldShare*(1<<53) {
-		return 2
+	fold, hash := l.host.Plan().Part(rows, i), linalg.Mix(uint64(rows.FirstRow)+uint64(i))
+	if fold == 1 && float64(hash>>11) >= l.setup.FoldShare*(1<<53) {
+		return uint8(2 + hash%(param.Parts-1))
 	}
 	return uint8(fold)
 }
 
 // allocate gives a block room for the rows of some shards, in memory or in a mapped temporary file.
 func (l *loader) allocate(k *block, shards []plan.Shard) (err error) {
-	var a arena
+	rows := 0
 	for _, s := range shards {
-		a.rows += int(s.Rows)
+		rows += int(s.Rows)
 	}
-	l.carve(k, &a)
-	a.memory, k.onDisk, err = trainer.CacheMemory(l.host.Config(), k, a.used, "the binned rows")
-	if err != nil {
+	k.onDisk, err = allocateRows(l.host.Config(), k, rows, func(a *arena) { l.carve(k, a) })
+	if err != nil || l.setup.Statistics == nil {
 		return err
 	}
-	if !k.onDisk {
+	p := new(pendingRows)
+	k.pending = p
+	_, err = allocateRows(l.host.Config(), p, rows, func(a *arena) {
+		p.categories, p.terms = vectors[uint32](a, len(l.encoder.tallied)), vector[int32](a, 1+len(l.setup.Bias))
+	})
+	return err
+}
+
+// allocateRows allocates the vectors that carve takes from an arena. Their memory lasts as long as owner.
+func allocateRows[T any](c *trainer.Config, owner *T, rows int, carve func(*arena)) (onDisk bool, err error) {
+	a := arena{rows: rows}
+	carve(&a)
+	if a.memory, onDisk, err = trainer.CacheMemory(c, owner, a.used, "the binned rows"); err != nil {
+		return false, err
+	}
+	if !onDisk {
 		ps.AdviseHugePages(buffer.View[float32](a.memory))
 	}
 	a.used = 0
-	l.carve(k, &a)
-	return nil
+	carve(&a)
+	return onDisk, nil
 }
 
 // arena divides one allocation into vectors. While memory is nil it only counts bytes, so that a dry run gives the size
@@ -178,8 +255,18 @@ func vectors[T any](a *arena, n int) (all [][]T) {
 
 func (l *loader) carve(k *block, a *arena) {
 	s, e, p := l.setup, l.encoder, l.host.Plan()
-	k.narrow, k.wide = vectors[uint8](a, e.narrow), vectors[uint16](a, len(e.columns)-e.narrow)
-	k.labels = vector[float32](a, 1)
+	k.codes = make([]codes, 1)
+	if s.Statistics != nil {
+		k.codes = make([]codes, len(s.Folds))
+	}
+	wide := vectors[uint16](a, len(e.columns)-e.narrow) // statistics are narrow, so the fits share these
+	for fit := range k.codes {
+		k.codes[fit] = codes{narrow: vectors[uint8](a, e.narrow), wide: wide}
+		if !k.validation {
+			k.codes[fit].words = vector[uint64](a, e.words())
+		}
+	}
+	k.labels, k.folds = vector[float32](a, 1), vector[uint8](a, 1)
 	if p.Job.Data.Weight != nil || p.Job.Model.ClassWeight != "" || p.Train.Sparse {
 		k.weights = vector[float32](a, 1)
 	}
@@ -196,7 +283,6 @@ func (l *loader) carve(k *block, a *arena) {
 		}
 		return
 	}
-	k.words, k.folds = vector[uint64](a, e.words()), vector[uint8](a, 1)
 	for i := range k.trees {
 		k.trees[i].derivatives = vector[derivatives](a, 1)
 	}

@@ -26,8 +26,8 @@ func rootSplit(t *testing.T, rows []derivatives, words []uint64, copies int64, r
 	}
 	b.requestRoots(totals)
 
-	l, k := b.layout(), &block{words: words, trees: []blockTree{{derivatives: rows, order: make([]uint16, len(rows))}}}
-	k.trees[0].reset(len(rows))
+	l, k := b.layout(), &block{rows: len(rows), codes: []codes{{words: words}}, trees: []blockTree{{derivatives: rows, order: make([]uint16, len(rows))}}}
+	k.reset(&k.trees[0], 0)
 	histogram := new(scratch).build(l, &b.requests[0], []*block{k})
 	for i := range histogram {
 		histogram[i] *= copies // which is exactly what adding the pushes does

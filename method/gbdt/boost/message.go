@@ -1,7 +1,9 @@
 package boost
 
 import (
+	"cmp"
 	"encoding/binary"
+	"slices"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
@@ -16,6 +18,7 @@ const (
 	totaling               // the exactSums of block.totals, which go to the first range only
 	splitting              // a histogram for each request, divided among the ranges by column
 	renewing               // a residualHistogram for each leaf (quantile loss), which go to the first range only
+	tallying               // nothing: contribution.summaries has the tallies of the features that the range owns
 	phaseCount
 )
 
@@ -58,6 +61,7 @@ type leaf struct {
 type report struct {
 	candidates []candidate // the best split of each requested node, in the order of the requests
 	values     []float64   // the sums of a totaling round, or the leaves' quantiles in a renewing round
+	tallies    []tally     // the totals of a tallying round
 }
 
 // split divides the bins of a feature into two sides. Bins with an index less than below go left, as do those listed in
@@ -125,9 +129,13 @@ func (r *report) code(c *stats.Codec) {
 		stats.CodeInts(c, &x.sides[0].gradient, &x.sides[1].gradient)
 		stats.CodeInts(c, &x.sides[0].packed, &x.sides[1].packed)
 	})
+	if len(r.tallies) > 0 || c.Decoding() && !c.Complete() { // other reports end here
+		stats.CodeList(c, &r.tallies, func(t *tally) { t.code(c) })
+	}
 }
 
-// merge keeps, for each node, the better of r's candidate and that in another range's report.
+// merge keeps, for each node, the better of r's candidate and that in another range's report. It also
+// adds that range's tallies.
 func (r *report) merge(o *report) error {
 	if len(r.candidates) != len(o.candidates) {
 		return errMalformed
@@ -137,6 +145,8 @@ func (r *report) merge(o *report) error {
 			r.candidates[i] = o.candidates[i]
 		}
 	}
+	r.tallies = append(r.tallies, o.tallies...)
+	slices.SortFunc(r.tallies, func(a, b tally) int { return cmp.Compare(a.index, b.index) })
 	return nil
 }
 
@@ -205,9 +215,11 @@ type contribution struct {
 	task []byte
 	// integers are summed over the workers. They are empty if they would all be 0. In a splitting round, they have the
 	// histograms of the requests, but trainers send these in packed instead.
-	integers  []int64
-	entry     []byte // the entry to append to the log; only the team of worker 0 sends it, to the first range
-	summaries []byte // for run.stop: each worker's validation metric.Summary in JSON, in worker order
+	integers []int64
+	entry    []byte // the entry to append to the log; only the team of worker 0 sends it, to the first range
+	// summaries are concatenated in worker order. For run.stop, each worker has the metric.Summary of its validation
+	// rows in JSON. In a tallying round, each team has its tallies.
+	summaries []byte
 	packed    []float32
 }
 

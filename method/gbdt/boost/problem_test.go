@@ -43,6 +43,7 @@ var testFeatures = map[rune]struct {
 	'c': {true, func(r *rand.Rand) float64 { return float64(r.IntN(3)) }},
 	'd': {false, func(r *rand.Rand) float64 { return math.Floor(3 * r.ExpFloat64()) }},
 	'k': {true, func(r *rand.Rand) float64 { return math.Floor(14 * r.Float64() * r.Float64()) }},
+	'h': {true, func(r *rand.Rand) float64 { return math.Floor(600 * r.Float64() * r.Float64()) }},
 	'm': {false, func(r *rand.Rand) float64 { return []float64{-3, -1, 0, 1, 2, 5, math.NaN(), math.NaN()}[r.IntN(8)] }},
 	'o': {false, func(r *rand.Rand) float64 { return []float64{-2, 0, 1, 2, 3, 4, 6, math.NaN()}[r.IntN(8)] }},
 	'w': {true, func(r *rand.Rand) float64 { return float64(r.IntN(90)) }},
@@ -145,37 +146,44 @@ func (p *problem) selected(keep func(i int) bool) *batch.CSR {
 	return rows
 }
 
+var testColumns = strings.Fields("label weight years a b c d h k m o w x")
+
+func batchOf(cells map[string][]float64, want []int) *table.Batch {
+	b := &table.Batch{Rows: len(cells["label"]), Columns: make([]table.Column, len(want))}
+	for i, column := range want {
+		for _, value := range cells[testColumns[column]] {
+			if math.IsNaN(value) {
+				b.Columns[i].AddMissing()
+			} else {
+				b.Columns[i].AddText(fmt.Append(nil, float32(value)))
+			}
+		}
+	}
+	return b
+}
+
 // preprocess fits the features of the job to the table, and applies them.
 func (p *problem) preprocess(t *testing.T) {
 	cells, data := p.draw(), &p.given.Data
-	names := strings.Fields("label weight years a b c d k m o w x")
-	batchOf := func(want []int) *table.Batch {
-		b := &table.Batch{Rows: len(cells["label"]), Columns: make([]table.Column, len(want))}
-		for i, column := range want {
-			for _, value := range cells[names[column]] {
-				if math.IsNaN(value) {
-					b.Columns[i].AddMissing()
-				} else {
-					b.Columns[i].AddText(fmt.Append(nil, float32(value)))
-				}
-			}
-		}
-		return b
-	}
-	spec := feature.Spec{Label: data.Label, Exposure: data.Exposure, Features: data.Features, Rules: feature.Rules, Trees: true}
+	spec := feature.Spec{Label: data.Label, Exposure: data.Exposure, Features: data.Features, Rules: feature.Rules, Trees: true,
+		Earlier: data.Earlier}
 	if p.weighted {
 		spec.Weight = &job.Column{Column: data.Weight.Column}
 	}
-	compiled, err := feature.Compile(spec, names, false)
+	compiled, err := feature.Compile(spec, testColumns, false)
 	check(t, err)
 	fit := compiled.NewFit()
-	fit.Add(batchOf(compiled.Want()), feature.BatchOrigin{Line: func(i int) int64 { return int64(i) }})
+	fit.Add(batchOf(cells, compiled.Want()), feature.BatchOrigin{Line: func(i int) int64 { return int64(i) }})
 	p.transform, err = fit.Finish()
 	check(t, err)
-	applier, err := p.transform.Bind(names)
+	p.apply(t, cells)
+}
+
+func (p *problem) apply(t *testing.T, cells map[string][]float64) {
+	applier, err := p.transform.Bind(testColumns)
 	check(t, err)
 	p.all = new(batch.CSR)
-	applier.Apply(p.all, batchOf(applier.Want()))
+	applier.Apply(p.all, batchOf(cells, applier.Want()))
 }
 
 func (p *problem) manifest() *plan.Manifest {

@@ -126,6 +126,8 @@ func (s *server) Apply(sum *ps.Push) {
 	switch t.phase {
 	case splitting:
 		r.candidates = s.search(t, &c)
+	case tallying:
+		r.tallies = mergeTallies(c.summaries)
 	case renewing:
 		r.values = quantiles(buffer.View[residualHistogram](c.integers), s.job.Model.Quantile)
 	case totaling:

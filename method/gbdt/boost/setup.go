@@ -16,6 +16,8 @@ type setup struct {
 	Rows     int64
 	Seed     uint64
 	Warm     *warmStart `json:",omitempty"`
+	// Statistics is nil unless some features have statistics. These are the last of Features.
+	Statistics *statisticsSetup `json:",omitempty"`
 
 	// Long says that histograms consist of longBin.
 	Long bool `json:",omitempty"`
@@ -59,6 +61,14 @@ func (s setup) continues(logged *setup) bool {
 	return reflect.DeepEqual(&s, logged)
 }
 
+// firstStatistic returns the number of the model's features, which is the index in s.Features of the first statistic.
+func (s *setup) firstStatistic() int {
+	if s.Statistics == nil {
+		return len(s.Features)
+	}
+	return len(s.Features) - len(s.Statistics.Features)*(1+len(s.Bias))
+}
+
 func (s *setup) stepsPerIteration() int { return (len(s.Bias) + s.Outputs - 1) / s.Outputs }
 
 // renewalRounds returns the number of extra rounds in which a step recomputes its leaf values: 1 for the quantile loss,
@@ -100,6 +110,10 @@ func (s *setup) schedule() bool {
 	if s.Depth == levels {
 		splits = levels
 	}
-	s.Rounds = 1 + max(splits, levels+s.Leaves/s.Width) + s.renewalRounds()
+	least := levels + s.Leaves/s.Width
+	if s.Statistics != nil { // the first tree loses a round to the tallies
+		least++
+	}
+	s.Rounds = 1 + max(splits, least) + s.renewalRounds()
 	return true
 }

@@ -40,6 +40,7 @@ func trainAndAudit(t *testing.T, p *problem) (*audit, *trained) {
 func TestTreesAreThoseOfANaiveGrower(t *testing.T) {
 	for name, x := range map[string]recipe{
 		"stumps":             {loss: "mse", features: "abd", keys: "model.leaves=2 optimizer.rate=1 model.l2=0"},
+		"stumps, statistics": {loss: "mse", features: "kb", keys: "model.leaves=2"},
 		"depth":              {loss: "mse", features: "abd", keys: "model.depth=3 model.leaves=30 optimizer.rate=0.3 model.min_rows=1"},
 		"leaves":             {loss: "mse", features: "abd", keys: "model.leaves=13 model.min_rows=2 model.l2=25"},
 		"min_rows":           {loss: "mse", features: "abd", keys: "model.leaves=31 model.min_rows=45"},
@@ -61,18 +62,21 @@ func TestTreesAreThoseOfANaiveGrower(t *testing.T) {
 		"holdout":            {loss: "mse", features: "am", keys: "data.holdout=0.25"},
 		"logistic":           {loss: "logistic", features: "amc", keys: "optimizer.rate=0.4"},
 		"bounded steps":      {loss: "logistic", features: "abd", keys: "optimizer.rate=1 model.l2=0 model.min_rows=2"},
-		"class weights":      {loss: "logistic", features: "am", keys: "model.class_weight=balanced"},
+		"class weights":      {loss: "logistic", features: "amk", keys: "model.class_weight=balanced"},
 		"softmax":            {loss: "softmax", features: "akm", weighted: true, keys: "optimizer.rate=0.5"},
 		"poisson":            {loss: "poisson", features: "a+km", exposed: true, weighted: true, keys: "optimizer.rate=0.5"},
 		"gamma":              {loss: "gamma", features: "akm", keys: "optimizer.rate=0.5"},
 		"tweedie":            {loss: "tweedie", features: "akm", keys: "optimizer.rate=0.5"},
-		"quantile":           {loss: "quantile", features: "amc", weighted: true, keys: "model.quantile=0.8 optimizer.rate=0.5"},
+		"quantile":           {loss: "quantile", features: "amk", weighted: true, keys: "model.quantile=0.8 optimizer.rate=0.5"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			x.keys = "model.trees=4 " + x.keys
 			_, result := trainAndAudit(t, newProblem(t, x))
 			if f := result.Forest(); len(f.Trees) != 4*f.Outputs || f.Leaves() < 2*len(f.Trees) {
 				t.Errorf("the model has %d trees with %d leaves", len(f.Trees), f.Leaves())
+			}
+			if len(result.Forest().Statistics) > 0 { // the jobs of release 0.3.0 have only splits on sets
+				trainAndAudit(t, newProblem(t, x, func(j *job.Job) { j.Data.Rules = 5 }))
 			}
 		})
 	}
@@ -112,9 +116,9 @@ func TestSetupsOfLargeData(t *testing.T) {
 }
 
 func TestCrossValidationChoosesTheTrees(t *testing.T) {
-	for _, loss := range []string{"mse", "softmax", "poisson"} {
+	for loss, features := range map[string]string{"mse": "bdmk", "softmax": "bdm", "poisson": "bdm"} {
 		t.Run(loss, func(t *testing.T) {
-			p := newProblem(t, recipe{loss: loss, features: "bdm", rows: 200, weighted: true, keys: "optimizer.rate=0.6 model.leaves=3"})
+			p := newProblem(t, recipe{loss: loss, features: features, rows: 200, weighted: true, keys: "optimizer.rate=0.6 model.leaves=3"})
 			p.reshape(t, func(s *setup) { s.Stop.Patience, s.Folds = 3, s.Folds[:3] })
 			a, result := trainAndAudit(t, p)
 			checkStop(t, a, result, 3)
@@ -126,7 +130,7 @@ func TestEarlyStoppingOnTheHoldout(t *testing.T) {
 	for _, loss := range []string{"logistic", "softmax"} {
 		t.Run(loss, func(t *testing.T) {
 			keys := "model.trees=60 optimizer.rate=0.5 model.leaves=3 model.min_rows=3 data.holdout=0.3 run.stop.patience=2"
-			a, result := trainAndAudit(t, newProblem(t, recipe{loss: loss, features: "am", weighted: true, keys: keys}))
+			a, result := trainAndAudit(t, newProblem(t, recipe{loss: loss, features: "amk", weighted: true, keys: keys}))
 			checkStop(t, a, result, 2)
 		})
 	}
@@ -232,7 +236,7 @@ func TestWarmStartContinuesTheTrees(t *testing.T) {
 	check(t, err)
 	c := newProblem(t, x, func(j *job.Job) { j.Model.Init, j.Data.Earlier = "earlier", earlier }).newCluster(t)
 	c.ranges[0].SetPrior(half.tail)
-	if !sameBits(c.train(t), whole) {
+	if got := c.train(t); !slices.Equal(got.Margins(first.all, got.tail), whole.Margins(first.all, whole.tail)) {
 		t.Error("two trees and then two more are not the four trees of one job")
 	}
 	s := setupOf(c.plan.Train)

@@ -82,7 +82,7 @@ func newWarmStart(sample *choice.Sample, spans []feature.Span) (*warmStart, erro
 // start the converted earlier model, which prior (history.prior) encodes.
 func (s *setup) initial(prior []byte) (forest *gbdt.Forest, bias []float32, err error) {
 	forest = &gbdt.Forest{Outputs: len(s.Bias)}
-	for _, b := range s.Features {
+	for _, b := range s.Features[:s.firstStatistic()] {
 		forest.Features = append(forest.Features, b.Feature)
 	}
 	if s.Warm == nil {
@@ -94,8 +94,12 @@ func (s *setup) initial(prior []byte) (forest *gbdt.Forest, bias []float32, err 
 	if err != nil {
 		return nil, nil, err
 	}
-	if len(earlier.Features) != len(s.Warm.Features) || earlier.Outputs != forest.Outputs {
+	if len(earlier.Features) != len(s.Warm.Features) || earlier.Outputs != forest.Outputs || len(earlier.Statistics)%(1+forest.Outputs) != 0 {
 		return nil, nil, errMalformed
+	}
+	for _, x := range earlier.Statistics {
+		c := &s.Warm.Features[x.Feature]
+		forest.Statistics = append(forest.Statistics, c.convertStatistic(x, forest.Features[c.Feature]))
 	}
 	forest.Trees = earlier.Trees
 	for _, t := range forest.Trees {
@@ -109,6 +113,31 @@ func (s *setup) initial(prior []byte) (forest *gbdt.Forest, bias []float32, err 
 	return forest, tail[words:], nil
 }
 
+// convertStatistic returns a statistic of the earlier model for this job's feature f. Its new categories get the value
+// that the earlier model had for them.
+func (c *continued) convertStatistic(earlier gbdt.Statistic, f gbdt.Feature) gbdt.Statistic {
+	none := len(earlier.Values) - 1
+	unseen := earlier.Values[none]
+	if c.Other {
+		unseen = earlier.Values[none-1]
+	}
+	values, shift := slices.Repeat([]float32{unseen}, int(f.End-f.First+1)), 0
+	for category, x := range earlier.Values[:none] {
+		values[c.renumber(uint32(category), &shift)] = x
+	}
+	values[len(values)-1] = earlier.Values[none]
+	return gbdt.Statistic{Feature: c.Feature, Values: values}
+}
+
+// renumber returns this job's number of a category of the earlier model. It must be called for ascending categories,
+// with the same shift, which counts the new categories that were inserted before the current one.
+func (c *continued) renumber(category uint32, shift *int) uint32 {
+	for *shift < len(c.Added) && c.Added[*shift] <= category+uint32(*shift) {
+		*shift++
+	}
+	return category + uint32(*shift)
+}
+
 // convert rewrites a split of the earlier model to use this job's feature index and category numbers.
 func (c *continued) convert(n *gbdt.Node, earlier gbdt.Feature) {
 	n.Feature = c.Feature
@@ -119,12 +148,9 @@ func (c *continued) convert(n *gbdt.Node, earlier gbdt.Feature) {
 	if c.Other && slices.Contains(n.Categories, earlier.End-earlier.First-1) {
 		categories = slices.Clone(c.Added)
 	}
-	shift := uint32(0) // the number of new categories that were inserted before the current one
+	shift := 0
 	for _, category := range n.Categories {
-		for int(shift) < len(c.Added) && c.Added[shift] <= category+shift {
-			shift++
-		}
-		categories = append(categories, category+shift)
+		categories = append(categories, c.renumber(category, &shift))
 	}
 	slices.Sort(categories)
 	n.Categories = categories

@@ -5,11 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"runtime"
 	"slices"
 	"sync"
 
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -61,23 +63,16 @@ func (w *workers) start(ctx context.Context) error {
 		return nil
 	}
 	s := setupOf(w.Plan.Train)
-	l := &loader{host: w.host, setup: s, model: w.host.Model().(*gbdt.Model), bias: s.Bias}
-	l.encoder = newEncoder(s.layout(), s.Features, w.Plan.Train.Columns)
+	l := &loader{host: w.host, setup: s, null: w.host.Model().(*gbdt.Model), encoder: newEncoder(s, w.Plan.Train.Columns)}
+	var h history
+	var err error
 	if w.Plan.Job.Model.Init != "" {
-		h, err := w.history(ctx)
-		if err != nil {
+		if h, err = w.history(ctx); err != nil {
 			return err
 		}
-		forest, bias, err := s.initial(h.prior)
-		if err != nil {
-			return fmt.Errorf("model.init: %w", err)
-		}
-		l.bias = append(forest.Words(), bias...)
-		model, err := l.model.Compile(l.bias)
-		if err != nil {
-			return fmt.Errorf("model.init: %w", err)
-		}
-		l.model = model.(*gbdt.Model)
+	}
+	if err := l.begin(h.prior); err != nil {
+		return fmt.Errorf("model.init: %w", err)
 	}
 	w.loader = l
 	return nil
@@ -123,11 +118,18 @@ func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
 	reports := make([]report, len(w.Plan.Ranges))
 	for i := range reports {
 		data, _, _ := cutSection(front.Attachment(param.RangeID(i)))
-		if err := cmp.Or(decode(data, reports[i].code), reports[0].merge(&reports[i])); err != nil {
+		if err = decode(data, reports[i].code); err == nil && i > 0 {
+			err = reports[0].merge(&reports[i])
+		}
+		if err != nil {
 			return false, fmt.Errorf("range %d: %w", i, err)
 		}
 	}
-	err = w.booster.advance(&reports[0], encode(reports[0].code))
+	entry := encode(reports[0].code)
+	if len(reports[0].tallies) > 0 { // they are slices of the responses, whose memory is reused
+		_ = decode(entry, reports[0].code)
+	}
+	err = w.booster.advance(&reports[0], entry)
 	return w.booster.done, err
 }
 
@@ -138,14 +140,19 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 
 // ContributeTeam implements trainer.TeamContributor.
 func (w *workers) ContributeTeam(team []trainer.Assignment) (c *trainer.Contribution, err error) {
-	members := make([]*workerRows, len(team))
-	var all workerRows
-	for i, a := range team {
-		if members[i], err = w.rowsOf(a); err != nil {
+	if w.booster.tallies != nil && w.loader.statistics.Load() == nil {
+		if team[0].Compute(func() { err = w.loader.learnStatistics(w.booster.tallies) }); err != nil {
 			return nil, err
 		}
-		all.training, all.validation = append(all.training, members[i].training...), append(all.validation, members[i].validation...)
-		all.counted += members[i].counted
+	}
+	members, err := w.rowsOf(team)
+	if err != nil {
+		return nil, err
+	}
+	var all workerRows
+	for _, own := range members {
+		all.training, all.validation = append(all.training, own.training...), append(all.validation, own.validation...)
+		all.counted += own.counted
 	}
 	defer runtime.KeepAlive(members) // keeps blocks on disk mapped, which are unmapped once they are unreachable
 	team[0].Compute(func() {
@@ -160,31 +167,56 @@ func (w *workers) ContributeTeam(team []trainer.Assignment) (c *trainer.Contribu
 	return c, err
 }
 
-// rowsOf returns the blocks of a worker. After a rollback their margins may include trees that the booster no longer
-// has, and the rows are then loaded again.
-func (w *workers) rowsOf(a trainer.Assignment) (*workerRows, error) {
-	value, ok := w.rows.Load(a)
-	if !ok {
-		return nil, context.Cause(a.Context())
+// rowsOf returns the blocks of each worker of a team. It loads the rows again if they are outdated.
+func (w *workers) rowsOf(team []trainer.Assignment) ([]*workerRows, error) {
+	members := make([]*workerRows, len(team))
+	var outdated []trainer.Assignment
+	for i, a := range team {
+		value, ok := w.rows.Load(a)
+		if !ok {
+			return nil, context.Cause(a.Context())
+		}
+		members[i] = value.(*workerRows)
+		if slices.ContainsFunc(members[i].training, w.isOutdated) || slices.ContainsFunc(members[i].validation, w.isOutdated) {
+			outdated = append(outdated, a)
+		}
 	}
-	own, ahead := value.(*workerRows), func(k *block) bool { return k.step > len(w.booster.steps) }
-	if !slices.ContainsFunc(own.training, ahead) && !slices.ContainsFunc(own.validation, ahead) {
-		return own, nil
+	if outdated == nil {
+		return members, nil
 	}
-	if err := w.Prepare(a); err != nil {
+	errs := make([]error, len(outdated))
+	parallel.Do(len(outdated), math.MaxInt32, func(i int) { errs[i] = w.Prepare(outdated[i]) })
+	if err := cmp.Or(errs...); err != nil {
 		return nil, err
 	}
-	return w.rowsOf(a)
+	return w.rowsOf(team)
+}
+
+// isOutdated reports whether a block cannot be brought to the booster's state. After a rollback, its margins may include
+// trees that the booster no longer has, or it may have dropped what the tallies need. In a warm start, its margins are
+// provisional until the statistics are known.
+func (w *workers) isOutdated(k *block) bool {
+	if w.booster.phase == tallying {
+		return k.pending == nil
+	}
+	return k.step > len(w.booster.steps) || k.provisional
 }
 
 // catchUp updates the blocks' margins and row partitions to the booster's current state. That is normally one round's
 // work, but a worker that is new on this trainer must apply all trees so far.
 func (w *workers) catchUp(ctx context.Context, rows *workerRows) error {
 	b, blocks := w.booster, slices.Concat(rows.training, rows.validation)
-	step, work := len(b.steps), int(rows.counted)*len(b.growers)
-	for _, k := range blocks {
-		step = min(step, k.step)
+	if b.phase == tallying {
+		return nil
 	}
+	step, work := len(b.steps), int(rows.counted)*len(b.growers)
+	var pending []*block
+	for _, k := range blocks {
+		if step = min(step, k.step); k.pending != nil {
+			pending = append(pending, k)
+		}
+	}
+	parallel.Do(len(pending), work*len(b.Features), func(i int) { w.loader.addStatistics(pending[i]) })
 	for ; step < len(b.steps) && ctx.Err() == nil; step++ {
 		w.finishStep(blocks, step, work)
 	}
@@ -259,11 +291,15 @@ func (w *workers) contribution(first param.Worker, rows *workerRows, summaries [
 			add(message.integers, message.integers, buffer.View[int64](k.totals))
 			loss += k.loss
 		}
-		if b.beginsIteration() && b.round > 0 { // rows and loss are reported once per epoch, in its last round
+		if b.beginsIteration() && len(b.steps) > 0 { // rows and loss are reported once per epoch, in its last round
 			c.Rows, c.Loss = rows.counted, loss*b.WeightUnit/w.Plan.Train.Statistics.MeanWeight
 		}
 	}
-	c.Parts, c.Pool = w.messages(message), &w.buffers
+	var tallies [][]byte
+	if b.phase == tallying {
+		tallies = b.tallyBlocks(rows.training, int(rows.counted), len(w.Plan.Ranges))
+	}
+	c.Parts, c.Pool = w.messages(message, tallies), &w.buffers
 	if b.phase == splitting {
 		buildHistograms(c.Parts, w.loader.encoder.layout, b.requests, rows.training)
 	}
@@ -271,15 +307,17 @@ func (w *workers) contribution(first param.Worker, rows *workerRows, summaries [
 }
 
 // messages returns the round's message for each range, still without histograms. The first range gets the fields of
-// message, and the others only their tasks.
-func (w *workers) messages(message contribution) [][]float32 {
+// message, and the others only their tasks. In a tallying round, each also gets its element of tallies.
+func (w *workers) messages(message contribution, tallies [][]byte) [][]float32 {
 	b, l := w.booster, w.loader.encoder.layout
 	parts := make([][]float32, len(w.Plan.Ranges))
 	t, firsts := task{phase: b.phase, limits: b.limits, requests: b.requests}, l.divide(len(parts))
 	for i := range parts {
 		t.columns = l.columns[firsts[i]:firsts[i+1]]
 		t.integers = len(message.integers) + len(b.requests)*t.histogramWords()
-		message.task = encode(t.code)
+		if message.task = encode(t.code); tallies != nil {
+			message.summaries = tallies[i]
+		}
 		parts[i], message = message.appendTo(w.buffers.Get(0)), contribution{}
 	}
 	return parts
@@ -323,5 +361,5 @@ func (w *workers) observe(into *metric.Summary, k *block, s *scratch) {
 			s.memory[i*len(outputs)+output] = margin + correction
 		}
 	}
-	w.loader.model.Observe(into, rows, s.memory)
+	w.loader.null.Observe(into, rows, s.memory)
 }

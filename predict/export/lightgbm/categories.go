@@ -33,27 +33,27 @@ func (l *levels) add(value any, category uint32) {
 
 func newLevels() *levels { return &levels{values: []json.RawMessage{}, listed: map[string]bool{}} }
 
-// input returns the categorical input with these values. NaN and all unlisted values are treated as the category rest.
-func (l *levels) input(name string, rest uint32) input {
+// levelsInput returns the categorical input with the values of l. NaN and all unlisted values are treated as the
+// category rest.
+func (e *exporter) levelsInput(l *levels, name string, rest uint32) input {
 	codes := []string{"-1"}
 	for code := range l.values {
 		codes = append(codes, strconv.Itoa(code))
 	}
 	convert := func(n *gbdt.Node) condition {
-		c := condition{decision: categorical, bitset: make([]uint32, len(l.values)/32+1), swapped: goesLeft(n, rest)}
+		c := condition{decision: categorical, bitset: make([]uint32, len(l.values)/32+1), swapped: e.GoesLeft(n, rest)}
 		for code, category := range l.categories {
-			if goesLeft(n, category) != c.swapped {
+			if e.GoesLeft(n, category) != c.swapped {
 				c.bitset[code/32] |= 1 << (code % 32)
 			}
+		}
+		// LightGBM sends the codes beyond a bitset right, so its trailing zeros are left out.
+		for len(c.bitset) > 1 && c.bitset[len(c.bitset)-1] == 0 {
+			c.bitset = c.bitset[:len(c.bitset)-1]
 		}
 		return c
 	}
 	return input{name: name, info: strings.Join(codes, ":"), categories: l.values, convert: convert}
-}
-
-func goesLeft(n *gbdt.Node, category uint32) bool {
-	_, listed := slices.BinarySearch(n.Categories, category)
-	return listed
 }
 
 // indexOf returns a function that maps a category's name to its index in names. An unknown name gets len(names). That
@@ -91,7 +91,7 @@ func (e *exporter) categoryInput(name string, f feature.Fitted, rules *feature.C
 		}
 	}
 	for n := range e.Splits {
-		if int(n.Feature) == len(e.inputs) && goesLeft(n, missing) != goesLeft(n, unseen) {
+		if int(n.Feature) == len(e.inputs) && e.GoesLeft(n, missing) != e.GoesLeft(n, unseen) {
 			e.note("LightGBM takes unseen and rare categories of %s for missing values, which the model treats differently: "+
 				"replace those that are not in pandas_categorical by %q", name, otherCategory)
 			break
@@ -101,7 +101,7 @@ func (e *exporter) categoryInput(name string, f feature.Fitted, rules *feature.C
 		e.note("by default, pandas reads the category %q of %s as a missing value or a number: read the column "+
 			"with dtype=str and keep_default_na=False, as in docs/models.md", f.Values[i], name)
 	}
-	return l.input(name, missing)
+	return e.levelsInput(l, name, missing)
 }
 
 // misreadByPandas matches the missing value markers of pandas.read_csv, and codes whose leading zeros it drops.
@@ -135,7 +135,7 @@ func (e *exporter) timePartInput(name string, f feature.Fitted, rules *feature.C
 		}
 	}
 	e.note("pass %s as a category: the %s of %s, %s", name, about, part.Column, clockOf(part.Column, rules))
-	return l.input(name, find(feature.MissingCategory))
+	return e.levelsInput(l, name, find(feature.MissingCategory))
 }
 
 // crossInput returns the categorical input for a crossed feature. Its values are the combinations of categories,
@@ -146,5 +146,5 @@ func (e *exporter) crossInput(name string, f feature.Fitted, columns []string) i
 		l.add(strings.TrimPrefix(column, f.Name()+"="), uint32(i))
 	}
 	e.note("pass %s as a category: its parts joined as in %s, with %s for a missing one", name, l.values[0], feature.MissingCategory)
-	return l.input(name, uint32(len(f.Values)/len(f.Parts)))
+	return e.levelsInput(l, name, uint32(len(f.Values)/len(f.Parts)))
 }

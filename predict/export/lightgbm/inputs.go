@@ -39,7 +39,7 @@ func (e *exporter) addInputs() error {
 		case f.IsNumeric():
 			e.inputs = append(e.inputs, e.numberInput(name, rawNumber(f, span)))
 		case f.IsBinned():
-			e.inputs = append(e.inputs, binInput(name, f))
+			e.inputs = append(e.inputs, e.binInput(name, f))
 		case len(f.Parts) > 1:
 			e.inputs = append(e.inputs, e.crossInput(name, f, columns[span.First:span.End]))
 		case f.Parts[0].Time != "":
@@ -151,14 +151,14 @@ func (e *exporter) numberInput(name string, x number) input {
 }
 
 // binInput takes the numbers of a binned feature. The category after its bins is that of missing numbers.
-func binInput(name string, f feature.Fitted) input {
+func (e *exporter) binInput(name string, f feature.Fitted) input {
 	convert := func(n *gbdt.Node) condition {
-		c := condition{threshold: maxThreshold, swapped: !goesLeft(n, 0)}
-		if edges, descending := edgesOf(n, f), f.Scale < 0; len(edges) > 0 {
+		c := condition{threshold: maxThreshold, swapped: !e.GoesLeft(n, 0)}
+		if edges, descending := e.edgesOf(n, f), f.Scale < 0; len(edges) > 0 {
 			c.threshold = lastWhere(func(raw float64) bool { return (raw*f.Scale >= edges[0]) == descending })
 			c.swapped = c.swapped != descending
 		}
-		if goesLeft(n, uint32(max(1, len(f.Edges)-1))) != c.swapped {
+		if e.GoesLeft(n, uint32(max(1, len(f.Edges)-1))) != c.swapped {
 			c.decision = nanGoesLeft
 		}
 		return c
@@ -167,9 +167,9 @@ func binInput(name string, f feature.Fitted) input {
 }
 
 // edgesOf returns the edges between neighboring bins that a split separates.
-func edgesOf(n *gbdt.Node, f feature.Fitted) (edges []float64) {
+func (e *exporter) edgesOf(n *gbdt.Node, f feature.Fitted) (edges []float64) {
 	for bin := uint32(1); int(bin) < len(f.Edges)-1; bin++ {
-		if goesLeft(n, bin) != goesLeft(n, bin-1) {
+		if e.GoesLeft(n, bin) != e.GoesLeft(n, bin-1) {
 			edges = append(edges, f.Edges[bin])
 		}
 	}
@@ -179,7 +179,7 @@ func edgesOf(n *gbdt.Node, f feature.Fitted) (edges []float64) {
 // splitsAtEdges reports whether each split of a binned feature is a threshold. Thousands of bins are split like categories.
 func (e *exporter) splitsAtEdges(number int, f feature.Fitted) bool {
 	for n := range e.Splits {
-		if int(n.Feature) == number && len(edgesOf(n, f)) > 1 {
+		if int(n.Feature) == number && len(e.edgesOf(n, f)) > 1 {
 			return false
 		}
 	}

@@ -1,0 +1,192 @@
+package boost
+
+import (
+	"math"
+	"slices"
+	"testing"
+
+	"parley/internal/feature"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+	"parley/method/gbdt"
+)
+
+// naiveStatistics computes the statistics of a category by their definition, from the training rows that sees accepts.
+func (a *audit) naiveStatistics(feature int, category float64, sees func(i int) bool) []float64 {
+	values, all, seen := make([]float64, 1+len(a.setup.Bias)), 0.0, 0.0
+	for _, i := range a.trains {
+		weight := a.weights[i] / a.setup.Statistics.Typical
+		count := weight * math.Pow(batch.Weight(a.all.Exposure, i), 2-a.plan.Job.Model.VariancePower())
+		if all += count; !sees(i) {
+			continue
+		}
+		if seen += count; a.naive.features[feature].values[i] != category {
+			continue
+		}
+		values[0] += count
+		for output := range a.setup.Bias {
+			_, gradient, _ := naiveLoss(a.loss, a.margins[0][i], output, float64(a.all.Labels[i]))
+			values[1+output] -= weight * gradient
+		}
+	}
+	for j := range a.setup.Bias {
+		values[1+j] /= values[0] + smoothing
+	}
+	values[0] *= all / positive(seen)
+	return values
+}
+
+// addStatistics compares the statistics of every row and fit with their definition, and those of the saved model. It then
+// adds them to the features of the naive grower. That gets the job's own values, since a rounding error could move a row
+// to another bin. It must be called before the first tree.
+func (a *audit) addStatistics(result *trained) {
+	s := a.setup
+	if a.statistics = make([][]float32, len(s.Folds)); s.Statistics == nil {
+		return
+	}
+	t, err := newStatistics(s, result.booster.tallies, new(gbdt.Forest))
+	check(a.t, err)
+	compare := func(got []float32, want []float64) {
+		for j, x := range want {
+			if math.Abs(float64(got[j])-x) > 2e-3*(s.Statistics.Residual+math.Abs(x)) {
+				a.t.Fatalf("the statistics are %g, want %g", got[:len(want)], want)
+			}
+		}
+	}
+	for i, feature := range s.Statistics.Features {
+		f, width := &a.naive.features[feature], 1+len(s.Bias)
+		for category := range f.categories + 1 {
+			var saved []float32
+			for _, x := range result.Forest().Statistics[i*width:][:width] {
+				saved = append(saved, x.Values[category])
+			}
+			compare(saved, a.naiveStatistics(feature, float64(category), func(int) bool { return true }))
+		}
+		for fit, validating := range s.Folds {
+			a.statistics[fit] = append(a.statistics[fit], make([]float32, len(f.values)*len(t.edges)-len(a.statistics[fit]))...)
+			for row, category := range f.values {
+				own := int(a.folds[row])
+				if !a.plan.Members(plan.SetTrain, 0, nil)(row) {
+					own = 0
+				}
+				dst := a.statistics[fit][row*len(t.edges)+i*width:]
+				t.sums[i].statistics(dst, int(category), make([]float32, width), &t.views[fit][own])
+				compare(dst, a.naiveStatistics(feature, category, func(i int) bool {
+					fold := int(a.folds[i])
+					return own == 0 || fold != own && fold != validating && (fold > own || !s.Statistics.ByTime)
+				}))
+			}
+		}
+	}
+	for i, edges := range t.edges {
+		s.Features[s.firstStatistic()+i].Edges = edges
+		a.naive.features = append(a.naive.features, naiveFeature{values: make([]float64, a.all.Rows()), edges: append([]float32{}, edges...)})
+	}
+}
+
+// convert returns a tree in which the statistics are numeric features, and gives the naive grower those of its fit.
+func (a *audit) convert(grown *tree) gbdt.Tree {
+	own := a.naive.features[a.setup.firstStatistic():]
+	var numbers []int32
+	for i := range own {
+		numbers = append(numbers, int32(i+1))
+	}
+	nodes := a.setup.convert(grown, numbers)
+	for i := range nodes {
+		if n := &nodes[i]; n.Statistic > 0 {
+			n.Feature = int32(a.setup.firstStatistic()) + n.Statistic - 1
+		}
+	}
+	for i, x := range a.statistics[grown.fit] {
+		own[i%len(own)].values[i/len(own)] = float64(x)
+	}
+	return nodes
+}
+
+func TestRowsSeeOnlyEarlierRowsUnderASplitByTime(t *testing.T) {
+	p := newProblem(t, recipe{loss: "mse", features: "wb", keys: "optimizer.rate=0.6 model.leaves=3"})
+	p.reshape(t, func(s *setup) { s.Statistics.ByTime, s.Stop.Patience, s.Folds = true, 3, s.Folds[:2] })
+	trainAndAudit(t, p)
+}
+
+// rmse returns a model's error on the training rows of a problem.
+func rmse(model *trained, p *problem) float64 {
+	sum := 0.0
+	for i, margin := range model.Margins(p.all, model.tail) {
+		sum += math.Pow(margin-float64(p.all.Labels[i]), 2)
+	}
+	return math.Sqrt(sum / float64(p.all.Rows()))
+}
+
+// continuing returns a problem whose job continues a model of the problem first, with the result of that job.
+func continuing(t *testing.T, x recipe, first *problem, model *trained) (*problem, *trained) {
+	earlier, err := (&feature.WarmStartModel{Transform: first.transform, Columns: first.transform.Columns()}).Pack()
+	check(t, err)
+	p := newProblem(t, x, func(j *job.Job) { j.Model.Init, j.Data.Earlier = "earlier", earlier })
+	c := p.newCluster(t)
+	c.ranges[0].SetPrior(model.tail)
+	return p, c.train(t)
+}
+
+// A recipe with the same seed and fewer rows draws the first rows of the longer table.
+func TestWarmStartCountsEveryRowOnce(t *testing.T) {
+	x := recipe{loss: "mse", features: "hb", rows: 3000, keys: "model.trees=20"}
+	first := newProblem(t, x)
+	model := first.newCluster(t).train(t)
+	for name, c := range map[string]struct {
+		seed       uint64
+		rows, want int
+	}{"the same rows": {0, 3000, 3000}, "more rows": {0, 5000, 5000}, "some rows": {0, 1000, 3000}, "other rows": {1, 2000, 5000},
+		"a few other rows": {1, 300, 3300}} {
+		x.seed, x.rows, x.keys = c.seed, c.rows, "model.trees=5"
+		p, result := continuing(t, x, first, model)
+		count := 0.0
+		for _, n := range result.Forest().Statistics[2].Values {
+			count += float64(n)
+		}
+		// Of a subset, the categories that have most of their rows in it lose the others.
+		if count > float64(c.want)+1 || count < 0.9*float64(c.want) {
+			t.Errorf("%s: the statistics have %g rows, want %d", name, count, c.want)
+		}
+		if before, after := rmse(model, p.fresh(t, first)), rmse(result, p.fresh(t, p)); after > 1.02*before {
+			t.Errorf("%s: the error on new rows rises from %g to %g", name, before, after)
+		}
+	}
+}
+
+// fresh returns new rows like those of p, with the features of the problem fitted.
+func (p *problem) fresh(t *testing.T, fitted *problem) *problem {
+	other := &problem{recipe: recipe{loss: p.loss, features: p.features, rows: 3000, seed: 99}, transform: fitted.transform}
+	other.apply(t, other.draw())
+	return other
+}
+
+func TestManyCategoriesOfNoiseAreNotLearned(t *testing.T) {
+	x := recipe{loss: "mse", features: "h", rows: 2000, noise: true, keys: "optimizer.rate=0.3"}
+	if f := newProblem(t, x).newCluster(t).train(t).Forest(); len(f.Statistics) == 0 || len(f.Trees) > 0 {
+		t.Errorf("validation keeps %d trees, with %d statistics", len(f.Trees), len(f.Statistics))
+	}
+}
+
+func TestMalformedTalliesAreRejected(t *testing.T) {
+	good := tally{cells: 12, width: 2}
+	good.set(append(make([]int64, 22), 5, -7))
+	encoded := encode(good.code)
+	var sums []int64
+	if totals := mergeTallies(slices.Concat(encoded, encoded)); len(totals) != 1 ||
+		!totals[0].each(func(_ int, sum int64) { sums = append(sums, sum) }) || !slices.Equal(sums, []int64{10, -14}) {
+		t.Errorf("twice the sums 5 and -7 are %v", sums)
+	}
+	for name, bad := range map[string]tally{"a cell beyond the end": {cells: 11, width: 2, data: good.data},
+		"cut short": {cells: 12, width: 2, data: good.data[:2]}, "too large": {cells: math.MaxInt32, width: 2}} {
+		if mergeTallies(encode(bad.code)) != nil || mergeTallies(slices.Concat(encoded, encode(bad.code))) != nil {
+			t.Errorf("%s: the tally is accepted", name)
+		}
+	}
+	s := setupOf(newProblem(t, recipe{loss: "mse", features: "k"}).plan.Train)
+	if _, err := newStatistics(s, []tally{good}, new(gbdt.Forest)); param.KindOf(err) != param.Corrupt {
+		t.Errorf("the tally of another feature gives the error %v", err)
+	}
+}

@@ -1,0 +1,98 @@
+package boost
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/feature"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+	"parley/method/gbdt"
+)
+
+// statisticsSetup says which features have statistics, and how they are computed.
+type statisticsSetup struct {
+	Features []int // ascending indexes into setup.Features
+	// A row of the weight Typical counts as 1. In these units, Residual is the mean absolute residual of a row.
+	Typical, Residual float64
+	// ByTime says that fold 1 has the latest rows and fold param.Parts the earliest. A row then sees only earlier ones,
+	// as it will when the model is used.
+	ByTime bool `json:",omitempty"`
+}
+
+// featuresWithStatistics returns the categorical features that have many values, in ascending order.
+func featuresWithStatistics(spans []feature.Span, outputs int) (chosen []int) {
+	// Sets serve few categories well. Each class needs a statistic, which takes too long with many classes.
+	const leastCategories, mostOutputs = 9, 16
+	size := func(i int) int { return int(spans[i].End - spans[i].First) }
+	for i, span := range spans {
+		if !span.Numeric && !span.Product && span.Order == nil && size(i) >= leastCategories && outputs <= mostOutputs {
+			chosen = append(chosen, i)
+		}
+	}
+	// Every trainer needs about 40 bytes for each value of a statistic. The largest features go without if these are
+	// too many.
+	valuesLeft := 1 << 24
+	slices.SortStableFunc(chosen, func(a, b int) int { return size(a) - size(b) })
+	chosen = slices.DeleteFunc(chosen, func(i int) bool {
+		valuesLeft -= size(i) * (1 + outputs)
+		return valuesLeft < 0
+	})
+	slices.Sort(chosen)
+	return chosen
+}
+
+// chooseStatistics gives statistics to the features with many categories, and appends these to s.Features.
+func (s *setup) chooseStatistics(p *plan.Plan, spans []feature.Span, sample *batch.CSR) {
+	// A statistic is noisy, so more bins than these gain nothing.
+	const countBins, meanBins = 32, 64
+	chosen, folds := featuresWithStatistics(spans, len(s.Bias)), p.Train.Folds
+	if len(chosen) == 0 {
+		return
+	}
+	s.Statistics = &statisticsSetup{Features: chosen, ByTime: folds != nil && folds.ByTime() && len(folds.Cuts) > 0}
+	s.Statistics.chooseUnits(nullModel(p), s.Bias, sample)
+	// The statistics of a feature mostly stand in for it and for each other, so trees get a smaller share of them all.
+	added := len(chosen) * (1 + len(s.Bias))
+	if isAuto(p.Job, "model.column_fraction") && isAuto(p.Job, "model.trees") {
+		s.ColumnFraction = math.Round(50*s.ColumnFraction*(1+float64(len(spans))/float64(len(spans)+added))) / 100
+	}
+	counts := make([]int32, p.Train.Columns)
+	for _, column := range sample.Columns {
+		counts[column]++
+	}
+	for _, i := range chosen {
+		// A category keeps its own bin, within one byte, if it has enough rows for a side of a split on a set.
+		f, kept := &s.Features[i], fewCategories+1
+		for kept < min(len(f.Categories), byteBins-1) && int64(counts[f.First+f.Categories[kept]])*s.Rows >= s.GroupRows*int64(sample.Rows()) {
+			kept++
+		}
+		f.Categories = f.Categories[:min(kept, len(f.Categories))]
+		for _, bins := range append([]int{countBins}, slices.Repeat([]int{meanBins}, len(s.Bias))...) {
+			s.Features = append(s.Features, binning{Feature: gbdt.Feature{Numeric: true}, StatisticBins: min(s.Bins, bins)})
+		}
+	}
+}
+
+// nullModel returns the job's model without trees.
+func nullModel(p *plan.Plan) *gbdt.Model {
+	labels := p.Train.LabelValues()
+	return &gbdt.Model{Loss: p.Job.Model.Objective(labels), Labels: labels, Columns: p.Train.Columns, Offset: p.Job.Data.Offset != nil}
+}
+
+// chooseUnits sets Typical and Residual from a sample.
+func (s *statisticsSetup) chooseUnits(null *gbdt.Model, bias []float32, sample *batch.CSR) {
+	var weights []float64
+	var residuals float64
+	for row := range slices.Chunk(rowTerms(null, bias, sample), 1+len(bias)) {
+		if row[0] > 0 {
+			weights, residuals = append(weights, row[0]), residuals+math.Abs(row[1])
+		}
+	}
+	slices.Sort(weights)
+	s.Typical, s.Residual = 1, 1
+	if len(weights) > 0 {
+		s.Typical = weights[len(weights)/2]
+		s.Residual = positive(residuals / float64(len(weights)) / s.Typical)
+	}
+}

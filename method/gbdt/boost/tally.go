@@ -1,0 +1,199 @@
+package boost
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
+	"parley/internal/numeric/objective"
+	"parley/internal/numeric/stats"
+	"parley/internal/rows/batch"
+	"parley/method/gbdt"
+)
+
+// This file has the first round of a job with statistics, in which trainers and ranges sum the rows of each category.
+
+// rowTerms returns what each row adds to the sums of its categories: its weight, and its weighted residual for each
+// output. A residual is the negative gradient of the loss under the model without trees, so it suits every loss, and
+// accounts for offsets and exposures. The mean of a category is then its Newton step, up to a constant factor.
+func rowTerms(null *gbdt.Model, bias []float32, rows *batch.CSR) (terms []float64) {
+	margins := null.Margins(rows, bias)
+	residuals := slices.Clone(margins)
+	if null.Loss.Function != nil {
+		objective.DeriveAll(null.Loss.Function, make([]float64, len(margins)), residuals, make([]float64, len(margins)), rows.Labels)
+	}
+	for i, label := range rows.Labels {
+		weight, own := batch.Weight(rows.Weights, i), residuals[i*len(bias):][:len(bias)]
+		count := weight
+		switch {
+		case null.Loss.Function == nil:
+			linalg.Softmax(own, own)
+			if class, found := slices.BinarySearch(null.Labels, label); found {
+				own[class]--
+			}
+		case null.Loss.Labels == objective.Counts: // the information of a row is its mean to the power 2-p
+			count *= linalg.Exp(float64((2 - null.Loss.Power) * (margins[i] - float64(bias[0]))))
+		}
+		terms = append(terms, count)
+		for _, gradient := range own {
+			terms = append(terms, -weight*gradient)
+		}
+	}
+	return terms
+}
+
+// Terms are summed in fixed point, with termOne steps for the term of a typical row. maxTerm keeps the sums of 2³² rows
+// within 63 bits, and only clips outliers of over 250,000 times the usual size.
+const termOne, maxTerm = 1 << 12, 1 << 30
+
+// unit returns the size of a step of term j, in the units of categorySums.
+func (s *statisticsSetup) unit(j int) float64 {
+	if j == 0 {
+		return 1.0 / termOne
+	}
+	return s.Residual / termOne
+}
+
+// quantize stores a row's terms in fixed point.
+func (s *statisticsSetup) quantize(dst []int32, terms []float64) {
+	for j, x := range terms {
+		// A term is NaN only if the loss is not finite, which the first tree reports.
+		if dst[j] = 0; !math.IsNaN(x) {
+			dst[j] = int32(math.RoundToEven(max(-maxTerm, min(x/(s.Typical*s.unit(j)), maxTerm))))
+		}
+	}
+}
+
+// pendingRows is what a block keeps of its rows until their statistics are known.
+type pendingRows struct {
+	categories [][]uint32 // for each of statisticsSetup.Features
+	terms      []int32    // the fixed-point terms of one row after the other
+}
+
+// tally has the fixed-point sums of one feature over some rows. Only the cells that have rows are stored: each as its
+// distance from the previous one, followed by its sums.
+type tally struct {
+	index        int // into statisticsSetup.Features
+	cells, width int
+	data         []byte
+}
+
+func (t *tally) code(c *stats.Codec) {
+	stats.CodeInts(c, &t.index, &t.cells, &t.width)
+	c.Require(t.width > 0 && t.cells > 0 && t.cells <= maxIntegers/max(1, t.width))
+	t.data = c.Bytes(t.data)
+}
+
+// set stores dense sums.
+func (t *tally) set(sums []int64) {
+	c, next := stats.NewEncoder(nil), 0
+	for cell := range t.cells {
+		own := sums[cell*t.width:][:t.width]
+		if !slices.ContainsFunc(own, func(x int64) bool { return x != 0 }) {
+			continue
+		}
+		c.Uvarint(uint64(cell - next))
+		next = cell + 1
+		for _, x := range own {
+			c.Uvarint(uint64(x<<1 ^ x>>63)) // zigzag encoding keeps small negative numbers short
+		}
+	}
+	t.data = c.Encoded()
+}
+
+// each visits the stored sums with their indexes in the dense form, and reports whether they are well-formed.
+func (t *tally) each(visit func(at int, sum int64)) bool {
+	c := stats.NewDecoder(t.data)
+	for cell := 0; !c.Complete(); cell++ {
+		gap := c.Uvarint(0)
+		if c.Failed() || gap >= uint64(t.cells-cell) {
+			return false
+		}
+		cell += int(gap)
+		for j := range t.width {
+			x := c.Uvarint(0)
+			visit(cell*t.width+j, int64(x>>1)^-int64(x&1))
+		}
+	}
+	return true
+}
+
+// emptyTally returns the tally of feature s.Statistics.Features[i] over no rows.
+func (s *setup) emptyTally(i int) tally {
+	f := &s.Features[s.Statistics.Features[i]]
+	return tally{index: i, cells: int(f.End-f.First+1) * categoryCells, width: 1 + len(s.Bias)}
+}
+
+// tallyWords returns the number of sums of all features.
+func (s *setup) tallyWords() (n int) {
+	for i := range s.Statistics.Features {
+		t := s.emptyTally(i)
+		n += t.cells * t.width
+	}
+	return n
+}
+
+// tallyBlocks returns the encoded tallies of the rows of some blocks for each range, which take turns at the features.
+func (s *setup) tallyBlocks(blocks []*block, rows, ranges int) [][]byte {
+	tallies := make([]tally, len(s.Statistics.Features))
+	parallel.Do(len(tallies), 4*(rows*len(tallies)+s.tallyWords()), func(i int) {
+		t := s.emptyTally(i)
+		sums := make([]int64, t.cells*t.width)
+		for _, k := range blocks {
+			for row, category := range k.pending.categories[i][:k.rows] {
+				cell := sums[(int(category)*categoryCells+int(k.folds[row]))*t.width:][:t.width]
+				for j, x := range k.pending.terms[row*t.width:][:t.width] {
+					cell[j] += int64(x)
+				}
+			}
+		}
+		t.set(sums)
+		tallies[i] = t
+	})
+	encoded := make([][]byte, ranges)
+	for i := range tallies {
+		c := stats.NewEncoder(encoded[i%ranges])
+		tallies[i].code(c)
+		encoded[i%ranges] = c.Encoded()
+	}
+	return encoded
+}
+
+// mergeTallies returns the total for each feature of some encoded tallies, or nil if they are malformed.
+func mergeTallies(encoded []byte) []tally {
+	parts, totals := map[int][]tally{}, []tally{}
+	for c := stats.NewDecoder(encoded); !c.Complete(); {
+		var t tally
+		if t.code(c); c.Failed() {
+			return nil
+		}
+		if parts[t.index] == nil {
+			totals = append(totals, t)
+		}
+		parts[t.index] = append(parts[t.index], t)
+	}
+	valid := slices.Repeat([]bool{true}, len(totals))
+	parallel.Do(len(totals), 10*len(encoded), func(i int) {
+		total := &totals[i]
+		sums := make([]int64, total.cells*total.width)
+		for _, t := range parts[total.index] {
+			valid[i] = valid[i] && t.cells == total.cells && t.width == total.width && t.each(func(at int, sum int64) { sums[at] += sum })
+		}
+		total.set(sums)
+	})
+	if slices.Contains(valid, false) {
+		return nil
+	}
+	return totals
+}
+
+// sumsOf converts the total tally of feature s.Statistics.Features[i] to floats, and reports whether it is well-formed.
+func (s *setup) sumsOf(i int, t *tally) (categorySums, bool) {
+	want := s.emptyTally(i)
+	if t.index != i || t.cells != want.cells || t.width != want.width {
+		return categorySums{}, false
+	}
+	sums := categorySums{t.width, make([]float32, t.cells*t.width)}
+	return sums, t.each(func(at int, sum int64) { sums.cells[at] = float32(float64(sum) * s.Statistics.unit(at%t.width)) })
+}
