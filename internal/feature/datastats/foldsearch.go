@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"parley/internal/feature"
+	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/plan"
@@ -162,19 +163,31 @@ func (s *FoldSearch) settle() error {
 		}
 		s.folds.Held = &plan.KeyRange{Least: s.buckets[from].Least, Most: s.buckets[to-1].Most}
 	}
-	parts, before := min(param.Parts, len(training)), rowsBefore(training)
+	before := rowsBefore(training)
 	if s.folds.ByTime() {
 		s.describeTimes(training[0].Least)
-		if parts > 1 {
-			s.folds.Cuts = []uint64{training[nearest(before, before[len(training)]/param.Parts, 1, len(training)-1)].Least}
-		}
+		s.cutTimes(training, before)
 		return nil
 	}
+	parts := min(param.Parts, len(training))
 	for part, at := 1, 0; part < parts; part++ {
 		at = nearest(before, before[len(training)]*int64(part)/int64(parts), at+1, len(training)-parts+part)
 		s.folds.Cuts = append(s.folds.Cuts, training[at].Least)
 	}
 	return nil
+}
+
+// cutTimes makes the latest fifth of the training rows fold 1, which validates. The earlier rows are one fold, except
+// for trees, whose statistics of categories come from the folds before a row's own.
+func (s *FoldSearch) cutTimes(training []keyBucket, before []int64) {
+	parts := 2
+	if s.spec.Trees && s.spec.Rules.Has(compat.CategoryStatistics) {
+		parts = param.Parts
+	}
+	for part, at := 1, 0; part < parts && at+1 < len(training); part++ {
+		at = nearest(before, before[len(training)]*int64(part)/param.Parts, at+1, len(training)-1)
+		s.folds.Cuts = append(s.folds.Cuts, training[at].Least)
+	}
 }
 
 // heldBuckets returns the first bucket that is held out, and the one after the last. Each fold gets a bucket
