@@ -19,6 +19,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -43,26 +44,28 @@ func (d *Data) Users() int { return len(d.Offsets) - 1 }
 
 func (d *Data) seenBy(user int) []uint32 { return d.Seen[d.Offsets[user]:d.Offsets[user+1]] }
 
-// Files encodes d as the extra files of a model, by name, for artifact.Save.
-func (d *Data) Files() (map[string][]byte, error) {
-	objective, err := json.Marshal(d.Objective)
+// AddFiles adds the extra files of a model to files, for artifact.Save. pairs is the length of Seen. It returns a
+// zeroed Data for the caller to fill. Its slices are the memory of those files, which are most of a model, and are thus
+// neither copied nor held twice.
+func AddFiles(files map[string][]byte, o Objective, users, rank, pairs int) (*Data, error) {
+	objective, err := json.Marshal(o)
 	if err != nil {
 		return nil, err
 	}
-	const headerBytes = 1024
-	file := bytes.NewBuffer(make([]byte, 0, headerBytes+4*(len(d.UserFactors)+len(d.Offsets)+len(d.Seen))))
-	users := int64(d.Users())
-	w, err := artifact.NewWriter(file, []artifact.Tensor{
-		{Name: "factors", DType: artifact.Float32, Shape: []int64{users, int64(len(d.UserFactors)) / max(1, users)}},
-		{Name: "offsets", DType: artifact.Uint32, Shape: []int64{users + 1}},
-		{Name: "seen", DType: artifact.Uint32, Shape: []int64{int64(len(d.Seen))}},
+	var header bytes.Buffer
+	_, err = artifact.NewWriter(&header, []artifact.Tensor{
+		{Name: "factors", DType: artifact.Float32, Shape: []int64{int64(users), int64(rank)}},
+		{Name: "offsets", DType: artifact.Uint32, Shape: []int64{int64(users) + 1}},
+		{Name: "seen", DType: artifact.Uint32, Shape: []int64{int64(pairs)}},
 	})
 	if err != nil {
 		return nil, err
 	}
-	w.SkipHash()
-	err = cmp.Or(w.Float32(d.UserFactors), w.Uint32(d.Offsets), w.Uint32(d.Seen))
-	return map[string][]byte{usersFile: file.Bytes(), objectiveFile: objective}, err
+	file := make([]byte, header.Len()+4*(users*rank+users+1+pairs))
+	copy(file, header.Bytes())
+	files[usersFile], files[objectiveFile] = file, objective
+	factors, indexes := file[header.Len():][:4*users*rank], buffer.View[uint32](file[header.Len()+4*users*rank:])
+	return &Data{o, buffer.View[float32](factors), indexes[:users+1], indexes[users+1:]}, nil
 }
 
 // Model is a saved model in memory.

@@ -64,10 +64,14 @@ func TestSolveEqualsADenseSolve(t *testing.T) {
 }
 
 func saveAndOpen(t *testing.T, m *Model) (*Model, error) {
-	files, err := m.Files()
+	files := map[string][]byte{}
+	d, err := AddFiles(files, m.Objective, m.Users(), len(m.UserFactors)/max(1, m.Users()), len(m.Seen))
 	if err != nil {
 		t.Fatal(err)
 	}
+	copy(d.UserFactors, m.UserFactors)
+	copy(d.Offsets, m.Offsets)
+	copy(d.Seen, m.Seen)
 	shape := []int64{int64(len(m.ItemFactors) / m.Rank), int64(m.Rank)}
 	stored := &artifact.Model{Kind: "als", Job: json.RawMessage("{}"), Columns: shape[0],
 		Tensors: []artifact.Tensor{{Name: "factors", DType: artifact.Float32, Shape: shape}}}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"sync"
 
 	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/metric"
@@ -60,7 +61,8 @@ func (o settings) newEvaluation(ctx context.Context, config *trainer.Config, wor
 	if err != nil {
 		return nil, fmt.Errorf("read the items: %w", err)
 	}
-	e := &evaluation{whitenedItems: whiten(o, restride(factors, o.Rank, o.width())), config: config}
+	vectors := restride(factors, o.Rank, o.width())
+	e := &evaluation{whitenedItems: whiten(o, vectors, vectors), config: config}
 	if p.HeldOut == 0 && config.Held == nil {
 		return e, nil
 	}
@@ -80,7 +82,10 @@ func (o settings) newEvaluation(ctx context.Context, config *trainer.Config, wor
 func (e *evaluation) readTest(ctx context.Context, wanted []param.Worker) error {
 	e.testPairs = map[param.Worker][]uint64{}
 	workers := uint32(e.config.Plan.Job.Run.Workers)
+	var adding sync.Mutex
 	return eachRun(ctx, e.config.Test, e.config.Held, func(rows *batch.CSR) {
+		adding.Lock()
+		defer adding.Unlock()
 		for i := range rows.Rows() {
 			if !rows.IsEvent(i) {
 				continue
@@ -120,7 +125,7 @@ func (e *evaluation) evaluate(ctx context.Context, h *trainer.Host, g *group) (m
 // their loss.
 func (y *whitenedItems) finishUsers(g *group, tolerance float64) float64 {
 	loss := y.solveUsers(g, tolerance).loss
-	transform(g.vectors, y.basis.transposed())
+	transform(g.vectors, g.vectors, y.basis.transposed())
 	return loss
 }
 

@@ -2,13 +2,13 @@ package alstrain
 
 import (
 	"bufio"
-	"cmp"
+	"context"
 	"io"
-	"maps"
 	"runtime"
 
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/method/als"
 )
@@ -56,35 +56,45 @@ func (r *partReader) read(words []uint32) []uint32 {
 	return words
 }
 
-// Gather reads the exports of all workers, interleaves their users into index order, and adds the resulting files to a
-// model's files.
+// Gather reads the exports of all workers in parallel, interleaves their users into index order, and adds the resulting
+// files to a model's files.
 func (Hooks) Gather(files map[string][]byte, j *job.Job, parts []io.Reader) error {
 	o, readers := settingsOf(j), make([]partReader, len(parts))
-	var users, pairs int
-	for w, part := range parts {
-		r := &readers[w]
-		r.Reader = bufio.NewReaderSize(part, 1<<20)
-		n := r.read(make([]uint32, 1))[0]
-		r.offsets = r.read(make([]uint32, n+1))
-		if r.err != nil {
-			return r.err
-		}
-		users, pairs = users+int(n), pairs+int(r.offsets[n])
+	err := eachPart(readers, func(w int, r *partReader) {
+		r.Reader = bufio.NewReaderSize(parts[w], 1<<20)
+		users := r.read(make([]uint32, 1))[0]
+		r.offsets = r.read(make([]uint32, users+1))
+	})
+	if err != nil {
+		return err
 	}
-	d := als.Data{Objective: o.Objective, UserFactors: make([]float32, users*o.Rank), Offsets: make([]uint32, users+1), Seen: make([]uint32, pairs)}
+	var users, pairs int
+	for _, r := range readers {
+		users, pairs = users+len(r.offsets)-1, pairs+int(r.offsets[len(r.offsets)-1])
+	}
+	d, err := als.AddFiles(files, o.Objective, users, o.Rank, pairs)
+	if err != nil {
+		return err
+	}
 	for u := range users {
 		r, at := &readers[u%len(parts)], u/len(parts)
 		d.Offsets[u+1] = d.Offsets[u] + r.offsets[at+1] - r.offsets[at]
-		r.read(d.Seen[d.Offsets[u]:d.Offsets[u+1]])
 	}
-	vector := make([]uint32, o.width())
-	for u := range users {
-		copy(row(d.UserFactors, u, o.Rank), buffer.View[float32](readers[u%len(parts)].read(vector)))
-	}
-	own, err := d.Files()
-	maps.Copy(files, own)
-	for _, r := range readers {
-		err = cmp.Or(r.err, err)
-	}
-	return err
+	return eachPart(readers, func(w int, r *partReader) {
+		for u := w; u < users; u += len(parts) {
+			r.read(d.Seen[d.Offsets[u]:d.Offsets[u+1]])
+		}
+		vector := make([]uint32, o.width())
+		for u := w; u < users; u += len(parts) {
+			copy(row(d.UserFactors, u, o.Rank), buffer.View[float32](r.read(vector)))
+		}
+	})
+}
+
+// eachPart calls read with the reader of each worker, in parallel, and returns the first error of a reader.
+func eachPart(readers []partReader, read func(w int, r *partReader)) error {
+	return parallel.Try(context.Background(), len(readers), func(_ context.Context, w int) error { // the readers have a context
+		read(w, &readers[w])
+		return readers[w].err
+	})
 }

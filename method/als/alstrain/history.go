@@ -66,14 +66,14 @@ type eventList struct {
 	last   []event
 }
 
-func (l *eventList) add(e event) {
-	if len(l.last) == cap(l.last) {
-		if l.memory.err != nil {
-			return
+func (l *eventList) add(events []event) {
+	for len(events) > 0 && l.memory.err == nil {
+		if len(l.last) == cap(l.last) {
+			l.full, l.last = append(l.full, l.last), allocate[event](l.memory, min(1024+2*len(l.last), 1<<18))[:0]
 		}
-		l.full, l.last = append(l.full, l.last), allocate[event](l.memory, min(1024+2*len(l.last), 1<<18))[:0]
+		n := min(len(events), cap(l.last)-len(l.last))
+		l.last, events = append(l.last, events[:n]...), events[n:]
 	}
-	l.last = append(l.last, e)
 }
 
 // byUser sorts the events into a history with the given number of users, and empties the list.
@@ -123,8 +123,17 @@ type groupReader struct {
 	// searches says that the events are for the hyperparameter search, which must not see the rows of data.holdout.
 	// With data.split, the search holds out the latest fold of the training rows instead.
 	searches bool
-	lists    []*groupLists // indexed by worker; nil for workers whose events are not collected
-	events   []int64       // for each item, the number of training events collected
+	batches  sync.Pool // of *[]eventBatch, indexed by worker
+
+	mu     sync.Mutex    // guards the contents of the lists, and events
+	lists  []*groupLists // indexed by worker; nil for workers whose events are not collected
+	events []int64       // for each item, the number of training events collected
+}
+
+// eventBatch has one worker's events of one run of rows.
+type eventBatch struct {
+	train, held []event
+	rows        int64
 }
 
 type groupLists struct {
@@ -134,21 +143,46 @@ type groupLists struct {
 
 func newGroupReader(config *trainer.Config, workers int, wanted []param.Worker) *groupReader {
 	r := &groupReader{config: config, lists: make([]*groupLists, workers), events: make([]int64, config.Plan.Train.Columns)}
+	r.batches.New = func() any { return new(make([]eventBatch, workers)) }
 	for _, w := range wanted {
 		r.lists[w] = &groupLists{train: eventList{memory: &arena{config: config}}, held: eventList{memory: &arena{config: config}}}
 	}
 	return r
 }
 
+// add collects the events of some rows. It is safe for concurrent use, and does most of its work without the lock.
 func (r *groupReader) add(rows *batch.CSR) {
+	batches := r.batches.Get().(*[]eventBatch)
+	defer r.batches.Put(batches)
+	r.divide(*batches, rows)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for w, own := range r.lists {
+		if own == nil {
+			continue
+		}
+		b := &(*batches)[w]
+		own.rows += b.rows
+		own.train.add(b.train)
+		own.held.add(b.held)
+		for _, e := range b.train {
+			r.events[e.item]++
+		}
+		*b = eventBatch{train: b.train[:0], held: b.held[:0]}
+	}
+}
+
+// divide appends the events of the wanted workers to their batches.
+func (r *groupReader) divide(batches []eventBatch, rows *batch.CSR) {
 	p, workers := r.config.Plan, uint32(len(r.lists))
 	trains, heldOut := p.Members(plan.SetTrain, rows.FirstRow, rows.Folds), p.Members(plan.SetHoldout, rows.FirstRow, rows.Folds)
 	for i := range rows.Rows() {
 		user, item, weight := rows.Event(i)
-		own := r.lists[uint32(max(0, user))%workers]
-		if own == nil {
+		w := uint32(max(0, user)) % workers
+		if r.lists[w] == nil {
 			continue
 		}
+		own := &batches[w]
 		training, e := trains(i), event{uint32(user) / workers, uint32(item), weight}
 		if training {
 			own.rows++
@@ -156,10 +190,9 @@ func (r *groupReader) add(rows *batch.CSR) {
 		switch {
 		case user < 0 || weight == 0:
 		case training && !(r.searches && p.Train.HasFolds() && p.Part(rows, i) == 1):
-			own.train.add(e)
-			r.events[item]++
+			own.train = append(own.train, e)
 		case training || !r.searches && heldOut(i):
-			own.held.add(e)
+			own.held = append(own.held, e)
 		}
 	}
 }
@@ -179,12 +212,11 @@ type runLoader interface {
 	LoadRun(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error)
 }
 
-// eachRun loads all rows of a dataset in parallel, in runs of consecutive shards. It calls add for one run at a time,
-// in any order. Most rows come from other trainers, and runs need fewer requests than single shards. They bypass the
+// eachRun loads all rows of a dataset in parallel, in runs of consecutive shards. It calls add concurrently, once for
+// each run. Most rows come from other trainers, and runs need fewer requests than single shards. They bypass the
 // row caches, since they are read only once.
 func eachRun(ctx context.Context, shards trainer.ShardLoader, m *plan.Manifest, add func(*batch.CSR)) error {
 	const runShards = 16
-	var adding sync.Mutex
 	runs, buffers := slices.Collect(slices.Chunk(m.Shards, runShards)), sync.Pool{New: func() any { return new(batch.RowBuffer) }}
 	return parallel.Try(ctx, len(runs), func(ctx context.Context, i int) error {
 		spare := buffers.Get().(*batch.RowBuffer)
@@ -195,8 +227,6 @@ func eachRun(ctx context.Context, shards trainer.ShardLoader, m *plan.Manifest, 
 		if err != nil {
 			return fmt.Errorf("load data shards %d to %d: %w", run.ID, last.ID, err)
 		}
-		adding.Lock()
-		defer adding.Unlock()
 		add(rows)
 		return nil
 	})

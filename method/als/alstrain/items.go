@@ -80,11 +80,14 @@ func newItemSolver(o settings, first, n int) *itemSolver {
 	// shorter vectors, a strong penalty would shrink the first epoch's users to nearly 0. balance then evens out the
 	// lengths of the two sides.
 	scale, seed := float32(math.Sqrt(1+o.L2))*0x1p-23, linalg.Mix(o.Seed)
-	for i := range n {
-		for j := range k {
-			s.vectors[i*o.width()+j] = scale * float32(int64(linalg.Mix(seed+uint64((first+i)*k+j)))>>40)
+	width := o.width()
+	s.eachBlock(func(lo, hi int) {
+		for i := lo / width; i < hi/width; i++ {
+			for j := range k {
+				s.vectors[i*width+j] = scale * float32(int64(linalg.Mix(seed+uint64((first+i)*k+j)))>>40)
+			}
 		}
-	}
+	})
 	return s
 }
 
@@ -125,10 +128,15 @@ func (s *itemSolver) Step(_ param.Round, floats []float32) {
 	}
 	s.step++
 	if s.step == roundsPerEpoch {
-		transform(s.vectors, s.modelBasis)
-		flush(s.vectors)
+		transform(s.vectors, s.vectors, s.modelBasis)
+		s.eachBlock(func(lo, hi int) { flush(s.vectors[lo:hi]) })
 		s.step, s.done = 0, s.last
 	}
+}
+
+// eachBlock calls part in parallel, with the bounds of each block of rows in the solver's matrices.
+func (s *itemSolver) eachBlock(part func(lo, hi int)) {
+	parallel.Spans(len(s.vectors), blockRows*s.width(), len(s.vectors), part)
 }
 
 // beginEpoch balances the factors, changes to the preconditioned basis, and starts conjugate gradients. gradients has
@@ -138,17 +146,16 @@ func (s *itemSolver) beginEpoch(gradients []float32) {
 	s.start.epoch++
 	converged := s.Tolerance > 0 && s.start.epoch > 2 && s.loss-s.sums.loss <= s.Tolerance*s.sums.loss
 	s.last, s.loss = converged || s.start.epoch == s.Epochs-1, s.sums.loss
-	copy(s.start.vectors, s.vectors)
+	s.eachBlock(func(lo, hi int) { copy(s.start.vectors[lo:hi], s.vectors[lo:hi]) })
 
 	_, whitening := s.sums.items.factor(s.L2)
 	forUsers, forItems := balance(s.sums.users, s.sums.items.in(whitening))
 	r, inverse := s.sums.users.in(forUsers).factor(s.L2)
 	s.userBasis, s.modelBasis = forUsers.times(inverse), inverse.transposed()
-	transform(s.vectors, whitening.times(forItems).times(r.transposed()))
+	transform(s.vectors, s.start.vectors, whitening.times(forItems).times(r.transposed()))
 
-	copy(s.residuals, gradients)
-	transform(s.residuals, s.userBasis)
-	parallel.Spans(len(s.vectors), blockRows*s.width(), len(s.vectors), func(lo, hi int) {
+	transform(s.residuals, gradients[:len(s.residuals)], s.userBasis)
+	s.eachBlock(func(lo, hi int) {
 		linalg.AddTo(s.residuals[lo:hi], s.vectors[lo:hi])
 		linalg.Scale(s.residuals[lo:hi], -1)
 		copy(s.directions[lo:hi], s.residuals[lo:hi])
@@ -163,9 +170,9 @@ func (s *itemSolver) descend(products []float32) {
 	if s.start.epoch == 0 || s.last {
 		relaxation = 1
 	}
-	parallel.Spans(len(s.vectors)/width, blockRows, len(s.vectors), func(lo, hi int) {
+	s.eachBlock(func(lo, hi int) {
 		q := make([]float32, width)
-		for i := lo; i < hi; i++ {
+		for i := lo / width; i < hi/width; i++ {
 			r, p := row(s.residuals, i, width), row(s.directions, i, width)
 			linalg.Add(q, p, row(products, i, width))
 			conjugateStep(row(s.vectors, i, width), r, p, q, linalg.DotSingles(r, r), relaxation)

@@ -17,7 +17,8 @@ func (a square) size() int { return int(math.Sqrt(float64(len(a)))) }
 
 func (a square) times(b square) square {
 	c, k := make(square, len(a)), a.size()
-	linalg.AddMul(c, a, k, k, b, k)
+	const rows = 24 // a multiple of those that the kernels take at a time
+	parallel.Spans(k, rows, k*k*k/16, func(lo, hi int) { linalg.AddMul(c[lo*k:hi*k], a[lo*k:], k, k, b, k) })
 	return c
 }
 
@@ -98,8 +99,8 @@ func borrow(n int) *[]float32 {
 // a triangle that is known, which changes no bit of the result.
 const stripe = 64
 
-// transform multiplies vectors by a matrix, in place.
-func transform(vectors []float32, by square) {
+// transform sets dst to the product of vectors and a matrix. dst may be vectors itself. Its padding is left as it is.
+func transform(dst, vectors []float32, by square) {
 	k, width, b := by.size(), padded(by.size()), linalg.Singles(by)
 	flush(b)
 	// depths has the number of rows that matter in each stripe of columns. The whitening basis is upper triangular.
@@ -112,12 +113,16 @@ func transform(vectors []float32, by square) {
 		}
 	}
 	parallel.Spans(len(vectors), blockRows*width, len(vectors), func(lo, hi int) {
-		block := borrow(hi - lo)
-		defer blockPool.Put(block)
-		copy(*block, vectors[lo:hi])
+		block := vectors[lo:hi]
+		if &dst[0] == &vectors[0] {
+			spare := borrow(hi - lo)
+			defer blockPool.Put(spare)
+			copy(*spare, block)
+			block = *spare
+		}
 		for i, depth := range depths {
 			j := i * stripe
-			gemm.Float32(gemm.AsIs, gemm.AsIs, (hi-lo)/width, min(stripe, k-j), depth, *block, width, b[j:], k, vectors[lo+j:hi], width)
+			gemm.Float32(gemm.AsIs, gemm.AsIs, (hi-lo)/width, min(stripe, k-j), depth, block, width, b[j:], k, dst[lo+j:hi], width)
 		}
 	})
 }
@@ -137,21 +142,25 @@ func gramOf(n, rank int, vectors func(lo, hi int) []float32) square {
 	size, width := blockRows*(1+n/blockRows/mostParts), padded(rank)
 	parts := make([]square, (n+size-1)/size)
 	parallel.Spans(n, size, 16*n*width, func(first, end int) {
-		sum, product, doubles := make(square, rank*rank), make([]float32, rank*rank), []float64(nil)
+		sum, product, doubles := make(square, rank*rank), make([]float32, rank*rank), make([]float64, 1024)
 		for lo := first; lo < end; lo += blockRows {
 			x := vectors(lo, min(end, lo+blockRows))
 			for i := 0; i < rank; i += stripe { // the matrix is symmetric, so a stripe of rows starts at the diagonal
 				gemm.Float32(gemm.Transposed, gemm.AsIs, min(stripe, rank-i), rank-i, len(x)/width, x[i:], width, x[i:], width, product[i*rank+i:], rank)
 			}
-			doubles = linalg.AppendDoubles(doubles[:0], product)
-			linalg.AddScaled(sum, doubles, 1)
+			for i := 0; i < len(sum); i += len(doubles) {
+				some := product[i:min(len(sum), i+len(doubles))]
+				linalg.AddScaled(sum[i:i+len(some)], linalg.AppendDoubles(doubles[:0], some), 1)
+			}
 		}
 		parts[first/size] = sum
 	})
 	sum := make(square, rank*rank)
-	for _, part := range parts {
-		linalg.AddScaled(sum, part, 1)
-	}
+	parallel.Spans(len(sum), 16*rank, len(parts)*len(sum), func(lo, hi int) {
+		for _, part := range parts {
+			linalg.AddScaled(sum[lo:hi], part[lo:hi], 1)
+		}
+	})
 	for i := stripe; i < rank; i++ {
 		for j := range i {
 			sum[i*rank+j] = sum[j*rank+i]
@@ -163,8 +172,10 @@ func gramOf(n, rank int, vectors func(lo, hi int) []float32) square {
 // restride returns a copy of vectors in which each has the length to instead of from, truncated or padded with zeros.
 func restride(vectors []float32, from, to int) []float32 {
 	result := make([]float32, len(vectors)/from*to)
-	for i := range len(vectors) / from {
-		copy(row(result, i, to), row(vectors, i, from))
-	}
+	parallel.Spans(len(vectors)/from, blockRows, len(vectors), func(lo, hi int) {
+		for i := lo; i < hi; i++ {
+			copy(row(result, i, to), row(vectors, i, from))
+		}
+	})
 	return result
 }

@@ -21,7 +21,7 @@ func TestWhiteningEqualsWholeProducts(t *testing.T) {
 		}
 		o := settings{Rank: rank}
 		o.L2 = 3
-		y := whiten(o, restride(factors, rank, o.width()))
+		y := whiten(o, make([]float32, len(factors)/rank*o.width()), restride(factors, rank, o.width()))
 
 		gram, want := make([]float32, rank*rank), make([]float32, n*rank)
 		gemm.Float32(gemm.Transposed, gemm.AsIs, rank, rank, n, factors, rank, factors, rank, gram, rank)
@@ -30,7 +30,7 @@ func TestWhiteningEqualsWholeProducts(t *testing.T) {
 		}
 		for _, basis := range []square{y.basis, y.basis.transposed()} {
 			got := restride(factors, rank, o.width())
-			transform(got, basis)
+			transform(got, got, basis)
 			gemm.Float32(gemm.AsIs, gemm.AsIs, n, rank, rank, factors, rank, linalg.Singles(basis), rank, want, rank)
 			if !slices.Equal(buffer.View[uint32](got), buffer.View[uint32](restride(want, rank, o.width()))) {
 				t.Errorf("rank %d: the transformed vectors differ", rank)

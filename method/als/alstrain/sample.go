@@ -8,6 +8,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	"parley/method/als"
 	"parley/trainer"
 )
@@ -110,8 +111,12 @@ func (s *sample) validate(ctx context.Context, o settings) (*metric.Ranking, err
 			return nil, err
 		}
 		items := fit(ctx, o, g, chunks)
-		index := als.NewIndex(items.Weights(), o.Rank, g.popularity(len(s.events)), nil)
-		whiten(o, items.vectors).finishUsers(g, trainingTolerance/10)
+		var index *als.Index
+		var indexing panics.WaitGroup // indexing runs on one core, so the others solve the users meanwhile
+		weights := items.Weights()
+		indexing.Go(func() { index = als.NewIndex(weights, o.Rank, g.popularity(len(s.events)), nil) })
+		whiten(o, items.vectors, items.vectors).finishUsers(g, trainingTolerance/10)
+		indexing.Wait()
 		// Users without training events get the popular items under any settings, so they cannot tell settings apart.
 		cases := slices.DeleteFunc(o.heldCases(g), func(c als.Case) bool { return len(c.Seen) == 0 })
 		var some []als.Case
@@ -131,11 +136,10 @@ func fit(ctx context.Context, o settings, g *group, chunks *chunking) *itemSolve
 	dst := func(item int) []float32 { return row(pushed, item, o.width()) }
 	for round := param.Round(0); !items.done && ctx.Err() == nil; round++ {
 		if items.step == 1 {
-			transform(g.vectors, items.userBasis)
+			transform(g.vectors, g.vectors, items.userBasis)
 		}
 		if items.step == 0 {
-			copy(pulled, items.vectors)
-			items.sums = whiten(o, pulled).solveUsers(g, trainingTolerance)
+			items.sums = whiten(o, pulled, items.vectors).solveUsers(g, trainingTolerance)
 			chunks.sumProducts(dst, []*group{g}, pulled, 1)
 		} else {
 			chunks.sumProducts(dst, []*group{g}, items.directions, 0)

@@ -24,12 +24,12 @@ type whitenedItems struct {
 	basis   square
 }
 
-// whiten converts the vectors of all items to the whitened basis, in place.
-func whiten(o settings, vectors []float32) *whitenedItems {
-	y, width := &whitenedItems{settings: o, vectors: vectors}, o.width()
+// whiten converts the vectors of all items to the whitened basis, and keeps them in dst, which may be vectors itself.
+func whiten(o settings, dst, vectors []float32) *whitenedItems {
+	y, width := &whitenedItems{settings: o, vectors: dst}, o.width()
 	y.gram = gramOf(len(vectors)/width, o.Rank, func(lo, hi int) []float32 { return vectors[lo*width : hi*width] })
 	_, y.basis = y.gram.factor(o.L2)
-	transform(vectors, y.basis)
+	transform(dst, vectors, y.basis)
 	return y
 }
 

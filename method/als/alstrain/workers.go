@@ -1,6 +1,7 @@
 package alstrain
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -112,15 +113,21 @@ func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
 	if w.pulled == nil {
 		w.pulled = make([]float32, int(w.Plan.Train.Columns)*w.width())
 	}
-	for id, r := range w.Plan.Ranges {
-		lo, hi := w.itemsIn(r)
-		if err := front.DecodeAttachment(param.RangeID(id), w.pulled[lo*w.width():hi*w.width()], w.progress.fields()); err != nil {
-			return false, err
+	errs := make([]error, len(w.Plan.Ranges))
+	parallel.Do(len(errs), len(w.pulled), func(id int) {
+		state := &w.progress
+		if id > 0 { // all ranges send the same
+			state = &progress{userBasis: make(square, len(w.userBasis))}
 		}
+		lo, hi := w.itemsIn(w.Plan.Ranges[id])
+		errs[id] = front.DecodeAttachment(param.RangeID(id), w.pulled[lo*w.width():hi*w.width()], state.fields())
+	})
+	if err := cmp.Or(errs...); err != nil {
+		return false, err
 	}
 	w.items = nil
 	if w.Round%roundsPerEpoch == 0 && !w.done {
-		w.items = whiten(w.settings, w.pulled)
+		w.items = whiten(w.settings, w.pulled, w.pulled)
 	}
 	return w.done, nil
 }
@@ -212,13 +219,13 @@ func (w *workers) products(ctx context.Context, team []*group) (*trainer.Contrib
 			if start.epoch != w.epoch() {
 				return nil, param.Errorf(param.Stale, "the servers have left the epoch of round %d", w.Round)
 			}
-			w.items = whiten(w.settings, start.vectors)
+			w.items = whiten(w.settings, start.vectors, start.vectors)
 		}
 		if missed {
 			w.solve(g)
 		}
 		if !g.rotated {
-			transform(g.vectors, w.userBasis)
+			transform(g.vectors, g.vectors, w.userBasis)
 			g.rotated = true
 		}
 	}
