@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"parley/internal/linalg"
@@ -45,13 +46,12 @@ func (x *search) runUnitWith(round plan.TuningRound, unit int, run func(*sample,
 		}
 		known[r.Trial] = r.Ranking
 	}
-	var current *sample
-	chosen, err := x.choose(func(replay *search, t trial) (*metric.Ranking, error) {
-		switch current = replay.sample; {
+	chosen, err := x.choose(func(_ *search, t trial) (*metric.Ranking, error) {
+		switch {
 		case known[t] != nil:
 			return known[t], nil
 		case round.Units == 1:
-			return run(current, t.Settings)
+			return run(x.sampleOf(t), t.Settings)
 		}
 		return nil, errUnknown
 	})
@@ -63,11 +63,12 @@ func (x *search) runUnitWith(round plan.TuningRound, unit int, run func(*sample,
 	}
 
 	found.Unfinished = true
-	next := x.likelyTrials(known, round.Units)
+	likely, asked := x.likelyTrials(known, round.Units)
+	next := x.roundOf(likely, asked, round.Units)
 	if unit >= len(next) {
 		return found, nil
 	}
-	ranking, err := run(current, next[unit].Settings)
+	ranking, err := run(x.sampleOf(next[unit]), next[unit].Settings)
 	switch {
 	case err == nil:
 		found.Trial, err = json.Marshal(trialResult{next[unit], ranking})
@@ -77,20 +78,57 @@ func (x *search) runUnitWith(round plan.TuningRound, unit int, run func(*sample,
 	return found, err
 }
 
-// likelyTrials returns up to n trials on one sample that have not run. The first is the one that the search needs next.
-// The others are those that it asks for most often, if it is replayed with guesses for the unknown results.
-func (x *search) likelyTrials(known results, n int) []trial {
+// sampleOf returns the sample that a trial runs on. The search must be at its start.
+func (x *search) sampleOf(t trial) *sample {
+	if t.Every == x.whole.every {
+		return x.whole
+	}
+	return x.sample
+}
+
+// cost estimates the time of a trial, in arbitrary units.
+func (x *search) cost(t trial) float64 {
+	const pairsPerItem = 32 // solving and ranking an item takes about as long as this many pairs
+	s := x.sampleOf(t)
+	return float64(max(originRank, t.Settings.Rank)) * float64(len(s.folds[0].train.weights)+pairsPerItem*len(s.events))
+}
+
+// roundOf selects up to n of the likelyTrials for a round, beginning with the one that the search needs next. A round
+// is as long as its slowest trial, so one of a high rank would hold up many cheap ones. Of all limits on the cost of a
+// trial, roundOf takes the one that gives the most useful work per unit of time. It divides that rate by the fourth root
+// of the time, a tuned preference for short rounds, whose results tell which of the long trials are needed.
+func (x *search) roundOf(likely []trial, asked map[trial]int, n int) (best []trial) {
+	useful := func(t trial) float64 { return float64(float64(asked[t]) * x.cost(t)) }
+	slices.SortStableFunc(likely[1:], func(a, b trial) int { return cmp.Compare(useful(b), useful(a)) })
+	bestRate := 0.0
+	for _, slowest := range likely {
+		limit := max(x.cost(slowest), x.cost(likely[0]))
+		some := slices.DeleteFunc(slices.Clone(likely), func(t trial) bool { return x.cost(t) > limit })
+		some = some[:min(n, len(some))]
+		work := 0.0
+		for _, t := range some {
+			work += useful(t)
+		}
+		if rate := work / limit / math.Sqrt(math.Sqrt(limit)); rate > bestRate {
+			best, bestRate = some, rate
+		}
+	}
+	return best
+}
+
+// likelyTrials replays the search with guesses for up to n unknown results. It returns the trials that it asks for,
+// beginning with the one that it needs next, and how many replays have asked for each.
+func (x *search) likelyTrials(known results, n int) (trials []trial, asked map[trial]int) {
 	const replaysPerTrial, leastShare = 16, 0.05 // a trial that fewer replays ask for is not worth a trainer's time
 	replays := replaysPerTrial * n
-	var trials []trial
-	asked := map[trial]int{}
+	asked = map[trial]int{}
 	for number := range uint64(replays) {
 		guesses := uint64(0)
 		_, _ = x.choose(func(replay *search, t trial) (*metric.Ranking, error) { // the only error is errUnknown
 			if known[t] != nil {
 				return known[t], nil
 			}
-			if guesses == uint64(n) || len(trials) > 0 && t.Every != trials[0].Every {
+			if guesses == uint64(n) {
 				return nil, errUnknown
 			}
 			if asked[t]++; asked[t] == 1 {
@@ -100,9 +138,7 @@ func (x *search) likelyTrials(known results, n int) []trial {
 			return replay.guess(t, linalg.Mix(number<<32+guesses)), nil
 		})
 	}
-	trials = slices.DeleteFunc(trials, func(t trial) bool { return float64(asked[t]) < leastShare*float64(replays) })
-	slices.SortStableFunc(trials, func(a, b trial) int { return cmp.Compare(asked[b], asked[a]) })
-	return trials[:min(n, len(trials))]
+	return slices.DeleteFunc(trials, func(t trial) bool { return float64(asked[t]) < leastShare*float64(replays) }), asked
 }
 
 // guess returns a made-up result for a trial, which is clearly better or worse than that of the best point.

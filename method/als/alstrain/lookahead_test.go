@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"parley/internal/numeric/metric"
@@ -79,6 +80,31 @@ func TestLookaheadChoosesTheSameInFewerRounds(t *testing.T) {
 			if float64(rounds)*leastSpeedup > float64(len(trials)) {
 				t.Errorf("seed %d: %d units need %d rounds for %d trials", seed, units, rounds, len(trials))
 			}
+		}
+	}
+}
+
+// A round is as long as its slowest trial, so the trials that are most likely are not always the best ones to run.
+func TestRoundsWeighTheCostOfTrials(t *testing.T) {
+	for name, c := range map[string]struct {
+		ranks, asked []int // of the likely trials, of which the first is needed
+		want         []int
+	}{
+		"a slow trial would hold up the others": {[]int{32, 256, 32, 32}, []int{100, 90, 20, 60}, []int{0, 3, 2}},
+		"slow trials are worth the wait":        {[]int{32, 32, 64, 64}, []int{100, 10, 80, 90}, []int{0, 3, 2}},
+		"the needed trial is slow anyway":       {[]int{256, 32, 32, 256}, []int{100, 60, 90, 20}, []int{0, 3, 2}},
+	} {
+		var likely, want []trial
+		asked := map[trial]int{}
+		for i, rank := range c.ranks {
+			likely = append(likely, trial{1, settings{Rank: rank, Seed: uint64(i)}})
+			asked[likely[i]] = c.asked[i]
+		}
+		for _, i := range c.want {
+			want = append(want, likely[i])
+		}
+		if got := gridSearch(settings{}).roundOf(likely, asked, 3); !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", name, got, want)
 		}
 	}
 }
