@@ -42,10 +42,6 @@ func NewWriter(dst io.Writer, tensors []Tensor) (*Writer, error) {
 	return w, w.write(header(tensors))
 }
 
-// SkipHash turns hashing off, so that Close returns no hash. It is for a model's auxiliary files, which Save hashes
-// anyway.
-func (w *Writer) SkipHash() { w.sum = nil }
-
 // header returns the length and the JSON header, padded with spaces so that the
 // data starts at a multiple of 8.
 func header(tensors []Tensor) []byte {
@@ -113,9 +109,7 @@ func (w *Writer) next() {
 }
 
 func (w *Writer) write(p []byte) error {
-	if w.sum != nil {
-		w.sum.Write(p)
-	}
+	w.sum.Write(p)
 	_, err := w.dst.Write(p)
 	return err
 }
@@ -126,7 +120,7 @@ func (w *Writer) Close() (string, error) {
 	if w.err == nil && w.current < len(w.tensors) {
 		w.err = param.Errorf(param.Invalid, "tensor %s lacks %d values", w.tensors[w.current], w.left)
 	}
-	if w.err != nil || w.sum == nil {
+	if w.err != nil {
 		return "", w.err
 	}
 	return hex.EncodeToString(w.sum.Sum(nil)), nil
