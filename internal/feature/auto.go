@@ -129,7 +129,8 @@ func (f *Fit) finishAuto(t *Transform) error {
 	t.config.Auto = nil
 	t.config.Features = slices.Clip(t.config.Features)
 	categories := make([]fittedFeature, len(f.auto)) // of each column, if it turns out to be categorical
-	f.eachAuto(func(i int) { categories[i].choose(f.plan.limited(&f.auto[i].values), 1, f.plan.autoMinCount()) })
+	minCount := f.plan.autoMinCount()
+	f.eachAuto(func(i int) { categories[i].choose(f.plan.limited(&f.auto[i].values, minCount), 1, minCount) })
 	for i := range f.auto {
 		a, name := &f.auto[i], f.plan.config.Auto[i]
 		r := cell.AsCategory

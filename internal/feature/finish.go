@@ -150,7 +150,8 @@ func (f *featureStats) finish(b *fittedFeature, spec *featureSpec, path string, 
 
 // finishCategories fits a categorical or crossed feature.
 func (f *Fit) finishCategories(t *Transform, i int) error {
-	d, spec, path := f.plan.limited(f.countsOf(t, i)), &t.config.Features[i], f.plan.paths[i]
+	spec, path := &t.config.Features[i], f.plan.paths[i]
+	d := f.plan.limited(f.countsOf(t, i), spec.MinCount)
 	if d.full {
 		return param.Errorf(param.Invalid, "%s: %s has more than %d distinct values: set data.hash, or remove the feature", path, spec.name(), maxCategories)
 	}

@@ -2,12 +2,12 @@ package feature
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -99,26 +99,31 @@ func (f *Fit) whyNotForTrees(name string) string {
 
 // limited returns the categories that may get a column. For trees these are the maxTreeCategories most frequent ones,
 // plus one with a count of 0, which makes the feature get a column for (other).
-func (p *Plan) limited(d *categoryCounts) *categoryCounts {
+func (p *Plan) limited(d *categoryCounts, minCount int64) *categoryCounts {
 	most := p.maxTreeCategories()
 	if !p.spec.Trees || len(d.counts) <= most {
 		return d
 	}
-	ids := make([]int, len(d.counts))
-	for id := range ids {
-		ids[id] = id
+	frequent := slices.DeleteFunc(slices.Clone(d.counts), func(n int64) bool { return n < minCount })
+	if len(frequent) <= most {
+		return d
 	}
-	slices.SortFunc(ids, func(a, b int) int {
-		if order := cmp.Compare(d.counts[b], d.counts[a]); order != 0 {
-			return order
+	slices.Sort(frequent)
+	least, top := frequent[len(frequent)-most-1], newCategoryCounts(maxCategories)
+	var ties []int // the categories with the count least, of which the first by name fill the remaining places
+	for id, n := range d.counts {
+		if n > least {
+			top.add(d.names.Key(id), n)
+		} else if n == least {
+			ties = append(ties, id)
 		}
-		return bytes.Compare(d.names.Key(a), d.names.Key(b))
-	})
-	top := newCategoryCounts(maxCategories)
-	for _, id := range ids[:most] {
-		top.add(d.names.Key(id), d.counts[id])
 	}
-	top.add(d.names.Key(ids[most]), 0)
+	slices.SortFunc(ties, func(a, b int) int { return bytes.Compare(d.names.Key(a), d.names.Key(b)) })
+	places := most - len(top.counts)
+	for _, id := range ties[:places] {
+		top.add(d.names.Key(id), least)
+	}
+	top.add(d.names.Key(ties[places]), 0)
 	return &top
 }
 
@@ -128,14 +133,9 @@ func (d *categoryCounts) exceedsTrees(most int, minCount int64) bool {
 	if d == nil || len(d.counts) <= most {
 		return false
 	}
-	cut, rows := int64(0), d.singles.Distinct
-	for i, n := range slices.Sorted(slices.Values(d.counts)) {
-		rows += n
-		if i < len(d.counts)-most && n >= max(recurring, minCount) {
-			cut += n
-		}
-	}
-	return 100*cut > rows
+	frequent := slices.DeleteFunc(slices.Clone(d.counts), func(n int64) bool { return n < max(recurring, minCount) })
+	slices.Sort(frequent)
+	return 100*linalg.Sum(frequent[:max(0, len(frequent)-most)]) > d.singles.Distinct+linalg.Sum(d.counts)
 }
 
 // NewCategories returns the columns of s, relative to First, whose categories a warm start has added. before is the
