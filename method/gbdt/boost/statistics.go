@@ -1,8 +1,10 @@
 package boost
 
 import (
+	"math"
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/method/gbdt"
@@ -64,6 +66,7 @@ func (t *categorySums) statistics(dst []float32, category int, earlier []float32
 type statistics struct {
 	*setup
 	sums  []categorySums        // for each of setup.Statistics.Features
+	count float64               // of all rows
 	views [][categoryCells]view // by fit, and by the fold of the rows
 	edges [][]float32           // the bin edges of each statistic
 	bins  [][][]uint8           // the binTables of each fit; only trainers have them
@@ -96,48 +99,92 @@ func (t *statistics) chooseViews() {
 			counts[fold] += float64(t.sums[0].cell(category, fold)[0])
 		}
 	}
+	t.count = linalg.Sum(counts[:])
 	t.views = make([][categoryCells]view, len(t.Folds))
 	for fit, validating := range t.Folds {
 		for own := range categoryCells {
-			v, all, seen := &t.views[fit][own], 0.0, 0.0
+			v, seen := &t.views[fit][own], 0.0
 			for fold := 1; fold < categoryCells; fold++ {
-				all += counts[fold]
 				if own == 0 || fold != own && fold != validating && (fold > own || !t.Statistics.ByTime) {
 					v.folds, seen = append(v.folds, fold), seen+counts[fold]
 				}
 			}
-			v.scale = float32(all / positive(seen))
+			v.scale = float32(t.count / positive(seen))
+		}
+	}
+}
+
+// eachCell visits the cells of feature i that have rows, with their sums and the statistics that these rows see.
+func (t *statistics) eachCell(i int, visit func(sums, values []float32)) {
+	sums, values := &t.sums[i], make([]float32, t.sums[i].width)
+	for category := range sums.categories() {
+		for fold := 1; fold < categoryCells; fold++ {
+			if own := sums.cell(category, fold); own[0] > 0 {
+				sums.statistics(values, category, sums.cell(category, 0), &t.views[0][fold])
+				visit(own, values)
+			}
 		}
 	}
 }
 
 // chooseEdges chooses equal-frequency bins for the statistics of feature i, from the values that the training rows see.
-// It samples those at equal steps along the rows of all categories.
+// It samples those at equal steps along the rows of all categories. Statistics that are only noise get a single bin,
+// since trees would waste splits on them.
 func (t *statistics) chooseEdges(i int) {
 	const sampleRows = 1 << 14
-	sums, total := &t.sums[i], 0.0
-	eachCell := func(visit func(category, fold int, count float64)) {
-		for category := range sums.categories() {
-			for fold := 1; fold < categoryCells; fold++ {
-				visit(category, fold, float64(sums.cell(category, fold)[0]))
-			}
-		}
+	if t.sums[i].categories() > byteBins && !t.predicts(i) {
+		return
 	}
-	eachCell(func(_, _ int, count float64) { total += count })
-	samples, values := make([][]float32, sums.width), make([]float32, sums.width)
-	step, passed := positive(total)/min(sampleRows, float64(t.Rows)), 0.0
-	eachCell(func(category, fold int, count float64) {
-		for passed += count; passed > step/2; passed -= step {
-			sums.statistics(values, category, sums.cell(category, 0), &t.views[0][fold])
+	samples := make([][]float32, t.sums[i].width)
+	step, passed := positive(t.count)/min(sampleRows, float64(t.Rows)), 0.0
+	t.eachCell(i, func(sums, values []float32) {
+		for passed += float64(sums[0]); passed > step/2; passed -= step {
 			for j, x := range values {
 				samples[j] = append(samples[j], x)
 			}
 		}
 	})
 	for j, sample := range samples {
-		at := i*sums.width + j
+		at := i*len(samples) + j
 		t.edges[at] = edgesOf(countValues(sample, len(sample)), t.Features[t.firstStatistic()+at].StatisticBins)
 	}
+}
+
+// predicts reports whether the residuals of some output are correlated with the count or the mean that their rows see
+// for feature i. The test needs many categories.
+func (t *statistics) predicts(i int) bool {
+	tests := make([]correlationTest, 2*len(t.Bias))
+	t.eachCell(i, func(sums, values []float32) {
+		for j := 1; j < len(sums); j++ {
+			tests[2*j-2].add(math.Sqrt(float64(values[0])), float64(sums[0]), float64(sums[j]))
+			tests[2*j-1].add(float64(values[j]), float64(sums[0]), float64(sums[j]))
+		}
+	})
+	return slices.ContainsFunc(tests, correlationTest.isSignificant)
+}
+
+// correlationTest is a score test for a correlation between a value x and the residuals, over groups of rows that share
+// their x. With the sum r of a group's residuals and the mean m of x, the score is Σ (x-m)·r. Without a correlation its
+// mean is 0, and Σ (x-m)²·r² estimates its variance.
+type correlationTest struct {
+	count, x      float64 // Σ n and Σ n·x, for groups of n rows
+	r, xr         float64 // Σ r and Σ x·r
+	rr, xrr, xxrr float64 // Σ r², Σ x·r² and Σ x²·r²
+}
+
+func (c *correlationTest) add(x, count, r float64) {
+	xr := float64(x * r)
+	c.count, c.x, c.r, c.xr = c.count+count, c.x+float64(count*x), c.r+r, c.xr+xr
+	c.rr, c.xrr, c.xxrr = c.rr+float64(r*r), c.xrr+float64(xr*r), c.xxrr+float64(xr*xr)
+}
+
+func (c correlationTest) isSignificant() bool {
+	// The mean that a fold sees is made of the other folds' residuals, so each pair of folds counts twice. That doubles
+	// the variance, and a squared score of 12 variances is then exceeded by chance in 1.4% of the cases.
+	const variances = 12
+	m := c.x / positive(c.count)
+	score := c.xr - float64(m*c.r)
+	return score*score > variances*(c.xxrr-float64(2*m*c.xrr)+float64(m*m*c.rr))
 }
 
 // binTables returns the bin of each statistic in each cell, for the rows of a fit. The first index is the statistic,

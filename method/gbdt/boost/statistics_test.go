@@ -163,10 +163,17 @@ func (p *problem) fresh(t *testing.T, fitted *problem) *problem {
 	return other
 }
 
-func TestManyCategoriesOfNoiseAreNotLearned(t *testing.T) {
-	x := recipe{loss: "mse", features: "h", rows: 2000, noise: true, keys: "optimizer.rate=0.3"}
-	if f := newProblem(t, x).newCluster(t).train(t).Forest(); len(f.Statistics) == 0 || len(f.Trees) > 0 {
-		t.Errorf("validation keeps %d trees, with %d statistics", len(f.Trees), len(f.Statistics))
+func TestStatisticsOfNoiseAreNeverSplit(t *testing.T) {
+	for seed := range uint64(8) {
+		noise := seed%2 == 0
+		x := recipe{loss: []string{"mse", "softmax"}[seed/2%2], features: "hx", rows: 2000, seed: seed, noise: noise, keys: "model.trees=2"}
+		splits := 0
+		for n := range newProblem(t, x).newCluster(t).train(t).Forest().Splits {
+			splits += int(min(1, n.Statistic))
+		}
+		if noise != (splits == 0) {
+			t.Errorf("%+v: %d splits on statistics", x, splits)
+		}
 	}
 }
 
