@@ -21,12 +21,14 @@ type statisticsSetup struct {
 }
 
 // featuresWithStatistics returns the categorical features that have many values, in ascending order.
-func featuresWithStatistics(spans []feature.Span, outputs int) (chosen []int) {
-	// Sets serve few categories well. Each class needs a statistic, which takes too long with many classes.
-	const leastCategories, mostOutputs = 9, 16
+func featuresWithStatistics(spans []feature.Span, outputs int, rows int64) (chosen []int) {
+	// Sets serve few categories well, and also those that fit into a byte and have manyRows rows on average. Each class
+	// needs a statistic, which takes too long with many classes.
+	const fewest, manyRows, mostOutputs = 9, 1000, 16
 	size := func(i int) int { return int(spans[i].End - spans[i].First) }
 	for i, span := range spans {
-		if !span.Numeric && !span.Product && span.Order == nil && size(i) >= leastCategories && outputs <= mostOutputs {
+		many := size(i) >= byteBins || size(i) >= fewest && rows < int64(manyRows*size(i))
+		if many && !span.Numeric && !span.Product && span.Order == nil && outputs <= mostOutputs {
 			chosen = append(chosen, i)
 		}
 	}
@@ -46,7 +48,7 @@ func featuresWithStatistics(spans []feature.Span, outputs int) (chosen []int) {
 func (s *setup) chooseStatistics(p *plan.Plan, spans []feature.Span, sample *batch.CSR) {
 	// A statistic is noisy, so more bins than these gain nothing.
 	const countBins, meanBins = 32, 64
-	chosen, folds := featuresWithStatistics(spans, len(s.Bias)), p.Train.Folds
+	chosen, folds := featuresWithStatistics(spans, len(s.Bias), s.Rows), p.Train.Folds
 	if len(chosen) == 0 {
 		return
 	}
@@ -57,6 +59,8 @@ func (s *setup) chooseStatistics(p *plan.Plan, spans []feature.Span, sample *bat
 	if isAuto(p.Job, "model.column_fraction") && isAuto(p.Job, "model.trees") {
 		s.ColumnFraction = math.Round(50*s.ColumnFraction*(1+float64(len(spans))/float64(len(spans)+added))) / 100
 	}
+	// Each tree then gains less, so the validation loss must be allowed to fall more slowly.
+	s.Stop.Tolerance /= 2
 	counts := make([]int32, p.Train.Columns)
 	for _, column := range sample.Columns {
 		counts[column]++
