@@ -2,6 +2,8 @@ package lightgbm
 
 import (
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 
 	"parley/method/gbdt"
@@ -67,6 +69,16 @@ func (t *tree) add(node int32) (id int, mean float64) {
 	return id, mean
 }
 
+// counts returns numbers of rows that fit LightGBM's signed 32 bits. It halves those of a tree with more rows, since
+// SHAP values need only their ratios.
+func (t *tree) counts(rows []uint32) []uint32 {
+	rows = slices.Clone(rows)
+	for i := 0; t.source[0].Rows > math.MaxInt32 && i < len(rows); i++ {
+		rows[i] = max(1, rows[i]/2)
+	}
+	return rows
+}
+
 // text returns the tree's section of the file. Rows stand in for the sums of Hessians, which Parley does not store.
 func (t *tree) text(number int) string {
 	w := new(strings.Builder)
@@ -79,10 +91,10 @@ func (t *tree) text(number int) string {
 	writeList(w, "right_child", t.rights)
 	writeList(w, "leaf_value", t.values)
 	writeList(w, "leaf_weight", t.leafRows)
-	writeList(w, "leaf_count", t.leafRows)
+	writeList(w, "leaf_count", t.counts(t.leafRows))
 	writeList(w, "internal_value", t.means)
 	writeList(w, "internal_weight", t.splitRows)
-	writeList(w, "internal_count", t.splitRows)
+	writeList(w, "internal_count", t.counts(t.splitRows))
 	if len(t.bitsets) > 0 {
 		writeList(w, "cat_boundaries", t.boundaries)
 		writeList(w, "cat_threshold", t.bitsets)
