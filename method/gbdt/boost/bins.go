@@ -1,7 +1,6 @@
 package boost
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -108,13 +107,16 @@ const minCategoryRows = 3
 
 // chooseCategories gives the most frequent categories a bin each.
 func (b *binning) chooseCategories(count func(column uint32) int, least int) {
+	var keys []uint64 // the complement of a category's count, so that the most frequent come first, and then the category
 	for category := range b.End - b.First {
-		if b.End-b.First < byteBins || count(b.First+category) >= least {
-			b.Categories = append(b.Categories, category)
+		if n := count(b.First + category); b.End-b.First < byteBins || n >= least {
+			keys = append(keys, uint64(^uint32(n))<<32|uint64(category))
 		}
 	}
-	slices.SortStableFunc(b.Categories, func(x, y uint32) int { return cmp.Compare(count(b.First+y), count(b.First+x)) })
-	b.Categories = b.Categories[:min(len(b.Categories), maxBins-1)]
+	new(radix.Sorter).Sort(keys, 32, 32)
+	for _, key := range keys[:min(len(keys), maxBins-1)] {
+		b.Categories = append(b.Categories, uint32(key))
+	}
 }
 
 type valueCount struct {
