@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 	"parley/internal/plan/scaling"
 	"parley/internal/rows/batch"
 )
@@ -32,5 +33,23 @@ func TestSetupOfEarlierRelease(t *testing.T) {
 	}
 	if earlier.Features = []binning{{}}; today.continues(earlier) {
 		t.Error("a setup with other bins is accepted")
+	}
+}
+
+func TestWorkersFollowTheRowsAndRangesTheServers(t *testing.T) {
+	p := newProblem(t, recipe{loss: "mse", features: "xwakmd", keys: "model.trees=1"})
+	if got := choice.Ranges(Hooks{}, p.plan, 16, 16); got != 1 {
+		t.Errorf("a small job gets %d ranges", got)
+	}
+	p.reshape(t, func(s *setup) { s.Leaves = 4096 })
+	columns := len(setupOf(p.plan.Train).layout().columns)
+	for servers, want := range map[int]int{5: 5, 16: columns} {
+		if got := choice.Ranges(Hooks{}, p.plan, servers, servers); got != want {
+			t.Errorf("%d servers get %d ranges of large histograms, want %d", servers, got, want)
+		}
+	}
+	p.plan.Job.AutoWorkers, p.plan.TrainRows = true, 1<<27
+	if j, _ := choice.Of(Hooks{}, p.plan); j.Run.Workers != 256 {
+		t.Errorf("%d rows get %d workers", p.plan.TrainRows, j.Run.Workers)
 	}
 }
