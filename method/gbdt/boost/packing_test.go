@@ -43,6 +43,9 @@ func TestPackingIsExact(t *testing.T) {
 		if !isPacked(data, bins) || isPacked(data[:len(data)-1], bins) || isPacked(data, bins+groupBins) {
 			t.Fatalf("%+v, %d bins: the packed form is not recognized by its length", f, bins)
 		}
+		if bins > 0 && sent[len(sent)-1] != 0 && isPacked(data, bins-1) {
+			t.Fatalf("%+v: a bin beyond the last of %d is accepted", f, bins-1)
+		}
 		if f.addPacked(got, data); !slices.Equal(got, want) {
 			t.Fatalf("%+v: the sum is %x, want %x", f, got, want)
 		}
@@ -100,6 +103,15 @@ func TestTrafficShrinksWithRowsAndColumns(t *testing.T) {
 	if sixteenth > all/3 || sampled > all*3/4 {
 		t.Errorf("all rows take %d bytes, a sixteenth of them %d, and half of the columns %d", all, sixteenth, sampled)
 	}
+}
+
+// A range rejects a run of workers that it does not take as a team, and its members then push one by one.
+func TestRangesTakeAnyRunOfWorkers(t *testing.T) {
+	p := newProblem(t, recipe{loss: "mse", features: "a", keys: "model.trees=1 run.workers=5"})
+	totaling := contribution{task: encode((&task{phase: totaling}).code)}
+	push := ps.Push{Worker: 1, Term: 1, Others: []param.Term{1, 1}, Change: totaling.appendTo(nil)}
+	_, err := p.newCluster(t).ranges[0].Push(push)
+	check(t, err)
 }
 
 // FuzzPush replaces some bytes of a real push. The range must reject it, or sum and apply it without a panic.
