@@ -62,7 +62,7 @@ func (a *audit) decodeFeatures() (features []naiveFeature) {
 	for i, span := range a.transform.Spans() {
 		f := naiveFeature{values: make([]float64, a.all.Rows()), monotone: float64(span.Monotone), order: span.Order}
 		if !span.Numeric && f.order == nil {
-			f.categories, f.binned = int(span.End-span.First), a.setup.Features[i].Categories
+			f.categories = int(span.End - span.First)
 		} else if span.Column == "x" { // the only feature with more values than bins
 			f.edges = a.setup.Features[i].Edges
 		}

@@ -9,8 +9,7 @@ import (
 // naiveFeature is a column of plain values. A category is its number, and NaN is a missing number.
 type naiveFeature struct {
 	values     []float64
-	categories int      // 0 for a numeric feature
-	binned     []uint32 // the categories that a set may have
+	categories int // 0 for a numeric feature
 	monotone   float64
 	order      []uint32  // of ordered categories, whose values are positions in this list
 	edges      []float32 // if not nil, the only thresholds that may be used
@@ -129,11 +128,6 @@ func (g *naiveGrower) eachSet(f *naiveFeature, rows []int, try func(left, right 
 	groups := make([][]int, f.categories)
 	for _, i := range rows {
 		groups[int(f.values[i])] = append(groups[int(f.values[i])], i)
-	}
-	all := groups
-	groups = nil
-	for _, category := range f.binned {
-		groups = append(groups, all[category])
 	}
 	separate := func(some [][]int) {
 		left := slices.Concat(some...)

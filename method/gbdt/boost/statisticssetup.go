@@ -24,7 +24,7 @@ type statisticsSetup struct {
 func featuresWithStatistics(spans []feature.Span, outputs int, rows int64) (chosen []int) {
 	// Sets serve few categories well, and also those that fit into a byte and have manyRows rows on average. Each class
 	// needs a statistic, which takes too long with many classes.
-	const fewest, manyRows, mostOutputs = 9, 1000, 16
+	const fewest, manyRows, mostOutputs = 9, 200, 16
 	size := func(i int) int { return int(spans[i].End - spans[i].First) }
 	for i, span := range spans {
 		many := size(i) >= byteBins || size(i) >= fewest && rows < int64(manyRows*size(i))
@@ -61,17 +61,9 @@ func (s *setup) chooseStatistics(p *plan.Plan, spans []feature.Span, sample *bat
 	}
 	// Each tree then gains less, so the validation loss must be allowed to fall more slowly.
 	s.Stop.Tolerance /= 2
-	counts := make([]int32, p.Train.Columns)
-	for _, column := range sample.Columns {
-		counts[column]++
-	}
 	for _, i := range chosen {
-		// A category keeps its own bin, within one byte, if it has enough rows for a side of a split on a set.
-		f, kept := &s.Features[i], fewCategories+1
-		for kept < min(len(f.Categories), byteBins-1) && int64(counts[f.First+f.Categories[kept]])*s.Rows >= s.GroupRows*int64(sample.Rows()) {
-			kept++
-		}
-		f.Categories = f.Categories[:min(kept, len(f.Categories))]
+		f := &s.Features[i] // its most frequent categories keep their bins, as far as these fit into a byte
+		f.Categories = f.Categories[:min(byteBins-1, len(f.Categories))]
 		for _, bins := range append([]int{countBins}, slices.Repeat([]int{meanBins}, len(s.Bias))...) {
 			s.Features = append(s.Features, binning{Feature: gbdt.Feature{Numeric: true}, StatisticBins: min(s.Bins, bins)})
 		}
