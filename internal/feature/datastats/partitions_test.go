@@ -67,7 +67,7 @@ func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 	for name, spec := range map[string]feature.Spec{
 		"test data": {Rules: feature.Rules},
 		"holdout":   {Rules: feature.Rules, Holdout: 0.4, FitsTrainingRows: true},
-		"trees":     {Rules: feature.Rules, Trees: true},
+		"trees":     {Rules: feature.Rules, Trees: true, MinCount: 2},
 		"min_count": {Rules: feature.Rules, MinCount: 1},
 	} {
 		trainData, testData := open(t, trainText, spec), open(t, testText, spec)
