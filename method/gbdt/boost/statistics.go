@@ -132,7 +132,7 @@ func (t *statistics) eachCell(i int, visit func(sums, values []float32)) {
 // since trees would waste splits on them.
 func (t *statistics) chooseEdges(i int) {
 	const sampleRows = 1 << 14
-	if t.sums[i].categories() > byteBins && !t.predicts(i) {
+	if !t.predicts(i) {
 		return
 	}
 	samples := make([][]float32, t.sums[i].width)
@@ -151,7 +151,7 @@ func (t *statistics) chooseEdges(i int) {
 }
 
 // predicts reports whether the residuals of some output are correlated with the count or the mean that their rows see
-// for feature i. The test needs many categories.
+// for feature i. With few categories the test is cautious, but they have bins of their own.
 func (t *statistics) predicts(i int) bool {
 	tests := make([]correlationTest, 2*len(t.Bias))
 	t.eachCell(i, func(sums, values []float32) {

@@ -56,7 +56,7 @@ func (s *setup) chooseStatistics(p *plan.Plan, spans []feature.Span, sample *bat
 	s.Statistics.chooseUnits(nullModel(p), s.Bias, sample)
 	// The statistics of a feature mostly stand in for it and for each other, so trees get a smaller share of them all.
 	added := len(chosen) * (1 + len(s.Bias))
-	if isAuto(p.Job, "model.column_fraction") && isAuto(p.Job, "model.trees") {
+	if isAuto(p.Job, "model.column_fraction") && s.ColumnFraction < 1 {
 		s.ColumnFraction = math.Round(50*s.ColumnFraction*(1+float64(len(spans))/float64(len(spans)+added))) / 100
 	}
 	// Each tree then gains less, so the validation loss must be allowed to fall more slowly.
