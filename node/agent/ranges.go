@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
@@ -259,8 +260,12 @@ func (h *HandoverService) Adopt(stream grpc.ClientStreamingServer[parleyv1.Adopt
 }
 
 // sizeOf returns an upper bound on the bytes of a range that is handed over: the state of its keys, the data to
-// reconstruct its previous version, and one contribution from each worker.
+// reconstruct its previous version, and one contribution from each worker. The state of a full-batch method need not
+// follow its keys, as with the histograms and the log of boosted trees, so only the node's memory bounds it.
 func sizeOf(s ps.Spec) int {
+	if s.FullBatch() != nil {
+		return math.MaxInt
+	}
 	return 1<<20 + s.Span.Len()*(4*s.Slots()+8)*(2+s.Workers)
 }
 

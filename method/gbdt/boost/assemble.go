@@ -23,12 +23,13 @@ func (Hooks) Assemble(result []float32) (tail []float32, measured []float64, err
 		return nil, nil, err
 	}
 	var numbers []int32
+	repeats := false
 	if b.Statistics != nil {
 		t, err := newStatistics(b.setup, b.tallies, forest)
 		if err != nil {
 			return nil, nil, err
 		}
-		numbers = t.save(forest)
+		numbers, repeats = t.save(forest), t.repeatsRows()
 		for i, edges := range t.edges {
 			b.Features[b.firstStatistic()+i].Edges = edges
 		}
@@ -36,7 +37,7 @@ func (Hooks) Assemble(result []float32) (tail []float32, measured []float64, err
 	for _, t := range b.kept() {
 		forest.Trees = append(forest.Trees, b.convert(t, numbers))
 	}
-	return append(forest.Words(), bias...), b.measure(forest), nil
+	return append(forest.Words(), bias...), b.measure(forest, repeats), nil
 }
 
 // convert turns a tree whose splits compare bins into a gbdt.Tree, whose splits compare raw feature values. numbers

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/method/gbdt"
 )
@@ -100,11 +101,37 @@ func (t *statistics) ofRows(k *block, fit int, rows *batch.CSR, kept []int) []fl
 			}
 			if x.seen && !k.validation && x.knows(category) {
 				x.otherRows(other, category)
-				x.sums.statistics(dst, category, other, &t.views[fit][k.folds[k.rows+i]])
+				x.recompute(dst, category, other, t.views[fit][k.folds[k.rows+i]])
 			}
 		}
 	}
 	return values
+}
+
+// recompute replaces the stored statistics of a category in dst by those that some rows may see. If this job has more
+// rows of the category than the earlier one, it uses only as many as that had. Otherwise the earlier trees would seem
+// to know the added rows already, and the new trees would not learn them.
+func (x *inherited) recompute(dst []float32, category int, other []float32, v view) {
+	const rounding = 1.001
+	before, now := float32(dst[0]*rounding), float32(0)
+	for fold := 1; fold < categoryCells; fold++ {
+		now += x.sums.cell(category, fold)[0]
+	}
+	if now > before {
+		fewer, taken := view{folds: make([]int, 0, param.Parts), scale: 1}, float32(0)
+		for _, fold := range v.folds {
+			if n := x.sums.cell(category, fold)[0]; taken+n <= before {
+				fewer.folds, taken = append(fewer.folds, fold), taken+n
+			}
+		}
+		v = fewer
+	}
+	x.sums.statistics(dst, category, other, &v)
+}
+
+// repeatsRows reports whether the job has many rows that the earlier model was fitted to.
+func (t *statistics) repeatsRows() bool {
+	return slices.ContainsFunc(t.earlier, func(x inherited) bool { return x.seen })
 }
 
 // categoryOf returns the category of a row, or the number of categories if it has none.

@@ -13,11 +13,15 @@ const (
 	keptIterations = iota // the iterations in the model, including those of a warm start
 	newSplits
 	deepestShare // the share of the total gain from splits at the greatest depth that a tree's rounds allow
+	repeatedRows // 1 if the statistics show that model.init was fitted to many of the job's rows
 	figureCount
 )
 
-func (b *booster) measure(forest *gbdt.Forest) []float64 {
+func (b *booster) measure(forest *gbdt.Forest, repeats bool) []float64 {
 	figures := make([]float64, figureCount)
+	if repeats {
+		figures[repeatedRows] = 1
+	}
 	figures[keptIterations] = float64(len(forest.Trees) / forest.Outputs)
 	var gain, deepest float64
 	for _, t := range b.kept() {
@@ -55,8 +59,20 @@ func (Hooks) OverfitAdvice(j *job.Job) string {
 	return ", or leave model.trees out, so that validation chooses it"
 }
 
-// Warnings warns if the trees have learned nothing, or if a limit on their number or depth held them back.
+// Warnings returns those of growthWarnings, and warns if a warm start validates on rows that the earlier model may know.
 func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
+	j, warnings := r.Plan.Job, growthWarnings(r)
+	validates := j.Data.Holdout > 0 || isAuto(j, "model.trees") && j.Run.Stop == nil
+	if validates && len(r.Measured) == figureCount && r.Measured[repeatedRows] > 0 {
+		warnings = append(warnings, param.Warningf("repeated_rows", "model.init was fitted to many rows of this data, so the holdout metrics "+
+			"may be far too good, and validation may keep too few trees: judge by rows that neither job has trained on, "+
+			"with data.test and run.stop, or train without model.init"))
+	}
+	return warnings
+}
+
+// growthWarnings warns if the trees have learned nothing, or if a limit on their number or depth held them back.
+func growthWarnings(r *selfcheck.Result) []param.Warning {
 	// If the deepest splits still have this share of the gain, deeper ones would probably gain much too.
 	const largeShare = 0.03
 	j, model := r.Plan.Job, "a constant"

@@ -146,6 +146,9 @@ func TestWarmStartCountsEveryRowOnce(t *testing.T) {
 		for _, n := range result.Forest().Statistics[2].Values {
 			count += float64(n)
 		}
+		if repeats := result.measured[repeatedRows] > 0; repeats != (c.seed == 0) {
+			t.Errorf("%s: the job takes them for repeated: %v", name, repeats)
+		}
 		// Of a subset, the categories that have most of their rows in it lose the others.
 		if count > float64(c.want)+1 || count < 0.9*float64(c.want) {
 			t.Errorf("%s: the statistics have %g rows, want %d", name, count, c.want)

@@ -94,7 +94,7 @@ def check_warnings(job):
     if job.has("weights"):  # inference takes them for precisions, which these are not
         fair.add("overdispersion")
     if job.has("warm"):  # the earlier trees may leave nothing to learn
-        fair.add("no_trees")
+        fair.update({"no_trees", "repeated_rows"})
     for w in job.report["warnings"]:
         require(w["code"] in fair or job.notes.get("gain", 1) < 0.5, "false warning " + w["code"], w["message"])
 
