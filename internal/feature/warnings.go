@@ -32,7 +32,8 @@ func (f *Fit) CategoryWarnings(t *Transform) (all []param.Warning) {
 			continue
 		}
 		d := f.countsOf(t, i)
-		if len(spec.Parts) > 1 && d.manyUnique(spec.MinCount) {
+		// Trees tell rare combinations by their counts, and learn from the others.
+		if len(spec.Parts) > 1 && !f.plan.spec.Trees && d.manyUnique(spec.MinCount) {
 			unique = append(unique, spec.name())
 		}
 		if f.plan.spec.Trees && len(spec.Parts) > 1 && d.exceedsTrees(f.plan.maxTreeCategories(), spec.MinCount) {

@@ -159,6 +159,17 @@ func TestWarmStartCountsEveryRowOnce(t *testing.T) {
 	}
 }
 
+// Each fold has one row of the category, whose residual is the number of the fold. The rows are those of fold 1.
+func TestEarlierTreesSeeNoMoreRowsThanTheirJobHad(t *testing.T) {
+	x := inherited{sums: &categorySums{width: 2, cells: []float32{0, 0, 1, 1, 1, 2, 1, 3, 1, 4, 1, 5}}}
+	for earlierRows, want := range map[float32][]float32{5: {5, 14.0 / 5}, 2: {2, 5.0 / 3}} {
+		got := []float32{earlierRows, 9}
+		if x.recompute(got, 0, make([]float32, 2), view{folds: []int{2, 3, 4, 5}, scale: 1.25}); !slices.Equal(got, want) {
+			t.Errorf("after %g earlier rows, the statistics are %g, want %g", earlierRows, got, want)
+		}
+	}
+}
+
 // fresh returns new rows like those of p, with the features of the problem fitted.
 func (p *problem) fresh(t *testing.T, fitted *problem) *problem {
 	other := &problem{recipe: recipe{loss: p.loss, features: p.features, rows: 3000, seed: 99}, transform: fitted.transform}
