@@ -21,6 +21,7 @@ type allHooks interface {
 	workerModeler
 	core.Checker
 	choice.Defaulter
+	choice.RangeLimiter
 	choice.Searcher
 	initializer
 	priorReader
