@@ -51,7 +51,7 @@ func (n *Node) serveHTTP(ctx context.Context) error {
 	if g := n.config.Gossip; g != nil {
 		config.Hosts = g.hosts()
 	}
-	l := n.http
+	var l net.Listener = rpc.LingeringListener{Listener: n.http}
 	if k := n.config.Keys; k != nil {
 		config.Holder, config.Ends = k.Holder, func() time.Time { at, _ := k.Ends(); return at }
 		if !rpc.IsLoopback(n.config.HTTP) {

@@ -179,12 +179,15 @@ func (o *agentOptions) secretFiles() (files []string) {
 // connectRetryInterval is the retry interval of connectWithin.
 const connectRetryInterval = time.Second
 
-// connectWithin connects to a cluster, and retries while it does not respond or its name does not resolve.
+// connectWithin connects to a cluster, and retries while it does not respond or its name does not resolve. It also
+// retries while the agent does not know the token's CA: after a rotation, Kubernetes gives a new pod the new token at
+// once, but updates the credentials of running agents up to minutes later.
 func connectWithin(ctx context.Context, address string, within time.Duration) (*client.Client, error) {
 	began := time.Now()
 	for warned := false; ; warned = true {
 		cl, err := connect(ctx, address)
-		if !errors.Is(err, client.ErrUnreachable) || time.Since(began) >= within {
+		transient := errors.Is(err, client.ErrUnreachable) || errors.Is(err, pki.ErrOtherCluster)
+		if !transient || time.Since(began) >= within {
 			return cl, err
 		}
 		if !warned {

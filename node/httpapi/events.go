@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"strconv"
@@ -158,7 +157,7 @@ func (s *eventStream) begin(ctx context.Context) {
 	if secure, ok := c.(*tls.Conn); ok {
 		c = secure.NetConn()
 	}
-	if plain, ok := c.(*net.TCPConn); ok {
+	if plain, ok := c.(interface{ SetWriteBuffer(int) error }); ok {
 		plain.SetWriteBuffer(sendBytes) // on failure, a stalled client is only detected later
 	}
 	s.control.SetReadDeadline(time.Time{}) // a writer that does not support deadlines has none to lift

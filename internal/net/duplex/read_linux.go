@@ -19,7 +19,7 @@ type lowWaterReader struct {
 
 // newSocketReader returns a reader of conn that fills large buffers, and returns what is available for small ones.
 func newSocketReader(conn net.Conn) io.Reader {
-	tcp, ok := conn.(*net.TCPConn)
+	tcp, ok := conn.(syscall.Conn)
 	if !ok {
 		return conn
 	}

@@ -113,7 +113,9 @@ func dialCredentialService(ctx context.Context, address string, config *tls.Conf
 	return conn.(*tls.Conn), nil
 }
 
-var errOtherCluster = errors.New("the node's certificate does not belong to the token's cluster")
+// ErrOtherCluster says that a node does not have the CA of a token. Either it is a node of another cluster, or the token
+// comes from a rotation that has not reached the node yet.
+var ErrOtherCluster = errors.New("belongs to a different cluster than the token")
 
 // check verifies that the peer is a node of the token's cluster.
 func (t *Token) check(s tls.ConnectionState) error {
@@ -124,7 +126,7 @@ func (t *Token) check(s tls.ConnectionState) error {
 			return verify(s.PeerCertificates, roots)
 		}
 	}
-	return errOtherCluster
+	return ErrOtherCluster
 }
 
 // Ask sends a Change to the cluster. It requires an admin token.

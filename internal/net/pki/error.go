@@ -16,8 +16,8 @@ import (
 func handshakeError(address string, err error) error {
 	plain, invalid, dial := tls.RecordHeaderError{}, x509.CertificateInvalidError{}, (*net.OpError)(nil)
 	switch {
-	case errors.Is(err, errOtherCluster):
-		return param.Errorf(param.Invalid, "the node at %s belongs to a different cluster than the token: use that cluster's token, or another address", address)
+	case errors.Is(err, ErrOtherCluster):
+		return param.Errorf(param.Invalid, "the node at %s %w: use that cluster's token, or another address", address, ErrOtherCluster)
 	case errors.As(err, &plain):
 		return param.Errorf(param.Invalid, "the node at %s does not use TLS, so its cluster has no authentication: if that is intended, omit the token and start agents with --insecure", address)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:

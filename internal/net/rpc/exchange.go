@@ -149,7 +149,19 @@ func newExchangeAcceptor(in interceptors, security Security) *exchangeAcceptor {
 func (e *exchangeAcceptor) Clone() credentials.TransportCredentials { return e }
 
 // ServerHandshake secures a connection, and takes it over if it is a duplex one. gRPC sets the deadline.
+//
+// The connection is made to linger here and not by the listener, because gRPC sets socket options only on a
+// *net.TCPConn.
 func (e *exchangeAcceptor) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	conn = lingering(conn)
+	accepted, info, err := e.accept(conn)
+	if err != nil && !errors.Is(err, credentials.ErrConnDispatched) {
+		_ = conn.Close() // before gRPC closes the plain connection
+	}
+	return accepted, info, err
+}
+
+func (e *exchangeAcceptor) accept(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	if e.security != nil {
 		secured, err := e.security.Server(conn)
 		if err != nil {
