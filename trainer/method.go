@@ -37,6 +37,8 @@ type TeamContributor interface {
 // coordinator that the worker makes progress, and measure where its time goes.
 type Assignment interface {
 	Worker() param.Worker
+	// Round returns the worker's current round. That is not 0 at the start if it takes over, or the job is resumed.
+	Round() param.Round
 	// Context ends with the assignment.
 	Context() context.Context
 	// Load returns a shard of the training data, as ShardLoader.Load does.
@@ -46,6 +48,8 @@ type Assignment interface {
 }
 
 func (r *activeWorker) Worker() param.Worker { return r.worker }
+
+func (r *activeWorker) Round() param.Round { return param.Round(r.round.Load()) }
 
 func (r *activeWorker) Context() context.Context { return r.ctx }
 

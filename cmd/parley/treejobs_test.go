@@ -87,6 +87,32 @@ func TestTreesLeaveOutTextAndRareCategories(t *testing.T) {
 	}
 }
 
+// With over 16 classes there are no statistics, so each category needs a bin.
+func TestTreesWarnOfCategoriesWithoutBins(t *testing.T) {
+	p := treeJobPlace(t)
+	for _, c := range []struct {
+		shops, classes int
+		warns          bool
+	}{{4200, 17, true}, {4000, 17, false}, {4200, 16, false}} {
+		p.writeGenerated("rows.csv", "shop,y", 3*c.shops, func(i int, _ *rand.Rand) string { return fmt.Sprintf("s%d,c%d", i/3, i/3%c.classes) })
+		if r := p.trainReport("trees.yaml", "model.trees=1", "model.leaves=2"); warnsOf(&r, "many_categories") != c.warns {
+			t.Errorf("%+v: warnings %v", c, r.Warnings)
+		}
+	}
+}
+
+func TestUnusedStatisticsAreShown(t *testing.T) {
+	p := treeJobPlace(t)
+	p.writeGenerated("rows.csv", "shop,noise,day,y", 3000, func(i int, r *rand.Rand) string {
+		return fmt.Sprintf("s%d,n%d,d%d,%d", i/6, r.IntN(300), r.IntN(3), i/6%2)
+	})
+	p.trainReport("trees.yaml")
+	if shown := p.ok("model", "show", "out", "--html", "page.html"); !strings.Contains(shown, "told apart: noise.") ||
+		!strings.Contains(p.read("page.html"), "told apart: noise.") {
+		t.Error(shown)
+	}
+}
+
 // The new rows lack categories, have new ones before and between them, and are the first to have missing values.
 func TestWarmStartKeepsTheEarlierTrees(t *testing.T) {
 	p := treeJobPlace(t)

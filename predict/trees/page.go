@@ -3,6 +3,7 @@ package trees
 import (
 	"fmt"
 	"strconv"
+	"strings"
 
 	"parley/internal/report/chart"
 )
@@ -22,6 +23,9 @@ func (s *Summary) Parts() []chart.HTML {
 	if hidden := len(s.Importances) - maxRanked; hidden > 0 {
 		about += fmt.Sprintf(" The %d least important features are not shown.", hidden)
 	}
+	if note := s.StatisticsNote(); note != "" {
+		about += " " + note
+	}
 	return []chart.HTML{
 		chart.Tiles([]chart.Tile{
 			{Name: "trees", Value: strconv.Itoa(s.Trees)},
@@ -31,6 +35,15 @@ func (s *Summary) Parts() []chart.HTML {
 		chart.Section("Importance", chart.Text(about),
 			chart.Grid(chart.Card("Share of the gain", gains.HTML()), chart.Card("Splits", splits.HTML()))),
 	}
+}
+
+// StatisticsNote returns a sentence about s.UnusedStatistics, or "" if there are none.
+func (s *Summary) StatisticsNote() string {
+	if len(s.UnusedStatistics) == 0 {
+		return ""
+	}
+	return "The statistics of these categorical features say too little about the label, so no tree splits them, " +
+		"and only frequent categories are told apart: " + strings.Join(s.UnusedStatistics, ", ") + "."
 }
 
 func bar(label, format string, x float64) chart.Bar {

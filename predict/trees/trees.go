@@ -78,6 +78,8 @@ type Summary struct {
 	// Expected is the expected margin of each output, to which SHAP values are relative. It includes the label offset.
 	Expected    []float64    `json:"expected_margins"`
 	Importances []Importance `json:"importances"` // of all features, the largest first
+	// UnusedStatistics are the features whose categories have statistics that no tree splits.
+	UnusedStatistics []string `json:"unused_statistics,omitempty"`
 }
 
 // Importance is a feature's importance in a forest: its share of the gain, and the number of its splits.
@@ -97,12 +99,19 @@ func Summarize(stored *artifact.Model) (*Summary, error) {
 	for output, bias := range m.Bias {
 		s.Expected[output] += float64(bias) + stored.LabelOffset
 	}
-	for _, span := range m.Spans {
-		s.Importances = append(s.Importances, Importance{Feature: span.Name})
+	total, unused := 0.0, make([]bool, len(m.Features))
+	for _, x := range m.Statistics {
+		unused[x.Feature] = true
 	}
-	var total float64
 	for n := range m.Splits {
 		total += float64(n.Gain)
+		unused[n.Feature] = unused[n.Feature] && n.Statistic == 0
+	}
+	for i, span := range m.Spans {
+		s.Importances = append(s.Importances, Importance{Feature: span.Name})
+		if unused[i] {
+			s.UnusedStatistics = append(s.UnusedStatistics, span.Name)
+		}
 	}
 	for n := range m.Splits {
 		s.Importances[n.Feature].Share += float64(n.Gain) / cmp.Or(total, 1)

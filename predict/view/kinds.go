@@ -36,6 +36,9 @@ func (treeView) Read(m *artifact.Model, top int, _ bool) (Learned, error) {
 	for _, f := range s.Importances[:min(len(s.Importances), 2*top)] {
 		display.Fprintf(table, "  %5.1f%%\t%d\t%s\n", 100*f.Share, f.Splits, display.Printable(f.Feature))
 	}
+	if note := s.StatisticsNote(); note != "" {
+		display.Fprintf(table, "\n%s\n", display.Printable(note))
+	}
 	return l, nil
 }
 

@@ -56,7 +56,7 @@ type Warner interface {
 // Adviser is the hook of a kind to which the general advice on the optimizer and on model.l2 does not apply.
 type Adviser interface {
 	// TrainingAdvice says what may help a model that does not fit its training rows.
-	TrainingAdvice() string
+	TrainingAdvice(*Result) string
 	// OverfitAdvice returns a clause that begins with ", or" and says what may help against overfitting, or "".
 	OverfitAdvice(*job.Job) string
 }
@@ -192,7 +192,7 @@ func (r *Result) trainingAdvice() string {
 	j := r.Plan.Job
 	switch h, ok := r.Hooks.(Adviser); {
 	case ok:
-		return h.TrainingAdvice()
+		return h.TrainingAdvice(r)
 	case j.Model.RawPenalty && j.Method().Optimizer:
 		return "lower model.l2 or model.l1, or leave them out"
 	case j.Method().Optimizer:

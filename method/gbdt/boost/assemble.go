@@ -25,12 +25,12 @@ func (Hooks) Assemble(result []float32) (tail []float32, measured []float64, err
 	var numbers []int32
 	repeats := false
 	if b.Statistics != nil {
-		t, err := newStatistics(b.setup, b.tallies, forest)
-		if err != nil {
-			return nil, nil, err
+		t, err := newStatistics(b.setup, b.tallied.tallies, forest)
+		if err != nil || len(b.tallied.edges) != len(b.Features)-b.firstStatistic() {
+			return nil, nil, errMalformed
 		}
 		numbers, repeats = t.save(forest), t.repeatsRows()
-		for i, edges := range t.edges {
+		for i, edges := range b.tallied.edges {
 			b.Features[b.firstStatistic()+i].Edges = edges
 		}
 	}
@@ -52,7 +52,7 @@ func (s *setup) convert(t *tree, numbers []int32) gbdt.Tree {
 		*n = gbdt.Node{Left: int32(2*i + 1), Right: int32(2*i + 2), Feature: x.feature, Gain: float32(min(x.gain/s.GainUnit, math.MaxFloat32)), Rows: n.Rows}
 		switch statistic := x.feature - int32(s.firstStatistic()); {
 		case statistic >= 0:
-			n.Feature = int32(s.Statistics.Features[int(statistic)/(1+len(s.Bias))])
+			n.Feature = int32(s.Statistics.Features[int(statistic)/s.width()])
 			n.Statistic, n.Threshold = numbers[statistic], f.Edges[x.below-1]
 		case f.Numeric && int(x.below) > len(f.Edges):
 			n.Threshold = math.MaxFloat32

@@ -22,7 +22,7 @@ type booster struct {
 	phase    phase
 	requests []request
 
-	tallies []tally   // the sums of the categories, once the first round has found them
+	tallied report    // of the tallying round, once that is over
 	steps   [][]*tree // the trees of each finished step
 	growers []*grower // one for each tree of the current step
 	stopper stopper
@@ -81,7 +81,7 @@ func (b *booster) advance(r *report, entry []byte) error {
 	b.entry = entry
 	switch b.phase {
 	case tallying:
-		b.tallies, b.phase = r.tallies, totaling
+		b.tallied, b.phase = *r, totaling
 	case totaling:
 		b.requestRoots(r.values)
 	case renewing:

@@ -59,7 +59,7 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 		auto.rate, auto.rowFraction, auto.columnFraction, auto.bins = 0.1, 1, 1, 255
 		auto.minRows = int(max(1, min(20, p.TrainRows/20)))
 	}
-	s := &setup{Rows: p.TrainRows, Seed: j.Run.Seed, Depth: m.Depth, Bias: nullMargins(p), WeightUnit: medianWeight(sample),
+	s := &setup{Rows: p.TrainRows, Seed: j.Run.Seed, Depth: m.Depth, Bias: nullMargins(p), WeightUnit: medianWeight(sample.Weights),
 		Trees:          givenOr(j, "model.trees", m.Trees, maxAutoTrees),
 		Leaves:         givenOr(j, "model.leaves", m.Leaves, auto.leaves),
 		Bins:           givenOr(j, "model.bins", m.Bins, auto.bins),
@@ -94,8 +94,8 @@ func nullMargins(p *plan.Plan) (bias []float32) {
 
 // medianWeight returns the median of the nonzero row weights. Unlike the mean, it is not dominated by a few huge
 // weights.
-func medianWeight(rows *batch.CSR) float64 {
-	weights := slices.DeleteFunc(slices.Clone(rows.Weights), func(w float32) bool { return w == 0 })
+func medianWeight[T float32 | float64](weights []T) float64 {
+	weights = slices.DeleteFunc(slices.Clone(weights), func(w T) bool { return w == 0 })
 	if len(weights) == 0 {
 		return 1
 	}

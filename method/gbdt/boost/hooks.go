@@ -13,6 +13,8 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
+	"parley/method/gbdt"
+	"parley/method/models"
 )
 
 // Hooks are the kind.Hooks of gbdt.
@@ -40,7 +42,12 @@ func (Hooks) Prepare(_ context.Context, sample *choice.Sample, found *plan.Sampl
 	s := newSetup(p, sample.Rows, len(spans))
 	s.Features = binFeatures(sample, spans, s.Bins, s.Rows)
 	if sample.Job.Data.Rules.Has(compat.CategoryStatistics) {
-		s.chooseStatistics(p, spans, sample.Rows)
+		null, err := models.ForPlan(p, nil)
+		if err != nil {
+			return err
+		}
+		s.chooseStatistics(p, null.(*gbdt.Model), spans, sample.Rows)
+		found.Warnings = append(found.Warnings, s.categoryWarnings(spans)...)
 	}
 	if s.Warm, err = newWarmStart(sample, spans); err != nil {
 		return err

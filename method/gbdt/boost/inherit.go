@@ -28,7 +28,7 @@ type inherited struct {
 // inherit finds out which statistics of the earlier model include this job's rows, and adds the other rows of the
 // latest ones to this job's sums.
 func (t *statistics) inherit(earlier *gbdt.Forest) {
-	width := 1 + len(t.Bias)
+	width := t.width()
 	tests := make([]overlapTest, len(earlier.Statistics)) // by age
 	for first := 0; first < len(earlier.Statistics); first += width {
 		x := inherited{stored: earlier.Statistics[first:][:width]}
@@ -90,7 +90,7 @@ func (x *inherited) otherRows(dst []float32, category int) {
 // ofRows returns the statistics of the earlier model that some rows see in a fit, in the form of
 // gbdt.Model.MarginsWith. They are the rows listed in kept, of a shard whose rows are being added to a block.
 func (t *statistics) ofRows(k *block, fit int, rows *batch.CSR, kept []int) []float32 {
-	width := 1 + len(t.Bias)
+	width := t.width()
 	values, other := make([]float32, rows.Rows()*len(t.earlier)*width), make([]float32, width)
 	for i, row := range kept {
 		for n := range t.earlier {

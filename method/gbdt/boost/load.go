@@ -51,9 +51,7 @@ func (l *loader) learnStatistics(tallies []tally) error {
 	if err != nil {
 		return err
 	}
-	for fit := range t.Folds {
-		t.bins = append(t.bins, t.binTables(fit))
-	}
+	t.chooseBins()
 	l.statistics.Store(t)
 	return nil
 }
@@ -94,7 +92,7 @@ func (l *loader) loadSet(a trainer.Assignment, set plan.Set) (blocks []*block, c
 	var memory []uint32
 	for _, shards := range l.blocksOf(a.Worker(), set) {
 		k := &block{validation: set != plan.SetTrain, provisional: l.inherits() && l.statistics.Load() == nil}
-		if err := l.allocate(k, shards); err != nil {
+		if err := l.allocate(k, shards, set == plan.SetTrain && a.Round() == 0); err != nil {
 			return nil, 0, err
 		}
 		for _, shard := range shards {
@@ -156,9 +154,12 @@ func (l *loader) addRows(k *block, id param.ShardID, rows *batch.CSR, kept []int
 			k.weights[k.rows+i] = float32(weight)
 		}
 	}
-	l.addMargins(k, rows, kept)
-	if width := 1 + len(l.setup.Bias); k.pending != nil && !k.validation {
-		terms := rowTerms(l.null, l.tail[len(l.tail)-len(l.setup.Bias):], rows)
+	margins := l.addMargins(k, rows, kept)
+	if width := l.setup.width(); k.pending != nil && len(k.pending.terms) > 0 {
+		if l.model != l.null {
+			margins = l.null.Margins(rows, l.tail)
+		}
+		terms := rowTerms(l.null, l.tail[len(l.tail)-len(l.setup.Bias):], rows, margins)
 		for i, row := range kept {
 			l.setup.Statistics.quantize(k.pending.terms[(k.rows+i)*width:], terms[row*width:][:width])
 		}
@@ -167,9 +168,8 @@ func (l *loader) addRows(k *block, id param.ShardID, rows *batch.CSR, kept []int
 	k.rows += len(kept)
 }
 
-// addMargins stores the initial margins of the rows that addRows is adding.
-func (l *loader) addMargins(k *block, rows *batch.CSR, kept []int) {
-	var margins []float64
+// addMargins stores the initial margins of the rows that addRows is adding. It returns those of all rows in the last fit.
+func (l *loader) addMargins(k *block, rows *batch.CSR, kept []int) (margins []float64) {
 	for fit, outputs := range k.margins {
 		if l.inherits() && !k.provisional {
 			margins = l.model.MarginsWith(rows, l.tail, l.statistics.Load().ofRows(k, fit, rows, kept))
@@ -182,6 +182,7 @@ func (l *loader) addMargins(k *block, rows *batch.CSR, kept []int) {
 			}
 		}
 	}
+	return margins
 }
 
 // foldOf returns the validation fold of a training row, counted from 1. To shrink fold 1 to setup.FoldShare of its
@@ -194,8 +195,9 @@ func (l *loader) foldOf(rows *batch.CSR, i int) uint8 {
 	return uint8(fold)
 }
 
-// allocate gives a block room for the rows of some shards, in memory or in a mapped temporary file.
-func (l *loader) allocate(k *block, shards []plan.Shard) (err error) {
+// allocate gives a block room for the rows of some shards, in memory or in a mapped temporary file. tallies says
+// that the rows will take part in the tallying round, if the job has one.
+func (l *loader) allocate(k *block, shards []plan.Shard, tallies bool) (err error) {
 	rows := 0
 	for _, s := range shards {
 		rows += int(s.Rows)
@@ -207,7 +209,10 @@ func (l *loader) allocate(k *block, shards []plan.Shard) (err error) {
 	p := new(pendingRows)
 	k.pending = p
 	_, err = allocateRows(l.host.Config(), p, rows, func(a *arena) {
-		p.categories, p.terms = vectors[uint32](a, len(l.encoder.tallied)), vector[int32](a, 1+len(l.setup.Bias))
+		p.categories = vectors[uint32](a, len(l.encoder.tallied))
+		if tallies {
+			p.terms = vector[int32](a, l.setup.width())
+		}
 	})
 	return err
 }

@@ -62,6 +62,9 @@ type report struct {
 	candidates []candidate // the best split of each requested node, in the order of the requests
 	values     []float64   // the sums of a totaling round, or the leaves' quantiles in a renewing round
 	tallies    []tally     // the totals of a tallying round
+	// edges has the bin edges of each statistic. Trainers choose them from the tallies, and add them to that round's
+	// entry in the log, so that Assemble need not choose them again.
+	edges [][]float32
 }
 
 // split divides the bins of a feature into two sides. Bins with an index less than below go left, as do those listed in
@@ -131,6 +134,9 @@ func (r *report) code(c *stats.Codec) {
 	})
 	if len(r.tallies) > 0 || c.Decoding() && !c.Complete() { // other reports end here
 		stats.CodeList(c, &r.tallies, func(t *tally) { t.code(c) })
+		stats.CodeList(c, &r.edges, func(edges *[]float32) {
+			stats.CodeList(c, edges, func(x *float32) { *x = float32(c.Float(float64(*x))) })
+		})
 	}
 }
 

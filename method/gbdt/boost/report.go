@@ -3,6 +3,7 @@ package boost
 import (
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/selfcheck"
+	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/method/gbdt"
@@ -47,8 +48,15 @@ func (Hooks) Report(r *artifact.Report, measured []float64, _ []byte) {
 }
 
 // TrainingAdvice implements selfcheck.Adviser.
-func (Hooks) TrainingAdvice() string {
-	return "set a larger model.trees, or if the training loss has risen a lower optimizer.rate"
+func (Hooks) TrainingAdvice(r *selfcheck.Result) string {
+	advice := "set a larger model.trees"
+	switch j := r.Plan.Job; {
+	case !r.Fixed:
+		advice = "validation has found that more trees do not help, so judge the model by new rows with parley evaluate"
+	case j.Run.Stop == nil && !isAuto(j, "model.trees"): // the given number may be too small or too large
+		advice = "leave model.trees out, so that validation chooses it"
+	}
+	return advice + "; if the training loss has risen, lower optimizer.rate"
 }
 
 // OverfitAdvice implements selfcheck.Adviser.
@@ -57,6 +65,17 @@ func (Hooks) OverfitAdvice(j *job.Job) string {
 		return ""
 	}
 	return ", or leave model.trees out, so that validation chooses it"
+}
+
+// categoryWarnings warns of the features without statistics that have more categories than bins.
+func (s *setup) categoryWarnings(spans []feature.Span) (all []param.Warning) {
+	for i, span := range spans {
+		if len(s.Features[i].Categories) == maxBins-1 && span.End-span.First > maxBins {
+			all = append(all, param.Warningf("many_categories", "trees tell only the %d most frequent categories of %s apart, and treat the others as one, "+
+				"since the job has too many classes or categories for statistics: if these matter, add features that describe them, or use fm", maxBins-1, span.Name))
+		}
+	}
+	return all
 }
 
 // Warnings returns those of growthWarnings, and warns if a warm start validates on rows that the earlier model may know.

@@ -66,8 +66,11 @@ func (s *setup) firstStatistic() int {
 	if s.Statistics == nil {
 		return len(s.Features)
 	}
-	return len(s.Features) - len(s.Statistics.Features)*(1+len(s.Bias))
+	return len(s.Features) - len(s.Statistics.Features)*s.width()
 }
+
+// width returns the number of statistics that a feature can have: a count, and a mean for each output.
+func (s *setup) width() int { return 1 + len(s.Bias) }
 
 func (s *setup) stepsPerIteration() int { return (len(s.Bias) + s.Outputs - 1) / s.Outputs }
 

@@ -20,15 +20,15 @@ import (
 // change needs a new model format.
 const smoothing = 1
 
-// Cell 0 of a category is for rows that see all folds, and cell f for the rows of fold f.
+// categoryCells is the number of cells of a category. Cell f belongs to fold f, and cell 0 to the rows in none of the
+// job's folds: in sums, those that only the earlier model of a warm start had, and in views and binTables, those that
+// the job does not train on, which may see all folds.
 const categoryCells = param.Parts + 1
 
 // categorySums has the sums of one feature. Each cell has width of them: the count, and the residuals of each output.
 type categorySums struct {
 	width int
-	// cells has categoryCells cells for each category, and for the rows without one. Cell f has the sums of fold f, and
-	// cell 0 those of the earlier model's rows that a warm start does not have.
-	cells []float32
+	cells []float32 // categoryCells cells for each category, and for the rows without one
 }
 
 func (t *categorySums) categories() int { return len(t.cells) / (categoryCells * t.width) }
@@ -68,8 +68,9 @@ type statistics struct {
 	sums  []categorySums        // for each of setup.Statistics.Features
 	count float64               // of all rows
 	views [][categoryCells]view // by fit, and by the fold of the rows
-	edges [][]float32           // the bin edges of each statistic
-	bins  [][][]uint8           // the binTables of each fit; only trainers have them
+	// Only training needs the bin edges of each statistic, and the binTables of each fit. chooseBins sets them.
+	edges [][]float32
+	bins  [][][]uint8
 
 	earlier []inherited // in a warm start, the statistics of the earlier model
 }
@@ -80,16 +81,22 @@ func newStatistics(s *setup, tallies []tally, earlier *gbdt.Forest) (*statistics
 	if len(tallies) != len(t.sums) {
 		return nil, errMalformed
 	}
-	valid, width := make([]bool, len(tallies)), 1+len(s.Bias)
+	valid := make([]bool, len(tallies))
 	parallel.Do(len(tallies), 20*s.tallyWords(), func(i int) { t.sums[i], valid[i] = s.sumsOf(i, &tallies[i]) })
 	if slices.Contains(valid, false) {
 		return nil, errMalformed
 	}
 	t.chooseViews()
 	t.inherit(earlier)
-	t.edges = make([][]float32, len(t.sums)*width)
-	parallel.Do(len(t.sums), 20*s.tallyWords(), t.chooseEdges)
 	return t, nil
+}
+
+func (t *statistics) chooseBins() {
+	t.edges = make([][]float32, len(t.sums)*t.width())
+	parallel.Do(len(t.sums), 20*t.tallyWords(), t.chooseEdges)
+	for fit := range t.Folds {
+		t.bins = append(t.bins, t.binTables(fit))
+	}
 }
 
 func (t *statistics) chooseViews() {
@@ -138,7 +145,8 @@ func (t *statistics) chooseEdges(i int) {
 	samples := make([][]float32, t.sums[i].width)
 	step, passed := positive(t.count)/min(sampleRows, float64(t.Rows)), 0.0
 	t.eachCell(i, func(sums, values []float32) {
-		for passed += float64(sums[0]); passed > step/2; passed -= step {
+		// Only malformed tallies, in which the features have different numbers of rows, reach the limit.
+		for passed += float64(sums[0]); passed > step/2 && len(samples[0]) < 2*sampleRows; passed -= step {
 			for j, x := range values {
 				samples[j] = append(samples[j], x)
 			}
@@ -243,5 +251,5 @@ func (t *statistics) save(forest *gbdt.Forest) (numbers []int32) {
 	for n := range forest.Splits {
 		n.Statistic = numbers[n.Statistic]
 	}
-	return numbers[len(numbers)-len(t.edges):]
+	return numbers[len(numbers)-len(t.sums)*t.width():]
 }

@@ -2,6 +2,7 @@ package boost
 
 import (
 	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -11,11 +12,12 @@ import (
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 	"parley/method/gbdt"
+	"parley/ps"
 )
 
 // naiveStatistics computes the statistics of a category by their definition, from the training rows that sees accepts.
 func (a *audit) naiveStatistics(feature int, category float64, sees func(i int) bool) []float64 {
-	values, all, seen := make([]float64, 1+len(a.setup.Bias)), 0.0, 0.0
+	values, all, seen := make([]float64, a.setup.width()), 0.0, 0.0
 	for _, i := range a.trains {
 		weight := a.weights[i] / a.setup.Statistics.Typical
 		count := weight * math.Pow(batch.Weight(a.all.Exposure, i), 2-a.plan.Job.Model.VariancePower())
@@ -46,8 +48,11 @@ func (a *audit) addStatistics(result *trained) {
 	if a.statistics = make([][]float32, len(s.Folds)); s.Statistics == nil {
 		return
 	}
-	t, err := newStatistics(s, result.booster.tallies, new(gbdt.Forest))
+	t, err := newStatistics(s, result.booster.tallied.tallies, new(gbdt.Forest))
 	check(a.t, err)
+	if t.chooseBins(); !slices.EqualFunc(t.edges, result.booster.tallied.edges, slices.Equal) {
+		a.t.Fatalf("the log has the edges %g, want %g", result.booster.tallied.edges, t.edges)
+	}
 	compare := func(got []float32, want []float64) {
 		for j, x := range want {
 			if math.Abs(float64(got[j])-x) > 2e-3*(s.Statistics.Residual+math.Abs(x)) {
@@ -56,7 +61,7 @@ func (a *audit) addStatistics(result *trained) {
 		}
 	}
 	for i, feature := range s.Statistics.Features {
-		f, width := &a.naive.features[feature], 1+len(s.Bias)
+		f, width := &a.naive.features[feature], s.width()
 		for category := range f.categories + 1 {
 			var saved []float32
 			for _, x := range result.Forest().Statistics[i*width:][:width] {
@@ -206,8 +211,53 @@ func TestMalformedTalliesAreRejected(t *testing.T) {
 			t.Errorf("%s: the tally is accepted", name)
 		}
 	}
+	if mergeTallies(slices.Concat(encoded, encode((&tally{index: 1, cells: maxIntegers, width: 1}).code))) != nil {
+		t.Error("tallies that together are too large are accepted")
+	}
 	s := setupOf(newProblem(t, recipe{loss: "mse", features: "k"}).plan.Train)
 	if _, err := newStatistics(s, []tally{good}, new(gbdt.Forest)); param.KindOf(err) != param.Corrupt {
 		t.Errorf("the tally of another feature gives the error %v", err)
 	}
+}
+
+// FuzzTallies replaces some bytes of the tallies in a real push, and follows them through a range to a trainer. That must
+// reject them or compute its bins, without a panic.
+func FuzzTallies(f *testing.F) {
+	r := rand.New(rand.NewPCG(5, 6))
+	f.Add(uint16(0), uint16(0), []byte{})
+	for range 400 {
+		replacement := []byte{byte(r.Uint32() >> r.IntN(32))}
+		if r.IntN(2) == 0 { // a large varint
+			replacement = append(slices.Repeat([]byte{0xfe}, r.IntN(9)), replacement...)
+		}
+		f.Add(uint16(r.IntN(1<<r.IntN(12))), uint16(r.IntN(4)/3*r.IntN(40)), replacement)
+	}
+	var p *problem
+	var pushes []ps.Push
+	f.Fuzz(func(t *testing.T, at, cut uint16, replacement []byte) {
+		if p == nil {
+			p = newProblem(t, recipe{loss: "softmax", features: "kw", keys: "model.trees=1 model.leaves=2 run.ranges=1"})
+			pushes = recordPushes(t, p)
+		}
+		left, right := pushes[0], pushes[1]
+		c, _ := parseContribution(left.Change)
+		// Only one byte is replaced, so that the varints behind a longer replacement stay intact.
+		i := int(at) % len(c.summaries)
+		c.summaries = slices.Concat(c.summaries[:i], replacement, c.summaries[i+min(1, len(replacement)):])
+		c.summaries = c.summaries[:max(0, len(c.summaries)-int(cut))]
+		left.Change = c.appendTo(nil)
+		s := Method{Job: p.plan.Job}.NewState(ps.Spec{}).(*server)
+		if !s.Accepts(&left) || !s.Accepts(&right) {
+			t.Fatal("the range rejects a push, so the tallies are not read")
+		}
+		_, left.Change, _ = s.Join(&left, &right)
+		s.Apply(&left)
+		b, err := replay([][]byte{p.plan.Train.Prepared, s.report})
+		if err == nil {
+			err = (&loader{setup: b.setup, forest: new(gbdt.Forest)}).learnStatistics(b.tallied.tallies)
+		}
+		if intact := cut == 0 && len(replacement) == 0; err != nil && (intact || param.KindOf(err) != param.Corrupt) {
+			t.Fatal(err)
+		}
+	})
 }

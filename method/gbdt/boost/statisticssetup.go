@@ -44,8 +44,9 @@ func featuresWithStatistics(spans []feature.Span, outputs int, rows int64) (chos
 	return chosen
 }
 
-// chooseStatistics gives statistics to the features with many categories, and appends these to s.Features.
-func (s *setup) chooseStatistics(p *plan.Plan, spans []feature.Span, sample *batch.CSR) {
+// chooseStatistics gives statistics to the features with many categories, and appends these to s.Features. null is the
+// model without trees.
+func (s *setup) chooseStatistics(p *plan.Plan, null *gbdt.Model, spans []feature.Span, sample *batch.CSR) {
 	// A statistic is noisy, so more bins than these gain nothing.
 	const countBins, meanBins = 32, 64
 	chosen, folds := featuresWithStatistics(spans, len(s.Bias), s.Rows), p.Train.Folds
@@ -53,9 +54,9 @@ func (s *setup) chooseStatistics(p *plan.Plan, spans []feature.Span, sample *bat
 		return
 	}
 	s.Statistics = &statisticsSetup{Features: chosen, ByTime: folds != nil && folds.ByTime() && len(folds.Cuts) > 0}
-	s.Statistics.chooseUnits(nullModel(p), s.Bias, sample)
+	s.Statistics.chooseUnits(null, s.Bias, sample)
 	// The statistics of a feature mostly stand in for it and for each other, so trees get a smaller share of them all.
-	added := len(chosen) * (1 + len(s.Bias))
+	added := len(chosen) * s.width()
 	if isAuto(p.Job, "model.column_fraction") && s.ColumnFraction < 1 {
 		s.ColumnFraction = math.Round(50*s.ColumnFraction*(1+float64(len(spans))/float64(len(spans)+added))) / 100
 	}
@@ -70,25 +71,15 @@ func (s *setup) chooseStatistics(p *plan.Plan, spans []feature.Span, sample *bat
 	}
 }
 
-// nullModel returns the job's model without trees.
-func nullModel(p *plan.Plan) *gbdt.Model {
-	labels := p.Train.LabelValues()
-	return &gbdt.Model{Loss: p.Job.Model.Objective(labels), Labels: labels, Columns: p.Train.Columns, Offset: p.Job.Data.Offset != nil}
-}
-
 // chooseUnits sets Typical and Residual from a sample.
 func (s *statisticsSetup) chooseUnits(null *gbdt.Model, bias []float32, sample *batch.CSR) {
 	var weights []float64
 	var residuals float64
-	for row := range slices.Chunk(rowTerms(null, bias, sample), 1+len(bias)) {
+	for row := range slices.Chunk(rowTerms(null, bias, sample, null.Margins(sample, bias)), 1+len(bias)) {
 		if row[0] > 0 {
 			weights, residuals = append(weights, row[0]), residuals+math.Abs(row[1])
 		}
 	}
-	slices.Sort(weights)
-	s.Typical, s.Residual = 1, 1
-	if len(weights) > 0 {
-		s.Typical = weights[len(weights)/2]
-		s.Residual = positive(residuals / float64(len(weights)) / s.Typical)
-	}
+	s.Typical = medianWeight(weights)
+	s.Residual = positive(residuals / float64(max(1, len(weights))) / s.Typical)
 }

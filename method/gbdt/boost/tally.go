@@ -17,8 +17,8 @@ import (
 // rowTerms returns what each row adds to the sums of its categories: its weight, and its weighted residual for each
 // output. A residual is the negative gradient of the loss under the model without trees, so it suits every loss, and
 // accounts for offsets and exposures. The mean of a category is then its Newton step, up to a constant factor.
-func rowTerms(null *gbdt.Model, bias []float32, rows *batch.CSR) (terms []float64) {
-	margins := null.Margins(rows, bias)
+// margins are those of that model.
+func rowTerms(null *gbdt.Model, bias []float32, rows *batch.CSR, margins []float64) (terms []float64) {
 	residuals := slices.Clone(margins)
 	if null.Loss.Function != nil {
 		objective.DeriveAll(null.Loss.Function, make([]float64, len(margins)), residuals, make([]float64, len(margins)), rows.Labels)
@@ -68,7 +68,7 @@ func (s *statisticsSetup) quantize(dst []int32, terms []float64) {
 // pendingRows is what a block keeps of its rows until their statistics are known.
 type pendingRows struct {
 	categories [][]uint32 // for each of statisticsSetup.Features
-	terms      []int32    // the fixed-point terms of one row after the other
+	terms      []int32    // the fixed-point terms of one row after the other; nil if the rows are not tallied
 }
 
 // tally has the fixed-point sums of one feature over some rows. Only the cells that have rows are stored: each as its
@@ -122,7 +122,7 @@ func (t *tally) each(visit func(at int, sum int64)) bool {
 // emptyTally returns the tally of feature s.Statistics.Features[i] over no rows.
 func (s *setup) emptyTally(i int) tally {
 	f := &s.Features[s.Statistics.Features[i]]
-	return tally{index: i, cells: int(f.End-f.First+1) * categoryCells, width: 1 + len(s.Bias)}
+	return tally{index: i, cells: int(f.End-f.First+1) * categoryCells, width: s.width()}
 }
 
 // tallyWords returns the number of sums of all features.
@@ -163,22 +163,26 @@ func (s *setup) tallyBlocks(blocks []*block, rows, ranges int) [][]byte {
 // mergeTallies returns the total for each feature of some encoded tallies, or nil if they are malformed.
 func mergeTallies(encoded []byte) []tally {
 	parts, totals := map[int][]tally{}, []tally{}
+	words := 0
 	for c := stats.NewDecoder(encoded); !c.Complete(); {
 		var t tally
 		if t.code(c); c.Failed() {
 			return nil
 		}
 		if parts[t.index] == nil {
-			totals = append(totals, t)
+			totals, words = append(totals, t), words+t.cells*t.width
 		}
 		parts[t.index] = append(parts[t.index], t)
+		if first := parts[t.index][0]; t.cells != first.cells || t.width != first.width || words > maxIntegers {
+			return nil
+		}
 	}
 	valid := slices.Repeat([]bool{true}, len(totals))
 	parallel.Do(len(totals), 10*len(encoded), func(i int) {
 		total := &totals[i]
 		sums := make([]int64, total.cells*total.width)
 		for _, t := range parts[total.index] {
-			valid[i] = valid[i] && t.cells == total.cells && t.width == total.width && t.each(func(at int, sum int64) { sums[at] += sum })
+			valid[i] = valid[i] && t.each(func(at int, sum int64) { sums[at] += sum })
 		}
 		total.set(sums)
 	})

@@ -315,6 +315,19 @@ func TestSamples(t *testing.T) {
 	}
 }
 
+func TestAdviceFitsTheNumberOfTrees(t *testing.T) {
+	for _, c := range []struct {
+		keys, want string
+		fixed      bool // training has reached model.trees, or the automatic limit
+	}{{"", "more trees do not help", false}, {"", "a larger model.trees", true}, {"model.trees=9", "leave model.trees out", true},
+		{"model.trees=9 data.holdout=0.2 run.stop.patience=2", "a larger model.trees", true}} {
+		p := newProblem(t, recipe{loss: "mse", features: "a", keys: c.keys})
+		if got := (Hooks{}).TrainingAdvice(&selfcheck.Result{Plan: p.plan, Fixed: c.fixed}); !strings.Contains(got, c.want) {
+			t.Errorf("%+v: the advice is %q", c, got)
+		}
+	}
+}
+
 func TestWarnings(t *testing.T) {
 	for _, c := range []struct {
 		recipe

@@ -140,8 +140,8 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 
 // ContributeTeam implements trainer.TeamContributor.
 func (w *workers) ContributeTeam(team []trainer.Assignment) (c *trainer.Contribution, err error) {
-	if w.booster.tallies != nil && w.loader.statistics.Load() == nil {
-		if team[0].Compute(func() { err = w.loader.learnStatistics(w.booster.tallies) }); err != nil {
+	if w.booster.tallied.tallies != nil && w.loader.statistics.Load() == nil {
+		if team[0].Compute(func() { err = w.loader.learnStatistics(w.booster.tallied.tallies) }); err != nil {
 			return nil, err
 		}
 	}
@@ -273,6 +273,9 @@ func (w *workers) contribution(first param.Worker, rows *workerRows, summaries [
 	b, c, message := w.booster, new(trainer.Contribution), contribution{summaries: summaries}
 	if first == 0 {
 		message.entry = b.entry
+		if b.round == 1 && b.Statistics != nil {
+			message.entry = encode((&report{tallies: b.tallied.tallies, edges: w.loader.statistics.Load().edges}).code)
+		}
 	}
 	switch b.phase {
 	case renewing:

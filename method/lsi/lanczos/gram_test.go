@@ -35,6 +35,7 @@ type assignment struct {
 }
 
 func (assignment) Worker() param.Worker     { return 1 }
+func (assignment) Round() param.Round       { return 0 }
 func (assignment) Context() context.Context { return context.Background() }
 func (assignment) Compute(f func())         { f() }
 
