@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -33,6 +34,10 @@ Exit codes: 0 success; 2 usage error, or the directory already exists.`,
 	c.Flags().Var(&life, "life", "lifetime of node certificates; nodes renew them halfway through it")
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		if _, err := pki.Create(args[0], time.Duration(life)); err != nil {
+			return err
+		}
+		// The directory is often created in a checkout, beside the manifests that deploy it.
+		if err := os.WriteFile(filepath.Join(args[0], ".gitignore"), []byte("*\n"), 0o600); err != nil {
 			return err
 		}
 		display.Println(args[0])

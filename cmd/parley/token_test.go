@@ -119,6 +119,9 @@ func TestKeysInFolder(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	p.ok("keys", "create", "node/security")
+	if ignored := p.read("node/security/.gitignore"); ignored != "*\n" {
+		t.Errorf("Git ignores %q of the credentials, and not all of them", ignored)
+	}
 	n := startNode(t, "--secure", "--data-dir", p.path("node"))
 	token := strings.TrimSpace(p.ok("token", "create", "--role", "read", "--keys", "node/security"))
 	p.ok("status", "--cluster", n.Bind, "--token", token)
