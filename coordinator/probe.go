@@ -88,6 +88,9 @@ func (b *checkpointer) exclude(x *member, err error) {
 		b.logf("failure", x.Node, "%v; it gets no ranges, since it could not restore them", err)
 		return
 	}
+	if b.off != "" { // another server has turned them off already
+		return
+	}
 	b.off, b.running = err.Error(), nil
 	b.logf("checkpoint", "", "there are no checkpoints: %v: if a parameter server fails, the job restarts from the beginning", err)
 }

@@ -24,7 +24,7 @@ const (
 // Divide returns a manifest with only the files and their splits. It reads at most the beginnings or the
 // footers of some large files.
 func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
-	total := l.storedBytes()
+	total := l.StoredBytes()
 	size := max(l.sizes.split, total/maxSplits)
 	parts := slices.Repeat([]int{1}, len(l.files))
 	var large []int
@@ -49,8 +49,8 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	return m, err
 }
 
-// storedBytes is the size of all files whose size is known.
-func (l *Listing) storedBytes() (n int64) {
+// StoredBytes is the size of all files whose size is known.
+func (l *Listing) StoredBytes() (n int64) {
 	for _, f := range l.files {
 		n += f.stored
 	}
@@ -62,7 +62,7 @@ func (l *Listing) WorthSharing() bool {
 	if l.source.Labels != "" { // a file of labels is read as a whole
 		return false
 	}
-	return l.storedBytes() >= smallBytes || slices.ContainsFunc(l.files, func(f fileLocation) bool { return f.stored == 0 && !f.empty })
+	return l.StoredBytes() >= smallBytes || slices.ContainsFunc(l.files, func(f fileLocation) bool { return f.stored == 0 && !f.empty })
 }
 
 // divisible reports whether parts of a file can be read independently. A file that cannot be opened is

@@ -48,7 +48,7 @@ func (d *decoder) convertOnce(c conversion) (*textFile, error) {
 	}
 	key, _ := keyOf([]any{generation, p.path, p.stamp, c.id.Part, c.id.Parts, c.settings,
 		l.rules(), d.source.Where, l.keyNames, p.values}) // these types always marshal
-	need := cachedPerStored * l.storedBytes()
+	need := cachedPerStored * l.StoredBytes()
 	if l.options.Trainers != nil {
 		need /= int64(max(1, l.options.Trainers()))
 	}

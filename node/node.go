@@ -62,6 +62,7 @@ const (
 
 // Config says what a node is, and which roles it has.
 type Config struct {
+	Name    string // follows the address in the node's name, such as that of its machine; may be empty
 	Network rpc.Network
 	Bind    string   // host:port; port 0 picks one
 	Roles   []string // at least one
@@ -100,7 +101,10 @@ type Config struct {
 	Peer   string
 	// Library caches opened datasets, and is shared by the nodes of one process. If nil, the node creates its own.
 	Library *agent.DatasetCache
-	Logger  *slog.Logger
+	// Unattended says that nobody looks after the node, so a full disk fails a job instead of making it wait.
+	Unattended bool
+	Ranks      parleyv1.RanksServer // nil unless the node is rank 0 of a cluster that a scheduler has started
+	Logger     *slog.Logger
 
 	memory func() (used, limit int64) // for tests; nil measures the process
 }
@@ -162,7 +166,7 @@ func New(config Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{config: config, permit: allowed, listener: listener, address: advertised(config, listener.Addr())}
-	n.name = nameOf(n.address)
+	n.name = nameOf(n.address, config.Name)
 	if n.members, err = n.makeMembers(); err != nil {
 		listener.Close()
 		return nil, err
@@ -234,7 +238,10 @@ func advertised(c Config, bound string) string {
 
 // nameOf makes a name that is new with every start of the process: a node that
 // was restarted is another node, with none of the state of the first.
-func nameOf(address string) param.NodeID {
+func nameOf(address, name string) param.NodeID {
+	if name != "" {
+		address += "-" + name
+	}
 	var b [2]byte
 	rand.Read(b[:])
 	return param.NodeID(address + "-" + hex.EncodeToString(b[:]))
@@ -273,7 +280,7 @@ func (n *Node) assemble() {
 	}
 	n.agent = agent.New(agent.Config{Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version, Cores: usableCores(),
 		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: memory, Resources: n.resources.Load, Counters: countersOf(interfaceOf(n.listener.Addr())), Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
-		Uploads: n.uploads, Replaced: n.members.Replaced, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
+		Uploads: n.uploads, Unattended: n.config.Unattended, Replaced: n.members.Replaced, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
 	if n.hasRole(Coordinator) {
 		var vanished func(string) bool
 		if tcp, ok := n.config.Network.(rpc.TCP); ok {
@@ -294,6 +301,9 @@ func (n *Node) assemble() {
 func (n *Node) register(r grpc.ServiceRegistrar, ranges *psserver.Server) {
 	parleyv1.RegisterClusterServer(r, &clusterService{node: n})
 	parleyv1.RegisterUploadsServer(r, n.uploads.Own)
+	if n.config.Ranks != nil {
+		parleyv1.RegisterRanksServer(r, n.config.Ranks)
+	}
 	if n.hasRole(Server) {
 		psserver.Register(r, ranges)
 		parleyv1.RegisterHandoverServer(r, n.agent.Handovers())

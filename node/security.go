@@ -53,6 +53,7 @@ var methodRoles = map[string][]string{
 
 	parleyv1.Models_Fetch_FullMethodName: {Coordinator, Server, Trainer, admin, submit}, // mayFetch restricts trainers
 
+	parleyv1.Ranks_Attend_FullMethodName:        {Trainer},
 	parleyv1.Control_Session_FullMethodName:     {Coordinator, Server, Trainer},
 	parleyv1.Parameters_Read_FullMethodName:     {Coordinator, Server, Trainer}, // the coordinator's node writes models
 	parleyv1.Handover_Adopt_FullMethodName:      {Server},
@@ -90,6 +91,7 @@ func (n *Node) guard() rpc.Authorizer {
 var serviceRoles = map[string][]string{
 	parleyv1.Jobs_ServiceDesc.ServiceName:       {Coordinator},
 	parleyv1.Control_ServiceDesc.ServiceName:    {Coordinator},
+	parleyv1.Ranks_ServiceDesc.ServiceName:      {Coordinator},
 	parleyv1.Council_ServiceDesc.ServiceName:    {Coordinator},
 	parleyv1.Models_ServiceDesc.ServiceName:     {Coordinator, Server},
 	parleyv1.Parameters_ServiceDesc.ServiceName: {Server},

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -61,7 +62,7 @@ The first node creates the cluster's credentials (CA and tokens) in the security
 --data-dir, and prints the command that starts the next node on another machine. A node that finds
 existing credentials there uses them.
 
-On SIGTERM or Ctrl-C the node drains: it hands its workers and parameters over to other nodes and
+On SIGTERM, SIGHUP or Ctrl-C the node drains: it hands its workers and parameters to other nodes and
 then exits, so no round is lost. Draining takes at most 30 s beyond a long round. A second signal
 exits immediately. A coordinator that is restarted within two minutes, with the same --bind and
 --data-dir, continues the jobs that were running.
@@ -70,8 +71,8 @@ With --mlflow, a coordinator logs each training job to an MLflow tracking server
 do not wait for that server, and do not fail with it.
 ` + mlflowHelp + `
 
-Exit codes: 0 stopped by a signal; 2 usage error, address already in use, or the cluster to join has
-a different label.`,
+Exit codes: 0 stopped by a signal; 2 usage error, address or data directory already in use, or the
+cluster to join has a different label.`,
 		Example: `  parley agent
   parley agent --bind 127.0.0.1:0 --join 127.0.0.1:7700 --roles trainer`,
 	}
@@ -80,9 +81,9 @@ a different label.`,
 	completeFlag(c, "roles", someOf(node.Roles...))
 	f.StringSliceVar(&o.join, "join", nil, "--bind addresses of running nodes to join")
 	completeFlag(c, "join", completeNodes)
-	f.StringVar(&o.bind, "bind", defaultCluster, "address to listen on; port 0 chooses a free port")
+	f.StringVar(&o.bind, "bind", defaultCluster, "address to listen on; port 0 chooses a free port. With a token and --join, the default host is the address that reaches that node")
 	f.StringVar(&o.gossip, "gossip", "", "address for gossip (default: the host of --bind and the next port)")
-	f.StringVar(&o.advertise, "advertise", "", "host at which other nodes reach this one (default: the host of --bind)")
+	f.StringVar(&o.advertise, "advertise", "", "host at which other nodes reach this one (default: the host of --bind; if that is all interfaces, the address that reaches --join)")
 	f.StringVar(&o.http, "http", "", "address of the HTTP endpoint, which serves the web UI, the API under /v1/ and /metrics; port 0 chooses a free port (default: none)")
 	f.StringSliceVar(&o.dataRoots, "data-roots", nil, "directories and URL prefixes that jobs may read on this node, such as /data,s3://bucket/rows,postgres://host/db (default: everything this user can read)")
 	f.StringSliceVar(&o.outputs, "outputs", nil, "directories and s3:// prefixes that jobs may write to on this node. Relative outputs of jobs submitted over HTTP go to the coordinator's first entry (default: everything this user can write; for jobs submitted over HTTP, the outputs subdirectory of --data-dir)")
@@ -108,7 +109,8 @@ a different label.`,
 		if o.dataRoots != nil && !f.Changed("max-uploads") {
 			o.maxUploads = 0
 		}
-		return runAgent(c.Context(), o)
+		o.completeAddresses(c.Context(), f.Changed("bind"))
+		return runAgent(untilHangup(c.Context()), o)
 	}
 	return c
 }
@@ -158,6 +160,11 @@ func runAgent(ctx context.Context, o agentOptions) error {
 		defer end()
 		o.data.dir = dir
 	}
+	release, err := node.LockDataDir(o.data.dir)
+	if err != nil {
+		return err
+	}
+	defer release()
 	if slices.Equal(o.roles, []string{"ps"}) {
 		maxGarbage.Store(serverGarbage)
 	}
@@ -248,7 +255,7 @@ func announce(ctx context.Context, n *node.Node, within time.Duration) error {
 	if err == nil {
 		_, err = display.Println(display.JSON(line))
 	}
-	if err == nil {
+	if err == nil || errors.Is(err, syscall.EPIPE) { // whoever started the node need not be listening any more
 		err = notifySystemd("READY=1")
 	}
 	return err

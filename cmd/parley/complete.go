@@ -57,7 +57,7 @@ func completeFlag(c *cobra.Command, flag string, propose cobra.CompletionFunc) {
 // completeJobs completes the IDs of the jobs on --cluster whose phase matches.
 func completeJobs(wanted func(phase string) bool) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, _ string) (found []cobra.Completion, _ cobra.ShellCompDirective) {
-		for _, j := range quickStatus(c, c.Flag("cluster").Value.String()).GetJobs() {
+		for _, j := range quickStatus(c, clusterOf(c)).GetJobs() {
 			if wanted(j.GetPhase()) && !slices.Contains(args, j.GetJob()) {
 				found = append(found, cobra.CompletionWithDesc(j.GetJob(), j.GetPhase()+", "+j.GetName()))
 			}
@@ -83,9 +83,9 @@ func completeOutputs(c *cobra.Command, args []string, typed string) ([]cobra.Com
 	return ids, directive
 }
 
-// completeNodes completes the addresses of the nodes in the local agent's cluster.
+// completeNodes completes the addresses of the nodes in the usual cluster.
 func completeNodes(c *cobra.Command, _ []string, _ string) (found []cobra.Completion, _ cobra.ShellCompDirective) {
-	for _, m := range quickStatus(c, defaultCluster).GetMembers() {
+	for _, m := range quickStatus(c, usualCluster()).GetMembers() {
 		found = append(found, cobra.CompletionWithDesc(m.GetBind(), strings.Join(m.GetRoles(), ", ")))
 	}
 	return found, cobra.ShellCompDirectiveNoFileComp

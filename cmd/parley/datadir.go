@@ -25,8 +25,11 @@ func (o *dataOptions) addFlags(c *cobra.Command, dir string) {
 }
 
 func (o *dataOptions) addLimitFlag(c *cobra.Command, content string) {
-	c.Flags().Float64Var(&o.limit, "cache-limit", 10, "size limit in GiB of the cache of "+content+", which evicts the least recently used rows; 0 disables the cache")
+	c.Flags().Float64Var(&o.limit, "cache-limit", defaultCacheLimit, "size limit in GiB of the cache of "+content+", which evicts the least recently used rows; 0 disables the cache")
 }
+
+// defaultCacheLimit is the default of --cache-limit, in GiB.
+const defaultCacheLimit = 10
 
 // maxGiB bounds size limits, so that they fit in an int64 of bytes.
 const maxGiB = 1_000_000

@@ -79,6 +79,7 @@ read; 3 cluster unreachable; 4 a requirement is not met.`,
 		f.rows.setPath(c, args[1])
 		return f.run(c, args[0])
 	}
+	f.task.wrap(c, nil, directoryOf)
 	return c
 }
 

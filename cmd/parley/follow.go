@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"parley/internal/artifact"
@@ -21,6 +22,7 @@ func follow(ctx context.Context, cl *client.Client, o trainOptions, j *job.Job, 
 	p := newProgress(os.Stderr)
 	p.embedded = o.cluster == ""
 	p.stream = j.IsStream()
+	p.resumes = o.resume || o.own != nil
 	if !p.embedded {
 		p.line("job %s on the cluster of %s", id, o.cluster)
 	}
@@ -37,13 +39,23 @@ func follow(ctx context.Context, cl *client.Client, o trainOptions, j *job.Job, 
 		return exit(exitInterrupted, o.interruption(id, j, outcome))
 	case err != nil:
 		return exit(exitFailed, err)
+	case outcome.GetStopped() && o.once != "" && strings.HasSuffix(outcome.GetFault().GetMessage(), interruptedReason):
+		return failuref("job %s: %w: repeat the command to continue it", id, errInterruptedElsewhere)
 	case outcome.GetStopped() && outcome.GetHasCheckpoint():
 		return failuref("job %s: %s; continue with %s", id, outcome.GetFault().GetMessage(), o.resumeCommandLine(j))
+	case o.resume && strings.Contains(outcome.GetFault().GetMessage(), "no checkpoint to resume from"):
+		return fmt.Errorf("%w, with --resume=false", failure(id, outcome))
 	case outcome.GetFault() != nil:
 		return failure(id, outcome)
 	}
-	return finish(cl, o, id, outcome, log, to, resume)
+	return finish(cl, o, id, outcome, log, to, resume && (p.resumed || !o.resume))
 }
+
+// interruptedReason is the reason with which an interrupted command stops its job.
+const interruptedReason = "interrupted"
+
+// errInterruptedElsewhere says that another command, which followed the same job, has stopped it.
+var errInterruptedElsewhere = errors.New("stopped: " + interruptedReason)
 
 // followOrStop follows a job until it ends. If ctx is cancelled, it calls stopping, stops the job, and keeps
 // following it while it writes its final checkpoint.
@@ -52,7 +64,7 @@ func followOrStop(ctx context.Context, cl *client.Client, id string, w client.Wa
 	defer cancel()
 	defer context.AfterFunc(ctx, func() {
 		stopping()
-		timeout, err := cl.Stop(watch, id, "interrupted")
+		timeout, err := cl.Stop(watch, id, interruptedReason)
 		if err != nil {
 			cancel()
 		}
@@ -63,7 +75,14 @@ func followOrStop(ctx context.Context, cl *client.Client, id string, w client.Wa
 
 // interruption returns the error of an interrupted job, with the command that resumes it.
 func (o trainOptions) interruption(id string, j *job.Job, outcome *parleyv1.Outcome) error {
-	if !outcome.GetHasCheckpoint() {
+	switch {
+	case outcome == nil && o.standing():
+		return fmt.Errorf("interrupted: the coordinator has not confirmed that job %s was stopped, so it may still be running: see parley job show %s%s", id, id, o.arguments())
+	case outcome == nil:
+		return fmt.Errorf("interrupted: job %s ended without a final checkpoint: continue from an earlier one, if there is one, with %s", id, o.resumeCommandLine(j))
+	case o.own != nil && j.Uploads.Checkpoints != "":
+		return fmt.Errorf("interrupted: job %s was stopped, and has to start again because its machines share no directory for checkpoints: set run.checkpoint.to", id)
+	case !outcome.GetHasCheckpoint():
 		return fmt.Errorf("interrupted: job %s was stopped before its first checkpoint: start it again", id)
 	}
 	return fmt.Errorf("interrupted: job %s was stopped; its last checkpoint is at round %d: continue with %s", id, outcome.GetCheckpoint(), o.resumeCommandLine(j))
@@ -71,11 +90,8 @@ func (o trainOptions) interruption(id string, j *job.Job, outcome *parleyv1.Outc
 
 // resumeCommandLine returns the command that resumes a job.
 func (o trainOptions) resumeCommandLine(j *job.Job) string {
-	again := "parley resume " + quoted(j.Output)
-	if o.cluster != "" { // only the cluster may have access to the checkpoints
-		again += " --cluster " + o.cluster
-	}
-	if o.force && !j.IsStream() { // the finished model is still there
+	again := "parley resume " + quoted(j.Output) + o.arguments() // only the cluster may have access to the checkpoints
+	if o.force && !j.IsStream() {                                // the finished model is still there
 		again += " --force"
 	}
 	return again
@@ -101,12 +117,17 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 	if err != nil {
 		return exit(exitFailed, err)
 	}
-	// The embedded servers may be shut down before they have marked the checkpoints as done.
-	if o.cluster == "" {
+	// Servers that end with the command may not get to mark the checkpoints as done.
+	if !o.standing() {
 		withCheckpoints(log.Job, func(ctx context.Context, s checkpoint.Store) error {
 			return checkpoint.MarkDone(ctx, s, checkpoint.OwnerOf(log.Job.Public().Canonical()), report.PlanSHA256)
 		})
 	}
+	return o.printReport(log.Job, report, to.Dir, resume) // log.Job names the staged files of a database source
+}
+
+// printReport prints the result of a job whose model is in dir.
+func (o trainOptions) printReport(submitted *job.Job, report *artifact.Report, dir string, resume bool) error {
 	if o.json {
 		text, err := json.MarshalIndent(report, "", "  ")
 		if err != nil {
@@ -114,13 +135,13 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 		}
 		display.Println(display.JSON(text))
 		printWarnings(report.Warnings)
-		for _, warning := range topicWarnings(log.Job, report) {
+		for _, warning := range topicWarnings(submitted, report) {
 			printWarning(warning)
 		}
 		return nil
 	}
-	j := *log.Job // this copy names the staged files of a database source
-	if m, err := artifact.Open(to.Dir); err == nil && terminalWidth() > 0 {
+	j := *submitted
+	if m, err := artifact.Open(dir); err == nil && terminalWidth() > 0 {
 		if trained, err := m.MadeBy(); err == nil {
 			j.Model = trained.Model // with what was chosen from the data
 		}
@@ -131,7 +152,7 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 // recoveryHint explains how to get the results of a completed job after writing its output failed.
 func (o trainOptions) recoveryHint(id string, j *job.Job, outcome *parleyv1.Outcome) string {
 	switch {
-	case o.cluster != "":
+	case o.standing():
 		return fmt.Sprintf("The results are still on the cluster: download them with parley job fetch %s DIR --cluster %s", id, o.cluster)
 	case outcome.GetHasCheckpoint():
 		return fmt.Sprintf("After fixing this, run %s to recompute the results from the checkpoint at round %d", o.resumeCommandLine(j), outcome.GetCheckpoint())

@@ -82,6 +82,7 @@ func loginCommand() *cobra.Command {
 		Long: `Login verifies a token with the cluster of the node at ADDRESS, and saves it in the user's
 configuration directory, readable only by that user. Later commands use it whenever --cluster names
 any node of that cluster. Without --token or ` + tokenVariable + ` the token is read from standard input.
+To make this cluster the default of commands such as parley status, set ` + clusterVariable + `=ADDRESS.
 
 Exit codes: 0 success; 2 usage error, or the cluster rejects the token; 3 cluster unreachable.`,
 		Example: `  parley login 10.0.0.1:7700
@@ -91,6 +92,7 @@ Exit codes: 0 success; 2 usage error, or the cluster rejects the token; 3 cluste
 	}
 	c.Flags().StringVar(&token, "token", "", "the token, or preferably @FILE to read it from a file")
 	c.RunE = func(c *cobra.Command, args []string) error {
+		args[0] = withPort(args[0])
 		t, err := promptToken(token)
 		if err != nil {
 			return err
@@ -155,6 +157,7 @@ Exit codes: 0 success; 2 usage error, or no token is saved for ADDRESS.`,
 		if err != nil {
 			return err
 		}
+		args[0] = withPort(args[0])
 		if _, is := tokens[args[0]]; !is {
 			return usageErrorf("no token is saved for %s", args[0])
 		}

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -114,7 +115,8 @@ func (o *memberOptions) credentials(ctx context.Context, logger *slog.Logger) (*
 	_, port, err := net.SplitHostPort(o.bind)
 	if err != nil || !o.usesTLS() { // node.New rejects invalid addresses
 		if o.token != "" || o.own != (pki.ExternalCert{}) {
-			return nil, usageErrorf("--token and --tls-cert require TLS and authentication: add --secure, and omit --insecure")
+			return nil, usageErrorf("--token and --tls-cert require TLS and authentication, which are off with --insecure and on a loopback address such as %s: "+
+				"give --bind an address that other machines reach, or add --secure", o.bind)
 		}
 		return nil, nil
 	}
@@ -196,6 +198,10 @@ func (m *membership) printJoinInstructions(out io.Writer, terminal bool, address
 	}
 	if o.label != defaultLabel {
 		more += fmt.Sprintf(" --label %q", o.label)
+	}
+	more += " --roles trainer"
+	if !slices.Contains(o.roles, node.Server) {
+		more += "," + node.Server
 	}
 	display.Fprintf(out, `
 This cluster uses TLS and authentication. To add a node, run this on its machine, replacing HOST with that machine's address%s:

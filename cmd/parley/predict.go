@@ -57,5 +57,6 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 		}
 		return f.run(c, args[0], args[1])
 	}
+	f.task.wrap(c, nil, directoryOf)
 	return c
 }

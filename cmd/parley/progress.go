@@ -24,6 +24,8 @@ type progress struct {
 	live     bool
 	embedded bool // the nodes are in this process, so joins are not reported
 	stream   bool // the job trains on a stream
+	resumes  bool // say whether the job continues from a checkpoint
+	resumed  bool // it does
 	width    int
 	drawn    string    // the text of the last line, which is redrawn
 	epoch    time.Time // when the last epoch line was printed
@@ -92,7 +94,8 @@ func (p *progress) Event(e artifact.Event) {
 	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop, artifact.EventPublish:
 		p.line("%s", e.Message)
 	case artifact.EventResume, artifact.EventQuarantine:
-		if p.stream {
+		p.resumed = p.resumed || e.Kind == artifact.EventResume && e.Round != nil
+		if p.stream || p.resumes && e.Kind == artifact.EventResume {
 			p.line("%s", e.Message)
 		} else if len(e.Rows) > 0 {
 			first := e.Rows[0]

@@ -61,6 +61,7 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 		},
 	}
 	f.register(c)
+	f.task.wrap(c, nil, directoryOf)
 	return c
 }
 

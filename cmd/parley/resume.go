@@ -46,24 +46,26 @@ unreachable; 130 interrupted, after writing a checkpoint.`,
 		Args:              atLeastOneArg("a job's output directory or ID"),
 		ValidArgsFunction: completeArgs(completeOutputs),
 	}
-	clusterFlags(c, &o.cluster, "", "resume on the cluster of the agent at this address instead of in this process")
+	o.clusterOptions.addFlags(c, "resume")
 	o.addFlags(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := o.check(c); err != nil {
 			return exit(exitUsage, err)
 		}
-		j, err := jobToResume(c.Context(), o.cluster, args[0])
+		o.resume = o.cluster == schedulerCluster // a scheduler may repeat the command after the job has finished
+		j, err := o.jobToResume(c.Context(), args[0])
 		if err == nil {
 			err = j.Complete(args[1:])
 		}
 		if err != nil {
 			return err
 		}
-		if _, err := artifact.Open(j.Output); err == nil && !o.force && !j.IsStream() && !client.Replaces(j.Output) {
+		if _, err := artifact.Open(j.Output); err == nil && !o.force && !o.resume && !j.IsStream() && !client.Replaces(j.Output) {
 			return usageErrorf("%s contains a finished model, so there is nothing to resume: use parley train --force to retrain it", args[0])
 		}
-		return launch(c.Context(), o, j, true)
+		return runJob(c.Context(), o, j, true)
 	}
+	o.wrap(c, &o.data, directoryOf)
 	return c
 }
 
@@ -87,17 +89,17 @@ already complete; 3 cluster unreachable; 130 interrupted, after writing a checkp
 	clusterFlag(c, &o.cluster)
 	o.addOutputFlags(c, "print the job ID and exit without waiting")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		j, err := jobOfID(c.Context(), o.cluster, args[0])
+		j, err := o.jobOfID(c.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		return launch(c.Context(), o, j, true)
+		return runJob(c.Context(), o, j, true)
 	}
 	return c
 }
 
 // jobToResume returns the job to resume, given its output or its ID on a cluster.
-func jobToResume(ctx context.Context, cluster, name string) (*job.Job, error) {
+func (o *clusterOptions) jobToResume(ctx context.Context, name string) (*job.Job, error) {
 	if strings.Contains(name, "://") {
 		return jobOf(ctx, strings.TrimRight(name, "/"))
 	}
@@ -105,10 +107,10 @@ func jobToResume(ctx context.Context, cluster, name string) (*job.Job, error) {
 	switch {
 	case err == nil:
 		return jobOf(ctx, sharedPath(name))
-	case cluster == "":
+	case !o.standing():
 		return nil, usageErrorf("%s: no such directory: give a job's output directory, or its ID together with --cluster. A job that ended before training began has no output yet: start it again with parley train", name)
 	}
-	j, err := jobOfID(ctx, cluster, name)
+	j, err := o.jobOfID(ctx, name)
 	if param.KindOf(err) == param.Invalid {
 		return nil, fmt.Errorf("%s: no such local directory, and no such job on the cluster: %w", name, err)
 	}
@@ -160,8 +162,8 @@ func specOf(ctx context.Context, to string) ([]byte, error) {
 }
 
 // jobOfID fetches a failed or stopped job from a cluster.
-func jobOfID(ctx context.Context, cluster, id string) (*job.Job, error) {
-	cl, err := checkAndConnect(ctx, cluster)
+func (o *clusterOptions) jobOfID(ctx context.Context, id string) (*job.Job, error) {
+	cl, err := o.open(ctx)
 	if err != nil {
 		return nil, err
 	}

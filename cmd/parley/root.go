@@ -17,8 +17,9 @@ func rootCommand() *cobra.Command {
 		Use:   "parley",
 		Short: "Train machine-learning models on data that is too large for one process",
 		Long: `Parley trains machine-learning models on data that is too large for one process. Give it a data
-file and the column to predict, or a job file. The job runs in this process, or with --cluster on a
-cluster of agents. The trained model is bit-identical on any number of nodes.
+file and the column to predict, or a job file. The job runs in this process, with --hosts on
+machines that ssh reaches, or with --cluster on a cluster of agents or under a scheduler. The trained
+model is bit-identical on any number of nodes.
 
 Exit codes: 0 success; 1 the job or another operation failed; 2 usage error, or an invalid job file
 or invalid data detected before training; 3 cluster unreachable; 4 a model fails
@@ -41,6 +42,9 @@ or invalid data detected before training; 3 cluster unreachable; 4 a model fails
 			c.Annotations = map[string]string{argsAccepted: "yes"}
 			if err := linalg.CheckKernels(); err != nil {
 				return exit(exitUsage, err)
+			}
+			if cluster := c.Flag("cluster"); cluster != nil {
+				_ = cluster.Value.Set(clusterOf(c)) // a string takes any value
 			}
 			return storeTokenFlag(c)
 		},
@@ -77,7 +81,7 @@ func addCommands(root *cobra.Command) {
 	group("Work with a cluster", devCommand(), statusCommand(), jobsCommand(), jobCommand(), waitCommand(), loginCommand(), logoutCommand())
 	group("Operate a cluster", agentCommand(), healthCommand(), coordinatorsCommand(), keysCommand(), tokenCommand(),
 		backupCommand(), restoreCommand())
-	root.AddCommand(benchCommand(), completionCommand(), manCommand(), pipeCommand(), versionCommand())
+	root.AddCommand(benchCommand(), completionCommand(), manCommand(), pipeCommand(), memberCommand(), versionCommand())
 }
 
 // defaultToNoArgs makes the commands that declare no positional arguments reject them, and complete none.

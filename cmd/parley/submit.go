@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -77,23 +78,31 @@ func warnResumable(j *job.Job) {
 	}
 }
 
-// submitOnce submits a job idempotently: if the cluster already has a run with this name, it returns that job. If
+// runOnce runs a job idempotently: if the cluster already has a run with the name of --once, it follows that job. If
 // that job failed or was stopped, a new job resumes from its last checkpoint under the name with the attempt
-// number appended, and resumed is true.
-func submitOnce(ctx context.Context, cl *client.Client, j *job.Job, name string, restart bool) (reply *parleyv1.SubmitReply, resumed bool, err error) {
-	for try, run := 1, name; ; run = fmt.Sprintf("%s.%d", name, try) {
-		resumed = try > 1
-		reply, err = cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Run: run, Resume: resumed, Restart: restart && !resumed, Copies: true})
-		if err != nil || !reply.GetKnown() {
-			return reply, resumed, err
-		}
-		s, err := cl.Status(ctx, reply.GetJob())
+// number appended.
+func (o trainOptions) runOnce(ctx context.Context, cl *client.Client, j *job.Job, to *client.Output, resume bool) error {
+	for try, run := 1, o.once; ; try, run, resume = try+1, fmt.Sprintf("%s.%d", o.once, try+1), true {
+		reply, err := cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Run: run, Resume: resume, Restart: o.restart && !resume, Copies: true})
 		if err != nil {
-			return nil, false, err
+			return err
 		}
-		if !isResumable(s.GetJobs()[0].GetPhase()) {
-			return reply, resumed, nil
+		if reply.GetKnown() {
+			s, err := cl.Status(ctx, reply.GetJob())
+			if err != nil {
+				return err
+			}
+			if isResumable(s.GetJobs()[0].GetPhase()) {
+				continue
+			}
+		} else if !resume && !j.IsStream() {
+			warnResumable(j)
 		}
-		try++
+		warnSharedOutput(reply, j)
+		err = follow(ctx, cl, o, j, reply.GetJob(), to, resume)
+		// An earlier command was interrupted, and its job was still stopping when this one began to follow it.
+		if !reply.GetKnown() || !errors.Is(err, errInterruptedElsewhere) {
+			return err
+		}
 	}
 }

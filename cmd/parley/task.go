@@ -18,12 +18,12 @@ import (
 
 // taskFlags are the flags of a command that can run as a job on a cluster.
 type taskFlags struct {
-	cluster string
-	stage   string
+	clusterOptions
+	stage string
 }
 
 func (o *taskFlags) add(c *cobra.Command) {
-	clusterFlags(c, &o.cluster, "", "run as a job on the cluster of the agent at this address; local files that its nodes do not see are uploaded")
+	o.addFlags(c, "run as a job, uploading the local files that the nodes do not see,")
 	c.Flags().StringVar(&o.stage, "stage", "", "with --cluster: a directory or s3:// URL, shared by all trainers, in which the rows of a database or command are staged")
 }
 
@@ -82,7 +82,7 @@ func sharedPath(path string) string {
 // If the trainers cannot write there, run downloads the output from the cluster afterwards. The argument run is the
 // name of this run, as in scoring.Options.
 func (o *taskFlags) run(ctx context.Context, j *job.Job, models []*artifact.Model, out *scoring.Output, run string) ([]byte, error) {
-	cl, err := checkAndConnect(ctx, o.cluster)
+	cl, err := o.open(ctx)
 	if err != nil {
 		return nil, err
 	}

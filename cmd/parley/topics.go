@@ -43,6 +43,7 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 	f.add(c)
 	c.Flags().BoolVar(&f.JSON, "json", false, "print one JSON array per line")
 	c.RunE = func(c *cobra.Command, args []string) error { return f.run(c, args[0], args[1]) }
+	f.task.wrap(c, nil, directoryOf)
 	return c
 }
 

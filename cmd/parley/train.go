@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -16,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
+	"parley/internal/artifact"
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
 	"parley/internal/job/kind"
@@ -27,9 +27,9 @@ import (
 
 // trainOptions are the flags of parley train.
 type trainOptions struct {
-	cluster  string
-	within   time.Duration // how long to retry an unreachable cluster
-	once     string        // idempotency name of this run; "" without one
+	clusterOptions
+	resume   bool   // continue from the output's checkpoint if it has one, and do nothing if the job has finished there
+	once     string // idempotency name of this run; "" without one
 	servers  int
 	trainers int
 	detach   bool
@@ -48,9 +48,13 @@ func (o *trainOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.IntVar(&o.servers, "servers", 1, "number of parameter servers in this process")
 	f.IntVar(&o.trainers, "trainers", 0, "number of trainers in this process (default: one per core; for newton, lbfgs, gibbs and lsi, a single one that uses all cores)")
-	o.data.addFlags(c, "without --cluster: directory for the cache of parsed rows (default: parley-data in the user's cache directory)")
+	o.data.addFlags(c, dataDirUsage)
 	o.addOutputFlags(c, "with --cluster: print the job ID and exit without waiting")
 }
+
+// dataDirUsage describes the --data-dir of the commands that run jobs.
+const dataDirUsage = "directory for the cache of parsed rows (default: parley-data in the user's cache directory). With --hosts or " +
+	schedulerCluster + " it is on each machine, and holds its temporary files too. Other clusters ignore it"
 
 // addOutputFlags adds the flags that control what is printed and written.
 func (o *trainOptions) addOutputFlags(c *cobra.Command, detach string) {
@@ -79,8 +83,8 @@ the column --label, and measures the model on rows that it holds out. The output
 NAME is the file's name without extensions. The commented job is saved there as job.yaml, which you
 can edit and train again. A log of users and items needs no --label: its model is for parley recommend.
 
-Arguments such as run.epochs=10 override keys of the job. Without --cluster the job runs in this
-process; the model is bit-identical either way.
+Arguments such as run.epochs=10 override keys of the job. Without --cluster or --hosts the job runs
+in this process; the model is bit-identical either way.
 
 Exit codes: 0 success; 1 the job failed; 2 usage error, or an invalid job file or invalid data
 detected before training; 3 cluster unreachable; 130 interrupted, after writing a checkpoint from
@@ -91,6 +95,8 @@ which parley resume continues.`,
   parley train events.csv --model als data.user=customer data.item=product
   parley train experiments/a9a/job.yaml
   parley train job.yaml run.epochs=1 output=/tmp/out --servers 3 --trainers 2
+  parley train job.yaml --hosts host1,host2,ann@host3 --resume
+  srun parley train job.yaml --cluster env://
   parley train job.yaml --cluster 127.0.0.1:7700 --json
   parley train job.yaml --cluster 127.0.0.1:7700 --detach
   parley train job.yaml --cluster parley:7700 --connect-within 5m --once nightly-2026-11-28`,
@@ -103,8 +109,8 @@ which parley resume continues.`,
 	f.StringVar(&o.draft.model, "model", "", "with DATA: the `kind` of model: "+strings.Join(kinds, ", ")+
 		" (default: the linear kind that suits the label, which for a table is additive, as with --model gam; gbdt for most large tables)")
 	completeFlag(c, "model", oneOf(kinds...))
-	clusterFlags(c, &o.cluster, "", "run the job on the cluster of the agent at this address instead of in this process")
-	f.DurationVar(&o.within, "connect-within", 0, "with --cluster: how long to keep retrying an unreachable cluster, such as 5m (default: a few seconds)")
+	o.clusterOptions.addFlags(c, "run the job")
+	f.BoolVar(&o.resume, "resume", false, "continue from the output's checkpoint if there is one, succeed at once if this job has finished there, and otherwise start. It is the default with --cluster "+schedulerCluster)
 	f.StringVar(&o.once, "once", "", "with --cluster: a `name` that makes the submission idempotent. Repeating the command with the same name follows the existing job, or resumes it if it failed or was stopped")
 	f.BoolVar(&o.dryRun, "dry-run", false, "validate the job and print it as JSON, with overrides and defaults applied, instead of training")
 	o.addFlags(c)
@@ -113,26 +119,42 @@ which parley resume continues.`,
 		if err := o.check(c); err != nil {
 			return exit(exitUsage, err)
 		}
+		o.resume = o.resume || o.cluster == schedulerCluster && !f.Changed("resume")
 		return train(c.Context(), o, args[0], args[1:])
 	}
+	o.wrap(c, &o.data, o.outputOf)
 	return c
+}
+
+// outputOf returns the output of the job that the arguments of parley train describe.
+func (o *trainOptions) outputOf(ctx context.Context, args []string) (string, error) {
+	var j *job.Job
+	var err error
+	if draft := o.draft; draft.isData(args[0], args[1:]) {
+		overrides := draft.expandGAM(args[1:])
+		j, err = draft.given(args[0], overrides)
+	} else {
+		j, err = job.Load(args[0], args[1:], formatDetector(ctx))
+	}
+	if err != nil {
+		return "", err
+	}
+	return j.Output, nil
 }
 
 func (o trainOptions) check(c *cobra.Command) error {
 	embedded := c.Flags().Changed("servers") || c.Flags().Changed("trainers")
 	switch {
 	case o.cluster != "" && embedded:
-		return errors.New("--servers and --trainers apply only to the embedded cluster and cannot be combined with --cluster")
+		return errors.New("--servers and --trainers apply only to the embedded cluster and cannot be combined with --cluster or --hosts")
 	case o.cluster != "" && len(o.chaos) > 0:
 		return errors.New("--chaos applies only to the embedded cluster; pass it to parley agent instead")
-	case o.cluster == "" && (o.once != "" || o.within != 0):
-		return errors.New("--once and --connect-within require --cluster")
+	case o.cluster == "" && o.once != "":
+		return errors.New("--once requires --cluster")
 	case o.once == "" && c.Flags().Changed("once"):
 		return errors.New("--once is empty: give this run a name, such as nightly-2026-11-28")
 	case o.once != "" && o.detach:
 		return errors.New("--once follows its job to the end: omit --detach")
-	case o.within < 0:
-		return fmt.Errorf("--connect-within %v is negative: give a duration such as 5m", o.within)
 	case o.cluster == "" && o.detach:
 		return errors.New("--detach requires --cluster: otherwise the job would end with this process")
 	case o.servers < 1 || o.trainers < 1 && c.Flags().Changed("trainers"):
@@ -144,7 +166,7 @@ func (o trainOptions) check(c *cobra.Command) error {
 }
 
 func train(ctx context.Context, o trainOptions, path string, overrides []string) error {
-	if o.cluster != "" {
+	if o.standing() {
 		if err := checkCluster(o.cluster); err != nil {
 			return err
 		}
@@ -162,7 +184,7 @@ func train(ctx context.Context, o trainOptions, path string, overrides []string)
 	if o.dryRun {
 		return printJob(j)
 	}
-	return launch(ctx, o, j, false)
+	return runJob(ctx, o, j, false)
 }
 
 // printJob prints a job for --dry-run. If it has placeholders, they are shown as auto or left out.
@@ -192,8 +214,8 @@ func printJob(j *job.Job) error {
 	return printJSON(os.Stdout, shown)
 }
 
-// launch runs a job, from the start or from its last checkpoint.
-func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error {
+// runJob runs a job from the start or, with resume, from its last checkpoint. In that case j was read from its output.
+func runJob(ctx context.Context, o trainOptions, j *job.Job, resume bool) error {
 	var to *client.Output
 	_, err := os.Stat(j.Output)
 	fresh := errors.Is(err, fs.ErrNotExist)
@@ -201,6 +223,21 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 		warnf("the stream continues despite --force: parley train --force starts it from scratch")
 	}
 	o.restart = j.IsStream() && o.force && !resume
+	if !resume { // a resumed job gets its parameters from the checkpoint
+		_, err := applyWarmStart(ctx, j)
+		if err != nil && (!j.IsStream() || o.restart || !continueWarmStart(ctx, j)) {
+			return err
+		}
+	}
+	if o.resume = o.resume && !j.IsStream(); o.resume { // a stream always continues
+		var finished *artifact.Report
+		if finished, resume, err = o.planResume(ctx, j); err != nil {
+			return err
+		} else if finished != nil {
+			warnf("the job has already finished in %s; --force trains it again", shortPath(job.Shown(j.Output)))
+			return o.printReport(j, finished, j.Output, false)
+		}
+	}
 	// A resumed job keeps the --force of its first run. A stream replaces its own models, and rejects those of other jobs.
 	o.force = o.force || resume && client.Replaces(j.Output) || j.IsStream()
 	if !o.detach {
@@ -209,14 +246,8 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 		}
 		defer to.Close()
 	}
-	if !resume && !o.detach && !j.IsStream() {
+	if !resume && !o.detach && !j.IsStream() && o.once == "" {
 		warnResumable(j)
-	}
-	if !resume { // a resumed job gets its parameters from the checkpoint
-		_, err := applyWarmStart(ctx, j)
-		if err != nil && (!j.IsStream() || o.restart || !continueWarmStart(ctx, j)) {
-			return err
-		}
 	}
 	cl, end, err := o.connect(ctx, j)
 	if err != nil {
@@ -231,30 +262,27 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 	if o.detach {
 		return o.submit(ctx, cl, j, resume)
 	}
-	var reply *parleyv1.SubmitReply
 	if o.once != "" {
-		reply, resume, err = submitOnce(ctx, cl, j, o.once, o.restart)
-	} else {
-		reply, err = cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Resume: resume, Restart: o.restart, Copies: o.cluster != ""})
+		return o.runOnce(ctx, cl, j, to, resume)
 	}
+	reply, err := cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Resume: resume, Restart: o.restart, Copies: o.cluster != ""})
 	if err != nil {
 		return err
 	}
 	warnSharedOutput(reply, j)
 	id := reply.GetJob()
 	err = follow(ctx, cl, o, j, id, to, resume)
-	if o.cluster == "" || err != nil && codeOf(err) == exitUsage { // the nodes also clean up, but later
+	if !o.standing() || err != nil && codeOf(err) == exitUsage { // the nodes also clean up, but later
 		withCheckpoints(j, func(ctx context.Context, s checkpoint.Store) error { return checkpoint.EndProbe(ctx, s, id) })
 		removeEmpty(j, fresh)
 	}
 	return err
 }
 
-// connect returns a client of the cluster given by --cluster, or of an embedded cluster that it starts for the
-// job.
+// connect returns a client of the cluster that the flags give, or of an embedded cluster that it starts for the job.
 func (o trainOptions) connect(ctx context.Context, j *job.Job) (cl *client.Client, end func(), err error) {
 	if o.cluster != "" {
-		if cl, err = connectWithin(ctx, o.cluster, o.within); err != nil {
+		if cl, err = o.open(ctx); err != nil {
 			return nil, nil, err
 		}
 		return cl, func() { cl.Close() }, nil

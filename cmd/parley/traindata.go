@@ -57,7 +57,7 @@ func trainOnData(ctx context.Context, o trainOptions, path string, overrides []s
 	if err := checkDraftable(path, dir); err != nil {
 		return err
 	}
-	if _, err := artifact.Open(given.Output); err == nil && !o.force && !o.dryRun {
+	if _, err := artifact.Open(given.Output); err == nil && !o.force && !o.dryRun && !o.resume {
 		return usageErrorf("%s already holds a finished model: replace it with --force, or keep it and add output=DIRECTORY", dir)
 	}
 	j, text, err := draftJob(ctx, given, overrides)
@@ -99,9 +99,9 @@ func launchDraft(ctx context.Context, o trainOptions, j *job.Job, text []byte) e
 		if err := saveDraft(o.jobFile, text); err != nil {
 			return err
 		}
-		return launch(ctx, o, j, false)
+		return runJob(ctx, o, j, false)
 	}
-	err := launch(ctx, o, j, false)
+	err := runJob(ctx, o, j, false)
 	// Training failed and the earlier model is still there, so its job file is not replaced either.
 	if err != nil && codeOf(err) != exitInterrupted {
 		return err

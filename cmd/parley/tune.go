@@ -59,7 +59,7 @@ cluster unreachable; 130 interrupted, after writing the best job so far.`,
 		ValidArgsFunction: completeOverrides,
 	}
 	f := c.Flags()
-	clusterFlags(c, &o.train.cluster, "", "train on the cluster of the agent at this address instead of in this process")
+	o.train.clusterOptions.addFlags(c, "train")
 	f.StringVar(&o.train.draft.label, "label", "", "with DATA: the `column` to predict")
 	f.StringVar(&o.train.draft.model, "model", "", "with DATA: the `kind` of model, as for parley train")
 	f.IntVar(&o.search.Trials, "trials", 20, "number of trials besides the unmodified job")
@@ -69,7 +69,7 @@ cluster unreachable; 130 interrupted, after writing the best job so far.`,
 	f.Uint64Var(&o.search.Seed, "seed", 1, "random seed of the search")
 	f.BoolVar(&o.train.force, "force", false, "overwrite the output file if it exists")
 	f.BoolVar(&o.train.json, "json", false, "print only the result, as JSON")
-	o.train.data.addFlags(c, "without --cluster: directory for the cache of parsed rows (default: parley-data in the user's cache directory)")
+	o.train.data.addFlags(c, dataDirUsage)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := o.findJob(c.Context(), args[0], args[1:]); err != nil {
 			return err
@@ -81,6 +81,7 @@ cluster unreachable; 130 interrupted, after writing the best job so far.`,
 		}
 		return o.run(c.Context(), t)
 	}
+	o.train.wrap(c, &o.train.data, directoryOf)
 	return c
 }
 

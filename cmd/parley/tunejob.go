@@ -88,8 +88,5 @@ func (o *tuneOptions) trainCommandLine(baseline *job.Job) string {
 		}
 		line += " " + quoted("output="+free)
 	}
-	if o.train.cluster != "" {
-		line += " --cluster " + o.train.cluster
-	}
-	return line
+	return line + o.train.arguments()
 }

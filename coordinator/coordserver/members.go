@@ -3,6 +3,7 @@ package coordserver
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -85,8 +86,8 @@ func (s *Server) probeAbsentLocked(r *jobRecord) {
 }
 
 func (s *Server) probeAbsent(node param.NodeID) {
-	bind := string(node)
-	bind = bind[:max(0, strings.LastIndexByte(bind, '-'))] // a node's name is ADDRESS-SUFFIX
+	// A node's name is HOST:PORT-SUFFIX, and both HOST and SUFFIX may contain dashes.
+	bind := strings.TrimSuffix(regexp.MustCompile(`^.*?:\d+-`).FindString(string(node)), "-")
 	vanished := s.config.Vanished(bind)
 	s.mu.Lock()
 	defer s.mu.Unlock()

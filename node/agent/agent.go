@@ -63,6 +63,7 @@ type Config struct {
 	// cluster without TLS.
 	Certificate func() (ends time.Time, late bool)
 	Exec        bool // commands of jobs may be run here
+	Unattended  bool // nobody would free space on a full disk
 	// Permit says which files and URLs jobs may touch, nil for all.
 	Permit *permit.Policy
 	// Checkpoints opens a place of checkpoints: a directory or an s3:// URL.

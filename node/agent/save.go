@@ -35,7 +35,7 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 		defer cancel()
 		saved, dir := &parleyv1.Saved{Job: string(w.id)}, filepath.Join(modelDir(w.agent.config.DataDir), string(w.id))
 		model, g, err := w.writeModel(ctx, m, dir)
-		for w.agent.isDiskFull(err) { // wait for free space instead of losing the trained model
+		for !w.agent.config.Unattended && w.agent.isDiskFull(err) { // wait for free space instead of losing the trained model
 			clock.Sleep(ctx, diskFullRetry)
 			model, g, err = w.writeModel(ctx, m, dir)
 		}

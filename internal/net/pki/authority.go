@@ -12,7 +12,7 @@ import (
 // Authority is the cluster's CA. It issues certificates and changes the Keyring. Whoever can read its
 // directory controls the cluster.
 type Authority struct {
-	dir string
+	dir string // empty for an Authority from Derive
 
 	mu      sync.Mutex // guards what follows
 	key     *ecdsa.PrivateKey
@@ -38,6 +38,13 @@ func (a *Authority) addCA(now, gossip time.Time) error {
 	if err != nil {
 		return err
 	}
+	secret := make([]byte, gossipBytes)
+	rand.Read(secret)
+	return a.addKeys(key, secret, now, gossip)
+}
+
+// addKeys is addCA with given keys.
+func (a *Authority) addKeys(key *ecdsa.PrivateKey, secret []byte, now, gossip time.Time) (err error) {
 	self := &x509.Certificate{
 		Subject: pkix.Name{Organization: []string{"Parley"}}, NotBefore: now.Add(-clockSkew), NotAfter: now.Add(authorityLife),
 		KeyUsage: x509.KeyUsageCertSign, IsCA: true, BasicConstraintsValid: true,
@@ -58,8 +65,6 @@ func (a *Authority) addCA(now, gossip time.Time) error {
 			return err
 		}
 	}
-	secret := make([]byte, gossipBytes)
-	rand.Read(secret)
 	a.key = key
 	a.ring.Authorities = append([]trustedCA{next}, a.ring.Authorities...)
 	a.ring.Gossip = append([]gossipKey{{Key: secret, From: gossip}}, a.ring.Gossip...)

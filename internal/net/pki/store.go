@@ -163,6 +163,9 @@ func Open(dir string) (*Authority, error) {
 
 // reload reads the directory, if somebody else has changed it.
 func (a *Authority) reload() error {
+	if a.dir == "" {
+		return nil
+	}
 	info, err := os.Stat(filepath.Join(a.dir, authorityFile))
 	if err == nil && info.ModTime().Equal(a.modTime) {
 		return nil

@@ -30,6 +30,8 @@ type TCP struct {
 	Security Security
 	// Callee, if set, verifies the server before each call. An error prevents the call.
 	Callee func(server net.Conn, method string) error
+	// Tunnel, if set, opens the connections of a client in place of TCP.
+	Tunnel func(ctx context.Context, addr string) (net.Conn, error)
 }
 
 // Security authenticates and encrypts new connections.
@@ -135,8 +137,13 @@ func (t TCP) dialOptions(class Class) []grpc.DialOption {
 // connect dials addr and, with Security, performs the TLS handshake. Each step is limited to connectTimeout, since gRPC
 // would otherwise wait up to 20 s for an unreachable host.
 func (t TCP) connect(ctx context.Context, addr string) (net.Conn, error) {
-	d := net.Dialer{Timeout: connectTimeout}
-	conn, err := d.DialContext(ctx, "tcp", addr)
+	dial := t.Tunnel
+	if dial == nil {
+		dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			return (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", addr)
+		}
+	}
+	conn, err := dial(ctx, addr)
 	if err != nil || t.Security == nil {
 		return conn, err
 	}

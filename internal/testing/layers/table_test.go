@@ -76,7 +76,7 @@ var order = [][]string{
 	{"node/gossip", "node/raftgroup", "node/client", "node/agent", "node/httpapi", "node/mlflow", "sim"},
 	{"node/rafthost"},
 	{"node"},
-	{"node/backup", "node/rollback"},
+	{"node/backup", "node/rollback", "node/launch"},
 	{"cmd/parley"},
 }
 
@@ -157,6 +157,7 @@ type dependency struct {
 
 var dependencies = []dependency{
 	{"github.com/hashicorp/memberlist", below("node/gossip"), "gossip membership, behind one package"},
+	{"github.com/hashicorp/yamux", below("node/launch"), "several connections through the pipes of one ssh"},
 	{"go.etcd.io/raft/v3", below("node/raftgroup"), "coordinators that agree, behind one package"},
 	{"google.golang.org/grpc", wired, "all that is between processes"},
 	{"google.golang.org/protobuf", messaged, "the messages of gRPC, and of stores that speak protobuf"},
@@ -167,8 +168,8 @@ var dependencies = []dependency{
 	{"go.yaml.in/yaml", below("internal/job", "cmd/parley"), "the job file with line numbers"},
 	{"github.com/invopop/jsonschema", below("internal/job"), "the schema of the job file from its types"},
 	{"github.com/klauspost/compress", below("datashard", "internal/net/rpc", "internal/storage/checkpoint", "internal/storage/source"), "zstd, and a faster gzip"},
-	{"github.com/google/renameio", below("internal/artifact", "internal/storage/checkpoint", "coordinator/coordserver", "cmd/parley"), "files that are replaced in one step"},
-	{"github.com/zeebo/xxh3", below("datashard", "internal/net/wire", "internal/feature", "internal/feature/datastats", "node/upload"), "hashes rows, key lists and uploads at memory speed"},
+	{"github.com/google/renameio", below("internal/artifact", "internal/storage/checkpoint", "coordinator/coordserver", "node/launch", "cmd/parley"), "files that are replaced in one step"},
+	{"github.com/zeebo/xxh3", below("datashard", "internal/net/wire", "internal/feature", "internal/feature/datastats", "node/upload", "node/launch"), "hashes rows, key lists and uploads at memory speed"},
 	{"golang.org/x/text", below("internal/text", "internal/feature", "internal/feature/datastats", "datashard", "cmd/parley"), "Unicode normalization, Windows-1252 and display widths"},
 	{"github.com/blevesearch/snowballstem", below("internal/text"), "stemmers"},
 	{"github.com/zoomio/stopwords", below("internal/text/lexicon"), "stop word lists, which prediction must not link"},

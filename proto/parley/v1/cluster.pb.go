@@ -2634,6 +2634,110 @@ func (*DismissReply) Descriptor() ([]byte, []int) {
 	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
+type AttendRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rank          uint32                 `protobuf:"varint,1,opt,name=rank,proto3" json:"rank,omitempty"`
+	Size          uint32                 `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"` // the number of ranks
+	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`  // the name under which the rank's node will register
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttendRequest) Reset() {
+	*x = AttendRequest{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttendRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttendRequest) ProtoMessage() {}
+
+func (x *AttendRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttendRequest.ProtoReflect.Descriptor instead.
+func (*AttendRequest) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *AttendRequest) GetRank() uint32 {
+	if x != nil {
+		return x.Rank
+	}
+	return 0
+}
+
+func (x *AttendRequest) GetSize() uint32 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *AttendRequest) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+type AttendReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ExitCode      uint32                 `protobuf:"varint,1,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"` // of the command, in the second message
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttendReply) Reset() {
+	*x = AttendReply{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttendReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttendReply) ProtoMessage() {}
+
+func (x *AttendReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttendReply.ProtoReflect.Descriptor instead.
+func (*AttendReply) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *AttendReply) GetExitCode() uint32 {
+	if x != nil {
+		return x.ExitCode
+	}
+	return 0
+}
+
 var File_parley_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_parley_v1_cluster_proto_rawDesc = "" +
@@ -2846,7 +2950,13 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
 	"missing_ok\x18\x02 \x01(\bR\tmissingOk\"\x0e\n" +
-	"\fDismissReply2K\n" +
+	"\fDismissReply\"K\n" +
+	"\rAttendRequest\x12\x12\n" +
+	"\x04rank\x18\x01 \x01(\rR\x04rank\x12\x12\n" +
+	"\x04size\x18\x02 \x01(\rR\x04size\x12\x12\n" +
+	"\x04node\x18\x03 \x01(\tR\x04node\"*\n" +
+	"\vAttendReply\x12\x1b\n" +
+	"\texit_code\x18\x01 \x01(\rR\bexitCode2K\n" +
 	"\aCluster\x12@\n" +
 	"\bDescribe\x12\x1a.parley.v1.DescribeRequest\x1a\x18.parley.v1.DescribeReply2\xae\x04\n" +
 	"\x04Jobs\x12:\n" +
@@ -2866,7 +2976,9 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x04Copy\x12\x16.parley.v1.CopyRequest\x1a\x15.parley.v1.FetchReply0\x01\x124\n" +
 	"\x04Keep\x12\x16.parley.v1.KeepRequest\x1a\x14.parley.v1.KeepReply\x12L\n" +
 	"\fCoordinators\x12\x1e.parley.v1.CoordinatorsRequest\x1a\x1c.parley.v1.CoordinatorsReply\x12=\n" +
-	"\aDismiss\x12\x19.parley.v1.DismissRequest\x1a\x17.parley.v1.DismissReplyB!Z\x1fparley/proto/parley/v1;parleyv1b\x06proto3"
+	"\aDismiss\x12\x19.parley.v1.DismissRequest\x1a\x17.parley.v1.DismissReply2E\n" +
+	"\x05Ranks\x12<\n" +
+	"\x06Attend\x12\x18.parley.v1.AttendRequest\x1a\x16.parley.v1.AttendReply0\x01B!Z\x1fparley/proto/parley/v1;parleyv1b\x06proto3"
 
 var (
 	file_parley_v1_cluster_proto_rawDescOnce sync.Once
@@ -2880,7 +2992,7 @@ func file_parley_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_parley_v1_cluster_proto_rawDescData
 }
 
-var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_parley_v1_cluster_proto_goTypes = []any{
 	(*DescribeRequest)(nil),     // 0: parley.v1.DescribeRequest
 	(*DescribeReply)(nil),       // 1: parley.v1.DescribeReply
@@ -2920,26 +3032,28 @@ var file_parley_v1_cluster_proto_goTypes = []any{
 	(*CoordinatorStatus)(nil),   // 35: parley.v1.CoordinatorStatus
 	(*DismissRequest)(nil),      // 36: parley.v1.DismissRequest
 	(*DismissReply)(nil),        // 37: parley.v1.DismissReply
-	(*Claim)(nil),               // 38: parley.v1.Claim
-	(*Fault)(nil),               // 39: parley.v1.Fault
-	(*Resources)(nil),           // 40: parley.v1.Resources
-	(*Spent)(nil),               // 41: parley.v1.Spent
+	(*AttendRequest)(nil),       // 38: parley.v1.AttendRequest
+	(*AttendReply)(nil),         // 39: parley.v1.AttendReply
+	(*Claim)(nil),               // 40: parley.v1.Claim
+	(*Fault)(nil),               // 41: parley.v1.Fault
+	(*Resources)(nil),           // 42: parley.v1.Resources
+	(*Spent)(nil),               // 43: parley.v1.Spent
 }
 var file_parley_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: parley.v1.DescribeReply.members:type_name -> parley.v1.Member
-	38, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
+	40, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
 	16, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
 	12, // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
-	39, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
+	41, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
 	15, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	16, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
 	15, // 7: parley.v1.StatusReply.lost:type_name -> parley.v1.MemberStatus
 	35, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
-	40, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
+	42, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
 	18, // 10: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
 	17, // 11: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
 	19, // 12: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
-	41, // 13: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
+	43, // 13: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
 	35, // 14: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
 	0,  // 15: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
 	8,  // 16: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
@@ -2957,24 +3071,26 @@ var file_parley_v1_cluster_proto_depIdxs = []int32{
 	31, // 28: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
 	33, // 29: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
 	36, // 30: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
-	1,  // 31: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
-	9,  // 32: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
-	11, // 33: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
-	14, // 34: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
-	21, // 35: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
-	23, // 36: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
-	25, // 37: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
-	6,  // 38: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
-	27, // 39: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
-	4,  // 40: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
-	27, // 41: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
-	29, // 42: parley.v1.Council.Step:output_type -> parley.v1.StepReply
-	27, // 43: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
-	32, // 44: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
-	34, // 45: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
-	37, // 46: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
-	31, // [31:47] is the sub-list for method output_type
-	15, // [15:31] is the sub-list for method input_type
+	38, // 31: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
+	1,  // 32: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
+	9,  // 33: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
+	11, // 34: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
+	14, // 35: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
+	21, // 36: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
+	23, // 37: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
+	25, // 38: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
+	6,  // 39: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
+	27, // 40: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
+	4,  // 41: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
+	27, // 42: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
+	29, // 43: parley.v1.Council.Step:output_type -> parley.v1.StepReply
+	27, // 44: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
+	32, // 45: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
+	34, // 46: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
+	37, // 47: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
+	39, // 48: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
+	32, // [32:49] is the sub-list for method output_type
+	15, // [15:32] is the sub-list for method input_type
 	15, // [15:15] is the sub-list for extension type_name
 	15, // [15:15] is the sub-list for extension extendee
 	0,  // [0:15] is the sub-list for field type_name
@@ -2994,9 +3110,9 @@ func file_parley_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_cluster_proto_rawDesc), len(file_parley_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   38,
+			NumMessages:   40,
 			NumExtensions: 0,
-			NumServices:   4,
+			NumServices:   5,
 		},
 		GoTypes:           file_parley_v1_cluster_proto_goTypes,
 		DependencyIndexes: file_parley_v1_cluster_proto_depIdxs,

@@ -939,3 +939,114 @@ var Council_ServiceDesc = grpc.ServiceDesc{
 	},
 	Metadata: "parley/v1/cluster.proto",
 }
+
+const (
+	Ranks_Attend_FullMethodName = "/parley.v1.Ranks/Attend"
+)
+
+// RanksClient is the client API for Ranks service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Ranks is served by rank 0 of a cluster that a scheduler has started for one command.
+type RanksClient interface {
+	// Attend admits another rank with a first message, and sends a second one when the command has ended.
+	Attend(ctx context.Context, in *AttendRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[AttendReply], error)
+}
+
+type ranksClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewRanksClient(cc grpc.ClientConnInterface) RanksClient {
+	return &ranksClient{cc}
+}
+
+func (c *ranksClient) Attend(ctx context.Context, in *AttendRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[AttendReply], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Ranks_ServiceDesc.Streams[0], Ranks_Attend_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[AttendRequest, AttendReply]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Ranks_AttendClient = grpc.ServerStreamingClient[AttendReply]
+
+// RanksServer is the server API for Ranks service.
+// All implementations must embed UnimplementedRanksServer
+// for forward compatibility.
+//
+// Ranks is served by rank 0 of a cluster that a scheduler has started for one command.
+type RanksServer interface {
+	// Attend admits another rank with a first message, and sends a second one when the command has ended.
+	Attend(*AttendRequest, grpc.ServerStreamingServer[AttendReply]) error
+	mustEmbedUnimplementedRanksServer()
+}
+
+// UnimplementedRanksServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedRanksServer struct{}
+
+func (UnimplementedRanksServer) Attend(*AttendRequest, grpc.ServerStreamingServer[AttendReply]) error {
+	return status.Error(codes.Unimplemented, "method Attend not implemented")
+}
+func (UnimplementedRanksServer) mustEmbedUnimplementedRanksServer() {}
+func (UnimplementedRanksServer) testEmbeddedByValue()               {}
+
+// UnsafeRanksServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to RanksServer will
+// result in compilation errors.
+type UnsafeRanksServer interface {
+	mustEmbedUnimplementedRanksServer()
+}
+
+func RegisterRanksServer(s grpc.ServiceRegistrar, srv RanksServer) {
+	// If the following call panics, it indicates UnimplementedRanksServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Ranks_ServiceDesc, srv)
+}
+
+func _Ranks_Attend_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(AttendRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(RanksServer).Attend(m, &grpc.GenericServerStream[AttendRequest, AttendReply]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Ranks_AttendServer = grpc.ServerStreamingServer[AttendReply]
+
+// Ranks_ServiceDesc is the grpc.ServiceDesc for Ranks service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Ranks_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "parley.v1.Ranks",
+	HandlerType: (*RanksServer)(nil),
+	Methods:     []grpc.MethodDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "Attend",
+			Handler:       _Ranks_Attend_Handler,
+			ServerStreams: true,
+		},
+	},
+	Metadata: "parley/v1/cluster.proto",
+}

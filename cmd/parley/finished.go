@@ -1,0 +1,148 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"parley/datashard"
+	"parley/datashard/stage"
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/plan"
+	"parley/node/client"
+)
+
+// planResume decides what --resume does. It returns the report if the job has finished in its output, and otherwise
+// whether to look for checkpoints.
+func (o *trainOptions) planResume(ctx context.Context, j *job.Job) (finished *artifact.Report, resume bool, err error) {
+	if client.Replaces(j.Output) { // the model there is that of an earlier job
+		return nil, true, nil
+	}
+	if o.force {
+		_, none := artifact.Open(j.Output)
+		return nil, none != nil, nil
+	}
+	finished, o.force, err = finishedReport(ctx, j)
+	return finished, true, err
+}
+
+// finishedReport returns the report in a job's output if this job has finished there, and nil if it has yet to. It is an
+// error if the output has the model of another job or of other data. unsaved says that the job was killed between
+// writing its model and its report.
+func finishedReport(ctx context.Context, j *job.Job) (report *artifact.Report, unsaved bool, err error) {
+	dir, remove, err := localResults(ctx, j.Output)
+	if err != nil {
+		return nil, false, usageErrorf("output: %w", err)
+	}
+	defer remove()
+	model, err := artifact.Open(dir)
+	if err != nil {
+		return nil, false, nil // opening the output reports a model that is damaged
+	}
+	another := func(what string) error {
+		return usageErrorf("%s already holds a finished model of %s: choose another output, or replace it with --force", job.Shown(j.Output), what)
+	}
+	var began time.Time
+	var saved string
+	var tables plan.TableVersions
+	_ = artifact.EachEvent(dir, func(e artifact.Event) { // without events, nothing shows that the model is this job's
+		if began.IsZero() {
+			began = e.Time
+		}
+		if e.Tables != nil {
+			tables = e.Tables
+		}
+		if e.Kind == artifact.EventSaved {
+			saved = e.Message
+		}
+	})
+	text, _ := artifact.ReadJob(dir)
+	earlier, err := job.Decode(text)
+	if err != nil || !sameSettings(earlier, tables.Pin(j)) || !strings.Contains(saved, model.SHA256()) {
+		return nil, false, another("another job")
+	}
+	if changed, err := dataChanged(ctx, j, j.Data.Train, model.DataSHA256, began); err != nil || changed {
+		return nil, false, cmp.Or(err, another("other data"))
+	}
+	if report, err = artifact.ReadReport(dir); err != nil || report.ModelSHA256 != model.SHA256() {
+		return nil, true, nil
+	}
+	if j.Data.Test != nil && report.TestSHA256 != "" {
+		if changed, err := dataChanged(ctx, j, *j.Data.Test, report.TestSHA256, began); err != nil || changed {
+			return nil, false, cmp.Or(err, another("other test data"))
+		}
+	}
+	return report, false, nil
+}
+
+// localResults returns a directory with the results in an output. Of an output at a URL it has only the descriptions.
+func localResults(ctx context.Context, output string) (dir string, remove func(), err error) {
+	if !strings.Contains(output, "://") {
+		return output, func() {}, nil
+	}
+	remote := newRemote()
+	defer remote.Close()
+	store, err := remote.Checkpoints(output)
+	if err == nil {
+		dir, err = os.MkdirTemp("", "parley-results-")
+	}
+	if err != nil {
+		return "", nil, err
+	}
+	remove = func() { os.RemoveAll(dir) }
+	err = os.Mkdir(filepath.Join(dir, artifact.ModelDir), 0o700)
+	for _, name := range []string{path.Join(artifact.ModelDir, artifact.ModelFile), artifact.JobFile, artifact.EventsFile, artifact.ReportFile} {
+		var file io.ReadCloser
+		var text []byte
+		if err == nil {
+			file, err = store.Open(ctx, name)
+		}
+		if err == nil {
+			text, err = io.ReadAll(file)
+			err = errors.Join(err, file.Close(), os.WriteFile(filepath.Join(dir, name), text, 0o600))
+		}
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		remove()
+		return "", nil, err
+	}
+	return dir, remove, nil
+}
+
+// sameSettings reports whether two jobs differ at most in where and on how many nodes they run.
+func sameSettings(earlier, j *job.Job) bool {
+	now := j.Public()
+	now.Output, now.Run.Checkpoint, now.Data.Cache, now.Model.Init = earlier.Output, earlier.Run.Checkpoint, earlier.Data.Cache, earlier.Model.Init
+	now.Run.MaxServers, now.Run.MaxTrainers, now.Run.Rules = earlier.Run.MaxServers, earlier.Run.MaxTrainers, earlier.Run.Rules
+	return bytes.Equal(earlier.Canonical(), now.Canonical())
+}
+
+// rereadLimit is the size up to which data is read again to compare it with that of a finished job.
+const rereadLimit = 256 << 20
+
+// dataChanged reports whether the rows of a source no longer have the hash that a job found when it began. Large data
+// is read only if its files have changed since. If the data cannot be compared, it warns and returns false.
+func dataChanged(ctx context.Context, j *job.Job, s job.Source, hash string, began time.Time) (bool, error) {
+	remote := newRemote()
+	defer remote.Close()
+	source := stage.DatasetSource(s, &j.Data)
+	scanner, err := datashard.Start(ctx, source, datashard.Options{Remote: remote, CacheBytes: -1})
+	if err == nil {
+		defer scanner.Close()
+		if _, changed := datashard.Stamp(ctx, source); scanner.Listing().StoredBytes() <= rereadLimit || changed.After(began) {
+			found, err := scanner.Scan(ctx)
+			return err == nil && found.Manifest.SHA256 != hash, err
+		}
+	}
+	warnf("%s was not read again: if its rows have changed since the job ran, train again with --force", job.Shown(s.Path))
+	return false, ctx.Err()
+}

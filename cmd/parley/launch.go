@@ -1,0 +1,219 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/datashard"
+	"parley/internal/job"
+	"parley/node/client"
+	"parley/node/launch"
+)
+
+// schedulerCluster is the value of --cluster for a command that a scheduler starts several times.
+const schedulerCluster = "env://"
+
+// The defaults of --connect-within. A scheduler may start some ranks much later than others.
+const (
+	hostsWithin = 20 * time.Second
+	ranksWithin = 5 * time.Minute
+)
+
+// clusterOptions say where a command runs its jobs.
+type clusterOptions struct {
+	cluster string // an address, schedulerCluster or the value of hosts; empty for this process
+	hosts   string
+	within  time.Duration  // how long to wait for the cluster; 0 for the default
+	own     launch.Cluster // nil unless the cluster is started for this command
+}
+
+// clusterHelp ends the help of the commands that have clusterOptions.
+const clusterHelp = `--hosts starts a cluster for this command by ssh, and removes it afterwards. With --cluster env://,
+a scheduler such as Slurm starts the command several times, and the processes form a cluster. See
+docs/machines.md.`
+
+// addFlags adds the flags. does is what the command does on a cluster.
+func (o *clusterOptions) addFlags(c *cobra.Command, does string) {
+	clusterFlags(c, &o.cluster, "", does+" on the cluster of the agent at this address instead of in this process; "+
+		schedulerCluster+" for the processes that a scheduler starts with this command")
+	c.Flags().StringVar(&o.hosts, "hosts", "", does+" on a cluster that ssh starts on these `hosts`: host1,user@host2, or @FILE with one on each line")
+	completeFlag(c, "hosts", cobra.NoFileCompletions)
+	c.Flags().DurationVar(&o.within, "connect-within", 0,
+		"how long to wait for the cluster, such as 5m (default: a few seconds; 20s with --hosts; 5m with "+schedulerCluster+")")
+}
+
+// wrap makes a command start its own cluster, if the flags ask for one. It is called once c.RunE is set. data holds the
+// flags of the cache, and may be nil. output returns a directory that all ranks are likely to share.
+func (o *clusterOptions) wrap(c *cobra.Command, data *dataOptions, output func(ctx context.Context, args []string) (string, error)) {
+	run := c.RunE
+	c.Long = strings.Replace(c.Long, "\nExit codes:", "\n"+clusterHelp+"\n\nExit codes:", 1)
+	c.RunE = func(c *cobra.Command, args []string) (err error) {
+		if err := o.check(c); err != nil {
+			return exit(exitUsage, err)
+		}
+		if dryRun, _ := c.Flags().GetBool("dry-run"); dryRun {
+			o.cluster = strings.TrimPrefix(o.cluster, schedulerCluster) // it needs no other ranks
+		}
+		if o.hosts == "" && o.cluster != schedulerCluster {
+			return run(c, args)
+		}
+		settings := launch.Settings{Within: o.within, CacheLimit: defaultCacheLimit, Network: os.Getenv(launch.NetworkVariable)}
+		if data != nil {
+			if err := data.check(); err != nil {
+				return exit(exitUsage, err)
+			}
+			settings.DataDir, settings.CacheLimit = data.dir, data.limit
+		}
+		ctx, lose := context.WithCancelCause(untilHangup(c.Context()))
+		defer lose(nil)
+		c.SetContext(ctx)
+		if o.hosts != "" {
+			err = o.useHosts(settings, lose)
+		} else {
+			err = o.useRanks(ctx, settings, func() (string, error) { return output(ctx, args) })
+		}
+		if o.own == nil {
+			return err
+		}
+		err = run(c, args)
+		if lost := context.Cause(ctx); err != nil && errors.Is(lost, client.ErrUnreachable) {
+			err = exit(exitUnreachable, lost) // it has cancelled the command
+			if c.Flag("resume") != nil {
+				err = fmt.Errorf("%w. Repeat the command with --resume, on hosts that work", err)
+			}
+		} else if err != nil && ctx.Err() != nil && !errors.As(err, new(*exitError)) {
+			err = exit(exitInterrupted, errors.New("interrupted"))
+		}
+		o.own.Close(ctx, codeOf(err))
+		return err
+	}
+}
+
+func (o *clusterOptions) check(c *cobra.Command) error {
+	own := o.hosts != "" || o.cluster == schedulerCluster
+	switch {
+	case o.hosts == "" && c.Flags().Changed("hosts"):
+		return errors.New("--hosts is empty: give the hosts as in host1,user@host2")
+	case o.hosts != "" && o.cluster != "":
+		return errors.New("--hosts starts a cluster of its own: omit --cluster")
+	case o.within < 0:
+		return fmt.Errorf("--connect-within %v is negative: give a duration such as 5m", o.within)
+	case o.within != 0 && o.hosts+o.cluster == "":
+		return errors.New("--connect-within requires --cluster or --hosts")
+	}
+	for _, name := range []string{"detach", "once", "token"} {
+		if f := c.Flag(name); own && f != nil && f.Value.String() != f.DefValue {
+			return fmt.Errorf("--%s needs a standing cluster, and this one ends with the command: omit the flag", name)
+		}
+	}
+	return nil
+}
+
+// useHosts sets up the cluster of --hosts. lose cancels the command.
+func (o *clusterOptions) useHosts(s launch.Settings, lose func(error)) error {
+	list := o.hosts
+	if file, is := strings.CutPrefix(list, "@"); is {
+		if full, err := job.AtHome(file); err == nil { // otherwise reading it fails
+			list = "@" + full
+		}
+	}
+	hosts, err := launch.ParseHosts(list)
+	if err != nil {
+		return err
+	}
+	s.Within = cmp.Or(s.Within, hostsWithin)
+	o.cluster, o.own = o.hosts, launch.Hosts(hosts, memberProcess(), s, lose)
+	return nil
+}
+
+// useRanks sets up the cluster on rank 0. On any other rank it works until rank 0 has ended, and returns its result.
+func (o *clusterOptions) useRanks(ctx context.Context, s launch.Settings, output func() (string, error)) error {
+	const shortSecret = 16
+	rank, err := launch.RankOf(os.Getenv)
+	if err != nil {
+		return err
+	}
+	secret := launch.Secret{Text: strings.TrimSpace(os.Getenv(launch.SecretVariable))}
+	os.Unsetenv(launch.SecretVariable) // exec: commands of jobs must not inherit it
+	if secret.Text == "" {
+		if secret.Dir, err = output(); err != nil {
+			return err
+		}
+	} else if len(secret.Text) < shortSecret && rank.Number == 0 {
+		warnf("%s has fewer than %d characters, and could be guessed by whoever reaches this machine", launch.SecretVariable, shortSecret)
+	}
+	s.Within = cmp.Or(s.Within, ranksWithin)
+	if rank.Number == 0 {
+		o.own, err = launch.Lead(ctx, rank, secret, memberProcess(), s)
+		return err
+	}
+	code, err := launch.Follow(ctx, rank, secret, memberProcess(), s)
+	switch {
+	case errors.Is(err, context.Canceled):
+		return exit(exitInterrupted, fmt.Errorf("%v was interrupted", rank))
+	case code != 0:
+		return exit(code, fmt.Errorf("%v ends because rank 0 has ended with exit code %d: see its message", rank, code))
+	}
+	return err
+}
+
+// directoryOf returns the first argument if that is a directory, such as an output with a model, or else the directory
+// that it is in.
+func directoryOf(_ context.Context, args []string) (string, error) {
+	if info, err := os.Stat(args[0]); strings.Contains(args[0], "://") || err == nil && info.IsDir() {
+		return args[0], nil
+	}
+	return filepath.Dir(args[0]), nil
+}
+
+// open returns a client of the cluster, which the caller closes.
+func (o *clusterOptions) open(ctx context.Context) (*client.Client, error) {
+	if o.own != nil {
+		return o.own.Connect(ctx)
+	}
+	if err := checkCluster(o.cluster); err != nil {
+		return nil, err
+	}
+	return connectWithin(ctx, o.cluster, o.within)
+}
+
+// standing reports whether the cluster outlives the command.
+func (o *clusterOptions) standing() bool { return o.cluster != "" && o.own == nil }
+
+// arguments returns the flag that selects the same cluster in another command, after a space, or "" if there is none.
+func (o *clusterOptions) arguments() string {
+	switch {
+	case o.hosts != "":
+		return " --hosts " + quoted(o.hosts)
+	case o.cluster != "":
+		return " --cluster " + o.cluster
+	}
+	return ""
+}
+
+// memberProcess returns what a member of a launched cluster needs from this process. It logs only errors, since the
+// command reports what happens to its job.
+func memberProcess() launch.Process {
+	return launch.Process{Version: version, Logger: newLogger(slog.LevelError), Warn: printWarning,
+		Cache: func(s launch.Settings) datashard.BlockCache {
+			return (&dataOptions{dir: s.DataDir, limit: s.CacheLimit}).blocks(false)
+		}}
+}
+
+// memberCommand is the process that --hosts starts on each host. Its protocol is private to package launch.
+func memberCommand() *cobra.Command {
+	c := &cobra.Command{Use: launch.HostCommand, Short: "Run a node for the --hosts of another machine", Hidden: true}
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		return launch.ServeHost(untilHangup(c.Context()), os.Stdin, os.Stdout, memberProcess())
+	}
+	return c
+}

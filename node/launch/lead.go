@@ -1,0 +1,170 @@
+package launch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
+	"parley/internal/param"
+	"parley/internal/process/clock"
+	"parley/node/client"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// lateRankTimeout is how long rank 0 waits for the others if it has nothing but a failure to tell them.
+const lateRankTimeout = 10 * time.Second
+
+// leader is the Cluster of rank 0. It implements the service Ranks.
+type leader struct {
+	parleyv1.UnimplementedRanksServer
+	rank     Rank
+	process  Process
+	within   time.Duration
+	member   *member
+	ca       *pki.Authority
+	withdraw func()        // removes the file of the secret
+	ended    chan struct{} // closed once code is set
+	code     int
+	awaited  bool // Connect has waited for the other ranks
+
+	mu      sync.Mutex
+	nodes   []string // of the ranks that are attending now, by number; "" for the others
+	arrived map[int]bool
+}
+
+// Lead starts the member of rank 0.
+func Lead(ctx context.Context, r Rank, secret Secret, p Process, s Settings) (_ Cluster, err error) {
+	if err := secret.check(); err != nil {
+		return nil, err
+	}
+	l := &leader{rank: r, process: p, within: s.Within, ended: make(chan struct{}), nodes: make([]string, r.Size), arrived: map[int]bool{}}
+	at := place{name: r.name(), bind: net.JoinHostPort("", r.Port), ranks: l}
+	// A scheduler may publish the name of a container some time after its start.
+	err = retry(ctx, r, p, s.Within, func() (err error) {
+		at.address, err = ownAddress(ctx, s, r.Host)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if rpc.IsLoopback(at.address) {
+		at.bind = r.first()
+	}
+	var text string
+	if text, l.withdraw, err = secret.publish(r); err != nil {
+		return nil, fmt.Errorf("%v: %w", r, err)
+	}
+	if l.ca, err = pki.Derive(text, r.cluster()); err == nil {
+		l.member, err = newMember(ctx, p, s, l.ca, at)
+	}
+	if errors.Is(err, rpc.ErrInUse) { // the secret's file is left to the launch that has the port, which may be using it
+		return nil, param.Errorf(param.Invalid, "%v: port %s is in use: choose another one with MASTER_PORT", r, r.Port)
+	}
+	if err != nil {
+		l.withdraw()
+		return nil, fmt.Errorf("%v: %w", r, err)
+	}
+	l.nodes[0] = string(l.member.Name())
+	l.member.start()
+	return l, nil
+}
+
+// Attend implements parleyv1.RanksServer.
+func (l *leader) Attend(r *parleyv1.AttendRequest, stream grpc.ServerStreamingServer[parleyv1.AttendReply]) error {
+	number := int(r.GetRank())
+	if int(r.GetSize()) != l.rank.Size || number >= l.rank.Size {
+		return param.Errorf(param.Invalid, "it counts %d ranks, but %v counts %d: give all ranks the same WORLD_SIZE", r.GetSize(), l.rank, l.rank.Size)
+	}
+	l.mu.Lock()
+	other := l.nodes[number]
+	l.nodes[number], l.arrived[number] = cmp.Or(other, r.GetNode()), true
+	l.mu.Unlock()
+	if other != "" { // a restarted rank gets in once the connection of its predecessor has timed out
+		return param.Errorf(param.Retryable, "node %s has this rank already: give each process its own RANK, and each job its own MASTER_PORT", other)
+	}
+	defer func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.nodes[number] = ""
+	}()
+	if err := stream.Send(&parleyv1.AttendReply{}); err != nil {
+		return err
+	}
+	select {
+	case <-stream.Context().Done():
+		return nil
+	case <-l.ended:
+	}
+	err := stream.Send(&parleyv1.AttendReply{ExitCode: uint32(l.code)})
+	<-stream.Context().Done() // the rank hangs up when it has read the code
+	return err
+}
+
+// attending returns the nodes of the ranks, and how many ranks besides 0 have ever attended.
+func (l *leader) attending() (nodes []string, arrived int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return append(nodes, l.nodes...), len(l.arrived)
+}
+
+// Connect implements Cluster.
+func (l *leader) Connect(ctx context.Context) (*client.Client, error) {
+	l.awaited = true
+	network, err := adminNetwork(context.WithoutCancel(ctx), l.ca)
+	if err != nil {
+		return nil, err
+	}
+	names := func() []string {
+		nodes, _ := l.attending()
+		return nodes
+	}
+	return connectToAll(ctx, network, l.member.Address(), l.within, l.process.Warn, names, func(missing []int) error {
+		var list []string
+		for _, number := range missing {
+			list = append(list, "rank "+strconv.Itoa(number))
+		}
+		return fmt.Errorf("%s of %d ranks did not join %v at %s: check that each runs, has the same secret, and can reach that address",
+			abridge(list), l.rank.Size, l.rank, l.rank.first())
+	})
+}
+
+// Close implements Cluster. If the command has ended without needing the other ranks, it first waits for them, since
+// they would otherwise wait for rank 0 in vain.
+func (l *leader) Close(ctx context.Context, code int) {
+	l.code = code
+	close(l.ended)
+	if within := l.within; !l.awaited {
+		if code != 0 {
+			within = min(within, lateRankTimeout)
+		}
+		l.await(ctx, within, func(_ []string, arrived int) bool { return arrived == l.rank.Size-1 })
+	}
+	l.withdraw()
+	l.await(context.WithoutCancel(ctx), stopTimeout, func(nodes []string, _ int) bool { return strings.Join(nodes[1:], "") == "" })
+	l.member.close()
+}
+
+// await waits until a condition holds for the results of attending, or the time is over.
+func (l *leader) await(ctx context.Context, within time.Duration, holds func(nodes []string, arrived int) bool) {
+	for began := time.Now(); !holds(l.attending()) && time.Since(began) < within && clock.Sleep(ctx, pollInterval); {
+	}
+}
+
+// abridge joins the first names of a list, and counts the others.
+func abridge(names []string) string {
+	const most = 20
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}

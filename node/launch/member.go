@@ -1,0 +1,98 @@
+package launch
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"net"
+	"time"
+
+	"parley/coordinator"
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
+	"parley/node"
+	"parley/node/client"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// stopTimeout bounds the wait for a node to stop. Its process exits afterwards in any case.
+const stopTimeout = 5 * time.Second
+
+// place says where a member is in its cluster.
+type place struct {
+	name    string               // by which messages call the member
+	address string               // the IP address at which the others reach it
+	bind    string               // where it listens; empty for a free port of address
+	first   string               // the first member's host and port; empty for that member itself
+	ranks   parleyv1.RanksServer // only on rank 0
+}
+
+// member is a node in a temporary directory.
+type member struct {
+	*node.Node
+	network rpc.Network
+	remove  func() // removes the directory
+	cancel  context.CancelFunc
+	stopped chan struct{} // nil before start
+	err     error         // why the node has stopped
+}
+
+// newMember creates a member's node, which listens but does not run yet. The caller closes it.
+func newMember(ctx context.Context, p Process, s Settings, ca *pki.Authority, at place) (*member, error) {
+	roles, free := node.Roles, net.JoinHostPort(at.address, "0")
+	gossip := &node.Gossip{Bind: free, Advertise: at.address}
+	if at.first != "" {
+		roles, gossip.Join = []string{node.Server, node.Trainer}, []string{at.first}
+	}
+	if at.bind == "" {
+		at.bind = free
+	}
+	identity, err := ca.Identity(ctx, pki.Subject{Node: free, Roles: roles}, nil)
+	if err != nil {
+		return nil, err
+	}
+	dir, remove, err := newScratch(s.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	// Only the user who has started the nodes can submit a job, so jobs may run commands and fill the disk.
+	n, err := node.New(node.Config{Name: at.name, Keys: identity, Bind: at.bind, Roles: roles, Label: "parley", Gossip: gossip,
+		DataDir: dir, Blocks: p.Cache(s), Exec: true, MaxUploads: math.MaxInt64 / 2, StageLimit: node.DefaultStageLimit,
+		Unattended: true, Ranks: at.ranks, Limits: coordinator.DefaultLimits, Version: p.Version, Logger: p.Logger})
+	if err != nil {
+		remove()
+		return nil, err
+	}
+	return &member{Node: n, network: node.Secure(identity), remove: remove}, nil
+}
+
+// start runs the node until close.
+func (m *member) start() {
+	var ctx context.Context
+	ctx, m.cancel = context.WithCancel(context.Background())
+	m.stopped = make(chan struct{})
+	go func() {
+		defer close(m.stopped)
+		m.err = m.Run(ctx)
+	}()
+}
+
+// close stops the node without draining it, and removes its directory.
+func (m *member) close() {
+	defer m.remove()
+	if m.stopped == nil {
+		m.Close()
+		return
+	}
+	m.cancel()
+	m.Close() // saves the time of saying goodbye to nodes that are ending too
+	select {
+	case <-m.stopped:
+	case <-time.After(stopTimeout):
+	}
+}
+
+// unreachable formats an error that wraps client.ErrUnreachable.
+func unreachable(format string, args ...any) error {
+	return fmt.Errorf("%w: %w", client.ErrUnreachable, fmt.Errorf(format, args...))
+}

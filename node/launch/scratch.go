@@ -1,0 +1,80 @@
+package launch
+
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"parley/internal/param"
+	"parley/node"
+)
+
+// newScratch creates a member's data directory in parent, or else in the system's temporary directory. If the process
+// is killed before it calls remove, a watchdog removes the directory. If that is killed too, the next member on this
+// machine does.
+func newScratch(parent string) (dir string, remove func(), err error) {
+	parent = cmp.Or(parent, os.TempDir())
+	host, _ := os.Hostname() // machines that share parent may not see each other's locks
+	prefix := "parley-member-" + host + "-"
+	removeAbandoned(parent, prefix)
+	if err = os.MkdirAll(parent, 0o755); err == nil {
+		dir, err = os.MkdirTemp(parent, prefix)
+	}
+	if err != nil {
+		return "", nil, param.Errorf(param.Invalid, "cannot create a temporary directory: %w: make room, or choose another place with --data-dir", err)
+	}
+	release, err := node.LockDataDir(dir)
+	if err != nil {
+		os.RemoveAll(dir)
+		return "", nil, err
+	}
+	dismiss := startWatchdog(dir)
+	return dir, func() {
+		release() // first, since NFS keeps a file that is open
+		os.RemoveAll(dir)
+		dismiss()
+	}, nil
+}
+
+// startWatchdog starts a shell that removes a directory once dismiss is called or this process ends. It does nothing
+// where there is no shell, as in a minimal container, whose files vanish with it anyway.
+func startWatchdog(dir string) (dismiss func()) {
+	watchdog := exec.Command("/bin/sh", "-c", `trap '' HUP INT TERM; read -r line; exec rm -rf -- "$DIR"`)
+	watchdog.Env = append(os.Environ(), "DIR="+dir)
+	watchdog.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	input, err := watchdog.StdinPipe()
+	if err != nil || watchdog.Start() != nil {
+		return func() {}
+	}
+	return func() {
+		input.Close()
+		_ = watchdog.Wait() // the next member tries again
+	}
+}
+
+// removeAbandoned removes the directories with a prefix that no process has locked.
+func removeAbandoned(parent, prefix string) {
+	entries, _ := os.ReadDir(parent) // it may not exist yet
+	for _, e := range entries {
+		if !e.IsDir() || !strings.HasPrefix(e.Name(), prefix) {
+			continue
+		}
+		dir := filepath.Join(parent, e.Name())
+		lock, err := os.OpenFile(filepath.Join(dir, node.LockFile), os.O_RDWR, 0)
+		if err != nil {
+			continue // it is another user's, or has only just been created
+		}
+		// A member writes into the file once it has locked it, so an empty file may be about to be locked.
+		info, err := lock.Stat()
+		abandoned := err == nil && (info.Size() > 0 || time.Since(info.ModTime()) > time.Minute) &&
+			syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil
+		lock.Close()
+		if abandoned {
+			os.RemoveAll(dir)
+		}
+	}
+}
