@@ -158,7 +158,7 @@ func TestUnreachable(t *testing.T) {
 			t.Errorf("%v took %v", args, took)
 		}
 	}
-	p.refused(exitUsage, `--cluster "here" is not host:port: give the --bind address of an agent, such as 127.0.0.1:7700`, "train", "job.yaml", "--cluster", "here")
+	p.refused(exitUsage, `--cluster "here:1:2" is not host:port: give the --bind address of an agent, such as 127.0.0.1:7700`, "train", "job.yaml", "--cluster", "here:1:2")
 }
 
 func TestNoCoordinator(t *testing.T) {

@@ -31,7 +31,7 @@ func TestManPages(t *testing.T) {
 		"parley\\-agent \\- Run a cluster node until it is stopped\n",
 		".TP\n\\fB\\-\\-max\\-jobs\\fP=4\nmaximum number of concurrent jobs on a coordinator, without endless streams; further jobs are queued\n",
 		".EX\n{\"ready\":true,",
-		".TP\n\\fB2\\fP\nusage error, address already in use, or the cluster to join has a different label\n",
+		".TP\n\\fB2\\fP\nusage error, address or data directory already in use, or the cluster to join has a different label\n",
 		".SH SEE ALSO\n\\fBparley(1)\\fP\n",
 	} {
 		if !strings.Contains(agent, want) {

@@ -150,7 +150,7 @@ func (o trainOptions) check(c *cobra.Command) error {
 	case o.cluster != "" && len(o.chaos) > 0:
 		return errors.New("--chaos applies only to the embedded cluster; pass it to parley agent instead")
 	case o.cluster == "" && o.once != "":
-		return errors.New("--once requires --cluster")
+		return errors.New("--once and --connect-within require --cluster")
 	case o.once == "" && c.Flags().Changed("once"):
 		return errors.New("--once is empty: give this run a name, such as nightly-2026-11-28")
 	case o.once != "" && o.detach:
