@@ -67,6 +67,7 @@ func (o *clusterOptions) wrap(c *cobra.Command, data *dataOptions, output func(c
 			return run(c, args)
 		}
 		settings := launch.Settings{Within: o.within, CacheLimit: defaultCacheLimit, Network: os.Getenv(launch.NetworkVariable)}
+		settings.Chaos, _ = c.Flags().GetStringArray("chaos") // only parley train has it
 		if data != nil {
 			if err := data.check(); err != nil {
 				return exit(exitUsage, err)
@@ -203,7 +204,7 @@ func (o *clusterOptions) arguments() string {
 // memberProcess returns what a member of a launched cluster needs from this process. It logs only errors, since the
 // command reports what happens to its job.
 func memberProcess() launch.Process {
-	return launch.Process{Version: version, Logger: newLogger(slog.LevelError), Warn: printWarning,
+	return launch.Process{Version: version, Logger: newLogger(slog.LevelError), Warn: printWarning, Inject: slowDownAgent,
 		Cache: func(s launch.Settings) datashard.BlockCache {
 			return (&dataOptions{dir: s.DataDir, limit: s.CacheLimit}).blocks(false)
 		}}

@@ -21,6 +21,7 @@ import (
 type place struct {
 	t        testing.TB
 	dir, tmp string
+	env      []string // further variables of its commands
 }
 
 // smallJob is over data that a model learns in a moment.
@@ -78,7 +79,7 @@ func (p *place) exists(name string) bool {
 func (p *place) start(args ...string) *background {
 	p.t.Helper()
 	c := parley(p.t, args...)
-	c.Dir, c.Env = p.dir, append(c.Env, "TMPDIR="+p.tmp, "XDG_CONFIG_HOME="+p.path(".config"))
+	c.Dir, c.Env = p.dir, append(append(c.Env, "TMPDIR="+p.tmp, "XDG_CONFIG_HOME="+p.path(".config")), p.env...)
 	return startCommand(p.t, c)
 }
 

@@ -147,7 +147,7 @@ func (o trainOptions) check(c *cobra.Command) error {
 	switch {
 	case o.cluster != "" && embedded:
 		return errors.New("--servers and --trainers apply only to the embedded cluster and cannot be combined with --cluster or --hosts")
-	case o.cluster != "" && len(o.chaos) > 0:
+	case o.standing() && len(o.chaos) > 0:
 		return errors.New("--chaos applies only to the embedded cluster; pass it to parley agent instead")
 	case o.cluster == "" && o.once != "":
 		return errors.New("--once and --connect-within require --cluster")

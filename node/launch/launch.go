@@ -35,6 +35,7 @@ type Settings struct {
 	DataDir    string        // for the cache and temporary files; empty for the user's defaults
 	CacheLimit float64       // in GiB
 	Network    string        // the subnet in which members talk to each other, such as 10.0.0.0/8; empty for any
+	Chaos      []string      // faults to inject, for tests
 }
 
 // Process is what a member needs from the command that it runs in.
@@ -43,6 +44,8 @@ type Process struct {
 	Logger  *slog.Logger
 	// Cache opens the cache of parsed rows. It may return nil.
 	Cache func(Settings) datashard.BlockCache
+	// Inject injects Settings.Chaos into a node.
+	Inject func(*node.Node, []string) error
 	// Warn shows a message to the user.
 	Warn func(message string)
 }

@@ -10,6 +10,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
+	"parley/internal/param"
 	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
@@ -63,7 +64,12 @@ func newMember(ctx context.Context, p Process, s Settings, ca *pki.Authority, at
 		remove()
 		return nil, err
 	}
-	return &member{Node: n, network: node.Secure(identity), remove: remove}, nil
+	m := &member{Node: n, network: node.Secure(identity), remove: remove}
+	if err := p.Inject(n, s.Chaos); err != nil {
+		m.close()
+		return nil, param.Errorf(param.Invalid, "%w", err)
+	}
+	return m, nil
 }
 
 // start runs the node until close.

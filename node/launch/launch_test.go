@@ -1,0 +1,92 @@
+package launch
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/node"
+)
+
+func TestRankOf(t *testing.T) {
+	const slurm = "SLURM_JOB_ID=42 SLURM_STEP_ID=0 SLURM_PROCID=2 SLURM_STEP_NUM_TASKS=4 SLURM_STEP_NODELIST=rack[1-2]-n[07-09,11],login "
+	for _, c := range []struct {
+		env   string
+		want  Rank
+		fault string
+	}{
+		{env: "RANK=1 WORLD_SIZE=2 MASTER_ADDR=first MASTER_PORT=9", want: Rank{1, 2, "first", "9", ""}},
+		{env: "JOB_COMPLETION_INDEX=1 WORLD_SIZE=2 MASTER_ADDR=[::1]", want: Rank{1, 2, "::1", "7700", ""}},
+		{env: slurm, want: Rank{2, 4, "rack1-n07", "20042", "42.0"}},
+		{env: slurm + "SLURM_STEP_ID=1 SLURM_STEP_NODELIST=a,b[1-3]", want: Rank{2, 4, "a", "23613", "42.1"}},
+		{env: slurm + "RANK=5 WORLD_SIZE=6 MASTER_ADDR=other MASTER_PORT=9", want: Rank{5, 6, "other", "9", "42.0"}},
+		{env: "SLURM_JOB_ID=42 SLURM_PROCID=0 SLURM_NTASKS=3", fault: "start it with srun"},
+		{env: "", fault: "WORLD_SIZE is not set"},
+		{env: "WORLD_SIZE=2 MASTER_ADDR=a", fault: "RANK is not set"},
+		{env: "RANK=0 WORLD_SIZE=2", fault: "MASTER_ADDR is not set"},
+		{env: "RANK=2 WORLD_SIZE=2 MASTER_ADDR=a", fault: "RANK=2 is not a number from 0 to 1"},
+		{env: "RANK=0 WORLD_SIZE=two MASTER_ADDR=a", fault: "WORLD_SIZE=two is not a number"},
+		{env: "RANK=0 WORLD_SIZE=2 MASTER_ADDR=a:9", fault: "has a port"},
+	} {
+		env := map[string]string{}
+		for variable := range strings.FieldsSeq(c.env) {
+			name, value, _ := strings.Cut(variable, "=")
+			env[name] = value
+		}
+		got, err := RankOf(func(name string) string { return env[name] })
+		if c.fault == "" && (err != nil || got != c.want) || c.fault != "" && (err == nil || !strings.Contains(err.Error(), c.fault)) {
+			t.Errorf("%s: got %#v and %v, want %#v or %q", c.env, got, err, c.want, c.fault)
+		}
+	}
+}
+
+func TestParseHosts(t *testing.T) {
+	hosts, err := ParseHosts("a, ann@b.example.com,10.0.0.1:2222,ann@[::1]:22,fd00::1")
+	var got []string
+	for _, host := range hosts {
+		got = append(got, destination(host))
+	}
+	if want := []string{"a", "ann@b.example.com", "ssh://10.0.0.1:2222", "ssh://ann@[::1]:22", "fd00::1"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q and %v, want %q", got, err, want)
+	}
+	for _, bad := range []string{"a,,b", "-v", "ann@-v", "-l@a", "a b", "a;b", "$(id)", "`id`", "a'b", `a"b`, "a\nb", "%h", "a:port"} {
+		if hosts, err := ParseHosts(bad); err == nil {
+			t.Errorf("%q is taken for %q", bad, hosts)
+		}
+	}
+	file := filepath.Join(t.TempDir(), "hosts")
+	for text, fault := range map[string]string{"a\r\n# none\nb slots=4\n": `hosts:3: "b slots=4" is not a host`, "# none\n": "lists no host"} {
+		os.WriteFile(file, []byte(text), 0o644)
+		if _, err := ParseHosts("@" + file); err == nil || !strings.Contains(err.Error(), fault) {
+			t.Errorf("%q: got %v, want %q", text, err, fault)
+		}
+	}
+}
+
+// TestScratch: a new member removes the directory of one that was killed with its watchdog, but not that of a live one.
+func TestScratch(t *testing.T) {
+	parent := t.TempDir()
+	live, remove, err := newScratch(parent)
+	if err != nil {
+		t.Fatal(err)
+	}
+	release, err := node.LockDataDir(live + "-dead")
+	if err != nil {
+		t.Fatal(err)
+	}
+	release()
+	_, removeNext, err := newScratch(parent)
+	if err != nil {
+		t.Fatal(err)
+	}
+	removeNext()
+	if left, _ := filepath.Glob(parent + "/*"); !slices.Equal(left, []string{live}) {
+		t.Errorf("%q are left, want only %s", left, live)
+	}
+	remove()
+	if left, _ := filepath.Glob(parent + "/*"); len(left) > 0 {
+		t.Errorf("%q are left", left)
+	}
+}
