@@ -141,6 +141,8 @@ func (s *shell) explain(doing string, err error) error {
 	switch {
 	case silent:
 		return unreachable("%s: cannot %s: no answer within %v", s.host, doing, s.within)
+	case !s.ssh.ProcessState.Exited(): // end has killed it
+		return unreachable("%s: cannot %s: the connection has stopped responding", s.host, doing)
 	case s.ssh.ProcessState.ExitCode() == 255: // the code of ssh's own failures
 		return unreachable("%s: cannot %s: %s: check that ssh %s works without asking anything",
 			s.host, doing, strings.TrimSuffix(said, "."), destination(s.host))
