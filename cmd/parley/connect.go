@@ -35,7 +35,7 @@ func clusterFlags(c *cobra.Command, address *string, fallback, usage string) {
 
 // clusterFlag is clusterFlags for a command that always needs a cluster.
 func clusterFlag(c *cobra.Command, address *string) {
-	clusterFlags(c, address, defaultCluster, "address of any agent of the cluster")
+	clusterFlags(c, address, defaultCluster, "address of any agent of the cluster; $"+clusterVariable+" replaces the default")
 }
 
 // clusterCommand adds --cluster to c, and makes c call run with a connected client. c should validate its other flags
@@ -55,7 +55,7 @@ func clusterCommand(c *cobra.Command, run func(ctx context.Context, cl *client.C
 }
 
 func checkCluster(address string) error {
-	if _, _, err := net.SplitHostPort(address); err != nil {
+	if _, _, err := net.SplitHostPort(address); err != nil || strings.Contains(address, "/") {
 		return usageErrorf("--cluster %q is not host:port: give the --bind address of an agent, such as %s", address, defaultCluster)
 	}
 	return nil

@@ -133,8 +133,8 @@ func (l *leader) Connect(ctx context.Context) (*client.Client, error) {
 		for _, number := range missing {
 			list = append(list, "rank "+strconv.Itoa(number))
 		}
-		return fmt.Errorf("%s of %d ranks did not join %v at %s: check that each runs, has the same secret, and can reach that address",
-			abridge(list), l.rank.Size, l.rank, l.rank.first())
+		return fmt.Errorf("%s of %d ranks did not join %v at %s: check that each runs, can reach that address, and has the same %s or shares the output",
+			abridge(list), l.rank.Size, l.rank, l.rank.first(), SecretVariable)
 	})
 }
 
