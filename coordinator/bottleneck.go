@@ -32,12 +32,13 @@ var phaseAdvice = map[Phase]string{
 // looks at the phase in which the trainers left the most CPU time unused. Nodes that are only parameter servers do not
 // count, because they are expected to be idle for most of a round.
 func bottleneck(all []processUse, clock phaseSeconds, workers []WorkerTiming) (limitedBy, summary string) {
-	var idle, available phaseSeconds
+	var idle, contended, available phaseSeconds
 	for _, p := range all {
 		for i, present := range p.present {
 			if p.Trainer {
 				available[i] += float64(present * p.Cores)
 				idle[i] += float64(present * p.Cores * (1 - p.share(i)))
+				contended[i] += p.contended[i]
 			}
 		}
 	}
@@ -49,16 +50,19 @@ func bottleneck(all []processUse, clock phaseSeconds, workers []WorkerTiming) (l
 	}
 	i := slices.Index(idle[:], slices.Max(idle[:]))
 	phase, unused := workPhases[i], idle[i]/available[i]
-	if phase == Training && len(all) > 1 {
-		computing, transferring := roundShares(all, i, workers)
-		if node, busy, others := busiestNode(all, i, computing); busy >= nearlyBusy && busy-others >= clearLead {
-			return "node", fmt.Sprintf("Node %s limited the job: in training it worked %.0f%% of the time and the other trainers %.0f%%; "+
-				"give it more cores or less other work, or remove it.", node, 100*busy, 100*others)
-		}
-		if transferring >= unused/2 { // transfers explain most of the idle time
-			return "network", fmt.Sprintf("The network limited the job: in training the trainers were %.0f%% idle, and waited up to %.0f%% of the time "+
-				"for rows, pulls and pushes; use faster links, more servers or fewer trainers.", 100*unused, 100*transferring)
-		}
+	hasRounds := phase == Training && len(all) > 1 // between processes
+	computing, transferring := roundShares(all, i, workers)
+	node, busy, others := busiestNode(all, i, computing)
+	switch {
+	case hasRounds && busy >= nearlyBusy && busy-others >= clearLead:
+		return "node", fmt.Sprintf("Node %s limited the job: in training it worked %.0f%% of the time and the other trainers %.0f%%; "+
+			"give it more cores or less other work, or remove it.", node, 100*busy, 100*others)
+	case contended[i] >= idle[i]/2: // A node without a core also responds late, so this comes before the network.
+		return "node", fmt.Sprintf("Other processes limited the job: in the %s phase they had %.0f%% of the trainers' cores; "+
+			"run fewer programs or nodes on each machine.", phase, 100*contended[i]/available[i])
+	case hasRounds && transferring >= unused/2: // transfers explain most of the idle time
+		return "network", fmt.Sprintf("The network limited the job: in training the trainers were %.0f%% idle, and waited up to %.0f%% of the time "+
+			"for rows, pulls and pushes; use faster links, more servers or fewer trainers.", 100*unused, 100*transferring)
 	}
 	advice, threads := phaseAdvice[phase], 0.0
 	for _, p := range all {
@@ -66,6 +70,9 @@ func bottleneck(all []processUse, clock phaseSeconds, workers []WorkerTiming) (l
 	}
 	if threads < nearlyBusy { // serial work would have kept one thread running
 		advice = "often no node computed at all, so check the network, the storage and other programs on these machines"
+		if len(all) == 1 {
+			advice = "often the process did not compute at all, so check the storage and other programs on this machine"
+		}
 	}
 	return "phase", fmt.Sprintf("The %s phase limited the job: it took %.0f%% of the time and left %.0f%% of the trainers' cores idle; %s.",
 		phase, 100*clock[i]/clock.in(allPhases), 100*unused, advice)

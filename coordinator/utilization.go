@@ -15,7 +15,8 @@ type Counters struct {
 	Process        uint64    // the same for nodes that share a process; 0 if the node has no counters
 	At             time.Time // when they arrived
 	CPU            time.Duration
-	Sent, Received int64 // bytes of the network interface
+	Sent, Received int64         // bytes of the network interface
+	MachineIdle    time.Duration // summed over all cores of the machine; 0 if it is unknown
 }
 
 // workPhases are the phases in which nodes work on a job. phaseSeconds has a number of seconds for each of them.
@@ -30,6 +31,10 @@ type processUse struct {
 	rate           float64      // mean number of busy cores between the last two readings; NaN before
 	present, busy  phaseSeconds // the time as a member, and the processor time
 	sent, received int64
+	// Cores are contended if the process has not used them, but its machine had no idle ones either: other programs
+	// had them. contendedRate is their mean number between the last two readings.
+	contendedRate float64
+	contended     phaseSeconds
 }
 
 // minReadingGap is the least time between two readings of a process. Closer ones would give a meaningless rate.
@@ -54,6 +59,9 @@ func (m *Machine) Measure(x Member) {
 			p.sent, p.received = p.sent+max(0, c.Sent-last.Sent), p.received+max(0, c.Received-last.Received)
 		}
 		p.Counters, p.rate = c, (c.CPU-last.CPU).Seconds()/gap.Seconds()
+		if last.MachineIdle > 0 && c.MachineIdle >= last.MachineIdle {
+			p.contendedRate = max(0, p.Cores-p.rate-(c.MachineIdle-last.MachineIdle).Seconds()/gap.Seconds())
+		}
 		p.advance(clock)
 	}
 }
@@ -64,6 +72,7 @@ func (p *processUse) advance(clock phaseSeconds) {
 		passed := max(0, clock[i]-p.clock[i])
 		p.present[i] += passed
 		p.busy[i] += float64(passed * p.rate)
+		p.contended[i] += float64(passed * p.contendedRate)
 	}
 	p.clock = clock
 }

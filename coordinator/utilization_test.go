@@ -16,6 +16,8 @@ import (
 type loadScript struct {
 	*Machine
 	nodes []Member // n0, n1 and so on
+	// idleCores is the number of idle cores on each node's machine. The nodes do not know it while it is 0.
+	idleCores float64
 }
 
 // newLoadScript has trainers of two cores, each with a process of its own.
@@ -43,6 +45,7 @@ func (s *loadScript) spend(phase Phase, seconds int, cores ...float64) {
 		for i, busy := range cores {
 			c := &s.nodes[i].Counters
 			c.At, c.CPU, c.Sent = s.now, c.CPU+time.Duration(busy*float64(time.Second/4)), c.Sent+250
+			c.MachineIdle += time.Duration(s.idleCores * float64(time.Second/4))
 			s.Measure(s.nodes[i])
 		}
 	}
@@ -86,6 +89,30 @@ func TestBottleneck(t *testing.T) {
 		s.spend(Training, c.training, c.cores...)
 		if u := s.utilization(c.workers); u.LimitedBy != c.limitedBy || !strings.Contains(u.Summary, c.says) {
 			t.Errorf("%s: limited by %q: %s", name, u.LimitedBy, u.Summary)
+		}
+	}
+}
+
+// TestOverloadedMachines: nodes that wait for a core look as if they waited for the network, unless their machines are
+// known to have no idle cores.
+func TestOverloadedMachines(t *testing.T) {
+	sends := [3]time.Duration{3, 6, 1}
+	for _, c := range []struct {
+		trainers  int
+		idleCores float64
+		says      string
+	}{
+		{3, 0.2, "Other processes limited the job: in the training phase they had 68%"},
+		{3, 1.4, "The network"},
+		{3, 0, "The network"},
+		{1, 0.2, "Other processes"},
+		{1, 1.6, "check the storage and other programs on this machine"},
+	} {
+		s := newLoadScript(t, c.trainers)
+		s.idleCores = c.idleCores
+		s.spend(Training, 10, []float64{0.4, 0.4, 0.4}[:c.trainers]...)
+		if u := s.utilization(workersWith(sends, sends, sends)[:c.trainers]); !strings.Contains(u.Summary, c.says) {
+			t.Errorf("%d trainers, %g idle cores: %s", c.trainers, c.idleCores, u.Summary)
 		}
 	}
 }

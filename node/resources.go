@@ -51,7 +51,7 @@ func (u usage) ratesSince(before usage, d time.Duration) *parleyv1.Resources {
 // would not do, since PIDs repeat across containers.
 var processID = rand.Uint64() | 1
 
-// countersOf returns the function that reads the counters for a heartbeat, which takes a system call and a file in
+// countersOf returns the function that reads the counters for a heartbeat, which takes a system call and two files in
 // /proc. It leaves out the bytes on loopback, since those are of all processes of the machine.
 func countersOf(device string) func() *parleyv1.Counters {
 	return func() *parleyv1.Counters {
@@ -62,7 +62,8 @@ func countersOf(device string) func() *parleyv1.Counters {
 		if u.cpu < 0 {
 			return nil
 		}
-		return &parleyv1.Counters{Process: processID, Cpu: int64(u.cpu), Sent: max(0, u.sent), Received: max(0, u.received)}
+		return &parleyv1.Counters{Process: processID, Cpu: int64(u.cpu), Sent: max(0, u.sent), Received: max(0, u.received),
+			MachineIdle: int64(machineIdle())}
 	}
 }
 

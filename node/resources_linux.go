@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"strconv"
@@ -35,6 +36,20 @@ func processorTime() time.Duration {
 		return -1
 	}
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
+}
+
+// machineIdle returns the summed idle time of the machine's cores, or 0 if it is unknown.
+func machineIdle() time.Duration {
+	text, _ := os.ReadFile("/proc/stat") // without it, the result is 0
+	return idleIn(string(text))
+}
+
+// idleIn returns the idle time in the text of /proc/stat, including that of cores that waited for storage.
+func idleIn(text string) time.Duration {
+	const tick = 10 * time.Millisecond
+	var user, nice, system, idle, iowait time.Duration
+	_, _ = fmt.Sscanf(text, "cpu %d %d %d %d %d", &user, &nice, &system, &idle, &iowait) // what is missing stays 0
+	return (idle + iowait) * tick
 }
 
 func measureUsage(device string) usage {

@@ -6,6 +6,8 @@ import "time"
 
 func processorTime() time.Duration { return -1 }
 
+func machineIdle() time.Duration { return 0 }
+
 func interfaceOf(string) string { return "" }
 
 // measureUsage is implemented only on Linux.

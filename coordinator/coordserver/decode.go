@@ -70,7 +70,8 @@ func decodeFenced(m *parleyv1.Fenced) coordinator.FenceResponse {
 }
 
 func decodeCounters(now time.Time, c *parleyv1.Counters) coordinator.Counters {
-	return coordinator.Counters{Process: c.GetProcess(), At: now, CPU: time.Duration(c.GetCpu()), Sent: c.GetSent(), Received: c.GetReceived()}
+	return coordinator.Counters{Process: c.GetProcess(), At: now, CPU: time.Duration(c.GetCpu()), Sent: c.GetSent(), Received: c.GetReceived(),
+		MachineIdle: time.Duration(c.GetMachineIdle())}
 }
 
 // decodeHeartbeat splits a heartbeat by job.

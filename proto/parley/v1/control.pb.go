@@ -811,6 +811,7 @@ type Counters struct {
 	Cpu           int64                  `protobuf:"varint,2,opt,name=cpu,proto3" json:"cpu,omitempty"`          // nanoseconds
 	Sent          int64                  `protobuf:"varint,3,opt,name=sent,proto3" json:"sent,omitempty"`        // bytes of the node's network interface; 0 on loopback
 	Received      int64                  `protobuf:"varint,4,opt,name=received,proto3" json:"received,omitempty"`
+	MachineIdle   int64                  `protobuf:"varint,5,opt,name=machine_idle,json=machineIdle,proto3" json:"machine_idle,omitempty"` // nanoseconds for which the cores of the whole machine were idle, summed; 0 if unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -869,6 +870,13 @@ func (x *Counters) GetSent() int64 {
 func (x *Counters) GetReceived() int64 {
 	if x != nil {
 		return x.Received
+	}
+	return 0
+}
+
+func (x *Counters) GetMachineIdle() int64 {
+	if x != nil {
+		return x.MachineIdle
 	}
 	return 0
 }
@@ -5584,12 +5592,13 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\bcounters\x183 \x01(\v2\x13.parley.v1.CountersR\bcounters\x1aK\n" +
 	"\vFailedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
-	"\x05value\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05value:\x028\x01\"f\n" +
+	"\x05value\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05value:\x028\x01\"\x89\x01\n" +
 	"\bCounters\x12\x18\n" +
 	"\aprocess\x18\x01 \x01(\x06R\aprocess\x12\x10\n" +
 	"\x03cpu\x18\x02 \x01(\x03R\x03cpu\x12\x12\n" +
 	"\x04sent\x18\x03 \x01(\x03R\x04sent\x12\x1a\n" +
-	"\breceived\x18\x04 \x01(\x03R\breceived\"\xb4\x01\n" +
+	"\breceived\x18\x04 \x01(\x03R\breceived\x12!\n" +
+	"\fmachine_idle\x18\x05 \x01(\x03R\vmachineIdle\"\xb4\x01\n" +
 	"\tResources\x12\x10\n" +
 	"\x03cpu\x18\x01 \x01(\x01R\x03cpu\x12\x14\n" +
 	"\x05cores\x18\x02 \x01(\rR\x05cores\x12\x12\n" +
