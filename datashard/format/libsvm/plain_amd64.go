@@ -12,7 +12,7 @@ import (
 
 // wide and wider say that the kernels for AVX2 and for AVX-512 are used. They are set at start and by tests.
 var (
-	wide  = cpu.X86.HasAVX2 && cpu.X86.HasBMI1 && cpu.X86.HasBMI2
+	wide  = cpu.X86.HasAVX2 && cpu.X86.HasBMI1 && cpu.X86.HasBMI2 && os.Getenv("PARLEY_KERNELS") != "portable"
 	wider = wide && cpu.X86.HasAVX512F && cpu.X86.HasAVX512BW && cpu.X86.HasAVX512CD && cpu.X86.HasAVX512DQ && cpu.X86.HasAVX512VL &&
 		os.Getenv("PARLEY_KERNELS") == ""
 )

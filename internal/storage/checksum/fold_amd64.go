@@ -3,12 +3,13 @@ package checksum
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"os"
 	"sync"
 
 	"golang.org/x/sys/cpu"
 )
 
-var wide = cpu.X86.HasAVX512F && cpu.X86.HasAVX512VPCLMULQDQ
+var wide = cpu.X86.HasAVX512F && cpu.X86.HasAVX512VPCLMULQDQ && os.Getenv("PARLEY_KERNELS") == ""
 
 const (
 	foldBytes = 256 // the distance over which data is folded
