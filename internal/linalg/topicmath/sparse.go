@@ -76,7 +76,9 @@ func (r SparseRows) Skip(rows, topics int) (rest []float32, ok bool) {
 // Expand sets the elements of a dense row that have entries. It leaves out entries whose topics are beyond the row, and
 // reports whether there were none.
 func Expand(row, entries []float32) (ok bool) {
-	if scatters && len(entries) > 4 && len(row) > 0 { // a few entries are faster one by one
+	// A few entries are faster one by one. So are all those of a short row, whose lengths are easier to predict than
+	// this choice.
+	if scatters && len(row) > 32 && len(entries) > 4 {
 		return expandAVX512(&row[0], &entries[0], len(entries), &[2]uint32{topicMask, uint32(min(len(row), MaxTopics))}) == 0
 	}
 	ok = true

@@ -169,10 +169,7 @@ func (c *counts) Apply(p *ps.Push) {
 		if len(added)+len(earlier)+len(moves) == 0 {
 			c.current.rows.AppendRounded(old, c.rounding(term, p.Round, kept, leastOf(old, kept)))
 		} else {
-			by := c.rounding(term, p.Round, 1, max(leastOf(old, kept), leastOf(added, gained)))
-			topicmath.Expand(c.sum, old)
-			linalg.Scale(c.sum, kept)
-			topicmath.AddEntries(c.sum, added, gained)
+			by := c.rounding(term, p.Round, 1, c.blend(old, kept, added, gained))
 			topicmath.AddEntries(c.sum, earlier, float32(rate))
 			// Each term gives a random 25% to 75% of its count to the new topic. The halves must differ, or EM could
 			// not separate them.
@@ -181,6 +178,34 @@ func (c *counts) Apply(p *ps.Push) {
 		}
 		c.current.starts[term+1] = uint32(len(c.current.rows))
 	}
+}
+
+// blend sets c.sum to kept·old + gained·added, and returns the larger of their rounding limits.
+func (c *counts) blend(old []float32, kept float32, added []float32, gained float32) (least float32) {
+	const fewEntries = 24 // from here on, it is faster to scale the whole row
+	if len(old) < fewEntries {
+		least = c.addFew(old, kept)
+	} else {
+		least = leastOf(old, kept)
+		topicmath.Expand(c.sum, old)
+		linalg.Scale(c.sum, kept)
+	}
+	if least < leastCount {
+		return max(least, c.addFew(added, gained))
+	}
+	topicmath.AddEntries(c.sum, added, gained)
+	return leastCount
+}
+
+// addFew does the work of topicmath.AddEntries and leastOf in one loop. Most terms have few entries, so the mispredicted
+// branch at the end of each loop costs more than its arithmetic.
+func (c *counts) addFew(entries []float32, scale float32) (least float32) {
+	for _, entry := range entries {
+		k, n := topicmath.SplitEntry(entry)
+		c.sum[k] += float32(scale * n)
+		least += float32(leastShare * scale * entry)
+	}
+	return min(least, leastCount)
 }
 
 func (c *counts) Read(dst []float32, offsets []uint32, previous bool) {
