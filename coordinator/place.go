@@ -54,8 +54,11 @@ func (p placer) place(nodes, previous []param.NodeID) []param.NodeID {
 		if placed[i] != "" {
 			continue
 		}
-		// Fill the emptiest first, so that consecutive units spread, unless they are to stay together.
-		q := slices.MinFunc(quotas, func(a, b *nodeQuota) int { return cmp.Compare(a.used-a.size, b.used-b.size) })
+		// Fill the emptiest first, so that consecutive units spread, unless they are to stay together. Among equals, the
+		// node with the larger quota waits. The last unit then goes to it, which matters if that is the tiny range of a tail.
+		q := slices.MinFunc(quotas, func(a, b *nodeQuota) int {
+			return cmp.Or(cmp.Compare(a.used-a.size, b.used-b.size), cmp.Compare(a.used, b.used))
+		})
 		if p.teams {
 			q = quotas[slices.IndexFunc(quotas, (*nodeQuota).hasRoom)]
 			if i > 0 && room[placed[i-1]].hasRoom() {

@@ -70,6 +70,20 @@ func TestPlaceProperties(t *testing.T) {
 	}
 }
 
+// TestPlaceTailLast: if there is one unit more than the nodes can share evenly, the others are still shared evenly.
+// The last range of lda has next to no work.
+func TestPlaceTailLast(t *testing.T) {
+	nodes := []param.NodeID{"a", "b", "c", "d"}
+	for each := 1; each <= 3; each++ {
+		placed := Place("j", nodes, make([]param.NodeID, each*len(nodes)+1), nil)
+		for node, n := range count(placed[:len(placed)-1]) {
+			if n != each {
+				t.Errorf("%s has %d of the first units: %v", node, n, placed)
+			}
+		}
+	}
+}
+
 func TestPlaceNowhere(t *testing.T) {
 	if got := Place("j", nil, []param.NodeID{"a", ""}, nil); !slices.Equal(got, []param.NodeID{"", ""}) {
 		t.Errorf("placed %v on no nodes", got)

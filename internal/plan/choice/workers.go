@@ -85,11 +85,11 @@ func Ranges(hooks kind.Hooks, p *plan.Plan, servers, cores int) int {
 	if h, ok := hooks.(RangeLimiter); ok {
 		return max(j.Run.Ranges, min(servers, maxAutoRanges, h.MostRanges(p)))
 	}
-	if j.SparseCounts() { // a range of lda updates its sparse counts on one core
-		servers = max(servers, cores)
-	}
-	if j.Model.About().OwnTail { // the tail has a tiny range of its own, which keeps no server busy
-		servers++
+	if j.SparseCounts() {
+		// A range of lda updates its sparse counts on one core, so all cores should get the same number of them. The
+		// tail has a further, tiny range, which keeps no core busy.
+		servers = max(1, servers, cores)
+		servers = (max(1, j.Run.Ranges-1)+servers-1)/servers*servers + 1
 	}
 	return max(j.Run.Ranges, min(servers, maxAutoRanges, int(p.Keys/rangeKeys)))
 }

@@ -8,6 +8,21 @@ import (
 	"parley/internal/plan/choice"
 )
 
+// TestRangesOfTermsSuitTheCores: one range is the tail's, and the cores can share the others evenly.
+func TestRangesOfTermsSuitTheCores(t *testing.T) {
+	j, err := job.Parse("job.yaml", []byte("{data: a.svm, model: {kind: lda}, output: out}"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	train := &plan.Manifest{Rows: 1000, Columns: 100_000, Shards: []plan.Shard{{Rows: 1000}}}
+	j, _ = choice.Of(Hooks{}, plan.New(j, train))
+	for cores, want := range map[int]int{1: 4, 2: 5, 3: 4, 16: 17, 64: 32} {
+		if got := choice.Ranges(Hooks{}, plan.New(j, train), 1, cores); got != want {
+			t.Errorf("%d cores get %d ranges, want %d", cores, got, want)
+		}
+	}
+}
+
 // TestWorkersDivideTheRound: a large corpus gets more workers, and its rounds keep about their size.
 func TestWorkersDivideTheRound(t *testing.T) {
 	for _, c := range []struct {
