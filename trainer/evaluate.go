@@ -16,10 +16,13 @@ import (
 // Evaluate evaluates units and reports each. It returns when all are done or one
 // has failed.
 func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
+	if len(units) == 0 {
+		return nil
+	}
 	if model, ok := h.config.Model.(WorkerModel); ok {
 		return h.evaluateWorkers(ctx, model, units)
 	}
-	model, err := h.readModel(ctx, h.readsPerShard())
+	model, err := h.readModel(ctx, h.readsPerShard(), units[0].Number)
 	if err != nil {
 		return err
 	}

@@ -52,7 +52,7 @@ func inBubble(t *testing.T, f func(t *testing.T, b *hostFixture), overrides ...s
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		p := planOf(t, 100, overrides...)
-		b := &hostFixture{plan: p, servers: &fakeServers{slots: 2, weights: make([]float32, p.Keys)}}
+		b := &hostFixture{plan: p, servers: &fakeServers{slots: 2, weights: make([]float32, p.Keys), ranges: p.Ranges}}
 		b.host = NewHost(Config{Plan: p, Train: syntheticShards{plan: p}, Model: countingModel{}, Pulled: 2, Servers: b.servers,
 			FullBatch: func(h *Host) FullBatch { return NewOptimizerWorkers(h, 0) },
 			Report: func(o Outcome) {
@@ -365,7 +365,7 @@ func TestEvaluateRefuses(t *testing.T) {
 			t.Errorf("a model without keys: %v", err)
 		}
 		b.servers.fail = errors.New("gone")
-		if err := b.host.Evaluate(t.Context(), nil); !errors.Is(err, b.servers.fail) {
+		if err := b.host.Evaluate(t.Context(), []plan.Unit{{Set: plan.SetTrain}}); !errors.Is(err, b.servers.fail) {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -2,6 +2,7 @@ package trainer
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 
@@ -125,8 +126,14 @@ func (f *fakeServers) Send(ctx context.Context, requests []*exchange.Request, re
 	}
 }
 
-func (f *fakeServers) Weights(context.Context, []float32) ([]float32, error) {
-	return f.weights, f.fail
+func (f *fakeServers) Range(_ context.Context, id param.RangeID, piece func([]float32) error) error {
+	r, n := f.ranges[id], param.Key(len(f.weights))
+	for some := range slices.Chunk(f.weights[min(r.Lo, n):min(r.Hi, n)], 2) {
+		if err := piece(some); err != nil {
+			return err
+		}
+	}
+	return f.fail
 }
 
 func (f *fakeServers) Result(context.Context, param.RangeID) ([]float32, error) { return nil, nil }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
@@ -22,8 +23,9 @@ type evaluationModel struct {
 	centers    *scaling.RowScaler
 }
 
-// readModel returns the current model. With perShard it leaves the parameters to be read as rows need them.
-func (h *Host) readModel(ctx context.Context, perShard bool) (e evaluationModel, err error) {
+// readModel returns the current model. With perShard it leaves the parameters to be read as rows need them. reader
+// is as for Config.ReadWeights.
+func (h *Host) readModel(ctx context.Context, perShard bool, reader int) (e evaluationModel, err error) {
 	p := h.config.Plan
 	e.Model = cmp.Or(h.config.Evaluator, h.config.Model)
 	if p.Scaling != nil {
@@ -32,11 +34,12 @@ func (h *Host) readModel(ctx context.Context, perShard bool) (e evaluationModel,
 	if perShard {
 		return e, h.observe(ctx, e.conversion)
 	}
-	read := h.readWeights
 	if h.config.Assemble != nil {
-		read = h.assemble
+		err = h.assemble(ctx, &e)
+	} else {
+		err = h.readWeights(ctx, &e, reader)
 	}
-	if err := read(ctx, &e); err != nil {
+	if err != nil {
 		return e, err
 	}
 	e.corrected = sync.OnceValue(func() []float32 {
@@ -51,17 +54,14 @@ func (h *Host) readModel(ctx context.Context, perShard bool) (e evaluationModel,
 }
 
 // readWeights reads all parameters, and converts them to those of the saved model.
-func (h *Host) readWeights(ctx context.Context, e *evaluationModel) (err error) {
+func (h *Host) readWeights(ctx context.Context, e *evaluationModel, reader int) (err error) {
 	p := h.config.Plan
 	const keysInTransit = 1 << 24
 	if err := h.memory.require(4*int64(p.Keys+min(p.Keys, keysInTransit)), "the model that it evaluates", "make the model smaller"); err != nil {
 		return err
 	}
-	if e.weights, err = h.config.Servers.Weights(ctx, make([]float32, 0, p.Keys)); err != nil {
-		return fmt.Errorf("read the model: %w", err)
-	}
-	if param.Key(len(e.weights)) != p.Keys {
-		return param.Errorf(param.Invalid, "the model has %d parameters, not %d", len(e.weights), p.Keys)
+	if e.weights, err = h.config.ReadWeights(ctx, reader); err != nil {
+		return err
 	}
 	if e.conversion != nil {
 		e.conversion.All(e.weights)
@@ -70,6 +70,32 @@ func (h *Host) readWeights(ctx context.Context, e *evaluationModel) (err error) 
 		f.Finish(e.weights)
 	}
 	return nil
+}
+
+// ReadWeights returns the weights of all keys at the end of training. It reads one range at a time, since all of a large
+// model at once can starve the heartbeats of trainer and server.
+//
+// reader is any number that differs between the trainers, and selects the range to begin with. If all began with the
+// same one, they would wait for one server at a time.
+func (c *Config) ReadWeights(ctx context.Context, reader int) ([]float32, error) {
+	weights, ranges := make([]float32, c.Plan.Keys), c.Plan.Ranges
+	first := int(linalg.Mix(uint64(reader)) % uint64(len(ranges)))
+	for i := range ranges {
+		id, read := (first+i)%len(ranges), 0
+		dst := weights[ranges[id].Lo:ranges[id].Hi]
+		err := c.Servers.Range(ctx, param.RangeID(id), func(piece []float32) error {
+			copy(dst[min(read, len(dst)):], piece)
+			read += len(piece)
+			return nil
+		})
+		if err != nil {
+			return nil, fmt.Errorf("read the model: %w", err)
+		}
+		if read != len(dst) {
+			return nil, param.Errorf(param.Invalid, "range %d of the model has %d parameters, not %d", id, read, len(dst))
+		}
+	}
+	return weights, nil
 }
 
 // assemble reads a model of variable size.

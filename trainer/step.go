@@ -38,7 +38,7 @@ func (h *Host) NewScorer(ctx context.Context, set plan.Set, rows int64) (*Scorer
 	p := h.config.Plan
 	_, finishes := h.config.Model.(Finisher)
 	few := !finishes && 4*rows*p.RowValues()*int64(p.Width) < int64(p.Keys)
-	model, err := h.readModel(ctx, few || h.readsPerShard())
+	model, err := h.readModel(ctx, few || h.readsPerShard(), 0)
 	return &Scorer{h, model, set}, err
 }
 

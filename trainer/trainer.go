@@ -133,8 +133,8 @@ type ServerClient interface {
 	// Send sends requests at least once, and in order for each range. It calls reply from any goroutine until ctx ends.
 	// reply must not block for long.
 	Send(ctx context.Context, requests []*exchange.Request, reply func(exchange.Reply))
-	// Weights appends the weights of all keys at the end of training.
-	Weights(ctx context.Context, dst []float32) ([]float32, error)
+	// Range passes the weights of a range at the end of training to piece, in parts and in the order of their keys.
+	Range(ctx context.Context, id param.RangeID, piece func([]float32) error) error
 	// Result returns what a range holds beside its weights (ps.ResultState).
 	Result(ctx context.Context, id param.RangeID) ([]float32, error)
 	// Values returns the weights of some columns at the end of training, given by their

@@ -17,7 +17,7 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// Weights implements trainer.ServerClient. It waits for servers that are not there and
+// Weights appends the weights of all keys to dst. It waits for servers that are not there and
 // ranges that are on their way, until ctx ends.
 // It reads one range at a time: all of a large model at once can starve the heartbeats of client and server.
 func (c *Client) Weights(ctx context.Context, dst []float32) ([]float32, error) {

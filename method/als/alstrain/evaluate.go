@@ -2,7 +2,6 @@ package alstrain
 
 import (
 	"context"
-	"fmt"
 	"runtime"
 	"slices"
 	"sync"
@@ -57,9 +56,9 @@ func (c *cache) EvaluateWorkers(ctx context.Context, h *trainer.Host, workers []
 
 func (o settings) newEvaluation(ctx context.Context, config *trainer.Config, workers []param.Worker) (*evaluation, error) {
 	p := config.Plan
-	factors, err := config.Servers.Weights(ctx, make([]float32, 0, p.Keys))
+	factors, err := config.ReadWeights(ctx, int(workers[0]))
 	if err != nil {
-		return nil, fmt.Errorf("read the items: %w", err)
+		return nil, err
 	}
 	vectors := restride(factors, o.Rank, o.width())
 	e := &evaluation{whitenedItems: whiten(o, vectors, vectors), config: config}

@@ -210,20 +210,28 @@ func (r *groupReader) group(w param.Worker) (g *group, err error) {
 // runLoader is the trainer.ShardLoader of a dataset of events.
 type runLoader interface {
 	LoadRun(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error)
+	FirstLocalRow() int64
 }
 
 // eachRun loads all rows of a dataset in parallel, in runs of consecutive shards. It calls add concurrently, once for
 // each run. Most rows come from other trainers, and runs need fewer requests than single shards. They bypass the
 // row caches, since they are read only once.
+//
+// Each trainer begins with its own rows, and then wraps around. If all began with the first row, they would wait for the
+// link of one trainer at a time.
 func eachRun(ctx context.Context, shards trainer.ShardLoader, m *plan.Manifest, add func(*batch.CSR)) error {
 	const runShards = 16
 	runs, buffers := slices.Collect(slices.Chunk(m.Shards, runShards)), sync.Pool{New: func() any { return new(batch.RowBuffer) }}
+	loader := shards.(runLoader)
+	local := loader.FirstLocalRow()
+	first := max(0, slices.IndexFunc(runs, func(run plan.Shards) bool { return run[0].FirstRow >= local }))
+	runs = slices.Concat(runs[first:], runs[:first])
 	return parallel.Try(ctx, len(runs), func(ctx context.Context, i int) error {
 		spare := buffers.Get().(*batch.RowBuffer)
 		defer buffers.Put(spare)
 		run, last := runs[i][0], runs[i][len(runs[i])-1]
 		run.Rows = last.FirstRow + last.Rows - run.FirstRow
-		rows, err := shards.(runLoader).LoadRun(ctx, run, spare)
+		rows, err := loader.LoadRun(ctx, run, spare)
 		if err != nil {
 			return fmt.Errorf("load data shards %d to %d: %w", run.ID, last.ID, err)
 		}

@@ -59,6 +59,9 @@ func (l *eventLog) LoadRun(_ context.Context, run plan.Shard, _ *batch.RowBuffer
 	return rows, nil
 }
 
+// FirstLocalRow is in the middle, so that reading has to wrap around.
+func (l *eventLog) FirstLocalRow() int64 { return l.manifest.Rows / 2 }
+
 // sums returns the summed weights of some events, by user and item.
 func (l *eventLog) sums(keep func(row int) bool) *mat.Dense {
 	sums := mat.NewDense(int(l.manifest.Users), int(l.manifest.Columns), nil)
@@ -109,15 +112,15 @@ func (c *cluster) Result(_ context.Context, id param.RangeID) ([]float32, error)
 	return c.ranges[id].Result(), nil
 }
 
-func (c *cluster) Weights(_ context.Context, dst []float32) ([]float32, error) {
-	for _, r := range c.ranges {
-		dst = r.Weights(dst)
-	}
-	return dst, nil
+func (c *cluster) Range(_ context.Context, id param.RangeID, piece func([]float32) error) error {
+	return piece(c.ranges[id].Weights(nil))
 }
 
 func (c *cluster) items() *mat.Dense {
-	weights, _ := c.Weights(c.t.Context(), nil)
+	var weights []float32
+	for _, r := range c.ranges {
+		weights = r.Weights(weights)
+	}
 	return mat.NewDense(len(weights)/c.workers.Rank, c.workers.Rank, linalg.Doubles(weights))
 }
 
