@@ -1,11 +1,15 @@
 package artifact
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 // Receive stores a copy of a model in output/model. fill calls create for each file of the original, and writes its
@@ -13,11 +17,23 @@ import (
 func Receive(output string, force bool, fill func(create func(name string) (io.WriteCloser, error)) error) (*Model, error) {
 	var model *Model
 	err := writeAtomically(output, force, func(dir string) error {
-		err := fill(func(name string) (io.WriteCloser, error) { return createIn(dir, name) })
+		// Files are hashed as they arrive, which overlaps with their transfer, and are read again only if the hash is
+		// wrong. The many parts of a sparse model are left to verify, which hashes them on all cores.
+		sums := map[string]hash.Hash{}
+		err := fill(func(name string) (io.WriteCloser, error) {
+			if strings.HasPrefix(name, partPrefix) {
+				return createIn(dir, name, io.Discard)
+			}
+			sums[name] = sha256.New()
+			return createIn(dir, name, sums[name])
+		})
 		if err != nil {
 			return err
 		}
-		if model, err = Verify(dir); err != nil {
+		model, err = verify(dir, func(m *Model, name string) bool {
+			return sums[name] != nil && hex.EncodeToString(sums[name].Sum(nil)) == m.Files[name]
+		})
+		if err != nil {
 			return err
 		}
 		return syncDir(dir)
@@ -51,8 +67,9 @@ func Link(from, output string, force bool) (*Model, error) {
 	return model, nil
 }
 
-// createIn creates a file in dir, and rejects a name that would lead outside it.
-func createIn(dir, name string) (io.WriteCloser, error) {
+// createIn creates a file in dir, and rejects a name that would lead outside it. What is written to the file
+// also goes to sum.
+func createIn(dir, name string, sum io.Writer) (io.WriteCloser, error) {
 	if filepath.Base(name) != name || name == "." || name == ".." {
 		return nil, fmt.Errorf("%q is not the name of a file", name)
 	}
@@ -60,7 +77,10 @@ func createIn(dir, name string) (io.WriteCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	return syncOnClose{f}, nil
+	return struct {
+		io.Writer
+		io.Closer
+	}{io.MultiWriter(f, sum), syncOnClose{f}}, nil
 }
 
 // syncOnClose is a file whose Close syncs it first.

@@ -101,7 +101,10 @@ func TestLinkFar(t *testing.T) {
 }
 
 func TestFailedReceiveLeavesNothing(t *testing.T) {
-	dir := mustSave(t, t.TempDir(), 0.25, false).Dir()
+	dir, other := mustSave(t, t.TempDir(), 0.25, false).Dir(), mustSave(t, t.TempDir(), 0.5, false).Dir()
+	mixed := func(create creator) error {
+		return errors.Join(copyFrom(other, 1<<20, ParamsFile)(create), copyFrom(dir, 1<<20, ModelFile)(create))
+	}
 	for name, test := range map[string]struct {
 		fill func(creator) error
 		want param.ErrorKind
@@ -110,6 +113,7 @@ func TestFailedReceiveLeavesNothing(t *testing.T) {
 		"nothing":      {func(creator) error { return nil }, param.Invalid},
 		"one file":     {copyFrom(dir, 1<<20, ModelFile), param.Corrupt},
 		"half of each": {copyFrom(dir, 100, ParamsFile, ModelFile), param.Corrupt},
+		"other values": {mixed, param.Corrupt},
 		"a path":       {func(create creator) error { _, err := create("../x"); return err }, param.Unknown},
 		"a name twice": {copyFrom(dir, 1<<20, ModelFile, ModelFile), param.Unknown},
 	} {

@@ -34,8 +34,11 @@ const (
 // FitsDense reports whether the model's parameters are, or could be, in a dense file.
 func (m *Model) FitsDense() bool { return m.Sparse == nil || m.Layout().Keys() <= plan.MaxDenseKeys+1 }
 
+// partPrefix begins the name of each part of a sparse model.
+const partPrefix = "params-"
+
 // PartFile returns the name of a part of a sparse model.
-func PartFile(i int) string { return fmt.Sprintf("params-%05d.safetensors", i) }
+func PartFile(i int) string { return fmt.Sprintf(partPrefix+"%05d.safetensors", i) }
 
 // partTensors returns the tensors of a part file that stores n columns of width parameters each.
 func partTensors(n, width int64) []Tensor {
