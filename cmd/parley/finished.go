@@ -67,17 +67,21 @@ func finishedReport(ctx context.Context, j *job.Job) (report *artifact.Report, u
 	})
 	text, _ := artifact.ReadJob(dir)
 	earlier, err := job.Decode(text)
-	if err != nil || !sameSettings(earlier, tables.Pin(j)) || !strings.Contains(saved, model.SHA256()) {
+	if err != nil {
 		return nil, false, another("another job")
 	}
-	if changed, err := dataChanged(ctx, j, j.Data.Train, model.DataSHA256, began); err != nil || changed {
+	trainMoved, testMoved := followMove(&earlier.Data.Train, &j.Data.Train), followMove(earlier.Data.Test, j.Data.Test)
+	if !sameSettings(earlier, tables.Pin(j)) || !strings.Contains(saved, model.SHA256()) {
+		return nil, false, another("another job")
+	}
+	if changed, err := dataChanged(ctx, j, j.Data.Train, model.DataSHA256, began, trainMoved); err != nil || changed {
 		return nil, false, cmp.Or(err, another("other data"))
 	}
 	if report, err = artifact.ReadReport(dir); err != nil || report.ModelSHA256 != model.SHA256() {
 		return nil, true, nil
 	}
 	if j.Data.Test != nil && report.TestSHA256 != "" {
-		if changed, err := dataChanged(ctx, j, *j.Data.Test, report.TestSHA256, began); err != nil || changed {
+		if changed, err := dataChanged(ctx, j, *j.Data.Test, report.TestSHA256, began, testMoved); err != nil || changed {
 			return nil, false, cmp.Or(err, another("other test data"))
 		}
 	}
@@ -118,6 +122,19 @@ func localResults(ctx context.Context, output string) (dir string, remove func()
 	return dir, remove, nil
 }
 
+// followMove gives an earlier source the path of the present one, if that is another local file, and reports whether it
+// did. Only the rows can then tell whether the data is the same. Python, for one, writes a table to a new file each time.
+func followMove(earlier, now *job.Source) bool {
+	if earlier == nil || now == nil || earlier.Path == now.Path {
+		return false
+	}
+	if info, err := os.Stat(now.Path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	earlier.Path = now.Path
+	return true
+}
+
 // sameSettings reports whether two jobs differ at most in where and on how many nodes they run.
 func sameSettings(earlier, j *job.Job) bool {
 	now := j.Public()
@@ -130,18 +147,22 @@ func sameSettings(earlier, j *job.Job) bool {
 const rereadLimit = 256 << 20
 
 // dataChanged reports whether the rows of a source no longer have the hash that a job found when it began. Large data
-// is read only if its files have changed since. If the data cannot be compared, it warns and returns false.
-func dataChanged(ctx context.Context, j *job.Job, s job.Source, hash string, began time.Time) (bool, error) {
+// is read only if its files have changed or moved since. If data that has not moved cannot be compared, it warns and
+// returns false.
+func dataChanged(ctx context.Context, j *job.Job, s job.Source, hash string, began time.Time, moved bool) (bool, error) {
 	remote := newRemote()
 	defer remote.Close()
 	source := stage.DatasetSource(s, &j.Data)
 	scanner, err := datashard.Start(ctx, source, datashard.Options{Remote: remote, CacheBytes: -1})
 	if err == nil {
 		defer scanner.Close()
-		if _, changed := datashard.Stamp(ctx, source); scanner.Listing().StoredBytes() <= rereadLimit || changed.After(began) {
+		if _, changed := datashard.Stamp(ctx, source); moved || scanner.Listing().StoredBytes() <= rereadLimit || changed.After(began) {
 			found, err := scanner.Scan(ctx)
 			return err == nil && found.Manifest.SHA256 != hash, err
 		}
+	}
+	if moved {
+		return false, err
 	}
 	warnf("%s was not read again: if its rows have changed since the job ran, train again with --force", job.Shown(s.Path))
 	return false, ctx.Err()

@@ -30,7 +30,7 @@ from ._table import (
     table_of_cells,
 )
 from ._text import text_columns
-from ._train import train
+from ._train import SCHEDULER, train
 
 Self = TypeVar("Self", bound="Estimator")
 
@@ -58,6 +58,7 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
     model: Mapping[str, Any] | None = None
     run: Mapping[str, Any] | None = None
     cluster: str | None = None
+    hosts: str | Sequence[str] | None = None
     shared: StrPath | None = None
     random_state: int | np.random.RandomState | None = None
     verbose: bool = False
@@ -133,7 +134,8 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
                 if f"{key}.".startswith(f"{other}.") or other.startswith(f"{key}."):
                     raise InputError(f"{key} is given twice: a parameter or an argument of fit already sets {other}")
             keys[key] = value
-        if self.cluster is None and not any(key.startswith(("run.checkpoint", "run.stop")) for key in keys):
+        local = self.cluster is None and self.hosts is None
+        if local and not any(key.startswith(("run.checkpoint", "run.stop")) for key in keys):
             keys["run.checkpoint"] = "off"  # A temporary output cannot be resumed.
         return keys
 
@@ -150,7 +152,11 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
             keys["data.text.field"] = found
 
     def _train(self, keys: Mapping[str, Any]) -> None:
-        self.run_ = train(nest(keys), cluster=self.cluster, shared=self.shared, progress=bool(self.verbose))
+        if self.cluster == SCHEDULER:
+            raise InputError("with env:// only rank 0 gets a model, so the others cannot be fitted: use parley.train")
+        self.run_ = train(
+            nest(keys), cluster=self.cluster, hosts=self.hosts, shared=self.shared, progress=bool(self.verbose)
+        )
         for decision in self.run_.report.get("decisions") or []:
             if _is_surprising(decision, keys):
                 warn("column {column}: {as}: {why}".format_map(decision))

@@ -1,15 +1,19 @@
 """Runs a job."""
 
 import json
-from collections.abc import Mapping
+import os
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal, overload
 
 from . import _command
-from ._errors import ParleyError, warn
+from ._errors import InputError, ParleyError, warn
 from ._job import Job
 from ._model import Model
 from ._scratch import StrPath, scratch_directory
+
+# The value of `cluster` for a program that a scheduler starts several times.
+SCHEDULER = "env://"
 
 
 class Run:
@@ -47,22 +51,42 @@ class Run:
         return f"<parley.Run {self.report['job']}: {self.report['rows']} rows, {self.report['epochs']} epochs>"
 
 
+@overload
+def train(job: StrPath | Mapping[str, Any], *, cluster: Literal["env://"], **options: Any) -> Run | None: ...
+@overload
 def train(
     job: StrPath | Mapping[str, Any],
     *,
     cluster: str | None = None,
+    hosts: str | Sequence[str] | None = None,
     shared: StrPath | None = None,
     force: bool = False,
+    resume: bool | None = None,
     progress: bool = True,
     **overrides: Any,
-) -> Run:
+) -> Run: ...
+def train(
+    job: StrPath | Mapping[str, Any],
+    *,
+    cluster: str | None = None,
+    hosts: str | Sequence[str] | None = None,
+    shared: StrPath | None = None,
+    force: bool = False,
+    resume: bool | None = None,
+    progress: bool = True,
+    **overrides: Any,
+) -> Run | None:
     """Run a job to completion, as `parley train` does.
 
     Args:
         job: The path of a job file, or a dict with its keys. A dict needs no `output`.
-        cluster: The address of an agent. Without it the job runs on this machine.
+        cluster: The address of an agent. Without it or `hosts` the job runs on this machine. With "env://", the
+            processes that a scheduler starts with this program form a cluster, and all but rank 0 return None.
+        hosts: The hosts on which ssh starts a cluster for this job: a list, "host1,host2" or "@FILE".
         shared: A directory that all nodes can access at this path. Without it, in-memory data is uploaded.
         force: Whether to overwrite an existing model in the output directory.
+        resume: Whether to continue from the output's checkpoint, or to return its result if the job has finished
+            there. The default is True with "env://", and False otherwise.
         progress: Whether to show progress on standard error.
         **overrides: Job keys. `run={"epochs": 3}` changes only that key, and None removes a key.
 
@@ -72,12 +96,18 @@ def train(
     with scratch_directory(shared) as scratch:
         temporary = isinstance(job, Mapping) and overrides.get("output", job.get("output")) is None
         if temporary:
+            _check_without_output(cluster, resume)
             overrides["output"] = scratch / "output"
         prepared = Job(job, overrides, scratch)
         flags = ["--json", f"--force={bool(force)}"]
+        if resume is not None:
+            flags.append(f"--resume={bool(resume)}")
         if cluster is not None:
             flags.append(f"--cluster={cluster}")
-        elif "train" in prepared.in_memory:
+        if hosts is not None:
+            flags.append(f"--hosts={_host_list(hosts)}")
+        local = not cluster and hosts is None
+        if local and "train" in prepared.in_memory:
             # The user's cache would fill with copies of rows that no later job asks for.
             flags.append(f"--data-dir={scratch / 'cache'}")
         if temporary:
@@ -85,20 +115,42 @@ def train(
         else:
             output = json.loads(_command.run("train", "--dry-run", *prepared.arguments, scratch=scratch))["output"]
         # A node that does not find a file must name all of its path.
-        hidden = None if cluster else scratch
+        hidden = scratch if local else None
         printed: list[str] = []
         arguments = ["train", *flags, *prepared.arguments]
         report = _command.run(*arguments, progress=progress, scratch=hidden, on_warning=printed.append)
-        run = Run(json.loads(report), output, temporary)
-    _issue_warnings(run, printed, hidden)
+        run = Run(json.loads(report), output, temporary) if report or cluster != SCHEDULER else None
+    _issue_warnings(run.warnings if run else [], printed, hidden)
     return run
 
 
-def _issue_warnings(run: Run, printed: list[str], scratch: Path | None) -> None:
+def _check_without_output(cluster: str | None, resume: bool | None) -> None:
+    """Reject the arguments that cannot work with a temporary output directory."""
+    if resume:
+        raise InputError("resume needs the output directory of the earlier run: set output")
+    if cluster == SCHEDULER and not os.environ.get("PARLEY_SECRET", "").strip():
+        raise InputError(
+            "env:// needs a secret: set an output that all ranks share, "
+            "or give all ranks the same random text in PARLEY_SECRET"
+        )
+
+
+def _host_list(hosts: str | Sequence[str]) -> str:
+    """Return the value of --hosts. The command checks each host, but could not tell an item from a list or a file."""
+    if isinstance(hosts, str):
+        return hosts
+    items = list(hosts) if isinstance(hosts, Iterable) else [hosts]
+    for host in items:
+        if not isinstance(host, str) or "," in host or host.startswith("@"):
+            raise InputError(f'hosts: {host!r} is not a host: pass ["host1", "user@host2"], or the string "@FILE"')
+    return ",".join(items)
+
+
+def _issue_warnings(reported: list[dict[str, str]], printed: list[str], scratch: Path | None) -> None:
     """Issue the warnings of the report with their codes, and those that the command has only printed."""
-    for warning in run.warnings:
+    for warning in reported:
         warning["message"] = _command.strip_scratch(warning["message"], scratch)
         warn(warning["message"], warning["code"])
     for text in printed:
-        if not any(warning["message"] in text for warning in run.warnings):
+        if not any(warning["message"] in text for warning in reported):
             warn(text)

@@ -1,9 +1,11 @@
 """parley.train runs jobs as the command does."""
 
 import json
+import os
 import re
 import socket
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -101,3 +103,66 @@ def test_a_cluster_gives_the_same_bits(homes, cluster, command, tmp_path):
     assert "python" in command("jobs", "--cluster", cluster).stdout
     assert Path(model.info["job"]["data"]["train"]["path"]).is_relative_to(tmp_path / "shared")
     assert not list(Path("shared").iterdir())
+
+
+def test_resume_finds_the_result_of_the_same_rows(matrix):
+    X, y = matrix
+    job = {"data": {"train": matrix, "test": matrix}, "model": "linear"}
+    first = parley.train(job, output="out", resume=True)
+    with pytest.warns(parley.ParleyWarning, match="already finished"):
+        assert parley.train(job, output="out", resume=True).report == first.report
+    for name, message in [("train", "other data"), ("test", "other test data")]:
+        with pytest.raises(parley.InputError, match=message):
+            parley.train(job, data={name: (X, y + 1)}, output="out", resume=True)
+    with pytest.raises(parley.InputError, match="set output"):
+        parley.train(job, resume=True)
+
+
+def test_hosts(matrix, monkeypatch, tmp_path):
+    # This ssh notes its host, and runs the command on this machine.
+    Path("ssh").write_text('#!/bin/sh\nwhile [ "$1" != -- ]; do shift; done\necho "$2" >>reached\nexec "$3"\n')
+    Path("ssh").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    monkeypatch.delenv("SSH_CONNECTION", raising=False)
+    with pytest.warns(parley.ParleyWarning, match="copying this build"):
+        model = parley.Regressor(hosts=["one", "ann@two"]).fit(*matrix).model_
+    assert model.sha256 == parley.Regressor().fit(*matrix).model_.sha256
+
+    Path("file").write_text("three\n-four\n")
+    for hosts, message in [
+        ("@file", "file:2"),
+        ("three,-four", '"-four" is not a host'),
+        (["@file"], "'@file' is not a host"),
+        (["three,four"], "'three,four' is not a host"),
+        (Path("file"), "is not a host"),
+        ([], "empty"),
+    ]:
+        with pytest.raises(parley.InputError, match=message):
+            parley.train({"data": matrix, "model": "linear"}, hosts=hosts)
+    assert sorted(Path("reached").read_text().split()) == ["ann@two", "one"]
+
+
+@pytest.mark.filterwarnings("ignore:.*wait.* up to")  # A busy machine may start a rank late.
+def test_only_rank_0_gets_a_run(matrix, monkeypatch):
+    with socket.socket() as free:
+        free.bind(("127.0.0.1", 0))
+        monkeypatch.setenv("MASTER_PORT", str(free.getsockname()[1]))
+    monkeypatch.setenv("MASTER_ADDR", "127.0.0.1")
+    monkeypatch.setenv("WORLD_SIZE", "2")
+    monkeypatch.setenv("RANK", "1")
+    monkeypatch.delenv("PARLEY_SECRET", raising=False)
+    job = {"data": matrix, "model": "linear"}
+    with pytest.raises(parley.InputError, match="set an output that all ranks share"):
+        parley.train(job, cluster="env://")
+    with pytest.raises(parley.InputError, match=r"use parley\.train"):
+        parley.Regressor(cluster="env://").fit(*matrix)
+
+    # Each rank is a thread here, and gets its number when it starts the binary.
+    ranks, start = iter("01"), subprocess.Popen
+    monkeypatch.setenv("PARLEY_SECRET", "a secret for this test only")
+    monkeypatch.setattr(
+        subprocess, "Popen", lambda *a, **k: start(*a, **k | {"env": os.environ | {"RANK": next(ranks)}})
+    )
+    with ThreadPoolExecutor() as pool:
+        runs = list(pool.map(lambda _: parley.train(job, cluster="env://"), range(2)))
+    assert [run.report["rows"] for run in runs if run is not None] == [300]
