@@ -142,7 +142,9 @@ func TestCoordinators(t *testing.T) {
 				c.Cuts, c.Stalls, c.Jumps, c.Full = 1, int(seed%2), int(seed/2%2), 0.1
 				return c
 			})
-			if total.Coordinators == 0 || total.Rewinds == 0 || (name != "one") != (total.Promoted > 0) {
+			// With replicas, a rollback takes two failures close together, which the few seeds of a short run may lack.
+			mustRewind := name == "one" || !testing.Short()
+			if total.Coordinators == 0 || mustRewind && total.Rewinds == 0 || (name != "one") != (total.Promoted > 0) {
 				t.Errorf("some fault never happened: %+v", total)
 			}
 		})
