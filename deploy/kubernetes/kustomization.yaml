@@ -12,8 +12,9 @@ resources:
 patches:
   - path: agent.yaml
     target: {kind: (StatefulSet|Deployment)}
-# Push the image to a registry that the nodes can pull from, and set its name here.
+# Push the image to a registry that the nodes can pull from, and set its name here. With the tag latest, nodes would
+# pull at every start, and ignore an image that was loaded into them.
 images:
   - name: parley
     newName: parley
-    newTag: latest
+    newTag: 0.4.0

@@ -1,4 +1,4 @@
-# Runs job.yaml on the cluster: kubectl replace --force -k deploy/kubernetes/job
+# Runs job.yaml on the cluster: kubectl replace --force --cascade=foreground -k deploy/kubernetes/job
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [train.yaml]
@@ -10,4 +10,4 @@ generatorOptions:
 images:
   - name: parley
     newName: parley
-    newTag: latest
+    newTag: 0.4.0

@@ -29,8 +29,9 @@ spec:
       containers:
         - name: parley
           image: parley:latest
-          # All pods of this Job pass the same --once, so that a replacement pod does not restart training.
-          args: [train, /job/job.yaml, --cluster=parley:7700, --connect-within=10m, --once=$(JOB_UID)]
+          # All pods of this Job pass the same --once, so that a replacement pod follows a job that is still running.
+          # With --resume, a Job that is deleted and created again continues from the last checkpoint.
+          args: [train, /job/job.yaml, --cluster=parley:7700, --connect-within=10m, --once=$(JOB_UID), --resume]
           env:
             - name: JOB_UID
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['batch.kubernetes.io/controller-uid']"}}

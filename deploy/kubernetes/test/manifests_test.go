@@ -8,7 +8,9 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	apps "k8s.io/api/apps/v1"
@@ -26,6 +28,7 @@ import (
 // kinds creates an object of each kind that the manifests may contain.
 var kinds = map[string]func() meta.Object{
 	"v1 ConfigMap":                       func() meta.Object { return &core.ConfigMap{} },
+	"v1 Pod":                             func() meta.Object { return &core.Pod{} },
 	"v1 Service":                         func() meta.Object { return &core.Service{} },
 	"apps/v1 Deployment":                 func() meta.Object { return &apps.Deployment{} },
 	"apps/v1 StatefulSet":                func() meta.Object { return &apps.StatefulSet{} },
@@ -113,14 +116,16 @@ const (
 	server      = "StatefulSet parley-server"
 	trainer     = "Deployment parley-trainer"
 	train       = "Job parley-train"
+	indexed     = "Job parley-indexed"
 )
 
 // TestSelectors checks that the service selects all agents and no job, that the network policy admits agents
 // and jobs, and that each disruption budget and controller selects only its own pods.
 func TestSelectors(t *testing.T) {
-	cluster, jobs := build(t, ".."), build(t, "../job")
+	cluster, jobs, ranks := build(t, ".."), build(t, "../job"), build(t, "../indexed")
 	pods := podsOf(cluster)
 	maps.Copy(pods, podsOf(jobs))
+	maps.Copy(pods, podsOf(ranks))
 	check := func(what string, by *meta.LabelSelector, want ...string) {
 		t.Helper()
 		if got := selected(t, pods, by); !slices.Equal(got, want) {
@@ -128,6 +133,7 @@ func TestSelectors(t *testing.T) {
 		}
 	}
 	check("the service", &meta.LabelSelector{MatchLabels: cluster["Service parley"].(*core.Service).Spec.Selector}, trainer, coordinator, server)
+	check("the indexed Job's service", &meta.LabelSelector{MatchLabels: ranks["Service parley-indexed"].(*core.Service).Spec.Selector}, indexed)
 	network := cluster["NetworkPolicy parley"].(*networking.NetworkPolicy).Spec
 	check("the policy", &network.PodSelector, trainer, coordinator, server)
 	check("its first peer", network.Ingress[0].From[0].PodSelector, trainer, coordinator, server)
@@ -139,10 +145,54 @@ func TestSelectors(t *testing.T) {
 	check("its controller", cluster[trainer].(*apps.Deployment).Spec.Selector, trainer)
 }
 
+// kustomizations are the directories that users apply.
+var kustomizations = []string{"..", "../job", "../indexed"}
+
+// TestImages checks that all pods run the version of this checkout. With the tag latest, nodes would pull the image at
+// every start.
+func TestImages(t *testing.T) {
+	version := regexp.MustCompile(`const version = "(.*)"`).FindSubmatch(read(t, "../../../cmd/parley/main.go"))[1]
+	for _, dir := range kustomizations {
+		for name, pod := range podsOf(build(t, dir)) {
+			if got, want := pod.Spec.Containers[0].Image, "parley:"+string(version); got != want {
+				t.Errorf("%s has the image %s, want %s: change newTag in %s/kustomization.yaml", name, got, want, dir)
+			}
+		}
+	}
+}
+
+// TestIndexedJob checks that a change of the Job's completions is enough to change its size, and that the address of
+// rank 0 is the name that Kubernetes gives to pod 0.
+func TestIndexedJob(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("../indexed")); err != nil {
+		t.Fatal(err)
+	}
+	larger := strings.Replace(string(read(t, "../indexed/train.yaml")), "completions: 3", "completions: 12", 1)
+	if err := os.WriteFile(filepath.Join(dir, "train.yaml"), []byte(larger), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	objects := build(t, dir)
+	job := objects[indexed].(*batch.Job)
+	pod, env := job.Spec.Template.Spec, map[string]string{}
+	for _, e := range pod.Containers[0].Env {
+		env[e.Name] = e.Value
+	}
+	if *job.Spec.Parallelism != 12 || env["WORLD_SIZE"] != "12" {
+		t.Errorf("12 completions give a parallelism of %d, and WORLD_SIZE=%s", *job.Spec.Parallelism, env["WORLD_SIZE"])
+	}
+	if service, ok := objects["Service "+pod.Subdomain].(*core.Service); !ok || service.Spec.ClusterIP != core.ClusterIPNone {
+		t.Errorf("the subdomain %q is not a headless service", pod.Subdomain)
+	}
+	if want := job.Name + "-0." + pod.Subdomain; env["MASTER_ADDR"] != want {
+		t.Errorf("MASTER_ADDR is %s, and pod 0 is %s", env["MASTER_ADDR"], want)
+	}
+}
+
 // TestPods checks that pods have minimal privileges and time to drain, and define all volumes that
 // they mount, with and without the shared volume.
 func TestPods(t *testing.T) {
-	for _, dir := range []string{"..", "../job"} {
+	for _, dir := range kustomizations {
 		plain, shared := podsOf(build(t, dir)), podsOf(build(t, withShared(t, dir)))
 		if len(plain) == 0 || len(plain) != len(shared) {
 			t.Errorf("%s has %d pods, and %d with the shared volume", dir, len(plain), len(shared))
@@ -234,14 +284,12 @@ func checkPod(t *testing.T, name string, pod core.PodSpec) {
 	}
 }
 
-// TestClaim decodes the one manifest that belongs to no kustomization.
+// TestClaim decodes the manifests that belong to no kustomization, and checks that all pods mount the claim.
 func TestClaim(t *testing.T) {
-	text, err := os.ReadFile("../shared/claim.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	claim := decode(t, text).(*core.PersistentVolumeClaim)
-	for name, pod := range podsOf(build(t, withShared(t, ".."))) {
+	claim := decode(t, read(t, "../shared/claim.yaml")).(*core.PersistentVolumeClaim)
+	pods := podsOf(build(t, withShared(t, "..")))
+	pods["the pod for copying"] = core.PodTemplateSpec{Spec: decode(t, read(t, "../shared/copy.yaml")).(*core.Pod).Spec}
+	for name, pod := range pods {
 		if !slices.ContainsFunc(pod.Spec.Volumes, func(v core.Volume) bool {
 			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == claim.Name
 		}) {
