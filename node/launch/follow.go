@@ -165,7 +165,11 @@ func retry(ctx context.Context, r Rank, p Process, within time.Duration, attempt
 			return unreachable("%v did not reach rank 0 at %s within %v: %w", r, r.first(), within, err)
 		case waited > patience && !warned:
 			warned = true
-			p.Warn(fmt.Sprintf("%v waits up to %v for rank 0 at %s: %v", r, within, r.first(), err))
+			awaited := "rank 0 at " + r.first()
+			if r.Number == 0 {
+				awaited = "its name " + r.Host + " to resolve"
+			}
+			p.Warn(fmt.Sprintf("%v waits up to %v for %s: %v", r, within, awaited, err))
 		}
 		if !clock.Sleep(ctx, retryInterval) {
 			return ctx.Err()
