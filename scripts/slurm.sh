@@ -25,7 +25,7 @@ fi
 urgent=${2:-}
 patience=600 # seconds for each wait, which includes the queue
 partition=${SBATCH_PARTITION:-$(sinfo --noheader --format=%P | sed -n 's/\*$//p')}
-nodes=$(sinfo --noheader --Node --partition="$partition" --states=idle,mixed,allocated --format=%N | sort -u | wc -l)
+nodes=$(sinfo --noheader --Node --partition="$partition" --format=%T | grep -Ec '^(idle|mixed|allocated|completing)[~#+-]?$' || true)
 if [ "$nodes" -lt 2 ]; then
 	echo "skipped: the checks need 2 nodes, and the partition $partition has $nodes that work"
 	exit 0
