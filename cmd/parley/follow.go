@@ -24,7 +24,7 @@ func follow(ctx context.Context, cl *client.Client, o trainOptions, j *job.Job, 
 	p.stream = j.IsStream()
 	p.resumes = o.resume || o.own != nil
 	if !p.embedded {
-		p.line("job %s on the cluster of %s", id, o.cluster)
+		p.line("job %s on the cluster of %s", id, o.describe())
 	}
 	log := client.NewEventWriter(to, j, resume)
 	// The output already has a model, and openOutput has checked that it may be replaced.

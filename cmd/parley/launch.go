@@ -94,7 +94,11 @@ func (o *clusterOptions) wrap(c *cobra.Command, data *dataOptions, output func(c
 		} else if err != nil && ctx.Err() != nil && !errors.As(err, new(*exitError)) {
 			err = exit(exitInterrupted, errors.New("interrupted"))
 		}
-		o.own.Close(ctx, codeOf(err))
+		end := launch.Ending{Code: codeOf(err)}
+		if err != nil {
+			end.Message, _, _ = strings.Cut(err.Error(), "\n")
+		}
+		o.own.Close(ctx, end)
 		return err
 	}
 }
@@ -157,12 +161,12 @@ func (o *clusterOptions) useRanks(ctx context.Context, s launch.Settings, output
 		o.own, err = launch.Lead(ctx, rank, secret, memberProcess(), s)
 		return err
 	}
-	code, err := launch.Follow(ctx, rank, secret, memberProcess(), s)
+	end, err := launch.Follow(ctx, rank, secret, memberProcess(), s)
 	switch {
 	case errors.Is(err, context.Canceled):
 		return exit(exitInterrupted, fmt.Errorf("%v was interrupted", rank))
-	case code != 0:
-		return exit(code, fmt.Errorf("%v ends because rank 0 has ended with exit code %d: see its message", rank, code))
+	case end.Code != 0: // a scheduler may keep the log of any rank
+		return exit(end.Code, fmt.Errorf("%v ends with rank 0: %s", rank, end.Message))
 	}
 	return err
 }
@@ -185,6 +189,14 @@ func (o *clusterOptions) open(ctx context.Context) (*client.Client, error) {
 		return nil, err
 	}
 	return connectWithin(ctx, o.cluster, o.within)
+}
+
+// describe names the cluster in a message.
+func (o *clusterOptions) describe() string {
+	if o.cluster == schedulerCluster {
+		return "the scheduler's ranks"
+	}
+	return o.cluster
 }
 
 // standing reports whether the cluster outlives the command.

@@ -70,7 +70,10 @@ func (s *scheduler) runAll(code int, says string, args ...string) outcome {
 	ranks := s.startAll(args...)
 	o := ranks[0].ends(code, says)
 	for _, r := range ranks[1:] {
-		if other := r.ends(code); other.stdout != "" {
+		if code == exitDone {
+			says = "" // the other ranks repeat only an error
+		}
+		if other := r.ends(code, says); other.stdout != "" {
 			s.t.Errorf("a rank other than 0 has printed %s", other.stdout)
 		}
 	}

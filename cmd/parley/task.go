@@ -115,7 +115,7 @@ func (o *taskFlags) follow(ctx context.Context, cl *client.Client, j *job.Job) (
 		return nil, err
 	}
 	p := newProgress(os.Stderr)
-	p.line("job %s on the cluster of %s", id, o.cluster)
+	p.line("job %s on the cluster of %s", id, o.describe())
 	outcome, err := followOrStop(ctx, cl, id, p, func() { p.line("stopping the job ...") })
 	p.erase()
 	switch {

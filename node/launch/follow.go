@@ -26,41 +26,41 @@ const (
 	drainDelay = 2 * time.Second
 )
 
-// Follow runs the member of a rank other than 0 until the command of rank 0 ends, and returns that command's exit code.
+// Follow runs the member of a rank other than 0 until the command of rank 0 ends, and returns how it has ended.
 // If ctx ends first, the member hands its work to the others, and Follow returns the error of ctx.
-func Follow(ctx context.Context, r Rank, secret Secret, p Process, s Settings) (code int, err error) {
+func Follow(ctx context.Context, r Rank, secret Secret, p Process, s Settings) (end Ending, err error) {
 	if err := secret.check(); err != nil {
-		return 0, err
+		return end, err
 	}
 	f := &follower{rank: r, secret: secret, process: p, settings: s}
 	defer f.close()
 	if err := retry(ctx, r, p, s.Within, func() error { return f.join(ctx) }); err != nil {
-		return 0, err
+		return end, err
 	}
 	f.member.start()
-	ended, end := context.WithCancel(context.Background())
+	ended, hear := context.WithCancel(context.Background())
 	var reply *parleyv1.AttendReply
 	var broken error
 	go func() {
-		defer end()
+		defer hear()
 		reply, broken = f.stream.Recv()
 	}()
 	select {
 	case <-ended.Done():
 	case <-f.member.stopped:
-		return 0, fmt.Errorf("%v: %w", r, f.member.err)
+		return end, fmt.Errorf("%v: %w", r, f.member.err)
 	case <-ctx.Done():
 		if clock.Sleep(ended, drainDelay) {
 			f.member.Drain(ended)
 		}
 		if ended.Err() == nil || broken != nil {
-			return 0, ctx.Err()
+			return end, ctx.Err()
 		}
 	}
 	if broken != nil {
-		return 0, unreachable("%v has lost rank 0 at %s: start all ranks again to continue from the last checkpoint", r, r.first())
+		return end, unreachable("%v has lost rank 0 at %s: start all ranks again to continue from the last checkpoint", r, r.first())
 	}
-	return int(reply.GetExitCode()), nil
+	return Ending{int(reply.GetExitCode()), reply.GetError()}, nil
 }
 
 // follower holds what a rank has set up so far in its attempts to join rank 0.

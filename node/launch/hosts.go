@@ -210,7 +210,7 @@ func (t tunnel) Close() error {
 }
 
 // Close implements Cluster. It returns when the hosts have cleaned up, or have had the time to.
-func (c *hostCluster) Close(context.Context, int) {
+func (c *hostCluster) Close(context.Context, Ending) {
 	c.closing.Store(true)
 	var group sync.WaitGroup
 	for _, h := range c.hosts {

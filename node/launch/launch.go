@@ -25,8 +25,14 @@ import (
 type Cluster interface {
 	// Connect returns a client once all members have joined. The caller closes it.
 	Connect(ctx context.Context) (*client.Client, error)
-	// Close ends all members. code is the exit code of the command.
-	Close(ctx context.Context, code int)
+	// Close ends all members.
+	Close(ctx context.Context, end Ending)
+}
+
+// Ending says how a command has ended.
+type Ending struct {
+	Code    int    // the exit code
+	Message string // of the error, if there is one
 }
 
 // Settings are the user's choices for all members.

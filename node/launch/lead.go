@@ -33,8 +33,8 @@ type leader struct {
 	member   *member
 	ca       *pki.Authority
 	withdraw func()        // removes the file of the secret
-	ended    chan struct{} // closed once code is set
-	code     int
+	ended    chan struct{} // closed once end is set
+	end      Ending
 	awaited  bool // Connect has waited for the other ranks
 
 	mu      sync.Mutex
@@ -105,7 +105,7 @@ func (l *leader) Attend(r *parleyv1.AttendRequest, stream grpc.ServerStreamingSe
 		return nil
 	case <-l.ended:
 	}
-	err := stream.Send(&parleyv1.AttendReply{ExitCode: uint32(l.code)})
+	err := stream.Send(&parleyv1.AttendReply{ExitCode: uint32(l.end.Code), Error: strings.ToValidUTF8(l.end.Message, "?")})
 	<-stream.Context().Done() // the rank hangs up when it has read the code
 	return err
 }
@@ -140,11 +140,11 @@ func (l *leader) Connect(ctx context.Context) (*client.Client, error) {
 
 // Close implements Cluster. If the command has ended without needing the other ranks, it first waits for them, since
 // they would otherwise wait for rank 0 in vain.
-func (l *leader) Close(ctx context.Context, code int) {
-	l.code = code
+func (l *leader) Close(ctx context.Context, end Ending) {
+	l.end = end
 	close(l.ended)
 	if within := l.within; !l.awaited {
-		if code != 0 {
+		if end.Code != 0 {
 			within = min(within, lateRankTimeout)
 		}
 		l.await(ctx, within, func(_ []string, arrived int) bool { return arrived == l.rank.Size-1 })

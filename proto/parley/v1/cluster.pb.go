@@ -2697,6 +2697,7 @@ func (x *AttendRequest) GetNode() string {
 type AttendReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ExitCode      uint32                 `protobuf:"varint,1,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"` // of the command, in the second message
+	Error         string                 `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`                        // why the command has failed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2736,6 +2737,13 @@ func (x *AttendReply) GetExitCode() uint32 {
 		return x.ExitCode
 	}
 	return 0
+}
+
+func (x *AttendReply) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
 }
 
 var File_parley_v1_cluster_proto protoreflect.FileDescriptor
@@ -2954,9 +2962,10 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\rAttendRequest\x12\x12\n" +
 	"\x04rank\x18\x01 \x01(\rR\x04rank\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\rR\x04size\x12\x12\n" +
-	"\x04node\x18\x03 \x01(\tR\x04node\"*\n" +
+	"\x04node\x18\x03 \x01(\tR\x04node\"@\n" +
 	"\vAttendReply\x12\x1b\n" +
-	"\texit_code\x18\x01 \x01(\rR\bexitCode2K\n" +
+	"\texit_code\x18\x01 \x01(\rR\bexitCode\x12\x14\n" +
+	"\x05error\x18\x02 \x01(\tR\x05error2K\n" +
 	"\aCluster\x12@\n" +
 	"\bDescribe\x12\x1a.parley.v1.DescribeRequest\x1a\x18.parley.v1.DescribeReply2\xae\x04\n" +
 	"\x04Jobs\x12:\n" +
