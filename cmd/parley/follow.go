@@ -90,6 +90,9 @@ func (o trainOptions) interruption(id string, j *job.Job, outcome *parleyv1.Outc
 
 // resumeCommandLine returns the command that resumes a job.
 func (o trainOptions) resumeCommandLine(j *job.Job) string {
+	if o.resume && o.cluster == schedulerCluster {
+		return "the same command"
+	}
 	again := "parley resume " + quoted(j.Output) + o.arguments() // only the cluster may have access to the checkpoints
 	if o.force && !j.IsStream() {                                // the finished model is still there
 		again += " --force"

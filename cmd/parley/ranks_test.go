@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -101,15 +100,6 @@ func (r rankProcess) kill() {
 	eventually(r.place.t, 10*time.Second, "the files of a killed rank are removed", func() bool { return isEmpty(r.place.tmp) })
 }
 
-// awaitCheckpoint waits until an output has a checkpoint.
-func (p *place) awaitCheckpoint(output string) {
-	p.t.Helper()
-	eventually(p.t, time.Minute, "a checkpoint", func() bool {
-		found, _ := filepath.Glob(p.path(output + "/checkpoints/*/manifest.json"))
-		return len(found) > 0
-	})
-}
-
 func (p *place) sameModel(output, reference string) {
 	p.t.Helper()
 	if got, want := p.report(output).ModelSHA256, p.report(reference).ModelSHA256; got != want {
@@ -138,6 +128,10 @@ func TestRanks(t *testing.T) {
 	}
 	s.runAll(exitUnmet, "auc", "evaluate", "out", "train.svm", "--require", "auc>1")
 	s.runAll(exitDone, "", "tune", "job.yaml", "model.l2=0.1,0.01", "--trials", "1", "--folds", "1")
+	alone := s.rank(0, nil, "train", "job.yaml", "output=killed")
+	says(t, alone.background, "did not join")
+	alone.kill()
+	eventually(t, 10*time.Second, "the secret of a killed rank 0 is removed", func() bool { return isEmpty(s.path("killed")) })
 	if left := s.list(s.dir); strings.Contains(left, "secret") || s.exists("new") {
 		t.Errorf("these files are left:\n%s", left)
 	}

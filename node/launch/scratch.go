@@ -40,11 +40,11 @@ func newScratch(parent string) (dir string, remove func(), err error) {
 	}, nil
 }
 
-// startWatchdog starts a shell that removes a directory once dismiss is called or this process ends. It does nothing
+// startWatchdog starts a shell that removes a path once dismiss is called or this process ends. It does nothing
 // where there is no shell, as in a minimal container, whose files vanish with it anyway.
-func startWatchdog(dir string) (dismiss func()) {
-	watchdog := exec.Command("/bin/sh", "-c", `trap '' HUP INT TERM; read -r line; exec rm -rf -- "$DIR"`)
-	watchdog.Env = append(os.Environ(), "DIR="+dir)
+func startWatchdog(path string) (dismiss func()) {
+	watchdog := exec.Command("/bin/sh", "-c", `trap '' HUP INT TERM; read -r line; exec rm -rf -- "$REMOVE"`)
+	watchdog.Env = append(os.Environ(), "REMOVE="+path)
 	watchdog.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	input, err := watchdog.StdinPipe()
 	if err != nil || watchdog.Start() != nil {

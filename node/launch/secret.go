@@ -39,15 +39,17 @@ func (s Secret) check() error {
 func (s Secret) file(r Rank) string { return filepath.Join(s.Dir, ".parley-secret-"+r.cluster()) }
 
 // publish returns the secret of rank 0, after writing it to the file if that is used. remove deletes the file, and the
-// directories that were created for it if they are empty. A file that a killed rank 0 has left is used again, since
+// directories that were created for it if they are empty. A file that an earlier rank 0 has left is used again, since
 // other ranks may have read it already.
 func (s Secret) publish(r Rank) (text string, remove func(), err error) {
 	if s.Text != "" {
 		return s.Text, func() {}, nil
 	}
 	existing := claim.ExistingDir(s.Dir)
+	dismiss := func() {}
 	remove = func() {
 		os.Remove(s.file(r))
+		dismiss()
 		for dir := filepath.Clean(s.Dir); dir != existing; dir = filepath.Dir(dir) {
 			os.Remove(dir)
 		}
@@ -61,6 +63,7 @@ func (s Secret) publish(r Rank) (text string, remove func(), err error) {
 	if err != nil {
 		err = param.Errorf(param.Invalid, "cannot write a secret for the other ranks: %w: %s", err, secretAdvice)
 	} else {
+		dismiss = startWatchdog(s.file(r))
 		text, err = s.read(r) // some file systems ignore permissions
 	}
 	if err != nil {
