@@ -92,5 +92,9 @@ func (b *checkpointer) exclude(x *member, err error) {
 		return
 	}
 	b.off, b.running = err.Error(), nil
-	b.logf("checkpoint", "", "there are no checkpoints: %v: if a parameter server fails, the job restarts from the beginning", err)
+	risk := "if a parameter server fails, the job restarts from the beginning, unless you set run.replicas=2"
+	if b.job.Run.Replicas > 1 {
+		risk = "if a parameter server and its replica fail together, the job restarts from the beginning"
+	}
+	b.logf("checkpoint", "", "there are no checkpoints: %v: %s", err, risk)
 }

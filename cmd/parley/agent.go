@@ -217,6 +217,7 @@ func (o *agentOptions) runNode(signalled context.Context, n *node.Node, logger *
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	drained := context.AfterFunc(signalled, func() {
+		logger.Info("draining after a signal")
 		if err := notifySystemd("STOPPING=1"); err != nil {
 			logger.Warn("cannot notify systemd that the node is draining", "error", err)
 		}

@@ -33,6 +33,7 @@ type clusterOptions struct {
 	cluster string // an address, schedulerCluster or the value of hosts; empty for this process
 	hosts   string
 	within  time.Duration  // how long to wait for the cluster; 0 for the default
+	single  bool           // hosts has only one host
 	own     launch.Cluster // nil unless the cluster is started for this command
 }
 
@@ -136,7 +137,7 @@ func (o *clusterOptions) useHosts(s launch.Settings, lose func(error)) error {
 		return err
 	}
 	s.Within = cmp.Or(s.Within, hostsWithin)
-	o.cluster, o.own = o.hosts, launch.Hosts(hosts, memberProcess(), s, lose)
+	o.cluster, o.single, o.own = o.hosts, len(hosts) == 1, launch.Hosts(hosts, memberProcess(), s, lose)
 	return nil
 }
 
@@ -183,7 +184,11 @@ func directoryOf(_ context.Context, args []string) (string, error) {
 // open returns a client of the cluster, which the caller closes.
 func (o *clusterOptions) open(ctx context.Context) (*client.Client, error) {
 	if o.own != nil {
-		return o.own.Connect(ctx)
+		cl, err := o.own.Connect(ctx)
+		if info, missing := os.Stat(o.hosts); errors.Is(err, client.ErrUnreachable) && missing == nil && !info.IsDir() {
+			err = fmt.Errorf("%w. To read the hosts from the file of that name, write --hosts @%s", err, o.hosts)
+		}
+		return cl, err
 	}
 	if err := checkCluster(o.cluster); err != nil {
 		return nil, err

@@ -139,8 +139,10 @@ func (f *scoreFlags) check() error {
 	switch {
 	case f.maxBadRows < 0:
 		return errors.New("--max-bad-rows must be at least 0")
+	case f.task.hosts != "" && f.writesToPipe():
+		return errors.New("--hosts requires --out: a file, directory or s3:// URL")
 	case f.task.cluster != "" && f.writesToPipe():
-		return errors.New("--cluster requires --out: a file, directory or s3:// URL. So does --hosts")
+		return errors.New("--cluster requires --out: a file, directory or s3:// URL")
 	case f.task.cluster == "" && f.task.stage != "":
 		return errors.New("--stage requires --cluster")
 	case f.Directory && strings.TrimRight(sharedPath(f.out), "/") == strings.TrimRight(sharedPath(f.rows.Path), "/"):

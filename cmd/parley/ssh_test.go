@@ -182,6 +182,7 @@ func TestSSH(t *testing.T) {
 		h.ends(other, exitDone, "starts from scratch")
 		h.sameModel(output, "alone")
 		h.sameModel("out", "alone")
+		h.ends(h.start("train", "job.yaml", "--force", "--hosts", "blind1"), exitDone, "checkpoints end with this command")
 		h.ends(h.start("predict", "out", "train.svm", "--out", "scores.txt", "--hosts", "@hosts"), exitDone)
 		if got, want := h.read("scores.txt"), h.ok("predict", "out", "train.svm"); got != want {
 			t.Errorf("predictions:\n%swant\n%s", got, want)
@@ -233,6 +234,8 @@ func TestSSH(t *testing.T) {
 		train := func(more ...string) *background {
 			return h.start(append([]string{"train", "job.yaml", "--hosts"}, more...)...)
 		}
+		h.write("closed", "host1\n")
+		h.ends(train("closed"), exitUnreachable, "write --hosts @closed")
 		h.ends(train("host1,closed"), exitUnreachable, "closed: cannot log in", "Connection refused")
 		h.ends(train("host1,changed"), exitUnreachable, "changed: cannot log in", "Host key verification failed")
 		h.ends(train("host1,foreign"), exitUsage, "foreign is plan9/plan9", "install parley "+version)

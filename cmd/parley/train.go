@@ -259,6 +259,10 @@ func runJob(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 	if err := uploads.prepare(ctx, j); err != nil {
 		return err
 	}
+	if o.single && j.Uploads.Checkpoints != "" { // several hosts write no checkpoints then, and the job says so
+		warnf("the host does not see %s, so checkpoints end with this command: to be able to resume, set run.checkpoint.to to a directory that exists on the host",
+			shortPath(j.Run.Checkpoint.To))
+	}
 	if o.detach {
 		return o.submit(ctx, cl, j, resume)
 	}
