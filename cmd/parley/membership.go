@@ -10,7 +10,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -199,13 +198,10 @@ func (m *membership) printJoinInstructions(out io.Writer, terminal bool, address
 	if o.label != defaultLabel {
 		more += fmt.Sprintf(" --label %q", o.label)
 	}
-	more += " --roles trainer"
-	if !slices.Contains(o.roles, node.Server) {
-		more += "," + node.Server
-	}
 	display.Fprintf(out, `
 This cluster uses TLS and authentication. To add a node, run this on its machine, replacing HOST with that machine's address%s:
   %s=%s parley agent --bind %s --join %s%s
+That node has all roles. Add --roles trainer unless the cluster needs more parameter servers, which must share storage for checkpoints.
 Commands need the admin token:
   %s=@%s parley status --cluster %s
 

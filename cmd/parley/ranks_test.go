@@ -249,8 +249,8 @@ func TestResumeFlag(t *testing.T) {
 // drains on SIGHUP. Commands find it by PARLEY_CLUSTER.
 func TestAgentWithoutTerminal(t *testing.T) {
 	longTest(t)
-	p := newPlace(t)
-	c := parley(t, "agent", "--bind", "127.0.0.1:0", "--data-dir", p.path("state"))
+	p, state := newPlace(t), t.TempDir()
+	c := parley(t, "agent", "--bind", "127.0.0.1:0", "--data-dir", state)
 	out, _ := c.StdoutPipe()
 	errOut, _ := c.StderrPipe()
 	if err := c.Start(); err != nil {
@@ -265,8 +265,8 @@ func TestAgentWithoutTerminal(t *testing.T) {
 		pipe.Close()
 	}
 	host, _ := os.Hostname()
-	p.refused(exitUsage, fmt.Sprintf("the data directory state is in use by another agent (process %d on %s): give each agent its own --data-dir", c.Process.Pid, host),
-		"agent", "--bind", "127.0.0.1:0", "--data-dir", "state")
+	p.refused(exitUsage, fmt.Sprintf("the data directory %s is in use by another agent (process %d on %s): give each agent its own --data-dir", state, c.Process.Pid, host),
+		"agent", "--bind", "127.0.0.1:0", "--data-dir", state)
 	p.refused(exitUsage, "the data directory job.yaml is a file, or lies below one: choose another with --data-dir", "agent", "--data-dir", "job.yaml")
 	p.env = []string{"PARLEY_CLUSTER=" + ready.Bind}
 	p.ok("train", "job.yaml", "output=local")
