@@ -101,7 +101,8 @@ type Config struct {
 	Peer   string
 	// Library caches opened datasets, and is shared by the nodes of one process. If nil, the node creates its own.
 	Library *agent.DatasetCache
-	// Unattended says that nobody looks after the node, so a full disk fails a job instead of making it wait.
+	// Unattended says that nobody looks after the node, so a full disk fails a job instead of making it wait. Nor is a
+	// lost coordinator restarted, so its node gets a copy of each upload.
 	Unattended bool
 	Ranks      parleyv1.RanksServer // nil unless the node is rank 0 of a cluster that a scheduler has started
 	Logger     *slog.Logger

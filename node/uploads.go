@@ -17,7 +17,7 @@ func (n *Node) newUploads() *upload.Client {
 	}
 	service := &upload.Service{Node: string(n.name), Store: upload.NewStore(store), Permit: n.permit,
 		Network: n.config.Network, Members: n.members.Members}
-	return &upload.Client{Network: n.config.Network, Own: service, Entry: func() string { return n.address }}
+	return &upload.Client{Network: n.config.Network, Own: service, AtCoordinator: n.config.Unattended, Entry: func() string { return n.address }}
 }
 
 func (n *Node) uploadsInUse(ctx context.Context) ([]string, error) {

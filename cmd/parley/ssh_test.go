@@ -183,6 +183,15 @@ func TestSSH(t *testing.T) {
 		h.sameModel(output, "alone")
 		h.sameModel("out", "alone")
 		h.ends(h.start("train", "job.yaml", "--force", "--hosts", "blind1"), exitDone, "checkpoints end with this command")
+		// The first host must have a copy of the upload, or losing two other hosts could end the job.
+		th := newThrottle(t)
+		b = h.start(th.flags(append(slowJob, "run.epochs=50", "output=last", "--hosts", "blind1,blind2,blind2,blind2")...)...)
+		says(t, b, "epoch ")
+		if copies, _ := filepath.Glob(h.dir + "/blind1/*/upload-store/*-*"); len(copies) != 1 {
+			t.Errorf("the first host has the uploads %q", copies)
+		}
+		th.release()
+		h.ends(b, exitDone)
 		h.ends(h.start("predict", "out", "train.svm", "--out", "scores.txt", "--hosts", "@hosts"), exitDone)
 		if got, want := h.read("scores.txt"), h.ok("predict", "out", "train.svm"); got != want {
 			t.Errorf("predictions:\n%swant\n%s", got, want)

@@ -48,6 +48,7 @@ type Client struct {
 	// Kept, if set, returns the directory of this machine in which a node keeps the model of a
 	// job, so that Fetch need not copy it.
 	Kept        func(node, job string) (string, error)
+	Launched    bool   // the cluster was started for this command, and ends with its coordinator
 	pass        string // authorizes a delivering node to fetch the job's model
 	copies      string // the job that was submitted with SubmitRequest.Copies
 	network     rpc.Network
@@ -62,7 +63,7 @@ func (c *Client) Close() error { return c.conn.Close() }
 
 // Uploads returns a client of the cluster's uploads, which follows the coordinator. Like c, it is not for concurrent use.
 func (c *Client) Uploads() *upload.Client {
-	return &upload.Client{Network: c.network, Entry: func() string { return c.coordinator }, Failover: c.awaitLeader}
+	return &upload.Client{Network: c.network, Entry: func() string { return c.coordinator }, Failover: c.awaitLeader, AtCoordinator: c.Launched}
 }
 
 // awaitLeader connects to the current coordinator. It fails if a Raft group elects none.

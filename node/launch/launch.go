@@ -84,6 +84,7 @@ func connectToAll(ctx context.Context, network rpc.Network, first string, within
 	if err != nil {
 		return nil, err
 	}
+	cl.Launched = true
 	for began, warned := time.Now(), false; ; clock.Sleep(ctx, pollInterval) {
 		status, err := cl.Status(ctx, "")
 		var missing []int

@@ -35,6 +35,9 @@ type Client struct {
 	Failover func(context.Context) error
 	// Own is the service of the node on which this client runs. It is nil in a command-line client.
 	Own *Service
+	// AtCoordinator puts a copy of each upload on the coordinator's node, if that is a trainer with room. In a cluster
+	// that ends with that node anyway, uploads then survive the loss of any number of others.
+	AtCoordinator bool
 
 	routes sync.Map // caches route: maps a node's name to its reachable address, or to ""
 }
@@ -165,6 +168,10 @@ func (c *Client) put(ctx context.Context, data content) (r receipt, err error) {
 		trainers, err := c.trainers(ctx, entry, data.name, data.size)
 		if err != nil {
 			return err
+		}
+		if c.AtCoordinator {
+			others := filter(trainers, func(n *parleyv1.NodeReport) bool { return !slices.Contains(n.Roles, coordinator) })
+			trainers = append(withRole(trainers, coordinator), others...)
 		}
 		holders, err := place(trainers)
 		if err != nil {
