@@ -93,8 +93,9 @@ func (o trainOptions) resumeCommandLine(j *job.Job) string {
 	if o.resume && o.cluster == schedulerCluster {
 		return "the same command"
 	}
-	again := "parley resume " + quoted(j.Output) + o.arguments() // only the cluster may have access to the checkpoints
-	if o.force && !j.IsStream() {                                // the finished model is still there
+	// The command names the cluster, since only that may have access to the checkpoints.
+	again := "parley resume " + quoted(j.Output) + o.arguments()
+	if o.force && !j.IsStream() { // the finished model is still there
 		again += " --force"
 	}
 	return again

@@ -61,8 +61,8 @@ func (o *clusterOptions) wrap(c *cobra.Command, data *dataOptions, output func(c
 		if err := o.check(c); err != nil {
 			return exit(exitUsage, err)
 		}
-		if dryRun, _ := c.Flags().GetBool("dry-run"); dryRun {
-			o.cluster = strings.TrimPrefix(o.cluster, schedulerCluster) // it needs no other ranks
+		if dryRun, _ := c.Flags().GetBool("dry-run"); dryRun && o.cluster == schedulerCluster {
+			o.cluster = "" // a dry run needs no other ranks
 		}
 		if o.hosts == "" && o.cluster != schedulerCluster {
 			return run(c, args)
@@ -86,14 +86,12 @@ func (o *clusterOptions) wrap(c *cobra.Command, data *dataOptions, output func(c
 		if o.own == nil {
 			return err
 		}
-		err = run(c, args)
+		err = orInterrupted(ctx, run(c, args))
 		if lost := context.Cause(ctx); err != nil && errors.Is(lost, client.ErrUnreachable) {
 			err = exit(exitUnreachable, lost) // it has cancelled the command
 			if c.Flag("resume") != nil {
 				err = fmt.Errorf("%w. Repeat the command with --resume, on hosts that work", err)
 			}
-		} else if err != nil && ctx.Err() != nil && !errors.As(err, new(*exitError)) {
-			err = exit(exitInterrupted, errors.New("interrupted"))
 		}
 		end := launch.Ending{Code: codeOf(err)}
 		if err != nil {

@@ -25,7 +25,7 @@ type progress struct {
 	embedded bool // the nodes are in this process, so joins are not reported
 	stream   bool // the job trains on a stream
 	resumes  bool // say whether the job continues from a checkpoint
-	resumed  bool // it does
+	resumed  bool // the job has continued from a checkpoint
 	width    int
 	drawn    string    // the text of the last line, which is redrawn
 	epoch    time.Time // when the last epoch line was printed

@@ -126,6 +126,7 @@ func startOnOrder(ctx context.Context, control *yamux.Stream, greeting hostGreet
 	if at.address, err = ownAddress(ctx, order.Settings, order.Toward); err != nil {
 		return nil, fmt.Errorf("no route to the other hosts: %w", err)
 	}
+	// The second attempt keeps a moment of overload or packet loss from failing the launch.
 	if order.First != "" && (rpc.TCP{}).Vanished(order.First) && (rpc.TCP{}).Vanished(order.First) {
 		return nil, fmt.Errorf("it does not reach the first host at %s. %s", order.First, networkAdvice)
 	}

@@ -67,7 +67,7 @@ func Lead(ctx context.Context, r Rank, secret Secret, p Process, s Settings) (_ 
 	if l.ca, err = pki.Derive(text, r.cluster()); err == nil {
 		l.member, err = newMember(ctx, p, s, l.ca, at)
 	}
-	if errors.Is(err, rpc.ErrInUse) { // the secret's file is left to the launch that has the port, which may be using it
+	if errors.Is(err, rpc.ErrInUse) { // a file with the secret may belong to the launch that has the port, so it is not withdrawn
 		return nil, param.Errorf(param.Invalid, "%v: port %s is in use: choose another one with MASTER_PORT", r, r.Port)
 	}
 	if err != nil {
