@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,11 +14,7 @@ import (
 	"github.com/google/renameio/v2"
 	"github.com/spf13/cobra"
 
-	"parley/internal/artifact"
-	"parley/internal/job"
 	"parley/internal/tune"
-	"parley/node/client"
-	parleyv1 "parley/proto/parley/v1"
 )
 
 // tuneOptions are the flags of parley tune.
@@ -118,64 +113,20 @@ func (o *tuneOptions) checkOut() error {
 }
 
 func (o *tuneOptions) run(ctx context.Context, t *tune.Tuner) error {
-	warm, err := applyWarmStart(ctx, t.Job())
-	if err != nil {
-		return err
-	}
-	cl, end, err := o.train.connect(ctx, t.Job())
+	runner, end, err := o.train.startTrials(ctx, t.Job())
 	if err != nil {
 		return err
 	}
 	defer end()
-	uploads := newUploader(cl, o.train.cluster)
-	defer uploads.close(ctx)
-	if err := uploads.prepare(ctx, new(*t.Job())); err != nil { // or each trial would fail for it
-		return err
-	}
 	table := &tuneTable{out: os.Stdout, tuner: t, columns: terminalWidth()}
 	if o.train.json {
 		table.out = io.Discard
 	}
-	err = t.Run(ctx, func(ctx context.Context, j *job.Job) (*artifact.Report, error) {
-		if err := warm.Apply(j); err != nil {
-			return nil, err
-		}
-		if err := uploads.prepare(ctx, j); err != nil {
-			return nil, err
-		}
-		return trainTrial(ctx, cl, j)
-	}, table.row)
-	if err != nil {
+	if err := t.Run(ctx, runner.train, table.row); err != nil {
 		return o.interrupted(t, err)
 	}
 	return o.finish(t, table)
 }
-
-// trainTrial trains a job without progress output, and returns its report. The model is discarded.
-func trainTrial(ctx context.Context, cl *client.Client, j *job.Job) (*artifact.Report, error) {
-	id, err := cl.Submit(ctx, j, false)
-	if err != nil {
-		return nil, err
-	}
-	outcome, err := followOrStop(ctx, cl, id, nopWatcher{}, func() {})
-	if err != nil {
-		return nil, exit(exitFailed, err)
-	}
-	if outcome.GetFault() != nil {
-		return nil, failure(id, outcome)
-	}
-	var report artifact.Report
-	if err := json.Unmarshal(outcome.GetReport(), &report); err != nil {
-		return nil, failuref("report of job %s: %w", id, err)
-	}
-	return &report, cl.Remove(ctx, id)
-}
-
-// nopWatcher ignores the progress of a job.
-type nopWatcher struct{}
-
-func (nopWatcher) Event(artifact.Event)       {}
-func (nopWatcher) Status(*parleyv1.JobStatus) {}
 
 // interrupted writes the best job so far, if there is one, after the search has ended early.
 func (o *tuneOptions) interrupted(t *tune.Tuner, cause error) error {
