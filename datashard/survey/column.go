@@ -45,6 +45,7 @@ type Column struct {
 	mismatches int64                    // values that do not match the type, and make bad rows in training
 	negatives  int64                    // numbers below 0
 	infinite   [2]int64                 // the cells -inf and inf of a numeric column, which Numbers leaves out
+	unit       string                   // of measures such as 74 bhp
 	dateless   bool                     // its times have no date
 	classes    *labelClasses            // nil unless some values would be one class in a label
 }
@@ -218,6 +219,7 @@ func (c *columnAccumulator) finish() Column {
 	if out.Values > 0 && out.mismatches == out.Values { // no number or time can be read
 		c.reading, out.mismatches = cell.AsCategory, 0
 	}
+	_, out.unit = c.reading.CutUnit()
 	out.magnitudes, out.code = c.profile.Magnitudes, c.profile.WhyCode()
 	out.decision = c.profile.Decision(c.name, c.schemaType, c.reading, names)
 	if c.reading != cell.AsCategory && out.decision != nil {
@@ -294,6 +296,9 @@ func (c *columnAccumulator) decide() coltype.CategoryStats {
 	names.RatioName = coltype.IsRatioName(c.name)
 	c.profile.Missing = c.missing
 	c.reading = c.profile.Decide(c.schemaType, names)
+	if r := c.profile.LikelyMeasure(names); c.reading == cell.AsCategory && r != cell.Undecided && c.allParse(r) {
+		c.reading = r
+	}
 	if !c.reading.IsNumber() && !c.reading.IsTime() || c.reading == cell.AsNumber {
 		return names
 	}
@@ -302,6 +307,15 @@ func (c *columnAccumulator) decide() coltype.CategoryStats {
 		e.info.read(c.counter.textOf(e), c.reading)
 	}
 	return names
+}
+
+// allParse reports whether all counted values are numbers in the notation r, or missing. A draft reads measures as
+// numbers only then, since it would otherwise lose rows that it can use as categories.
+func (c *columnAccumulator) allParse(r cell.Reading) bool {
+	return !slices.ContainsFunc(c.counter.entries, func(e valueEntry) bool {
+		_, ok := r.Number(c.counter.textOf(&e))
+		return !ok && !r.IsMissing(c.counter.textOf(&e))
+	})
 }
 
 // read parses a value as a number or datetime in the notation r.
@@ -340,7 +354,7 @@ func (c *columnAccumulator) dropMissingTokens() {
 		return
 	}
 	c.counter.entries = slices.DeleteFunc(c.counter.entries, func(e valueEntry) bool {
-		lost := e.info.is&c.wanted() == 0 && cell.SpellsMissing(c.counter.textOf(&e))
+		lost := e.info.is&c.wanted() == 0 && c.reading.IsMissing(c.counter.textOf(&e))
 		if lost {
 			c.missing += e.rows
 		}

@@ -35,7 +35,7 @@ func TestShortCellsAreProfiledAsOthers(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range 300 {
 		d := shortCells(r, "x")
-		f := d.fit(t, Spec{Rules: Rules})
+		f := d.fit(t, Spec{Rules: Rules, Features: []job.Feature{{Numeric: "x", Scale: 1}}})
 		var want coltype.Profile
 		for row, cells := range d.rows {
 			cell, n := []byte(cells[0]), &f.in.numbers[0]

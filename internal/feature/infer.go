@@ -68,9 +68,22 @@ func (f *Fit) profile(in *batchParser) {
 		case what == profileTimes || f.binding.readings[i].IsTime():
 			in.profileTimes(p, i)
 		default:
-			in.profileNumbers(p, i)
+			in.profileNumbers(p, i, f.mayHaveUnit(i))
 		}
 	}
+}
+
+// mayHaveUnit reports whether the job declares a column numeric, so that its numbers may have a unit, as in 74 bhp. A
+// column whose type is inferred stays categorical, since the type of a job's inputs must not change between releases.
+func (f *Fit) mayHaveUnit(column int) bool {
+	name, target := f.plan.names[column], f.plan.spec.Target
+	switch given := f.plan.config.Read[name]; {
+	case given != cell.Undecided:
+		return given == cell.AsNumber || given == cell.PointNumber || given == cell.CommaNumber
+	case column == f.binding.label:
+		return target == ForNumbers || target == ForCounts || f.binding.Label.Above != nil
+	}
+	return f.profileModes[column] == profileNumbers && !f.plan.auto.Has(name)
 }
 
 // profileTimes adds the cells of a datetime column to its profile.
@@ -95,6 +108,9 @@ func (f *Fit) reading(name string) cell.Reading {
 	i, given := f.plan.index.Of(name), cmp.Or(f.plan.config.Read[name], f.settled[name])
 	if f.profiles[i].HasClocks() && (given == cell.AsTime || given == cell.Undecided && (f.profileModes[i] == profileTimes || f.plan.config.isNumeric(name))) {
 		return cell.TimeOfDay
+	}
+	if r := f.profiles[i].Measure(given); r != cell.Undecided && f.mayHaveUnit(i) {
+		return r
 	}
 	if given != cell.Undecided {
 		return given
@@ -219,7 +235,8 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 }
 
 // profileNumbers adds the cells of a column to its profile. In bad rows it only counts numbers that are parsed already.
-func (in *batchParser) profileNumbers(p *coltype.Profile, column int) {
+// units asks to count all numbers with a unit, even those such as 12cm that a quick test takes for names.
+func (in *batchParser) profileNumbers(p *coltype.Profile, column int, units bool) {
 	cells, rows := in.frequenciesOf(column)
 	n := cells.number(column)
 	p.AddNumbers(in.countAll(column).values, n.typed)
@@ -235,6 +252,11 @@ func (in *batchParser) profileNumbers(p *coltype.Profile, column int) {
 	for id, times := range cells.texts.Counts {
 		p.AddOther(cells.texts.Keys.Key(id), times)
 	}
+	for row := 0; units && good.wrong > 0 && row < len(n.states); row++ {
+		if n.states[row] == wrong && !cells.bad[row] && rows.of(row) > 0 && !p.MayBeFormatted(cells.cell(column, row)) {
+			p.AddMeasure(cells.cell(column, row), rows.of(row))
+		}
+	}
 }
 
 // profileUnusual corrects the counts of profileNumbers for a cell in numericCells.unusual. It collects texts that may be
@@ -247,8 +269,10 @@ func (in *batchParser) profileUnusual(p *coltype.Profile, column, row int, times
 		}
 	case in.bad[row]:
 	case n.states[row] == absent:
-		p.Missing -= times
-		p.Spelled[cell.MissingSpelling(in.cell(column, row))] += times
+		if i := cell.MissingSpelling(in.cell(column, row)); i >= 0 { // otherwise it is a unit without a number
+			p.Missing -= times
+			p.Spelled[i] += times
+		}
 	case in.column(column).Kind == table.Time:
 		p.Times += times
 	default:

@@ -6,7 +6,6 @@ import (
 
 	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
-	"parley/internal/parse/cell"
 	"parley/internal/parse/decimal"
 	"parley/internal/rows/table"
 )
@@ -150,7 +149,7 @@ func (in *batchParser) parseNumber(column, row int) (float64, cellState) {
 	switch {
 	case ok:
 		return x, present
-	case (formatted || in.binding.Rules.Has(compat.TypeInference)) && cell.MissingSpelling(text) >= 0:
+	case (formatted || in.binding.Rules.Has(compat.TypeInference)) && r.IsMissing(text):
 		return 0, absent
 	}
 	return 0, wrong

@@ -214,13 +214,20 @@ func (in *batchParser) numberAdvice(column int, text []byte) string {
 	_, _, point := cell.ParseFormattedNumber(text, false)
 	_, _, comma := cell.ParseFormattedNumber(text, true)
 	_, isTime := cell.ParseTime(text, cell.AsTime)
+	_, unit := r.CutUnit()
+	_, measured := cell.SplitMeasure(text)
 	switch {
+	case unit != "" && string(measured) != unit:
+		return fmt.Sprintf(" in the unit of its column: write it in %s, with or without that unit", unit)
 	case r.IsFormattedNumber():
 		return fmt.Sprintf(" in the format of its column, such as %s: correct it", r.Example())
 	case isTime && in.binding.Rules.Has(compat.NumericTimes):
 		return fmt.Sprintf(" but a datetime: correct it, or set data.read={%s: %s} for a datetime column", name, cell.AsTime)
 	case point && comma:
 		return fmt.Sprintf(" in plain decimal digits, and the separators of the column are ambiguous: set data.read={%s: %s} or %s",
+			name, cell.PointNumber, cell.CommaNumber)
+	case measured != nil && in.binding.Rules.Has(compat.Measures):
+		return fmt.Sprintf(": a unit is read only if nearly all training values have the same one or none, and a clear decimal separator: correct it, or set data.read={%s: %s} or %s",
 			name, cell.PointNumber, cell.CommaNumber)
 	case point || comma:
 		return " in plain decimal digits, and the training data does not use that format throughout the column: write all its numbers in one format"

@@ -59,6 +59,7 @@ const (
 	DayOfMonth     DataBehavior = 6 // an inferred datetime has its day as a feature, if the label depends on that
 	LabelSpellings DataBehavior = 6 // labels that differ only in case or surrounding spaces are one class
 	WholeIDs       DataBehavior = 6 // the user or item 17.0 is 17
+	Measures       DataBehavior = 6 // a column that the job declares numeric may have a unit, as in 74 bhp
 
 	ShortStopLists  DataBehavior = 6 // models with labels have stop lists without words of sentiment
 	FoldedSpellings DataBehavior = 6 // the two spellings of some Romanian and Russian letters are the same

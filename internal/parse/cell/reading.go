@@ -32,11 +32,15 @@ func (r Reading) IsNumber() bool { return r == AsNumber || r.IsFormattedNumber()
 
 // IsFormattedNumber reports whether the cells are numbers with thousands separators or units.
 func (r Reading) IsFormattedNumber() bool {
+	r, _ = r.CutUnit()
 	return r == PointNumber || r == CommaNumber || r == PointPercent || r == CommaPercent
 }
 
 // HasDecimalComma reports whether the cells are numbers with a decimal comma.
-func (r Reading) HasDecimalComma() bool { return r == CommaNumber || r == CommaPercent }
+func (r Reading) HasDecimalComma() bool {
+	r, _ = r.CutUnit()
+	return r == CommaNumber || r == CommaPercent
+}
 
 // IsTime reports whether the cells are times, however written.
 func (r Reading) IsTime() bool {
@@ -51,6 +55,9 @@ func (r Reading) HasFormat() bool {
 
 // Example returns a number in the notation of r, for messages.
 func (r Reading) Example() string {
+	if notation, unit := r.CutUnit(); unit != "" {
+		return notation.Example() + " " + unit
+	}
 	return map[Reading]string{PointNumber: "1,234.5", CommaNumber: "1.234,5", PointPercent: "12.5%", CommaPercent: "12,5%"}[r]
 }
 

@@ -88,6 +88,8 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 		return cmp.Or(p.WhyOutliers(column), p.WhyCode(), p.whySerial(column))
 	case values == 0:
 		return ""
+	case p.LikelyMeasure(names) != cell.Undecided:
+		return fmt.Sprintf("its values are numbers with a unit, as in %s: to read them as numbers, set %s", p.LikelyMeasure(names).Example(), set(cell.AsNumber))
 	case values >= MinValues && 10*names.Distinct > 9*values && !IsText(names, values):
 		return fmt.Sprintf("nearly all values are unique, which does not generalize: exclude it with {ignore: %s}", column)
 	case kind == cell.AsCategory && p.Numbers == values:

@@ -45,6 +45,7 @@ type Profile struct {
 	Infinite             [2]int64                 // -inf and inf
 	// Clocks counts times without a date, such as 18:34. The next fields count those with seconds, and from 24:00 on.
 	Clocks, WithSeconds, Long int64
+	measures                  map[string]unitCounts // cells such as 74 bhp, by unit
 
 	// Commas says that the file is comma-separated. Such files rarely have decimal commas, so 1,234 means 1234.
 	Commas bool
@@ -160,6 +161,7 @@ func (p *Profile) addFraction(x float64, n int64) {
 func (p *Profile) AddOther(text []byte, n int64) {
 	p.Others += n
 	if !p.MayBeFormatted(text) || isAddress(text) { // 192.168.100.200 has no thousands separators
+		p.AddMeasure(text, n)
 		return
 	}
 	if sign := cell.Infinity(text); sign != 0 && p.has(compat.Infinities) {
@@ -185,6 +187,7 @@ func (p *Profile) AddOther(text []byte, n int64) {
 		p.Units[s] += n
 		return
 	}
+	p.AddMeasure(text, n)
 	p.addTime(text, n)
 }
 
@@ -246,6 +249,9 @@ func (p *Profile) Merge(m *Profile) {
 	}
 	p.Magnitudes.Merge(&m.Magnitudes)
 	p.Tails.Merge(&m.Tails)
+	for unit, c := range m.measures {
+		p.addUnit(unit, c)
+	}
 }
 
 // counts returns all counters, in the order in which they are encoded.
@@ -269,6 +275,9 @@ func (p *Profile) Code(c *stats.Codec) {
 	c.Counts(p.counts()...)
 	p.Magnitudes.Code(c)
 	p.Tails.Code(c)
+	if p.has(compat.Measures) {
+		p.codeMeasures(c)
+	}
 }
 
 // NonNumeric returns the number of non-empty cells that are not plain numbers.
