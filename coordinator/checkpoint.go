@@ -92,7 +92,7 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 		if len(running.awaited) == 0 {
 			running.committing = true
 			m.send(m.ranges.servers[0], Order{Commit: &CommitCheckpointOrder{Checkpoint: s.Checkpoint,
-				Parts: running.parts, Scores: m.flow.progress().scores, Stream: running.stream}})
+				Parts: running.parts, Scores: m.flow.progress().scores, Stream: running.stream, FirstFit: m.firstFit}})
 		}
 	}
 }

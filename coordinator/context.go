@@ -15,6 +15,8 @@ import (
 type jobContext struct {
 	id          param.JobID
 	job         *job.Job
+	submitted   *job.Job   // the job as submitted, before defaults were chosen or updated, but with its tables pinned
+	firstFit    *FirstFit  // nil except in the second fit of data.refit
 	restartJob  *job.Job   // what Restart begins with, if job has settings that must be derived again; else nil
 	hooks       kind.Hooks // those of the model kind
 	data        jobData
@@ -46,8 +48,11 @@ func (d *jobContext) send(to param.NodeID, o Order) {
 }
 
 func (d *jobContext) emit(events ...Event) {
-	d.events = append(d.events, events...)
 	for _, e := range events {
+		if d.repeats(e) {
+			continue
+		}
+		d.events = append(d.events, e)
 		if !slices.Contains([]string{"assignment", "balance", "epoch", "evaluation", "checkpoint", "publish", "quarantine"}, e.Kind) {
 			clear(d.reportedWorkers)
 		}

@@ -50,6 +50,8 @@ func (j *earlyStopping) target() param.Round {
 	switch {
 	case j.ended > 0:
 		return j.ended
+	case p.Job.ChosenEpochs() > 0 && !p.Job.Method().Validates: // such a method has put the number into its plan
+		return min(p.Rounds, p.PerEpoch*param.Round(p.Job.ChosenEpochs()))
 	case p.Job.StopByEvaluation() == nil:
 		return p.Rounds
 	case j.over:

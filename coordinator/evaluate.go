@@ -106,5 +106,14 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 	for _, d := range t.model.threshold.Decisions {
 		t.emit(Event{Kind: "decision", Message: d.String()})
 	}
-	t.model.save(t.stopping.epochs())
+	_, chooses := t.hooks.(EpochChooser)
+	switch {
+	case !t.job.Refits() || sums[plan.SetHoldout] == nil:
+		t.model.save(t.stopping.epochs())
+	case chooses:
+		t.model.measureOnly = true
+		t.model.askToSave()
+	default:
+		t.endFirstFit(nil)
+	}
 }

@@ -29,7 +29,7 @@ type Machine struct {
 
 // New returns the machine of a submitted job. Join tells it which nodes are there.
 func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time) *Machine {
-	d := &jobContext{id: id, job: j, hooks: hooks, limits: limits, otherLoad: noLoad, now: now, reportedWorkers: map[param.NodeID]string{}}
+	d := &jobContext{id: id, job: j, submitted: j, hooks: hooks, limits: limits, otherLoad: noLoad, now: now, reportedWorkers: map[param.NodeID]string{}}
 	d.lifecycle = lifecycle{started: now, times: map[Phase]time.Time{}}
 	m := &Machine{jobParts: newJobParts(d), wait: waitReason{since: now}, processes: map[uint64]*processUse{}, created: now}
 	m.flow = newWorkflow(m.jobParts)

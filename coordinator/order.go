@@ -69,7 +69,11 @@ type StreamOrder struct {
 // Durable reports whether the order must be held back until the machine's state is persisted, even on a coordinator
 // without a Raft group. That applies to the steps of a stream job: after a restart, the job must replay exactly the
 // segments that it has trained on. Later orders of the same job are held back too.
-func (o Order) Durable() bool { return o.Stream != nil && o.Stream.Step != nil }
+func (o Order) Durable() bool { return o.Stream != nil && o.Stream.Step != nil || o.EndsFirstFit() }
+
+// EndsFirstFit reports whether an order ends the first fit of data.refit. It is Durable, since a coordinator that did
+// not know of the second fit would take its ranges for those of the first.
+func (o Order) EndsFirstFit() bool { return o.End != nil && o.End.Refit }
 
 // Binding reports whether an order may be sent only after the machine's state is persisted, so that the
 // next coordinator knows which replicas are valid. Later orders of the same job wait too.
@@ -151,9 +155,10 @@ type SnapshotOrder struct {
 // CommitCheckpointResponse.
 type CommitCheckpointOrder struct {
 	Checkpoint
-	Parts  [][]byte // by range
-	Scores []Score  // of the epochs, where the job may stop early
-	Stream []byte   // of a stream job, its offsets and metrics as JSON
+	Parts    [][]byte  // by range
+	Scores   []Score   // of the epochs, where the job may stop early
+	Stream   []byte    // of a stream job, its offsets and metrics as JSON
+	FirstFit *FirstFit // in the second fit of data.refit
 }
 
 // Fence raises the term of a worker on a server. The response is FenceResponse, with Next set: the
@@ -178,13 +183,16 @@ type SaveModelOrder struct {
 	Servers  []string
 	Trainers []string // for models with per-user state on the workers: each worker's trainer
 	Metrics  map[plan.Set]map[string]float64
+	// MeasureOnly asks only for SaveModelResponse.Measured. The model is that of a first fit, and is not written.
+	MeasureOnly bool
 }
 
 // EndJobOrder tells a node that the job is over, whatever the node still does for it.
 type EndJobOrder struct {
 	Reason string
 	Again  bool // the job starts over, so its probe file stays
-	// DonePlan is the hash of the plan of a job that is done. One server gets it, and marks the job's
+	Refit  bool // it does so as the second fit of data.refit, so earlier orders that have not been sent are obsolete
+	// DonePlan is the hash of the plan of a job or first fit that is done. One server gets it, and marks the job's
 	// checkpoints as those of a finished job.
 	DonePlan string
 }

@@ -87,7 +87,7 @@ func (t *trainingWorkflow) work() (done, whole float64, limit bool) {
 	if t.job.Method().FullBatch() { // the rounds of an epoch differ much
 		at -= at % p.PerEpoch
 	}
-	if stop != nil && t.stopping.over {
+	if stop != nil && t.stopping.over || t.job.ChosenEpochs() > 0 {
 		end = t.stopping.target()
 	}
 	return float64(at), float64(end), t.converges() && (stop == nil || !t.stopping.over && t.stopping.best+stop.Patience < t.job.Run.Epochs)
@@ -96,7 +96,7 @@ func (t *trainingWorkflow) work() (done, whole float64, limit bool) {
 // converges reports whether the job may end before its last epoch.
 func (t *trainingWorkflow) converges() bool {
 	j := t.job
-	return j.Run.Stop != nil || j.Method().Optimizer || j.Model.Tolerance > 0 || j.Model.ChoosesEpochs()
+	return j.ChosenEpochs() == 0 && (j.Run.Stop != nil || j.Method().Optimizer || j.Model.Tolerance > 0 || j.Model.ChoosesEpochs())
 }
 
 func (t *trainingWorkflow) describe(o *Status, now time.Time) {

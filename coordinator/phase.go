@@ -34,7 +34,8 @@ type lifecycle struct {
 	phase   Phase
 	entered bool  // the phase has just begun, and none of its steps has run
 	cause   error // why the job has failed or was stopped
-	// times has the latest start of each phase. For Training it is the first, since a job goes on after a recovery.
+	// times has the latest start of each phase. For Training it is the first, since a job goes on after a recovery. The
+	// second fit of data.refit counts as training from the time that it reads the data again.
 	times    map[Phase]time.Time
 	started  time.Time         // when the job first left the queue, under any coordinator
 	annotate func(error) error // adds the workflow's position to the cause of a failure; may be nil
@@ -55,7 +56,8 @@ func (l *lifecycle) phaseClock(now time.Time) phaseSeconds {
 func (d *jobContext) enter(p Phase) {
 	d.spent, d.changed = d.phaseClock(d.now), d.now
 	d.phase, d.entered = p, true
-	if _, again := d.times[p]; !again || p != Training {
+	keepsFirst := p == Training || d.firstFit != nil && (p == Scanning || p == Fitting || p == Preparing)
+	if _, again := d.times[p]; !again || !keepsFirst {
 		d.times[p] = d.now
 	}
 }

@@ -143,8 +143,10 @@ func (x *planner) keepRanges(ranges int) {
 
 // partition creates the ranges and workers of the plan. No worker gets a term below minTerm.
 func (x *planner) partition(minTerm param.Term) {
+	before := *x.ranges // of a first fit, if there was one
 	*x.ranges = *newRangeSet(x.jobContext, len(x.data.plan.Ranges))
-	x.ranges.view = param.ReplicaView(x.incarnation * viewsPerIncarnation) // an earlier coordinator's replicas may remain
+	x.ranges.era, x.ranges.floor = before.era, before.floor
+	x.ranges.view = max(before.view, param.ReplicaView(x.incarnation*viewsPerIncarnation)) // an earlier coordinator's replicas may remain
 	*x.workers = *newWorkerSet(x.jobContext, x.ranges, x.job.Run.Workers, minTerm)
 }
 

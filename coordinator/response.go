@@ -43,6 +43,7 @@ type FoundCheckpoint struct {
 	Optional bool           // of another run, or of a finished one: a different plan is no error
 	Stream   []byte         // as in CommitCheckpointOrder
 	Head     *plan.Manifest // of a stream job
+	FirstFit *FirstFit      // as in CommitCheckpointOrder
 
 	// These fields are copied from checkpoint.Manifest. They identify a checkpoint of an earlier release, whose
 	// PlanHash does not match the one that this release computes.

@@ -19,9 +19,10 @@ type Result struct {
 	Rows         int64 // per epoch
 	Rounds       param.Round
 	DataSHA256   string
-	Stream       *artifact.Stream // of a stream job
-	Epochs       int              // that the saved model was trained for
-	Trained      float64          // the epochs of this run: fewer than Epochs if it was resumed
+	Stream       *artifact.Stream   // of a stream job
+	Split        *plan.SplitSummary // nil without data.split
+	Epochs       int                // that the saved model was trained for
+	Trained      float64            // the epochs of this run: fewer than Epochs if it was resumed
 	SHA256       string
 	Metrics      map[plan.Set]map[string]float64
 	Summaries    map[plan.Set]*metric.Summary // the sums behind Metrics
@@ -97,6 +98,14 @@ func (t *trainingWorkflow) result() Result {
 	r.Warnings = append(r.Warnings, selfcheck.OfResult(t.selfCheckInput())...)
 	r.Warnings = append(r.Warnings, t.data.unseenClasses(t.model.sums[plan.SetHoldout])...)
 	r.Warnings = append(r.Warnings, t.model.threshold.Warnings...)
+	if folds := r.Train.Folds; folds != nil {
+		r.Split = &folds.SplitSummary
+	}
+	if first := t.firstFit; first != nil {
+		// The second fit's decision about data.split would say that no rows are held out.
+		r.Chosen = slices.DeleteFunc(r.Chosen, func(d choice.Decision) bool { return d.Key == "data.split" })
+		r.Split, r.Chosen, r.Warnings = first.Split, append(r.Chosen, first.Decisions...), append(r.Warnings, first.Warnings...)
+	}
 	return r
 }
 

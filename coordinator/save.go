@@ -14,18 +14,23 @@ import (
 // modelSaver holds the final evaluation, and has the model written.
 type modelSaver struct {
 	*jobContext
-	ranges    *rangeSet
-	sums      map[plan.Set]*metric.Summary
-	threshold choice.Threshold
-	saver     Member // the node that writes the model
-	saved     SaveModelResponse
-	trainers  []string // as in SaveModelOrder.Trainers
-	lostParts int      // how often saving failed because a trainer did not deliver its part of the model
+	ranges      *rangeSet
+	sums        map[plan.Set]*metric.Summary
+	threshold   choice.Threshold
+	saver       Member // the node that writes the model
+	saved       SaveModelResponse
+	trainers    []string // as in SaveModelOrder.Trainers
+	measureOnly bool     // as in SaveModelOrder
+	lostParts   int      // how often saving failed because a trainer did not deliver its part of the model
 }
 
-// record keeps an evaluation, and chooses the decision threshold from it.
+// record keeps an evaluation, and chooses the decision threshold from it. The second fit of data.refit has the holdout
+// of the first.
 func (o *modelSaver) record(sums map[plan.Set]*metric.Summary) {
 	o.sums, o.threshold = sums, choice.ApplyThreshold(o.job, sums)
+	if o.firstFit != nil {
+		sums[plan.SetHoldout] = o.firstFit.holdout()
+	}
 }
 
 // save logs the metrics after the given number of epochs, and has the model written.
@@ -57,7 +62,7 @@ func (o *modelSaver) askToSave() {
 		saver = o.members[home]
 	}
 	o.saver = saver.Member
-	o.send(saver.Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Trainers: o.trainers, Metrics: o.metrics()}})
+	o.send(saver.Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Trainers: o.trainers, Metrics: o.metrics(), MeasureOnly: o.measureOnly}})
 }
 
 func describeMetrics(set plan.Set, metrics map[string]float64) string {
@@ -77,6 +82,8 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 		m.flow.handle(from, s)
 	case s.Err != nil:
 		m.fail(m.errorAt(from.Node, fmt.Errorf("write the model: %w", s.Err)))
+	case m.model.measureOnly:
+		m.flow.handle(from, s)
 	default:
 		m.model.saved = s
 		m.emit(Event{Kind: "saved", Node: from.Node, Message: "model " + s.SHA256})

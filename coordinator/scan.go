@@ -43,7 +43,7 @@ func (c *dataScan) advance(p *Placement) {
 	if c.phase != Scanning || c.shared == nil {
 		c.enter(Scanning)
 	}
-	trainers := c.members.filter(isTrainer)
+	trainers := c.members.filter(couldTrain)
 	if c.shared != nil {
 		trainers = p.readers()
 		if !c.units.distribute(trainers, fitOrder) {
@@ -91,7 +91,7 @@ func (s ScanResponse) apply(m *Machine, from *member) {
 		return
 	}
 	if tables := plan.TablesOf(s.Train, s.Test); tables != nil && m.scan.shared == nil {
-		m.job = tables.Pin(m.job) // later writes to the tables do not affect the job
+		m.job, m.submitted = tables.Pin(m.job), tables.Pin(m.submitted) // later writes to the tables do not affect the job
 	}
 	m.units.reset()
 	m.scan.shared = nil

@@ -33,7 +33,8 @@ type PersistentState struct {
 	Bounds             NodeLimits
 	Epochs             int // the number of epochs that have been logged
 	Scores             []Score
-	Trial              bool `json:",omitempty"` // the job is in a trial of its search
+	Trial              bool      `json:",omitempty"` // the job is in a trial of its search
+	FirstFit           *FirstFit `json:",omitempty"` // the job is in the second fit of data.refit
 	Restarts           int
 	Repeated           param.Version `json:",omitempty"` // rounds
 	Incarnation        int           // how many coordinators the job has had before
@@ -143,7 +144,11 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 
 // Restart returns a new machine for the same job, as if the coordinator had been restarted.
 func (m *Machine) Restart(now time.Time) *Machine {
-	next := recoverWith(m.id, cmp.Or(m.restartJob, m.job), m.hooks, m.limits, now, m.State(), m.data)
+	j := cmp.Or(m.restartJob, m.job)
+	if m.submitted.Refits() { // the second fit must not inherit the settings that were chosen for the first
+		j = m.submitted
+	}
+	next := recoverWith(m.id, j, m.hooks, m.limits, now, m.State(), m.data)
 	next.planner.chosen = m.planner.chosen
 	// The previous takeover never finished, so it counts as a failed attempt.
 	if t := m.takeover; t != nil && next.recovery.countTakeover(t, next.recovery.takeovers.Version) {

@@ -18,12 +18,11 @@ type trainingWorkflow struct {
 	trials   trialSearch
 	pace     pace
 
-	submitted *job.Job   // the job as submitted, before defaults were chosen or updated
-	seed      *plan.Seed // initial weights from a checkpoint of a retired solver, or nil
+	seed *plan.Seed // initial weights from a checkpoint of a retired solver, or nil
 }
 
 func newTrainingWorkflow(p jobParts) *trainingWorkflow {
-	t := &trainingWorkflow{jobParts: p, stopping: earlyStopping{data: &p.data}, submitted: p.job}
+	t := &trainingWorkflow{jobParts: p, stopping: earlyStopping{data: &p.data}}
 	t.fitter = fitter{jobContext: p.jobContext, units: p.units, placement: p.placement, done: t.prepare}
 	return t
 }
@@ -31,7 +30,7 @@ func newTrainingWorkflow(p jobParts) *trainingWorkflow {
 func (t *trainingWorkflow) advance() {
 	switch t.phase {
 	case Waiting, Scanning:
-		if t.scan.await(isTrainer, isServer) {
+		if t.scan.await(couldTrain, isServer) {
 			t.scan.advance(t.placement)
 		}
 	case Fitting:
@@ -73,8 +72,12 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 	case CommitCheckpointResponse:
 		t.checkpoints.announce(from.Node)
 	case SaveModelResponse:
-		// Some kinds keep a part of the model on the trainers, such as the users of als. This response gets here only if
-		// such a trainer was lost during the save. Evaluating again has its successor rebuild that part.
+		if r.Err == nil {
+			t.endFirstFit(r.Measured)
+			return
+		}
+		// Some kinds keep a part of the model on the trainers, such as the users of als. An error gets here only if such a
+		// trainer was lost during the save. Evaluating again has its successor rebuild that part.
 		t.startEvaluation()
 	case WorkerEnded:
 		if r.Err != nil {
@@ -96,13 +99,18 @@ func (t *trainingWorkflow) progress() progress {
 
 func (t *trainingWorkflow) lose(param.NodeID) {}
 func (t *trainingWorkflow) rewind()           { t.model.sums = nil }
-func (t *trainingWorkflow) release()          { t.trials, t.fitter.fitting = trialSearch{}, nil }
+func (t *trainingWorkflow) release() {
+	t.trials, t.fitter.fitting, t.firstFit = trialSearch{}, nil, nil
+}
 
 func (t *trainingWorkflow) persist(s *PersistentState) {
-	s.Rules, s.Scores, s.Trial = t.job.Run.Rules, t.scores(), t.inTrial()
+	s.Rules, s.Scores, s.Trial, s.FirstFit = t.job.Run.Rules, t.scores(), t.inTrial(), t.firstFit
 }
 
 func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode {
+	if t.firstFit = s.FirstFit; s.FirstFit != nil {
+		t.job = t.submitted.SecondFit(s.FirstFit.Refitted)
+	}
 	if s.Rules != job.RunRules { // this release would not make the same plan, so only the checkpoints are of use
 		t.checkpoints.resume = s.Resume || len(s.Checkpoints) > 0
 		return startOver
@@ -176,6 +184,9 @@ func (t *trainingWorkflow) probed(from *member, p ProbeStorageResponse) {
 // chooseCheckpoints takes the checkpoints that a job is resumed from: those of the same plan, or else
 // those that an earlier release has written for the job.
 func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
+	if t.resumeSecondFit(p.Found) {
+		return
+	}
 	for _, d := range p.Damaged {
 		t.emit(Event{Kind: "failure", Message: "skipping a corrupt checkpoint: " + d})
 	}

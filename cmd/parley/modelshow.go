@@ -66,6 +66,9 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 		if err := printModel(m); err != nil {
 			return err
 		}
+		if j != nil && j.Refitted != nil {
+			display.Printf("\n%s\n", refitSentence)
+		}
 		if len(shown.ClassNames) == 2 && !m.TellsClasses() {
 			display.Printf("\nThe positive class is %s.\n", shown.ClassNames[1])
 		}
@@ -117,8 +120,18 @@ func (m shownModel) printOverview(out io.Writer, j *job.Job, top, columns int) e
 	return err
 }
 
-// describeHoldout returns a space and a sentence about the rows on which a model is measured, or "".
+// refitSentence says what the metrics of a job with data.refit mean.
+const refitSentence = "The holdout metrics are those of a first fit. The model was then trained again on all rows (data.refit)."
+
+// describeHoldout returns a space and sentences about the rows on which a model is measured, or "".
 func describeHoldout(j *job.Job, words view.Words) string {
+	if j.Refitted != nil || j.Refits() {
+		first := *j
+		if first.Data.Refit, first.Refitted = false, nil; j.Refitted != nil {
+			first.Data.Holdout, first.Data.Fold = j.Refitted.Holdout, j.Refitted.Fold
+		}
+		return describeHoldout(&first, words) + " " + refitSentence
+	}
 	switch d := &j.Data; {
 	case d.Test != nil || j.IsStream() || words.NoHoldout == "":
 		return ""

@@ -91,7 +91,7 @@ func (p *progress) Event(e artifact.Event) {
 		}
 		p.epoch = time.Now()
 		p.line("%s", strings.TrimSuffix(e.Message+", "+p.left, ", "))
-	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop, artifact.EventPublish:
+	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop, artifact.EventRefit, artifact.EventPublish:
 		p.line("%s", e.Message)
 	case artifact.EventResume, artifact.EventQuarantine:
 		p.resumed = p.resumed || e.Kind == artifact.EventResume && e.Round != nil
@@ -243,6 +243,9 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jo
 	}
 	if err := printMetrics(out, &r.Metrics); err != nil {
 		return err
+	}
+	if r.Refit != nil && columns == 0 {
+		display.Fprintf(out, "\n%s\n", refitSentence)
 	}
 	if r.PositiveClass != "" {
 		display.Fprintf(out, "\nThe positive class is %s.\n", r.PositiveClass)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -158,7 +159,10 @@ func specOf(ctx context.Context, to string) ([]byte, error) {
 	if len(found) == 0 {
 		return nil, errors.Join(append(corrupt, fmt.Errorf("%s: there is no checkpoint to resume from; use parley train to start over", to))...)
 	}
-	return found[len(found)-1].Manifest.Spec, nil
+	last := found[len(found)-1].Manifest
+	extra := struct{ Submitted json.RawMessage }{last.Spec} // only a job with two fits has the field
+	_ = json.Unmarshal(last.Extra, &extra)                  // a checkpoint may have no Extra
+	return extra.Submitted, nil
 }
 
 // jobOfID fetches a failed or stopped job from a cluster.

@@ -74,7 +74,7 @@ func trainOnData(ctx context.Context, o trainOptions, path string, overrides []s
 	o.jobFile = filepath.Join(dir, draftFile)
 	err = launchDraft(ctx, o, j, text)
 	d, flat := &j.Data, j.Model.About().FlatOutside
-	if err == nil && flat != "" && d.Holdout > 0 && d.Split != nil && d.Split.Time != "" && j.Run.Stop == nil {
+	if err == nil && flat != "" && d.Holdout > 0 && !d.Refit && d.Split != nil && d.Split.Time != "" && j.Run.Stop == nil {
 		warnf("The latest rows were held out, and %s do not extrapolate. Before you predict later rows, fit all of them with: "+
 			"parley train %s --force data.holdout=null", flat, quoted(o.jobFile))
 	}

@@ -136,7 +136,7 @@ func decodeProbed(m *parleyv1.Probed) coordinator.ProbeStorageResponse {
 		var x checkpointExtra
 		json.Unmarshal(f.GetExtra(), &x) // a checkpoint may have none
 		p.Found = append(p.Found, coordinator.FoundCheckpoint{Ranges: int(f.GetRanges()), Checkpoint: decodeName(f.GetName()), PlanHash: f.GetPlanHash(), Scores: x.Scores,
-			Stream: x.Stream, Head: unpackManifest(x.Head), Optional: f.GetOptional(),
+			FirstFit: x.FirstFit, Stream: x.Stream, Head: unpackManifest(x.Head), Optional: f.GetOptional(),
 			Spec: f.GetSpec(), DataHash: f.GetDataHash(), Keys: param.Key(f.GetKeys()), Rounds: param.Round(f.GetRounds())})
 	}
 	return p

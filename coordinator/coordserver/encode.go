@@ -105,7 +105,7 @@ func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinato
 // save sets the fields of an order to write the model. fill is as for encode.
 func (r *jobRecord) save(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill func()) {
 	s.Job, s.Ranges, s.Trainers, s.Pass = string(r.id), o.Servers, o.Trainers, r.pass
-	model, packed := r.packModel(o.Metrics), r.final()
+	model, packed := r.packModel(o.Metrics, o.MeasureOnly), r.final()
 	return func() { s.Model, s.Files = model(), packed.files() }
 }
 
@@ -174,15 +174,15 @@ func (r *jobRecord) columns(c *parleyv1.Create) (fill func()) {
 	if c.GetFrom() != nil || r.machine.Job().Model.Init == "" {
 		return nil
 	}
-	model, packed := r.packModel(nil), r.final()
+	model, packed := r.packModel(nil, false), r.final()
 	return func() { c.Columns, c.Vocabulary = model(), packed.vocabulary() }
 }
 
 // packModel returns a function that packs model.json without the lock.
-func (r *jobRecord) packModel(metrics map[plan.Set]map[string]float64) func() []byte {
+func (r *jobRecord) packModel(metrics map[plan.Set]map[string]float64, measureOnly bool) func() []byte {
 	model, p := report.Model(r.job, r.hooks, r.machine, r.version, metrics), r.machine.Plan()
 	return func() []byte {
-		model.PlanSHA256 = p.Hash()
+		model.PlanSHA256, model.MeasureOnly = p.Hash(), measureOnly
 		return rpc.Pack(model)
 	}
 }
@@ -193,8 +193,12 @@ func (r *jobRecord) checkpoint(o *coordinator.CommitCheckpointOrder) func() []by
 	epoch, _ := p.Position(param.Round(o.Version))
 	m := checkpoint.Manifest{Job: r.id, Name: r.job.Name, Spec: r.machine.Job().Public().Canonical(), DataHash: p.Train.SHA256,
 		Version: o.Version, Epoch: epoch, Rounds: p.Rounds, Keys: p.Keys, Created: time.Now().UTC(), Run: string(r.id)}
-	if len(o.Scores) > 0 {
-		m.Extra = mustMarshal(checkpointExtra{Scores: o.Scores})
+	extra := checkpointExtra{Scores: o.Scores, FirstFit: o.FirstFit}
+	if r.job.Refits() {
+		extra.Submitted = r.job.Public().Canonical()
+	}
+	if len(o.Scores) > 0 || r.job.Refits() {
+		m.Extra = mustMarshal(extra)
 	}
 	if o.Stream != nil { // parley resume needs the job as it was submitted
 		m.Spec = r.job.Public().Canonical()
@@ -218,6 +222,9 @@ func (r *jobRecord) checkpoint(o *coordinator.CommitCheckpointOrder) func() []by
 // checkpointExtra is the coordinator's part of a checkpoint manifest.
 type checkpointExtra struct {
 	Scores []coordinator.Score `json:"scores,omitempty"` // of the epochs of run.stop, or of the trials of a search
+	// Submitted is the job as it was submitted, if it has two fits. The manifest's own job describes only one of them.
+	Submitted json.RawMessage       `json:"submitted,omitempty"`
+	FirstFit  *coordinator.FirstFit `json:"first_fit,omitempty"`
 	streamjob.CheckpointExtra
 }
 

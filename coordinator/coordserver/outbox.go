@@ -75,6 +75,9 @@ func (s *Server) dispatchLocked(r *jobRecord) {
 func (s *Server) takeOutputLocked(r *jobRecord) {
 	orders, events := r.machine.TakeOutput()
 	r.appendEvents(events)
+	if slices.ContainsFunc(orders, coordinator.Order.EndsFirstFit) {
+		clear(r.orders) // their plan is gone; their number stays, which a write in progress has recorded
+	}
 	r.orders = append(r.orders, orders...)
 	if !s.mustPersistFirstLocked(r) {
 		s.releaseOrdersLocked(r, len(r.orders))

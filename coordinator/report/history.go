@@ -126,10 +126,6 @@ func (d *Digest) fold(e artifact.Event) {
 	}
 }
 
-// maxScoreLevels sets the resolution of the histogram that Scores returns: adjacent scores are merged as long as they
-// hold at most 1/maxScoreLevels of each class.
-const maxScoreLevels = 200
-
 // Scores returns a coarse histogram of a binary classifier's scores on the set of rows that MainSet names, from which
 // its ROC and precision-recall curves are drawn. It is nil for other models.
 func Scores(x coordinator.Result) *metric.Histogram {
@@ -140,18 +136,7 @@ func Scores(x coordinator.Result) *metric.Histogram {
 	if sum == nil || len(sum.Scores.Images) == 0 || sum.NegativeRate > 0 {
 		return nil
 	}
-	all, coarse := &sum.Scores, &metric.Histogram{}
-	positives, negatives := (sum.TruePositive+sum.FalseNegative)/maxScoreLevels, (sum.TrueNegative+sum.FalsePositive)/maxScoreLevels
-	for i, image := range all.Images {
-		if n := len(coarse.Images) - 1; n >= 0 && coarse.Positives[n]+all.Positives[i] <= positives && coarse.Negatives[n]+all.Negatives[i] <= negatives {
-			coarse.Positives[n] += all.Positives[i]
-			coarse.Negatives[n] += all.Negatives[i]
-			continue
-		}
-		coarse.Images, coarse.Positives, coarse.Negatives = append(coarse.Images, image),
-			append(coarse.Positives, all.Positives[i]), append(coarse.Negatives, all.Negatives[i])
-	}
-	return coarse
+	return &sum.Coarsened().Scores
 }
 
 // MainSet returns the rows that say most about a model, with their metrics: test, else validation, else training rows.

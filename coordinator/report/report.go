@@ -39,7 +39,7 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 		Metrics:    metricsOf(x.Metrics),
 		Seconds:    artifact.Timings{Total: x.Total.Seconds(), Profile: x.ReadTime.Seconds(), Train: x.TrainTime.Seconds(), Evaluate: x.EvaluateTime.Seconds()},
 		Evaluation: artifact.Evaluations{Train: evaluation(x, plan.SetTrain), Test: evaluation(x, plan.SetTest), Holdout: evaluation(x, plan.SetHoldout)},
-		Split:      splitOf(x.Train), Threshold: x.Threshold, FilteredRows: filteredRows(x),
+		Split:      x.Split, Refit: x.Plan.Job.Refitted, Threshold: x.Threshold, FilteredRows: filteredRows(x),
 		RowsPerSecond: perSecond(float64(rows)*x.Trained, x.TrainTime), Utilization: x.Utilization,
 		Bytes: artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: nodes, Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
 		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Stream: x.Stream, Decisions: decisions, Warnings: x.Warnings,
@@ -57,13 +57,6 @@ func hashOf(m *plan.Manifest) string {
 		return ""
 	}
 	return m.SHA256
-}
-
-func splitOf(train *plan.Manifest) *plan.SplitSummary {
-	if train.Folds == nil {
-		return nil
-	}
-	return &train.Folds.SplitSummary
 }
 
 // filteredRows returns how many rows where has excluded from each dataset, nil for none.

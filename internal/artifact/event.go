@@ -28,6 +28,7 @@ const (
 	EventBalance    EventKind = "balance"    // trainers have no work, or a slow one gives up workers
 	EventEpoch      EventKind = "epoch"      // an epoch ended
 	EventEvaluation EventKind = "evaluation" // metrics were taken
+	EventRefit      EventKind = "refit"      // the holdout has been measured, and the model is trained again on all rows
 	EventStop       EventKind = "stop"       // early stopping ended training, and the best epoch is kept
 	EventJoin       EventKind = "join"       // a node joined while the job was running
 	EventLeave      EventKind = "leave"      // a node is draining, and hands over its work

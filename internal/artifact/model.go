@@ -73,6 +73,8 @@ type ModelDescription struct {
 	Linear bool `json:"linear,omitempty"`
 	// Sparsely is nil unless the model may be saved in the sparse format.
 	Sparsely *plan.SparseSave `json:"sparsely,omitempty"`
+	// MeasureOnly says that the model is only assembled for its figures, and not written.
+	MeasureOnly bool `json:"measure_only,omitempty"`
 }
 
 // maxModelJSON bounds model.json before it is read.

@@ -24,6 +24,7 @@ type Report struct {
 	Kernels         string             `json:"kernels"`          // avx2 or portable
 	Rows            int64              `json:"rows"`             // the number of training rows in an epoch
 	Split           *plan.SplitSummary `json:"split,omitempty"`  // how data.split divided the rows
+	Refit           *job.Refitted      `json:"refit,omitempty"`  // the model was trained on all rows, and the holdout is that of a first fit
 	Columns         int64              `json:"columns"`
 	Epochs          int                `json:"epochs"`
 	Trees           *int               `json:"trees,omitempty"` // the boosting iterations that a model of trees has

@@ -229,7 +229,7 @@ func (c *checker) stop(j *Job) {
 	if c.isBad("run.stop") {
 		return
 	}
-	if j.Data.Test == nil && j.Data.Holdout == 0 && !c.isBad("data.test") && !c.isBad("data.holdout") {
+	if j.Data.Test == nil && !j.HoldsOut() && !c.isBad("data.test") && !c.isBad("data.holdout") {
 		c.fault("run.stop", "early stopping needs validation data; add data.test or data.holdout")
 	}
 	metrics := j.Model.RowLoss().Metrics

@@ -44,7 +44,7 @@ func (o *TreeOptions) check(c *checker, j *Job) {
 	if j.Optimizer.Rate > 1 {
 		c.fault("optimizer.rate", "must be at most 1 for model.kind gbdt, not %v", j.Optimizer.Rate)
 	}
-	if t := j.Model.Threshold; t != nil && t.Value == nil && j.Data.Test == nil && j.Data.Holdout == 0 {
+	if t := j.Model.Threshold; t != nil && t.Value == nil && j.Data.Test == nil && !j.HoldsOut() {
 		c.fault("model.threshold", "cannot be chosen on the training rows, which trees fit much better than new rows; add data.holdout or data.test")
 	}
 	c.treeFeatures(j)

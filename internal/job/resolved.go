@@ -30,6 +30,8 @@ type Resolved struct {
 	AutoHash bool    `json:"auto_hash,omitempty" jsonschema:"-"`
 	Search   *Search `json:"search,omitempty" jsonschema:"-"`
 	Uploads  Uploads `json:"uploads,omitzero" jsonschema:"-"`
+	// Refitted is nil except in the second fit of data.refit, and so in the job of the model that it saves.
+	Refitted *Refitted `json:"refitted,omitempty" jsonschema:"-"`
 	// IgnoredKeys are the derived settings to which the job file gives another value than they have.
 	IgnoredKeys []string `json:"ignored_keys,omitempty" jsonschema:"-"`
 }

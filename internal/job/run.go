@@ -82,9 +82,9 @@ type EarlyStopping struct {
 }
 
 // StopByEvaluation returns run.stop if the model is evaluated for it after each epoch, and nil if the training method
-// validates by itself.
+// validates by itself, or if a first fit has chosen the epochs.
 func (j *Job) StopByEvaluation() *EarlyStopping {
-	if j.Method().Validates {
+	if j.Method().Validates || j.Refitted != nil {
 		return nil
 	}
 	return j.Run.Stop

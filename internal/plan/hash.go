@@ -79,6 +79,10 @@ func (p *Plan) hashedSettings() []byte {
 	if wire == "int8" {
 		ranges = len(p.Ranges)
 	}
+	var refitted *job.Refitted // a second fit that takes nothing from the first is like any job without a holdout
+	if p.Job.ChosenEpochs() > 0 {
+		refitted = p.Job.Refitted
+	}
 	return mustMarshal(struct {
 		Holdout      float64
 		Fold         int `json:",omitempty"`
@@ -96,14 +100,15 @@ func (p *Plan) hashedSettings() []byte {
 		Stop         *job.EarlyStopping `json:",omitempty"`
 		ShardRows    int64
 		Window       int
-		Rules        int        `json:",omitempty"`
-		Split        *job.Split `json:",omitempty"`
-		NegativeRate float64    `json:",omitempty"`
+		Rules        int           `json:",omitempty"`
+		Split        *job.Split    `json:",omitempty"`
+		NegativeRate float64       `json:",omitempty"`
+		Refitted     *job.Refitted `json:",omitempty"`
 	}{
 		p.Job.Data.Holdout, p.Job.Data.Fold, model, p.Job.Optimizer,
 		p.Job.Run.Epochs, p.Job.Run.Batch, p.Job.Run.Workers, p.Job.Run.Seed, p.Job.Run.Consistency,
 		p.Job.Run.Staleness, p.Job.Run.Tolerance, wire, ranges, p.Job.Run.Stop,
-		ShardRows(p.Train.Rows), p.windowSize(), p.Job.Run.Rules, p.Job.Data.Split, p.Job.Data.NegativeRate,
+		ShardRows(p.Train.Rows), p.windowSize(), p.Job.Run.Rules, p.Job.Data.Split, p.Job.Data.NegativeRate, refitted,
 	})
 }
 

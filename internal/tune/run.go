@@ -83,7 +83,7 @@ func (r *run) evaluate(ctx context.Context, values []string) (*Trial, error) {
 
 // foldJob returns the job that trains a trial and validates it on one fold.
 func (r *run) foldJob(trial *Trial, fold int) (*job.Job, error) {
-	return r.loadTrial(trial, "data.test=null", fmt.Sprintf("data.holdout=%v", r.fraction),
+	return r.loadTrial(trial, "data.test=null", "data.refit=false", fmt.Sprintf("data.holdout=%v", r.fraction),
 		fmt.Sprintf("data.fold=%d", fold), "run.checkpoint=off", "output="+r.output)
 }
 

@@ -163,14 +163,25 @@ func (w *jobStorage) cleanUpProbe(donePlan string) {
 		if donePlan != "" && w.own != "" { // users cannot reach checkpoints in the node's own directory
 			os.RemoveAll(w.own)
 		} else if donePlan != "" {
-			if err := checkpoint.MarkDone(ctx, store, w.owner, donePlan); err != nil {
-				w.agent.config.Logger.Warn("later jobs will not prune the checkpoints of this one", "job", w.id, "error", err)
-			}
+			w.markDone(donePlan)
 		}
 		checkpoint.EndProbe(ctx, store, string(w.id)) // a leftover probe file does no harm
 		for _, folder := range w.made {
 			os.Remove(folder) // fails unless it is empty
 		}
+	}
+}
+
+// markDone marks the job's checkpoints of a plan as those of a finished job.
+func (w *jobStorage) markDone(plan string) {
+	ctx, cancel := context.WithTimeout(context.Background(), probeWithin)
+	defer cancel()
+	store, err := w.opened()
+	if err == nil {
+		err = checkpoint.MarkDone(ctx, store, w.owner, plan)
+	}
+	if err != nil {
+		w.agent.config.Logger.Warn("later jobs will not prune the checkpoints of this one", "job", w.id, "error", err)
 	}
 }
 

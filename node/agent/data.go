@@ -29,6 +29,7 @@ type jobData struct {
 	opening     sync.Mutex // held while data is opened, so that it is opened once
 	mu          sync.Mutex // guards train and test until they are set
 	train, test *datashard.Scanner
+	secondFit   bool                  // of data.refit, which must not share the datasets of the first; set before they are opened
 	tables      [2]*plan.TableVersion // of train and test; nil for plain files
 
 	tuning struct {
@@ -59,6 +60,7 @@ func (w *jobData) open(j *job.Job) error {
 	w.opening.Lock()
 	defer w.opening.Unlock()
 	train, test := w.train, w.test
+	w.secondFit = j.Refitted != nil
 	var trainErr, testErr error
 	var both panics.WaitGroup
 	if test == nil && j.Data.Test != nil {
@@ -193,7 +195,7 @@ func (w *jobData) stage(s job.Source, dir string) (*plan.TableVersion, error) {
 // belongs to one runner, through which it reaches other trainers.
 func (w *jobData) cacheKey(set string) string {
 	if w.agent.config.Embedded {
-		return string(w.id) + "/" + set
+		return fmt.Sprintf("%s/%s/%t", w.id, set, w.secondFit)
 	}
 	return fmt.Sprintf("%s/%s/%p", w.id, set, w)
 }

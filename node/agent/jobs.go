@@ -106,6 +106,8 @@ func (a *Agent) drop(id param.JobID, reason string, end *parleyv1.End) {
 	a.group.Go(func() { // in the background, so as not to delay heartbeats
 		if end != nil && !end.GetDisowned() && !end.GetAgain() { // else the job may go on, and other servers need the probe file
 			w.storage.cleanUpProbe(end.GetDonePlan())
+		} else if end.GetDonePlan() != "" {
+			w.storage.markDone(end.GetDonePlan())
 		}
 		w.wait()
 	})

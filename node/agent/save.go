@@ -39,7 +39,7 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 			clock.Sleep(ctx, diskFullRetry)
 			model, g, err = w.writeModel(ctx, m, dir)
 		}
-		if share := w.agent.config.Share; err == nil && share != nil {
+		if share := w.agent.config.Share; err == nil && model != nil && share != nil {
 			share(ctx, w.id)
 		}
 		if ctx.Err() != nil {
@@ -53,10 +53,12 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 	})
 }
 
-// summarize completes the response about a model that was written.
+// summarize completes the response about a model that was written, or about nil, one that was only measured.
 func (g *parameterWriter) summarize(saved *parleyv1.Saved, model *artifact.Model) (err error) {
-	saved.Sha256 = model.SHA256()
-	saved.Penalty, saved.Measured = g.penalty(), g.measured
+	if saved.Measured = g.measured; model == nil {
+		return nil
+	}
+	saved.Sha256, saved.Penalty = model.SHA256(), g.penalty()
 	saved.Bytes, err = model.Bytes()
 	if h, ok := method.HooksOf(g.job).(measurer); ok && err == nil {
 		saved.Measured, saved.Terms, err = h.Measure(model)
@@ -75,7 +77,7 @@ func (a *Agent) isDiskFull(err error) bool {
 	return is
 }
 
-// writeModel writes the model to output/model.
+// writeModel writes the model to output/model. It returns no model if the order only asks to measure it.
 func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output string) (*artifact.Model, *parameterWriter, error) {
 	g, err := w.agent.parametersOf(w.id, m)
 	if err != nil {
@@ -100,6 +102,9 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 		if err := g.assemble(ctx, h); err != nil {
 			return nil, nil, err
 		}
+	}
+	if g.described.MeasureOnly {
+		return nil, g, nil
 	}
 	if g.described.Sparsely != nil {
 		sparse := &sparseSaver{parameterWriter: *g, plan: g.described.Sparsely, order: m, dial: w.agent.dialer.data}

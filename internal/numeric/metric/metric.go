@@ -65,6 +65,8 @@ type Summary struct {
 	TrueNegative  int64     `json:"true_negative,omitempty"`
 	FalseNegative int64     `json:"false_negative,omitempty"`
 	Scores        Histogram `json:"scores"`
+	// Exact is set only by Coarsened.
+	Exact *ScoreMeasures `json:"-"`
 	// NegativeRate is the rate at which negative rows were downsampled, or 0. If it is set, Scores holds uncorrected
 	// scores, and accuracy, precision and f1 are estimates for the population before downsampling.
 	NegativeRate float64 `json:"-"`
@@ -417,7 +419,7 @@ func (s *Summary) binaryMetrics(put func(name string, over, under float64)) {
 	put("precision", float64(s.TruePositive), float64(s.TruePositive)+falsePositive)
 	put("recall", float64(s.TruePositive), float64(s.TruePositive+s.FalseNegative))
 	put("f1", right, right+falsePositive+float64(s.FalseNegative))
-	if auc, ok := s.Scores.AUC(); ok {
+	if auc, ok := s.auc(); ok {
 		put("auc", auc, 1)
 	}
 }

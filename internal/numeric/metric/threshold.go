@@ -101,6 +101,9 @@ func between(low, high float32) float64 {
 // AveragePrecision returns the area under the precision-recall curve of a binary classifier, as scikit-learn's
 // average_precision_score, and the share of the positive class. Both are 0 unless both classes occur.
 func (s *Summary) AveragePrecision() (area, share float64) {
+	if s.Exact != nil {
+		return s.Exact.AveragePrecision, s.Exact.PositiveShare
+	}
 	var positives, negatives float64 // above the threshold, which falls
 	for i := len(s.Scores.Images) - 1; i >= 0; i-- {
 		found := float64(s.Scores.Positives[i])

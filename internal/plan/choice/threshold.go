@@ -33,7 +33,11 @@ func ApplyThreshold(j *job.Job, sums map[plan.Set]*metric.Summary) (t Threshold)
 	case want.Value != nil:
 		at, t.Value = *want.Value, want.Value
 	default:
-		t = chooseThreshold(want, sums)
+		if j.Refitted != nil {
+			t.Value = j.Refitted.Threshold
+		} else {
+			t = chooseThreshold(want, sums)
+		}
 		if t.Value == nil {
 			return t
 		}

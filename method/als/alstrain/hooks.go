@@ -30,7 +30,7 @@ const maxValidatedEvents = 500_000
 // Warnings can compare the model with recommending the most popular items.
 func (h Hooks) Tune(ctx context.Context, j *job.Job, train *plan.Manifest, config *trainer.Config) (plan.TuningFunc, error) {
 	given := settingsOf(j)
-	validates := j.Data.Test == nil && j.Data.Holdout == 0 && train.Rows <= maxValidatedEvents
+	validates := j.Data.Test == nil && !j.HoldsOut() && train.Rows <= maxValidatedEvents
 	if given.Rank > 0 && given.L2 > 0 && given.Alpha > 0 && !validates {
 		return skipTuning, nil
 	}

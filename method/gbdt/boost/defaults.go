@@ -50,7 +50,11 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 	// With this few features, every tree gets them all, since leaving one out would lose too much information.
 	const fewFeatures = 5
 	j, m := p.Job, &p.Job.Model
-	auto := presets[slices.IndexFunc(presets, func(x preset) bool { return p.TrainRows <= x.rows })]
+	rows := p.TrainRows
+	if j.ChosenEpochs() > 0 { // the first fit's number of trees holds only for its own learning rate and leaves
+		rows = j.Refitted.Rows
+	}
+	auto := presets[slices.IndexFunc(presets, func(x preset) bool { return rows <= x.rows })]
 	if features <= fewFeatures {
 		auto.columnFraction = 1
 	}
@@ -140,8 +144,8 @@ func positive(x float64) float64 {
 	return 1
 }
 
-// validate configures early stopping: by run.stop if the job has it, none if model.trees is given, and otherwise by
-// validation on at most the given number of folds.
+// validate configures early stopping: by run.stop if the job has it, none if model.trees is given or a first fit has
+// chosen it, and otherwise by validation on at most the given number of folds.
 func (s *setup) validate(p *plan.Plan, folds int) {
 	const (
 		// From largeRows on, a single model is trained, and validationShare of the rows (at most maxValidationRows) are
@@ -152,6 +156,10 @@ func (s *setup) validate(p *plan.Plan, folds int) {
 		noiseRows = 6
 	)
 	s.Folds, s.FoldShare = []int{0}, 1
+	if trees := p.Job.ChosenEpochs(); trees > 0 { // more rows take proportionally more trees before these overfit
+		s.Trees = min(s.Trees, int(int64(trees)*s.Rows/p.Job.Refitted.Rows))
+		return
+	}
 	if stop := p.Job.Run.Stop; stop != nil {
 		s.Stop = stopRule{Patience: stop.Patience, MinDelta: stop.MinDelta}
 		return

@@ -109,6 +109,8 @@ func (s *setup) complete(j *job.Job) []choice.Decision {
 
 func (s *setup) describeStop(j *job.Job) string {
 	switch {
+	case j.ChosenEpochs() > 0:
+		return fmt.Sprintf("validation has chosen %d for the %d rows of the first fit, which makes %d for all rows", j.ChosenEpochs(), j.Refitted.Rows, s.Trees)
 	case j.Run.Stop != nil:
 		return "run.stop chooses the number"
 	case s.Folds[0] != 0:

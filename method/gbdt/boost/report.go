@@ -12,6 +12,7 @@ import (
 // These are indexes into the figures that Assemble returns for Report and Warnings.
 const (
 	keptIterations = iota // the iterations in the model, including those of a warm start
+	newIterations
 	newSplits
 	deepestShare // the share of the total gain from splits at the greatest depth that a tree's rounds allow
 	repeatedRows // 1 if the statistics show that model.init was fitted to many of the job's rows
@@ -24,6 +25,7 @@ func (b *booster) measure(forest *gbdt.Forest, repeats bool) []float64 {
 		figures[repeatedRows] = 1
 	}
 	figures[keptIterations] = float64(len(forest.Trees) / forest.Outputs)
+	figures[newIterations] = float64(len(b.kept()) / forest.Outputs)
 	var gain, deepest float64
 	for _, t := range b.kept() {
 		figures[newSplits] += float64(len(t.splits))
@@ -47,11 +49,19 @@ func (Hooks) Report(r *artifact.Report, measured []float64, _ []byte) {
 	}
 }
 
+// ChosenEpochs implements coordinator.EpochChooser. If validation has kept no tree, the second fit validates again.
+func (Hooks) ChosenEpochs(j *job.Job, measured []float64) int {
+	if len(measured) != figureCount || j.Run.Stop == nil && !isAuto(j, "model.trees") {
+		return 0
+	}
+	return int(measured[newIterations])
+}
+
 // TrainingAdvice implements selfcheck.Adviser.
 func (Hooks) TrainingAdvice(r *selfcheck.Result) string {
 	advice := "set a larger model.trees"
 	switch j := r.Plan.Job; {
-	case !r.Fixed:
+	case !r.Fixed || j.ChosenEpochs() > 0:
 		advice = "validation has found that more trees do not help, so judge the model by new rows with parley evaluate"
 	case j.Run.Stop == nil && !isAuto(j, "model.trees"): // the given number may be too small or too large
 		advice = "leave model.trees out, so that validation chooses it"
@@ -81,7 +91,7 @@ func (s *setup) categoryWarnings(spans []feature.Span) (all []param.Warning) {
 // Warnings returns those of growthWarnings, and warns if a warm start validates on rows that the earlier model may know.
 func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
 	j, warnings := r.Plan.Job, growthWarnings(r)
-	validates := j.Data.Holdout > 0 || isAuto(j, "model.trees") && j.Run.Stop == nil
+	validates := j.HoldsOut() || isAuto(j, "model.trees") && j.Run.Stop == nil
 	if validates && len(r.Measured) == figureCount && r.Measured[repeatedRows] > 0 {
 		warnings = append(warnings, param.Warningf("repeated_rows", "model.init was fitted to many rows of this data, so the holdout metrics "+
 			"may be far too good, and validation may keep too few trees: judge by rows that neither job has trained on, "+
@@ -105,7 +115,7 @@ func growthWarnings(r *selfcheck.Result) []param.Warning {
 	case none:
 		return []param.Warning{param.Warningf("no_trees", "no tree has found a split, so the model is %s: "+
 			"check that features and labels vary, or lower model.min_rows from %d", model, j.Model.MinRows)}
-	case auto && r.Fixed:
+	case auto && r.Fixed && (j.ChosenEpochs() == 0 || j.ChosenEpochs() == maxAutoTrees):
 		return []param.Warning{param.Warningf("not_converged", "validation was still improving at the limit of %d trees: "+
 			"raise optimizer.rate from %g or model.leaves from %d, or set a larger model.trees", j.Model.Trees, j.Optimizer.Rate, j.Model.Leaves)}
 	case !auto && j.Model.Depth == 0 && len(r.Measured) == figureCount && r.Measured[deepestShare] > largeShare:

@@ -1,0 +1,122 @@
+package coordinator
+
+import (
+	"bytes"
+	"encoding/gob"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"parley/internal/job"
+	"parley/internal/numeric/metric"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/plan/choice"
+	"parley/internal/process/panics"
+)
+
+// FirstFit is what a job with data.refit keeps of its first fit, which has held rows out. The persisted state and the
+// checkpoints of the second fit store it, so that the first fit is not repeated (docs/adr/0055-refit.md).
+type FirstFit struct {
+	// Plan is the hash of its plan, Scores are those of the search that led to that plan, and Goal is model.threshold,
+	// which the hash leaves out. A resumed job recognizes its own first fit by them.
+	Plan   string
+	Scores []Score        `json:",omitempty"`
+	Goal   *job.Threshold `json:",omitempty"`
+
+	Refitted  job.Refitted
+	Holdout   []byte             // the metric.Summary of the held-out rows, in gob, since JSON has no NaN
+	Split     *plan.SplitSummary `json:",omitempty"`
+	Decisions []choice.Decision  `json:",omitempty"`
+	Warnings  []param.Warning    `json:",omitempty"` // those that the second fit cannot derive from Holdout
+}
+
+// EpochChooser is the hook of a kind whose method chooses the number of epochs by validation while it trains.
+type EpochChooser interface {
+	// ChosenEpochs returns that number from the figures of the trained model, or 0 if the job has fixed it.
+	ChosenEpochs(j *job.Job, measured []float64) int
+}
+
+// endFirstFit begins the second fit when the first has been evaluated. measured is nil unless the kind is an
+// EpochChooser.
+func (t *trainingWorkflow) endFirstFit(measured []float64) {
+	j, holdout, threshold := t.job, t.model.sums[plan.SetHoldout], t.model.threshold
+	first := &FirstFit{Plan: t.data.plan.Hash(), Scores: t.trials.scores, Goal: j.Model.Threshold,
+		Decisions: slices.Concat(choice.Split(t.data.train.Folds), threshold.Decisions),
+		Refitted:  job.Refitted{Holdout: j.Data.Holdout, Fold: j.Data.Fold, Rows: t.data.plan.TrainRows, Threshold: threshold.Value},
+		Warnings:  slices.Concat(t.data.unseenClasses(holdout), threshold.Warnings)}
+	if chooser, ok := t.hooks.(EpochChooser); ok {
+		first.Refitted.Epochs = chooser.ChosenEpochs(j, measured)
+	} else if j.StopByEvaluation() != nil {
+		first.Refitted.Epochs = t.stopping.epochs()
+	}
+	if folds := t.data.train.Folds; folds != nil {
+		first.Split = &folds.SplitSummary
+	}
+	var encoded bytes.Buffer
+	if err := gob.NewEncoder(&encoded).Encode(holdout.Coarsened()); err != nil {
+		t.fail(fmt.Errorf("keep the holdout metrics: %w", err))
+		return
+	}
+	first.Holdout = encoded.Bytes()
+	t.checkpoints.resume = false // the second fit has no checkpoints, or resumeSecondFit would have found them
+	t.beginSecondFit(first)
+}
+
+// resumeSecondFit skips the first fit if a checkpoint has its results, and reports whether it did.
+func (t *trainingWorkflow) resumeSecondFit(found []FoundCheckpoint) bool {
+	for _, f := range slices.Backward(found) {
+		first := f.FirstFit
+		if first != nil && t.job.Refits() && first.Plan == t.planAfter(first.Scores).Hash() && reflect.DeepEqual(first.Goal, t.job.Model.Threshold) {
+			t.beginSecondFit(first)
+			return true
+		}
+	}
+	return false
+}
+
+// beginSecondFit has all nodes drop the job, and starts it over without its holdout. The era and the terms go on rising,
+// so that late messages of the first fit are ignored.
+func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
+	b := t.checkpoints
+	if b.stopReason != "" { // the job ends with the checkpoint that is being written
+		return
+	}
+	t.orders = nil
+	marker := slices.IndexFunc(t.members, func(x *member) bool { return x.storage == storageVisible })
+	for i, x := range t.members {
+		end := &EndJobOrder{Reason: "its first fit has ended", Again: true, Refit: true}
+		if i == marker {
+			end.DonePlan = first.Plan
+		}
+		t.send(x.Node, Order{End: end})
+		x.storage, x.outdated, x.held = storageUnknown, false, false
+		if x.trainer != excluded {
+			x.trainer = unasked
+		}
+	}
+	t.emit(Event{Kind: "refit", Message: "the holdout is measured: the model is trained again on all rows (data.refit)"})
+	t.ranges.newEra(t.workers.restart())
+	t.ranges.resize(0)
+	t.workers.resize(0)
+	t.units.reset()
+	t.recovery.recoveryStats = recoveryStats{restarts: t.recovery.restarts, repeated: t.recovery.repeated}
+	t.scan.scanner, t.placement.speeds = "", speedMeter{}
+	*b = checkpointer{jobContext: t.jobContext, ranges: t.ranges, off: b.off, resume: b.resume}
+	*t.planner = planner{jobContext: t.jobContext, ranges: t.ranges, workers: t.workers}
+	*t.model = modelSaver{jobContext: t.jobContext, ranges: t.ranges}
+	t.data, t.stopping, t.trials, t.restartJob = jobData{}, earlyStopping{data: &t.data}, trialSearch{}, nil
+	t.job, t.firstFit = t.submitted.SecondFit(first.Refitted), first
+	t.enter(Scanning)
+}
+
+// holdout returns the summary of the held-out rows.
+func (f *FirstFit) holdout() *metric.Summary {
+	s := new(metric.Summary)
+	return panics.Must(s, gob.NewDecoder(bytes.NewReader(f.Holdout)).Decode(s)) // endFirstFit has encoded it
+}
+
+// repeats reports whether an event of the second fit would only repeat what the first fit has said about the data.
+func (d *jobContext) repeats(e Event) bool {
+	return d.firstFit != nil && slices.Contains([]string{"profile", "decision", "quarantine"}, e.Kind)
+}

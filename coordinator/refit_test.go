@@ -1,0 +1,87 @@
+package coordinator
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// refitting is a job with data.refit. It leaves its optimizer open, so that each fit has to choose it.
+func refitting(t *testing.T, overrides ...string) *fixture {
+	t.Helper()
+	return start(t, parse(t, append(overrides, "data.holdout=0.25", "data.refit=true", "run.epochs=null", "run.batch=null")...), 2, 2)
+}
+
+// endFirstFit lets the first fit come to its end, and answers no order of the second.
+func (f *fixture) endFirstFit() {
+	f.t.Helper()
+	f.to(Evaluating)
+	f.run(Scanning)
+}
+
+// TestRefitWithTakeover: whenever the coordinator is restarted, each fit is done once, and the second has the plan of
+// the job without a holdout.
+func TestRefitWithTakeover(t *testing.T) {
+	plain := start(t, parse(t, "run.epochs=null", "run.batch=null"), 2, 2)
+	plain.done()
+	for _, second := range []bool{false, true} {
+		for _, p := range []Phase{Scanning, Preparing, Training, Evaluating} {
+			f := refitting(t)
+			if second {
+				f.endFirstFit()
+			}
+			f.to(p)
+			f.restarted(func(param.NodeID) bool { return true })
+			if !second {
+				f.endFirstFit()
+			}
+			f.done()
+			r := f.Result()
+			refits := len(slices.DeleteFunc(f.kinds(), func(kind string) bool { return kind != "refit" }))
+			if r.Plan.Hash() != plain.Plan().Hash() || r.Rows != 200 || r.Summaries[plan.SetHoldout] == nil || refits != 1 {
+				t.Errorf("restart in %s, second fit %t: %d refits, %+v", p, second, refits, r)
+			}
+		}
+	}
+}
+
+// TestRefitIgnoresTheFirstFit: the nodes drop the first fit only when the second is persisted, and their late reports
+// on it do not count.
+func TestRefitIgnoresTheFirstFit(t *testing.T) {
+	f := refitting(t)
+	f.endFirstFit()
+	ends := slices.DeleteFunc(slices.Clone(f.sent), func(o Order) bool { return o.End == nil || !o.Durable() })
+	if len(ends) != 4 || slices.ContainsFunc(f.sent, func(o Order) bool { return o.Save != nil }) {
+		t.Errorf("the orders were %+v", f.sent)
+	}
+	f.to(Training)
+	f.Step(f.now, f.ranges.servers[0], NodeProgress{Ranges: []RangeStatus{{Era: 0, Version: 7}}})
+	if v := f.ranges.newest(); v != 0 {
+		t.Errorf("the second fit is taken to be at version %d", v)
+	}
+}
+
+// TestRefitResumes: a checkpoint of the second fit saves the first, but only for the job that has written it.
+func TestRefitResumes(t *testing.T) {
+	f := refitting(t)
+	f.endFirstFit()
+	f.to(Training)
+	f.reach(1)
+	f.pass(11 * time.Second)
+	f.snapped(nil)
+	found := []FoundCheckpoint{{Checkpoint: f.commits[0].Checkpoint, PlanHash: f.Plan().Hash(), FirstFit: f.commits[0].FirstFit}}
+	resume := func(overrides ...string) *fixture {
+		again := refitting(t, overrides...)
+		again.Resume()
+		again.found = found
+		again.settle()
+		return again
+	}
+	if same := resume(); same.Plan().TrainRows != 200 || same.checkpoints.from != found[0].Version {
+		t.Errorf("it trains on %d rows from version %d", same.Plan().TrainRows, same.checkpoints.from)
+	}
+	resume("data.fold=1").failed("belong to a different plan")
+}

@@ -1,0 +1,38 @@
+package job
+
+// Refitted marks the second fit of a job with data.refit, which trains on all rows. It says what the first fit has held
+// out, and what it has chosen by validation (docs/adr/0055-refit.md).
+type Refitted struct {
+	Holdout float64 `json:"holdout"` // data.holdout and data.fold, as submitted
+	Fold    int     `json:"fold,omitempty"`
+	Rows    int64   `json:"rows"` // the training rows of the first fit
+	// Epochs is the number of epochs or trees that validation has chosen, or 0 if it has not chosen any.
+	Epochs    int      `json:"epochs,omitempty"`
+	Threshold *float64 `json:"threshold,omitempty"` // the result of model.threshold
+}
+
+// Refits reports whether the job is followed by a second fit. Without a holdout, data.refit has no effect.
+func (j *Job) Refits() bool { return j.Data.Refit && j.Data.Holdout > 0 }
+
+// SecondFit returns the job that trains on all rows. j is the job as it was submitted, so that the settings that it
+// leaves open are chosen again.
+func (j *Job) SecondFit(first Refitted) *Job {
+	second := *j
+	second.Data.Holdout, second.Data.Fold, second.Refitted = 0, 0, &first
+	// Other methods keep run.stop, because it affects their defaults and the schedule of their learning rate.
+	if j.Method().Validates {
+		second.Run.Stop = nil
+	}
+	return &second
+}
+
+// ChosenEpochs returns Refitted.Epochs for a second fit, and 0 for all other jobs.
+func (j *Job) ChosenEpochs() int {
+	if j.Refitted == nil {
+		return 0
+	}
+	return j.Refitted.Epochs
+}
+
+// HoldsOut reports whether the job has a holdout, or had one in its first fit.
+func (j *Job) HoldsOut() bool { return j.Data.Holdout > 0 || j.Refitted != nil }
