@@ -139,6 +139,9 @@ func (d *jobDraft) write() {
 	d.line("  train: %s", d.source())
 	if share := d.holdout(); share > 0 {
 		d.line("  holdout: %v   # fraction of the rows held out for validation; alternatively: test: {path: ...}", share)
+		if d.supervised() {
+			d.line("  refit: true   # after that, the saved model is trained on all rows")
+		}
 		d.split()
 	}
 	if bad := d.badRows(); bad > 0 {

@@ -66,8 +66,8 @@ data:
   # A relative path is resolved from the directory of this file.
   train: {path: flights.csv.gz, format: csv}
   holdout: 0.1   # fraction of the rows held out for validation; alternatively: test: {path: ...}
+  refit: true   # after that, the saved model is trained on all rows
   # The latest rows are held out, as for a forecast. Remove split to hold out random rows instead.
-  # For a final model that learns from the latest rows too: parley train job.yaml --force data.holdout=null
   split: {time: date}
   # The label is a guess: a common name for a label.
   # To predict another column, draft again with --label COLUMN.

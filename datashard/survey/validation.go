@@ -186,7 +186,6 @@ func (d *jobDraft) split() {
 		d.line("  split: {group: %s}", scalar(d.groups.column.Name))
 	} else if time := d.splitTime(); time != nil {
 		d.line("  # The latest rows are held out, as for a forecast. Remove split to hold out random rows instead.")
-		d.line("  # For a final model that learns from the latest rows too: parley train job.yaml --force data.holdout=null")
 		d.line("  split: {time: %s}", scalar(time.Name))
 	}
 }
