@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"parley/internal/job"
+	"parley/internal/numeric/conformal"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -25,10 +26,11 @@ type FirstFit struct {
 	Goal   *job.Threshold `json:",omitempty"`
 
 	Refitted  job.Refitted
-	Holdout   []byte             // the metric.Summary of the held-out rows, in gob, since JSON has no NaN
-	Split     *plan.SplitSummary `json:",omitempty"`
-	Decisions []choice.Decision  `json:",omitempty"`
-	Warnings  []param.Warning    `json:",omitempty"` // those that the second fit cannot derive from Holdout
+	Holdout   []byte                 // the metric.Summary of the held-out rows, in gob, since JSON has no NaN
+	Split     *plan.SplitSummary     `json:",omitempty"`
+	Intervals *conformal.Calibration `json:",omitempty"`
+	Decisions []choice.Decision      `json:",omitempty"`
+	Warnings  []param.Warning        `json:",omitempty"` // those that the second fit cannot derive from Holdout
 }
 
 // EpochChooser is the hook of a kind whose method chooses the number of epochs by validation while it trains.
@@ -41,7 +43,7 @@ type EpochChooser interface {
 // EpochChooser.
 func (t *trainingWorkflow) endFirstFit(measured []float64) {
 	j, holdout, threshold := t.job, t.model.sums[plan.SetHoldout], t.model.threshold
-	first := &FirstFit{Plan: t.data.plan.Hash(), Scores: t.trials.scores, Goal: j.Model.Threshold,
+	first := &FirstFit{Plan: t.data.plan.Hash(), Scores: t.trials.scores, Goal: j.Model.Threshold, Intervals: t.model.intervals,
 		Decisions: slices.Concat(choice.Split(t.data.train.Folds), threshold.Decisions),
 		Refitted:  job.Refitted{Holdout: j.Data.Holdout, Fold: j.Data.Fold, Rows: t.data.plan.TrainRows, Threshold: threshold.Value},
 		Warnings:  slices.Concat(t.data.unseenClasses(holdout), threshold.Warnings)}

@@ -1,10 +1,12 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 
+	"parley/internal/numeric/conformal"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -17,6 +19,7 @@ type modelSaver struct {
 	ranges      *rangeSet
 	sums        map[plan.Set]*metric.Summary
 	threshold   choice.Threshold
+	intervals   *conformal.Calibration
 	saver       Member // the node that writes the model
 	saved       SaveModelResponse
 	trainers    []string // as in SaveModelOrder.Trainers
@@ -24,12 +27,19 @@ type modelSaver struct {
 	lostParts   int      // how often saving failed because a trainer did not deliver its part of the model
 }
 
-// record keeps an evaluation, and chooses the decision threshold from it. The second fit of data.refit has the holdout
-// of the first.
+// record keeps an evaluation, and derives the decision threshold and the prediction intervals from it. The second fit of
+// data.refit has the holdout of the first.
 func (o *modelSaver) record(sums map[plan.Set]*metric.Summary) {
 	o.sums, o.threshold = sums, choice.ApplyThreshold(o.job, sums)
 	if o.firstFit != nil {
-		sums[plan.SetHoldout] = o.firstFit.holdout()
+		sums[plan.SetHoldout], o.intervals = o.firstFit.holdout(), o.firstFit.Intervals
+	} else if held := cmp.Or(sums[plan.SetTest], sums[plan.SetHoldout]); held != nil && held.Residuals != nil {
+		var floor *float64
+		if train := o.data.train; train.Least != nil && float64(train.Least.Value)+train.LabelOffset >= 0 {
+			floor = new(0 - train.LabelOffset)
+		}
+		o.intervals = conformal.Fit(held.Residuals, floor)
+		held.Residuals = nil // the summary outlives the job
 	}
 }
 
@@ -97,6 +107,9 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 
 // Threshold returns the decision threshold of the model from Saving on, nil without model.threshold.
 func (m *Machine) Threshold() *float64 { return m.model.threshold.Value }
+
+// Intervals returns the calibration of prediction intervals from Saving on. Only a regression with held-out rows has one.
+func (m *Machine) Intervals() *conformal.Calibration { return m.model.intervals }
 
 // ModelAt returns the address of the node that has the model, or "" for the coordinator's own.
 func (m *Machine) ModelAt() string {

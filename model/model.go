@@ -89,6 +89,19 @@ func (m *Model) Predict(row Row) (p Prediction, err error) {
 	return p, err
 }
 
+// Interval returns the bounds between which the label of a row falls with the given probability, such as 0.9, as
+// parley predict --interval does. The model must be a regression that was trained with data.holdout or data.test.
+func (m *Model) Interval(row Row, coverage float64) (lower, upper float64, err error) {
+	if err := m.m.CheckInterval(coverage); err != nil {
+		return 0, 0, err
+	}
+	err = m.score(row, false, func(s *predict.Scores) {
+		s.Interval = coverage
+		lower, upper = s.Bounds(0)
+	})
+	return lower, upper, err
+}
+
 // Probabilities appends the probability of each of the [Model.Classes] to dst. The loss must be softmax.
 func (m *Model) Probabilities(dst []float32, row Row) ([]float32, error) {
 	if !m.m.HasProbabilities() {

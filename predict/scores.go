@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"strconv"
+
+	"parley/internal/numeric/conformal"
 )
 
 // Scores are the predictions for a batch of rows. The next Score reuses their memory.
@@ -16,7 +18,11 @@ type Scores struct {
 	Items         [][]Recommendation // a list for each row
 	// NoExponent writes large numbers as 1202228.4, not as 1.2022284e+06. Score resets it.
 	NoExponent bool
+	// Interval is a coverage that Scorer.CheckInterval accepts, or 0. It adds the bounds of a prediction interval to text
+	// and objects. Score resets it.
+	Interval float64
 
+	calibration   *conformal.Calibration
 	output        OutputKind
 	threshold     *float64 // the decision threshold of a binary classifier, or nil
 	offset        float64  // the label offset, which is added to each number
@@ -46,14 +52,15 @@ func (s *Scores) Decided() bool { return s.output == Number && s.threshold != ni
 // model's labels have an offset.
 func (s *Scores) Number(row int) float64 { return s.offset + float64(s.Numbers[row]) }
 
-func (s *Scores) appendNumber(dst []byte, row int) []byte {
+// AppendNumber appends a result of Number or Bounds, with no more digits than were computed.
+func (s *Scores) AppendNumber(dst []byte, x float64) []byte {
 	if s.offset != 0 {
-		return strconv.AppendFloat(dst, s.Number(row), 'f', -1, 64)
+		return strconv.AppendFloat(dst, x, 'f', -1, 64)
 	}
-	if size := math.Abs(float64(s.Numbers[row])); s.NoExponent && size >= 1 && size < 1e15 {
-		return strconv.AppendFloat(dst, float64(s.Numbers[row]), 'f', -1, 32)
+	if size := math.Abs(x); s.NoExponent && size >= 1 && size < 1e15 {
+		return strconv.AppendFloat(dst, x, 'f', -1, 32)
 	}
-	return appendNumber(dst, s.Numbers[row])
+	return appendNumber(dst, float32(x))
 }
 
 // Class returns the label of a row's class.
@@ -95,7 +102,7 @@ func (s *Scores) AppendText(dst []byte, row int, separator byte) []byte {
 	case len(s.Probabilities) > 0:
 		return appendNumbers(dst, part(s.Probabilities, row, s.Rows), separator)
 	case s.output == Number:
-		return s.appendNumber(dst, row)
+		return s.appendBounds(s.AppendNumber(dst, s.Number(row)), row, string(separator), string(separator))
 	}
 	return append(dst, s.Class(row)...)
 }
@@ -108,7 +115,7 @@ func (s *Scores) AppendValue(dst []byte, row int) []byte {
 	case Class:
 		return append(dst, s.quoted[s.Classes[row]]...)
 	}
-	return s.appendNumber(dst, row)
+	return s.AppendNumber(dst, s.Number(row))
 }
 
 // AppendClass appends the label of a row as JSON. The scores must be Decided.
@@ -121,6 +128,7 @@ func (s *Scores) AppendClass(dst []byte, row int) []byte {
 // classes, it also has the class's name.
 func (s *Scores) AppendObject(dst []byte, row int) []byte {
 	dst = s.AppendValue(append(dst, `{"prediction":`...), row)
+	dst = s.appendBounds(dst, row, `,"lower":`, `,"upper":`)
 	if s.Decided() {
 		dst = s.AppendClass(append(dst, `,"class":`...), row)
 	}

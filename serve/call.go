@@ -31,6 +31,7 @@ type call struct {
 	outputs     []output
 	top         int // number of documents, features or items to list per row
 	includeSeen bool
+	interval    float64  // the coverage of prediction intervals, or 0 for none
 	warnings    []string // about the unknown names in the request
 	mistakes    []string // the warnings that suggest a correction; the response body repeats them
 	contentType []string

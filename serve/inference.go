@@ -83,6 +83,9 @@ func (c *call) addTensorOutputs(id string, wanted []signature) error {
 	if len(c.mistakes) > 0 {
 		head += `"parameters":{"warnings":` + string(appendJSON(nil, strings.Join(c.mistakes, "; "))) + "},"
 	}
+	if c.interval != 0 && !slices.ContainsFunc(wanted, signature.isBound) {
+		wanted = append(slices.Clone(wanted), lowerBound, upperBound)
+	}
 	head += `"outputs":[`
 	for i, s := range wanted {
 		t, tail := c.version.outputTensor(c.version.resolve(s)), "]}"
@@ -127,7 +130,7 @@ func (v *version) inputTensors() (tensors []tensor) {
 
 func (v *version) outputTensor(s signature) tensor {
 	switch {
-	case s != prediction || v.Output == predict.Class:
+	case s != prediction && !s.isBound() || v.Output == predict.Class:
 		return tensor{string(s), "BYTES", []int{-1}}
 	case v.Output == predict.Vector:
 		return tensor{string(s), "FP64", []int{-1, v.Dim}}

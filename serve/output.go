@@ -23,6 +23,12 @@ const (
 	recommendations signature = "recommendations"
 )
 
+// The bounds of a prediction interval are outputs of their own in the Open Inference Protocol. They are not among the
+// signatures, because some clients request all of those, and the bounds need a parameter.
+const lowerBound, upperBound signature = "lower", "upper"
+
+func (s signature) isBound() bool { return s == lowerBound || s == upperBound }
+
 var signatures = [...]signature{prediction, probabilities, class, similar, explanation, recommendations}
 
 // signatureNames are the names of the signatures other than the default.
@@ -86,8 +92,15 @@ type output struct {
 // addOutput adds an output, which begins with head.
 func (c *call) addOutput(s signature, l layout, head, tail string) error {
 	s = c.version.resolve(s)
-	if err := c.version.check(s); err != nil {
-		return err
+	switch {
+	case s.isBound() && c.interval == 0:
+		return fmt.Errorf(`the output %s needs a coverage: add "interval": 0.9 to the parameters`, s)
+	case c.interval != 0 && s != prediction && l != inTensor:
+		return fmt.Errorf("both %.40s and an interval are requested: request one at a time", s)
+	case !s.isBound():
+		if err := c.version.check(s); err != nil {
+			return err
+		}
 	}
 	if c.hasOutput(s) {
 		return fmt.Errorf("the output %s is requested twice: remove one", s)
@@ -104,7 +117,7 @@ func (c *call) hasOutput(s signature) bool {
 
 // write appends the results of a batch to all outputs.
 func (c *call) write(features *batch.CSR) (err error) {
-	c.scores.NoExponent = true
+	c.scores.NoExponent, c.scores.Interval = true, c.interval
 	size := 0
 	for i := range c.outputs {
 		o := &c.outputs[i]
@@ -135,19 +148,25 @@ func (c *call) writeRow(o *output, features *batch.CSR, row int) error {
 			return err
 		}
 		o.text = append(o.text, text...)
+	case o.signature == lowerBound:
+		lower, _ := s.Bounds(row)
+		o.text = s.AppendNumber(o.text, lower)
+	case o.signature == upperBound:
+		_, upper := s.Bounds(row)
+		o.text = s.AppendNumber(o.text, upper)
 	case o.signature == class && o.layout == inCSV:
 		o.text = csv.AppendCell(o.text, []byte(s.Class(row)), ',', false)
 	case o.signature == class && o.layout != inLines:
 		o.text = s.AppendClass(o.text, row)
 	case o.layout == inCSV, o.layout == inTensor && vector:
 		o.text = s.AppendText(o.text, row, ',')
-	case o.layout == inLines, o.signature == probabilities:
+	case o.layout == inLines, o.signature == probabilities, o.layout == inArray && c.interval != 0:
 		o.text = s.AppendObject(o.text, row)
 	default:
 		o.text = s.AppendValue(o.text, row)
 	}
 	switch {
-	case o.layout == inTensor && o.signature != prediction && o.signature != class:
+	case o.layout == inTensor && o.signature != prediction && o.signature != class && !o.signature.isBound():
 		o.text = appendJSON(o.text[:begin], string(o.text[begin:]))
 	case o.layout == inCSV && (listed || o.signature == prediction && c.version.Output == predict.Class):
 		o.text = csv.AppendCell(o.text[:begin], slices.Clone(o.text[begin:]), ',', false)

@@ -19,6 +19,7 @@ import (
 const (
 	topParameter         = "top"
 	includeSeenParameter = "include_seen"
+	intervalParameter    = "interval"
 )
 
 // The default and maximum number of documents, features or items listed per row.
@@ -41,7 +42,18 @@ func (c *call) readParameters(parameters jsonl.Cursor, others []string) (err err
 	if parameters.Peek() != '{' {
 		return nil
 	}
+	if value := parameters.Member(intervalParameter); value.Peek() != 0 && value.Peek() != 'n' { // null is like no value
+		if c.interval, err = strconv.ParseFloat(value.String(), 64); err != nil {
+			return errors.New("the interval is not a number: give a coverage, such as 0.9")
+		}
+		if err := c.version.CheckInterval(c.interval); err != nil {
+			return err
+		}
+	}
 	known := append([]string{topParameter}, others...)
+	if c.version.Stored.Intervals != nil {
+		known = append(known, intervalParameter)
+	}
 	if c.version.Output == predict.Items {
 		known = append(known, includeSeenParameter)
 		c.includeSeen, err = readBool(parameters, includeSeenParameter)
@@ -78,7 +90,7 @@ func (c *call) warnUnknown(what, name string, known []string) {
 		advice = fmt.Sprintf("did you mean %q?", meant)
 	case name == includeSeenParameter && c.version.Output != predict.Items:
 		advice = "it applies only to models that recommend"
-	case name == topParameter || name == includeSeenParameter:
+	case name == topParameter || name == intervalParameter || name == includeSeenParameter:
 		advice = "put it among the parameters"
 	case output != "" && slices.Contains(known, "outputs"), output != "" && what == "parameter":
 		advice = fmt.Sprintf(`request it with "outputs": [{"name": %q}]`, output)

@@ -56,6 +56,7 @@ const readBatchNonzeros = 1 << 16
 // evaluate computes the metrics of one unit, shard by shard in order.
 func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
 	manifest, shards := h.dataOf(u.Set)
+	share := h.residualShare(u.Set)
 	u.Set = h.config.Plan.RowsOf(u.Set)
 	if manifest == nil || u.Number < 0 {
 		return nil, param.Errorf(param.Invalid, "invalid evaluation unit %d of the %s data", u.Number, u.Set)
@@ -63,7 +64,7 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 	sum := h.NewSummary(u.Set)
 	var scores []metric.Histogram // of each data shard
 	var spare batch.RowBuffer
-	var own batch.CSR
+	var own, sample batch.CSR
 	measured := h.config.Plan.Measured(u, manifest)
 	runs := slices.ContainsFunc(measured, func(s plan.Shard) bool { return s.Rows < manifest.Shards[s.ID].Rows })
 	for i, s := range measured {
@@ -73,6 +74,9 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 		}
 		keep := h.measuredRows(u.Set, rows)
 		rows = model.centers.Apply(rows)
+		if share > 0 {
+			collectRows(&sample, rows, s, func(i int) bool { return keep(i) && isSampled(rows.FirstRow+int64(i), share) })
+		}
 		if model.weights == nil || runs {
 			collectRows(&own, rows, s, keep)
 			if own.Rows() == 0 || len(own.Columns) < readBatchNonzeros && i+1 < len(measured) {
@@ -89,7 +93,7 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 		own.Reset()
 	}
 	sum.Scores = metric.Union(scores)
-	return sum, nil
+	return sum, h.addResiduals(ctx, sum, model, u.Set, &sample)
 }
 
 // runLoader is a ShardLoader that can load just a run of consecutive rows of a shard.

@@ -93,6 +93,9 @@ func (o trainOptions) resumeCommandLine(j *job.Job) string {
 	if o.resume && o.cluster == schedulerCluster {
 		return "the same command"
 	}
+	if o.folds > 0 { // parley resume would not cross-validate
+		return "the same command and --resume"
+	}
 	// The command names the cluster, since only that may have access to the checkpoints.
 	again := "parley resume " + quoted(j.Output) + o.arguments()
 	if o.force && !j.IsStream() { // the finished model is still there
@@ -114,12 +117,16 @@ func failure(id string, outcome *parleyv1.Outcome) error {
 
 // finish writes the model and the report to the output directory, and prints the result.
 func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outcome, log *client.EventWriter, to *client.Output, resume bool) error {
+	foldsErr := o.crossVal.save(outcome, to.Dir) // the model is saved even if this fails
 	report, err := cl.Save(to, id, outcome, log, o.force)
 	if errors.Is(err, client.ErrUnsaved) {
 		err = fmt.Errorf("%w. %s", err, o.recoveryHint(id, log.Job, outcome))
 	}
 	if err != nil {
 		return exit(exitFailed, err)
+	}
+	if foldsErr != nil {
+		return failuref("the model was saved, but not %s: %w", artifact.FoldsFile, foldsErr)
 	}
 	// Servers that end with the command may not get to mark the checkpoints as done.
 	if !o.standing() {

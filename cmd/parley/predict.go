@@ -4,7 +4,7 @@ import "github.com/spf13/cobra"
 
 func predictCommand() *cobra.Command {
 	var f scoreFlags
-	var threshold float64
+	var threshold, interval float64
 	c := &cobra.Command{
 		Use:   "predict MODEL PATH",
 		Short: "Write one prediction for each row of a dataset",
@@ -27,6 +27,9 @@ With --json each line is an object: {"prediction": NUMBER or LABEL}. --probabili
 \n. If a binary classifier has a decision threshold, from the model or from --threshold, objects and
 tables have "class" beside the probability. Plain lines have the class instead with --threshold.
 
+--interval 0.9 gives a regression a table with the columns lower and upper, between which 90% of the
+labels of new rows fall. The model must have been trained with data.holdout or data.test.
+
 With --keep or --explain, or if --out is a .parquet or .arrow file, the output is a table: the kept
 columns with their types, prediction, and what else was asked for. Bad rows keep their place in it,
 with a null prediction and the reason in the column error. A directory, or an s3:// prefix, gets
@@ -40,6 +43,7 @@ Exit codes: 0 success; 1 the model is corrupt, or writing or the job failed; 2 u
 not found, or the rows cannot be read; 3 cluster unreachable.`,
 		Example: `  parley predict runs/a9a a9a.t.svm.zst --out predictions.txt
   parley predict runs/a9a 'new/*.svm.gz' | head
+  parley predict runs/prices houses.csv --interval 0.9
   zcat new.svm.gz | parley predict runs/a9a -
   parley predict runs/churn customers.csv --keep id,day --explain 3 --out scores.parquet
   parley predict runs/churn s3://lake/customers/ --keep id --out s3://lake/scores/ --cluster parley:7700`,
@@ -51,9 +55,13 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 	c.Flags().BoolVar(&f.JSON, "json", false, "print one JSON object per line")
 	c.Flags().IntVar(&f.Explain, "explain", 0, "add the `N` features that contribute most to each prediction")
 	c.Flags().Float64Var(&threshold, "threshold", 0, "predict the positive class of a binary classifier above this probability, or margin for hinge (default: model.threshold, if it was set)")
+	c.Flags().Float64Var(&interval, "interval", 0, "add the bounds of a prediction interval with this `coverage`, such as 0.9, to a regression")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if c.Flags().Changed("threshold") {
 			f.Threshold = &threshold
+		}
+		if c.Flags().Changed("interval") {
+			f.Interval = &interval
 		}
 		return f.run(c, args[0], args[1])
 	}

@@ -253,6 +253,9 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jo
 	if text := describeRareClass(r); text != "" {
 		display.Fprintln(out, display.Raw(wrap(text, "", cmp.Or(columns, math.MaxInt))))
 	}
+	if err := printFolds(out, r.Folds); err != nil {
+		return err
+	}
 	for _, w := range r.Warnings {
 		text := display.Raw(display.Escape(w.Message))
 		if columns > 0 {
@@ -269,6 +272,9 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jo
 	}
 	display.Fprintf(out, "\nmodel   %s/%s%s(SHA-256 %s)\n", output, artifact.ModelDir, display.Raw(hashOn), r.ModelSHA256)
 	display.Fprintf(out, "report  %s/%s\n", output, artifact.ReportFile)
+	if _, err := os.Stat(j.Output + "/" + artifact.FoldsFile); err == nil && r.Folds != nil {
+		display.Fprintf(out, "folds   %s/%s\n", output, artifact.FoldsFile)
+	}
 	if jobFile != "" {
 		display.Fprintf(out, "job     %s\n", jobFile)
 	}

@@ -30,6 +30,8 @@ type trainOptions struct {
 	clusterOptions
 	resume   bool   // continue from the output's checkpoint if it has one, and do nothing if the job has finished there
 	once     string // idempotency name of this run; "" without one
+	folds    int
+	crossVal *crossValidation // the results of --folds, once there are any
 	servers  int
 	trainers int
 	detach   bool
@@ -112,6 +114,7 @@ which parley resume continues.`,
 	o.clusterOptions.addFlags(c, "run the job")
 	f.BoolVar(&o.resume, "resume", false, "continue from the output's checkpoint if there is one, succeed at once if this job has finished there, and otherwise start. It is the default with --cluster "+schedulerCluster)
 	f.StringVar(&o.once, "once", "", "with --cluster: a `name` that makes the submission idempotent. Repeating the command with the same name follows the existing job, or resumes it if it failed or was stopped")
+	f.IntVar(&o.folds, "folds", 0, "also cross-validate the job on `K` folds: print the mean and standard deviation of each metric, and write the out-of-fold predictions to "+artifact.FoldsFile+" in the output")
 	f.BoolVar(&o.dryRun, "dry-run", false, "validate the job and print it as JSON, with overrides and defaults applied, instead of training")
 	o.addFlags(c)
 	addChaos(c, &o.chaos)
@@ -153,6 +156,10 @@ func (o trainOptions) check(c *cobra.Command) error {
 		return errors.New("--once and --connect-within require --cluster")
 	case o.once == "" && c.Flags().Changed("once"):
 		return errors.New("--once is empty: give this run a name, such as nightly-2026-11-28")
+	case (o.folds < 2 || o.folds > 100) && c.Flags().Changed("folds"):
+		return errors.New("--folds must be between 2 and 100")
+	case o.folds > 0 && (o.detach || o.once != ""):
+		return errors.New("--folds runs several jobs and collects their results: omit --detach and --once")
 	case o.once != "" && o.detach:
 		return errors.New("--once follows its job to the end: omit --detach")
 	case o.cluster == "" && o.detach:
@@ -216,6 +223,9 @@ func printJob(j *job.Job) error {
 
 // runJob runs a job from the start or, with resume, from its last checkpoint. In that case j was read from its output.
 func runJob(ctx context.Context, o trainOptions, j *job.Job, resume bool) error {
+	if err := o.checkFolds(j); err != nil {
+		return err
+	}
 	var to *client.Output
 	_, err := os.Stat(j.Output)
 	fresh := errors.Is(err, fs.ErrNotExist)
@@ -233,6 +243,8 @@ func runJob(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 		var finished *artifact.Report
 		if finished, resume, err = o.planResume(ctx, j); err != nil {
 			return err
+		} else if finished != nil && o.folds > 0 && (finished.Folds == nil || len(finished.Folds.Metrics) != o.folds) {
+			return usageErrorf("the job has finished in %s, but without --folds %d: train it again with --force", job.Shown(j.Output), o.folds)
 		} else if finished != nil {
 			warnf("the job has already finished in %s; --force trains it again", shortPath(job.Shown(j.Output)))
 			return o.printReport(j, finished, j.Output, false)
@@ -256,6 +268,14 @@ func runJob(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 	defer end()
 	uploads := newUploader(cl, o.cluster)
 	defer uploads.close(ctx)
+	if o.folds > 0 {
+		o.crossVal = new(crossValidation)
+		err := o.crossVal.run(ctx, &trialRunner{client: cl, uploads: uploads, keepsModels: true}, j, o.folds)
+		defer os.RemoveAll(o.crossVal.dir)
+		if err != nil {
+			return err
+		}
+	}
 	if err := uploads.prepare(ctx, j); err != nil {
 		return err
 	}

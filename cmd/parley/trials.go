@@ -16,6 +16,8 @@ type trialRunner struct {
 	client  *client.Client
 	uploads *uploader
 	warm    *warmstart.Model // nil without model.init
+
+	keepsModels bool // each model is copied to the output of its job
 }
 
 // startTrials connects to the cluster that the flags give, or starts an embedded one, for variants of the job j.
@@ -37,7 +39,7 @@ func (o trainOptions) startTrials(ctx context.Context, j *job.Job) (r *trialRunn
 	return r, end, nil
 }
 
-// train trains a job without progress output, and returns its report. The model is discarded.
+// train trains a job without progress output, and returns its report. Without keepsModels, the model is discarded.
 func (r *trialRunner) train(ctx context.Context, j *job.Job) (*artifact.Report, error) {
 	if err := r.warm.Apply(j); err != nil {
 		return nil, err
@@ -59,6 +61,11 @@ func (r *trialRunner) train(ctx context.Context, j *job.Job) (*artifact.Report, 
 	var report artifact.Report
 	if err := json.Unmarshal(outcome.GetReport(), &report); err != nil {
 		return nil, failuref("report of job %s: %w", id, err)
+	}
+	if r.keepsModels {
+		if _, err := r.client.Fetch(ctx, id, outcome.GetModel(), j.Output, true); err != nil {
+			return nil, failuref("model of job %s: %w", id, err)
+		}
 	}
 	return &report, r.client.Remove(ctx, id)
 }

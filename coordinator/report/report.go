@@ -40,6 +40,7 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 		Seconds:    artifact.Timings{Total: x.Total.Seconds(), Profile: x.ReadTime.Seconds(), Train: x.TrainTime.Seconds(), Evaluate: x.EvaluateTime.Seconds()},
 		Evaluation: artifact.Evaluations{Train: evaluation(x, plan.SetTrain), Test: evaluation(x, plan.SetTest), Holdout: evaluation(x, plan.SetHoldout)},
 		Split:      x.Split, Refit: x.Plan.Job.Refitted, Threshold: x.Threshold, FilteredRows: filteredRows(x),
+		HoldoutKeys:   holdoutKeys(x.Train.Folds),
 		RowsPerSecond: perSecond(float64(rows)*x.Trained, x.TrainTime), Utilization: x.Utilization,
 		Bytes: artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: nodes, Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
 		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Stream: x.Stream, Decisions: decisions, Warnings: x.Warnings,
@@ -138,4 +139,11 @@ func evaluation(x coordinator.Result, set plan.Set) *artifact.Evaluation {
 			Rows: b.Rows, Positives: b.Positives, MeanProbability: b.Sum / float64(max(1, b.Rows))})
 	}
 	return e
+}
+
+func holdoutKeys(f *plan.Folds) *artifact.HoldoutKeys {
+	if f == nil || f.Held == nil {
+		return nil
+	}
+	return &artifact.HoldoutKeys{Reading: f.Reading, Least: f.Held.Least, Most: f.Held.Most}
 }

@@ -22,6 +22,7 @@ import (
 	"slices"
 
 	"parley/internal/job"
+	"parley/internal/numeric/conformal"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
@@ -82,27 +83,31 @@ const maxModelJSON = 16 << 20
 
 // Model is the content of model.json, which describes the parameters and the job and data that produced them.
 type Model struct {
-	Format      int               `json:"format"`                 // set by Save
-	Kind        string            `json:"kind"`                   // as in the job: logistic, linear, …
-	Parley      string            `json:"parley"`                 // version that trained it
-	Job         json.RawMessage   `json:"job"`                    // the job with its defaults filled in
-	JobSHA256   string            `json:"job_sha256"`             // of Job as compact JSON; set by Save
-	DataSHA256  string            `json:"data_sha256"`            // of the training data, plan.Manifest.SHA256
-	PlanSHA256  string            `json:"plan_sha256"`            // plan.Plan.Hash
-	Kernels     string            `json:"kernels"`                // avx2 or portable
-	Columns     int64             `json:"columns"`                // dimension of a row
-	ZeroBased   bool              `json:"zero_based"`             // column = feature id, not id − 1
-	Labels      []float32         `json:"labels,omitempty"`       // the classes' labels, ascending; for two classes [negative, positive]
-	LabelNames  []string          `json:"label_names,omitempty"`  // the name of each of Labels, if labels are not numbers
-	LabelOffset float64           `json:"label_offset,omitempty"` // added to each prediction
-	MultiClass  string            `json:"multi_class,omitempty"`  // ovr if each class of a softmax model was learned against the rest
-	Clip        []float32         `json:"clip,omitempty"`         // the bounds of an fm model's predictions
-	Centers     []scaling.Center  `json:"centers,omitempty"`      // subtracted from their columns before predicting, ascending
-	Threshold   *float64          `json:"threshold,omitempty"`    // of a binary classifier: see DecisionThreshold
-	Tensors     []Tensor          `json:"tensors"`                // in the order of the parameter file
-	Sparse      *Sparse           `json:"sparse,omitempty"`       // set by SaveSparse
-	Metrics     Metrics           `json:"metrics"`                // the metrics at the end of training
-	Files       map[string]string `json:"files"`                  // SHA-256 by name of every other file; set by Save
+	Format      int              `json:"format"`                 // set by Save
+	Kind        string           `json:"kind"`                   // as in the job: logistic, linear, …
+	Parley      string           `json:"parley"`                 // version that trained it
+	Job         json.RawMessage  `json:"job"`                    // the job with its defaults filled in
+	JobSHA256   string           `json:"job_sha256"`             // of Job as compact JSON; set by Save
+	DataSHA256  string           `json:"data_sha256"`            // of the training data, plan.Manifest.SHA256
+	PlanSHA256  string           `json:"plan_sha256"`            // plan.Plan.Hash
+	Kernels     string           `json:"kernels"`                // avx2 or portable
+	Columns     int64            `json:"columns"`                // dimension of a row
+	ZeroBased   bool             `json:"zero_based"`             // column = feature id, not id − 1
+	Labels      []float32        `json:"labels,omitempty"`       // the classes' labels, ascending; for two classes [negative, positive]
+	LabelNames  []string         `json:"label_names,omitempty"`  // the name of each of Labels, if labels are not numbers
+	LabelOffset float64          `json:"label_offset,omitempty"` // added to each prediction
+	MultiClass  string           `json:"multi_class,omitempty"`  // ovr if each class of a softmax model was learned against the rest
+	Clip        []float32        `json:"clip,omitempty"`         // the bounds of an fm model's predictions
+	Centers     []scaling.Center `json:"centers,omitempty"`      // subtracted from their columns before predicting, ascending
+	Threshold   *float64         `json:"threshold,omitempty"`    // of a binary classifier: see DecisionThreshold
+	Tensors     []Tensor         `json:"tensors"`                // in the order of the parameter file
+	Sparse      *Sparse          `json:"sparse,omitempty"`       // set by SaveSparse
+	Metrics     Metrics          `json:"metrics"`                // the metrics at the end of training
+
+	// Intervals is nil unless the model is a regression that was measured on held-out rows.
+	Intervals *conformal.Calibration `json:"intervals,omitempty"`
+
+	Files map[string]string `json:"files"` // SHA-256 by name of every other file; set by Save
 
 	dir     string
 	changed error // for Verify: model.json does not match its own hash
@@ -222,6 +227,9 @@ func (m *Model) validate() error {
 	}
 	if m.Threshold != nil && len(m.Labels) != 2 {
 		return errors.New("threshold: the model does not have two classes")
+	}
+	if err := m.Intervals.Validate(); err != nil {
+		return fmt.Errorf("intervals: %w", err)
 	}
 	for name := range m.Files {
 		if name == ModelFile || name == "." || name == ".." || name == "" || !plainName(name) {

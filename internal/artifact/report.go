@@ -45,6 +45,10 @@ type Report struct {
 	QuarantinedRows int64              `json:"quarantined_rows"`
 	FilteredRows    map[plan.Set]int64 `json:"filtered_rows,omitempty"` // the rows that the where condition has excluded
 	UnknownFeatures int64              `json:"unknown_features"`        // values of the test data in columns that training never saw
+	// HoldoutKeys is set if data.split has kept rows out of the saved model.
+	HoldoutKeys *HoldoutKeys `json:"holdout_keys,omitempty"`
+	// Folds is added by parley train --folds.
+	Folds *CrossValidation `json:"folds,omitempty"`
 	// Stream is set for a stream job. Rows counts all rows that the model has learned from then, and Metrics.Train
 	// are their progressive metrics.
 	Stream *Stream `json:"stream,omitempty"`

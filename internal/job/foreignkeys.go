@@ -79,7 +79,7 @@ var foreignKeys = []foreignKey{
 	{"test_size validation_fraction validation_split", "data.holdout", ""},
 	{"groups group_column time_column", "data.split", "write {group: COLUMN} or {time: COLUMN}"},
 	{"holdout_period", "data.holdout", "it is a fraction: holdout = 1/holdout_period"},
-	{"cv n_splits nfold numFolds", "data.fold", "for k-fold cross-validation set data.holdout to 1/k and train once for each fold"},
+	{"cv n_splits nfold numFolds", "data.fold", "for k-fold cross-validation run parley train with --folds K"},
 	{"featuresCol feature_columns inputCols", "data.features", ""},
 	{"categorical categorical_feature categorical_features cat_features", "data.features", "write {category: COLUMN} in that list"},
 	{"quadratic interactions", "data.features", "write {cross: [COLUMN, COLUMN]} in that list"},

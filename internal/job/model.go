@@ -97,3 +97,8 @@ func (m *Model) Layout(columns int64, classes int, layers []int) *kind.Layout {
 	return m.About().Layout(kind.ModelSizes{Columns: columns, Classes: classes, Layers: layers,
 		Factors: m.Rank + m.Dim, Outputs: m.Outputs, Effects: m.Basis.Effects(), Components: m.Topics, Centered: m.Center})
 }
+
+// IsRegression reports whether the model predicts the value of a numeric label.
+func (m *Model) IsRegression() bool {
+	return m.About().Supervised() && (m.ExpectedLabel || !m.RowLoss().Labels.AreClasses())
+}

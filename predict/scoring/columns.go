@@ -46,6 +46,9 @@ func (s *scorer) outputFields(errors bool) (all []columnar.Field) {
 	default:
 		all = append(all, field("prediction", number))
 	}
+	if s.Interval != nil {
+		all = append(all, field("lower", number), field("upper", number))
+	}
 	if s.hasClassColumn() {
 		all = append(all, field("class", labelType(s.model.Classes)))
 	}
@@ -128,6 +131,11 @@ func (t *tableBuilder) addPrediction(scores *predict.Scores, row int) {
 		t.text(scores.Class(row))
 	default:
 		t.number(scores.Number(row))
+	}
+	if t.s.Interval != nil {
+		lower, upper := scores.Bounds(row)
+		t.number(lower)
+		t.number(upper)
 	}
 	if t.s.hasClassColumn() {
 		t.text(scores.Class(row))

@@ -50,6 +50,8 @@ type Options struct {
 	Explain       int  // the number of contributions for each row
 	// Threshold replaces the decision threshold of a binary classifier. Lines of plain text then have the class.
 	Threshold *float64
+	// Interval is the coverage of the prediction intervals that are added to a regression.
+	Interval *float64 `json:",omitempty"`
 	// MaxBadRows is how many rows may be bad. If it is set and positive, a table always has the column error. nil means 0
 	// for Lines, and defaultMaxBadRows for tables.
 	MaxBadRows *int64
@@ -72,6 +74,11 @@ func defaultMaxBadRows(rows int64) int64 { return min(max(1000, rows/100), rows/
 
 // Check returns an Invalid error if the options do not fit a model.
 func (o *Options) Check(s *predict.Scorer) error {
+	if o.Interval != nil {
+		if err := s.CheckInterval(*o.Interval); err != nil {
+			return err
+		}
+	}
 	m, loss, t := s.Stored, s.Job.Model.RowLoss(), o.Threshold
 	binary := loss.Labels == objective.TwoClasses && len(s.Classes) == 2
 	switch {
@@ -240,6 +247,9 @@ func (s *scorer) score(dst *predict.Scores, b *offline.Batch) error {
 	}
 	if err := s.model.Score(dst, &b.Features, s.Probabilities); err != nil {
 		return err
+	}
+	if s.Interval != nil {
+		dst.Interval = *s.Interval
 	}
 	for i := 0; s.Probabilities && !s.model.HasProbabilities() && i < dst.Rows; i++ { // a binary classifier
 		dst.Probabilities = append(dst.Probabilities, 1-dst.Numbers[i], dst.Numbers[i])

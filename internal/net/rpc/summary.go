@@ -20,6 +20,9 @@ func Summary(s *metric.Summary) *parleyv1.Summary {
 	if s.Ranking != nil {
 		m.Ranking = Pack(s.Ranking)
 	}
+	if len(s.Residuals) > 0 {
+		m.Residuals = Pack(s.Residuals)
+	}
 	m.Images = make([]uint32, len(s.Scores.Images))
 	last := uint32(0)
 	for i, image := range s.Scores.Images {
@@ -55,6 +58,11 @@ func FromSummary(m *parleyv1.Summary) (*metric.Summary, error) {
 		s.Scores.Images[i] = last
 	}
 	s.Unpack()
+	if len(m.GetResiduals()) > 0 {
+		if err := Unpack(m.GetResiduals(), &s.Residuals); err != nil {
+			return nil, err
+		}
+	}
 	if len(m.GetRanking()) > 0 {
 		return s, Unpack(m.GetRanking(), &s.Ranking)
 	}

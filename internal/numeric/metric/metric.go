@@ -10,6 +10,7 @@ import (
 	"math"
 
 	"parley/internal/linalg"
+	"parley/internal/numeric/conformal"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 )
@@ -102,6 +103,9 @@ type Summary struct {
 	Shape float64 `json:"shape,omitempty"`
 	// Rates is Σ y·t^(1-p), for Amounts.
 	Rates float64 `json:"rates,omitempty"`
+
+	// Residuals is a sample of the held-out rows of a regression, for prediction intervals. Trainers set it.
+	Residuals []conformal.Row `json:"-"`
 
 	// Recorded is set only by NewRecorder.
 	Recorded *[]Outcome `json:"-"`
@@ -315,6 +319,7 @@ func (s *Summary) Merge(o *Summary) error {
 	s.Scores.merge(&o.Scores)
 	s.mergeBins(o.Calibration)
 	s.mergeConfusion(o)
+	s.Residuals = append(s.Residuals, o.Residuals...)
 	s.ClassExcess = addScaled(s.ClassExcess, o.ClassExcess, 1)
 	return nil
 }

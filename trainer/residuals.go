@@ -1,0 +1,51 @@
+package trainer
+
+import (
+	"context"
+
+	"parley/internal/linalg"
+	"parley/internal/numeric/conformal"
+	"parley/internal/numeric/metric"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+)
+
+// residualShare returns the share of a set's rows that calibrate prediction intervals. It may exceed 1.
+func (h *Host) residualShare(set plan.Set) float64 {
+	switch p := h.config.Plan; {
+	case !p.Job.Model.IsRegression():
+	case set == plan.SetHoldout:
+		return conformal.SampleRows / float64(p.HeldOut)
+	case set == plan.SetTest && h.config.Held != nil:
+		return conformal.SampleRows / float64(h.config.Held.Rows)
+	}
+	return 0
+}
+
+// isSampled selects a share of the rows by their position, so that the sample does not depend on the division of work.
+func isSampled(row int64, share float64) bool {
+	return float64(linalg.Mix(uint64(row)+1)>>11) < share*(1<<53)
+}
+
+// addResiduals predicts the sampled rows of a set, and adds them to sum.Residuals.
+func (h *Host) addResiduals(ctx context.Context, sum *metric.Summary, model evaluationModel, set plan.Set, rows *batch.CSR) error {
+	if rows.Rows() == 0 {
+		return nil
+	}
+	weights, err := h.weightsFor(ctx, model, set, rows)
+	if err != nil {
+		return err
+	}
+	var outcomes []metric.Outcome
+	model.Evaluate(rows, func(int) bool { return true }, weights, metric.NewRecorder(&outcomes))
+	for _, o := range outcomes {
+		row := conformal.Row{Prediction: float32(o.Prediction), Label: float32(o.Label), Count: 1}
+		if sum.ByCount {
+			row.Count = batch.Count(o.Weight)
+		}
+		if o.Weight > 0 && linalg.FiniteScalar(float64(row.Prediction)) {
+			sum.Residuals = append(sum.Residuals, row)
+		}
+	}
+	return nil
+}
