@@ -84,6 +84,26 @@ func TestGAMOfNoise(t *testing.T) {
 	}
 }
 
+// TestGAMWithoutTerms: words and a useless id get separate penalties, and the result is an ordinary linear model.
+func TestGAMWithoutTerms(t *testing.T) {
+	t.Parallel()
+	p, r := newPlace(t), rand.New(rand.NewPCG(1, 2))
+	var rows strings.Builder
+	for range 1500 {
+		word := r.IntN(40)
+		fmt.Fprintf(&rows, "word%d,id%d,c%d\n", word, r.IntN(300), (word+r.IntN(5)/4)%3)
+	}
+	p.write("rows.csv", "text,id,y\n"+rows.String())
+	p.write("job.yaml", "data: {train: rows.csv, holdout: 0.2, label: y, text: text, features: [{category: id}]}\nmodel: softmax\nrun: {checkpoint: off}\n")
+	p.ok("train", "job.yaml", "output=plain")
+	p.ok("train", "job.yaml", "output=out", "model.gam=true")
+	if got, plain := p.report("out").Metrics.Holdout["logloss"], p.report("plain").Metrics.Holdout["logloss"]; got > 0.97*plain {
+		t.Errorf("the log loss is %.3f, and with one penalty %.3f", got, plain)
+	}
+	p.ok("model", "export", "out", "--to", "csv", "--out", "weights.csv")
+	p.ok("train", "job.yaml", "output=next", "model.init=out")
+}
+
 // TestGAMOfManyWeakCurves: 400 labels say too little of each of 40 curves, which are found only by what they have in common.
 func TestGAMOfManyWeakCurves(t *testing.T) {
 	t.Parallel()

@@ -139,7 +139,7 @@ func (j *Job) linearMethod() string {
 	switch {
 	case j.Model.Inference && j.Optimizer.Kind == "newton":
 		return "irls"
-	case j.Model.Basis.HasTerms():
+	case j.Model.Basis.HasPenalties():
 		return "additive"
 	case j.FollowsPath():
 		return "quasi_newton"

@@ -32,6 +32,7 @@ type part struct {
 	class   class
 	w, old  []float64 // the parameters now, and before the current sweep
 	penalty float64   // the strength that maximizes the marginal likelihood; 0 until it is estimated
+	floor   float64   // the result of solver.floor for a term, and otherwise 0
 	// These are the effective degrees of freedom and the roughness (the unscaled penalty) of the solution at that
 	// strength.
 	freedom, ownRoughness float64
@@ -72,6 +73,9 @@ type fit struct {
 	// underdispersed lets a classifier's estimated dispersion fall below 1. Where classes are nearly separable, the
 	// residuals are smaller than the likelihood expects, and no pair would look significant.
 	underdispersed bool
+	floorScale     float64 // multiplies the floors of the terms' penalties
+	pooling        pooling
+	capped         bool // the cap has lowered the penalty of some group
 	*scratch
 }
 
@@ -97,6 +101,10 @@ func (p *problem) newScratch() *scratch {
 func (p *problem) newFit(fold uint8) *fit {
 	n := p.rows()
 	f := &fit{problem: p, weights: slices.Clone(p.design.weights), factors: [classes]float64{1, 1, 1}, scratch: p.newScratch()}
+	f.floorScale = 1
+	if p.pooled {
+		f.pooling = cappedPenalties
+	}
 	for i, own := range p.folds {
 		if own == fold {
 			f.weights[i], f.held = 0, append(f.held, i)
@@ -168,12 +176,12 @@ func (o *output) effects() (n int) {
 }
 
 // strength returns the penalty strength with which a part is fitted: the job's own for linear parts if it sets one, and
-// otherwise the estimated strength times the multiplier of the part's class.
+// otherwise the estimated strength times the multiplier of the part's class, but at least the part's floor.
 func (f *fit) strength(p *part) float64 {
 	if p.class == linearParts && f.l2 > 0 {
 		return f.l2
 	}
-	return float64(p.penalty * f.factors[p.class])
+	return max(p.penalty*f.factors[p.class], p.floor*f.floorScale)
 }
 
 // penalty returns the total penalty of an output's parameters. With old, it uses their values before the sweep.
@@ -214,8 +222,11 @@ func (f *fit) sweep(learn bool) (gain float64) {
 		total := linalg.Sum(o.hessians)
 		s := &solver{fit: f, output: o, learn: learn, total: total + 1e-100}
 		s.solveLines()
-		for g := range o.groups {
+		for _, g := range f.groupOrder {
 			s.solveGroup(g)
+		}
+		if learn {
+			s.poolGroups()
 		}
 		s.solveTerms()
 		gain += f.accept(k, loss+f.penalty(o, true))

@@ -28,7 +28,7 @@ import (
 	"parley/trainer"
 )
 
-// Method is the training method of a job whose basis has terms.
+// Method is the training method of a job whose basis has penalties.
 type Method struct {
 	ps.DenseMethod
 	*layout

@@ -1,6 +1,23 @@
 package gam
 
-import "parley/internal/numeric/basis"
+import (
+	"cmp"
+	"slices"
+
+	"parley/internal/numeric/basis"
+)
+
+// coarseToFine returns the indexes of the groups, those with the most rows per column first. Backfitting is very slow
+// to move an effect from one group to another. In this order, a category gets the effect that its crosses have in
+// common, as it does at the optimum.
+func (x *columnIndex) coarseToFine(groups []basis.Group) []int {
+	order, rows := make([]int, len(groups)), make([]float64, len(groups))
+	for i, g := range groups {
+		order[i], rows[i] = i, float64(x.offsets[g.End]-x.offsets[g.First])/float64(g.End-g.First)
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(rows[b], rows[a]) })
+	return order
+}
 
 // entry is a row's only nonzero in a group, or the zero value if it has none. column counts from the group's first.
 type entry struct {
@@ -66,6 +83,8 @@ func (s *solver) solveGroup(index int) {
 // descendByColumn solves for one weight after the other, and updates the rows' gradients after each. first is the
 // group's first column.
 func (s *solver) descendByColumn(d *descent, first uint32) {
+	gradients := s.gradients
+	hessians, change := s.hessians[:len(gradients)], s.change[:len(gradients)]
 	for c := range d.w {
 		rows, values := s.byColumn.column(first + uint32(c))
 		if len(rows) == 0 {
@@ -74,14 +93,14 @@ func (s *solver) descendByColumn(d *descent, first uint32) {
 		var gradient, hessian float64
 		for j, row := range rows {
 			x := float64(values[j])
-			gradient += float64(x * s.gradients[row])
-			hessian += float64(float64(x*x) * s.hessians[row])
+			gradient += float64(x * gradients[row])
+			hessian += float64(float64(x*x) * hessians[row])
 		}
 		step := d.solve(c, gradient, hessian)
 		for j, row := range rows {
 			x := float64(step * float64(values[j]))
-			s.change[row] += x
-			s.gradients[row] += float64(x * s.hessians[row])
+			change[row] += x
+			gradients[row] += float64(x * hessians[row])
 		}
 	}
 }

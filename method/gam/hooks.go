@@ -30,7 +30,7 @@ func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleSt
 	return err
 }
 
-// Defaults completes a job with the terms that Prepare has found. Without any, the model is a linear one.
+// Defaults completes a job with the terms and penalties that Prepare has found. Without any, it is a plain linear job.
 func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	found := p.Train.Additive
 	if p.Job.Open == nil || found == nil {
@@ -41,7 +41,7 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	if !j.Model.GAM {
 		decisions[0] = choice.Decide("data.features", "spline", found.Summary)
 	}
-	if found.Basis.HasTerms() {
+	if found.Basis.HasPenalties() {
 		return j, decisions
 	}
 	j, more := choice.Linear(j, p)

@@ -2,6 +2,7 @@ package gam
 
 import (
 	"math"
+	"slices"
 
 	"parley/internal/linalg"
 	"parley/internal/numeric/objective"
@@ -24,7 +25,12 @@ func (f *fit) exponentiate(k int) {
 
 // bounded clamps a margin so that its exp stays finite. A loss must clamp a margin everywhere it uses it, or the loss
 // could fall without limit.
-func bounded(margin float64) float64 { return max(-300, min(margin, 300)) }
+func bounded(margin float64) float64 {
+	if math.Abs(margin) > 300 { // a predictable branch is faster than min and max, which must handle NaN
+		return math.Copysign(300, margin)
+	}
+	return margin
+}
 
 // label returns the label of row i for output k. In a multiclass model that is 1 for the row's class and otherwise 0,
 // since each class has a logistic loss while the others are held fixed.
@@ -171,8 +177,10 @@ func (f *fit) lossAt(k int, share float64) float64 {
 		linalg.ExpAll(f.trial[lo:hi])
 		for i := lo; i < hi; i++ {
 			if weight := f.weights[i]; weight != 0 {
-				change := bounded(margins[i]+float64(share*f.change[i])) - bounded(margins[i])
-				l := linalg.Log((f.trial[i]+f.rest[i])/(f.exps[k][i]+f.rest[i])) - float64(change*float64(f.label(i, k)))
+				l := linalg.Log((f.trial[i] + f.rest[i]) / (f.exps[k][i] + f.rest[i]))
+				if f.labels[i] == f.classLabels[k] {
+					l -= bounded(margins[i]+float64(share*f.change[i])) - bounded(margins[i])
+				}
 				loss += float64(l * weight)
 			}
 		}
@@ -207,10 +215,19 @@ func (f *fit) totalLoss(of objective.Function, weights []float64) (loss float64)
 		return loss
 	}
 	return sumSpans(f.rows(), func(lo, hi int) (loss float64) {
+		sums := make([]float64, hi-lo)
+		for _, exps := range f.exps {
+			linalg.AddScaled(sums, exps[lo:hi], 1)
+		}
 		for i := lo; i < hi; i++ {
-			if weights[i] != 0 {
-				loss += f.rowLoss(of, i)
+			if weights[i] == 0 {
+				continue
 			}
+			l := linalg.Log(sums[i-lo])
+			if k := slices.Index(f.classLabels, f.labels[i]); k >= 0 {
+				l -= bounded(f.outputs[k].margins[i])
+			}
+			loss += float64(l * weights[i])
 		}
 		return loss
 	})

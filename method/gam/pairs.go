@@ -12,6 +12,10 @@ import (
 // maxPaired limits the number of features among which pairs are sought, since the work grows with its square.
 const maxPaired = 64
 
+// maxRowChiSquare limits what a single row of a regression adds to the χ² statistic of a pair. Without it, an outlier
+// makes a pair look promising merely because it is alone in one of its cells.
+const maxRowChiSquare = 9
+
 // pairFeature is a feature that can be in pairs. To screen candidate pairs quickly, its values are grouped into a few
 // bins.
 type pairFeature struct {
@@ -193,8 +197,11 @@ func (f *fit) screen(pairs []*pair, each int) (all []proposal) {
 	rows := make([][2]float64, f.rows())
 	for k, o := range f.outputs {
 		f.derive(k)
-		for i := range rows {
-			rows[i] = [2]float64{f.gradients[i], f.fresh[i]}
+		for i, g := range f.gradients {
+			rows[i] = [2]float64{g, f.fresh[i]}
+			if !f.likelihood {
+				rows[i][1] = max(f.fresh[i], g*g/(maxRowChiSquare*o.dispersion))
+			}
 		}
 		own := make([]proposal, len(pairs))
 		parallel.Do(len(pairs), len(pairs)*len(rows), func(i int) {

@@ -58,6 +58,8 @@ type problem struct {
 	*layout     // has every candidate axis, but only the curves as terms
 	byColumn    *columnIndex
 	oneHots     [][]entry   // for each group, the result of columnIndex.oneHot
+	groupOrder  []int       // the order in which a sweep solves for the groups
+	pooled      bool        // the penalties of the groups are estimated, and needsPooling holds
 	lineColumns [][]float64 // a column of ones for the bias, then each curve's line at each row
 	folds       []uint8
 	times       []*feature.Span // the time features that get a forecast
@@ -80,7 +82,7 @@ type problem struct {
 }
 
 // Search chooses the terms of an additive model and their penalties. If they predict the validation rows no better than
-// a linear model, the basis has no terms, unless the job asks for a specific curve or a datetime needs a forecast. Any
+// a linear model, the basis has neither, unless the job asks for a specific curve or a datetime needs a forecast. Any
 // error is that of ctx, or a param.Invalid.
 func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 	byName := slices.ContainsFunc(s.Spans, func(x feature.Span) bool { return x.Spline != 0 || x.Monotone != 0 })
@@ -104,7 +106,7 @@ func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 		return nil, err
 	}
 	found := c.result()
-	if found.Basis.HasTerms() && (helps || byName || len(p.times) > 0 && p.times[0].Time) {
+	if (found.Basis.HasTerms() || p.pooled) && (helps || byName || len(p.times) > 0 && p.times[0].Time) {
 		return found, nil
 	}
 	plain.Basis.Axes = found.Basis.Axes // keep the axes, whose shares describe the data
@@ -112,11 +114,12 @@ func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 	return plain, nil
 }
 
-// problem prepares the sample for the search. It returns nil if no feature can have a curve or be in a pair.
+// problem prepares the sample for the search. It returns nil if there is nothing to choose: no feature can have a curve
+// or be in a pair, and one penalty will do for all.
 func (s *Sample) problem() *problem {
 	j := *s.Plan.Job
 	b, times := s.chooseAxes()
-	if len(b.Terms) == 0 && len(b.Axes) < 2 {
+	if len(b.Terms) == 0 && len(b.Axes) < 2 && !needsPooling(b.Groups) {
 		return nil
 	}
 	j.Model.Basis = b
@@ -130,15 +133,14 @@ func (s *Sample) problem() *problem {
 	draft := newLayout(b, s.Plan.Width, false) // only for locating the rows; the real layout needs their shares
 	p.add(draft.Locator, draft.curved, rows, func(int) bool { return true })
 	setShares(b, p.design)
-	p.layout, p.byColumn, p.folds = newLayout(b, s.Plan.Width, j.Model.RawPenalty), indexColumns(&p.plain, int(b.Columns)), s.folds(rows)
+	p.layout, p.folds = newLayout(b, s.Plan.Width, j.Model.RawPenalty), s.folds(rows)
 	if len(p.null) != p.outputs {
 		p.null = make([]float64, p.outputs)
 	}
 	if j.Model.RawPenalty || j.Open != nil && !j.Open.L2 {
 		p.l2 = max(j.Model.L2, 1e-12) * float64(s.Plan.TrainRows)
 	}
-	p.oneHots = make([][]entry, len(b.Groups))
-	parallel.Do(len(b.Groups), len(p.byColumn.rows), func(i int) { p.oneHots[i] = p.byColumn.oneHot(&b.Groups[i], p.rows()) })
+	p.setGroups()
 	p.setLineColumns()
 	p.setLoss(s.Plan)
 	return p
@@ -173,6 +175,14 @@ func (s *Sample) folds(rows *batch.CSR) (folds []uint8) {
 		}
 	}
 	return folds
+}
+
+// setGroups prepares what the solver needs for the groups.
+func (p *problem) setGroups() {
+	p.byColumn = indexColumns(&p.plain, int(p.Columns))
+	p.oneHots = make([][]entry, len(p.Groups))
+	parallel.Do(len(p.Groups), len(p.byColumn.rows), func(i int) { p.oneHots[i] = p.byColumn.oneHot(&p.Groups[i], p.rows()) })
+	p.groupOrder, p.pooled = p.byColumn.coarseToFine(p.Groups), p.l2 == 0 && needsPooling(p.Groups)
 }
 
 func (p *problem) setLineColumns() {

@@ -52,7 +52,11 @@ func (s *search) result() *plan.AdditiveSearch {
 }
 
 func (s *search) summary(curves, pairs int) string {
-	text := fmt.Sprintf("%d curves and %d pairs, chosen on %d rows and validated on %d of them", curves, pairs, s.fits[0].rows(), s.validated)
+	text := fmt.Sprintf("%d curves and %d pairs", curves, pairs)
+	if curves+pairs == 0 {
+		text = "the model is linear, with a penalty for each feature"
+	}
+	text += fmt.Sprintf(", chosen on %d rows and validated on %d of them", s.fits[0].rows(), s.validated)
 	if split := s.plan.Job.Data.Split; split != nil {
 		text += ", split by " + split.Column()
 	} else if times := s.fits[0].times; len(times) > 0 && times[0].Time {

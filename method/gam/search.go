@@ -116,6 +116,11 @@ func (s *search) run() (helps bool) {
 	// The curves will start from here, since fully converged slopes can separate the classes and leave the curves
 	// nothing to explain.
 	early := clones(s.fits)
+	if s.fits[0].pooled { // the model to beat is the one that the job would train instead
+		for _, f := range s.fits {
+			f.pooling = commonPenalty
+		}
+	}
 	s.sweeps(s.fits, 20, true)
 	s.tune(linearParts)
 	straight, before, factor := heldOut(s.fits), s.criterion(), s.fits[0].factors[linearParts]
@@ -126,8 +131,19 @@ func (s *search) run() (helps bool) {
 	}
 	s.sweeps(s.fits, 8, true)
 	s.sharpen()
-	s.tune(curveParts)
+	s.relaxCaps()
+	if len(s.fits[0].lines) > 0 {
+		s.tune(curveParts)
+	} else {
+		s.tune(linearParts)
+	}
 	s.addPairs()
+	s.relaxFloors()
+	// Large groups can fit most of the noise, which lowers the estimated dispersion and so their own penalties. They
+	// drift in this way while pairs are added.
+	if f := s.fits[0]; f.pooled && !f.likelihood && len(f.pairs()) > 0 {
+		s.tune(linearParts)
+	}
 	return s.beats(straight, before)
 }
 
@@ -149,6 +165,10 @@ func (s *search) beats(losses []float64, criterion float64) bool {
 	}
 	if rows < fewRows {
 		return z > 2.3 && gain > 10
+	}
+	// The criterion is no guide with large groups, whose shared degrees of freedom it counts once for each group.
+	if s.fits[0].pooled && rows >= 1000 && z > 0.5 && mean > worthwhile*s.unit() {
+		return true
 	}
 	return z > 2 || z > 0.5 && gain > 10
 }

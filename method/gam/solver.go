@@ -52,8 +52,13 @@ func (s *solver) update(p *part, freedom, roughness float64) {
 	if s.likelihood && p.class == curveParts {
 		freedom, roughness = freedom+pooledFreedom, roughness+float64(pooledFreedom*s.meanRoughness())
 	}
-	next := float64(max(freedom, 1e-3)*s.dispersion*tempering[p.class]) / (roughness + 1e-100)
-	p.penalty = max(1e-10*s.total, p.penalty/30, min(next, 30*p.penalty, 10*s.total))
+	p.penalty = max(p.floor*s.floorScale, p.penalty/30, min(s.estimate(p.class, freedom, roughness), 30*p.penalty))
+}
+
+// estimate returns the penalty of MacKay's update, within a range that keeps the solutions finite.
+func (s *solver) estimate(c class, freedom, roughness float64) float64 {
+	penalty := float64(max(freedom, 1e-3)*s.dispersion*tempering[c]) / (roughness + 1e-100)
+	return max(1e-10*s.total, min(penalty, 10*s.total))
 }
 
 // updates returns how many times to update a part's penalty in this sweep. A new part gets an initial penalty and three
@@ -191,6 +196,7 @@ func (s *solver) solveTerm(t *term) bool {
 	linalg.AddScaled(target, w, -1)
 	candidate := t.pair != nil && t.penalty == 0
 	for left := s.updates(&t.part); left > 0; left-- {
+		t.floor = s.floor(t)
 		if candidate && left == 1 {
 			if without := s.evidence(w, t, target, 100*s.total); s.evidence(w, t, target, t.penalty)-without < leastEvidence {
 				return false

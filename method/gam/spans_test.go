@@ -20,7 +20,7 @@ func testFit(outputs int, multinomial bool) (*fit, *batch.CSR) {
 	l.outputs = outputs
 	rows, d := testRows(l, n)
 	loss := objective.Of("logistic").New(objective.Settings{PositiveLabel: 1})
-	p := &problem{design: d, layout: l, byColumn: indexColumns(&d.plain, 6), loss: loss, measure: loss,
+	p := &problem{design: d, layout: l, loss: loss, measure: loss,
 		null: make([]float64, outputs), multinomial: multinomial, likelihood: true, vanishingCurvature: true}
 	if outputs > 1 {
 		p.classLabels = []float32{0, 1, 2}
@@ -31,7 +31,7 @@ func testFit(outputs int, multinomial bool) (*fit, *batch.CSR) {
 		d.weights[i] = 0.5 + float64(i%4)/3
 		p.folds = append(p.folds, uint8(1+i%5))
 	}
-	p.oneHots = [][]entry{p.byColumn.oneHot(&l.Groups[0], n)}
+	p.setGroups()
 	p.setLineColumns()
 	f := p.newFit(1)
 	f.addCurves()
@@ -68,6 +68,19 @@ func TestLossOfSpans(t *testing.T) {
 		same(t, "the gradients", f.gradients, gradients)
 		same(t, "the second derivatives", f.fresh, hessians)
 	}
+}
+
+// TestMultinomialLoss compares the sum over spans with a loop over single rows.
+func TestMultinomialLoss(t *testing.T) {
+	f, _ := testFit(3, true)
+	f.sweep(true)
+	want := 0.0
+	for i, weight := range f.weights {
+		if weight != 0 {
+			want += f.rowLoss(nil, i)
+		}
+	}
+	same(t, "the loss", []float64{f.totalLoss(nil, f.weights)}, []float64{want})
 }
 
 // TestFitOfSpans: the margins of a fit are those that prediction computes from its parameters, and the gradient of the

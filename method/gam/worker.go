@@ -48,7 +48,13 @@ type block struct {
 }
 
 func newWorkers(m Method, h *trainer.Host) *workers {
-	w := &workers{Method: m, DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, classes: h.Model().(*additive.Model).Classes}
+	w := &workers{Method: m, DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}}
+	switch model := h.Model().(type) {
+	case *additive.Model:
+		w.classes = model.Classes
+	case *softmax.Model: // the basis has no terms
+		w.classes = model
+	}
 	if w.classes == nil {
 		w.single = w.Plan.Job.Model.Objective(w.Plan.Train.LabelValues()).Smoothed(objective.Smoothing{Width: m.Smoothing})
 	}

@@ -99,6 +99,10 @@ func (a *Axis) NodeOf(level uint32) int {
 // HasTerms reports whether the model is more than a linear one. b may be nil.
 func (b *Basis) HasTerms() bool { return b != nil && len(b.Terms) > 0 }
 
+// HasPenalties reports whether the model is trained with the penalties of the basis. That holds for every model with
+// terms, and for a linear one whose Groups have separate penalties. b may be nil.
+func (b *Basis) HasPenalties() bool { return b != nil && len(b.Slopes) > 0 }
+
 // Size returns the number of effects of a term, for one output.
 func (b *Basis) Size(t *Term) int {
 	n := 1

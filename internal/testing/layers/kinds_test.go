@@ -25,7 +25,7 @@ type family struct{ names, marks, places []string }
 var families = []family{
 	{names: []string{"logistic", "softmax", "linear", "hinge", "poisson", "gamma", "tweedie", "quantile",
 		"newton", "lbfgs", "quasi_newton", "irls", "additive"},
-		marks: []string{"Inference", "GAM", "Basis != nil", "Effects != 0", "HasTerms()", "Additive()", "IsAdditive()", "IsLinear()"},
+		marks: []string{"Inference", "GAM", "Basis != nil", "Effects != 0", "HasTerms()", "HasPenalties()", "Additive()", "IsAdditive()", "IsLinear()"},
 		places: []string{"method/linear", "method/softmax", "method/irls", "method/gam",
 			"internal/numeric/basis", "internal/artifact/inference", "internal/report/effects", "internal/artifact/linear.go",
 			"internal/job/linear.go", "internal/job/additive.go", "internal/job/glm.go"}},
