@@ -98,6 +98,9 @@ func twoGroups(t *testing.T, coarseOf func(row int) int) (rmse float64, helps bo
 		c := fine + coarseOf(i)%coarse
 		return []uint32{uint32(i / 3), uint32(c)}, []float32{1, 1}, want[c] + errors[i]/5
 	})
+	if f.groupOrder[0] != 1 {
+		t.Error("the coarse group is not solved first")
+	}
 	for c, w := range f.outputs[0].columns {
 		rmse += (w - want[c]) * (w - want[c]) / (fine + coarse)
 	}
@@ -108,7 +111,7 @@ func twoGroups(t *testing.T, coarseOf func(row int) int) (rmse float64, helps bo
 // does, or is independent of it. That beats a common penalty.
 func TestUselessGroup(t *testing.T) {
 	for name, coarseOf := range map[string]func(int) int{"nested": func(i int) int { return i / 3 }, "independent": func(i int) int { return i }} {
-		if rmse, helps := twoGroups(t, coarseOf); rmse > 0.035 || !helps {
+		if rmse, helps := twoGroups(t, coarseOf); rmse > 0.011 || !helps {
 			t.Errorf("%s: the weights are off by %.3f, and better than with a common penalty: %t", name, rmse, helps)
 		}
 	}
