@@ -8,20 +8,15 @@ import (
 	"parley/internal/param"
 )
 
-// Place puts units (workers or ranges) on nodes of equal capacity. previous[i] is where unit i is, empty
+// placer puts units (workers or ranges) on nodes. In its method place, previous[i] is where unit i is, empty
 // for nowhere, and the result says where each unit goes. No node gets more than one unit
-// more than another, and no unit moves without need.
+// more than another of equal capacity, and no unit moves without need.
 //
 // Some nodes may get one unit more. If there are units without a node, others decides
 // which: it returns what a node has of other jobs, and may be nil. The nodes with the
 // least come first. After that a hash of job and node decides (rendezvous hashing), so
 // that small jobs do not all go to the same nodes. The result depends on nothing but the
-// arguments.
-func Place(job param.JobID, nodes []param.NodeID, previous []param.NodeID, others func(param.NodeID) int) []param.NodeID {
-	return placer{job: job, others: others}.place(nodes, previous)
-}
-
-// placer is Place for nodes that may differ, and for units that belong together.
+// fields and arguments.
 type placer struct {
 	job    param.JobID
 	others func(param.NodeID) int

@@ -27,7 +27,7 @@ func TestPlaceProperties(t *testing.T) {
 		}
 		nodes := slices.Clone(all[:1+g.IntN(len(all))])
 		job := param.JobID(fmt.Sprint(seed))
-		got := Place(job, nodes, previous, nil)
+		got := placeEqually(job, nodes, previous, nil)
 		load, held, stay := map[param.NodeID]int{}, map[param.NodeID]int{}, 0
 		for i, n := range got {
 			if !slices.Contains(nodes, n) {
@@ -61,10 +61,10 @@ func TestPlaceProperties(t *testing.T) {
 			t.Fatalf("seed %d: %d units stay, %d could", seed, stay, want)
 		}
 		g.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
-		if again := Place(job, nodes, previous, nil); !slices.Equal(again, got) {
+		if again := placeEqually(job, nodes, previous, nil); !slices.Equal(again, got) {
 			t.Fatalf("seed %d: in another order of nodes %v, then %v", seed, got, again)
 		}
-		if again := Place(job, nodes, got, nil); !slices.Equal(again, got) {
+		if again := placeEqually(job, nodes, got, nil); !slices.Equal(again, got) {
 			t.Fatalf("seed %d: placed again %v becomes %v", seed, got, again)
 		}
 	}
@@ -75,7 +75,7 @@ func TestPlaceProperties(t *testing.T) {
 func TestPlaceTailLast(t *testing.T) {
 	nodes := []param.NodeID{"a", "b", "c", "d"}
 	for each := 1; each <= 3; each++ {
-		placed := Place("j", nodes, make([]param.NodeID, each*len(nodes)+1), nil)
+		placed := placeEqually("j", nodes, make([]param.NodeID, each*len(nodes)+1), nil)
 		for node, n := range count(placed[:len(placed)-1]) {
 			if n != each {
 				t.Errorf("%s has %d of the first units: %v", node, n, placed)
@@ -85,10 +85,10 @@ func TestPlaceTailLast(t *testing.T) {
 }
 
 func TestPlaceNowhere(t *testing.T) {
-	if got := Place("j", nil, []param.NodeID{"a", ""}, nil); !slices.Equal(got, []param.NodeID{"", ""}) {
+	if got := placeEqually("j", nil, []param.NodeID{"a", ""}, nil); !slices.Equal(got, []param.NodeID{"", ""}) {
 		t.Errorf("placed %v on no nodes", got)
 	}
-	if got := Place("j", []param.NodeID{"a"}, nil, nil); len(got) != 0 {
+	if got := placeEqually("j", []param.NodeID{"a"}, nil, nil); len(got) != 0 {
 		t.Errorf("placed %v of nothing", got)
 	}
 }
@@ -97,7 +97,7 @@ func TestPlaceNowhere(t *testing.T) {
 func TestPlaceSpreadsJobs(t *testing.T) {
 	used := map[param.NodeID]bool{}
 	for i := range 100 {
-		used[Place(param.JobID(fmt.Sprint(i)), []param.NodeID{"a", "b", "c"}, make([]param.NodeID, 1), nil)[0]] = true
+		used[placeEqually(param.JobID(fmt.Sprint(i)), []param.NodeID{"a", "b", "c"}, make([]param.NodeID, 1), nil)[0]] = true
 	}
 	if len(used) != 3 {
 		t.Errorf("100 jobs use %d of 3 nodes", len(used))
@@ -120,7 +120,7 @@ func TestPlaceBesideOthers(t *testing.T) {
 			{[]param.NodeID{"gone"}, []param.NodeID{"c"}, map[param.NodeID]int{"a": 2, "b": 1}},
 			{[]param.NodeID{"a", "a", "b", "c"}, []param.NodeID{"a", "a", "b", "c"}, map[param.NodeID]int{"a": 9}},
 		} {
-			if got := Place(job, nodes, c.previous, func(n param.NodeID) int { return c.others[n] }); !slices.Equal(got, c.want) {
+			if got := placeEqually(job, nodes, c.previous, func(n param.NodeID) int { return c.others[n] }); !slices.Equal(got, c.want) {
 				t.Errorf("job %s: %v become %v beside %v, want %v", job, c.previous, got, c.others, c.want)
 			}
 		}
@@ -138,4 +138,9 @@ func TestPlaceTeams(t *testing.T) {
 	if got = (placer{job: "j", teams: true}).place([]param.NodeID{"a", "c"}, slices.Repeat(nodes[:1], 4)); !slices.Equal(got, []param.NodeID{"a", "a", "c", "c"}) {
 		t.Errorf("one more node: %v", got)
 	}
+}
+
+// placeEqually places units on nodes of equal capacity.
+func placeEqually(job param.JobID, nodes, previous []param.NodeID, others func(param.NodeID) int) []param.NodeID {
+	return placer{job: job, others: others}.place(nodes, previous)
 }

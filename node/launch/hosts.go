@@ -17,6 +17,7 @@ import (
 
 	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
+	"parley/internal/report/display"
 	"parley/node/client"
 )
 
@@ -93,7 +94,7 @@ func (c *hostCluster) Connect(ctx context.Context) (*client.Client, error) {
 		for _, i := range missing {
 			names = append(names, c.hosts[i].name)
 		}
-		return fmt.Errorf("%s did not join %s at %s. %s", abridge(names), first.name, first.Address, networkAdvice)
+		return fmt.Errorf("%s did not join %s at %s. %s", display.Abbreviate(names, namesShown), first.name, first.Address, networkAdvice)
 	})
 }
 

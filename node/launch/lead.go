@@ -17,6 +17,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/process/clock"
+	"parley/internal/report/display"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -134,7 +135,7 @@ func (l *leader) Connect(ctx context.Context) (*client.Client, error) {
 			list = append(list, "rank "+strconv.Itoa(number))
 		}
 		return fmt.Errorf("%s of %d ranks did not join %v at %s: check that each runs, can reach that address, and has the same %s or shares the output",
-			abridge(list), l.rank.Size, l.rank, l.rank.first(), SecretVariable)
+			display.Abbreviate(list, namesShown), l.rank.Size, l.rank, l.rank.first(), SecretVariable)
 	})
 }
 
@@ -160,11 +161,5 @@ func (l *leader) await(ctx context.Context, within time.Duration, holds func(nod
 	}
 }
 
-// abridge joins the first names of a list, and counts the others.
-func abridge(names []string) string {
-	const most = 20
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+// namesShown is the number of hosts or ranks that a message lists.
+const namesShown = 20
