@@ -106,6 +106,7 @@ var foreignTreeKeys = []foreignKey{
 	{"min_data_in_leaf min_child_samples min_samples_leaf minInstancesPerNode", "model.min_rows", ""},
 	{"min_child_weight min_sum_hessian_in_leaf", "model.min_rows", "it counts rows, not Hessians"},
 	{"subsample bagging_fraction bagging_freq subsample_freq subsamplingRate", "model.row_fraction", "rows are drawn for each tree"},
+	{"extra_trees", "model.random_splits", "each node tries a few random thresholds"},
 	{"feature_fraction colsample_bytree colsample_bylevel colsample_bynode", "model.column_fraction", "features are drawn for each tree"},
 	{"lambda reg_lambda lambda_l2 l2_regularization l2_leaf_reg", "model.l2", ""},
 	{"monotone_constraints monotonic_cst", "data.features", "write {numeric: COLUMN, monotone: increasing} in that list"},

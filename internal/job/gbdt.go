@@ -15,6 +15,7 @@ type TreeOptions struct {
 	Bins           int     `json:"bins,omitempty" jsonschema:"minimum=2,maximum=4095" jsonschema_description:"Maximum number of bins of a numeric feature, for gbdt; 255 by default, and fewer on small data."`
 	RowFraction    float64 `json:"row_fraction,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Fraction of the rows that each tree of gbdt is fitted to; 1 by default if model.trees is set."`
 	ColumnFraction float64 `json:"column_fraction,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Fraction of the features that each tree of gbdt may split; 1 by default if model.trees is set."`
+	RandomSplits   bool    `json:"random_splits,omitempty" jsonschema:"default=false" jsonschema_description:"Whether each node of gbdt chooses its split among a few random thresholds of some random features, which overfits less."`
 	// AutoKeys lists those of treeKeys that the job file leaves out. It stays in the completed job.
 	AutoKeys []string `json:"auto_keys,omitempty" jsonschema:"-"`
 }

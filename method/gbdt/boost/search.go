@@ -1,6 +1,7 @@
 package boost
 
 import (
+	"math"
 	"slices"
 
 	"parley/internal/linalg"
@@ -68,9 +69,11 @@ type searcher struct {
 	limits
 	scale
 	leaf
-	total sums
+	total  sums
+	random bool // model.random_splits
 
-	// The next four fields describe the search of the current feature.
+	// The next five fields describe the search of the current feature.
+	seed     uint64 // of the random splits
 	monotone int
 	l2       float64
 	score    float64 // the best sum of the two children's gains so far, which a split must exceed
@@ -102,7 +105,9 @@ func (s *searcher) search(columns []column, histogram []sums, sample featureSamp
 	least := own + float64(negligibleGain*max(own, -own))
 	for _, c := range columns {
 		for _, d := range c.digits {
-			if sample.hash(d.feature) > sample.cutoff {
+			hash := sample.hash(d.feature)
+			s.seed = linalg.Mix(hash + uint64(s.node))
+			if hash > sample.cutoff || s.random && !s.draws(d) {
 				continue
 			}
 			s.monotone, s.l2, s.score = d.monotone, s.L2, least
@@ -115,6 +120,15 @@ func (s *searcher) search(columns []column, histogram []sums, sample featureSamp
 		histogram = histogram[c.size():]
 	}
 	return best
+}
+
+// draws reports whether a node with random splits tries a feature. It tries 2 of 3, but only 1 in 12 of those with many
+// categories: among their many sets, some always fit the noise better than other features fit the signal.
+func (s *searcher) draws(d digit) bool {
+	if !d.ordered && d.bins > maxSetSize {
+		return s.seed%12 == 0
+	}
+	return s.seed%3 != 0
 }
 
 // binsOf returns a feature's histogram, by summing its column's joint histogram over the other features.
@@ -157,11 +171,15 @@ func (s *searcher) searchFeature(d digit, bins []sums) (best split) {
 func (s *searcher) searchOrdered(bins []sums, left sums) uint16 {
 	f, below := s.scale, 0
 	g, h := f.gradient(s.total), f.hessian(s.total)+s.l2+s.l2
+	cutoff, last := s.thresholdCutoff(bins)
 	for i, bin := range bins {
 		if bin.packed == 0 {
 			continue
 		}
 		left = left.plus(bin)
+		if i < last && linalg.Mix(s.seed+uint64(i)) > cutoff {
+			continue
+		}
 		gl, hl := f.gradient(left), f.hessian(left)+s.l2
 		gr, hr := g-gl, h-hl
 		// This tests gl²/hl + gr²/hr > score with the denominators multiplied out. Clamping a leaf's value only lowers
@@ -179,6 +197,24 @@ func (s *searcher) searchOrdered(bins []sums, left sums) uint16 {
 		return uint16(next)
 	}
 	return uint16((below + next) / 2)
+}
+
+// thresholdCutoff returns the hash up to which the thresholds before the bin last are tried. last is the highest bin
+// with rows, whose threshold separates the missing values. It is 0 if all thresholds are tried.
+func (s *searcher) thresholdCutoff(bins []sums) (cutoff uint64, last int) {
+	// With random splits a node tries about so many thresholds. Successive trees then split at different places, and
+	// their sum is smoother (Geurts, Ernst and Wehenkel, "Extremely randomized trees", 2006).
+	const randomThresholds = 4
+	filled := uint64(0)
+	for i := 0; s.random && i < len(bins); i++ {
+		if bins[i].packed != 0 {
+			filled, last = filled+1, i
+		}
+	}
+	if filled <= 1+randomThresholds {
+		return 0, 0
+	}
+	return math.MaxUint64 / (filled - 1) * randomThresholds, last
 }
 
 // improves reports whether the split with the given left side satisfies the limits and the monotone constraint, and

@@ -171,6 +171,7 @@ func (s *server) search(t *task, pushed *contribution) []candidate {
 		r.addPacked(built, packed[i])
 		search := searchers.Get().(*searcher)
 		defer searchers.Put(search)
+		search.random = s.job.Model.RandomSplits
 		for j, l := range r.nodes {
 			histogram := s.histograms[nodeID{r.tree, l.node}]
 			if j > 0 {
