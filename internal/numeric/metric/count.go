@@ -25,19 +25,18 @@ func (s *Summary) AddCounts(margins, means []float64, labels, weights, exposure 
 		return
 	}
 	s.become(Counts)
-	part := Summary{Rows: int64(len(means)), Weight: sumOf(weights, len(means))}
+	part := errorsOf(means, labels, weights)
+	part.Loss = 0
 	for i, mean := range means {
 		y, share := float64(labels[i]), weigh(1, exposure, i)
 		e := mean - y
 		part.Loss += weigh(mean-float64(y*margins[i]), weights, i)
 		part.Deviance += weigh(2*(e+labelTerm(y, margins[i])), weights, i)
-		part.AbsoluteError += weigh(max(e, -e), weights, i)
-		part.Excess += weigh(e, weights, i)
 		part.Exposure += weigh(share, weights, i)
 		part.LabelSum += weigh(y, weights, i)
 		part.CountedLog += weigh(labelTerm(y, linalg.Log(share)), weights, i)
 	}
-	s.add(&part)
+	s.add(part)
 }
 
 // NullDeviance returns what Deviance would be if each row was predicted the mean

@@ -24,9 +24,8 @@ func (s *Summary) AddQuantiles(quantile float64, predictions []float64, labels, 
 }
 
 func (s *Summary) addAmount(o *Outcome) {
-	w, e, p := o.Weight, o.Prediction-o.Label, o.Shape
-	s.AbsoluteError += float64(w * max(e, -e))
-	s.Excess += float64(w * e)
+	w, p := o.Weight, o.Shape
+	s.addError(o)
 	s.LabelSum += float64(w * o.Label)
 	// The null model predicts rate·exposure. These sums give its best rate, and its loss.
 	margin := linalg.Log(o.Exposure)

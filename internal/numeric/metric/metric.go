@@ -8,6 +8,7 @@ package metric
 
 import (
 	"math"
+	"slices"
 
 	"parley/internal/linalg"
 	"parley/internal/numeric/conformal"
@@ -400,7 +401,8 @@ func (s *Summary) Metrics() map[string]float64 {
 		put("coverage", s.Covered, s.Weight)
 		put("mae", s.AbsoluteError, s.Weight)
 	}
-	if s.Kind == Regression || (s.Kind == Classification || s.Kind == Multiclass) && s.M2+s.SquaredError > 0 { // see AddExpected
+	// Classifiers have squared errors only after AddExpected, and Counts and Amounts lack them if an earlier release stored them.
+	if s.Kind == Regression || slices.Contains([]Kind{Classification, Multiclass, Counts, Amounts}, s.Kind) && s.M2+s.SquaredError > 0 {
 		put("mse", s.SquaredError, s.Weight)
 		put("rmse", math.Sqrt(s.SquaredError/s.Weight), 1)
 		put("mae", s.AbsoluteError, s.Weight)

@@ -125,8 +125,7 @@ func (s *Summary) addTwoClasses(o *Outcome) {
 func (s *Summary) addCount(o *Outcome) {
 	w, e := o.Weight, o.Prediction-o.Label
 	s.Deviance += float64(w * (2 * (e + labelTerm(o.Label, o.Margin))))
-	s.AbsoluteError += float64(w * max(e, -e))
-	s.Excess += float64(w * e)
+	s.addError(o)
 	s.Exposure += float64(w * o.Exposure)
 	s.LabelSum += float64(w * o.Label)
 	s.CountedLog += float64(w * labelTerm(o.Label, linalg.Log(o.Exposure)))
