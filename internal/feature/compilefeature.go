@@ -75,6 +75,9 @@ func (c *planCompiler) readings() {
 			(reading == cell.AsTime || reading == cell.AsNumber) && !auto.Has(name) && !r.isNumeric(name) {
 			continue // the type applies only to data.split.time, so no feature conflicts with it
 		}
+		if !auto.Has(name) && c.repeatsFeatures(name, reading) {
+			continue
+		}
 		numericLabel := reading == cell.AsNumber && r.Label != nil && r.Label.Column == name
 		numericTime := reading == cell.AsTime && r.Rules.Has(compat.NumericTimes) && r.isNumeric(name)
 		if !reading.HasFormat() && !auto.Has(name) && !numericLabel && !numericTime {
@@ -83,6 +86,29 @@ func (c *planCompiler) readings() {
 		}
 		r.Read = with(r.Read, name, reading)
 	}
+}
+
+// repeatsFeatures reports whether an entry of data.read says only what the listed features say too: that a column is
+// ignored, or that it is a category.
+func (c *planCompiler) repeatsFeatures(name string, reading cell.Reading) bool {
+	r := &c.plan.config
+	if slices.Contains(r.reserved(), name) {
+		return false
+	}
+	listed := cell.AsIgnored
+	for _, f := range r.Features {
+		if f.Column == name || f.Slope == name || slices.Contains(f.Factors, name) {
+			return false
+		}
+		for _, part := range f.Parts {
+			if part.Column == name && part.Time != "" {
+				return false
+			} else if part.Column == name {
+				listed = cell.AsCategory
+			}
+		}
+	}
+	return reading == listed
 }
 
 // feature compiles one feature. The parts of a cross are resolved later.
