@@ -170,8 +170,6 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 	}
 	if again && terminalWidth() > 0 && s.IsEventLog() {
 		display.Fprintf(w, "\nThis looks like a log of events, which needs no label: model: als recommends items to its users.\n")
-	} else if again && terminalWidth() > 0 && s.SuitsTrees() {
-		display.Fprintf(w, "\nOn so many rows, boosted trees (model: gbdt) usually predict best.\n")
 	}
 	if again && s.CanDraft() {
 		_, err := display.Fprintf(w, "\nA job to start from: parley data profile %s --job > job.yaml\n", strings.Join(o.commandLine(s.Path), " "))

@@ -140,6 +140,7 @@ func sameSettings(earlier, j *job.Job) bool {
 	now := j.Public()
 	now.Output, now.Run.Checkpoint, now.Data.Cache, now.Model.Init = earlier.Output, earlier.Run.Checkpoint, earlier.Data.Cache, earlier.Model.Init
 	now.Run.MaxServers, now.Run.MaxTrainers, now.Run.Rules = earlier.Run.MaxServers, earlier.Run.MaxTrainers, earlier.Run.Rules
+	now.Selection = earlier.Selection
 	return bytes.Equal(earlier.Canonical(), now.Canonical())
 }
 

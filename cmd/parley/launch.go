@@ -35,6 +35,16 @@ type clusterOptions struct {
 	within  time.Duration  // how long to wait for the cluster; 0 for the default
 	single  bool           // hosts has only one host
 	own     launch.Cluster // nil unless the cluster is started for this command
+	shared  *sharedClient  // nil unless the command connects several times
+}
+
+// sharedClient keeps a connection open for all jobs of a command, because a cluster of its own can be started only once.
+type sharedClient struct{ client *client.Client }
+
+func (s *sharedClient) close() {
+	if s.client != nil {
+		s.client.Close()
+	}
 }
 
 // clusterHelp ends the help of the commands that have clusterOptions.

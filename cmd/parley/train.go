@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"runtime"
+	"strconv"
 	"strings"
 	"time"
 
@@ -42,6 +43,8 @@ type trainOptions struct {
 	chaos    []string
 	data     dataOptions
 	draft    draftFlags
+	test     string
+	ignore   []string
 	jobFile  string // where a drafted job is saved
 }
 
@@ -80,10 +83,11 @@ func trainCommand() *cobra.Command {
 		Short: "Train a model, in this process or on a cluster",
 		Long: `Train trains a model, and writes it with a report and the job's events to an output directory.
 
-DATA is a file, a directory, a glob in quotes or a URL. Train profiles it, drafts a job that predicts
-the column --label, and measures the model on rows that it holds out. The output is runs/NAME, where
-NAME is the file's name without extensions. The commented job is saved there as job.yaml, which you
-can edit and train again. A log of users and items needs no --label: its model is for parley recommend.
+DATA is a file, a directory, a glob in quotes or a URL. Train profiles it, and drafts a job that
+predicts the column --label. For a table, validation chooses the kind of model and its features. The
+model is measured on rows that are held out, and then trained on all rows. The output is runs/NAME,
+where NAME is the file's name without extensions. The commented job is saved there as job.yaml, which
+you can edit and train again. A log of users and items needs no --label: its model is for parley recommend.
 
 Arguments such as run.epochs=10 override keys of the job. Without --cluster or --hosts the job runs
 in this process; the model is bit-identical either way.
@@ -92,7 +96,7 @@ Exit codes: 0 success; 1 the job failed; 2 usage error, or an invalid job file o
 detected before training; 3 cluster unreachable; 130 interrupted, after writing a checkpoint from
 which parley resume continues.`,
 		Example: `  parley train customers.csv --label churned
-  parley train train.parquet --label price --model mlp data.test=test.parquet
+  parley train train.parquet --label price --ignore address --test test.parquet
   parley train docs/ --model lda
   parley train events.csv --model als data.user=customer data.item=product
   parley train experiments/a9a/job.yaml
@@ -109,7 +113,12 @@ which parley resume continues.`,
 	kinds := kind.Names(kind.All)
 	f.StringVar(&o.draft.label, "label", "", "with DATA: the `column` to predict")
 	f.StringVar(&o.draft.model, "model", "", "with DATA: the `kind` of model: "+strings.Join(kinds, ", ")+
-		" (default: the linear kind that suits the label, which for a table is additive, as with --model gam; gbdt for most large tables)")
+		", or gam for an additive model (default: for a table, validation chooses between gam and gbdt)")
+	f.StringVar(&o.draft.task, "task", "", "with DATA: whether the labels are for classification or regression (default: guessed from the labels)")
+	completeFlag(c, "task", oneOf("classification", "regression"))
+	f.StringVar(&o.test, "test", "", "measure the model on this `file` in place of a holdout; short for data.test=FILE")
+	f.StringArrayVar(&o.ignore, "ignore", nil, "leave this `column` out of the features; short for data.read.COLUMN=ignore, and may be repeated")
+	completeFlag(c, "ignore", cobra.NoFileCompletions)
 	completeFlag(c, "model", oneOf(kinds...))
 	o.clusterOptions.addFlags(c, "run the job")
 	f.BoolVar(&o.resume, "resume", false, "continue from the output's checkpoint if there is one, succeed at once if this job has finished there, and otherwise start. It is the default with --cluster "+schedulerCluster)
@@ -123,10 +132,25 @@ which parley resume continues.`,
 			return exit(exitUsage, err)
 		}
 		o.resume = o.resume || o.cluster == schedulerCluster && !f.Changed("resume")
-		return train(c.Context(), o, args[0], args[1:])
+		return train(c.Context(), o, args[0], append(o.flagOverrides(), args[1:]...))
 	}
 	o.wrap(c, &o.data, o.outputOf)
 	return c
+}
+
+// flagOverrides returns the overrides that --test and --ignore stand for.
+func (o *trainOptions) flagOverrides() (overrides []string) {
+	if path := o.test; path != "" {
+		// The path of an override is relative to the job file, but that of a flag to the working directory.
+		if _, command := job.Command(path); !command && !strings.Contains(path, "://") && !strings.HasPrefix(path, "~") {
+			path = sharedPath(path)
+		}
+		overrides = append(overrides, "data.holdout=null", "data.fold=null", "data.test.path="+strconv.Quote(path))
+	}
+	for _, column := range o.ignore {
+		overrides = append(overrides, "data.read."+column+"=ignore")
+	}
+	return overrides
 }
 
 // outputOf returns the output of the job that the arguments of parley train describe.
@@ -182,7 +206,7 @@ func train(ctx context.Context, o trainOptions, path string, overrides []string)
 		return trainOnData(ctx, o, path, overrides)
 	}
 	if o.draft != (draftFlags{}) {
-		return usageErrorf("%s is taken for a job file, but --label and --model are for data: use data.label=COLUMN and model.kind=KIND", path)
+		return usageErrorf("%s is taken for a job file, but --label, --task and --model are for data: use data.label=COLUMN and model.kind=KIND", path)
 	}
 	j, err := job.Load(path, overrides, formatDetector(ctx))
 	if err != nil {
@@ -305,6 +329,12 @@ func runJob(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 
 // connect returns a client of the cluster that the flags give, or of an embedded cluster that it starts for the job.
 func (o trainOptions) connect(ctx context.Context, j *job.Job) (cl *client.Client, end func(), err error) {
+	if o.shared != nil {
+		if o.shared.client == nil {
+			o.shared.client, err = o.open(ctx)
+		}
+		return o.shared.client, func() {}, err
+	}
 	if o.cluster != "" {
 		if cl, err = o.open(ctx); err != nil {
 			return nil, nil, err

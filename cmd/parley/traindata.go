@@ -17,7 +17,7 @@ import (
 )
 
 // draftFlags are the flags with which parley train takes data in place of a job file.
-type draftFlags struct{ label, model string }
+type draftFlags struct{ label, model, task string }
 
 // isData reports whether the argument of parley train names data. A valid job file is never data, whatever its name.
 func (f draftFlags) isData(path string, overrides []string) bool {
@@ -60,19 +60,24 @@ func trainOnData(ctx context.Context, o trainOptions, path string, overrides []s
 	if _, err := artifact.Open(given.Output); err == nil && !o.force && !o.dryRun && !o.resume {
 		return usageErrorf("%s already holds a finished model: replace it with --force, or keep it and add output=DIRECTORY", dir)
 	}
-	j, text, err := draftJob(ctx, given, overrides)
+	if o.cluster != "" && !o.detach && o.once == "" && !o.dryRun { // those do not wait for trials in the cluster's queue
+		o.shared = new(sharedClient)
+		defer o.shared.close()
+	}
+	j, err := o.draftJob(ctx, given, overrides)
 	if err != nil && mayMeanDocuments(given, overrides) {
 		given.Data.Train.Format = job.Documents
-		j, text, err = draftJob(ctx, given, overrides)
+		j, err = o.draftJob(ctx, given, overrides)
 	}
 	if err != nil {
 		return err
 	}
 	if o.dryRun {
-		return printJob(j)
+		j.Selection = nil // it is no key of a job file
+		return printJob(j.Job)
 	}
 	o.jobFile = filepath.Join(dir, draftFile)
-	err = launchDraft(ctx, o, j, text)
+	err = launchDraft(ctx, o, j.Job, j.text)
 	d, flat := &j.Data, j.Model.About().FlatOutside
 	if err == nil && flat != "" && d.Holdout > 0 && !d.Refit && d.Split != nil && d.Split.Time != "" && j.Run.Stop == nil {
 		warnf("The latest rows were held out, and %s do not extrapolate. Before you predict later rows, fit all of them with: "+
@@ -117,6 +122,9 @@ func (f draftFlags) given(path string, overrides []string) (*job.Job, error) {
 				arg, quoted(arg))
 		}
 	}
+	if !slices.Contains([]survey.Task{"", survey.Classification, survey.Regression}, survey.Task(f.task)) {
+		return nil, usageErrorf("--task must be %s or %s, not %s", survey.Classification, survey.Regression, quoted(f.task))
+	}
 	flags := []string{"data.train.path=" + strconv.Quote(path)}
 	if f.model != "" {
 		flags = append(flags, "model.kind="+f.model)
@@ -127,6 +135,9 @@ func (f draftFlags) given(path string, overrides []string) (*job.Job, error) {
 	}
 	j.Data.Label = cmp.Or(j.Data.Label, new(job.Label))
 	j.Data.Label.Column = cmp.Or(j.Data.Label.Column, f.label)
+	if f.task != "" && j.Model.Kind != "" && !j.Model.About().OrderOnly {
+		return nil, usageErrorf("--task is for gam, gbdt or a model that Parley chooses: omit it, since the kind %s and its loss decide the task", j.Model.Kind)
+	}
 	if f.label != "" && j.Model.Kind != "" && !j.Model.About().Supervised() {
 		return nil, usageErrorf("%s does not learn from labels: remove --label", j.Model.Kind)
 	}
@@ -157,34 +168,60 @@ func checkDraftable(path, output string) error {
 	return nil
 }
 
-// draftJob profiles the data, and returns the job and the text of its file.
-func draftJob(ctx context.Context, given *job.Job, overrides []string) (*job.Job, []byte, error) {
+// draftedJob is a draft with the user's overrides.
+type draftedJob struct {
+	*job.Job
+	draft *survey.Draft
+	text  []byte // of its job file
+}
+
+func loadDraft(ctx context.Context, draft *survey.Draft, overrides []string) (*draftedJob, error) {
+	j, text, err := job.LoadDraft(draft.Text, overrides, formatDetector(ctx))
+	return &draftedJob{j, draft, text}, err
+}
+
+// draftJob profiles the data, drafts a job, and lets validation choose what the user has left open.
+func (o trainOptions) draftJob(ctx context.Context, given *job.Job, overrides []string) (*draftedJob, error) {
 	p := newProgress(os.Stderr)
 	s, err := profileFor(ctx, given, p)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	// If no draft accepts the overrides, report the error with the fewest faults: its draft is probably for the model
-	// that the user meant.
-	var shortest error
-	// Try simpler models in turn, since an override such as model.l1 does not apply to trees.
-	for richest := survey.TreeModel; richest >= survey.PlainModel; richest-- {
-		draft, notes, err := s.DraftFor(given, richest)
-		if err != nil {
-			return nil, nil, err
+	j, err := o.draft.firstValid(ctx, s, given, overrides)
+	if err == nil && j.draft.HasVariants() {
+		if o.shared == nil {
+			o.clusterOptions = clusterOptions{}
 		}
-		j, text, err := job.LoadDraft(draft, overrides, formatDetector(ctx))
+		c := &chooser{options: o, draft: j.draft, given: given, overrides: overrides, progress: p}
+		j, err = c.improve(ctx, j, s.SHA256)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, note := range j.draft.Notes {
+		p.line("%s", note)
+	}
+	return j, nil
+}
+
+// firstValid returns the first draft that accepts the overrides, since one such as model.l1 applies only to some models.
+// If there is none, it returns the error with the fewest faults, whose draft is probably for the model that the user meant.
+func (f draftFlags) firstValid(ctx context.Context, s *survey.Survey, given *job.Job, overrides []string) (*draftedJob, error) {
+	var shortest error
+	for model := survey.AnyModel; model <= survey.TreeModel; model++ {
+		draft, err := s.DraftFor(given, survey.Task(f.task), model)
+		if err != nil {
+			return nil, cmp.Or(shortest, err)
+		}
+		j, err := loadDraft(ctx, draft, overrides)
 		if err == nil {
-			for _, note := range notes {
-				p.line("%s", note)
-			}
-			return j, text, nil
+			return j, nil
 		}
 		if shortest == nil || strings.Count(err.Error(), "\n") < strings.Count(shortest.Error(), "\n") {
 			shortest = err
 		}
 	}
-	return nil, nil, shortest
+	return nil, shortest
 }
 
 func profileFor(ctx context.Context, given *job.Job, p *progress) (*survey.Survey, error) {
@@ -195,7 +232,7 @@ func profileFor(ctx context.Context, given *job.Job, p *progress) (*survey.Surve
 	t := &given.Data.Train
 	source := datashard.Source{Path: t.Path, Format: t.Format, Columns: t.Columns, Labels: t.Labels, Vocab: t.Vocab,
 		Version: t.Version, AsOf: t.AsOf, Where: t.Where, Select: t.Select, LocalHash: true}
-	profiler := survey.Profiler{Label: given.Data.Label.Column, Progress: p.drafting}
+	profiler := survey.Profiler{Label: given.Data.Label.Column, Trials: given.Model.Kind == "" && !given.Model.GAM, Progress: p.drafting}
 	p.drafting(0)
 	return profiler.Profile(ctx, source, datashard.Options{Remote: remote, CacheBytes: 64 << 20})
 }

@@ -54,7 +54,7 @@ func (o *tuneOptions) draftJob(ctx context.Context, path string, overrides []str
 	if err := o.checkOut(); err != nil { // before the draft of an earlier search is replaced
 		return exit(exitUsage, err)
 	}
-	_, text, err := draftJob(ctx, given, append(overrides, "output="+given.Output))
+	j, err := o.train.draftJob(ctx, given, append(overrides, "output="+given.Output))
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (o *tuneOptions) draftJob(ctx context.Context, path string, overrides []str
 	o.search.Args = slices.DeleteFunc(o.search.Args, func(arg string) bool {
 		return !search.IsSpace(arg) && (!strings.HasPrefix(arg, "model.") || strings.HasPrefix(arg, "model.init="))
 	})
-	return saveDraft(o.search.Path, text)
+	return saveDraft(o.search.Path, j.text)
 }
 
 // tunedOutput returns an output directory, or a new one beside it if it has a model.

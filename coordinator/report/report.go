@@ -45,6 +45,9 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 		Bytes: artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: nodes, Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
 		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Stream: x.Stream, Decisions: decisions, Warnings: x.Warnings,
 	}
+	if j.Selection != nil {
+		r.Candidates = j.Selection.Candidates
+	}
 	describeClasses(r, x)
 	if h, ok := hooks.(Reporter); ok {
 		h.Report(r, x.Measured, x.Terms)

@@ -37,6 +37,8 @@ type Column struct {
 	Characters int64 `json:"characters"`
 
 	sample     sampledColumn
+	trialCells []string // its cells in the rows of Survey.trials
+	reading    cell.Reading
 	code       string                   // describes the likely missing value codes
 	whole      bool                     // all numbers are integers, even if written as 3.0
 	mixed      bool                     // some values are numbers, and some are not

@@ -27,7 +27,7 @@ func (s *Survey) Draft() ([]byte, error) {
 		d.choose()
 	}
 	d.write()
-	return []byte(d.text.String()), nil
+	return d.text, nil
 }
 
 // CanDraft reports whether Draft succeeds, and takes less time.
@@ -108,11 +108,14 @@ type jobDraft struct {
 	curves bool     // the model of a table is additive
 	trees  bool     // the model is gbdt
 	goal   learningTask
-	text   strings.Builder
+	text   []byte
+
+	task    Task         // what the user says that the labels are
+	variant *job.Variant // nil unless validation chooses among several drafts
 
 	events, ratings *eventLog // nil unless the model is als, or fm for ratings
 	groups          rowGroups
-	mayFactorize    bool // the user's settings allow the kinds fm and gbdt
+	mayFactorize    bool // the user's settings allow the kind fm
 
 	exposure, weight *Column   // nil for none
 	counted          bool      // the weights are counts
@@ -122,7 +125,7 @@ type jobDraft struct {
 }
 
 func (d *jobDraft) line(format string, args ...any) {
-	fmt.Fprintf(&d.text, format+"\n", args...)
+	d.text = fmt.Appendf(d.text, format+"\n", args...)
 }
 
 func (d *jobDraft) write() {
@@ -321,10 +324,7 @@ func (d *jobDraft) model() {
 		d.treeModel()
 		return
 	}
-	if !d.direct && d.survey.SuitsTrees() {
-		d.line("# On so many rows, boosted trees usually predict better: parley train DATA --label COLUMN --model gbdt")
-	}
-	if d.survey.Sparse != nil || len(d.texts) > 0 || !d.curves {
+	if d.survey.Sparse != nil || len(d.texts) > 0 && !d.hasFeature() || !d.curves {
 		d.line("model: {kind: %s}   # %s; the optimizer is chosen from the data", g.kind, g.why)
 		return
 	}

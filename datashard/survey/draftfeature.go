@@ -14,7 +14,7 @@ import (
 // features writes data.features and data.text. Excluded columns appear as comments, with the reason.
 func (d *jobDraft) features() {
 	d.documents()
-	if d.given.Data.Read != nil {
+	if d.given.Data.Read != nil && (d.variant == nil || !d.canListFeatures()) {
 		d.inferredFeatures()
 		return
 	}
@@ -33,6 +33,11 @@ func (d *jobDraft) features() {
 			d.line("    # Suspected leakage: %s alone predicts the label almost perfectly. Remove it if it is not known at prediction time.", scalar(c.Name))
 		}
 		d.line("    - %s   # %s%s", made, note, d.otherRole(c))
+	}
+	if d.variant != nil {
+		for _, columns := range d.variant.Crosses {
+			d.line("    - {%s, min_count: %d}   # validation has favored these combinations", appendNames(nil, "cross", columns)[0], d.minCount(new(Column)))
+		}
 	}
 }
 
@@ -81,7 +86,10 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 	if why := checkColumnName(c.Name); why != "" {
 		return "", why
 	}
-	switch {
+	switch read := d.given.Data.Read[c.Name]; {
+	case read == "ignore":
+		return "", "data.read ignores it"
+	case read == "category", d.variant != nil && slices.Contains(d.variant.Codes, c.Name):
 	case d.ratings != nil && (c == d.ratings.user || c == d.ratings.item): // categories, whatever they look like
 	case c.isUnreadable():
 		return "", c.decision.Why
@@ -89,8 +97,11 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", "it is missing in every row"
 	case c.Distinct == 1 && c.Missing == 0: // with missing values it would be an indicator
 		return "", fmt.Sprintf("it is constant, %s", quoted(short(c.Top[0].Text, 24)))
+	case d.variant != nil && c.Type == Text && 10*c.Distinct <= 9*c.Values: // texts that recur are categories too
 	case d.trees && c.Type == Text:
 		return "", "trees cannot split text"
+	case d.variant != nil && c.Type == Text:
+		return "", "its words have not helped in validation"
 	case c.isID(), d.direct && c.isRowNumber():
 		return "", "nearly every value is unique, like an id, so it does not generalize to other rows"
 	case c.Type == Time:

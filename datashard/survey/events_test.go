@@ -69,7 +69,7 @@ func TestDraftOfEventsFollowsTheCommand(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		text, notes, err := eventTable(t, c.header).DraftFor(given, TreeModel)
+		text, notes, err := draftFor(eventTable(t, c.header), given, AnyModel)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -94,7 +94,7 @@ func orderLines(t *testing.T) *Survey {
 
 func TestDraftLeavesOutReturns(t *testing.T) {
 	given, _ := job.Given([]string{"model.kind=als"})
-	text, notes, err := orderLines(t).DraftFor(given, TreeModel)
+	text, notes, err := draftFor(orderLines(t), given, AnyModel)
 	if err != nil || !strings.Contains(string(text), "max_bad_rows: 6}") || !strings.Contains(fmt.Sprint(notes), "Quantity is negative") {
 		t.Errorf("%v, notes %q:\n%s", err, notes, text)
 	}
@@ -102,7 +102,7 @@ func TestDraftLeavesOutReturns(t *testing.T) {
 
 func TestAdviceForOrderLines(t *testing.T) {
 	s := orderLines(t)
-	_, _, err := s.DraftFor(new(job.Job), TreeModel)
+	_, _, err := draftFor(s, new(job.Job), AnyModel)
 	if err == nil || !strings.Contains(err.Error(), "add --model als") || s.Label.Column == "InvoiceNo" {
 		t.Errorf("the label is %s, and the error is %v", s.Label.Column, err)
 	}

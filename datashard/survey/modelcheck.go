@@ -62,6 +62,11 @@ func (c *Column) compress(xs []float64) []float64 {
 	if !c.magnitudes.ManyFar() {
 		return logs(xs)
 	}
+	return ranksOf(xs)
+}
+
+// ranksOf returns the position of each number among the sorted ones. NaN stays NaN.
+func ranksOf(xs []float64) []float64 {
 	sorted, ranks := slices.Sorted(slices.Values(xs)), slices.Clone(xs)
 	for i, x := range xs {
 		if rank, _ := slices.BinarySearch(sorted, x); !math.IsNaN(x) {

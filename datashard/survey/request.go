@@ -11,33 +11,58 @@ import (
 	"parley/internal/param"
 )
 
-// TableModel is the richest model that a draft may choose for a table, if no kind is given.
+// TableModel is the model that a draft gives a table if neither the user nor validation chooses one.
 type TableModel int
 
-// The models, from the simplest to the richest. Each supports some job settings that the next one does not.
+// The models, in the order of preference. Each supports some job settings that the earlier ones do not.
 const (
-	PlainModel TableModel = iota
+	AnyModel TableModel = iota // fm for ratings, and otherwise AdditiveModel
 	AdditiveModel
-	TreeModel // or fm, for ratings
+	PlainModel
+	TreeModel
 )
 
-// DraftFor is like Draft, for a job that is trained at once, without the user's review. The draft is made to fit the
-// settings in given, which the caller then applies to the text. notes lists the guesses that the user must be told
-// about.
-func (s *Survey) DraftFor(given *job.Job, richest TableModel) (text []byte, notes []string, err error) {
-	d := &jobDraft{survey: s, given: given, direct: true, curves: given.Model.Kind == "" && richest >= AdditiveModel}
-	// For trees and fm, model.l2 would mean something else than the user expects.
-	d.mayFactorize = d.curves && richest == TreeModel && given.Model.L2 == 0
-	d.trees = given.Model.About().OrderOnly || d.mayFactorize && s.SuitsTrees()
+// Task says what the labels are. If it is empty, the draft guesses.
+type Task string
+
+// The tasks.
+const (
+	Classification Task = "classification"
+	Regression     Task = "regression"
+)
+
+// Draft is a job that is trained at once, without the user's review.
+type Draft struct {
+	Text  []byte
+	Notes []string // the guesses that the user must be told about
+	draft *jobDraft
+}
+
+// DraftFor is like Survey.Draft. The draft is made to fit the settings in given, which the caller then applies to the text.
+func (s *Survey) DraftFor(given *job.Job, task Task, model TableModel) (*Draft, error) {
+	open := given.Model.Kind == ""
+	d := &jobDraft{survey: s, given: given, task: task, direct: true, curves: open && model <= AdditiveModel}
+	// For fm, model.l2 would mean something else than the user expects.
+	d.mayFactorize = open && model == AnyModel && given.Model.L2 == 0 && task != Classification
+	d.trees = given.Model.About().OrderOnly || open && model == TreeModel
 	if err := d.prepare(); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if d.supervised() {
+		if l := s.Label; task == Regression && l.Values.Numbers == nil && !d.mapsLabel() {
+			return nil, param.Errorf(param.Invalid, "--task regression needs numbers, but the label %s has %s: omit --task, or name another label",
+				quoted(l.Column), balance(l.Values))
+		}
 		d.choose()
 		d.followGiven()
 	}
+	return d.finish(), nil
+}
+
+func (d *jobDraft) finish() *Draft {
+	d.text = nil
 	d.write()
-	return []byte(d.text.String()), d.notes(), nil
+	return &Draft{Text: d.text, Notes: d.notes(), draft: d}
 }
 
 func (d *jobDraft) supervised() bool {
@@ -73,11 +98,15 @@ func (d *jobDraft) isTaken(name string) bool {
 func (d *jobDraft) followGiven() {
 	g, c, k := &d.goal, d.survey.Label.Values, d.given.Model.About()
 	switch {
+	case d.task == Regression && d.given.Data.Exposure == nil:
+		if g.kind != "poisson" {
+			g.kind, g.why, g.option = "linear", "regression: the label is numeric", ""
+		}
 	case d.mapsLabel():
 		g.kind, g.why, g.option = "logistic", "binary classification", ""
 	case d.given.Data.Exposure != nil:
 		g.kind, g.why = "poisson", "the label has an exposure"
-	case c.Distinct > 2 && !c.isNumeric(), c.isClassCode() && d.exposure == nil:
+	case c.Distinct > 2 && (!c.isNumeric() || d.task == Classification), c.isClassCode() && d.exposure == nil:
 		g.kind, g.why, g.option = "softmax", "multiclass classification: each value is a class", ""
 	case g.inOrder && (k.Name == "" || k.HasLoss(func(l objective.Loss) bool { return l.Labels.AreClasses() })):
 		g.option = "" // so that the classes keep their names
@@ -158,20 +187,14 @@ func (d *jobDraft) notes() (notes []string) {
 	if !d.supervised() {
 		return nil
 	}
-	numbers, classes, guessed := "--model linear", "--model softmax", d.given.Model.Kind == ""
-	if d.trees && guessed {
-		note("The table is large, so the model is boosted trees. For effects that you can read or export as SQL, add --model gam.")
-	}
-	if d.trees {
-		numbers, classes, guessed = "model.loss=mse", "model.loss=softmax", d.given.Model.Loss == ""
-	}
+	guessed := (d.given.Model.Kind == "" || d.trees) && d.given.Model.Loss == "" && d.task == ""
 	switch unsure := guessed && d.survey.Label.Values.mayBeClassCode() && d.exposure == nil; {
 	case d.ratings != nil:
 		note("The rows are ratings, so the model is fm, and predicts column %s. For each user's top items, use --model als without --label.", d.ratings.rating.Name)
 	case unsure && d.goal.kind == "softmax":
-		note("The labels are taken for classes. If they are quantities, add %s.", numbers)
+		note("The labels are taken for classes. If they are quantities, add --task regression.")
 	case unsure && d.goal.kind != "logistic":
-		note("The labels are taken for quantities. If they are classes, add %s.", classes)
+		note("The labels are taken for quantities. If they are classes, add --task classification.")
 	}
 	if d.exposure != nil {
 		note("Column %s is taken for the exposure, so it is not a feature.", d.exposure.Name)

@@ -84,7 +84,7 @@ func (d *jobDraft) assign() {
 		switch c := &s.Columns[i]; {
 		case d.isTaken(c.Name):
 		case d.supervised() && (c == s.Label.Values || d.assignFactor(c)):
-		case slices.Contains(fields, c.Name), fields == nil && !d.trees && c.Type == Text && checkColumnName(c.Name) == "":
+		case slices.Contains(fields, c.Name), fields == nil && !d.trees && c.Type == Text && d.given.Data.Read[c.Name] == "" && checkColumnName(c.Name) == "":
 			d.texts = append(d.texts, c)
 		default:
 			d.inputs = append(d.inputs, c)
@@ -104,7 +104,7 @@ func (d *jobDraft) assign() {
 func (d *jobDraft) assignFactor(c *Column) bool {
 	label, k := d.survey.Label.Values, d.given.Model.About()
 	takesExposure := k.Name == "" || k.HasLoss(func(l objective.Loss) bool { return l.Labels == objective.Counts })
-	needsExposure := takesExposure && d.exposure == nil && d.given.Data.Exposure == nil && !d.mapsLabel()
+	needsExposure := takesExposure && d.exposure == nil && d.given.Data.Exposure == nil && !d.mapsLabel() && d.task != Classification
 	needsWeight := d.weight == nil && d.given.Data.Weight == nil
 	switch {
 	case d.given.Data.Read[c.Name] != "":

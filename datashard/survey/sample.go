@@ -19,15 +19,16 @@ const (
 // A reservoirSampler keeps a uniform sample of whole rows, to tell how columns relate to the label.
 // It is reservoir sampling (Vitter 1985), with a hash of the row number as the random number.
 type reservoirSampler struct {
-	size  uint64
-	seen  uint64
-	cells [][]string // by column; a missing cell is empty, and a long one is cut
-	rows  []int64    // the position of each sampled row in the dataset
+	size      uint64
+	seen      uint64
+	cellBytes int        // longer cells are cut
+	cells     [][]string // by column; a missing cell is empty
+	rows      []int64    // the position of each sampled row in the dataset
 }
 
 func newSampler(columns int) *reservoirSampler {
 	size := min(max(sampleCells/max(columns, 1), leastSampleRows), mostSampleRows)
-	return &reservoirSampler{size: uint64(size), cells: make([][]string, columns)}
+	return &reservoirSampler{size: uint64(size), cellBytes: shownBytes, cells: make([][]string, columns)}
 }
 
 // add offers the rows of a batch that are not to be skipped. first is the position of its row 0.
@@ -54,7 +55,7 @@ func (s *reservoirSampler) add(b *table.Batch, first int64, skip []bool) {
 			}
 			s.cells[i][at] = ""
 			if c := &b.Columns[i]; !c.IsMissing(row) {
-				s.cells[i][at] = string(c.Cell(row)[:min(len(c.Cell(row)), shownBytes)])
+				s.cells[i][at] = string(c.Cell(row)[:min(len(c.Cell(row)), s.cellBytes)])
 			}
 		}
 	}
@@ -62,6 +63,16 @@ func (s *reservoirSampler) add(b *table.Batch, first int64, skip []bool) {
 
 func scramble(n uint64) uint64 {
 	return fold(fold(n+1, 0xa0761d6478bd642f), 0xe7037ed1a0b428db)
+}
+
+// shuffled returns the numbers from 0 to n - 1 in a fixed random order.
+func shuffled(n int) []int {
+	order := make([]int, n)
+	for i := range order {
+		at := scramble(uint64(i)) % uint64(i+1)
+		order[i], order[at] = order[at], i
+	}
+	return order
 }
 
 // sampledColumn holds the values of a column in the sampled rows.

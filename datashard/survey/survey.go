@@ -51,8 +51,9 @@ type Survey struct {
 	Decisions []coltype.Decision `json:"decisions"`
 
 	source  datashard.Source
-	folders int     // the number of trailing Columns that are partition keys
-	sampled []int64 // the position in the dataset of each row of the columns' samples
+	folders int               // the number of trailing Columns that are partition keys
+	sampled []int64           // the position in the dataset of each row of the columns' samples
+	trials  *reservoirSampler // a larger sample of whole cells; it has no rows without Profiler.Trials
 }
 
 // BadRowCount is the number of bad rows with one error code.
@@ -92,6 +93,7 @@ func Profile(ctx context.Context, source datashard.Source, options datashard.Opt
 // Profiler holds the optional settings of a profile.
 type Profiler struct {
 	Label    string              // the label column, as for SetLabel
+	Trials   bool                // keep the sample that Draft.Variants needs
 	Progress func(share float64) // is called as the rows of a table are read
 }
 
@@ -145,7 +147,7 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 		}
 		err = s.profileSparse(ctx, d, rows)
 	} else {
-		err = s.profileColumns(ctx, rows, coltype.Locale(m.Locale), p.Progress)
+		err = s.profileColumns(ctx, rows, coltype.Locale(m.Locale), p)
 	}
 	if err != nil {
 		return nil, err
@@ -189,7 +191,7 @@ func open(ctx context.Context, source datashard.Source, options datashard.Option
 }
 
 // profileColumns reads the cells of all columns.
-func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale coltype.Locale, progress func(share float64)) error {
+func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale coltype.Locale, p Profiler) error {
 	names, kinds := d.Schema().Columns(), d.Schema().Kinds()
 	want, columns, room := make([]int, len(names)), make([]*columnAccumulator, len(names)), newBudget()
 	for i, name := range names {
@@ -200,6 +202,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 	bad := badRows{reasons: map[string]int64{}}
 	var skip []bool
 	sampled := newSampler(len(names))
+	s.trials = s.newTrialSampler(len(names))
 	err := d.Cells(ctx, want, func(b *table.Batch, first int64) error {
 		skip = slices.Grow(skip[:0], b.Rows)[:b.Rows]
 		clear(skip)
@@ -211,8 +214,11 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 			c.addCells(&b.Columns[i], skip)
 		}
 		sampled.add(b, first, skip)
-		if progress != nil {
-			progress(float64(first) / float64(s.Rows))
+		if p.Trials {
+			s.trials.add(b, first, skip)
+		}
+		if p.Progress != nil {
+			p.Progress(float64(first) / float64(s.Rows))
 		}
 		return nil
 	})
@@ -230,6 +236,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 	for i, c := range columns {
 		s.Columns = append(s.Columns, c.finish())
 		s.Columns[i].sample = newSample(sampled.cells[i], c.reading)
+		s.Columns[i].trialCells, s.Columns[i].reading = s.trials.cells[i], c.reading
 		if d := s.Columns[len(s.Columns)-1].decision; d != nil {
 			s.Decisions = append(s.Decisions, *d)
 		}

@@ -1,20 +1,5 @@
 package survey
 
-import "slices"
-
-// SuitsTrees reports whether boosted trees are likely to predict the label better than an additive model: on a large
-// table without text or very many classes.
-func (s *Survey) SuitsTrees() bool {
-	const leastRows, mostColumns = 100_000, 1000
-	if s.Sparse != nil || s.Label == nil || s.Rows < leastRows || len(s.Columns) > mostColumns {
-		return false
-	}
-	if label := s.Label.Values; !label.isNumeric() && label.Distinct > 2*fewClasses {
-		return false
-	}
-	return !slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Type == Text })
-}
-
 // treeModel writes the model section of boosted trees.
 func (d *jobDraft) treeModel() {
 	loss := d.goal.kind
@@ -26,7 +11,11 @@ func (d *jobDraft) treeModel() {
 	case loss == "linear":
 		loss = "mse"
 	}
-	d.line("# Gradient-boosted trees. Validation chooses their number.")
+	if d.variant != nil && len(d.variant.Settings) > 1 {
+		d.line("# Gradient-boosted trees. Validation has chosen their number: if you change the job or the data, set it to auto.")
+	} else {
+		d.line("# Gradient-boosted trees. Validation chooses their number.")
+	}
 	d.line("model: {kind: gbdt, loss: %s}   # %s", loss, d.goal.why)
 }
 

@@ -99,12 +99,8 @@ func (d *jobDraft) attributes(group *Column, pairs [][2]int) (n int) {
 // equalPairs pairs each sampled row with another one that has the same value. The rows are shuffled first, since
 // neighbors in a sorted file have similar labels whatever their groups are.
 func (s *sampledColumn) equalPairs() (pairs [][2]int) {
-	last, order := map[string]int{}, make([]int, len(s.cells))
-	for i := range order {
-		at := scramble(uint64(i)) % uint64(i+1)
-		order[i], order[at] = order[at], i
-	}
-	for _, row := range order {
+	last := map[string]int{}
+	for _, row := range shuffled(len(s.cells)) {
 		text := s.cells[row]
 		if before, ok := last[text]; ok && text != "" {
 			pairs = append(pairs, [2]int{before, row})

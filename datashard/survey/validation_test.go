@@ -16,7 +16,7 @@ func draftWithNotes(t *testing.T, s *Survey, label string) (text, notes string) 
 	if err := s.SetLabel(label); err != nil {
 		t.Fatal(err)
 	}
-	draft, all, err := s.DraftFor(new(job.Job), AdditiveModel)
+	draft, all, err := draftFor(s, new(job.Job), AdditiveModel)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,4 +104,12 @@ func TestRowsThatAreSortedByTheirLabelHaveNoGroups(t *testing.T) {
 	if _, notes := draftWithNotes(t, s, "y"); strings.Contains(notes, "data.split.group") {
 		t.Errorf("the notes are %q", notes)
 	}
+}
+
+func draftFor(s *Survey, given *job.Job, model TableModel) (text []byte, notes []string, err error) {
+	d, err := s.DraftFor(given, "", model)
+	if err != nil {
+		return nil, nil, err
+	}
+	return d.Text, d.Notes, nil
 }

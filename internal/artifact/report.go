@@ -52,6 +52,8 @@ type Report struct {
 	// Stream is set for a stream job. Rows counts all rows that the model has learned from then, and Metrics.Train
 	// are their progressive metrics.
 	Stream *Stream `json:"stream,omitempty"`
+	// Candidates are the models among which validation has chosen the one of a drafted job.
+	Candidates []job.Candidate `json:"candidates,omitempty"`
 	// Decisions are the automatic choices of features (coltype.Decision) and of settings (choice.Decision).
 	Decisions []json.RawMessage `json:"decisions"`
 	// Warnings say why the model may not be what was meant.

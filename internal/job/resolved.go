@@ -32,6 +32,8 @@ type Resolved struct {
 	Uploads  Uploads `json:"uploads,omitzero" jsonschema:"-"`
 	// Refitted is nil except in the second fit of data.refit, and so in the job of the model that it saves.
 	Refitted *Refitted `json:"refitted,omitempty" jsonschema:"-"`
+	// Selection is nil unless validation has chosen the job among several drafts.
+	Selection *Selection `json:"selection,omitempty" jsonschema:"-"`
 	// IgnoredKeys are the derived settings to which the job file gives another value than they have.
 	IgnoredKeys []string `json:"ignored_keys,omitempty" jsonschema:"-"`
 }

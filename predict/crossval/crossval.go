@@ -20,6 +20,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
+	"parley/internal/numeric/metric"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 	"parley/predict"
@@ -107,11 +108,10 @@ func (f Fold) heldOut(b *offline.Batch, total int64) []int64 {
 	return counts
 }
 
-// appendRows appends a line for each held-out row of a batch. Rows of weight 0 get none, since their features are not read.
-func (f Fold) appendRows(dst []byte, b *offline.Batch, total int64) ([]byte, error) {
-	var held batch.CSR
-	var positions []int
-	rows, counts := &b.Features, f.heldOut(b, total)
+// selectRows returns the good rows of a batch whose counts are not 0, and their positions in it. Rows of weight 0 are
+// left out, since their features are not read.
+func selectRows(b *offline.Batch, counts []int64) (held batch.CSR, positions []int) {
+	rows := &b.Features
 	held.Reserve(0, 0)
 	for i, count := range counts {
 		if count > 0 && b.BadRow(i) == nil && batch.Weight(rows.Weights, i) > 0 {
@@ -120,6 +120,28 @@ func (f Fold) appendRows(dst []byte, b *offline.Batch, total int64) ([]byte, err
 			positions = append(positions, i)
 		}
 	}
+	return held, positions
+}
+
+// Outcomes evaluates each held-out row of a dataset from Open.
+func (f Fold) Outcomes(ctx context.Context, d *offline.Dataset) (all []metric.Outcome, err error) {
+	d.MaxBadRows = math.MaxInt64 // training has accepted them
+	_, err = offline.Scan(ctx, d, d.Units(offline.BatchRows), func(some *[]metric.Outcome, b *offline.Batch) (err error) {
+		if held, positions := selectRows(b, f.heldOut(b, d.Rows)); positions != nil {
+			*some, err = f.Model.Outcomes(*some, &held, 0.5)
+		}
+		return err
+	}, func(some *[]metric.Outcome) error {
+		all = append(all, *some...)
+		return nil
+	})
+	return all, err
+}
+
+// appendRows appends a line for each held-out row of a batch.
+func (f Fold) appendRows(dst []byte, b *offline.Batch, total int64) ([]byte, error) {
+	rows, counts := &b.Features, f.heldOut(b, total)
+	held, positions := selectRows(b, counts)
 	if len(positions) == 0 {
 		return dst, nil
 	}

@@ -40,7 +40,7 @@ var order = [][]string{
 	{"internal/feature", "internal/net/rpc"},
 	{"internal/diagnostics/drift"},
 	{"internal/artifact", "internal/feature/datastats", "internal/plan/choice", "internal/diagnostics/selfcheck"},
-	{"internal/report/comparison", "internal/report/explain", "internal/artifact/inference", "internal/tune", "internal/artifact/warmstart", "internal/stream/streamjob", "internal/stream/versions"},
+	{"internal/report/comparison", "internal/report/explain", "internal/artifact/inference", "internal/tune", "internal/tune/selection", "internal/artifact/warmstart", "internal/stream/streamjob", "internal/stream/versions"},
 	{"internal/report/topics", "internal/report/effects"},
 
 	// The wings: parameters, models, data, and the one who says what happens next.

@@ -1,0 +1,146 @@
+package survey
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"parley/datashard/format/csv"
+	"parley/internal/feature"
+	"parley/internal/feature/datastats"
+	"parley/internal/job"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
+)
+
+// These bound the sample on which variants are tried, and so the time and the memory of the choice.
+const trialRows, trialCells, trialBytes, trialOutputs = 1 << 16, 6_000_000, 64 << 20, 1 << 18
+
+// newTrialSampler returns a sampler of whole cells.
+func (s *Survey) newTrialSampler(columns int) *reservoirSampler {
+	size := min(trialRows, trialCells/int64(max(columns, 1)), trialBytes/(1+s.Bytes/s.Rows))
+	return &reservoirSampler{size: uint64(size), cellBytes: math.MaxInt, cells: make([][]string, columns)}
+}
+
+// releaseTrials frees the sampled cells, which the garbage collector would otherwise scan again and again in training.
+func (s *Survey) releaseTrials() {
+	s.trials = nil
+	for i := range s.Columns {
+		s.Columns[i].trialCells = nil
+	}
+}
+
+// trialSample is a sample of the rows that a job trains on.
+type trialSample struct {
+	survey *Survey
+	rows   []int   // indexes into survey.trials; a counted row may occur several times
+	counts string  // the column of counts, if the job has one
+	scale  float64 // the number of training rows that each of rows stands for
+}
+
+// trialSample returns the sampled rows that a job does not hold out, so that its holdout score stays that of new rows
+// whatever is chosen. Counted rows become single ones.
+func (s *Survey) trialSample(j *job.Job, outputs int) *trialSample {
+	t, data := &trialSample{survey: s}, &j.Data
+	for row := range s.trials.rows {
+		t.rows = append(t.rows, row)
+	}
+	if data.Split != nil {
+		t.followSplit(data)
+	}
+	counts, total := slices.Repeat([]int64{1}, len(t.rows)), int64(0)
+	if data.Weight.AreCounts() {
+		t.counts = data.Weight.Column
+		for i, weight := range t.column(t.counts).numbers {
+			counts[i] = batch.Count(weight)
+		}
+	}
+	for i, row := range t.rows {
+		if data.Split == nil {
+			counts[i] -= plan.HeldOutCount(s.trials.rows[row], counts[i], s.Rows, data.Holdout, data.Fold)
+		}
+		total += counts[i]
+	}
+	// Each single row is kept with the probability 1/step, by rounding its row's share at random.
+	step := max(1, float64(total)/float64(min(int(s.trials.size), trialOutputs/outputs)))
+	var kept []int
+	for i, row := range t.rows {
+		chance := float64(float64(scramble(uint64(row))>>40) / (1 << 24))
+		kept = append(kept, slices.Repeat([]int{row}, int(float64(counts[i])/step+chance))...)
+	}
+	t.rows, t.scale = kept, step*float64(s.trials.seen)/float64(len(s.trials.rows))
+	return t
+}
+
+// followSplit orders the rows by the sort keys of data.split, and removes those that the job will not train on. The
+// exact boundary is not known before the job has run, so a margin around it is removed too.
+func (t *trialSample) followSplit(data *job.Data) {
+	const margin = 0.01
+	c := t.survey.column(data.Split.Column())
+	if c == nil { // the job reports that
+		t.rows = nil
+		return
+	}
+	folds := new(plan.Folds)
+	if data.Split.ByTime() {
+		folds.By, folds.Reading = "time", cmp.Or(data.Read[c.Name], string(c.reading))
+	}
+	cells := &table.Batch{Rows: len(t.rows), Columns: []table.Column{{Kind: table.Text}}}
+	for _, text := range c.trialCells {
+		cells.Columns[0].AddText([]byte(cmp.Or(text, "NA")))
+	}
+	keys := datastats.NewSplitKeys(&feature.Spec{Missing: data.Missing}, folds)
+	keys.Read(cells, 0)
+	slices.SortStableFunc(t.rows, func(a, b int) int { return cmp.Compare(keys.Keys[a], keys.Keys[b]) })
+	if data.Holdout == 0 {
+		return
+	}
+	keyAt := func(fold int, margin float64) uint64 {
+		share := float64(float64(fold)*data.Holdout) + margin
+		return keys.Keys[t.rows[min(max(int(share*float64(len(t.rows))), 0), len(t.rows)-1)]]
+	}
+	least, most := keyAt(data.Fold, -margin), keyAt(data.Fold+1, margin)
+	if folds.ByTime() { // rows that are later than the held-out ones are not used either
+		least = 0
+	}
+	t.rows = slices.DeleteFunc(t.rows, func(row int) bool { return least <= keys.Keys[row] && keys.Keys[row] <= most })
+}
+
+// column returns the column with a name, or nil.
+func (s *Survey) column(name string) *Column {
+	if i := slices.IndexFunc(s.Columns, func(c Column) bool { return c.Name == name }); i >= 0 {
+		return &s.Columns[i]
+	}
+	return nil
+}
+
+// column returns the values of a column in the rows of the sample, or none if there is no such column.
+func (t *trialSample) column(name string) sampledColumn {
+	c := t.survey.column(name)
+	if c == nil {
+		return sampledColumn{}
+	}
+	return newSample(pick(c.trialCells, t.rows), c.reading)
+}
+
+// csv returns the sample as the text of a csv file.
+func (t *trialSample) csv() (text []byte) {
+	line := func(cellOf func(c *Column) string) {
+		for i := range t.survey.Columns {
+			cell := cellOf(&t.survey.Columns[i])
+			text = append(csv.AppendCell(text, []byte(cell), ',', cell == ""), ',')
+		}
+		text[len(text)-1] = '\n'
+	}
+	line(func(c *Column) string { return c.Name })
+	for _, row := range t.rows {
+		line(func(c *Column) string {
+			if t.counts != "" && c.Name == t.counts {
+				return "1"
+			}
+			return c.trialCells[row]
+		})
+	}
+	return text
+}

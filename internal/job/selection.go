@@ -1,0 +1,58 @@
+package job
+
+// Selection records how validation has chosen a drafted job (docs/adr/0054-model-selection.md). It has no effect on
+// training. It travels with the job, so that the report has it wherever the job ends, also after a resume.
+type Selection struct {
+	// Key is a hash of the data and of the command line, from which the choice follows.
+	Key        string      `json:"key"`
+	Candidates []Candidate `json:"candidates"`
+}
+
+// Family is a type of model that a draft can have.
+type Family string
+
+// The families, from the simplest to the most complex.
+const (
+	ConstantFamily Family = "constant"
+	LinearFamily   Family = "linear"
+	AdditiveFamily Family = "gam"
+	TreeFamily     Family = "gbdt"
+)
+
+// Variant is one way to draft the job of a table.
+type Variant struct {
+	Family Family `json:"model"`
+	// Loss is that of a regression: mse, poisson or gamma. If it is empty, the labels decide.
+	Loss string `json:"loss,omitempty"`
+	// Words are the columns whose words are features. With WordsOnly, they are not categories too.
+	Words     []string `json:"words,omitempty"`
+	WordsOnly bool     `json:"words_only,omitempty"`
+	// Codes are the columns of integers that are categories.
+	Codes   []string   `json:"codes,omitempty"`
+	Crosses [][]string `json:"crosses,omitempty"`
+	// Settings are further keys of the job, written as overrides.
+	Settings []string `json:"settings,omitempty"`
+}
+
+// Candidate is a variant with its result in validation.
+type Candidate struct {
+	Name string `json:"name"`
+	Variant
+	Metric string   `json:"metric"`
+	Value  *float64 `json:"value"` // nil if the candidate has failed
+	// StandardError is that of the difference between Value and the value of the chosen candidate.
+	StandardError float64 `json:"standard_error"`
+	Rows          int     `json:"rows"` // the rows that it was validated on
+	Chosen        bool    `json:"chosen"`
+	Error         string  `json:"error,omitempty"`
+}
+
+// Chosen returns the candidate that has won, or nil if s is nil.
+func (s *Selection) Chosen() *Candidate {
+	for i := 0; s != nil && i < len(s.Candidates); i++ {
+		if s.Candidates[i].Chosen {
+			return &s.Candidates[i]
+		}
+	}
+	return nil
+}

@@ -1,0 +1,209 @@
+package selection
+
+import (
+	"math"
+	"reflect"
+	"slices"
+
+	"parley/internal/job"
+	"parley/internal/linalg"
+	"parley/internal/numeric/metric"
+)
+
+// entry is a variant with its fits, which are those of the first few folds.
+type entry struct {
+	job.Variant
+	fits    []Fit
+	failure string
+}
+
+// try validates a variant on the first fold. It returns nil if the variant is invalid, fails, or was tried before.
+func (s *search) try(v job.Variant) *entry {
+	if slices.ContainsFunc(s.entries, func(e *entry) bool { return reflect.DeepEqual(e.Variant, v) }) || !s.accepts(v) {
+		return nil
+	}
+	e := &entry{Variant: v}
+	s.entries = append(s.entries, e)
+	if e.failure = s.extend(e, 1); e.failure != "" {
+		return nil
+	}
+	return e
+}
+
+// vary tries a changed copy of an entry's variant.
+func (s *search) vary(e *entry, change func(*job.Variant)) *entry {
+	v := e.Variant
+	change(&v)
+	return s.try(v)
+}
+
+// challenge returns the better of an entry and a changed copy of it.
+func (s *search) challenge(e *entry, change func(*job.Variant)) *entry {
+	return s.better(e, s.vary(e, change))
+}
+
+// extend trains an entry until it has the given number of folds. If it cannot, it returns the reason.
+func (s *search) extend(e *entry, folds int) (failure string) {
+	for fold := len(e.fits); fold < folds; fold++ {
+		var fit Fit
+		if s.err == nil {
+			fit, s.err = s.train(e.Variant, fold)
+		}
+		differs := func(other *entry) bool { return fold < len(other.fits) && len(other.fits[fold].Rows) != len(fit.Rows) }
+		switch {
+		case s.err != nil:
+			return s.err.Error()
+		case fit.Error != "":
+			return fit.Error
+		case len(fit.Rows) == 0 || slices.ContainsFunc(s.entries, differs):
+			return "it cannot read the same validation rows as the other candidates"
+		case slices.ContainsFunc(fit.Rows, func(o metric.Outcome) bool { return !(lossOf(&o) < math.Inf(1)) }):
+			return "its validation loss is not finite"
+		}
+		e.fits, s.work = append(e.fits, fit), s.work+s.workOf(fit)
+	}
+	return ""
+}
+
+// workOf estimates the work of a fit as the number of cells that it visits for all outputs. A tree visits each once, and
+// an additive model takes about as long as additiveTrees trees. The fixed costs are like those of some further rows and
+// columns.
+func (s *search) workOf(fit Fit) int {
+	const additiveTrees, fixedRows, fixedColumns = 100, 2000, 10
+	return (s.Rows + fixedRows) * (s.Columns + fixedColumns) * s.Outputs * max(fit.Trees, additiveTrees)
+}
+
+const (
+	// budget is the work after which close races get no further folds.
+	budget = 200_000_000
+	// A relative gain below negligible does not justify a more complex model, and a standard error below precise does not
+	// justify another fold.
+	negligible, precise = 0.002, 0.012
+	// Trees gain more from further rows than additive models do. So they are credited with this share of the loss for
+	// each doubling from the sample to all rows.
+	creditPerDoubling = 0.005
+)
+
+// better returns the challenger if it beats the simpler entry by more than a standard error, and otherwise the simpler
+// one. While that is in doubt, both are validated on further folds. Either may be nil.
+func (s *search) better(simpler, challenger *entry) *entry {
+	if simpler == nil {
+		return challenger
+	}
+	if challenger == nil {
+		return simpler
+	}
+	d := s.contest(simpler, challenger)
+	limit := budget
+	if simpler.Family == challenger.Family { // the race between the families matters most, and comes last
+		limit /= 4
+	}
+	for d.isOpen() && d.folds < Folds && !s.ByTime && s.work < limit {
+		if s.extend(simpler, d.folds+1) != "" || s.extend(challenger, d.folds+1) != "" {
+			break
+		}
+		d = s.contest(simpler, challenger)
+	}
+	evidence := 1.0
+	if s.ByTime { // a single period can favor a model by chance, in a way that its own rows do not show
+		evidence = 2.5
+	}
+	if d.gain > max(negligible, evidence*d.standardError) {
+		return challenger
+	}
+	return simpler
+}
+
+// contest is compare with the credit that trees get on a sample.
+func (s *search) contest(a, b *entry) difference {
+	d, credit := s.compare(a, b), float64(creditPerDoubling*float64(s.Doublings))
+	if a.Family == job.TreeFamily {
+		d.gain -= credit
+	}
+	if b.Family == job.TreeFamily {
+		d.gain += credit
+	}
+	return d
+}
+
+// difference compares two entries on the folds that both have.
+type difference struct {
+	folds, rows int
+	loss        float64 // the mean loss of the first entry
+	// gain is by how much the loss of the second entry is lower. It and its standard error are fractions of loss.
+	gain, standardError float64
+}
+
+// isOpen reports whether more validation rows might well change the decision.
+func (d difference) isOpen() bool {
+	return d.standardError > precise && -d.standardError/2 < d.gain && d.gain < 2*d.standardError
+}
+
+// compare pairs the losses of two entries row by row, which cancels the noise that they share. Neighbors in time are
+// not independent, so under a split by time the standard error is that of a few periods, and not of the rows.
+func (s *search) compare(a, b *entry) difference {
+	const periods = 8
+	d := difference{folds: min(len(a.fits), len(b.fits))}
+	var gains, weights []float64 // of each row or period
+	var loss float64
+	for fold := range d.folds {
+		rows, size := a.fits[fold].Rows, 1
+		if s.ByTime {
+			size = (len(rows) + periods - 1) / periods
+		}
+		for i := range rows {
+			if i%size == 0 {
+				gains, weights = append(gains, 0), append(weights, 0)
+			}
+			own, weight := lossOf(&rows[i]), rows[i].Weight
+			gains[len(gains)-1] += float64(weight * (own - lossOf(&b.fits[fold].Rows[i])))
+			weights[len(weights)-1] += weight
+			loss += float64(weight * own)
+		}
+		d.rows += len(rows)
+	}
+	gain, weight, squares := linalg.Sum(gains), linalg.Sum(weights), 0.0
+	for i := range gains {
+		deviation := gains[i] - gain*weights[i]/weight
+		squares += float64(deviation * deviation)
+	}
+	loss = max(loss, 1e-100) // a perfect model must not make the ratios infinite
+	d.loss, d.gain, d.standardError = loss/weight, min(1, gain/loss), math.Sqrt(squares)/loss
+	return d
+}
+
+func isRegression(o *metric.Outcome) bool {
+	return o.Kind != metric.Classification && o.Kind != metric.Multiclass
+}
+
+// lossOf returns the log loss of a row, or its squared error. The latter can compare regressions with different losses,
+// since they all predict the mean.
+func lossOf(o *metric.Outcome) float64 {
+	if !isRegression(o) {
+		return o.Loss
+	}
+	residual := o.Prediction - o.Label
+	return float64(residual * residual)
+}
+
+// constantFor returns the constant model that is best for the validation rows of an entry: their mean label, or the
+// shares of their classes.
+func constantFor(e *entry) *entry {
+	var labels, weight float64
+	classes := map[int32]float64{}
+	for _, fit := range e.fits {
+		for _, o := range fit.Rows {
+			labels, weight = labels+float64(o.Weight*o.Label), weight+o.Weight
+			classes[o.Actual] += o.Weight
+		}
+	}
+	constant := &entry{Variant: job.Variant{Family: job.ConstantFamily}}
+	for _, fit := range e.fits {
+		rows := slices.Clone(fit.Rows)
+		for i := range rows {
+			rows[i].Prediction, rows[i].Loss = labels/weight, -linalg.Log(classes[rows[i].Actual]/weight)
+		}
+		constant.fits = append(constant.fits, Fit{Rows: rows})
+	}
+	return constant
+}

@@ -1,0 +1,168 @@
+// Package selection chooses the job of parley train DATA by validation (docs/adr/0054-model-selection.md).
+//
+// [Choose] searches a [Space] of variants greedily: it changes one thing about the best variant so far, and keeps the
+// change if validation favors it. The caller trains the variants, through a [Trainer]. The result depends only on their
+// predictions, and never on a clock, so it is the same on every machine. Choose runs in the caller's goroutine.
+package selection
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"parley/internal/job"
+	"parley/internal/numeric/metric"
+)
+
+// Folds is the number of folds into which a Trainer divides its sample.
+const Folds = 5
+
+// Space describes the variants that are worth a trial for a table.
+type Space struct {
+	Losses    []string   // the losses of a regression, the most plausible first; otherwise only ""
+	Documents []string   // columns of long texts, whose words the first candidate has
+	Titles    []string   // columns of short texts, which it takes for categories or leaves out
+	Codes     []string   // columns of integers that behave like categories
+	Crosses   [][]string // combinations of categories, which may include Codes
+
+	Rows      int // of the sample that the trials use
+	Doublings int // how often the sample would have to double to be as large as the training data
+	Columns   int
+	Outputs   int  // the number of classes if there are more than two, and otherwise 1
+	ByTime    bool // validation is on the latest rows
+	// Tuned says that the user has set keys on which the number of trees depends, so that it cannot be taken from a trial.
+	Tuned bool
+}
+
+// Fit is the result of training a variant without one fold.
+type Fit struct {
+	Rows  []metric.Outcome // those of the fold, in the same order for all variants; with Space.ByTime, by time
+	Job   *job.Job         // with the defaults that were chosen from the data
+	Trees int
+	Error string // why the variant cannot be trained
+}
+
+// Trainer trains variants on a sample of the training rows.
+type Trainer interface {
+	// Accepts reports whether a variant is a valid job with the user's overrides.
+	Accepts(ctx context.Context, v job.Variant) bool
+	// Train trains a variant without one fold. An error ends the search.
+	Train(ctx context.Context, v job.Variant, fold int) (Fit, error)
+}
+
+// search is the state of one call of Choose.
+type search struct {
+	Space
+	train   func(v job.Variant, fold int) (Fit, error)
+	accepts func(job.Variant) bool
+	entries []*entry
+	work    int   // the work of all fits so far: see workOf
+	err     error // the first error of the Trainer, after which nothing is trained
+}
+
+// Choose returns a constant model and the candidates in the order of their trials, of which one is chosen. It returns
+// none if no variant can be trained.
+func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error) {
+	s := &search{Space: space}
+	s.accepts = func(v job.Variant) bool { return t.Accepts(ctx, v) }
+	s.train = func(v job.Variant, fold int) (Fit, error) { return t.Train(ctx, v, fold) }
+	additive := s.bestAdditive()
+	trees := s.bestTrees(additive)
+	best := s.better(additive, trees)
+	switch {
+	case best == nil:
+	case best == additive:
+		best = s.refineAdditive(best, trees)
+	case s.work < budget: // exact splits are better where the label has sharp steps and little noise
+		best = s.challenge(best, func(v *job.Variant) { v.Settings = trialSettings })
+	}
+	if best == nil || s.err != nil {
+		return nil, s.err
+	}
+	return s.candidates(best), nil
+}
+
+// bestAdditive chooses the loss and the roles of the columns. Additive models are the cheaper ones to do that with.
+func (s *search) bestAdditive() *entry {
+	first := job.Variant{Family: job.AdditiveFamily, Loss: s.Losses[0], Words: s.Documents}
+	if !s.accepts(first) {
+		first.Family = job.LinearFamily
+	}
+	best := s.try(first)
+	if best == nil {
+		return nil
+	}
+	// A model without text is the simpler one, so the documents have to earn their place like the titles.
+	best = s.better(s.vary(best, func(v *job.Variant) { v.Words = nil }), best)
+	best = s.challenge(best, func(v *job.Variant) { v.Codes = s.Codes })
+	best = s.challenge(best, func(v *job.Variant) { v.Words = slices.Concat(v.Words, s.Titles) })
+	for _, loss := range s.Losses[1:] {
+		if best.Loss == s.Losses[0] {
+			best = s.challenge(best, func(v *job.Variant) { v.Loss = loss })
+		}
+	}
+	return best
+}
+
+// refineAdditive tries the changes that seldom help an additive model, and so are not worth a trial before it has won.
+func (s *search) refineAdditive(best, trees *entry) *entry {
+	if trees == nil || trees.Crosses != nil { // its own pairs have only the frequent categories
+		best = s.challenge(best, s.addCrosses)
+	}
+	if s.Titles != nil && slices.Contains(best.Words, s.Titles[0]) && s.work < budget {
+		best = s.challenge(best, func(v *job.Variant) { v.WordsOnly = true })
+	}
+	return best
+}
+
+// addCrosses gives a variant the crosses, and the codes that these may need.
+func (s *search) addCrosses(v *job.Variant) {
+	if s.Crosses != nil {
+		v.Crosses, v.Codes = s.Crosses, s.Codes
+	}
+}
+
+// candidates describes the result of the search.
+func (s *search) candidates(best *entry) (all []job.Candidate) {
+	// Squared errors are reported by their root, which halves their relative error.
+	name, root, power := "logloss", func(x float64) float64 { return x }, 1.0
+	if isRegression(&best.fits[0].Rows[0]) {
+		name, root, power = "rmse", math.Sqrt, 0.5
+	}
+	value := root(s.compare(best, best).loss)
+	for _, e := range slices.Concat([]*entry{constantFor(best)}, s.entries) {
+		c := job.Candidate{Name: Name(e.Variant), Variant: e.Variant, Metric: name, Chosen: e == best, Error: e.failure}
+		if e.failure == "" {
+			// Candidates may have been validated on different numbers of folds, of which some are harder than others. So
+			// a value is the winner's, times the ratio of the two losses on the folds that both have.
+			d := s.compare(best, e)
+			c.Value, c.Rows = new(value*root(1-d.gain)), d.rows
+			c.StandardError = value * power * d.standardError
+		}
+		if e.Family == job.TreeFamily && e.failure == "" {
+			c.Settings = s.finalSettings(e)
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+// Name describes a variant in a few words.
+func Name(v job.Variant) string {
+	parts := []string{string(v.Family)}
+	add := func(present bool, format string, args ...any) {
+		if present {
+			parts = append(parts, fmt.Sprintf(format, args...))
+		}
+	}
+	add(v.Loss != "", "%s", v.Loss)
+	add(slices.Contains(v.Settings, randomSplits), "random splits")
+	add(v.Codes != nil, "codes as categories")
+	add(len(v.Crosses) == 1, "1 cross")
+	add(len(v.Crosses) > 1, "%d crosses", len(v.Crosses))
+	add(v.Words != nil && !v.WordsOnly, "words of %s", strings.Join(v.Words, " and "))
+	add(v.Words != nil && v.WordsOnly, "only the words of %s", strings.Join(v.Words, " and "))
+	return strings.Join(parts, ", ")
+}

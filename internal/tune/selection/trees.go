@@ -1,0 +1,63 @@
+package selection
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/internal/job"
+)
+
+const randomSplits = "model.random_splits=true"
+
+// Trials grow their trees at a higher learning rate than the chosen job, and so need fewer of them.
+const trialRate, finalRate, mostTrialTrees = 0.125, 0.05, 500
+
+// trialSettings make a trial a single fit that stops early, in place of the several fits that choose the number of
+// trees by default.
+var trialSettings = []string{fmt.Sprint("optimizer.rate=", trialRate), fmt.Sprint("model.trees=", mostTrialTrees),
+	"run.stop.patience=20", "model.row_fraction=0.8", "model.min_rows=5"}
+
+// bestTrees returns the best boosted trees, or nil. It starts from the choices of the best additive model, which may be
+// nil, and gives up early if trees are far behind that.
+func (s *search) bestTrees(additive *entry) *entry {
+	const mostOutputs = 40 // each class needs trees of its own, which takes too long with more classes
+	if s.Outputs > mostOutputs && additive != nil {
+		return nil
+	}
+	first := job.Variant{Family: job.TreeFamily, Loss: s.Losses[0], Settings: trialSettings}
+	if additive != nil {
+		first.Codes = additive.Codes
+	}
+	// A logarithmic link can make the effects on a mildly skewed label additive, which trees have no need of.
+	if additive != nil && first.Loss != "mse" {
+		first.Loss = additive.Loss
+	}
+	// Random splits reduce overfitting, so a sample would overrate what they do for much larger data.
+	if s.Doublings == 0 {
+		first.Settings = append(slices.Clip(trialSettings), randomSplits)
+	}
+	best := s.try(first)
+	const reach = 0.05 // trees have no words, and crosses seldom make up for more than this share of the loss
+	if best != nil && (additive == nil || additive.Words == nil || s.contest(additive, best).gain > -reach) {
+		best = s.challenge(best, s.addCrosses)
+	}
+	return best
+}
+
+// finalSettings returns the keys with which the trees of an entry are trained on all rows. If the trials had about as
+// many rows, they have already validated the number of trees, and the job need not repeat that.
+func (s *search) finalSettings(e *entry) []string {
+	settings := slices.Clone(e.Settings[len(trialSettings):])
+	if s.Doublings > 0 || s.Tuned {
+		return settings
+	}
+	trees := 0
+	for _, fit := range e.fits {
+		trees += fit.Trees
+	}
+	// The best number of trees is about proportional to the rows, and inversely proportional to the learning rate.
+	trees = int(float64(trees) / float64(len(e.fits)) * (trialRate / finalRate * Folds / (Folds - 1)))
+	m := &e.fits[0].Job.Model
+	return append(settings, fmt.Sprint("model.trees=", max(1, trees)), fmt.Sprint("optimizer.rate=", finalRate),
+		fmt.Sprint("model.leaves=", m.Leaves), fmt.Sprint("model.min_rows=", m.MinRows), fmt.Sprint("model.row_fraction=", m.RowFraction))
+}
