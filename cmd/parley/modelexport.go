@@ -26,12 +26,11 @@ func modelExportCommand() *cobra.Command {
   liblinear    a LIBLINEAR model file (logistic, hinge, softmax, linear)
   npz          NumPy arrays: all tensors, labels and column names; of als, user and item vectors and ids
   onnx         an ONNX graph: of the raw columns, with all feature steps but text and hashing (linear
-               kinds, additive models, fm), or of the feature matrix (mlp, wide_deep)
+               kinds, additive models, gbdt, fm), or of the feature matrix (mlp, wide_deep)
   csv          one line per column, with its name or feature ID and its weights; the first line is the bias
   safetensors  only the tensors
-  sql          a SELECT that adds a column prediction to a table, with all feature steps (linear,
-               logistic, hinge, poisson, gamma, tweedie, quantile, softmax; without hashed
-               and text features)
+  sql          a SELECT that adds a column prediction to a table, with all feature steps but text
+               (linear kinds, additive models, gbdt)
   lightgbm     a LightGBM model file, of the raw columns (gbdt); warnings say what is left to its user
 
 FILE is written atomically, and overwritten if it exists. Without --out, sql goes to standard output.

@@ -1,6 +1,6 @@
 """Compares the statements of parley model export --to sql with parley predict, in DuckDB and PostgreSQL.
 
-    python experiments/sql/check.py PARLEY POSTGRES_URL [--cases N] [--data DIRECTORY] [--hash BITS]
+    python experiments/sql/check.py PARLEY POSTGRES_URL [--cases N] [--data DIRECTORY] [--hash BITS] [--trees]
 
 Each table is scored twice in each database: with typed columns, and with all columns as text.
 The script exits with 1 if a prediction differs by more than 1e-5, relative to itself where it is above 1.
@@ -104,11 +104,10 @@ def check(case: Case, parley: str, url: str, directory: Path) -> bool:
 
     data = {"train": write(case.train, directory / f"train.{case.suffix}"), **case.data}
     job, out = directory / "job.yaml", str(directory / "out")
-    job.write_text(
-        json.dumps({"data": data, "model": case.model, "run": {"epochs": 3, "checkpoint": "off"}, "output": out})
-    )
+    limits = {"checkpoint": "off", **({} if case.model["kind"] == "gbdt" else {"epochs": 3})}
+    job.write_text(json.dumps({"data": data, "model": case.model, "run": limits, "output": out}))
     run("train", str(job), "--force")
-    kind = case.model["kind"]
+    kind = case.model.get("loss", case.model["kind"])
     flags = ["--probabilities"] if kind == "softmax" else []
     lines = run("predict", out, write(case.test, directory / f"test.{case.suffix}"), "--json", *flags)
     want, results = [json.loads(line) for line in lines.splitlines()], []
@@ -131,10 +130,14 @@ def main() -> None:
     parser.add_argument("--cases", type=int, default=20, help="number of generated tables")
     parser.add_argument("--data", type=Path, help="directory with flights and freMTPL2")
     parser.add_argument("--hash", type=int, help="hash the features into so many bits")
+    parser.add_argument("--trees", action="store_true", help="train boosted trees instead of linear models")
     args = parser.parse_args()
     cases = [*map(generated, range(args.cases)), wide(), *(real(args.data) if args.data else [])]
     for case in cases if args.hash else []:
         case.data["hash"] = args.hash
+    for case in cases if args.trees else []:
+        loss = {"linear": "squared", "hinge": "logistic"}.get(case.model["kind"], case.model["kind"])
+        case.model = {"kind": "gbdt", "loss": loss, "trees": 50}
     with tempfile.TemporaryDirectory() as directory:
         passed = [check(case, args.parley, args.postgres, Path(directory)) for case in cases]
     print(f"{sum(passed)} of {len(passed)} tables agree")

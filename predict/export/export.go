@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/predict/export/lightgbm"
 	"parley/predict/export/onnx"
@@ -77,11 +78,25 @@ func Find(name string) (Format, error) {
 	return Format{}, param.Errorf(param.Invalid, "unknown format %q: %s", name, choose)
 }
 
+// orLinear returns the end of an error of a format for linear models, which names the linear kind for a model's labels.
+func orLinear(m *artifact.Model) string {
+	name := "linear"
+	switch {
+	case kind.Of(m.Kind).HasTopics():
+		return ""
+	case m.TellsClasses():
+		name = "softmax"
+	case len(m.Labels) == 2:
+		name = "logistic"
+	}
+	return ", or train with --model " + name
+}
+
 // Write writes m to w. A model that the format cannot represent is rejected with param.Invalid before anything is
 // written. The error for a damaged model is param.Corrupt.
 func (f Format) Write(w io.Writer, m *artifact.Model) error {
-	if m.Kind == "gbdt" && f.Name != "lightgbm" && f.Name != "npz" && f.Name != "safetensors" {
-		return param.Errorf(param.Invalid, "%s is not for the trees of %s: choose lightgbm, or score with parley predict or parley serve", f.Name, m.Kind)
+	if m.Kind == "gbdt" && (f.Name == "csv" || f.Name == "liblinear") {
+		return param.Errorf(param.Invalid, "%s is not for the trees of %s: choose lightgbm, sql or onnx%s", f.Name, m.Kind, orLinear(m))
 	}
 	if m.Kind == "als" {
 		if f.Name != "npz" {

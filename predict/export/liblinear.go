@@ -28,15 +28,15 @@ var solvers = map[string]string{
 // liblinear writes the text format of liblinear's save_model and load_model: a header, and then one line of weights per
 // feature. The bias comes last, as the weight of a feature that is always 1.
 func liblinear(w io.Writer, m *artifact.Model) error {
-	if err := m.RefuseAdditive("liblinear has one weight per column", "choose sql, npz or safetensors"); err != nil {
+	if err := m.RefuseAdditive("liblinear has one weight per column", "choose sql, npz or safetensors"+orLinear(m)); err != nil {
 		return err
 	}
 	solver, loss := solvers[m.Kind], kind.Of(m.Kind).Loss("")
 	switch {
 	case loss.Link == objective.Log:
-		return param.Errorf(param.Invalid, "liblinear has no count model, whose prediction is the exponential of the margin: choose npz or csv")
+		return param.Errorf(param.Invalid, "liblinear has no count model, whose prediction is the exponential of the margin: choose npz or csv%s", orLinear(m))
 	case solver == "":
-		return param.Errorf(param.Invalid, "liblinear does not support %s models: choose npz or safetensors", m.Kind)
+		return param.Errorf(param.Invalid, "liblinear does not support %s models: choose npz or safetensors%s", m.Kind, orLinear(m))
 	case m.Columns >= math.MaxInt32:
 		return param.Errorf(param.Invalid, "liblinear supports fewer than %d columns, but the model has %d", math.MaxInt32, m.Columns)
 	}

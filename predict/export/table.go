@@ -15,11 +15,11 @@ import (
 // their order. The weights, one an output, are the shortest decimals that read back
 // as the same float32. A model that is too large to be dense has no lines for the columns that it leaves out.
 func table(w io.Writer, m *artifact.Model) error {
-	if err := m.RefuseAdditive("csv has one weight per column", "choose sql, npz or safetensors"); err != nil {
+	if err := m.RefuseAdditive("csv has one weight per column", "choose sql, npz or safetensors"+orLinear(m)); err != nil {
 		return err
 	}
 	if !m.IsLinear() {
-		return param.Errorf(param.Invalid, "csv has one weight per column, and a %s model has more: choose npz or safetensors", m.Kind)
+		return param.Errorf(param.Invalid, "csv has one weight per column, and a %s model has more: choose npz or safetensors%s", m.Kind, orLinear(m))
 	}
 	names, err := m.ColumnNames()
 	if err != nil {

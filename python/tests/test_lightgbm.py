@@ -7,6 +7,7 @@ import lightgbm
 import numpy as np
 import pandas as pd
 import pytest
+from combinations.deployment import run_onnx
 
 import parley
 
@@ -100,8 +101,7 @@ def test_estimator(matrix, model):
     gains = booster.feature_importance("gain")
     np.testing.assert_allclose(fitted.feature_importances_ * gains.sum(), gains, rtol=1e-6)
     assert booster.feature_importance().sum() == (0 if "min_rows" in model else 5 * 3)
-    with pytest.raises(parley.InputError, match="choose lightgbm"):
-        fitted.model_.to_onnx()
+    np.testing.assert_allclose(run_onnx(fitted.model_.to_onnx(), X)["prediction"], fitted.predict(X), rtol=1e-6)
 
 
 @pytest.mark.parametrize(

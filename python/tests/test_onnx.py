@@ -1,8 +1,9 @@
-"""Exported graphs predict in ONNX Runtime as parley predict does."""
+"""Exported graphs predict in ONNX Runtime as parley predict does, and so does the SQL of trees in DuckDB."""
 
 import json
 from pathlib import Path
 
+import duckdb
 import numpy as np
 import onnx
 import pandas as pd
@@ -22,6 +23,7 @@ FEATURES = [
     {"cross": ["size", "class"], "slope": True},
     {"cross": ["far", "size"]},
 ]
+TREE_FEATURES = [f for f in FEATURES if "slope" not in f]
 
 
 def table(seed, rows=500):
@@ -105,6 +107,51 @@ def test_table(export, command, model, data):
         assert list(got["class_"]) == predict() + [""] * len(rejected)
     if data["label"] == "three":
         np.testing.assert_allclose(got["probabilities"][: len(rows)], np.loadtxt(predict("--probabilities")), 0, 1e-5)
+
+
+def check_trees(command, rows, *flags):
+    """Compare both exports of the model with parley predict."""
+    rows.to_csv("rows.csv", index=False)
+    want = np.loadtxt(command("predict", "out", "rows.csv", *flags).stdout.splitlines())
+    onnx.checker.check_model("model.onnx", full_check=True)
+    np.testing.assert_allclose(next(iter(run_onnx("model.onnx", rows).values())), want, 0, 1e-5)
+    statement = command("model", "export", "out", "--to=sql").stdout
+    with duckdb.connect(config={"threads": 1}) as db:
+        db.execute("create table input as from read_csv('rows.csv', all_varchar=true)")
+        got = db.execute(statement).df()
+    np.testing.assert_allclose(got.filter(like="probability_") if flags else got.prediction, want, 0, 1e-5)
+
+
+@pytest.mark.parametrize(
+    ("model", "data"),
+    [
+        ({"loss": "poisson"}, {"label": "amount", "exposure": "years", "offset": "base"}),
+        ({"loss": "softmax"}, {"label": "three"}),
+        ({"loss": "squared", "min_rows": 1000}, {"label": "huge"}),
+    ],
+    ids=["poisson", "softmax", "constant"],
+)
+def test_trees(export, command, model, data):
+    table(0).to_csv("train.csv", index=False)
+    data = {"train": "train.csv", "features": TREE_FEATURES, "missing": ["unknown", "-999"], **data}
+    assert export(data, {"kind": "gbdt", "trees": 20, "leaves": 16, "min_rows": 3, **model}).stderr == ""
+    check_trees(command, new_rows(1), *["--probabilities"] * (data["label"] == "three"))
+
+
+def test_trees_at_thresholds(export, command):
+    i = np.arange(2400)  # labels that alternate along x make each of its values need a split
+    X = pd.DataFrame({"x": i % 100 / 10, "shop": [f"s{k}" for k in i // 8], "town": [f"t{k}" for k in i % 7]})
+    X.assign(y=(-1) ** i * (1 + X.x) + (i // 8 % 3 == 0) + i % 7 % 2).to_csv("train.csv", index=False)
+    model = {"kind": "gbdt", "trees": 4, "leaves": 150, "min_rows": 1}
+    export({"train": "train.csv", "label": "y"}, model, optimizer={"rate": 1})
+    # LightGBM's file has the greatest double that goes left.
+    command("model", "export", "out", "--to=lightgbm", "--out=trees.txt")
+    lines = [line for line in Path("trees.txt").read_text().splitlines() if line.startswith("threshold=")]
+    edges = np.unique([float(x) for line in lines for x in line.removeprefix("threshold=").split()])
+    x = np.concatenate([edges, np.nextafter(edges, np.inf), edges.astype("f4"), [np.nan]])
+    rows = X.sample(len(x), random_state=0).assign(x=x)
+    rows.iloc[::9, 1], rows.iloc[::11, 2] = "new", None
+    check_trees(command, rows)
 
 
 @pytest.mark.parametrize("columns", [5, 300])

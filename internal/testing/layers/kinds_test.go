@@ -63,7 +63,7 @@ var kindExceptions = map[string]string{
 
 // kindReaders lists the packages that are for one kind alone, whose files only the kind's own package can decode.
 var kindReaders = map[string][]string{
-	module + "/method/gbdt": {"predict/trees", "predict/export/lightgbm"},
+	module + "/method/gbdt": {"predict/trees", "predict/export/lightgbm", "predict/export/onnx", "predict/export/sql"},
 	module + "/method/als":  {"predict/recommend"},
 
 	module + "/method/linear/newton": {"sim"}, // its example of a full-batch method

@@ -26,11 +26,7 @@ func (e *exporter) addInputs() error {
 		return e.addSparseInputs()
 	}
 	rules, names, columns := e.Transform.CellRules(), e.inputNames(), e.Transform.Names()
-	withColumns := slices.DeleteFunc(e.Transform.Fitted(), func(f feature.Fitted) bool {
-		_, n := f.Span()
-		return n == 0
-	})
-	for i, f := range withColumns {
+	for i, f := range e.Fitted() {
 		span, name := &e.Spans[i], names[i]
 		switch {
 		case span.Product || f.Far != 0 || f.IsBinned() && !e.splitsAtEdges(i, f):

@@ -32,7 +32,7 @@ type exporter struct {
 // parley predict. A model that LightGBM cannot compute is rejected with param.Invalid before anything is written.
 func Write(w io.Writer, stored *artifact.Model) (notes []string, err error) {
 	if stored.Kind != "gbdt" {
-		return nil, param.Errorf(param.Invalid, "lightgbm is for gbdt, not for %s: choose another format, such as npz", stored.Kind)
+		return nil, param.Errorf(param.Invalid, "lightgbm is for gbdt, not for %s: train with --model gbdt, or choose another format, such as npz", stored.Kind)
 	}
 	e := new(exporter)
 	if e.Model, err = trees.Read(stored); err != nil {

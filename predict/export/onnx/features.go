@@ -66,7 +66,7 @@ func (g *featureGraph) addFeatures(t *feature.Transform) (slots []slot, err erro
 
 func (g *featureGraph) checkSupported() error {
 	if text := g.rules.Text; len(text) > 0 {
-		return param.Errorf(param.Invalid, "onnx cannot compute the text features of %s (data.text): train without them, or score with parley predict or parley serve", strings.Join(text, ", "))
+		return param.Errorf(param.Invalid, "onnx cannot compute the text features of %s (data.text): train without that key and with --model gam or --model gbdt, which take short texts as categories, or score with parley predict or parley serve", strings.Join(text, ", "))
 	}
 	if g.rules.HashBits == 0 {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"parley/method/models"
 )
 
-// modelGraph builds the graph of a linear model, an additive model or a factorization machine.
+// modelGraph builds the graph of a linear model, an additive model, boosted trees or a factorization machine.
 type modelGraph struct {
 	featureGraph
 	model *artifact.Model
@@ -37,12 +37,16 @@ func (g *modelGraph) build(j *job.Job) error {
 	if err != nil {
 		return err
 	}
-	keys, err := g.model.Keys()
+	var terms []string
+	if g.model.Kind == "gbdt" {
+		terms, err = g.treeTerms()
+	} else {
+		terms, err = g.linearTerms(&j.Model)
+	}
 	if err != nil {
 		return err
 	}
-	g.center()
-	if margins := g.margins(keys, &j.Model); g.model.TellsClasses() {
+	if margins := g.margins(terms); g.model.TellsClasses() {
 		g.classOutputs(margins, j.Model.ExpectedLabel)
 	} else {
 		g.scalarOutputs(margins, j.Model.RowLoss())
@@ -96,9 +100,13 @@ func (g *modelGraph) center() {
 	slices.SortStableFunc(g.slots, func(a, b slot) int { return a.first - b.first })
 }
 
-// margins adds the nodes that compute the margins, of shape [rows, outputs]. keys are the model's parameters: for each
-// column, its weight for each output and then its factors.
-func (g *modelGraph) margins(keys []float32, settings *job.Model) string {
+// linearTerms returns the terms of the margins of a linear model, an additive model or a factorization machine.
+func (g *modelGraph) linearTerms(settings *job.Model) ([]string, error) {
+	keys, err := g.model.Keys() // for each column, its weight for each output and then its factors
+	if err != nil {
+		return nil, err
+	}
+	g.center()
 	width, outputs := g.model.Layout().Width, 1
 	if g.model.TellsClasses() {
 		outputs = len(g.model.Labels)
@@ -112,6 +120,11 @@ func (g *modelGraph) margins(keys []float32, settings *job.Model) string {
 	if factors.width > 0 {
 		terms = append(terms, g.interactions(factors, outputs))
 	}
+	return terms, nil
+}
+
+// margins returns the margins, of shape [rows, outputs]: the sum of their terms and the logarithm of the exposure.
+func (g *modelGraph) margins(terms []string) string {
 	if name := g.rules.Exposure; name != "" {
 		terms = append(terms, g.required(g.op("Log", g.round(g.number(name)))))
 	}

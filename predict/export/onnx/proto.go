@@ -18,7 +18,7 @@ const (
 	mlDomain, mlOpset = "ai.onnx.ml", 2
 
 	floatType, int64Type, stringType, doubleType = 1, 7, 8, 11 // TensorProto.DataType
-	oneInt, manyInts, manyStrings                = 2, 7, 8     // AttributeProto.AttributeType
+	oneInt, manyFloats, manyInts, manyStrings    = 2, 6, 7, 8  // AttributeProto.AttributeType
 )
 
 // message is an encoded Protocol Buffers message, or some of its fields. Its methods append a field.
@@ -65,7 +65,7 @@ func tensor[T element](values []T, shape ...int64) (t message) {
 
 func vector[T element](values []T) message { return tensor(values, int64(len(values))) }
 
-// intAttribute returns an attribute as a field of a NodeProto, and so do intsAttribute and stringsAttribute.
+// intAttribute returns an attribute as a field of a NodeProto, and so do the three functions below.
 func intAttribute(name string, value int64) message {
 	return message{}.field(5, message{}.text(1, name).number(3, value).number(20, oneInt))
 }
@@ -76,6 +76,11 @@ func intsAttribute(name string, values []int64) message {
 		a = a.number(8, v)
 	}
 	return message{}.field(5, a.number(20, manyInts))
+}
+
+func floatsAttribute(name string, values []float32) message {
+	packed, _ := binary.Append(nil, binary.LittleEndian, values) // it never fails for numbers
+	return message{}.field(5, message{}.text(1, name).field(7, packed).number(20, manyFloats))
 }
 
 func stringsAttribute(name string, values []string) message {
@@ -120,7 +125,7 @@ func (g *graph) node(op, name string, attributes message, inputs ...string) stri
 // several adds a node with several outputs.
 func (g *graph) several(op, name string, outputs []string, attributes message, inputs ...string) {
 	n := message{}.text(1, inputs...).text(2, outputs...).text(3, name).text(4, op)
-	if op == "LabelEncoder" {
+	if op == "LabelEncoder" || op == "TreeEnsembleRegressor" {
 		n, g.usesML = n.text(7, mlDomain), true
 	}
 	g.nodes = g.nodes.field(1, append(n, attributes...))

@@ -51,7 +51,11 @@ func (q *query) text(column string) term {
 // cell returns the text of a column of numbers or times, NULL also where it spells a missing value.
 func (q *query) cell(column string) term {
 	text := sqlf("trim(%s)", q.text(column))
-	return q.let(sqlf("CASE WHEN %s THEN NULL ELSE %s END", q.oneOf(text, q.rules.Spellings), text))
+	spellings := q.rules.Spellings
+	if _, unit := q.rules.Read[column].CutUnit(); unit != "" { // a unit without a number is missing too
+		spellings = append(slices.Clip(spellings), unit)
+	}
+	return q.let(sqlf("CASE WHEN %s THEN NULL ELSE %s END", q.oneOf(text, spellings), text))
 }
 
 // number returns a column as a number, NULL if it is missing.
@@ -67,11 +71,17 @@ func (q *query) numberIn(column string, cell term, except ...term) term {
 
 // readNumber parses text in the format of a column. It is NULL for text that is no such number.
 func (q *query) readNumber(column string, text term) term {
-	r, plain := q.rules.Read[column], q.let(q.parseNumber(text))
+	r, unit := q.rules.Read[column].CutUnit()
+	symbols := q.rules.Units
+	if unit != "" { // the unit is optional, and no currency may take its place
+		blanks := "[" + blank + "]*"
+		text, symbols = q.let(q.replace(text, blanks+regexp.QuoteMeta(unit)+blanks+"$", "")), nil
+	}
+	plain := q.let(q.parseNumber(text))
 	if !r.IsNumber() || r == cell.AsNumber {
 		return plain
 	}
-	formatted := q.parseFormatted(text, r)
+	formatted := q.parseFormatted(text, r, symbols)
 	if r == cell.PointNumber {
 		formatted = sqlf("COALESCE(%s, %s)", formatted, plain)
 	}
@@ -90,24 +100,29 @@ func (q *query) parseNumber(text term) term {
 		" WHEN abs(CAST(%[2]s AS NUMERIC)) < 1e-290 THEN 0 WHEN abs(CAST(%[2]s AS NUMERIC)) < 1e290 THEN CAST(%[2]s AS FLOAT8) END END", q.matches(text, digits), text)
 }
 
-// parseFormatted parses a number with separators, a currency or a percent sign, and a minus before or
+// blank has the spaces that a formatted number may contain.
+const blank = " \u00a0\u2009\u202f"
+
+// parseFormatted parses a number with separators, one of some symbols such as $ or %, and a minus before or
 // after it or parentheses around it.
-func (q *query) parseFormatted(text term, r cell.Reading) term {
-	const blank = " \u00a0\u2009\u202f"
+func (q *query) parseFormatted(text term, r cell.Reading, symbols []string) term {
 	point, group := ".", ","
 	if r == cell.CommaNumber || r == cell.CommaPercent {
 		point, group = group, point
 	}
-	units := slices.Clone(q.rules.Units)
+	units := slices.Clone(symbols)
 	slices.SortStableFunc(units, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
 	for i, unit := range units {
 		units[i] = regexp.QuoteMeta(unit)
 	}
-	around := "(?:" + strings.Join(units, "|") + "|[-+−()" + blank + "])+"
+	around := "(?:" + strings.Join(append(units, "[-+−()"+blank+"]"), "|") + ")+"
 	body := q.let(q.replace(q.replace(text, "^"+around, ""), around+"$", ""))
 	separator := "[" + group + "'" + blank + "]"
 	grouped := "^(?:[1-9][0-9]{0,2}(?:" + separator + "[0-9]{2,3})*" + separator + "[0-9]{3}|[0-9]*)(?:[" + point + "][0-9]*)?$"
 	digits := q.let(sqlf("CASE WHEN %s = '' AND %s THEN '0' WHEN %s THEN replace(%s, ',', '.') END", body, q.matches(text, "-"), q.matches(body, grouped), q.replace(body, separator, "")))
+	if symbols == nil { // only an amount of money has a dash for 0
+		digits = q.let(sqlf("CASE WHEN %s <> '' THEN %s END", body, digits))
+	}
 	x := q.let(sqlf("CASE WHEN %s THEN -1 ELSE 1 END * %s", q.matches(text, "[-−(]"), q.parseNumber(digits)))
 	if r == cell.PointPercent || r == cell.CommaPercent {
 		return sqlf("CASE WHEN %s OR %s = 0 THEN %[2]s END", q.matches(text, "%"), x)

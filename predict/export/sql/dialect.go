@@ -21,7 +21,7 @@ type dialect struct {
 	name     string
 	postgres bool
 	// Formats of expressions.
-	match, normalize, typeName, xor, hex, parseHex string
+	match, normalize, typeName, xor, hex, parseHex, contains string
 	// transform is the format of an expression that maps each element _parley_x of an array. reduce is that of a loop
 	// with the counter _parley_i and the accumulator _parley_h, which starts at 0.
 	transform, reduce string
@@ -34,12 +34,14 @@ func dialectOf(name string) (*dialect, error) {
 	case "", "duckdb":
 		return &dialect{name: "DuckDB", match: "regexp_matches(%s, %s)", normalize: "nfc_normalize(%s)", typeName: "typeof(%s)",
 			xor: "xor(%s, %s)", hex: "hex(encode(%s))", parseHex: "CAST('0x' || %s AS BIGINT)",
+			contains:  "(list_position(%s, %s) IS NOT NULL)",
 			transform: "list_transform(%s, lambda _parley_x: %s)",
 			reduce:    "list_reduce(list_prepend(0, range(%s)), lambda _parley_h, _parley_i: %s)",
 			textTypes: "'VARCHAR'", zonedType: "'TIMESTAMP WITH TIME ZONE'"}, nil
 	case "postgres":
 		return &dialect{name: "PostgreSQL", postgres: true, match: "%s ~ %s", normalize: "normalize(%s, NFC)", typeName: "CAST(pg_typeof(%s) AS TEXT)",
 			xor: "(%s # %s)", hex: "encode(convert_to(%s, 'UTF8'), 'hex')", parseHex: "CAST(CAST('x' || %s AS BIT(32)) AS BIGINT)",
+			contains:  "%[2]s = ANY(%[1]s)",
 			transform: "ARRAY(SELECT %[2]s FROM unnest(%[1]s) AS _parley_x)",
 			reduce: "(WITH RECURSIVE steps(_parley_i, _parley_h) AS (SELECT 0, CAST(0 AS BIGINT) UNION ALL " +
 				"SELECT _parley_i + 1, %[2]s FROM steps WHERE _parley_i < %[1]s) SELECT _parley_h FROM steps WHERE _parley_i = %[1]s)",
@@ -65,6 +67,9 @@ func (d *dialect) fold(name string) string {
 
 // checkColumns rejects input columns that no table of the database can have.
 func (d *dialect) checkColumns(inputs []feature.Input) error {
+	if d.postgres && len(inputs) > maxPostgresInputs {
+		return param.Errorf(param.Invalid, "the model reads %d columns, but a table of PostgreSQL has at most %d: train with fewer features, or choose the dialect duckdb or the format onnx", len(inputs), maxPostgresInputs)
+	}
 	seen := map[string]string{}
 	for _, in := range inputs {
 		if !representable(in.Name) {
@@ -136,6 +141,12 @@ func (d *dialect) oneOf(text term, all []string) term {
 	}
 	if len(literals) == 0 {
 		return term{text: "false"}
+	}
+	// DuckDB turns IN and list_contains into a join, and the time to start a statement grows with the product of its
+	// joins and its size. That pays only for a long list.
+	const short = 100
+	if !d.postgres && len(literals) <= short {
+		return sqlf(d.contains, sqlf("[%s]", list(", ", literals)), text)
 	}
 	return sqlf("%s IN (%s)", text, list(", ", literals))
 }

@@ -35,18 +35,28 @@ func (q *query) effect(f feature.Fitted, all []feature.Fitted) func(weights []fl
 	return func(weights []float32) term { return sqlf("%s * %s", weight(weights), value) }
 }
 
-// slope returns the number that the categories of a feature with slopes are multiplied by.
-func (q *query) slope(f feature.Fitted, all []feature.Fitted) term {
-	var factors []term
+// slope returns the number that the categories of a feature with slopes are multiplied by. A product is rounded after
+// each factor as in predict, since trees compare it with thresholds.
+func (q *query) slope(f feature.Fitted, all []feature.Fitted) (product term) {
 	for k, column := range f.Numbers() {
 		of := feature.NumericOf(all, column)
 		value := q.value(of, q.prepared(of))
 		if f.Centers == nil {
 			return value
 		}
-		factors = append(factors, sqlf("(%s - %s)", value, number(f.Centers[k])))
+		if k == 0 {
+			product = sqlf("(%s - %s) / %s", value, number(f.Centers[k]), number(f.Deviation))
+		} else {
+			product = sqlf("(%s - %s) * %s", value, number(f.Centers[k]), product)
+		}
+		product = q.rounded(sqlf("least(greatest(%s, -3.39e38), 3.39e38)", product))
 	}
-	return sqlf("(%s / %s)", list(" * ", factors), number(f.Deviation))
+	return product
+}
+
+// rounded returns x with the precision of float32, or NULL beyond its range.
+func (q *query) rounded(x term) term {
+	return q.let(sqlf("CAST(CAST(CASE WHEN abs(%s) < %s THEN 0 WHEN abs(%[1]s) < 3.4e38 THEN %[1]s END AS REAL) AS FLOAT8)", q.let(x), number(leastReal)))
 }
 
 // withAverages returns the weights of a feature, followed by one for each pattern of unseen values.
@@ -146,8 +156,7 @@ func (q *query) value(f feature.Fitted, x term) term {
 	case f.Far > 0:
 		imputed = sqlf("%s OR abs(%s) >= %s", imputed, x, number(f.Far))
 	}
-	v = q.let(sqlf("CASE WHEN %s THEN %s ELSE %s END", imputed, mean, v))
-	v = q.let(sqlf("CAST(CAST(CASE WHEN abs(%s) < %s THEN 0 WHEN abs(%[1]s) < 3.4e38 THEN %[1]s END AS REAL) AS FLOAT8)", v, number(leastReal)))
+	v = q.rounded(sqlf("CASE WHEN %s THEN %s ELSE %s END", imputed, mean, v))
 	q.reject(sqlf("%s IS NULL", v))
 	return v
 }

@@ -137,18 +137,23 @@ func (q *query) lateral(table, outputs string) string {
 // blockFeatures is the number of features whose intermediate columns surely fit into PostgreSQL's 1,664.
 const blockFeatures = 40
 
+// newBlock returns an empty query for addBlock.
+func (q *query) newBlock() *query {
+	return &query{dialect: q.dialect, rules: q.rules, hashed: q.hashed, known: map[string]term{}}
+}
+
 // addBlock wraps the stages of inner in a single lateral join, so that their intermediate columns do not count against
-// the column limit of q. It returns the sum of the terms of each output.
-func (q *query) addBlock(inner *query, terms [][]term) (sums []term) {
+// the column limit of q. It returns a column of q for each of some values of inner.
+func (q *query) addBlock(inner *query, values []term) (columns []term) {
 	name := fmt.Sprint("_parley_block", len(q.blocks)+1)
 	items := []string{fmt.Sprintf("%s AS %s_invalid", join(" OR ", append(inner.invalid, term{text: "false"})), name)}
-	for k := range terms {
-		sums = append(sums, term{text: fmt.Sprintf("%s_%d", name, k)})
-		items = append(items, fmt.Sprintf("%s AS %s", join("\n      + ", append(terms[k], number(0))), sums[k]))
+	for k, value := range values {
+		columns = append(columns, term{text: fmt.Sprintf("%s_%d", name, k)})
+		items = append(items, fmt.Sprintf("%s AS %s", value, columns[k]))
 	}
 	q.reject(term{text: name + "_invalid"})
 	q.blocks = append(q.blocks, fmt.Sprintf("CROSS JOIN LATERAL (SELECT\n    %s\nFROM (SELECT) AS _parley_row\n%sOFFSET 0) AS %s\n", strings.Join(items, ",\n    "), inner.joins(), name))
-	return sums
+	return columns
 }
 
 // joins returns the lateral joins of the stages.

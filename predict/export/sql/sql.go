@@ -1,5 +1,5 @@
-// Package sql writes a linear model as one SELECT statement with all its feature steps, for DuckDB or
-// PostgreSQL. Package export calls Write.
+// Package sql writes a linear model, an additive model or boosted trees as one SELECT statement with all feature steps,
+// for DuckDB or PostgreSQL. Package export calls Write.
 //
 // Each input column is cast to text and parsed in SQL as internal/feature parses a cell, so that it may
 // have any type. A row that predict would reject gets NULL. The package has no state.
@@ -18,6 +18,7 @@ import (
 	"parley/internal/numeric/basis"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
+	"parley/predict/trees"
 )
 
 // Options say what the statement is for. The zero value reads the table input in DuckDB.
@@ -31,6 +32,13 @@ const maxClasses = 1000
 
 // maxPostgresColumns does the same for the intermediate columns of an additive model.
 const maxPostgresColumns = 1500
+
+// maxPostgresInputs and maxPostgresResult are PostgreSQL's limits on the columns of a table and of a result.
+const maxPostgresInputs, maxPostgresResult = 1600, 1664
+
+// maxTreeBytes limits the statement of boosted trees. PostgreSQL holds at most so much in a JSONB constant, and 1 GiB
+// in the stored form of a view, which is several times as long as the statement.
+const maxTreeBytes = 256 << 20
 
 // Write writes the statement for a model. A model that SQL cannot compute is rejected with param.Invalid
 // before anything is written.
@@ -47,6 +55,31 @@ func Write(w io.Writer, m *artifact.Model, o Options) error {
 		return err
 	}
 	q := &query{dialect: d, rules: t.CellRules(), known: map[string]term{}}
+	if !d.postgres {
+		q.fields = nestedFields(m, t.Inputs())
+	}
+	compute := q.linearOutputs
+	if m.Kind == "gbdt" {
+		compute = q.treeOutputs
+	}
+	outputs, err := compute(m, t)
+	if err != nil {
+		return err
+	}
+	statement := q.statement(tableName(o.Table), outputs)
+	if m.Kind == "gbdt" && len(statement) > maxTreeBytes {
+		return param.Errorf(param.Invalid, "the statement would have %d MiB, and the limit is %d: lower model.trees or model.leaves, train with fewer categories or crosses, or choose onnx", len(statement)>>20, maxTreeBytes>>20)
+	}
+	_, err = io.WriteString(w, statement)
+	return err
+}
+
+// linearOutputs returns the result of a linear or additive model.
+func (q *query) linearOutputs(m *artifact.Model, t *feature.Transform) ([]output, error) {
+	b, err := basisOf(m)
+	if err != nil {
+		return nil, err
+	}
 	var weights [][]float32
 	var bias []float64
 	if t.HashesNames() {
@@ -55,27 +88,35 @@ func Write(w io.Writer, m *artifact.Model, o Options) error {
 		weights, bias, err = weightsOf(m)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if !d.postgres {
-		q.fields = nestedFields(m, t.Inputs())
+	outputs := q.outputs(m, kind.Of(m.Kind).Loss(""), q.margins(q.linearTerms(t.Fitted(), b, weights, bias)))
+	if q.postgres && m.IsAdditive() && len(q.names) > maxPostgresColumns {
+		return nil, param.Errorf(param.Invalid, "the curves need %d intermediate columns, which is too many for PostgreSQL: train with fewer features or with --model gbdt, or choose the dialect duckdb", len(q.names))
 	}
-	b, err := basisOf(m)
+	return outputs, nil
+}
+
+// treeOutputs returns the result of boosted trees.
+func (q *query) treeOutputs(stored *artifact.Model, t *feature.Transform) ([]output, error) {
+	m, err := trees.Read(stored)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	outputs := q.outputs(m, q.margins(t.Fitted(), b, weights, bias))
-	if d.postgres && m.IsAdditive() && len(q.names) > maxPostgresColumns {
-		return param.Errorf(param.Invalid, "the curves need %d intermediate columns, which is too many for PostgreSQL: train with fewer features, or choose the dialect duckdb", len(q.names))
+	if !q.postgres && m.Leaves() > maxDuckDBLeaves {
+		return nil, param.Errorf(param.Invalid, "the trees have %d leaves, and DuckDB needs too much memory for more than %d: lower model.trees or model.leaves, or choose the dialect postgres or the format onnx", m.Leaves(), maxDuckDBLeaves)
 	}
-	_, err = io.WriteString(w, q.statement(tableName(o.Table), outputs))
-	return err
+	outputs := q.outputs(stored, m.Job.Model.RowLoss(), q.margins(q.treeTerms(m)))
+	if n := len(t.Inputs()) + len(outputs); q.postgres && n > maxPostgresResult {
+		return nil, param.Errorf(param.Invalid, "the result would have %d columns, and PostgreSQL allows %d: train with fewer features, or choose the dialect duckdb or the format onnx", n, maxPostgresResult)
+	}
+	return outputs, nil
 }
 
 // transformOf returns the feature steps of a model that can be written as SQL.
 func transformOf(m *artifact.Model) (*feature.Transform, error) {
-	if !m.IsLinear() && !m.IsAdditive() {
-		return nil, param.Errorf(param.Invalid, "sql supports the linear kinds (linear, logistic, hinge, poisson, gamma, tweedie, quantile and softmax), not %s: score with parley predict", m.Kind)
+	if !m.IsLinear() && !m.IsAdditive() && m.Kind != "gbdt" {
+		return nil, param.Errorf(param.Invalid, "sql supports the linear kinds (linear, logistic, hinge, poisson, gamma, tweedie, quantile and softmax), additive models and gbdt, not %s: train with --model gam or --model gbdt, or score with parley predict", m.Kind)
 	}
 	if n := len(m.Labels); n > maxClasses {
 		return nil, param.Errorf(param.Invalid, "sql supports up to %d classes, but the model has %d: score with parley predict", maxClasses, n)
@@ -87,7 +128,7 @@ func transformOf(m *artifact.Model) (*feature.Transform, error) {
 	case t == nil || t.TakesSparse():
 		return nil, param.Errorf(param.Invalid, "sql needs a model of named columns, but this one was trained on sparse rows, such as libsvm: train it on csv, jsonl, Arrow or Parquet, or export it to csv")
 	case len(t.CellRules().Text) > 0:
-		return nil, param.Errorf(param.Invalid, "sql cannot compute the text features of %s (data.text): train without them, or score with parley predict", strings.Join(t.CellRules().Text, ", "))
+		return nil, param.Errorf(param.Invalid, "sql cannot compute the text features of %s (data.text): train without that key and with --model gam or --model gbdt, which take short texts as categories, or score with parley predict", strings.Join(t.CellRules().Text, ", "))
 	case t.Columns() != m.Columns:
 		return nil, param.Errorf(param.Corrupt, "%s has %d columns, but the model has %d", artifact.TransformFile, t.Columns(), m.Columns)
 	}
@@ -113,8 +154,8 @@ func weightsOf(m *artifact.Model) (weights [][]float32, bias []float64, err erro
 	})
 }
 
-// margins returns the margin of each output.
-func (q *query) margins(features []feature.Fitted, b *basis.Basis, weights [][]float32, bias []float64) []term {
+// linearTerms returns the terms of each margin of a linear or additive model.
+func (q *query) linearTerms(features []feature.Fitted, b *basis.Basis, weights [][]float32, bias []float64) [][]term {
 	terms := make([][]term, len(bias))
 	for k, x := range bias {
 		terms[k] = []term{number(x)}
@@ -126,13 +167,22 @@ func (q *query) margins(features []feature.Fitted, b *basis.Basis, weights [][]f
 		q.addEffects(terms, features, features, weights)
 	} else {
 		for some := range slices.Chunk(features, blockFeatures) {
-			inner, own := &query{dialect: q.dialect, rules: q.rules, hashed: q.hashed, known: map[string]term{}}, make([][]term, len(terms))
+			inner, own := q.newBlock(), make([][]term, len(terms))
 			inner.addEffects(own, some, features, weights)
-			for k, sum := range q.addBlock(inner, own) {
+			sums := make([]term, len(own))
+			for k := range own {
+				sums[k] = join("\n      + ", append(own[k], number(0)))
+			}
+			for k, sum := range q.addBlock(inner, sums) {
 				terms[k] = append(terms[k], sum)
 			}
 		}
 	}
+	return terms
+}
+
+// margins returns the margin of each output: the sum of its terms, the offset and the logarithm of the exposure.
+func (q *query) margins(terms [][]term) []term {
 	if name := q.rules.Offset; name != "" {
 		x := q.number(name)
 		q.reject(sqlf("%s IS NULL", x))
@@ -174,11 +224,11 @@ type output struct {
 }
 
 // outputs returns the prediction, and what a classifier has beside it.
-func (q *query) outputs(m *artifact.Model, margins []term) []output {
+func (q *query) outputs(m *artifact.Model, loss objective.Loss, margins []term) []output {
 	decide := func(score term) term {
 		return sqlf("CASE WHEN %s > %s THEN %s ELSE %s END", score, number(m.DecisionThreshold()), q.label(m, 1), q.label(m, 0))
 	}
-	switch loss := kind.Of(m.Kind).Loss(""); {
+	switch {
 	case loss.Link == objective.MultinomialLogit:
 		return q.classes(m, margins)
 	case loss.Margins:

@@ -11,7 +11,6 @@ REFUSALS = [
         "text, hashing, splines, slopes, l1 or an optimizer with trees",
         r"(text|hash|spline|slope|l1|optimizer.kind): [^;]*(not|nothing) for model.kind gbdt",
     ),
-    ("gap", "sql or onnx of trees", r"^gbdt\S* (sql|onnx): "),
     ("meaningless", "sql, onnx or npz of a model with 2^29 columns", r"would have all \d+ parameters"),
     ("meaningless", "sql or onnx of a topic model", r"^(lsi|lda|nmf),.*: (sql supports|onnx is for)"),
     (

@@ -12,16 +12,16 @@ FROM (SELECT *,
       + COALESCE(CAST((CAST('[2.75,3,3.25,0.9166667,1,1.0833334,0.9166667,1,1.0833334]' AS REAL[]))[_parley38] AS FLOAT8), 0) AS _parley39
 FROM (SELECT *,
     CAST(enum_code(TRY_CAST(COALESCE(CAST(CAST(extract(isodow FROM _parley35) - 1 AS INTEGER) AS TEXT), '(missing)') AS ENUM('(missing)', '0', '1'))) AS INTEGER) + 1 AS _parley36,
-    CAST(enum_code(TRY_CAST(CASE WHEN COALESCE(_parley37, '(missing)') IN ('7', 'O''Hare', 'c\d') THEN COALESCE(_parley37, '(missing)') ELSE '' END || chr(31) || CASE WHEN COALESCE(CAST(CAST(extract(isodow FROM _parley35) - 1 AS INTEGER) AS TEXT), '(missing)') IN ('(missing)', '0', '1') THEN COALESCE(CAST(CAST(extract(isodow FROM _parley35) - 1 AS INTEGER) AS TEXT), '(missing)') ELSE '' END AS ENUM('7(missing)', 'O''Hare0', 'c\d1', '(missing)', '0', '1', '7', 'O''Hare', 'c\d'))) AS INTEGER) + 1 AS _parley38
+    CAST(enum_code(TRY_CAST(CASE WHEN (list_position(['7', 'O''Hare', 'c\d'], COALESCE(_parley37, '(missing)')) IS NOT NULL) THEN COALESCE(_parley37, '(missing)') ELSE '' END || chr(31) || CASE WHEN (list_position(['(missing)', '0', '1'], COALESCE(CAST(CAST(extract(isodow FROM _parley35) - 1 AS INTEGER) AS TEXT), '(missing)')) IS NOT NULL) THEN COALESCE(CAST(CAST(extract(isodow FROM _parley35) - 1 AS INTEGER) AS TEXT), '(missing)') ELSE '' END AS ENUM('7(missing)', 'O''Hare0', 'c\d1', '(missing)', '0', '1', '7', 'O''Hare', 'c\d'))) AS INTEGER) + 1 AS _parley38
 FROM (SELECT *,
     CASE WHEN _parley34 THEN _parley33 ELSE _parley29 END AS _parley35
 FROM (SELECT *,
     _parley29 - _parley32 * INTERVAL '1 second' AS _parley33,
-    (_parley3 IS NULL AND _parley2 IS NOT NULL AND NOT lower(_parley2) IN ('inf', 'infinity', '∞', '+inf', '+infinity', '+∞'))
+    (_parley3 IS NULL AND _parley2 IS NOT NULL AND NOT (list_position(['inf', 'infinity', '∞', '+inf', '+infinity', '+∞'], lower(_parley2)) IS NOT NULL))
       OR (_parley3 <= 0)
       OR (abs(_parley4) > 3.4028234663852886e+38)
       OR (_parley7 IS NULL)
-      OR (_parley3 IS NULL AND _parley2 IS NOT NULL AND NOT lower(_parley2) IN ('-inf', '-infinity', '-∞') AND NOT lower(_parley2) IN ('inf', 'infinity', '∞', '+inf', '+infinity', '+∞'))
+      OR (_parley3 IS NULL AND _parley2 IS NOT NULL AND NOT (list_position(['-inf', '-infinity', '-∞'], lower(_parley2)) IS NOT NULL) AND NOT (list_position(['inf', 'infinity', '∞', '+inf', '+infinity', '+∞'], lower(_parley2)) IS NOT NULL))
       OR (abs(_parley3) > 3.4028234663852886e+38)
       OR (_parley29 IS NULL AND _parley16 IS NOT NULL) AS _parley41
 FROM (SELECT *,
@@ -38,7 +38,7 @@ FROM (SELECT *,
     CASE WHEN split_part(_parley18, '|', 7) = '' THEN _parley24 WHEN _parley24 BETWEEN 1 AND 12 THEN mod(_parley24, 12) + CASE split_part(_parley18, '|', 7) WHEN 'pm' THEN 12 ELSE 0 END END AS _parley27,
     CAST('0' || _parley30 AS INTEGER) * CASE WHEN length(_parley30) <= 2 THEN 100 ELSE 1 END AS _parley31
 FROM (SELECT *,
-    CASE WHEN lower(_parley2) IN ('inf', 'infinity', '∞', '+inf', '+infinity', '+∞') THEN 0.9162907318741551e0 ELSE _parley4 END AS _parley5,
+    CASE WHEN (list_position(['inf', 'infinity', '∞', '+inf', '+infinity', '+∞'], lower(_parley2)) IS NOT NULL) THEN 0.9162907318741551e0 ELSE _parley4 END AS _parley5,
     CASE WHEN _parley8 IS NOT NULL THEN CASE WHEN _parley8 < 1.75e0 THEN 0 ELSE 1 END END AS _parley9,
     CAST('0' || split_part(_parley18, '|', 3) AS INTEGER) AS _parley19,
     CAST(split_part(_parley18, '|', 1) AS INTEGER) + CASE WHEN length(split_part(_parley18, '|', 1)) > 2 THEN 0 WHEN CAST(split_part(_parley18, '|', 1) AS INTEGER) >= 69 THEN 1900 ELSE 2000 END AS _parley20,
@@ -49,7 +49,7 @@ FROM (SELECT *,
     regexp_replace(split_part(_parley18, '|', 8), '[^0-9]', '', 'g') AS _parley30
 FROM (SELECT *,
     CASE WHEN _parley3 > 0 THEN ln(_parley3) END AS _parley4,
-    CASE WHEN lower(_parley2) IN ('-inf', '-infinity', '-∞') THEN -3.4028234663852886e+38 WHEN lower(_parley2) IN ('inf', 'infinity', '∞', '+inf', '+infinity', '+∞') THEN 3.4028234663852886e+38 ELSE _parley3 END AS _parley8,
+    CASE WHEN (list_position(['-inf', '-infinity', '-∞'], lower(_parley2)) IS NOT NULL) THEN -3.4028234663852886e+38 WHEN (list_position(['inf', 'infinity', '∞', '+inf', '+infinity', '+∞'], lower(_parley2)) IS NOT NULL) THEN 3.4028234663852886e+38 ELSE _parley3 END AS _parley8,
     COALESCE(_parley12, CAST(enum_code(TRY_CAST(CASE WHEN _parley13 = trunc(_parley13) AND abs(_parley13) < 1e15 THEN CAST(CAST(_parley13 AS BIGINT) AS TEXT) END AS ENUM('7'))) AS INTEGER) + 1) AS _parley14,
     CASE WHEN regexp_matches(_parley17, '^[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[ t][0-9]{2}:[0-9]{2}(?::[0-9]{2}(?:[.][0-9]+)?)?)?$') THEN concat_ws('|', substr(_parley17, 1, 4), substr(_parley17, 6, 2), substr(_parley17, 9, 2), substr(_parley17, 12, 2), substr(_parley17, 15, 2), substr(_parley17, 18, 2))
       WHEN regexp_matches(_parley17, '^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?([0-9]{4})[-/.]([0-9]{1,2})[-/.]([0-9]{1,2})(?:(?:[ t]|, )([0-9]{1,2}):([0-9]{2})(?::([0-9]{2})(?:[.,][0-9]+)?)? ?(am|pm)? ?((?:z|utc|gmt)?(?:[+-][0-9]{1,2}(?::?[0-9]{2})?)?)(?::[0-9]{2})?)?$') THEN regexp_replace(_parley17, '^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?([0-9]{4})[-/.]([0-9]{1,2})[-/.]([0-9]{1,2})(?:(?:[ t]|, )([0-9]{1,2}):([0-9]{2})(?::([0-9]{2})(?:[.,][0-9]+)?)? ?(am|pm)? ?((?:z|utc|gmt)?(?:[+-][0-9]{1,2}(?::?[0-9]{2})?)?)(?::[0-9]{2})?)?$', '\1|\2|\3|\4|\5|\6|\7|\8', 'g')
@@ -62,9 +62,9 @@ FROM (SELECT *,
     CASE WHEN _parley12 IS NULL AND NOT regexp_matches(_parley11, '^0[0-9]+$') THEN CASE WHEN regexp_matches(_parley11, '^[+-]?(?:[0-9]+[.]?[0-9]*|[.][0-9]+)(?:[eE][+-]?[0-9]{1,3})?$') THEN TRY_CAST(_parley11 AS FLOAT8) END END AS _parley13,
     lower(_parley16) AS _parley17
 FROM (SELECT *,
-    CASE WHEN trim(_parley1) IN ('NA', 'N/A', 'n/a', '#N/A', '<NA>', 'NaN', 'nan', '?', 'NULL', 'null', 'None', '-', '\N', '', 'na', 'NAN', 'N.A.', 'n.a.', 'none', 'NONE', 'Null', 'nil', 'NaT', '#NA', '-nan', '-NaN', '--', '.', '(null)') THEN NULL ELSE trim(_parley1) END AS _parley2,
+    CASE WHEN (list_position(['NA', 'N/A', 'n/a', '#N/A', '<NA>', 'NaN', 'nan', '?', 'NULL', 'null', 'None', '-', '\N', '', 'na', 'NAN', 'N.A.', 'n.a.', 'none', 'NONE', 'Null', 'nil', 'NaT', '#NA', '-nan', '-NaN', '--', '.', '(null)'], trim(_parley1)) IS NOT NULL) THEN NULL ELSE trim(_parley1) END AS _parley2,
     CAST(enum_code(TRY_CAST(COALESCE(_parley11, '(missing)') AS ENUM('7', 'O''Hare', 'c\d'))) AS INTEGER) + 1 AS _parley12,
-    CASE WHEN trim(_parley15) IN ('NA', 'N/A', 'n/a', '#N/A', '<NA>', 'NaN', 'nan', '?', 'NULL', 'null', 'None', '-', '\N', '', 'na', 'NAN', 'N.A.', 'n.a.', 'none', 'NONE', 'Null', 'nil', 'NaT', '#NA', '-nan', '-NaN', '--', '.', '(null)') THEN NULL ELSE trim(_parley15) END AS _parley16,
+    CASE WHEN (list_position(['NA', 'N/A', 'n/a', '#N/A', '<NA>', 'NaN', 'nan', '?', 'NULL', 'null', 'None', '-', '\N', '', 'na', 'NAN', 'N.A.', 'n.a.', 'none', 'NONE', 'Null', 'nil', 'NaT', '#NA', '-nan', '-NaN', '--', '.', '(null)'], trim(_parley15)) IS NOT NULL) THEN NULL ELSE trim(_parley15) END AS _parley16,
     CASE WHEN lower(_parley11) IN ('true', 'false') THEN lower(_parley11) ELSE regexp_replace(_parley11, '^(-?[0-9]+)[.]0+$', '\1', 'g') END AS _parley37
 FROM (SELECT *,
     CAST(input."a""b" AS TEXT) AS _parley1,

@@ -18,7 +18,7 @@ FROM (SELECT *,
     list_transform(_parley11, lambda _parley_x: ((xor(_parley_x, (_parley_x >> 13)) * -1028477387) & 4294967295)) AS _parley12
 FROM (SELECT *,
     list_transform(_parley10, lambda _parley_x: ((xor(_parley_x, (_parley_x >> 16)) * -2048144789) & 4294967295)) AS _parley11,
-    (_parley18 IS NULL AND _parley17 IS NOT NULL AND NOT lower(_parley17) IN ('-inf', '-infinity', '-∞') AND NOT lower(_parley17) IN ('inf', 'infinity', '∞', '+inf', '+infinity', '+∞'))
+    (_parley18 IS NULL AND _parley17 IS NOT NULL AND NOT (list_position(['-inf', '-infinity', '-∞'], lower(_parley17)) IS NOT NULL) AND NOT (list_position(['inf', 'infinity', '∞', '+inf', '+infinity', '+∞'], lower(_parley17)) IS NOT NULL))
       OR (abs(_parley18) > 3.4028234663852886e+38)
       OR (_parley21 IS NULL) AS _parley24
 FROM (SELECT *,
@@ -30,7 +30,7 @@ FROM (SELECT *,
 FROM (SELECT *,
     CASE lower(_parley3) WHEN 'true' THEN '1' WHEN 'false' THEN '0' ELSE _parley3 END AS _parley4,
     CASE lower(_parley7) WHEN 'true' THEN '1' WHEN 'false' THEN '0' ELSE _parley7 END AS _parley8,
-    CASE WHEN lower(_parley17) IN ('-inf', '-infinity', '-∞') THEN 1 WHEN lower(_parley17) IN ('inf', 'infinity', '∞', '+inf', '+infinity', '+∞') THEN 2 ELSE _parley18 END AS _parley19
+    CASE WHEN (list_position(['-inf', '-infinity', '-∞'], lower(_parley17)) IS NOT NULL) THEN 1 WHEN (list_position(['inf', 'infinity', '∞', '+inf', '+infinity', '+∞'], lower(_parley17)) IS NOT NULL) THEN 2 ELSE _parley18 END AS _parley19
 FROM (SELECT *,
     CASE WHEN lower(_parley2) IN ('true', 'false') THEN lower(_parley2) ELSE regexp_replace(_parley2, '^(-?[0-9]+)[.]0+$', '\1', 'g') END AS _parley3,
     CASE WHEN lower(_parley6) IN ('true', 'false') THEN lower(_parley6) ELSE regexp_replace(_parley6, '^(-?[0-9]+)[.]0+$', '\1', 'g') END AS _parley7,
@@ -38,7 +38,7 @@ FROM (SELECT *,
 FROM (SELECT *,
     nfc_normalize(_parley1) AS _parley2,
     nfc_normalize(_parley5) AS _parley6,
-    CASE WHEN trim(_parley16) IN ('NA', 'N/A', 'n/a', '#N/A', '<NA>', 'NaN', 'nan', '?', 'NULL', 'null', 'None', '-', '\N', '', 'na', 'NAN', 'N.A.', 'n.a.', 'none', 'NONE', 'Null', 'nil', 'NaT', '#NA', '-nan', '-NaN', '--', '.', '(null)') THEN NULL ELSE trim(_parley16) END AS _parley17
+    CASE WHEN (list_position(['NA', 'N/A', 'n/a', '#N/A', '<NA>', 'NaN', 'nan', '?', 'NULL', 'null', 'None', '-', '\N', '', 'na', 'NAN', 'N.A.', 'n.a.', 'none', 'NONE', 'Null', 'nil', 'NaT', '#NA', '-nan', '-NaN', '--', '.', '(null)'], trim(_parley16)) IS NOT NULL) THEN NULL ELSE trim(_parley16) END AS _parley17
 FROM (SELECT *,
     CAST(input."a" AS TEXT) AS _parley1,
     CAST(input."b" AS TEXT) AS _parley5,
