@@ -3,13 +3,12 @@ package predict
 import (
 	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 
 	"parley/internal/feature"
 	"parley/internal/numeric/objective"
 	"parley/internal/rows/batch"
 	"parley/method/models"
+	"parley/predict/trees"
 )
 
 // explainSHAP implements Explain for a model that computes SHAP values, such as boosted trees.
@@ -49,20 +48,6 @@ func (m *Model) describeNumber() string {
 
 // valueOf returns a single row's value or category in the feature whose first column is first.
 func (m *Model) valueOf(one *batch.CSR, first uint32) (value float32, category string) {
-	span := cmp.Or(m.spans[first], &feature.Span{End: first + 1, Numeric: true}) // a sparse feature, or the offset
-	numeric := span.Numeric || span.Product
-	last, _ := slices.BinarySearch(one.Columns, span.End)
-	last--
-	switch has := last >= 0 && one.Columns[last] >= first; {
-	case !has && numeric:
-		return 0, ""
-	case !has:
-		return 0, "(unseen)"
-	case numeric && one.Columns[last] == first:
-		return one.Values[last], ""
-	case numeric:
-		return 0, feature.MissingCategory
-	}
-	name := m.Stored.FeatureName(m.names, int64(one.Columns[last]))
-	return 1, strings.TrimPrefix(strings.TrimPrefix(name, span.Name+"="), span.Name+" ")
+	span := cmp.Or(m.spans[first], &feature.Span{First: first, End: first + 1, Numeric: true}) // a sparse feature, or the offset
+	return trees.ValueOf(m.Stored, m.names, span, one.Columns, one.Values)
 }

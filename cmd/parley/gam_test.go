@@ -60,6 +60,9 @@ func TestGAM(t *testing.T) {
 	if page, _ := os.ReadFile(filepath.Join(p.dir, "page.html")); strings.Contains(string(page), "<b>") || !strings.Contains(string(page), "&lt;b&gt;Rome") || !strings.Contains(string(page), `class="heat"`) {
 		t.Error("the page lacks a chart, or has markup from the data")
 	}
+	if page := p.read("page.html"); !strings.Contains(page, "This is an additive model") || strings.Contains(page, `class="thin"`) {
+		t.Error("the page misnames the model, or calls uniform data thin")
+	}
 	for _, args := range []string{"model export out --to csv --out x", "model export out --to liblinear --out x", "train gam.yaml model.gam=false model.init=out output=next"} {
 		if o := p.run(strings.Fields(args)...); o.code == exitDone || !strings.Contains(o.stderr, "additive model") {
 			t.Errorf("%s: exit code %d, %s", args, o.code, o.stderr)

@@ -12,7 +12,6 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/report/chart"
 	"parley/internal/report/display"
 	"parley/predict/view"
 )
@@ -20,7 +19,7 @@ import (
 func modelShowCommand() *cobra.Command {
 	var asJSON bool
 	var top int
-	var page string
+	var page, data string
 	c := &cobra.Command{Use: "show MODEL", Short: "Show a model's kind, metrics and largest weights",
 		Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
 		Long: `Show prints the kind and metrics of a model, and into a pipe its tensor shapes and hashes too.
@@ -28,7 +27,8 @@ For a linear model it prints the largest weights (coefficients) with their featu
 Positive weights, which favor the class or a larger value, come first, then negative weights.
 For an additive model (model.gam) it ranks the features and pairs by importance instead. --html
 draws the effect of each feature and pair of a linear or additive model.
-For boosted trees, both rank the features by their share of the gain.
+For boosted trees, both rank the features by their share of the gain. The page also has a SHAP
+summary and dependence plots, for a sample of the job's local test or training data, or of --data.
 For als, both list the most popular items, each with those that are most similar to it.
 MODEL is a job's output directory or its model subdirectory; either may be an s3:// URL.
 
@@ -39,10 +39,15 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
   parley model show runs/a9a --json`}
 	c.Flags().IntVar(&top, "top", 10, "number of positive and of negative weights to show per class")
 	c.Flags().BoolVar(&asJSON, "json", false, "print model.json with the largest weights")
-	c.Flags().StringVar(&page, "html", "", "also write a self-contained page with a chart of each effect to this file")
+	c.Flags().StringVar(&page, "html", "", "also write a self-contained page with the metrics and charts to this file")
+	c.Flags().StringVar(&data, "data", "", "for --html of boosted trees: the rows whose SHAP values are drawn (default: the job's data)")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if top < 0 {
 			return usageErrorf("--top must be at least 0")
+		}
+		draw := c.Flags().Changed("html")
+		if data != "" && !draw {
+			return usageErrorf("--data is only for the page: add --html FILE")
 		}
 		m, done, err := openModel(c.Context(), args[0])
 		if err != nil {
@@ -54,7 +59,11 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 		if err == nil { // the job of a later release may have unknown keys
 			shown.ClassNames = artifact.ClassNames(j.Data.Label, m.Classes())
 		}
-		if err := shown.read(top, page, c.Flags().Changed("html")); err != nil {
+		shown.Learned, err = view.Of(m.Kind).Read(m, top, draw)
+		if err == nil && draw {
+			err = shown.writePage(c, page, data)
+		}
+		if err != nil {
 			return err
 		}
 		if asJSON {
@@ -84,20 +93,8 @@ type shownModel struct {
 	view.Learned
 }
 
-// read adds what the model has learned. With draw it also writes its page to a file.
-func (m *shownModel) read(top int, file string, draw bool) (err error) {
-	if m.Learned, err = view.Of(m.Kind).Read(m.Model, top, draw); err != nil || !draw {
-		return err
-	}
-	j, err := m.MadeBy()
-	if err != nil {
-		return err
-	}
-	return writePage(file, chart.Page(m.Subject+" of "+j.Name, m.Page...))
-}
-
-// printOverview is for terminals. It begins with what the model is and how good it is.
-func (m shownModel) printOverview(out io.Writer, j *job.Job, top, columns int) error {
+// describe says what the model is, and on which rows it was measured.
+func (m shownModel) describe(j *job.Job) string {
 	words := view.Of(m.Kind).Words(j, nil)
 	classes := m.ClassNames
 	if classes == nil {
@@ -114,7 +111,12 @@ func (m shownModel) printOverview(out io.Writer, j *job.Job, top, columns int) e
 	if m.Threshold != nil {
 		text += fmt.Sprintf(" The threshold is %v.", *m.Threshold)
 	}
-	display.Fprintf(out, "%s\n\n", display.Raw(wrap(display.Escape(text+describeHoldout(j, words)), "", columns)))
+	return text + describeHoldout(j, words)
+}
+
+// printOverview is for terminals. It begins with what the model is and how good it is.
+func (m shownModel) printOverview(out io.Writer, j *job.Job, top, columns int) error {
+	display.Fprintf(out, "%s\n\n", display.Raw(wrap(display.Escape(m.describe(j)), "", columns)))
 	err := errors.Join(printMetrics(out, &m.Metrics), m.printTop(out, top))
 	display.Fprintf(out, "\nSHA-256 %s\nWritten by Parley %s. --json adds the job, the tensors and all hashes.\n", m.SHA256(), m.Parley)
 	return err

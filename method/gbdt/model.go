@@ -120,6 +120,11 @@ func (m *Model) SHAP(dst []batch.Contribution, row *batch.CSR, weights []float32
 	return dst, output, expected
 }
 
+// SHAPValues returns the contribution of each feature to one margin of a sparse row.
+func (m *Model) SHAPValues(columns []uint32, values []float32, output int) []float64 {
+	return m.scorer.shapValues(columns, values, output)
+}
+
 // Evaluate implements trainer.Model.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
 	kept := batch.CSR{Offsets: []uint32{0}}

@@ -27,11 +27,11 @@ func (s *Summary) Parts() []chart.HTML {
 		about += " " + note
 	}
 	return []chart.HTML{
-		chart.Tiles([]chart.Tile{
+		chart.Section("Size", chart.Tiles([]chart.Tile{
 			{Name: "trees", Value: strconv.Itoa(s.Trees)},
 			{Name: "leaves", Value: strconv.Itoa(s.Leaves)},
 			{Name: "greatest depth", Value: strconv.Itoa(s.Depth)},
-		}),
+		})),
 		chart.Section("Importance", chart.Text(about),
 			chart.Grid(chart.Card("Share of the gain", gains.HTML()), chart.Card("Splits", splits.HTML()))),
 	}

@@ -1,5 +1,5 @@
-// Package trees describes a saved model of boosted trees. parley model show and the web UI print its Summary, and package
-// lightgbm exports it. A Model is immutable.
+// Package trees describes a saved model of boosted trees. parley model show and the web UI print its Summary, and the
+// packages below export write it in other formats. A Model is immutable.
 package trees
 
 import (
@@ -22,6 +22,8 @@ type Model struct {
 	Job       *job.Job
 	Transform *feature.Transform // nil where rows are taken as they are
 	Spans     []feature.Span     // by feature; of sparse rows they have only a name
+
+	compiled *gbdt.Model
 }
 
 // Read decodes a gbdt model. It does not compare hashes.
@@ -38,7 +40,8 @@ func Read(stored *artifact.Model) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Model{Forest: opened.(*gbdt.Model).Forest(), Stored: stored, Job: j}
+	compiled := opened.(*gbdt.Model)
+	m := &Model{Forest: compiled.Forest(), compiled: compiled, Stored: stored, Job: j}
 	m.Bias = keys[len(keys)-m.Outputs:]
 	if m.Transform, err = stored.Transform(); err != nil {
 		return nil, err
@@ -89,15 +92,11 @@ type Importance struct {
 	Splits  int     `json:"splits"`
 }
 
-// Summarize returns the summary of a gbdt model.
-func Summarize(stored *artifact.Model) (*Summary, error) {
-	m, err := Read(stored)
-	if err != nil {
-		return nil, err
-	}
+// Summarize returns the summary of the model.
+func (m *Model) Summarize() *Summary {
 	s := &Summary{Trees: len(m.Trees), Leaves: m.Leaves(), Depth: m.Depth(), Expected: m.Means()}
 	for output, bias := range m.Bias {
-		s.Expected[output] += float64(bias) + stored.LabelOffset
+		s.Expected[output] += float64(bias) + m.Stored.LabelOffset
 	}
 	total, unused := 0.0, make([]bool, len(m.Features))
 	for _, x := range m.Statistics {
@@ -118,5 +117,5 @@ func Summarize(stored *artifact.Model) (*Summary, error) {
 		s.Importances[n.Feature].Splits++
 	}
 	slices.SortStableFunc(s.Importances, func(a, b Importance) int { return cmp.Compare(b.Share, a.Share) })
-	return s, nil
+	return s
 }

@@ -24,7 +24,9 @@ func (general) Words(j *job.Job, _ *artifact.Report) Words {
 
 func describeModel(j *job.Job) string {
 	m, name := &j.Model, j.Model.Kind
-	if m.Basis.Effects() != 0 {
+	if m.Basis.Effects() != 0 && name == "linear" {
+		name = "additive"
+	} else if m.Basis.Effects() != 0 {
 		name += ", additive"
 	}
 	nouns := map[objective.LabelType]string{objective.TwoClasses: "binary classifier", objective.Classes: "multiclass classifier"}

@@ -25,11 +25,12 @@ func (v treeView) Words(j *job.Job, r *artifact.Report) Words {
 }
 
 func (treeView) Read(m *artifact.Model, top int, _ bool) (Learned, error) {
-	s, err := trees.Summarize(m)
+	forest, err := trees.Read(m)
 	if err != nil {
 		return Learned{}, err
 	}
-	l := Learned{Summary: s, Features: int64(len(s.Importances)), Subject: "Trees", Page: s.Parts()}
+	s := forest.Summarize()
+	l := Learned{Summary: s, Explainer: forest, Features: int64(len(s.Importances)), Subject: "Trees", Page: s.Parts()}
 	table := l.newTable()
 	display.Fprintf(table, "\ntrees: %d, leaves: %d, greatest depth: %d\n", s.Trees, s.Leaves, s.Depth)
 	display.Fprintf(table, "\nimportance (share of the gain, splits)\n")

@@ -12,6 +12,7 @@ import (
 	"parley/internal/report/chart"
 	"parley/internal/report/effects"
 	"parley/internal/report/explain"
+	"parley/internal/rows/batch"
 	"parley/predict/recommend"
 	"parley/predict/trees"
 )
@@ -64,10 +65,17 @@ type Learned struct {
 	Recommender *recommend.Summary      `json:"recommender,omitempty"`
 	*trees.Summary
 
-	Features int64              `json:"-"` // the number of features, or 0 if it equals that of the columns
-	Tables   []*strings.Builder `json:"-"` // each with lines of tab-separated cells, which are escaped already
-	Subject  string             `json:"-"` // of the page, such as "Effects"
-	Page     []chart.HTML       `json:"-"`
+	Features  int64              `json:"-"` // the number of features, or 0 if it equals that of the columns
+	Tables    []*strings.Builder `json:"-"` // each with lines of tab-separated cells, which are escaped already
+	Subject   string             `json:"-"` // of the page, such as "Effects"
+	Page      []chart.HTML       `json:"-"`
+	Explainer Explainer          `json:"-"` // nil if the page needs no rows
+}
+
+// An Explainer draws the SHAP values of a sample of rows.
+type Explainer interface {
+	SampleRows() int64 // how many it should get
+	SHAPParts(rows *batch.CSR) ([]chart.HTML, error)
 }
 
 func (l *Learned) newTable() io.Writer {

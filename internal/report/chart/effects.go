@@ -6,7 +6,10 @@ import (
 )
 
 // Bin is a range of an axis, and how dense the data is there, in any unit.
-type Bin struct{ From, To, Density float64 }
+type Bin struct {
+	From, To, Density float64
+	Thin              bool // shades the range, as one with few rows
+}
 
 // densityHeight is that of the tallest bin under a line chart.
 const densityHeight = 50
@@ -20,6 +23,15 @@ func (b *builder) density(bins []Bin, x scale) {
 	if !(most > 0 && most <= math.MaxFloat64) {
 		return
 	}
+	var thin builder
+	for _, bin := range bins {
+		if bin.Thin {
+			thin.printf("M%.1f %dV%dH%.1fV%[2]dz", x.at(bin.From), bottom, top, x.at(bin.To))
+		}
+	}
+	if thin.Len() > 0 {
+		b.printf(`<path class="thin" d="%s"><title>few training rows</title></path>`, thin.html())
+	}
 	b.printf(`<path class="density" d="`)
 	for _, bin := range bins {
 		b.printf("M%.1f %dv%.1fH%.1fV%dz", x.at(bin.From), bottom, -densityHeight*bin.Density/most, x.at(bin.To), bottom)
@@ -31,6 +43,7 @@ func (b *builder) density(bins []Bin, x scale) {
 type SignedBar struct {
 	Label, Text string
 	Value       float64
+	Faint       bool // draws it pale
 }
 
 // Signed draws bars to the left and the right of 0, or returns nothing without rows.
@@ -45,8 +58,12 @@ func Signed(rows []SignedBar) HTML {
 	var b builder
 	b.printf("<div class=\"scroll\"><div class=\"signed\">\n")
 	for _, row := range rows {
+		class := signClass(row.Value)
+		if row.Faint {
+			class += " faint"
+		}
 		b.printf(`<span title="%s">%[1]s</span><div><i class="%s" style="--from:%.4f;--share:%.4f"></i></div><small>%s</small>`+"\n",
-			row.Label, signClass(row.Value), (1+min(row.Value, 0)/full)/2, math.Abs(row.Value)/full/2, row.Text)
+			row.Label, class, (1+min(row.Value, 0)/full)/2, math.Abs(row.Value)/full/2, row.Text)
 	}
 	b.printf("</div></div>\n")
 	return b.html()

@@ -17,9 +17,10 @@ func (p Point) finite() bool { return p.X-p.X == 0 && p.Y-p.Y == 0 }
 
 // Series is a line through points, in their order.
 type Series struct {
-	Name   string
-	Points []Point
-	Dots   bool // marks each point
+	Name    string
+	Points  []Point
+	Dots    bool // marks each point
+	Scatter bool // draws small dots, and no line
 }
 
 // Axis configures an axis of a chart. Its range covers all points, and also Min to Max unless these are equal.
@@ -78,6 +79,16 @@ func (c XY) HTML() HTML {
 }
 
 func (b *builder) line(class string, s Series, x, y scale) {
+	if s.Scatter {
+		b.printf(`<path class="dots %s" d="`, class)
+		for _, p := range s.Points {
+			if p.finite() {
+				b.printf("M%.0f %.0fh.1", x.at(p.X), y.at(p.Y))
+			}
+		}
+		b.printf("\"/>\n")
+		return
+	}
 	b.printf(`<g class="%s"><polyline points="`, class)
 	for _, p := range s.Points {
 		if p.finite() {

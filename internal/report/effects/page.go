@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/job/kind"
 	"parley/internal/numeric/basis"
@@ -21,6 +22,9 @@ const (
 	maxCards, maxCategories, maxLevels = 400, 40, 24
 	// maxRanked is the number of effects in the ranking.
 	maxRanked = 30
+	// The data is thin in a range of a curve with less than thinDensity of the mean density, and in a category with less
+	// than thinShare of the rows.
+	thinDensity, thinShare = 0.1, 0.005
 )
 
 // Parts returns the content of a page: the ranking, and a chart of each effect.
@@ -52,20 +56,23 @@ func (m *Model) effectParts() []chart.HTML {
 	for _, e := range m.Effects[:min(len(m.Effects), maxRanked)] {
 		ranking.Rows = append(ranking.Rows, chart.Bar{Label: e.Name, Values: []float64{e.Importance}, Texts: []string{number(e.Importance)}})
 	}
-	parts := []chart.HTML{
-		chart.Text(fmt.Sprintf("The model's kind is %s. Its effects add up to %s. Grey shows where the training rows are. A pair has only what its two features do not explain alone.", m.stored.Kind, m.margin())),
-		chart.Section("Importance", chart.Card("Mean absolute effect on a training row", ranking.HTML())),
+	about := "This is a linear model. Its effects add up to " + m.margin() + ". Grey shows where the training rows are."
+	if m.stored.IsAdditive() {
+		about = "This is an additive model. Its effects add up to " + m.margin() + ". A pair has only what its two features do not " +
+			"explain alone. Grey shows where the training rows are. Trust an effect less where the data is thin: yellow marks " +
+			"the ranges with under a tenth of the average density of rows, and pale bars the categories with under 0.5% of the rows."
 	}
+	parts := []chart.HTML{chart.Section("Importance", chart.Card("Mean absolute effect on a training row", ranking.HTML()))}
 	each := max(3, maxCards/m.outputs)
 	for k := range min(m.outputs, maxCards) {
 		heading, cards := "Effects", []chart.HTML(nil)
 		if m.outputs > 1 {
-			heading += " on the class " + m.stored.Class(k, m.outputs)
+			heading += " on the class " + ClassName(m.stored, k, m.outputs)
 		}
 		for i := range m.Effects[:min(len(m.Effects), each)] {
 			cards = append(cards, chart.Card(m.Effects[i].Name, m.draw(&m.Effects[i], k)...))
 		}
-		parts = append(parts, chart.Section(heading, chart.Grid(cards...)))
+		parts = append(parts, chart.Section(heading, chart.Text(about), chart.Grid(cards...)))
 	}
 	if len(m.Effects) > each {
 		parts = append(parts, chart.Text(fmt.Sprintf("The %d least important effects are not shown.", len(m.Effects)-each)))
@@ -74,18 +81,31 @@ func (m *Model) effectParts() []chart.HTML {
 }
 
 // margin says what the effects add up to.
-func (m *Model) margin() string {
-	switch loss := kind.Of(m.stored.Kind).Loss(""); {
+func (m *Model) margin() string { return Margin(m.stored, kind.Of(m.stored.Kind).Loss("")) }
+
+// Margin describes the margin of a model with a loss, such as "the logarithm of the prediction".
+func Margin(stored *artifact.Model, loss objective.Loss) string {
+	switch {
 	case loss.Labels == objective.Counts:
 		return "the logarithm of the prediction"
 	case loss.Labels == objective.Classes:
 		return "a score for each class, of which the largest wins"
 	case loss.Margins:
-		return "the margin for the class " + m.stored.Class(1, 2)
+		return "the margin for the class " + ClassName(stored, 1, 2)
 	case loss.Labels == objective.TwoClasses:
-		return "the log-odds of the class " + m.stored.Class(1, 2)
+		return "the log-odds of the class " + ClassName(stored, 1, 2)
 	}
 	return "the prediction"
+}
+
+// ClassName returns class k of n as the data writes it, also where data.label has numbered the classes.
+func ClassName(stored *artifact.Model, k, n int) string {
+	if j, err := stored.MadeBy(); err == nil {
+		if names := artifact.ClassNames(j.Data.Label, stored.Classes()); len(names) == n {
+			return names[k]
+		}
+	}
+	return stored.Class(k, n)
 }
 
 func (m *Model) draw(e *Effect, k int) []chart.HTML {
@@ -112,6 +132,9 @@ func (m *Model) drawCurve(e *Effect, k int) []chart.HTML {
 		c.Series[0].Points = append(c.Series[0].Points, chart.Point{X: at(j), Y: values[j], Tip: nodeLabel(e.span, a.Knots[j]) + ": " + signed(values[j])})
 	}
 	c.Series[0].Dots, c.Density = last-first < 12, density(a, first, last, at)
+	if m.stored.IsAdditive() {
+		markThin(c.Density)
+	}
 	c.Reference = []chart.Point{{X: at(first)}, {X: at(last)}}
 	parts := []chart.HTML{c.HTML()}
 	if n := len(a.Knots); first > 0 || last < n-1 {
@@ -157,6 +180,16 @@ func density(a *basis.Axis, first, last int, at func(knot int) float64) (bins []
 	return bins
 }
 
+func markThin(bins []chart.Bin) {
+	mean := 0.0
+	for _, bin := range bins {
+		mean += bin.Density / float64(len(bins))
+	}
+	for i := range bins {
+		bins[i].Thin = bins[i].Density < thinDensity*mean
+	}
+}
+
 func (m *Model) drawCategories(s *feature.Span, k int) []chart.HTML {
 	weights, shares, levels := m.weights(s, k), m.categoryShares(s), slices.Clone(s.Order)
 	if slices.Max(shares) > 0 {
@@ -179,6 +212,7 @@ func (m *Model) drawCategories(s *feature.Span, k int) []chart.HTML {
 		bar := chart.SignedBar{Label: m.category(s, level), Value: weights[level], Text: signed(weights[level])}
 		if shares[level] > 0 {
 			bar.Text += " · " + percent(shares[level])
+			bar.Faint = m.stored.IsAdditive() && shares[level] < thinShare
 		}
 		bars = append(bars, bar)
 	}
