@@ -126,7 +126,7 @@ func transformOf(m *artifact.Model) (*feature.Transform, error) {
 	case err != nil:
 		return nil, err
 	case t == nil || t.TakesSparse():
-		return nil, param.Errorf(param.Invalid, "sql needs a model of named columns, but this one was trained on sparse rows, such as libsvm: train it on csv, jsonl, Arrow or Parquet, or export it to csv")
+		return nil, param.Errorf(param.Invalid, "sql needs a model of named columns, but this one was trained on sparse rows, such as libsvm: train it on csv, jsonl, Arrow or Parquet, or export it to onnx, or a linear model to csv")
 	case len(t.CellRules().Text) > 0:
 		return nil, param.Errorf(param.Invalid, "sql cannot compute the text features of %s (data.text): train without that key and with --model gam or --model gbdt, which take short texts as categories, or score with parley predict", strings.Join(t.CellRules().Text, ", "))
 	case t.Columns() != m.Columns:
