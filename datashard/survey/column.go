@@ -297,6 +297,9 @@ func (c *columnAccumulator) decide() coltype.CategoryStats {
 	names.CodeName = coltype.IsCodeName(c.name)
 	names.RatioName = coltype.IsRatioName(c.name)
 	c.profile.Missing = c.missing
+	if names.IDName && c.schemaType == cell.AsNumber { // a data frame and its csv file must get the same draft
+		c.schemaType = cell.Undecided
+	}
 	c.reading = c.profile.Decide(c.schemaType, names)
 	if r := c.profile.LikelyMeasure(names); c.reading == cell.AsCategory && r != cell.Undecided && c.allParse(r) {
 		c.reading = r
