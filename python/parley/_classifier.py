@@ -12,12 +12,16 @@ from sklearn.utils.metaestimators import available_if
 from sklearn.utils.multiclass import check_classification_targets
 
 from ._errors import InputError, ParleyError
-from ._kinds import CLASSIFIERS, check_kind
+from ._kinds import AUTO, CLASSIFIERS, GAM, check_kind
 from ._matrix import Matrix, numbers_of
 from ._supervised import Supervised
 
 # Labels that the binary keeps verbatim and never parses as numbers.
 PLAIN_NAME = re.compile(r"(?!(nan|inf|infinity)$)[^\W\d]\S*( \S+)*", re.IGNORECASE)
+# Labels that a draft gets verbatim. They include names such as ">50K", but no spellings of a missing value.
+DRAFT_NAME = re.compile(r"(?!(nan|inf|infinity|na|n/a|null|none)$)([^\W\d]|[<>])\S*( \S+)*", re.IGNORECASE)
+# The parameters whose meaning depends on which class is positive, or on the model's labels.
+ABOUT_CLASSES = ("threshold", "negative_rate", "class_weight")
 
 
 @dataclass(repr=False, eq=False)
@@ -25,7 +29,8 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
     """A binary or multiclass classifier.
 
     `kind` is logistic, softmax, hinge, or one with any loss, such as gbdt or fm. logistic becomes softmax if `y` has
-    more than two classes. hinge is binary only. docs/python.md describes the other parameters.
+    more than two classes. hinge is binary only. gam is an additive model, and auto is the model that
+    `parley train DATA --label COLUMN` chooses. docs/python.md describes the other parameters.
     """
 
     kind: str = "logistic"
@@ -43,9 +48,10 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         keys, y = self._labelled(X, y, sample_weight, weight)
         keys |= {"model.threshold": self.threshold, "data.negative_rate": self.negative_rate}
         keys["model.class_weight"] = self.class_weight
+        kind = "logistic" if self.kind == GAM else self.kind
         if y is None:
-            self._fit(keys, None, self.kind, self._loss(many=False))
-            self.classes_: NDArray[Any] = self.model_.classes
+            self._fit(keys, None, kind, self._loss(many=False))
+            self.classes_: NDArray[Any] = np.sort(self._learned()) if kind == AUTO else self.model_.classes
             return self
         check_classification_targets(y)
         classes, codes = np.unique(y, return_inverse=True)
@@ -56,18 +62,40 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         if self.class_weight == "balanced" and (weights := _sample_weights(keys)) is not None:
             totals = np.bincount(codes, weights)  # as in scikit-learn, whereas a job would count rows
             keys["model.class_weight"] = dict(zip(classes, totals.mean() / np.where(totals, totals, 1), strict=True))
-        kind = "softmax" if self.kind == "logistic" and len(classes) > 2 else self.kind
+        kind = "softmax" if kind == "logistic" and len(classes) > 2 else kind
         labels = _labels(classes, names=not isinstance(keys["data.train"], Matrix))
+        if kind == AUTO and not isinstance(keys["data.train"], Matrix):
+            labels = self._labels_for_draft(classes)
         self._fit(keys, labels[codes], kind, self._loss(many=len(classes) > 2), dict(zip(classes, labels, strict=True)))
-        if (learned := self.model_.classes.tolist()) != labels.tolist():
+        if (learned := self._learned().tolist()) != labels[:: self._sign()].tolist():
             del self.run_
             raise ParleyError(f"the model has the classes {learned}, not {labels.tolist()}: some rows were skipped")
         self.classes_ = classes
         return self
 
+    def _labels_for_draft(self, classes: NDArray[Any]) -> NDArray[Any]:
+        """Return the labels of a table for the kind auto. The command chooses the positive class by their names."""
+        keys = {**(self.data or {}), **(self.model or {})}
+        if any(getattr(self, name) is not None or name in keys for name in ABOUT_CLASSES):
+            return _labels(classes, names=False)  # With numbers, the second class is positive, as in scikit-learn.
+        names = {name.lower() for name in classes if isinstance(name, str) and DRAFT_NAME.fullmatch(name)}
+        return classes.astype(object) if len(names) == len(classes) else _labels(classes, names=False)
+
+    def _learned(self) -> NDArray[Any]:
+        """Return the model's classes as the data names them. A draft may have mapped two names to 0 and 1."""
+        mapped = self.model_.info["job"]["data"].get("label", {}).get("map")
+        if self.kind != AUTO or not mapped or "label" in (self.data or {}):
+            return self.model_.classes
+        return np.array(sorted(mapped, key=mapped.get))
+
+    def _sign(self) -> int:
+        """Return -1 if the model's positive class is the first of `classes_`, and otherwise 1."""
+        learned = self._learned().tolist() if self.kind == AUTO else []
+        return -1 if len(learned) == 2 and learned[0] > learned[1] else 1
+
     def _loss(self, many: bool) -> str | None:
         """Return model.loss if the job needs it. Without it, integer labels may be taken for a regression target."""
-        if self.kind in CLASSIFIERS or (self.model or {}).get("loss") in ("logistic", "softmax"):
+        if self.kind in (*CLASSIFIERS, AUTO, GAM) or (self.model or {}).get("loss") in ("logistic", "softmax"):
             return None
         return "softmax" if many or self.kind == "mlp" else "logistic"
 
@@ -76,9 +104,10 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         model, rows = self.model_, self._rows(X)
         if model.kind == "hinge":
             return np.asarray(self.classes_.take(model.predict(rows) == model.classes[1]))
+        classes = self.classes_[:: self._sign()]
         if model.threshold is not None:  # The model compares in float32.
-            return np.asarray(self.classes_.take(model.predict(rows).astype(np.float32) > np.float32(model.threshold)))
-        return np.asarray(self.classes_.take(model.predict_proba(rows).argmax(axis=1)))
+            return np.asarray(classes.take(model.predict(rows).astype(np.float32) > np.float32(model.threshold)))
+        return np.asarray(classes.take(model.predict_proba(rows).argmax(axis=1)))
 
     @property
     def threshold_(self) -> float:
@@ -91,7 +120,7 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
     @available_if(lambda self: self.kind != "hinge")  # type: ignore[untyped-decorator]
     def predict_proba(self, X: Any) -> NDArray[np.float64]:
         """Return the probabilities of `classes_`, with the shape (rows, classes). hinge has none."""
-        probabilities = self.model_.predict_proba(self._rows(X))
+        probabilities = self.model_.predict_proba(self._rows(X))[:, :: self._sign()]
         # The model computes in float32, but scikit-learn's metrics expect a sum of 1 in float64.
         probabilities /= probabilities.sum(axis=1, keepdims=True)
         return probabilities
@@ -114,17 +143,17 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
             scores = np.log(np.maximum(model.predict_proba(rows), np.finfo(np.float32).tiny))
         if scores.shape[1] > 2:
             return np.asarray(scores)
-        return np.asarray(scores[:, 0] if scores.shape[1] == 1 else scores[:, 1] - scores[:, 0])
+        return np.asarray(self._sign() * (scores[:, 0] if scores.shape[1] == 1 else scores[:, 1] - scores[:, 0]))
 
     @property
     def coef_(self) -> NDArray[np.float64]:
         """The coefficients of a linear model in the units of the raw columns: one row, or one per softmax class."""
-        return self._coefficients().weights
+        return self._sign() * self._coefficients().weights
 
     @property
     def intercept_(self) -> NDArray[np.float64]:
         """The bias for each row of `coef_`."""
-        return self._coefficients().bias
+        return self._sign() * self._coefficients().bias
 
     def __sklearn_tags__(self) -> Any:
         tags = super().__sklearn_tags__()

@@ -14,7 +14,7 @@ from sklearn.utils import check_random_state
 from sklearn.utils.validation import check_is_fitted, validate_data
 
 from ._errors import InputError, warn
-from ._job import flatten, nest
+from ._job import Draft, flatten, nest
 from ._matrix import Matrix, plain_row, reject_masked
 from ._model import Model
 from ._scratch import StrPath
@@ -144,19 +144,19 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         chosen = ("data.text", "data.text.field", "data.features", "model.inference", "model.init")
         if self.text is not None or not self._contents or any(keys.get(key) for key in chosen):
             return
-        if keys["model.kind"] == "gbdt":  # Trees take no text.
+        if keys.get("model.kind") in ("gbdt", None):  # Trees take no text, and a draft finds it by itself.
             return
         split = nest(keys)["data"].get("split")
         taken = {*keys.get("data.read", ()), *(split.values() if isinstance(split, Mapping) else ())}
         if found := text_columns(keys["data.train"], [name for name in self._contents if name not in taken]):
             keys["data.text.field"] = found
 
-    def _train(self, keys: Mapping[str, Any]) -> None:
+    def _train(self, keys: Mapping[str, Any], task: str | None = None) -> None:
+        """Run the job with these keys or, with a `task`, the one that the command drafts from them."""
         if self.cluster == SCHEDULER:
             raise InputError("with env:// only rank 0 gets a model, so the others cannot be fitted: use parley.train")
-        self.run_ = train(
-            nest(keys), cluster=self.cluster, hosts=self.hosts, shared=self.shared, progress=bool(self.verbose)
-        )
+        job = nest(keys) if task is None else Draft(nest(keys), task)
+        self.run_ = train(job, cluster=self.cluster, hosts=self.hosts, shared=self.shared, progress=bool(self.verbose))
         for decision in self.run_.report.get("decisions") or []:
             if _is_surprising(decision, keys):
                 warn("column {column}: {as}: {why}".format_map(decision))

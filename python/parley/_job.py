@@ -24,6 +24,14 @@ class Replacement(dict[str, Any]):
     """A section that replaces the one of the job, instead of changing single keys of it."""
 
 
+class Draft(dict[str, Any]):
+    """The data and the settings for which the command drafts a job. `task` is classification or regression."""
+
+    def __init__(self, sections: Mapping[str, Any], task: str) -> None:
+        super().__init__(sections)
+        self.task = task
+
+
 class Job:
     """A job as command-line arguments. The files that it needs are written to `scratch`."""
 
@@ -31,6 +39,9 @@ class Job:
         self._scratch = scratch
         #: The sets that came from memory, with the number of columns if they are a matrix.
         self.in_memory: dict[str, int | None] = {}
+        if isinstance(job, Draft):
+            self.arguments = self._draft_arguments(job, overrides)
+            return
         if isinstance(job, Mapping):
             file = scratch / "job"
             file.write_text(_json({"name": "python", **self._resolve("", job)}, indent=1), encoding="utf-8")
@@ -41,6 +52,15 @@ class Job:
         columns = self.in_memory.get("test")
         if columns is not None and columns != self.in_memory.get("train"):
             raise InputError(f"data.test is a matrix of {columns} columns, so data.train must be such a matrix too")
+
+    def _draft_arguments(self, draft: Draft, overrides: Mapping[str, Any]) -> list[str]:
+        """Return the arguments of the form `parley train DATA --label COLUMN`."""
+        sections = self._resolve("", {"name": "python", **draft, **overrides})
+        sections["data"]["train"] = dict(sections["data"]["train"])  # A Replacement would not be flattened.
+        keys = dict(flatten(sections))
+        path, label = keys.pop("data.train.path"), keys.pop("data.label.column", "")
+        changes = [f"{key}={_json(value)}" for key, value in keys.items()]
+        return [f"--task={draft.task}", f"--label={label}", "--", path, *changes]
 
     def _resolve(self, key: str, value: Any) -> Any:
         """Return a value in which paths are absolute, and rows in memory have become files."""

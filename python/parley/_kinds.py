@@ -5,6 +5,8 @@ from ._errors import InputError
 CLASSIFIERS = ("logistic", "softmax", "hinge")
 REGRESSORS = ("linear", "poisson", "gamma", "tweedie", "quantile")
 TOPIC_MODELS = ("lsi", "lda", "nmf")
+# These are no values of model.kind. With AUTO the command chooses the model, and GAM is a linear kind with model.gam.
+AUTO, GAM = "auto", "gam"
 
 
 def check_kind(kind: str, own: tuple[str, ...]) -> None:

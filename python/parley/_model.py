@@ -129,6 +129,15 @@ class Model:
         positive = self.predict(rows)
         return np.column_stack([1 - positive, positive])
 
+    def predict_interval(self, rows: Any, coverage: float = 0.9) -> NDArray[np.float64]:
+        """Return the lower and upper bounds of `parley predict --interval`, with the shape (rows, 2).
+
+        The model must be a regression that was trained with `data.holdout` or `data.test`.
+        """
+        if not 0 < coverage < 1:
+            raise InputError(f"coverage must be between 0 and 1, such as 0.9, not {coverage}")
+        return self._numbers(rows, 3, "predict", interval=float(coverage))[:, 1:]
+
     def predict_table(
         self,
         rows: Any,
@@ -137,6 +146,7 @@ class Model:
         explain: int = 0,
         probabilities: bool = False,
         threshold: float | None = None,
+        interval: float | None = None,
         max_bad_rows: int | None = None,
     ) -> Any:
         """Return the table that `parley predict` writes with the flags of the same names, or `parley transform`.
@@ -149,7 +159,7 @@ class Model:
         flags = [f"--keep={quoted(name)}" for name in keep if is_path]
         if not is_path:  # Their columns need not pass through the command.
             check_keep(rows, keep)
-        given = {"explain": explain or None, "threshold": threshold, "max-bad-rows": max_bad_rows}
+        given = {"explain": explain or None, "threshold": threshold, "interval": interval, "max-bad-rows": max_bad_rows}
         flags += [f"--{name}={value}" for name, value in given.items() if value is not None]
         flags += ["--probabilities"] if probabilities else []
         command = "transform" if self.info["job"]["model"].get("topics") else "predict"
@@ -400,28 +410,32 @@ class Model:
             self.save(scratch / "model")
             yield scratch
 
-    def _numbers(self, rows: Any, width: int, *command: str) -> NDArray[np.float64]:
-        lines = self._lines(rows, *command)
+    def _numbers(self, rows: Any, width: int, *command: str, interval: float | None = None) -> NDArray[np.float64]:
+        lines = self._lines(rows, *command, interval=interval)
         if lines.count(b"\n") == 1:  # loadtxt is slow to start.
             return np.array([list(map(float, lines.split()))])
         return np.loadtxt(io.BytesIO(lines), ndmin=2) if lines else np.empty((0, width))
 
-    def _lines(self, rows: Any, command: str, *flags: str) -> bytes:
+    def _lines(self, rows: Any, command: str, *flags: str, interval: float | None = None) -> bytes:
         rows = self._inputs.convert(rows)
-        options = {"JSON": "--json" in flags, "Probabilities": "--probabilities" in flags}
+        options = {"JSON": "--json" in flags, "Probabilities": "--probabilities" in flags, "Interval": interval}
         if response := self._ask(rows, Vectors=command == "transform", **options):
             for text in response["Warnings"] or []:
                 warn(text)
             return str(response["Lines"]).encode()
         if isinstance(rows, Rows) and len(rows) == 0:
             return b""
+        if interval is not None:  # The command writes a table then, whose rows are like the lines of the child process.
+            flags += (f"--interval={interval}", "--out-format=tsv", "--max-bad-rows=0")
         with self._on_disk() as scratch:
             lines = _command.run(command, *flags, scratch, "--", source_of(rows, scratch), scratch=scratch)
+        if interval is not None:
+            lines = lines.partition(b"\n")[2]
         if isinstance(rows, Rows) and (predicted := lines.count(b"\n")) != len(rows):
             raise ParleyError(f"parley {command} returned {predicted} predictions for {len(rows)} rows")
         return lines
 
-    def _ask(self, rows: Rows | StrPath, **options: bool) -> Any:
+    def _ask(self, rows: Rows | StrPath, **options: object) -> Any:
         """Return the response of the child process, or None if the rows need the command."""
         if isinstance(rows, Rows) and (stream := rows.small_stream()):
             return predictor.ask(self, options, len(rows), stream)

@@ -98,7 +98,7 @@ class Predictor:
         self._lock = threading.RLock()  # A signal handler may predict too.
         self.child: Child | None = None
 
-    def ask(self, model: Savable, options: Mapping[str, bool], rows: int, stream: bytes) -> Any:
+    def ask(self, model: Savable, options: Mapping[str, object], rows: int, stream: bytes) -> Any:
         """Return the response for the rows of an Arrow stream, or None if the caller must run the command."""
         with self._lock:
             # It is put back only after a whole exchange, so no caller can read the response to an interrupted one.

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 from sklearn.base import RegressorMixin
 
-from ._kinds import REGRESSORS, check_kind
+from ._kinds import AUTO, GAM, REGRESSORS, check_kind
 from ._matrix import numbers_of
 from ._supervised import Supervised
 
@@ -19,7 +19,8 @@ LOG_LINK = ("poisson", "gamma", "tweedie")
 class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
     """A regressor for continuous targets, counts, amounts or quantiles.
 
-    `kind` is linear, poisson, gamma, tweedie, quantile, or one with any loss, such as gbdt or fm.
+    `kind` is linear, poisson, gamma, tweedie, quantile, or one with any loss, such as gbdt or fm. gam is an
+    additive model, and auto is the model that `parley train DATA --label COLUMN` chooses.
     docs/python.md describes the other parameters.
     """
 
@@ -38,14 +39,17 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
         check_kind(self.kind, REGRESSORS)
         keys, y = self._labelled(X, y, sample_weight, weight)
         keys |= {"model.power": self.power, "model.quantile": self.quantile, "data.exposure": self.exposure}
-        self._fit(keys, None if y is None else numbers_of("labels", y, len(y)), self.kind, self._loss)
+        kind = "linear" if self.kind == GAM else self.kind
+        self._fit(keys, None if y is None else numbers_of("labels", y, len(y)), kind, self._loss)
         return self
 
     @property
     def _loss(self) -> str | None:
         """The model.loss of the job, unless other parameters select one."""
         model = self.model or {}
-        if self.kind in REGRESSORS or self.exposure or self.power or self.quantile or "exposure" in (self.data or {}):
+        if self.kind in (*REGRESSORS, AUTO, GAM):
+            return None
+        if self.exposure or self.power or self.quantile or "exposure" in (self.data or {}):
             return None
         if "power" in model or "quantile" in model or model.get("loss") in (*LOG_LINK, "quantile", "pinball"):
             return None
@@ -55,6 +59,10 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
     def predict(self, X: Any) -> NDArray[np.float64]:
         """Return the predicted value for each row."""
         return self.model_.predict(self._rows(X))
+
+    def predict_interval(self, X: Any, coverage: float = 0.9) -> NDArray[np.float64]:
+        """Return the lower and upper bound for each row. The fit needs `holdout`, which the kind auto sets."""
+        return self.model_.predict_interval(self._rows(X), coverage)
 
     @property
     def coef_(self) -> NDArray[np.float64]:

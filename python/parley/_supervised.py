@@ -6,6 +6,7 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
+from sklearn.base import is_classifier
 from sklearn.utils import assert_all_finite, check_consistent_length, column_or_1d
 
 from ._coefficients import Coefficients, coefficients
@@ -13,6 +14,7 @@ from ._errors import InputError
 from ._estimator import Estimator
 from ._evaluation import Target
 from ._importance import Importances
+from ._kinds import AUTO, GAM
 from ._matrix import Matrix, column_names, numbers_of, reject_masked
 from ._table import collected, column_of, with_column
 
@@ -132,7 +134,8 @@ class Supervised(Estimator):
             keys["model.class_weight"] = {str(classes[name]): weight for name, weight in weights.items()}
         self._detect_text(keys)
         self._list_features(keys)
-        self._train(keys)
+        task = "classification" if is_classifier(self) else "regression"
+        self._train(keys, task if kind == AUTO else None)
         self.model_._target = target
         if rows is not None:
             self._importances = Importances(keys["data.train"], columns)
@@ -152,8 +155,8 @@ class Supervised(Estimator):
             "data.holdout": self.holdout,
             "data.split": self.split,
             "data.offset": self.offset,
-            "model.kind": kind,
-            "model.gam": True if self.gam else None,
+            "model.kind": None if kind == AUTO else kind,
+            "model.gam": True if self.gam or self.kind == GAM else None,
             "model.interactions": self.interactions,
             "model.inference": True if self.inference else None,
             "model.loss": loss,
@@ -172,10 +175,10 @@ class Supervised(Estimator):
         """Set data.features where its default does not suit an estimator."""
         if self._has_missing_values():
             # As for any matrix, all columns are numeric, and a given penalty applies to their raw units.
-            raw = {"model.l1", "model.l2"} & keys.keys() or keys["model.kind"] == "gbdt"
+            raw = {"model.l1", "model.l2"} & keys.keys() or keys.get("model.kind") == "gbdt"
             scaling = {} if raw else {"transform": ["standardize"]}
             keys.setdefault("data.features", [{"numeric": name, **scaling} for name in column_names(len(self._means))])
-        elif self._contents and any(key.startswith("data.text") for key in keys):
+        elif self._contents and "model.kind" in keys and any(key.startswith("data.text") for key in keys):
             # Beside documents, a job uses the other columns only if it has a list of `ignore`.
             keys.setdefault("data.features", [{"ignore": keys["data.label.column"]}])
 
