@@ -100,6 +100,12 @@ func (c *chooser) Accepts(ctx context.Context, v job.Variant) bool {
 	if v.Family == job.TreeFamily && c.given.Model.L2 != 0 && c.draft.Family() != v.Family {
 		return false // model.l2 would mean something else than the user expects
 	}
+	setsModel := func(override string) bool {
+		return strings.HasPrefix(override, "model") || strings.HasPrefix(override, "optimizer")
+	}
+	if v.Family == job.ConstantFamily && slices.ContainsFunc(c.overrides, setsModel) {
+		return false // these keys would have no effect
+	}
 	v.Settings = nil // they are valid only for a trial, which has a holdout
 	_, err := c.load(ctx, v)
 	return err == nil

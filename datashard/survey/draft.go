@@ -324,6 +324,9 @@ func (d *jobDraft) model() {
 		d.treeModel()
 		return
 	}
+	if d.variant != nil && d.variant.Family == job.ConstantFamily {
+		d.line("# No model has clearly beaten a constant in validation, so l2 leaves only the intercept. Remove it to fit weights.")
+	}
 	if d.survey.Sparse != nil || len(d.texts) > 0 && !d.hasFeature() || !d.curves {
 		d.line("model: {kind: %s}   # %s; the optimizer is chosen from the data", g.kind, g.why)
 		return

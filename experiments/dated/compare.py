@@ -22,8 +22,7 @@ def parley(args: argparse.Namespace, past: Any, future: Any) -> Any:
 
         past.to_csv(Path(folder, "past.csv"), index=False)
         future.to_csv(Path(folder, "future.csv"), index=False)
-        Path(folder, "job.yaml").write_text(run("data", "profile", "past.csv", "--job", "--label", "y"))
-        run("train", "job.yaml", "output=model", "run.checkpoint=off", *args.set)
+        run("train", "past.csv", "--label", "y", "output=model", "run.checkpoint=off", *args.set)
         return np.array(run("predict", "model", "future.csv").split(), dtype=float)
 
 

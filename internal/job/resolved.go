@@ -139,11 +139,15 @@ func (d *decoder) ignoredKeys(j *Job) (keys []string) {
 	return keys
 }
 
-// KeyWarnings warns of the IgnoredKeys.
-func (j *Job) KeyWarnings() []param.Warning {
-	if len(j.IgnoredKeys) == 0 {
-		return nil
+// KeyWarnings warns of the IgnoredKeys, and of a Selection that has found nothing to learn.
+func (j *Job) KeyWarnings() (all []param.Warning) {
+	if c := j.Selection.Chosen(); c != nil && c.Family == ConstantFamily {
+		all = append(all, param.Warningf("constant_model", "no model has clearly beaten a constant in validation, so all rows get the same "+
+			"prediction: add rows or better features, or train a model anyway with --model gam"))
 	}
-	return []param.Warning{param.Warningf("ignored_key", "%s cannot be set, since Parley derives it from the other keys and the data: "+
-		"the given value has no effect, so remove it", strings.Join(j.IgnoredKeys, " and "))}
+	if len(j.IgnoredKeys) == 0 {
+		return all
+	}
+	return append(all, param.Warningf("ignored_key", "%s cannot be set, since Parley derives it from the other keys and the data: "+
+		"the given value has no effect, so remove it", strings.Join(j.IgnoredKeys, " and ")))
 }

@@ -106,12 +106,33 @@ func (s *search) better(simpler, challenger *entry) *entry {
 	}
 	evidence := 1.0
 	if s.ByTime { // a single period can favor a model by chance, in a way that its own rows do not show
-		evidence = 2.5
+		evidence, d.gain = 2.5, d.gain-max(0, levelError(simpler)-levelError(challenger))/d.loss
 	}
 	if d.gain > max(negligible, evidence*d.standardError) {
 		return challenger
 	}
 	return simpler
+}
+
+// periods is the number of parts of the latest rows that count as independent of each other.
+const periods = 8
+
+// levelError returns the part of an entry's mean squared error that is due to missing the mean label of each period.
+// Who comes closest to the level of a series is mostly luck, so that must not win a race.
+func levelError(e *entry) float64 {
+	rows := e.fits[0].Rows
+	if !isRegression(&rows[0]) {
+		return 0
+	}
+	var squares, total float64
+	for period := range slices.Chunk(rows, (len(rows)+periods-1)/periods) {
+		var excess, weight float64
+		for _, o := range period {
+			excess, weight = excess+float64(o.Weight*(o.Prediction-o.Label)), weight+o.Weight
+		}
+		squares, total = squares+excess*excess/weight, total+weight
+	}
+	return squares / total
 }
 
 // contest is compare with the credit that trees get on a sample.
@@ -142,7 +163,6 @@ func (d difference) isOpen() bool {
 // compare pairs the losses of two entries row by row, which cancels the noise that they share. Neighbors in time are
 // not independent, so under a split by time the standard error is that of a few periods, and not of the rows.
 func (s *search) compare(a, b *entry) difference {
-	const periods = 8
 	d := difference{folds: min(len(a.fits), len(b.fits))}
 	var gains, weights []float64 // of each row or period
 	var loss float64
@@ -197,7 +217,8 @@ func constantFor(e *entry) *entry {
 			classes[o.Actual] += o.Weight
 		}
 	}
-	constant := &entry{Variant: job.Variant{Family: job.ConstantFamily}}
+	// Its job is a linear model whose penalty leaves only the intercept.
+	constant := &entry{Variant: job.Variant{Family: job.ConstantFamily, Settings: []string{"model.l2=1e9"}}}
 	for _, fit := range e.fits {
 		rows := slices.Clone(fit.Rows)
 		for i := range rows {

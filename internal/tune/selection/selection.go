@@ -78,10 +78,33 @@ func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error
 	case s.work < budget: // exact splits are better where the label has sharp steps and little noise
 		best = s.challenge(best, func(v *job.Variant) { v.Settings = trialSettings })
 	}
-	if best == nil || s.err != nil {
+	if best == nil {
 		return nil, s.err
 	}
-	return s.candidates(best), nil
+	constant, wins := s.challengeByConstant(best)
+	if s.entries = slices.Insert(s.entries, 0, constant); wins {
+		best = constant
+	}
+	return s.candidates(best), s.err
+}
+
+// challengeByConstant returns the constant model, and whether it wins against the best entry. It can win only on few
+// rows, where a model may mistake noise for effects. On more rows a model's own regularization makes it nearly constant
+// if need be, and keeps effects that are too weak for a trial to show.
+func (s *search) challengeByConstant(best *entry) (constant *entry, wins bool) {
+	const fewRows, beyondDoubt = 1000, 3
+	constant = constantFor(best)
+	// The mean of the latest rows would be an unfair rival for a forecast, so the constant is trained like the others.
+	if trained := (&entry{Variant: constant.Variant}); s.ByTime && s.accepts(trained.Variant) && s.extend(trained, 1) == "" {
+		return trained, false
+	}
+	if d := s.compare(constant, best); s.Rows >= fewRows || s.ByTime || d.gain > beyondDoubt*d.standardError || !s.accepts(constant.Variant) {
+		return constant, false
+	}
+	s.extend(best, Folds) // if a fold fails, the earlier ones decide
+	constant = constantFor(best)
+	d := s.compare(constant, best)
+	return constant, d.gain < d.standardError
 }
 
 // bestAdditive chooses the loss and the roles of the columns. Additive models are the cheaper ones to do that with.
@@ -132,7 +155,7 @@ func (s *search) candidates(best *entry) (all []job.Candidate) {
 		name, root, power = "rmse", math.Sqrt, 0.5
 	}
 	value := root(s.compare(best, best).loss)
-	for _, e := range slices.Concat([]*entry{constantFor(best)}, s.entries) {
+	for _, e := range s.entries {
 		c := job.Candidate{Name: Name(e.Variant), Variant: e.Variant, Metric: name, Chosen: e == best, Error: e.failure}
 		if e.failure == "" {
 			// Candidates may have been validated on different numbers of folds, of which some are harder than others. So
