@@ -94,3 +94,24 @@ func TestStopper(t *testing.T) {
 		}
 	}
 }
+
+// A gradient that rises evenly has its best threshold in the middle. Random splits must scatter around that, skip the
+// feature in a third of the nodes, and report the true sides of the threshold that they take.
+func TestRandomSplits(t *testing.T) {
+	const bins, nodes = 100, 600
+	feature, next := binning{Edges: make([]float32, bins-1)}, float32(-bins/2)
+	feature.Numeric, feature.End = true, 1
+	l := newLayout([]binning{feature}, byteBins)
+	f, histogram := quantized(generate(bins, func() derivatives { next++; return derivatives{next, 1} }))
+	thresholds := map[uint16]int{}
+	for node := range nodes {
+		s := searcher{random: true, limits: limits{MinRows: 1}, scale: f, leaf: leaf{node: node, lo: -100, hi: 100}}
+		got := s.search(l.columns, histogram, featureSample{cutoff: math.MaxUint64})
+		if thresholds[got.below]++; f.rows(got.sides[0]) != int64(got.below) {
+			t.Fatalf("the split is %+v", got)
+		}
+	}
+	if skipped := thresholds[0]; skipped < nodes/4 || skipped > nodes/2 || len(thresholds) < bins/2 {
+		t.Errorf("the nodes by threshold are %v", thresholds)
+	}
+}

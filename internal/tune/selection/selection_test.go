@@ -1,0 +1,114 @@
+package selection
+
+import (
+	"context"
+	"errors"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"gonum.org/v1/gonum/stat"
+
+	"parley/internal/job"
+	"parley/internal/numeric/metric"
+)
+
+// simulated is a Trainer whose labels are a signal plus noise, and whose models miss the signal by a random error.
+type simulated struct {
+	rows   int
+	signal float64
+	errors map[string]float64 // the size of the error by the variant's name; 1 for others, and negative for a failure
+	levels map[job.Family]float64
+	refuse job.Family
+	err    error
+}
+
+func (s *simulated) Accepts(_ context.Context, v job.Variant) bool { return v.Family != s.refuse }
+
+func (s *simulated) Train(_ context.Context, v job.Variant, fold int) (Fit, error) {
+	size, listed := s.errors[Name(v)]
+	if !listed {
+		size = 1
+	} else if size < 0 {
+		return Fit{Error: "it diverges"}, s.err
+	}
+	fit := Fit{Job: new(job.Job), Trees: 80}
+	data, own := rand.New(rand.NewPCG(1, uint64(fold))), rand.New(rand.NewPCG(uint64(len(Name(v))), uint64(fold)))
+	for range s.rows / Folds {
+		mean := s.signal * data.NormFloat64()
+		fit.Rows = append(fit.Rows, metric.Outcome{Kind: metric.Regression, Weight: 1, Label: mean + data.NormFloat64(),
+			Prediction: mean + size*own.NormFloat64() + s.levels[v.Family]})
+	}
+	return fit, nil
+}
+
+func TestChoose(t *testing.T) {
+	type sizes = map[string]float64
+	const trees = "gbdt, random splits"
+	for name, c := range map[string]struct {
+		space   Space
+		trainer simulated
+		want    string
+	}{
+		"clearly better":        {Space{}, simulated{errors: sizes{trees: 0.5}}, trees},
+		"better within noise":   {Space{}, simulated{errors: sizes{"gam": 0.03, trees: 0}}, "gam"},
+		"a close race, sampled": {Space{Doublings: 6}, simulated{errors: sizes{"gam": 0, "gbdt": 0.05}}, "gbdt"},
+		"exact splits":          {Space{}, simulated{errors: sizes{trees: 0.6, "gbdt": 0.1}}, "gbdt"},
+		"a failure":             {Space{}, simulated{errors: sizes{"gam": -1, trees: 0.5}}, trees},
+		"no trees allowed":      {Space{}, simulated{errors: sizes{trees: 0}, refuse: job.TreeFamily}, "gam"},
+		"useless documents":     {Space{Documents: []string{"d"}}, simulated{errors: sizes{"gam": 0, "gam, words of d": 0}}, "gam"},
+		"crosses":               {Space{Crosses: [][]string{{"a", "b"}}}, simulated{errors: sizes{trees + ", 1 cross": 0}}, trees + ", 1 cross"},
+		"noise on few rows":     {Space{Rows: 100}, simulated{signal: 1e-9, errors: sizes{"gam": 0.2}}, "constant"},
+		"noise on many rows":    {Space{}, simulated{signal: 1e-9, errors: sizes{"gam": 0.01}}, "gam"},
+		"better on later rows":  {Space{ByTime: true}, simulated{errors: sizes{trees: 0}}, trees},
+		"a lucky level": {Space{ByTime: true},
+			simulated{errors: sizes{"gam": 0, trees: 0}, levels: map[job.Family]float64{job.AdditiveFamily: 2}}, "gam"},
+		"changes build on each other": {Space{Losses: []string{"mse", "poisson"}, Titles: []string{"t"}},
+			simulated{errors: sizes{"gam, mse, words of t": 0.6, "gam, poisson, words of t": 0}}, "gam, poisson, words of t"},
+	} {
+		if c.space.Losses == nil {
+			c.space.Losses = []string{""}
+		}
+		if c.space.Rows == 0 {
+			c.space.Rows = 5000
+		}
+		if c.trainer.rows, c.space.Outputs = c.space.Rows, 1; c.trainer.signal == 0 {
+			c.trainer.signal = 2
+		}
+		all, err := Choose(t.Context(), c.space, &c.trainer)
+		chosen := (&job.Selection{Candidates: all}).Chosen()
+		if err != nil || chosen.Name != c.want || all[0].Family != job.ConstantFamily {
+			t.Errorf("%s: %+v is chosen, want %s (%v)", name, chosen, c.want, err)
+		}
+		// 80 trees at 2.5 times the rate, on four fifths of the rows.
+		pinned := chosen.Family == job.TreeFamily && c.space.Doublings == 0
+		if slices.Contains(chosen.Settings, "model.trees=250") != pinned || strings.Contains(strings.Join(chosen.Settings, " "), "run.stop") {
+			t.Errorf("%s: the settings are %v", name, chosen.Settings)
+		}
+	}
+}
+
+func TestErrorEndsTheSearch(t *testing.T) {
+	trainer := &simulated{rows: 500, errors: map[string]float64{"gbdt, random splits": -1}, err: errors.New("no cluster")}
+	if _, err := Choose(t.Context(), Space{Losses: []string{""}}, trainer); !errors.Is(err, trainer.err) {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestCompareIsThePairedTest(t *testing.T) {
+	trainer := &simulated{rows: 500, signal: 2, errors: map[string]float64{"gbdt": 0.5}}
+	a, _ := trainer.Train(t.Context(), job.Variant{Family: job.AdditiveFamily}, 0)
+	b, _ := trainer.Train(t.Context(), job.Variant{Family: job.TreeFamily}, 0)
+	var gains []float64
+	for i, row := range a.Rows {
+		first, second := row.Prediction-row.Label, b.Rows[i].Prediction-row.Label
+		gains = append(gains, first*first-second*second)
+	}
+	mean, deviation := stat.PopMeanStdDev(gains, nil)
+	d := new(search).compare(&entry{fits: []Fit{a}}, &entry{fits: []Fit{b, b}})
+	if math.Abs(d.gain*d.loss-mean) > 1e-12 || math.Abs(d.standardError*d.loss-stat.StdErr(deviation, 100)) > 1e-12 {
+		t.Errorf("got %+v, want a gain of %v with the deviation %v", d, mean, deviation)
+	}
+}
