@@ -67,6 +67,7 @@ func (c *chooser) choose(ctx context.Context, j *job.Job, dataHash string) (*job
 	if sample == nil {
 		return nil, nil
 	}
+	space.Tuned = space.Tuned || c.options.tuning
 	var err error
 	if c.dir, err = os.MkdirTemp("", "parley-trials-"); err == nil {
 		defer os.RemoveAll(c.dir)
@@ -103,7 +104,7 @@ func (c *chooser) Accepts(ctx context.Context, v job.Variant) bool {
 	setsModel := func(override string) bool {
 		return strings.HasPrefix(override, "model") || strings.HasPrefix(override, "optimizer")
 	}
-	if v.Family == job.ConstantFamily && slices.ContainsFunc(c.overrides, setsModel) {
+	if v.Family == job.ConstantFamily && (c.options.tuning || c.given.Run.Epochs != 0 || slices.ContainsFunc(c.overrides, setsModel)) {
 		return false // these keys would have no effect
 	}
 	v.Settings = nil // they are valid only for a trial, which has a holdout

@@ -45,6 +45,7 @@ type trainOptions struct {
 	draft    draftFlags
 	test     string
 	ignore   []string
+	tuning   bool   // the draft is for parley tune
 	jobFile  string // where a drafted job is saved
 }
 

@@ -232,7 +232,7 @@ func profileFor(ctx context.Context, given *job.Job, p *progress) (*survey.Surve
 	t := &given.Data.Train
 	source := datashard.Source{Path: t.Path, Format: t.Format, Columns: t.Columns, Labels: t.Labels, Vocab: t.Vocab,
 		Version: t.Version, AsOf: t.AsOf, Where: t.Where, Select: t.Select, LocalHash: true}
-	profiler := survey.Profiler{Label: given.Data.Label.Column, Trials: given.Model.Kind == "" && !given.Model.GAM, Progress: p.drafting}
+	profiler := survey.Profiler{Label: given.Data.Label.Column, Trials: survey.LeavesModelOpen(given), Progress: p.drafting}
 	p.drafting(0)
 	return profiler.Profile(ctx, source, datashard.Options{Remote: remote, CacheBytes: 64 << 20})
 }

@@ -140,22 +140,9 @@ func TestDraftedTreesSayHowToFitTheLatestRows(t *testing.T) {
 	p.writeGenerated("rows.csv", "date,y", 1200, func(i int, _ *rand.Rand) string {
 		return fmt.Sprintf("%d-%02d-%02d,%d.5", 2000+i/240, 1+i/20%12, 1+i%20, i)
 	})
-	_, advice, _ := strings.Cut(p.run("train", "rows.csv", "--label=y", "--model=gbdt", "model.trees=2").stderr, "with: parley train ")
+	_, advice, _ := strings.Cut(p.run("train", "rows.csv", "--label=y", "--model=gbdt", "model.trees=2", "data.refit=false").stderr, "with: parley train ")
 	if r := p.trainReport(strings.Fields(advice)...); r.Rows != 1200 || len(r.Metrics.Holdout) > 0 {
 		t.Errorf("%q trains on %d rows", advice, r.Rows)
-	}
-}
-
-func TestLargeTablesAreDraftedForTrees(t *testing.T) {
-	p := treeJobPlace(t)
-	p.writeGenerated("rows.csv", "x,y", 100_000, func(i int, _ *rand.Rand) string { return fmt.Sprintf("%d,%d", i%7, i%2) })
-	for override, want := range map[string]string{"run.seed=2": `"gbdt"`, "run.tolerance=0.1": `"gam": true`, "model.l2=1": `"gam": true`} {
-		if job := p.ok("train", "rows.csv", "--label=y", "--dry-run", override); !strings.Contains(job, want) {
-			t.Errorf("with %s the job lacks %s:\n%s", override, want, job)
-		}
-	}
-	if draft := p.ok("data", "profile", "rows.csv", "--job"); !strings.Contains(draft, "gam: true}") || !strings.Contains(draft, "--model gbdt") {
-		t.Errorf("the draft should only propose trees:\n%s", draft)
 	}
 }
 

@@ -54,6 +54,7 @@ func (o *tuneOptions) draftJob(ctx context.Context, path string, overrides []str
 	if err := o.checkOut(); err != nil { // before the draft of an earlier search is replaced
 		return exit(exitUsage, err)
 	}
+	o.train.tuning = true
 	j, err := o.train.draftJob(ctx, given, append(overrides, "output="+given.Output))
 	if err != nil {
 		return err

@@ -168,12 +168,25 @@ func (d *jobDraft) holdout() float64 {
 	switch rows := d.survey.Rows; {
 	case d.given.Data.Test != nil || !d.supervised() && d.events == nil:
 		return 0
+	case d.calibratesIntervals():
+		return 0.2
 	case rows >= 200:
 		return 0.1
 	case d.direct && rows >= fewRows:
 		return 0.2
 	}
 	return d.given.Data.Holdout
+}
+
+// calibratesIntervals reports whether the job is a regression for which a tenth of the rows would be too few to give its
+// prediction intervals the right coverage. The holdout of a forecast stays short, since its errors grow with the horizon.
+func (d *jobDraft) calibratesIntervals() bool {
+	const enoughRows = 50_000
+	if !d.direct || !d.supervised() || d.survey.Rows >= enoughRows || d.splitTime() != nil || d.given.Data.Split.ByTime() {
+		return false
+	}
+	label := d.survey.Label.Values
+	return label.isNumeric() && label.Distinct > fewClasses && !d.mapsLabel()
 }
 
 // inputKeys writes the keys that make labels and features of the rows.
@@ -198,7 +211,7 @@ func (d *jobDraft) inputKeys() {
 }
 
 // datesRows reports whether the column could be the timestamp of the rows: nearly all have a datetime in it, these are
-// spread over its range, and it is not a date of birth.
+// spread over its range, and it is not when a person or a thing began, such as a date of birth or of hiring.
 func (c *Column) datesRows() bool {
 	if c.Type != Time || c.dateless || c.hasWord(birthWords) || checkColumnName(c.Name) != "" {
 		return false

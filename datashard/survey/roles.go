@@ -17,7 +17,7 @@ var (
 	weightNames = strings.Fields("sampleweight sampleweights samplingweight rowweight caseweight instanceweight exampleweight obsweight surveyweight")
 	rowNames    = strings.Fields("rownames rowname rownumber rownum rowid")
 	countWords  = strings.Fields("count counts cnt nb num n claims numclaims claimnb visits events cases incidents accidents deaths defects goals orders clicks calls")
-	birthWords  = strings.Fields("birth birthday birthdate dateofbirth born dob")
+	birthWords  = strings.Fields("birth birthday birthdate dateofbirth born dob hire hired hiredate founded built")
 	amountWords = strings.Fields("price cost amount income salary revenue age year rating score stars quality grade class category level delay")
 )
 

@@ -17,9 +17,15 @@ const leastTrialRows = 50
 // HasVariants reports whether there is anything for validation to choose. That takes a table with features besides text,
 // and a user who has not named the model.
 func (x *Draft) HasVariants() bool {
-	d, m := x.draft, &x.draft.given.Model
-	fixed := m.Kind != "" || m.GAM || m.Quantile > 0 || m.Loss == "quantile"
-	return d.supervised() && d.survey.Sparse == nil && d.ratings == nil && !fixed && d.hasFeature()
+	d := x.draft
+	return LeavesModelOpen(d.given) && d.supervised() && d.survey.Sparse == nil && d.ratings == nil && d.hasFeature()
+}
+
+// LeavesModelOpen reports whether the user's settings leave the model to validation. A quantile does not, since the
+// candidates are compared as predictions of the mean.
+func LeavesModelOpen(given *job.Job) bool {
+	m := &given.Model
+	return m.Kind == "" && !m.GAM && m.Quantile == 0 && m.Loss != "quantile"
 }
 
 // Variants returns the variants that are worth a trial, and the sample to try them on, as csv. j is the job of the

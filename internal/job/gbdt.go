@@ -1,6 +1,7 @@
 package job
 
 import (
+	"fmt"
 	"slices"
 
 	"parley/internal/numeric/objective"
@@ -36,6 +37,12 @@ func (o *TreeOptions) applyDefaults(d *decoder, j *Job) {
 
 func (o *TreeOptions) choosesEpochs() bool {
 	return o.Trees == 0 || slices.Contains(o.AutoKeys, "model.trees")
+}
+
+// ValidatedTrees reports whether model.trees is the number that the trials of a draft have found.
+func (j *Job) ValidatedTrees() bool {
+	chosen := j.Selection.Chosen()
+	return chosen != nil && slices.Contains(chosen.Settings, fmt.Sprint("model.trees=", j.Model.Trees))
 }
 
 func (o *TreeOptions) check(c *checker, j *Job) {

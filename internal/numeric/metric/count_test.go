@@ -65,7 +65,8 @@ func TestEqualRates(t *testing.T) {
 			means[i] = 1
 		}
 		s.AddCounts(margins, means, labels, nil, exposure)
-		if m := s.Metrics(); len(m) != 2 || m["poisson_deviance"] <= 0 {
+		m := s.Metrics()
+		if _, explains := m["d2"]; explains || m["poisson_deviance"] <= 0 {
 			t.Errorf("rate %v: %v", rate, m)
 		}
 	}

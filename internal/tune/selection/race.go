@@ -137,13 +137,8 @@ func levelError(e *entry) float64 {
 
 // contest is compare with the credit that trees get on a sample.
 func (s *search) contest(a, b *entry) difference {
-	d, credit := s.compare(a, b), float64(creditPerDoubling*float64(s.Doublings))
-	if a.Family == job.TreeFamily {
-		d.gain -= credit
-	}
-	if b.Family == job.TreeFamily {
-		d.gain += credit
-	}
+	d := s.compare(a, b)
+	d.gain += float64(creditPerDoubling * float64(s.Doublings) * towardTrees(a, b))
 	return d
 }
 
@@ -188,8 +183,21 @@ func (s *search) compare(a, b *entry) difference {
 		squares += float64(deviation * deviation)
 	}
 	loss = max(loss, 1e-100) // a perfect model must not make the ratios infinite
-	d.loss, d.gain, d.standardError = loss/weight, min(1, gain/loss), math.Sqrt(squares)/loss
+	d.loss, d.gain, d.standardError = loss/weight, gain/loss, math.Sqrt(squares)/loss
+	// Trees stop where the validation rows say, so they have fitted a parameter to each fold. As in AIC, that flatters
+	// the sum of log losses by about 1, and the sum of squared errors by two average ones.
+	optimism := float64(d.folds) / max(float64(d.rows)*d.loss, float64(10*d.folds))
+	if isRegression(&a.fits[0].Rows[0]) {
+		optimism = float64(2*d.folds) / float64(d.rows)
+	}
+	d.gain = min(1, d.gain-float64(optimism*towardTrees(a, b)))
 	return d
+}
+
+// towardTrees returns 1 if only the second entry has trees, -1 if only the first has, and otherwise 0.
+func towardTrees(a, b *entry) float64 {
+	has := map[job.Family]float64{job.TreeFamily: 1}
+	return has[b.Family] - has[a.Family]
 }
 
 func isRegression(o *metric.Outcome) bool {

@@ -32,7 +32,7 @@ type Space struct {
 	Columns   int
 	Outputs   int  // the number of classes if there are more than two, and otherwise 1
 	ByTime    bool // validation is on the latest rows
-	// Tuned says that the user has set keys on which the number of trees depends, so that it cannot be taken from a trial.
+	// Tuned says that the user sets or tunes keys on which the number of trees depends, so a trial cannot fix it.
 	Tuned bool
 }
 
@@ -104,7 +104,8 @@ func (s *search) challengeByConstant(best *entry) (constant *entry, wins bool) {
 	s.extend(best, Folds) // if a fold fails, the earlier ones decide
 	constant = constantFor(best)
 	d := s.compare(constant, best)
-	return constant, d.gain < d.standardError
+	// On noise a model loses against the constant on average, so a small lead is already good evidence.
+	return constant, d.gain < d.standardError/2
 }
 
 // bestAdditive chooses the loss and the roles of the columns. Additive models are the cheaper ones to do that with.

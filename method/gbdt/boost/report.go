@@ -61,7 +61,7 @@ func (Hooks) ChosenEpochs(j *job.Job, measured []float64) int {
 func (Hooks) TrainingAdvice(r *selfcheck.Result) string {
 	advice := "set a larger model.trees"
 	switch j := r.Plan.Job; {
-	case !r.Fixed || j.ChosenEpochs() > 0:
+	case !r.Fixed || j.ChosenEpochs() > 0 || j.ValidatedTrees():
 		advice = "validation has found that more trees do not help, so judge the model by new rows with parley evaluate"
 	case j.Run.Stop == nil && !isAuto(j, "model.trees"): // the given number may be too small or too large
 		advice = "leave model.trees out, so that validation chooses it"
@@ -71,7 +71,7 @@ func (Hooks) TrainingAdvice(r *selfcheck.Result) string {
 
 // OverfitAdvice implements selfcheck.Adviser.
 func (Hooks) OverfitAdvice(j *job.Job) string {
-	if j.Model.ChoosesEpochs() {
+	if j.Model.ChoosesEpochs() || j.ValidatedTrees() {
 		return ""
 	}
 	return ", or leave model.trees out, so that validation chooses it"
@@ -118,7 +118,7 @@ func growthWarnings(r *selfcheck.Result) []param.Warning {
 	case auto && r.Fixed && (j.ChosenEpochs() == 0 || j.ChosenEpochs() == maxAutoTrees):
 		return []param.Warning{param.Warningf("not_converged", "validation was still improving at the limit of %d trees: "+
 			"raise optimizer.rate from %g or model.leaves from %d, or set a larger model.trees", j.Model.Trees, j.Optimizer.Rate, j.Model.Leaves)}
-	case !auto && j.Model.Depth == 0 && len(r.Measured) == figureCount && r.Measured[deepestShare] > largeShare:
+	case !auto && !j.ValidatedTrees() && j.Model.Depth == 0 && len(r.Measured) == figureCount && r.Measured[deepestShare] > largeShare:
 		return []param.Warning{param.Warningf("shallow_trees", "%.1f%% of the gain is at the default limit of the depth, so deeper trees "+
 			"would learn faster: set model.depth to %d, or add trees", 100*r.Measured[deepestShare], min(j.Model.Leaves-1, 64))}
 	}

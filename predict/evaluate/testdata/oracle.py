@@ -36,10 +36,9 @@ def numbers(kind: str, margin: Any, y: Any, w: Any) -> dict[str, Any]:
     p = margin if kind == "regression" else np.exp(margin)
     m = {"mae": sk.mean_absolute_error(y, p, sample_weight=w)}
     m |= {"mean_prediction": np.average(p, weights=w), "mean_label": np.average(y, weights=w)}
-    if kind == "regression":
-        mse = sk.mean_squared_error(y, p, sample_weight=w)
-        m |= {"mse": mse, "rmse": mse**0.5, "r2": sk.r2_score(y, p, sample_weight=w)}
-    else:
+    mse = sk.mean_squared_error(y, p, sample_weight=w)
+    m |= {"mse": mse, "rmse": mse**0.5, "r2": sk.r2_score(y, p, sample_weight=w)}
+    if kind != "regression":
         m["poisson_deviance"] = sk.mean_poisson_deviance(y, p, sample_weight=w)
         m["d2"] = sk.d2_tweedie_score(y, p, sample_weight=w, power=1)
     return case(kind, kind, margin, y, w, m)
