@@ -42,7 +42,7 @@ func TestDraftChoosesWordsAndALoss(t *testing.T) {
 		return math.Exp(3*x[0] + float64(word%3) + r.NormFloat64()/10)
 	})
 	r := p.trainReport("t.csv", "--label=y")
-	if name := chosenName(r); !strings.Contains(name, "words of title") || strings.Contains(name, "mse") || r.Metrics.Holdout["r2"] < 0.8 {
+	if name := chosenName(r); !strings.Contains(name, "words of title") || strings.Contains(name, "mse") || r.Metrics.Holdout["r2"] < 0.95 {
 		t.Errorf("%s is chosen, and has %v", name, r.Metrics.Holdout)
 	}
 	r = p.trainReport("t.csv", "--label=y", "--ignore=title", "--ignore=a", "--test=t.csv")

@@ -54,13 +54,14 @@ func (d *jobDraft) otherRole(c *Column) string {
 
 // documents writes data.text.
 func (d *jobDraft) documents() {
-	// Titles have so few words that a small table can afford all of them, and their pairs.
+	// Titles have so few words that a small table can afford all of them. They are not normalized, because the known
+	// words of a new title would then grow with each word that the model does not know.
 	const smallTable, longText = 50_000, 8
 	isLong := func(c *Column) bool { return c.Texts == nil || c.Texts.Words > longText }
 	switch {
 	case len(d.texts) == 0:
 	case d.variant != nil && d.choosesWords() && d.survey.Rows < smallTable && !slices.ContainsFunc(d.texts, isLong):
-		d.line("  text: {field: %s, min_df: 1, ngrams: [1, 2], weight: tfidf}   # words and their pairs become features", d.textField())
+		d.line("  text: {field: %s, min_df: 1, weight: binary}   # words become features", d.textField())
 	default:
 		d.line("  text: {field: %s, min_df: %d, weight: tfidf}   # words become features", d.textField(), d.minDF())
 	}
