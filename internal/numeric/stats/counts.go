@@ -3,6 +3,7 @@ package stats
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"math"
 	"math/bits"
 	"slices"
@@ -53,19 +54,30 @@ func (t *TextCounter) Add(text []byte, n int64) {
 // those whose count is 0. Its memory does not grow with the number of texts.
 func MostFrequent(n, top int, count func(id int) int64, text func(id int) []byte) (ids []int) {
 	type entry struct {
-		id    int
-		count int64
+		id     int
+		count  int64
+		prefix uint64 // the first bytes of the text, which decide most ties without reading it again
 	}
 	order := func(a, b entry) int {
 		if a.count != b.count {
 			return cmp.Compare(b.count, a.count)
+		}
+		if a.prefix != b.prefix {
+			return cmp.Compare(a.prefix, b.prefix)
 		}
 		return bytes.Compare(text(a.id), text(b.id))
 	}
 	var best []entry
 	var cutoff entry // the last one that the latest truncation has kept
 	for id := range n {
-		if e := (entry{id, count(id)}); e.count > 0 && e.count >= cutoff.count && order(e, cutoff) < 0 {
+		e := entry{id: id, count: count(id)}
+		if e.count < max(1, cutoff.count) {
+			continue
+		}
+		var first [8]byte
+		copy(first[:], text(id))
+		e.prefix = binary.BigEndian.Uint64(first[:])
+		if order(e, cutoff) < 0 {
 			best = append(best, e)
 		}
 		if len(best) == 2*top {

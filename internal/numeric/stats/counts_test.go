@@ -12,7 +12,7 @@ func TestMostFrequentEqualsSorting(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	var c TextCounter
 	for range 500 {
-		c.Add(fmt.Append(nil, r.IntN(200)), r.Int64N(3))
+		c.Add(fmt.Append(nil, "texts ", r.IntN(200)), r.Int64N(3))
 	}
 	var want []int
 	for _, id := range c.Keys.Sorted() {

@@ -110,10 +110,14 @@ func (s *Sample) Frequent() []uint32 {
 	const most, leastRows = 1024, 8
 	used := s.Used()
 	counts := make([]uint32, len(used)+1)
-	for _, place := range s.Places() {
-		counts[place]++
-	}
 	var places []uint32
+	for some := range slices.Chunk(s.Rows.Columns, 1<<12) { // Places would allocate half the size of the sample
+		places = s.index.Of(places[:0], some)
+		for _, place := range places {
+			counts[place]++
+		}
+	}
+	places = places[:0]
 	for place, n := range counts[:len(used)] {
 		if n >= leastRows {
 			places = append(places, uint32(place))
