@@ -146,7 +146,7 @@ func TestManyBadRows(t *testing.T) {
 
 // TestSampleWithLargeTransform: the trainer that takes no sample decodes the transform meanwhile.
 func TestSampleWithLargeTransform(t *testing.T) {
-	for size, want := range map[int][]int{slowTransform - 1: {1, 1}, slowTransform: {0, 1, 1}} {
+	for size, want := range map[int][]int{plan.LargeTransform - 1: {1, 1}, plan.LargeTransform: {0, 1, 1}} {
 		f := start(t, parse(t), 1, 3)
 		f.manifest.Transform, f.manifest.Unsampled = make([]byte, size), true
 		f.run(Fitting)

@@ -23,7 +23,7 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 	} else {
 		x.units.push(plan.SetSample, 0, 0)
 	}
-	if len(train.Transform) < slowTransform {
+	if len(train.Transform) < plan.LargeTransform {
 		return
 	}
 	x.advance()
@@ -33,10 +33,6 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 		}
 	}
 }
-
-// slowTransform is the size in bytes from which an encoded transform is slow to decode. Idle trainers then get an empty
-// order during sampling, so that they decode it in the meantime.
-const slowTransform = 1 << 20
 
 // startTuningRound has each of the tuners run a trial.
 func (x *fitter) startTuningRound() {

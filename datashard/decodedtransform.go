@@ -6,6 +6,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"parley/internal/feature"
+	"parley/internal/plan"
 )
 
 // DecodedTransform is the transform of a manifest. A large vocabulary takes seconds to decode and hundreds of
@@ -13,6 +14,7 @@ import (
 type DecodedTransform struct {
 	transform *feature.Transform // nil if rows are used unchanged
 	digest    xxh3.Uint128       // of its JSON
+	large     bool               // its JSON has at least plan.LargeTransform bytes
 }
 
 // Transform returns the transform, or nil.
@@ -27,5 +29,5 @@ func DecodeTransform(text []byte) (*DecodedTransform, error) {
 	if err := t.UnmarshalJSON(text); err != nil { // json.Unmarshal would add two passes over the large text
 		return nil, fmt.Errorf("features: %w", err)
 	}
-	return &DecodedTransform{t, xxh3.Hash128(text)}, nil
+	return &DecodedTransform{t, xxh3.Hash128(text), len(text) >= plan.LargeTransform}, nil
 }

@@ -17,6 +17,11 @@ type ExtentRequest struct {
 	Split    plan.SplitID
 	From, To int64
 	Line     int64 // as in plan.Split, for messages
+
+	// ShardKey, unless empty, asks for the parsed rows of Shard instead, if the holder has the same cache key for them.
+	// The Extent then has only Data, which is the shard's cache file. Earlier releases ignore both fields.
+	ShardKey string
+	Shard    param.ShardID
 }
 
 // Extent is the response to an ExtentRequest. It starts at the first requested row and has at least one row, but may

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -20,6 +21,9 @@ type Loader struct {
 	*DecodedTransform
 	locator *rowLocator
 	readers sync.Pool // of *rowParser
+	// parsing is a semaphore with a slot for each core. It bounds the parsers, and so their memory, when many shards of
+	// a sample are requested at once.
+	parsing chan struct{}
 
 	// Parsed rows are cached in blocks of consecutive shards.
 	cache          *shardCache
@@ -51,7 +55,8 @@ func (sc *Scanner) Loader(ctx context.Context, m *plan.Manifest, t *DecodedTrans
 		return nil, err
 	}
 	l := &Loader{source: sc.source, options: &sc.listing.options, schema: sc.schema,
-		manifest: m, DecodedTransform: t, locator: locator, disk: sc.listing.options.Blocks, folds: new(foldCache)}
+		manifest: m, DecodedTransform: t, locator: locator, disk: sc.listing.options.Blocks, folds: new(foldCache),
+		parsing: make(chan struct{}, runtime.GOMAXPROCS(0))}
 	if err := l.bindParsers(); err != nil {
 		return nil, err
 	}

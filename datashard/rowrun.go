@@ -49,21 +49,27 @@ func (sc *Scanner) locate(m *plan.Manifest) (*rowLocator, error) {
 	return l, nil
 }
 
+// splitOf returns the split that has a row of the dataset, and the row's position in it.
+func (l *rowLocator) splitOf(row int64) (plan.Split, int64) {
+	i := sort.Search(len(l.first), func(i int) bool { return l.first[i] > row }) - 1
+	return l.splits[i], row - l.first[i]
+}
+
 // runs calls each with the rows [first, first+rows), in order. A run is valid during the call.
 func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *[]byte, each func(rowRun) error) error {
 	for end := first + rows; first < end; {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		i := sort.Search(len(l.first), func(i int) bool { return l.first[i] > first }) - 1
-		e, err := l.store.extent(ctx, l.splits[i], first-l.first[i], min(end-l.first[i], l.splits[i].Rows), buffer)
+		split, from := l.splitOf(first)
+		e, err := l.store.extent(ctx, split, from, min(from+end-first, split.Rows), buffer)
 		if err != nil {
 			return err
 		}
-		file := l.splits[i].File
+		file := split.File
 		run := rowRun{file: &l.files[file], layout: l.layouts[file], index: file,
 			text: e.Data, skip: e.Skip, offset: e.Offset, line: e.Line, first: first, rows: e.Rows}
-		run.top = first == l.first[i] && l.splits[i].Part == 0
+		run.top = from == 0 && split.Part == 0
 		if run.typed() {
 			err = eachBlock(run, each)
 		} else {

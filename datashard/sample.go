@@ -105,7 +105,13 @@ func isTraining(rows *batch.CSR, i int, data *job.Data) bool {
 // loadEach yields the rows of shards in their order. It loads a few at a time, on several cores. The rows
 // are valid until the next ones. Those that are mostly for other trainers are not cached.
 func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*batch.CSR, error] {
-	return loadGroups(ctx, slices.Chunk(shards, min(8, 2*runtime.GOMAXPROCS(0))), l.loadOnce, false)
+	group := min(8, 2*runtime.GOMAXPROCS(0))
+	if l.parsesOnPeers() { // ask for two shards for each trainer, as far as their raw rows fit into groupBytes
+		const groupBytes = 16 << 20
+		fit := groupBytes * int64(len(l.manifest.Shards)) / max(1, l.textBytes())
+		group = max(group, min(maxGroup, 2*l.options.Trainers(), int(fit)))
+	}
+	return loadGroups(ctx, slices.Chunk(shards, group), l.loadOnce, l.parsesOnPeers())
 }
 
 const maxGroup, rowWork = 64, 100
@@ -142,7 +148,12 @@ func (l *Loader) loadOnce(ctx context.Context, s plan.Shard, spare *batch.RowBuf
 	if !l.shared || l.shardsPerBlock > 1 {
 		return l.Load(ctx, s.ID, spare)
 	}
-	rows, err := l.loadBlock(ctx, int(s.ID), spare, false)
+	rows, err := l.parseOnPeer(ctx, s, spare)
+	if rows == nil && err == nil {
+		l.parsing <- struct{}{}
+		defer func() { <-l.parsing }()
+		rows, err = l.loadBlock(ctx, int(s.ID), spare, false)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -63,7 +63,7 @@ func (s *Server) keepManifestsLocked(r *jobRecord, packed [2][]byte) {
 	if !r.over && s.mu.jobs.has(r) && !slices.EqualFunc(r.manifests[:], packed[:], bytes.Equal) {
 		r.manifests, r.written.manifests = packed, false
 		s.markDirtyLocked(r)
-		s.guardLocked(r, func() { s.packAheadLocked(r) })
+		r.packDue = true
 	}
 }
 
@@ -88,6 +88,10 @@ func (s *Server) takeOutputLocked(r *jobRecord) {
 	if over, _ := r.machine.Ended(); over && !r.over {
 		r.finish(s.config)
 		s.startLocked(s.nowLocked())
+	}
+	if r.packDue && !r.over && r.machine.Phase() != coordinator.Preparing { // until then, nodes wait for the coordinator
+		r.packDue = false
+		s.packAheadLocked(r)
 	}
 	r.tasks = append(r.tasks, r.machine.TakeTasks()...)
 	if len(r.tasks) > 0 && !r.busy && !s.mu.stopped {

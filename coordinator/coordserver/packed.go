@@ -56,7 +56,7 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 // the cached function for the same transform, which the manifests before and after sampling have in common.
 func (r *jobRecord) compressedTransform(train *plan.Manifest) func() []byte {
 	text := train.Transform
-	if len(text) < rpc.LargeTransform {
+	if len(text) < plan.LargeTransform {
 		return func() []byte { return nil }
 	}
 	if p := r.packed; p != nil && len(p.of.Transform) == len(text) && &p.of.Transform[0] == &text[0] {
@@ -78,7 +78,7 @@ func packFiles(files map[string][]byte, transform []byte) []byte {
 
 // packAheadLocked precomputes the packed files of a large transform during training, to speed up saving.
 func (s *Server) packAheadLocked(r *jobRecord) {
-	if p := r.machine.Plan(); p != nil && len(p.Train.Transform) >= rpc.LargeTransform && !s.mu.stopped {
+	if p := r.machine.Plan(); p != nil && len(p.Train.Transform) >= plan.LargeTransform && !s.mu.stopped {
 		packed := r.final()
 		s.tasks.Go(func() {
 			err := s.catch(r.id, func() {

@@ -10,12 +10,13 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/net/rpc"
+	"parley/internal/plan"
 )
 
 // TestLargeTransform: it is compressed once for all orders, and comes back from the job store and in the model's files.
 func TestLargeTransform(t *testing.T) {
 	r, sampled, dir := &jobRecord{job: testJob(t)}, testManifest(), t.TempDir()
-	sampled.Transform = fmt.Appendf(nil, "%q", bytes.Repeat([]byte("x"), rpc.LargeTransform))
+	sampled.Transform = fmt.Appendf(nil, "%q", bytes.Repeat([]byte("x"), plan.LargeTransform))
 	train, test := *sampled, *sampled
 	first := r.packedOf(sampled, nil).transform()
 	packed := r.packedOf(&train, &test)

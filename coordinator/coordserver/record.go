@@ -27,6 +27,7 @@ type jobRecord struct {
 	version   string
 	spec      []byte           // canonical JSON; nil if it was lost with the stored state
 	packed    *packedManifests // nil before an order has needed it
+	packDue   bool             // packAheadLocked has not run for the latest manifests
 	manifests [2][]byte        // of the training and the test data, packed, to be persisted
 	outbox    []outgoingOrder  // orders that wait for the first of them to be completed
 

@@ -69,8 +69,12 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	defer x.out.Close()
 	broke := make(chan error, 2) // one of the sender, one of the receiver
 	go func() {
+		var last rpc.LastTransform
 		broke <- x.out.Drain(ctx, func(items []*parleyv1.CoordinatorMessage) error {
 			for _, m := range items {
+				if hello.GetKeepsTransform() {
+					last.Omit(m)
+				}
 				if err := s.large.send(ctx, stream, m); err != nil {
 					return err
 				}

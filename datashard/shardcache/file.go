@@ -113,7 +113,29 @@ func readFile(dst *batch.RowBuffer, path string, id shardIdentity, rows int64) e
 	if err != nil {
 		return err
 	}
-	head := make([]byte, min(info.Size(), maxHead))
+	return read(dst, f, info.Size(), id, rows)
+}
+
+// Append appends the cache file of a shard to dst, so that it can be sent to another node. The key is as in Cache.Get.
+func Append(dst []byte, key string, shard uint64, rows *batch.CSR) []byte {
+	file := bytes.NewBuffer(dst)
+	file.Grow(int(fileSize(rows)))
+	_ = write(file, shardIdentity{key, shard, rows.FirstRow}, rows) // writing to memory cannot fail
+	return file.Bytes()
+}
+
+// Decode is Cache.Get for a file in memory. It returns nil unless that is what Append wrote for this very shard.
+func Decode(dst *batch.RowBuffer, file []byte, key string, shard uint64, firstRow, rows int64) *batch.CSR {
+	err := read(dst, bytes.NewReader(file), int64(len(file)), shardIdentity{key, shard, firstRow}, rows)
+	if err != nil {
+		return nil
+	}
+	return &dst.Rows
+}
+
+// read is readFile for an open file of the given size.
+func read(dst *batch.RowBuffer, f io.ReaderAt, size int64, id shardIdentity, rows int64) error {
+	head := make([]byte, min(size, maxHead))
 	if err := readAt(f, head, 0); err != nil {
 		return err
 	}
@@ -122,7 +144,7 @@ func readFile(dst *batch.RowBuffer, path string, id shardIdentity, rows int64) e
 		return errDamaged
 	}
 	nonzeros := binary.LittleEndian.Uint64(head[l.nonzeros:])
-	if nonzeros > math.MaxInt32 || info.Size() != l.size(rows, int64(nonzeros)) {
+	if nonzeros > math.MaxInt32 || size != l.size(rows, int64(nonzeros)) {
 		return errDamaged
 	}
 	return l.read(dst, f, head[:len(l.head)], id, rows, int64(nonzeros))
@@ -143,7 +165,7 @@ func layoutOfHead(head []byte) *fileLayout {
 }
 
 // read reads what is after the head, the body into the memory of dst.
-func (l *fileLayout) read(dst *batch.RowBuffer, f *os.File, head []byte, id shardIdentity, rows, nonzeros int64) error {
+func (l *fileLayout) read(dst *batch.RowBuffer, f io.ReaderAt, head []byte, id shardIdentity, rows, nonzeros int64) error {
 	body := dst.Room(int(l.numbers(rows, nonzeros)[bodyBytes] / 4))
 	if err := readAt(f, bytesOf(body), int64(len(head))); err != nil {
 		return err
@@ -185,7 +207,7 @@ func (l *fileLayout) cut(c *batch.CSR, body []uint32, rows, nonzeros int64) {
 }
 
 // readAt fills a buffer. A file that ends early is corrupt.
-func readAt(f *os.File, buffer []byte, at int64) error {
+func readAt(f io.ReaderAt, buffer []byte, at int64) error {
 	_, err := f.ReadAt(buffer, at)
 	if errors.Is(err, io.EOF) {
 		return errDamaged

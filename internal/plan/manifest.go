@@ -249,6 +249,11 @@ type Shard struct {
 	Rows     int64
 }
 
+// LargeTransform is the size in bytes from which the Transform of a manifest is slow to decode and to apply. It is then
+// packed separately. Idle trainers get an empty order during sampling, so that they decode it in the meantime, and can
+// parse their part of the sample.
+const LargeTransform = 1 << 20
+
 // ShardRows returns the shard size for a dataset: a power of two from 16 to 1024. All but small datasets get over a
 // thousand shards, so that a worker's share resembles the dataset even if that is sorted.
 func ShardRows(rows int64) int64 {

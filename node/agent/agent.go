@@ -242,7 +242,7 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	defer a.inSession.Store(false)
 	s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
 		Node: string(a.config.Node), Label: a.config.Label, Roles: roles, Bind: a.config.Bind, Version: a.config.Version, Cores: a.config.Cores, Counters: a.counters(),
-		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, Holds: a.adoptedBy(s)}}})
+		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, KeepsTransform: true, Holds: a.adoptedBy(s)}}})
 	s.group.Go(func() { cancel(s.send(ctx)) })
 	s.group.Go(func() { cancel(s.heartbeats(ctx, address)) })
 	return s.receive(ctx, address)

@@ -133,7 +133,8 @@ func (w *jobData) askPeer(ctx context.Context, address string, test bool, r data
 		return nil, err
 	}
 	request := &parleyv1.GetRowsRequest{Job: string(w.id), Pass: w.peers.pass(), Test: test, From: r.From, To: r.To, Line: r.Line,
-		File: uint32(r.Split.File), Part: uint32(r.Split.Part), Parts: uint32(r.Split.Parts), Separator: uint32(r.Split.Separator)}
+		File: uint32(r.Split.File), Part: uint32(r.Split.Part), Parts: uint32(r.Split.Parts), Separator: uint32(r.Split.Separator),
+		Shard: uint32(r.Shard), ShardKey: r.ShardKey}
 	for {
 		attempt, cancel := context.WithTimeout(ctx, peerTimeout)
 		reply, err := rpc.GetRows(attempt, conn, request, buffer)
@@ -191,7 +192,8 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 			return nil, task.err
 		}
 	}
-	e, err := data.Splits().Extent(datashard.ExtentRequest{Split: split, From: m.GetFrom(), To: m.GetTo(), Line: m.GetLine()}, buffer)
+	e, err := data.Extent(ctx, datashard.ExtentRequest{Split: split, From: m.GetFrom(), To: m.GetTo(), Line: m.GetLine(),
+		Shard: param.ShardID(m.GetShard()), ShardKey: m.GetShardKey()}, buffer)
 	if err != nil {
 		return nil, err
 	}

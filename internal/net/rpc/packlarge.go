@@ -12,9 +12,6 @@ import (
 	"parley/internal/process/panics"
 )
 
-// LargeTransform is the size from which the transform of a manifest is worth packing separately.
-const LargeTransform = 1 << 20
-
 // manifestMagic begins a manifest with a separate transform. It is the header of a skippable zstd frame of 4
 // bytes, which hold the length of the compressed transform. Three frames follow: transformKey, the transform, and
 // the other members. Together they are the manifest's JSON, so Unpack reads it too, as earlier releases do.
@@ -33,29 +30,43 @@ func PackManifest(m *plan.Manifest, transform []byte) []byte {
 	others.Transform = nil
 	text := panics.Must(json.Marshal(&others))
 	text[0] = ',' // in place of {
+	return joinManifest(transform, Compress(text))
+}
+
+// joinManifest returns a packed manifest, given the frames of its transform and of its other members.
+func joinManifest(transform, others []byte) []byte {
 	head := binary.LittleEndian.AppendUint32([]byte(manifestMagic), uint32(len(transform)))
-	return slices.Concat(head, []byte(transformKey), transform, Compress(text))
+	return slices.Concat(head, []byte(transformKey), transform, others)
+}
+
+// cutManifest is the inverse of joinManifest. It reports whether data has that form.
+func cutManifest(data []byte) (transform, others []byte, ok bool) {
+	const begin = 4 + len(transformKey)
+	rest, separate := bytes.CutPrefix(data, []byte(manifestMagic))
+	if !separate || len(rest) < begin || int64(binary.LittleEndian.Uint32(rest)) > int64(len(rest)-begin) {
+		return nil, nil, false
+	}
+	end := begin + int(binary.LittleEndian.Uint32(rest))
+	return rest[begin:end], rest[end:], true
 }
 
 // UnpackManifest is the inverse of PackManifest. If transform is not nil, m lacks its Transform, which the
 // caller gets by Decompress unless it has it already. The error is Invalid.
 func UnpackManifest(data []byte) (m *plan.Manifest, transform []byte, err error) {
 	m = &plan.Manifest{}
-	rest, separate := bytes.CutPrefix(data, []byte(manifestMagic))
-	if !separate {
+	if !bytes.HasPrefix(data, []byte(manifestMagic)) {
 		return m, nil, Unpack(data, m)
 	}
-	const begin = 4 + len(transformKey)
-	if len(rest) < begin || int64(binary.LittleEndian.Uint32(rest)) > int64(len(rest)-begin) {
+	transform, others, _ := cutManifest(data)
+	if len(transform) == 0 {
 		return nil, nil, errTruncated
 	}
-	end := begin + int(binary.LittleEndian.Uint32(rest))
-	text, err := Decompress(rest[end:])
+	text, err := Decompress(others)
 	if err != nil {
 		return nil, nil, err
 	}
 	copy(text, "{")
-	return m, rest[begin:end], unpackError(json.Unmarshal(text, m))
+	return m, transform, unpackError(json.Unmarshal(text, m))
 }
 
 var errTruncated = param.Errorf(param.Invalid, "decode compressed message field: the data ends too early")

@@ -411,20 +411,21 @@ func (*AgentMessage_Piece) isAgentMessage_Body() {}
 func (*AgentMessage_Stream) isAgentMessage_Body() {}
 
 type Hello struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	Label         string                 `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
-	Roles         []string               `protobuf:"bytes,3,rep,name=roles,proto3" json:"roles,omitempty"`
-	Bind          string                 `protobuf:"bytes,4,opt,name=bind,proto3" json:"bind,omitempty"` // where the node can be dialled
-	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
-	Holds         []*Holding             `protobuf:"bytes,6,rep,name=holds,proto3" json:"holds,omitempty"`        // work of an earlier session
-	Protocol      uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"` // that the node speaks; 0: an old build
-	Pieces        bool                   `protobuf:"varint,8,opt,name=pieces,proto3" json:"pieces,omitempty"`     // it understands Piece
-	Rules         uint32                 `protobuf:"varint,9,opt,name=rules,proto3" json:"rules,omitempty"`       // its job.RunRules; 0: a release up to 0.2.1
-	Cores         float64                `protobuf:"fixed64,20,opt,name=cores,proto3" json:"cores,omitempty"`     // that it may use, a fraction under a CPU quota; 0: unknown
-	Counters      *Counters              `protobuf:"bytes,21,opt,name=counters,proto3" json:"counters,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Node           string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Label          string                 `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
+	Roles          []string               `protobuf:"bytes,3,rep,name=roles,proto3" json:"roles,omitempty"`
+	Bind           string                 `protobuf:"bytes,4,opt,name=bind,proto3" json:"bind,omitempty"` // where the node can be dialled
+	Version        string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
+	Holds          []*Holding             `protobuf:"bytes,6,rep,name=holds,proto3" json:"holds,omitempty"`        // work of an earlier session
+	Protocol       uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"` // that the node speaks; 0: an old build
+	Pieces         bool                   `protobuf:"varint,8,opt,name=pieces,proto3" json:"pieces,omitempty"`     // it understands Piece
+	Rules          uint32                 `protobuf:"varint,9,opt,name=rules,proto3" json:"rules,omitempty"`       // its job.RunRules; 0: a release up to 0.2.1
+	Cores          float64                `protobuf:"fixed64,20,opt,name=cores,proto3" json:"cores,omitempty"`     // that it may use, a fraction under a CPU quota; 0: unknown
+	Counters       *Counters              `protobuf:"bytes,21,opt,name=counters,proto3" json:"counters,omitempty"`
+	KeepsTransform bool                   `protobuf:"varint,22,opt,name=keeps_transform,json=keepsTransform,proto3" json:"keeps_transform,omitempty"` // its orders may omit a repeated transform: see rpc.LastTransform
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Hello) Reset() {
@@ -532,6 +533,13 @@ func (x *Hello) GetCounters() *Counters {
 		return x.Counters
 	}
 	return nil
+}
+
+func (x *Hello) GetKeepsTransform() bool {
+	if x != nil {
+		return x.KeepsTransform
+	}
+	return false
 }
 
 // Piece is a part of the encoding of a large message. The pieces of a message follow each other.
@@ -5561,7 +5569,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\bpromoted\x18\x13 \x01(\v2\x13.parley.v1.PromotedH\x00R\bpromoted\x12(\n" +
 	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x121\n" +
 	"\x06stream\x18( \x01(\v2\x17.parley.v1.StreamReportH\x00R\x06streamB\x06\n" +
-	"\x04body\"\xb0\x02\n" +
+	"\x04body\"\xd9\x02\n" +
 	"\x05Hello\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
@@ -5573,7 +5581,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06pieces\x18\b \x01(\bR\x06pieces\x12\x14\n" +
 	"\x05rules\x18\t \x01(\rR\x05rules\x12\x14\n" +
 	"\x05cores\x18\x14 \x01(\x01R\x05cores\x12/\n" +
-	"\bcounters\x18\x15 \x01(\v2\x13.parley.v1.CountersR\bcounters\"/\n" +
+	"\bcounters\x18\x15 \x01(\v2\x13.parley.v1.CountersR\bcounters\x12'\n" +
+	"\x0fkeeps_transform\x18\x16 \x01(\bR\x0ekeepsTransform\"/\n" +
 	"\x05Piece\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\bR\x04last\"\x94\x01\n" +

@@ -36,6 +36,8 @@ type GetRowsRequest struct {
 	From          int64                  `protobuf:"varint,8,opt,name=from,proto3" json:"from,omitempty"`
 	To            int64                  `protobuf:"varint,9,opt,name=to,proto3" json:"to,omitempty"`
 	Line          int64                  `protobuf:"varint,10,opt,name=line,proto3" json:"line,omitempty"`
+	Shard         uint32                 `protobuf:"varint,11,opt,name=shard,proto3" json:"shard,omitempty"`
+	ShardKey      string                 `protobuf:"bytes,12,opt,name=shard_key,json=shardKey,proto3" json:"shard_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -140,6 +142,20 @@ func (x *GetRowsRequest) GetLine() int64 {
 	return 0
 }
 
+func (x *GetRowsRequest) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+func (x *GetRowsRequest) GetShardKey() string {
+	if x != nil {
+		return x.ShardKey
+	}
+	return ""
+}
+
 // GetRowsReply is datashard.Extent.
 type GetRowsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -237,7 +253,7 @@ var File_parley_v1_rows_proto protoreflect.FileDescriptor
 
 const file_parley_v1_rows_proto_rawDesc = "" +
 	"\n" +
-	"\x14parley/v1/rows.proto\x12\tparley.v1\"\xde\x01\n" +
+	"\x14parley/v1/rows.proto\x12\tparley.v1\"\x91\x02\n" +
 	"\x0eGetRowsRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04pass\x18\x02 \x01(\tR\x04pass\x12\x12\n" +
@@ -249,7 +265,9 @@ const file_parley_v1_rows_proto_rawDesc = "" +
 	"\x04from\x18\b \x01(\x03R\x04from\x12\x0e\n" +
 	"\x02to\x18\t \x01(\x03R\x02to\x12\x12\n" +
 	"\x04line\x18\n" +
-	" \x01(\x03R\x04line\"\xaa\x01\n" +
+	" \x01(\x03R\x04line\x12\x14\n" +
+	"\x05shard\x18\v \x01(\rR\x05shard\x12\x1b\n" +
+	"\tshard_key\x18\f \x01(\tR\bshardKey\"\xaa\x01\n" +
 	"\fGetRowsReply\x12\x1a\n" +
 	"\bdecoding\x18\x01 \x01(\bR\bdecoding\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x12\n" +
