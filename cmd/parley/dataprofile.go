@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"os"
-	"runtime/debug"
 	"strconv"
 	"strings"
 
@@ -76,13 +75,8 @@ Exit codes: 0 success, regardless of data quality; 2 usage error, or PATH cannot
 	return c
 }
 
-// profileGC keeps the heap close to its live size: a profile may hold 200 MB of values, and the default setting
-// lets garbage grow to several times that.
-const profileGC = 50
-
 // run profiles the data. The file of --html is created first, so that an unwritable path fails early.
 func (o *profileOptions) run(ctx context.Context, in *input) (err error) {
-	defer debug.SetGCPercent(debug.SetGCPercent(profileGC))
 	var page pending
 	if o.page != "" {
 		if info, err := os.Stat(o.page); err == nil && info.IsDir() {

@@ -21,7 +21,8 @@ const (
 
 var maxGarbage atomic.Int64
 
-// tuneCollector recomputes the GC target after every collection. GOGC overrides it.
+// tuneCollector recomputes the GC target after every collection. GOGC overrides it. No command may save and restore
+// the target itself: it could save the one with which useLargePages, in the background, briefly turns the collector off.
 func tuneCollector() {
 	if limit := node.MemoryLimit(); os.Getenv("GOMEMLIMIT") == "" && limit > 0 {
 		debug.SetMemoryLimit(limit / 10 * 9) // leave room for memory that Go does not count, such as mapped files

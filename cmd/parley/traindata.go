@@ -5,7 +5,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -225,7 +224,6 @@ func (f draftFlags) firstValid(ctx context.Context, s *survey.Survey, given *job
 }
 
 func profileFor(ctx context.Context, given *job.Job, p *progress) (*survey.Survey, error) {
-	defer debug.SetGCPercent(debug.SetGCPercent(profileGC))
 	defer p.erase()
 	remote := newRemote()
 	defer remote.Close()
