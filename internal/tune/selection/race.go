@@ -76,9 +76,9 @@ func (s *search) workOf(fit Fit) int {
 const (
 	// budget is the work after which close races get no further folds.
 	budget = 200_000_000
-	// A relative gain below negligible does not justify a more complex model, and a standard error below precise does not
-	// justify another fold.
-	negligible, precise = 0.002, 0.012
+	// A relative gain below negligible never justifies a more complex model. One above substantial is worth further
+	// folds to find, and a change of the family even while it is in doubt.
+	negligible, substantial = 0.002, 0.02
 	// Trees gain more from further rows than additive models do. So they are credited with this share of the loss for
 	// each doubling from the sample to all rows.
 	creditPerDoubling = 0.005
@@ -104,11 +104,13 @@ func (s *search) better(simpler, challenger *entry) *entry {
 		}
 		d = s.contest(simpler, challenger)
 	}
-	evidence := 1.0
+	needed := d.standardError
 	if s.ByTime { // a single period can favor a model by chance, in a way that its own rows do not show
-		evidence, d.gain = 2.5, d.gain-max(0, levelError(simpler)-levelError(challenger))/d.loss
+		needed = float64(2.5*d.standardError) + max(0, levelError(simpler)-levelError(challenger))/d.loss
+	} else if simpler.Family != challenger.Family {
+		needed = min(needed, substantial)
 	}
-	if d.gain > max(negligible, evidence*d.standardError) {
+	if d.gain > max(negligible, needed) {
 		return challenger
 	}
 	return simpler
@@ -150,9 +152,10 @@ type difference struct {
 	gain, standardError float64
 }
 
-// isOpen reports whether more validation rows might well change the decision.
+// isOpen reports whether the true gain may be nothing, but may also be substantial.
 func (d difference) isOpen() bool {
-	return d.standardError > precise && -d.standardError/2 < d.gain && d.gain < 2*d.standardError
+	doubt := float64(1.5 * d.standardError)
+	return d.gain-doubt < 0 && d.gain+doubt > substantial
 }
 
 // compare pairs the losses of two entries row by row, which cancels the noise that they share. Neighbors in time are
