@@ -113,7 +113,7 @@ func (c *chooser) Accepts(ctx context.Context, v job.Variant) bool {
 }
 
 // Train implements selection.Trainer. Trials are compared by their unweighted loss, so they have no class weights.
-func (c *chooser) Train(ctx context.Context, v job.Variant, fold int) (selection.Fit, error) {
+func (c *chooser) Train(ctx context.Context, v job.Variant, fold int) (fit selection.Fit, err error) {
 	c.progress.show("trying " + selection.Name(v))
 	j, err := c.load(ctx, v, "data.test=null", "data.refit=false", "data.cache=off", "run.checkpoint=off",
 		fmt.Sprint("data.holdout=", 1.0/selection.Folds), fmt.Sprint("data.fold=", fold),
@@ -131,13 +131,16 @@ func (c *chooser) Train(ctx context.Context, v job.Variant, fold int) (selection
 		c.options.clusterOptions = clusterOptions{}
 		report, err = c.run(ctx, new(*j.Job))
 	}
-	switch {
-	case ctx.Err() != nil || codeOf(err) == exitUnreachable || c.runner == nil:
-		return selection.Fit{}, errors.Join(ctx.Err(), err)
-	case err != nil:
-		return selection.Fit{Error: strings.ReplaceAll(err.Error(), j.Data.Train.Path, "the sample")}, nil
+	if codeOf(err) == exitUnreachable || c.runner == nil {
+		return fit, err
 	}
-	return validate(ctx, j.Job, report)
+	if err == nil {
+		fit, err = validate(ctx, j.Job, report)
+	}
+	if err != nil {
+		fit.Error = strings.ReplaceAll(err.Error(), j.Data.Train.Path, "the sample")
+	}
+	return fit, ctx.Err()
 }
 
 // run trains a trial.

@@ -20,7 +20,7 @@ const trialRows, trialCells, trialBytes, trialOutputs = 1 << 16, 6_000_000, 64 <
 // newTrialSampler returns a sampler of whole cells.
 func (s *Survey) newTrialSampler(columns int) *reservoirSampler {
 	size := min(trialRows, trialCells/int64(max(columns, 1)), trialBytes/(1+s.Bytes/s.Rows))
-	return &reservoirSampler{size: uint64(size), cellBytes: math.MaxInt, cells: make([][]string, columns)}
+	return &reservoirSampler{size: uint64(max(1, size)), cellBytes: math.MaxInt, cells: make([][]string, columns)}
 }
 
 // releaseTrials frees the sampled cells, which the garbage collector would otherwise scan again and again in training.
@@ -63,7 +63,7 @@ func (s *Survey) trialSample(j *job.Job, outputs int) *trialSample {
 		total += counts[i]
 	}
 	// Each single row is kept with the probability 1/step, by rounding its row's share at random.
-	step := max(1, float64(total)/float64(min(int(s.trials.size), trialOutputs/outputs)))
+	step := max(1, float64(total)/float64(min(int(s.trials.size), 1+trialOutputs/outputs)))
 	var kept []int
 	for i, row := range t.rows {
 		chance := float64(float64(scramble(uint64(row))>>40) / (1 << 24))

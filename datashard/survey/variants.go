@@ -11,8 +11,8 @@ import (
 	"parley/internal/tune/selection"
 )
 
-// leastTrialRows is the size of a sample below which validation cannot tell models apart.
-const leastTrialRows = 50
+// Validation cannot tell models apart on fewer than leastTrialRows rows, or leastClassRows for the average class.
+const leastTrialRows, leastClassRows = 50, 10
 
 // HasVariants reports whether there is anything for validation to choose. That takes a table with features besides text,
 // and a user who has not named the model.
@@ -40,7 +40,7 @@ func (x *Draft) Variants(j *job.Job) (space selection.Space, sample []byte) {
 	}
 	defer d.survey.releaseTrials()
 	t := d.survey.trialSample(j, space.Outputs)
-	if space.Rows = len(t.rows); space.Rows < leastTrialRows {
+	if space.Rows = len(t.rows); space.Rows < max(leastTrialRows, leastClassRows*space.Outputs) {
 		return space, nil
 	}
 	space.Doublings = bits.Len(uint(t.scale)) - 1
@@ -142,13 +142,25 @@ func (x *Draft) Family() job.Family {
 // VariantOf returns the variant with which a warm start continues the model of an earlier job, or nil if that is the
 // plain draft. An additive model cannot be continued, but it may have turned out to be linear.
 func VariantOf(earlier *job.Job) *job.Variant {
-	chosen, trees := earlier.Selection.Chosen(), earlier.Model.About().OrderOnly
-	if chosen == nil && !trees {
-		return nil
+	if !earlier.Model.About().OrderOnly {
+		if earlier.Selection.Chosen() == nil {
+			return nil
+		}
+		v := earlier.Selection.Chosen().Variant
+		v.Family, v.Settings = job.LinearFamily, nil
+		return &v
 	}
-	v := cmp.Or(chosen, new(job.Candidate)).Variant
-	if v.Family, v.Settings = job.LinearFamily, nil; trees {
-		v.Family = job.TreeFamily
+	// Trees are described by their job, since those of a saved job file or of another warm start have no selection.
+	v := &job.Variant{Family: job.TreeFamily}
+	if slices.Contains([]string{"mse", "poisson", "gamma"}, earlier.Model.Loss) {
+		v.Loss = earlier.Model.Loss
 	}
-	return &v
+	for _, f := range earlier.Data.Features {
+		if f.Cross != nil {
+			v.Crosses = append(v.Crosses, f.Cross)
+		} else if f.Category != "" {
+			v.Codes = append(v.Codes, f.Columns()...)
+		}
+	}
+	return v
 }

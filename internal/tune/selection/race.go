@@ -1,6 +1,7 @@
 package selection
 
 import (
+	"cmp"
 	"math"
 	"reflect"
 	"slices"
@@ -84,36 +85,43 @@ const (
 	creditPerDoubling = 0.005
 )
 
-// better returns the challenger if it beats the simpler entry by more than a standard error, and otherwise the simpler
-// one. While that is in doubt, both are validated on further folds. Either may be nil.
-func (s *search) better(simpler, challenger *entry) *entry {
-	if simpler == nil {
-		return challenger
+// better returns the challenger if it clearly beats the incumbent, which is usually the simpler of the two. While that is
+// in doubt, both are validated on further folds. Either may be nil.
+func (s *search) better(incumbent, challenger *entry) *entry {
+	if incumbent == nil || challenger == nil {
+		return cmp.Or(incumbent, challenger)
 	}
-	if challenger == nil {
-		return simpler
-	}
-	d := s.contest(simpler, challenger)
-	limit := budget
-	if simpler.Family == challenger.Family { // the race between the families matters most, and comes last
+	d, limit := s.contest(incumbent, challenger), budget
+	if incumbent.Family == challenger.Family { // the race between the families matters most, and comes last
 		limit /= 4
 	}
 	for d.isOpen() && d.folds < Folds && !s.ByTime && s.work < limit {
-		if s.extend(simpler, d.folds+1) != "" || s.extend(challenger, d.folds+1) != "" {
+		if s.extend(incumbent, d.folds+1) != "" || s.extend(challenger, d.folds+1) != "" {
 			break
 		}
-		d = s.contest(simpler, challenger)
+		d = s.contest(incumbent, challenger)
 	}
 	needed := d.standardError
-	if s.ByTime { // a single period can favor a model by chance, in a way that its own rows do not show
-		needed = float64(2.5*d.standardError) + max(0, levelError(simpler)-levelError(challenger))/d.loss
-	} else if simpler.Family != challenger.Family {
+	switch toward := towardTrees(incumbent, challenger); {
+	case toward < 0: // an additive model may win by the level of later rows too, since only it follows a trend
+	case s.ByTime: // a single period can favor a model by chance, in a way that its own rows do not show
+		needed = float64(2.5*needed) + max(0, levelError(incumbent)-levelError(challenger))/d.loss
+	case toward > 0:
 		needed = min(needed, substantial)
 	}
 	if d.gain > max(negligible, needed) {
 		return challenger
 	}
-	return simpler
+	return incumbent
+}
+
+// betterOnAllRows is better for a richer model that needs many rows to pay off. If the sample has only a part of the
+// rows, that model is the incumbent.
+func (s *search) betterOnAllRows(simpler, richer *entry) *entry {
+	if s.Doublings > 0 {
+		return s.better(richer, simpler)
+	}
+	return s.better(simpler, richer)
 }
 
 // periods is the number of parts of the latest rows that count as independent of each other.

@@ -70,7 +70,7 @@ func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error
 	s.train = func(v job.Variant, fold int) (Fit, error) { return t.Train(ctx, v, fold) }
 	additive := s.bestAdditive()
 	trees := s.bestTrees(additive)
-	best := s.better(additive, trees)
+	best := s.betterOnAllRows(additive, trees)
 	switch {
 	case best == nil:
 	case best == additive:
@@ -98,7 +98,8 @@ func (s *search) challengeByConstant(best *entry) (constant *entry, wins bool) {
 	if trained := (&entry{Variant: constant.Variant}); s.ByTime && s.accepts(trained.Variant) && s.extend(trained, 1) == "" {
 		return trained, false
 	}
-	if d := s.compare(constant, best); s.Rows >= fewRows || s.ByTime || d.gain > beyondDoubt*d.standardError || !s.accepts(constant.Variant) {
+	small := s.Rows < fewRows && s.Doublings == 0 && !s.ByTime
+	if d := s.compare(constant, best); !small || d.gain > beyondDoubt*d.standardError || !s.accepts(constant.Variant) {
 		return constant, false
 	}
 	s.extend(best, Folds) // if a fold fails, the earlier ones decide
@@ -119,7 +120,7 @@ func (s *search) bestAdditive() *entry {
 		return nil
 	}
 	// A model without text is the simpler one, so the documents have to earn their place like the titles.
-	best = s.better(s.vary(best, func(v *job.Variant) { v.Words = nil }), best)
+	best = s.betterOnAllRows(s.vary(best, func(v *job.Variant) { v.Words = nil }), best)
 	best = s.challenge(best, func(v *job.Variant) { v.Codes = s.Codes })
 	best = s.challenge(best, func(v *job.Variant) { v.Words = slices.Concat(v.Words, s.Titles) })
 	for _, loss := range s.Losses[1:] {

@@ -61,6 +61,7 @@ func TestChoose(t *testing.T) {
 		"useless documents":     {Space{Documents: []string{"d"}}, simulated{errors: sizes{"gam": 0, "gam, words of d": 0}}, "gam"},
 		"crosses":               {Space{Crosses: [][]string{{"a", "b"}}}, simulated{errors: sizes{trees + ", 1 cross": 0}}, trees + ", 1 cross"},
 		"noise on few rows":     {Space{Rows: 100}, simulated{signal: 1e-9, errors: sizes{"gam": 0.2}}, "constant"},
+		"few of many rows":      {Space{Rows: 100, Doublings: 1}, simulated{signal: 1e-9, errors: sizes{"gam": 0.2}, refuse: job.TreeFamily}, "gam"},
 		"noise on many rows":    {Space{}, simulated{signal: 1e-9, errors: sizes{"gam": 0.01}}, "gam"},
 		"better on later rows":  {Space{ByTime: true}, simulated{errors: sizes{trees: 0}}, trees},
 		"a lucky level": {Space{ByTime: true},
