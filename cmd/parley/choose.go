@@ -67,7 +67,7 @@ func (c *chooser) choose(ctx context.Context, j *job.Job, dataHash string) (*job
 	if sample == nil {
 		return nil, nil
 	}
-	space.Tuned = space.Tuned || c.options.tuning
+	space.Tuned, space.GivenSplits = space.Tuned || c.options.tuning, c.sets("model.random_splits")
 	var err error
 	if c.dir, err = os.MkdirTemp("", "parley-trials-"); err == nil {
 		defer os.RemoveAll(c.dir)
@@ -96,15 +96,17 @@ func (c *chooser) load(ctx context.Context, v job.Variant, more ...string) (*dra
 	return loadDraft(ctx, c.draft.With(v), slices.Concat(v.Settings, c.overrides, more))
 }
 
+// sets reports whether the user overrides a key, or any key of a section.
+func (c *chooser) sets(key string) bool {
+	return slices.ContainsFunc(c.overrides, func(override string) bool { return strings.HasPrefix(override, key) })
+}
+
 // Accepts implements selection.Trainer.
 func (c *chooser) Accepts(ctx context.Context, v job.Variant) bool {
 	if v.Family == job.TreeFamily && c.given.Model.L2 != 0 && c.draft.Family() != v.Family {
 		return false // model.l2 would mean something else than the user expects
 	}
-	setsModel := func(override string) bool {
-		return strings.HasPrefix(override, "model") || strings.HasPrefix(override, "optimizer")
-	}
-	if v.Family == job.ConstantFamily && (c.options.tuning || c.given.Run.Epochs != 0 || slices.ContainsFunc(c.overrides, setsModel)) {
+	if v.Family == job.ConstantFamily && (c.options.tuning || c.sets("model") || c.sets("optimizer") || c.sets("run.epochs")) {
 		return false // these keys would have no effect
 	}
 	v.Settings = nil // they are valid only for a trial, which has a holdout
@@ -196,6 +198,9 @@ func (c *chooser) print(candidates []job.Candidate, space selection.Space) error
 	display.Fprintln(w)
 	err := w.Flush()
 	c.progress.line("± is the standard error of the difference from the chosen model. In doubt, the simpler model wins.")
+	if space.ByTime {
+		c.progress.line("The values are those of the latest rows. One period can mislead, so coming closer to its level is not enough to win.")
+	}
 	if space.Doublings > 0 {
 		c.progress.line("Trees get a head start, because they gain more from the rows beyond this sample.")
 	}

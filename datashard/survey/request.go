@@ -205,6 +205,9 @@ func (d *jobDraft) notes() (notes []string) {
 	if d.groups.column != nil {
 		note("%s", d.groups.note())
 	}
+	if c := d.splitTime(); c != nil && d.given.Data.Test != nil {
+		note("Validation uses random rows, although column %s dates them. If the test rows are later ones, add data.split.time=%s.", c.Name, scalar(c.Name))
+	}
 	if d.holdout() == 0 && d.given.Data.Test == nil {
 		note("There are too few rows to hold some out, so the metrics are too optimistic.")
 	}

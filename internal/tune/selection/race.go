@@ -83,6 +83,9 @@ const (
 	// Trees gain more from further rows than additive models do. So they are credited with this share of the loss for
 	// each doubling from the sample to all rows.
 	creditPerDoubling = 0.005
+	// The job also has a lower learning rate than a trial, and its folds back. That gains the more, the more trees the
+	// trial could use, and about creditOfLongest if it used all.
+	creditOfLongest = 0.03
 )
 
 // better returns the challenger if it clearly beats the incumbent, which is usually the simpler of the two. While that is
@@ -104,8 +107,9 @@ func (s *search) better(incumbent, challenger *entry) *entry {
 	needed := d.standardError
 	switch toward := towardTrees(incumbent, challenger); {
 	case toward < 0: // an additive model may win by the level of later rows too, since only it follows a trend
+	case toward == 0 && challenger.Loss == "mse" && incumbent.Loss != "mse": // so may this loss, whose forecasts cannot explode
 	case s.ByTime: // a single period can favor a model by chance, in a way that its own rows do not show
-		needed = float64(2.5*needed) + max(0, levelError(incumbent)-levelError(challenger))/d.loss
+		needed = max(1.5*needed, substantial+max(0, levelError(incumbent)-levelError(challenger))/d.loss)
 	case toward > 0:
 		needed = min(needed, substantial)
 	}
@@ -128,7 +132,7 @@ func (s *search) betterOnAllRows(simpler, richer *entry) *entry {
 const periods = 8
 
 // levelError returns the part of an entry's mean squared error that is due to missing the mean label of each period.
-// Who comes closest to the level of a series is mostly luck, so that must not win a race.
+// Who comes closest to the level of a series is mostly luck, so that alone must not win a race.
 func levelError(e *entry) float64 {
 	rows := e.fits[0].Rows
 	if !isRegression(&rows[0]) {
@@ -145,10 +149,12 @@ func levelError(e *entry) float64 {
 	return squares / total
 }
 
-// contest is compare with the credit that trees get on a sample.
+// contest is compare with a credit for what trees gain between a trial and the job.
 func (s *search) contest(a, b *entry) difference {
 	d := s.compare(a, b)
-	d.gain += float64(creditPerDoubling * float64(s.Doublings) * towardTrees(a, b))
+	length := float64(min(max(a.fits[0].Trees, b.fits[0].Trees), mostTrialTrees)) / mostTrialTrees
+	credit := float64(creditPerDoubling*float64(s.Doublings)) + float64(creditOfLongest*length*length)
+	d.gain += float64(credit * towardTrees(a, b))
 	return d
 }
 

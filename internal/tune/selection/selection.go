@@ -33,7 +33,8 @@ type Space struct {
 	Outputs   int  // the number of classes if there are more than two, and otherwise 1
 	ByTime    bool // validation is on the latest rows
 	// Tuned says that the user sets or tunes keys on which the number of trees depends, so a trial cannot fix it.
-	Tuned bool
+	Tuned       bool
+	GivenSplits bool // the user has set model.random_splits
 }
 
 // Fit is the result of training a variant without one fold.

@@ -33,7 +33,7 @@ func (s *search) bestTrees(additive *entry) *entry {
 		first.Loss = additive.Loss
 	}
 	// Random splits reduce overfitting, so a sample would overrate what they do for much larger data.
-	if s.Doublings == 0 {
+	if s.Doublings == 0 && !s.GivenSplits {
 		first.Settings = append(slices.Clip(trialSettings), randomSplits)
 	}
 	best := s.try(first)
