@@ -101,7 +101,7 @@ def main() -> None:
             if name not in args.names and group not in args.names:
                 continue
             for tool in filter(None, args.tools.split(",")):
-                frame = table.load()
+                frame = table.load().replace("\r", " ", regex=True)  # pandas would write it without quotes
                 if table.rows and len(frame) > table.rows:
                     frame = frame.sample(table.rows, random_state=1)
                 result = runners[tool](f"{WORK}/{name}/{tool}", table, frame)
