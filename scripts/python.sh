@@ -52,7 +52,7 @@ if [ -n "$checks" ]; then
 	done
 	MYPYPATH=experiments/sharding:experiments/als "$venv/bin/mypy" experiments/speedup || failed=1
 	MYPYPATH=experiments/sharding:experiments/gam "$venv/bin/mypy" experiments/gbdt || failed=1
-	MYPYPATH=experiments/gam:experiments/gbdt "$venv/bin/mypy" experiments/choice || failed=1
+	MYPYPATH=experiments/sharding:experiments/gam:experiments/gbdt "$venv/bin/mypy" experiments/choice || failed=1
 	MYPYPATH=experiments/sharding:experiments/lda "$venv/bin/mypy" experiments/lsi/large.py || failed=1
 	"$venv/bin/pip" install --quiet --no-build-isolation --no-deps --force-reinstall .
 	"$venv/bin/pip" check || failed=1

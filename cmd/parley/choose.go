@@ -15,6 +15,7 @@ import (
 	"parley/datashard/survey"
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/report/display"
 	"parley/internal/tune/selection"
 	"parley/predict"
@@ -184,7 +185,7 @@ func validate(ctx context.Context, j *job.Job, report *artifact.Report) (fit sel
 func (c *chooser) print(candidates []job.Candidate, space selection.Space) error {
 	w := newNumberTable(c.progress.out, 2)
 	display.Fprintf(w, "\n\t%s\t±\t  candidate\n", candidates[0].Metric)
-	digits := max(0, 4-int(math.Log10(max(*candidates[0].Value, 1e-9))))
+	digits := max(0, 4-int(linalg.Log(max(*candidates[0].Value, 1e-9))/math.Ln10)) // about five significant ones
 	for _, x := range candidates {
 		switch {
 		case x.Value == nil:

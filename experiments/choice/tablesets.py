@@ -29,7 +29,7 @@ def additive(name: str) -> Table:
     return Table(tables.TABLES[name].kind, tables.TABLES[name].load)
 
 
-# Kaggle's Amazon Employee Access and CarDekho data, the grants of R's modeldata, and five tables that skrub distributes.
+# Kaggle's Amazon Employee Access and CarDekho data, the grants of R's modeldata, and five tables from skrub.
 MAIN = {
     "amazon": Table("logistic", stored("amazon", "ACTION"), codes=f"{AMAZON_CODES} ROLE_CODE", rows=None),
     "payments": Table("logistic", stored("payments", "status"), rows=None),

@@ -227,7 +227,8 @@ func (in *batchParser) numberAdvice(column int, text []byte) string {
 		return fmt.Sprintf(" in plain decimal digits, and the separators of the column are ambiguous: set data.read={%s: %s} or %s",
 			name, cell.PointNumber, cell.CommaNumber)
 	case measured != nil && in.binding.Rules.Has(compat.Measures):
-		return fmt.Sprintf(": a unit is read only if nearly all training values have the same one or none, and a clear decimal separator: correct it, or set data.read={%s: %s} or %s",
+		return fmt.Sprintf(": correct it, or add it to data.missing. A unit is read only if nearly all training values have the same one or none, "+
+			"and a clear decimal separator, which data.read={%s: %s} or %s can give",
 			name, cell.PointNumber, cell.CommaNumber)
 	case point || comma:
 		return " in plain decimal digits, and the training data does not use that format throughout the column: write all its numbers in one format"

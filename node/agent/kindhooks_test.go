@@ -20,6 +20,7 @@ type allHooks interface {
 	tuner
 	workerModeler
 	core.Checker
+	core.EpochChooser
 	choice.Defaulter
 	choice.RangeLimiter
 	choice.Searcher

@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+
+	"parley/internal/job"
 )
 
 // rootSplit takes so many copies of some rows through a trainer, the message, so many ranges and a grower. Each row has
@@ -40,7 +42,7 @@ func rootSplit(t *testing.T, rows []derivatives, words []uint64, copies int64, r
 		if err := decode(encode(sent.code), received.code); err != nil {
 			t.Fatal(err)
 		}
-		s, size := &server{histograms: map[nodeID][]int64{}}, received.histogramWords()
+		s, size := &server{job: new(job.Job), histograms: map[nodeID][]int64{}}, received.histogramWords()
 		own := report{candidates: s.search(&received, &contribution{integers: histogram[:size]})}
 		histogram = histogram[size:]
 		if i == 0 {
