@@ -32,8 +32,8 @@ func LeavesModelOpen(given *job.Job) bool {
 // draft: the rows that it holds out are left out. The sample is nil if it would have too few rows. It can be called once
 // for a Survey.
 func (x *Draft) Variants(j *job.Job) (space selection.Space, sample []byte) {
-	d, given := x.draft, x.draft.given
-	space = selection.Space{Losses: d.losses(), Columns: len(d.inputs) + len(d.texts), Outputs: 1, ByTime: j.Data.Split.ByTime(),
+	d, given, byTime := x.draft, x.draft.given, j.Data.Split.ByTime()
+	space = selection.Space{Losses: d.losses(byTime), Columns: len(d.inputs) + len(d.texts), Outputs: 1, ByTime: byTime,
 		Tuned: given.Model.Trees != 0 || given.Optimizer.Rate != 0 || given.Run.Stop != nil || given.Model.ClassWeight != ""}
 	if d.goal.kind == "softmax" {
 		space.Outputs = int(d.survey.Label.Values.Distinct)
@@ -90,7 +90,7 @@ func (d *jobDraft) canListFeatures() bool {
 
 // losses returns selection.Space.Losses. A skewed label that is never negative starts with the Poisson loss, which like
 // the squared loss predicts the mean, but never a negative one.
-func (d *jobDraft) losses() []string {
+func (d *jobDraft) losses(byTime bool) []string {
 	c, given := d.survey.Label.Values, d.given
 	// An offset or an exposure is only meaningful under the link that the user expects.
 	linked := given.Model.Loss != "" || given.Model.Power > 0 || given.Data.Offset != nil || given.Data.Exposure != nil || d.exposure != nil
@@ -99,6 +99,8 @@ func (d *jobDraft) losses() []string {
 	}
 	n := c.Numbers
 	switch skewed := n.Mean-n.Quartiles[1] > n.Std/20 && n.Std > n.Mean/5; {
+	case skewed && byTime && d.goal.kind == "linear": // the skew may be that of a trend, which Poisson would continue exponentially
+		return []string{"mse", "poisson"}
 	case skewed && n.Std > n.Mean && n.Min > 0 && given.Data.Test == nil: // gamma would reject a test row with the label 0
 		return []string{"poisson", "mse", "gamma"}
 	case skewed && n.Std > n.Mean/2, d.goal.kind == "poisson":

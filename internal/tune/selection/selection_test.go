@@ -93,7 +93,7 @@ func TestChoose(t *testing.T) {
 
 func TestErrorEndsTheSearch(t *testing.T) {
 	trainer := &simulated{rows: 500, errors: map[string]float64{"gbdt, random splits": -1}, err: errors.New("no cluster")}
-	if _, err := Choose(t.Context(), Space{Losses: []string{""}}, trainer); !errors.Is(err, trainer.err) {
+	if _, err := Choose(t.Context(), Space{Losses: []string{""}, Rows: 500}, trainer); !errors.Is(err, trainer.err) {
 		t.Errorf("the error is %v", err)
 	}
 }

@@ -21,7 +21,8 @@ var trialSettings = []string{fmt.Sprint("optimizer.rate=", trialRate), fmt.Sprin
 // nil, and gives up early if trees are far behind that.
 func (s *search) bestTrees(additive *entry) *entry {
 	const mostOutputs = 40 // each class needs trees of its own, which takes too long with more classes
-	if s.Outputs > mostOutputs && additive != nil {
+	const leastRows = 150  // on smaller folds, early stopping finds gains even in noise
+	if (s.Outputs > mostOutputs || s.Rows < leastRows) && additive != nil {
 		return nil
 	}
 	first := job.Variant{Family: job.TreeFamily, Loss: s.Losses[0], Settings: trialSettings}
