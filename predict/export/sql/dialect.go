@@ -176,7 +176,14 @@ func (d *dialect) lookUp(text term, entries []entry) term {
 		object, _ := json.Marshal(byKey) // strings and integers
 		return sqlf("CAST(CAST(%s AS JSONB) ->> (%s) AS INTEGER)", d.quote(string(object)), text)
 	}
-	code := sqlf("CAST(enum_code(TRY_CAST(%s AS ENUM(%s))) AS INTEGER) + 1", text, list(", ", keys))
+	// For each text that is no key, DuckDB formats an error message with all keys, and discards it. With megabytes of
+	// keys that takes 30 ms, so such texts are kept from the cast.
+	const longList = 100 << 10
+	all := list(", ", keys)
+	if len(all.text) > longList {
+		text = sqlf("CASE WHEN %s IN (%s) THEN %[1]s END", text, all)
+	}
+	code := sqlf("CAST(enum_code(TRY_CAST(%s AS ENUM(%s))) AS INTEGER) + 1", text, all)
 	if consecutive {
 		return code
 	}
