@@ -86,10 +86,10 @@ func (l *Loader) NewBatchReader() (*BatchReader, error) {
 // keptColumns returns the positions of the columns Source.Keep.
 func (s *Schema) keptColumns() (positions []int, err error) {
 	for i, name := range s.source.Keep {
-		at := slices.Index(s.names, name)
+		at := s.columnIndex(name)
 		quoted := table.Quote(name)
 		switch {
-		case s.format.sparse:
+		case s.format.sparse && at < 0:
 			return nil, param.Errorf(param.Invalid, "%s: has no column %s, because %s rows have no named columns: identify the rows by their order", s.source.Path, quoted, s.source.Format)
 		case slices.Contains(s.source.Keep[:i], name):
 			return nil, param.Errorf(param.Invalid, "%s: the column %s is named twice: remove one", s.source.Path, quoted)

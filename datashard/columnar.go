@@ -235,7 +235,7 @@ func (d *decoder) needed(names, ignored []string) []int {
 	var positions []int
 	kept := table.NewIndex(d.source.Keep)
 	for i, name := range names {
-		if _, wanted := slices.BinarySearch(want, i); wanted || len(want) == 0 || kept.Has(name) {
+		if _, wanted := slices.BinarySearch(want, i); wanted || len(want) == 0 || kept.Has(name) || name != "" && name == d.source.Spec.Group {
 			positions = append(positions, i)
 		}
 	}

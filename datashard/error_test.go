@@ -52,7 +52,7 @@ func TestRowErrors(t *testing.T) {
 		{"1 :5", `x:3: feature ":5" has no id: write id:value, with an integer id`},
 		{"1 age:5", `x:3: feature "age:5" has no id: write id:value, with an integer id`},
 		{"1 -1:5", `x:3: feature "-1:5" has no id: write id:value, with an integer id`},
-		{"1 qid:4 1:5", `x:3: "qid:4": ranking by query is not supported: remove the qid tokens`},
+		{"1 qid:4 1:5", `x:3: "qid:4": qid is only for ranking: train with model.loss=lambdarank, or remove the qid tokens`},
 		{"1 1:5\r2:6", `x:3: value "5\r2:6" is not a number: write it in plain decimal digits`},
 		{"1 1:x" + strings.Repeat("ä", 30), `x:3: value "x` + strings.Repeat("ä", 19) + `"... is not a number: write it in plain decimal digits`},
 		{"1 1:1 \x00\x01", `x:3: is binary data, not libsvm text: give rows such as 1 3:0.5 7:1`},

@@ -119,6 +119,9 @@ func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datasta
 		room := max(0, limit-int64(len(part.Bad)))
 		if f.rows.schema.format.sparse {
 			bad, err = f.fitBlock(ctx, int(some[0].ID)/step, part.Fit)
+			if err == nil && split != nil {
+				err = split.addSparse(ctx, some, bad)
+			}
 		} else {
 			bad, err = f.fitCells(ctx, some, add, room)
 		}

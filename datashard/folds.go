@@ -2,7 +2,6 @@ package datashard
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -36,7 +35,7 @@ func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) 
 // eachKeys reads the data.split column of consecutive shards into keys, one run of rows at a time. After each run it
 // calls each with the position of the run's first row.
 func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *datastats.SplitKeys, each func(r *rowParser, first int64)) error {
-	want := []int{slices.Index(l.schema.names, l.manifest.Folds.Column)}
+	want := []int{l.schema.columnIndex(l.manifest.Folds.Column)}
 	return l.eachCells(ctx, shards, want, func(r *rowParser, run rowRun) error {
 		keys.Read(&r.table, 0)
 		each(r, run.first)
@@ -67,6 +66,20 @@ func (s *splitFit) add(r *rowParser, run rowRun) {
 	for _, bad := range r.table.Bad {
 		folds[bad.Row] = 0
 	}
+}
+
+// addSparse adds the folds of the next shards of a sparse format, which have been fitted and have these bad rows.
+func (s *splitFit) addSparse(ctx context.Context, shards []plan.Shard, bad []plan.BadRow) error {
+	first, rows := rowSpan(shards)
+	folds, err := s.fitter.rows.readFolds(ctx, plan.Shard{FirstRow: first, Rows: rows})
+	if err != nil {
+		return err
+	}
+	for _, b := range bad {
+		folds[b.Row-first] = 0
+	}
+	s.folds = append(s.folds, folds...)
+	return nil
 }
 
 // finish records how many rows each shard of the unit has in each fold.

@@ -169,8 +169,11 @@ func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *featu
 
 // appendRun appends the model rows of a run to block, and the descriptions of its bad rows to bad.
 func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, fit *feature.Fit) ([]plan.BadRow, error) {
-	before := block.Rows()
-	if err := r.appendModelRows(block, run, fit); err != nil {
+	before, appendRows := block.Rows(), r.appendModelRows
+	if r.schema.source.Spec.Group != "" {
+		appendRows = r.appendGroupedRows
+	}
+	if err := appendRows(block, run, fit); err != nil {
 		return nil, err
 	}
 	if got := int64(block.Rows() - before); got != run.rows {

@@ -35,7 +35,8 @@ type rowParser struct {
 // newRowParser returns a parser of raw cells. To produce features it also needs bind.
 func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	r := &rowParser{schema: s, manifest: m, names: s.names}
-	r.libsvm = libsvm.Parser{Unlabeled: s.source.Unlabeled, Weighted: s.unpacked.Weighted}
+	r.libsvm = libsvm.Parser{Unlabeled: s.source.Unlabeled, Weighted: s.unpacked.Weighted,
+		Queries: s.source.Spec.Group != "" || s.source.Fitted != nil || s.source.SkipsQueries}
 	if s.format.name == "libsvm" && s.source.Spec.Hash != nil {
 		r.libsvm.HashBits = s.source.Spec.Hash.Bits
 	}
@@ -98,6 +99,8 @@ func (r *rowParser) labelTexts(text []byte) feature.SparseLabels {
 func (r *rowParser) cells(run rowRun, want []int) error {
 	r.at.Reset()
 	switch r.schema.format.name {
+	case "libsvm":
+		libsvm.Queries(&r.table, &r.at, run.text)
 	case "text":
 		_, keys := r.split(want)
 		documents(&r.table, &r.at, run.text)

@@ -51,6 +51,8 @@ type Source struct {
 	Evaluation bool `json:",omitempty"`
 	// Unlabeled accepts rows without labels, as prediction does.
 	Unlabeled bool
+	// SkipsQueries accepts libsvm rows with a qid although nothing reads it.
+	SkipsQueries bool `json:",omitempty"`
 	// LocalHash says that the data hash is neither reported nor compared with that of another node. It then takes typed
 	// numbers by their bits, which is far faster than by their text.
 	LocalHash bool `json:"-"`

@@ -102,6 +102,8 @@ func (s *Scorer) DescribeOutput() string {
 		return fmt.Sprintf("a vector of %d %ss", s.Dim, s.Component)
 	case s.Output == Items:
 		return "the best items for a user"
+	case s.Job.Model.RowLoss().Ranks:
+		return "a score for ranking"
 	case s.Job.Model.ExpectedLabel:
 		return "a number"
 	case s.HasProbabilities():

@@ -38,7 +38,7 @@ type sparseRowForm struct {
 func (r *RowEncoder) prepareSparse() {
 	s := r.schema
 	r.maxRowBytes = maxSparseBytes
-	r.sparse.parser = &libsvm.Parser{Base: libsvm.Base(s.firstID), HashBits: s.hashBits, Unlabeled: true}
+	r.sparse.parser = &libsvm.Parser{Base: libsvm.Base(s.firstID), HashBits: s.hashBits, Unlabeled: true, Queries: true}
 	if s.vw {
 		r.sparse.parser = &vw.Parser{Bits: cmp.Or(s.hashBits, vw.DefaultBits), Unlabeled: true}
 	}

@@ -3,7 +3,9 @@ package trainer
 import (
 	"runtime"
 	"sync/atomic"
+	"unsafe"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -30,4 +32,25 @@ func CacheMemory[T any](c *Config, owner *T, size int, what string) (memory []by
 	}
 	runtime.AddCleanup(owner, func(release func()) { release() }, release)
 	return memory, true, nil
+}
+
+// CacheList is a list of values without pointers in CacheMemory. Items is valid only while the list is reachable.
+type CacheList[T any] struct {
+	Items []T
+	owner *[]byte
+}
+
+// Grow makes room for appending n items. what is as for CacheMemory.
+func (l *CacheList[T]) Grow(c *Config, n int, what string) error {
+	if len(l.Items)+n <= cap(l.Items) {
+		return nil
+	}
+	var item T
+	owner := new([]byte)
+	memory, _, err := CacheMemory(c, owner, (len(l.Items)+n)*3/2*int(unsafe.Sizeof(item)), what)
+	if err == nil {
+		l.Items = append(buffer.View[T](memory)[:0], l.Items...)
+		l.owner = owner
+	}
+	return err
 }

@@ -26,6 +26,9 @@ func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
 	if err != nil {
 		return err
 	}
+	if h.config.Plan.Job.Model.RowLoss().Ranks {
+		return h.evaluateGroups(ctx, model, units)
+	}
 	group, ctx := panics.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for _, u := range units {

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -40,6 +41,9 @@ type Draft struct {
 
 // DraftFor is like Survey.Draft. The draft is made to fit the settings in given, which the caller then applies to the text.
 func (s *Survey) DraftFor(given *job.Job, task Task, model TableModel) (*Draft, error) {
+	if ranks(given) {
+		given, task = asRanking(*given), Regression
+	}
 	open := given.Model.Kind == ""
 	d := &jobDraft{survey: s, given: given, task: task, direct: true, curves: open && model <= AdditiveModel}
 	// For fm, model.l2 would mean something else than the user expects.
@@ -57,6 +61,16 @@ func (s *Survey) DraftFor(given *job.Job, task Task, model TableModel) (*Draft, 
 		d.followGiven()
 	}
 	return d.finish(), nil
+}
+
+// ranks reports whether the user's settings ask for a ranking.
+func ranks(given *job.Job) bool { return given.Data.Group != "" || objective.Of(given.Model.Loss).Ranks }
+
+// asRanking adds the settings that a ranking implies, so that a draft guesses no others.
+func asRanking(given job.Job) *job.Job {
+	given.Model.Kind, given.Model.Loss = cmp.Or(given.Model.Kind, "gbdt"), "lambdarank"
+	given.Data.Split = cmp.Or(given.Data.Split, &job.Split{Group: given.Data.Group})
+	return &given
 }
 
 func (d *jobDraft) finish() *Draft {
@@ -91,6 +105,7 @@ func (d *jobDraft) isTaken(name string) bool {
 	return data.Weight != nil && data.Weight.Column == name ||
 		data.Exposure != nil && data.Exposure.Column == name ||
 		data.Offset != nil && data.Offset.Column == name ||
+		data.Group != "" && data.Group == name ||
 		data.Split != nil && data.Split.Group == name
 }
 
@@ -98,6 +113,8 @@ func (d *jobDraft) isTaken(name string) bool {
 func (d *jobDraft) followGiven() {
 	g, c, k := &d.goal, d.survey.Label.Values, d.given.Model.About()
 	switch {
+	case ranks(d.given):
+		g.kind, g.why, g.option = d.given.Model.Loss, "ranking: the labels are grades within each group", ""
 	case d.task == Regression && d.given.Data.Exposure == nil:
 		if g.kind != "poisson" {
 			g.kind, g.why, g.option = "linear", "regression: the label is numeric", ""

@@ -104,14 +104,14 @@ func (d *jobDraft) assign() {
 func (d *jobDraft) assignFactor(c *Column) bool {
 	label, k := d.survey.Label.Values, d.given.Model.About()
 	takesExposure := k.Name == "" || k.HasLoss(func(l objective.Loss) bool { return l.Labels == objective.Counts })
-	needsExposure := takesExposure && d.exposure == nil && d.given.Data.Exposure == nil && !d.mapsLabel() && d.task != Classification
+	needsExposure := takesExposure && !ranks(d.given) && d.exposure == nil && d.given.Data.Exposure == nil && !d.mapsLabel() && d.task != Classification
 	needsWeight := d.weight == nil && d.given.Data.Weight == nil
 	switch {
 	case d.given.Data.Read[c.Name] != "":
 		return false
 	case needsExposure && c.namedExposure() && c.isFactor() && c.Numbers.Min > 0 && label.isCount(true):
 		d.exposure = c
-	case needsWeight && d.survey.countsRows(c, label):
+	case needsWeight && !ranks(d.given) && d.survey.countsRows(c, label):
 		d.weight, d.counted = c, true
 	case needsWeight && c.namedWeight() && c.isFactor():
 		d.weight = c

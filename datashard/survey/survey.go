@@ -173,7 +173,7 @@ func withoutRows(source *datashard.Source, d *datashard.Scanner) *Survey {
 // FittedInput, and sparse rows with an empty Spec.
 func open(ctx context.Context, source datashard.Source, options datashard.Options) (*datashard.Scanner, error) {
 	bare := datashard.Source{Path: source.Path, Format: source.Format, Version: source.Version, AsOf: source.AsOf,
-		Where: source.Where, Select: source.Select, Columns: source.Columns, Labels: source.Labels, Vocab: source.Vocab}
+		Where: source.Where, Select: source.Select, Columns: source.Columns, Labels: source.Labels, Vocab: source.Vocab, SkipsQueries: true}
 	asTable := bare
 	asTable.Fitted, asTable.ShowTypes = &datashard.FittedInput{}, true
 	switch source.Format {

@@ -241,7 +241,7 @@ func (c *planCompiler) wanted() {
 	for _, l := range c.plan.limits {
 		need = append(need, l.Column)
 	}
-	need = append(need, c.plan.unique)
+	need = append(need, c.plan.unique, c.spec.Group)
 	if c.plan.spec.Split != nil {
 		need = append(need, c.plan.spec.Split.Column())
 	}

@@ -50,7 +50,7 @@ func (c *planCompiler) automatic() {
 	taken := table.NewIndex(append(r.reserved(), c.plan.ignored...))
 	for _, name := range c.columns {
 		switch {
-		case name == "" || taken.Has(name) || name == c.plan.groupColumn() && c.spec.Read[name] == cell.Undecided:
+		case name == "" || taken.Has(name) || name == c.spec.Group || name == c.plan.groupColumn() && c.spec.Read[name] == cell.Undecided:
 		case !utf8.ValidString(name):
 			c.fault("data.features", "the name of column %q is not UTF-8: rename it", name)
 		case c.has("data.features", name):

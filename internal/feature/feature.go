@@ -48,6 +48,8 @@ type Spec struct {
 	Quality          *job.Quality
 	// User and Item are the id columns of Events, and empty for other rows.
 	User, Item string `json:",omitempty"`
+	// Group is data.group.
+	Group string `json:",omitempty"`
 	// Lexicon has the stop words, stems and phrases of Text, as far as they are known. It may be nil.
 	Lexicon *text.Lexicon `json:"-"`
 	// Rules is data.rules.
@@ -141,6 +143,9 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 		c.plan.config.WeightMap = s.WeightMap
 		c.plan.config.Exposure = c.single("data.exposure.column", s.Exposure)
 		c.plan.config.Offset = c.single("data.offset.column", s.Offset)
+		if s.Group != "" {
+			c.has("data.group", s.Group)
+		}
 		c.features()
 		c.readings()
 	}

@@ -35,7 +35,7 @@ func (p *Plan) Account(t *Transform, decisions []coltype.Decision, columns []str
 	}
 	r := t.config
 	r.Ranges = nil
-	settled, at := setOf(r.needs()), map[string]int{}
+	settled, at := setOf(append(r.needs(), p.spec.Group)), map[string]int{}
 	if r.hasEvents() && p.spec.Split != nil {
 		settled[p.spec.Split.Column()] = true
 	}

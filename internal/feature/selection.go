@@ -30,7 +30,7 @@ func (s *Spec) Mentions(name string) bool {
 	_, read := s.Read[name]
 	is := func(c *job.Column) bool { return c != nil && c.Column == name }
 	switch {
-	case read, is(s.Weight), is(s.Exposure), is(s.Offset), name != "" && (name == s.User || name == s.Item),
+	case read, is(s.Weight), is(s.Exposure), is(s.Offset), name != "" && (name == s.User || name == s.Item || name == s.Group),
 		s.Split != nil && s.Split.Column() == name, s.Label != nil && s.Label.Column == name,
 		s.Text != nil && (s.Text.Label == name || slices.Contains(textFields(s.Text), name)):
 		return true
@@ -59,7 +59,7 @@ func (c *planCompiler) isPattern(name string) bool {
 // weight, exposure, text and data.split.group; names; patterns of ignore; other patterns, as they are listed.
 func (c *planCompiler) entries() (ignored, listed []featureEntry, patterns bool) {
 	claimed := map[string]string{} // by which pattern; "" is by name
-	for _, name := range append(c.plan.config.reserved(), c.plan.groupColumn()) {
+	for _, name := range append(c.plan.config.reserved(), c.plan.groupColumn(), c.spec.Group) {
 		claimed[name] = ""
 	}
 	for _, f := range c.spec.Features {

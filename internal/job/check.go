@@ -28,6 +28,7 @@ func (c *checker) data(j *Job) {
 	}
 	c.formats(d)
 	c.split(d)
+	c.group(j)
 	c.exposureAndOffset(j)
 	c.label(d)
 	if d.Text != nil {
@@ -139,7 +140,8 @@ func (c *checker) format(path string, s *Source) string {
 // formats checks what depends on the formats of the sources.
 func (c *checker) formats(d *Data) {
 	train := c.format("data.train", &d.Train)
-	c.formatRules("data", reflect.ValueOf(d).Elem(), dataKeyFormats, train)
+	rules := slices.DeleteFunc(slices.Clone(dataKeyFormats), func(r formatRule) bool { return r.key == "split" && d.splitsByGroup() })
+	c.formatRules("data", reflect.ValueOf(d).Elem(), rules, train)
 	if d.Label != nil && !c.isBad("data.label") {
 		c.labelKeys(d, train)
 	}

@@ -18,6 +18,7 @@ type Data struct {
 	Label    *Label            `json:"label,omitempty" jsonschema_description:"Label (target) column; defaults to the column named label, target or y."`
 	User     string            `json:"user,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column with the user id of each event, for als."`
 	Item     string            `json:"item,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column with the item id of each event, for als."`
+	Group    string            `json:"group,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column with the query or other group within which rows are ranked, for model.loss lambdarank; qid for libsvm."`
 	Weight   *Weight           `json:"weight,omitempty" jsonschema_description:"Column with the sample weights; for als, with the strength of each event."`
 	Exposure *Column           `json:"exposure,omitempty" jsonschema_description:"Column with the exposure, to which the prediction is proportional: for the kinds and losses poisson, gamma and tweedie."`
 	Offset   *Column           `json:"offset,omitempty" jsonschema_description:"Column that is added to the margin with the coefficient 1, for all losses except softmax."`

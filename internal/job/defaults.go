@@ -17,6 +17,7 @@ func (d *decoder) applyDefaults(j *Job) {
 	d.defaultData(j)
 	d.defaultModel(j)
 	d.defaultLoss(j)
+	defaultGroup(j)
 	d.defaultOptimizer(j)
 	if options, ok := j.Model.options().(defaulter); ok {
 		options.applyDefaults(d, j)

@@ -111,6 +111,8 @@ var foreignTreeKeys = []foreignKey{
 	{"lambda reg_lambda lambda_l2 l2_regularization l2_leaf_reg", "model.l2", ""},
 	{"monotone_constraints monotonic_cst", "data.features", "write {numeric: COLUMN, monotone: increasing} in that list"},
 	{"init_score base_margin", "data.offset", "it names a column"},
+	{"qid query query_column group_id", "data.group", "it names the column with the query"},
+	{"eval_at ndcg_eval_at", "run.stop.metric", "use ndcg_at_1, ndcg_at_5 or ndcg_at_10"},
 	{"tweedie_variance_power", "model.power", ""},
 	{"quantile_alpha alpha", "model.quantile", "trees have no L1 regularization, which alpha means in XGBoost"},
 	{"reg_alpha lambda_l1 gamma min_split_gain min_split_loss min_gain_to_split", "", "trees are regularized by model.leaves, model.min_rows and model.l2, so remove it"},
@@ -133,6 +135,7 @@ var foreignValues = map[string]string{
 	"lightgbm": "gbdt", "lgbm": "gbdt", "xgboost": "gbdt", "xgb": "gbdt", "catboost": "gbdt", "gbm": "gbdt", "gbtree": "gbdt", "trees": "gbdt",
 	"binary": "logistic", "binary:logistic": "logistic", "multiclass": "softmax", "multi:softprob": "softmax", "multi:softmax": "softmax",
 	"count:poisson": "poisson", "reg:gamma": "gamma", "reg:tweedie": "tweedie", "reg:quantileerror": "quantile", "binarylogloss": "logloss",
+	"rank:ndcg": "lambdarank", "rank:pairwise": "lambdarank", "lambdamart": "lambdarank", "ndcg": "ndcg_at_10",
 }
 
 // foreignKeysFor returns the rows that have a name, first those of the tools that are like the kind.

@@ -166,6 +166,7 @@ var (
 		{"hash", hashFormats}, {"text", textFormats}, {"label", labelFormats}, {"weight", columnFormats},
 		{"exposure", columnFormats}, {"offset", columnFormats}, {"features", columnFormats},
 		{"min_count", columnFormats}, {"missing", columnFormats}, {"read", columnFormats}, {"split", columnFormats}, {"scale", numberFormats},
+		{"group", slices.Concat(columnFormats, []string{"libsvm"})},
 	}
 	sourceKeyFormats = []formatRule{
 		{"columns", []string{"csv", "tsv"}}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}},

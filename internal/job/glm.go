@@ -35,7 +35,7 @@ func (d *decoder) impliedLoss(j *Job) string {
 	for _, name := range j.Model.About().Losses {
 		loss := objective.Of(name)
 		ownMetric := metric == loss.Metrics[0] && (loss.Key != "" || loss.Link == objective.Log)
-		if ownMetric || loss.Key != "" && d.given(join("model", loss.Key)) {
+		if ownMetric || loss.Ranks && j.Data.Group != "" || loss.Key != "" && d.given(join("model", loss.Key)) {
 			return name
 		}
 	}

@@ -15,7 +15,7 @@ import (
 type Model struct {
 	Kind string `json:"kind" jsonschema:"required,kinds"`
 	FMOptions
-	Loss string `json:"loss,omitempty" jsonschema:"losses" jsonschema_description:"Loss function; inferred from the labels by default. For fm: squared (regression), logistic (binary) or softmax (multiclass). For mlp, wide_deep and gbdt: mse, logistic or softmax. All also take poisson, gamma, tweedie and quantile (or pinball)."`
+	Loss string `json:"loss,omitempty" jsonschema:"losses" jsonschema_description:"Loss function; inferred from the labels by default. For fm: squared (regression), logistic (binary) or softmax (multiclass). For mlp, wide_deep and gbdt: mse, logistic or softmax. All also take poisson, gamma, tweedie and quantile (or pinball), and gbdt takes lambdarank for ranking."`
 	LinearOptions
 	ResolvedFM
 	// InitScale must be positive, since factors that start at 0 have no gradient.
@@ -100,5 +100,5 @@ func (m *Model) Layout(columns int64, classes int, layers []int) *kind.Layout {
 
 // IsRegression reports whether the model predicts the value of a numeric label.
 func (m *Model) IsRegression() bool {
-	return m.About().Supervised() && (m.ExpectedLabel || !m.RowLoss().Labels.AreClasses())
+	return m.About().Supervised() && !m.RowLoss().Ranks && (m.ExpectedLabel || !m.RowLoss().Labels.AreClasses())
 }

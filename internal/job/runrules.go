@@ -18,7 +18,8 @@ func (j *Job) FitsHeldOutRows() bool { return j.Run.Rules < 4 }
 
 // MayHaveCounts reports whether the job has weights, and could treat them as counts.
 func (j *Job) MayHaveCounts() bool {
-	return j.Data.Weight != nil && j.Run.Rules >= 3 && j.Task == nil && !j.IsStream() && len(j.Model.About().Losses) > 0
+	return j.Data.Weight != nil && j.Run.Rules >= 3 && j.Task == nil && !j.IsStream() && len(j.Model.About().Losses) > 0 &&
+		!j.Model.RowLoss().Ranks
 }
 
 // HasRawUnits reports whether the parameters are those of raw rows, whatever the method and the penalty.

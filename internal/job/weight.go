@@ -20,7 +20,7 @@ func (c *checker) weightCounts(j *Job) {
 		c.fault("data.weight.counts", "cannot be used with data.weight.map, whose weights do not count rows; remove one of them")
 	}
 	if j.Data.Weight.AreCounts() && !j.MayHaveCounts() {
-		c.fault("data.weight.counts", "is not for streams and topic models, whose weights only multiply the loss; remove it")
+		c.fault("data.weight.counts", "is not for streams, rankings and topic models, whose weights only multiply the loss; remove it")
 	}
 }
 

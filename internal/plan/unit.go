@@ -86,10 +86,14 @@ const (
 )
 
 // evaluatesByWorker reports whether each unit of a set's evaluation has shards of one worker, whose trainer has
-// parsed them already. Otherwise units have consecutive shards. With kind.Kind.PartsOnWorkers a set has one
-// unit for each worker.
+// parsed them already. Otherwise units have consecutive shards.
 func (p *Plan) evaluatesByWorker(set Set) bool {
-	return p.RowsOf(set) != SetTest && !p.redeals() || p.Job.Model.About().PartsOnWorkers
+	return p.RowsOf(set) != SetTest && !p.redeals() || p.hasWorkerUnits()
+}
+
+// hasWorkerUnits reports whether a set has one unit for each worker, since workers own users or groups and not shards.
+func (p *Plan) hasWorkerUnits() bool {
+	return p.Job.Model.About().PartsOnWorkers || p.Job.Model.RowLoss().Ranks
 }
 
 // EvaluationUnits returns the number of units in which a set is evaluated. m is the manifest of its data.
@@ -98,7 +102,7 @@ func (p *Plan) EvaluationUnits(set Set, m *Manifest) int {
 		return Units(len(m.Shards))
 	}
 	workers := p.Job.Run.Workers
-	if p.Job.Model.About().PartsOnWorkers {
+	if p.hasWorkerUnits() {
 		return workers
 	}
 	if p.Job.Method().FullBatch() {

@@ -23,6 +23,7 @@ type Accumulator struct {
 	// Folds divide the rows at random, for the model and for the other one.
 	Folds         [2]Partition
 	Notes         [2]offline.Notes // for the model and for the other one
+	Groups        []groupFolds     // for each model, if they rank
 	Drift         drift.Counts
 	UnseenClasses int64 // the number of rows whose class the model lacks
 }
@@ -90,6 +91,10 @@ func (e *Evaluator) partLevels(p *Partition) int {
 }
 
 func (e *Evaluator) merge(dst, next *Accumulator, levels func(*Partition) int) error {
+	if next.Groups != nil { // a part of the groups has nothing else
+		dst.mergeGroups(next)
+		return nil
+	}
 	if dst.Segments == nil {
 		dst.Segments = make([]Partition, len(e.options.By))
 	}

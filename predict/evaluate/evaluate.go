@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
@@ -46,6 +47,7 @@ type Evaluator struct {
 	models   []*subject // the model, and the one that it is compared with
 	drift    *drift.Counter
 	warnings []param.Warning
+	grouping sync.Mutex // held while a part of the groups is in memory
 }
 
 // subject is a model, and the dataset as it reads it.
@@ -71,7 +73,7 @@ func Run(ctx context.Context, r offline.Reader, model *predict.Scorer, in offlin
 		defer d.Close()
 		data = append(data, d)
 	}
-	if model.Output == predict.Items {
+	if model.Output == predict.Items || lossOf(model).Ranks {
 		return runTask(ctx, model, data, o)
 	}
 	e, err := New(model, data, o)
@@ -155,6 +157,9 @@ func (o *Options) check(model *predict.Scorer) error {
 	case model.Output == predict.Items && (len(o.By) > 0 || o.Importance || o.Unlabeled || t != nil):
 		return param.Errorf(param.Invalid, "--by, --importance, --threshold and --unlabeled do not apply to an %s model: "+
 			"omit them, and select a segment with --where", model.Stored.Kind)
+	case loss.Ranks && (len(o.By) > 0 || o.Importance):
+		return param.Errorf(param.Invalid, "--by and --importance do not apply to a ranking, whose metrics need whole groups: "+
+			"select a segment with --where, and see parley model show for the importances")
 	case model.Output != predict.Items && o.IncludeSeen:
 		return param.Errorf(param.Invalid, "--include-seen applies to models that recommend, but this %s model predicts %s: omit the flag",
 			model.Stored.Kind, model.DescribeOutput())

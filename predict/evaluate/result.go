@@ -23,6 +23,7 @@ type Result struct {
 	Rows        int64              `json:"rows"`               // evaluated
 	BadRows     int64              `json:"bad_rows"`           // left out
 	Users       int64              `json:"users,omitzero"`     // evaluated, of a model that recommends
+	Groups      int64              `json:"groups,omitzero"`    // with a relevant row, of a model that ranks
 	Threshold   *float64           `json:"threshold,omitzero"` // of a binary classifier
 	Metrics     map[string]float64 `json:"metrics"`
 	// ErrorBounds has the most by which a metric can be off, where there were too many distinct scores to keep.
@@ -73,6 +74,11 @@ func (e *Evaluator) Result(ctx context.Context, a *Accumulator) (*Result, error)
 	}
 	if len(e.models) > 1 {
 		r.Against = e.compare(a, r.Metrics)
+	}
+	if a.Groups != nil {
+		if err := r.addGroups(a.Groups); err != nil {
+			return nil, err
+		}
 	}
 	if e.options.Importance {
 		if err := e.addImportance(ctx, r); err != nil {

@@ -30,12 +30,12 @@ func runTask(ctx context.Context, model *predict.Scorer, data []*offline.Dataset
 	return DecodeResult(text)
 }
 
-// An Evaluator is an offline.Task of one pass, whose units are its parts.
+// An Evaluator is an offline.Task of one pass, whose units are its parts, and then those of its groups.
 
 // Next plans the pass, and then computes the result, which DecodeResult reads.
 func (e *Evaluator) Next(ctx context.Context, state []byte, parts [][]byte) (pass plan.Pass, err error) {
 	if state == nil {
-		return plan.Pass{Units: e.Parts(), Doing: "evaluates the rows", State: []byte("{}")}, nil
+		return plan.Pass{Units: e.Parts() + e.groupParts(), Doing: "evaluates the rows", State: []byte("{}")}, nil
 	}
 	sum := new(Accumulator)
 	for _, data := range parts {
@@ -58,8 +58,15 @@ func (e *Evaluator) Next(ctx context.Context, state []byte, parts [][]byte) (pas
 
 // Run evaluates a part, and returns its encoded Accumulator.
 func (e *Evaluator) Run(ctx context.Context, _ []byte, part int) (data []byte, err error) {
-	if part < 0 || part >= e.Parts() {
+	if part < 0 || part >= e.Parts()+e.groupParts() {
 		return nil, param.Errorf(param.Invalid, "the evaluation has no part %d", part)
+	}
+	if part >= e.Parts() {
+		a, err := e.accumulateGroups(ctx, part-e.Parts(), e.groupParts())
+		if err != nil {
+			return nil, err
+		}
+		return a.Encode()
 	}
 	err = e.Accumulate(ctx, part, part+1, func(a *Accumulator) (err error) {
 		data, err = a.Encode()

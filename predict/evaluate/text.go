@@ -51,6 +51,9 @@ func (r *Result) Tables() []Table {
 // MetricsTable lists the metrics of all rows.
 func (r *Result) MetricsTable() Table {
 	t := Table{Title: "Metrics", Rows: [][]string{{"rows", count(r.Rows)}}}
+	if r.Groups > 0 {
+		t.Rows = append(t.Rows, []string{"groups", count(r.Groups)})
+	}
 	if r.Users > 0 {
 		t.Rows = append(t.Rows, []string{"users", count(r.Users)})
 	}

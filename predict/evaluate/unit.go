@@ -66,20 +66,14 @@ func (e *Evaluator) readUnit(ctx context.Context, u offline.Unit) (a *Accumulato
 }
 
 func (r *unitReader) addBatch(ctx context.Context, b *offline.Batch) error {
-	r.skip = append(r.skip[:0], make([]bool, b.Features.Rows())...)
 	// Unlabeled rows get a known label as a placeholder. Otherwise all would count as rows of an unseen class.
 	if r.options.Unlabeled && len(r.models[0].Stored.Labels) > 0 {
 		for i := range b.Features.Labels {
 			b.Features.Labels[i] = r.models[0].Stored.Labels[0]
 		}
 	}
-	if err := r.score(0, b); err != nil {
+	if err := r.scoreBatch(ctx, b); err != nil {
 		return err
-	}
-	if len(r.models) > 1 {
-		if err := r.scoreOther(ctx, &b.Features); err != nil {
-			return err
-		}
 	}
 	r.drift.Add(&r.sum.Drift, &b.Features, b.Inputs, r.skip)
 	for i, skip := range r.skip {
@@ -88,6 +82,15 @@ func (r *unitReader) addBatch(ctx context.Context, b *offline.Batch) error {
 		}
 	}
 	return r.checkSegments(r.sum)
+}
+
+// scoreBatch sets the outcomes of all models, and the rows to skip.
+func (r *unitReader) scoreBatch(ctx context.Context, b *offline.Batch) error {
+	r.skip = append(r.skip[:0], make([]bool, b.Features.Rows())...)
+	if err := r.score(0, b); err != nil || len(r.models) == 1 {
+		return err
+	}
+	return r.scoreOther(ctx, &b.Features)
 }
 
 // score sets the outcomes of a model.

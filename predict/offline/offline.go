@@ -180,6 +180,9 @@ func (in Input) addLabels(s *datashard.Source, m *artifact.Model) error {
 	if err != nil {
 		return err
 	}
+	if j.Data.Group != "" {
+		s.Spec.Group, s.Spec.Missing = j.Data.Group, j.Data.Missing
+	}
 	if s.Labels, s.Spec.Rules = in.Labels, j.Data.Rules; in.Labels != "" {
 		s.Spec.Label, s.Fitted.Classes = j.Data.Label, m.LabelNames
 	}

@@ -1,7 +1,7 @@
 """Parley trains machine-learning models in one process or on a cluster.
 
-`train` runs a job, and `Model` predicts with its result. `Classifier`, `Regressor`, `LSI`, `LDA`, `NMF` and `ALS` are
-scikit-learn estimators that do both. All of them run the `parley` binary, which is installed with this package.
+`train` runs a job, and `Model` predicts with its result. `Classifier`, `Regressor`, `Ranker`, `LSI`, `LDA`, `NMF` and
+`ALS` are scikit-learn estimators that do both. All run the `parley` binary, which is installed with this package.
 """
 
 from ._als import ALS
@@ -9,6 +9,7 @@ from ._classifier import Classifier
 from ._errors import ClusterError, InputError, ParleyError, ParleyWarning
 from ._evaluation import Evaluation, RequirementError
 from ._model import Model
+from ._ranker import Ranker
 from ._regressor import Regressor
 from ._topics import LDA, LSI, NMF
 from ._train import Run, train
@@ -25,6 +26,7 @@ __all__ = [
     "Model",
     "ParleyError",
     "ParleyWarning",
+    "Ranker",
     "Regressor",
     "RequirementError",
     "Run",

@@ -1,4 +1,4 @@
-"""The base of Classifier and Regressor: labels, sample weights and training parameters."""
+"""The base of Classifier, Regressor and Ranker: labels, sample weights and training parameters."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -79,12 +79,17 @@ class Supervised(Estimator):
     def _coefficients(self) -> Coefficients:
         return coefficients(self.model_, list(self._contents))
 
-    def _labelled(self, X: Any, y: Any, sample_weight: Any, weight: Any) -> tuple[dict[str, Any], Any]:
-        """Begin a fit. Return the job keys that describe the data, and the labels if the data is in memory."""
+    def _labelled(
+        self, X: Any, y: Any, sample_weight: Any, weight: Any, more: Mapping[str, Any] | None = None
+    ) -> tuple[dict[str, Any], Any]:
+        """Begin a fit. Return the job keys that describe the data, and the labels if the data is in memory.
+
+        `more` has further arguments of fit that may name a column, by their job keys.
+        """
         if sample_weight is not None and weight is not None:
             raise InputError("weight is an alias of sample_weight: pass only one of them")
         weight = weight if sample_weight is None else sample_weight
-        columns = {"data.label.column": y, "data.weight.column": weight}
+        columns = {"data.label.column": y, "data.weight.column": weight, **(more or {})}
         named = {key: name for key, name in columns.items() if isinstance(name, str)}
         keys: dict[str, Any] = self._begin(X, named.values()) | named
         rows = keys.get("data.train")
@@ -120,12 +125,16 @@ class Supervised(Estimator):
         """Report whether the training data is a matrix with NaN. It is trained as a table, which can hold them."""
         return bool(np.isnan(getattr(self, "_means", 0)).any())
 
+    def _trains_matrix_as_table(self) -> bool:
+        return self._has_missing_values()
+
     def _fit(
         self, keys: dict[str, Any], labels: Any, kind: str, loss: str | None, classes: dict[Any, Any] | None = None
     ) -> None:
         """Train. `classes` maps those of y to the labels that the model gets."""
         rows = keys.get("data.train")
-        columns = [name for name in getattr(rows, "column_names", []) if name != keys.get("data.weight.column")]
+        aside = (keys.get("data.weight.column"), keys.get("data.group"))
+        columns = [name for name in getattr(rows, "column_names", []) if name not in aside]
         target = Target() if labels is None else self._attach_labels(keys, labels, classes or {})
         keys = self._job(keys | self._own_keys(kind, loss), optimizer=self.optimizer)
         if classes and isinstance(weights := keys.get("model.class_weight"), Mapping):
@@ -173,11 +182,12 @@ class Supervised(Estimator):
 
     def _list_features(self, keys: dict[str, Any]) -> None:
         """Set data.features where its default does not suit an estimator."""
-        if self._has_missing_values():
+        if self._trains_matrix_as_table():
             # As for any matrix, all columns are numeric, and a given penalty applies to their raw units.
             raw = {"model.l1", "model.l2"} & keys.keys() or keys.get("model.kind") == "gbdt"
             scaling = {} if raw else {"transform": ["standardize"]}
-            keys.setdefault("data.features", [{"numeric": name, **scaling} for name in column_names(len(self._means))])
+            names = column_names(self.n_features_in_)
+            keys.setdefault("data.features", [{"numeric": name, **scaling} for name in names])
         elif self._contents and "model.kind" in keys and any(key.startswith("data.text") for key in keys):
             # Beside documents, a job uses the other columns only if it has a list of `ignore`.
             keys.setdefault("data.features", [{"ignore": keys["data.label.column"]}])

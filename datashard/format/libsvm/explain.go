@@ -35,6 +35,9 @@ func (p *Parser) explain(line []byte) (code, reason string) {
 	} else if !p.Unlabeled {
 		return "label", "missing label: the row begins with the feature " + table.Quote(tokens[0])
 	}
+	if p.Queries && len(tokens) > 0 && isQuery.MatchString(tokens[0]) {
+		tokens = tokens[1:]
+	}
 	seen := map[int64]bool{}
 	for _, token := range tokens {
 		id, reason := p.explainFeature(token, seen)
@@ -50,8 +53,10 @@ func (p *Parser) explain(line []byte) (code, reason string) {
 func (p *Parser) explainFeature(token string, seen map[int64]bool) (int64, string) {
 	name, value, colon := strings.Cut(token, ":")
 	switch {
+	case name == "qid" && colon && p.Queries:
+		return 0, fmt.Sprintf("%s: a row takes one qid, with only digits, directly after its label", table.Quote(token))
 	case name == "qid" && colon:
-		return 0, fmt.Sprintf("%s: ranking by query is not supported: remove the qid tokens", table.Quote(token))
+		return 0, fmt.Sprintf("%s: qid is only for ranking: train with model.loss=lambdarank, or remove the qid tokens", table.Quote(token))
 	case !colon:
 		return 0, fmt.Sprintf("feature %s has no colon: write id:value", table.Quote(token))
 	case !isDigits.MatchString(name):
@@ -76,7 +81,7 @@ func (p *Parser) explainFeature(token string, seen map[int64]bool) (int64, strin
 	return id, table.ExplainNumber("value", value, "")
 }
 
-var isDigits = regexp.MustCompile(`^[0-9]+$`)
+var isDigits, isQuery = regexp.MustCompile(`^[0-9]+$`), regexp.MustCompile(`^qid:[0-9]+$`)
 
 // binary reports whether a line has bytes that do not occur in text.
 func binary(line []byte) bool {

@@ -37,6 +37,8 @@ type Parser struct {
 	HashBits int
 	// Unlabeled accepts rows without a label, and gives them the label 0.
 	Unlabeled bool
+	// Queries accepts and skips a token qid:DIGITS before the features.
+	Queries bool
 	// Weighted expects a row weight after each label. Standard libsvm has none, but the text that other formats are
 	// converted to may.
 	Weighted bool
@@ -155,7 +157,20 @@ func (p *Parser) row(dst *batch.CSR, text []byte, i int) int {
 }
 
 // label parses the label at text[i], and returns it with the index after it. With Unlabeled, it may be absent.
-func (p *Parser) label(text []byte, i int) (float32, int) {
+// With Queries, the index is after the qid.
+func (p *Parser) label(text []byte, i int) (label float32, next int) {
+	if p.Unlabeled && text[i] == 'q' {
+		next = i
+	} else {
+		label, next = p.bareLabel(text, i)
+	}
+	if p.Queries && next >= 0 {
+		_, next = queryAt(text, next)
+	}
+	return label, next
+}
+
+func (p *Parser) bareLabel(text []byte, i int) (float32, int) {
 	if p.Unlabeled {
 		j := i
 		for text[j]-'0' <= 9 {

@@ -41,6 +41,7 @@ func (p *RowPreview) row(text []byte, i int) {
 		return
 	}
 	p.Labels = append(p.Labels, label)
+	_, next = queryAt(text, next)
 	next = skipBlanks(text, next)
 	begin := next
 	for text[next] == '0' {

@@ -44,7 +44,7 @@ func SpecOf(d *job.Data) feature.Spec {
 	}
 	return feature.Spec{Label: d.Label, Weight: weight, WeightMap: weightMap, MinCount: d.MinCount,
 		Exposure: d.Exposure, Offset: d.Offset, Features: d.Features,
-		Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality, User: d.User, Item: d.Item,
+		Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality, User: d.User, Item: d.Item, Group: d.Group,
 		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.RowFormat() == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
 }
 

@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"parley/internal/feature"
+	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -28,7 +29,7 @@ type FoldSearch struct {
 // NewFoldSearch begins the search for the training data with the manifest of a scan. s must have a split.
 func NewFoldSearch(s feature.Spec, m *plan.Manifest) (*FoldSearch, error) {
 	column := s.Split.Column()
-	if !slices.Contains(m.Names, column) {
+	if !slices.Contains(m.Names, column) && (column != s.Group || column != job.QueryColumn) { // libsvm has qid, but no names
 		return nil, param.Errorf(param.Invalid, "%s: no column %q; %s", s.Split.Key(), column, feature.Suggest(column, m.Names))
 	}
 	f := &FoldSearch{spec: s}
@@ -156,6 +157,9 @@ func (s *FoldSearch) settle() error {
 		training = s.buckets[to:]
 		if !s.folds.ByTime() {
 			training = slices.Concat(s.buckets[:from], training)
+		}
+		if (from >= to || len(training) == 0) && s.folds.Column == s.spec.Group {
+			return param.Errorf(param.Invalid, "data.group: %s is missing or has too few distinct values to hold out whole groups: check it, or remove data.holdout", s.spec.Group)
 		}
 		if from >= to || len(training) == 0 || s.folds.ByTime() && training[0].Least == MissingKey {
 			return param.Errorf(param.Invalid, "%s: column %s has too few distinct values to hold out fold %d of data.holdout %g and train on the others: name another column, or remove data.split",

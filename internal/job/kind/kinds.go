@@ -34,7 +34,7 @@ var kinds = []Kind{
 		Batch:   128, // rows have few nonzeros, so a round needs more of them to be worth its messages
 		Streams: true, tensors: embeddedTensors}),
 
-	{Name: "gbdt", For: "boosted trees", Losses: withExplicitLosses("softmax", "logistic", "squared", "mse"), tensors: treeTensors,
+	{Name: "gbdt", For: "boosted trees", Losses: append(withExplicitLosses("softmax", "logistic", "squared", "mse"), "lambdarank"), tensors: treeTensors,
 		Keys: map[string]string{"trees": Optional, "leaves": Optional, "depth": Optional, "min_rows": Optional, "bins": Optional,
 			"row_fraction": Optional, "column_fraction": Optional, "random_splits": Optional, "class_weight": Optional, "threshold": Optional},
 		Method: "boosting", TrainingKeys: []string{"model.l2", "optimizer.rate", "run.stop"}, Rates: map[string]float64{"adagrad": 0.1},

@@ -20,6 +20,9 @@ func Summary(s *metric.Summary) *parleyv1.Summary {
 	if s.Ranking != nil {
 		m.Ranking = Pack(s.Ranking)
 	}
+	if s.Groups.Groups > 0 {
+		m.Groups = Pack(s.Groups)
+	}
 	if len(s.Residuals) > 0 {
 		m.Residuals = Pack(s.Residuals)
 	}
@@ -60,6 +63,11 @@ func FromSummary(m *parleyv1.Summary) (*metric.Summary, error) {
 	s.Unpack()
 	if len(m.GetResiduals()) > 0 {
 		if err := Unpack(m.GetResiduals(), &s.Residuals); err != nil {
+			return nil, err
+		}
+	}
+	if len(m.GetGroups()) > 0 {
+		if err := Unpack(m.GetGroups(), &s.Groups); err != nil {
 			return nil, err
 		}
 	}

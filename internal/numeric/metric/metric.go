@@ -32,6 +32,8 @@ const (
 	Quantiles Kind = "quantiles"
 	// Regression is a number, predicted by a mean.
 	Regression Kind = "regression"
+	// Grades is the relevance of a row, predicted by a score that ranks the rows of its group.
+	Grades Kind = "grades"
 	// Projection is a row, reconstructed from its topics.
 	Projection Kind = "projection"
 	// Completion is some tokens of a document, predicted from the others.
@@ -60,6 +62,8 @@ type Summary struct {
 
 	// Ranking is that of a model that recommends, which has no other metrics.
 	Ranking *Ranking `json:"ranking,omitempty"`
+	// Groups has the metrics of Grades.
+	Groups GroupSums `json:"groups,omitzero"`
 
 	// Classification and MarginClassification.
 	TruePositive  int64     `json:"true_positive,omitempty"` // at the threshold 0.5, margin above 0, until Decide
@@ -313,6 +317,7 @@ func (s *Summary) Merge(o *Summary) error {
 		s.Kind, s.Shape = o.Kind, o.Shape
 	}
 	s.add(o)
+	s.Groups.Merge(&o.Groups)
 	s.TruePositive += o.TruePositive
 	s.FalsePositive += o.FalsePositive
 	s.TrueNegative += o.TrueNegative
@@ -380,6 +385,8 @@ func (s *Summary) Metrics() map[string]float64 {
 		put("precision", precision, 1)
 		put("recall", recall, 1)
 		put("f1", f1, 1)
+	case Grades:
+		return s.Groups.Metrics()
 	case Projection:
 		put("explained", s.M2-s.SquaredError, s.M2)
 	case Completion:

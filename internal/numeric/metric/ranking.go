@@ -29,7 +29,7 @@ type RankingSums struct {
 }
 
 // discounts has 1/log₂(rank+1) for the ranks from 1.
-var discounts = func() (d [Cutoff]float64) {
+var discounts = func() (d [1024]float64) {
 	for i := range d {
 		d[i] = math.Ln2 / linalg.Log(float64(i+2))
 	}

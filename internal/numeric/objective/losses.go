@@ -1,6 +1,9 @@
 package objective
 
-import "parley/internal/linalg"
+import (
+	"parley/internal/linalg"
+	"parley/internal/numeric/metric"
+)
 
 // losses is the table of losses. A new one needs a Function, a row here, and its name among the losses of some kinds.
 var losses = []Loss{
@@ -30,6 +33,9 @@ var losses = []Loss{
 		Metrics:  []string{"tweedie_deviance", "mae", "d2"},
 		function: func(s Settings) Function { return tweedie{s.Power} }},
 
+	{Name: "lambdarank", Labels: Numbers, Ranks: true, Metrics: metric.NDCGNames[:],
+		function: func(Settings) Function { return lambdarank{} }},
+
 	{Name: "quantile", Alias: "pinball", Labels: Numbers, Key: "quantile", Default: 0.5,
 		Metrics:  []string{"pinball_loss", "mae"},
 		function: func(s Settings) Function { return pinball{quantile: s.Quantile} }},
@@ -49,6 +55,9 @@ type Loss struct {
 	Metrics []string
 	// Margins says that a classifier predicts no probability, but a margin that is above 0 for the positive class.
 	Margins bool
+	// Ranks says that the labels are grades, and that a prediction only orders the rows of its group (data.group).
+	// The function is then a GroupFunction.
+	Ranks bool
 	// Positive says that Counts must be above 0.
 	Positive bool
 

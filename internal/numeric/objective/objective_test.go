@@ -126,6 +126,9 @@ func expect(t *testing.T, what string, want []float64, got ...float64) {
 
 func TestDerivatives(t *testing.T) {
 	for _, loss := range losses {
+		if loss.Ranks { // see TestLambdarankAgainstAllPairs
+			continue
+		}
 		t.Run(loss.Name, func(t *testing.T) {
 			if loss.Link == MultinomialLogit {
 				testMulticlass(t)
@@ -215,7 +218,7 @@ func TestNullModelAndMetrics(t *testing.T) {
 	stats := LabelStatistics{Mean: 2.5, Rate: 2.5, Quantile: 3, Shares: []float64{0.25, 0.75}}
 	for _, loss := range losses {
 		o := loss.New(testSettings)
-		if o.Function == nil {
+		if o.Function == nil || loss.Ranks {
 			continue
 		}
 		rows := &Scored{Margins: slices.Repeat([]float64{o.NullMargin(stats)}, 2), Labels: []float32{1, 3}, Weights: []float32{1, 3}}

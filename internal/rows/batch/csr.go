@@ -25,6 +25,8 @@ type CSR struct {
 	// Folds has the fold of each row under data.split, as package plan numbers them, or is nil. Only the
 	// training data of a trainer has it.
 	Folds []uint8
+	// Groups has a hash of each row's value of data.group. Caches do not keep it, so only rows that bypass them have it.
+	Groups []uint64
 }
 
 // Reset removes all rows and keeps the memory.
@@ -55,7 +57,7 @@ func (s *RowBuffer) Copy(c *CSR) *CSR {
 	dst := &s.Rows
 	dst.Reset()
 	dst.FirstRow, dst.Names = c.FirstRow, c.Names
-	dst.Weights, dst.Exposure = slices.Clone(c.Weights), slices.Clone(c.Exposure)
+	dst.Weights, dst.Exposure, dst.Groups = slices.Clone(c.Weights), slices.Clone(c.Exposure), slices.Clone(c.Groups)
 	dst.Labels, dst.Offsets = append(dst.Labels, c.Labels...), append(dst.Offsets, c.Offsets...)
 	dst.Columns, dst.Values = append(dst.Columns, c.Columns...), append(dst.Values, c.Values...)
 	return dst

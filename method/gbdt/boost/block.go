@@ -18,6 +18,10 @@ type block struct {
 	shards     []shardRows
 	validation bool // the rows are the validation set of run.stop, so no tree is fitted to them
 	onDisk     bool
+	// With data.group a block has no shards. Each row has an id instead, which is a hash of its position, and the first
+	// block of a worker's set has the groups of all its blocks.
+	ids    []uint32
+	groups *groupIndex
 
 	// codes has an element for each fit if the job has statistics, which differ between the fits, and otherwise one.
 	codes []codes
@@ -133,6 +137,9 @@ func (k *block) drawBag(t *blockTree, g *grower, s *scratch) {
 				// gets fold 0, which never stays in the bag.
 				folds[row] = k.folds[row] & uint8((state>>32-cutoff)>>56)
 			}
+		}
+		for row, id := range k.ids[:min(k.rows, len(k.ids))] {
+			folds[row] = k.folds[row] & uint8((linalg.Mix(g.seed^uint64(id))>>32-cutoff)>>56)
 		}
 	} else if fold == 0 {
 		return

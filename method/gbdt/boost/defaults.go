@@ -119,6 +119,7 @@ func (s *setup) regularize(p *plan.Plan) {
 	hessian := 1.0
 	s.MaxValue, s.GainUnit = maxStep/math.Sqrt(s.Rate), 1
 	switch {
+	case loss.Ranks: // scores are log-odds, whatever the grades
 	case j.Model.Quantile > 0:
 		s.MaxValue, s.Spread = math.MaxFloat32, positive(stats.Spread)
 	case loss.Labels == objective.Numbers:

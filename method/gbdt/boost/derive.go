@@ -36,17 +36,22 @@ func newDeriver(loss *objective.Objective, labels []float32) *deriver {
 // shardSums are the weighted sums of the losses, the absolute gradients and the Hessians over the rows of a shard.
 type shardSums struct{ loss, gradient, hessian float64 }
 
+// addTotals adds the sums of some rows for a growing tree to k.totals, and reports whether they are finite.
+func (k *block) addTotals(tree int, sums shardSums) bool {
+	return k.totals[firstTreeTotal+2*tree].add(sums.gradient) && k.totals[firstTreeTotal+2*tree+1].add(sums.hessian)
+}
+
 // derive computes each row's gradient and Hessian for every growing tree, and adds their sums and the losses to
 // k.totals and k.loss. It reports whether the totals are finite.
 func (d *deriver) derive(k *block, b *booster, s *scratch) bool {
-	finite := true
+	finite := k.groups == nil || d.deriveGroups(k, b, s)
 	for _, shard := range k.shards {
 		for fit := 0; b.beginsIteration() && fit < len(b.Folds); fit++ {
 			finite = k.totals[totalLoss].add(d.validate(k, fit, b.Folds[fit], shard, s)) && finite
 		}
 		for i, g := range b.growers {
 			sums := d.deriveShard(k.trees[i].derivatives[shard.lo:shard.hi], k, g, shard, s)
-			finite = k.totals[firstTreeTotal+2*i].add(sums.gradient) && k.totals[firstTreeTotal+2*i+1].add(sums.hessian) && finite
+			finite = k.addTotals(i, sums) && finite
 			if g.fit == 0 {
 				k.loss += sums.loss
 			}

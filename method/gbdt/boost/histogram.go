@@ -9,6 +9,8 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
 )
 
 // chunkRows is the number of rows that are gathered before they are added to a histogram. A chunk is added eight
@@ -23,6 +25,10 @@ type scratch struct {
 	ones   []float32
 	labels []float32
 	memory []float64
+	cells  []uint32
+
+	group   metric.Group
+	lambdas objective.GroupDerivatives
 
 	histogram []sums
 	long      []longBin

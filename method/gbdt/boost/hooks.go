@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/job/compat"
+	"parley/internal/numeric/metric"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -143,6 +144,21 @@ func (Hooks) Check(p *plan.Plan) error {
 			p.Train.Labels[p.Train.AbsentClasses()[0]].Quoted())
 	case p.Train.Statistics == nil && p.TrainRows > 0:
 		return errors.New("no training row has a positive weight: correct data.weight")
+	case p.Job.Model.RowLoss().Ranks:
+		return checkGroups(p)
+	}
+	return nil
+}
+
+// checkGroups rejects data from which no ranking can be learned.
+func checkGroups(p *plan.Plan) error {
+	switch j := p.Job; {
+	case p.Train.LabelOffset != 0:
+		return fmt.Errorf("the labels are no relevance grades from 0 to %d: convert them to grades, such as 0 to 4", metric.MaxGrade)
+	case len(p.Train.Labels) == 1:
+		return fmt.Errorf("all rows have the grade %s, so there is no order to learn: check the label column", p.Train.Labels[0].Quoted())
+	case len(p.Train.Folds.Cuts) == 0 && isAuto(j, "model.trees") && j.Run.Stop == nil && j.ChosenEpochs() == 0:
+		return fmt.Errorf("all training rows have the same %s, so none can validate the number of trees: check that column, or set model.trees", p.Train.Folds.Column)
 	}
 	return nil
 }

@@ -74,10 +74,14 @@ func (l *loader) addStatistics(k *block) {
 type workerRows struct {
 	training, validation []*block
 	counted              int64 // the number of training rows, including those of weight 0, which blocks leave out
+	unread               bool  // the worker owns groups, which are yet to be loaded with those of the other workers
 }
 
 func (l *loader) load(a trainer.Assignment) (*workerRows, error) {
 	own, j := new(workerRows), l.host.Plan().Job
+	if own.unread = j.Model.RowLoss().Ranks; own.unread {
+		return own, nil
+	}
 	var err error
 	own.training, own.counted, err = l.loadSet(a, plan.SetTrain)
 	if err == nil && j.Run.Stop != nil {
@@ -91,8 +95,12 @@ func (l *loader) loadSet(a trainer.Assignment, set plan.Set) (blocks []*block, c
 	var spare batch.RowBuffer
 	var memory []uint32
 	for _, shards := range l.blocksOf(a.Worker(), set) {
-		k := &block{validation: set != plan.SetTrain, provisional: l.inherits() && l.statistics.Load() == nil}
-		if err := l.allocate(k, shards, set == plan.SetTrain && a.Round() == 0); err != nil {
+		capacity := 0
+		for _, shard := range shards {
+			capacity += int(shard.Rows)
+		}
+		k, err := l.newBlock(set, capacity, set == plan.SetTrain && a.Round() == 0)
+		if err != nil {
 			return nil, 0, err
 		}
 		for _, shard := range shards {
@@ -110,7 +118,8 @@ func (l *loader) loadSet(a trainer.Assignment, set plan.Set) (blocks []*block, c
 			kept = slices.DeleteFunc(kept, func(i int) bool { return batch.Weight(rows.Weights, i) == 0 })
 			if len(kept) > 0 {
 				memory = l.encoder.encode(k, rows, kept, memory)
-				l.addRows(k, shard.ID, rows, kept)
+				k.shards = append(k.shards, shardRows{shard.ID, k.rows, k.rows + len(kept)})
+				l.addRows(k, rows, kept)
 			}
 		}
 		blocks = append(blocks, k)
@@ -139,7 +148,7 @@ func (l *loader) blocksOf(w param.Worker, set plan.Set) [][]plan.Shard {
 
 // addRows appends the initial margins, labels, weights and folds of the rows listed in kept to a block. encoder.encode
 // must have stored their features already.
-func (l *loader) addRows(k *block, id param.ShardID, rows *batch.CSR, kept []int) {
+func (l *loader) addRows(k *block, rows *batch.CSR, kept []int) {
 	for i, row := range kept {
 		k.labels[k.rows+i] = rows.Labels[row]
 		if k.exposure != nil {
@@ -164,7 +173,6 @@ func (l *loader) addRows(k *block, id param.ShardID, rows *batch.CSR, kept []int
 			l.setup.Statistics.quantize(k.pending.terms[(k.rows+i)*width:], terms[row*width:][:width])
 		}
 	}
-	k.shards = append(k.shards, shardRows{id, k.rows, k.rows + len(kept)})
 	k.rows += len(kept)
 }
 
@@ -195,16 +203,13 @@ func (l *loader) foldOf(rows *batch.CSR, i int) uint8 {
 	return uint8(fold)
 }
 
-// allocate gives a block room for the rows of some shards, in memory or in a mapped temporary file. tallies says
+// newBlock returns a block with room for some rows of a set, in memory or in a mapped temporary file. tallies says
 // that the rows will take part in the tallying round, if the job has one.
-func (l *loader) allocate(k *block, shards []plan.Shard, tallies bool) (err error) {
-	rows := 0
-	for _, s := range shards {
-		rows += int(s.Rows)
-	}
+func (l *loader) newBlock(set plan.Set, rows int, tallies bool) (k *block, err error) {
+	k = &block{validation: set != plan.SetTrain, provisional: l.inherits() && l.statistics.Load() == nil}
 	k.onDisk, err = allocateRows(l.host.Config(), k, rows, func(a *arena) { l.carve(k, a) })
 	if err != nil || l.setup.Statistics == nil {
-		return err
+		return k, err
 	}
 	p := new(pendingRows)
 	k.pending = p
@@ -214,7 +219,7 @@ func (l *loader) allocate(k *block, shards []plan.Shard, tallies bool) (err erro
 			p.terms = vector[int32](a, l.setup.width())
 		}
 	})
-	return err
+	return k, err
 }
 
 // allocateRows allocates the vectors that carve takes from an arena. Their memory lasts as long as owner.
@@ -274,6 +279,9 @@ func (l *loader) carve(k *block, a *arena) {
 	k.labels, k.folds = vector[float32](a, 1), vector[uint8](a, 1)
 	if p.Job.Data.Weight != nil || p.Job.Model.ClassWeight != "" || p.Train.Sparse {
 		k.weights = vector[float32](a, 1)
+	}
+	if p.Job.Model.RowLoss().Ranks {
+		k.ids = vector[uint32](a, 1)
 	}
 	k.margins, k.trees = make([][][]float64, len(s.Folds)), make([]blockTree, len(s.Folds)*s.Outputs)
 	for fit := range k.margins {

@@ -1,11 +1,16 @@
 package boost
 
 import (
+	"math"
+	"slices"
+
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/numeric/metric"
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/method/gbdt"
 )
 
@@ -88,9 +93,10 @@ func (s *setup) categoryWarnings(spans []feature.Span) (all []param.Warning) {
 	return all
 }
 
-// Warnings returns those of growthWarnings, and warns if a warm start validates on rows that the earlier model may know.
+// Warnings returns those of rankingWarnings and growthWarnings, and warns if a warm start validates on rows that the
+// earlier model may know.
 func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
-	j, warnings := r.Plan.Job, growthWarnings(r)
+	j, warnings := r.Plan.Job, slices.Concat(rankingWarnings(r), growthWarnings(r))
 	validates := j.HoldsOut() || isAuto(j, "model.trees") && j.Run.Stop == nil
 	if validates && len(r.Measured) == figureCount && r.Measured[repeatedRows] > 0 {
 		warnings = append(warnings, param.Warningf("repeated_rows", "model.init was fitted to many rows of this data, so the holdout metrics "+
@@ -98,6 +104,28 @@ func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
 			"with data.test and run.stop, or train without model.init"))
 	}
 	return warnings
+}
+
+// rankingWarnings warns of the first set of rows in which no order matters, or which the model ranks like chance.
+func rankingWarnings(r *selfcheck.Result) []param.Warning {
+	// The NDCG of a group in random order has a standard deviation of about 0.1, so its mean must gain twice that,
+	// divided by the root of the number of groups. Groups that are nearly perfect in any order vary less.
+	const noise = 0.2
+	for _, set := range []plan.Set{plan.SetTrain, plan.SetHoldout, plan.SetTest} {
+		s := r.Summaries[set]
+		if s == nil || s.Kind != metric.Grades {
+			continue
+		}
+		switch own, random := s.Groups.NDCG[0]/s.Groups.Weight, s.Groups.Random/s.Groups.Weight; {
+		case s.Groups.Groups == 0 || random > 1-1e-9:
+			return []param.Warning{param.Warningf("constant_label", "no group of the %s data has rows with different grades, "+
+				"so every order is equally good: check data.group and the labels", set)}
+		case set != plan.SetTrain && own-random < min(noise, 1-random)/math.Sqrt(float64(s.Groups.Groups+1)):
+			return []param.Warning{param.Warningf("worse_than_null", "the %s ndcg_at_10 is %.4g, not clearly better than the %.4g of a random order: "+
+				"add groups, or features that differ within a group", set, own, random)}
+		}
+	}
+	return nil
 }
 
 // growthWarnings warns if the trees have learned nothing, or if a limit on their number or depth held them back.

@@ -177,6 +177,11 @@ func (w *workers) rowsOf(team []trainer.Assignment) ([]*workerRows, error) {
 			return nil, context.Cause(a.Context())
 		}
 		members[i] = value.(*workerRows)
+		if members[i].unread {
+			if err := w.readGroups(a); err != nil {
+				return nil, err
+			}
+		}
 		if slices.ContainsFunc(members[i].training, w.isOutdated) || slices.ContainsFunc(members[i].validation, w.isOutdated) {
 			outdated = append(outdated, a)
 		}
@@ -190,6 +195,18 @@ func (w *workers) rowsOf(team []trainer.Assignment) ([]*workerRows, error) {
 		return nil, err
 	}
 	return w.rowsOf(team)
+}
+
+// readGroups loads the rows of all unread workers on this trainer, of which a is one.
+func (w *workers) readGroups(a trainer.Assignment) (err error) {
+	unread := map[param.Worker]*workerRows{}
+	for key, value := range w.rows.Range {
+		if other, own := key.(trainer.Assignment), value.(*workerRows); own.unread && other.Context().Err() == nil {
+			unread[other.Worker()] = own
+		}
+	}
+	a.Compute(func() { err = w.loader.loadGroups(a.Context(), unread, w.booster.phase == tallying) })
+	return cmp.Or(err, context.Cause(a.Context()))
 }
 
 // isOutdated reports whether a block cannot be brought to the booster's state. After a rollback, its margins may include
@@ -353,6 +370,10 @@ func (w *workers) summaries(members []*workerRows) ([]byte, error) {
 }
 
 func (w *workers) observe(into *metric.Summary, k *block, s *scratch) {
+	if k.ids != nil {
+		k.groups.observe(into, s)
+		return
+	}
 	rows := &batch.CSR{Labels: k.labels[:k.rows], Weights: k.weights[:min(k.rows, len(k.weights))], Exposure: k.exposure[:min(k.rows, len(k.exposure))]}
 	outputs, correction := k.margins[0], 0.0
 	if plan.StopSet(w.Plan.Job) == plan.SetTest {

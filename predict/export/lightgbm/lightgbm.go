@@ -20,7 +20,7 @@ import (
 
 // objectives has LightGBM's name of each loss.
 var objectives = map[string]string{"squared": "regression", "logistic": "binary sigmoid:1", "softmax": "multiclass",
-	"poisson": "poisson", "gamma": "gamma", "tweedie": "tweedie", "quantile": "quantile"}
+	"poisson": "poisson", "gamma": "gamma", "tweedie": "tweedie", "quantile": "quantile", "lambdarank": "lambdarank"}
 
 type exporter struct {
 	*trees.Model

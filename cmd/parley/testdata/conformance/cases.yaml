@@ -178,6 +178,14 @@ full:
       model: {kind: gbdt, leaves: 4, class_weight: balanced}
       optimizer: {rate: 0.5}
       run: {workers: 3, ranges: 3, stop: {patience: 2}}
+  gbdt-ranking:
+    link: identity
+    reports:
+      - evaluate moved table.csv --json
+    job:
+      data: {<<: *narrow, label: visits, group: item, weight: years, holdout: 0.3}
+      model: {kind: gbdt, loss: lambdarank, trees: 8, leaves: 6, row_fraction: 0.8}
+      run: {workers: 3, ranges: 3, stop: {patience: 8}}
   gbdt-quantile-update:
     before:
       - train job.yaml output=other model.init=null data.train.where=a<0
