@@ -152,7 +152,7 @@ func checkNumbers(m *job.Model, train *plan.Manifest) error {
 	case "squared":
 		what += " with the squared loss"
 	default:
-		what += " with the loss " + m.Loss
+		what += " with the loss " + string(m.Loss)
 	}
 	return param.Errorf(param.Invalid, "%s: model.kind %s needs numeric labels, but the labels are categorical, %s: choose another column (data.label.column), or map them to numbers (data.label.map)",
 		train.Files[0].Path, what, train.DescribeLabels())
@@ -167,7 +167,7 @@ func checkCounts(p *plan.Plan, test *plan.Manifest) error {
 	key := "model.kind"
 	if loss := p.Job.Model.Loss; loss != "" {
 		key = "model.loss"
-		name += " with the loss " + loss
+		name += " with the loss " + string(loss)
 	}
 	if len(train.Labels) == 1 && train.Labels[0].Value == 0 && train.Labels[0].Name == "" {
 		return param.Errorf(param.Invalid, "%s: model.kind %s needs %s as labels, but all labels are 0, so there is no rate to learn: check the label column", train.Files[0].Path, name, what)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 )
 
@@ -35,6 +36,9 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 	switch {
 	// Do not add e.Round to the message: the error names the earlier round in which the model diverged.
 	case param.KindOf(e.Err) == param.Diverged:
+		if m.job.Model.Loss.Formula() != nil {
+			e.Err = fmt.Errorf("%w; or model.loss.expression is NaN or infinite for some row: %s", e.Err, objective.DomainAdvice)
+		}
 		e.Err = m.errorAt(from.Node, fmt.Errorf("worker %d: %w", w.id, e.Err))
 		m.flow.handle(from, e)
 	case e.Err != nil:

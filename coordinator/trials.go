@@ -104,12 +104,7 @@ func (m *Machine) withOwnRanges(j *job.Job) *job.Job {
 
 // scoreTrial ends a trial whose validation rows have been evaluated.
 func (t *trainingWorkflow) scoreTrial(sums map[plan.Set]*metric.Summary) {
-	s := sums[plan.SetValidation]
-	if s.Kind == metric.Counts { // the search compares ratios of losses, so a perfect model must have 0
-		t.nextTrial(Score(s.Deviance / 2))
-		return
-	}
-	t.nextTrial(Score(s.Loss))
+	t.nextTrial(Score(sums[plan.SetValidation].ExcessLoss()))
 }
 
 // nextTrial records a trial's score and starts the next run, with new ranges and newly prepared trainers.

@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"parley/internal/numeric/metric"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -223,6 +224,9 @@ func (us *workUnitSet) merge(d *jobData) (map[plan.Set]*metric.Summary, error) {
 				rows = d.test.Rows
 			}
 			sums[u.Set] = metric.NewSummary(rows)
+		}
+		if u.summary.Custom.Undefined > 0 {
+			return nil, param.Errorf(param.Invalid, "model.loss.expression: is NaN or infinite for some rows of the %s data: %s", u.Set, objective.DomainAdvice)
 		}
 		if err := sums[u.Set].Merge(u.summary); err != nil {
 			return nil, fmt.Errorf("evaluation of the %s data: %w", u.Set, err)

@@ -12,6 +12,7 @@ package method
 import (
 	"parley/internal/job"
 	"parley/internal/job/kind"
+	_ "parley/internal/numeric/expression/symbolic" // derives custom losses
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/method/als/alstrain"

@@ -110,7 +110,7 @@ func (s *Scorer) DescribeOutput() string {
 		return "the most probable class"
 	case s.Output == Class:
 		return "one of two classes"
-	case kind.Of(s.Stored.Kind).Loss(s.Job.Model.Loss).Labels != objective.TwoClasses:
+	case s.Job.Model.RowLoss().Labels != objective.TwoClasses:
 		return "a number"
 	case len(s.Classes) == 2:
 		return "the probability of the class " + s.quoted[1]

@@ -44,7 +44,7 @@ if [ -n "$checks" ]; then
 	"$venv/bin/mypy" || failed=1
 	"$venv/bin/mypy" examples/machines || failed=1
 	# One at a time, because their scripts have the same names.
-	for experiment in text/compare.py mnist/wide_deep.py dated evaluation gam glm holdout intervals pipeline readers sharding splits sql streams tracking; do
+	for experiment in text/compare.py mnist/wide_deep.py dated evaluation gam glm holdout intervals losses pipeline readers sharding splits sql streams tracking; do
 		"$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
 	for experiment in als large lda passes ranking scoring; do

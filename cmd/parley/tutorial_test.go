@@ -13,6 +13,8 @@ func TestTutorial(t *testing.T) { runPage(t, "tutorial.md", 10) }
 
 func TestRecommendationsPage(t *testing.T) { runPage(t, "recommendations.md", 2) }
 
+func TestLossesPage(t *testing.T) { runPage(t, "losses.md", 4) }
+
 // TestReadme runs the bash blocks of README.md, and the first of them twice. The commands
 // that install and test are in sh blocks, which are not run.
 func TestReadme(t *testing.T) {

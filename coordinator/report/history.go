@@ -152,7 +152,7 @@ func MainSet(m *artifact.Metrics) (plan.Set, artifact.MetricValues) {
 
 // MainMetric returns the name of the metric by which models of a kind are usually compared, or "" if there is none.
 func MainMetric(metrics artifact.MetricValues) string {
-	for _, name := range strings.Fields("auc accuracy poisson_deviance gamma_deviance tweedie_deviance pinball_loss rmse perplexity explained ndcg_at_10") {
+	for _, name := range strings.Fields("loss auc accuracy poisson_deviance gamma_deviance tweedie_deviance pinball_loss rmse perplexity explained ndcg_at_10") {
 		if x, ok := metrics[name]; ok && !math.IsNaN(x) && !math.IsInf(x, 0) {
 			return name
 		}

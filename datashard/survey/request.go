@@ -49,6 +49,9 @@ func (s *Survey) DraftFor(given *job.Job, task Task, model TableModel) (*Draft, 
 	// For fm, model.l2 would mean something else than the user expects.
 	d.mayFactorize = open && model == AnyModel && given.Model.L2 == 0 && task != Classification
 	d.trees = given.Model.About().OrderOnly || open && model == TreeModel
+	if open && model == AnyModel && given.Model.Loss.Formula() != nil { // additive models take no custom loss
+		d.trees, d.curves, d.mayFactorize = true, false, false
+	}
 	if err := d.prepare(); err != nil {
 		return nil, err
 	}
@@ -64,7 +67,7 @@ func (s *Survey) DraftFor(given *job.Job, task Task, model TableModel) (*Draft, 
 }
 
 // ranks reports whether the user's settings ask for a ranking.
-func ranks(given *job.Job) bool { return given.Data.Group != "" || objective.Of(given.Model.Loss).Ranks }
+func ranks(given *job.Job) bool { return given.Data.Group != "" || objective.Of(string(given.Model.Loss)).Ranks }
 
 // asRanking adds the settings that a ranking implies, so that a draft guesses no others.
 func asRanking(given job.Job) *job.Job {
@@ -114,7 +117,7 @@ func (d *jobDraft) followGiven() {
 	g, c, k := &d.goal, d.survey.Label.Values, d.given.Model.About()
 	switch {
 	case ranks(d.given):
-		g.kind, g.why, g.option = d.given.Model.Loss, "ranking: the labels are grades within each group", ""
+		g.kind, g.why, g.option = string(d.given.Model.Loss), "ranking: the labels are grades within each group", ""
 	case d.task == Regression && d.given.Data.Exposure == nil:
 		if g.kind != "poisson" {
 			g.kind, g.why, g.option = "linear", "regression: the label is numeric", ""
@@ -130,6 +133,8 @@ func (d *jobDraft) followGiven() {
 	}
 	if k.Name != "" && !d.trees {
 		g.kind, g.why = k.Name, "for "+k.For
+	} else if d.given.Model.Loss.Formula() != nil && !d.trees { // another linear kind would change the default link
+		g.kind, g.why = "linear", "for a custom loss"
 	}
 }
 

@@ -21,11 +21,11 @@ func (x *Draft) HasVariants() bool {
 	return LeavesModelOpen(d.given) && d.supervised() && d.survey.Sparse == nil && d.ratings == nil && d.hasFeature()
 }
 
-// LeavesModelOpen reports whether the user's settings leave the model to validation. A quantile does not, since the
-// candidates are compared as predictions of the mean.
+// LeavesModelOpen reports whether the user's settings leave the model to validation. A quantile or a custom loss does
+// not, since the candidates are compared as predictions of the mean.
 func LeavesModelOpen(given *job.Job) bool {
 	m := &given.Model
-	return m.Kind == "" && !m.GAM && m.Quantile == 0 && m.Loss != "quantile"
+	return m.Kind == "" && !m.GAM && m.Quantile == 0 && m.Loss != "quantile" && m.Loss.Formula() == nil
 }
 
 // Variants returns the variants that are worth a trial, and the sample to try them on, as csv. j is the job of the
@@ -154,8 +154,8 @@ func VariantOf(earlier *job.Job) *job.Variant {
 	}
 	// Trees are described by their job, since those of a saved job file or of another warm start have no selection.
 	v := &job.Variant{Family: job.TreeFamily}
-	if slices.Contains([]string{"mse", "poisson", "gamma"}, earlier.Model.Loss) {
-		v.Loss = earlier.Model.Loss
+	if slices.Contains([]job.Loss{"mse", "poisson", "gamma"}, earlier.Model.Loss) {
+		v.Loss = string(earlier.Model.Loss)
 	}
 	for _, f := range earlier.Data.Features {
 		if f.Cross != nil {

@@ -8,7 +8,7 @@ import (
 )
 
 // MetricOrder lists the metrics of models in the order in which tables show them, losses first.
-var MetricOrder = strings.Fields(`logloss hinge_loss accuracy auc pr_auc precision recall f1 ece
+var MetricOrder = strings.Fields(`loss logloss hinge_loss accuracy auc pr_auc precision recall f1 ece
 	ndcg_at_1 ndcg_at_5 ndcg_at_10 popularity_ndcg_at_10 recall_at_10 popularity_recall_at_10
 	poisson_deviance gamma_deviance tweedie_deviance pinball_loss coverage popularity_coverage d2 mse rmse mae r2
 	weighted_auc weighted_pr_auc weighted_accuracy weighted_ece perplexity explained mean_prediction mean_label`)

@@ -78,7 +78,7 @@ func (f *Fit) precisionWarnings() []param.Warning {
 	needed, used := f.neededCoding(), f.coding()
 	remedy := "train without model.init, since that model takes labels as they are"
 	if f.plan.spec.Target == ForCounts {
-		remedy = "use model.kind linear, which learns them relative to an offset"
+		remedy = "use model.kind linear with a loss of prediction - label, which learns them relative to an offset"
 	}
 	codes, _ := f.Codes()
 	rounded, _ := f.labels.list()

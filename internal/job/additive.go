@@ -98,6 +98,7 @@ func (c *checker) additive(j *Job) {
 		note string
 	}{
 		{"model.l1", m.L1 != 0, ""}, {"model.init", m.Init != "", ", also for the initial model"},
+		{"model.loss.expression", m.Loss.Formula() != nil, ""},
 		{"model.inference", m.Inference, ""}, {"model.penalize_bias", m.PenalizeBias && m.Basis == nil, ""},
 	} {
 		if other.set {

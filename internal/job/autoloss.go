@@ -36,7 +36,7 @@ func (d *decoder) defaultAutoLoss(j *Job) {
 // SetAutoLoss settles the loss of a job that has left it open, and with it the default metric
 // of run.stop.
 func (j *Job) SetAutoLoss(loss string) {
-	j.Model.Loss = loss
+	j.Model.Loss = Loss(loss)
 	if j.Run.Stop != nil && j.AutoLoss == AnyLoss {
 		stop := *j.Run.Stop
 		stop.Metric = j.Model.RowLoss().Metrics[0]
@@ -49,7 +49,7 @@ func (j *Job) SetAutoLoss(loss string) {
 // continues: the new data may lack classes, or have so many columns that other layers would be chosen.
 func (j *Job) ContinueModel(earlier *Model) {
 	if j.AutoLoss == AnyLoss || j.AutoLoss == ClassLoss && earlier.RowLoss().Labels.AreClasses() {
-		j.SetAutoLoss(earlier.Loss)
+		j.SetAutoLoss(string(earlier.Loss))
 	}
 	j.Model.continueLayers(earlier)
 }

@@ -86,6 +86,7 @@ func (c *checker) modelKeys(j *Job) {
 		}
 		path := join("model", f.key)
 		switch fallback, has := m.About().Key(f.key); {
+		case f.typ == lossType && m.Loss.Formula() != nil: // more kinds take a formula than a name
 		case !has && c.uses("model", v, f.key) && f.key == "min_count":
 			c.fault(path, "does nothing for model.kind %s, only for %s; to merge rare categories, set data.min_count instead", m.Kind, orList(kinds))
 		case !has && c.uses("model", v, f.key):
@@ -154,7 +155,9 @@ func (c *checker) loss(j *Job) {
 	if c.isBad("optimizer.kind") {
 		return
 	}
-	if len(k.Losses) > 1 && m.Loss != "" && !slices.Contains(k.Losses, m.Loss) {
+	if f := m.Loss.Formula(); f != nil {
+		c.formula(j, f)
+	} else if len(k.Losses) > 1 && m.Loss != "" && !slices.Contains(k.Losses, string(m.Loss)) {
 		c.fault("model.loss", "%q is not a loss of model.kind %s; use %s", m.Loss, m.Kind, orList(k.Losses))
 	}
 }

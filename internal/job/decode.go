@@ -89,6 +89,8 @@ func (d *decoder) value(path string, n *yamlNode, v reflect.Value, r valueConstr
 	default:
 		if n.shape == mapping && v.Type() == reflect.TypeFor[ClassWeight]() {
 			d.classWeights(path, n, v)
+		} else if n.shape == mapping && v.Type() == lossType {
+			d.formula(path, n, v)
 		} else if fault := d.scalar(n, v, r); fault != "" {
 			d.reject(n.at, path, "%s", fault)
 		}

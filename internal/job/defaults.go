@@ -14,6 +14,7 @@ import (
 func (d *decoder) applyDefaults(j *Job) {
 	j.Run.Rules = RunRules
 	j.Model.RawPenalty = j.Model.L1 != 0 || j.Model.L2 != 0
+	j.Model.followLink()
 	d.defaultData(j)
 	d.defaultModel(j)
 	d.defaultLoss(j)

@@ -84,7 +84,7 @@ func (m *Model) FactorWidth() (width, weights int) {
 // SetLoss settles the loss of a job that has left it to its labels.
 func (j *Job) SetLoss(loss string, expectedLabel bool) {
 	m := &j.Model
-	m.Loss, m.ExpectedLabel = loss, expectedLabel
+	m.Loss, m.ExpectedLabel = Loss(loss), expectedLabel
 	if m.OpenLoss.Rate && m.Adapts() && j.Optimizer.Kind == "adagrad" {
 		j.Optimizer.Rate = AdaptiveRate
 	}

@@ -10,7 +10,12 @@ import (
 
 // Objective returns the loss with the model's settings. labels are those of the classes, ascending, or nil.
 func (m *Model) Objective(labels []float32) *objective.Objective {
-	s := objective.Settings{Power: m.Power, Quantile: m.Quantile}
+	return m.ObjectiveIn(objective.Units{}, labels)
+}
+
+// ObjectiveIn is Objective for training, which gives a custom loss its units.
+func (m *Model) ObjectiveIn(units objective.Units, labels []float32) *objective.Objective {
+	s := objective.Settings{Units: units, Power: m.Power, Quantile: m.Quantile}
 	if len(labels) > 0 {
 		s.PositiveLabel = labels[len(labels)-1]
 	}
@@ -52,7 +57,7 @@ func (d *decoder) namesLoss(j *Job) bool { return d.given("model.loss") || d.imp
 func (d *decoder) defaultLoss(j *Job) {
 	m := &j.Model
 	if !d.given("model.loss") && len(m.About().Losses) > 1 {
-		m.Loss = cmp.Or(d.impliedLoss(j), m.Loss)
+		m.Loss = cmp.Or(Loss(d.impliedLoss(j)), m.Loss)
 	}
 	if loss := m.RowLoss(); loss.Key != "" && !d.given(join("model", loss.Key)) {
 		m.lossParameter(loss.Key).SetFloat(loss.Default)
@@ -127,6 +132,7 @@ func (c *checker) inference(j *Job) {
 		{"run.until", j.IsStream(), "which needs several passes over all rows"},
 		{"optimizer.kind", j.Optimizer.Kind != "newton" && !j.Additive(), "which trains by newton"},
 		{"run.tolerance", tolerance, "which converges to a small fraction of a standard error"},
+		{"model.loss.expression", m.Loss.Formula() != nil, "which needs a likelihood"},
 		{"model.l1", m.L1 != 0, "since selected coefficients have no valid standard errors"},
 		{"model.penalize_bias", m.PenalizeBias, "whose bias is never regularized"},
 		{"model.init", m.Init != "", "whose estimates depend on the training rows alone"},

@@ -64,6 +64,9 @@ func joinSteps(steps []pathStep) string {
 }
 
 func typeOfKey(t reflect.Type, key string) reflect.Type {
+	if t == lossType {
+		t = formulaType
+	}
 	s, ok := isMapping(t)
 	if !ok {
 		return nil

@@ -36,7 +36,7 @@ type valueConstraints struct {
 
 // fieldsByType caches the keys of Job and of the structs in it, since a job may have very many features.
 var fieldsByType = sync.OnceValue(func() map[reflect.Type][]keySpec {
-	return parseFields(map[reflect.Type][]keySpec{}, reflect.TypeFor[Job]())
+	return parseFields(parseFields(map[reflect.Type][]keySpec{}, formulaType), reflect.TypeFor[Job]())
 })
 
 func parseFields(known map[reflect.Type][]keySpec, t reflect.Type) map[reflect.Type][]keySpec {

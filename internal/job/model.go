@@ -15,7 +15,7 @@ import (
 type Model struct {
 	Kind string `json:"kind" jsonschema:"required,kinds"`
 	FMOptions
-	Loss string `json:"loss,omitempty" jsonschema:"losses" jsonschema_description:"Loss function; inferred from the labels by default. For fm: squared (regression), logistic (binary) or softmax (multiclass). For mlp, wide_deep and gbdt: mse, logistic or softmax. All also take poisson, gamma, tweedie and quantile (or pinball), and gbdt takes lambdarank for ranking."`
+	Loss Loss `json:"loss,omitempty" jsonschema:"losses" jsonschema_description:"Loss function; inferred from the labels by default. For fm: squared (regression), logistic (binary) or softmax (multiclass). For mlp, wide_deep and gbdt: mse, logistic or softmax. All also take poisson, gamma, tweedie and quantile (or pinball), and gbdt takes lambdarank for ranking. They and linear take a custom loss as {expression, link}."`
 	LinearOptions
 	ResolvedFM
 	// InitScale must be positive, since factors that start at 0 have no gradient.
@@ -82,7 +82,7 @@ func (m *Model) ChoosesEpochs() bool {
 
 // RowLoss returns the loss that training minimizes.
 func (m *Model) RowLoss() objective.Loss {
-	loss := m.About().Loss(m.Loss)
+	loss := m.About().Loss(string(m.Loss))
 	if m.ExpectedLabel {
 		loss.Metrics = slices.Concat(loss.Metrics, objective.Of("squared").Metrics)
 	}
@@ -90,7 +90,7 @@ func (m *Model) RowLoss() objective.Loss {
 }
 
 // Adapts reports whether adagrad scales its steps by the frequency and magnitude of each feature.
-func (m *Model) Adapts() bool { return m.Adaptive || m.About().IsAdaptive(m.Loss) }
+func (m *Model) Adapts() bool { return m.Adaptive || m.About().IsAdaptive(string(m.Loss)) }
 
 // Layout returns where the model has its parameters, given the sizes that follow from the data.
 func (m *Model) Layout(columns int64, classes int, layers []int) *kind.Layout {

@@ -29,10 +29,13 @@ func Schema() []byte {
 	for _, name := range kind.LossNames() {
 		loss.Enum = append(loss.Enum, name)
 	}
+	formula := r.ReflectFromType(formulaType)
+	anyOf(loss, []*jsonschema.Schema{{Enum: loss.Enum}, formula})
+	loss.Enum, formula.Version = nil, ""
 	data := property(s, "data")
 	data.Not = &jsonschema.Schema{Required: []string{"test", "holdout"}}
 	for _, set := range []string{"train", "test"} {
-		property(data, set).OneOf = []*jsonschema.Schema{{Required: []string{"path"}}, {Required: []string{"catalog", "table"}}}
+		property(data, set).OneOf = []*jsonschema.Schema{{Required: []string{"path"}}, {Type: "object", Required: []string{"catalog", "table"}}}
 		version := property(property(data, set), "version")
 		anyOf(version, []*jsonschema.Schema{{Type: "integer"}, {Type: "string", MinLength: version.MinLength}})
 		start := property(property(data, set), "start")

@@ -24,6 +24,10 @@ func (n *yamlNode) expandShortForm(t reflect.Type) {
 	if t == nil || n.shape == mapping || n.isNull() {
 		return
 	}
+	if t == lossType { // an override of model.loss.expression replaces the name of a loss
+		*n = yamlNode{at: n.at, shape: mapping}
+		return
+	}
 	if t == reflect.TypeFor[StopWords]() && n.shape == list { // a list is short for {language: none, words: list}
 		words, none := *n, yamlNode{at: n.at, tag: "!!str", text: "none"}
 		*n = yamlNode{at: n.at, shape: mapping, entries: []mappingEntry{{"language", n.at, &none}, {"words", n.at, &words}}}
@@ -53,7 +57,7 @@ func wantsText(path, value string) bool {
 		}
 		t = typeOfKey(t, key)
 	}
-	if t == reflect.TypeFor[Start]() || t == reflect.TypeFor[ClassWeight]() {
+	if t == reflect.TypeFor[Start]() || t == reflect.TypeFor[ClassWeight]() || t == lossType && isMap {
 		return false
 	}
 	return t != nil && t.Kind() == reflect.String || t == namesType && !strings.HasPrefix(strings.TrimSpace(value), "[")

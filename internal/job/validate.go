@@ -104,6 +104,10 @@ func (c *checker) value(path string, v reflect.Value, r valueConstraints) {
 			c.names(path, reflect.ValueOf(w.ByClass()), classWeightBounds)
 			break
 		}
+		if l, ok := v.Interface().(Loss); ok && l.Formula() != nil {
+			c.fields(path, reflect.ValueOf(*l.Formula()))
+			break
+		}
 		text = checkText(v.String(), r)
 	case reflect.Float64:
 		text = checkFloat(v.Float(), r)

@@ -91,3 +91,38 @@ func expAVX2(x *float64, n int)
 //
 //go:noescape
 func logAVX2(x *float64, n int)
+
+// opAddAVX2 is OpAdd.All.
+//
+//go:noescape
+func opAddAVX2(dst *float64, a *float64, b *float64, n int)
+
+// opSubAVX2 is OpSub.All.
+//
+//go:noescape
+func opSubAVX2(dst *float64, a *float64, b *float64, n int)
+
+// opMulAVX2 is OpMul.All.
+//
+//go:noescape
+func opMulAVX2(dst *float64, a *float64, b *float64, n int)
+
+// opDivAVX2 is OpDiv.All.
+//
+//go:noescape
+func opDivAVX2(dst *float64, a *float64, b *float64, n int)
+
+// opSqrtAVX2 is OpSqrt.All.
+//
+//go:noescape
+func opSqrtAVX2(dst *float64, a *float64, b *float64, n int)
+
+// opMaxAVX2 is OpMax.All.
+//
+//go:noescape
+func opMaxAVX2(dst *float64, a *float64, b *float64, n int)
+
+// opStepAVX2 is OpStep.All.
+//
+//go:noescape
+func opStepAVX2(dst *float64, a *float64, b *float64, n int)

@@ -1063,3 +1063,158 @@ loop:
 	JLT          loop
 	VZEROUPPER
 	RET
+
+GLOBL opAddAVX2Constants<>(SB), RODATA|NOPTR, $0
+
+// func opAddAVX2(dst *float64, a *float64, b *float64, n int)
+// Requires: AVX
+TEXT ·opAddAVX2(SB), NOSPLIT, $0-32
+	MOVQ n+24(FP), CX
+	MOVQ dst+0(FP), DX
+	MOVQ a+8(FP), BX
+	MOVQ b+16(FP), SI
+	XORQ AX, AX
+
+loop:
+	VMOVUPD (BX)(AX*8), Y0
+	VADDPD  (SI)(AX*8), Y0, Y0
+	VMOVUPD Y0, (DX)(AX*8)
+	ADDQ    $0x04, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+GLOBL opSubAVX2Constants<>(SB), RODATA|NOPTR, $0
+
+// func opSubAVX2(dst *float64, a *float64, b *float64, n int)
+// Requires: AVX
+TEXT ·opSubAVX2(SB), NOSPLIT, $0-32
+	MOVQ n+24(FP), CX
+	MOVQ dst+0(FP), DX
+	MOVQ a+8(FP), BX
+	MOVQ b+16(FP), SI
+	XORQ AX, AX
+
+loop:
+	VMOVUPD (BX)(AX*8), Y0
+	VSUBPD  (SI)(AX*8), Y0, Y0
+	VMOVUPD Y0, (DX)(AX*8)
+	ADDQ    $0x04, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+GLOBL opMulAVX2Constants<>(SB), RODATA|NOPTR, $0
+
+// func opMulAVX2(dst *float64, a *float64, b *float64, n int)
+// Requires: AVX
+TEXT ·opMulAVX2(SB), NOSPLIT, $0-32
+	MOVQ n+24(FP), CX
+	MOVQ dst+0(FP), DX
+	MOVQ a+8(FP), BX
+	MOVQ b+16(FP), SI
+	XORQ AX, AX
+
+loop:
+	VMOVUPD (BX)(AX*8), Y0
+	VMULPD  (SI)(AX*8), Y0, Y0
+	VMOVUPD Y0, (DX)(AX*8)
+	ADDQ    $0x04, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+GLOBL opDivAVX2Constants<>(SB), RODATA|NOPTR, $0
+
+// func opDivAVX2(dst *float64, a *float64, b *float64, n int)
+// Requires: AVX
+TEXT ·opDivAVX2(SB), NOSPLIT, $0-32
+	MOVQ n+24(FP), CX
+	MOVQ dst+0(FP), DX
+	MOVQ a+8(FP), BX
+	MOVQ b+16(FP), SI
+	XORQ AX, AX
+
+loop:
+	VMOVUPD (BX)(AX*8), Y0
+	VDIVPD  (SI)(AX*8), Y0, Y0
+	VMOVUPD Y0, (DX)(AX*8)
+	ADDQ    $0x04, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+GLOBL opSqrtAVX2Constants<>(SB), RODATA|NOPTR, $0
+
+// func opSqrtAVX2(dst *float64, a *float64, b *float64, n int)
+// Requires: AVX
+TEXT ·opSqrtAVX2(SB), NOSPLIT, $0-32
+	MOVQ n+24(FP), CX
+	MOVQ dst+0(FP), DX
+	MOVQ a+8(FP), BX
+	MOVQ b+16(FP), AX
+	XORQ AX, AX
+
+loop:
+	VMOVUPD (BX)(AX*8), Y0
+	VSQRTPD Y0, Y0
+	VMOVUPD Y0, (DX)(AX*8)
+	ADDQ    $0x04, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+GLOBL opMaxAVX2Constants<>(SB), RODATA|NOPTR, $0
+
+// func opMaxAVX2(dst *float64, a *float64, b *float64, n int)
+// Requires: AVX
+TEXT ·opMaxAVX2(SB), NOSPLIT, $0-32
+	MOVQ n+24(FP), CX
+	MOVQ dst+0(FP), DX
+	MOVQ a+8(FP), BX
+	MOVQ b+16(FP), SI
+	XORQ AX, AX
+
+loop:
+	VMOVUPD (BX)(AX*8), Y0
+	VMAXPD  (SI)(AX*8), Y0, Y1
+	VCMPPD  $0x03, (SI)(AX*8), Y0, Y0
+	VADDPD  Y0, Y1, Y0
+	VMOVUPD Y0, (DX)(AX*8)
+	ADDQ    $0x04, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+DATA opStepAVX2Constants<>+0(SB)/8, $0x3fe0000000000000
+GLOBL opStepAVX2Constants<>(SB), RODATA|NOPTR, $8
+
+// func opStepAVX2(dst *float64, a *float64, b *float64, n int)
+// Requires: AVX
+TEXT ·opStepAVX2(SB), NOSPLIT, $0-32
+	MOVQ n+24(FP), CX
+	MOVQ dst+0(FP), DX
+	MOVQ a+8(FP), BX
+	MOVQ b+16(FP), SI
+	XORQ AX, AX
+
+loop:
+	VMOVUPD      (BX)(AX*8), Y0
+	VBROADCASTSD opStepAVX2Constants<>+0(SB), Y1
+	VCMPPD       $0x0e, (SI)(AX*8), Y0, Y2
+	VANDPD       Y1, Y2, Y2
+	VCMPPD       $0x0d, (SI)(AX*8), Y0, Y0
+	VANDPD       Y1, Y0, Y0
+	VADDPD       Y0, Y2, Y0
+	VMOVUPD      Y0, (DX)(AX*8)
+	ADDQ         $0x04, AX
+	CMPQ         AX, CX
+	JLT          loop
+	VZEROUPPER
+	RET

@@ -54,6 +54,26 @@ func wideLog(x []float64) int {
 	return len(x) &^ 3
 }
 
+var operationKernels = [...]func(dst, a, b *float64, n int){
+	OpAdd: opAddAVX2, OpSub: opSubAVX2, OpMul: opMulAVX2, OpDiv: opDivAVX2, OpMax: opMaxAVX2, OpStep: opStepAVX2, OpSqrt: opSqrtAVX2}
+
+func wideOperation(op Operation, dst, a, b []float64) int {
+	switch {
+	case !wide || len(dst) < 4:
+		return 0
+	case op == OpExp:
+		return wideExp(dst[:copy(dst, a)])
+	case op == OpLog:
+		normal := 0 // the kernel takes only positive normal numbers
+		for normal < len(a) && a[normal] >= 0x1p-1022 && a[normal] < 0x1p1023 {
+			normal++
+		}
+		return wideLog(dst[:copy(dst, a[:normal])])
+	}
+	operationKernels[op](&dst[0], &a[0], &b[0], len(dst)&^3)
+	return len(dst) &^ 3
+}
+
 func wideAddMean(dst, src, change []float32, touched []uint32) int {
 	k := whole(len(touched))
 	if k > 0 {

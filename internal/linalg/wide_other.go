@@ -14,6 +14,8 @@ func wideExp([]float64) int { return 0 }
 
 func wideLog([]float64) int { return 0 }
 
+func wideOperation(Operation, []float64, []float64, []float64) int { return 0 }
+
 func wideAddMean([]float32, []float32, []float32, []uint32) int { return 0 }
 
 func wideShrink([]float32, []uint32, float64, []float64) int { return 0 }

@@ -13,7 +13,7 @@ import (
 )
 
 // defaultMetrics are those of the losses, followed by those that several losses share, in the order of preference.
-var defaultMetrics = []string{"rmse", "logloss", "hinge_loss", "poisson_deviance", "gamma_deviance", "tweedie_deviance",
+var defaultMetrics = []string{"loss", "rmse", "logloss", "hinge_loss", "poisson_deviance", "gamma_deviance", "tweedie_deviance",
 	"pinball_loss", "perplexity", "explained", "auc", "accuracy", "mae"}
 
 // metricsOf returns the metrics of a job. If its labels decide the loss, these are all that it may have.
@@ -31,6 +31,8 @@ func (t *Tuner) redefines(j *job.Job, metric string) bool {
 	switch metric {
 	case "tweedie_deviance", "d2":
 		return a.VariancePower() != b.VariancePower()
+	case "loss":
+		return a.Loss != b.Loss
 	case "pinball_loss":
 		return a.Quantile != b.Quantile
 	case "precision", "recall", "f1": // of the positive class where there is an auc, and else averaged over the classes

@@ -171,7 +171,7 @@ func defaultStagewise(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 func stagewise(j *job.Job, p *plan.Plan) *job.Job {
 	twin := *j
 	twin.Model.Kind = cmp.Or(choice.LinearKind(j.Model.Loss), "linear")
-	twin.Model.Loss, twin.Model.Rank, twin.Model.Outputs = "", 0, 0
+	twin.Model.Rank, twin.Model.Outputs = 0, 0
 	choice.SetNewton(j, p.For(&twin))
 	for _, f := range p.Train.Fields {
 		// Keep a trend out of interactions. They would fit transient events, which the validation rows share but future

@@ -62,7 +62,7 @@ func TestFactorLoss(t *testing.T) {
 		{"counts", counts, nil, "squared", false},
 	} {
 		m := completed(t, &plan.Manifest{Rows: 1000, Columns: 10, Nonzeros: 10_000, Labels: c.labels}, c.overrides...).Model
-		if m.Loss != c.loss || m.ExpectedLabel != c.expected || (m.Outputs == 3) != (c.loss == "softmax") {
+		if string(m.Loss) != c.loss || m.ExpectedLabel != c.expected || (m.Outputs == 3) != (c.loss == "softmax") {
 			t.Errorf("%s: %+v", c.name, m)
 		}
 		if slices.Contains(m.RowLoss().Metrics, "rmse") != (c.expected || c.loss == "squared") {

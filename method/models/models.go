@@ -6,6 +6,7 @@ package models
 import (
 	"parley/internal/job"
 	"parley/internal/numeric/basis"
+	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/method/fm"
@@ -67,13 +68,14 @@ type Rule interface {
 type Settings struct {
 	Model   job.Model
 	Columns int64
-	Layers  []int         // the number of units in each layer of a network, inputs first
-	Fields  []batch.Field // how the columns group into features, for embeddings
-	Labels  []float32     // the label value of each class, ascending
-	Absent  []int         // classes of an earlier model that no training row has
-	Shares  []float64     // each class's share of the rows, for balanced one-vs-rest
-	Clip    []float32     // the least and the greatest prediction, nil for no bounds
-	Offset  bool          // the last column is data.offset
+	Layers  []int           // the number of units in each layer of a network, inputs first
+	Fields  []batch.Field   // how the columns group into features, for embeddings
+	Labels  []float32       // the label value of each class, ascending
+	Absent  []int           // classes of an earlier model that no training row has
+	Shares  []float64       // each class's share of the rows, for balanced one-vs-rest
+	Clip    []float32       // the least and the greatest prediction, nil for no bounds
+	Offset  bool            // the last column is data.offset
+	Units   objective.Units // of a custom loss
 	// MaxGradient clips the gradient of each row; 0 for no bound.
 	MaxGradient float64
 	// Rule is nil if the model takes no local steps.
@@ -117,7 +119,7 @@ func New(s Settings) (trainer.Model, error) {
 }
 
 func newLinear(s *Settings) (trainer.Model, error) {
-	return linear.New(s.Model.Objective(s.Labels), s.Rule), nil
+	return linear.New(s.Model.ObjectiveIn(s.Units, s.Labels), s.Rule), nil
 }
 
 func newSoftmax(s *Settings) (trainer.Model, error) {
@@ -125,16 +127,16 @@ func newSoftmax(s *Settings) (trainer.Model, error) {
 }
 
 func newFM(s *Settings) (trainer.Model, error) {
-	return fm.New(fm.Settings{Loss: s.Model.Objective(s.Labels).Clipped(s.MaxGradient),
+	return fm.New(fm.Settings{Loss: s.Model.ObjectiveIn(s.Units, s.Labels).Clipped(s.MaxGradient),
 		Rank: s.Model.Rank, Labels: s.Labels, Absent: s.Absent, Clip: s.Clip}, s.Rule)
 }
 
 func newTrees(s *Settings) (trainer.Model, error) {
-	return &gbdt.Model{Loss: s.Model.Objective(s.Labels), Labels: s.Labels, Columns: s.Columns, Offset: s.Offset}, nil
+	return &gbdt.Model{Loss: s.Model.ObjectiveIn(s.Units, s.Labels), Labels: s.Labels, Columns: s.Columns, Offset: s.Offset}, nil
 }
 
 func newNetwork(s *Settings) (trainer.Model, error) {
 	m := &s.Model
-	return neural.New(neural.Settings{Layers: s.Layers, Activation: m.Activation, Loss: m.Objective(s.Labels).Clipped(s.MaxGradient),
+	return neural.New(neural.Settings{Layers: s.Layers, Activation: m.Activation, Loss: m.ObjectiveIn(s.Units, s.Labels).Clipped(s.MaxGradient),
 		Dropout: m.Dropout, Labels: s.Labels, Absent: s.Absent, Offset: s.Offset, Dim: m.Dim, Fields: s.Fields, Pairs: m.FM})
 }

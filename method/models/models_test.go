@@ -30,7 +30,7 @@ func TestEveryKind(t *testing.T) {
 			if k.Loss(loss).Labels == objective.Classes {
 				outputs = 3
 			}
-			m, err := New(Settings{Model: job.Model{Kind: name, Loss: loss, FMOptions: job.FMOptions{Rank: 2}, Topics: 2, NetworkOptions: job.NetworkOptions{Activation: "relu"}}, Layers: []int{5, 4, outputs}, Labels: []float32{0, 1, 2}})
+			m, err := New(Settings{Model: job.Model{Kind: name, Loss: job.Loss(loss), FMOptions: job.FMOptions{Rank: 2}, Topics: 2, NetworkOptions: job.NetworkOptions{Activation: "relu"}}, Layers: []int{5, 4, outputs}, Labels: []float32{0, 1, 2}})
 			if err != nil {
 				t.Errorf("%s, %s: %v", name, loss, err)
 				continue

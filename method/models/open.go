@@ -19,7 +19,8 @@ func ForPlan(p *plan.Plan, rule Rule) (trainer.Model, error) {
 	m, train := &p.Job.Model, p.Train
 	model, err := New(Settings{Model: *m, Offset: p.Job.Data.Offset != nil, MaxGradient: p.Scaling.MaxGradient(train.Statistics),
 		Columns: train.Columns, Layers: p.Layers, Fields: batch.FieldsOrOne(train.Fields), Labels: train.LabelValues(),
-		Absent: train.AbsentClasses(), Shares: plan.ClassShares(m, train), Clip: fm.Clip(p.Job, train), Rule: rule})
+		Absent: train.AbsentClasses(), Shares: plan.ClassShares(m, train), Clip: fm.Clip(p.Job, train), Rule: rule,
+		Units: p.Scaling.LossUnits(train.Statistics)})
 	if l, ok := model.(*linear.Model); ok && err == nil && p.Job.Run.Solver != nil {
 		l.Sharpen()
 	}

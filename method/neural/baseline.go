@@ -48,6 +48,9 @@ func hiddenKey(m *job.Model) string {
 // with other. It does not depend on the units of labels and weights.
 func (s *networkSearch) likelihoodRatio(x *choice.Problem, loss, other float64) float64 {
 	labels := s.job.Model.RowLoss().Labels
+	if x.Null != nil { // a custom loss is compared in the units of its reference loss
+		loss, other = loss/x.Null.Curvature, other/x.Null.Curvature
+	}
 	// Scale the null model's dispersion by the share of the deviance that is left.
 	if labels == objective.Counts && x.Deviance > 0 {
 		left := loss / float64(x.MeanWeight*s.validationRows()) / x.Deviance

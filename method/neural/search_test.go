@@ -62,7 +62,7 @@ func TestShapeOfNetworks(t *testing.T) {
 		{"wide_deep of two", labelled(0, 90, 10), []string{"model.kind=wide_deep"}, "logistic", []int{64, 32}},
 		{"wide_deep of three", labelled(0, 50, 50, 50), []string{"model.kind=wide_deep"}, "softmax", []int{64, 32}},
 	} {
-		if m := shaped(t, c.of, c.overrides...).Model; m.Loss != c.loss || !slices.Equal(m.Layers, c.layers) {
+		if m := shaped(t, c.of, c.overrides...).Model; string(m.Loss) != c.loss || !slices.Equal(m.Layers, c.layers) {
 			t.Errorf("%s: %s with %v, want %s with %v", c.name, m.Loss, m.Layers, c.loss, c.layers)
 		}
 	}

@@ -108,6 +108,7 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 	}
 	labels := shaped.Model.RowLoss().Labels
 	sample.Power, sample.Quantile = shaped.Model.VariancePower(), j.Model.Quantile
+	raw := sample.Rows
 	if j.Data.Offset != nil {
 		if least, greatest := sample.RemoveOffset(labels == objective.Numbers); labels == objective.Counts && greatest-least > maxLogOffsetRange {
 			return found, param.Errorf(param.Invalid, "the values of data.offset are from %g to %g, but with the log link they are logarithms, and would scale the mean by e^%.0f: "+
@@ -136,9 +137,10 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 		s.Frequent = sample.Frequent()
 	}
 	s.Optimum = selfcheck.Optimum(shaped, sample, s)
-	if h, ok := hooks.(preparer); ok {
-		err = h.Prepare(w.ctx, &choice.Sample{Sample: sample, Job: shaped, Train: train, Transform: d.Transform(),
-			MaxRows: datashard.SampleRows, Resample: draw}, &found)
+	drawn := &choice.Sample{Sample: sample, Job: shaped, Train: train, Transform: d.Transform(), MaxRows: datashard.SampleRows, Resample: draw}
+	err = drawn.FitNull(s, raw)
+	if h, ok := hooks.(preparer); ok && err == nil {
+		err = h.Prepare(w.ctx, drawn, &found)
 	}
 	return found, err
 }

@@ -17,7 +17,7 @@ import (
 const shownWindows = 20
 
 // shownMetrics are the metrics of a window that the page has, in order, as far as the model has them.
-var shownMetrics = strings.Fields("logloss hinge_loss rmse poisson_deviance gamma_deviance tweedie_deviance pinball_loss perplexity auc accuracy r2 d2 mean_label mean_prediction dropped_terms")
+var shownMetrics = strings.Fields("loss logloss hinge_loss rmse poisson_deviance gamma_deviance tweedie_deviance pinball_loss perplexity auc accuracy r2 d2 mean_label mean_prediction dropped_terms")
 
 // windowTable is the latest windows of a stream, the newest first.
 type windowTable struct {

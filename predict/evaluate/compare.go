@@ -80,6 +80,9 @@ func (e *Evaluator) compare(a *Accumulator, own map[string]float64) *Comparison 
 		maps.Copy(c.Metrics, new(jackknife).union(foldsOf(&a.Folds[1])...).metrics(other.LabelOffset))
 	}
 	skipped := append(a.unlikeMetrics(), notCompared...)
+	if e.models[0].Job.Model.Loss != e.models[1].Job.Model.Loss {
+		skipped = append(skipped, "loss")
+	}
 	replicates := [2][]map[string]float64{replicatesOf(&a.Folds[0]), replicatesOf(&a.Folds[1])}
 	for name, x := range own {
 		if y, ok := c.Metrics[name]; ok && !slices.Contains(skipped, name) {

@@ -78,7 +78,7 @@ func (r *Result) AgainstTable() Table {
 
 // winner names the better model, if the interval excludes 0.
 func (d Difference) winner(metric string) string {
-	lowerIsBetter := slices.Contains([]string{"logloss", "hinge_loss", "poisson_deviance", "gamma_deviance", "tweedie_deviance", "pinball_loss", "rmse", "mse", "mae", "perplexity"}, metric)
+	lowerIsBetter := slices.Contains([]string{"loss", "logloss", "hinge_loss", "poisson_deviance", "gamma_deviance", "tweedie_deviance", "pinball_loss", "rmse", "mse", "mae", "perplexity"}, metric)
 	switch {
 	case metric == "mean_prediction" || metric == "coverage":
 		return undefined

@@ -105,6 +105,8 @@ func (r *unitReader) score(model int, b *offline.Batch) (err error) {
 	for i := range r.skip {
 		if o := &r.outcomes[model][i]; !r.skip[i] && !linalg.FiniteScalar(o.Margin+o.Prediction+o.Loss) {
 			return param.Errorf(param.Invalid, "row %d: the prediction of %s is not a finite number: correct the row's extreme values", first+int64(i)+1, m.Stored.Dir())
+		} else if !r.skip[i] && o.Weight > 0 && !linalg.FiniteScalar(o.CustomLoss) {
+			return param.Errorf(param.Invalid, "row %d: model.loss.expression of %s is NaN or infinite: correct the row's label, or leave the row out", first+int64(i)+1, m.Stored.Dir())
 		}
 	}
 	return nil

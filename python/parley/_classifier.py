@@ -12,7 +12,7 @@ from sklearn.utils.metaestimators import available_if
 from sklearn.utils.multiclass import check_classification_targets
 
 from ._errors import InputError, ParleyError
-from ._kinds import AUTO, CLASSIFIERS, GAM, check_kind
+from ._kinds import AUTO, CLASSIFIERS, GAM, check_kind, has_expression
 from ._matrix import Matrix, numbers_of
 from ._supervised import Supervised
 
@@ -95,6 +95,8 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
 
     def _loss(self, many: bool) -> str | None:
         """Return model.loss if the job needs it. Without it, integer labels may be taken for a regression target."""
+        if has_expression(self.model, self.kind, ("logit",)):
+            return None
         if self.kind in (*CLASSIFIERS, AUTO, GAM) or (self.model or {}).get("loss") in ("logistic", "softmax"):
             return None
         return "softmax" if many or self.kind == "mlp" else "logistic"

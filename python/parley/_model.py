@@ -105,7 +105,10 @@ class Model:
 
     @property
     def _loss(self) -> str:
-        return str(self.info["job"]["model"].get("loss") or self.kind)
+        loss = self.info["job"]["model"].get("loss") or self.kind
+        if isinstance(loss, dict):  # A custom loss predicts like the built-in loss of its link.
+            return {"identity": "squared", "log": "poisson", "logit": "logistic"}[loss["link"]]
+        return str(loss)
 
     def predict(self, rows: Any) -> NDArray[Any]:
         """Return what `parley predict` prints for each row.

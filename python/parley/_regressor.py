@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 from sklearn.base import RegressorMixin
 
-from ._kinds import AUTO, GAM, REGRESSORS, check_kind
+from ._kinds import AUTO, GAM, REGRESSORS, check_kind, has_expression
 from ._matrix import numbers_of
 from ._supervised import Supervised
 
@@ -47,7 +47,7 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
     def _loss(self) -> str | None:
         """The model.loss of the job, unless other parameters select one."""
         model = self.model or {}
-        if self.kind in (*REGRESSORS, AUTO, GAM):
+        if has_expression(model, self.kind, ("identity", "log")) or self.kind in (*REGRESSORS, AUTO, GAM):
             return None
         if self.exposure or self.power or self.quantile or "exposure" in (self.data or {}):
             return None

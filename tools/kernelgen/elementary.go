@@ -73,6 +73,29 @@ const (
 func elementary(c *build.Context) {
 	mapDoubles(c, "expAVX2", "is ExpAll.", (*formula).exp)
 	mapDoubles(c, "logAVX2", "is Log of positive normal numbers.", (*formula).log)
+	zipDoubles(c, "Add", (*formula).plus)
+	zipDoubles(c, "Sub", (*formula).minus)
+	zipDoubles(c, "Mul", (*formula).times)
+	zipDoubles(c, "Div", func(f *formula, a, b operand.Op) operand.Op { return f.op(f.VDIVPD, b, a) })
+	zipDoubles(c, "Sqrt", func(f *formula, a, _ operand.Op) operand.Op { return f.op(f.VSQRTPD, a) })
+	const unordered, atLeast, above = operand.U8(3), operand.U8(13), operand.U8(14)
+	zipDoubles(c, "Max", func(f *formula, a, b operand.Op) operand.Op { // a comparison gives the bits of NaN or of 0
+		return f.plus(f.op(f.VMAXPD, b, a), f.op(f.VCMPPD, unordered, b, a))
+	})
+	zipDoubles(c, "Step", func(f *formula, a, b operand.Op) operand.Op {
+		half := f.number(0.5)
+		return f.plus(f.op(f.VANDPD, half, f.op(f.VCMPPD, above, b, a)), f.op(f.VANDPD, half, f.op(f.VCMPPD, atLeast, b, a)))
+	})
+}
+
+// zipDoubles writes the kernel of a linalg.Operation.
+func zipDoubles(ctx *build.Context, op string, function func(f *formula, a, b operand.Op) operand.Op) {
+	name := "op" + op + "AVX2"
+	f := &formula{table: ctx.StaticGlobal(name + "Constants")}
+	ctx.DataAttributes(attr.RODATA | attr.NOPTR)
+	f.kernel = begin(ctx, name, "func(dst, a, b *float64, n int)", name+" is Op"+op+".All.")
+	dst, a, b := f.pointer("dst"), f.pointer("a"), f.pointer("b")
+	f.loop(4, func() { f.VMOVUPD(function(f, f.op(f.VMOVUPD, f.at(a, 8)), f.at(b, 8)), f.at(dst, 8)) }, nil)
 }
 
 func (f *formula) exp(x operand.Op) operand.Op {

@@ -78,7 +78,7 @@ func adopt(m *artifact.Model, j *job.Job) error {
 	}
 	j.ContinueModel(&earlier.Model)
 	if j.Model.OpenLoss != nil {
-		j.SetLoss(earlier.Model.Loss, earlier.Model.ExpectedLabel)
+		j.SetLoss(string(earlier.Model.Loss), earlier.Model.ExpectedLabel)
 	}
 	j.Model.ContinueLoss(&earlier.Model)
 	if a, b, frozen := earlier.Model.RowLoss(), j.Model.RowLoss(), j.Model.About().FrozenParts; frozen != "" && a.Labels != b.Labels {

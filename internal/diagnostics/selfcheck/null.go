@@ -48,6 +48,10 @@ func nullOf(p *plan.Plan, set plan.Set, s *metric.Summary) (c nullComparison, ok
 		shares := classShares(p, set, s)
 		c.model, c.loss, unit = s.Deviance/s.Weight/2, entropy(shares), float64(len(shares))
 	}
+	if s.Custom.Rows > 0 {
+		c = nullComparison{model: s.MeanLoss(), loss: s.Custom.NullExcess / s.Weight, metric: "loss above that of perfect predictions", shown: 1}
+		unit = 2 * c.loss
+	}
 	if set != plan.SetTrain {
 		c.noise += 5 * unit / float64(s.Rows)
 		if p.Job.Model.ClassWeight != "" { // its probabilities are those of balanced classes

@@ -237,7 +237,7 @@ func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
 			unit = 4 * label
 		}
 	}
-	if off := s.Excess / s.Weight; m.ClassWeight == "" && !m.PenalizeBias && unit > 0 && math.Abs(off) > farMean*unit {
+	if off := s.Excess / s.Weight; m.ClassWeight == "" && !m.PenalizeBias && s.Custom.Rows == 0 && unit > 0 && math.Abs(off) > farMean*unit {
 		return warning("mean_prediction", "the mean prediction on the training rows is %.6g, and the mean label is %.6g, so predictions are biased: %s", label+off, label, r.trainingAdvice())
 	}
 	return nil

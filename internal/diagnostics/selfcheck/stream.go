@@ -55,7 +55,7 @@ func labelScale(head *scaling.Statistics, recent *metric.Summary) *param.Warning
 	from, rounding := "the mean of the head of the stream, where the standard deviation", 1e-6*math.Abs(head.LabelMean)
 	// head describes label minus offset, which recent does not record, so compare the prediction errors instead.
 	if head.Offset != nil {
-		distance, rounding = math.Sqrt(2*recent.MeanLoss()), rounding+head.Offset.Resolution
+		distance, rounding = math.Sqrt(2*recent.Loss/recent.Weight), rounding+head.Offset.Resolution
 		from = "their predictions, and in the head of the stream the standard deviation of label minus offset"
 	}
 	if !(distance > farLabels*head.LabelDeviation+rounding) {

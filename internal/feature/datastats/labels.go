@@ -31,7 +31,7 @@ func targetOf(j *job.Job) feature.LabelUse {
 		return feature.ForAny
 	case j.Model.ClassWeight != "":
 		return feature.ForClasses
-	case labels == objective.Counts:
+	case labels == objective.Counts, labels == objective.Numbers && !j.Model.RowLoss().ShiftInvariant():
 		return feature.ForCounts
 	case labels == objective.Numbers:
 		return feature.ForNumbers

@@ -20,6 +20,8 @@ type Kind struct {
 	For string
 	// Losses names the losses that model.loss chooses from, the default first. An unsupervised kind has none.
 	Losses []string
+	// Link is set for a linear kind that takes a custom loss. It is the model.loss.link with which the kind predicts.
+	Link string
 	// Keys are the kind's own keys below model, with their defaults as text. A key with the default "" is required,
 	// or follows from other keys.
 	Keys map[string]string

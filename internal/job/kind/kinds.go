@@ -3,6 +3,8 @@ package kind
 import (
 	"fmt"
 	"maps"
+
+	"parley/internal/numeric/objective"
 )
 
 // FewNetworkRows is the size of the data up to which a network is regularized, and is trained by few workers.
@@ -70,7 +72,8 @@ func linear(name, use, loss string, optionalKeys ...string) Kind {
 	for _, key := range optionalKeys {
 		keys[key] = Optional
 	}
-	return Kind{Name: name, For: use, Losses: []string{loss}, Adapts: []string{loss}, Keys: keys, Streams: true, AutoTraining: true}
+	return Kind{Name: name, For: use, Losses: []string{loss}, Link: objective.LinkOf(loss), Adapts: []string{loss},
+		Keys: keys, Streams: true, AutoTraining: true}
 }
 
 // network completes the entry of a neural network. A round is one step, with the batches of all workers.

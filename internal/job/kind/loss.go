@@ -29,8 +29,8 @@ func (k *Kind) HasLoss(holds func(objective.Loss) bool) bool {
 	return slices.ContainsFunc(k.Losses, func(name string) bool { return holds(objective.Of(name)) })
 }
 
-// Loss returns the loss of a model of the kind. chosen is model.loss, which kinds with one loss ignore. For a kind
-// without a loss, only Metrics is set.
+// Loss returns the loss of a model of the kind. chosen is model.loss, which kinds with one loss ignore unless it is
+// a formula. For a kind without a loss, only Metrics is set.
 func (k *Kind) Loss(chosen string) objective.Loss {
 	if len(k.Losses) == 0 {
 		return objective.Loss{Metrics: k.Metrics}
@@ -39,13 +39,15 @@ func (k *Kind) Loss(chosen string) objective.Loss {
 }
 
 // IsAdaptive reports whether adagrad scales its steps by feature for the chosen loss: see Adapts.
-func (k *Kind) IsAdaptive(chosen string) bool { return slices.Contains(k.Adapts, k.lossName(chosen)) }
+func (k *Kind) IsAdaptive(chosen string) bool {
+	return slices.ContainsFunc(k.Adapts, func(name string) bool { return objective.Of(name).Name == k.Loss(chosen).Name })
+}
+
+// TakesFormula reports whether the kind can be trained with a custom loss.
+func (k *Kind) TakesFormula() bool { return len(k.Losses) > 1 || k.Link != "" }
 
 func (k *Kind) lossName(chosen string) string {
-	switch len(k.Losses) {
-	case 0:
-		return ""
-	case 1:
+	if len(k.Losses) == 1 && objective.Of(chosen).Formula == nil {
 		return k.Losses[0]
 	}
 	return chosen

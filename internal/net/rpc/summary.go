@@ -23,6 +23,9 @@ func Summary(s *metric.Summary) *parleyv1.Summary {
 	if s.Groups.Groups > 0 {
 		m.Groups = Pack(s.Groups)
 	}
+	if s.Custom.Rows > 0 {
+		m.Custom = Pack(s.Custom)
+	}
 	if len(s.Residuals) > 0 {
 		m.Residuals = Pack(s.Residuals)
 	}
@@ -61,6 +64,11 @@ func FromSummary(m *parleyv1.Summary) (*metric.Summary, error) {
 		s.Scores.Images[i] = last
 	}
 	s.Unpack()
+	if len(m.GetCustom()) > 0 {
+		if err := Unpack(m.GetCustom(), &s.Custom); err != nil {
+			return nil, err
+		}
+	}
 	if len(m.GetResiduals()) > 0 {
 		if err := Unpack(m.GetResiduals(), &s.Residuals); err != nil {
 			return nil, err

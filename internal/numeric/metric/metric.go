@@ -60,6 +60,8 @@ type Summary struct {
 	// also in Rows.
 	ByCount bool `json:"-"`
 
+	Custom Custom `json:"custom,omitzero"`
+
 	// Ranking is that of a model that recommends, which has no other metrics.
 	Ranking *Ranking `json:"ranking,omitempty"`
 	// Groups has the metrics of Grades.
@@ -343,6 +345,7 @@ func (s *Summary) add(o *Summary) {
 	s.Weight += o.Weight
 	s.Unknown += o.Unknown
 	s.Loss += o.Loss
+	s.Custom.add(o.Custom)
 	s.Excess += o.Excess
 	s.SquaredError += o.SquaredError
 	s.AbsoluteError += o.AbsoluteError
@@ -360,6 +363,9 @@ func (s *Summary) MeanLoss() float64 {
 	if s.Weight == 0 {
 		return 0
 	}
+	if s.Custom.Rows > 0 {
+		return s.Custom.Excess / s.Weight
+	}
 	return s.Loss / s.Weight
 }
 
@@ -374,6 +380,9 @@ func (s *Summary) Metrics() map[string]float64 {
 		if v := over / under; linalg.FiniteScalar(v) {
 			m[name] = v
 		}
+	}
+	if s.Custom.Rows > 0 && s.Custom.Undefined == 0 {
+		put("loss", s.Custom.Loss, s.Weight)
 	}
 	switch s.Kind {
 	case Classification, MarginClassification:

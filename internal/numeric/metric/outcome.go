@@ -24,6 +24,9 @@ type Outcome struct {
 	Expected          bool
 	// Unseen says that the model does not have the row's class. See MarkUnseen.
 	Unseen bool
+	// HasCustom says that the model has a custom loss, which is CustomLoss for this row.
+	HasCustom  bool
+	CustomLoss float64
 }
 
 // NewRecorder returns a Summary that adds nothing up, but appends an Outcome to *to for each row that a model
@@ -73,6 +76,9 @@ func (s *Summary) Add(o *Outcome) {
 		s.Weight += w
 	}
 	s.Loss += float64(w * o.Loss)
+	if o.HasCustom {
+		s.Custom.addRow(w, o.CustomLoss, o.CustomLoss, 0)
+	}
 	switch o.Kind {
 	case Classification, MarginClassification:
 		s.addTwoClasses(o)

@@ -1,6 +1,9 @@
 package objective
 
 import (
+	"encoding/json"
+	"strings"
+
 	"parley/internal/linalg"
 	"parley/internal/numeric/metric"
 )
@@ -68,11 +71,19 @@ type Loss struct {
 	// Ratio is what the exponential of a coefficient is called, or "" for the identity link.
 	Ratio string
 
+	// Formula is set for a custom loss. Name and the other fields then describe the reference loss of its link.
+	Formula *Formula
+
 	function func(Settings) Function
 }
 
-// Of returns a loss by its name or alias, or the zero value if there is none.
+// Of returns a loss by its name, its alias or a Formula.String, or the zero value if there is none.
 func Of(name string) Loss {
+	if strings.HasPrefix(name, "{") {
+		if f := new(Formula); json.Unmarshal([]byte(name), f) == nil {
+			return f.loss()
+		}
+	}
 	for i := range losses {
 		if l := &losses[i]; name != "" && (name == l.Name || name == l.Alias) {
 			return *l
@@ -87,7 +98,7 @@ func (l Loss) Accepts(label float32) bool {
 }
 
 // IsLeastSquares reports whether the loss is half the squared error.
-func (l Loss) IsLeastSquares() bool { return l.Name == "squared" }
+func (l Loss) IsLeastSquares() bool { return l.Name == "squared" && l.Formula == nil }
 
 // LabelType is the type of label that a loss requires.
 type LabelType int

@@ -20,6 +20,14 @@ type Settings struct {
 	PositiveLabel float32 // of the positive class; every other label is negative
 	Power         float64 // the variance power of tweedie
 	Quantile      float64 // that the pinball loss predicts
+	Units
+}
+
+// Units are those in which a custom loss is trained. A margin m stands for Center + Scale·m. Labels stay raw, since an
+// expression may depend on their size. The zero value is for a model that is not being trained.
+type Units struct {
+	Null          *NullFit
+	Center, Scale float64
 }
 
 // Objective is a loss with its settings. Function is nil for a loss with a margin for each class: see Multiclass.
@@ -76,6 +84,8 @@ func DeriveAll(f Function, losses, margins, hessians []float64, labels []float32
 	switch f := f.(type) {
 	case logistic:
 		linalg.LogisticAll(losses, margins, hessians, labels, f.positive)
+	case *custom:
+		f.deriveAll(losses, margins, hessians, labels)
 	case squared:
 		for i, margin := range margins {
 			losses[i], margins[i] = f.Gradient(margin, labels[i])
@@ -96,7 +106,7 @@ func DeriveAll(f Function, losses, margins, hessians []float64, labels []float32
 
 // Smoothing says how the corner of a loss is rounded.
 type Smoothing struct {
-	// Width is that of the corner of the pinball loss, in the units of the labels. 0 leaves the corner.
+	// Width is that of the corner of the pinball loss or a custom one, in the units of the margins. 0 leaves the corner.
 	Width float64
 	// Sharp makes the Hessian of hinge nearly the true one instead of an upper bound. Newton's method then
 	// converges in far fewer passes, but needs a line search.

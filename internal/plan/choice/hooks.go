@@ -5,8 +5,10 @@ import (
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/numeric/objective"
+	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
+	"parley/internal/rows/batch"
 )
 
 // Shaper is the hook of a kind whose loss or sizes follow from the data.
@@ -53,6 +55,9 @@ const MaxEmbeddedKeys = 1 << 26
 func Baseline(p *plan.Plan, v *job.TrialFold) (*job.Job, []Decision) {
 	j, m := *p.Job, &p.Job.Model
 	j.Model = job.Model{Kind: LinearKind(m.Loss), LinearOptions: m.LinearOptions, ClassWeight: m.ClassWeight, Threshold: m.Threshold}
+	if m.Loss.Formula() != nil {
+		j.Model.Loss = m.Loss
+	}
 	j.Search, j.Open, j.Run.Validation = nil, &job.AutoSettings{Rules: job.OpenRules, L2: true}, v
 	return Of(nil, p.For(&j))
 }
@@ -89,4 +94,19 @@ func (s *Sample) SuitsLoss() bool {
 	default:
 		return s.Train.Least == nil || loss.Accepts(s.Train.Least.Value)
 	}
+}
+
+// FitNull adds the null model of a custom loss to the statistics. raw has the sampled rows with their offsets.
+func (s *Sample) FitNull(stats *scaling.Statistics, raw *batch.CSR) error {
+	loss, train := s.Job.Model.RowLoss(), s.Train
+	if loss.Formula == nil || !s.SuitsLoss() || train.Least == nil && !loss.Labels.AreClasses() {
+		return nil
+	}
+	if train.LabelOffset != 0 && !loss.ShiftInvariant() {
+		return param.Errorf(param.Invalid, "model.init has its labels relative to %v, so model.loss must depend only on prediction - label: train from scratch", train.LabelOffset)
+	}
+	if err := stats.FitNull(loss, raw, train.LabelValues(), train.LabelRows()); err != nil {
+		return param.Errorf(param.Invalid, "model.loss.expression: %w", err)
+	}
+	return nil
 }

@@ -253,6 +253,10 @@ func (x *Problem) solver(keys float64, searches bool) *param.NewtonSettings {
 			s.NullLoss -= float64(p * linalg.Log(p))
 		}
 	}
+	if x.Null != nil && x.Null.Flat { // it is minimized in stages, like the pinball loss
+		s.NullLoss, s.Mean, s.Smoothing = max(x.Null.Excess/x.scaling.RawLoss(1), 1e-6), 0, x.scaling.Smoothing
+		s.Dispersion, s.Deviance = cmp.Or(s.Dispersion, 1), s.NullLoss
+	}
 	return s
 }
 
@@ -326,8 +330,8 @@ func Penalty(j *job.Job, l2 float64) Decision {
 }
 
 // LinearKind returns the linear kind that has a loss of an fm or a network, or "" if there is none.
-func LinearKind(loss string) string {
-	return cmp.Or(kind.Names(func(k *kind.Kind) bool { return k.IsConvex() && k.Loss("").Name == objective.Of(loss).Name })...)
+func LinearKind(loss job.Loss) string {
+	return cmp.Or(kind.Names(func(k *kind.Kind) bool { return k.IsConvex() && k.Loss("").Name == objective.Of(string(loss)).Name })...)
 }
 
 // SetNewton gives a job the settings with which newton fits the linear model of a plan, and searches for its penalty.

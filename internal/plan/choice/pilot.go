@@ -81,7 +81,7 @@ type pilot struct {
 func newPilot(c Pilot, j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) *pilot {
 	s := scaling.New(j, stats, scaling.Shape{}, nil)
 	p := &pilot{rows: s.Rows().Apply(sample.Rows), width: 1 + c.Rank, rate: c.Rate, initScale: j.Model.InitScale}
-	p.loss = j.Model.Objective(sample.Labels)
+	p.loss = j.Model.ObjectiveIn(s.LossUnits(stats), sample.Labels)
 	if j.Model.RowLoss().Labels == objective.TwoClasses {
 		p.nullMargin = s.Intercept()
 	}

@@ -37,7 +37,7 @@ func (s *Scaling) Penalty(keys param.Key) *Penalty {
 			p.Columns = append(p.Columns, Column{Column: c.Column, Scale: c.Scale})
 		}
 	}
-	if p.Columns == nil && s.Rest == 1 && s.LabelScale == 1 && s.LossScale == 0 {
+	if p.Columns == nil && s.Rest == 1 && s.LabelScale == 1 && s.LossScale == 0 && s.Custom == nil {
 		return nil
 	}
 	c := newConversion(s.Shape, p.Columns, s.Rest, s.LabelScale, 0, nil) // without centers it multiplies each key by its k
@@ -111,6 +111,9 @@ const smallLabel = 0.5
 // exceed that of the loss.
 func (s *Scaling) adaptToPenalty(m *job.Model, freeBias bool) {
 	least := min(1, math.Sqrt(m.L2))
+	if s.Custom != nil {
+		least = min(1, math.Sqrt(m.L2/s.Custom.Curvature))
+	}
 	s.Columns, s.Rest = slices.Clone(s.Columns), max(s.Rest, least)
 	for i := range s.Columns {
 		c := &s.Columns[i]

@@ -3,6 +3,7 @@ package scaling
 import (
 	"slices"
 
+	"parley/internal/numeric/objective"
 	"parley/internal/rows/batch"
 )
 
@@ -20,6 +21,7 @@ type RowScaler struct {
 	labelCenter, labelScale, weight float64
 	lossScale                       float64
 	offset                          *RowOffset
+	custom                          *objective.NullFit
 }
 
 // maxTabled bounds the columns whose scales are in a table. Others are searched for.
@@ -31,8 +33,9 @@ func (s *Scaling) Rows() *RowScaler {
 		return nil
 	}
 	r := newRows(s.Columns, s.Rest)
-	r.labelCenter = s.LabelCenter
-	r.labelScale = s.LabelScale
+	if r.custom = s.Custom; r.custom == nil {
+		r.labelCenter, r.labelScale = s.LabelCenter, s.LabelScale
+	}
 	r.weight = s.Weight
 	r.offset = s.Offset
 	r.lossScale = s.LossScale
@@ -97,6 +100,9 @@ func (r *RowScaler) ApplyIn(spare *batch.RowBuffer, rows *batch.CSR) *batch.CSR 
 	out := *rows
 	if center != 0 || r.labelScale != 1 {
 		out.Labels = standardize(rows.Labels, center, r.labelScale)
+	}
+	if r.custom != nil && slices.Contains(rows.Weights, 0) {
+		out.Labels = relabelWeightless(rows, r.custom.Label)
 	}
 	if rows.Weights != nil && r.weight != 1 {
 		out.Weights = standardize(rows.Weights, 0, r.weight)

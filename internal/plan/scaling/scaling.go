@@ -45,9 +45,11 @@ type Scaling struct {
 	Kept []Center
 	// LabelCenter and LabelScale standardize numeric labels. They are 0 and 1 for others.
 	LabelCenter, LabelScale float64
-	// Smoothing is the initial width over which the corner of the pinball loss is rounded, in standardized units. It is
-	// 0 for other losses.
+	// Smoothing is the initial width over which the corner of the pinball loss or a flat custom loss is rounded, in
+	// standardized units. It is 0 for other losses.
 	Smoothing float64 `json:",omitempty"`
+	// Custom is set for a custom loss, which gets raw labels, and applies LabelCenter and LabelScale to the margins.
+	Custom *objective.NullFit `json:",omitempty"`
 	// Offset is nil without data.offset.
 	Offset *RowOffset `json:",omitempty"`
 	// Weight is the mean row weight, which weights are divided by.
@@ -116,11 +118,16 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 func (s *Scaling) scaleLabel(j *job.Job, stats *Statistics, labels []int64, freeBias bool) {
 	m := &j.Model
 	unscaled := m.RawPenalty && !s.RawPenalty
-	loss := m.Objective(nil)
+	loss := m.ObjectiveIn(objective.Units{Null: stats.Null}, nil)
 	if freeBias && loss.Labels == objective.Numbers {
 		s.LabelCenter = loss.NullMargin(objective.LabelStatistics{Mean: stats.LabelMean, Quantile: stats.LabelQuantile})
 	}
+	if s.Custom = stats.Null; s.Custom != nil && s.Custom.Flat {
+		s.Smoothing = 0.25
+	}
 	switch {
+	case stats.Null != nil && loss.Labels == objective.Numbers:
+		s.LabelScale = stats.Null.Spread
 	case m.Quantile > 0:
 		// Scaling the label multiplies the pinball loss and an L1 penalty alike, so L1 does not prevent it.
 		if stats.Spread > 0 && !(unscaled && (m.L2 > 0 || j.Optimizer.Kind == "ftrl")) {
@@ -164,7 +171,7 @@ func centersOnly(columns []Column) (centered []Column) {
 
 // nullMargins returns the link of the mean label, for counts and classes.
 func nullMargins(m *job.Model, stats *Statistics, labels []int64) []float64 {
-	loss, shares := m.Objective(nil), stats.Shares(labels)
+	loss, shares := m.ObjectiveIn(objective.Units{Null: stats.Null}, nil), stats.Shares(labels)
 	switch {
 	// A job with the wrong number of classes is rejected elsewhere.
 	case loss.Labels != objective.Counts && len(shares) < 2, loss.Labels == objective.TwoClasses && len(shares) != 2:
@@ -226,7 +233,9 @@ func (s *Scaling) RawLoss(loss float64) float64 {
 	if s.LossScale > 0 {
 		return float64(loss * s.LossScale)
 	}
-	if s.Smoothing > 0 {
+	if s.Custom != nil {
+		loss *= s.Custom.Curvature
+	} else if s.Smoothing > 0 {
 		return float64(loss * s.LabelScale)
 	}
 	return float64(loss * float64(s.LabelScale*s.LabelScale))

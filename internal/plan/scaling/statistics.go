@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/numeric/objective"
 	"parley/internal/numeric/stats"
 	"parley/internal/rows/batch"
 )
@@ -33,6 +34,8 @@ type Statistics struct {
 	LabelQuantile float64    `json:",omitempty"`
 	Spread        float64    `json:",omitempty"`
 	Offset        *RowOffset `json:",omitempty"`
+	// Null is set for a custom loss. The statistics above are then those of its reference loss.
+	Null *objective.NullFit `json:",omitempty"`
 	// Roles has the param.ColumnRole of each column, for jobs with model.inference.
 	Roles string `json:",omitempty"`
 	// Classes has the total weight of each distinct label, in units of rows. It is nil if Sample.Labels is.

@@ -105,6 +105,7 @@ type dependency struct {
 
 var dependencies = []dependency{
 	{"tweedie_deviance d2", false, "the distribution (model.kind and model.power)", func(r *Run, _ string) any { return r.settingsWith("model.kind", "model.power") }},
+	{"loss", false, "model.loss", func(r *Run, _ string) any { return r.settingsWith("model.loss") }},
 	{"pinball_loss", false, "model.quantile", func(r *Run, _ string) any { return r.Setting("model.quantile") }},
 	{"precision recall f1", false, "whether they are of the positive class or averaged over all classes", func(r *Run, set string) any { return has(r.metrics(set), "auc") }},
 	{"perplexity explained", false, "the vocabulary and the term weights", func(r *Run, _ string) any {
@@ -153,7 +154,7 @@ func (g *group) winners(name string) []*Run {
 }
 
 // rankedBy are the metrics that may order runs, the preferred one first.
-var rankedBy = strings.Fields("auc accuracy poisson_deviance gamma_deviance tweedie_deviance pinball_loss rmse mae perplexity explained")
+var rankedBy = strings.Fields("loss auc accuracy poisson_deviance gamma_deviance tweedie_deviance pinball_loss rmse mae perplexity explained")
 
 // rank orders the runs by the metric that most of them can be compared by.
 func (g *group) rank() {

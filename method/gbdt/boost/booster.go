@@ -84,7 +84,7 @@ func (b *booster) advance(r *report, entry []byte) error {
 		b.tallied, b.phase = *r, totaling
 	case totaling:
 		b.requestRoots(r.values)
-	case renewing:
+	case renewing, searching:
 		values := r.values
 		for _, g := range b.growers {
 			values = g.renew(values)
@@ -107,7 +107,7 @@ func (b *booster) expects(r *report) bool {
 		tallies = len(b.Statistics.Features)
 	case totaling:
 		values = b.totals()
-	case renewing:
+	case renewing, searching:
 		values = len(b.leaves())
 	}
 	return len(r.candidates) == nodes && len(r.values) == values && len(r.tallies) == tallies
@@ -141,6 +141,7 @@ func (b *booster) requestRoots(totals []float64) {
 		scaleOf = newLongScale
 	}
 	for i, g := range b.growers {
+		g.meanGradient = totals[firstTreeTotal+2*i] / float64(b.Rows)
 		g.scale = scaleOf(b.Rows, totals[firstTreeTotal+2*i], totals[firstTreeTotal+2*i+1])
 		b.requests = append(b.requests, request{scale: g.scale, sample: g.sample, tree: i, nodes: []leaf{g.nodes[0].leaf}})
 	}
@@ -165,6 +166,8 @@ func (b *booster) grow(candidates []candidate) {
 	}
 	switch {
 	case rounds > 1:
+	case b.LineSearch:
+		b.phase, b.requests = searching, nil
 	case b.renewalRounds() > 0:
 		b.phase, b.requests = renewing, nil
 	default:

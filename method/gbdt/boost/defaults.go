@@ -131,7 +131,10 @@ func (s *setup) regularize(p *plan.Plan) {
 		}
 		s.GainUnit = hessian
 	}
-	s.L2 = givenOr(j, "model.l2", j.Model.L2/s.WeightUnit, hessian)
+	if null := stats.Null; null != nil {
+		s.LossUnit, s.LineSearch, s.GainUnit = null.Curvature, null.Flat, hessian*null.Spread*null.Spread
+	}
+	s.L2 = givenOr(j, "model.l2", j.Model.L2/s.rawUnit(), hessian)
 	// The factors 1e-3 and 10 equal LightGBM's defaults for min_sum_hessian_in_leaf and cat_smooth. The row limits for
 	// categories shrink on small data, which could otherwise have no categorical splits.
 	s.MinHessian, s.Smoothing = 1e-3*hessian, 10*hessian
@@ -179,6 +182,10 @@ func (s *setup) validate(p *plan.Plan, folds int) {
 	rows := s.FoldShare * float64(s.Rows) * float64(folds) / param.Parts
 	// A lower learning rate needs proportionally more iterations for the same progress, so the patience is 3/Rate.
 	s.Stop = stopRule{Patience: int(max(20, min(3/s.Rate, 500))), Tolerance: 1e-3, Significant: min(0.2, noiseRows/rows)}
+	if null := p.Train.Statistics.Null; null != nil { // outliers would make all progress on the other rows look negligible
+		s.Stop.Tolerance *= 1 - null.Outliers
+		s.Stop.Significant *= 1 - null.Outliers
+	}
 	// Regression does not need the RowShare rule: its errors fall geometrically, so the tolerance soon ends training.
 	if p.Job.Model.RowLoss().Labels != objective.Numbers {
 		s.Stop.RowShare = 1 / rows

@@ -14,8 +14,9 @@ type deriver struct {
 	loss   *objective.Objective
 	labels []float32 // the label value of each class
 	// damping multiplies the Hessians, so that a learning rate means what it does in LightGBM.
-	damping float64
-	fused   fusedLoss
+	damping     float64
+	fused       fusedLoss
+	ofResiduals bool // the loss depends only on margin - label
 }
 
 func newDeriver(loss *objective.Objective, labels []float32) *deriver {
@@ -29,6 +30,10 @@ func newDeriver(loss *objective.Objective, labels []float32) *deriver {
 		d.damping = 2
 	case loss.Labels == objective.TwoClasses:
 		d.fused.positive = labels[len(labels)-1]
+	}
+	d.ofResiduals = loss.ShiftInvariant()
+	if loss.Formula != nil { // the fused kernel is that of its reference loss
+		d.fused = fusedLoss{}
 	}
 	return d
 }
@@ -74,8 +79,8 @@ func (d *deriver) deriveShard(dst []derivatives, k *block, g *grower, shard shar
 		return store(dst, gradients, hessians, weights, d.damping)
 	}
 	objective.DeriveAll(d.loss.Function, losses, gradients, hessians, labels)
-	// The quantile loss has no curvature. With Hessians of 1, splits are least-squares fits to the gradients.
-	for i := 0; g.setup.renewalRounds() > 0 && i < len(hessians); i++ {
+	// The quantile loss and its like have no curvature. With Hessians of 1, splits are least-squares fits to the gradients.
+	for i := 0; g.setup.renewalRounds() > 0 && d.ofResiduals && i < len(hessians); i++ {
 		hessians[i] = 1
 	}
 	sums := store(dst, gradients, hessians, weights, d.damping)
@@ -137,7 +142,7 @@ func (d *deriver) validate(k *block, fit, fold int, shard shardRows, s *scratch)
 	for i, loss := range losses {
 		// The Poisson loss omits the term y·(log y - 1), which does not depend on the model. Adding it gives half the
 		// deviance, which is 0 for a perfect fit, as the relative tolerance of early stopping requires.
-		if y := float64(s.labels[i]); d.loss.Power == 1 && y > 0 {
+		if y := float64(s.labels[i]); d.loss.Power == 1 && d.loss.Formula == nil && y > 0 {
 			loss += float64(y * (linalg.Log(y) - 1))
 		}
 		sum += float64(loss * float64(weights[rows[i]]))

@@ -49,6 +49,8 @@ type grower struct {
 	// usual is the 20th percentile of the previous tree's split gains, or 0 unless that tree got all its leaves. Splits
 	// that gain less are postponed.
 	usual float64
+	// meanGradient is the mean absolute gradient of the rows before this tree.
+	meanGradient float64
 }
 
 type node struct {

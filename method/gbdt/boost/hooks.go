@@ -92,7 +92,7 @@ func (s *setup) complete(j *job.Job) []choice.Decision {
 	m := &j.Model
 	m.Trees, m.Leaves, m.MinRows, m.Bins = s.Trees, s.Leaves, int(s.MinRows), s.Bins
 	m.RowFraction, m.ColumnFraction, j.Optimizer.Rate = s.RowFraction, s.ColumnFraction, s.Rate
-	m.L2 = givenOr(j, "model.l2", m.L2, s.L2*s.WeightUnit)
+	m.L2 = givenOr(j, "model.l2", m.L2, s.L2*s.rawUnit())
 	j.Run.Ranges = givenOr(j, "run.ranges", j.Run.Ranges, min(j.Run.Ranges, 1+s.layout().size()*s.Leaves/rangeBins))
 	j.Run.Epochs, j.Run.Rounds = s.Trees, s.Rounds*s.stepsPerIteration()
 	why := fmt.Sprintf("the default for %d rows", s.Rows)

@@ -19,6 +19,7 @@ const (
 	splitting              // a histogram for each request, divided among the ranges by column
 	renewing               // a residualHistogram for each leaf (quantile loss), which go to the first range only
 	tallying               // nothing: contribution.summaries has the tallies of the features that the range owns
+	searching              // the slopes of each leaf (line search), which go to the first range only
 	phaseCount
 )
 
@@ -60,7 +61,7 @@ type leaf struct {
 // report is the result of a round, either from one range or merged over all ranges.
 type report struct {
 	candidates []candidate // the best split of each requested node, in the order of the requests
-	values     []float64   // the sums of a totaling round, or the leaves' quantiles in a renewing round
+	values     []float64   // the sums of a totaling round, or a result for each leaf in a renewing or searching round
 	tallies    []tally     // the totals of a tallying round
 	// edges has the bin edges of each statistic. Trainers choose them from the tallies, and add them to that round's
 	// entry in the log, so that Assemble need not choose them again.

@@ -1,6 +1,7 @@
 package boost
 
 import (
+	"cmp"
 	"math"
 
 	"parley/internal/linalg"
@@ -53,10 +54,10 @@ func quantiles(histograms []residualHistogram, q float64) (values []float64) {
 
 // renew sets the tree's leaf values from the first elements of quantiles, and returns the elements that remain for the
 // following trees. To enforce monotone constraints, it gives each inner node the weighted mean of its children, and
-// then clamps the values from the root down.
+// then clamps the values from the root down. After a line search, the elements are multiples of the values so far.
 func (g *grower) renew(quantiles []float64) []float64 {
 	for _, id := range g.leaves() {
-		g.nodes[id].value, quantiles = quantiles[0]*g.setup.Spread, quantiles[1:]
+		g.nodes[id].value, quantiles = quantiles[0]*cmp.Or(g.setup.Spread, g.nodes[id].value), quantiles[1:]
 	}
 	for i := len(g.splits) - 1; i >= 0; i-- {
 		left, right := &g.nodes[2*i+1], &g.nodes[2*i+2]

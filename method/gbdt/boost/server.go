@@ -128,6 +128,10 @@ func (s *server) Apply(sum *ps.Push) {
 		r.candidates = s.search(t, &c)
 	case tallying:
 		r.tallies = mergeTallies(c.summaries)
+	case searching:
+		for _, leaf := range buffer.View[slopes](c.integers) {
+			r.values = append(r.values, leaf.minimum())
+		}
 	case renewing:
 		r.values = quantiles(buffer.View[residualHistogram](c.integers), s.job.Model.Quantile)
 	case totaling:

@@ -1,6 +1,7 @@
 package boost
 
 import (
+	"cmp"
 	"encoding/json"
 	"math/bits"
 	"reflect"
@@ -32,6 +33,9 @@ type setup struct {
 	WeightUnit, GainUnit float64
 	// Spread is the scale of the labels, in which the quantile loss measures residuals. It is 0 for other losses.
 	Spread float64
+	// A custom loss is trained divided by LossUnit, which is 0 for others. LineSearch says that it is flat (linesearch.go).
+	LossUnit   float64 `json:",omitempty"`
+	LineSearch bool    `json:",omitempty"`
 
 	// Several models, called fits, are trained side by side, and the first is saved. Folds[i] is the validation fold
 	// that fit i holds out, or 0 if it trains on all rows. Fold 1 is shrunk to the fraction FoldShare of its rows.
@@ -72,12 +76,15 @@ func (s *setup) firstStatistic() int {
 // width returns the number of statistics that a feature can have: a count, and a mean for each output.
 func (s *setup) width() int { return 1 + len(s.Bias) }
 
+// rawUnit converts sums of weighted losses or Hessians to the units of the job.
+func (s *setup) rawUnit() float64 { return s.WeightUnit * cmp.Or(s.LossUnit, 1) }
+
 func (s *setup) stepsPerIteration() int { return (len(s.Bias) + s.Outputs - 1) / s.Outputs }
 
-// renewalRounds returns the number of extra rounds in which a step recomputes its leaf values: 1 for the quantile loss,
-// and otherwise 0.
+// renewalRounds returns the number of extra rounds in which a step recomputes its leaf values: 1 for the quantile loss
+// and for a line search, and otherwise 0.
 func (s *setup) renewalRounds() int {
-	if s.Spread > 0 {
+	if s.Spread > 0 || s.LineSearch {
 		return 1
 	}
 	return 0

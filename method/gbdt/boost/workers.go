@@ -295,6 +295,8 @@ func (w *workers) contribution(first param.Worker, rows *workerRows, summaries [
 		}
 	}
 	switch b.phase {
+	case searching:
+		message.integers = buffer.View[int64](b.leafSlopes(w.deriver.loss.Function, rows, first == 0))
 	case renewing:
 		leaves := b.leaves()
 		histograms := make([]residualHistogram, len(leaves))
@@ -312,7 +314,7 @@ func (w *workers) contribution(first param.Worker, rows *workerRows, summaries [
 			loss += k.loss
 		}
 		if b.beginsIteration() && len(b.steps) > 0 { // rows and loss are reported once per epoch, in its last round
-			c.Rows, c.Loss = rows.counted, loss*b.WeightUnit/w.Plan.Train.Statistics.MeanWeight
+			c.Rows, c.Loss = rows.counted, loss*b.rawUnit()/w.Plan.Train.Statistics.MeanWeight
 		}
 	}
 	var tallies [][]byte

@@ -5,13 +5,13 @@ import (
 	"hash"
 	"hash/fnv"
 	"slices"
-	"sync"
 
 	"github.com/chewxy/hm"
 	"gorgonia.org/gorgonia"
 	"gorgonia.org/tensor"
 
 	"parley/internal/linalg/buffer"
+	"parley/internal/numeric/expression/symbolic"
 	"parley/internal/process/panics"
 	"parley/internal/rows/batch"
 	"parley/method/neural"
@@ -51,13 +51,10 @@ type tapeStep struct {
 	arg []*tensorView
 }
 
-// building serializes the construction of graphs, since gorgonia has global state that they share.
-var building sync.Mutex
-
 // newGraph returns the graph of a model.
 func newGraph(s *neural.Settings, e *neural.Embedding) *graph {
-	building.Lock()
-	defer building.Unlock()
+	symbolic.Building.Lock()
+	defer symbolic.Building.Unlock()
 	expr := gorgonia.NewGraph()
 	g := &graph{settings: s, embedding: e, expr: expr, values: map[*gorgonia.Node]*tensorView{}, p: make([]float64, s.Layers[s.Layers.Count()])}
 	var weights, biases gorgonia.Nodes

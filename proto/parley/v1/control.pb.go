@@ -2672,6 +2672,7 @@ type Summary struct {
 	Ranking       []byte                 `protobuf:"bytes,44,opt,name=ranking,proto3" json:"ranking,omitempty"`                                                                                 // packed metric.Ranking
 	Residuals     []byte                 `protobuf:"bytes,45,opt,name=residuals,proto3" json:"residuals,omitempty"`                                                                             // packed []conformal.Row
 	Groups        []byte                 `protobuf:"bytes,46,opt,name=groups,proto3" json:"groups,omitempty"`                                                                                   // packed metric.GroupSums
+	Custom        []byte                 `protobuf:"bytes,47,opt,name=custom,proto3" json:"custom,omitempty"`                                                                                   // packed metric.Custom
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2926,6 +2927,13 @@ func (x *Summary) GetResiduals() []byte {
 func (x *Summary) GetGroups() []byte {
 	if x != nil {
 		return x.Groups
+	}
+	return nil
+}
+
+func (x *Summary) GetCustom() []byte {
+	if x != nil {
+		return x.Custom
 	}
 	return nil
 }
@@ -5764,7 +5772,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12#\n" +
 	"\x04unit\x18\x02 \x01(\v2\x0f.parley.v1.UnitR\x04unit\x12,\n" +
 	"\asummary\x18\x03 \x01(\v2\x12.parley.v1.SummaryR\asummary\x12&\n" +
-	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\xeb\a\n" +
+	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\x83\b\n" +
 	"\aSummary\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04bits\x18\x02 \x01(\x05R\x04bits\x12\x12\n" +
@@ -5799,7 +5807,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\tconfusion\x18\x1f \x03(\v2!.parley.v1.Summary.ConfusionEntryR\tconfusion\x12\x18\n" +
 	"\aranking\x18, \x01(\fR\aranking\x12\x1c\n" +
 	"\tresiduals\x18- \x01(\fR\tresiduals\x12\x16\n" +
-	"\x06groups\x18. \x01(\fR\x06groups\x1a<\n" +
+	"\x06groups\x18. \x01(\fR\x06groups\x12\x16\n" +
+	"\x06custom\x18/ \x01(\fR\x06custom\x1a<\n" +
 	"\x0eConfusionEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xbb\x01\n" +

@@ -172,6 +172,15 @@ full:
       data: {<<: *table, label: sold, weight: years}
       model: {kind: gbdt, trees: 6, leaves: 6, row_fraction: 0.8, column_fraction: 0.8}
       run: {workers: 3, ranges: 3}
+  gbdt-expression:
+    job:
+      data: {<<: *table, label: sold, weight: years}
+      model:
+        kind: gbdt
+        trees: 6
+        leaves: 6
+        loss: {expression: "-label*pow(1 - prediction, 1.5)*log(prediction) - (1 - label)*pow(prediction, 2)*log(1 - prediction)", link: logit}
+      run: {workers: 3, ranges: 3}
   gbdt-softmax-stop:
     job:
       data: {<<: *table, label: grade, holdout: 0.3}
@@ -374,6 +383,19 @@ variants:
     job:
       data: {<<: *table, label: claim, exposure: years}
       model: {kind: tweedie, power: 1.7}
+  linear-expression:
+    job:
+      data: {<<: *narrow, label: price, offset: years}
+      model: {kind: linear, loss: {expression: "max(4*(label - prediction), prediction - label)"}}
+  fm-expression:
+    job:
+      data: {<<: *narrow, label: visits, exposure: years}
+      model: {kind: fm, rank: 2, loss: {expression: prediction - label*log(prediction), link: log}}
+  mlp-expression:
+    job:
+      data: {<<: *narrow, label: price, holdout: 0.3}
+      model: {kind: mlp, hidden: [4], loss: {expression: "sqrt(1 + pow(prediction - label, 2))"}}
+      run: {epochs: 3, stop: {metric: loss}}
   quantile-defaults:
     job:
       data: {<<: *narrow, label: price, offset: years}
