@@ -53,12 +53,8 @@ func (t Triangle) Factor(tolerance float64) (dependent []int) {
 				dependent = append(dependent, i)
 			}
 		}
-		parallel.Spans(len(t)-end, tile, (len(t)-end)*factorPanel*factorPanel, func(lo, hi int) {
-			for j := first; j < end; j++ {
-				for _, row := range t[end+lo : end+hi] {
-					t.eliminate(row, first, j)
-				}
-			}
+		parallel.Spans(len(t)-end, panelRows, (len(t)-end)*factorPanel*factorPanel, func(lo, hi int) {
+			t.eliminatePanel(t[end+lo:end+hi], first)
 		})
 	}
 	return dependent
@@ -66,6 +62,29 @@ func (t Triangle) Factor(tolerance float64) (dependent []int) {
 
 // factorPanel is the number of columns that Factor computes together.
 const factorPanel = 32
+
+// panelRows is the most rows that eliminatePanel takes.
+const panelRows = 64
+
+// eliminatePanel gives the bits that eliminate would for each of some rows, and each column of the panel that begins at
+// first. The dot products of one row are too short for SIMD, so it computes each lane of Dot for all rows at once.
+func (t Triangle) eliminatePanel(rows [][]float64, first int) {
+	var solved [factorPanel][panelRows]float64 // by column and row
+	for j, pivots := range t[first : first+factorPanel] {
+		var lanes [8][panelRows]float64
+		for k, factor := range pivots[first : first+j] {
+			AddScaled(lanes[k%8][:len(rows)], solved[k][:len(rows)], factor)
+		}
+		pivot := pivots[first+j]
+		for r, row := range rows {
+			if pivot > 0 {
+				dot := tree(lanes[0][r], lanes[1][r], lanes[2][r], lanes[3][r], lanes[4][r], lanes[5][r], lanes[6][r], lanes[7][r])
+				solved[j][r] = (row[first+j] - dot) / pivot
+			}
+			row[first+j] = solved[j][r]
+		}
+	}
+}
 
 // subtractKnown subtracts what the factor's columns before first contribute to the columns from first up to end. That is
 // nearly all the work of Factor, and as a matrix product it reads each element once for a whole panel. known is scratch

@@ -79,9 +79,7 @@ func (s *solver) solve(rows *batch.CSR, i int) (unknown int) {
 			}
 			s.w[k] = max(0, (s.slack[k]+float64(row[k]*old)-s.l1)/(row[k]+s.l2))
 			if step := s.w[k] - old; step != 0 {
-				for j, g := range row {
-					s.slack[j] -= float64(step * g)
-				}
+				linalg.AddScaled(s.slack, row, -step)
 				change = max(change, step, -step)
 			}
 			largest = max(largest, s.w[k])
