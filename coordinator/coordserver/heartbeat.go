@@ -81,6 +81,31 @@ func (e expiredLeases) extend(node param.NodeID, lease time.Duration) time.Durat
 	return max(lease, min(lease<<min(e[node].count, 8), maxExtendedLease))
 }
 
+// overloadMeter keeps the longest recent silence after which a working node was heard from again.
+type overloadMeter struct {
+	silence time.Duration
+	ended   time.Time
+}
+
+// Such a silence is remembered for overloadMemory, and excuses one that is overloadFactor times as long.
+const overloadMemory, overloadFactor = 10 * time.Second, 4
+
+func (o *overloadMeter) note(now time.Time, silence time.Duration) {
+	if silence >= o.silence || now.Sub(o.ended) > overloadMemory {
+		*o = overloadMeter{silence, now}
+	}
+}
+
+// overloadExcuses reports whether several nodes have recently been late enough to explain a silence. Slow nodes get their
+// bursts of work at the same time, such as all pushes of a round, and without warning. So those that were late are the
+// only evidence that another, which is still silent, has not failed either.
+func (t *sessionTable) overloadExcuses(now time.Time, silence time.Duration) bool {
+	late := t.filter(func(x *session) bool {
+		return now.Sub(x.overload.ended) <= overloadMemory && silence <= overloadFactor*x.overload.silence
+	})
+	return len(late) > 1 && silence <= maxExtendedLease
+}
+
 // leaseExpiredLocked reports whether a node has been silent for too long. A node does not count as silent while one of
 // its messages waits to be processed. Otherwise a coordinator that is busy with the loss of many nodes would declare
 // the remaining ones dead too.
@@ -90,7 +115,7 @@ func (s *Server) leaseExpiredLocked(now time.Time, x *session) bool {
 	}
 	silent := now.Sub(x.heartbeat.last)
 	if silent > s.mu.nodes.expired.extend(x.member.Node, s.leaseOf(x)) {
-		return true
+		return !s.mu.nodes.overloadExcuses(now, silent)
 	}
 	has := func(m *coordinator.Machine) bool { return m.Placement().Serves(x.member.Node) }
 	needs := func(m *coordinator.Machine) bool { return !m.Placement().CanFailOver(x.member.Node) }

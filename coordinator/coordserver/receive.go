@@ -54,6 +54,9 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		return nil
 	}
 	now := s.nowLocked()
+	if !x.idle {
+		x.overload.note(now, now.Sub(x.heartbeat.last))
+	}
 	x.heartbeat.beat(now)
 	switch r := s.mu.jobs.byID[id]; {
 	case m.GetPiece() != nil || err != nil:

@@ -26,6 +26,7 @@ type session struct {
 	build          protocol.Build
 	roles          []string
 	heartbeat      heartbeatTracker
+	overload       overloadMeter
 	acked          time.Time   // the time of the last acknowledgement
 	messagePending atomic.Bool // a received message has not been handled yet
 	store          string      // as in parleyv1.Heartbeat

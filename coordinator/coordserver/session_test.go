@@ -109,6 +109,27 @@ func TestPunctual(t *testing.T) {
 	})
 }
 
+// TestOverload: a punctual server may be silent for longer while several others are late.
+func TestOverload(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		silent, b, c := w.connect("a", "ps").lives(), w.connect("b", "ps").lives(), w.connect("c", "ps").lives()
+		defer b.cancel()
+		defer c.cancel()
+		w.pass(time.Minute)
+		silent.beats()
+		b.beats()
+		c.beats()
+		w.pass(time.Second)
+		b.lives()
+		c.lives()
+		w.pass(2500 * time.Millisecond)
+		before := w.members()
+		if w.pass(3 * time.Second); len(before) != 3 || !slices.Equal(w.members(), []string{"b", "c"}) {
+			t.Errorf("members %v, and then %v", before, w.members())
+		}
+	})
+}
+
 // TestSpared: a server whose ranges have replicas is missed soon, however it was heard before. If the server with the replicas
 // is silent too, that one has its whole lease.
 func TestSpared(t *testing.T) {

@@ -121,8 +121,8 @@ func (s *session) checkLease(now time.Time, passed time.Duration, address string
 	working := len(s.agent.runners()) > 0
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if passed > 4*heartbeatEvery {
-		s.acked = s.acked.Add(passed) // this process was stopped, not the coordinator
+	if passed > 2*heartbeatEvery {
+		s.acked = s.acked.Add(passed - heartbeatEvery) // this process was stopped or overloaded, not the coordinator
 	}
 	if silent := now.Sub(s.acked); silent > coordinatorAge {
 		return param.Errorf(param.Retryable, "the coordinator has not answered for %v", silent.Round(time.Millisecond))
