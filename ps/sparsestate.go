@@ -28,6 +28,14 @@ type SparseSolver interface {
 	Attachment(v param.Version) []float32
 }
 
+// Forwarder is a SparseSolver that passes a large vector on to worker 0 in some rounds, at the end of its attachment.
+type Forwarder interface {
+	// Forwarded returns the variable that holds the vector, and is empty in other rounds. Checkpoints store it after Memory.
+	Forwarded() *[]float32
+	// WithoutForwarded returns the part of an attachment that the other workers get.
+	WithoutForwarded(attachment []float32) []float32
+}
+
 // SumLayout describes the contributions to a round of a SparseSolver.
 type SumLayout struct {
 	PerKey  int  // float32s for each listed key; 0 if only worker 0 contributes
@@ -156,10 +164,18 @@ func (t *solverState) Save(s *Snapshot) {
 	s.State = resize(s.State, len(t.state))
 	copy(s.State, t.state)
 	s.Memory = t.solver.Memory().Append(nil)
+	if f, ok := t.solver.(Forwarder); ok {
+		s.Memory = append(s.Memory, *f.Forwarded()...)
+	}
 }
 
 func (t *solverState) Load(s *Snapshot) error {
-	if err := t.solver.Memory().Decode(s.Memory); err != nil {
+	fields, memory := t.solver.Memory(), s.Memory
+	if f, ok := t.solver.(Forwarder); ok {
+		n := min(len(memory), 2*fields.Len())
+		memory, *f.Forwarded() = memory[:n], slices.Clone(memory[n:])
+	}
+	if err := fields.Decode(memory); err != nil {
 		return err
 	}
 	t.allocate(slices.Clone(s.Offsets))
@@ -179,11 +195,15 @@ func (t *solverState) LoadUndo(values []float32) bool {
 	return n == len(t.old) && len(values[n:])%2 == 0
 }
 
-func (t *solverState) Attachment(_ param.Worker, previous bool) [][]float32 {
+func (t *solverState) Attachment(w param.Worker, previous bool) [][]float32 {
+	words := t.attachments[0]
 	if previous {
-		return t.attachments[1:]
+		words = t.attachments[1]
 	}
-	return t.attachments[:1]
+	if f, ok := t.solver.(Forwarder); ok && w != 0 {
+		words = f.WithoutForwarded(words)
+	}
+	return [][]float32{words}
 }
 
 func (t *solverState) Accepts(p *Push) bool {

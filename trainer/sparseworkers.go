@@ -133,8 +133,8 @@ const (
 )
 
 // Finish ends the pass, and returns its contribution without scalars. sums are slot-major, and are rounded to float32.
-// extra, which may be empty, goes to the last range alone, after the scalars. Both come from SparseWorkers.Sums.
-// If the sums are too large, the contribution has zeros, and the ranges should get OverflowLoss.
+// extra, which may be empty, is divided among the ranges by ExtraPart, and follows the scalars. Both come from
+// SparseWorkers.Sums. If the sums are too large, the contribution has zeros, and the ranges should get OverflowLoss.
 func (p *SparsePass) Finish(rows int64, loss float64, sums, extra []float64) (c *Contribution, finite bool) {
 	w := p.workers
 	if !p.shared {
@@ -156,6 +156,12 @@ func (p *SparsePass) Finish(rows int64, loss float64, sums, extra []float64) (c 
 	slots := max(1, len(sums)/max(1, p.set.count()*w.Plan.Width))
 	return &Contribution{Parts: make([][]float32, len(w.Plan.Ranges)), Rows: rows, Loss: min(OverflowLoss, w.Plan.Scaling.RawLoss(loss)),
 		sparse: &sparseSums{columnValues{p.set, w.Plan.Width, slots, values}, extra, w}}, finite
+}
+
+// ExtraPart returns which of the n extra sums of a pass go to the range with a span. Each range gets the same share as
+// of the model's keys, and the last one gets at least one.
+func ExtraPart(n int, span param.Span, keys param.Key) (from, to int) {
+	return int(param.Key(n) * span.Lo / keys), int(param.Key(n) * span.Hi / keys)
 }
 
 // sparseSums are the sums of a team in a pass.
@@ -185,10 +191,8 @@ func (s *sparseSums) moveTo(c *Contribution) *ColumnPartition {
 		w.pushed[c.team] = last
 	}
 	for i, scalars := range c.Parts {
-		var extra []float64
-		if i == len(c.Parts)-1 {
-			extra = s.extra
-		}
+		from, to := ExtraPart(len(s.extra), w.Plan.Ranges[i].Span, w.Plan.Keys)
+		extra := s.extra[from:to]
 		lo, hi := last.keys.at[i], last.keys.at[i+1]
 		part := w.parts.Get((hi-lo)*s.slots + len(scalars) + 2*len(extra))[:0]
 		for slot := range s.slots {

@@ -20,6 +20,7 @@ type headSolver struct {
 	// solution has y·P·y (see recursion.scale), followed by the solved vector of each output.
 	solution []float64
 	factor   linalg.Triangle // the Cholesky factor, computed on demand from gram and shares
+	memory   packedGram      // holds the rows of factor
 }
 
 func newHeadSolver(n, outputs int) *headSolver {
@@ -91,9 +92,9 @@ func (h *headSolver) factorize() {
 	sums, counts := h.gram.row(h.n), h.gram.row(h.n+1)
 	total, scales := max(sums[h.n], math.SmallestNonzeroFloat32), make([]float64, h.n)
 	tail := counts[h.n+1] / (meanOf(counts) * float64(len(counts)))
-	h.factor = make(linalg.Triangle, h.n)
+	h.factor, h.memory = make(linalg.Triangle, h.n), append(h.memory[:0], h.gram...)
 	for i := range h.n {
-		row := slices.Clone(h.gram.row(i))
+		row := h.memory.row(i)
 		square := row[i]
 		linalg.AddScaled(row, sums[:i+1], -sums[i]/total)
 		if square > 0 {

@@ -2,6 +2,7 @@ package quasinewton
 
 import (
 	"math"
+	"slices"
 
 	"parley/internal/linalg"
 	"parley/internal/param"
@@ -16,7 +17,7 @@ import (
 func meanOf(x []float64) float64 { return linalg.Sum(x) / float64(len(x)) }
 
 // refresh updates the preconditioner from a pass. sums has each key's curvature-weighted sum of values, followed by the
-// sums of squared values. gram is the encoded Gram matrix of the head.
+// sums of squared values. gram is this range's part of the encoded Gram matrix of the head.
 func (s *solver) refresh(sums, gram []float32) {
 	// A variance gets this share of the squared mean added, so that a nearly constant column does not take huge steps.
 	const leastVariance = 0.01
@@ -35,9 +36,8 @@ func (s *solver) refresh(sums, gram []float32) {
 	})
 	if b, has := s.biases(); has {
 		repeat(b.slot(slotVariance), []float32{1})
-		s.head.setGram(gram)
 	}
-	s.age = 0
+	s.gramPart, s.age = slices.Clone(gram), 0
 }
 
 // repeat fills dst with copies of a pattern.

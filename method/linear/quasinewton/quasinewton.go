@@ -6,7 +6,8 @@
 // direction. Ranges do not talk to each other. To sum over all parameters, each range attaches its partial sums to the
 // response to a pull, and worker 0 pushes the totals back to all of them. All ranges thus make the same decisions.
 //
-// The head is the set of the most frequent columns, whose correlations the preconditioner takes into account.
+// The head is the set of the most frequent columns, whose correlations the preconditioner takes into account. Every
+// range adds up a part of their Gram matrix, and worker 0 forwards the parts to the last range, which solves with it.
 //
 // Package method creates one immutable Method for each job.
 package quasinewton
@@ -136,21 +137,23 @@ type share struct {
 	terms       int       // the number of sums in partialSums
 	partialSums []float64 // the sums over this range's keys, encoded by linalg.TreeSum.Append
 	entries     []float64 // values to broadcast: one range sets each, and the others leave it 0
+	gram        []float32 // the range's part of a new Gram matrix, for worker 0 alone
 }
 
 func (s share) encode() []float32 {
-	return record.Fields{s.fields(), &s.terms, new(len(s.entries)), s.entries, s.partialSums}.Append(nil)
+	words := record.Fields{s.fields(), &s.terms, new(len(s.entries)), new(len(s.partialSums)), s.entries, s.partialSums}.Append(nil)
+	return append(words, s.gram...)
 }
 
 func decodeShare(words []float32) (s share, err error) {
-	var entries int
-	if words, err = (record.Fields{s.fields(), &s.terms, &entries}).Cut(words); err != nil {
+	var entries, sums int
+	if words, err = (record.Fields{s.fields(), &s.terms, &entries, &sums}).Cut(words); err != nil {
 		return s, err
 	}
-	if len(words)%2 != 0 || entries < 0 || s.terms < 0 || entries+s.terms > len(words)/2 {
+	if len(words)%2 != 0 || entries < 0 || s.terms < 0 || sums < s.terms || entries+sums > len(words)/2 {
 		return s, fmt.Errorf("%d words do not hold %d entries and %d terms", len(words), entries, s.terms)
 	}
-	values := linalg.FromWords(nil, words)
-	s.entries, s.partialSums = values[:entries], values[entries:]
+	values := linalg.FromWords(nil, words[:2*(entries+sums)])
+	s.entries, s.partialSums, s.gram = values[:entries], values[entries:], words[2*len(values):]
 	return s, nil
 }

@@ -19,6 +19,7 @@ type solver struct {
 	path      *path
 	recursion recursion
 	head      *headSolver // nil except on the last range, which also owns the biases
+	gramPart  []float32   // this range's part of the head's Gram matrix, in the round after a pass has measured that
 
 	weight     float64   // the total weight of the training rows
 	curvature  []float64 // the mean second derivative of each output at the accepted point
@@ -57,6 +58,23 @@ func (s *solver) Memory() record.Fields {
 	return fields
 }
 
+// Forwarded implements ps.Forwarder.
+func (s *solver) Forwarded() *[]float32 { return &s.gramPart }
+
+// WithoutForwarded implements ps.Forwarder.
+func (s *solver) WithoutForwarded(attachment []float32) []float32 {
+	own, _ := decodeShare(attachment) // the worker reports a malformed one
+	return attachment[:len(attachment)-len(own.gram)]
+}
+
+// awaitedGram returns the size of the Gram matrix if this range gets it in the current round, and otherwise 0.
+func (s *solver) awaitedGram() int {
+	if s.head == nil || len(s.gramPart) == 0 {
+		return 0
+	}
+	return len(s.head.gram)
+}
+
 func (s *solver) Penalty() float64 { return s.l2 + s.path.strength() }
 
 func (s *solver) Progress(int64) optim.Progress { return s.shown }
@@ -93,18 +111,19 @@ func (s *solver) relayed(round param.Round) (terms, entries int) {
 func (s *solver) Sums(round param.Round) ps.SumLayout {
 	if round%rounds != roundPass {
 		terms, entries := s.relayed(round)
-		return ps.SumLayout{Scalars: terms + entries}
+		return ps.SumLayout{Scalars: terms + entries + s.awaitedGram()}
 	}
 	layout := ps.SumLayout{PerKey: s.task().pushed(), Scalars: newPassSums(s.Outputs).fields().Len()}
-	if s.head != nil && s.task().refresh {
-		layout.Scalars += len(s.head.gram)
+	if s.task().refresh {
+		from, to := trainer.ExtraPart(packedGramSize(len(s.Head)), s.span, param.Key(s.Columns+1)*param.Key(s.Outputs))
+		layout.Scalars += to - from
 	}
 	return layout
 }
 
 func (s *solver) Attachment(v param.Version) []float32 {
 	terms, entries := s.relayed(param.Round(v))
-	own := share{task: s.task(), terms: terms, entries: make([]float64, entries)}
+	own := share{task: s.task(), terms: terms, entries: make([]float64, entries), gram: s.gramPart}
 	switch phase := v % rounds; {
 	case phase == roundPass:
 		own.partialSums = s.sum(terms, s.sumTrial)
@@ -128,7 +147,12 @@ func (s *solver) Step(round param.Round, sums, scalars []float32) {
 		s.evaluate(sums, scalars)
 		return
 	}
-	totals := linalg.FromWords(nil, scalars)
+	end := len(scalars) - 2*s.awaitedGram()
+	if end < len(scalars) {
+		s.head.setGram(scalars[end:])
+	}
+	s.gramPart = nil
+	totals := linalg.FromWords(nil, scalars[:end])
 	switch phase := round % rounds; {
 	case !s.recurses:
 	case phase == roundFirstLoop:

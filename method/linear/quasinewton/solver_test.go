@@ -14,6 +14,7 @@ import (
 	"parley/internal/plan/scaling"
 	"parley/internal/rows/batch"
 	"parley/method/models"
+	"parley/ps"
 	"parley/ps/optim"
 	"parley/trainer"
 )
@@ -106,7 +107,7 @@ func (f *fit) step(round param.Round) (over bool) {
 	switch {
 	case round%rounds != roundPass:
 		for _, s := range f.solvers {
-			s.Step(round, nil, linalg.AppendWords(nil, f.totals))
+			s.Step(round, nil, append(linalg.AppendWords(nil, f.totals), f.gram[:2*s.awaitedGram()]...))
 		}
 	case f.task.over:
 		return true
@@ -158,7 +159,8 @@ func (f *fit) pass(round param.Round) {
 		for slot := range slices.Chunk(p.sums, len(f.weights)) {
 			sums = append(sums, linalg.Singles(slot[s.span.Lo:s.span.Hi])...)
 		}
-		s.Step(round, sums, linalg.AppendWords(p.fields().Append(nil), p.sampler.gram)[:2*s.Sums(round).Scalars])
+		from, to := trainer.ExtraPart(len(p.sampler.gram), s.span, f.Plan.Keys)
+		s.Step(round, sums, linalg.AppendWords(p.fields().Append(nil), p.sampler.gram[from:to]))
 	}
 }
 
@@ -168,6 +170,7 @@ func (f *fit) restoreSolvers() {
 		if err := f.solvers[i].Memory().Decode(old.Memory().Append(nil)); err != nil {
 			f.t.Fatal(err)
 		}
+		*f.solvers[i].Forwarded() = *old.Forwarded()
 		f.solvers[i].Begin(old.Vectors)
 	}
 }
@@ -247,5 +250,29 @@ func TestMalformedSharesAreRejected(t *testing.T) {
 		if _, err := decodeShare(words[:n]); err == nil {
 			t.Errorf("%d of %d words are accepted", n, len(words))
 		}
+	}
+}
+
+// A range that is saved or moves right after a pass still forwards its part of the Gram matrix, and only to worker 0.
+func TestGramSurvivesSnapshots(t *testing.T) {
+	f := newFit(t, generate(2000, 2, 1), "run.ranges=3")
+	f.step(0)
+	var gram []float32
+	for _, s := range f.solvers {
+		spec, snapshot := ps.Spec{Span: s.span, Width: 1, Method: f.method}, &ps.Snapshot{Version: 1}
+		ps.NewSparseState(spec, s, true).Save(snapshot)
+		restored := f.method.NewState(spec)
+		snapshot.Offsets = nil // all keys
+		check(t, restored.Load(snapshot))
+		for worker := range param.Worker(2) {
+			got, err := decodeShare(restored.Attachment(worker, false)[0])
+			check(t, err)
+			gram = append(gram, got.gram...)
+		}
+	}
+	f.step(1)
+	want := f.solvers[len(f.solvers)-1].head.gram
+	if len(f.solvers) < 2 || linalg.Sum(want) == 0 || !slices.Equal(linalg.FromWords(nil, gram), want) {
+		t.Errorf("%d ranges forward %d words, for a matrix of %d elements", len(f.solvers), len(gram), len(want))
 	}
 }

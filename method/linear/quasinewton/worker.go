@@ -25,6 +25,7 @@ type workers struct {
 	passes  bool      // whether this round is a pass over the rows (roundPass)
 	weights []float32 // the trial weights of the columns that this trainer's rows use, and then the biases
 	totals  []float64 // the sum of all ranges' shares, which worker 0 pushes back to them
+	gram    []float32 // a new Gram matrix of the head, which worker 0 pushes to the last range; usually empty
 }
 
 // Worker implements method.Method.
@@ -55,6 +56,7 @@ func (w *workers) Read(front *trainer.Worker) (over bool, err error) {
 func (w *workers) addShares(attachment func(param.RangeID) []float32) error {
 	var tree *linalg.TreeSum
 	var entries []float64
+	w.gram = w.gram[:0]
 	for id := range w.Plan.Ranges {
 		s, err := decodeShare(attachment(param.RangeID(id)))
 		if err != nil {
@@ -67,6 +69,7 @@ func (w *workers) addShares(attachment func(param.RangeID) []float32) error {
 			return param.Errorf(param.Invalid, "range %d: its solver state differs from that of range 0", id)
 		}
 		linalg.AddScaled(entries, s.entries, 1)
+		w.gram = append(w.gram, s.gram...)
 	}
 	w.totals = slices.Concat(tree.Total(), entries)
 	return nil
@@ -74,7 +77,11 @@ func (w *workers) addShares(attachment func(param.RangeID) []float32) error {
 
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
 	if !w.passes {
-		return w.Relay(a, w.totals), nil
+		c := w.Relay(a, w.totals)
+		if last := len(c.Parts) - 1; a.Worker() == 0 {
+			c.Parts[last] = append(c.Parts[last], w.gram...)
+		}
+		return c, nil
 	}
 	own := w.Begin(a, w.weights)
 	p := w.newPass(a.Worker(), own.State, own.Place)
