@@ -15,6 +15,7 @@ import (
 func (t *trainingWorkflow) startEvaluation() {
 	t.enter(Evaluating)
 	t.units.reset()
+	t.model.aheadSent = false
 	if !t.stopping.active() && !t.inTrial() {
 		t.addEvaluation(plan.SetTrain, t.data.plan.Train)
 	}
@@ -49,7 +50,11 @@ func (t *trainingWorkflow) addEvaluation(set plan.Set, data *plan.Manifest) {
 // placeUnits distributes the units of an evaluation, and acts on its result when all are done.
 func (t *trainingWorkflow) placeUnits() {
 	read := t.units.distribute(t.placement.trainers(), func(list []plan.Unit) Order { return Order{Evaluate: list} })
-	if !read || !t.ranges.settledAt(t.stopping.target()) {
+	settled := t.ranges.settledAt(t.stopping.target())
+	if !read && settled && !t.inTrial() && !t.stopping.active() && !t.job.Refits() {
+		t.model.saveAhead()
+	}
+	if !read || !settled {
 		return
 	}
 	sums, err := t.units.merge(&t.data)

@@ -196,7 +196,7 @@ func (f *fixture) one(id param.NodeID) bool {
 		}
 	case o.Poll:
 		f.complete(id)
-	case o.Save != nil:
+	case o.Save != nil && !o.Save.Ahead:
 		f.Step(f.now, id, SaveModelResponse{SHA256: "abc"})
 	}
 	f.route()

@@ -185,6 +185,10 @@ type SaveModelOrder struct {
 	Metrics  map[plan.Set]map[string]float64
 	// MeasureOnly asks only for SaveModelResponse.Measured. The model is that of a first fit, and is not written.
 	MeasureOnly bool
+	// Ahead lets the node write the parameters while the trainers evaluate them, and has no response. The node completes
+	// that model if the next order has the same Servers and Era, and otherwise starts over.
+	Ahead bool
+	Era   int
 }
 
 // EndJobOrder tells a node that the job is over, whatever the node still does for it.

@@ -24,6 +24,7 @@ type modelSaver struct {
 	saved       SaveModelResponse
 	trainers    []string // as in SaveModelOrder.Trainers
 	measureOnly bool     // as in SaveModelOrder
+	aheadSent   bool     // saveAhead was called in this evaluation
 	lostParts   int      // how often saving failed because a trainer did not deliver its part of the model
 }
 
@@ -72,7 +73,20 @@ func (o *modelSaver) askToSave() {
 		saver = o.members[home]
 	}
 	o.saver = saver.Member
-	o.send(saver.Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Trainers: o.trainers, Metrics: o.metrics(), MeasureOnly: o.measureOnly}})
+	o.send(saver.Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Trainers: o.trainers, Metrics: o.metrics(), MeasureOnly: o.measureOnly,
+		Era: o.ranges.era}})
+}
+
+// saveAhead has the coordinator's node begin to write the final parameters while they are evaluated, since all other
+// nodes would wait for that afterwards. Small models are not worth it. Very large ones are left out, because that node
+// may also be a trainer, and would need the memory for both.
+func (o *modelSaver) saveAhead() {
+	const leastKeys, mostKeys = 1 << 17, 1 << 25
+	home := slices.IndexFunc(o.members, func(x *member) bool { return x.Home })
+	if keys := o.data.plan.Keys; !o.aheadSent && home >= 0 && keys >= leastKeys && keys <= mostKeys {
+		o.send(o.members[home].Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Era: o.ranges.era, Ahead: true}})
+	}
+	o.aheadSent = true
 }
 
 func describeMetrics(set plan.Set, metrics map[string]float64) string {

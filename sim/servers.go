@@ -155,7 +155,7 @@ func (s *serverNode) execute(o coordinator.Order) {
 		s.promote(o.Promote)
 	case o.Poll:
 		s.tell(coordinator.NodeProgress{Ranges: s.status()})
-	case o.Save != nil:
+	case o.Save != nil && !o.Save.Ahead:
 		w.result = w.weights(o.Save.Servers)
 		s.tell(coordinator.SaveModelResponse{SHA256: "simulated"})
 	}

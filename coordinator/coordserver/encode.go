@@ -105,6 +105,7 @@ func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinato
 // save sets the fields of an order to write the model. fill is as for encode.
 func (r *jobRecord) save(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill func()) {
 	s.Job, s.Ranges, s.Trainers, s.Pass = string(r.id), o.Servers, o.Trainers, r.pass
+	s.Ahead, s.Era = o.Ahead, uint64(o.Era)
 	model, packed := r.packModel(o.Metrics, o.MeasureOnly), r.final()
 	return func() { s.Model, s.Files = model(), packed.files() }
 }

@@ -3,7 +3,6 @@ package artifact
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"hash"
 	"io"
@@ -36,7 +35,7 @@ func Receive(output string, force bool, fill func(create func(name string) (io.W
 		if err != nil {
 			return err
 		}
-		return syncDir(dir)
+		return syncAll(dir, model.FileNames())
 	})
 	if err != nil {
 		return nil, fmt.Errorf("copy model: %w", err)
@@ -80,10 +79,21 @@ func createIn(dir, name string, sum io.Writer) (io.WriteCloser, error) {
 	return struct {
 		io.Writer
 		io.Closer
-	}{io.MultiWriter(f, sum), syncOnClose{f}}, nil
+	}{io.MultiWriter(&eagerFile{file: f}, sum), f}, nil
 }
 
-// syncOnClose is a file whose Close syncs it first.
-type syncOnClose struct{ *os.File }
+// eagerFile writes a large file to the disk while it grows, so that little is left for the final sync.
+type eagerFile struct {
+	file    *os.File
+	pending int // the bytes written since the last startWriteback
+}
 
-func (f syncOnClose) Close() error { return errors.Join(f.Sync(), f.File.Close()) }
+func (f *eagerFile) Write(p []byte) (int, error) {
+	const writebackBytes = 4 << 20
+	n, err := f.file.Write(p)
+	if f.pending += n; f.pending >= writebackBytes {
+		f.pending = 0
+		startWriteback(f.file)
+	}
+	return n, err
+}

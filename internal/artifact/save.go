@@ -21,7 +21,13 @@ import (
 // m.Tensors in order, and files are further files by name. An existing model is rejected with param.Invalid, or
 // replaced with force. After an error the output directory is unchanged.
 func Save(output string, m *Model, files map[string][]byte, fill func(*Writer) error, force bool) (*Model, error) {
-	return save(output, m, files, force, func(saved *Model, dir string) error {
+	return SaveAhead(output, m, files, fill, force, nil)
+}
+
+// SaveAhead is Save for a model whose description is not complete yet. When all files but model.json are on the disk, it
+// calls final, unless that is nil, and takes its result in place of m. Both must have the same tensors.
+func SaveAhead(output string, m *Model, files map[string][]byte, fill func(*Writer) error, force bool, final func() (*Model, error)) (*Model, error) {
+	return save(output, m, files, force, final, func(saved *Model, dir string) error {
 		sum, err := writeParams(filepath.Join(dir, ParamsFile), saved.Tensors, fill)
 		saved.Sparse, saved.Files = nil, map[string]string{ParamsFile: sum}
 		return err
@@ -31,10 +37,19 @@ func Save(output string, m *Model, files map[string][]byte, fill func(*Writer) e
 // parameterFiles writes the parameters of a model to a directory, and sets its Files to their hashes.
 type parameterFiles func(saved *Model, dir string) error
 
-func save(output string, m *Model, files map[string][]byte, force bool, fill parameterFiles) (*Model, error) {
+func save(output string, m *Model, files map[string][]byte, force bool, final func() (*Model, error), fill parameterFiles) (*Model, error) {
 	saved := *m
 	saved.dir = filepath.Join(output, ModelDir)
-	err := writeAtomically(output, force, func(dir string) error { return saved.write(dir, files, fill) })
+	err := writeAtomically(output, force, func(dir string) error {
+		err := saved.writeFiles(dir, files, fill)
+		if err == nil && final != nil {
+			err = saved.awaitDescription(dir, final)
+		}
+		if err != nil {
+			return err
+		}
+		return saved.writeDescription(dir)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("save model: %w", err)
 	}
@@ -82,14 +97,25 @@ func removeLeftovers(output string) {
 	}
 }
 
-// write fills the directory dir with the model's files, model.json last.
-func (m *Model) write(dir string, files map[string][]byte, fill parameterFiles) error {
+// awaitDescription syncs the files in dir, and then replaces all that m says, except about them, by the result of final.
+func (m *Model) awaitDescription(dir string, final func() (*Model, error)) error {
+	if err := syncAll(dir, slices.Collect(maps.Keys(m.Files))); err != nil {
+		return err
+	}
+	described, err := final()
+	if err == nil {
+		written := *m
+		*m = *described
+		m.dir, m.Files = written.dir, written.Files
+	}
+	return err
+}
+
+// writeDescription writes model.json to the directory dir, which has the other files, and syncs all of them.
+func (m *Model) writeDescription(dir string) error {
 	job, err := json.Marshal(m.Job)
 	if err != nil {
 		return param.Errorf(param.Invalid, "job: %w", err)
-	}
-	if err := m.writeFiles(dir, files, fill); err != nil {
-		return err
 	}
 	m.Format, m.Job, m.JobSHA256 = m.format(), job, hexSHA256(job)
 	if err := m.validate(); err != nil {
@@ -145,7 +171,7 @@ func writeParams(path string, tensors []Tensor, fill func(*Writer) error) (strin
 		return "", err
 	}
 	defer file.Close() // for the error paths; closing twice is harmless
-	w, err := NewWriter(file, tensors)
+	w, err := NewWriter(&eagerFile{file: file}, tensors)
 	if err != nil {
 		return "", err
 	}
@@ -180,7 +206,7 @@ func syncAll(dir string, names []string) error {
 			if err != nil {
 				return err
 			}
-			return syncOnClose{file}.Close()
+			return errors.Join(file.Sync(), file.Close())
 		})
 	}
 	return errors.Join(syncDir(dir), group.Wait())

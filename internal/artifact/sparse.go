@@ -79,7 +79,7 @@ func (m *Model) validateSparse() error {
 // columns in blocks, each to a directory from newBlock. It returns the blocks in column order, and the tail: the
 // parameters that follow the last column.
 func SaveSparse(output string, m *Model, files map[string][]byte, fill func(newBlock func() (string, error)) ([]Block, []float32, error)) (*Model, error) {
-	return save(output, m, files, true, func(saved *Model, dir string) error {
+	return save(output, m, files, true, nil, func(saved *Model, dir string) error {
 		scratch := filepath.Join(dir, blocksDir)
 		defer os.RemoveAll(scratch)
 		blocks, tail, err := fill(func() (string, error) {

@@ -33,6 +33,8 @@ type jobRunner struct {
 	ranges  *jobRanges
 	storage *jobStorage
 	stream  streamState
+	writing sync.Mutex         // held by a save, so that a cancelled one has cleaned up before the next begins
+	ahead   *earlySave         // the last save, while it waits for its final order; only the order loop uses it
 	saving  context.CancelFunc // ends the last save; only the order loop uses it
 
 	mu      sync.Mutex

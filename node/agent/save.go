@@ -26,6 +26,13 @@ import (
 // save gathers the ranges of a job from all servers and writes the model into
 // this node's data directory, where Fetch finds it.
 func (w *jobRunner) save(m *parleyv1.Save) {
+	if early := w.ahead; early.isCompletedBy(m) {
+		w.ahead = nil
+		early.complete(m)
+		return
+	}
+	early := newEarlySave(m)
+	w.ahead = early
 	ctx, cancel := context.WithCancel(w.ctx)
 	if w.saving != nil {
 		w.saving() // cancel the earlier save, which reads from servers that were lost
@@ -33,8 +40,19 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 	w.saving = cancel
 	w.group.Go(func() {
 		defer cancel()
+		w.writing.Lock()
+		defer w.writing.Unlock()
 		saved, dir := &parleyv1.Saved{Job: string(w.id)}, filepath.Join(modelDir(w.agent.config.DataDir), string(w.id))
-		model, g, err := w.writeModel(ctx, m, dir)
+		var model *artifact.Model
+		var g *parameterWriter
+		var err error
+		if early != nil {
+			model, g = w.writeAhead(ctx, early, dir)
+			m, err = early.wait(ctx)
+		}
+		if model == nil && err == nil {
+			model, g, err = w.writeModel(ctx, m, dir)
+		}
 		for !w.agent.config.Unattended && w.agent.isDiskFull(err) { // wait for free space instead of losing the trained model
 			clock.Sleep(ctx, diskFullRetry)
 			model, g, err = w.writeModel(ctx, m, dir)

@@ -80,10 +80,10 @@ func (c *Client) open(ctx context.Context, node string, r *parleyv1.FetchRequest
 	if within > 0 {
 		inTime = time.AfterFunc(within, cancel).Stop
 	}
-	stream, err := parleyv1.NewModelsClient(conn).Fetch(ctx, r)
+	next, err := rpc.Fetch(ctx, conn, r)
 	var first *parleyv1.FetchReply
 	if err == nil {
-		first, err = stream.Recv()
+		first, err = next()
 	}
 	if !inTime() {
 		err = param.Errorf(param.Retryable, "node %s did not respond within %v", node, within)
@@ -98,7 +98,7 @@ func (c *Client) open(ctx context.Context, node string, r *parleyv1.FetchRequest
 			begun = true
 			return first, err
 		}
-		return stream.Recv()
+		return next()
 	}, end, nil
 }
 

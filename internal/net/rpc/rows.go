@@ -83,13 +83,24 @@ type bufferedReply struct {
 
 // RecvPut receives a message of Uploads.Put. Its Data may be in *buffer, which it replaces if it is too small.
 func RecvPut(stream grpc.ServerStream, buffer *[]byte) (*parleyv1.PutRequest, error) {
-	m := &bufferedPut{new(parleyv1.PutRequest), buffer}
-	return m.PutRequest, stream.RecvMsg(m)
+	m := new(parleyv1.PutRequest)
+	return m, stream.RecvMsg(&bufferedMessage{m, &m.Data, buffer})
 }
 
-type bufferedPut struct {
-	*parleyv1.PutRequest
-	buffer *[]byte
+// Fetch calls Models.Fetch. The Data of a message from recv is valid until the next call.
+func Fetch(ctx context.Context, conn Conn, request *parleyv1.FetchRequest) (recv func() (*parleyv1.FetchReply, error), err error) {
+	stream, err := parleyv1.NewModelsClient(conn).Fetch(ctx, request, grpc.ForceCodecV2(bufferedCodec))
+	var buffer []byte
+	return func() (*parleyv1.FetchReply, error) {
+		m := new(parleyv1.FetchReply)
+		return m, stream.RecvMsg(&bufferedMessage{m, &m.Data, &buffer})
+	}, err
+}
+
+// bufferedMessage is a message to receive, with its field Data and the buffer for that.
+type bufferedMessage struct {
+	proto.Message
+	data, buffer *[]byte
 }
 
 // sentBuffer is the mem.BufferPool of a reply's Data. It reuses the reply's buffer when gRPC has sent that.
@@ -100,12 +111,12 @@ type sentBuffer struct {
 
 func (s sentBuffer) Put(*[]byte) { replyBuffers.Put(s.buffer) }
 
-// rowsCodec is gRPC's codec for protobuf, except that it does not copy the Data of a bufferedReply or bufferedPut.
+// rowsCodec is gRPC's codec for protobuf, except that it does not copy the Data of a bufferedReply or bufferedMessage.
 type rowsCodec struct{ encoding.CodecV2 }
 
 var bufferedCodec = rowsCodec{encoding.GetCodecV2(protocodec.Name)}
 
-const dataField protowire.Number = 2 // of GetRowsReply and PutRequest
+const dataField protowire.Number = 2 // of GetRowsReply, PutRequest and FetchReply
 
 // Marshal puts Data last, since fields may come in any order.
 func (c rowsCodec) Marshal(v any) (mem.BufferSlice, error) {
@@ -127,8 +138,8 @@ func (c rowsCodec) Unmarshal(message mem.BufferSlice, v any) (err error) {
 	switch m := v.(type) {
 	case *bufferedReply:
 		m.Data, err = unmarshalBuffered(message, m.GetRowsReply, m.buffer)
-	case *bufferedPut:
-		m.Data, err = unmarshalBuffered(message, m.PutRequest, m.buffer)
+	case *bufferedMessage:
+		*m.data, err = unmarshalBuffered(message, m.Message, m.buffer)
 	default:
 		err = c.CodecV2.Unmarshal(message, v)
 	}

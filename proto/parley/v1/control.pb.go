@@ -5106,6 +5106,8 @@ type Save struct {
 	Files         []byte                 `protobuf:"bytes,4,opt,name=files,proto3" json:"files,omitempty"`       // packed map of the model's further files by name
 	Pass          string                 `protobuf:"bytes,5,opt,name=pass,proto3" json:"pass,omitempty"`         // as in Create
 	Trainers      []string               `protobuf:"bytes,6,rep,name=trainers,proto3" json:"trainers,omitempty"` // by worker, the addresses of those that have parts of the model
+	Ahead         bool                   `protobuf:"varint,7,opt,name=ahead,proto3" json:"ahead,omitempty"`      // as in coordinator.SaveModelOrder
+	Era           uint64                 `protobuf:"varint,8,opt,name=era,proto3" json:"era,omitempty"`          // of the ranges
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5180,6 +5182,20 @@ func (x *Save) GetTrainers() []string {
 		return x.Trainers
 	}
 	return nil
+}
+
+func (x *Save) GetAhead() bool {
+	if x != nil {
+		return x.Ahead
+	}
+	return false
+}
+
+func (x *Save) GetEra() uint64 {
+	if x != nil {
+		return x.Era
+	}
+	return 0
 }
 
 // Poll asks for a heartbeat at once.
@@ -5978,14 +5994,16 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\aworkers\x18\x02 \x03(\v2\x15.parley.v1.AssignmentR\aworkers\"C\n" +
 	"\bEvaluate\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12%\n" +
-	"\x05units\x18\x02 \x03(\v2\x0f.parley.v1.UnitR\x05units\"\x8c\x01\n" +
+	"\x05units\x18\x02 \x03(\v2\x0f.parley.v1.UnitR\x05units\"\xb4\x01\n" +
 	"\x04Save\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05model\x18\x02 \x01(\fR\x05model\x12\x16\n" +
 	"\x06ranges\x18\x03 \x03(\tR\x06ranges\x12\x14\n" +
 	"\x05files\x18\x04 \x01(\fR\x05files\x12\x12\n" +
 	"\x04pass\x18\x05 \x01(\tR\x04pass\x12\x1a\n" +
-	"\btrainers\x18\x06 \x03(\tR\btrainers\"\x06\n" +
+	"\btrainers\x18\x06 \x03(\tR\btrainers\x12\x14\n" +
+	"\x05ahead\x18\a \x01(\bR\x05ahead\x12\x10\n" +
+	"\x03era\x18\b \x01(\x04R\x03era\"\x06\n" +
 	"\x04Poll\"~\n" +
 	"\x03End\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +

@@ -1,0 +1,82 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"parley/internal/artifact"
+	"parley/internal/net/rpc"
+	"parley/method"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// earlySave is a save that has begun before the model's evaluation has ended (coordinator.SaveModelOrder.Ahead).
+type earlySave struct {
+	first, final *parleyv1.Save
+	completed    chan struct{} // closed once final is set
+}
+
+// newEarlySave returns nil for an order that is not ahead.
+func newEarlySave(m *parleyv1.Save) *earlySave {
+	if !m.GetAhead() {
+		return nil
+	}
+	return &earlySave{first: m, completed: make(chan struct{})}
+}
+
+// isCompletedBy reports whether m is the final order for the same parameters. After a rollback or a move of the ranges,
+// the save may have read an earlier version of them, or may wait for a server that is gone. e may be nil.
+func (e *earlySave) isCompletedBy(m *parleyv1.Save) bool {
+	return e != nil && !m.GetAhead() && m.GetEra() == e.first.GetEra() && m.GetPass() == e.first.GetPass() &&
+		slices.Equal(m.GetRanges(), e.first.GetRanges())
+}
+
+func (e *earlySave) complete(final *parleyv1.Save) {
+	e.final = final
+	close(e.completed)
+}
+
+// wait returns the final order.
+func (e *earlySave) wait(ctx context.Context) (*parleyv1.Save, error) {
+	select {
+	case <-e.completed:
+		return e.final, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// writeAhead is writeModel for a plain, dense model whose final order is still to come. It returns nil for other models
+// and after any error. writeModel then does the work, and reports the error if it persists.
+func (w *jobRunner) writeAhead(ctx context.Context, e *earlySave, output string) (*artifact.Model, *parameterWriter) {
+	g, err := w.agent.parametersOf(w.id, e.first)
+	if err != nil || g.described.Sparsely != nil {
+		return nil, nil
+	}
+	switch method.HooksOf(g.job).(type) {
+	case finisher, workerModeler, assembler:
+		return nil, nil
+	}
+	files, err := rpc.UnpackFiles(e.first.GetFiles())
+	if err != nil {
+		return nil, nil
+	}
+	var final *parameterWriter
+	describe := func() (*artifact.Model, error) {
+		m, err := e.wait(ctx)
+		if err == nil {
+			final, err = w.agent.parametersOf(w.id, m)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if final.penalized() != g.penalized() { // the method has chosen the penalty since
+			return nil, errors.New("the norm of the parameters is missing")
+		}
+		final.norm = g.norm
+		return final.described.Model, nil
+	}
+	model, _ := artifact.SaveAhead(output, g.described.Model, files, func(to *artifact.Writer) error { return g.write(ctx, to) }, true, describe)
+	return model, final
+}
