@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/plan"
@@ -62,7 +63,7 @@ type featureFit struct {
 	train, test         *datastats.Collector  // accessed only by background tasks
 	search              *datastats.FoldSearch // replaces train and test while the boundaries of data.split are searched
 	trainScan, testScan *plan.Manifest        // the manifests of the scan, which say where the units are
-	partitions          [][]byte              // the inputs of the units of plan.SetCategories, once all rows are read
+	sources             []byte                // the input of the units of plan.SetCategories, once all rows are read
 	concluding          bool                  // all units are read, and the final manifests are being made
 	sample              sampleResults
 }
@@ -74,9 +75,9 @@ func (x *fitter) startFitting(train, test *plan.Manifest) {
 		x.fail(err)
 		return
 	}
-	x.units.add(plan.SetTrain, train)
+	x.units.addFit(plan.SetTrain, train)
 	if test != nil {
-		x.units.add(plan.SetTest, test)
+		x.units.addFit(plan.SetTest, test)
 	}
 	x.begin(f)
 }
@@ -130,10 +131,9 @@ func (x *fitter) advance() {
 	switch f := x.fitting; {
 	case f.search != nil:
 		x.finishSplitPass(f)
-	case f.partitions == nil:
+	case f.sources == nil:
 		x.mergeCategories(f)
 	default:
-		f.partitions = nil
 		x.finishFitting(f)
 	}
 }
@@ -145,7 +145,7 @@ func (f *featureFit) order(list []plan.Unit) Order {
 	o := fitOrder(list)
 	for _, u := range list {
 		if u.Set == plan.SetCategories {
-			o.Inputs = append(o.Inputs, f.partitions[u.Number])
+			o.Inputs = append(o.Inputs, f.sources)
 		} else if f.sample.round != nil {
 			o.Inputs = append(o.Inputs, f.sample.round)
 		}
@@ -153,23 +153,23 @@ func (f *featureFit) order(list []plan.Unit) Order {
 	return o
 }
 
-// mergeCategories has the trainers merge the counts of categories, if there are many, and otherwise finishes the pass.
+// mergeCategories has the trainers merge the counts of categories, if they hold any, and otherwise finishes the pass.
 func (x *fitter) mergeCategories(f *featureFit) {
-	var partitions [][]byte
-	x.background(func() (err error) {
-		partitions, err = datastats.Partitions(f.train, f.test)
-		return err
+	var sources []byte
+	x.background(func() error {
+		sources = datastats.Sources(f.train, f.test)
+		return nil
 	}, func() {
-		if partitions == nil {
+		if sources == nil {
 			x.finishFitting(f)
 			return
 		}
-		f.partitions, f.concluding = partitions, false
+		f.sources, f.concluding = sources, false
 		if _, known := x.units.first[plan.SetCategories]; known { // from an earlier pass
 			x.units.reopen(plan.SetCategories)
 			return
 		}
-		for number := range partitions {
+		for number := range feature.CategoryPartitions {
 			x.units.push(plan.SetCategories, number, 0)
 		}
 	})

@@ -137,7 +137,7 @@ func (t *trainingWorkflow) waitsFor() (owner, why string) {
 		return orTrainer(t.units.readers(), "tunes the hyperparameters")
 	case t.phase == Fitting && t.fitter.fitting.concluding:
 		return "coordinator", "builds the features from the data statistics"
-	case t.phase == Fitting && t.fitter.fitting.partitions != nil:
+	case t.phase == Fitting && t.fitter.fitting.sources != nil:
 		return orTrainer(t.units.readers(), "merges the counts of categories")
 	case t.phase == Fitting:
 		return orTrainer(t.units.readers(), "reads all rows: fits features, checks quality")

@@ -57,11 +57,20 @@ func (us *workUnitSet) push(set plan.Set, number int, weight int64) *workUnit {
 
 // add appends the units of a dataset.
 func (us *workUnitSet) add(set plan.Set, m *plan.Manifest) {
+	us.addUnits(set, m, plan.Units(len(m.Shards)), plan.Unit.Shards)
+}
+
+// addFit appends the units in which the features of a dataset are fitted.
+func (us *workUnitSet) addFit(set plan.Set, m *plan.Manifest) {
+	us.addUnits(set, m, m.FitUnits(), plan.Unit.FitShards)
+}
+
+func (us *workUnitSet) addUnits(set plan.Set, m *plan.Manifest, n int, shardsOf func(plan.Unit, *plan.Manifest) []plan.Shard) {
 	weighted := m.HasHolders()
-	for i := range plan.Units(len(m.Shards)) {
+	for i := range n {
 		weight := 0
 		if weighted {
-			weight = len(plan.Unit{Number: i}.Shards(m))
+			weight = len(shardsOf(plan.Unit{Number: i}, m))
 		}
 		us.push(set, i, int64(weight))
 	}

@@ -112,7 +112,7 @@ func steps(t *testing.T, d *Scanner, done func(step string)) error {
 	if err != nil {
 		return err
 	}
-	for n := range plan.Units(len(m.Shards)) {
+	for n := range m.FitUnits() {
 		part, err := fitter.Fit(t.Context(), plan.Unit{Number: n}, 5)
 		if err != nil {
 			return err

@@ -2,6 +2,7 @@ package datashard
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
@@ -63,7 +64,11 @@ func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func
 		pieces = min(SamplePieces, rows)
 	}
 	var readers sync.Pool
-	return parallel.Try(ctx, int(pieces), func(ctx context.Context, i int) (err error) {
+	calls := runtime.GOMAXPROCS(0)
+	if l.shared { // parse some rows while other trainers prepare the next ones
+		calls += 3
+	}
+	return parallel.TryAtOnce(ctx, int(pieces), calls, func(ctx context.Context, i int) (err error) {
 		r, _ := readers.Get().(*BatchReader)
 		if r == nil {
 			if r, err = l.NewBatchReader(); err != nil {

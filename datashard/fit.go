@@ -31,7 +31,7 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 		return nil, fmt.Errorf("%s: %w", sc.source.Path, err)
 	}
 	f := &Fitter{rows: rows, plan: p}
-	if rows.options.Blocks != nil && sc.listing.stored.columnar != nil && plan.Units(len(m.Shards)) <= maxCachedUnits {
+	if rows.options.Blocks != nil && sc.listing.stored.columnar != nil && m.FitUnits() <= maxCachedUnits {
 		anywhere := *m
 		anywhere.Splits = nil // splits name the trainers that hold them, which must not affect the key
 		f.key, err = keyOf([]any{rows.key, sc.source, &anywhere, p.FitHeader()})
@@ -43,7 +43,7 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 // cache entries.
 const maxCachedUnits = 1024
 
-// MergedUnits returns how many units one call of FitEncoded may merge. It bounds their total size, since a dictionary
+// MergedUnits returns how many units one call of FitPass.Fit may merge. It bounds their total size, since a dictionary
 // of categories can be as large as the data. The result is 1 with data.split, whose statistics are per unit, and if
 // values do not recur across units, so that merging would save nothing.
 func (f *Fitter) MergedUnits() int {
@@ -52,16 +52,16 @@ func (f *Fitter) MergedUnits() int {
 	if m.Folds != nil || !f.rows.source.Spec.ValuesRecur() {
 		return 1
 	}
-	fitting := mostBytes * int64(plan.Units(len(m.Shards))) / max(1, f.rows.textBytes())
+	fitting := mostBytes * int64(m.FitUnits()) / max(1, f.rows.textBytes())
 	return int(min(max(1, fitting), mostUnits))
 }
 
-// FitEncoded returns the merged and encoded statistics of some units, and up to limit bad rows of each. Those of Parquet
-// and Arrow files are cached, unless there are bad rows.
-func (f *Fitter) FitEncoded(ctx context.Context, units []int, limit int64) (encoded []byte, bad []plan.BadRow, err error) {
+// fitEncoded returns the merged and encoded statistics of some units, and up to limit bad rows of each. Those of Parquet
+// and Arrow files are cached, unless there are bad rows. detach selects datastats.UnitStats.EncodeDetached.
+func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detach bool) (encoded []byte, bad []plan.BadRow, err error) {
 	var keep func([]byte)
 	if f.key != "" {
-		key, _ := keyOf([]any{f.key, units, limit}) // these types always marshal
+		key, _ := keyOf([]any{f.key, units, limit, detach}) // these types always marshal
 		encoded, keep = f.rows.options.Blocks.Recall(key, time.Time{})
 	}
 	if encoded != nil {
@@ -71,7 +71,11 @@ func (f *Fitter) FitEncoded(ctx context.Context, units []int, limit int64) (enco
 	if err != nil {
 		return nil, nil, err
 	}
-	encoded, err = part.Encode()
+	if detach {
+		encoded, err = part.EncodeDetached()
+	} else {
+		encoded, err = part.Encode()
+	}
 	if err == nil && keep != nil && len(part.Bad) == 0 {
 		keep(encoded)
 	}
@@ -96,10 +100,11 @@ func (f *Fitter) fitMerged(ctx context.Context, units []int, limit int64) (sum *
 	return sum, nil
 }
 
-// Fit returns the feature and label statistics of one unit, and describes up to limit of its bad rows.
+// Fit returns the feature and label statistics of one of the plan.Manifest.FitUnits, and describes up to limit of its
+// bad rows.
 func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datastats.UnitStats, error) {
 	part := &datastats.UnitStats{Fit: f.plan.NewFit()}
-	shards := unit.Shards(f.rows.manifest)
+	shards := unit.FitShards(f.rows.manifest)
 	if len(shards) == 0 {
 		return part, nil
 	}

@@ -105,12 +105,14 @@ func isTraining(rows *batch.CSR, i int, data *job.Data) bool {
 // loadEach yields the rows of shards in their order. It loads a few at a time, on several cores. The rows
 // are valid until the next ones. Those that are mostly for other trainers are not cached.
 func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*batch.CSR, error] {
-	group := min(8, 2*runtime.GOMAXPROCS(0))
-	if l.parsesOnPeers() { // ask for two shards for each trainer, as far as their raw rows fit into groupBytes
-		const groupBytes = 16 << 20
-		fit := groupBytes * int64(len(l.manifest.Shards)) / max(1, l.textBytes())
-		group = max(group, min(maxGroup, 2*l.options.Trainers(), int(fit)))
+	// Load two shards for each core that can parse them. Beyond a few, their raw rows must fit into groupBytes.
+	const few, groupBytes = 8, 16 << 20
+	group := 2 * runtime.GOMAXPROCS(0)
+	if l.parsesOnPeers() {
+		group = max(group, 2*l.options.Trainers())
 	}
+	fit := groupBytes * int64(len(l.manifest.Shards)) / max(1, l.textBytes())
+	group = min(group, maxGroup, max(min(few, 2*runtime.GOMAXPROCS(0)), int(fit)))
 	return loadGroups(ctx, slices.Chunk(shards, group), l.loadOnce, l.parsesOnPeers())
 }
 

@@ -95,7 +95,7 @@ func (c *trainers) describe() *plan.Manifest {
 		return m
 	}
 	findings, err := datastats.New("", c.all[0].source.Spec, m)
-	for i := 0; err == nil && i < plan.Units(len(m.Shards)); i++ {
+	for i := 0; err == nil && i < m.FitUnits(); i++ {
 		fitter, failed := c.all[i%len(c.all)].Fitter(c.t.Context(), m)
 		if failed != nil {
 			c.t.Fatal(failed)

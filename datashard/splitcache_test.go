@@ -71,8 +71,8 @@ func (c *cachedSales) check(name string, cached *Scanner, decodes bool) {
 			c.t.Fatal(err)
 		}
 		var units [][]byte
-		for n := range plan.Units(len(scan.Manifest.Shards)) {
-			encoded, _, err := fitter.FitEncoded(c.t.Context(), []int{n}, 5)
+		for n := range scan.Manifest.FitUnits() {
+			encoded, _, err := fitter.fitEncoded(c.t.Context(), []int{n}, 5, false)
 			if err != nil {
 				c.t.Fatal(err)
 			}
@@ -102,12 +102,11 @@ func TestFitMergedUnits(t *testing.T) {
 	sum := func(groups ...[]int) []byte {
 		total, err := datastats.New(plan.SetTrain, sc.source.Spec, scan.Manifest)
 		for _, units := range groups {
-			encoded, _, fitErr := fitter.FitEncoded(t.Context(), units, 5)
+			encoded, _, fitErr := fitter.fitEncoded(t.Context(), units, 5, false)
 			err = errors.Join(err, fitErr, total.Decode(encoded, nil))
 		}
-		_, mergeErr := datastats.Partitions(total, nil)
 		m, trainErr := total.Train(scan.Manifest)
-		if err := errors.Join(err, mergeErr, trainErr); err != nil {
+		if err := errors.Join(err, trainErr); err != nil {
 			t.Fatal(err)
 		}
 		return fmt.Appendf(m.Transform, "%v", m.Labels)

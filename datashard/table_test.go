@@ -147,7 +147,7 @@ func TestFitAnywhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	trainers := []*Scanner{openAs(t, source, Options{}), openAs(t, source, Options{})}
-	for n := plan.Units(len(scan.Manifest.Shards)) - 1; n >= 0; n-- {
+	for n := scan.Manifest.FitUnits() - 1; n >= 0; n-- {
 		d, err := trainers[n%2].Fitter(t.Context(), scan.Manifest)
 		if err != nil {
 			t.Fatal(err)

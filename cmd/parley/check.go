@@ -193,7 +193,7 @@ func (c *dataCheck) findings(ctx context.Context, d *datashard.Scanner, set plan
 		return nil, nil, err
 	}
 	found, err = datastats.New(set, datastats.SpecOf(&c.data), m)
-	for i := 0; err == nil && i < plan.Units(len(m.Shards)); i++ {
+	for i := 0; err == nil && i < m.FitUnits(); i++ {
 		var part *datastats.UnitStats
 		if part, err = fitter.Fit(ctx, plan.Unit{Number: i}, math.MaxInt64); err != nil {
 			break

@@ -50,7 +50,7 @@ func (s *Survey) profileSparse(ctx context.Context, d *datashard.Scanner, loader
 	sums := sparseAccumulator{labels: newColumnAccumulator("label", room), perRow: newColumnAccumulator("nonzeros", room)}
 	sums.out.Least, sums.out.Most = math.Inf(1), math.Inf(-1)
 	bad := badRows{reasons: map[string]int64{}}
-	for n := range plan.Units(len(m.Shards)) {
+	for n := range m.FitUnits() {
 		unit := plan.Unit{Number: n}
 		part, err := fitter.Fit(ctx, unit, math.MaxInt64)
 		if err != nil {
@@ -68,7 +68,7 @@ func (s *Survey) profileSparse(ctx context.Context, d *datashard.Scanner, loader
 			}
 			m = &with
 		}
-		for _, shard := range unit.Shards(m) {
+		for _, shard := range unit.FitShards(m) {
 			rows, err := loader.Load(ctx, shard.ID, nil)
 			if err != nil {
 				return err

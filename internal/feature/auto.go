@@ -112,7 +112,7 @@ func (a *inferredColumnStats) dropIfNumeric() {
 // adoptNumbers merges the counts of the numeric cells into those of the other categories, for a column that has turned
 // out to be categorical.
 func (a *inferredColumnStats) adoptNumbers() {
-	a.values.merge(a.numbers)
+	a.values.mergeFew(a.numbers)
 	if a.values.full {
 		a.described = nil
 	} else if a.described != nil {
@@ -240,9 +240,7 @@ func (a *inferredColumnStats) categoryStats() coltype.CategoryStats {
 }
 
 func (d *categoryCounts) describe(dst *coltype.CategoryStats) {
-	dst.Distinct += d.singles.Distinct
-	dst.Bytes += d.singles.Bytes
-	dst.Words += d.singles.Words
+	dst.Merge(d.singles)
 	for id, rows := range d.counts {
 		name := d.names.Key(id)
 		dst.Add(name, int64(len(name)), rows)

@@ -17,7 +17,7 @@ type categoryCounts struct {
 	full   bool
 	names  dictionary.Dictionary
 	counts []int64 // by id in names
-	// singles describes further categories, which occur once and whose names were dropped (ReduceCategories).
+	// singles describes further categories, which occur once and whose names were dropped (CategoryReducer).
 	singles coltype.CategoryStats
 }
 
@@ -136,5 +136,32 @@ func (d *categoryCounts) merge(e *categoryCounts) {
 			return
 		}
 		d.counts[id] += e.counts[i]
+	}
+}
+
+// mergeFew is merge for an e that is much smaller than d. It looks up the categories of d in e, and so spares building
+// the hash table of d, which a dictionary made of merged partitions does not have yet.
+func (d *categoryCounts) mergeFew(e *categoryCounts) {
+	if e.full {
+		d.forget()
+	}
+	shared := make([]bool, len(e.counts))
+	for id := range d.counts {
+		if i := e.names.Find(d.names.Key(id)); i >= 0 {
+			d.counts[id], shared[i] = d.counts[id]+e.counts[i], true
+		}
+	}
+	for i, count := range e.counts {
+		if !shared[i] {
+			d.addNew(e.names.Key(i), count)
+		}
+	}
+}
+
+// addNew is add for a category that d does not have, and that therefore need not be looked up.
+func (d *categoryCounts) addNew(name []byte, count int64) {
+	if !d.full && d.admit(name) {
+		d.names.Append(name)
+		d.counts[len(d.counts)-1] = count
 	}
 }

@@ -17,19 +17,21 @@ import (
 // CategoryPartitions is the number of partitions, and so the most cores that can merge them.
 const CategoryPartitions = 32
 
-// keptSingles is how many of a column's values that occur only once are kept by name in each partition: the first in
-// the order of their names. That is enough for the examples in warnings, and for the most frequent values that the
-// baseline for drift lists.
-const keptSingles = 1024
+// namedValues is how many of a column's values each partition keeps by name at least, if it has as many. Where too few
+// recur, it adds those that occur once, in the order of their names. That is enough for the most frequent values that the
+// baseline for drift lists, which have at most namedBytes.
+const namedValues, namedBytes = 1024, 128
 
-// partitionSection has the counts of one column in a partition. An encoded partition is a sequence of sections, so
-// those of several Fits can be concatenated.
+// partitionSection has the counts of one column in a partition. An encoded partition is a sequence of sections.
 type partitionSection struct {
-	column  string
-	held    bool // the counts are of held-out rows
-	names   dictionary.Dictionary
-	counts  []int64
-	dropped coltype.CategoryStats
+	column string
+	held   bool // the counts are of held-out rows
+	names  dictionary.Dictionary
+	counts []int64
+
+	// The following are only set in a merged partition.
+	kept, dropped coltype.CategoryStats // of the values in names, and of the others
+	full          bool                  // the column has more values than a dictionary may have
 }
 
 func (s *partitionSection) add(name []byte, count int64) {
@@ -39,13 +41,15 @@ func (s *partitionSection) add(name []byte, count int64) {
 
 func (s *partitionSection) reset(column string, held bool) {
 	s.names.Reset()
-	s.column, s.held, s.counts, s.dropped = column, held, s.counts[:0], coltype.CategoryStats{}
+	*s = partitionSection{column: column, held: held, names: s.names, counts: s.counts[:0]}
 }
 
 // code encodes or decodes the section. To decode, it must be reset.
 func (s *partitionSection) code(c *stats.Codec) {
-	s.column, s.held = c.Text(s.column), c.Flag(s.held)
-	c.Counts(&s.dropped.Distinct, &s.dropped.Bytes, &s.dropped.Words)
+	s.column, s.held, s.full = c.Text(s.column), c.Flag(s.held), c.Flag(s.full)
+	for _, x := range []*coltype.CategoryStats{&s.kept, &s.dropped} {
+		c.Counts(&x.Distinct, &x.Recurring, &x.Bytes, &x.Words)
+	}
 	n := c.Len(len(s.counts), 2)
 	if c.Decoding() {
 		for range n {
@@ -60,27 +64,29 @@ func (s *partitionSection) code(c *stats.Codec) {
 	}
 }
 
-// eachSection calls visit with each section of an encoded partition. The section is valid during the call.
-func eachSection(partition []byte, visit func(*partitionSection) error) error {
-	var s partitionSection
+// each decodes the sections of a partition into s, one at a time, and calls visit with it.
+func (s *partitionSection) each(partition []byte, visit func(*partitionSection) error) error {
 	for c := stats.NewDecoder(partition); !c.Complete(); {
 		s.reset("", false)
 		if s.code(c); c.Failed() {
 			return errDamaged
 		}
-		if err := visit(&s); err != nil {
+		if err := visit(s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// DropsSingles reports whether the values of inferred columns that occur once get no column, so that a CategoryReducer
+// may merge their counts.
+func (p *Plan) DropsSingles() bool {
+	return len(p.config.Auto) > 0 && p.autoMinCount() > 1 && p.spec.Earlier == "" && !p.spec.Stream
+}
+
 // DetachCategories removes the categories of the inferred columns from f, and returns them in CategoryPartitions encoded
-// partitions. It returns nil and leaves f as it is if values that occur once can get a column.
+// partitions.
 func (f *Fit) DetachCategories() [][]byte {
-	if s := &f.plan.spec; len(f.auto) == 0 || f.plan.autoMinCount() == 1 || s.Earlier != "" || s.Stream {
-		return nil
-	}
 	var sections [CategoryPartitions]partitionSection
 	encoded := make([][]byte, CategoryPartitions)
 	for side := f; side != nil; side = side.held {
@@ -109,10 +115,10 @@ func (f *Fit) DetachCategories() [][]byte {
 	return encoded
 }
 
-// AttachCategories adds a partition to f. If it is reduced, f must not have any other counts of that partition.
-func (f *Fit) AttachCategories(partition []byte, reduced bool) error {
+// AttachCategories adds a merged partition to f, which must not have any other counts of that partition.
+func (f *Fit) AttachCategories(partition []byte) error {
 	f.all = nil
-	return eachSection(partition, func(s *partitionSection) error {
+	return new(partitionSection).each(partition, func(s *partitionSection) error {
 		side, i := f, f.plan.auto.Of(s.column)
 		if s.held {
 			side = f.held
@@ -121,30 +127,24 @@ func (f *Fit) AttachCategories(partition []byte, reduced bool) error {
 			return errDamaged
 		}
 		a := &side.auto[i]
-		a.described = nil
-		if reduced {
-			a.values.extend(s)
-		} else {
-			a.values.merge(&categoryCounts{names: s.names, counts: s.counts})
+		described := a.categoryStats()
+		described.Merge(s.kept)
+		described.Merge(s.dropped)
+		a.described = &described
+		if a.values.extend(s); a.values.full {
+			a.described = nil
 		}
 		return nil
 	})
 }
 
-// extend adds the values of a section, none of which d has. So they need not be looked up.
+// extend adds the values of a section, none of which d has.
 func (d *categoryCounts) extend(s *partitionSection) {
 	for id, count := range s.counts {
-		name := s.names.Key(id)
-		if d.full || !d.admit(name) {
-			return
-		}
-		d.names.Append(name)
-		d.counts[len(d.counts)-1] = count
+		d.addNew(s.names.Key(id), count)
 	}
-	d.singles.Distinct += s.dropped.Distinct
-	d.singles.Bytes += s.dropped.Bytes
-	d.singles.Words += s.dropped.Words
-	if d.room -= s.dropped.Bytes; d.room < 0 || d.distinct() > d.limit {
+	d.singles.Merge(s.dropped)
+	if d.room -= s.dropped.Bytes; s.full || d.full || d.room < 0 || d.distinct() > d.limit {
 		d.forget()
 	}
 }
@@ -156,46 +156,67 @@ type reducedColumn struct {
 	names  dictionary.Dictionary
 	counts [4][]int64 // by side and id; shorter if the side lacks the last values
 	total  []int64
+	sizes  [4]struct{ values, bytes int } // of the distinct values of each side
 }
 
-// ReduceCategories merges the counts in one partition of the training data and of the test data. Each is a concatenation
-// of results of DetachCategories, and may be empty. It drops most values that occur in a single row of both together.
-func ReduceCategories(sets [2][]byte) (reduced [2][]byte, err error) {
-	var columns []*reducedColumn
-	byName := map[string]*reducedColumn{}
-	for set, partition := range sets {
-		err := eachSection(partition, func(s *partitionSection) error {
-			if byName[s.column] == nil {
-				byName[s.column] = &reducedColumn{name: s.column}
-				columns = append(columns, byName[s.column])
-			}
-			byName[s.column].add(s, 2*set+int(bit(s.held)))
-			return nil
-		})
-		if err != nil {
-			return reduced, err
-		}
+// isFull reports whether a side has so many values in this partition that its whole dictionary is over its limits. The
+// hash gives all partitions nearly the same number, so twice their share is certain enough. Bytes vary more.
+func (c *reducedColumn) isFull(side int) bool {
+	size := c.sizes[side]
+	return size.values > 2*maxAutoCategories/CategoryPartitions || size.bytes > 4*maxAutoBytes/CategoryPartitions && size.values > namedValues
+}
+
+// CategoryReducer merges the counts in one partition of the training data and of the test data. The zero value is
+// empty. It is not safe for concurrent use.
+type CategoryReducer struct {
+	columns []*reducedColumn
+	byName  map[string]*reducedColumn
+	section partitionSection // scratch memory
+}
+
+// Add adds a partition that DetachCategories has returned.
+func (r *CategoryReducer) Add(partition []byte, test bool) error {
+	if r.byName == nil {
+		r.byName = map[string]*reducedColumn{}
 	}
-	var s partitionSection
-	for _, column := range columns {
+	return r.section.each(partition, func(s *partitionSection) error {
+		if r.byName[s.column] == nil {
+			r.byName[s.column] = &reducedColumn{name: s.column}
+			r.columns = append(r.columns, r.byName[s.column])
+		}
+		r.byName[s.column].add(s, int(2*bit(test)+bit(s.held)))
+		return nil
+	})
+}
+
+// Finish returns the merged partitions for AttachCategories. They lack most values that occur in a single row of both
+// datasets together.
+func (r *CategoryReducer) Finish() (train, test []byte) {
+	sets, s := [2]*stats.Codec{stats.NewEncoder(nil), stats.NewEncoder(nil)}, &r.section
+	for _, column := range r.columns {
 		for side := range column.counts {
-			if column.section(&s, side); len(s.counts) > 0 {
-				c := stats.NewEncoder(reduced[side/2])
-				s.code(c)
-				reduced[side/2] = c.Encoded()
+			if column.section(s, side); len(s.counts) > 0 || s.full {
+				s.code(sets[side/2])
 			}
 		}
 	}
-	return reduced, nil
+	return sets[0].Encoded(), sets[1].Encoded()
 }
 
 func (c *reducedColumn) add(s *partitionSection, side int) {
+	if c.isFull(side) {
+		return
+	}
 	ids := c.names.Merge(&s.names)
 	lengthen := func(counts []int64) []int64 {
 		return dictionary.Grow(counts, c.names.Len()-len(counts))[:c.names.Len()]
 	}
 	c.counts[side], c.total = lengthen(c.counts[side]), lengthen(c.total)
 	for i, id := range ids {
+		if c.counts[side][id] == 0 {
+			c.sizes[side].values++
+			c.sizes[side].bytes += len(s.names.Key(i))
+		}
 		c.counts[side][id] += s.counts[i]
 		c.total[id] += s.counts[i]
 	}
@@ -204,15 +225,20 @@ func (c *reducedColumn) add(s *partitionSection, side int) {
 // section sets s to the counts of a side.
 func (c *reducedColumn) section(s *partitionSection, side int) {
 	s.reset(c.name, side%2 == 1)
-	counts := c.counts[side]
+	if s.full = c.isFull(side); s.full {
+		return
+	}
+	counts, recurring := c.counts[side], 0
 	drops := make([]int64, len(counts)) // 1 for the values that may be dropped
 	for id, n := range counts {
 		name := c.names.Key(id)
+		recurring += int(bit(n > 1 && len(name) <= namedBytes))
 		// Outside the training rows, keep values that have a canonical spelling. 3.0 is not an unseen category if
 		// training has seen 3, but 3 may be in another partition, so only the final Fit can tell.
 		drops[id] = int64(bit(n == 1 && c.total[id] == 1 && string(name) != missing && (side == 0 || cell.AppendCanonical(nil, name) == nil)))
 	}
-	for _, id := range stats.MostFrequent(len(counts), keptSingles, func(id int) int64 { return drops[id] }, c.names.Key) {
+	singles := max(1, namedValues-recurring) // warnings need one as an example
+	for _, id := range stats.MostFrequent(len(counts), singles, func(id int) int64 { return drops[id] }, c.names.Key) {
 		drops[id] = 0
 	}
 	for id, n := range counts {
@@ -220,6 +246,7 @@ func (c *reducedColumn) section(s *partitionSection, side int) {
 			s.dropped.Add(name, int64(len(name)), 1)
 		} else if n > 0 {
 			s.add(name, n)
+			s.kept.Add(name, int64(len(name)), n)
 		}
 	}
 }

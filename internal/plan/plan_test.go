@@ -323,3 +323,17 @@ func TestWorkersKeepShards(t *testing.T) {
 		}
 	}
 }
+
+func TestFitUnitsHaveEachShardOnce(t *testing.T) {
+	m := new(Manifest)
+	for id := range 30 * UnitShards {
+		m.Shards = append(m.Shards, Shard{ID: param.ShardID(id)})
+		var all []Shard
+		for n := range m.FitUnits() + 1 { // a unit beyond the last has none
+			all = append(all, Unit{Number: n}.FitShards(m)...)
+		}
+		if !slices.Equal(all, m.Shards) || id == 10*UnitShards && m.FitUnits() != 16 {
+			t.Fatalf("%d units have %d of %d shards", m.FitUnits(), len(all), len(m.Shards))
+		}
+	}
+}

@@ -45,7 +45,7 @@ func (p *Plan) RowsOf(set Set) Set {
 // SetSplit are the units of the training data while the boundaries of data.split are searched.
 const SetSplit Set = "split"
 
-// SetCategories are the units that merge the counts of categories, one for each of datastats.Partitions.
+// SetCategories are the units that merge the counts of categories, one for each of feature.CategoryPartitions.
 const SetCategories Set = "categories"
 
 // SetSample is the one unit that computes the statistics of the training data, and SetBaseline the one that
@@ -65,7 +65,7 @@ const UnitShards = 64
 // Unit is a fixed group of shards to fit or to evaluate. Its term fences earlier assignments.
 type Unit struct {
 	Set    Set
-	Number int // shards Number*UnitShards and following, but see Plan.Measured
+	Number int // shards Number*UnitShards and following, but see FitShards and Plan.Measured
 	Term   param.Term
 }
 
@@ -76,6 +76,30 @@ func Units(shards int) int { return (shards + UnitShards - 1) / UnitShards }
 func (u Unit) Shards(m *Manifest) []Shard {
 	first := min(u.Number*UnitShards, len(m.Shards))
 	return m.Shards[first:min(first+UnitShards, len(m.Shards))]
+}
+
+// FitUnits returns the number of units in which the features are fitted. Ten units take eight cores as long as sixteen
+// do, so data of medium size is divided into 8 or 16, which the usual numbers of cores and nodes share evenly. Sparse
+// rows are parsed in aligned blocks, and data.split keeps counts for each unit, so both keep the usual units.
+func (m *Manifest) FitUnits() int {
+	const fewest, most = 5, 27 // beyond that, the last units of the cores matter little
+	n := Units(len(m.Shards))
+	switch {
+	case m.Sparse || m.Folds != nil || n < fewest || n > most:
+		return n
+	case n <= 8:
+		return 8
+	}
+	return 16
+}
+
+// FitShards returns the shards of one of the FitUnits.
+func (u Unit) FitShards(m *Manifest) []Shard {
+	n, shards := m.FitUnits(), len(m.Shards)
+	if n == Units(shards) {
+		return u.Shards(m)
+	}
+	return m.Shards[min(u.Number, n)*shards/n : min(u.Number+1, n)*shards/n]
 }
 
 // From largeRows on, mini-batch methods evaluate a sample of the training rows. That gives the loss to three digits,

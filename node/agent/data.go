@@ -36,9 +36,10 @@ type jobData struct {
 		sync.Mutex                 // held while the sample is read, so that it is read once
 		run        plan.TuningFunc // holds the sample, from the first round of tuning until training begins
 	}
-	task     taskState
-	peers    peerSet
-	decoding sync.Map // of setSplit to *decodeTask
+	task      taskState
+	peers     peerSet
+	fitPasses sync.Map // of *datashard.FitPass, by the key of fitPass
+	peerTasks sync.Map // of *peerTask, by the key of await
 	// decodeTicks increases while a split is being decoded, here or on a trainer that this one waits for. It is added
 	// to each worker's activity counter, so that a worker that waits for decoding does not count as stalled.
 	decodeTicks atomic.Uint64
@@ -46,6 +47,7 @@ type jobData struct {
 
 func (w *jobData) close() {
 	w.task.close()
+	w.endFitting()
 	if w.train != nil {
 		w.agent.config.Library.release(w.cacheKey("train"))
 	}
@@ -217,9 +219,6 @@ func (w *jobData) runUnits(m *parleyv1.Fit) error {
 	if err != nil {
 		return err
 	}
-	if units := m.GetUnits(); len(units) > 0 && plan.Set(units[0].GetSet()) == plan.SetCategories {
-		return w.mergeCategories(m)
-	}
 	if j.Task != nil && j.Task.NoRows {
 		return w.runTask(j, m)
 	}
@@ -237,53 +236,6 @@ func (w *jobData) runUnits(m *parleyv1.Fit) error {
 		return w.sampleUnits(j, m)
 	}
 	return w.fitUnits(j, m)
-}
-
-// fitUnits fits the features to units of rows, or counts their keys for data.split.
-func (w *jobData) fitUnits(j *job.Job, m *parleyv1.Fit) error {
-	train, err := w.fitter(w.train, m.GetTrain())
-	if err != nil {
-		return err
-	}
-	test, err := w.fitter(w.test, m.GetTest())
-	if err != nil {
-		return err
-	}
-	limit := datastats.Limit(datastats.SpecOf(&j.Data))
-	most := 1
-	if m.GetMerge() {
-		most = train.MergedUnits()
-	}
-	groups := groupUnits(m.GetUnits(), most, runtime.GOMAXPROCS(0))
-	return w.eachGroup(groups, func(ctx context.Context, set plan.Set, numbers []int) ([]byte, any, error) {
-		data := train
-		switch {
-		case set == plan.SetSplit:
-			counts, err := train.CountKeys(ctx, plan.Unit{Number: numbers[0]})
-			return counts, nil, wrap("data.train", err)
-		case set == plan.SetTest && test == nil:
-			return nil, nil, param.Errorf(param.Invalid, "there is no unit %d of test data", numbers[0])
-		case set == plan.SetTest:
-			data = test
-		}
-		result, bad, err := data.FitEncoded(ctx, numbers, limit)
-		return result, bad, wrap("data."+string(set), err)
-	})
-}
-
-// mergeCategories runs units of plan.SetCategories.
-func (w *jobData) mergeCategories(m *parleyv1.Fit) error {
-	if len(m.GetResults()) != len(m.GetUnits()) {
-		return param.Errorf(param.Invalid, "got %d partitions of the categories for %d units", len(m.GetResults()), len(m.GetUnits()))
-	}
-	inputs := map[int][]byte{}
-	for i, u := range m.GetUnits() {
-		inputs[int(u.GetNumber())] = m.GetResults()[i]
-	}
-	return w.eachUnit(m.GetUnits(), func(_ context.Context, u plan.Unit) ([]byte, any, error) {
-		result, err := datastats.Reduce(inputs[u.Number])
-		return result, nil, wrap("data.train", err)
-	})
 }
 
 // groupUnits groups up to most units of training data, whose dictionaries the trainer merges to relieve the coordinator.
@@ -340,8 +292,10 @@ func wrap(name string, err error) error {
 	return fmt.Errorf("%s: %w", name, err)
 }
 
-// loader returns the loader of a packed manifest, and that manifest, which lacks a large transform.
+// loader returns the loader of a packed manifest, and that manifest, which lacks a large transform. The features
+// are fitted by then.
 func (w *jobData) loader(d *datashard.Scanner, packed []byte) (*datashard.Loader, *plan.Manifest, error) {
+	w.endFitting()
 	m, compressed, err := rpc.UnpackManifest(packed)
 	var t *datashard.DecodedTransform
 	if err == nil && compressed != nil {
@@ -352,18 +306,6 @@ func (w *jobData) loader(d *datashard.Scanner, packed []byte) (*datashard.Loader
 	}
 	rows, err := d.Loader(w.ctx, m, t)
 	return rows, m, err
-}
-
-// fitter returns the fitter of a packed manifest, or nil if the job has no such dataset.
-func (w *jobData) fitter(d *datashard.Scanner, packed []byte) (*datashard.Fitter, error) {
-	if d == nil {
-		return nil, nil
-	}
-	m := new(plan.Manifest)
-	if err := rpc.Unpack(packed, m); err != nil {
-		return nil, fmt.Errorf("manifest: %w", err)
-	}
-	return d.Fitter(w.ctx, m)
 }
 
 // openLoaders gives a host's configuration the datasets of a job, and returns the manifest of the training data.

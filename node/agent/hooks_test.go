@@ -169,6 +169,11 @@ type hookedConn struct {
 	hook func()
 }
 
+func (c hookedConn) Invoke(ctx context.Context, method string, request, reply any, options ...grpc.CallOption) error {
+	c.hook()
+	return c.Conn.Invoke(ctx, method, request, reply, options...)
+}
+
 func (c hookedConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
 	c.hook()
 	return c.Conn.NewStream(ctx, desc, method, options...)

@@ -29,8 +29,8 @@ type peerSet struct {
 	addresses []string
 	passes    []string // the job's access secrets, newest last: a new coordinator may issue another
 	failed    map[string]time.Time
-	// substitutes are the trainers that have decoded splits in place of their holders.
-	substitutes map[setSplit]string
+	// substitutes are the trainers that have decoded splits, or counted categories, in place of their holders.
+	substitutes map[any]string
 }
 
 // setSplit identifies a split of a job.
@@ -44,7 +44,7 @@ func (p *peerSet) update(addresses []string, pass string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.failed == nil {
-		p.failed, p.substitutes = map[string]time.Time{}, map[setSplit]string{}
+		p.failed, p.substitutes = map[string]time.Time{}, map[any]string{}
 	}
 	p.addresses = addresses
 	if !slices.Contains(p.passes, pass) {
@@ -70,18 +70,19 @@ func (p *peerSet) accepts(pass string) bool {
 	return pass != "" && slices.Contains(p.passes, pass)
 }
 
-// choose returns the trainer to ask for a split's rows, which may be self. If the holder has failed, it picks a
-// substitute by rendezvous hashing. All trainers then pick the same one, so the split is decoded only once more.
-func (p *peerSet) choose(split setSplit, holder, self string, now time.Time) string {
+// choose returns the trainer to ask for an item, which is a setSplit or names some categories. It may be self. If the
+// holder has failed, it picks a substitute by rendezvous hashing. All trainers then pick the same one, so the item is
+// computed only once more.
+func (p *peerSet) choose(item any, holder, self string, now time.Time) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	usable := func(address string) bool { return now.Sub(p.failed[address]) > peerBackoff }
-	if address := cmp.Or(p.substitutes[split], holder); usable(address) {
+	if address := cmp.Or(p.substitutes[item], holder); usable(address) {
 		return address
 	}
 	rank := func(address string) uint64 {
 		h := fnv.New64a()
-		fmt.Fprint(h, address, split)
+		fmt.Fprint(h, address, item)
 		x := h.Sum64() * 0x9E3779B97F4A7C15 // FNV mixes its last bytes poorly
 		return x ^ x>>32
 	}
@@ -91,7 +92,7 @@ func (p *peerSet) choose(split setSplit, holder, self string, now time.Time) str
 			best = address
 		}
 	}
-	p.substitutes[split] = best
+	p.substitutes[item] = best
 	return best
 }
 
@@ -104,37 +105,47 @@ func (p *peerSet) fail(address string, now time.Time) bool {
 	return !known
 }
 
-// fetchRows returns the datashard.PeerFunc of one of the job's datasets. After any error from a trainer it tries a
-// substitute, and finally returns nil, so that the rows are decoded locally. Errors in the data itself surface then.
+// fetchRows returns the datashard.PeerFunc of one of the job's datasets.
 func (w *jobData) fetchRows(test bool) datashard.PeerFunc {
 	return func(ctx context.Context, holder string, r datashard.ExtentRequest, buffer *[]byte) (*datashard.Extent, error) {
-		self := w.agent.config.Bind
-		for range w.peers.count() + 1 {
-			address := w.peers.choose(setSplit{test, r.Split}, holder, self, time.Now())
-			if address == self {
-				break
-			}
-			rows, err := w.askPeer(ctx, address, test, r, buffer)
-			if err == nil || ctx.Err() != nil {
-				return rows, context.Cause(ctx)
-			}
-			if w.peers.fail(address, time.Now()) {
-				w.agent.config.Logger.Warn("a trainer did not deliver its rows: other trainers decode them again", "job", w.id, "address", address, "error", err)
-			}
+		reply, err := w.fetch(ctx, setSplit{test, r.Split}, holder, &parleyv1.GetRowsRequest{Test: test, From: r.From, To: r.To, Line: r.Line,
+			File: uint32(r.Split.File), Part: uint32(r.Split.Part), Parts: uint32(r.Split.Parts), Separator: uint32(r.Split.Separator),
+			Shard: uint32(r.Shard), ShardKey: r.ShardKey}, buffer)
+		if reply == nil {
+			return nil, err
 		}
-		return nil, nil
+		return &datashard.Extent{Data: reply.GetData(), Rows: reply.GetRows(), Skip: reply.GetSkip(),
+			Line: reply.GetLine(), Offset: reply.GetOffset(), Digest: reply.GetDigest()}, err
 	}
 }
 
-// askPeer gets rows from a trainer. It waits as long as that one says that it is decoding them.
-func (w *jobData) askPeer(ctx context.Context, address string, test bool, r datashard.ExtentRequest, buffer *[]byte) (*datashard.Extent, error) {
+// fetch sends a request to the holder of an item (see peerSet.choose). After any error from a trainer it tries a
+// substitute, and finally returns nil, so that the item is computed locally. Errors in the data itself surface then.
+func (w *jobData) fetch(ctx context.Context, item any, holder string, request *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
+	self := w.agent.config.Bind
+	for range w.peers.count() + 1 {
+		address := w.peers.choose(item, holder, self, time.Now())
+		if address == self {
+			break
+		}
+		reply, err := w.askPeer(ctx, address, request, buffer)
+		if err == nil || ctx.Err() != nil {
+			return reply, context.Cause(ctx)
+		}
+		if w.peers.fail(address, time.Now()) {
+			w.agent.config.Logger.Warn("a trainer did not deliver its rows: other trainers decode them again", "job", w.id, "address", address, "error", err)
+		}
+	}
+	return nil, nil
+}
+
+// askPeer sends a request to a trainer. It waits as long as that one says that it is working on it.
+func (w *jobData) askPeer(ctx context.Context, address string, request *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
 	conn, err := w.agent.dialer.dial(address, rpc.Data)
 	if err != nil {
 		return nil, err
 	}
-	request := &parleyv1.GetRowsRequest{Job: string(w.id), Pass: w.peers.pass(), Test: test, From: r.From, To: r.To, Line: r.Line,
-		File: uint32(r.Split.File), Part: uint32(r.Split.Part), Parts: uint32(r.Split.Parts), Separator: uint32(r.Split.Separator),
-		Shard: uint32(r.Shard), ShardKey: r.ShardKey}
+	request.Job, request.Pass = string(w.id), w.peers.pass()
 	for {
 		attempt, cancel := context.WithTimeout(ctx, peerTimeout)
 		reply, err := rpc.GetRows(attempt, conn, request, buffer)
@@ -142,12 +153,8 @@ func (w *jobData) askPeer(ctx context.Context, address string, test bool, r data
 		if err != nil || reply.GetDecoding() {
 			w.decodeTicks.Add(1)
 		}
-		if err != nil {
-			return nil, err
-		}
 		if !reply.GetDecoding() {
-			return &datashard.Extent{Data: reply.GetData(), Rows: reply.GetRows(), Skip: reply.GetSkip(),
-				Line: reply.GetLine(), Offset: reply.GetOffset(), Digest: reply.GetDigest()}, nil
+			return reply, err
 		}
 	}
 }
@@ -166,7 +173,7 @@ func (a *Agent) enterFor(m *parleyv1.GetRowsRequest) (*jobRunner, error) {
 	return w, nil
 }
 
-// Rows gives other trainers the rows that this one has decoded. It is an rpc.RowsFunc.
+// Rows gives other trainers the rows that this one has decoded, or their categories. It is an rpc.RowsFunc.
 func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]byte) (_ *parleyv1.GetRowsReply, err error) {
 	w, err := a.enterFor(m)
 	if err != nil {
@@ -174,22 +181,17 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 	}
 	defer w.group.Done()
 	defer a.recoverCall(w.ctx, m.GetJob(), &err)
+	if m.GetCategories() != "" {
+		return w.data.serveCategories(ctx, m, buffer)
+	}
 	data := w.data.dataset(m.GetTest())
 	if data == nil {
 		return nil, w.unprepared()
 	}
 	split := plan.SplitID{File: int(m.GetFile()), Part: int(m.GetPart()), Parts: int(m.GetParts()), Separator: byte(m.GetSeparator())}
 	if !data.Splits().Decoded(split) {
-		task := w.data.startDecoding(data, setSplit{m.GetTest(), split})
-		select {
-		case <-task.done:
-		case <-time.After(decodingWait):
-			return &parleyv1.GetRowsReply{Decoding: true}, nil
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		}
-		if task.err != nil {
-			return nil, task.err
+		if done, err := w.data.await(ctx, setSplit{m.GetTest(), split}, func() error { return data.Splits().Decode(w.ctx, split) }); !done {
+			return &parleyv1.GetRowsReply{Decoding: true}, err
 		}
 	}
 	e, err := data.Extent(ctx, datashard.ExtentRequest{Split: split, From: m.GetFrom(), To: m.GetTo(), Line: m.GetLine(),
@@ -200,21 +202,28 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 	return &parleyv1.GetRowsReply{Data: e.Data, Rows: e.Rows, Skip: e.Skip, Line: e.Line, Offset: e.Offset, Digest: e.Digest}, nil
 }
 
-// decodeTask is the decoding of a split for other trainers. It outlives their requests.
-type decodeTask struct {
+// peerTask is work that other trainers wait for, such as decoding a split. It outlives their requests.
+type peerTask struct {
 	done chan struct{}
 	err  error // set before done is closed
 }
 
-// startDecoding returns the task that decodes a split, and starts it on the first call.
-func (w *jobData) startDecoding(data *datashard.Scanner, split setSplit) *decodeTask {
-	task := &decodeTask{done: make(chan struct{})}
-	if started, ok := w.decoding.LoadOrStore(split, task); ok {
-		return started.(*decodeTask)
+// await reports whether the task with a key has succeeded within decodingWait. The first call for a key starts it.
+func (w *jobData) await(ctx context.Context, key any, run func() error) (done bool, err error) {
+	found, started := w.peerTasks.LoadOrStore(key, &peerTask{done: make(chan struct{})})
+	task := found.(*peerTask)
+	if !started {
+		w.group.Go(func() {
+			defer close(task.done)
+			task.err = w.group.Do(run)
+		})
 	}
-	w.group.Go(func() {
-		defer close(task.done)
-		task.err = w.group.Do(func() error { return data.Splits().Decode(w.ctx, split.SplitID) })
-	})
-	return task
+	select {
+	case <-task.done:
+		return task.err == nil, task.err
+	case <-time.After(decodingWait):
+		return false, nil
+	case <-ctx.Done():
+		return false, context.Cause(ctx)
+	}
 }

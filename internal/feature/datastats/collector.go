@@ -202,8 +202,9 @@ type Collector struct {
 	aside []coltype.Decision // about columns that were not read
 	made  *feature.Transform // by Train; nil before, and for bare rows
 
-	detached  detachedCategories
-	languages []string // as in plan.Manifest
+	sources   []CategorySource // of the categories that trainers have kept
+	reduced   int              // how many of their partitions have been added
+	languages []string         // as in plan.Manifest
 
 	folds *plan.Folds // nil without data.split
 }
@@ -236,8 +237,8 @@ func (f *Collector) sum() *feature.Fit {
 
 // total returns the sum of all parts.
 func (f *Collector) total() *feature.Fit {
-	if f.detached.bytes > 0 { // the features would silently lack these categories
-		panic("datastats: Partitions was not called after Decode")
+	if len(f.sources) > 0 && f.reduced != feature.CategoryPartitions { // the features would silently lack these categories
+		panic("datastats: the partitions of the categories are not all merged")
 	}
 	return f.sum()
 }
@@ -252,10 +253,10 @@ func allowed(s feature.Spec) int64 {
 	return s.Quality.MaxBadRows
 }
 
-// Decode adds a part that came over the wire. Call Partitions after the last.
+// Decode adds a part that came over the wire. Call Sources after the last.
 func (f *Collector) Decode(fit []byte, bad []plan.BadRow) (err error) {
 	part := &UnitStats{Bad: bad}
-	if fit, err = f.keepPartitions(fit); err != nil {
+	if fit, err = f.keepSource(fit); err != nil {
 		return err
 	}
 	if f.folds != nil {
@@ -266,16 +267,11 @@ func (f *Collector) Decode(fit []byte, bad []plan.BadRow) (err error) {
 	if part.Fit, err = f.plan.DecodeFit(fit); err != nil {
 		return err
 	}
-	return f.add(part)
+	return f.Add(part)
 }
 
 // Add adds a part.
 func (f *Collector) Add(p *UnitStats) error {
-	f.detached.local = true
-	return f.add(p)
-}
-
-func (f *Collector) add(p *UnitStats) error {
 	if err := f.sum().Merge(p.Fit); err != nil {
 		return err
 	}

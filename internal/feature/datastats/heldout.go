@@ -34,17 +34,16 @@ func (s *SplitStats) AddShard(folds []uint8) {
 // splitHeader begins the wire form of UnitStats with a split. The counts and the fit follow.
 type splitHeader struct{ Unit, TrainRows, HoldoutRows, UnusedRows, CountBytes int64 }
 
-// Encode returns what Collector.Decode takes, besides the bad rows. u must not be used afterwards.
+// Encode returns what Collector.Decode takes, besides the bad rows.
 func (u *UnitStats) Encode() ([]byte, error) {
-	partitions := u.Fit.DetachCategories()
 	fit, err := u.Fit.MarshalBinary()
 	if u.Split == nil || err != nil {
-		return withPartitions(partitions, fit), err
+		return fit, err
 	}
 	s := u.Split
 	header, err := binary.Append(nil, binary.LittleEndian,
 		splitHeader{int64(s.Unit), s.TrainRows, s.HoldoutRows, s.UnusedRows, int64(len(s.Counts))})
-	return withPartitions(partitions, slices.Concat(header, s.Counts, fit)), err
+	return slices.Concat(header, s.Counts, fit), err
 }
 
 var errMalformedSplit = param.Errorf(param.Invalid, "malformed statistics of the split")

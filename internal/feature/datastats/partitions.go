@@ -2,143 +2,116 @@ package datastats
 
 import (
 	"bytes"
+	"encoding/json"
 	"slices"
 
 	"parley/internal/feature"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
-// The encoded statistics of a unit begin with its categories in partitions, if the job allows that (see
-// feature.Fit.DetachCategories). A Collector keeps them as they are, until Partitions hands them out for trainers to merge.
+// A trainer may keep the categories of its units, in partitions (see feature.Fit.DetachCategories). The statistics that
+// it sends then begin with a CategorySource. When all units are read, each partition is merged by one trainer, which
+// gets it from all sources. Only the merged partitions reach the Collector.
 
-const partitionsMagic = "PCAT\x01"
+// CategorySource says which trainer holds the categories of some units.
+type CategorySource struct {
+	Holder string // the trainer's address
+	Test   bool   `json:",omitempty"` // the units are of the test data
+	Units  []int
+}
 
-// A Collector merges the partitions itself if they total at most fewPartitionBytes, which is faster than sending them
-// to trainers. It also does so beyond maxPartitionBytes to bound its memory: unmerged partitions grow with the data,
-// whereas a merged dictionary has a size limit.
-const fewPartitionBytes, maxPartitionBytes = 1 << 20, 256 << 20
+const sourceMagic = "PCAT\x02"
 
 var errMalformedPartitions = param.Errorf(param.Invalid, "malformed partitions of the categories")
 
-// detachedCategories are the partitions that a Collector has not merged yet.
-type detachedCategories struct {
-	parts [feature.CategoryPartitions][][]byte // by partition, from each unit
-	bytes int
-	local bool // the Fit has categories already, so all others must be merged into it
-}
-
-// encodeList appends byte strings to dst, and decodeList sets them from the start of a decoder's data.
-func encodeList(dst []byte, list [][]byte) []byte {
-	c := stats.NewEncoder(dst)
+// encodeList appends byte strings to dst.
+func encodeList(dst []byte, list ...[]byte) []byte {
+	const maxLengthBytes = 10
+	size := 0
+	for _, x := range list {
+		size += maxLengthBytes + len(x)
+	}
+	c := stats.NewEncoder(slices.Grow(dst, size))
 	for _, x := range list {
 		c.Bytes(x)
 	}
 	return c.Encoded()
 }
 
-func decodeList(list [][]byte, data []byte) error {
-	c := stats.NewDecoder(data)
+// decodeList is the inverse of encodeList for n strings. It returns n strings after an error too.
+func decodeList(data []byte, n int) ([][]byte, error) {
+	c, list := stats.NewDecoder(data), make([][]byte, n)
 	for i := range list {
 		list[i] = c.Bytes(nil)
 	}
 	if !c.Complete() {
-		return errMalformedPartitions
+		return list, errMalformedPartitions
 	}
-	return nil
+	return list, nil
 }
 
-// withPartitions returns the encoded statistics of a unit, given its partitions, which may be nil, and the rest.
-func withPartitions(partitions [][]byte, rest []byte) []byte {
-	if partitions == nil {
-		return rest
-	}
-	size := len(partitionsMagic) + len(rest)
-	for _, p := range partitions {
-		size += len(p) + 10
-	}
-	return encodeList(append(make([]byte, 0, size+10), partitionsMagic...), append(partitions, rest))
+// EncodeDetached is Encode with the categories in separate partitions. CutPartitions takes the result apart.
+func (u *UnitStats) EncodeDetached() ([]byte, error) {
+	partitions := u.Fit.DetachCategories()
+	rest, err := u.Encode()
+	return encodeList(nil, append(partitions, rest)...), err
 }
 
-// keepPartitions takes the partitions from the encoded statistics of a unit, and returns the rest.
-func (f *Collector) keepPartitions(encoded []byte) (rest []byte, err error) {
-	d := &f.detached
-	encoded, has := bytes.CutPrefix(encoded, []byte(partitionsMagic))
+// CutPartitions divides a result of EncodeDetached into the partitions, which the source is to hold, and the statistics
+// for Collector.Decode.
+func CutPartitions(detached []byte, source CategorySource) (partitions [][]byte, encoded []byte, err error) {
+	list, err := decodeList(detached, feature.CategoryPartitions+1)
+	partitions, encoded = list[:feature.CategoryPartitions], list[feature.CategoryPartitions]
+	if slices.ContainsFunc(partitions, func(p []byte) bool { return len(p) > 0 }) {
+		encoded = encodeList([]byte(sourceMagic), panics.Must(json.Marshal(source)), encoded)
+	}
+	return partitions, encoded, err
+}
+
+// keepSource takes the CategorySource, if there is one, from the encoded statistics of a unit, and returns the rest.
+func (f *Collector) keepSource(encoded []byte) (rest []byte, err error) {
+	encoded, has := bytes.CutPrefix(encoded, []byte(sourceMagic))
 	if !has {
-		d.local = true
 		return encoded, nil
 	}
-	list := make([][]byte, len(d.parts)+1)
-	if err := decodeList(list, encoded); err != nil {
-		return nil, err
+	var source CategorySource
+	list, err := decodeList(encoded, 2)
+	if err != nil || json.Unmarshal(list[0], &source) != nil {
+		return nil, errMalformedPartitions
 	}
-	for p := range d.parts {
-		d.parts[p] = append(d.parts[p], list[p])
-		d.bytes += len(list[p])
-	}
-	if d.local || d.bytes > maxPartitionBytes {
-		err = f.mergePartitions()
-	}
-	return list[len(d.parts)], err
+	f.sources = append(f.sources, source)
+	return list[1], nil
 }
 
-// mergePartitions merges the partitions here, and has all later ones merged here too.
-func (f *Collector) mergePartitions() error {
-	parts := f.detached.parts
-	f.detached = detachedCategories{local: true}
-	for _, part := range slices.Concat(parts[:]...) {
-		if err := f.sum().AttachCategories(part, false); err != nil {
-			return err
-		}
+// Sources must be called when the Collectors of a job have decoded all their units. test may be nil. It returns the JSON
+// of their CategorySources, or nil if there are none. Otherwise AddReduced must then get each partition once.
+func Sources(train, test *Collector) []byte {
+	all := train.sources
+	if test != nil {
+		all = slices.Concat(all, test.sources)
 	}
-	return nil
+	if len(all) == 0 {
+		return nil
+	}
+	return panics.Must(json.Marshal(all))
 }
 
-// Partitions must be called when the Collectors of a job have decoded all their units. test may be nil. It returns the
-// inputs for Reduce, each of whose results must be given to AddReduced once. It returns none if the Collectors are
-// complete without that.
-func Partitions(train, test *Collector) (inputs [][]byte, err error) {
-	all := slices.DeleteFunc([]*Collector{train, test}, func(f *Collector) bool { return f == nil })
-	if train.detached.bytes < fewPartitionBytes || slices.ContainsFunc(all, func(f *Collector) bool { return f.detached.local }) {
-		for _, f := range all {
-			if err := f.mergePartitions(); err != nil {
-				return nil, err
-			}
-		}
-		return nil, nil
-	}
-	for p := range feature.CategoryPartitions {
-		c := stats.NewEncoder(nil)
-		for _, f := range []*Collector{train, test} {
-			var parts [][]byte
-			if f != nil {
-				parts, f.detached.parts[p], f.detached.bytes = f.detached.parts[p], nil, 0
-			}
-			c.Concat(parts)
-		}
-		inputs = append(inputs, c.Encoded())
-	}
-	return inputs, nil
+// EncodeReduced returns a merged partition in the form that AddReduced takes.
+func EncodeReduced(r *feature.CategoryReducer) []byte {
+	train, test := r.Finish()
+	return encodeList(nil, train, test)
 }
 
-// Reduce merges one of the Partitions. Any node may call it.
-func Reduce(input []byte) ([]byte, error) {
-	var sets [2][]byte
-	if err := decodeList(sets[:], input); err != nil {
-		return nil, err
-	}
-	sets, err := feature.ReduceCategories(sets)
-	return encodeList(nil, sets[:]), err
-}
-
-// AddReduced adds a result of Reduce to the Collectors.
+// AddReduced adds a merged partition to the Collectors.
 func AddReduced(train, test *Collector, result []byte) error {
-	var sets [2][]byte
-	if err := decodeList(sets[:], result); err != nil {
-		return err
+	sets, err := decodeList(result, 2)
+	for i, f := range []*Collector{train, test} {
+		if f != nil && err == nil {
+			f.reduced++
+			err = f.sum().AttachCategories(sets[i])
+		}
 	}
-	if err := train.sum().AttachCategories(sets[0], true); err != nil || test == nil {
-		return err
-	}
-	return test.sum().AttachCategories(sets[1], true)
+	return err
 }

@@ -1,6 +1,7 @@
 package datastats_test
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -15,6 +16,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
 )
 
 // idTable returns a csv text whose columns have few values, many rare ones, and only new ones. Some look like numbers.
@@ -32,32 +34,60 @@ func idTable(seed uint64, rows int) string {
 	return text.String()
 }
 
-// collect returns a Collector with all units of a dataset. With encoded they come as they do from trainers.
-func collect(t *testing.T, set plan.Set, d *datashard.Scanner, spec feature.Spec, encoded bool) (*datastats.Collector, *plan.Manifest) {
-	t.Helper()
-	scan, err := d.Scan(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	fitter, err := d.Fitter(t.Context(), scan.Manifest)
-	c, newErr := datastats.New(set, spec, scan.Manifest)
-	err = errors.Join(err, newErr)
-	for n := 0; err == nil && n < plan.Units(len(scan.Manifest.Shards)); n++ {
-		if encoded {
-			wire, bad, fitErr := fitter.FitEncoded(t.Context(), []int{n}, 5)
-			err = errors.Join(fitErr, c.Decode(wire, bad))
-		} else if part, fitErr := fitter.Fit(t.Context(), plan.Unit{Number: n}, 5); fitErr != nil {
-			err = fitErr
-		} else {
-			err = c.Add(part)
-		}
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	m := *scan.Manifest
+// dataset is a scanned table.
+type dataset struct {
+	fitter   *datashard.Fitter
+	manifest *plan.Manifest
+}
+
+func scanned(t *testing.T, text string, spec feature.Spec) dataset {
+	d := open(t, text, spec)
+	m := *panics.Must(d.Scan(t.Context())).Manifest
 	m.Unsampled = true // so that it gets a baseline for drift
-	return c, &m
+	return dataset{panics.Must(d.Fitter(t.Context(), &m)), &m}
+}
+
+// collect returns a Collector with all units of a dataset. With a pass they come as they do from trainers.
+func collect(t *testing.T, set plan.Set, d dataset, spec feature.Spec, pass *datashard.FitPass) *datastats.Collector {
+	t.Helper()
+	c, err := datastats.New(set, spec, d.manifest)
+	for n := 0; err == nil && n < d.manifest.FitUnits(); n++ {
+		if pass == nil {
+			err = c.Add(panics.Must(d.fitter.Fit(t.Context(), plan.Unit{Number: n}, 5)))
+			continue
+		}
+		wire, bad, fitErr := pass.Fit(t.Context(), datastats.CategorySource{Test: set == plan.SetTest, Units: []int{n}})
+		err = errors.Join(fitErr, c.Decode(wire, bad))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// reduce merges the partitions of the categories, and returns how many bytes that has saved.
+func reduce(t *testing.T, pass *datashard.FitPass, train, test *datastats.Collector) (saved int) {
+	t.Helper()
+	text := datastats.Sources(train, test)
+	if text == nil {
+		return 0
+	}
+	var sources []datastats.CategorySource
+	err := json.Unmarshal(text, &sources)
+	for number := range feature.CategoryPartitions {
+		var r feature.CategoryReducer
+		for _, s := range slices.Backward(sources) {
+			err = errors.Join(err, pass.Hold(t.Context(), s))
+			partition := panics.Must(pass.Partition(s, number, new([]byte)))
+			saved, err = saved+len(partition), errors.Join(err, r.Add(partition, s.Test))
+		}
+		result := datastats.EncodeReduced(&r)
+		saved, err = saved-len(result), errors.Join(err, datastats.AddReduced(train, test, result))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return saved
 }
 
 // Trainers that merge the categories and drop the singles give the manifest and the warnings of one plain dictionary.
@@ -70,21 +100,19 @@ func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 		"trees":     {Rules: feature.Rules, Trees: true, MinCount: 2},
 		"min_count": {Rules: feature.Rules, MinCount: 1},
 	} {
-		trainData, testData := open(t, trainText, spec), open(t, testText, spec)
-		finish := func(encoded bool) (results []any, reduced int) {
-			train, m := collect(t, plan.SetTrain, trainData, spec, encoded)
+		trainData, testData := scanned(t, trainText, spec), scanned(t, testText, spec)
+		finish := func(pass *datashard.FitPass) (results []any, reduced int) {
+			train := collect(t, plan.SetTrain, trainData, spec, pass)
 			var test *datastats.Collector
 			if name == "test data" {
-				test, _ = collect(t, plan.SetTest, testData, spec, encoded)
+				test = collect(t, plan.SetTest, testData, spec, pass)
 			}
-			inputs, err := datastats.Partitions(train, test)
-			for _, input := range slices.Backward(inputs) {
-				result, reduceErr := datastats.Reduce(input)
-				err = errors.Join(err, reduceErr, datastats.AddReduced(train, test, result))
-				reduced += len(input) - len(result)
+			if pass != nil && name == "holdout" { // as if the holder were lost
+				pass.Close()
 			}
-			final, trainErr := train.Train(m)
-			if err := errors.Join(err, trainErr); err != nil {
+			reduced = reduce(t, pass, train, test)
+			final, err := train.Train(trainData.manifest)
+			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
 			if test != nil {
@@ -92,8 +120,8 @@ func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 			}
 			return []any{final}, reduced
 		}
-		want, _ := finish(false)
-		got, reduced := finish(true)
+		want, _ := finish(nil)
+		got, reduced := finish(datashard.NewFitPass(trainData.fitter, testData.fitter, 5))
 		if !reflect.DeepEqual(want, got) {
 			t.Errorf("%s: (-plain +reduced)\n%.3000s", name, cmp.Diff(want, got))
 		}
@@ -104,8 +132,8 @@ func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 }
 
 func TestMalformedPartitions(t *testing.T) {
-	for _, input := range []string{"", "\x05ab", "\x03\x01a\x07\x00"} {
-		if _, err := datastats.Reduce([]byte(input)); err == nil {
+	for _, input := range []string{"\x05ab", "\x03\x01a\x07\x00"} {
+		if err := new(feature.CategoryReducer).Add([]byte(input), false); err == nil {
 			t.Errorf("%q is accepted", input)
 		}
 	}

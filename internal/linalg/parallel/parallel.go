@@ -47,6 +47,11 @@ func Spans(n, size, work int, part func(lo, hi int)) {
 // Try calls do with each number below n on all cores, and returns the error of the smallest number. A failure cancels
 // only the calls with larger numbers, so that error does not depend on timing.
 func Try(ctx context.Context, n int, do func(ctx context.Context, i int) error) error {
+	return TryAtOnce(ctx, n, runtime.GOMAXPROCS(0), do)
+}
+
+// TryAtOnce is Try with a given number of concurrent calls, for calls that also wait for the network.
+func TryAtOnce(ctx context.Context, n, calls int, do func(ctx context.Context, i int) error) error {
 	contexts, cancels := make([]context.Context, n), make([]context.CancelFunc, n)
 	for i := range n {
 		contexts[i], cancels[i] = context.WithCancel(ctx)
@@ -54,7 +59,7 @@ func Try(ctx context.Context, n int, do func(ctx context.Context, i int) error) 
 	}
 	errs := make([]error, n)
 	g := panics.NewGroup()
-	g.SetLimit(runtime.GOMAXPROCS(0))
+	g.SetLimit(calls)
 	for i := range n {
 		g.Go(func() error {
 			errs[i] = context.Cause(contexts[i])

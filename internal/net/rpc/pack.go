@@ -3,6 +3,7 @@ package rpc
 import (
 	"bytes"
 	"encoding/json"
+	"runtime"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
@@ -23,12 +24,15 @@ var (
 	})
 )
 
-func newPacker(goroutines int) *zstd.Encoder {
-	return panics.Must(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(1<<20), zstd.WithEncoderConcurrency(goroutines)))
+// newPacker returns an encoder for a number of cores. Each compresses pieces of four times the window, so that is small.
+func newPacker(cores int) *zstd.Encoder {
+	return panics.Must(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(128<<10),
+		zstd.WithEncoderConcurrency(cores), zstd.WithConcurrentBlocks(true)))
 }
 
 // largeBytes is the size from which data gets an encoder of its own, so that small values do not wait for it.
-const largeBytes = 1 << 20
+// That encoder uses up to maxPackerCores.
+const largeBytes, maxPackerCores = 1 << 20, 16
 
 // Compress returns a zstd frame of data.
 func Compress(data []byte) []byte {
@@ -36,7 +40,8 @@ func Compress(data []byte) []byte {
 		return packer().EncodeAll(data, nil)
 	}
 	var out bytes.Buffer
-	e := newPacker(2)
+	out.Grow(len(data) / 2)
+	e := newPacker(min(maxPackerCores, runtime.GOMAXPROCS(0)))
 	e.ResetContentSize(&out, int64(len(data))) // so that the reader allocates once
 	panics.Must(e.Write(data))
 	panics.Must(0, e.Close())

@@ -165,19 +165,6 @@ func (c *Codec) Bytes(b []byte) []byte {
 	return b
 }
 
-// Concat encodes what Bytes would for the concatenation of some parts.
-func (c *Codec) Concat(parts [][]byte) {
-	n := 0
-	for _, part := range parts {
-		n += len(part)
-	}
-	c.Count(int64(n))
-	c.data = slices.Grow(c.data, n+binary.MaxVarintLen64)
-	for _, part := range parts {
-		c.data = append(c.data, part...)
-	}
-}
-
 // Text is Bytes for a string.
 func (c *Codec) Text(s string) string { return string(c.Bytes([]byte(s))) }
 

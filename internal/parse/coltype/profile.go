@@ -313,6 +313,14 @@ func isName(text []byte) bool {
 	return cell.MissingSpelling(text) < 0
 }
 
+// Merge adds the counts of other values.
+func (n *CategoryStats) Merge(other CategoryStats) {
+	n.Distinct += other.Distinct
+	n.Recurring += other.Recurring
+	n.Bytes += other.Bytes
+	n.Words += other.Words
+}
+
 // Words counts the whitespace-separated words of a text. In scripts without spaces, two characters count as one.
 func Words(raw []byte) (n int64) {
 	blank := true

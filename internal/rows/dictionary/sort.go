@@ -12,7 +12,7 @@ import (
 const (
 	// The radix sort switches to comparisons for at most fewKeys keys, and for keys whose first deepest bytes are
 	// equal.
-	fewKeys = 4
+	fewKeys = 2
 	deepest = 128
 )
 

@@ -25,19 +25,22 @@ const (
 
 // GetRowsRequest is datashard.ExtentRequest.
 type GetRowsRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Pass          string                 `protobuf:"bytes,2,opt,name=pass,proto3" json:"pass,omitempty"`  // of the job
-	Test          bool                   `protobuf:"varint,3,opt,name=test,proto3" json:"test,omitempty"` // the rows are of the test data
-	File          uint32                 `protobuf:"varint,4,opt,name=file,proto3" json:"file,omitempty"`
-	Part          uint32                 `protobuf:"varint,5,opt,name=part,proto3" json:"part,omitempty"`
-	Parts         uint32                 `protobuf:"varint,6,opt,name=parts,proto3" json:"parts,omitempty"`
-	Separator     uint32                 `protobuf:"varint,7,opt,name=separator,proto3" json:"separator,omitempty"`
-	From          int64                  `protobuf:"varint,8,opt,name=from,proto3" json:"from,omitempty"`
-	To            int64                  `protobuf:"varint,9,opt,name=to,proto3" json:"to,omitempty"`
-	Line          int64                  `protobuf:"varint,10,opt,name=line,proto3" json:"line,omitempty"`
-	Shard         uint32                 `protobuf:"varint,11,opt,name=shard,proto3" json:"shard,omitempty"`
-	ShardKey      string                 `protobuf:"bytes,12,opt,name=shard_key,json=shardKey,proto3" json:"shard_key,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Job       string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Pass      string                 `protobuf:"bytes,2,opt,name=pass,proto3" json:"pass,omitempty"`  // of the job
+	Test      bool                   `protobuf:"varint,3,opt,name=test,proto3" json:"test,omitempty"` // the rows are of the test data
+	File      uint32                 `protobuf:"varint,4,opt,name=file,proto3" json:"file,omitempty"`
+	Part      uint32                 `protobuf:"varint,5,opt,name=part,proto3" json:"part,omitempty"`
+	Parts     uint32                 `protobuf:"varint,6,opt,name=parts,proto3" json:"parts,omitempty"`
+	Separator uint32                 `protobuf:"varint,7,opt,name=separator,proto3" json:"separator,omitempty"`
+	From      int64                  `protobuf:"varint,8,opt,name=from,proto3" json:"from,omitempty"`
+	To        int64                  `protobuf:"varint,9,opt,name=to,proto3" json:"to,omitempty"`
+	Line      int64                  `protobuf:"varint,10,opt,name=line,proto3" json:"line,omitempty"`
+	Shard     uint32                 `protobuf:"varint,11,opt,name=shard,proto3" json:"shard,omitempty"`
+	ShardKey  string                 `protobuf:"bytes,12,opt,name=shard_key,json=shardKey,proto3" json:"shard_key,omitempty"`
+	// The JSON of a datastats.CategorySource asks for the partition `part` of its categories, instead of rows. shard_key
+	// then identifies the pass of fitting.
+	Categories    string `protobuf:"bytes,13,opt,name=categories,proto3" json:"categories,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -156,6 +159,13 @@ func (x *GetRowsRequest) GetShardKey() string {
 	return ""
 }
 
+func (x *GetRowsRequest) GetCategories() string {
+	if x != nil {
+		return x.Categories
+	}
+	return ""
+}
+
 // GetRowsReply is datashard.Extent.
 type GetRowsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -253,7 +263,7 @@ var File_parley_v1_rows_proto protoreflect.FileDescriptor
 
 const file_parley_v1_rows_proto_rawDesc = "" +
 	"\n" +
-	"\x14parley/v1/rows.proto\x12\tparley.v1\"\x91\x02\n" +
+	"\x14parley/v1/rows.proto\x12\tparley.v1\"\xb1\x02\n" +
 	"\x0eGetRowsRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04pass\x18\x02 \x01(\tR\x04pass\x12\x12\n" +
@@ -267,7 +277,10 @@ const file_parley_v1_rows_proto_rawDesc = "" +
 	"\x04line\x18\n" +
 	" \x01(\x03R\x04line\x12\x14\n" +
 	"\x05shard\x18\v \x01(\rR\x05shard\x12\x1b\n" +
-	"\tshard_key\x18\f \x01(\tR\bshardKey\"\xaa\x01\n" +
+	"\tshard_key\x18\f \x01(\tR\bshardKey\x12\x1e\n" +
+	"\n" +
+	"categories\x18\r \x01(\tR\n" +
+	"categories\"\xaa\x01\n" +
 	"\fGetRowsReply\x12\x1a\n" +
 	"\bdecoding\x18\x01 \x01(\bR\bdecoding\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x12\n" +

@@ -1,0 +1,105 @@
+package datashard
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"parley/internal/feature/datastats"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// FitPass is a trainer's part in one pass of fitting the features. If the data is large, it holds the categories of the
+// units that it has read, until the trainers that merge them have fetched their partitions
+// (docs/adr/0010-scan-and-fit.md). It is safe for concurrent use.
+type FitPass struct {
+	Train, Test *Fitter // Test is nil if the job has no test data
+
+	limit   int64    // of the bad rows that a unit describes
+	spooler *spooler // nil if the categories are sent with the other statistics
+	held    sync.Map // of *heldCategories, by heldKey
+	refits  sync.Map // of *sync.Mutex, by heldKey, which is locked while Hold reads the units
+}
+
+// heldCategories are the partitions of some units, one after the other.
+type heldCategories struct {
+	file   *textFile
+	bounds []int64 // partition i is the bytes from bounds[i] up to bounds[i+1]
+}
+
+// maxHeldMemory is how many bytes of categories a FitPass keeps in memory at most. The rest goes to a temporary file.
+const maxHeldMemory = 128 << 20
+
+// NewFitPass returns a pass whose units describe up to limit bad rows each.
+func NewFitPass(train, test *Fitter, limit int64) *FitPass {
+	p := &FitPass{Train: train, Test: test, limit: limit}
+	if train.plan.DropsSingles() && train.rows.manifest.FitUnits() > 1 {
+		options := *train.rows.options
+		options.MemoryLimit = min(options.MemoryLimit, maxHeldMemory)
+		p.spooler = newSpooler(options, 0)
+	}
+	return p
+}
+
+func heldKey(s datastats.CategorySource) string { return fmt.Sprint(s.Test, s.Units) }
+
+// Fit reads the units of a source, and returns what datastats.Collector.Decode takes.
+func (p *FitPass) Fit(ctx context.Context, s datastats.CategorySource) (encoded []byte, bad []plan.BadRow, err error) {
+	f := p.Train
+	if s.Test {
+		f = p.Test
+	}
+	if f == nil {
+		return nil, nil, param.Errorf(param.Invalid, "there is no test data with the units %v", s.Units)
+	}
+	encoded, bad, err = f.fitEncoded(ctx, s.Units, p.limit, p.spooler != nil)
+	if err != nil || p.spooler == nil {
+		return encoded, bad, err
+	}
+	partitions, encoded, err := datastats.CutPartitions(encoded, s)
+	if err != nil {
+		return nil, nil, err
+	}
+	out, bounds := p.spooler.newSpool(f.rows.source.Path, -1), []int64{0}
+	for _, partition := range partitions {
+		if _, err := out.Write(partition); err != nil {
+			out.discard()
+			return nil, nil, err
+		}
+		bounds = append(bounds, out.size)
+	}
+	if _, twice := p.held.LoadOrStore(heldKey(s), &heldCategories{out.finish(), bounds}); twice {
+		out.discard()
+	}
+	return encoded, bad, nil
+}
+
+// Hold reads the units of a source, unless their categories are here already. That replaces a holder that was lost.
+func (p *FitPass) Hold(ctx context.Context, s datastats.CategorySource) (err error) {
+	refit, _ := p.refits.LoadOrStore(heldKey(s), new(sync.Mutex))
+	refit.(*sync.Mutex).Lock()
+	defer refit.(*sync.Mutex).Unlock()
+	if _, has := p.held.Load(heldKey(s)); !has {
+		_, _, err = p.Fit(ctx, s)
+	}
+	return err
+}
+
+// Partition returns a partition of the categories of a source, after Hold. The result may be in *buffer.
+func (p *FitPass) Partition(s datastats.CategorySource, number int, buffer *[]byte) ([]byte, error) {
+	found, _ := p.held.Load(heldKey(s))
+	h, _ := found.(*heldCategories)
+	if h == nil || number < 0 || number+1 >= len(h.bounds) {
+		return nil, param.Errorf(param.NotOwner, "partition %d of the categories of the units %v is not on this node", number, s.Units)
+	}
+	return h.file.view(buffer, h.bounds[number], h.bounds[number+1])
+}
+
+// Close frees the categories.
+func (p *FitPass) Close() {
+	for key, h := range p.held.Range {
+		p.held.Delete(key)
+		_ = h.(*heldCategories).file.close() // it is unlinked, so there is nothing to save
+	}
+}
