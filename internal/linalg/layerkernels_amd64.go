@@ -92,6 +92,11 @@ func expAVX2(x *float64, n int)
 //go:noescape
 func logAVX2(x *float64, n int)
 
+// logisticAVX2 is LogisticAll.
+//
+//go:noescape
+func logisticAVX2(losses *float64, margins *float64, curvatures *float64, labels *float32, positive float32, n int)
+
 // opAddAVX2 is OpAdd.All.
 //
 //go:noescape

@@ -1064,6 +1064,253 @@ loop:
 	VZEROUPPER
 	RET
 
+DATA logisticAVX2Constants<>+0(SB)/8, $0x8000000000000000
+DATA logisticAVX2Constants<>+8(SB)/8, $0xc087500000000000
+DATA logisticAVX2Constants<>+16(SB)/8, $0x4086300000000000
+DATA logisticAVX2Constants<>+24(SB)/8, $0x3ff71547652b82fe
+DATA logisticAVX2Constants<>+32(SB)/8, $0x3fe0000000000000
+DATA logisticAVX2Constants<>+40(SB)/8, $0x3fe62e42fee00000
+DATA logisticAVX2Constants<>+48(SB)/8, $0x3dea39ef35793c76
+DATA logisticAVX2Constants<>+56(SB)/8, $0x3e5ae64567f544e4
+DATA logisticAVX2Constants<>+64(SB)/8, $0x3e927e4fb7789f5c
+DATA logisticAVX2Constants<>+72(SB)/8, $0x3de6124613a86d09
+DATA logisticAVX2Constants<>+80(SB)/8, $0x3e21eed8eff8d898
+DATA logisticAVX2Constants<>+88(SB)/8, $0x3f2a01a01a01a01a
+DATA logisticAVX2Constants<>+96(SB)/8, $0x3f56c16c16c16c17
+DATA logisticAVX2Constants<>+104(SB)/8, $0x3ec71de3a556c734
+DATA logisticAVX2Constants<>+112(SB)/8, $0x3efa01a01a01a01a
+DATA logisticAVX2Constants<>+120(SB)/8, $0x3fc5555555555555
+DATA logisticAVX2Constants<>+128(SB)/8, $0x3fe0000000000000
+DATA logisticAVX2Constants<>+136(SB)/8, $0x3f81111111111111
+DATA logisticAVX2Constants<>+144(SB)/8, $0x3fa5555555555555
+DATA logisticAVX2Constants<>+152(SB)/8, $0x3fe0000000000000
+DATA logisticAVX2Constants<>+160(SB)/8, $0x3ff0000000000000
+DATA logisticAVX2Constants<>+168(SB)/8, $0x43300000000003ff
+DATA logisticAVX2Constants<>+176(SB)/8, $0x43300000000003ff
+DATA logisticAVX2Constants<>+184(SB)/8, $0x3ff0000000000000
+DATA logisticAVX2Constants<>+192(SB)/8, $0x00095f619980c433
+DATA logisticAVX2Constants<>+200(SB)/8, $0x4330000000000000
+DATA logisticAVX2Constants<>+208(SB)/8, $0x43300000000003ff
+DATA logisticAVX2Constants<>+216(SB)/8, $0x000fffffffffffff
+DATA logisticAVX2Constants<>+224(SB)/8, $0x3fe6a09e667f3bcd
+DATA logisticAVX2Constants<>+232(SB)/8, $0x3ff0000000000000
+DATA logisticAVX2Constants<>+240(SB)/8, $0x4000000000000000
+DATA logisticAVX2Constants<>+248(SB)/8, $0x3fe0000000000000
+DATA logisticAVX2Constants<>+256(SB)/8, $0x3fb8618618618618
+DATA logisticAVX2Constants<>+264(SB)/8, $0x3fbaf286bca1af28
+DATA logisticAVX2Constants<>+272(SB)/8, $0x3fc3b13b13b13b14
+DATA logisticAVX2Constants<>+280(SB)/8, $0x3fc745d1745d1746
+DATA logisticAVX2Constants<>+288(SB)/8, $0x3fbe1e1e1e1e1e1e
+DATA logisticAVX2Constants<>+296(SB)/8, $0x3fc1111111111111
+DATA logisticAVX2Constants<>+304(SB)/8, $0x3fd999999999999a
+DATA logisticAVX2Constants<>+312(SB)/8, $0x3fe5555555555555
+DATA logisticAVX2Constants<>+320(SB)/8, $0x3fcc71c71c71c71c
+DATA logisticAVX2Constants<>+328(SB)/8, $0x3fd2492492492492
+DATA logisticAVX2Constants<>+336(SB)/8, $0x3dea39ef35793c76
+DATA logisticAVX2Constants<>+344(SB)/8, $0x3fe62e42fee00000
+DATA logisticAVX2Constants<>+352(SB)/8, $0x8000000000000000
+DATA logisticAVX2Constants<>+360(SB)/8, $0x3ff0000000000000
+DATA logisticAVX2Constants<>+368(SB)/8, $0x3ff0000000000000
+DATA logisticAVX2Constants<>+376(SB)/8, $0x7fffffffffffffff
+DATA logisticAVX2Constants<>+384(SB)/8, $0x3fe0000000000000
+GLOBL logisticAVX2Constants<>(SB), RODATA|NOPTR, $392
+
+// func logisticAVX2(losses *float64, margins *float64, curvatures *float64, labels *float32, positive float32, n int)
+// Requires: AVX, AVX2
+TEXT ·logisticAVX2(SB), NOSPLIT, $0-48
+	MOVQ n+40(FP), CX
+	MOVQ losses+0(FP), DX
+	MOVQ margins+8(FP), BX
+	MOVQ curvatures+16(FP), SI
+	MOVQ labels+24(FP), DI
+	XORQ AX, AX
+
+exp:
+	VMOVUPD      (BX)(AX*8), Y0
+	VBROADCASTSD logisticAVX2Constants<>+0(SB), Y1
+	VORPD        Y0, Y1, Y0
+	VBROADCASTSD logisticAVX2Constants<>+8(SB), Y1
+	VMAXPD       Y0, Y1, Y0
+	VBROADCASTSD logisticAVX2Constants<>+16(SB), Y1
+	VMINPD       Y0, Y1, Y0
+	VBROADCASTSD logisticAVX2Constants<>+24(SB), Y1
+	VMULPD       Y1, Y0, Y1
+	VBROADCASTSD logisticAVX2Constants<>+32(SB), Y2
+	VADDPD       Y2, Y1, Y1
+	VROUNDPD     $0x09, Y1, Y1
+	VBROADCASTSD logisticAVX2Constants<>+40(SB), Y2
+	VMULPD       Y2, Y1, Y2
+	VSUBPD       Y2, Y0, Y0
+	VBROADCASTSD logisticAVX2Constants<>+48(SB), Y2
+	VMULPD       Y2, Y1, Y2
+	VSUBPD       Y2, Y0, Y3
+	VSUBPD       Y3, Y0, Y0
+	VSUBPD       Y2, Y0, Y0
+	VMULPD       Y3, Y3, Y2
+	VMULPD       Y2, Y2, Y4
+	VBROADCASTSD logisticAVX2Constants<>+56(SB), Y5
+	VMULPD       Y3, Y5, Y5
+	VBROADCASTSD logisticAVX2Constants<>+64(SB), Y6
+	VADDPD       Y6, Y5, Y5
+	VBROADCASTSD logisticAVX2Constants<>+72(SB), Y6
+	VMULPD       Y3, Y6, Y6
+	VBROADCASTSD logisticAVX2Constants<>+80(SB), Y7
+	VADDPD       Y7, Y6, Y6
+	VMULPD       Y2, Y6, Y6
+	VADDPD       Y6, Y5, Y5
+	VMULPD       Y4, Y5, Y5
+	VBROADCASTSD logisticAVX2Constants<>+88(SB), Y6
+	VMULPD       Y3, Y6, Y6
+	VBROADCASTSD logisticAVX2Constants<>+96(SB), Y7
+	VADDPD       Y7, Y6, Y6
+	VBROADCASTSD logisticAVX2Constants<>+104(SB), Y7
+	VMULPD       Y3, Y7, Y7
+	VBROADCASTSD logisticAVX2Constants<>+112(SB), Y8
+	VADDPD       Y8, Y7, Y7
+	VMULPD       Y2, Y7, Y7
+	VADDPD       Y7, Y6, Y6
+	VADDPD       Y6, Y5, Y5
+	VMULPD       Y4, Y5, Y4
+	VBROADCASTSD logisticAVX2Constants<>+120(SB), Y5
+	VMULPD       Y3, Y5, Y5
+	VBROADCASTSD logisticAVX2Constants<>+128(SB), Y6
+	VADDPD       Y6, Y5, Y5
+	VBROADCASTSD logisticAVX2Constants<>+136(SB), Y6
+	VMULPD       Y3, Y6, Y6
+	VBROADCASTSD logisticAVX2Constants<>+144(SB), Y7
+	VADDPD       Y7, Y6, Y6
+	VMULPD       Y2, Y6, Y2
+	VADDPD       Y2, Y5, Y2
+	VADDPD       Y2, Y4, Y2
+	VMULPD       Y3, Y3, Y4
+	VMULPD       Y4, Y2, Y2
+	VBROADCASTSD logisticAVX2Constants<>+152(SB), Y4
+	VMULPD       Y4, Y1, Y4
+	VROUNDPD     $0x09, Y4, Y4
+	VADDPD       Y2, Y0, Y0
+	VADDPD       Y0, Y3, Y0
+	VBROADCASTSD logisticAVX2Constants<>+160(SB), Y2
+	VADDPD       Y2, Y0, Y0
+	VBROADCASTSD logisticAVX2Constants<>+168(SB), Y2
+	VADDPD       Y2, Y4, Y2
+	VPSLLQ       $0x34, Y2, Y2
+	VMULPD       Y2, Y0, Y0
+	VSUBPD       Y4, Y1, Y1
+	VBROADCASTSD logisticAVX2Constants<>+176(SB), Y2
+	VADDPD       Y2, Y1, Y1
+	VPSLLQ       $0x34, Y1, Y1
+	VMULPD       Y1, Y0, Y0
+	VMOVUPD      Y0, (SI)(AX*8)
+	ADDQ         $0x04, AX
+	CMPQ         AX, CX
+	JLT          exp
+	XORQ         AX, AX
+
+log:
+	VMOVUPD      (SI)(AX*8), Y0
+	VBROADCASTSD logisticAVX2Constants<>+184(SB), Y1
+	VADDPD       Y1, Y0, Y0
+	VBROADCASTSD logisticAVX2Constants<>+192(SB), Y1
+	VPADDQ       Y0, Y1, Y0
+	VPSRLQ       $0x34, Y0, Y1
+	VBROADCASTSD logisticAVX2Constants<>+200(SB), Y2
+	VORPD        Y1, Y2, Y1
+	VBROADCASTSD logisticAVX2Constants<>+208(SB), Y2
+	VSUBPD       Y2, Y1, Y1
+	VBROADCASTSD logisticAVX2Constants<>+216(SB), Y2
+	VANDPD       Y0, Y2, Y0
+	VBROADCASTSD logisticAVX2Constants<>+224(SB), Y2
+	VPADDQ       Y0, Y2, Y0
+	VBROADCASTSD logisticAVX2Constants<>+232(SB), Y2
+	VSUBPD       Y2, Y0, Y0
+	VBROADCASTSD logisticAVX2Constants<>+240(SB), Y2
+	VADDPD       Y2, Y0, Y2
+	VDIVPD       Y2, Y0, Y2
+	VMULPD       Y0, Y0, Y3
+	VBROADCASTSD logisticAVX2Constants<>+248(SB), Y4
+	VMULPD       Y4, Y3, Y3
+	VMULPD       Y2, Y2, Y4
+	VMULPD       Y4, Y4, Y5
+	VMULPD       Y5, Y5, Y6
+	VBROADCASTSD logisticAVX2Constants<>+256(SB), Y7
+	VMULPD       Y4, Y7, Y7
+	VBROADCASTSD logisticAVX2Constants<>+264(SB), Y8
+	VADDPD       Y8, Y7, Y7
+	VMULPD       Y6, Y7, Y7
+	VBROADCASTSD logisticAVX2Constants<>+272(SB), Y8
+	VMULPD       Y4, Y8, Y8
+	VBROADCASTSD logisticAVX2Constants<>+280(SB), Y9
+	VADDPD       Y9, Y8, Y8
+	VBROADCASTSD logisticAVX2Constants<>+288(SB), Y9
+	VMULPD       Y4, Y9, Y9
+	VBROADCASTSD logisticAVX2Constants<>+296(SB), Y10
+	VADDPD       Y10, Y9, Y9
+	VMULPD       Y5, Y9, Y9
+	VADDPD       Y9, Y8, Y8
+	VADDPD       Y8, Y7, Y7
+	VMULPD       Y6, Y7, Y6
+	VBROADCASTSD logisticAVX2Constants<>+304(SB), Y7
+	VMULPD       Y4, Y7, Y7
+	VBROADCASTSD logisticAVX2Constants<>+312(SB), Y8
+	VADDPD       Y8, Y7, Y7
+	VBROADCASTSD logisticAVX2Constants<>+320(SB), Y8
+	VMULPD       Y4, Y8, Y8
+	VBROADCASTSD logisticAVX2Constants<>+328(SB), Y9
+	VADDPD       Y9, Y8, Y8
+	VMULPD       Y5, Y8, Y5
+	VADDPD       Y5, Y7, Y5
+	VADDPD       Y5, Y6, Y5
+	VMULPD       Y5, Y4, Y4
+	VADDPD       Y4, Y3, Y4
+	VMULPD       Y4, Y2, Y2
+	VBROADCASTSD logisticAVX2Constants<>+336(SB), Y4
+	VMULPD       Y4, Y1, Y4
+	VADDPD       Y4, Y2, Y2
+	VBROADCASTSD logisticAVX2Constants<>+344(SB), Y4
+	VMULPD       Y4, Y1, Y1
+	VSUBPD       Y2, Y3, Y2
+	VSUBPD       Y0, Y2, Y0
+	VSUBPD       Y0, Y1, Y0
+	VMOVUPD      Y0, (DX)(AX*8)
+	ADDQ         $0x04, AX
+	CMPQ         AX, CX
+	JLT          log
+	VBROADCASTSS positive+32(FP), Y0
+	VCVTPS2PD    X0, Y0
+	XORQ         AX, AX
+
+loop:
+	VCVTPS2PD    (DI)(AX*4), Y1
+	VCMPPD       $0x00, Y1, Y0, Y1
+	VBROADCASTSD logisticAVX2Constants<>+352(SB), Y2
+	VANDPD       Y1, Y2, Y1
+	VMOVUPD      (SI)(AX*8), Y2
+	VMOVUPD      (BX)(AX*8), Y3
+	VXORPD       Y3, Y1, Y3
+	VBROADCASTSD logisticAVX2Constants<>+360(SB), Y4
+	VADDPD       Y4, Y2, Y4
+	VBROADCASTSD logisticAVX2Constants<>+368(SB), Y5
+	VDIVPD       Y4, Y5, Y4
+	VMULPD       Y4, Y2, Y2
+	VBROADCASTSD logisticAVX2Constants<>+376(SB), Y5
+	VANDPD       Y3, Y5, Y5
+	VBLENDVPD    Y3, Y2, Y4, Y6
+	VMOVUPD      (DX)(AX*8), Y7
+	VADDPD       Y5, Y3, Y3
+	VBROADCASTSD logisticAVX2Constants<>+384(SB), Y5
+	VMULPD       Y5, Y3, Y3
+	VADDPD       Y3, Y7, Y3
+	VMOVUPD      Y3, (DX)(AX*8)
+	VXORPD       Y6, Y1, Y1
+	VMOVUPD      Y1, (BX)(AX*8)
+	VMULPD       Y2, Y4, Y1
+	VMOVUPD      Y1, (SI)(AX*8)
+	ADDQ         $0x04, AX
+	CMPQ         AX, CX
+	JLT          loop
+	VZEROUPPER
+	RET
+
 GLOBL opAddAVX2Constants<>(SB), RODATA|NOPTR, $0
 
 // func opAddAVX2(dst *float64, a *float64, b *float64, n int)

@@ -48,17 +48,12 @@ func logistic(margin float64, positive bool) (loss, gradient, e float64) {
 // LogisticAll is LogisticDerivatives for many rows, with other rounding errors. It replaces their margins by the gradients.
 func LogisticAll(losses, margins, curvatures []float64, labels []float32, positive float32) {
 	losses, curvatures, labels = losses[:len(margins)], curvatures[:len(margins)], labels[:len(margins)]
-	for i, margin := range margins {
-		curvatures[i] = -math.Abs(margin)
+	first := wideLogistic(losses, margins, curvatures, labels, positive)
+	for i := first; i < len(margins); i++ {
+		curvatures[i] = Exp(-math.Abs(margins[i]))
 	}
-	ExpAll(curvatures)
-	for i, e := range curvatures {
-		losses[i] = 1 + e
-	}
-	for i := wideLog(losses); i < len(losses); i++ {
-		losses[i] = Log(losses[i])
-	}
-	for i, e := range curvatures { // without branches, which labels and signs would mispredict
+	for i := first; i < len(margins); i++ { // without branches, which labels and signs would mispredict
+		e := curvatures[i]
 		var flip uint64
 		if labels[i] == positive {
 			flip = 1 << 63
@@ -66,7 +61,7 @@ func LogisticAll(losses, margins, curvatures []float64, labels []float32, positi
 		wrong := math.Float64frombits(math.Float64bits(margins[i]) ^ flip) // the margin towards the other class
 		p := 1 / (1 + e)
 		q := e * p
-		losses[i] += float64((wrong + math.Abs(wrong)) / 2)
+		losses[i] = Log(1+e) + float64((wrong+math.Abs(wrong))/2)
 		margins[i] = math.Float64frombits(math.Float64bits([2]float64{p, q}[math.Float64bits(wrong)>>63]) ^ flip)
 		curvatures[i] = p * q
 	}

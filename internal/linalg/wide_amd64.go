@@ -74,6 +74,14 @@ func wideOperation(op Operation, dst, a, b []float64) int {
 	return len(dst) &^ 3
 }
 
+func wideLogistic(losses, margins, curvatures []float64, labels []float32, positive float32) int {
+	if !wide || len(margins) < 4 {
+		return 0
+	}
+	logisticAVX2(&losses[0], &margins[0], &curvatures[0], &labels[0], positive, len(margins)&^3)
+	return len(margins) &^ 3
+}
+
 func wideAddMean(dst, src, change []float32, touched []uint32) int {
 	k := whole(len(touched))
 	if k > 0 {

@@ -16,6 +16,8 @@ func wideLog([]float64) int { return 0 }
 
 func wideOperation(Operation, []float64, []float64, []float64) int { return 0 }
 
+func wideLogistic([]float64, []float64, []float64, []float32, float32) int { return 0 }
+
 func wideAddMean([]float32, []float32, []float32, []uint32) int { return 0 }
 
 func wideShrink([]float32, []uint32, float64, []float64) int { return 0 }

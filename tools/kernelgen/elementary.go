@@ -6,6 +6,7 @@ import (
 	"github.com/mmcloughlin/avo/attr"
 	"github.com/mmcloughlin/avo/build"
 	"github.com/mmcloughlin/avo/operand"
+	"github.com/mmcloughlin/avo/reg"
 )
 
 // formula writes arithmetic on 4 float64s as expressions. Its constants are in a table.
@@ -15,14 +16,24 @@ type formula struct {
 	size  int
 }
 
-// mapDoubles writes a kernel that replaces each element of a slice by a function of it.
-func mapDoubles(ctx *build.Context, name, doc string, function func(f *formula, x operand.Op) operand.Op) {
+// beginFormula starts a kernel and its table of constants.
+func beginFormula(ctx *build.Context, name, signature, doc string) *formula {
 	f := &formula{table: ctx.StaticGlobal(name + "Constants")}
 	ctx.DataAttributes(attr.RODATA | attr.NOPTR)
-	f.kernel = begin(ctx, name, "func(x *float64, n int)", name+" "+doc)
-	x := f.pointer("x")
-	f.loop(4, func() { f.VMOVUPD(function(f, f.op(f.VMOVUPD, f.at(x, 8))), f.at(x, 8)) }, nil)
+	f.kernel = begin(ctx, name, signature, name+" "+doc)
+	return f
 }
+
+// mapDoubles writes a kernel that replaces each element of a slice by a function of it.
+func mapDoubles(ctx *build.Context, name, doc string, function func(f *formula, x operand.Op) operand.Op) {
+	f := beginFormula(ctx, name, "func(x *float64, n int)", doc)
+	x := f.pointer("x")
+	f.loop(4, func() { f.set(x, function(f, f.get(x))) }, nil)
+}
+
+// get and set access the current 4 elements at a pointer.
+func (f *formula) get(p reg.Register) operand.Op    { return f.op(f.VMOVUPD, f.at(p, 8)) }
+func (f *formula) set(p reg.Register, x operand.Op) { f.VMOVUPD(x, f.at(p, 8)) }
 
 // op returns the result of an instruction, whose operands are in the assembler's order.
 func (f *formula) op(instruction func(...operand.Op), operands ...operand.Op) operand.Op {
@@ -69,10 +80,12 @@ const (
 	exponentBias = 1<<52 + 1023
 )
 
-// elementary writes linalg's Exp and Log for slices, operation by operation.
+// elementary writes linalg's Exp, Log and logistic loss for slices, operation by operation.
 func elementary(c *build.Context) {
 	mapDoubles(c, "expAVX2", "is ExpAll.", (*formula).exp)
 	mapDoubles(c, "logAVX2", "is Log of positive normal numbers.", (*formula).log)
+	beginFormula(c, "logisticAVX2", "func(losses, margins, curvatures *float64, labels *float32, positive float32, n int)",
+		"is LogisticAll.").logistic()
 	zipDoubles(c, "Add", (*formula).plus)
 	zipDoubles(c, "Sub", (*formula).minus)
 	zipDoubles(c, "Mul", (*formula).times)
@@ -90,12 +103,29 @@ func elementary(c *build.Context) {
 
 // zipDoubles writes the kernel of a linalg.Operation.
 func zipDoubles(ctx *build.Context, op string, function func(f *formula, a, b operand.Op) operand.Op) {
-	name := "op" + op + "AVX2"
-	f := &formula{table: ctx.StaticGlobal(name + "Constants")}
-	ctx.DataAttributes(attr.RODATA | attr.NOPTR)
-	f.kernel = begin(ctx, name, "func(dst, a, b *float64, n int)", name+" is Op"+op+".All.")
+	f := beginFormula(ctx, "op"+op+"AVX2", "func(dst, a, b *float64, n int)", "is Op"+op+".All.")
 	dst, a, b := f.pointer("dst"), f.pointer("a"), f.pointer("b")
-	f.loop(4, func() { f.VMOVUPD(function(f, f.op(f.VMOVUPD, f.at(a, 8)), f.at(b, 8)), f.at(dst, 8)) }, nil)
+	f.loop(4, func() { f.set(dst, function(f, f.get(a), f.at(b, 8))) }, nil)
+}
+
+// logistic has three loops, since the processor cannot overlap the iterations of a single long one.
+func (f *formula) logistic() {
+	const sign, equal = 1 << 63, 0
+	losses, margins, curvatures, labels := f.pointer("losses"), f.pointer("margins"), f.pointer("curvatures"), f.pointer("labels")
+	f.scan("exp", 4, func() { f.set(curvatures, f.exp(f.op(f.VORPD, f.get(margins), f.bits(sign)))) })
+	f.scan("log", 4, func() { f.set(losses, f.log(f.plus(f.get(curvatures), f.number(1)))) })
+	parameter, _ := f.Param("positive").Resolve() // the signature has it
+	positive := f.op(f.VCVTPS2PD, f.broadcastSingle(parameter.Addr).AsX())
+	f.loop(4, func() {
+		isPositive := f.op(f.VCMPPD, operand.U8(equal), f.op(f.VCVTPS2PD, f.at(labels, 4)), positive)
+		flip, e := f.op(f.VANDPD, isPositive, f.bits(sign)), f.get(curvatures)
+		wrong, p := f.op(f.VXORPD, f.get(margins), flip), f.op(f.VDIVPD, f.plus(e, f.number(1)), f.number(1))
+		q, size, gradient := f.times(e, p), f.op(f.VANDPD, wrong, f.bits(sign-1)), f.YMM()
+		f.VBLENDVPD(wrong, q, p, gradient)
+		f.set(losses, f.plus(f.get(losses), f.times(f.plus(wrong, size), f.number(0.5))))
+		f.set(margins, f.op(f.VXORPD, gradient, flip))
+		f.set(curvatures, f.times(p, q))
+	}, nil)
 }
 
 func (f *formula) exp(x operand.Op) operand.Op {
