@@ -16,9 +16,9 @@ import (
 func (f *fit) converge(ctx context.Context, most int, learn bool, little float64) {
 	var earlier, last point
 	for i := 0; i < most && ctx.Err() == nil; i++ {
-		earlier, last = last, f.point()
+		earlier, last = last, f.point(earlier)
 		if earlier == nil {
-			earlier = f.point()
+			earlier = f.point(nil)
 		}
 		gain := f.sweep(learn)
 		if gain > little/4 && !slices.ContainsFunc(f.shapes, func(s *shape) bool { return s.monotone != 0 }) {
@@ -47,10 +47,11 @@ func (f *fit) vectors() (all [][]float64) {
 	return all
 }
 
-func (f *fit) point() point {
+// point returns a snapshot, in the memory of one that is no longer needed, which may be nil.
+func (f *fit) point(spare point) point {
 	p := point{}
 	for _, x := range f.vectors() {
-		p[&x[0]] = slices.Clone(x)
+		p[&x[0]] = append(spare[&x[0]][:0], x...)
 	}
 	return p
 }

@@ -25,6 +25,14 @@ func (d *design) add(l *basis.Locator, curved []bool, rows *batch.CSR, keep func
 	n := rows.Rows()
 	kept := make([]int, 0, n)
 	d.labels, d.weights, d.offsets = slices.Grow(d.labels, n), slices.Grow(d.weights, n), slices.Grow(d.offsets, n)
+	d.plain.Offsets = slices.Grow(d.plain.Offsets, n)
+	plain := 0 // growing by appending would take five times the memory
+	for _, c := range rows.Columns {
+		if c < l.Columns && !curved[c] {
+			plain++
+		}
+	}
+	d.plain.Columns, d.plain.Values = slices.Grow(d.plain.Columns, plain), slices.Grow(d.plain.Values, plain)
 	for i, label := range rows.Labels {
 		weight := batch.Weight(rows.Weights, i)
 		if weight == 0 || !keep(i) {

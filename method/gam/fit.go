@@ -311,8 +311,7 @@ func (f *fit) prune(k int) {
 
 // addTerm adds the value of a term with the effects w to each row's margin.
 func (f *fit) addTerm(margins []float64, s *shape, w []float64) {
-	cells := make([][4]float64, s.size)
-	s.toCells(cells, w)
+	cells := s.toCells(nil, w)
 	eachSpan(len(margins), func(lo, hi int) { s.addTo(margins[lo:hi], f.design, lo, cells) })
 }
 

@@ -185,14 +185,14 @@ func (f *fit) fitOffsets(k int, group []int, n int) []float64 {
 	offsets := make([]float64, n)
 	for step := 1.5; step > 1e-4; step /= 2 {
 		f.derive(k)
-		sums := sumCells(len(group), n, func(sums [][4]float64, lo, hi int) {
+		sums := sumCells(len(group), n, 1, func(sums []float64, lo, hi int) {
 			for i := lo; i < hi; i++ {
-				sums[group[i]][0] -= f.gradients[i]
+				sums[group[i]] -= f.gradients[i]
 			}
 		})
 		moves := make([]float64, n)
 		for g := range moves {
-			moves[g] = math.Copysign(step, sums[g][0])
+			moves[g] = math.Copysign(step, sums[g])
 			offsets[g] += moves[g]
 		}
 		margins := f.outputs[k].margins

@@ -75,12 +75,26 @@ func same(t *testing.T, what string, got, want []float64) {
 
 // TestAlgebra compares the sums over cells and the band solver with dense matrices.
 func TestAlgebra(t *testing.T) {
-	l := testLayout()
+	// Add the other kinds of pairs: a categorical inner axis, and two categorical axes without and with an order.
+	b := testLayout().Basis
+	ordered := b.Axes[3]
+	ordered.Levels, ordered.Ordered = []uint32{1, 2}, 2
+	b.Axes = append(b.Axes, ordered)
+	for _, axes := range [][]int{{2, 3}, {3, 3}, {3, 4}, {4, 3}} {
+		b.Terms = append(b.Terms, basis.Term{Axes: axes})
+	}
+	l := newLayout(b, 1, false)
 	rows, d := testRows(l, 200)
 	all, g, h := matrix(l, rows), noise(2, 200), noise(3, 200)
 	linalg.AddScaled(h, slices.Repeat([]float64{1}, 200), 1)
 	for term, s := range l.shapes {
-		x, sums, moments := all[6+l.First(term):][:s.size], make([][4]float64, s.size), make([][9]float64, s.size)
+		x, sums, moments := all[6+l.First(term):][:s.size], make([]float64, s.size*s.cellSize()), make([]float64, s.size*s.momentsSize())
+		w, margins, want := noise(4, s.size), make([]float64, 200), make([]float64, 200)
+		for j, column := range x {
+			linalg.AddScaled(want, column, w[j])
+		}
+		s.addTo(margins, d, 0, s.toCells(nil, w))
+		same(t, "margins", margins, want)
 		s.sumGradients(sums, d, 0, g)
 		s.sumHessians(moments, d, h)
 		gradient, hessian, dense := make([]float64, s.size), s.toHessian(moments), gramOf(x, h)
@@ -116,12 +130,11 @@ func TestFinish(t *testing.T) {
 		want[i] += w[3+i%3]
 	}
 	for term, s := range l.shapes {
-		effects, cells := slices.Clone(l.effects(w, term)), make([][4]float64, s.size)
+		effects := slices.Clone(l.effects(w, term))
 		if term < len(l.lines) {
 			linalg.AddScaled(effects, l.lines[term].values, w[l.axis(term).First])
 		}
-		s.toCells(cells, effects)
-		s.addTo(want, d, 0, cells)
+		s.addTo(want, d, 0, s.toCells(nil, effects))
 	}
 	keys := linalg.Doubles(l.finish(w))
 	got := slices.Repeat(keys[l.each-1:], 200)

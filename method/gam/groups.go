@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
 )
 
@@ -108,17 +109,18 @@ func (s *solver) descendByColumn(d *descent, first uint32) {
 // descendByRow is descendByColumn for columns that share no rows. Their weights do not affect each other, so it can
 // read the rows in their order, which is faster, and on all cores.
 func (s *solver) descendByRow(d *descent, entries []entry) {
-	sums := sumCells(len(entries), len(d.w), func(sums [][4]float64, lo, hi int) {
+	sums := sumCells(len(entries), len(d.w), 2, func(sums []float64, lo, hi int) {
+		cells := buffer.View[[2]float64](sums)
 		gradients, hessians := s.gradients[lo:hi], s.hessians[lo:hi]
 		for i, e := range entries[lo:hi] {
-			c, x := &sums[e.column], float64(e.value)
+			c, x := &cells[e.column], float64(e.value)
 			c[0] += float64(x * gradients[i])
 			c[1] += float64(float64(x*x) * hessians[i])
 		}
 	})
-	steps := make([]float64, len(sums))
-	for c := range sums {
-		steps[c] = d.solve(c, sums[c][0], sums[c][1])
+	steps := make([]float64, len(d.w))
+	for c := range steps {
+		steps[c] = d.solve(c, sums[2*c], sums[2*c+1])
 	}
 	s.move(func(step []float64, first int) {
 		for i, e := range entries[first:][:len(step)] {

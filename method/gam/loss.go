@@ -104,7 +104,8 @@ type rowSums struct {
 }
 
 // deriveSpan sets the gradients and second derivatives of the rows from lo to hi for output k.
-func (f *fit) deriveSpan(k, lo, hi int) (sums rowSums) {
+func (f *fit) deriveSpan(k, lo, hi int) rowSums {
+	var rows, loss, hessians, variance, squares float64 // the fields of a struct would not stay in registers
 	var b lossBatch
 	for ; lo < hi; lo += batchRows {
 		end := min(hi, lo+batchRows)
@@ -120,18 +121,18 @@ func (f *fit) deriveSpan(k, lo, hi int) (sums rowSums) {
 				continue
 			}
 			g, h := float64(b.gradients[i]*weight), float64(b.hessians[i]*weight)
-			sums.rows++
-			sums.loss += float64(b.losses[i] * weight)
-			sums.hessians += h
-			sums.variance += float64(h * weight)
-			sums.squares += float64(g * g)
+			rows++
+			loss += float64(b.losses[i] * weight)
+			hessians += h
+			variance += float64(h * weight)
+			squares += float64(g * g)
 			if f.vanishingCurvature && math.Abs(g) > maxNewtonStep*h {
 				h = math.Abs(g) / maxNewtonStep
 			}
 			gradients[i], fresh[i] = g, h
 		}
 	}
-	return sums
+	return rowSums{rows, loss, hessians, variance, squares}
 }
 
 // derive computes each row's gradient and second derivative for output k, estimates the output's dispersion, and

@@ -188,9 +188,8 @@ func (p *problem) setGroups() {
 func (p *problem) setLineColumns() {
 	p.lineColumns = [][]float64{slices.Repeat([]float64{1}, p.rows())}
 	for curve, line := range p.lines {
-		column, cells := make([]float64, p.rows()), make([][4]float64, len(line.values))
-		p.shapes[curve].toCells(cells, line.values)
-		p.shapes[curve].addTo(column, p.design, 0, cells)
+		column, s := make([]float64, p.rows()), p.shapes[curve]
+		s.addTo(column, p.design, 0, s.toCells(nil, line.values))
 		p.lineColumns = append(p.lineColumns, column)
 	}
 }

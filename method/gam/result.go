@@ -104,13 +104,12 @@ func (l *layout) setImportance(all []float64, d *design, unit float64) {
 		w := l.output(all, k)
 		l.finishOutput(w)
 		for i, s := range l.shapes {
-			effects, cells := l.effects(w, i), make([][4]float64, s.size)
+			effects := l.effects(w, i)
 			if i < len(l.lines) { // a trend keeps its slope outside of its effects, so add it back
 				linalg.AddScaled(effects, l.lines[i].values, w[l.axis(i).First]*l.lines[i].scale)
 			}
 			clear(values)
-			s.toCells(cells, effects)
-			s.addTo(values, d, 0, cells)
+			s.addTo(values, d, 0, s.toCells(nil, effects))
 			terms[i] += meanDeviation(values, d.weights)
 		}
 		for i, g := range l.Groups {

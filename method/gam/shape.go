@@ -24,6 +24,8 @@ type shape struct {
 	own      []stencil
 	rank     int
 	monotone int
+	// numeric lists the term's numeric axes. On the others every row is exactly at a node.
+	numeric []int
 }
 
 // An anchor pins the random walk at the median node of an axis. These are its prior variances there, relative to a
@@ -40,7 +42,12 @@ func newShape(b *basis.Basis, axes []int) *shape {
 			s.band = s.width + 1
 		}
 	}
+	s.numeric = slices.DeleteFunc(slices.Clone(axes), func(axis int) bool { return !b.Axes[axis].Numeric() })
 	s.size, s.rank, s.own = len(a.diagonal)*s.width, a.rank*c.rank, kronecker(a, c)
+	if a.median < 0 && c.median < 0 { // all nodes are unordered, so the matrices are diagonal and need no anchor
+		s.band, s.prior = 0, s.own
+		return s
+	}
 	for _, x := range []chain{a, c} {
 		if x.median >= 0 {
 			x.diagonal[x.median] += 1 / anchor
@@ -118,13 +125,16 @@ func median(a *basis.Axis) int {
 // offsets returns, for each entry of a stencil, how far its column is to the right of the diagonal.
 func (s *shape) offsets() [5]int { return [5]int{0, 1, s.width - 1, s.width, s.width + 1} }
 
+// entries returns the number of leading entries of a stencil that are within the band.
+func (s *shape) entries() int { return [...]int{1, 2, 5}[min(s.band, 2)] }
+
 // times sets dst to the product of a matrix and x.
 func (s *shape) times(dst []float64, m []stencil, x []float64) {
 	for i := range dst {
 		dst[i] = m[i][0] * x[i]
 	}
 	offsets := s.offsets()
-	for e := 1; e < len(offsets) && (e == 1 || s.band > 1); e++ {
+	for e := 1; e < s.entries(); e++ {
 		for i, j := 0, offsets[e]; j < len(dst); i, j = i+1, j+1 {
 			dst[i] += float64(m[i][e] * x[j])
 			dst[j] += float64(m[i][e] * x[i])
@@ -158,7 +168,7 @@ func (f *factor) factorize(s *shape, hessian, prior []stencil, penalty float64, 
 	}
 	for i := range hessian {
 		row := f.rows[i*n:][:n]
-		for e := 0; e < len(offsets) && (e < 2 || s.band > 1); e++ {
+		for e := range s.entries() {
 			row[offsets[e]] += hessian[i][e] + float64(penalty*prior[i][e])
 		}
 		row[0] += ridge / float64(s.size)
@@ -234,7 +244,7 @@ func (f *factor) trace(m []stencil) (trace float64) {
 		z[0] = 1/l[0] - linalg.Dot(l[1:], z[1:])
 		copy(row, z)
 		trace += float64(z[0] * m[i][0])
-		for e := 1; e < len(offsets) && (e == 1 || f.band > 1); e++ {
+		for e := 1; e < f.entries(); e++ {
 			trace += float64(2 * z[offsets[e]] * m[i][e])
 		}
 	}

@@ -163,7 +163,7 @@ func (s *solver) setHessians() {
 	stale := slices.DeleteFunc(slices.Clone(s.terms), func(t *term) bool { return t.hessian != nil })
 	parallel.Do(len(stale), rowWork*len(stale)*s.rows(), func(i int) {
 		t := stale[i]
-		moments := make([][9]float64, t.size)
+		moments := make([]float64, t.size*t.momentsSize())
 		t.sumHessians(moments, s.design, s.hessians)
 		t.hessian = t.toHessian(moments)
 	})
@@ -187,7 +187,7 @@ func (s *solver) solveTerms() {
 
 // solveTerm solves for a term. It reports false for a new pair that is rejected.
 func (s *solver) solveTerm(t *term) bool {
-	sums := sumCells(s.rows(), t.size, func(sums [][4]float64, lo, hi int) {
+	sums := sumCells(s.rows(), t.size, t.cellSize(), func(sums []float64, lo, hi int) {
 		t.sumGradients(sums, s.design, lo, s.gradients[lo:hi])
 	})
 	target, w := make([]float64, t.size), make([]float64, t.size)
@@ -210,8 +210,7 @@ func (s *solver) solveTerm(t *term) bool {
 	for j := range w {
 		w[j], t.w[j] = w[j]-t.w[j], w[j]
 	}
-	cells := sums // the sums are no longer needed
-	t.toCells(cells, w)
+	cells := t.toCells(sums, w) // the sums are no longer needed
 	s.move(func(step []float64, first int) { t.addTo(step, s.design, first, cells) })
 	if t.pair == nil {
 		s.straighten(t)

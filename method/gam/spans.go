@@ -29,23 +29,20 @@ func sumSpans(rows int, do func(lo, hi int) float64) float64 {
 	return linalg.Sum(mapSpans(rows, spanRows, do))
 }
 
-// sumCells returns a table of n cells, to which add has added the rows of each span.
+// sumCells returns a table of n cells of the given size, to which add has added the rows of each span.
 // Each span needs a table of its own, so a large table gets longer spans, which keeps the cost of adding them small.
-func sumCells(rows, n int, add func(sums [][4]float64, lo, hi int)) [][4]float64 {
+func sumCells(rows, n, size int, add func(sums []float64, lo, hi int)) []float64 {
 	const rowsPerCell = 16
-	tables := mapSpans(rows, max(spanRows, rowsPerCell*n), func(lo, hi int) [][4]float64 {
-		sums := make([][4]float64, n)
+	tables := mapSpans(rows, max(spanRows, rowsPerCell*n), func(lo, hi int) []float64 {
+		sums := make([]float64, n*size)
 		add(sums, lo, hi)
 		return sums
 	})
 	if len(tables) == 0 {
-		return make([][4]float64, n)
+		return make([]float64, n*size)
 	}
 	for _, table := range tables[1:] {
-		for i := range table {
-			to, from := &tables[0][i], &table[i]
-			to[0], to[1], to[2], to[3] = to[0]+from[0], to[1]+from[1], to[2]+from[2], to[3]+from[3]
-		}
+		linalg.AddScaled(tables[0], table, 1)
 	}
 	return tables[0]
 }

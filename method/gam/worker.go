@@ -30,8 +30,8 @@ type workers struct {
 	single  objective.Function // the loss of a model with one output; nil if classes is set
 	classes *softmax.Model
 	point   []float32
-	cells   [][][4]float64 // the cell coefficients at point, by output and term; nil for unused terms
-	caches  sync.Map       // maps each param.Worker to its *rowCache
+	cells   [][]float64 // the cell coefficients at point, by output and term; nil for unused terms
+	caches  sync.Map    // maps each param.Worker to its *rowCache
 }
 
 // rowCache has as many of a worker's first blocks as fit in the cache. The others are loaded again in each pass.
@@ -118,13 +118,12 @@ func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 	for k := range w.outputs {
 		own := w.output(all, k)
 		for term, s := range w.shapes {
-			var cells [][4]float64
+			var cells []float64
 			if effects := w.effects(own, term); term < len(w.lines) || w.Terms[term].Penalties[k] > 0 {
-				cells = make([][4]float64, s.size)
 				if term < len(w.lines) {
 					linalg.AddScaled(effects, w.lines[term].values, own[w.axis(term).First])
 				}
-				s.toCells(cells, effects)
+				cells = s.toCells(nil, effects)
 			}
 			w.cells = append(w.cells, cells)
 		}
@@ -140,21 +139,21 @@ type pass struct {
 	// gradient and diagonal (of the Hessian) are summed for the columns and the bias. cellGradients and moments are the
 	// sums of sumGradients and sumHessians, and are indexed like cells.
 	gradient, diagonal []float64
-	cellGradients      [][][4]float64
-	moments            [][][9]float64
+	cellGradients      [][]float64
+	moments            [][]float64
 	// For the current block, by output and row. derive overwrites the margins with the gradients.
 	margins, hessians []float64
 }
 
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
-	p := &pass{workers: w, gradient: make([]float64, w.parameters()), cellGradients: make([][][4]float64, len(w.cells))}
+	p := &pass{workers: w, gradient: make([]float64, w.parameters()), cellGradients: make([][]float64, len(w.cells))}
 	if w.Round == 0 {
-		p.diagonal, p.moments = make([]float64, w.parameters()), make([][][9]float64, len(w.cells))
+		p.diagonal, p.moments = make([]float64, w.parameters()), make([][]float64, len(w.cells))
 	}
 	for i, cells := range w.cells {
-		p.cellGradients[i] = make([][4]float64, len(cells))
-		if w.Round == 0 {
-			p.moments[i] = make([][9]float64, len(cells))
+		p.cellGradients[i] = make([]float64, len(cells))
+		if s := w.shapes[i%len(w.shapes)]; w.Round == 0 && cells != nil {
+			p.moments[i] = make([]float64, s.size*s.momentsSize())
 		}
 	}
 	stored, _ := w.caches.Load(a.Worker())
