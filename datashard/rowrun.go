@@ -34,6 +34,7 @@ type rowLocator struct {
 	splits  []plan.Split
 	first   []int64 // position of each split's first row
 	rows    int64
+	ahead   readAhead
 }
 
 // locate returns the locator of a manifest.
@@ -62,7 +63,7 @@ func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *[]byte
 			return context.Cause(ctx)
 		}
 		split, from := l.splitOf(first)
-		e, err := l.store.extent(ctx, split, from, min(from+end-first, split.Rows), buffer)
+		e, err := l.extent(ctx, first, end-first, buffer)
 		if err != nil {
 			return err
 		}
