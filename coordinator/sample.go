@@ -36,7 +36,7 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 
 // startTuningRound has each of the tuners run a trial.
 func (x *fitter) startTuningRound() {
-	// Each trainer reads all rows for its sample, and further trials would rarely be of use.
+	// Each trainer reads the whole sample, and further trials would rarely be of use.
 	const maxUnits = 16
 	s, units := &x.fitting.sample, max(1, min(maxUnits, len(x.tuners())))
 	s.round = panics.Must(json.Marshal(plan.TuningRound{Units: units, Trials: s.trials})) // the trials were parsed as JSON

@@ -20,6 +20,7 @@ type ExtentRequest struct {
 
 	// ShardKey, unless empty, asks for the parsed rows of Shard instead, if the holder has the same cache key for them.
 	// The Extent then has only Data, which is the shard's cache file. Earlier releases ignore both fields.
+	// The key may also ask for events: see Loader.selectEvents.
 	ShardKey string
 	Shard    param.ShardID
 }

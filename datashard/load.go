@@ -36,16 +36,6 @@ func (l *Loader) LoadRun(ctx context.Context, run plan.Shard, spare *batch.RowBu
 	return withoutOutliers(rows, l.manifest), err
 }
 
-// FirstLocalRow returns the position of the first row that this process has decoded itself, or 0 if there is none.
-func (l *Loader) FirstLocalRow() int64 {
-	for i, split := range l.locator.splits {
-		if l.locator.store.Decoded(split.SplitID) {
-			return l.locator.first[i]
-		}
-	}
-	return 0
-}
-
 func (l *Loader) load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
 	if err := l.checkTransform(); err != nil {
 		return nil, err

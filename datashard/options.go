@@ -34,6 +34,8 @@ type Options struct {
 	Permit *permit.Policy
 	// Peers gets rows from other trainers, nil if this process decodes all that it reads.
 	Peers PeerFunc
+	// Address is this trainer's. It gives each trainer its own order of requests to the others.
+	Address string
 	// Trainers returns how many trainers the job has. It may be nil.
 	Trainers func() int
 	// Progress is called often while a split is decoded. It may be nil.

@@ -43,25 +43,24 @@ func (l *Loader) shardKey(s plan.Shard) string {
 
 // Extent answers another trainer's request for rows of a split that this process has decoded. They may be in *buffer.
 func (sc *Scanner) Extent(ctx context.Context, r ExtentRequest, buffer *[]byte) (*Extent, error) {
-	rows := sc.parseForPeer(ctx, r.Shard, r.ShardKey)
-	if rows == nil {
-		return sc.splits.Extent(r, buffer)
+	if e := sc.parseForPeer(ctx, r.Shard, r.ShardKey, buffer); e != nil {
+		return e, nil
 	}
-	*buffer = shardcache.Append((*buffer)[:0], r.ShardKey, uint64(r.Shard), rows)
-	return &Extent{Data: *buffer}, nil
+	return sc.splits.Extent(r, buffer)
 }
 
-// parseForPeer returns the parsed rows of a shard. It returns nil if the latest loader would not parse them as the key
-// says, if they are too large for a reply, or after an error, which the other trainer then finds and reports itself.
-func (sc *Scanner) parseForPeer(ctx context.Context, id param.ShardID, key string) *batch.CSR {
-	if key == "" {
-		return nil
-	}
+// parseForPeer returns the parsed rows of a shard, or events of the run that begins with it. It returns nil if the latest
+// loader would not parse them as the key says, if they are too large for a reply, or after an error, which the other
+// trainer then finds and reports itself.
+func (sc *Scanner) parseForPeer(ctx context.Context, id param.ShardID, key string, buffer *[]byte) *Extent {
 	sc.mu.Lock()
 	l := sc.last
 	sc.mu.Unlock()
-	if l == nil || int64(id) >= int64(len(l.manifest.Shards)) || l.shardKey(l.manifest.Shards[id]) != key {
+	if key == "" || l == nil || int64(id) >= int64(len(l.manifest.Shards)) {
 		return nil
+	}
+	if l.shardKey(l.manifest.Shards[id]) != key {
+		return l.selectEvents(ctx, id, key, buffer)
 	}
 	l.parsing <- struct{}{}
 	defer func() { <-l.parsing }()
@@ -69,5 +68,6 @@ func (sc *Scanner) parseForPeer(ctx context.Context, id param.ShardID, key strin
 	if err != nil || len(rows.Values)*nonzeroBytes > extentBytes {
 		return nil
 	}
-	return rows
+	*buffer = shardcache.Append((*buffer)[:0], key, uint64(id), rows)
+	return &Extent{Data: *buffer}
 }

@@ -16,6 +16,7 @@ type SplitStore struct {
 	listing  *Listing
 	decoder  *decoder
 	decoding chan struct{} // has a token for each split that is being decoded
+	runs     sync.Map      // maps a result of Loader.runKey to its *keptRun
 	mu       sync.Mutex
 	splits   map[plan.SplitID]*splitState
 }
@@ -72,6 +73,11 @@ func (st *SplitStore) close() error {
 	for _, state := range st.splits {
 		if state.opened != nil {
 			errs = append(errs, state.opened.data.close())
+		}
+	}
+	for _, kept := range st.runs.Range {
+		if file := kept.(*keptRun).file; file != nil {
+			errs = append(errs, file.close())
 		}
 	}
 	return errors.Join(errs...)

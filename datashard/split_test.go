@@ -317,19 +317,6 @@ func TestSplitErrors(t *testing.T) {
 	}
 }
 
-// TestFirstLocalRow: trainers that all read all rows begin at different ones, each with rows of its own.
-func TestFirstLocalRow(t *testing.T) {
-	cluster := newTrainers(t, Source{Path: write(t, "x.svm", generate(3000, 7))}, 2, 7001)
-	holders, first := map[int64]string{}, int64(0)
-	for _, split := range cluster.describe().Splits {
-		holders[first], first = split.Holder, first+split.Rows
-	}
-	a, b := cluster.all[0].last.FirstLocalRow(), cluster.all[1].last.FirstLocalRow()
-	if holders[a] == "" || holders[b] == "" || holders[a] == holders[b] {
-		t.Errorf("the trainers begin at rows %d and %d, of the splits %v", a, b, holders)
-	}
-}
-
 // TestGrowsWhileScanned: the splits of a file are ranges of its listed size, so it must not have another.
 func TestGrowsWhileScanned(t *testing.T) {
 	text := generate(3000, 7)

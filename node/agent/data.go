@@ -100,7 +100,7 @@ const clusterDecodedBytes = 16 << 20
 // openDataset opens a dataset. If it comes from a store or a catalog, the version of its table is stored in *found.
 func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found **plan.TableVersion) (*datashard.Scanner, error) {
 	config, data := &w.agent.config, &j.Data
-	options := datashard.Options{TempDir: config.DataDir, Remote: config.Remote, Permit: config.Permit,
+	options := datashard.Options{TempDir: config.DataDir, Remote: config.Remote, Permit: config.Permit, Address: config.Bind,
 		Peers: w.fetchRows(set == "test"), Trainers: w.peers.count, Progress: func() { w.decodeTicks.Add(1) }}
 	if data.Cache == "on" {
 		options.Blocks = config.Blocks

@@ -33,11 +33,11 @@ type rig struct {
 	limit  int64
 }
 
-func (r *rig) LoadRun(context.Context, plan.Shard, *batch.RowBuffer) (*batch.CSR, error) {
-	return &r.rows, nil
+func (r *rig) EachEvents(_ context.Context, _ batch.UserSet, add func(batch.Events)) error {
+	add(batch.Events{CSR: &r.rows})
+	return nil
 }
 func (r *rig) Result(context.Context, param.RangeID) ([]float32, error) { return r.items.Result(), nil }
-func (r *rig) FirstLocalRow() int64                                     { return 0 }
 func (r *rig) Limit() int64                                             { return r.limit }
 
 func check(t *testing.T, err error) {

@@ -3,13 +3,11 @@ package alstrain
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"runtime"
 	"slices"
 	"sync"
 
-	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -151,7 +149,7 @@ func newGroupReader(config *trainer.Config, workers int, wanted []param.Worker) 
 }
 
 // add collects the events of some rows. It is safe for concurrent use, and does most of its work without the lock.
-func (r *groupReader) add(rows *batch.CSR) {
+func (r *groupReader) add(rows batch.Events) {
 	batches := r.batches.Get().(*[]eventBatch)
 	defer r.batches.Put(batches)
 	r.divide(*batches, rows)
@@ -173,7 +171,7 @@ func (r *groupReader) add(rows *batch.CSR) {
 }
 
 // divide appends the events of the wanted workers to their batches.
-func (r *groupReader) divide(batches []eventBatch, rows *batch.CSR) {
+func (r *groupReader) divide(batches []eventBatch, rows batch.Events) {
 	p, workers := r.config.Plan, uint32(len(r.lists))
 	trains, heldOut := p.Members(plan.SetTrain, rows.FirstRow, rows.Folds), p.Members(plan.SetHoldout, rows.FirstRow, rows.Folds)
 	for i := range rows.Rows() {
@@ -182,16 +180,16 @@ func (r *groupReader) divide(batches []eventBatch, rows *batch.CSR) {
 		if r.lists[w] == nil {
 			continue
 		}
-		own := &batches[w]
-		training, e := trains(i), event{uint32(user) / workers, uint32(item), weight}
+		own, at := &batches[w], rows.Position(i)
+		training, e := trains(at), event{uint32(user) / workers, uint32(item), weight}
 		if training {
 			own.rows++
 		}
 		switch {
 		case user < 0 || weight == 0:
-		case training && !(r.searches && p.Train.HasFolds() && p.Part(rows, i) == 1):
+		case training && !(r.searches && p.Train.HasFolds() && p.Part(rows.CSR, at) == 1):
 			own.train = append(own.train, e)
-		case training || !r.searches && heldOut(i):
+		case training || !r.searches && heldOut(at):
 			own.held = append(own.held, e)
 		}
 	}
@@ -207,35 +205,19 @@ func (r *groupReader) group(w param.Worker) (g *group, err error) {
 	return g, err
 }
 
-// runLoader is the trainer.ShardLoader of a dataset of events.
-type runLoader interface {
-	LoadRun(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error)
-	FirstLocalRow() int64
+// eventLoader is the trainer.ShardLoader of a dataset of events.
+type eventLoader interface {
+	// EachEvents calls add concurrently, with at least all events of the wanted users.
+	EachEvents(ctx context.Context, wanted batch.UserSet, add func(batch.Events)) error
 }
 
-// eachRun loads all rows of a dataset in parallel, in runs of consecutive shards. It calls add concurrently, once for
-// each run. Most rows come from other trainers, and runs need fewer requests than single shards. They bypass the
-// row caches, since they are read only once.
-//
-// Each trainer begins with its own rows, and then wraps around. If all began with the first row, they would wait for the
-// link of one trainer at a time.
-func eachRun(ctx context.Context, shards trainer.ShardLoader, m *plan.Manifest, add func(*batch.CSR)) error {
-	const runShards = 16
-	runs, buffers := slices.Collect(slices.Chunk(m.Shards, runShards)), sync.Pool{New: func() any { return new(batch.RowBuffer) }}
-	loader := shards.(runLoader)
-	local := loader.FirstLocalRow()
-	first := max(0, slices.IndexFunc(runs, func(run plan.Shards) bool { return run[0].FirstRow >= local }))
-	runs = slices.Concat(runs[first:], runs[:first])
-	return parallel.Try(ctx, len(runs), func(ctx context.Context, i int) error {
-		spare := buffers.Get().(*batch.RowBuffer)
-		defer buffers.Put(spare)
-		run, last := runs[i][0], runs[i][len(runs[i])-1]
-		run.Rows = last.FirstRow + last.Rows - run.FirstRow
-		rows, err := loader.LoadRun(ctx, run, spare)
-		if err != nil {
-			return fmt.Errorf("load data shards %d to %d: %w", run.ID, last.ID, err)
+// read adds all events of the wanted workers.
+func (r *groupReader) read(ctx context.Context) error {
+	wanted := slices.Repeat([]byte{'0'}, len(r.lists))
+	for w, own := range r.lists {
+		if own != nil {
+			wanted[w] = '1'
 		}
-		add(rows)
-		return nil
-	})
+	}
+	return r.config.Train.(eventLoader).EachEvents(ctx, batch.UserSet(wanted), r.add)
 }

@@ -38,7 +38,7 @@ func readSample(ctx context.Context, config *trainer.Config) (*sample, error) {
 	s := &sample{config: config, every: int(max(1, min(p.TrainRows/sampleEvents, p.Train.Users/sampleLeastUsers)))}
 	r := newGroupReader(config, s.every, []param.Worker{0})
 	r.searches = true
-	if err := eachRun(ctx, config.Train, p.Train, r.add); err != nil {
+	if err := r.read(ctx); err != nil {
 		return nil, err
 	}
 	all, err := r.group(0)

@@ -26,7 +26,7 @@ import (
 	"parley/trainer"
 )
 
-// eventLog has events whose users and items fall into four tastes. It implements runLoader.
+// eventLog has events whose users and items fall into four tastes. It implements eventLoader.
 type eventLog struct {
 	trainer.ShardLoader
 	manifest *plan.Manifest
@@ -51,16 +51,20 @@ func newEventLog(seed uint64, users, items, events int) *eventLog {
 	return l
 }
 
-func (l *eventLog) LoadRun(_ context.Context, run plan.Shard, _ *batch.RowBuffer) (*batch.CSR, error) {
-	rows := &batch.CSR{FirstRow: run.FirstRow}
-	for _, e := range l.events[run.FirstRow:][:run.Rows] {
-		rows.AppendEvent(int(e.user), int(e.item), e.weight)
+// EachEvents selects the events of every other shard, as if only some holders responded.
+func (l *eventLog) EachEvents(_ context.Context, wanted batch.UserSet, add func(batch.Events)) error {
+	for i, s := range slices.Backward(l.manifest.Shards) {
+		rows := batch.Events{CSR: &batch.CSR{FirstRow: s.FirstRow}, Selected: i%2 == 0}
+		for _, e := range l.events[s.FirstRow:][:s.Rows] {
+			rows.AppendEvent(int(e.user), int(e.item), e.weight)
+		}
+		if rows.Selected {
+			rows.CSR = rows.SelectEvents(wanted)
+		}
+		add(rows)
 	}
-	return rows, nil
+	return nil
 }
-
-// FirstLocalRow is in the middle, so that reading has to wrap around.
-func (l *eventLog) FirstLocalRow() int64 { return l.manifest.Rows / 2 }
 
 // sums returns the summed weights of some events, by user and item.
 func (l *eventLog) sums(keep func(row int) bool) *mat.Dense {

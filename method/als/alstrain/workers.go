@@ -34,7 +34,7 @@ func (c *cache) loadLocked(ctx context.Context, config *trainer.Config, workers 
 		return nil
 	}
 	r := newGroupReader(config, config.Plan.Job.Run.Workers, missing)
-	if err := eachRun(ctx, config.Train, config.Plan.Train, r.add); err != nil {
+	if err := r.read(ctx); err != nil {
 		return err
 	}
 	if c.chunking == nil {

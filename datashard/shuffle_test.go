@@ -1,0 +1,100 @@
+package datashard
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"parley/internal/job"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+)
+
+// TestShuffle: a trainer gets each event of its users once, with its position and fold, whatever the holder does. If
+// that is ready, the trainer gets no other events, and no run is parsed twice.
+func TestShuffle(t *testing.T) {
+	var text strings.Builder
+	text.WriteString("u,i,w\n")
+	for i := range 3000 { // the last runs have a single user, and so no events for some requests
+		fmt.Fprintf(&text, "u%d,i%d,%d\n", min(i, 2000)*7%101, i%37, 1+i%5)
+	}
+	source := Source{Path: write(t, "x.csv", text.String()), Spec: eventSpec()}
+	withFolds := func(l *Loader, cut uint64) {
+		m := *l.manifest
+		m.Folds = &plan.Folds{Cuts: []uint64{cut}, SplitSummary: plan.SplitSummary{By: "group", Column: "i"}}
+		l.manifest, l.source.Spec.Split = &m, &job.Split{Group: "i"}
+	}
+	for _, holder := range []string{"ready", "folds", "other folds", "not ready", "full disk", "dead"} {
+		t.Run(holder, func(t *testing.T) {
+			cluster := newTrainers(t, source, 2, 7001)
+			m := cluster.describe()
+			reader, other := cluster.all[0].last, cluster.all[1]
+			switch holder {
+			case "folds":
+				withFolds(reader, 1<<63)
+				withFolds(other.last, 1<<63)
+			case "other folds":
+				withFolds(reader, 1<<63)
+				withFolds(other.last, 1<<60)
+			case "not ready":
+				other.last = nil
+			case "full disk":
+				other.decoder.spooler.tempDir = source.Path
+			}
+			reader.options.Peers = func(ctx context.Context, _ string, r ExtentRequest, buffer *[]byte) (*Extent, error) {
+				if holder == "dead" {
+					return nil, nil
+				}
+				return other.Extent(ctx, r, buffer)
+			}
+			all, err := reader.LoadRun(t.Context(), plan.Shard{Rows: m.Rows}, new(batch.RowBuffer))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, wanted := range []batch.UserSet{"101", "010"} {
+				got, rows := shuffled(t, reader, wanted)
+				if want := describeEvents(batch.Events{CSR: all}, wanted); !slices.Equal(got, want) {
+					t.Errorf("users %s: the %d events differ from the %d that they have", wanted, len(got), len(want))
+				}
+				if holder == "ready" || holder == "folds" {
+					reader.locator.layouts, other.last.locator.layouts = nil, nil // parsing again would panic
+					if rows != len(got) {
+						t.Errorf("users %s: %d rows for %d events", wanted, rows, len(got))
+					}
+				}
+			}
+		})
+	}
+}
+
+// shuffled returns the wanted events in the order of the data, and the number of rows that have arrived.
+func shuffled(t *testing.T, l *Loader, wanted batch.UserSet) (events []string, rows int) {
+	var mu sync.Mutex
+	err := l.EachEvents(t.Context(), wanted, func(e batch.Events) {
+		mu.Lock()
+		defer mu.Unlock()
+		events, rows = append(events, describeEvents(e, wanted)...), rows+e.Rows()
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(events)
+	return events, rows
+}
+
+func describeEvents(e batch.Events, wanted batch.UserSet) (all []string) {
+	for i := range e.Rows() {
+		user, item, weight := e.Event(i)
+		at, fold := e.Position(i), uint8(0)
+		if e.Folds != nil {
+			fold = e.Folds[at]
+		}
+		if wanted[user%len(wanted)] == '1' {
+			all = append(all, fmt.Sprintf("%05d %d %d %g %d", e.FirstRow+int64(at), user, item, weight, fold))
+		}
+	}
+	return all
+}
