@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"runtime"
 	"slices"
@@ -22,7 +23,11 @@ import (
 // A trainer needs all events of its users, which may be anywhere in the data. So the trainers shuffle the events, in
 // runs of runShards shards. The holder of a run's first row parses it once, keeps the result, and sends each trainer the
 // events that it asks for. That needs no recovery, since a trainer that does not get them parses the whole run itself.
+// Rows with data.group are shuffled in the same way, with their groups for users.
 const runShards = 16
+
+// maxShuffledBytes keeps a reply with very wide rows within the size of a message.
+const maxShuffledBytes = 48 << 20
 
 // keptRun is a run that this process has parsed for the shuffle.
 type keptRun struct {
@@ -33,7 +38,7 @@ type keptRun struct {
 var runBuffers = sync.Pool{New: func() any { return new(batch.RowBuffer) }}
 
 // EachEvents calls add concurrently and in any order with each run of a dataset of events, without the row caches. The
-// events of users that are not wanted may be left out.
+// events of users that are not wanted may be left out. The rows of groups that are not wanted stay, but may be empty.
 func (l *Loader) EachEvents(ctx context.Context, wanted batch.UserSet, add func(batch.Events)) error {
 	const requestsPerCore = 4
 	runs := slices.Collect(slices.Chunk(l.manifest.Shards, runShards))
@@ -72,7 +77,7 @@ func (l *Loader) runKey(run plan.Shard) string {
 		folds = *l.manifest.Folds
 		folds.Counts = nil // they are long, and follow from the rest
 	}
-	return panics.Must(keyOf([]any{run.FirstRow, run.Rows, l.shardKey(run), l.manifest.Absurd(), folds})) // all are valid JSON
+	return panics.Must(keyOf([]any{run.FirstRow, run.Rows, l.shardKey(run), l.manifest.Absurd(), folds, l.source.Spec.Group})) // all are valid JSON
 }
 
 // loadEvents returns the wanted events of a run from its holder, or else all of them.
@@ -90,7 +95,7 @@ func (l *Loader) loadEvents(ctx context.Context, run plan.Shard, wanted batch.Us
 			return batch.Events{}, err
 		}
 		if rows := l.decodeEvents(spare, e, run, key); rows != nil {
-			return batch.Events{CSR: rows, Selected: true}, nil
+			return batch.Events{CSR: rows, Selected: rows.Groups == nil}, nil
 		}
 	}
 	rows, err := l.LoadRun(ctx, run, spare)
@@ -112,7 +117,11 @@ func (l *Loader) selectEvents(ctx context.Context, first param.ShardID, request 
 	if rows == nil {
 		return nil
 	}
-	rows = rows.SelectEvents(batch.UserSet(wanted))
+	if rows.Groups == nil {
+		rows = rows.SelectEvents(batch.UserSet(wanted))
+	} else if rows = rows.SelectGroups(batch.UserSet(wanted)); rows.Bytes() > maxShuffledBytes {
+		return nil
+	}
 	*buffer = appendEvents((*buffer)[:0], rows, key)
 	return &Extent{Data: *buffer, Rows: int64(rows.Rows())}
 }
@@ -142,23 +151,31 @@ func (l *Loader) parseOnce(ctx context.Context, run plan.Shard, key string, spar
 	return rows
 }
 
-// appendEvents encodes some or all events of a run as a cache file, preceded under data.split by the folds of all.
+// appendEvents encodes some or all events of a run as a cache file, preceded by the folds and the groups of all.
 func appendEvents(dst []byte, rows *batch.CSR, key string) []byte {
-	return shardcache.Append(append(dst, rows.Folds...), key, 0, rows)
+	dst, _ = binary.Append(append(dst, rows.Folds...), binary.LittleEndian, rows.Groups) // integers always encode
+	return shardcache.Append(dst, key, 0, rows)
 }
 
 // decodeEvents reverses appendEvents, in the memory of dst. It returns nil if e has anything else.
 func (l *Loader) decodeEvents(dst *batch.RowBuffer, e *Extent, run plan.Shard, key string) *batch.CSR {
-	folds := 0
+	folds, groups := 0, 0
 	if l.manifest.Folds != nil {
 		folds = int(run.Rows)
 	}
-	if e == nil || len(e.Data) < folds {
+	if l.source.Spec.Group != "" {
+		groups = int(run.Rows)
+	}
+	if e == nil || len(e.Data) < folds+8*groups || groups > 0 && e.Rows != run.Rows {
 		return nil
 	}
-	rows := shardcache.Decode(dst, e.Data[folds:], key, 0, run.FirstRow, e.Rows)
+	rows := shardcache.Decode(dst, e.Data[folds+8*groups:], key, 0, run.FirstRow, e.Rows)
 	if rows != nil && folds > 0 {
 		rows.Folds = slices.Clone(e.Data[:folds])
+	}
+	if rows != nil && groups > 0 {
+		rows.Groups = make([]uint64, groups)
+		_, _ = binary.Decode(e.Data[folds:], binary.LittleEndian, rows.Groups) // the length was checked
 	}
 	return rows
 }

@@ -1,8 +1,8 @@
 package trainer
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"runtime"
 	"slices"
 	"sync"
@@ -14,33 +14,9 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// EachRun loads all rows of a dataset in parallel, in runs of consecutive shards. It calls add concurrently, once for
-// each run. Most rows come from other trainers, and runs need fewer requests than single shards. They bypass the
-// row caches, since they are read only once.
-//
-// Each trainer begins with its own rows, and then wraps around. If all began with the first row, they would wait for the
-// link of one trainer at a time.
-func EachRun(ctx context.Context, shards ShardLoader, m *plan.Manifest, add func(*batch.CSR) error) error {
-	const runShards = 16
-	runs, buffers := slices.Collect(slices.Chunk(m.Shards, runShards)), sync.Pool{New: func() any { return new(batch.RowBuffer) }}
-	loader := shards.(interface {
-		runLoader
-		FirstLocalRow() int64
-	})
-	local := loader.FirstLocalRow()
-	first := max(0, slices.IndexFunc(runs, func(run plan.Shards) bool { return run[0].FirstRow >= local }))
-	runs = slices.Concat(runs[first:], runs[:first])
-	return parallel.Try(ctx, len(runs), func(ctx context.Context, i int) error {
-		spare := buffers.Get().(*batch.RowBuffer)
-		defer buffers.Put(spare)
-		run, last := runs[i][0], runs[i][len(runs[i])-1]
-		run.Rows = last.FirstRow + last.Rows - run.FirstRow
-		rows, err := loader.LoadRun(ctx, run, spare)
-		if err != nil {
-			return fmt.Errorf("load data shards %d to %d: %w", run.ID, last.ID, err)
-		}
-		return add(rows)
-	})
+// shuffler is a ShardLoader that can get some users' or groups' rows from the trainers that have parsed them.
+type shuffler interface {
+	EachEvents(ctx context.Context, wanted batch.UserSet, add func(batch.Events)) error
 }
 
 // GroupRows are some rows of a job with data.group that belong to one set and one worker.
@@ -57,13 +33,24 @@ type GroupRows struct {
 func (h *Host) ReadGroups(ctx context.Context, sets []plan.Set, workers []param.Worker, add func(*GroupRows) error) error {
 	r := &groupReader{host: h, workers: workers, add: add, adding: make([]sync.Mutex, h.config.Plan.Job.Run.Workers)}
 	r.buffers.New = func() any { return new(GroupRows) }
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	wanted := slices.Repeat([]byte{'0'}, len(r.adding))
+	for _, w := range workers {
+		wanted[w] = '1'
+	}
 	for _, test := range []bool{false, true} {
 		r.sets = slices.DeleteFunc(slices.Clone(sets), func(s plan.Set) bool { return (s == plan.SetTest) != test })
 		if len(r.sets) == 0 {
 			continue
 		}
-		manifest, shards := h.dataOf(r.sets[0])
-		if err := EachRun(ctx, shards, manifest, r.divide); err != nil {
+		_, shards := h.dataOf(r.sets[0])
+		err := shards.(shuffler).EachEvents(ctx, batch.UserSet(wanted), func(rows batch.Events) {
+			if err := r.divide(rows.CSR); err != nil {
+				fail(err)
+			}
+		})
+		if err = cmp.Or(context.Cause(ctx), err); err != nil {
 			return err
 		}
 	}
