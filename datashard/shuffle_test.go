@@ -6,7 +6,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+
+	"github.com/zeebo/xxh3"
 
 	"parley/internal/job"
 	"parley/internal/plan"
@@ -97,4 +100,37 @@ func describeEvents(e batch.Events, wanted batch.UserSet) (all []string) {
 		}
 	}
 	return all
+}
+
+// TestShuffleOfGroups: all rows arrive with their groups, and exactly those of the wanted groups with their values.
+func TestShuffleOfGroups(t *testing.T) {
+	var text strings.Builder
+	for i := range 3000 {
+		fmt.Fprintf(&text, "%d qid:%d 1:%d\n", i%3, i%101, i+1)
+	}
+	source := Source{Path: write(t, "x.svm", text.String())}
+	source.Spec.Group = job.QueryColumn
+	cluster := newTrainers(t, source, 2, 7001)
+	cluster.describe()
+	reader := cluster.all[0].last
+	reader.options.Peers = func(ctx context.Context, _ string, r ExtentRequest, buffer *[]byte) (*Extent, error) {
+		return cluster.all[1].Extent(ctx, r, buffer)
+	}
+	var rows atomic.Int64
+	err := reader.EachEvents(t.Context(), "010", func(e batch.Events) {
+		rows.Add(int64(len(e.Groups)))
+		for i, group := range e.Groups {
+			row, want := e.FirstRow+int64(i), float32(0)
+			if group%3 == 1 {
+				want = float32(row + 1)
+			}
+			if got := e.LastValue(i, 0); got != want || group != xxh3.HashString(fmt.Sprint(row%101)) {
+				t.Errorf("row %d has the group %x and the value %v, want %v", row, group, got, want)
+				return
+			}
+		}
+	})
+	if err != nil || rows.Load() != 3000 {
+		t.Errorf("%d rows: %v", rows.Load(), err)
+	}
 }
