@@ -67,7 +67,9 @@ func (s *Survey) DraftFor(given *job.Job, task Task, model TableModel) (*Draft, 
 }
 
 // ranks reports whether the user's settings ask for a ranking.
-func ranks(given *job.Job) bool { return given.Data.Group != "" || objective.Of(string(given.Model.Loss)).Ranks }
+func ranks(given *job.Job) bool {
+	return given.Data.Group != "" || objective.Of(string(given.Model.Loss)).Ranks
+}
 
 // asRanking adds the settings that a ranking implies, so that a draft guesses no others.
 func asRanking(given job.Job) *job.Job {
