@@ -175,6 +175,9 @@ func checkCounts(p *plan.Plan, test *plan.Manifest) error {
 	for _, m := range []*plan.Manifest{train, test} {
 		switch {
 		case m == nil || m.Least == nil || p.Job.Model.RowLoss().Accepts(m.Least.Value):
+		case p.Job.Model.Loss.Formula() != nil:
+			return param.Errorf(param.Invalid, "%s: model.loss.link log needs labels that are not negative, but found %s: correct it, or use the link identity",
+				labelLocation(m, m.Least), m.Least.Quoted())
 		case p.Job.Model.RowLoss().Positive:
 			return param.Errorf(param.Invalid, "%s: model.kind %s needs positive labels, but found %s: correct it, leave such rows out with where, or use %s tweedie for labels with zeros",
 				labelLocation(m, m.Least), name, m.Least.Quoted(), key)
@@ -198,6 +201,8 @@ func labelLocation(m *plan.Manifest, l *plan.Label) string {
 func checkBinaryLabels(p *plan.Plan, test *plan.Manifest) error {
 	train, name := p.Train, p.Job.Model.Kind
 	switch n := len(train.Labels); {
+	case p.Job.Model.Loss.Formula() != nil && (n > 2 || train.MoreLabels):
+		return param.Errorf(param.Invalid, "%s: model.loss.link logit needs two classes, but the data has more labels: use the link identity or log", train.Files[0].Path)
 	case train.MoreLabels || n > 2:
 		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but the data has %s: use model.kind softmax for multiclass classification or linear for regression",
 			train.Files[0].Path, name, train.DescribeLabels())

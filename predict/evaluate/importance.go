@@ -55,7 +55,7 @@ func (e *Evaluator) addImportance(ctx context.Context, r *Result) error {
 		return err
 	}
 	name := lossOf(m.Scorer).Metrics[0]
-	if _, has := r.Metrics["rmse"]; has {
+	if _, has := r.Metrics["rmse"]; has && name != "loss" {
 		name = "rmse"
 	}
 	repeats := min(max(int(budget)/max(s.rows(), 1), leastRepeats), mostRepeats)

@@ -96,6 +96,8 @@ func (r *Run) lossName() string {
 	switch names := metricNames([]*Run{r}, "train"); {
 	case r.Setting("model.multi_class") == "ovr":
 		return "one-vs-rest loss"
+	case slices.Contains(names, "loss"):
+		return "loss " + r.Setting("model.loss.expression")
 	case slices.Contains(names, "logloss"):
 		return "log loss"
 	case slices.Contains(names, "mse"):

@@ -54,16 +54,26 @@ func (f slopeScale) of(gradient float64) int64 {
 	return int64(f.limit)
 }
 
-// addPenalty adds the slopes of the L2 penalty, which must happen on only one trainer.
-func (s *slopes) addPenalty(g *grower, node int) {
+// allows reports whether a leaf may take a multiple of its value. Under the log and logit links it must not exceed the
+// undamped Newton step: the loss of a leaf of zeros or of one class falls forever, and following it would overfit.
+func (d *deriver) allows(multiple float64) bool {
+	return d.loss.Link == objective.Identity || multiple <= d.damping
+}
+
+// setPenalty sets the slopes of the L2 penalty, and a steep rise where a multiple is not allowed. Only one trainer may
+// contribute them.
+func (s *slopes) setPenalty(d *deriver, g *grower, node int) {
 	scale := slopeScale{g.slopeScale(node).factor, 0x1p61}
 	for m, multiple := range multiples {
-		s[m] += scale.of(g.setup.L2 * multiple * g.nodes[node].value)
+		s[m] = math.MaxInt64
+		if d.allows(multiple) {
+			s[m] = scale.of(g.setup.L2 * multiple * g.nodes[node].value)
+		}
 	}
 }
 
 // addRows adds the slopes of a block's in-bag rows in one leaf.
-func (s *slopes) addRows(loss objective.Function, k *block, g *grower, leaf nodeID) {
+func (s *slopes) addRows(d *deriver, k *block, g *grower, leaf nodeID) {
 	var gradients, weights [expression.BatchRows]float64
 	var labels [expression.BatchRows]float32
 	margins, scale := k.marginsOf(g.tree), g.slopeScale(leaf.node)
@@ -72,11 +82,14 @@ func (s *slopes) addRows(loss objective.Function, k *block, g *grower, leaf node
 			labels[i], weights[i] = k.labels[row], batch.Weight(k.weights, int(row))
 		}
 		for m, multiple := range multiples {
+			if !d.allows(multiple) {
+				break
+			}
 			step, sum := float64(multiple*g.nodes[leaf.node].value), int64(0)
 			for i, row := range rows {
 				gradients[i] = margins[row] + step
 			}
-			objective.Gradients(loss, gradients[:len(rows)], labels[:])
+			objective.Gradients(d.loss.Function, gradients[:len(rows)], labels[:])
 			for i := range rows {
 				sum += scale.of(gradients[i] * weights[i])
 			}
@@ -86,16 +99,16 @@ func (s *slopes) addRows(loss objective.Function, k *block, g *grower, leaf node
 }
 
 // leafSlopes returns the slopes of all leaves for some rows. first says that they include those of worker 0.
-func (b *booster) leafSlopes(loss objective.Function, rows *workerRows, first bool) []slopes {
+func (b *booster) leafSlopes(d *deriver, rows *workerRows, first bool) []slopes {
 	leaves := b.leaves()
 	all := make([]slopes, len(leaves))
 	inParallel(len(leaves), 4*len(multiples)*int(rows.counted), func(i int, _ *scratch) {
 		g := b.growers[leaves[i].tree]
 		if first {
-			all[i].addPenalty(g, leaves[i].node)
+			all[i].setPenalty(d, g, leaves[i].node)
 		}
 		for _, k := range rows.training {
-			all[i].addRows(loss, k, g, leaves[i])
+			all[i].addRows(d, k, g, leaves[i])
 		}
 	})
 	return all

@@ -32,9 +32,15 @@ func TestLineSearch(t *testing.T) {
 	for guess, want := range map[float64]float64{-1: want, -7: want, -50: want, 1: 0} {
 		g := &grower{tree: new(tree), setup: &setup{Rows: rows, limits: limits{L2: l2}}, nodes: []node{{value: guess}}, meanGradient: 1}
 		b := &booster{growers: []*grower{g}}
-		got := guess * b.leafSlopes(loss.Function, &workerRows{training: []*block{k}}, true)[0].minimum()
+		got := guess * b.leafSlopes(&deriver{loss: loss}, &workerRows{training: []*block{k}}, true)[0].minimum()
 		if !near(got, want, 0.1) { // it interpolates between multiples that differ by a factor of 2
 			t.Errorf("from %v the value is %v, want %v", guess, got, want)
 		}
+	}
+	loss.Link = objective.Logit
+	g := &grower{tree: new(tree), setup: &setup{Rows: rows}, nodes: []node{{value: -1}}, meanGradient: 1}
+	b := &booster{growers: []*grower{g}}
+	if got := b.leafSlopes(&deriver{loss: loss, damping: 1}, &workerRows{training: []*block{k}}, true)[0].minimum(); !near(got, 1, 1e-6) {
+		t.Errorf("under the logit link the leaf takes %v Newton steps", got)
 	}
 }

@@ -296,7 +296,7 @@ func (w *workers) contribution(first param.Worker, rows *workerRows, summaries [
 	}
 	switch b.phase {
 	case searching:
-		message.integers = buffer.View[int64](b.leafSlopes(w.deriver.loss.Function, rows, first == 0))
+		message.integers = buffer.View[int64](b.leafSlopes(w.deriver, rows, first == 0))
 	case renewing:
 		leaves := b.leaves()
 		histograms := make([]residualHistogram, len(leaves))
