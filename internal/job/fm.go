@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"parley/internal/job/kind"
-	"parley/internal/numeric/objective"
 )
 
 // FMOptions holds the keys of a factorization machine.
@@ -124,7 +123,7 @@ func (c *checker) selfTuningMethod(j *Job) {
 		return
 	}
 	loss := j.Model.Loss
-	if _, bounded := j.Model.Objective(nil).Function.(objective.Bounded); !bounded && c.isDefault("model.loss") && !c.isBad("model.kind") {
+	if bounded := j.Model.Objective(nil).IsBounded(); !bounded && c.isDefault("model.loss") && !c.isBad("model.kind") {
 		c.fault("optimizer.kind", "%s is not for the loss %s; remove it, or set it to stagewise", method, loss)
 	} else if !bounded && loss != "" {
 		c.fault("model.loss", "%s is not for optimizer.kind %s; remove optimizer.kind, or set it to stagewise", loss, method)

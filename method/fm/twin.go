@@ -17,7 +17,7 @@ func linearTwin(p *plan.Plan, v *job.TrialFold) (*job.Job, []choice.Decision) {
 // predictions or expected labels. Its rank is 0, so it has the same keys as the linear model.
 func TwinEvaluator(p *plan.Plan) *Model {
 	m, labels := &p.Job.Model, p.Train.LabelValues()
-	return newUnchecked(Settings{Loss: m.Objective(labels), Labels: labels, Clip: m.Clip}, nil)
+	return newUnchecked(Settings{Loss: m.ObjectiveIn(p.Scaling.LossUnits(p.Train.Statistics), labels), Labels: labels, Clip: m.Clip}, nil)
 }
 
 // SavedAs implements choice.Searcher.

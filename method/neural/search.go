@@ -218,7 +218,7 @@ func (s *networkSearch) score(name string, trial func(*job.TrialFold) *job.Job) 
 		loss = math.Inf(1)
 	}
 	unit := ""
-	if s.job.Model.RowLoss().IsLeastSquares() {
+	if l := s.job.Model.RowLoss(); l.IsLeastSquares() && l.Formula == nil {
 		unit = " (half the MSE)"
 	}
 	s.tried = append(s.tried, fmt.Sprintf("%s: validation loss %.5g%s", name, loss/s.validationRows(), unit))

@@ -42,6 +42,14 @@ type operation struct {
 // ShiftInvariant reports whether the expression is known to depend only on the difference of margin and label.
 func (n *Node) ShiftInvariant() bool { return n.shift == 0 }
 
+// IsSquaredError reports whether the expression is known to be a positive multiple of (margin - label)².
+func (n *Node) IsSquaredError() bool {
+	if n.isMultiple() {
+		return n.A.value > 0 && n.B.IsSquaredError()
+	}
+	return n.Op == linalg.OpMul && n.A == n.B && n.A.Op == linalg.OpSub && n.A.A.Op == input && n.A.B.Op == input
+}
+
 func (n *Node) is(x float64) bool { return n.Op == constant && n.value == x }
 
 // isMultiple reports whether n is the constant n.A times n.B.

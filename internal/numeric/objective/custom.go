@@ -173,6 +173,9 @@ func (c *custom) NullMargin(LabelStatistics) float64      { return c.Null.Margin
 func (c *custom) typicalSquaredGradient() float64         { return c.reference.TypicalSquaredGradient() }
 func (*custom) Barrier(margin float64, _ float32) float64 { return logitBarrier(margin) } // only classifiers are damped
 
+// HessianBound holds only for least squares: see Objective.IsBounded.
+func (*custom) HessianBound(float64) float64 { return 1 }
+
 func (c *custom) Observe(into *metric.Summary, rows *Scored) {
 	c.reference.Observe(into, rows)
 	n := len(rows.Margins)

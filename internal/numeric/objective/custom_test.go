@@ -91,3 +91,12 @@ func TestSplineIsTheIntegralOfItsGradient(t *testing.T) {
 		integral += step * gradient
 	}
 }
+
+func TestLeastSquaresFormulas(t *testing.T) {
+	for text, want := range map[string]bool{"pow(label - prediction, 2)/2": true, "3*(margin - label)*(margin - label)": true,
+		"pow(margin - label, 4)": false, "pow(margin - 2*label, 2)": false, "label*pow(margin - label, 2)": false} {
+		if got := Of(Formula{text, "identity"}.String()).New(Settings{}).IsBounded(); got != want {
+			t.Errorf("%s: got %v", text, got)
+		}
+	}
+}

@@ -69,10 +69,16 @@ func (f *Formula) Check() error {
 // ShiftInvariant reports whether the loss depends only on the difference of margin and label, so that an offset may be
 // subtracted from the labels.
 func (l Loss) ShiftInvariant() bool {
-	if l.Labels != Numbers || l.Formula == nil {
-		return l.Labels == Numbers
-	}
+	return l.Labels == Numbers && (l.Formula == nil || l.Formula.satisfies((*expression.Node).ShiftInvariant))
+}
+
+// IsLeastSquares reports whether the loss is a multiple of the squared error, which is trained as half of it.
+func (l Loss) IsLeastSquares() bool {
+	return l.Name == "squared" && (l.Formula == nil || l.Formula.satisfies((*expression.Node).IsSquaredError))
+}
+
+func (f *Formula) satisfies(property func(*expression.Node) bool) bool {
 	g := expression.NewGraph()
-	loss, err := l.Formula.parse(g, g.Margin)
-	return err == nil && loss.ShiftInvariant()
+	loss, err := f.parse(g, g.Margin)
+	return err == nil && property(loss)
 }

@@ -97,9 +97,6 @@ func (l Loss) Accepts(label float32) bool {
 	return l.Labels != Counts || label > 0 || label == 0 && !l.Positive
 }
 
-// IsLeastSquares reports whether the loss is half the squared error.
-func (l Loss) IsLeastSquares() bool { return l.Name == "squared" && l.Formula == nil }
-
 // LabelType is the type of label that a loss requires.
 type LabelType int
 

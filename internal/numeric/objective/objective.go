@@ -179,6 +179,12 @@ type Bounded interface {
 	HessianBound(margin float64) float64
 }
 
+// IsBounded reports whether the Function may be used as a Bounded.
+func (o *Objective) IsBounded() bool {
+	_, ok := o.Function.(Bounded)
+	return ok && (o.Formula == nil || o.IsLeastSquares())
+}
+
 // Scored is some rows with a model's margins. Weights and Exposure are nil for ones.
 type Scored struct {
 	Margins                   []float64
