@@ -165,6 +165,9 @@ func (l *Loader) loadOnce(ctx context.Context, s plan.Shard, spare *batch.RowBuf
 // sampleRow appends row i of rows to to, without its values if its weight is 0. It returns 1 if the weight is positive,
 // and otherwise 0.
 func sampleRow(to, rows *batch.CSR, i int) (weighs int) {
+	if rows.Groups != nil {
+		to.Groups = append(to.Groups, rows.Groups[i])
+	}
 	if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; batch.Weight(rows.Weights, i) > 0 {
 		to.AddRow(rows, i, rows.Columns[lo:hi], rows.Values[lo:hi])
 		return 1

@@ -110,3 +110,12 @@ func TestRankingOfUnsuitableData(t *testing.T) {
 	}
 	p.says(t, exitUsage, "need whole groups", "evaluate first t.csv --by=site")
 }
+
+func TestRankingWarnsOfFewGroups(t *testing.T) {
+	t.Parallel()
+	p := rankingPlace(t, 200, func(i int) int { return i % 4 })
+	p.ok("train", "job.yaml")
+	if warnings := fmt.Sprint(p.report("out").Warnings); !strings.Contains(warnings, "only 4 of the training groups") {
+		t.Errorf("the warnings are %s", warnings)
+	}
+}

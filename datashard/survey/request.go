@@ -57,6 +57,10 @@ func (s *Survey) DraftFor(given *job.Job, task Task, model TableModel) (*Draft, 
 	}
 	if d.supervised() {
 		if l := s.Label; task == Regression && l.Values.Numbers == nil && !d.mapsLabel() {
+			if ranks(given) {
+				return nil, param.Errorf(param.Invalid, "a ranking needs numeric grades, but the label %s has %s: give each a grade with data.label.map",
+					quoted(l.Column), balance(l.Values))
+			}
 			return nil, param.Errorf(param.Invalid, "--task regression needs numbers, but the label %s has %s: omit --task, or name another label",
 				quoted(l.Column), balance(l.Values))
 		}

@@ -120,8 +120,7 @@ def main() -> None:
         "large": folds(generated(2_100_000, 100, 3), 21, 1),
     }
     for name in args.sets or sets:
-        variants = [SAME] if name == "large" else [SAME, ()]
-        runs = [[with_lightgbm(*f), *(with_parley(args.parley, *f, *v) for v in variants)] for f in sets[name]]
+        runs = [[with_lightgbm(*f), *(with_parley(args.parley, *f, *v) for v in (SAME, ()))] for f in sets[name]]
         values = np.hstack([[each for each, _ in run] for run in runs])
         seconds = np.mean([[spent for _, spent in run] for run in runs], axis=0)
         cells = [f"{values[0].mean():.4f}"]

@@ -76,7 +76,7 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 	}
 	s.MinRows = int64(givenOr(j, "model.min_rows", m.MinRows, auto.minRows))
 	s.regularize(p)
-	s.validate(p, auto.folds)
+	s.validate(p, auto.folds, p.Train.Folds == nil || hasManyGroups(p, sample))
 	return s
 }
 
@@ -148,9 +148,17 @@ func positive(x float64) float64 {
 	return 1
 }
 
+// hasManyGroups reports whether the folds are those of data.group, and a sample shows so many groups that a twentieth of
+// them can choose the number of trees.
+func hasManyGroups(p *plan.Plan, sample *batch.CSR) bool {
+	const many = 4000
+	return p.Job.Data.Split.Group == p.Job.Data.Group && len(slices.Compact(slices.Sorted(slices.Values(sample.Groups)))) >= many
+}
+
 // validate configures early stopping: by run.stop if the job has it, none if model.trees is given or a first fit has
-// chosen it, and otherwise by validation on at most the given number of folds.
-func (s *setup) validate(p *plan.Plan, folds int) {
+// chosen it, and otherwise by validation on at most the given number of folds. divisible says that a random share of a
+// fold may validate in its place.
+func (s *setup) validate(p *plan.Plan, folds int, divisible bool) {
 	const (
 		// From largeRows on, a single model is trained, and validationShare of the rows (at most maxValidationRows) are
 		// held out. A second model on all rows would be hardly better, and would double the time.
@@ -176,7 +184,7 @@ func (s *setup) validate(p *plan.Plan, folds int) {
 	for fold := range folds {
 		s.Folds = append(s.Folds, fold+1)
 	}
-	if s.Rows >= largeRows && p.Train.Folds == nil {
+	if s.Rows >= largeRows && divisible {
 		s.Folds, s.FoldShare = []int{1}, param.Parts*min(validationShare, maxValidationRows/float64(s.Rows))
 	}
 	rows := s.FoldShare * float64(s.Rows) * float64(folds) / param.Parts

@@ -53,6 +53,18 @@ func TestLargeDataValidatesOnAPartOfAFold(t *testing.T) {
 	if !near(rows, 200, 0.2) {
 		t.Errorf("%g of 4000 rows validate, want about 5%%", rows)
 	}
+	p.all.Groups = make([]uint64, p.all.Rows())
+	validates := map[uint64]bool{}
+	for i := range p.all.Groups {
+		group := uint64(i % 40)
+		if p.all.Groups[i] = group; p.plan.Part(p.all, i) != 1 {
+			continue
+		}
+		if earlier, seen := validates[group]; seen && earlier != (l.foldOf(p.all, i) == 1) {
+			t.Fatalf("only a part of group %d validates", group)
+		}
+		validates[group] = l.foldOf(p.all, i) == 1
+	}
 }
 
 // The default penalty of counts is the Hessian of the rows that have one event between them.

@@ -194,9 +194,12 @@ func (l *loader) addMargins(k *block, rows *batch.CSR, kept []int) (margins []fl
 }
 
 // foldOf returns the validation fold of a training row, counted from 1. To shrink fold 1 to setup.FoldShare of its
-// size, a hash of the row number spreads the rest of its rows over the other folds.
+// size, a hash of the row number or of the group spreads the rest of its rows over the other folds.
 func (l *loader) foldOf(rows *batch.CSR, i int) uint8 {
 	fold, hash := l.host.Plan().Part(rows, i), linalg.Mix(uint64(rows.FirstRow)+uint64(i))
+	if rows.Groups != nil {
+		hash = linalg.Mix(rows.Groups[i])
+	}
 	if fold == 1 && float64(hash>>11) >= l.setup.FoldShare*(1<<53) {
 		return uint8(2 + hash%(param.Parts-1))
 	}

@@ -106,11 +106,12 @@ func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
 	return warnings
 }
 
-// rankingWarnings warns of the first set of rows in which no order matters, or which the model ranks like chance.
+// rankingWarnings warns of the first set of rows in which no order matters, which has too few groups, or which the model
+// ranks like chance.
 func rankingWarnings(r *selfcheck.Result) []param.Warning {
 	// The NDCG of a group in random order has a standard deviation of about 0.1, so its mean must gain twice that,
 	// divided by the root of the number of groups. Groups that are nearly perfect in any order vary less.
-	const noise = 0.2
+	const noise, fewGroups = 0.2, 10
 	for _, set := range []plan.Set{plan.SetTrain, plan.SetHoldout, plan.SetTest} {
 		s := r.Summaries[set]
 		if s == nil || s.Kind != metric.Grades {
@@ -120,6 +121,9 @@ func rankingWarnings(r *selfcheck.Result) []param.Warning {
 		case s.Groups.Groups == 0 || random > 1-1e-9:
 			return []param.Warning{param.Warningf("constant_label", "no group of the %s data has rows with different grades, "+
 				"so every order is equally good: check data.group and the labels", set)}
+		case set == plan.SetTrain && s.Groups.Groups < fewGroups:
+			return []param.Warning{param.Warningf("few_groups", "only %d of the training groups have a relevant row, which is too few to learn from: "+
+				"check data.group, and that its ids were not rounded", s.Groups.Groups)}
 		case set != plan.SetTrain && own-random < min(noise, 1-random)/math.Sqrt(float64(s.Groups.Groups+1)):
 			return []param.Warning{param.Warningf("worse_than_null", "the %s ndcg_at_10 is %.4g, not clearly better than the %.4g of a random order: "+
 				"add groups, or features that differ within a group", set, own, random)}
