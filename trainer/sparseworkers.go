@@ -150,7 +150,7 @@ func (p *SparsePass) Finish(rows int64, loss float64, sums, extra []float64) (c 
 	w.sums.Put(sums)
 	finite = math.Abs(loss) < OverflowLoss && linalg.SumSquares(values) < maxGradientNorm*maxGradientNorm
 	if !finite {
-		loss = OverflowLoss
+		loss = 0 // this one is only for the log, whose running total would lose all later losses beside OverflowLoss
 		clear(values)
 	}
 	slots := max(1, len(sums)/max(1, p.set.count()*w.Plan.Width))

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"testing"
@@ -67,5 +68,26 @@ func TestRefusedLossesAndOffsets(t *testing.T) {
 		if o := p.run(append([]string{"train", "job.yaml", "--force"}, strings.Fields(keys)...)...); o.code == exitDone || !strings.Contains(o.stderr, want) {
 			t.Errorf("%s: exit code %d, %s", keys, o.code, o.stderr)
 		}
+	}
+}
+
+// A third of the rows have nearly the same label. Tukey's loss has a local minimum at that constant, since the other rows
+// are too far away to pull at it.
+func TestRedescendingLoss(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.writeGenerated("t.csv", "x,noise,y", 1500, func(i int, r *rand.Rand) string {
+		x := float64(min(1, i%3)) * (1 + r.Float64())
+		return fmt.Sprintf("%.3f,%.3f,%.3f", x, r.Float64(), 100*x+r.NormFloat64())
+	})
+	p.write("job.yaml", `{data: {train: t.csv, label: y}, output: out,
+  model: {kind: linear, loss: {expression: "1 - pow(1 - min(pow((prediction - label)/5, 2), 1), 3)"}}}`)
+	p.ok("train", "job.yaml")
+	if r := p.report("out"); r.Metrics.Train["rmse"] > 1.1 || len(r.Warnings) > 1 { // x alone predicts y, which is one warning
+		t.Errorf("%v, with the warnings %v", r.Metrics.Train, r.Warnings)
+	}
+	p.ok("train", "job.yaml", "data.features=[{numeric: noise}]", "output=stuck")
+	if warnings := fmt.Sprint(p.report("stuck").Warnings); !strings.Contains(warnings, "local minimum") {
+		t.Errorf("a model without signal has the warnings %s", warnings)
 	}
 }

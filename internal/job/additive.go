@@ -28,7 +28,10 @@ func (m *Model) SearchSpace() []string {
 	if m.GAM {
 		return []string{"model.l2=1e-7..1e-1", "model.interactions=0..32"}
 	}
-	return slices.Clone(m.About().Space)
+	// The useful range of model.l2 depends on the scale of a custom loss, which only the data tells.
+	return slices.DeleteFunc(slices.Clone(m.About().Space), func(dimension string) bool {
+		return m.Loss.Formula() != nil && strings.HasPrefix(dimension, "model.l2=")
+	})
 }
 
 // Additive reports whether the job asks for curves, by model.gam or for some of its features.

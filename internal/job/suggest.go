@@ -33,6 +33,9 @@ func enumFault(value string, allowed []string) string {
 			best, least = candidate, d
 		}
 	}
+	if best == "" && slices.Contains(allowed, "pinball") { // only model.loss has that value
+		use += ", or write any other loss as model.loss.expression (docs/losses.md)"
+	}
 	if best == "" {
 		return fmt.Sprintf("unknown value %q; use %s", shorten(value), use)
 	}

@@ -21,6 +21,8 @@ def check_kind(kind: str, own: tuple[str, ...]) -> None:
 def has_expression(model: Mapping[str, Any] | None, kind: str, links: tuple[str, ...]) -> bool:
     """Return whether the section `model` has a custom loss. Reject one whose link is for the other estimator."""
     loss = (model or {}).get("loss")
+    if callable(loss):
+        raise InputError('model.loss cannot be a function: write it like {"expression": "abs(prediction - label)"}')
     if not isinstance(loss, Mapping):
         return False
     if loss.get("link", "logit" if kind == "logistic" else "identity") not in links:

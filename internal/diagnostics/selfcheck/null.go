@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/numeric/metric"
+	"parley/internal/param"
 	"parley/internal/plan"
 )
 
@@ -97,4 +98,14 @@ func entropy(shares []float64) (nats float64) {
 		}
 	}
 	return nats
+}
+
+// localMinimum warns of a custom loss that levels off, unless the model has removed most of it.
+func localMinimum(r *Result, train *metric.Summary) *param.Warning {
+	stats := r.Plan.Train.Statistics
+	if stats == nil || stats.Null == nil || !stats.Null.Redescends || train.Custom.Excess <= train.Custom.NullExcess/2 {
+		return nil
+	}
+	return warning("local_minimum", "model.loss levels off at the errors that many rows start with, so training may have ended in a local minimum: "+
+		"divide prediction - label by a larger scale, or compare with a convex loss such as Huber's")
 }

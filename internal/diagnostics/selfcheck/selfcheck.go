@@ -68,9 +68,9 @@ func OfResult(r *Result) (all []param.Warning) {
 		return nil
 	}
 	if r.Plan.Job.Model.About().Supervised() {
-		checks := []check{notConverged, constantLabel, downsampledTest, worseThanNull, miscalibrated, savedWorse}
+		checks := []check{notConverged, constantLabel, downsampledTest, worseThanNull, miscalibrated, savedWorse, localMinimum}
 		if r.fewShards() {
-			checks = []check{downsampledTest, worseThanNull}
+			checks = []check{downsampledTest, worseThanNull, localMinimum}
 		}
 		for _, check := range checks {
 			if w := check(r, train); w != nil {

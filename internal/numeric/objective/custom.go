@@ -205,11 +205,21 @@ type spline struct {
 	width float64
 }
 
+// FirstSmoothing is the width of the spline in the first stage of a full-batch method. Narrower ones always follow.
+const FirstSmoothing = 0.25
+
 // splineFloor is the share of the Hessian's usual floor that a spline keeps. The rows near a corner already have the
 // curvature of the mean loss, so the whole floor would shorten every step.
 const splineFloor = 0.1
 
 func (s spline) Derivatives(margin float64, label float32) (loss, gradient, hessian float64) {
+	// A loss that redescends starts from the optimum of a convex, robust one, as in MM-estimation (Yohai, 1987). This is
+	// the pseudo-Huber loss, with the weights of iteratively reweighted least squares for its Hessian.
+	if s.Null.Redescends && s.width == FirstSmoothing {
+		residual := margin - (s.label(label)-s.Center)/s.Scale
+		root := math.Sqrt(1 + float64(residual*residual))
+		return root - 1, residual / root, 1 / root
+	}
 	knot := float64(math.RoundToEven(margin/s.width) * s.width)
 	loss, gradient, hessian = s.parabola(knot, label, s.width)
 	if !linalg.FiniteScalar(hessian) { // a knot is outside of the loss's domain

@@ -40,13 +40,14 @@ func TestNullModelsOfFormulas(t *testing.T) {
 
 func TestFormulasWithoutNullModel(t *testing.T) {
 	for f, want := range map[Formula]string{
-		{"prediction - label", "identity"}:          "diverges",
-		{"-pow(prediction - label, 2)", "identity"}: "diverges",
-		{"exp(prediction - label)", "identity"}:     "diverges",
-		{"log(prediction + label)", "identity"}:     "diverges",
-		{"label/prediction", "log"}:                 "diverges",
-		{"-label*log(prediction)", "logit"}:         "diverges",
-		{"pow(margin - log(label), 2)", "log"}:      "NaN or infinite for a row with the label 0",
+		{"prediction - label", "identity"}:                 "diverges",
+		{"-pow(prediction - label, 2)", "identity"}:        "diverges",
+		{"exp(prediction - label)", "identity"}:            "diverges",
+		{"log(prediction + label)", "identity"}:            "diverges",
+		{"label/prediction", "log"}:                        "diverges",
+		{"-label*log(prediction)", "logit"}:                "diverges",
+		{"prediction - label*log(prediction)", "identity"}: "set model.loss.link",
+		{"pow(margin - log(label), 2)", "log"}:             "NaN or infinite for a row with the label 0",
 	} {
 		if fit, err := f.FitNull(nullRows(1, 0, 1), 0.5); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: got %+v, %v", f, fit, err)

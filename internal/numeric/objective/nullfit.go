@@ -26,10 +26,28 @@ type NullFit struct {
 	Baseline, Excess float64
 	// Flat says that Newton steps would overshoot, because the Hessian is small, zero or negative, or the loss has a corner.
 	Flat bool
+	// Redescends says that many rows start so far from their labels that the loss has begun to level off, as Tukey's does.
+	// Those rows hardly pull at the model, which may then stay in a local minimum.
+	Redescends bool `json:",omitempty"`
 	// Outliers is the share of a flat loss's excess that is due to far outliers, and that no model is expected to remove.
 	Outliers float64
 	// Label is one for which the loss is defined. Rows of weight 0 get it, since their weight would not cancel a NaN.
 	Label float32
+
+	distance float64 // the median one of the labels from Margin, if the loss redescends
+}
+
+// UseLabelUnits takes the units of a loss that redescends from the labels, as a model with penalized weights needs them.
+// The gradients describe only the rows near the null model. In their unit the weights may be huge, and the penalty
+// would pull them back to the null model.
+func (fit *NullFit) UseLabelUnits() {
+	// The null model gets this loss in standardized units. That is well above the 1/2 of the squared loss, so that a
+	// penalty that was chosen for a convex loss does not outweigh this one.
+	const nullLoss = 4
+	if fit.Redescends && fit.Excess > 0 {
+		fit.Excess, fit.Outliers = fit.Excess/(1-fit.Outliers), 0
+		fit.Spread, fit.Curvature = fit.distance, fit.Excess/(nullLoss*fit.distance*fit.distance)
+	}
 }
 
 // NullRow is a row without its features. Offset is added to its margin. The Label of a class is 0 or 1.
@@ -55,13 +73,19 @@ func (f *Formula) FitNull(rows []NullRow, start float64) (*NullFit, error) {
 	margin, found := p.minimize(start)
 	if !found {
 		return nil, errors.New("its null model diverges: no finite constant prediction minimizes the loss on the training rows: " +
-			"check its signs, and that it rises for predictions that are too high and too low")
+			"check its signs, and that it rises for predictions that are too high and too low; a cost that is linear in a probability does not, so weight the log loss instead")
+	}
+	if err := p.thinned(4096).checkDomain(); err != nil {
+		return nil, err
 	}
 	fit := &NullFit{Margin: margin, Label: rows[0].Label}
 	fit.Spread, fit.Curvature = p.units(margin)
 	fit.Flat = p.thinned(512).isFlat(fit)
 	p.thinned(4096).setBaseline(fit)
 	if fit.Flat && p.reference.Link == Identity {
+		if fit.Redescends = fit.Baseline == 0 && f.loss().ShiftInvariant() && p.thinned(512).redescends(margin); fit.Redescends {
+			fit.distance = p.distance(margin, 10*nullPrecision*p.Null.Spread)
+		}
 		p.discountOutliers(fit)
 	}
 	if !linalg.FiniteScalar(fit.Excess + fit.Spread + fit.Curvature + 1/fit.Curvature) {
@@ -81,8 +105,22 @@ func (p nullProblem) undefined(margin float64) error {
 }
 
 // DomainAdvice says what to do about a custom loss that is not finite.
-const DomainAdvice = "keep the arguments of log, sqrt and pow and all divisors in range, as in log(max(label, 1e-9)), " +
-	"or use the log link for predictions that must be positive"
+const DomainAdvice = "set model.loss.link to log for predictions that must be positive, or to logit for probabilities, " +
+	"and keep the arguments of log, sqrt and pow and all divisors in range, as in log(max(label, 1e-9))"
+
+// checkDomain rejects a loss that is undefined right beside a label, if the link is the identity. Nothing keeps the
+// predictions on one side of it, so training would get stuck at the edge. That is usually a forgotten link.
+func (p nullProblem) checkDomain() error {
+	for _, r := range p.rows {
+		for _, side := range []float64{-1e-9, 1e-9} {
+			margin := float64(r.Label) + float64(side*p.Null.Spread)
+			if loss, _, _ := p.value().At(margin, float64(r.Label)); p.reference.Link == Identity && math.IsNaN(loss) {
+				return nullProblem{p.custom, []NullRow{{Label: r.Label}}}.undefined(margin)
+			}
+		}
+	}
+	return nil
+}
 
 // thinned returns the problem with about n of its rows.
 func (p nullProblem) thinned(n int) nullProblem {
@@ -218,6 +256,21 @@ func (p nullProblem) isFlat(fit *NullFit) bool {
 		}
 	}
 	return false
+}
+
+// redescends reports whether over a quarter of the rows have a clearly larger gradient somewhere between a margin and
+// their label, which no convex loss has.
+func (p nullProblem) redescends(margin float64) bool {
+	return p.mean(func(r NullRow) float64 {
+		y := float64(r.Label)
+		_, far := p.Gradient(margin+r.Offset, r.Label)
+		for divisor := 2.0; divisor < 1<<20; divisor *= 2 {
+			if _, near := p.Gradient(y+(margin+r.Offset-y)/divisor, r.Label); math.Abs(near) > 1.5*math.Abs(far) {
+				return 1
+			}
+		}
+		return 0
+	}) > 0.25
 }
 
 // setBaseline prefers each row's loss at its label. If the null model beats that for some row, as with

@@ -108,5 +108,8 @@ func (s *Sample) FitNull(stats *scaling.Statistics, raw *batch.CSR) error {
 	if err := stats.FitNull(loss, raw, train.LabelValues(), train.LabelRows()); err != nil {
 		return param.Errorf(param.Invalid, "model.loss.expression: %w", err)
 	}
+	if !s.Job.Method().RawRows {
+		stats.Null.UseLabelUnits()
+	}
 	return nil
 }

@@ -123,7 +123,7 @@ func (s *Scaling) scaleLabel(j *job.Job, stats *Statistics, labels []int64, free
 		s.LabelCenter = loss.NullMargin(objective.LabelStatistics{Mean: stats.LabelMean, Quantile: stats.LabelQuantile})
 	}
 	if s.Custom = stats.Null; s.Custom != nil && s.Custom.Flat {
-		s.Smoothing = 0.25
+		s.Smoothing = objective.FirstSmoothing
 	}
 	switch {
 	case stats.Null != nil && loss.Labels == objective.Numbers:

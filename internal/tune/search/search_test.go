@@ -166,7 +166,7 @@ func TestParseDimension(t *testing.T) {
 			t.Errorf("%s: got %v, want %s", text, err, want)
 		}
 	}
-	for _, text := range []string{"model.l2=1", "data.train.path=../x.csv", "data.missing=[a,b]"} {
+	for _, text := range []string{"model.l2=1", "data.train.path=../x.csv", "data.missing=[a,b]", "model.loss.expression=max(margin,label)"} {
 		if IsSpace(text) {
 			t.Errorf("%s is taken for several values", text)
 		}

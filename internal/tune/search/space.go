@@ -78,14 +78,14 @@ func (d *Dimension) parseValues(value string) error {
 	return nil
 }
 
-// splitList splits a string at the commas that are outside brackets.
+// splitList splits a string at the commas that are outside brackets and parentheses.
 func splitList(text string) (all []string) {
 	depth, start := 0, 0
 	for i, c := range text {
 		switch c {
-		case '[', '{':
+		case '[', '{', '(':
 			depth++
-		case ']', '}':
+		case ']', '}', ')':
 			depth--
 		case ',':
 			if depth == 0 {
