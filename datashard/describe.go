@@ -74,7 +74,7 @@ func (sc *Scanner) fitAll(ctx context.Context, m *plan.Manifest) (*datastats.Col
 	if err != nil {
 		return nil, err
 	}
-	return findings, mergeUnits(ctx, m, findings.Add, func(ctx context.Context, u plan.Unit) (*datastats.UnitStats, error) {
+	return findings, mergeUnits(ctx, m.FitUnits(), findings.Add, func(ctx context.Context, u plan.Unit) (*datastats.UnitStats, error) {
 		return f.Fit(ctx, u, datastats.Limit(sc.source.Spec))
 	})
 }
@@ -90,7 +90,7 @@ func (sc *Scanner) findFolds(ctx context.Context, m *plan.Manifest) (*plan.Manif
 		if err != nil {
 			return nil, err
 		}
-		if err := mergeUnits(ctx, m, search.Add, f.CountKeys); err != nil {
+		if err := mergeUnits(ctx, plan.Units(len(m.Shards)), search.Add, f.CountKeys); err != nil {
 			return nil, err
 		}
 		if err := search.EndPass(); err != nil {
@@ -100,10 +100,10 @@ func (sc *Scanner) findFolds(ctx context.Context, m *plan.Manifest) (*plan.Manif
 	return search.Manifest(m), nil
 }
 
-// mergeUnits reads all units in parallel. It merges their results as they arrive, so that few are in memory.
-func mergeUnits[T any](ctx context.Context, m *plan.Manifest, merge func(T) error, read func(context.Context, plan.Unit) (T, error)) error {
+// mergeUnits reads a number of units in parallel. It merges their results as they arrive, so that few are in memory.
+func mergeUnits[T any](ctx context.Context, units int, merge func(T) error, read func(context.Context, plan.Unit) (T, error)) error {
 	var merging sync.Mutex
-	return parallel.Try(ctx, plan.Units(len(m.Shards)), func(ctx context.Context, i int) error {
+	return parallel.Try(ctx, units, func(ctx context.Context, i int) error {
 		result, err := read(ctx, plan.Unit{Number: i})
 		if err != nil {
 			return err

@@ -31,10 +31,13 @@ type heldCategories struct {
 // maxHeldMemory is how many bytes of categories a FitPass keeps in memory at most. The rest goes to a temporary file.
 const maxHeldMemory = 128 << 20
 
+// Up to fewRows rows, the coordinator merges the categories faster than the trainers would exchange them.
+const fewRows = 1 << 16
+
 // NewFitPass returns a pass whose units describe up to limit bad rows each.
 func NewFitPass(train, test *Fitter, limit int64) *FitPass {
 	p := &FitPass{Train: train, Test: test, limit: limit}
-	if train.plan.DropsSingles() && train.rows.manifest.FitUnits() > 1 {
+	if train.plan.DropsSingles() && train.rows.manifest.Rows > fewRows {
 		options := *train.rows.options
 		options.MemoryLimit = min(options.MemoryLimit, maxHeldMemory)
 		p.spooler = newSpooler(options, 0)

@@ -45,7 +45,7 @@ func TestDocumented(t *testing.T) {
 			if filepath.Base(file) == "cli.md" { // TestExamples has seen them
 				continue
 			}
-			for line := range strings.Lines(readFile(t, file)) {
+			for line := range strings.Lines(strings.ReplaceAll(readFile(t, file), "\\\n", "")) {
 				line, _, _ = strings.Cut(strings.TrimPrefix(strings.TrimSpace(line), "$ "), " #")
 				for _, words := range commandLines(line) {
 					checkExample(t, p, file, words)

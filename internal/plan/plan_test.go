@@ -332,7 +332,7 @@ func TestFitUnitsHaveEachShardOnce(t *testing.T) {
 		for n := range m.FitUnits() + 1 { // a unit beyond the last has none
 			all = append(all, Unit{Number: n}.FitShards(m)...)
 		}
-		if !slices.Equal(all, m.Shards) || id == 10*UnitShards && m.FitUnits() != 16 {
+		if !slices.Equal(all, m.Shards) || id == 20*UnitShards && m.FitUnits() != 16 {
 			t.Fatalf("%d units have %d of %d shards", m.FitUnits(), len(all), len(m.Shards))
 		}
 	}

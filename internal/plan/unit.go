@@ -78,19 +78,17 @@ func (u Unit) Shards(m *Manifest) []Shard {
 	return m.Shards[first:min(first+UnitShards, len(m.Shards))]
 }
 
-// FitUnits returns the number of units in which the features are fitted. Ten units take eight cores as long as sixteen
-// do, so data of medium size is divided into 8 or 16, which the usual numbers of cores and nodes share evenly. Sparse
-// rows are parsed in aligned blocks, and data.split keeps counts for each unit, so both keep the usual units.
+// FitUnits returns the number of units in which the features are fitted. Data of up to two million rows mostly has 17
+// to 32 Units, and 17 take 16 cores as long as 32 do. So a few more than 16 become 16, which the usual numbers of cores
+// and nodes share evenly. Sparse rows are parsed in aligned blocks, and data.split keeps counts for each unit, so both
+// keep the usual units.
 func (m *Manifest) FitUnits() int {
-	const fewest, most = 5, 27 // beyond that, the last units of the cores matter little
+	const even, most = 16, 27
 	n := Units(len(m.Shards))
-	switch {
-	case m.Sparse || m.Folds != nil || n < fewest || n > most:
+	if m.Sparse || m.Folds != nil || n > most {
 		return n
-	case n <= 8:
-		return 8
 	}
-	return 16
+	return min(n, even)
 }
 
 // FitShards returns the shards of one of the FitUnits.

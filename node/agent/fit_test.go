@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// useManyCategories gives the cluster data of two units, whose model has 140,000 columns. Each category occurs twice, and
-// many once in each unit.
+// useManyCategories gives the cluster data whose model has 140,000 columns. Each category occurs twice, and many in
+// different units.
 func (c *cluster) useManyCategories() {
 	rows := []byte("a,b,c,d,y\n")
 	for i := range 70_000 {

@@ -44,6 +44,8 @@ func dependsOnProcessor(f *types.Func) bool {
 		return !slices.Contains(exactMath, f.Name())
 	case "math/rand", "math/rand/v2":
 		return slices.Contains([]string{"NormFloat64", "ExpFloat64", "NewZipf"}, f.Name())
+	case "gonum.org/v1/gonum/graph": // it has only the interfaces of graphs, and no arithmetic
+		return false
 	default:
 		return path == "math/cmplx" || strings.HasPrefix(path, "gonum.org/")
 	}

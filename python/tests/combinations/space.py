@@ -108,7 +108,9 @@ def models():
     """Return the variants of every kind and loss in the job schema."""
     schema = json.loads(subprocess.check_output([binary(), "job", "schema"]))
     keys = schema["properties"]["model"]["properties"]
-    return [model for kind in keys["kind"]["enum"] for model in variants(kind, keys["loss"]["enum"])]
+    # The generator has no groups, and no expressions, which are the second alternative. Both have tests of their own.
+    losses = [loss for loss in keys["loss"]["anyOf"][0]["enum"] if loss != "lambdarank"]
+    return [model for kind in keys["kind"]["enum"] for model in variants(kind, losses)]
 
 
 def variants(kind, losses=()):
