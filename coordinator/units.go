@@ -32,12 +32,10 @@ type workUnit struct {
 type workUnitSet struct {
 	*jobContext
 	list    []*workUnit
-	first   map[plan.Set]int     // where the units of a set begin in list
-	open    int                  // the number of unassigned units
-	reading map[param.NodeID]int // how many each node reads, if any
-	// scores holds partial sums of the evaluated units' score histograms. Each is less than half as long as the one
-	// before it, so that only histograms of similar size are merged, which keeps the total cost low.
-	scores map[plan.Set][]metric.Histogram
+	first   map[plan.Set]int                  // where the units of a set begin in list
+	open    int                               // the number of unassigned units
+	reading map[param.NodeID]int              // how many each node reads, if any
+	scores  map[plan.Set]*metric.HistogramSum // of the evaluated units
 }
 
 func (us *workUnitSet) reset() { *us = workUnitSet{jobContext: us.jobContext} }
@@ -45,10 +43,10 @@ func (us *workUnitSet) reset() { *us = workUnitSet{jobContext: us.jobContext} }
 // push appends the next unit of a set.
 func (us *workUnitSet) push(set plan.Set, number int, weight int64) *workUnit {
 	if us.list == nil {
-		us.first, us.reading, us.scores = map[plan.Set]int{}, map[param.NodeID]int{}, map[plan.Set][]metric.Histogram{}
+		us.first, us.reading, us.scores = map[plan.Set]int{}, map[param.NodeID]int{}, map[plan.Set]*metric.HistogramSum{}
 	}
 	if number == 0 {
-		us.first[set] = len(us.list)
+		us.first[set], us.scores[set] = len(us.list), new(metric.HistogramSum)
 	}
 	us.list = append(us.list, &workUnit{Unit: plan.Unit{Set: set, Number: number}, weight: weight})
 	us.open++
@@ -179,7 +177,7 @@ func (us *workUnitSet) takeBack(u *workUnit) {
 	us.open++
 }
 
-// evaluated finishes a unit with its summary. It merges the unit's histogram of predicted scores at once, which is safe
+// evaluated finishes a unit with its summary. It adds the unit's histogram of predicted scores to a sum, which is safe
 // because counts can be added in any order. Keeping the histograms of all units would take gigabytes, and merging them
 // at the end would take seconds.
 func (us *workUnitSet) evaluated(u *workUnit, s *metric.Summary) {
@@ -188,11 +186,8 @@ func (us *workUnitSet) evaluated(u *workUnit, s *metric.Summary) {
 	if len(s.Scores.Images) == 0 || (&metric.Summary{Bits: s.Bits}).Merge(s) != nil { // merge reports the error
 		return
 	}
-	sum, parts := s.Scores, us.scores[u.Set]
-	for n := len(parts); n > 0 && len(parts[n-1].Images) <= 2*len(sum.Images); n-- {
-		sum, parts = metric.Union([]metric.Histogram{parts[n-1], sum}), slices.Delete(parts, n-1, n)
-	}
-	us.scores[u.Set], s.Scores = append(parts, sum), metric.Histogram{}
+	us.scores[u.Set].Add(s.Scores)
+	s.Scores = metric.Histogram{}
 }
 
 // failed reassigns a unit after a transient error. Otherwise it returns the error that fails the job.
@@ -242,7 +237,7 @@ func (us *workUnitSet) merge(d *jobData) (map[plan.Set]*metric.Summary, error) {
 		}
 	}
 	for set, sum := range sums {
-		sum.Scores = metric.Union(us.scores[set])
+		sum.Scores = us.scores[set].Total()
 	}
 	return sums, nil
 }

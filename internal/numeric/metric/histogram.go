@@ -108,19 +108,57 @@ func (h *Histogram) merge(o *Histogram) {
 	*h = Histogram{sum.Images[:end], sum.Positives[:end], sum.Negatives[:end]}
 }
 
-// Union returns a histogram of the rows of all parts, whose memory it may share. It merges
-// pairwise, since adding them one by one would take quadratic time.
-func Union(parts []Histogram) Histogram {
-	switch len(parts) {
-	case 0:
-		return Histogram{}
-	case 1:
-		return parts[0]
+// Union returns a histogram of the rows of all parts, whose memory it may share. It sorts all their entries at once, which
+// takes a fraction of the time and memory of merging many parts pairwise.
+func Union(parts []Histogram) (sum Histogram) {
+	if len(parts) <= 2 {
+		for i := range parts {
+			sum.merge(&parts[i])
+		}
+		return sum
 	}
-	sum, right := Union(parts[:len(parts)/2]), Union(parts[len(parts)/2:])
-	sum.merge(&right)
+	n, allBits := 0, uint32(0)
+	for _, h := range parts {
+		n += len(h.Images)
+	}
+	entries := make([]uint64, 0, n) // the upper half is an image, and the lower half the number of its part
+	for part, h := range parts {
+		for _, image := range h.Images {
+			entries, allBits = append(entries, uint64(image)<<32|uint64(part)), allBits|image
+		}
+	}
+	new(radix.Sorter).Sort(entries, 32, max(1, bits.Len32(allBits)))
+	for i := 1; i < len(entries); i++ {
+		if entries[i]>>32 == entries[i-1]>>32 {
+			n--
+		}
+	}
+	sum = Histogram{make([]uint32, 0, n), make([]int64, 0, n), make([]int64, 0, n)}
+	next := make([]int, len(parts)) // each part's entries come in their own order
+	for _, e := range entries {
+		part := uint32(e)
+		sum.add(uint32(e>>32), parts[part].Positives[next[part]], parts[part].Negatives[next[part]])
+		next[part]++
+	}
 	return sum
 }
+
+// HistogramSum adds up any number of histograms in bounded memory. The zero value is empty.
+type HistogramSum struct {
+	parts   []Histogram
+	pending int // the entries that were added since the parts were last combined
+}
+
+// Add adds a histogram, which must not be changed afterwards.
+func (s *HistogramSum) Add(h Histogram) {
+	s.parts, s.pending = append(s.parts, h), s.pending+len(h.Images)
+	if s.pending > exactRows { // a sum has at most so many entries, so at least half of the work is for new ones
+		*s = HistogramSum{parts: []Histogram{s.Total()}}
+	}
+}
+
+// Total returns the sum.
+func (s *HistogramSum) Total() Histogram { return Union(s.parts) }
 
 // check validates a histogram from another node.
 func (h *Histogram) check() error {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"reflect"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -229,6 +230,23 @@ func TestWeights(t *testing.T) {
 	repeated.AddClassified([]float64{1, 1, 1, -2}, []float64{0.5, 0.5, 0.5, 0.25}, []bool{true, true, true, true}, nil)
 	if weighted.MeanLoss() != repeated.MeanLoss() || weighted.Metrics()["logloss"] != 1.75/4 {
 		t.Errorf("%v, want %v", weighted.Metrics(), repeated.Metrics())
+	}
+}
+
+// TestHistogramSum: no row is lost when the parts are combined on the way, and few are kept.
+func TestHistogramSum(t *testing.T) {
+	const scores, parts = exactRows/8 + 1, 10
+	var part, want Histogram
+	for image := range uint32(scores) {
+		part.add(image, 1, int64(image%3))
+		want.add(image, parts, parts*int64(image%3))
+	}
+	var sum HistogramSum
+	for range parts {
+		sum.Add(part)
+	}
+	if got := sum.Total(); !reflect.DeepEqual(got, want) || len(sum.parts) != 3 {
+		t.Errorf("the sum of %d kept parts has %d scores, the first with %d positives", len(sum.parts), len(got.Images), got.Positives[0])
 	}
 }
 
