@@ -146,7 +146,20 @@ func (d *categoryCounts) mergeFew(e *categoryCounts) {
 		d.forget()
 	}
 	shared := make([]bool, len(e.counts))
+	var inE [256]uint8 // 1 for the bytes that e's categories have; numbers have few, which rules out most lookups
+	for i := range e.counts {
+		for _, c := range e.names.Key(i) {
+			inE[c] = 1
+		}
+	}
 	for id := range d.counts {
+		possible := uint8(1)
+		for _, c := range d.names.Key(id) {
+			possible &= inE[c]
+		}
+		if possible == 0 {
+			continue
+		}
 		if i := e.names.Find(d.names.Key(id)); i >= 0 {
 			d.counts[id], shared[i] = d.counts[id]+e.counts[i], true
 		}

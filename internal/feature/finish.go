@@ -6,7 +6,6 @@ import (
 
 	"parley/internal/job/compat"
 	"parley/internal/param"
-	"parley/internal/rows/dictionary"
 )
 
 // Finish returns the fitted Transform. An Invalid error names the feature that cannot be built, and says why.
@@ -173,14 +172,7 @@ func (d *categoryCounts) isEmpty() bool {
 
 // choose gives a column to each category that occurs at least minCount times.
 func (b *fittedFeature) choose(d *categoryCounts, parts int, minCount int64) {
-	keys, bytes := 0, 0
-	for id, n := range d.counts {
-		if n >= minCount {
-			keys, bytes = keys+1, bytes+len(d.names.Key(id))
-		}
-	}
-	// The frequent categories are often a small part of d, so they are copied out and only the copy is sorted.
-	kept := dictionary.Dictionary{List: dictionary.NewList(keys, bytes)}
+	kept := make([]uint64, 0, len(d.counts))
 	var frequent []byte
 	most := int64(0)
 	b.Other = b.Other || d.singles.Distinct > 0
@@ -190,20 +182,20 @@ func (b *fittedFeature) choose(d *categoryCounts, parts int, minCount int64) {
 			continue
 		}
 		name := d.names.Key(id)
-		kept.Append(name)
+		kept = append(kept, uint64(id))
 		if n > most || n == most && string(name) < string(frequent) {
 			frequent, most = name, n
 		}
 	}
 	if parts == 1 {
-		b.Values = kept.SortedStrings()
+		b.Values = d.names.SortedStrings(kept)
 		at, _ := slices.BinarySearch(b.Values, string(frequent))
 		b.frequent = min(at+1, len(b.Values))
 		return
 	}
-	combinations := make([][]string, kept.Len())
-	for id := range combinations {
-		combinations[id] = cutName(kept.Key(id), parts)
+	combinations := make([][]string, len(kept))
+	for i, id := range kept {
+		combinations[i] = cutName(d.names.Key(int(id)), parts)
 	}
 	slices.SortFunc(combinations, slices.Compare)
 	if len(combinations) > 0 {

@@ -123,7 +123,7 @@ func (s *idSet) sorted() []string {
 			all.Append(id)
 		}
 	}
-	return all.SortedStrings()
+	return all.SortedStrings(buffer.Sequence[uint64](all.Len()))
 }
 
 // idIndex finds the positions of ids in a dictionary. It is immutable.

@@ -92,3 +92,29 @@ func TestMergeAndSort(t *testing.T) {
 		t.Error("a key outlasts Reset")
 	}
 }
+
+// TestSortedStrings compares with a comparison sort, for alphabets of every size.
+func TestSortedStrings(t *testing.T) {
+	r := rand.New(rand.NewPCG(2, 2))
+	for letters := 1; letters <= 256; letters++ {
+		alphabet := r.Perm(256)[:letters]
+		var l List
+		var ids []uint64
+		var want []string
+		for id := range 400 {
+			var key []byte
+			if id > 0 && r.IntN(2) == 0 {
+				key = l.Key(r.IntN(id))
+			}
+			for range r.IntN(14) {
+				key = append(key, byte(alphabet[r.IntN(letters)]))
+			}
+			if l.Append(key); id%5 > 0 {
+				ids, want = append(ids, uint64(id)), append(want, string(key))
+			}
+		}
+		if slices.Sort(want); !slices.Equal(l.SortedStrings(ids), want) {
+			t.Errorf("keys of %d distinct bytes are out of order", letters)
+		}
+	}
+}

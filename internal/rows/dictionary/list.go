@@ -48,11 +48,14 @@ func (l *List) Key(id int) []byte {
 // looked up. So a Dictionary that is decoded only to be merged into another never builds its table.
 func (l *List) Append(key []byte) {
 	if len(l.ends) == cap(l.ends) || cap(l.arena)-len(l.arena) < len(key) { // storing a slice costs a write barrier
-		l.arena, l.ends = Grow(l.arena, len(key)), Grow(l.ends, 1)
+		l.Reserve(1, len(key))
 	}
 	l.arena = append(l.arena, key...)
 	l.ends = append(l.ends, uint64(len(l.arena)))
 }
+
+// Reserve makes room for n more strings of so many bytes in all.
+func (l *List) Reserve(n, bytes int) { l.arena, l.ends = Grow(l.arena, bytes), Grow(l.ends, n) }
 
 // Reset removes all strings and keeps the memory.
 func (l *List) Reset() { l.ends, l.arena = l.ends[:0], l.arena[:0] }

@@ -2,7 +2,6 @@ package dictionary
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 
 	"parley/internal/linalg/buffer"
@@ -16,11 +15,10 @@ const (
 	deepest = 128
 )
 
-// Sorted returns the ids in the bytewise order of their keys. It is a radix sort, four bytes at a
-// time, since comparing two keys of a large Dictionary costs four cache misses.
-func (d *Dictionary) Sorted() []uint32 {
-	entries := buffer.Sequence[uint64](d.Len())
-	d.sort(entries, 0, new(radix.Sorter))
+// Sorted returns the ids in the bytewise order of their keys.
+func (l *List) Sorted() []uint32 {
+	entries := buffer.Sequence[uint64](l.Len())
+	newKeySorter(l).sort(entries, 0)
 	ids := make([]uint32, len(entries))
 	for i, e := range entries {
 		ids[i] = uint32(e)
@@ -28,42 +26,77 @@ func (d *Dictionary) Sorted() []uint32 {
 	return ids
 }
 
-// SortedStrings returns the keys in bytewise order. As with List.FrozenStrings, the caller must not assign to them.
-func (d *Dictionary) SortedStrings() []string {
-	ids := d.Sorted()
-	return freeze(len(ids), d.Bytes(), func(i int) []byte { return d.Key(int(ids[i])) })
+// SortedStrings returns the keys of some ids in bytewise order, and overwrites the ids. As with FrozenStrings, the caller
+// must not assign to the result.
+func (l *List) SortedStrings(ids []uint64) []string {
+	size := 0
+	for _, id := range ids {
+		size += len(l.Key(int(id)))
+	}
+	newKeySorter(l).sort(ids, 0)
+	return freeze(len(ids), size, func(i int) []byte { return l.Key(int(uint32(ids[i]))) })
+}
+
+// keySorter is a radix sort, since comparing two keys of a large List costs four cache misses. It reads the next bytes of
+// each key as a number of 32 bits, whose base is the number of distinct bytes in the list. Ids are made of few distinct
+// bytes, so that number covers 7 to 9 of them, and one step puts nearly all in order.
+type keySorter struct {
+	list   *List
+	digits [256]uint8 // the rank of each byte among those that occur
+	base   uint64
+	step   int // the bytes in a number
+	radix  radix.Sorter
+}
+
+func newKeySorter(l *List) *keySorter {
+	s := &keySorter{list: l}
+	occurs := [256]bool{0: true} // a key is padded with zeros
+	for _, c := range l.arena {
+		occurs[c] = true
+	}
+	for c := range occurs {
+		if occurs[c] {
+			s.digits[c] = uint8(s.base)
+			s.base++
+		}
+	}
+	s.base = max(2, s.base)
+	for numbers := s.base; numbers <= 1<<32; numbers *= s.base {
+		s.step++
+	}
+	return s
 }
 
 // sort sorts entries whose keys agree in the first depth bytes. The lower half of an entry is an id,
 // and the upper half is scratch space.
-func (d *Dictionary) sort(entries []uint64, depth int, sorter *radix.Sorter) {
-	if len(entries) <= fewKeys || depth == deepest {
-		slices.SortFunc(entries, func(a, b uint64) int { return bytes.Compare(d.Key(int(uint32(a))), d.Key(int(uint32(b)))) })
+func (s *keySorter) sort(entries []uint64, depth int) {
+	key := func(entry uint64) []byte { return s.list.Key(int(uint32(entry))) }
+	if len(entries) <= fewKeys || depth >= deepest {
+		slices.SortFunc(entries, func(a, b uint64) int { return bytes.Compare(key(a), key(b)) })
 		return
 	}
 	for i, e := range entries {
-		entries[i] = uint64(fourBytes(d.Key(int(uint32(e))), depth))<<32 | uint64(uint32(e))
+		entries[i] = s.number(key(e), depth)<<32 | uint64(uint32(e))
 	}
-	sorter.Sort(entries, 32, 32)
+	s.radix.Sort(entries, 32, 32)
 	for len(entries) > 1 {
 		n := 1
 		for n < len(entries) && entries[n]>>32 == entries[0]>>32 {
 			n++
 		}
 		if n > 1 {
-			d.sort(entries[:n], depth+4, sorter)
+			s.sort(entries[:n], depth+s.step)
 		}
 		entries = entries[n:]
 	}
 }
 
-// fourBytes returns key[at:at+4] as a big-endian number, with zeros beyond the end of the key.
-func fourBytes(key []byte, at int) (n uint32) {
-	if at+4 <= len(key) {
-		return binary.BigEndian.Uint32(key[at:])
-	}
-	for i := at; i < len(key); i++ {
-		n |= uint32(key[i]) << (24 - 8*(i-at))
+// number returns the step bytes of a key from at on as a number.
+func (s *keySorter) number(key []byte, at int) (n uint64) {
+	for i := at; i < at+s.step; i++ {
+		if n *= s.base; i < len(key) {
+			n += uint64(s.digits[key[i]])
+		}
 	}
 	return n
 }
