@@ -189,6 +189,7 @@ type SaveModelOrder struct {
 	// that model if the next order has the same Servers and Era, and otherwise starts over.
 	Ahead bool
 	Era   int
+	Home  bool // the order is for the coordinator's own node, which needs no copy of the model's files
 }
 
 // EndJobOrder tells a node that the job is over, whatever the node still does for it.

@@ -74,7 +74,7 @@ func (o *modelSaver) askToSave() {
 	}
 	o.saver = saver.Member
 	o.send(saver.Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Trainers: o.trainers, Metrics: o.metrics(), MeasureOnly: o.measureOnly,
-		Era: o.ranges.era}})
+		Era: o.ranges.era, Home: saver.Home}})
 }
 
 // saveAhead has the coordinator's node begin to write the final parameters while they are evaluated, since all other
@@ -84,7 +84,7 @@ func (o *modelSaver) saveAhead() {
 	const leastKeys, mostKeys = 1 << 17, 1 << 25
 	home := slices.IndexFunc(o.members, func(x *member) bool { return x.Home })
 	if keys := o.data.plan.Keys; !o.aheadSent && home >= 0 && keys >= leastKeys && keys <= mostKeys {
-		o.send(o.members[home].Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Era: o.ranges.era, Ahead: true}})
+		o.send(o.members[home].Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Era: o.ranges.era, Ahead: true, Home: true}})
 	}
 	o.aheadSent = true
 }

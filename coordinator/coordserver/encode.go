@@ -107,7 +107,10 @@ func (r *jobRecord) save(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill 
 	s.Job, s.Ranges, s.Trainers, s.Pass = string(r.id), o.Servers, o.Trainers, r.pass
 	s.Ahead, s.Era = o.Ahead, uint64(o.Era)
 	model, packed := r.packModel(o.Metrics, o.MeasureOnly), r.final()
-	return func() { s.Model, s.Files = model(), packed.files() }
+	if o.Home {
+		return func() { s.Model = model() }
+	}
+	return func() { s.Model, s.Files = model(), packed.packedFiles() }
 }
 
 // streamOrder sets the fields of a stream job's order. fill is as for encode.

@@ -2,22 +2,25 @@ package coordserver
 
 import (
 	"bytes"
+	"maps"
 	"sync"
 
 	"parley/coordinator/report"
 	"parley/internal/artifact"
 	"parley/internal/net/rpc"
+	"parley/internal/param"
 	"parley/internal/plan"
 )
 
 // packedManifests caches the large, serialized parts of orders that derive from a job's manifests. Each is
 // computed by its first call, which must not hold the lock.
 type packedManifests struct {
-	of         *plan.Manifest // the training data
-	transform  func() []byte  // its Transform, compressed; nil if that is small
-	manifests  func() (train, test []byte)
-	files      func() []byte // the model's files other than model.json and the parameters, packed
-	vocabulary func() []byte // the vocabulary file alone; returns nil if the columns have no names
+	of          *plan.Manifest // the training data
+	transform   func() []byte  // its Transform, compressed; nil if that is small
+	manifests   func() (train, test []byte)
+	files       func() map[string][]byte // the model's files other than model.json and the parameters; they must not be changed
+	packedFiles func() []byte            // the same for another node
+	vocabulary  func() []byte            // the vocabulary file alone; returns nil if the columns have no names
 }
 
 // packedOf returns the training and test manifests in the serialized form that orders carry. It caches the result for
@@ -30,7 +33,8 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 		return r.packed
 	}
 	transform, about := r.compressedTransform(train), r.job.Model.About()
-	r.packed = &packedManifests{of: train, transform: transform,
+	files := sync.OnceValue(func() map[string][]byte { return report.ModelFiles(about, train) })
+	r.packed = &packedManifests{of: train, transform: transform, files: files,
 		manifests: sync.OnceValues(func() ([]byte, []byte) {
 			switch packed := rpc.PackManifest(train, transform()); {
 			case test == nil:
@@ -41,9 +45,9 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 				return packed, rpc.PackManifest(test, transform())
 			}
 		}),
-		files: sync.OnceValue(func() []byte { return packFiles(report.ModelFiles(about, train), transform()) }),
+		packedFiles: sync.OnceValue(func() []byte { return packFiles(maps.Clone(files()), transform()) }),
 		vocabulary: sync.OnceValue(func() []byte {
-			if names, ok := report.ModelFiles(about, train)[artifact.VocabularyFile]; ok {
+			if names, ok := files()[artifact.VocabularyFile]; ok {
 				return rpc.Pack(names)
 			}
 			return nil
@@ -62,7 +66,11 @@ func (r *jobRecord) compressedTransform(train *plan.Manifest) func() []byte {
 	if p := r.packed; p != nil && len(p.of.Transform) == len(text) && &p.of.Transform[0] == &text[0] {
 		return p.transform
 	}
-	return sync.OnceValue(func() []byte { return rpc.Compress(text) })
+	compress := rpc.CompressSorted
+	if r.job.IsStream() { // its checkpoints store the result, and their format has plain zstd
+		compress = rpc.Compress
+	}
+	return sync.OnceValue(func() []byte { return compress(text) })
 }
 
 // packFiles packs the further files of a model, of which the transform may be compressed already.
@@ -76,7 +84,7 @@ func packFiles(files map[string][]byte, transform []byte) []byte {
 	return rpc.PackFiles(files)
 }
 
-// packAheadLocked precomputes the packed files of a large transform during training, to speed up saving.
+// packAheadLocked makes the model's files for a large transform during training, to speed up saving.
 func (s *Server) packAheadLocked(r *jobRecord) {
 	if p := r.machine.Plan(); p != nil && len(p.Train.Transform) >= plan.LargeTransform && !s.mu.stopped {
 		packed := r.final()
@@ -97,4 +105,20 @@ func (s *Server) packAheadLocked(r *jobRecord) {
 // final returns the packed forms of the manifests that the job trains with.
 func (r *jobRecord) final() *packedManifests {
 	return r.packedOf(r.machine.Manifest(), r.machine.TestManifest())
+}
+
+// ModelFiles returns the files of a running job's model, other than model.json and the parameters. The coordinator's own
+// node gets them here rather than with its order to save, which spares compressing and copying a large vocabulary. The
+// caller may change the map, but not the contents.
+func (s *Server) ModelFiles(id param.JobID) (map[string][]byte, error) {
+	var packed *packedManifests
+	s.mu.Lock()
+	if r := s.mu.jobs.byID[id]; r != nil && !r.over && r.machine.Manifest() != nil {
+		packed = r.final()
+	}
+	s.mu.Unlock()
+	if packed == nil {
+		return nil, param.Errorf(param.NotOwner, "job %s is not running on this coordinator", id)
+	}
+	return maps.Clone(packed.files()), nil
 }

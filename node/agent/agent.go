@@ -73,6 +73,8 @@ type Config struct {
 	Model func(ctx context.Context, name, within string) (dir string, end func(), err error)
 	// Deliver writes the results of a job that is over to its output, if its claim is there.
 	Deliver func(ctx context.Context, m *parleyv1.Deliver) (found bool, err error)
+	// ModelFiles is coordserver.Server.ModelFiles of this node's coordinator. It is nil on other nodes.
+	ModelFiles func(job param.JobID) (map[string][]byte, error)
 	// Share has the other coordinators copy a model that this node has just written. It is nil without a Raft group.
 	Share func(ctx context.Context, job param.JobID)
 	// Coordinator returns the address of the coordinator to register with, empty

@@ -95,29 +95,43 @@ func (a *Agent) isDiskFull(err error) bool {
 	return is
 }
 
+// beginSave returns the writer of the parameters of an order's model, and its further files.
+func (w *jobRunner) beginSave(m *parleyv1.Save) (g *parameterWriter, files map[string][]byte, err error) {
+	if g, err = w.agent.parametersOf(w.id, m); err != nil {
+		return nil, nil, err
+	}
+	if own := w.agent.config.ModelFiles; own != nil && len(m.GetFiles()) == 0 {
+		files, err = own(w.id)
+	} else {
+		files, err = rpc.UnpackFiles(m.GetFiles())
+	}
+	return g, files, wrap("model", err)
+}
+
+// completionSteps returns the calls of the kind's hooks that complete g and files. They need the final order.
+func (w *jobRunner) completionSteps(ctx context.Context, m *parleyv1.Save, g *parameterWriter, files map[string][]byte) (steps []func() error) {
+	hooks := method.HooksOf(g.job)
+	if h, ok := hooks.(finisher); ok {
+		result := func(id param.RangeID) ([]float32, error) { return g.client.Result(ctx, id) }
+		steps = append(steps, func() error { return h.Finish(files, g.job, g.described, result) })
+	}
+	if h, ok := hooks.(workerModeler); ok {
+		steps = append(steps, func() error { return h.Gather(files, g.job, w.agent.partsOf(ctx, m)) })
+	}
+	if h, ok := hooks.(assembler); ok {
+		steps = append(steps, func() error { return g.assemble(ctx, h) })
+	}
+	return steps
+}
+
 // writeModel writes the model to output/model. It returns no model if the order only asks to measure it.
 func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output string) (*artifact.Model, *parameterWriter, error) {
-	g, err := w.agent.parametersOf(w.id, m)
+	g, files, err := w.beginSave(m)
 	if err != nil {
 		return nil, nil, err
 	}
-	files, err := rpc.UnpackFiles(m.GetFiles())
-	if err != nil {
-		return nil, nil, fmt.Errorf("model: %w", err)
-	}
-	if h, ok := method.HooksOf(g.job).(finisher); ok {
-		result := func(id param.RangeID) ([]float32, error) { return g.client.Result(ctx, id) }
-		if err := h.Finish(files, g.job, g.described, result); err != nil {
-			return nil, nil, err
-		}
-	}
-	if h, ok := method.HooksOf(g.job).(workerModeler); ok {
-		if err := h.Gather(files, g.job, w.agent.partsOf(ctx, m)); err != nil {
-			return nil, nil, err
-		}
-	}
-	if h, ok := method.HooksOf(g.job).(assembler); ok {
-		if err := g.assemble(ctx, h); err != nil {
+	for _, step := range w.completionSteps(ctx, m, g, files) {
+		if err := step(); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"parley/internal/artifact"
-	"parley/internal/net/rpc"
-	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -47,19 +45,11 @@ func (e *earlySave) wait(ctx context.Context) (*parleyv1.Save, error) {
 	}
 }
 
-// writeAhead is writeModel for a plain, dense model whose final order is still to come. It returns nil for other models
-// and after any error. writeModel then does the work, and reports the error if it persists.
+// writeAhead is writeModel for a model whose final order is still to come. It returns nil if the model cannot be written
+// ahead, and after any error. The caller then writes it with the final order, and reports the error if it persists.
 func (w *jobRunner) writeAhead(ctx context.Context, e *earlySave, output string) (*artifact.Model, *parameterWriter) {
-	g, err := w.agent.parametersOf(w.id, e.first)
-	if err != nil || g.described.Sparsely != nil {
-		return nil, nil
-	}
-	switch method.HooksOf(g.job).(type) {
-	case finisher, workerModeler, assembler:
-		return nil, nil
-	}
-	files, err := rpc.UnpackFiles(e.first.GetFiles())
-	if err != nil {
+	g, files, err := w.beginSave(e.first)
+	if err != nil || g.described.Sparsely != nil || len(w.completionSteps(ctx, e.first, g, files)) > 0 {
 		return nil, nil
 	}
 	var final *parameterWriter

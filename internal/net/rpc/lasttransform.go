@@ -12,7 +12,6 @@ import (
 // Each end of a session has one, and passes it all messages of the coordinator in their order. The zero value is ready.
 type LastTransform struct {
 	compressed []byte
-	files      []byte // of a save that has begun ahead, which its final order repeats
 }
 
 // Omit removes the transform from the manifests of m that repeat the last one. It does not write to their bytes.
@@ -22,11 +21,6 @@ func (l *LastTransform) Omit(m *parleyv1.CoordinatorMessage) {
 			*packed = joinManifest(nil, others)
 		}
 	})
-	if save := m.GetSave(); save.GetAhead() {
-		l.files = save.Files
-	} else if save != nil && bytes.Equal(save.Files, l.files) {
-		save.Files = nil
-	}
 }
 
 // Restore is the inverse of Omit.
@@ -36,11 +30,6 @@ func (l *LastTransform) Restore(m *parleyv1.CoordinatorMessage) {
 			*packed = joinManifest(l.compressed, others)
 		}
 	})
-	if save := m.GetSave(); save.GetAhead() {
-		l.files = save.Files
-	} else if save != nil && len(save.Files) == 0 {
-		save.Files = l.files
-	}
 }
 
 // eachManifest calls visit with the parts of each manifest of m that has a separate transform, and then remembers that.

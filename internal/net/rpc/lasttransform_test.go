@@ -21,9 +21,6 @@ func TestLastTransform(t *testing.T) {
 	prepare := func(train []byte) *message {
 		return &message{Body: &parleyv1.CoordinatorMessage_Prepare{Prepare: &parleyv1.Prepare{Train: pack(3, train)}}}
 	}
-	save := func(files []byte, ahead bool) *message {
-		return &message{Body: &parleyv1.CoordinatorMessage_Save{Save: &parleyv1.Save{Files: files, Ahead: ahead}}}
-	}
 	end := &message{Body: &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{}}}
 	var sender, receiver LastTransform
 	for i, step := range []struct {
@@ -32,7 +29,6 @@ func TestLastTransform(t *testing.T) {
 	}{
 		{fit(a, a), 1}, {fit(nil, nil), 0}, {prepare(a), 0}, {prepare(a), 0}, {fit(a, b), 1}, {prepare(b), 0},
 		{prepare(a), 1}, {end, 0}, {prepare(a), 1},
-		{save(a, true), 1}, {save(b, false), 1}, {save(a, false), 0}, {end, 0}, {save(a, false), 1},
 	} {
 		m := proto.CloneOf(step.order)
 		sender.Omit(m)

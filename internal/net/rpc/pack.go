@@ -27,7 +27,7 @@ var (
 // newPacker returns an encoder for a number of cores. Each compresses pieces of four times the window, so that is small.
 func newPacker(cores int) *zstd.Encoder {
 	return panics.Must(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(128<<10),
-		zstd.WithEncoderConcurrency(cores), zstd.WithConcurrentBlocks(true)))
+		zstd.WithEncoderConcurrency(cores), zstd.WithConcurrentBlocks(true), zstd.WithAllLitEntropyCompression(true)))
 }
 
 // largeBytes is the size from which data gets an encoder of its own, so that small values do not wait for it.
@@ -48,8 +48,11 @@ func Compress(data []byte) []byte {
 	return out.Bytes()
 }
 
-// Decompress is the inverse of Compress. The error is Invalid.
+// Decompress is the inverse of Compress and CompressSorted. The error is Invalid.
 func Decompress(frame []byte) ([]byte, error) {
+	if rest, isFrontCoded := bytes.CutPrefix(frame, []byte(frontCodedMagic)); isFrontCoded {
+		return decompressSorted(rest)
+	}
 	data, err := unpacker().DecodeAll(frame, nil)
 	return data, unpackError(err)
 }

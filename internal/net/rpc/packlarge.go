@@ -14,14 +14,14 @@ import (
 
 // manifestMagic begins a manifest with a separate transform. It is the header of a skippable zstd frame of 4
 // bytes, which hold the length of the compressed transform. Three frames follow: transformKey, the transform, and
-// the other members. Together they are the manifest's JSON, so Unpack reads it too, as earlier releases do.
+// the other members. Together they are the manifest's JSON, so Unpack reads it too, unless the transform is front coded.
 const manifestMagic = "\x50\x2a\x4d\x18\x04\x00\x00\x00"
 
 // transformKey is a zstd frame of one raw block.
 const transformKey = "\x28\xb5\x2f\xfd\x20\x0d\x69\x00\x00" + `{"Transform":`
 
 // PackManifest is Pack for a manifest whose transform may take hundreds of megabytes. transform is nil,
-// or what Compress has made of m.Transform.
+// or what Compress or CompressSorted has made of m.Transform.
 func PackManifest(m *plan.Manifest, transform []byte) []byte {
 	if transform == nil {
 		return Pack(m)

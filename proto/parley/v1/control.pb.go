@@ -5103,7 +5103,7 @@ type Save struct {
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Model         []byte                 `protobuf:"bytes,2,opt,name=model,proto3" json:"model,omitempty"` // packed artifact.Model, without what only the writer knows
 	Ranges        []string               `protobuf:"bytes,3,rep,name=ranges,proto3" json:"ranges,omitempty"`
-	Files         []byte                 `protobuf:"bytes,4,opt,name=files,proto3" json:"files,omitempty"`       // packed map of the model's further files by name
+	Files         []byte                 `protobuf:"bytes,4,opt,name=files,proto3" json:"files,omitempty"`       // packed map of the model's further files by name; empty for the coordinator's own node
 	Pass          string                 `protobuf:"bytes,5,opt,name=pass,proto3" json:"pass,omitempty"`         // as in Create
 	Trainers      []string               `protobuf:"bytes,6,rep,name=trainers,proto3" json:"trainers,omitempty"` // by worker, the addresses of those that have parts of the model
 	Ahead         bool                   `protobuf:"varint,7,opt,name=ahead,proto3" json:"ahead,omitempty"`      // as in coordinator.SaveModelOrder
