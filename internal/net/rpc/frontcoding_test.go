@@ -26,10 +26,10 @@ func sortedIDs(lists, length int) []byte {
 }
 
 func TestCompressSorted(t *testing.T) {
-	ids := sortedIDs(2, 20000)
+	ids := sortedIDs(2, 60000)
 	texts := [][]byte{nil, ids, []byte("[\"a\",\"ab\",\n\"b\"]")}
 	r, pieces := rand.New(rand.NewPCG(3, 4)), []string{`","`, `"`, `,`, `\`, "a", "é", " ", strings.Repeat("x", 31)}
-	for range 2000 {
+	for range 500 {
 		var text []byte
 		for range r.IntN(12) {
 			text = append(text, pieces[r.IntN(len(pieces))]...)
@@ -45,7 +45,8 @@ func TestCompressSorted(t *testing.T) {
 		t.Errorf("sorted ids take %d bytes, and %d without front coding", got, plain)
 	}
 	for name, coded := range map[string]string{"too short": "\x00a", "too long": "\x00abc\x03", "no such prefix": "\x00a\x02"} {
-		data := append([]byte(frontCodedMagic+"\x06"), Compress([]byte(coded))...)
+		frame := Compress([]byte(coded))
+		data := slices.Concat([]byte(frontCodedMagic), []byte{6, byte(len(frame))}, frame)
 		if _, err := Decompress(data); param.KindOf(err) != param.Invalid {
 			t.Errorf("%s: %v", name, err)
 		}

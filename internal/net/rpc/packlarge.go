@@ -89,19 +89,24 @@ func PackFiles(compressed map[string][]byte) []byte {
 func UnpackFiles(data []byte) (files map[string][]byte, err error) {
 	files = map[string][]byte{}
 	rest, isBinary := bytes.CutPrefix(data, []byte(filesMagic))
-	if !isBinary {
+	fields, ok := cutFields(rest)
+	if !isBinary || !ok || len(fields)%2 != 0 {
 		return nil, errTruncated
 	}
-	for len(rest) > 0 && err == nil {
-		var fields [2][]byte
-		for i := range fields {
-			size, n := binary.Uvarint(rest)
-			if n <= 0 || size > uint64(len(rest)-n) {
-				return nil, errTruncated
-			}
-			fields[i], rest = rest[n:][:size], rest[n:][size:]
-		}
-		files[string(fields[0])], err = Decompress(fields[1])
+	for i := 0; i < len(fields) && err == nil; i += 2 {
+		files[string(fields[i])], err = Decompress(fields[i+1])
 	}
 	return files, err
+}
+
+// cutFields divides data into fields, each of which follows its length as a uvarint. It reports whether all are complete.
+func cutFields(data []byte) (fields [][]byte, ok bool) {
+	for len(data) > 0 {
+		size, n := binary.Uvarint(data)
+		if n <= 0 || size > uint64(len(data)-n) {
+			return nil, false
+		}
+		fields, data = append(fields, data[n:][:size]), data[n:][size:]
+	}
+	return fields, true
 }
