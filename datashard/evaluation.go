@@ -58,6 +58,11 @@ const SamplePieces = 256
 // SamplePieces equal parts, so that sorted data is represented. each is called concurrently with the part's number, its
 // batch (with Inputs, and Raw if raw is set), and the indices of the valid rows.
 func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func(piece int, b *Batch, good []int)) error {
+	return l.readSample(ctx, rows, func(r *BatchReader) { r.raw = raw }, each)
+}
+
+// readSample is ReadSample with readers that setUp has adjusted.
+func (l *Loader) readSample(ctx context.Context, rows int64, setUp func(*BatchReader), each func(piece int, b *Batch, good []int)) error {
 	m := l.manifest
 	pieces := min(SamplePieces, (m.Rows+1023)/1024)
 	if rows < m.Rows {
@@ -66,7 +71,7 @@ func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func
 	var readers sync.Pool
 	calls := runtime.GOMAXPROCS(0)
 	if l.shared { // parse some rows while other trainers prepare the next ones
-		calls += 3
+		calls += max(3, min(l.options.Trainers(), 12))
 	}
 	return parallel.TryAtOnce(ctx, int(pieces), calls, func(ctx context.Context, i int) (err error) {
 		r, _ := readers.Get().(*BatchReader)
@@ -76,8 +81,8 @@ func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func
 			}
 			r.keep = nil
 			r.batch.Cells.Columns = nil
-			r.raw = raw
 			r.observeInputs()
+			setUp(r)
 		}
 		defer readers.Put(r)
 		first, end := int64(i)*m.Rows/pieces, int64(i+1)*m.Rows/pieces
@@ -142,7 +147,14 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 	}
 	var adding sync.Mutex // the order of the rows does not matter
 	builder := drift.NewBuilder(counted)
-	err = l.ReadSample(ctx, rows, false, func(_ int, b *Batch, good []int) {
+	skipCounted := func(r *BatchReader) {
+		for i := range r.batch.Inputs {
+			if in := &r.batch.Inputs[i]; in.Dictionary && builder.HasCounted(in.Name) {
+				r.features.applier.Skip(in)
+			}
+		}
+	}
+	err = l.readSample(ctx, rows, skipCounted, func(_ int, b *Batch, good []int) {
 		if m.Counted {
 			good = singleRows(b, good, share)
 		}

@@ -30,8 +30,9 @@ type Applier struct {
 	tiles     *tileSorter         // nil if each row is sorted by itself, or not at all
 	hashes    []precomputedHashes // by feature; nil without hashing
 
-	training        bool // see ForTraining
-	keepsWeightless bool // see ForEvaluation
+	skipped         map[int]bool // by feature; see Skip
+	training        bool         // see ForTraining
+	keepsWeightless bool         // see ForEvaluation
 }
 
 // prepare builds the lookup tables that all batches share.

@@ -12,6 +12,12 @@ import (
 func (a *Applier) fill(in *batchParser, i int) {
 	f, slot := &a.binding.Features[i], a.slots.first[i]
 	columns, values := a.slots.slot(slot)
+	if a.skipped[i] {
+		for row := range columns {
+			columns[row] = noColumn
+		}
+		return
+	}
 	switch f.Kind {
 	case category:
 		a.fillCodedCategorical(in, i, columns)

@@ -95,10 +95,22 @@ func (t *Transform) dictionaryFeatures() map[string]int {
 	return all
 }
 
+// Skip spares the lookups of an input with a dictionary. From then on Apply leaves its feature out of the rows, and Observe
+// gives it no values.
+func (a *Applier) Skip(v *InputValues) {
+	if a.skipped == nil {
+		a.skipped = map[int]bool{}
+	}
+	a.skipped[v.feature] = true
+}
+
 // Observe appends the rows of the last batch of Apply to the result of NewInputValues.
 func (a *Applier) Observe(all []InputValues) {
 	for i := range all {
 		v := &all[i]
+		if a.skipped[v.feature] {
+			continue
+		}
 		before := len(v.States)
 		switch v.Type {
 		case "number":

@@ -36,6 +36,7 @@ type jobData struct {
 		sync.Mutex                 // held while the sample is read, so that it is read once
 		run        plan.TuningFunc // holds the sample, from the first round of tuning until training begins
 	}
+	early     earlyParsing
 	task      taskState
 	peers     peerSet
 	fitPasses sync.Map // of *datashard.FitPass, by the key of fitPass
@@ -232,7 +233,7 @@ func (w *jobData) runUnits(m *parleyv1.Fit) error {
 	if j.Task != nil {
 		return w.runTask(j, m)
 	}
-	if len(units) == 0 || plan.Set(units[0].GetSet()).IsSample() { // an order without units only has the transform decoded ahead of training
+	if len(units) == 0 || plan.Set(units[0].GetSet()).IsSample() { // an order without units only has the transform decoded and rows parsed ahead of training
 		return w.sampleUnits(j, m)
 	}
 	return w.fitUnits(j, m)

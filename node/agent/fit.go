@@ -26,6 +26,7 @@ func (w *jobData) fitUnits(j *job.Job, m *parleyv1.Fit) error {
 	if err != nil {
 		return err
 	}
+	w.early.noteFitted(m.GetUnits())
 	most := 1
 	if m.GetMerge() {
 		most = pass.Train.MergedUnits()

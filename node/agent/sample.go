@@ -26,6 +26,7 @@ func (w *jobData) sampleUnits(j *job.Job, m *parleyv1.Fit) error {
 	if err != nil {
 		return err
 	}
+	w.parseAhead(j, rows)
 	return w.eachUnit(m.GetUnits(), func(ctx context.Context, u plan.Unit) (result []byte, _ any, err error) {
 		var found plan.SampleStatistics
 		switch {

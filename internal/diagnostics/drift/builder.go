@@ -76,6 +76,12 @@ func NewBuilder(counted *Baseline) *Builder {
 	return b
 }
 
+// HasCounted reports whether the histogram of a column is known already, so that Add does not need its values.
+func (b *Builder) HasCounted(name string) bool {
+	_, has := b.counted[name]
+	return has
+}
+
 // Add adds some rows of a batch.
 func (b *Builder) Add(inputs []feature.InputValues, rows []int) {
 	for i := range inputs {
@@ -83,7 +89,7 @@ func (b *Builder) Add(inputs []feature.InputValues, rows []int) {
 		if i == len(b.columns) {
 			b.columns = append(b.columns, sampledColumn{name: in.Name, kind: in.Type})
 		}
-		if _, done := b.counted[in.Name]; !done {
+		if !b.HasCounted(in.Name) {
 			b.columns[i].add(in, rows)
 		}
 	}
