@@ -111,8 +111,11 @@ func (t *Transform) MarshalJSON() ([]byte, error) {
 // unless they are valid, and where MarshalJSON puts them.
 func cutTerms(data []byte) (*text.Vectorizer, []byte) {
 	body, found := bytes.CutSuffix(bytes.TrimRight(bytes.TrimSuffix(data, []byte("}")), "0123456789"), []byte(columnsKey))
+	if !found || !bytes.HasSuffix(body, []byte("}")) { // which spares searching long lists of categories
+		return nil, data
+	}
 	at, terms := bytes.Index(body, []byte(termsKey+"{")), new(text.Vectorizer)
-	if !found || at < 0 || terms.UnmarshalJSON(body[at+len(termsKey):]) != nil {
+	if at < 0 || terms.UnmarshalJSON(body[at+len(termsKey):]) != nil {
 		return nil, data
 	}
 	return terms, slices.Concat(data[:at], data[len(body):])

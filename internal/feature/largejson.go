@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 	"strconv"
-	"unicode/utf8"
 
 	"parley/internal/linalg/parallel"
 	"parley/internal/rows/dictionary"
@@ -32,7 +31,7 @@ func marshalHead(head transformHead) ([]byte, error) {
 	short.Blocks = slices.Clone(head.Blocks)
 	var lists [][]string
 	for i, b := range head.Blocks {
-		if len(b.Values) >= longList && !slices.ContainsFunc(b.Values, func(name string) bool { return !utf8.ValidString(name) }) {
+		if len(b.Values) >= longList {
 			name, _ := placeholder(len(lists))
 			short.Blocks[i].Values, lists = []string{name}, append(lists, b.Values)
 		}
@@ -41,26 +40,67 @@ func marshalHead(head transformHead) ([]byte, error) {
 	if err != nil || len(lists) == 0 {
 		return rest, err
 	}
-	parts := make([][]byte, 2*len(lists))
-	for i := range lists {
+	// The lists are measured first, so that each can be written straight to its place.
+	sizes, work := make([]int, len(lists)), len(lists)*longList*20
+	parallel.Do(len(lists), work, func(i int) { sizes[i] = listSize(lists[i]) })
+	total := len(rest)
+	for _, size := range sizes {
+		total += size
+	}
+	whole, places := make([]byte, 0, total), make([][]byte, len(lists))
+	for i, size := range sizes {
 		_, text := placeholder(i)
+		before, after, _ := bytes.Cut(rest, []byte(text))
 		if bytes.Count(rest, []byte(text)) != 1 { // the data has a category or a column of that name
 			return json.Marshal(head)
 		}
-		parts[2*i], rest, _ = bytes.Cut(rest, []byte(text))
+		whole = append(whole, before...)
+		places[i], whole, rest = whole[len(whole):], whole[:len(whole)+size], after
 	}
-	parallel.Do(len(lists), len(lists)*longList*20, func(i int) {
-		size := 0
-		for _, name := range lists[i] {
-			size += len(name) + len(`"",`)
+	parallel.Do(len(lists), work, func(i int) {
+		text := appendName(places[i], lists[i][0])
+		for _, name := range lists[i][1:] {
+			text = appendName(append(text, ','), name)
 		}
-		text := make([]byte, 0, size)
-		for _, name := range lists[i] {
-			text = append(dictionary.AppendJSON(text, []byte(name)), ',')
-		}
-		parts[2*i+1] = text[:len(text)-1]
 	})
-	return slices.Concat(append(parts, rest)...), nil
+	return append(whole, rest...), nil
+}
+
+// listSize returns the length of the JSON of some categories, with commas between them.
+func listSize(names []string) int {
+	size := len(names) - 1
+	for _, name := range names {
+		if dictionary.IsPlain([]byte(name)) {
+			size += len(name) + len(`""`)
+		} else {
+			size += len(appendName(nil, name))
+		}
+	}
+	return size
+}
+
+// appendName appends the JSON of one element of binarySafeStrings.
+func appendName(text []byte, name string) []byte {
+	if dictionary.IsPlain([]byte(name)) {
+		return append(append(append(text, '"'), name...), '"')
+	}
+	list, _ := binarySafeStrings{name}.MarshalJSON() // every string has a JSON form
+	return append(text, list[1:len(list)-1]...)
+}
+
+// listEnd returns the position of the first quote that a closing bracket follows, or -1. It looks for the bracket, which
+// is much rarer.
+func listEnd(text []byte) int {
+	for at := 1; at < len(text); at++ {
+		next := bytes.IndexByte(text[at:], ']')
+		if next < 0 {
+			break
+		}
+		if at += next; text[at-1] == '"' {
+			return at - 1
+		}
+	}
+	return -1
 }
 
 // cutLongLists parses the long lists of categories in the JSON of a Transform, and returns them and the JSON with their
@@ -73,7 +113,7 @@ func cutLongLists(data []byte) (lists [][]string, short []byte) {
 			break
 		}
 		start += at + len(valuesKey)
-		length := bytes.Index(data[start:], []byte(`"]`))
+		length := listEnd(data[start:])
 		if length < 0 {
 			break
 		}
@@ -84,7 +124,7 @@ func cutLongLists(data []byte) (lists [][]string, short []byte) {
 	parsed := make([][]string, len(spans))
 	parallel.Do(len(spans), len(data), func(i int) {
 		text := data[spans[i][0]:spans[i][1]]
-		names := dictionary.ParseJSON(text, bytes.Count(text, []byte(`","`))+1)
+		names := dictionary.ParseJSON(text, bytes.Count(text, []byte(`"`))/2)
 		parsed[i] = names.FrozenStrings()
 	})
 	at := 0

@@ -26,9 +26,12 @@ func plainPrefix(s []byte) int {
 	return n
 }
 
+// IsPlain reports whether the JSON of s is just s in quotes.
+func IsPlain(s []byte) bool { return plainPrefix(s) == len(s) }
+
 // AppendJSON appends s as package json writes a string, and leaves room for one more byte.
 func AppendJSON(b, s []byte) []byte {
-	if plainPrefix(s) == len(s) {
+	if IsPlain(s) {
 		return append(append(append(Grow(b, len(s)+3), '"'), s...), '"')
 	}
 	text, _ := json.Marshal(string(s)) // every string has a JSON form
