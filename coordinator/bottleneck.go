@@ -14,6 +14,8 @@ const (
 	// clearLead is by how much a node's busy fraction must exceed that of the other trainers to be named the
 	// bottleneck.
 	clearLead = 0.25
+	// slowSpeed is the measured speed up to which a node is named the bottleneck, although its share was reduced.
+	slowSpeed = 0.5
 )
 
 // phaseAdvice says what a user can do about a phase that leaves cores idle.
@@ -53,7 +55,11 @@ func bottleneck(all []processUse, clock phaseSeconds, workers []WorkerTiming) (l
 	hasRounds := phase == Training && len(all) > 1 // between processes
 	computing, transferring := roundShares(all, i, workers)
 	node, busy, others := busiestNode(all, i, computing)
+	slowest := slices.MinFunc(all, func(a, b processUse) int { return cmp.Compare(a.speed, b.speed) })
 	switch {
+	case slowest.speed <= slowSpeed: // The rows that it had to hand over would otherwise count against the network.
+		return "node", fmt.Sprintf("Node %s limited the job: its cores worked at about %.0f%% of the speed of the others, which took over some of its rows; "+
+			"give it less other work, or remove it.", slowest.Node, 100*slowest.speed)
 	case hasRounds && busy >= nearlyBusy && busy-others >= clearLead:
 		return "node", fmt.Sprintf("Node %s limited the job: in training it worked %.0f%% of the time and the other trainers %.0f%%; "+
 			"give it more cores or less other work, or remove it.", node, 100*busy, 100*others)

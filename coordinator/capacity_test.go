@@ -101,6 +101,27 @@ func (j *meteredJob) pass(limit param.Round, seconds ...float64) {
 	j.passes++
 }
 
+// TestRecoveredTrainer: a trainer that was taken for slow gets its share back, although that gains only an eighth.
+func TestRecoveredTrainer(t *testing.T) {
+	j := newMeteredJob("lsi")
+	j.members.find("d").speed, j.workers.all = 0.4, nil
+	shares := map[param.NodeID]int{"a": 8, "b": 8, "c": 8, "d": 4}
+	for _, node := range j.nodes {
+		for range shares[node] {
+			j.workers.all = append(j.workers.all, &worker{state: assigned, node: node})
+		}
+	}
+	for pass := range param.Round(40) {
+		for _, w := range j.workers.all {
+			w.status.Round, w.status.Busy = pass*meteredRounds+1, w.status.Busy+time.Duration(shares[w.node])*time.Second
+		}
+		j.measure(j.nodes, 100*meteredRounds)
+	}
+	if got := j.members.capacityOf("d").speed; got != 1 {
+		t.Errorf("its speed is %g", got)
+	}
+}
+
 func TestSpeedsFollowLastingDelays(t *testing.T) {
 	even, slowed, slightly := []float64{1, 1, 1, 1}, []float64{1, 1, 1, 5}, []float64{1, 1, 1, 2}
 	for _, c := range []struct {

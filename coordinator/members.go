@@ -10,14 +10,15 @@ import (
 // member is a live node of this job.
 type member struct {
 	Member
-	draining bool          // it is leaving, so its work moves elsewhere
-	storage  storageAccess // only servers are probed
-	trainer  trainerState
-	outdated bool    // it has the job of an earlier trial, and must be prepared again
-	step     uint64  // the ticket of the last stream step that it was sent
-	held     bool    // it had state of the job at the takeover
-	speed    float64 // measured relative speed of its cores (see capacity); 0 until measured
-	store    string  // why it waits for a data store, if it does
+	draining    bool          // it is leaving, so its work moves elsewhere
+	storage     storageAccess // only servers are probed
+	trainer     trainerState
+	outdated    bool    // it has the job of an earlier trial, and must be prepared again
+	step        uint64  // the ticket of the last stream step that it was sent
+	held        bool    // it had state of the job at the takeover
+	speed       float64 // measured relative speed of its cores (see capacity); 0 until measured
+	latestSpeed float64 // the last measurement in training, even if it was not worth changing the shares; 0 before
+	store       string  // why it waits for a data store, if it does
 }
 
 // trainerState says whether a trainer has opened the job's data.

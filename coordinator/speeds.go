@@ -21,7 +21,7 @@ type speedMeter struct {
 	// recent has each trainer's last two readings. A trainer that waits for the others is one pass ahead of them, so
 	// its previous reading is the one to compare.
 	recent  map[param.NodeID][2]passReading
-	suspect param.NodeID // the trainer that was too slow in the last window, if any
+	suspect param.NodeID // the trainer whose share was wrong in the last window, if any
 }
 
 // passReading is a trainer's total computing time after some passes.
@@ -40,6 +40,8 @@ const (
 	// Workers move if that shortens a pass to worthwhileTime of its length in two consecutive windows, or to
 	// urgentTime in one.
 	worthwhileTime, urgentTime = 0.85, 0.5
+	// A trainer has recovered if it is recoveryFactor times as fast as its share assumes.
+	recoveryFactor = 2
 	// movePasses is the cost of moving a worker, in passes: fetching and parsing its rows on the new trainer takes
 	// about as long as that many passes over them. Boosted trees must also be applied to them: see kind.Method.Replay.
 	movePasses = 8
@@ -133,9 +135,16 @@ func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]flo
 			slowest = node
 		}
 	}
-	for i := range capacities {
-		if held[i] > 0 {
-			capacities[i].speed *= unit
+	suspect, worthwhile := slowest, worthwhileTime
+	for i, node := range trainers {
+		if held[i] == 0 {
+			continue
+		}
+		capacities[i].speed *= unit
+		s.members.find(node).latestSpeed = capacities[i].speed
+		// Among many trainers, one that has recovered shortens a pass only a little. It still gets its share back.
+		if capacities[i].speed >= recoveryFactor*s.members.capacityOf(node).speed {
+			suspect, worthwhile = node, 1
 		}
 	}
 	shares, loading := sharesOf(capacities, len(s.workers.all), true), 0.0
@@ -144,16 +153,20 @@ func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]flo
 		loading = max(loading, passesOfMove*c.time(max(0, shares[i]-held[i])))
 	}
 	before, after := makespan(capacities, held), makespan(capacities, shares)
-	confirmed := s.suspect == slowest || after <= urgentTime*before
+	confirmed := s.suspect == suspect || after <= urgentTime*before
 	s.suspect = ""
-	if unit == 0 || after > worthwhileTime*before || (before-after)*float64(passesLeft) < loading {
+	if unit == 0 || after >= worthwhile*before || (before-after)*float64(passesLeft) < loading {
 		return
 	}
-	if s.suspect = slowest; !confirmed {
+	if s.suspect = suspect; !confirmed {
 		return
 	}
 	for i, node := range trainers {
 		s.members.find(node).speed = capacities[i].speed
+	}
+	if suspect != slowest {
+		s.logf("balance", suspect, "node %s is faster than it was: moving workers to it", suspect)
+		return
 	}
 	s.logf("balance", slowest, "node %s takes %.2g s for a pass, and the others wait for it: moving workers, which should shorten a pass to %.2g s",
 		slowest, seconds[slowest], after*unit)

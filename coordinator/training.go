@@ -161,6 +161,7 @@ func (t *trainingWorkflow) prepare(train, test *plan.Manifest, like *plan.Plan) 
 		if t.trials.open == nil {
 			t.planner.followServers(t.placement.servers())
 		}
+		t.placement.reviewSpeeds()
 		t.planner.partition(t.workers.minTerm)
 		t.enter(Preparing)
 	}

@@ -16,13 +16,13 @@ import (
 // or to evaluate.
 type workUnit struct {
 	plan.Unit
-	node     param.NodeID // that reads it; empty while nobody does
-	done     bool
-	summary  *metric.Summary // of an evaluation that is done
-	address  string          // of the trainer that has evaluated it
-	failures int
-	// weight is the size of a unit that should go to the same trainer as its neighbors, 0 for others.
-	weight int64
+	node       param.NodeID // that reads it; empty while nobody does
+	done       bool
+	summary    *metric.Summary // of an evaluation that is done
+	address    string          // of the trainer that has evaluated it
+	failures   int
+	size       int64 // in bytes or rows, or 0 if it is unknown
+	contiguous bool  // it should go to the same trainer as its neighbors
 	// preferred is the trainer that has the rows in its cache, if any.
 	preferred param.NodeID
 }
@@ -36,19 +36,20 @@ type workUnitSet struct {
 	open    int                               // the number of unassigned units
 	reading map[param.NodeID]int              // how many each node reads, if any
 	scores  map[plan.Set]*metric.HistogramSum // of the evaluated units
+	meter   *readMeter                        // nil unless the current units are measured
 }
 
 func (us *workUnitSet) reset() { *us = workUnitSet{jobContext: us.jobContext} }
 
-// push appends the next unit of a set.
-func (us *workUnitSet) push(set plan.Set, number int, weight int64) *workUnit {
+// push appends the next unit of a set. If it has a size, it is dealt together with its neighbors.
+func (us *workUnitSet) push(set plan.Set, number int, size int64) *workUnit {
 	if us.list == nil {
 		us.first, us.reading, us.scores = map[plan.Set]int{}, map[param.NodeID]int{}, map[plan.Set]*metric.HistogramSum{}
 	}
 	if number == 0 {
 		us.first[set], us.scores[set] = len(us.list), new(metric.HistogramSum)
 	}
-	us.list = append(us.list, &workUnit{Unit: plan.Unit{Set: set, Number: number}, weight: weight})
+	us.list = append(us.list, &workUnit{Unit: plan.Unit{Set: set, Number: number}, size: size, contiguous: size > 0})
 	us.open++
 	return us.list[len(us.list)-1]
 }
@@ -64,17 +65,13 @@ func (us *workUnitSet) addFit(set plan.Set, m *plan.Manifest) {
 }
 
 func (us *workUnitSet) addUnits(set plan.Set, m *plan.Manifest, n int, shardsOf func(plan.Unit, *plan.Manifest) []plan.Shard) {
-	weighted := m.HasHolders()
+	hasHolders := m.HasHolders()
 	for i := range n {
-		weight := 0
-		if weighted {
-			weight = len(shardsOf(plan.Unit{Number: i}, m))
-		}
-		us.push(set, i, int64(weight))
+		us.push(set, i, int64(len(shardsOf(plan.Unit{Number: i}, m)))*plan.ShardRows(m.Rows)).contiguous = hasHolders
 	}
 }
 
-// place returns a node for each of the units. Those of a set with weights are dealt in contiguous runs, whose weights
+// place returns a node for each of the units. The contiguous ones of a set are dealt in runs, whose sizes
 // follow the capacities of the nodes. Scanning, fitting, a full-batch method and evaluating test data then give a
 // trainer nearly the same rows, which it need not fetch.
 func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.NodeID {
@@ -88,13 +85,13 @@ func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.No
 	}
 	total, before := map[plan.Set]int64{}, map[plan.Set]int64{}
 	for _, u := range units {
-		total[u.Set] += u.weight
+		total[u.Set] += u.size
 	}
 	for i, u := range units {
-		if u.weight > 0 && len(nodes) > 0 {
-			middle := float64(before[u.Set]+u.weight/2) * sum / float64(total[u.Set])
+		if u.contiguous && len(nodes) > 0 {
+			middle := float64(before[u.Set]+u.size/2) * sum / float64(total[u.Set])
 			placed[i] = nodes[sort.Search(len(nodes)-1, func(n int) bool { return ends[n] > middle })]
-			before[u.Set] += u.weight
+			before[u.Set] += u.size
 		}
 		if u.preferred != "" && u.failures == 0 && slices.Contains(nodes, u.preferred) {
 			placed[i] = u.preferred
@@ -109,6 +106,7 @@ func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) 
 		return us.allDone()
 	}
 	open := slices.DeleteFunc(slices.Clone(us.list), func(u *workUnit) bool { return u.node != "" })
+	isWhole := len(open) == len(us.list) // all trainers begin at the same time
 	dealt := map[param.NodeID][]plan.Unit{}
 	for i, node := range us.place(open, nodes) {
 		open[i].node = node
@@ -116,7 +114,9 @@ func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) 
 		us.reading[node]++
 		dealt[node] = append(dealt[node], open[i].Unit)
 	}
-	us.open = 0
+	if us.open, us.meter = 0, nil; isWhole {
+		us.meter = newReadMeter(us.jobContext, open)
+	}
 	for _, node := range nodes {
 		if len(dealt[node]) > 0 {
 			us.send(node, order(dealt[node]))
@@ -160,6 +160,11 @@ func (us *workUnitSet) held(u plan.Unit, by param.NodeID) *workUnit {
 func (us *workUnitSet) finish(u *workUnit) {
 	us.release(u)
 	u.done = true
+	if us.meter != nil && us.on(u.node) == 0 {
+		if us.meter.finish(u.node); us.allDone() {
+			us.meter.adopt()
+		}
+	}
 }
 
 // release takes a unit off the count of its node.

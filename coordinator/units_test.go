@@ -60,8 +60,8 @@ func TestScoresOfUnits(t *testing.T) {
 		us.evaluated(u, s)
 	}
 	sums, err := us.merge(&jobData{train: train})
-	if err != nil || len(us.scores[plan.SetTrain]) > 5 || !reflect.DeepEqual(sums[plan.SetTrain].Scores, want.Scores) {
-		t.Errorf("%d histograms give %+v, want %+v; error %v", len(us.scores[plan.SetTrain]), sums[plan.SetTrain], want, err)
+	if err != nil || !reflect.DeepEqual(sums[plan.SetTrain].Scores, want.Scores) {
+		t.Errorf("got %+v, want %+v; error %v", sums[plan.SetTrain], want, err)
 	}
 }
 

@@ -31,6 +31,7 @@ type processUse struct {
 	rate           float64      // mean number of busy cores between the last two readings; NaN before
 	present, busy  phaseSeconds // the time as a member, and the processor time
 	sent, received int64
+	speed          float64 // as in capacity, if its share was reduced and it has not recovered since; otherwise 1
 	// Cores are contended if the process has not used them, but its machine had no idle ones either: other programs
 	// had them. contendedRate is their mean number between the last two readings.
 	contendedRate float64
@@ -86,6 +87,10 @@ func (m *Machine) measuredProcesses(clock phaseSeconds) (all []processUse) {
 	}
 	for id, original := range m.processes {
 		p := *original
+		p.speed = 1
+		if x := m.members.find(p.Node); x != nil && x.speed > 0 {
+			p.speed = max(x.speed, x.latestSpeed)
+		}
 		if live[id] && !math.IsNaN(p.rate) {
 			p.rate = min(p.rate, p.Cores)
 			p.advance(clock)

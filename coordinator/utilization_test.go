@@ -93,6 +93,16 @@ func TestBottleneck(t *testing.T) {
 	}
 }
 
+// TestSlowedNode: a node is still named after it has handed over its rows, for which the others have waited.
+func TestSlowedNode(t *testing.T) {
+	s, sends := newLoadScript(t, 3), [3]time.Duration{3, 6, 1}
+	s.spend(Training, 10, 1, 0.4, 1)
+	s.members.find("n1").speed = 0.2
+	if u := s.utilization(workersWith(sends, sends, sends)); u.LimitedBy != "node" || !strings.Contains(u.Summary, "Node n1 ") {
+		t.Errorf("limited by %q: %s", u.LimitedBy, u.Summary)
+	}
+}
+
 // TestOverloadedMachines: nodes that wait for a core look as if they waited for the network, unless their machines are
 // known to have no idle cores.
 func TestOverloadedMachines(t *testing.T) {

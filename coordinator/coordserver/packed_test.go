@@ -32,7 +32,7 @@ func TestLargeTransform(t *testing.T) {
 			t.Errorf("manifest %d comes back differently", i)
 		}
 	}
-	if files, err := rpc.UnpackFiles(packed.files()); err != nil || !bytes.Equal(files[artifact.TransformFile], train.Transform) {
+	if files, err := rpc.UnpackFiles(packed.packedFiles()); err != nil || !bytes.Equal(files[artifact.TransformFile], train.Transform) {
 		t.Errorf("the model gets another transform; error %v", err)
 	}
 }

@@ -15,6 +15,7 @@ Quotas = tuple[float, ...]  # the cores of each node
 
 LEAST_QUOTA = 0.05  # 1 ms in each period of 20 ms
 SLOWDOWN = 5
+AT_START = -1  # in place of a number of passes: a node is slowed before the job, but after it has read its quota
 # Rounds have recovered once any WINDOW passes in a row take at most TOLERANCE times what the capacity left allows.
 WINDOW, TOLERANCE = 3, 1.25
 
@@ -53,9 +54,11 @@ class QuotaCluster(GigabitContainers):
         pids = [self.start(f"node-{number}", "trainer,ps", quota) for number, quota in enumerate(quotas)]
         wait_for("the nodes to join", lambda: len(self.get("members")) == len(quotas) + 1)
         command = [*train_command(self.binary, job, self.directory, overrides), "--cluster", f"127.0.0.1:{self.port}"]
+        if slow_after == AT_START:
+            self.set_quota(pids[-1], quotas[-1] / SLOWDOWN)
         began, slowed = time.monotonic(), 0.0
         with process(command, self.directory / "log", self.environment) as client:
-            while slow_after and not slowed and client.poll() is None:
+            while slow_after > 0 and not slowed and client.poll() is None:
                 time.sleep(0.2)
                 if any(j["phase"] == "training" and j["epoch"] > slow_after for j in self.get("jobs")):
                     self.set_quota(pids[-1], quotas[-1] / SLOWDOWN)
@@ -114,6 +117,11 @@ class Experiment:
         before, after = self.run(three), self.run((*three, self.cores / 16))
         return f"with a slow node added, the job takes {after.seconds / before.seconds:.2f} times as long"
 
+    def hidden(self) -> str:
+        quota = self.cores * 9 / 32
+        before, after = self.run((quota,) * 3), self.run((quota,) * 4, AT_START)
+        return f"with a hidden slow node, the job takes {after.seconds / before.seconds:.2f} times as long"
+
     def slowed(self) -> str:
         """Compares each pass with the same pass of an undisturbed run, since passes differ in cost."""
         quotas = (self.cores / 4,) * 4
@@ -139,5 +147,6 @@ SCENARIOS: dict[str, Callable[[Experiment], str]] = {
     "equal": Experiment.equal,
     "unequal": Experiment.unequal,
     "added": Experiment.added,
+    "hidden": Experiment.hidden,
     "slowed": Experiment.slowed,
 }

@@ -1,10 +1,10 @@
 package agent
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"parley/datashard"
 	"parley/internal/job"
@@ -16,9 +16,10 @@ import (
 // workers yet, but those of a full-batch method get about the rows that it has fitted
 // (docs/adr/0051-blocks-and-shares.md).
 type earlyParsing struct {
-	mu     sync.Mutex
-	units  map[int]bool       // the units of the training data that were fitted here; nil once parsing has begun
-	cancel context.CancelFunc // nil before that
+	mu    sync.Mutex
+	units map[int]bool // the units of the training data that were fitted here; nil once parsing has begun
+	// stop is set when workers arrive. It lets the current shards finish, since a worker may be waiting for them.
+	stop atomic.Bool
 }
 
 // noteFitted records the units of an order to fit.
@@ -32,15 +33,6 @@ func (p *earlyParsing) noteFitted(units []*parleyv1.Unit) {
 		if plan.Set(u.GetSet()) == plan.SetTrain {
 			p.units[int(u.GetNumber())] = true
 		}
-	}
-}
-
-// stop ends the parsing, or keeps it from beginning.
-func (p *earlyParsing) stop() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.units = nil; p.cancel != nil {
-		p.cancel()
 	}
 }
 
@@ -59,7 +51,6 @@ func (w *jobData) parseAhead(j *job.Job, rows *datashard.Loader) {
 	for _, number := range slices.Sorted(maps.Keys(p.units)) {
 		shards = append(shards, plan.Unit{Number: number}.FitShards(train)...)
 	}
-	ctx, cancel := context.WithCancel(w.ctx)
-	p.units, p.cancel = nil, cancel
-	w.group.Go(func() { rows.ParseAhead(ctx, shards) })
+	p.units = nil
+	w.group.Go(func() { rows.ParseAhead(w.ctx, shards, &p.stop) })
 }

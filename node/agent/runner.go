@@ -196,7 +196,7 @@ func (w *jobRunner) route(m *parleyv1.Route) {
 }
 
 func (w *jobRunner) assign(m *parleyv1.Assign) {
-	w.data.early.stop()
+	w.data.early.stop.Store(true)
 	h := w.trainer()
 	for _, x := range m.GetWorkers() {
 		a := trainer.Outcome{Worker: param.Worker(x.GetWorker()), Term: param.Term(x.GetTerm()), Round: param.Round(x.GetRound())}

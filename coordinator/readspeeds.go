@@ -1,0 +1,102 @@
+package coordinator
+
+import (
+	"slices"
+	"time"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// readMeter measures how long each trainer takes for its share of the scan, or of a pass of fitting. A trainer that is
+// much slower than its cores suggest gets less of the following phases, which are half of a typical job, instead of
+// holding them up until speedMeter has measured a pass of training (docs/adr/0051-blocks-and-shares.md).
+type readMeter struct {
+	*jobContext
+	began  time.Time
+	shares map[param.NodeID]*readShare
+}
+
+// readShare is one trainer's part of a pass over the data.
+type readShare struct {
+	expected float64 // its duration according to the trainer's capacity, in an unknown unit that all shares have
+	seconds  float64 // its actual duration, once it is done
+}
+
+const (
+	// Files differ in cost and storage varies, so a trainer only counts as slow if it takes lateFactor times as long as
+	// expected, and minLateSeconds longer.
+	lateFactor, minLateSeconds = 1.5, 1.0
+	// minReadSpeed keeps a wrong measurement from leaving a trainer without work, and so without a further measurement.
+	minReadSpeed = 0.2
+)
+
+// newReadMeter begins to measure units that have just been dealt. It returns nil if they say nothing about speed: their
+// sizes are unknown, or they are not the rows of a training job.
+func newReadMeter(c *jobContext, units []*workUnit) *readMeter {
+	if c.job.Task != nil || c.job.IsStream() {
+		return nil
+	}
+	total, largest := map[param.NodeID]float64{}, map[param.NodeID]float64{}
+	for _, u := range units {
+		if fitted := c.phase == Fitting && (u.Set == plan.SetTrain || u.Set == plan.SetTest); u.size == 0 || !fitted && !u.Set.IsScan() {
+			return nil
+		}
+		total[u.node], largest[u.node] = total[u.node]+float64(u.size), max(largest[u.node], float64(u.size))
+	}
+	m := &readMeter{jobContext: c, began: c.now, shares: map[param.NodeID]*readShare{}}
+	for node, size := range total { // a unit uses at most one core
+		of := c.members.capacityOf(node)
+		m.shares[node] = &readShare{expected: max(size/of.cores, largest[node]) / of.speed}
+	}
+	return m
+}
+
+// finish notes that a trainer has read all its units.
+func (m *readMeter) finish(node param.NodeID) { m.shares[node].seconds = m.now.Sub(m.began).Seconds() }
+
+// adopt compares each trainer with the median, once all have finished. It lowers the speed of those that were late, and
+// raises that of slow ones that were early.
+func (m *readMeter) adopt() {
+	var durations, units []float64
+	for _, s := range m.shares {
+		durations, units = append(durations, s.seconds), append(units, s.seconds/s.expected)
+	}
+	usual, unit := lowerMedian(durations), lowerMedian(units)
+	for _, x := range m.members {
+		s := m.shares[x.Node]
+		if s == nil || s.seconds == 0 {
+			continue
+		}
+		before, due := m.members.capacityOf(x.Node).speed, float64(s.expected*unit)
+		speed := max(minReadSpeed, before*due/s.seconds)
+		// A small share takes longer than its size says, which does no harm while the others are still at work.
+		limit := max(due, usual)
+		switch late := s.seconds >= lateFactor*limit && s.seconds-limit >= minLateSeconds; {
+		case speed*lateFactor > 1:
+			x.speed = 0
+		case late && speed < before:
+			x.speed = speed
+			m.logf("balance", x.Node, "node %s took %.1f s to read its rows, where %.1f s were expected: it gets a smaller share", x.Node, s.seconds, due)
+		case speed > before:
+			x.speed = speed
+		}
+	}
+}
+
+// lowerMedian returns the middle value, or the smaller of the two. It sorts the values.
+func lowerMedian(values []float64) float64 {
+	slices.Sort(values)
+	return values[(len(values)-1)/2]
+}
+
+// reviewSpeeds forgets the speeds of readMeter before training, unless speedMeter can correct them: the method must be
+// full-batch, with so many workers that a slow trainer still gets some.
+func (p *Placement) reviewSpeeds() {
+	if p.job.Method().FullBatch() && float64(p.job.Run.Workers)*minReadSpeed >= float64(len(p.readers())) {
+		return
+	}
+	for _, x := range p.members {
+		x.speed = 0
+	}
+}
