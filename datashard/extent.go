@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // extentBytes bounds an extent, unless one segment is larger.
@@ -20,9 +21,10 @@ type ExtentRequest struct {
 
 	// ShardKey, unless empty, asks for the parsed rows of Shard instead, if the holder has the same cache key for them.
 	// The Extent then has only Data, which is the shard's cache file. Earlier releases ignore both fields.
-	// The key may also ask for events: see Loader.selectEvents.
 	ShardKey string
 	Shard    param.ShardID
+	// Wanted, unless empty, asks for these rows of the run that begins with Shard. ShardKey is then its Loader.runKey.
+	Wanted batch.KeySet
 }
 
 // Extent is the response to an ExtentRequest. It starts at the first requested row and has at least one row, but may

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"parley/datashard/shardcache"
-	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 )
@@ -43,24 +42,28 @@ func (l *Loader) shardKey(s plan.Shard) string {
 
 // Extent answers another trainer's request for rows of a split that this process has decoded. They may be in *buffer.
 func (sc *Scanner) Extent(ctx context.Context, r ExtentRequest, buffer *[]byte) (*Extent, error) {
-	if e := sc.parseForPeer(ctx, r.Shard, r.ShardKey, buffer); e != nil {
+	if e := sc.parseForPeer(ctx, r, buffer); e != nil {
 		return e, nil
 	}
 	return sc.splits.Extent(r, buffer)
 }
 
-// parseForPeer returns the parsed rows of a shard, or events of the run that begins with it. It returns nil if the latest
+// parseForPeer returns the parsed rows of a shard, or some of the run that begins with it. It returns nil if the latest
 // loader would not parse them as the key says, if they are too large for a reply, or after an error, which the other
 // trainer then finds and reports itself.
-func (sc *Scanner) parseForPeer(ctx context.Context, id param.ShardID, key string, buffer *[]byte) *Extent {
+func (sc *Scanner) parseForPeer(ctx context.Context, r ExtentRequest, buffer *[]byte) *Extent {
+	id, key := r.Shard, r.ShardKey
 	sc.mu.Lock()
 	l := sc.last
 	sc.mu.Unlock()
 	if key == "" || l == nil || int64(id) >= int64(len(l.manifest.Shards)) {
 		return nil
 	}
+	if r.Wanted != "" {
+		return l.serveSelection(ctx, r, buffer)
+	}
 	if l.shardKey(l.manifest.Shards[id]) != key {
-		return l.selectEvents(ctx, id, key, buffer)
+		return nil
 	}
 	l.parsing <- struct{}{}
 	defer func() { <-l.parsing }()

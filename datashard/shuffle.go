@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/zeebo/xxh3"
@@ -20,10 +19,10 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// A trainer needs all events of its users, which may be anywhere in the data. So the trainers shuffle the events, in
-// runs of runShards shards. The holder of a run's first row parses it once, keeps the result, and sends each trainer the
-// events that it asks for. That needs no recovery, since a trainer that does not get them parses the whole run itself.
-// Rows with data.group are shuffled in the same way, with their groups for users.
+// A trainer needs all rows of its keys, which are users of events or groups of a ranking, and these rows may be anywhere
+// in the data. So the trainers shuffle them, in runs of runShards shards. The holder of a run's first row parses it once,
+// keeps the result, and sends each trainer the rows that it asks for. That needs no recovery, since a trainer that does
+// not get them parses the whole run itself.
 const runShards = 16
 
 // maxShuffledBytes keeps a reply with very wide rows within the size of a message.
@@ -32,14 +31,14 @@ const maxShuffledBytes = 48 << 20
 // keptRun is a run that this process has parsed for the shuffle.
 type keptRun struct {
 	sync.Mutex           // held while the run is parsed, so that concurrent requests share that work
-	file       *textFile // the result of appendEvents; nil until then
+	file       *textFile // the result of appendSelection; nil until then
 }
 
 var runBuffers = sync.Pool{New: func() any { return new(batch.RowBuffer) }}
 
-// EachEvents calls add concurrently and in any order with each run of a dataset of events, without the row caches. The
-// events of users that are not wanted may be left out. The rows of groups that are not wanted stay, but may be empty.
-func (l *Loader) EachEvents(ctx context.Context, wanted batch.UserSet, add func(batch.Events)) error {
+// EachRun calls add concurrently and in any order with each run of the dataset, without the row caches. Rows that are
+// not wanted may be left out or empty, as in batch.CSR.Select.
+func (l *Loader) EachRun(ctx context.Context, wanted batch.KeySet, add func(batch.Selection)) error {
 	const requestsPerCore = 4
 	runs := slices.Collect(slices.Chunk(l.manifest.Shards, runShards))
 	group, ctx := panics.WithContext(ctx)
@@ -53,11 +52,11 @@ func (l *Loader) EachEvents(ctx context.Context, wanted batch.UserSet, add func(
 		group.Go(func() error {
 			spare := runBuffers.Get().(*batch.RowBuffer)
 			defer runBuffers.Put(spare)
-			events, err := l.loadEvents(ctx, l.runAt(shards[0].ID), wanted, spare)
+			rows, err := l.loadSelection(ctx, l.runAt(shards[0].ID), wanted, spare)
 			if err != nil {
 				return fmt.Errorf("load data shards %d to %d: %w", shards[0].ID, shards[len(shards)-1].ID, err)
 			}
-			add(events)
+			add(rows)
 			return nil
 		})
 	}
@@ -80,35 +79,34 @@ func (l *Loader) runKey(run plan.Shard) string {
 	return panics.Must(keyOf([]any{run.FirstRow, run.Rows, l.shardKey(run), l.manifest.Absurd(), folds, l.source.Spec.Group})) // all are valid JSON
 }
 
-// loadEvents returns the wanted events of a run from its holder, or else all of them.
-func (l *Loader) loadEvents(ctx context.Context, run plan.Shard, wanted batch.UserSet, spare *batch.RowBuffer) (_ batch.Events, err error) {
+// loadSelection returns the wanted rows of a run from its holder, or else all of them.
+func (l *Loader) loadSelection(ctx context.Context, run plan.Shard, wanted batch.KeySet, spare *batch.RowBuffer) (_ batch.Selection, err error) {
 	if l.shared && !wanted.All() && ctx.Err() == nil {
 		buffer := shardFiles.Get().(*[]byte)
 		defer shardFiles.Put(buffer)
 		var e *Extent
 		key := l.runKey(run)
 		split, from := l.locator.splitOf(run.FirstRow)
-		r := ExtentRequest{Split: split.SplitID, From: from, To: from + 1, Line: split.Line, Shard: run.ID, ShardKey: key + string(wanted)}
+		r := ExtentRequest{Split: split.SplitID, From: from, To: from + 1, Line: split.Line, Shard: run.ID, ShardKey: key, Wanted: wanted}
 		if l.locator.store.Decoded(split.SplitID) {
-			e = l.selectEvents(ctx, r.Shard, r.ShardKey, buffer)
+			e = l.serveSelection(ctx, r, buffer)
 		} else if e, err = l.options.Peers(ctx, split.Holder, r, buffer); err != nil {
-			return batch.Events{}, err
+			return batch.Selection{}, err
 		}
-		if rows := l.decodeEvents(spare, e, run, key); rows != nil {
-			return batch.Events{CSR: rows, Selected: rows.Groups == nil}, nil
+		if rows := l.decodeSelection(spare, e, run, key); rows.CSR != nil {
+			return rows, nil
 		}
 	}
 	rows, err := l.LoadRun(ctx, run, spare)
-	return batch.Events{CSR: rows}, err
+	return batch.Selection{CSR: rows}, err
 }
 
-// selectEvents answers a request, which is the key of a run followed by a batch.UserSet. It returns nil if this loader
-// has another key, or after an error, which the trainer that needs the events then finds and reports itself.
-func (l *Loader) selectEvents(ctx context.Context, first param.ShardID, request string, buffer *[]byte) *Extent {
-	run := l.runAt(first)
+// serveSelection answers a request for the wanted rows of a run. It returns nil if this loader has another runKey, or
+// after an error, which the trainer that needs the rows then finds and reports itself.
+func (l *Loader) serveSelection(ctx context.Context, r ExtentRequest, buffer *[]byte) *Extent {
+	run := l.runAt(r.Shard)
 	key := l.runKey(run)
-	wanted, ok := strings.CutPrefix(request, key)
-	if !ok || wanted == "" {
+	if key != r.ShardKey {
 		return nil
 	}
 	spare := runBuffers.Get().(*batch.RowBuffer)
@@ -117,13 +115,12 @@ func (l *Loader) selectEvents(ctx context.Context, first param.ShardID, request 
 	if rows == nil {
 		return nil
 	}
-	if rows.Groups == nil {
-		rows = rows.SelectEvents(batch.UserSet(wanted))
-	} else if rows = rows.SelectGroups(batch.UserSet(wanted)); rows.Bytes() > maxShuffledBytes {
+	some := rows.Select(r.Wanted)
+	if some.Bytes() > maxShuffledBytes {
 		return nil
 	}
-	*buffer = appendEvents((*buffer)[:0], rows, key)
-	return &Extent{Data: *buffer, Rows: int64(rows.Rows())}
+	*buffer = appendSelection((*buffer)[:0], some, run, key)
+	return &Extent{Data: *buffer, Rows: int64(some.Rows())}
 }
 
 // parseOnce returns the rows of a run in the memory of spare, or nil after an error. It overwrites *buffer.
@@ -134,7 +131,7 @@ func (l *Loader) parseOnce(ctx context.Context, run plan.Shard, key string, spar
 	defer kept.Unlock()
 	if kept.file != nil {
 		data, _ := kept.file.view(buffer, 0, kept.file.size) // without data, decoding fails
-		return l.decodeEvents(spare, &Extent{Data: data, Rows: run.Rows}, run, key)
+		return l.decodeSelection(spare, &Extent{Data: data, Rows: run.Rows}, run, key).CSR
 	}
 	l.parsing <- struct{}{}
 	defer func() { <-l.parsing }()
@@ -142,7 +139,7 @@ func (l *Loader) parseOnce(ctx context.Context, run plan.Shard, key string, spar
 	if err != nil {
 		return nil
 	}
-	*buffer = appendEvents((*buffer)[:0], rows, key)
+	*buffer = appendSelection((*buffer)[:0], batch.Selection{CSR: rows}, run, key)
 	// If the disk is full, the next request parses the run again.
 	kept.file, _ = l.locator.store.decoder.spooler.spool(l.source.Path, -1, func(w *bufio.Writer) error {
 		_, err := w.Write(*buffer)
@@ -151,31 +148,42 @@ func (l *Loader) parseOnce(ctx context.Context, run plan.Shard, key string, spar
 	return rows
 }
 
-// appendEvents encodes some or all events of a run as a cache file, preceded by the folds and the groups of all.
-func appendEvents(dst []byte, rows *batch.CSR, key string) []byte {
+// appendSelection encodes rows of a run as a cache file. Before that come the folds and the groups of the whole run,
+// and the positions if rows are left out.
+func appendSelection(dst []byte, rows batch.Selection, run plan.Shard, key string) []byte {
 	dst, _ = binary.Append(append(dst, rows.Folds...), binary.LittleEndian, rows.Groups) // integers always encode
-	return shardcache.Append(dst, key, 0, rows)
+	if int64(rows.Rows()) < run.Rows {
+		dst, _ = binary.Append(dst, binary.LittleEndian, rows.Positions)
+	}
+	return shardcache.Append(dst, key, 0, rows.CSR)
 }
 
-// decodeEvents reverses appendEvents, in the memory of dst. It returns nil if e has anything else.
-func (l *Loader) decodeEvents(dst *batch.RowBuffer, e *Extent, run plan.Shard, key string) *batch.CSR {
-	folds, groups := 0, 0
+// decodeSelection reverses appendSelection, in the memory of dst. The result has no CSR if e has anything else.
+func (l *Loader) decodeSelection(dst *batch.RowBuffer, e *Extent, run plan.Shard, key string) (rows batch.Selection) {
+	if e == nil || e.Rows < 0 {
+		return rows
+	}
+	var folds []uint8
+	var groups []uint64
 	if l.manifest.Folds != nil {
-		folds = int(run.Rows)
+		folds = make([]uint8, run.Rows)
 	}
+	count := run.Rows
 	if l.source.Spec.Group != "" {
-		groups = int(run.Rows)
+		groups = make([]uint64, count)
+	} else if e.Rows < count {
+		count, rows.Positions = e.Rows, make([]uint32, e.Rows)
 	}
-	if e == nil || len(e.Data) < folds+8*groups || groups > 0 && e.Rows != run.Rows {
-		return nil
+	data := e.Data
+	for _, field := range []any{folds, groups, rows.Positions} {
+		n, err := binary.Decode(data, binary.LittleEndian, field)
+		if err != nil {
+			return rows
+		}
+		data = data[n:]
 	}
-	rows := shardcache.Decode(dst, e.Data[folds+8*groups:], key, 0, run.FirstRow, e.Rows)
-	if rows != nil && folds > 0 {
-		rows.Folds = slices.Clone(e.Data[:folds])
-	}
-	if rows != nil && groups > 0 {
-		rows.Groups = make([]uint64, groups)
-		_, _ = binary.Decode(e.Data[folds:], binary.LittleEndian, rows.Groups) // the length was checked
+	if rows.CSR = shardcache.Decode(dst, data, key, 0, run.FirstRow, count); rows.CSR != nil {
+		rows.Folds, rows.Groups = folds, groups
 	}
 	return rows
 }

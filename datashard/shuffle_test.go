@@ -57,9 +57,9 @@ func TestShuffle(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, wanted := range []batch.UserSet{"101", "010"} {
+			for _, wanted := range []batch.KeySet{"101", "010"} {
 				got, rows := shuffled(t, reader, wanted)
-				if want := describeEvents(batch.Events{CSR: all}, wanted); !slices.Equal(got, want) {
+				if want := describeEvents(batch.Selection{CSR: all}, wanted); !slices.Equal(got, want) {
 					t.Errorf("users %s: the %d events differ from the %d that they have", wanted, len(got), len(want))
 				}
 				if holder == "ready" || holder == "folds" {
@@ -74,9 +74,9 @@ func TestShuffle(t *testing.T) {
 }
 
 // shuffled returns the wanted events in the order of the data, and the number of rows that have arrived.
-func shuffled(t *testing.T, l *Loader, wanted batch.UserSet) (events []string, rows int) {
+func shuffled(t *testing.T, l *Loader, wanted batch.KeySet) (events []string, rows int) {
 	var mu sync.Mutex
-	err := l.EachEvents(t.Context(), wanted, func(e batch.Events) {
+	err := l.EachRun(t.Context(), wanted, func(e batch.Selection) {
 		mu.Lock()
 		defer mu.Unlock()
 		events, rows = append(events, describeEvents(e, wanted)...), rows+e.Rows()
@@ -88,7 +88,7 @@ func shuffled(t *testing.T, l *Loader, wanted batch.UserSet) (events []string, r
 	return events, rows
 }
 
-func describeEvents(e batch.Events, wanted batch.UserSet) (all []string) {
+func describeEvents(e batch.Selection, wanted batch.KeySet) (all []string) {
 	for i := range e.Rows() {
 		user, item, weight := e.Event(i)
 		at, fold := e.Position(i), uint8(0)
@@ -117,7 +117,7 @@ func TestShuffleOfGroups(t *testing.T) {
 		return cluster.all[1].Extent(ctx, r, buffer)
 	}
 	var rows atomic.Int64
-	err := reader.EachEvents(t.Context(), "010", func(e batch.Events) {
+	err := reader.EachRun(t.Context(), "010", func(e batch.Selection) {
 		rows.Add(int64(len(e.Groups)))
 		for i, group := range e.Groups {
 			row, want := e.FirstRow+int64(i), float32(0)

@@ -14,9 +14,9 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// shuffler is a ShardLoader that can get some users' or groups' rows from the trainers that have parsed them.
+// shuffler is a ShardLoader that can get the rows of some groups from the trainers that have parsed them.
 type shuffler interface {
-	EachEvents(ctx context.Context, wanted batch.UserSet, add func(batch.Events)) error
+	EachRun(ctx context.Context, wanted batch.KeySet, add func(batch.Selection)) error
 }
 
 // GroupRows are some rows of a job with data.group that belong to one set and one worker.
@@ -45,7 +45,7 @@ func (h *Host) ReadGroups(ctx context.Context, sets []plan.Set, workers []param.
 			continue
 		}
 		_, shards := h.dataOf(r.sets[0])
-		err := shards.(shuffler).EachEvents(ctx, batch.UserSet(wanted), func(rows batch.Events) {
+		err := shards.(shuffler).EachRun(ctx, batch.KeySet(wanted), func(rows batch.Selection) {
 			if err := r.divide(rows.CSR); err != nil {
 				fail(err)
 			}

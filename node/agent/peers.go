@@ -13,6 +13,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -110,7 +111,7 @@ func (w *jobData) fetchRows(test bool) datashard.PeerFunc {
 	return func(ctx context.Context, holder string, r datashard.ExtentRequest, buffer *[]byte) (*datashard.Extent, error) {
 		reply, err := w.fetch(ctx, setSplit{test, r.Split}, holder, &parleyv1.GetRowsRequest{Test: test, From: r.From, To: r.To, Line: r.Line,
 			File: uint32(r.Split.File), Part: uint32(r.Split.Part), Parts: uint32(r.Split.Parts), Separator: uint32(r.Split.Separator),
-			Shard: uint32(r.Shard), ShardKey: r.ShardKey}, buffer)
+			Shard: uint32(r.Shard), ShardKey: r.ShardKey, Wanted: string(r.Wanted)}, buffer)
 		if reply == nil {
 			return nil, err
 		}
@@ -195,7 +196,7 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 		}
 	}
 	e, err := data.Extent(ctx, datashard.ExtentRequest{Split: split, From: m.GetFrom(), To: m.GetTo(), Line: m.GetLine(),
-		Shard: param.ShardID(m.GetShard()), ShardKey: m.GetShardKey()}, buffer)
+		Shard: param.ShardID(m.GetShard()), ShardKey: m.GetShardKey(), Wanted: batch.KeySet(m.GetWanted())}, buffer)
 	if err != nil {
 		return nil, err
 	}

@@ -221,10 +221,3 @@ func growExactly[T any](s []T, n int) []T {
 	}
 	return append(make([]T, 0, len(s)+n), s...)
 }
-
-// SelectGroups returns a copy in which only the rows of the wanted groups have nonzeros. A group's key is its index.
-func (c *CSR) SelectGroups(wanted UserSet) *CSR {
-	some := &CSR{Groups: c.Groups}
-	some.Add(c, func(i int) bool { return wanted[c.Groups[i]%uint64(len(wanted))] == '1' })
-	return some
-}

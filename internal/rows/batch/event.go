@@ -3,7 +3,6 @@ package batch
 import (
 	"hash/crc32"
 	"math"
-	"strings"
 )
 
 // An event (implicit feedback) is stored as a row with one nonzero, whose column is the item and whose value is the
@@ -54,41 +53,4 @@ func (c *CSR) EventCodes(row int) (user, item uint32) {
 		return user, math.Float32bits(-c.Values[at]) - firstUserBits
 	}
 	return user, c.Columns[at]
-}
-
-// UserSet selects users by their index modulo its length, with the character '1' at each remainder that it includes and
-// '0' at the others. Rows without a known user count as those of user 0.
-type UserSet string
-
-// AllUsers includes every user.
-const AllUsers UserSet = "1"
-
-// All reports whether the set includes every user.
-func (s UserSet) All() bool { return !strings.Contains(string(s), "0") }
-
-// SelectEvents returns a copy with only the rows of the wanted users. Its Weights are their positions in c, to which
-// FirstRow and Folds still refer. Unknown ids become -1.
-func (c *CSR) SelectEvents(wanted UserSet) *CSR {
-	some := &CSR{FirstRow: c.FirstRow, Folds: c.Folds, Offsets: []uint32{0}}
-	for i := range c.Rows() {
-		if user, item, weight := c.Event(i); wanted[uint32(max(0, user))%uint32(len(wanted))] == '1' {
-			some.AppendEvent(user, item, weight)
-			some.Weights = append(some.Weights, float32(i))
-		}
-	}
-	return some
-}
-
-// Events are consecutive rows of events or, if Selected is set, a result of SelectEvents.
-type Events struct {
-	*CSR
-	Selected bool
-}
-
-// Position returns the position of a row in its dataset, minus FirstRow.
-func (e Events) Position(row int) int {
-	if e.Selected {
-		return int(e.Weights[row])
-	}
-	return row
 }

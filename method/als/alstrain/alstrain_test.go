@@ -33,8 +33,8 @@ type rig struct {
 	limit  int64
 }
 
-func (r *rig) EachEvents(_ context.Context, _ batch.UserSet, add func(batch.Events)) error {
-	add(batch.Events{CSR: &r.rows})
+func (r *rig) EachRun(_ context.Context, _ batch.KeySet, add func(batch.Selection)) error {
+	add(batch.Selection{CSR: &r.rows})
 	return nil
 }
 func (r *rig) Result(context.Context, param.RangeID) ([]float32, error) { return r.items.Result(), nil }

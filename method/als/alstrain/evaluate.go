@@ -82,7 +82,7 @@ func (e *evaluation) readTest(ctx context.Context, wanted []param.Worker) error 
 	e.testPairs = map[param.Worker][]uint64{}
 	workers := uint32(e.config.Plan.Job.Run.Workers)
 	var adding sync.Mutex
-	return e.config.Test.(eventLoader).EachEvents(ctx, batch.AllUsers, func(rows batch.Events) {
+	return e.config.Test.(eventLoader).EachRun(ctx, batch.AllKeys, func(rows batch.Selection) {
 		adding.Lock()
 		defer adding.Unlock()
 		for i := range rows.Rows() {

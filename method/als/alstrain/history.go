@@ -149,7 +149,7 @@ func newGroupReader(config *trainer.Config, workers int, wanted []param.Worker) 
 }
 
 // add collects the events of some rows. It is safe for concurrent use, and does most of its work without the lock.
-func (r *groupReader) add(rows batch.Events) {
+func (r *groupReader) add(rows batch.Selection) {
 	batches := r.batches.Get().(*[]eventBatch)
 	defer r.batches.Put(batches)
 	r.divide(*batches, rows)
@@ -171,7 +171,7 @@ func (r *groupReader) add(rows batch.Events) {
 }
 
 // divide appends the events of the wanted workers to their batches.
-func (r *groupReader) divide(batches []eventBatch, rows batch.Events) {
+func (r *groupReader) divide(batches []eventBatch, rows batch.Selection) {
 	p, workers := r.config.Plan, uint32(len(r.lists))
 	trains, heldOut := p.Members(plan.SetTrain, rows.FirstRow, rows.Folds), p.Members(plan.SetHoldout, rows.FirstRow, rows.Folds)
 	for i := range rows.Rows() {
@@ -207,8 +207,8 @@ func (r *groupReader) group(w param.Worker) (g *group, err error) {
 
 // eventLoader is the trainer.ShardLoader of a dataset of events.
 type eventLoader interface {
-	// EachEvents calls add concurrently, with at least all events of the wanted users.
-	EachEvents(ctx context.Context, wanted batch.UserSet, add func(batch.Events)) error
+	// EachRun calls add concurrently, with at least all events of the wanted users.
+	EachRun(ctx context.Context, wanted batch.KeySet, add func(batch.Selection)) error
 }
 
 // read adds all events of the wanted workers.
@@ -219,5 +219,5 @@ func (r *groupReader) read(ctx context.Context) error {
 			wanted[w] = '1'
 		}
 	}
-	return r.config.Train.(eventLoader).EachEvents(ctx, batch.UserSet(wanted), r.add)
+	return r.config.Train.(eventLoader).EachRun(ctx, batch.KeySet(wanted), r.add)
 }

@@ -51,15 +51,15 @@ func newEventLog(seed uint64, users, items, events int) *eventLog {
 	return l
 }
 
-// EachEvents selects the events of every other shard, as if only some holders responded.
-func (l *eventLog) EachEvents(_ context.Context, wanted batch.UserSet, add func(batch.Events)) error {
+// EachRun selects the events of every other shard, as if only some holders responded.
+func (l *eventLog) EachRun(_ context.Context, wanted batch.KeySet, add func(batch.Selection)) error {
 	for i, s := range slices.Backward(l.manifest.Shards) {
-		rows := batch.Events{CSR: &batch.CSR{FirstRow: s.FirstRow}, Selected: i%2 == 0}
+		rows := batch.Selection{CSR: &batch.CSR{FirstRow: s.FirstRow}}
 		for _, e := range l.events[s.FirstRow:][:s.Rows] {
 			rows.AppendEvent(int(e.user), int(e.item), e.weight)
 		}
-		if rows.Selected {
-			rows.CSR = rows.SelectEvents(wanted)
+		if i%2 == 0 {
+			rows = rows.Select(wanted)
 		}
 		add(rows)
 	}

@@ -41,6 +41,7 @@ type GetRowsRequest struct {
 	// The JSON of a datastats.CategorySource asks for the partition `part` of its categories, instead of rows. shard_key
 	// then identifies the pass of fitting.
 	Categories    string `protobuf:"bytes,13,opt,name=categories,proto3" json:"categories,omitempty"`
+	Wanted        string `protobuf:"bytes,14,opt,name=wanted,proto3" json:"wanted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -166,6 +167,13 @@ func (x *GetRowsRequest) GetCategories() string {
 	return ""
 }
 
+func (x *GetRowsRequest) GetWanted() string {
+	if x != nil {
+		return x.Wanted
+	}
+	return ""
+}
+
 // GetRowsReply is datashard.Extent.
 type GetRowsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -263,7 +271,7 @@ var File_parley_v1_rows_proto protoreflect.FileDescriptor
 
 const file_parley_v1_rows_proto_rawDesc = "" +
 	"\n" +
-	"\x14parley/v1/rows.proto\x12\tparley.v1\"\xb1\x02\n" +
+	"\x14parley/v1/rows.proto\x12\tparley.v1\"\xc9\x02\n" +
 	"\x0eGetRowsRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04pass\x18\x02 \x01(\tR\x04pass\x12\x12\n" +
@@ -280,7 +288,8 @@ const file_parley_v1_rows_proto_rawDesc = "" +
 	"\tshard_key\x18\f \x01(\tR\bshardKey\x12\x1e\n" +
 	"\n" +
 	"categories\x18\r \x01(\tR\n" +
-	"categories\"\xaa\x01\n" +
+	"categories\x12\x16\n" +
+	"\x06wanted\x18\x0e \x01(\tR\x06wanted\"\xaa\x01\n" +
 	"\fGetRowsReply\x12\x1a\n" +
 	"\bdecoding\x18\x01 \x01(\bR\bdecoding\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x12\n" +
