@@ -136,7 +136,10 @@ func (s *Span) Month(value float32) int {
 
 // MonthWeight returns the weight of a value's month, given the weights of all columns, or 0 if the month has none.
 func (s *Span) MonthWeight(weights []float64, value float32) float64 {
-	if month := s.Month(value); s.Months != nil && s.Months[month] != noColumn {
+	if s.Months == nil {
+		return 0
+	}
+	if month := s.Month(value); s.Months[month] != noColumn {
 		return weights[s.Months[month]]
 	}
 	return 0

@@ -14,15 +14,14 @@ import (
 // would then judge a model far from the one that is finally trained. So each sweep is followed by a line search along
 // the combined change of the last two sweeps (the method of parallel tangents).
 func (f *fit) converge(ctx context.Context, most int, learn bool, little float64) {
-	var earlier, last point
+	earlier, last := &f.points[0], &f.points[1]
+	last.set(f.vectors())
 	for i := 0; i < most && ctx.Err() == nil; i++ {
-		earlier, last = last, f.point(earlier)
-		if earlier == nil {
-			earlier = f.point(nil)
-		}
+		earlier, last = last, earlier
+		last.set(f.vectors())
 		gain := f.sweep(learn)
 		if gain > little/4 && !slices.ContainsFunc(f.shapes, func(s *shape) bool { return s.monotone != 0 }) {
-			gain += f.extrapolate(earlier)
+			gain += f.extrapolate(earlier.copies)
 		}
 		if gain < little && i > 0 {
 			break
@@ -33,8 +32,11 @@ func (f *fit) converge(ctx context.Context, most int, learn bool, little float64
 	}
 }
 
-// point is a snapshot of a fit's vectors. Each copy is keyed by the address of the original's first element.
-type point map[*float64][]float64
+// point is a snapshot of a fit's vectors.
+type point struct {
+	copies map[*float64][]float64 // keyed by the address of the original's first element
+	memory []float64
+}
 
 // vectors returns the margins and the parameters of all outputs.
 func (f *fit) vectors() (all [][]float64) {
@@ -47,18 +49,17 @@ func (f *fit) vectors() (all [][]float64) {
 	return all
 }
 
-// point returns a snapshot, in the memory of one that is no longer needed, which may be nil.
-func (f *fit) point(spare point) point {
-	p := point{}
-	for _, x := range f.vectors() {
-		p[&x[0]] = append(spare[&x[0]][:0], x...)
+func (p *point) set(vectors [][]float64) {
+	p.copies, p.memory = map[*float64][]float64{}, p.memory[:0]
+	for _, x := range vectors {
+		p.memory = append(p.memory, x...)
+		p.copies[&x[0]] = p.memory[len(p.memory)-len(x):]
 	}
-	return p
 }
 
 // extrapolate moves the fit further away from the earlier point from, in doubling steps, as long as that lowers the
 // objective. It returns the decrease, and overwrites from.
-func (f *fit) extrapolate(from point) (gain float64) {
+func (f *fit) extrapolate(from map[*float64][]float64) (gain float64) {
 	const first, longest = 0.3, 20
 	vectors := f.vectors()
 	for _, x := range vectors {

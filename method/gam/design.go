@@ -24,14 +24,16 @@ func (d *design) add(l *basis.Locator, curved []bool, rows *batch.CSR, keep func
 	}
 	n := rows.Rows()
 	kept := make([]int, 0, n)
-	d.labels, d.weights, d.offsets = slices.Grow(d.labels, n), slices.Grow(d.weights, n), slices.Grow(d.offsets, n)
-	d.plain.Offsets = slices.Grow(d.plain.Offsets, n)
+	room := max(n, min(2*n, blockRows-d.rows())) // a block usually gets the rows of two shards
+	d.labels, d.weights, d.offsets = slices.Grow(d.labels, room), slices.Grow(d.weights, room), slices.Grow(d.offsets, room)
+	d.plain.Offsets = slices.Grow(d.plain.Offsets, room)
 	plain := 0 // growing by appending would take five times the memory
 	for _, c := range rows.Columns {
 		if c < l.Columns && !curved[c] {
 			plain++
 		}
 	}
+	plain = plain * room / max(1, n)
 	d.plain.Columns, d.plain.Values = slices.Grow(d.plain.Columns, plain), slices.Grow(d.plain.Values, plain)
 	for i, label := range rows.Labels {
 		weight := batch.Weight(rows.Weights, i)
@@ -55,7 +57,7 @@ func (d *design) add(l *basis.Locator, curved []bool, rows *batch.CSR, keep func
 func (d *design) locate(l *basis.Locator, rows *batch.CSR, kept []int) {
 	first := d.rows() - len(kept)
 	for a := range d.places {
-		d.places[a] = slices.Grow(d.places[a], len(kept))[:d.rows()]
+		d.places[a] = slices.Grow(d.places[a], max(len(kept), blockRows-first))[:d.rows()]
 	}
 	eachSpan(len(kept), func(lo, hi int) {
 		places := make([]basis.Place, len(l.Axes))

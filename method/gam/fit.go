@@ -52,6 +52,7 @@ type term struct {
 type output struct {
 	margins    []float64
 	hessians   []float64 // each row's second derivative of the loss, as of the last fit.refresh
+	curvature  float64   // the sum of hessians
 	lines      part      // the bias, and the slope of each curve
 	gram       []float64 // the Hessian of lines; nil if it must be recomputed
 	columns    []float64 // the ordinary weight of each column; the groups' parameters are subslices of it
@@ -79,18 +80,21 @@ type fit struct {
 	*scratch
 }
 
-// scratch is the working memory of a sweep.
+// scratch is the working memory of a sweep. Fits that do not run at the same time may share one.
 type scratch struct {
-	// These have one element per row. gradients are those of the quadratic approximation of the loss, fresh the current
-	// second derivatives, change what the sweep has added to the margins so far, and step what the current part adds.
-	gradients, fresh, change, step []float64
-	rest, trial                    []float64 // used by multinomial models: see setRest and lossAt
-	factor                         factor
+	// These have one element per row. gradients and fresh are the first and second derivatives of the loss at the start
+	// of the sweep, and change is what the sweep has added to the margins so far.
+	gradients, fresh, change []float64
+	rest, trial              []float64 // used by multinomial models: see evaluateMultinomial and lossAt
+	// The others only save allocations, whose page faults and garbage collections would take a quarter of the search.
+	factor                   factor
+	tables, target, solution []float64
+	points                   [2]point
 }
 
 func (p *problem) newScratch() *scratch {
 	vector := func() []float64 { return make([]float64, p.rows()) }
-	s := &scratch{gradients: vector(), fresh: vector(), change: vector(), step: vector()}
+	s := &scratch{gradients: vector(), fresh: vector(), change: vector()}
 	if p.multinomial {
 		s.rest, s.trial = vector(), vector()
 	}
@@ -126,10 +130,10 @@ func (p *problem) newFit(fold uint8) *fit {
 	return f
 }
 
-// clone returns a copy with memory of its own.
+// clone returns a copy that shares only the scratch and what is never modified.
 func (f *fit) clone() *fit {
 	c := *f
-	c.outputs, c.exps, c.scratch = nil, nil, f.newScratch()
+	c.outputs, c.exps = nil, nil
 	for _, e := range f.exps {
 		c.exps = append(c.exps, slices.Clone(e))
 	}
@@ -143,6 +147,9 @@ func (f *fit) clone() *fit {
 			own := *t
 			own.w = slices.Clone(t.w)
 			o.terms = append(o.terms, &own)
+		}
+		for _, p := range o.parts() {
+			p.old = nil
 		}
 		c.outputs = append(c.outputs, &o)
 	}
@@ -217,10 +224,9 @@ func (f *fit) sweep(learn bool) (gain float64) {
 		f.refresh(o)
 		clear(f.change)
 		for _, p := range o.parts() {
-			p.old = slices.Clone(p.w)
+			p.old = append(p.old[:0], p.w...)
 		}
-		total := linalg.Sum(o.hessians)
-		s := &solver{fit: f, output: o, learn: learn, total: total + 1e-100}
+		s := &solver{fit: f, output: o, learn: learn, total: o.curvature + 1e-100}
 		s.solveLines()
 		for _, g := range f.groupOrder {
 			s.solveGroup(g)
@@ -240,7 +246,7 @@ func (f *fit) refresh(o *output) {
 	if o.hessians != nil && !f.stale(o.hessians) {
 		return
 	}
-	o.hessians, o.gram = slices.Clone(f.fresh), nil
+	o.hessians, o.curvature, o.gram = slices.Clone(f.fresh), linalg.Sum(f.fresh), nil
 	for _, t := range o.terms {
 		t.hessian = nil
 	}
@@ -252,9 +258,10 @@ func (f *fit) stale(hessians []float64) bool {
 	var overshoots atomic.Bool
 	excess := sumSpans(len(hessians), func(lo, hi int) float64 {
 		var off, total float64
-		for i := lo; i < hi; i++ {
-			off, total = off+math.Abs(hessians[i]-f.fresh[i]), total+f.fresh[i]
-			if g := math.Abs(f.gradients[i]); f.vanishingCurvature && g > 3*maxNewtonStep*hessians[i] && g > 0.05*f.weights[i] {
+		fresh, gradients := f.fresh[lo:hi], f.gradients[lo:hi]
+		for i, h := range hessians[lo:hi] {
+			off, total = off+math.Abs(h-fresh[i]), total+fresh[i]
+			if g := math.Abs(gradients[i]); g > 3*maxNewtonStep*h && f.vanishingCurvature && g > 0.05*f.weights[lo+i] {
 				overshoots.Store(true)
 			}
 		}

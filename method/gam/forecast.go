@@ -104,11 +104,11 @@ func (t *timeline) at(x float32) period { return period{time: t.Raw(x) / t.unit,
 // periodOf returns the number of the period that contains x. A period never crosses the boundary of a calendar month,
 // although months differ from their mean length.
 func (t *timeline) periodOf(x float32) int {
-	p := t.at(x)
-	number, parts := int(math.Floor(p.time)), int(t.year)/12
+	number, parts := int(math.Floor(t.Raw(x)/t.unit)), int(t.year)/12
 	if parts == 0 {
 		return number
 	}
+	p := t.at(x)
 	year := int(math.Round(p.time/t.year - float64(p.month)/12))
 	first := (12*year + p.month) * parts
 	return max(first, min(number, first+parts-1))
@@ -179,31 +179,62 @@ func (f *fit) replace(k int, t *timeline, effects []float64, lasting series) flo
 }
 
 // fitOffsets finds the offset that minimizes the loss of each of n groups of rows, adds it to their margins, and
-// returns the offsets. It uses bisection, since the pinball loss has no curvature for Newton's method. Offsets stay
-// within ±3, since the optimum of a group without events is infinite.
+// returns the offsets. It needs only gradients, since the pinball loss has no curvature for Newton's method.
 func (f *fit) fitOffsets(k int, group []int, n int) []float64 {
-	offsets := make([]float64, n)
-	for step := 1.5; step > 1e-4; step /= 2 {
+	offsets, moves, margins := make([]float64, n), make([]float64, n), f.outputs[k].margins
+	brackets := slices.Repeat([]bracket{{lo: -maxOffset, hi: maxOffset}}, n)
+	for slices.ContainsFunc(brackets, bracket.open) {
 		f.derive(k)
-		sums := sumCells(len(group), n, 1, func(sums []float64, lo, hi int) {
-			for i := lo; i < hi; i++ {
-				sums[group[i]] -= f.gradients[i]
-			}
-		})
-		moves := make([]float64, n)
-		for g := range moves {
-			moves[g] = math.Copysign(step, sums[g])
+		sums := make([]float64, n)
+		for i, g := range group {
+			sums[g] += f.gradients[i]
+		}
+		for g := range brackets {
+			moves[g] = brackets[g].narrow(offsets[g], sums[g]) - offsets[g]
 			offsets[g] += moves[g]
 		}
-		margins := f.outputs[k].margins
-		eachSpan(len(group), func(lo, hi int) {
-			for i := lo; i < hi; i++ {
-				margins[i] += moves[group[i]]
-			}
-		})
+		for i, g := range group {
+			margins[i] += moves[g]
+		}
 		f.exponentiate(k)
 	}
 	return offsets
+}
+
+// Offsets stay within ±maxOffset, since the optimum of a group without events is infinite. They are found on a grid.
+const maxOffset, offsetGrid = 3, 3.0 / (1 << 13)
+
+// bracket searches for the cell of the grid in which an increasing gradient changes its sign.
+type bracket struct {
+	lo, hi             float64
+	last, lastGradient float64
+	steps              int
+}
+
+func (b bracket) open() bool { return b.hi-b.lo > offsetGrid }
+
+// narrow takes the gradient at x, and returns the next point to try, or finally the middle of the cell. It uses the
+// secant method, and bisection if that does not converge.
+func (b *bracket) narrow(x, gradient float64) float64 {
+	const firstStep, mostSecants = 0.1, 8
+	if b.open() && gradient > 0 {
+		b.hi = x
+	} else if b.open() {
+		b.lo = x
+	}
+	next := x - gradient*(x-b.last)/(gradient-b.lastGradient)
+	switch {
+	case !b.open():
+		return (b.lo + b.hi) / 2
+	case gradient == 0 && b.steps == 0: // as in a group without rows
+		next = b.hi
+	case b.steps == 0:
+		next = x - math.Copysign(firstStep, gradient)
+	case b.steps > mostSecants || !linalg.FiniteScalar(next):
+		next = (b.lo + b.hi) / 2
+	}
+	b.last, b.lastGradient, b.steps = x, gradient, b.steps+1
+	return max(b.lo+offsetGrid, min(float64(math.Round(next/offsetGrid)*offsetGrid), b.hi-offsetGrid))
 }
 
 // setForecasts sets the effects of all forecast terms, and returns a description for the user. These terms have the

@@ -115,6 +115,8 @@ func TestAlgebra(t *testing.T) {
 			f.solve(prior)
 			trace += prior[j]
 		}
+		s.times(gradient, s.prior, w)
+		same(t, "roughness", []float64{s.roughness(s.prior, w)}, []float64{linalg.Dot(gradient, w)})
 		same(t, "trace", []float64{f.trace(s.prior)}, []float64{trace})
 	}
 }

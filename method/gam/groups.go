@@ -81,7 +81,7 @@ func (s *solver) solveGroup(index int) {
 	}
 }
 
-// descendByColumn solves for one weight after the other, and updates the rows' gradients after each. first is the
+// descendByColumn solves for one weight after the other, and updates the rows' change after each. first is the
 // group's first column.
 func (s *solver) descendByColumn(d *descent, first uint32) {
 	gradients := s.gradients
@@ -94,14 +94,12 @@ func (s *solver) descendByColumn(d *descent, first uint32) {
 		var gradient, hessian float64
 		for j, row := range rows {
 			x := float64(values[j])
-			gradient += float64(x * gradients[row])
+			gradient += float64(x * (gradients[row] + float64(hessians[row]*change[row])))
 			hessian += float64(float64(x*x) * hessians[row])
 		}
 		step := d.solve(c, gradient, hessian)
 		for j, row := range rows {
-			x := float64(step * float64(values[j]))
-			change[row] += x
-			gradients[row] += float64(x * hessians[row])
+			change[row] += float64(step * float64(values[j]))
 		}
 	}
 }
@@ -109,10 +107,9 @@ func (s *solver) descendByColumn(d *descent, first uint32) {
 // descendByRow is descendByColumn for columns that share no rows. Their weights do not affect each other, so it can
 // read the rows in their order, which is faster, and on all cores.
 func (s *solver) descendByRow(d *descent, entries []entry) {
-	sums := sumCells(len(entries), len(d.w), 2, func(sums []float64, lo, hi int) {
-		cells := buffer.View[[2]float64](sums)
-		gradients, hessians := s.gradients[lo:hi], s.hessians[lo:hi]
-		for i, e := range entries[lo:hi] {
+	sums := s.sumCells(len(d.w), 2, func(sums []float64, first int, gradients []float64) {
+		cells, hessians := buffer.View[[2]float64](sums), s.hessians[first:][:len(gradients)]
+		for i, e := range entries[first:][:len(gradients)] {
 			c, x := &cells[e.column], float64(e.value)
 			c[0] += float64(x * gradients[i])
 			c[1] += float64(float64(x*x) * hessians[i])
@@ -122,9 +119,9 @@ func (s *solver) descendByRow(d *descent, entries []entry) {
 	for c := range steps {
 		steps[c] = d.solve(c, sums[2*c], sums[2*c+1])
 	}
-	s.move(func(step []float64, first int) {
-		for i, e := range entries[first:][:len(step)] {
-			step[i] = steps[e.column] * float64(e.value)
+	s.move(func(change []float64, first int) {
+		for i, e := range entries[first:][:len(change)] {
+			change[i] += float64(steps[e.column] * float64(e.value))
 		}
 	})
 }

@@ -54,6 +54,22 @@ type lossBatch struct {
 	labels                      [batchRows]float32
 }
 
+// total returns the weighted sum of the losses. It first zeroes the rows of weight 0 if something has overflowed, so
+// that loops over the rows need no branch for them, which would be mispredicted.
+func (b *lossBatch) total(weights []float64) float64 {
+	n := len(weights)
+	loss := linalg.Dot(b.losses[:n], weights)
+	if linalg.FiniteScalar(loss + linalg.Dot(b.gradients[:n], b.hessians[:n])) {
+		return loss
+	}
+	for i, weight := range weights {
+		if weight == 0 {
+			b.losses[i], b.gradients[i], b.hessians[i] = 0, 0, 0
+		}
+	}
+	return linalg.Dot(b.losses[:n], weights)
+}
+
 // evaluate fills b for the rows from lo to hi and output k, if the fraction share of the sweep's change is applied. It
 // is not for multinomial models.
 func (f *fit) evaluate(b *lossBatch, of objective.Function, k int, share float64, lo, hi int) {
@@ -99,14 +115,18 @@ const maxNewtonStep = 5
 
 // rowSums are the sums over the rows that derive needs. The loss and the derivatives are weighted.
 type rowSums struct {
-	rows, loss, hessians float64
-	variance, squares    float64 // the variance of the gradients that the likelihood expects, and their squares
+	loss, hessians    float64
+	variance, squares float64 // the variance of the gradients that the likelihood expects, and their squares
 }
 
 // deriveSpan sets the gradients and second derivatives of the rows from lo to hi for output k.
 func (f *fit) deriveSpan(k, lo, hi int) rowSums {
-	var rows, loss, hessians, variance, squares float64 // the fields of a struct would not stay in registers
+	var loss, hessians, variance, squares float64 // the fields of a struct would not stay in registers
 	var b lossBatch
+	least := 0.0 // the least second derivative, as a fraction of the gradient
+	if f.vanishingCurvature {
+		least = 1.0 / maxNewtonStep
+	}
 	for ; lo < hi; lo += batchRows {
 		end := min(hi, lo+batchRows)
 		if f.multinomial {
@@ -114,34 +134,27 @@ func (f *fit) deriveSpan(k, lo, hi int) rowSums {
 		} else {
 			f.evaluate(&b, f.loss, k, 0, lo, end)
 		}
+		loss += b.total(f.weights[lo:end])
 		gradients, fresh := f.gradients[lo:end], f.fresh[lo:end]
 		for i, weight := range f.weights[lo:end] {
-			if weight == 0 {
-				gradients[i], fresh[i] = 0, 0
-				continue
-			}
 			g, h := float64(b.gradients[i]*weight), float64(b.hessians[i]*weight)
-			rows++
-			loss += float64(b.losses[i] * weight)
 			hessians += h
 			variance += float64(h * weight)
 			squares += float64(g * g)
-			if f.vanishingCurvature && math.Abs(g) > maxNewtonStep*h {
-				h = math.Abs(g) / maxNewtonStep
-			}
-			gradients[i], fresh[i] = g, h
+			gradients[i], fresh[i] = g, max(h, float64(least*math.Abs(g)))
 		}
 	}
-	return rowSums{rows, loss, hessians, variance, squares}
+	return rowSums{loss, hessians, variance, squares}
 }
 
 // derive computes each row's gradient and second derivative for output k, estimates the output's dispersion, and
 // returns the loss.
 func (f *fit) derive(k int) (loss float64) {
 	o := f.outputs[k]
-	var variance, total, rows, squares float64
+	rows := float64(f.rows() - len(f.held))
+	var variance, total, squares float64
 	for _, s := range mapSpans(f.rows(), spanRows, func(lo, hi int) rowSums { return f.deriveSpan(k, lo, hi) }) {
-		rows, loss, total = rows+s.rows, loss+s.loss, total+s.hessians
+		loss, total = loss+s.loss, total+s.hessians
 		variance, squares = variance+s.variance, squares+s.squares
 	}
 	if !f.likelihood {
@@ -197,11 +210,7 @@ func (f *fit) outputLoss(of objective.Function, weights []float64, k int, share 
 		for ; lo < hi; lo += batchRows {
 			end := min(hi, lo+batchRows)
 			f.evaluate(&b, of, k, share, lo, end)
-			for i, weight := range weights[lo:end] {
-				if weight != 0 {
-					loss += float64(b.losses[i] * weight)
-				}
-			}
+			loss += b.total(weights[lo:end])
 		}
 		return loss
 	})

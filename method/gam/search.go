@@ -3,12 +3,14 @@ package gam
 import (
 	"context"
 	"math"
+	"runtime"
 	"slices"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/objective"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
 )
 
 const (
@@ -29,7 +31,8 @@ type search struct {
 	plan      *plan.Plan
 	fits      []*fit // the fit to all rows, followed by one for each validation fold
 	nullLoss  float64
-	validated int // the number of validation rows in all folds
+	validated int        // the number of validation rows in all folds
+	scratches []*scratch // one for each fit that runs at a time
 }
 
 func newSearch(ctx context.Context, p *problem, of *plan.Plan) *search {
@@ -41,6 +44,9 @@ func newSearch(ctx context.Context, p *problem, of *plan.Plan) *search {
 		if f := p.newFit(uint8(fold)); len(f.held) > 0 && len(f.held) < p.rows() {
 			s.fits, s.validated = append(s.fits, f), s.validated+len(f.held)
 		}
+	}
+	for _, f := range s.fits {
+		s.scratches = append(s.scratches, f.scratch)
 	}
 	s.nullLoss = s.fits[0].meanLoss()
 	return s
@@ -63,14 +69,20 @@ func (s *search) unit() float64 {
 	return max(min(s.nullLoss-loss, left), 0.01*left)
 }
 
-// each calls do with every fit, on all cores.
-func each(fits []*fit, do func(i int, f *fit)) {
-	parallel.Do(len(fits), math.MaxInt32, func(i int) { do(i, fits[i]) })
+// each calls do with every fit, on all cores, and gives each a scratch of its own.
+func (s *search) each(fits []*fit, do func(i int, f *fit)) {
+	for len(s.scratches) < len(fits) {
+		s.scratches = append(s.scratches, fits[0].newScratch())
+	}
+	parallel.Do(len(fits), math.MaxInt32, func(i int) {
+		fits[i].scratch = s.scratches[i]
+		do(i, fits[i])
+	})
 }
 
 func clones(fits []*fit) []*fit {
 	all := make([]*fit, len(fits))
-	each(fits, func(i int, f *fit) { all[i] = f.clone() })
+	parallel.Do(len(fits), len(fits)*fits[0].rows(), func(i int) { all[i] = fits[i].clone() })
 	return all
 }
 
@@ -78,7 +90,7 @@ func clones(fits []*fit) []*fit {
 // sweeps also update the penalties.
 func (s *search) sweeps(fits []*fit, most int, learn bool) {
 	little := negligible * s.unit() * float64(fits[0].rows())
-	each(fits, func(_ int, f *fit) { f.converge(s.ctx, most, learn, little) })
+	s.each(fits, func(_ int, f *fit) { f.converge(s.ctx, most, learn, little) })
 }
 
 // heldOut returns the loss of each validation row of each fit.
@@ -113,38 +125,81 @@ func advantage(losses, others []float64) (mean, z float64) {
 func (s *search) run() (helps bool) {
 	s.sweeps(s.fits, 3, true)
 	s.sharpen()
-	// The curves will start from here, since fully converged slopes can separate the classes and leave the curves
-	// nothing to explain.
-	early := clones(s.fits)
-	if s.fits[0].pooled { // the model to beat is the one that the job would train instead
-		for _, f := range s.fits {
+	var straight []float64
+	var before float64
+	s.speculate(func() { straight, before = s.tryLinear() }, (*search).fitTerms)
+	return s.beats(straight, before)
+}
+
+// speculate calls try, which on large samples rarely replaces the fits, and then rest. The steps of a fit are too short
+// to use many cores. So with spare cores, rest starts at once on copies, and is repeated if the fits are replaced.
+func (s *search) speculate(try func(), rest func(*search)) {
+	const coresPerFit = 4
+	first := s.fits[0]
+	if runtime.GOMAXPROCS(0) < coresPerFit*len(s.fits) || first.smoothing > 0 { // sharpen changes the loss of all fits
+		try()
+		rest(s)
+		return
+	}
+	ctx, cancel := context.WithCancel(s.ctx)
+	defer cancel()
+	ahead := &search{ctx: ctx, plan: s.plan, fits: clones(s.fits), nullLoss: s.nullLoss, validated: s.validated}
+	ahead.each(ahead.fits, func(int, *fit) {}) // gives them scratches of their own
+	var group panics.WaitGroup
+	group.Go(func() { rest(ahead) })
+	try()
+	if s.fits[0] == first {
+		group.Wait()
+		s.fits = ahead.fits
+		return
+	}
+	cancel()
+	group.Wait()
+	rest(s)
+}
+
+// tryLinear returns the validation losses and the information criterion of the best linear model. The fits only take
+// over a stronger penalty, since fully converged slopes can separate the classes and leave the curves nothing to explain.
+func (s *search) tryLinear() (losses []float64, criterion float64) {
+	linear := *s
+	linear.fits = clones(s.fits)
+	for _, f := range linear.fits {
+		if f.pooled { // the model to beat is the one that the job would train instead
 			f.pooling = commonPenalty
 		}
 	}
-	s.sweeps(s.fits, 20, true)
-	s.tune(linearParts)
-	straight, before, factor := heldOut(s.fits), s.criterion(), s.fits[0].factors[linearParts]
-	s.fits = early
+	linear.sweeps(linear.fits, 20, true)
+	linear.tune(linearParts)
+	if factor := linear.fits[0].factors[linearParts]; factor > 1 {
+		s.fits = clones(s.fits)
+		for _, f := range s.fits {
+			f.factors[linearParts] = factor
+		}
+	}
+	return heldOut(linear.fits), linear.criterion()
+}
+
+// fitTerms adds the curves, and then the pairs.
+func (s *search) fitTerms() {
 	for _, f := range s.fits {
-		f.factors[linearParts] = max(1, factor)
 		f.addCurves()
 	}
 	s.sweeps(s.fits, 8, true)
 	s.sharpen()
-	s.relaxCaps()
-	if len(s.fits[0].lines) > 0 {
-		s.tune(curveParts)
-	} else {
-		s.tune(linearParts)
-	}
-	s.addPairs()
+	s.speculate(func() {
+		s.relaxCaps()
+		if len(s.fits[0].lines) > 0 {
+			s.tune(curveParts)
+		} else {
+			s.tune(linearParts)
+		}
+	}, (*search).addPairs)
 	s.relaxFloors()
 	// Large groups can fit most of the noise, which lowers the estimated dispersion and so their own penalties. They
 	// drift in this way while pairs are added.
 	if f := s.fits[0]; f.pooled && !f.likelihood && len(f.pairs()) > 0 {
 		s.tune(linearParts)
 	}
-	return s.beats(straight, before)
 }
 
 // beats reports whether the current fits are clearly better than earlier ones, given those fits' validation losses and
@@ -280,7 +335,7 @@ func (s *search) addPairs() {
 	for round := range maxRounds {
 		before, proposals := s.fits, make([][]proposal, len(s.fits))
 		s.fits = clones(before)
-		each(s.fits, func(i int, f *fit) { proposals[i] = f.screen(pairs, proposed) })
+		s.each(s.fits, func(i int, f *fit) { proposals[i] = f.screen(pairs, proposed) })
 		for i, f := range s.fits {
 			for _, x := range proposals[i] {
 				if p := pairs[x.pair]; p.shape == nil {

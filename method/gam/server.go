@@ -36,8 +36,9 @@ type optimizer struct {
 	steps, changes            [history][]float64 // the L-BFGS pairs s and y, indexed by iteration modulo history
 	hessians                  []float64
 
-	totals  totals   // the loss and weight of the current round
-	factors []factor // the cached factorization of each term's Hessian, by output and term
+	totals  totals    // the loss and weight of the current round
+	factors []factor  // the cached factorization of each term's Hessian, by output and term
+	rounded []float32 // caches trial for Attachment, which every trainer pulls
 }
 
 // NewState implements ps.FullBatch.
@@ -54,6 +55,7 @@ func (m Method) NewState(ps.Spec) ps.State {
 func (s *optimizer) Weights() []float32 { return s.finish(slices.Clone(s.best)) }
 
 func (s *optimizer) Memory() record.Fields {
+	s.rounded = nil // the caller may load another trial point
 	fields := record.Fields{&s.objective, &s.stepLength, &s.backtracks, &s.iterations, s.gains[:],
 		s.best, s.gradient, s.direction, s.hessians, s.trial, &s.done}
 	for i := range history {
@@ -64,10 +66,13 @@ func (s *optimizer) Memory() record.Fields {
 
 // Attachment is the trial point, followed by 1 if training has ended and otherwise by 0.
 func (s *optimizer) Attachment() [][]float32 {
-	if s.done {
-		return [][]float32{linalg.Singles(s.trial), {1}}
+	if s.rounded == nil {
+		s.rounded = linalg.Singles(s.trial)
 	}
-	return [][]float32{linalg.Singles(s.trial), {0}}
+	if s.done {
+		return [][]float32{s.rounded, {1}}
+	}
+	return [][]float32{s.rounded, {0}}
 }
 
 func (s *optimizer) Sums(round param.Round) (int, record.Fields) {
@@ -92,6 +97,7 @@ func (s *optimizer) Step(round param.Round, sums []float32) {
 		s.done = s.backtracks > maxBacktracks
 	}
 	s.setTrial()
+	s.rounded = nil
 }
 
 // Progress implements ps.ProgressReporter. Row weights have the mean 1, so the number of rows stands in for their sum.

@@ -143,10 +143,17 @@ func (s *shape) times(dst []float64, m []stencil, x []float64) {
 }
 
 // roughness returns xᵀ·prior·x, which is a term's penalty before it is multiplied by its strength.
-func (s *shape) roughness(prior []stencil, x []float64) float64 {
-	product := make([]float64, len(x))
-	s.times(product, prior, x)
-	return linalg.Dot(product, x)
+func (s *shape) roughness(prior []stencil, x []float64) (sum float64) {
+	for i, v := range x {
+		sum += float64(float64(prior[i][0]*v) * v)
+	}
+	offsets := s.offsets()
+	for e := 1; e < s.entries(); e++ {
+		for i, v := range x[min(offsets[e], len(x)):] {
+			sum += float64(float64(2*prior[i][e]*x[i]) * v)
+		}
+	}
+	return sum
 }
 
 // factor is the L·D·Lᵀ factorization of a band matrix. Row i of rows has D[i], followed by column i of L below the
@@ -166,13 +173,16 @@ func (f *factor) factorize(s *shape, hessian, prior []stencil, penalty float64, 
 	for i := range hessian {
 		ridge += float64(1e-10 * hessian[i][0]) // keeps the matrix definite if a node has no rows and no prior
 	}
-	for i := range hessian {
-		row := f.rows[i*n:][:n]
-		for e := range s.entries() {
-			row[offsets[e]] += hessian[i][e] + float64(penalty*prior[i][e])
+	for e := range s.entries() {
+		rows := f.rows[offsets[e]:]
+		for i := range hessian {
+			rows[i*n] += hessian[i][e] + float64(penalty*prior[i][e])
 		}
-		row[0] += ridge / float64(s.size)
-		stiff += float64(1e5 * row[0])
+	}
+	ridge /= float64(s.size)
+	for i := range hessian {
+		f.rows[i*n] += ridge
+		stiff += float64(1e5 * f.rows[i*n])
 	}
 	for i, is := range tied {
 		if is {

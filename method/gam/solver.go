@@ -74,21 +74,14 @@ func (s *solver) updates(p *part) int {
 	return 0
 }
 
-// move adds a part's step to the sweep's change of the margins, and updates the gradients to match. It calls set on all
-// cores, with zeros that set must replace by the steps of the rows from first on.
-func (s *solver) move(set func(step []float64, first int)) {
-	eachSpan(s.rows(), func(lo, hi int) {
-		step, change, gradients, hessians := s.step[lo:hi], s.change[lo:hi], s.gradients[lo:hi], s.hessians[lo:hi]
-		clear(step)
-		set(step, lo)
-		linalg.AddScaled(change, step, 1)
-		for i, x := range step {
-			gradients[i] += float64(hessians[i] * x)
-		}
-	})
+// move adds a part's step to the sweep's change of the margins. It calls add on all cores, with the change of the rows
+// from first on.
+func (s *solver) move(add func(change []float64, first int)) {
+	eachSpan(s.rows(), func(lo, hi int) { add(s.change[lo:hi], lo) })
 }
 
-// solveLines solves for the bias and all slopes together, since numeric features are often correlated.
+// solveLines solves for the bias and all slopes together, since numeric features are often correlated. It must be the
+// first step of a sweep.
 func (s *solver) solveLines() {
 	p, n := &s.output.lines, len(s.lineColumns)
 	if s.gram == nil {
@@ -103,9 +96,9 @@ func (s *solver) solveLines() {
 		s.update(p, freedom, linalg.Dot(w[1:], w[1:]))
 	}
 	w, _ := solveRidge(s.gram, target, s.strength(p), false)
-	s.move(func(step []float64, first int) {
+	s.move(func(change []float64, first int) {
 		for j, column := range s.lineColumns {
-			linalg.AddScaled(step, column[first:][:len(step)], w[j]-p.w[j])
+			linalg.AddScaled(change, column[first:][:len(change)], w[j]-p.w[j])
 		}
 	})
 	copy(p.w, w)
@@ -187,10 +180,11 @@ func (s *solver) solveTerms() {
 
 // solveTerm solves for a term. It reports false for a new pair that is rejected.
 func (s *solver) solveTerm(t *term) bool {
-	sums := sumCells(s.rows(), t.size, t.cellSize(), func(sums []float64, lo, hi int) {
-		t.sumGradients(sums, s.design, lo, s.gradients[lo:hi])
+	sums := s.sumCells(t.size, t.cellSize(), func(sums []float64, first int, gradients []float64) {
+		t.sumGradients(sums, s.design, first, gradients)
 	})
-	target, w := make([]float64, t.size), make([]float64, t.size)
+	s.target, s.solution = zeros(s.target, t.size), zeros(s.solution, t.size)
+	target, w := s.target, s.solution
 	t.toGradient(w, sums)
 	t.times(target, t.hessian, t.w)
 	linalg.AddScaled(target, w, -1)
@@ -211,7 +205,7 @@ func (s *solver) solveTerm(t *term) bool {
 		w[j], t.w[j] = w[j]-t.w[j], w[j]
 	}
 	cells := t.toCells(sums, w) // the sums are no longer needed
-	s.move(func(step []float64, first int) { t.addTo(step, s.design, first, cells) })
+	s.move(func(change []float64, first int) { t.addTo(change, s.design, first, cells) })
 	if t.pair == nil {
 		s.straighten(t)
 	}

@@ -2,6 +2,7 @@ package gam
 
 import (
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 )
 
@@ -29,18 +30,26 @@ func sumSpans(rows int, do func(lo, hi int) float64) float64 {
 	return linalg.Sum(mapSpans(rows, spanRows, do))
 }
 
-// sumCells returns a table of n cells of the given size, to which add has added the rows of each span.
+// sumCells returns a table of n cells of the given size, which is valid until the next call. add adds the rows from
+// first on to a table, given their gradients under the quadratic approximation of the loss.
 // Each span needs a table of its own, so a large table gets longer spans, which keeps the cost of adding them small.
-func sumCells(rows, n, size int, add func(sums []float64, lo, hi int)) []float64 {
+func (s *solver) sumCells(n, size int, add func(sums []float64, first int, gradients []float64)) []float64 {
 	const rowsPerCell = 16
-	tables := mapSpans(rows, max(spanRows, rowsPerCell*n), func(lo, hi int) []float64 {
-		sums := make([]float64, n*size)
-		add(sums, lo, hi)
+	span, stride := max(spanRows, rowsPerCell*n), n*size+batchRows
+	s.tables = buffer.Resize(s.tables, (s.rows()+span-1)/span*stride)
+	tables := mapSpans(s.rows(), span, func(lo, hi int) []float64 {
+		own := s.tables[lo/span*stride:]
+		sums := zeros(own, n*size)
+		for ; lo < hi; lo += batchRows {
+			now := own[len(sums):][:min(batchRows, hi-lo)]
+			gradients, hessians, change := s.gradients[lo:][:len(now)], s.hessians[lo:][:len(now)], s.change[lo:][:len(now)]
+			for i := range now {
+				now[i] = gradients[i] + float64(hessians[i]*change[i])
+			}
+			add(sums, lo, now)
+		}
 		return sums
 	})
-	if len(tables) == 0 {
-		return make([]float64, n*size)
-	}
 	for _, table := range tables[1:] {
 		linalg.AddScaled(tables[0], table, 1)
 	}

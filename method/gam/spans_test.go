@@ -152,3 +152,56 @@ func TestSameFitOnAnyCores(t *testing.T) {
 		}
 	}
 }
+
+// TestSameSearchOnAnyCores: working ahead changes no bit, whether its result is used or discarded.
+func TestSameSearchOnAnyCores(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+	for _, replaces := range []bool{false, true} {
+		var results [][]float64
+		for _, cores := range []int{1, 8} {
+			runtime.GOMAXPROCS(cores)
+			f, _ := testFit(1, false)
+			s := &search{ctx: t.Context(), fits: []*fit{f}}
+			s.speculate(func() {
+				trials := clones(s.fits)
+				s.sweeps(trials, 1, true)
+				if replaces {
+					s.fits = trials
+				}
+			}, func(s *search) { s.sweeps(s.fits, 2, true) })
+			results = append(results, slices.Concat(s.fits[0].vectors()...))
+		}
+		if !slices.Equal(results[0], results[1]) {
+			t.Errorf("replaces %t: the fits on 1 and 8 cores differ", replaces)
+		}
+	}
+}
+
+// TestOverflowInValidationRow: it does not reach the training loss.
+func TestOverflowInValidationRow(t *testing.T) {
+	f, _ := testFit(1, false)
+	f.loss = objective.Of("poisson").New(objective.Settings{})
+	before := f.derive(0)
+	f.outputs[0].margins[f.held[1]] = 1e6
+	if after := f.derive(0); after != before || f.gradients[f.held[1]] != 0 {
+		t.Errorf("the loss has changed from %g to %g", before, after)
+	}
+}
+
+// TestBracket compares with bisection, for smooth, stepped and flat gradients, whose roots may be out of range.
+func TestBracket(t *testing.T) {
+	for i, gradient := range []func(float64) float64{math.Expm1, math.Tanh, math.Floor, func(float64) float64 { return 0 }} {
+		for _, root := range noise(3, 50) {
+			want, got := 0.0, 0.0
+			for step := 1.5; step > 1e-4; step /= 2 {
+				want += math.Copysign(step, 0-gradient(want-4*root))
+			}
+			for b := (bracket{lo: -maxOffset, hi: maxOffset}); b.open(); {
+				got = b.narrow(got, gradient(got-4*root))
+			}
+			if got != want {
+				t.Errorf("gradient %d: %g, want %g", i, got, want)
+			}
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -32,6 +33,7 @@ type workers struct {
 	point   []float32
 	cells   [][]float64 // the cell coefficients at point, by output and term; nil for unused terms
 	caches  sync.Map    // maps each param.Worker to its *rowCache
+	passes  sync.Pool   // of *pass, for their memory
 }
 
 // rowCache has as many of a worker's first blocks as fit in the cache. The others are loaded again in each pass.
@@ -48,7 +50,8 @@ type block struct {
 }
 
 func newWorkers(m Method, h *trainer.Host) *workers {
-	w := &workers{Method: m, DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}}
+	w := &workers{Method: m, DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, cells: make([][]float64, m.outputs*len(m.shapes))}
+	w.passes.New = func() any { return &pass{workers: w, cellGradients: make([][]float64, len(w.cells))} }
 	switch model := h.Model().(type) {
 	case *additive.Model:
 		w.classes = model.Classes
@@ -113,19 +116,17 @@ func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 			return false, param.Errorf(param.Invalid, "the starting point of the additive model: %w", err)
 		}
 	}
-	w.cells = w.cells[:0]
 	all := linalg.Doubles(w.point)
 	for k := range w.outputs {
 		own := w.output(all, k)
 		for term, s := range w.shapes {
-			var cells []float64
+			at := k*len(w.shapes) + term
 			if effects := w.effects(own, term); term < len(w.lines) || w.Terms[term].Penalties[k] > 0 {
 				if term < len(w.lines) {
 					linalg.AddScaled(effects, w.lines[term].values, own[w.axis(term).First])
 				}
-				cells = s.toCells(nil, effects)
+				w.cells[at] = s.toCells(w.cells[at], effects)
 			}
-			w.cells = append(w.cells, cells)
 		}
 	}
 	return ended, nil
@@ -142,16 +143,18 @@ type pass struct {
 	cellGradients      [][]float64
 	moments            [][]float64
 	// For the current block, by output and row. derive overwrites the margins with the gradients.
-	margins, hessians []float64
+	margins, hessians, losses []float64
 }
 
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
-	p := &pass{workers: w, gradient: make([]float64, w.parameters()), cellGradients: make([][]float64, len(w.cells))}
+	p := w.passes.Get().(*pass)
+	defer w.passes.Put(p)
+	p.trained, p.totals, p.gradient, p.diagonal, p.moments = 0, totals{}, zeros(p.gradient, w.parameters()), nil, nil
 	if w.Round == 0 {
 		p.diagonal, p.moments = make([]float64, w.parameters()), make([][]float64, len(w.cells))
 	}
 	for i, cells := range w.cells {
-		p.cellGradients[i] = make([]float64, len(cells))
+		p.cellGradients[i] = zeros(p.cellGradients[i], len(cells))
 		if s := w.shapes[i%len(w.shapes)]; w.Round == 0 && cells != nil {
 			p.moments[i] = make([]float64, s.size*s.momentsSize())
 		}
@@ -229,21 +232,23 @@ func (p *pass) setMargins(margins []float64, d *design, k int) {
 
 // derive adds a block's loss to the totals, and sets each row's weighted gradient and second derivative.
 func (p *pass) derive(d *design) {
-	n, g, h := d.rows(), make([]float64, p.outputs), make([]float64, p.outputs)
+	n := d.rows()
+	p.losses = zeros(p.losses, n)
+	if p.single != nil {
+		objective.DeriveAll(p.single, p.losses, p.margins, p.hessians, d.labels)
+	}
+	g, h := make([]float64, p.outputs), make([]float64, p.outputs)
 	for i, weight := range d.weights {
-		var loss float64
-		if p.single != nil {
-			loss, g[0], h[0] = p.single.Derivatives(p.margins[i], d.labels[i])
-		} else {
-			for k := range g {
-				g[k] = p.margins[k*n+i]
-			}
-			loss = p.classes.Derive(g, h, d.labels[i])
+		for k := range g {
+			g[k], h[k] = p.margins[k*n+i], p.hessians[k*n+i]
+		}
+		if p.single == nil {
+			p.losses[i] = p.classes.Derive(g, h, d.labels[i])
 		}
 		for k := range g {
 			p.margins[k*n+i], p.hessians[k*n+i] = g[k]*weight, h[k]*weight
 		}
-		p.loss += float64(loss * weight)
+		p.loss += float64(p.losses[i] * weight)
 		p.weight += weight
 	}
 }
@@ -260,13 +265,14 @@ func (p *pass) contribution(worker param.Worker) *trainer.Contribution {
 			}
 		}
 	}
-	part := linalg.Singles(p.gradient)
+	n := p.parameters()
+	part := make([]float32, p.floats(p.Round), p.floats(p.Round)+2*p.fields().Len()) // with room for the totals
+	linalg.Round(part[:n], p.gradient)
 	if p.Round == 0 {
-		part = append(part, p.point...)
-		if worker > 0 {
-			clear(part[p.parameters():])
+		if worker == 0 {
+			copy(part[n:], p.point)
 		}
-		part = p.appendHessians(part)
+		p.putHessians(part[2*n:])
 	}
 	const largest = math.MaxFloat32 / (1 << 20)
 	if !(linalg.SumSquares(part) < largest*largest && math.Abs(p.loss) < trainer.OverflowLoss) {
@@ -280,19 +286,18 @@ func (p *pass) contribution(worker param.Worker) *trainer.Contribution {
 		Loss: min(trainer.OverflowLoss, p.Plan.Scaling.RawLoss(p.loss))}
 }
 
-// appendHessians appends the Hessians of all outputs, in the format of layout.hessians.
-func (p *pass) appendHessians(part []float32) []float32 {
+// putHessians writes the Hessians of all outputs to zeroed memory, in the format of layout.hessians.
+func (p *pass) putHessians(dst []float32) {
 	for k := range p.outputs {
-		diagonal, others := p.output(p.diagonal, k), make([]float64, 4*p.Effects())
+		own, diagonal := dst[k*p.layout.hessians():], p.output(p.diagonal, k)
 		for term, s := range p.shapes {
 			if at := k*len(p.shapes) + term; p.cells[at] != nil {
+				effects, others := p.effects(diagonal, term), buffer.View[[4]float32](own[p.each+4*p.First(term):][:4*s.size])
 				for node, row := range s.toHessian(p.moments[at]) {
-					p.effects(diagonal, term)[node] = row[0]
-					copy(others[4*(p.First(term)+node):], row[1:])
+					effects[node], others[node] = row[0], [4]float32{float32(row[1]), float32(row[2]), float32(row[3]), float32(row[4])}
 				}
 			}
 		}
-		part = append(append(part, linalg.Singles(diagonal)...), linalg.Singles(others)...)
+		linalg.Round(own[:p.each], diagonal)
 	}
-	return part
 }
