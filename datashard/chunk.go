@@ -3,6 +3,8 @@ package datashard
 import (
 	"bytes"
 
+	"github.com/zeebo/xxh3"
+
 	"parley/datashard/format/csv"
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
@@ -43,7 +45,9 @@ type scanChunk struct {
 	// unlabelled counts the lines that were skipped for lack of a label.
 	unlabelled int64
 
-	copied []byte // the memory of canonical, if that is not the text itself
+	hash   rowsHash // of the rows
+	buffer []byte   // the memory of lines
+	copied []byte   // the memory of canonical, if that is not the text itself
 }
 
 func (st *SplitStore) newScanChunk(s *decodedSplit) *scanChunk {
@@ -59,6 +63,17 @@ func (c *scanChunk) findRows() {
 	c.at.Reset()
 	c.labels.reset()
 	c.format.rows(c)
+}
+
+// hashRows sets c.hash, once the rows are found.
+func (c *scanChunk) hashRows() {
+	c.canonicalize()
+	hash, begin := rowsHash{}, 0
+	for _, end := range c.ends {
+		hash.add(xxh3.Hash(c.canonical[begin:end]))
+		begin = end
+	}
+	c.hash = hash
 }
 
 // canonicalize sets the text that is hashed: the rows, each terminated by \n. Usually that needs no copy.

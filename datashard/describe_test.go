@@ -127,9 +127,9 @@ func TestSameOnAnyCores(t *testing.T) {
 	dir := write(t, layouts(generate(3000, 9))["mixed"]...)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	var first *plan.Manifest
-	for _, cores := range []int{1, 2, 5} {
+	for _, cores := range []int{1, 2, 12} { // the last has several for each decompressed file
 		runtime.GOMAXPROCS(cores)
-		d := open(t, dir, Options{})
+		d := open(t, dir, Options{MemoryLimit: 1000, TempDir: t.TempDir()})
 		d.listing.sizes.chunk = 1000
 		m := manifestOf(t, d)
 		if first == nil {

@@ -3,6 +3,7 @@ package datashard
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -166,24 +167,33 @@ func (f *textFile) random() io.ReaderAt {
 func (f *textFile) eachChunk(ctx context.Context, id plan.SplitID, cuts []int64, sizes sizeLimits, do func(lineRange) error) error {
 	var lines lineRange
 	var buffer []byte
-	lo, end := f.byteRange(id)
-	for n := 1; lo < end; n++ {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		hi, read := min(lo+sizes.chunk, end), lines.read
-		if cuts != nil {
-			hi, read = cuts[n], lines.whole
-		}
-		if err := read(f, &buffer, lo, hi, sizes.line); err != nil {
+	for _, read := range f.chunks(id, cuts, sizes) {
+		if err := read(ctx, &lines, &buffer); err != nil {
 			return err
 		}
 		if err := do(lines); err != nil {
 			return err
 		}
-		lo = hi
 	}
 	return nil
+}
+
+// chunkReader sets lines to those of one chunk. Their text may be in *buffer.
+type chunkReader func(ctx context.Context, lines *lineRange, buffer *[]byte) error
+
+// chunks returns a reader for each chunk of eachChunk. They may be called concurrently.
+func (f *textFile) chunks(id plan.SplitID, cuts []int64, sizes sizeLimits) (all []chunkReader) {
+	for next, end := f.byteRange(id); next < end; {
+		lo, hi, read := next, min(next+sizes.chunk, end), (*lineRange).read
+		if cuts != nil {
+			hi, read = cuts[len(all)+1], (*lineRange).whole
+		}
+		all = append(all, func(ctx context.Context, lines *lineRange, buffer *[]byte) error {
+			return cmp.Or(context.Cause(ctx), read(lines, f, buffer, lo, hi, sizes.line))
+		})
+		next = hi
+	}
+	return all
 }
 
 // byteRange returns the bytes in which the lines of a split begin.

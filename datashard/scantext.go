@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"hash/crc32"
-
-	"github.com/zeebo/xxh3"
+	"math"
+	"runtime"
+	"slices"
+	"sort"
 
 	"parley/datashard/format/csv"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -30,7 +33,6 @@ type textScan struct {
 	longest int64 // the longest row allowed
 	id      plan.SplitID
 	split   *decodedSplit
-	chunk   *scanChunk
 	hash    rowsHash
 	offset  int64 // up to which the CRC of the last mark is computed
 }
@@ -57,17 +59,35 @@ func (st *SplitStore) scanText(ctx context.Context, id plan.SplitID, opened *ope
 func (st *SplitStore) scanTextAs(ctx context.Context, id plan.SplitID, opened *openSplit, quotes csv.Quotes, cuts []int64) (*decodedSplit, error) {
 	f := opened.data
 	s := &decodedSplit{openSplit: opened, scan: splitScan{header: opened.header, Quotes: quotes}}
-	t := &textScan{longest: st.listing.sizes.line, id: id, split: s, chunk: st.newScanChunk(s)}
+	t := &textScan{longest: st.listing.sizes.line, id: id, split: s}
 	if id.Part == 0 {
 		s.scan.Bytes = f.size
 	}
-	err := f.eachChunk(ctx, id, cuts, st.listing.sizes, func(lines lineRange) error {
+	cores := 1
+	switch f.at.(type) {
+	case pagedBytes, *spilledText: // a decompressed file is one split, so few such files would leave cores idle
+		cores = max(1, runtime.GOMAXPROCS(0)/len(st.listing.files))
+	}
+	chunks, errs := make([]*scanChunk, cores), make([]error, cores)
+	for readers := range slices.Chunk(f.chunks(id, cuts, st.listing.sizes), cores) {
 		st.listing.options.Progress()
-		t.chunk.lines = lines
-		return t.add(cuts != nil)
-	})
-	if err != nil {
-		return nil, err
+		parallel.Do(len(readers), math.MaxInt32, func(i int) {
+			if chunks[i] == nil {
+				chunks[i] = st.newScanChunk(s)
+			}
+			if errs[i] = readers[i](ctx, &chunks[i].lines, &chunks[i].buffer); errs[i] == nil {
+				chunks[i].findRows()
+				chunks[i].hashRows()
+			}
+		})
+		for i, c := range chunks[:len(readers)] {
+			if errs[i] != nil {
+				return nil, errs[i]
+			}
+			if err := t.add(c, cuts != nil); err != nil {
+				return nil, err
+			}
+		}
 	}
 	if s.marks != nil {
 		s.marks = append(s.marks, rowMark{row: s.scan.Rows, offset: t.offset})
@@ -76,27 +96,26 @@ func (st *SplitStore) scanTextAs(ctx context.Context, id plan.SplitID, opened *o
 	return s, nil
 }
 
-// add takes the chunk that was read.
-func (t *textScan) add(quoted bool) error {
-	c, s := t.chunk, &t.split.scan
-	c.findRows()
+// add takes the next chunk, whose rows were found and hashed.
+func (t *textScan) add(c *scanChunk, quoted bool) error {
+	s := &t.split.scan
 	if c.lines.tooLong {
-		return t.tooLong(quoted)
+		return t.tooLong(c, quoted)
 	}
-	c.canonicalize()
 	if c.quotes && !quoted {
 		return errQuotes
 	}
-	begin := 0
-	for i, end := range c.ends {
-		t.hash.add(xxh3.Hash(c.canonical[begin:end]))
-		begin = end
-		if marks := t.split.marks; marks == nil || c.lines.offset+int64(c.at.Starts[i])-marks[len(marks)-1].offset >= markBytes {
-			t.advance(int(c.at.Starts[i]))
-			t.split.marks = append(marks, rowMark{row: s.Rows + int64(i), offset: t.offset, line: s.Lines + int64(c.at.Lines[i])})
-		}
+	t.hash.join(c.hash.sum, int64(len(c.at.Starts)))
+	needsMark := func(i int) bool {
+		marks := t.split.marks
+		return marks == nil || c.lines.offset+int64(c.at.Starts[i])-marks[len(marks)-1].offset >= markBytes
 	}
-	t.advance(len(c.lines.text))
+	for n := len(c.at.Starts); n > 0 && needsMark(n-1); {
+		i := sort.Search(n, needsMark)
+		t.advance(c, int(c.at.Starts[i]))
+		t.split.marks = append(t.split.marks, rowMark{row: s.Rows + int64(i), offset: t.offset, line: s.Lines + int64(c.at.Lines[i])})
+	}
+	t.advance(c, len(c.lines.text))
 	s.Labels.merge(&c.labels, func(l plan.Label) (int, int64) { return 0, s.Lines + l.Line })
 	s.ZeroID = s.ZeroID || c.peek.Zero
 	s.Lines += int64(c.at.Total)
@@ -107,8 +126,8 @@ func (t *textScan) add(quoted bool) error {
 
 // advance extends the CRC of the last mark's segment up to a position in the chunk's text. It excludes a final newline
 // that was added because the file lacks one.
-func (t *textScan) advance(to int) {
-	lines, marks := &t.chunk.lines, t.split.marks
+func (t *textScan) advance(c *scanChunk, to int) {
+	lines, marks := &c.lines, t.split.marks
 	offset := min(lines.offset+int64(to), t.split.data.size)
 	if len(lines.text) == 0 || offset <= t.offset {
 		return
@@ -121,7 +140,7 @@ func (t *textScan) advance(to int) {
 }
 
 // tooLong is the error of the row after those of the chunk.
-func (t *textScan) tooLong(quoted bool) error {
+func (t *textScan) tooLong(c *scanChunk, quoted bool) error {
 	if t.id.Part > 0 { // its line number is not known
 		return errUndivided
 	}
@@ -129,6 +148,6 @@ func (t *textScan) tooLong(quoted bool) error {
 	if quoted {
 		what, remedy = "row that begins here", "close its quotes, or split it"
 	}
-	line := t.split.header.Lines + t.split.scan.Lines + int64(t.chunk.at.Total) + 1
+	line := t.split.header.Lines + t.split.scan.Lines + int64(c.at.Total) + 1
 	return param.Errorf(param.Invalid, "%s:%d: the %s is longer than %d bytes: %s", t.split.data.path, line, what, t.longest, remedy)
 }
