@@ -99,6 +99,9 @@ func newFitting(j *job.Job, train, test *plan.Manifest) (f *featureFit, err erro
 // again returns another pass if this one has shown that columns must be parsed as other types, or has only surveyed
 // the text. Otherwise it returns nil. The training data decides the types of both datasets.
 func (f *featureFit) again(j *job.Job) (*featureFit, error) {
+	if f.trainScan.LikelyTimes != nil && !f.train.ConfirmsTimes() {
+		return f.withTypes(j, nil)
+	}
 	read, fits := f.train.Readings()
 	if fits && (f.test == nil || f.test.Fits(read)) || f.trainScan.Read != nil {
 		next, err := f.train.AfterSurvey(f.trainScan)
@@ -107,13 +110,18 @@ func (f *featureFit) again(j *job.Job) (*featureFit, error) {
 		}
 		return newFitting(j, next, f.testScan)
 	}
+	return f.withTypes(j, read)
+}
+
+// withTypes returns a pass with the given column types. If read is nil, the pass infers them all.
+func (f *featureFit) withTypes(j *job.Job, read map[string]string) (*featureFit, error) {
 	train := *f.trainScan
-	train.Read = read
+	train.Read, train.LikelyTimes = read, nil
 	if f.testScan == nil {
 		return newFitting(j, &train, nil)
 	}
 	test := *f.testScan
-	test.Read = read
+	test.Read, test.LikelyTimes = read, nil
 	return newFitting(j, &train, &test)
 }
 

@@ -8,6 +8,7 @@ import (
 	"parley/internal/feature/datastats"
 	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
 )
@@ -93,10 +94,33 @@ func (s *ScanResult) plainLabels() bool {
 	return least >= -largest && most <= largest && most-least >= 1
 }
 
+// GuessTimes sets Manifest.LikelyTimes to the columns whose first row has an ISO datetime.
+func (s *ScanResult) GuessTimes(ctx context.Context) {
+	const leastRows = 1 << 13 // a second pass over fewer rows takes only milliseconds
+	m := s.Manifest
+	if m.Rows < leastRows || m.Sparse || !s.NeedsFit() || !s.source.Spec.Automatic() || s.source.Spec.Earlier != "" {
+		return
+	}
+	want := s.schema.plan.Want()
+	// After an error there is no guess, and the fit reports the error.
+	_ = s.locator.cells(ctx, s.schema.newRowParser(m), []plan.Shard{{Rows: 1}}, want, func(r *rowParser, _ rowRun) error {
+		r.table.Expand()
+		for i, column := range want {
+			if c := &r.table.Columns[i]; !r.table.Bad.Has(0) && !c.IsMissing(0) {
+				text := c.AppendText(nil, 0)
+				if _, ok := cell.ParseISO(text); ok && cell.HasDateShape(text) {
+					m.LikelyTimes = append(m.LikelyTimes, s.schema.names[column])
+				}
+			}
+		}
+		return nil
+	})
+}
+
 // ReadLike makes the manifest of a scan read its rows like those of the training data.
 func (s *ScanResult) ReadLike(like *plan.Manifest) error {
 	m := s.Manifest
-	m.ZeroBased, m.Label, m.Read = like.ZeroBased, like.Label, like.Read
+	m.ZeroBased, m.Label, m.Read, m.LikelyTimes = like.ZeroBased, like.Label, like.Read, like.LikelyTimes
 	if m.Label != "" && !slices.Contains(s.schema.names, m.Label) {
 		return param.Errorf(param.Invalid, "%s: has no column %s, which is the label in the training data: evaluation needs labeled rows (the columns are %s)", s.source.Path, table.Quote(m.Label), nameList(s.schema.names))
 	}

@@ -103,3 +103,17 @@ func TestShiftInValidationRows(t *testing.T) {
 		t.Errorf("the predictions are %v, want 4 and 5", got)
 	}
 }
+
+// TestDatesOnlyAtFirst: the first row suggests a datetime column, but all rows decide its type.
+func TestDatesOnlyAtFirst(t *testing.T) {
+	t.Parallel()
+	for later, isTime := range map[string]bool{"2024-02-01": true, "never": false} {
+		p := newPlace(t)
+		p.write("x.csv", "when,y\n"+strings.Repeat("2024-01-31,1\n"+later+",2\n", 5000))
+		p.write("job.yaml", "{data: {train: x.csv, test: x.csv, label: y}, model: {kind: linear}, output: out}")
+		o := p.run("train", "job.yaml")
+		if o.code != 0 || strings.Contains(o.stderr, "when: time") != isTime {
+			t.Errorf("%s: %s", later, o.stderr)
+		}
+	}
+}

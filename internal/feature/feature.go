@@ -56,6 +56,9 @@ type Spec struct {
 	Rules compat.DataRules
 	// Read has the column types and notations that data.read or an earlier pass has set.
 	Read map[string]cell.Reading
+	// LikelyTimes lists columns that begin with datetimes. If their type is inferred, a Fit reads them as datetimes at
+	// once, which saves the second pass. Its statistics are valid only if Fit.ConfirmsTimes.
+	LikelyTimes []string
 	// Kinds has the column types in the schema of a typed file: cell.AsNumber, cell.AsCategory or cell.AsTime.
 	Kinds map[string]cell.Reading
 	// Commas says that the files are comma-separated.
@@ -148,6 +151,7 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 		}
 		c.features()
 		c.readings()
+		c.assumeTimes()
 	}
 	c.warmStart()
 	c.plan.continueLexicon()

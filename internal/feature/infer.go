@@ -2,6 +2,7 @@ package feature
 
 import (
 	"cmp"
+	"slices"
 
 	"parley/internal/job/compat"
 	"parley/internal/numeric/stats"
@@ -66,7 +67,7 @@ func (f *Fit) profile(in *batchParser) {
 		switch {
 		case what == notProfiled:
 		case what == profileTimes || f.binding.readings[i].IsTime():
-			in.profileTimes(p, i)
+			in.profileTimes(p, i, slices.Contains(f.plan.spec.LikelyTimes, f.plan.names[i]))
 		default:
 			in.profileNumbers(p, i, f.mayHaveUnit(i))
 		}
@@ -86,12 +87,13 @@ func (f *Fit) mayHaveUnit(column int) bool {
 	return f.profileModes[column] == profileNumbers && !f.plan.auto.Has(name)
 }
 
-// profileTimes adds the cells of a datetime column to its profile.
-func (in *batchParser) profileTimes(p *coltype.Profile, column int) {
+// profileTimes adds the cells of a datetime column to its profile. If its type is only assumed, cells such as 20240131
+// count as the numbers that inference takes them for.
+func (in *batchParser) profileTimes(p *coltype.Profile, column int, assumed bool) {
 	c := in.column(column)
 	for row, state := range in.time(column).states {
 		switch {
-		case state == present:
+		case state == present && (!assumed || c.Kind == table.Time || cell.HasDateShape(in.cell(column, row))):
 			p.Others++
 			p.Times++
 		case in.bad[row]:

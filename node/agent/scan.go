@@ -46,6 +46,7 @@ func (w *jobData) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
+	train.GuessTimes(w.ctx)
 	_, tunes := method.HooksOf(j).(tuner)
 	train.Manifest.Unsampled = j.Model.About().Supervised() || tunes
 	response := &parleyv1.Scanned{Train: rpc.Pack(train.Manifest), Fit: train.NeedsFit()}

@@ -125,6 +125,8 @@ func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 		s.Read = readings(m.Read)
 		columns := table.NewIndex(m.Names)
 		maps.DeleteFunc(s.Read, func(name string, _ cell.Reading) bool { return !columns.Has(name) })
+	} else {
+		s.LikelyTimes = m.LikelyTimes
 	}
 	if s.Label == nil && m.Label != "" {
 		s.Label = &job.Label{Column: m.Label}
@@ -337,6 +339,11 @@ func (f *Collector) Readings() (read map[string]string, fits bool) {
 	return read, !changed && f.total().Settle(all)
 }
 
+// ConfirmsTimes reports whether Manifest.LikelyTimes were right. If not, the pass must be repeated without them.
+func (f *Collector) ConfirmsTimes() bool {
+	return f.total().ConfirmsTimes() && f.total().AllRows().ConfirmsTimes()
+}
+
 // Fits reports whether the statistics are valid under the column types of another dataset.
 func (f *Collector) Fits(read map[string]string) bool {
 	return read == nil || f.total().Settle(readings(read))
@@ -447,7 +454,7 @@ func (f *Collector) complete(m *plan.Manifest, s *feature.Summary) {
 	m.Nonzeros, m.MoreLabels, m.Labels = s.Nonzeros, s.MoreLabels, manifestLabels(s.Labels)
 	m.Warnings = slices.Concat(m.Warnings, UnmatchedKeys(m.Files[0].Path, f.total().AllRows().UnmatchedKeys()))
 	m.NameLabels()
-	m.Least = nil
+	m.Least, m.LikelyTimes = nil, nil
 	if l := s.Least; l != nil {
 		m.Least = &plan.Label{Value: l.Value, File: l.File, Line: l.Line}
 	}

@@ -28,9 +28,14 @@ func ParseISO(text []byte) (Time, bool) {
 	return t, ok
 }
 
+// HasDateShape reports whether a text begins like YYYY-MM-DD or YYYY/MM/DD, going by its separators.
+func HasDateShape(text []byte) bool {
+	return len(text) >= 10 && text[4] == text[7] && (text[4] == '-' || text[4] == '/')
+}
+
 // parseDate reads YYYY-MM-DD or YYYY/MM/DD at the start of cell.
 func parseDate(text []byte) (t Time, ok bool) {
-	if len(text) < 10 || text[4] != text[7] || text[4] != '-' && text[4] != '/' {
+	if !HasDateShape(text) {
 		return t, false
 	}
 	year, ok1 := Digits(text, 0, 4)
