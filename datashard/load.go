@@ -44,10 +44,15 @@ func (l *Loader) load(ctx context.Context, id param.ShardID, spare *batch.RowBuf
 		return nil, param.Errorf(param.Invalid, "%s: load data shard %d: there are %d", l.source.Path, id, len(l.manifest.Shards))
 	}
 	n := int(id) / l.shardsPerBlock
-	if l.bypassCache && l.shardsPerBlock == 1 && spare != nil {
+	block, err := l.cache.takeAhead(n), error(nil)
+	switch {
+	case block != nil:
+		l.cache.put(n, new(*block)) // for its other shards; put writes to the struct, which others may be reading
+	case l.bypassCache && l.shardsPerBlock == 1 && spare != nil:
 		return l.loadBlock(ctx, n, spare, true)
+	default:
+		block, err = l.cachedBlock(ctx, n)
 	}
-	block, err := l.cache.get(ctx, n, func() (*batch.CSR, error) { return l.loadBlock(ctx, n, new(batch.RowBuffer), true) })
 	if err != nil || l.shardsPerBlock == 1 {
 		return block, err
 	}
@@ -91,6 +96,11 @@ func (l *Loader) shards(n int) []plan.Shard {
 
 // maxBlockBytes bounds the text of a block, so that its nonzeros can be counted in 32 bits.
 const maxBlockBytes = 8 << 30
+
+// cachedBlock returns a block from the memory cache, into which it loads it if necessary.
+func (l *Loader) cachedBlock(ctx context.Context, n int) (*batch.CSR, error) {
+	return l.cache.get(ctx, n, func() (*batch.CSR, error) { return l.loadBlock(ctx, n, new(batch.RowBuffer), true) })
+}
 
 // loadBlock reads a block into dst from the disk cache. On a miss it parses the block, and caches it if keep is set.
 func (l *Loader) loadBlock(ctx context.Context, n int, dst *batch.RowBuffer, keep bool) (*batch.CSR, error) {

@@ -11,26 +11,36 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// ParseAhead parses shards into the caches until stop is set, so that a later Load is quick. It uses the cores that would
-// otherwise wait for the sample, and does nothing if the rows cannot be kept. It stops at an error, which that Load
-// meets again and reports.
-func (l *Loader) ParseAhead(ctx context.Context, shards []plan.Shard, stop *atomic.Bool) {
+// ParseAhead parses shards, and keeps each in memory for its first Load. It uses the cores that would otherwise wait for
+// the sample. It returns when stop is set, when the rows take maxBytes, or at an error, which that Load meets again and
+// reports.
+func (l *Loader) ParseAhead(ctx context.Context, shards []plan.Shard, maxBytes int64, stop *atomic.Bool) {
 	const samplingCores = 2 // for the statistics and for the baseline; in a cluster they often wait for other trainers
-	cores := runtime.GOMAXPROCS(0)
+	cores, blocks := runtime.GOMAXPROCS(0), len(shards)/l.shardsPerBlock
 	if !l.shared {
-		cores -= samplingCores
+		cores = max(0, cores-samplingCores)
 	}
-	if cores < 1 || l.disk == nil && l.bypassCache {
+	if l.checkTransform() != nil {
 		return
 	}
-	blocks := len(shards) / l.shardsPerBlock
+	var bytes atomic.Int64
 	parallel.Do(cores, math.MaxInt32, func(core int) {
-		var spare batch.RowBuffer
-		for block := core * blocks / cores; block < (core+1)*blocks/cores && ctx.Err() == nil && !stop.Load(); block++ {
-			runtime.Gosched() // requests for the sample go first
-			if _, err := l.load(ctx, shards[block*l.shardsPerBlock].ID, &spare); err != nil {
+		for i := core * blocks / cores; i < (core+1)*blocks/cores && ctx.Err() == nil && !stop.Load() && bytes.Load() < maxBytes; i++ {
+			n := int(shards[i*l.shardsPerBlock].ID) / l.shardsPerBlock
+			block, err := l.cachedBlock(ctx, n)
+			if err != nil {
 				return
 			}
+			l.cache.ahead.Store(n, block)
+			bytes.Add(block.Bytes())
+			runtime.Gosched() // requests for the sample go first
 		}
 	})
+}
+
+// takeAhead removes and returns a block that ParseAhead has kept, or returns nil.
+func (c *shardCache) takeAhead(n int) *batch.CSR {
+	found, _ := c.ahead.LoadAndDelete(n)
+	block, _ := found.(*batch.CSR)
+	return block
 }

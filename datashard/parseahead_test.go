@@ -11,14 +11,17 @@ import (
 // TestParseAhead: the rows that a trainer has parsed ahead are the holder's, and need no request when they are loaded.
 func TestParseAhead(t *testing.T) {
 	path := write(t, "x.csv", "label,price,shop\n"+salesAs("%d,%s,%s", sales(1000)))
-	for _, stopped := range []bool{false, true} {
+	for _, c := range []struct {
+		maxBytes          int64
+		stopped, requests bool
+	}{{1 << 20, false, false}, {1 << 20, true, true}, {1, false, true}} {
 		cluster := newTrainers(t, Source{Path: path, Spec: salesSpec()}, 3, 1<<20)
 		m := cluster.describe()
 		holder, reader := cluster.all[m.Splits[0].Holder[0]-'0'].last, cluster.all[2].last
 		var stop, requested atomic.Bool
-		stop.Store(stopped)
-		reader.shared, reader.cache, reader.bypassCache = true, newShardCache(1<<20), false
-		reader.ParseAhead(t.Context(), m.Shards, &stop)
+		stop.Store(c.stopped)
+		reader.shared, reader.cache, reader.shardsPerBlock = true, newShardCache(0), 1
+		reader.ParseAhead(t.Context(), m.Shards, c.maxBytes, &stop)
 		reader.options.Peers = func(ctx context.Context, holder string, r ExtentRequest, buffer *[]byte) (*Extent, error) {
 			requested.Store(true)
 			return cluster.fetch(ctx, holder, r, buffer)
@@ -30,8 +33,8 @@ func TestParseAhead(t *testing.T) {
 				t.Fatalf("shard %d: %v %s", s.ID, err, diff)
 			}
 		}
-		if requested.Load() != stopped {
-			t.Errorf("stopped: %t, but loading has requested rows: %t", stopped, requested.Load())
+		if requested.Load() != c.requests {
+			t.Errorf("%+v: loading has requested rows: %t", c, requested.Load())
 		}
 	}
 }

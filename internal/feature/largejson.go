@@ -41,8 +41,8 @@ func marshalHead(head transformHead) ([]byte, error) {
 		return rest, err
 	}
 	// The lists are measured first, so that each can be written straight to its place.
-	sizes, work := make([]int, len(lists)), len(lists)*longList*20
-	parallel.Do(len(lists), work, func(i int) { sizes[i] = listSize(lists[i]) })
+	sizes, plain, work := make([]int, len(lists)), make([]bool, len(lists)), len(lists)*longList*20
+	parallel.Do(len(lists), work, func(i int) { sizes[i], plain[i] = listSize(lists[i]) })
 	total := len(rest)
 	for _, size := range sizes {
 		total += size
@@ -58,30 +58,31 @@ func marshalHead(head transformHead) ([]byte, error) {
 		places[i], whole, rest = whole[len(whole):], whole[:len(whole)+size], after
 	}
 	parallel.Do(len(lists), work, func(i int) {
-		text := appendName(places[i], lists[i][0])
+		text := appendName(places[i], lists[i][0], plain[i])
 		for _, name := range lists[i][1:] {
-			text = appendName(append(text, ','), name)
+			text = appendName(append(text, ','), name, plain[i])
 		}
 	})
 	return append(whole, rest...), nil
 }
 
-// listSize returns the length of the JSON of some categories, with commas between them.
-func listSize(names []string) int {
-	size := len(names) - 1
+// listSize returns the length of the JSON of some categories, with commas between them, and whether none
+// of them needs an escape.
+func listSize(names []string) (size int, plain bool) {
+	size, plain = len(names)-1, true
 	for _, name := range names {
 		if dictionary.IsPlain([]byte(name)) {
 			size += len(name) + len(`""`)
 		} else {
-			size += len(appendName(nil, name))
+			size, plain = size+len(appendName(nil, name, false)), false
 		}
 	}
-	return size
+	return size, plain
 }
 
-// appendName appends the JSON of one element of binarySafeStrings.
-func appendName(text []byte, name string) []byte {
-	if dictionary.IsPlain([]byte(name)) {
+// appendName appends the JSON of one element of binarySafeStrings. plain says that it is known to need no escape.
+func appendName(text []byte, name string, plain bool) []byte {
+	if plain || dictionary.IsPlain([]byte(name)) {
 		return append(append(append(text, '"'), name...), '"')
 	}
 	list, _ := binarySafeStrings{name}.MarshalJSON() // every string has a JSON form

@@ -52,5 +52,8 @@ func (w *jobData) parseAhead(j *job.Job, rows *datashard.Loader) {
 		shards = append(shards, plan.Unit{Number: number}.FitShards(train)...)
 	}
 	p.units = nil
-	w.group.Go(func() { rows.ParseAhead(w.ctx, shards, &p.stop) })
+	// The workers take the rows into their own cache, which is larger. A node with little memory parses few.
+	const mostBytes, shareOfMemory = 128 << 20, 16
+	bytes := min(mostBytes, w.memory.Limit()/shareOfMemory)
+	w.group.Go(func() { rows.ParseAhead(w.ctx, shards, bytes, &p.stop) })
 }

@@ -69,6 +69,9 @@ func (w *workers) addShares(attachment func(param.RangeID) []float32) error {
 			return param.Errorf(param.Invalid, "range %d: its solver state differs from that of range 0", id)
 		}
 		linalg.AddScaled(entries, s.entries, 1)
+		if id == 0 && len(s.gram) > 0 {
+			w.gram = slices.Grow(w.gram, 2*packedGramSize(len(w.method.Head)))
+		}
 		w.gram = append(w.gram, s.gram...)
 	}
 	w.totals = slices.Concat(tree.Total(), entries)
