@@ -32,12 +32,14 @@ type heldCategories struct {
 const maxHeldMemory = 128 << 20
 
 // Up to fewRows rows, the coordinator merges the categories faster than the trainers would exchange them.
-const fewRows = 1 << 16
+// For terms, that also holds up to littleText bytes.
+const fewRows, littleText = 1 << 16, 32 << 20
 
 // NewFitPass returns a pass whose units describe up to limit bad rows each.
 func NewFitPass(train, test *Fitter, limit int64) *FitPass {
 	p := &FitPass{Train: train, Test: test, limit: limit}
-	if train.plan.DropsSingles() && train.rows.manifest.Rows > fewRows {
+	manyTerms := train.plan.TermsRecur() && train.rows.textBytes() > littleText
+	if (train.plan.DropsSingles() || manyTerms) && train.rows.manifest.Rows > fewRows {
 		options := *train.rows.options
 		options.MemoryLimit = min(options.MemoryLimit, maxHeldMemory)
 		p.spooler = newSpooler(options, 0)

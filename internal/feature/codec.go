@@ -18,7 +18,7 @@ import (
 
 // A marshaled Fit consists of fitMagic, which ends with the format's version, the plan's fingerprint, the values that
 // Fit.code lists, and the CRC32C of all that.
-const fitMagic = "PFIT\x05"
+const fitMagic = "PFIT\x06"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 

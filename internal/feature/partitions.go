@@ -7,6 +7,7 @@ import (
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/dictionary"
+	"parley/internal/text"
 )
 
 // A column of ids has millions of values, and most of them occur once. One node would take longer to merge their counts
@@ -28,6 +29,7 @@ type partitionSection struct {
 	held   bool // the counts are of held-out rows
 	names  dictionary.Dictionary
 	counts []int64
+	terms  []byte // a marshaled text.Counter; a section that has one has nothing else
 
 	// The following are only set in a merged partition.
 	kept, dropped coltype.CategoryStats // of the values in names, and of the others
@@ -46,7 +48,7 @@ func (s *partitionSection) reset(column string, held bool) {
 
 // code encodes or decodes the section. To decode, it must be reset.
 func (s *partitionSection) code(c *stats.Codec) {
-	s.column, s.held, s.full = c.Text(s.column), c.Flag(s.held), c.Flag(s.full)
+	s.column, s.held, s.full, s.terms = c.Text(s.column), c.Flag(s.held), c.Flag(s.full), c.Bytes(s.terms)
 	for _, x := range []*coltype.CategoryStats{&s.kept, &s.dropped} {
 		c.Counts(&x.Distinct, &x.Recurring, &x.Bytes, &x.Words)
 	}
@@ -84,12 +86,12 @@ func (p *Plan) DropsSingles() bool {
 	return len(p.config.Auto) > 0 && p.autoMinCount() > 1 && p.spec.Earlier == "" && !p.spec.Stream
 }
 
-// DetachCategories removes the categories of the inferred columns from f, and returns them in CategoryPartitions encoded
-// partitions.
+// DetachCategories removes the categories of the inferred columns and the terms from f, as far as DropsSingles and
+// TermsRecur allow, and returns them in CategoryPartitions encoded partitions.
 func (f *Fit) DetachCategories() [][]byte {
 	var sections [CategoryPartitions]partitionSection
-	encoded := make([][]byte, CategoryPartitions)
-	for side := f; side != nil; side = side.held {
+	encoded := f.detachTerms()
+	for side := f; side != nil && f.plan.DropsSingles(); side = side.held {
 		for i, column := range f.plan.config.Auto {
 			d := &side.auto[i].values
 			if len(d.counts) == 0 {
@@ -119,6 +121,9 @@ func (f *Fit) DetachCategories() [][]byte {
 func (f *Fit) AttachCategories(partition []byte) error {
 	f.all = nil
 	return new(partitionSection).each(partition, func(s *partitionSection) error {
+		if len(s.terms) > 0 {
+			return f.attachTerms(s.terms)
+		}
 		side, i := f, f.plan.auto.Of(s.column)
 		if s.held {
 			side = f.held
@@ -176,6 +181,7 @@ func (c *reducedColumn) isFull(side int) bool {
 type CategoryReducer struct {
 	columns []*reducedColumn
 	byName  map[string]*reducedColumn
+	terms   [2]*text.Counter // of the training data and of the test data
 	section partitionSection // scratch memory
 }
 
@@ -185,6 +191,9 @@ func (r *CategoryReducer) Add(partition []byte, test bool) error {
 		r.byName = map[string]*reducedColumn{}
 	}
 	return r.section.each(partition, func(s *partitionSection) error {
+		if len(s.terms) > 0 {
+			return r.addTerms(s.terms, test)
+		}
 		if r.byName[s.column] == nil {
 			r.byName[s.column] = &reducedColumn{name: s.column}
 			r.columns = append(r.columns, r.byName[s.column])
@@ -197,7 +206,7 @@ func (r *CategoryReducer) Add(partition []byte, test bool) error {
 // Finish returns the merged partitions for AttachCategories. They lack most values that occur in a single row of both
 // datasets together.
 func (r *CategoryReducer) Finish() (train, test []byte) {
-	sets, s := [2]*stats.Codec{stats.NewEncoder(nil), stats.NewEncoder(nil)}, &r.section
+	sets, s := [2]*stats.Codec{encodeTerms(r.terms[0]), encodeTerms(r.terms[1])}, &r.section
 	for _, column := range r.columns {
 		for side := range column.counts {
 			if column.section(s, side); len(s.counts) > 0 || s.full {

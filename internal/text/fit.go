@@ -109,6 +109,9 @@ func (f *termSelection) tally(all sortedRun) {
 // IsWordLike reports whether a term, without its field's prefix, has at least two characters and no punctuation or
 // symbols.
 func IsWordLike(term []byte) bool {
+	if !slices.ContainsFunc(term, func(b byte) bool { return b-'a' >= 26 && b-'0' >= 10 }) { // the usual case
+		return len(term) > 1
+	}
 	term = term[bytes.IndexByte(term, ':')+1:]
 	table, characters := classes(), 0
 	for _, r := range string(bytes.TrimSpace(term)) {

@@ -15,6 +15,7 @@ import (
 	"parley/datashard"
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/process/panics"
 )
@@ -128,6 +129,23 @@ func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 		if (reduced > rows) != (name != "min_count") {
 			t.Errorf("%s: the trainers have dropped %d bytes", name, reduced)
 		}
+	}
+}
+
+// Terms that trainers merge give the same vocabulary and IDF, without those of the test data.
+func TestReducedTermsGiveTheSameManifest(t *testing.T) {
+	spec := feature.Spec{Rules: feature.Rules, Label: &job.Label{Column: "label"}, Text: &job.Text{Field: job.ColumnNames{"rare"},
+		Weight: "tfidf", IDF: "smooth", NGrams: []int{1, 1}, Stop: job.StopWords{Language: "none"}, MinDF: 2, MaxDF: 1}}
+	large := strings.ReplaceAll(idTable(0, 70_000), ",k", ","+strings.Repeat("k", 480))
+	trainData, testData := scanned(t, large, spec), scanned(t, idTable(1, 1000), spec)
+	want := panics.Must(collect(t, plan.SetTrain, trainData, spec, nil).Train(trainData.manifest))
+	pass := datashard.NewFitPass(trainData.fitter, testData.fitter, 5)
+	train, test := collect(t, plan.SetTrain, trainData, spec, pass), collect(t, plan.SetTest, testData, spec, pass)
+	if reduce(t, pass, train, test) == 0 {
+		t.Error("the trainers have merged no terms")
+	}
+	if got := panics.Must(train.Train(trainData.manifest)); !reflect.DeepEqual(want, got) {
+		t.Errorf("the manifests differ: %d columns, want %d", got.Columns, want.Columns)
 	}
 }
 
