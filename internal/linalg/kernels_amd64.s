@@ -2154,7 +2154,7 @@ loop:
 	RET
 
 // func addRows16AVX2(sums *float64, matrix *float32, offsets *uint32, index *uint32, values *float32, stride int, n int)
-// Requires: AVX
+// Requires: AVX, MMX+
 TEXT ·addRows16AVX2(SB), NOSPLIT, $0-56
 	MOVQ n+48(FP), CX
 	MOVQ index+24(FP), DX
@@ -2165,6 +2165,8 @@ TEXT ·addRows16AVX2(SB), NOSPLIT, $0-56
 	MOVQ stride+40(FP), R10
 	SHLQ $0x02, R10
 	MOVL (R8), AX
+	MOVL (R8)(CX*4), R11
+	SUBQ $0x30, R11
 
 row:
 	MOVL    4(R8), R9
@@ -2176,21 +2178,28 @@ row:
 	JGE     end
 
 nonzero:
-	MOVL         (DX)(AX*4), R11
-	IMULQ        R10, R11
-	ADDQ         DI, R11
+	CMPQ       AX, R11
+	JGE        add
+	MOVL       192(DX)(AX*4), R12
+	IMULQ      R10, R12
+	PREFETCHT0 (DI)(R12*1)
+
+add:
+	MOVL         (DX)(AX*4), R12
+	IMULQ        R10, R12
+	ADDQ         DI, R12
 	VBROADCASTSS (BX)(AX*4), X4
 	VCVTPS2PD    X4, Y4
-	VCVTPS2PD    (R11), Y5
+	VCVTPS2PD    (R12), Y5
 	VMULPD       Y4, Y5, Y5
 	VADDPD       Y5, Y0, Y0
-	VCVTPS2PD    16(R11), Y5
+	VCVTPS2PD    16(R12), Y5
 	VMULPD       Y4, Y5, Y5
 	VADDPD       Y5, Y1, Y1
-	VCVTPS2PD    32(R11), Y5
+	VCVTPS2PD    32(R12), Y5
 	VMULPD       Y4, Y5, Y5
 	VADDPD       Y5, Y2, Y2
-	VCVTPS2PD    48(R11), Y5
+	VCVTPS2PD    48(R12), Y5
 	VMULPD       Y4, Y5, Y5
 	VADDPD       Y5, Y3, Y3
 	INCQ         AX
@@ -2250,7 +2259,7 @@ loop:
 	RET
 
 // func addRows4AVX2(sums *float64, matrix *float32, offsets *uint32, index *uint32, values *float32, stride int, n int)
-// Requires: AVX
+// Requires: AVX, MMX+
 TEXT ·addRows4AVX2(SB), NOSPLIT, $0-56
 	MOVQ n+48(FP), CX
 	MOVQ index+24(FP), DX
@@ -2261,6 +2270,8 @@ TEXT ·addRows4AVX2(SB), NOSPLIT, $0-56
 	MOVQ stride+40(FP), R10
 	SHLQ $0x02, R10
 	MOVL (R8), AX
+	MOVL (R8)(CX*4), R11
+	SUBQ $0x30, R11
 
 row:
 	MOVL    4(R8), R9
@@ -2269,12 +2280,19 @@ row:
 	JGE     end
 
 nonzero:
-	MOVL         (DX)(AX*4), R11
-	IMULQ        R10, R11
-	ADDQ         DI, R11
+	CMPQ       AX, R11
+	JGE        add
+	MOVL       192(DX)(AX*4), R12
+	IMULQ      R10, R12
+	PREFETCHT0 (DI)(R12*1)
+
+add:
+	MOVL         (DX)(AX*4), R12
+	IMULQ        R10, R12
+	ADDQ         DI, R12
 	VBROADCASTSS (BX)(AX*4), X1
 	VCVTPS2PD    X1, Y1
-	VCVTPS2PD    (R11), Y2
+	VCVTPS2PD    (R12), Y2
 	VMULPD       Y1, Y2, Y2
 	VADDPD       Y2, Y0, Y0
 	INCQ         AX
@@ -2319,7 +2337,7 @@ loop:
 	RET
 
 // func addRows16AVX512(sums *float64, matrix *float32, offsets *uint32, index *uint32, values *float32, stride int, n int)
-// Requires: AVX, AVX512F
+// Requires: AVX, AVX512F, MMX+
 TEXT ·addRows16AVX512(SB), NOSPLIT, $0-56
 	MOVQ n+48(FP), CX
 	MOVQ index+24(FP), DX
@@ -2330,6 +2348,8 @@ TEXT ·addRows16AVX512(SB), NOSPLIT, $0-56
 	MOVQ stride+40(FP), R10
 	SHLQ $0x02, R10
 	MOVL (R8), AX
+	MOVL (R8)(CX*4), R11
+	SUBQ $0x30, R11
 
 row:
 	MOVL    4(R8), R9
@@ -2339,14 +2359,21 @@ row:
 	JGE     end
 
 nonzero:
-	MOVL           (DX)(AX*4), R11
-	IMULQ          R10, R11
-	ADDQ           DI, R11
+	CMPQ       AX, R11
+	JGE        add
+	MOVL       192(DX)(AX*4), R12
+	IMULQ      R10, R12
+	PREFETCHT0 (DI)(R12*1)
+
+add:
+	MOVL           (DX)(AX*4), R12
+	IMULQ          R10, R12
+	ADDQ           DI, R12
 	VCVTPS2PD.BCST (BX)(AX*4), Z2
-	VCVTPS2PD      (R11), Z3
+	VCVTPS2PD      (R12), Z3
 	VMULPD         Z2, Z3, Z3
 	VADDPD         Z3, Z0, Z0
-	VCVTPS2PD      32(R11), Z3
+	VCVTPS2PD      32(R12), Z3
 	VMULPD         Z2, Z3, Z3
 	VADDPD         Z3, Z1, Z1
 	INCQ           AX

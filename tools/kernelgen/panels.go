@@ -249,6 +249,9 @@ func (k *row) scatter(to operand.Mem, y []reg.VecVirtual) {
 	}
 }
 
+// prefetchDistance is how many nonzeros ahead addRows prefetches the rows of the matrix.
+const prefetchDistance = 48
+
 func addRows(c *build.Context, columns int, wide bool) {
 	registers, _ := path(wide)
 	name := fmt.Sprintf("addRows%d%s", columns, registers)
@@ -258,12 +261,21 @@ func addRows(c *build.Context, columns int, wide bool) {
 	sums, matrix, offsets, last := k.pointer("sums"), k.pointer("matrix"), k.pointer("offsets"), k.GP64()
 	k.stride = k.strides("stride", 4)
 	k.MOVL(operand.Mem{Base: offsets}, k.index.As32())
+	prefetched := k.GP64() // the nonzeros before this one have another prefetchDistance after them
+	k.MOVL(operand.Mem{Base: offsets, Index: k.count, Scale: 4}, prefetched.As32())
+	k.SUBQ(operand.U8(prefetchDistance), prefetched)
 	k.Label("row")
 	k.MOVL(operand.Mem{Base: offsets, Disp: 4}, last.As32())
 	acc := k.loadDoubles(sums, columns)
 	k.CMPQ(k.index, last)
 	k.JGE(operand.LabelRef("end"))
 	k.Label("nonzero")
+	k.CMPQ(k.index, prefetched)
+	k.JGE(operand.LabelRef("add"))
+	ahead := k.loadUint32(k.at(k.columns, 4).Offset(4 * prefetchDistance))
+	k.IMULQ(k.stride, ahead)
+	k.PREFETCHT0(operand.Mem{Base: matrix, Index: ahead, Scale: 1})
+	k.Label("add")
 	k.gather(acc, operand.Mem{Base: k.here(matrix)})
 	k.countUp(k.index, last, "nonzero")
 	k.Label("end")

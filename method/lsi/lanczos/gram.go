@@ -24,11 +24,11 @@ type gramMultiplier struct {
 	center  centering       // of the current product
 }
 
-// cachedRowBytes is a trainer's memory for cached rows. Their transpose takes as much again.
+// cachedRowBytes is the unit of memory for cached rows (see cacheLimit). Their transpose takes as much again.
 const cachedRowBytes = 32 << 20
 
-// With more than maxCachedColumns columns no rows are cached. A panel then exceeds the CPU cache, and scattering is
-// faster because it prefetches.
+// With more than maxCachedColumns columns a worker caches all of its rows or none. A few rows would not repay the sweep
+// over the columns of their transpose.
 const maxCachedColumns = 1 << 16
 
 // newGramMultiplier reads and caches shards, up to most bytes.

@@ -138,3 +138,26 @@ func testGram(t *testing.T, center float32) {
 		t.Error("no error of a shard that cannot be read")
 	}
 }
+
+// memoryLimit is a trainer.MemoryGuard that grants everything.
+type memoryLimit int64
+
+func (m memoryLimit) Limit() int64                      { return int64(m) }
+func (memoryLimit) Require(int64, string, string) error { return nil }
+
+// With many columns, a worker caches all its rows if its node has the memory, and otherwise none.
+func TestCachedRows(t *testing.T) {
+	p := planOf(t, 700)
+	p.Train.Columns = maxCachedColumns
+	p = plan.New(p.Job, p.Train)
+	for limit, uncached := range map[memoryLimit]int{1 << 30: 0, 1 << 15: len(p.Pass(1))} {
+		w, a := new(Lanczos).Worker(trainer.NewHost(trainer.Config{Plan: p, Memory: limit})).(*hostWorkers), assignment{plan: p}
+		if err := w.Prepare(a); err != nil {
+			t.Fatal(err)
+		}
+		g, _ := w.grams.Load(a)
+		if got := len(g.(*gramMultiplier).shards); got != uncached {
+			t.Errorf("with %d bytes, %d shards are not cached, want %d", limit, got, uncached)
+		}
+	}
+}

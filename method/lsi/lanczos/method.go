@@ -27,7 +27,7 @@ func (l *Lanczos) Server(param.Span) ps.Method { return l }
 
 // Worker returns the part of the method that runs on a trainer.
 func (l *Lanczos) Worker(h *trainer.Host) trainer.FullBatch {
-	p := &hostWorkers{DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, solver: l}
+	p := &hostWorkers{DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, host: h, solver: l}
 	if l.Center {
 		p.mean = make([]float32, p.rows())
 	}

@@ -1,6 +1,8 @@
 package lanczos
 
 import (
+	"context"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -13,13 +15,14 @@ import (
 type hostWorkers struct {
 	trainer.DenseWorkers
 	position
+	host        *trainer.Host
 	solver      *Lanczos
 	panel       []float32   // the panel of phase 0, stored stripe by stripe; see sumsAtOnce
 	mean        []float32   // with Center, the mean of the data column of each row of the panel
 	attachments [][]float32 // each range's attachment, without the header and the panel
 	sums        trainer.BufferPool[float64]
 	parts       trainer.BufferPool[float32]
-	grams       sync.Map // of param.Worker to *gramMultiplier
+	grams       sync.Map // of trainer.Assignment to *gramMultiplier
 }
 
 func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
@@ -48,13 +51,38 @@ func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
 }
 
 func (p *hostWorkers) Prepare(a trainer.Assignment) error {
-	most := cachedRowBytes / int64(p.Plan.Job.Run.Workers)
-	if p.rows() > maxCachedColumns {
-		most = 0
+	most, err := p.cacheLimit(a)
+	if err != nil {
+		return err
 	}
 	g, err := newGramMultiplier(p.Plan, a, most)
-	p.grams.Store(a.Worker(), g)
+	p.grams.Store(a, g)
+	context.AfterFunc(a.Context(), func() { p.grams.Delete(a) })
 	return err
+}
+
+// cacheLimit returns how many bytes of its rows a worker may cache. A trainer spends cachedRowBytes for each core if all
+// its rows then fit, as they often do on a cluster. Caching only some of them is not worth that much memory.
+func (p *hostWorkers) cacheLimit(a trainer.Assignment) (int64, error) {
+	shards := p.Plan.Pass(a.Worker())
+	if len(shards) == 0 {
+		return 0, nil
+	}
+	first, err := a.Load(shards[0], nil)
+	if err != nil {
+		return 0, err
+	}
+	room := cachedRowBytes * int64(runtime.GOMAXPROCS(0))
+	if memory := p.host.Config().Memory; memory != nil && memory.Limit() > 0 {
+		room = min(room, memory.Limit()/16)
+	}
+	switch share := room / int64(max(1, len(p.host.Status()))); {
+	case first.Bytes()*int64(len(shards)) <= share:
+		return share, nil
+	case p.rows() > maxCachedColumns:
+		return 0, nil
+	}
+	return cachedRowBytes / int64(p.Plan.Job.Run.Workers), nil
 }
 
 // sumsAtOnce limits the number of float64 sums that a worker holds. The wide panel of the last passes would dominate
@@ -133,7 +161,10 @@ func (p *hostWorkers) multiply(a trainer.Assignment) (c *trainer.Contribution, e
 	for _, span := range p.Plan.Ranges {
 		c.Parts = append(c.Parts, p.parts.Get(span.Len()/p.Plan.Width*width))
 	}
-	g, _ := p.grams.Load(a.Worker())
+	g, assigned := p.grams.Load(a)
+	if !assigned {
+		return nil, context.Cause(a.Context())
+	}
 	p.stripes(func(from, to int) {
 		if err == nil {
 			c.Rows, err = g.(*gramMultiplier).multiply(a, p.mean, p.panel[from*all:to*all], to-from, c.Parts, from, width, &p.sums)
