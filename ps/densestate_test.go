@@ -65,3 +65,28 @@ func TestDenseState(t *testing.T) {
 		}
 	}
 }
+
+// Held pulls share one copy of the attachment, which later rounds leave intact. Worker 0 may get another attachment.
+func TestSharedAttachment(t *testing.T) {
+	const workers = 3
+	r := NewRange(Spec{Span: param.Span{Hi: 2}, Width: 1, Workers: workers, PerTally: 1, Method: new(summingSolver)})
+	var responses []PullResponse
+	for round := range param.Round(2) {
+		for w := range param.Worker(workers) {
+			r.Pull(Pull{Worker: w, Round: round + 1, Lend: true}, PullTicket(w))
+			some, err := r.Push(Push{Worker: w, Round: round, Change: linalg.AppendWords([]float32{1, 2}, []float64{1})})
+			if err != nil {
+				t.Fatal(err)
+			}
+			responses = append(responses, some...)
+		}
+	}
+	for i, got := range responses {
+		if want := [][]float32{{3, 6, 1, 3}, {6, 12, 2, 3}}[i/workers]; !slices.Equal(got.Values, want) {
+			t.Errorf("response %d is %v, want %v", i, got.Values, want)
+		}
+	}
+	if a, b, c := responses[3], responses[4], responses[5]; &a.Values[0] == &b.Values[0] || &b.Values[0] != &c.Values[0] || b.Done == nil {
+		t.Error("workers 1 and 2, and only they, must borrow the same memory")
+	}
+}

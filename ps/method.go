@@ -40,7 +40,7 @@ type State interface {
 	Read(dst []float32, offsets []uint32, previous bool)
 	// Attachment returns the method's own message to the workers, such as their next task. Its slices are concatenated
 	// and follow the parameters in the response to a pull. A trainer pulls once for all of its workers, and w is the
-	// first of them.
+	// first of them. Only worker 0 may get another attachment than the others.
 	Attachment(w param.Worker, previous bool) [][]float32
 
 	// Accepts reports whether a contribution to the current round is well formed.

@@ -1,9 +1,14 @@
 package ps
 
-import "parley/internal/param"
+import (
+	"slices"
+
+	"parley/internal/param"
+)
 
 // releasePulls responds to the held pulls whose version now exists.
 func (r *Range) releasePulls() (answers []PullResponse) {
+	var shared []float32
 	for w, held := range r.held {
 		still := held[:0]
 		for _, h := range held {
@@ -11,12 +16,27 @@ func (r *Range) releasePulls() (answers []PullResponse) {
 				still = append(still, h)
 				continue
 			}
-			answers = append(answers, r.respond(&h.pull, h.ticket))
+			if !r.sharesResponse(&h.pull) {
+				answers = append(answers, r.respond(&h.pull, h.ticket))
+				continue
+			}
+			if shared == nil {
+				shared = slices.Concat(stateOf(r.parameters).Attachment(h.pull.Worker, false)...)
+			}
+			answers = append(answers, PullResponse{Ticket: h.ticket, Values: shared, Done: func() {}})
 		}
 		clear(held[len(still):])
 		r.held[w] = still
 	}
 	return answers
+}
+
+// sharesResponse reports whether a pull gets only the attachment that is the same for all workers but the first. One
+// copy then serves all trainers, and stays in the CPU cache while it is sent.
+func (r *Range) sharesResponse(p *Pull) bool {
+	state := stateOf(r.parameters)
+	_, packed := state.(PackedState)
+	return state != nil && !packed && p.Lend && len(p.Offsets) == 0 && p.Worker > 0
 }
 
 // mustWait reports whether a pull for a round has to be held until there is a newer
