@@ -23,8 +23,7 @@ func tightestGroup() (limit int64, dir string) {
 	if syscall.Sysinfo(&machine) != nil {
 		return 0, ""
 	}
-	groups, _ := os.ReadFile("/proc/self/cgroup") // without it there are none
-	return leastLimit("/sys/fs/cgroup", string(groups), int64(machine.Totalram)*int64(machine.Unit))
+	return leastLimit("/sys/fs/cgroup", readKernelFile("/proc/self/cgroup"), int64(machine.Totalram)*int64(machine.Unit))
 }
 
 // leastLimit returns the lowest limit below most among some cgroups and their ancestors, and that cgroup's directory.
@@ -36,8 +35,8 @@ func leastLimit(root, groups string, most int64) (least int64, dir string) {
 		controllers, group, _ := strings.Cut(rest, ":")
 		file, known := limitFiles[controllers]
 		for at := path.Clean("/" + group); known; at, known = path.Dir(at), at != "/" {
-			text, _ := os.ReadFile(path.Join(root, controllers, at, file))
-			if limit, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && limit < least { // not "max"
+			text := readKernelFile(path.Join(root, controllers, at, file))
+			if limit, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64); err == nil && limit < least { // not "max"
 				least, dir = limit, path.Join(root, controllers, at)
 			}
 		}
@@ -54,13 +53,11 @@ func measureMemory() (used, limit int64) {
 	used = memoryUsed()
 	limit, group := recentGroup()
 	if group != "" {
-		stat, _ := os.ReadFile(path.Join(group, "memory.stat"))
-		limit = max(1, limit-usedByOthers(string(stat), used))
+		stat := readKernelFile(path.Join(group, "memory.stat"))
+		limit = max(1, limit-usedByOthers(stat, used))
 	}
-	if info, err := os.ReadFile("/proc/meminfo"); err == nil {
-		if available, known := availableIn(string(info)); known {
-			limit = min(limit, used+available)
-		}
+	if available, known := availableIn(readKernelFile("/proc/meminfo")); known {
+		limit = min(limit, used+available)
 	}
 	return used, limit
 }
@@ -116,12 +113,8 @@ func availableIn(info string) (bytes int64, known bool) {
 // memoryUsed returns how much memory this process takes. Mapped files do not count: the system can drop
 // their pages.
 func memoryUsed() int64 {
-	text, err := os.ReadFile("/proc/self/statm")
 	var size, resident, files int64
-	if err == nil {
-		_, err = fmt.Sscan(string(text), &size, &resident, &files)
-	}
-	if err != nil {
+	if _, err := fmt.Sscan(readKernelFile("/proc/self/statm"), &size, &resident, &files); err != nil {
 		return 0
 	}
 	return (resident - files) * int64(os.Getpagesize())

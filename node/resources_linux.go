@@ -39,10 +39,7 @@ func processorTime() time.Duration {
 }
 
 // machineIdle returns the summed idle time of the machine's cores, or 0 if it is unknown.
-func machineIdle() time.Duration {
-	text, _ := os.ReadFile("/proc/stat") // without it, the result is 0
-	return idleIn(string(text))
-}
+func machineIdle() time.Duration { return idleIn(readKernelFile("/proc/stat")) }
 
 // idleIn returns the idle time in the text of /proc/stat, including that of cores that waited for storage.
 func idleIn(text string) time.Duration {
