@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job/kind"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 )
@@ -71,31 +72,42 @@ func Topics(m *artifact.Model, top int) ([]Topic, error) {
 		return nil, err
 	}
 	defer file.Close()
-	topics, row := make([]Topic, m.Sizes().Components), make([]float32, m.Columns)
-	sums, tensor := make([]float64, len(topics)), m.Layout().Tensors[0].Name
-	for k := range topics {
-		if err := file.ReadFloat32(row, tensor, int64(k)*m.Columns); err != nil {
-			return nil, err
+	topics, tensor := make([]Topic, m.Sizes().Components), m.Layout().Tensors[0].Name
+	sums, errs := make([]float64, len(topics)), make([]error, len(topics))
+	const topicsPerBuffer = 8
+	parallel.Spans(len(topics), topicsPerBuffer, len(topics)*int(m.Columns), func(lo, hi int) {
+		row := make([]float32, m.Columns)
+		for k := lo; k < hi; k++ {
+			errs[k] = file.ReadFloat32(row, tensor, int64(k)*m.Columns)
+			topics[k].Terms, sums[k] = topTerms(row, top)
 		}
-		t := Topic{Topic: k, Terms: []Weight{}}
-		sum, least := 0.0, float32(0)
-		for c, v := range row {
-			sum += float64(v)
-			if v > least || -v > least {
-				t.Terms = insert(t.Terms, Weight{Column: int64(c), Weight: v}, top)
-				least = cutoff(t.Terms, top)
-			}
+	})
+	for k, t := range topics {
+		if errs[k] != nil {
+			return nil, errs[k]
 		}
-		sums[k] = sum
+		topics[k].Topic = k
 		for i := range t.Terms {
 			t.Terms[i].Feature = m.FeatureName(names, t.Terms[i].Column)
 		}
-		topics[k] = t
 	}
 	if m.Layout().Tensor("singular_values") != nil {
 		return topics, setTriplets(topics, file)
 	}
 	return topics, setShares(topics, sums, file)
+}
+
+// topTerms returns up to top of a topic's weights, those farthest from 0, and the sum of all.
+func topTerms(row []float32, top int) (terms []Weight, sum float64) {
+	terms, least := []Weight{}, float32(0)
+	for c, v := range row {
+		sum += float64(v)
+		if v > least || -v > least {
+			terms = insert(terms, Weight{Column: int64(c), Weight: v}, top)
+			least = cutoff(terms, top)
+		}
+	}
+	return terms, sum
 }
 
 func setTriplets(topics []Topic, file *artifact.TensorFile) error {
