@@ -27,7 +27,7 @@ const (
 	// Files differ in cost and storage varies, so a trainer only counts as slow if it takes lateFactor times as long as
 	// expected, and minLateSeconds longer.
 	lateFactor, minLateSeconds = 1.5, 1.0
-	// minReadSpeed keeps a wrong measurement from leaving a trainer without work, and so without a further measurement.
+	// minReadSpeed limits the harm of a wrong measurement. The trainer usually keeps some work, and is measured again.
 	minReadSpeed = 0.2
 )
 
@@ -63,6 +63,8 @@ func (m *readMeter) adopt() {
 		durations, units = append(durations, s.seconds), append(units, s.seconds/s.expected)
 	}
 	usual, unit := lowerMedian(durations), lowerMedian(units)
+	// The others have fetched rows from a trainer that is already known to be slow, so their delay is no evidence.
+	hadSlow := m.members.any(func(x *member) bool { return x.speed > 0 })
 	for _, x := range m.members {
 		s := m.shares[x.Node]
 		if s == nil || s.seconds == 0 {
@@ -75,7 +77,7 @@ func (m *readMeter) adopt() {
 		switch late := s.seconds >= lateFactor*limit && s.seconds-limit >= minLateSeconds; {
 		case speed*lateFactor > 1:
 			x.speed = 0
-		case late && speed < before:
+		case late && speed < before && (!hadSlow || x.speed > 0):
 			x.speed = speed
 			m.logf("balance", x.Node, "node %s took %.1f s to read its rows, where %.1f s were expected: it gets a smaller share", x.Node, s.seconds, due)
 		case speed > before:
@@ -90,10 +92,9 @@ func lowerMedian(values []float64) float64 {
 	return values[(len(values)-1)/2]
 }
 
-// reviewSpeeds forgets the speeds of readMeter before training, unless speedMeter can correct them: the method must be
-// full-batch, with so many workers that a slow trainer still gets some.
+// reviewSpeeds forgets the speeds of readMeter before training by a mini-batch method, which would never correct them.
 func (p *Placement) reviewSpeeds() {
-	if p.job.Method().FullBatch() && float64(p.job.Run.Workers)*minReadSpeed >= float64(len(p.readers())) {
+	if p.job.Method().FullBatch() {
 		return
 	}
 	for _, x := range p.members {

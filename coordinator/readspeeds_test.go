@@ -26,7 +26,9 @@ func readOnce(f *fixture, perUnit [4]float64, meanwhile func()) int {
 	}
 	for _, u := range slices.SortedFunc(slices.Values(us.list), func(a, b *workUnit) int { return cmp.Compare(seconds[a.node], seconds[b.node]) }) {
 		f.jobContext.now = began.Add(time.Duration(seconds[u.node] * float64(time.Second)))
-		us.finish(u)
+		if !u.done {
+			us.finish(u)
+		}
 	}
 	return share
 }
@@ -37,14 +39,15 @@ func TestSharesFollowReadingSpeed(t *testing.T) {
 		passes [][4]float64
 		want   int // the last trainer's share of the next pass
 	}{
-		"slow":             {[][4]float64{slow}, 6},
-		"still slow":       {[][4]float64{slow, slow}, 6},
-		"recovered":        {[][4]float64{slow, equal}, 16},
-		"partly recovered": {[][4]float64{slow, {1, 1, 1, 2}}, 9},
-		"extremely slow":   {[][4]float64{{1, 1, 1, 100}}, 4},
-		"a little slow":    {[][4]float64{{1, 1, 1, 1.4}}, 16},
-		"a brief pause":    {[][4]float64{{0.01, 0.01, 0.01, 0.06}}, 16},
-		"one has a cache":  {[][4]float64{{0.01, 1, 1, 1}}, 16},
+		"slow":                    {[][4]float64{slow}, 6},
+		"still slow":              {[][4]float64{slow, slow}, 6},
+		"recovered":               {[][4]float64{slow, equal}, 16},
+		"partly recovered":        {[][4]float64{slow, {1, 1, 1, 2}}, 9},
+		"extremely slow":          {[][4]float64{{1, 1, 1, 100}}, 4},
+		"a little slow":           {[][4]float64{{1, 1, 1, 1.4}}, 16},
+		"a brief pause":           {[][4]float64{{0.01, 0.01, 0.01, 0.06}}, 16},
+		"waits for a slow holder": {[][4]float64{{3, 1, 1, 1}, {3, 1, 1, 2}}, 19},
+		"one is very fast":        {[][4]float64{{0.01, 1, 1, 1}}, 16},
 	} {
 		f := start(t, parse(t), 1, 4)
 		for _, pass := range c.passes {
@@ -59,6 +62,11 @@ func TestSharesFollowReadingSpeed(t *testing.T) {
 	if got := readOnce(f, equal, func() {}); got != 16 {
 		t.Errorf("after a pass in which units were dealt again, the trainer gets %d", got)
 	}
+	f.scan.shared = &ScanOrder{Train: &SharedScan{Results: make([][]byte, 64)}}
+	readOnce(f, slow, func() { FitResponse{Unit: f.units.list[0].Unit, Cached: true}.apply(f.Machine, f.members.find("t1")) })
+	if got := readOnce(f, equal, func() {}); got != 16 {
+		t.Errorf("after a pass in which another trainer has used its cache, the trainer gets %d", got)
+	}
 }
 
 // TestReadingSpeedInTraining: only a job that goes on measuring its trainers starts with the speed of their reading.
@@ -66,7 +74,7 @@ func TestReadingSpeedInTraining(t *testing.T) {
 	for _, c := range []struct {
 		optimizer, workers string
 		want               int
-	}{{"newton", "32", 2}, {"newton", "8", 2}, {"sgd", "32", 8}} {
+	}{{"newton", "32", 2}, {"newton", "8", 0}, {"sgd", "32", 8}} {
 		f := start(t, parse(t, "run.batch=null", "optimizer.kind="+c.optimizer, "run.workers="+c.workers), 1, 4)
 		f.members.find("t4").speed = minReadSpeed
 		f.run(Training)

@@ -74,6 +74,7 @@ type FitResponse struct {
 	Merged []plan.Unit // further units that Fit and Bad include
 	Fit    []byte      // the encoded statistics, or the result of a unit of a scan or a task
 	Bad    []plan.BadRow
+	Cached bool // the trainer had some of this job's results in its cache, so its time says nothing about its speed
 	Err    error
 }
 

@@ -139,6 +139,9 @@ func (f FitResponse) apply(m *Machine, from *member) {
 		}
 		return
 	}
+	if f.Cached {
+		m.units.meter = nil
+	}
 	m.units.finish(u)
 	for _, merged := range f.Merged {
 		other := m.units.held(merged, from.Node)

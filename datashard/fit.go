@@ -62,7 +62,7 @@ func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detac
 	var keep func([]byte)
 	if f.key != "" {
 		key, _ := keyOf([]any{f.key, units, limit, detach}) // these types always marshal
-		encoded, keep = f.rows.options.Blocks.Recall(key, time.Time{})
+		encoded, keep = f.rows.options.recall(key, time.Time{})
 	}
 	if encoded != nil {
 		return encoded, nil, nil

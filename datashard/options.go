@@ -40,6 +40,8 @@ type Options struct {
 	Trainers func() int
 	// Progress is called often while a split is decoded. It may be nil.
 	Progress func()
+	// Recalled is called whenever Blocks has spared scanning or fitting some rows. It may be nil.
+	Recalled func()
 }
 
 // BlockCache is a cache of parsed rows that outlives the dataset.
@@ -104,4 +106,12 @@ func (o *Options) list(ctx context.Context, url string) ([]Object, error) {
 		return nil, err
 	}
 	return o.Remote.List(ctx, url)
+}
+
+// recall is BlockCache.Recall of o.Blocks.
+func (o *Options) recall(key string, changed time.Time) (text []byte, keep func(text []byte)) {
+	if text, keep = o.Blocks.Recall(key, changed); text != nil && o.Recalled != nil {
+		o.Recalled()
+	}
+	return text, keep
 }

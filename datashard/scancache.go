@@ -63,5 +63,5 @@ func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte))
 	}
 	key, _ := keyOf([]any{generation, source, sc.listing.keyNames, len(sc.listing.files) > 1, sc.listed != nil,
 		path, f.stamp, id.Part, id.Parts, id.Separator}) // these types always marshal
-	return sc.listing.options.Blocks.Recall(key, time.Unix(0, f.stamp.Changed))
+	return sc.listing.options.recall(key, time.Unix(0, f.stamp.Changed))
 }

@@ -164,7 +164,7 @@ func decodeSnapped(m *parleyv1.Snapped) coordinator.SnapshotResponse {
 }
 
 func decodeFitted(m *parleyv1.Fitted) (coordinator.FitResponse, error) {
-	f := coordinator.FitResponse{Unit: decodeUnit(m.GetUnit()), Fit: m.GetFit(), Err: rpc.FromFault(m.GetFault())}
+	f := coordinator.FitResponse{Unit: decodeUnit(m.GetUnit()), Fit: m.GetFit(), Cached: m.GetCached(), Err: rpc.FromFault(m.GetFault())}
 	if f.Err != nil {
 		return f, nil
 	}

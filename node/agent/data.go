@@ -44,6 +44,7 @@ type jobData struct {
 	// decodeTicks increases while a split is being decoded, here or on a trainer that this one waits for. It is added
 	// to each worker's activity counter, so that a worker that waits for decoding does not count as stalled.
 	decodeTicks atomic.Uint64
+	recalled    atomic.Bool // the cache on disk has spared some scanning or fitting
 }
 
 func (w *jobData) close() {
@@ -104,7 +105,7 @@ func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found *
 	options := datashard.Options{TempDir: config.DataDir, Remote: config.Remote, Permit: config.Permit, Address: config.Bind,
 		Peers: w.fetchRows(set == "test"), Trainers: w.peers.count, Progress: func() { w.decodeTicks.Add(1) }}
 	if data.Cache == "on" {
-		options.Blocks = config.Blocks
+		options.Blocks, options.Recalled = config.Blocks, func() { w.recalled.Store(true) }
 	}
 	if !config.Embedded {
 		options.MemoryLimit = clusterDecodedBytes
@@ -281,7 +282,7 @@ func (w *jobData) eachGroup(groups [][]*parleyv1.Unit, do func(context.Context, 
 }
 
 func (w *jobData) fitted(m *parleyv1.Fitted) {
-	m.Job = string(w.id)
+	m.Job, m.Cached = string(w.id), w.recalled.Load()
 	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: m}})
 }
 

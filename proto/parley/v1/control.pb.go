@@ -1443,7 +1443,8 @@ type Fitted struct {
 	Fit           []byte                 `protobuf:"bytes,3,opt,name=fit,proto3" json:"fit,omitempty"` // of feature.Fit, or the result of a unit of a scan
 	Bad           []byte                 `protobuf:"bytes,4,opt,name=bad,proto3" json:"bad,omitempty"` // packed []plan.BadRow
 	Fault         *Fault                 `protobuf:"bytes,5,opt,name=fault,proto3" json:"fault,omitempty"`
-	Merged        []*Unit                `protobuf:"bytes,6,rep,name=merged,proto3" json:"merged,omitempty"` // further units of the same set that fit and bad include
+	Merged        []*Unit                `protobuf:"bytes,6,rep,name=merged,proto3" json:"merged,omitempty"`  // further units of the same set that fit and bad include
+	Cached        bool                   `protobuf:"varint,7,opt,name=cached,proto3" json:"cached,omitempty"` // as in coordinator.FitResponse
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1518,6 +1519,13 @@ func (x *Fitted) GetMerged() []*Unit {
 		return x.Merged
 	}
 	return nil
+}
+
+func (x *Fitted) GetCached() bool {
+	if x != nil {
+		return x.Cached
+	}
+	return false
 }
 
 type Prepared struct {
@@ -5698,14 +5706,15 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04test\x18\x03 \x01(\fR\x04test\x12&\n" +
 	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x10\n" +
 	"\x03fit\x18\x05 \x01(\bR\x03fit\x12\x16\n" +
-	"\x06listed\x18\x06 \x01(\bR\x06listed\"\xb4\x01\n" +
+	"\x06listed\x18\x06 \x01(\bR\x06listed\"\xcc\x01\n" +
 	"\x06Fitted\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12#\n" +
 	"\x04unit\x18\x02 \x01(\v2\x0f.parley.v1.UnitR\x04unit\x12\x10\n" +
 	"\x03fit\x18\x03 \x01(\fR\x03fit\x12\x10\n" +
 	"\x03bad\x18\x04 \x01(\fR\x03bad\x12&\n" +
 	"\x05fault\x18\x05 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12'\n" +
-	"\x06merged\x18\x06 \x03(\v2\x0f.parley.v1.UnitR\x06merged\"D\n" +
+	"\x06merged\x18\x06 \x03(\v2\x0f.parley.v1.UnitR\x06merged\x12\x16\n" +
+	"\x06cached\x18\a \x01(\bR\x06cached\"D\n" +
 	"\bPrepared\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05fault\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05fault\"U\n" +
