@@ -40,14 +40,15 @@ type tallyHeader struct {
 
 // snapshotHeader and handoverHeader are described in docs/formats/range.md, with the sections.
 type snapshotHeader struct {
-	Version param.Version `json:"version"`
-	Since   param.Version `json:"since,omitempty"`
-	Applied int64         `json:"applied"`
-	Total   tallyHeader   `json:"total"`
-	Tallies []tallyHeader `json:"tallies"`
-	Clocks  []param.Round `json:"clocks,omitempty"`
-	Window  int64         `json:"window,omitempty"`
-	L2Clock [2]float64    `json:"l2_clock,omitzero"`
+	Version  param.Version   `json:"version"`
+	Since    param.Version   `json:"since,omitempty"`
+	Applied  int64           `json:"applied"`
+	Total    tallyHeader     `json:"total"`
+	Tallies  []tallyHeader   `json:"tallies"`
+	Clocks   []param.Round   `json:"clocks,omitempty"`
+	Window   int64           `json:"window,omitempty"`
+	L2Clock  [2]float64      `json:"l2_clock,omitzero"`
+	Progress json.RawMessage `json:"progress,omitempty"`
 }
 
 type handoverHeader struct {
@@ -76,7 +77,7 @@ func (s *Snapshot) Encode() (header []byte, sections []Section) {
 
 func (s *Snapshot) header() snapshotHeader {
 	h := snapshotHeader{Version: s.Version, Since: s.Since, Applied: s.Applied, Total: headerOf(s.Total), Clocks: s.Clocks,
-		Window: s.Window, L2Clock: s.L2Clock}
+		Window: s.Window, L2Clock: s.L2Clock, Progress: s.Progress}
 	for _, t := range s.Tallies {
 		h.Tallies = append(h.Tallies, headerOf(t))
 	}
@@ -155,7 +156,8 @@ type sectionDecoder struct {
 }
 
 func (d *sectionDecoder) snapshot(h snapshotHeader) *Snapshot {
-	s := &Snapshot{Version: h.Version, Since: h.Since, Applied: h.Applied, Total: h.Total.tally(), Clocks: h.Clocks, Window: h.Window, L2Clock: h.L2Clock}
+	s := &Snapshot{Version: h.Version, Since: h.Since, Applied: h.Applied, Total: h.Total.tally(), Clocks: h.Clocks, Window: h.Window, L2Clock: h.L2Clock,
+		Progress: h.Progress}
 	for _, t := range h.Tallies {
 		s.Tallies = append(s.Tallies, t.tally())
 	}

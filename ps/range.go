@@ -21,6 +21,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
+	"parley/ps/optim"
 )
 
 // ConsistencyMode says how stale the parameters may be that a worker computes with.
@@ -231,9 +232,10 @@ type Range struct {
 	total            LossTally
 	tallies          []LossTally
 	steps            []Step
-	lastFullSnapshot param.Version // the base of delta snapshots
-	contacted        bool          // a worker has pulled or pushed since the range came to its server
-	replicating      bool          // updates are recorded for a replica
+	restoredProgress optim.Progress // from a snapshot; it counts in that epoch while the method reports none
+	lastFullSnapshot param.Version  // the base of delta snapshots
+	contacted        bool           // a worker has pulled or pushed since the range came to its server
+	replicating      bool           // updates are recorded for a replica
 	updates          []Push
 }
 

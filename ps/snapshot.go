@@ -10,19 +10,20 @@ import (
 // Snapshot is the state of a range at a version, as a checkpoint stores it. It has no contributions to the
 // next round, terms or held pulls.
 type Snapshot struct {
-	Version param.Version
-	Since   param.Version // if above 0, this is a delta with the columns that changed since that version
-	Total   LossTally
-	Tallies []LossTally
-	Clocks  []param.Round // by worker, its next round; nil in bsp
-	Applied int64         // updates so far
-	Offsets []uint32      // ascending columns, relative to the span; nil for all
-	State   []float32     // slot-major
-	Recent  []uint32      // the touch counters of ssp and asp, laid out as State; nil in bsp
-	Memory  []float32     // the other state of a full-batch method (State.Save); otherwise nil
-	Seen    []uint32      // of Admission: columns, the contributions to each, and the version of the last one; else nil
-	Window  int64         // in ssp and asp, the rows of the window that is running
-	L2Clock [2]float64    // of optim.DeferredL2: at the version, and at the one before
+	Version  param.Version
+	Since    param.Version // if above 0, this is a delta with the columns that changed since that version
+	Total    LossTally
+	Tallies  []LossTally
+	Clocks   []param.Round // by worker, its next round; nil in bsp
+	Applied  int64         // updates so far
+	Offsets  []uint32      // ascending columns, relative to the span; nil for all
+	State    []float32     // slot-major
+	Recent   []uint32      // the touch counters of ssp and asp, laid out as State; nil in bsp
+	Memory   []float32     // the other state of a full-batch method (State.Save); otherwise nil
+	Seen     []uint32      // of Admission: columns, the contributions to each, and the version of the last one; else nil
+	Window   int64         // in ssp and asp, the rows of the window that is running
+	L2Clock  [2]float64    // of optim.DeferredL2: at the version, and at the one before
+	Progress []byte        // the JSON of a savedProgress, or nil
 }
 
 // Snapshot returns a copy of the range at its current version.
@@ -45,6 +46,7 @@ func (r *Range) SnapshotInto(s *Snapshot) {
 func (r *Range) saveCounters(s *Snapshot) {
 	s.Version, s.Applied, s.Total = r.version, r.applied, r.total
 	s.Tallies = append(s.Tallies[:0], r.tallies...)
+	s.Progress = r.saveProgress()
 	if t, ok := r.parameters.(*sparseParameters); ok {
 		s.L2Clock = t.clocks
 	}
@@ -142,7 +144,7 @@ func (r *Range) ApplyDelta(s *Snapshot) error {
 	}
 	r.version, r.applied, r.total = s.Version, s.Applied, s.Total
 	r.tallies = slices.Clone(s.Tallies)
-	r.steps = nil
+	r.loadProgress(s.Progress)
 	if state := stateOf(r.parameters); state != nil {
 		return r.loadState(state, s)
 	}

@@ -1,6 +1,8 @@
 package ps
 
 import (
+	"cmp"
+	"encoding/json"
 	"math"
 
 	"parley/internal/param"
@@ -12,9 +14,9 @@ type ProgressReporter interface {
 	Progress(rows int64) optim.Progress
 }
 
-// Step is the progress of a full-batch method in an epoch. It is only for display, so snapshots do not have it.
+// Step is the progress of a full-batch method in an epoch. It is only for display.
 type Step struct {
-	Known    bool // false for epochs from before the range was restored or moved
+	Known    bool // false for earlier epochs that a snapshot has left out
 	Accepted bool // the epoch's loss is that of a point which the method has accepted
 	// Fold, Weight and Done are as in optim.Progress.
 	Fold         int
@@ -31,7 +33,7 @@ func (r *Range) Steps() []Step { return r.steps }
 // progress returns nil for a method that reports none.
 func (r *Range) progress() *optim.Progress {
 	if state, ok := r.solver().(ProgressReporter); ok {
-		return new(state.Progress(r.round.tally.Rows))
+		return new(cmp.Or(state.Progress(r.round.tally.Rows), r.restoredProgress))
 	}
 	return nil
 }
@@ -42,6 +44,7 @@ func (r *Range) recordStep(before *optim.Progress) {
 	if before == nil || param.Round(r.version)%r.spec.PerTally != 0 {
 		return
 	}
+	r.restoredProgress = optim.Progress{}
 	now := r.progress()
 	step := Step{Known: true, Accepted: !before.Auxiliary && now.Objective != before.Objective, Fold: before.Fold, Weight: before.Weight, Done: now.Done}
 	if now.Measure == 0 && before.Objective != 0 {
@@ -51,6 +54,34 @@ func (r *Range) recordStep(before *optim.Progress) {
 		step.Excess = excess
 	}
 	r.steps = append(append(r.steps, make([]Step, max(0, len(r.tallies)-1-len(r.steps)))...), step)
+}
+
+// savedProgress is what a snapshot has for display. Without it, the losses of the epochs around a move or a rollback
+// would be reported as if no rows had been held out, and no step rejected.
+type savedProgress struct {
+	Steps   []Step `json:",omitempty"` // the last ones, which the coordinator may not have seen yet
+	Current optim.Progress
+}
+
+// saveProgress returns the JSON of a savedProgress, or nil.
+func (r *Range) saveProgress() json.RawMessage {
+	const mostSteps = 64
+	state, ok := r.solver().(ProgressReporter)
+	if !ok {
+		return nil
+	}
+	current := cmp.Or(state.Progress(0), r.restoredProgress)                                  // a snapshot has no rows of the next round
+	text, _ := json.Marshal(savedProgress{r.steps[max(0, len(r.steps)-mostSteps):], current}) // nil if a number is not finite
+	return text
+}
+
+// loadProgress is the inverse of saveProgress, once the tallies are restored.
+func (r *Range) loadProgress(text json.RawMessage) {
+	var saved savedProgress
+	if json.Unmarshal(text, &saved) == nil && len(saved.Steps) <= len(r.tallies) {
+		r.steps = append(make([]Step, len(r.tallies)-len(saved.Steps)), saved.Steps...)
+		r.restoredProgress = saved.Current
+	}
 }
 
 // Progress implements ProgressReporter.

@@ -197,5 +197,9 @@ func TestSameBitsOnMoreNodesWithRestarts(t *testing.T) {
 		if len(many.ranges) != 4 || !slices.Equal(many.model(), one.model()) {
 			t.Errorf("%s: %d ranges give another model", r, len(many.ranges))
 		}
+		got, want := many.ranges[0].Steps(), one.ranges[0].Steps()
+		if recent := max(0, len(want)-50); len(got) != len(want) || !slices.Equal(got[recent:], want[recent:]) {
+			t.Errorf("%s: the reported steps are %v, want %v", r, got, want)
+		}
 	}
 }

@@ -205,6 +205,7 @@ const (
 
 // evaluate takes the sums of a pass, and accepts the trial point or shortens the step.
 func (s *solver) evaluate(sums, scalars []float32) {
+	s.shown = s.path.progress() // a range that was just restored has none
 	pass := newPassSums(s.Outputs)
 	gram, _ := pass.fields().Cut(scalars) // cannot fail, since Sums has fixed the length
 	if s.path.passes == 0 && s.Prior {
