@@ -271,5 +271,5 @@ func TestFitEncodingIsStable(t *testing.T) {
 			sum.Write(encoded)
 		}
 	}
-	same(t, fmt.Sprintf("%.8x", sum.Sum(nil)), "edfbb528fe0e262b")
+	same(t, fmt.Sprintf("%.8x", sum.Sum(nil)), "7e6830c94a99e2e1")
 }

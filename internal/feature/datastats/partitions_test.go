@@ -132,11 +132,14 @@ func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 	}
 }
 
-// Terms that trainers merge give the same vocabulary and IDF, without those of the test data.
+// Terms that trainers merge give the same vocabulary and IDF, without those of the test data. Categories beside them keep
+// the values that occur once, if min_count asks for that.
 func TestReducedTermsGiveTheSameManifest(t *testing.T) {
 	spec := feature.Spec{Rules: feature.Rules, Label: &job.Label{Column: "label"}, Text: &job.Text{Field: job.ColumnNames{"rare"},
 		Weight: "tfidf", IDF: "smooth", NGrams: []int{1, 1}, Stop: job.StopWords{Language: "none"}, MinDF: 2, MaxDF: 1}}
+	spec.MinCount, spec.Features = 1, []job.Feature{{Ignore: "few"}}
 	large := strings.ReplaceAll(idTable(0, 70_000), ",k", ","+strings.Repeat("k", 480))
+	large = strings.NewReplacer(",r0-1", ",r0-", ",r0-2", ",r0-").Replace(large) // some now recur, so these are not taken for row ids
 	trainData, testData := scanned(t, large, spec), scanned(t, idTable(1, 1000), spec)
 	want := panics.Must(collect(t, plan.SetTrain, trainData, spec, nil).Train(trainData.manifest))
 	pass := datashard.NewFitPass(trainData.fitter, testData.fitter, 5)
