@@ -48,7 +48,7 @@ func TestInterruptedJobs(t *testing.T) {
 				ratio = got.Metrics.Train[metric] / want.Metrics.Train[metric] // their objectives have a penalty that they choose
 			}
 			t.Logf("the loss is %.4f times that of the earlier release", ratio)
-			searchesAgain := name == "default" && release != "3337e27" // and may find a better penalty
+			searchesAgain := name == "default" && (release == "dfe018b" || release == "225cd29") // and may find a better penalty
 			if got.Rows != want.Rows || !(ratio <= 1.01 && (ratio >= 0.99 || searchesAgain)) {
 				t.Errorf("%d rows and the objective %v, but the earlier release has %+v", got.Rows, got.Objective, want)
 			}
@@ -111,6 +111,14 @@ func placeInterrupted(t *testing.T, release, name string) *place {
 	if header, rows, _ := strings.Cut(p.read("table.csv"), "\n"); name == "adagrad-large" || name == "additive" {
 		p.write("large.csv", header+"\n"+strings.Repeat(rows, 150))
 	}
+	p.write("table.parquet", readFile(t, "testdata/interrupted/table.parquet"))
+	if name == "coordinator-large" {
+		lines := slices.Collect(strings.Lines(p.read("table.csv")))
+		for i, row := range lines[1:] {
+			lines[i+1] = fmt.Sprintf("%04000d,%s", i/2, row)
+		}
+		p.write("ids.csv", "id,"+strings.Join(lines, ""))
+	}
 	if source, ok := map[string]string{"stream": "table.csv", "stream-lda": "documents.csv"}[name]; ok {
 		lines := slices.Collect(strings.Lines(p.read(source)))
 		slices.Reverse(lines[1:])
@@ -126,7 +134,7 @@ func finishInterrupted(p *place, name string) string {
 	switch name {
 	case "stream", "stream-lda":
 		p.ok("train", "job.yaml")
-	case "coordinator", "raft":
+	case "coordinator", "coordinator-large", "raft":
 		jobs, _ := filepath.Glob(p.path("node/coordinator/job-*"))
 		if len(jobs) != 1 {
 			p.t.Fatalf("the coordinator has the jobs %v", jobs)
@@ -148,6 +156,7 @@ func TestInterruptedJobThatChanged(t *testing.T) {
 	for _, c := range []struct{ release, file, was, is string }{
 		{"3337e27", "table.csv", "-0.73,", "-0.74,"},
 		{"3337e27", "out/job.json", `"l2":0.001`, `"l2":0.002`},
+		{"607495f", "table.csv", "-0.73,", "-0.74,"},
 		{"617e3c4", "table.csv", "Oslo", "Bern"},
 		{"617e3c4", "out/job.json", `"epochs":8`, `"epochs":9`},
 	} {

@@ -4,6 +4,7 @@
 
 TestInterruptedJobs finishes them. result.json in an archive has what the release reports when nobody interrupts it.
 Jobs name their files by way of /proc/self/cwd, so that they run in any directory on Linux.
+table.parquet is conformance/table.csv as pyarrow writes it, in row groups of 250 rows.
 """
 
 import json
@@ -20,7 +21,7 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 CWD = "/proc/self/cwd/"
-RELEASES = ["617e3c4", "dfe018b", "225cd29", "3337e27"]
+RELEASES = ["617e3c4", "dfe018b", "225cd29", "3337e27", "607495f"]
 
 Job = dict[str, Any]
 
@@ -38,6 +39,10 @@ def job(data: Job, model: Job, optimizer: str = "", **run: Any) -> Job:
 DOCUMENTS = {"train": {"path": CWD + "documents.csv"}, "text": {"field": "text", "max_terms": 40}}
 ITEMS = table("price") | {"features": [{"category": "city"}, {"category": "item"}]}
 CURVE = table("visits", "large.csv") | {"features": [{"numeric": "a"}]}
+PARQUET = table("sold", "table.parquet")
+PARQUET["features"].append({"category": "item"})
+# Long ids make the transform so large that a coordinator stores it front coded.
+LONG_IDS = table("sold", "ids.csv") | {"features": [{"numeric": "a"}, {"category": "id"}]}
 EVENTS = {"train": {"path": CWD + "events.csv"}, "user": "user", "item": "item"}
 STREAM = {"train": {"path": CWD + "in", "format": "csv"}}
 STEPS: Job = {"epochs": 8, "batch": 32, "workers": 2}
@@ -70,6 +75,10 @@ CASES: dict[str, tuple[int, Job]] = {
     "gbdt": (3, job(table("sold", holdout=0.2), {"kind": "gbdt", "trees": 12, "leaves": 6})),
     "gbdt-default": (3, job(table("sold"), {"kind": "gbdt", "leaves": 4}) | {"optimizer": {"rate": 0.8}}),
     "als": (3, job(EVENTS, {"kind": "als", "rank": 4, "l2": 8, "alpha": 1, "passes": 12})),
+    "quasi_newton-parquet": (4, job(PARQUET, LOGISTIC, "quasi_newton", tolerance=1e-6)),
+    "quasi_newton-search": (4, job(PARQUET, {"kind": "logistic"}, "quasi_newton")),
+    "gbdt-parquet": (4, job(PARQUET, {"kind": "gbdt", "trees": 12, "leaves": 6})),
+    "coordinator-large": (4, job(LONG_IDS, LOGISTIC, "adagrad", **STEPS)),
     "stream": (2, job(table("sold", hash={"bits": 5}) | STREAM, LOGISTIC, until="now")),
     "stream-lda": (2, job(DOCUMENTS | STREAM, {"kind": "lda", "topics": 5}, until="now")),
     "coordinator": (0, job(table("sold", holdout=0.2), LOGISTIC, "adagrad", **STEPS)),
@@ -85,6 +94,9 @@ def prepare(folder: Path, spec: Job) -> None:
         shutil.copy(HERE.parent / "conformance" / name, folder)
     header, rows = (folder / "table.csv").read_text().split("\n", 1)
     (folder / "large.csv").write_text(header + "\n" + rows * 150)
+    ids = "".join(f"{i // 2:04000},{row}\n" for i, row in enumerate(rows.splitlines()))
+    (folder / "ids.csv").write_text(f"id,{header}\n{ids}")
+    shutil.copy(HERE / "table.parquet", folder)
     (folder / "job.yaml").write_text(json.dumps({"name": "job", "output": CWD + "out", **spec}))
 
 
@@ -170,7 +182,7 @@ def make(folder: Path, spec: Job) -> None:
             archive.writestr(path, content)
 
 
-CLUSTERS = ["coordinator", "raft"]
+CLUSTERS = ["coordinator", "coordinator-large", "raft"]
 COMMIT, BINARY = sys.argv[1], str(Path(sys.argv[2]).resolve())
 (HERE / COMMIT).mkdir(exist_ok=True)
 names = sys.argv[3:] or [name for name, (first, _) in CASES.items() if first <= RELEASES.index(COMMIT)]
