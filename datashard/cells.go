@@ -34,7 +34,7 @@ func (l *Loader) Place(ctx context.Context, row int64) (file string, line int64,
 	if row < 0 || row >= m.Rows {
 		return "", 0, param.Errorf(param.Invalid, "%s: there is no row %d: there are %d", l.source.Path, row, m.Rows)
 	}
-	err = l.locator.runs(ctx, row, 1, new([]byte), func(run rowRun) error {
+	err = l.locator.runs(ctx, row, 1, new(extentBuffer), func(run rowRun) error {
 		file, line = run.place(run.line)
 		return nil
 	})

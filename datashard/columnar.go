@@ -57,7 +57,7 @@ func (d *decoder) openTable(ctx context.Context, c columnSource, id plan.SplitID
 		return nil, err
 	}
 	s := &openSplit{header: &fileHeader{Names: names, Cells: len(want), Unpacked: u}}
-	t := &tableWriter{header: s.header}
+	t := &tableWriter{header: s.header, rows: d.rowsPerBlock(c, size, len(want))}
 	if d.source.LocalHash || d.source.Spec.Rules.Has(compat.BinaryNumbers) {
 		t.lines.numbers = longAsBits
 		if d.source.LocalHash || slices.ContainsFunc(want, func(i int) bool { return c.Schema().Fields[i].Vector }) {
@@ -65,7 +65,7 @@ func (d *decoder) openTable(ctx context.Context, c columnSource, id plan.SplitID
 		}
 	}
 	s.data, err = d.convertOnce(conversion{id: id, size: size, index: &t.tableIndex,
-		settings: []any{s.header, want, d.source.ShowTypes, t.lines.numbers},
+		settings: []any{s.header, want, d.source.ShowTypes, t.lines.numbers, t.rows},
 		write:    func(w *bufio.Writer) error { return t.decode(ctx, c, want, w) }})
 	if err != nil {
 		return nil, err
@@ -91,6 +91,7 @@ func (d *decoder) openSparse(ctx context.Context, c *columnar.File, id plan.Spli
 // columnSource reads the columns of an Arrow or Parquet file, or of a data file of a table.
 type columnSource interface {
 	Schema() columnar.Schema
+	Rows() int64 // of the whole file, or -1 if that is unknown
 	ShowTypes()
 	KeepCodes(rows int)
 	NextTable(dst *table.Batch, want []int) error

@@ -1,22 +1,39 @@
 package datashard
 
 import (
-	"bytes"
 	"encoding/binary"
 	"math"
 	"slices"
 
 	"parley/datashard/format/csv"
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/table"
 )
 
-// csvLines renders typed rows as csv for the data hash, so its output must never change. It works by column: the inner
-// loop has no branch on the kind, and each dictionary value is formatted once.
+// csvLines renders typed rows as csv for the data hash, so its output must never change. It formats each value of a
+// dictionary once, and then assembles the lines without a branch on the kind of a column.
 type csvLines struct {
-	lines     [][]byte
+	numbers numberEncoding
+
+	columns   []csvColumn
+	cells     []paddedCell // of all columns
+	long      []byte       // the cells that do not fit into a paddedCell
+	sequence  []uint16     // 0, 1, 2 and so on: the codes of a plain column
+	buffer    []byte       // has room for the longest line
 	formatted table.Column
-	numbers   numberEncoding
 }
+
+// csvColumn says that row i has cells[first+codes[i]].
+type csvColumn struct {
+	codes []uint16
+	first int
+}
+
+// paddedCell is a cell with its comma, which one move of a fixed size copies. Its last byte is the length of both. If that
+// is 0, the cell is in csvLines.long, and this has its offset there (8 bytes) and its length (4 bytes).
+type paddedCell [paddedBytes]byte
+
+const paddedBytes = 16
 
 // numberEncoding says how csvLines writes numbers: as decimal text, or as bits, the 8 bytes of the float64.
 type numberEncoding int
@@ -34,32 +51,85 @@ func (e numberEncoding) takesBits(x float64) bool {
 	return e == allAsBits || e == longAsBits && math.Abs(x) < 1e9 && math.RoundToEven(x*1e6)/1e6 != x
 }
 
-// of returns one csv line per row of b, with the given number of empty cells appended. The lines are valid until the
-// next call.
-func (w *csvLines) of(b *table.Batch, empty int) [][]byte {
-	const largeLine = 64 << 10
-	for len(w.lines) < b.Rows {
-		w.lines = append(w.lines, nil)
+// begin formats the cells of a batch of up to table.MaxCodes rows.
+func (w *csvLines) begin(b *table.Batch) {
+	for len(w.sequence) < b.Rows {
+		w.sequence = append(w.sequence, uint16(len(w.sequence)))
 	}
-	lines := w.lines[:b.Rows]
-	for i, line := range lines {
-		lines[i] = line[:0]
-		if cap(line) > max(largeLine, 4*len(line)) { // release a large buffer that only an earlier row needed
-			lines[i] = nil
-		}
-	}
+	w.columns, w.cells, w.long = w.columns[:0], w.cells[:0], w.long[:0]
+	room := 0
 	for i := range b.Columns {
-		if c := &b.Columns[i]; c.Codes != nil {
-			appendCells(lines, w.format(c.Values), c.Codes)
-		} else {
-			appendCells(lines, w.format(c), nil)
+		values, codes := &b.Columns[i], w.sequence
+		if values.Codes != nil {
+			values, codes = values.Values, values.Codes
 		}
+		w.columns = append(w.columns, csvColumn{codes, len(w.cells)})
+		room += w.addCells(w.format(values))
 	}
-	commas := bytes.Repeat([]byte{','}, empty)
-	for i, line := range lines {
-		lines[i] = append(append(line[:max(0, len(line)-1)], commas...), '\n')
+	w.buffer = buffer.Resize(w.buffer, room)
+}
+
+// addCells appends to w.cells, and returns the room that any of these cells needs in a line.
+func (w *csvLines) addCells(cells csvCells) (room int) {
+	const gap = 4 // a cache line, so that the cells of a row are not a power of two apart, and evict each other
+	first := len(w.cells)
+	w.cells = slices.Grow(w.cells, len(cells.starts)+gap)[:first+len(cells.starts)+gap]
+	text := cells.text[:cap(cells.text)]
+	for i, start := range cells.starts {
+		cell, size := &w.cells[first+i], int(cells.ends[i]-start)
+		switch rest := text[start:]; {
+		case size >= paddedBytes-1:
+			binary.LittleEndian.PutUint64(cell[:], uint64(len(w.long)))
+			binary.LittleEndian.PutUint64(cell[8:], uint64(size))
+			w.long, room = append(append(w.long, rest[:size]...), ','), max(room, size)
+			continue
+		case len(rest) >= paddedBytes:
+			*cell = paddedCell(rest)
+		default:
+			copy(cell[:], rest)
+		}
+		cell[size], cell[paddedBytes-1] = ',', byte(size+1)
 	}
-	return lines
+	return room + paddedBytes
+}
+
+// line returns a row of the batch of begin, with the given number of empty cells appended. It is valid until the next
+// call.
+func (w *csvLines) line(row, empty int) []byte {
+	line, n := w.buffer, 0
+	for rest := w.columns; len(rest) > 0; {
+		var done int
+		done, n = copyPadded(line, n, rest, w.cells, row)
+		if done == len(rest) {
+			break
+		}
+		cell := w.cells[rest[done].first+int(rest[done].codes[row])][:]
+		n += copy(line[n:], w.long[binary.LittleEndian.Uint64(cell):][:binary.LittleEndian.Uint64(cell[8:])+1])
+		rest = rest[done+1:]
+	}
+	line = line[:max(0, n-1)]
+	for range empty {
+		line = append(line, ',')
+	}
+	line = append(line, '\n')
+	w.buffer = line[:cap(line)]
+	return line
+}
+
+// copyPadded copies the cells of a row to line[n:], up to the first long one. It returns their number, and the new n.
+//
+//go:noinline
+func copyPadded(line []byte, n int, columns []csvColumn, cells []paddedCell, row int) (done, end int) {
+	for i := range columns {
+		cell := &cells[columns[i].first+int(columns[i].codes[row])]
+		size := int(cell[paddedBytes-1])
+		if size == 0 {
+			return i, n
+		}
+		*(*paddedCell)(line[n : n+paddedBytes : n+paddedBytes]) = *cell
+		n += size
+	}
+	return len(columns), n
 }
 
 // csvCells are cells as csv has them: cell i is text[starts[i]:ends[i]].
@@ -117,26 +187,4 @@ func isVerbatim(c *table.Column) bool {
 		odd |= uint64(b | (b - '-'))
 	}
 	return odd&0x8080808080808080 == 0
-}
-
-// appendCells appends a cell and a comma to each line. Line i gets cell codes[i], or cell i if codes is nil.
-func appendCells(lines [][]byte, cells csvCells, codes []byte) {
-	const short = 16 // shorter cells are copied by a fixed-size move, which avoids a call of memmove
-	text, starts, ends := cells.text[:cap(cells.text)], cells.starts, cells.ends[:len(cells.starts)]
-	for row := range lines {
-		i := row
-		if row < len(codes) {
-			i = int(codes[row])
-		}
-		line, start, size := &lines[row], int(starts[i]), int(ends[i]-starts[i])
-		n := len(*line)
-		if size >= short || n+short > cap(*line) || start+short > len(text) {
-			*line = append(append(slices.Grow(*line, size+short), text[start:start+size]...), ',')
-			continue
-		}
-		room := (*[short]byte)((*line)[n : n+short])
-		*room = [short]byte(text[start : start+short])
-		room[size] = ','
-		*line = (*line)[:n+size+1]
-	}
 }

@@ -12,7 +12,7 @@ import (
 // TestCSVLines compares with writing one cell after another.
 func TestCSVLines(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 5))
-	words := []string{"a", "0123456789abcde", "0123456789abcdef", strings.Repeat("x", 70), "", "a b", " a", "a\t", "a,b", `"`, "a\n", "\r", "é", "\uFEFFa", strings.Repeat("y", 40) + ","}
+	words := []string{"a", "0123456789abcd", "0123456789abcde", "0123456789abcdef", strings.Repeat("x", 70), "", "a b", " a", "a\t", "a,b", `"`, "a\n", "\r", "é", "\uFEFFa", strings.Repeat("y", 40) + ","}
 	var w csvLines
 	for range 300 {
 		b := table.Batch{Rows: 1 + r.IntN(9), Columns: make([]table.Column, 1+r.IntN(4))}
@@ -20,20 +20,21 @@ func TestCSVLines(t *testing.T) {
 			c, odd := table.Column{Kind: table.Kind(r.IntN(5) % 3)}, words[r.IntN(len(words))]
 			for range b.Rows {
 				c.Missing, c.Start = append(c.Missing, r.IntN(8) == 0), append(c.Start, uint32(len(c.Text)))
-				c.Text = append(c.Text, []string{odd, words[r.IntN(5)]}[r.IntN(2)]...)
+				c.Text = append(c.Text, []string{odd, words[r.IntN(6)]}[r.IntN(2)]...)
 				c.End, c.Numbers, c.Times = append(c.End, uint32(len(c.Text))), append(c.Numbers, float64(r.IntN(99))/7), append(c.Times, r.Int64())
 			}
 			if b.Columns[i] = c; r.IntN(2) == 0 {
 				b.Columns[i] = table.Column{Kind: c.Kind, Values: &c}
 				for range b.Rows {
-					b.Columns[i].Codes = append(b.Columns[i].Codes, byte(r.IntN(b.Rows)))
+					b.Columns[i].Codes = append(b.Columns[i].Codes, uint16(r.IntN(b.Rows)))
 				}
 			}
 		}
 		empty := r.IntN(3)
-		lines := w.of(&b, empty)
+		w.begin(&b)
 		b.Expand()
-		for row, line := range lines {
+		for row := range b.Rows {
+			line := w.line(row, empty)
 			cells := make([]string, len(b.Columns)+empty)
 			for i, c := range b.Columns {
 				cells[i] = string(csv.AppendCell(nil, c.AppendText(nil, row), ',', c.IsMissing(row)))

@@ -54,6 +54,9 @@ func (d *decoder) openDocuments(ctx context.Context, id plan.SplitID) (*openSpli
 func (*documentReader) ShowTypes()    {}
 func (*documentReader) KeepCodes(int) {}
 
+// Rows implements columnSource.
+func (*documentReader) Rows() int64 { return -1 }
+
 func (*documentReader) Schema() (s columnar.Schema) {
 	for _, name := range []string{"path", "folder", "text"} {
 		s.Fields = append(s.Fields, columnar.Field{Name: name, Kind: table.Text, Type: "string"})

@@ -32,7 +32,7 @@ type ExtentRequest struct {
 type Extent struct {
 	Data   []byte // whole lines of text, or blocks of typed rows
 	Rows   int64
-	Skip   int64  // how many rows of the first block precede the requested ones
+	Skip   int64  // how many rows of the blocks precede the requested ones
 	Line   int64  // of the first row in its file, from 1
 	Offset int64  // of text in its decompressed file
 	Digest uint64 // as in plan.Split
@@ -49,7 +49,7 @@ func (st *SplitStore) Extent(r ExtentRequest, buffer *[]byte) (*Extent, error) {
 		return nil, param.Errorf(param.NotOwner, "%s: the split is not decoded on this node", st.listing.source.Path)
 	}
 	e, err := st.readExtent(s, r, buffer)
-	if err != nil || s.table == nil || e.Rows >= blockRows {
+	if err != nil || s.table == nil || e.Rows >= max(blockRows, e.heldRows()/2) {
 		return e, err
 	}
 	return e, trimBlocks(e, rowRun{file: &st.listing.files[r.Split.File], text: e.Data, skip: e.Skip, rows: e.Rows, line: e.Line}, s.header.Cells)

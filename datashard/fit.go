@@ -114,10 +114,7 @@ func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datasta
 		split = f.newSplitFit(unit, part)
 		add = split.add
 	}
-	step := f.rows.shardsPerBlock
-	if f.rows.schema.format == typedFormat { // typed blocks are not aligned with shards, so read all at once
-		step = len(shards)
-	}
+	step := f.rows.shardsPerRead(len(shards))
 	for some := range slices.Chunk(shards, step) {
 		var bad []plan.BadRow
 		var err error

@@ -157,11 +157,10 @@ func tableLines(c *columnar.File) rowBatchFunc {
 	want := table.FirstColumns(len(c.Schema().Fields))
 	return func() (int, func([]byte, int) []byte, error) {
 		err := c.NextTable(&b, want)
-		var rows [][]byte
 		if err == nil {
-			rows = lines.of(&b, 0)
+			lines.begin(&b)
 		}
-		return b.Rows, func(dst []byte, row int) []byte { return append(dst, rows[row]...) }, err
+		return b.Rows, func(dst []byte, row int) []byte { return append(dst, lines.line(row, 0)...) }, err
 	}
 }
 

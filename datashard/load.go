@@ -176,8 +176,8 @@ func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, f
 	if err := appendRows(block, run, fit); err != nil {
 		return nil, err
 	}
-	if got := int64(block.Rows() - before); got != run.rows {
-		return nil, param.Errorf(param.Corrupt, "%s:%d: there are %d rows from here on, but there were %d when the file was scanned", run.file.path, run.line, got, run.rows)
+	if err := run.checkRows(block.Rows() - before); err != nil {
+		return nil, err
 	}
 	for _, b := range r.bad {
 		bad = append(bad, run.badRow(&r.at, b))

@@ -11,6 +11,7 @@ import (
 	"parley/internal/job/compat"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 	"parley/internal/rows/table"
 )
 
@@ -27,7 +28,8 @@ type rowParser struct {
 	table    table.Batch
 	at       table.RowOffsets
 	bad      table.BadRows
-	buffer   []byte
+	buffer   extentBuffer
+	builder  coded.Builder
 	block    batch.CSR // rows that are copied when they are complete
 	more     batch.CSR // rows that are appended to those of an earlier run
 }

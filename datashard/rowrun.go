@@ -56,14 +56,36 @@ func (l *rowLocator) splitOf(row int64) (plan.Split, int64) {
 	return l.splits[i], row - l.first[i]
 }
 
+// extentBuffer is the memory of a reader of one rowLocator.
+type extentBuffer struct {
+	data []byte
+	// last is the latest extent of typed rows, including the rows of its blocks that were not requested. A long block
+	// is thus read once for all its shards. first is the position of its first row in the dataset.
+	last  Extent
+	first int64
+}
+
+// bufferedExtent is the method extent, but takes the rows from the buffer if they are still there.
+func (l *rowLocator) bufferedExtent(ctx context.Context, first, rows int64, b *extentBuffer) (*Extent, error) {
+	if skip := first - b.first; 0 <= skip && skip < b.last.Rows {
+		return &Extent{Data: b.last.Data, Rows: min(rows, b.last.Rows-skip), Skip: skip, Line: b.last.Line + skip}, nil
+	}
+	b.last = Extent{}
+	e, err := l.extent(ctx, first, rows, &b.data)
+	if split, _ := l.splitOf(first); err == nil && l.layouts[split.File].Unpacked.Format == typedFormat.name {
+		b.last, b.first = Extent{Data: e.Data, Rows: e.heldRows(), Line: e.Line - e.Skip}, first-e.Skip
+	}
+	return e, err
+}
+
 // runs calls each with the rows [first, first+rows), in order. A run is valid during the call.
-func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *[]byte, each func(rowRun) error) error {
+func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *extentBuffer, each func(rowRun) error) error {
 	for end := first + rows; first < end; {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		split, from := l.splitOf(first)
-		e, err := l.extent(ctx, first, end-first, buffer)
+		e, err := l.bufferedExtent(ctx, first, end-first, buffer)
 		if err != nil {
 			return err
 		}
@@ -86,6 +108,15 @@ func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *[]byte
 }
 
 func (r *rowRun) typed() bool { return r.layout.Unpacked.Format == typedFormat.name }
+
+// checkRows returns an error unless parsing the run has given as many rows as the scan found.
+func (r *rowRun) checkRows(parsed int) error {
+	if int64(parsed) == r.rows {
+		return nil
+	}
+	return param.Errorf(param.Corrupt, "%s:%d: there are %d rows from here on, but there were %d when the file was scanned",
+		r.file.path, r.line, parsed, r.rows)
+}
 
 // badRow describes a bad row of the run, for display.
 func (r *rowRun) badRow(at *table.RowOffsets, b table.BadRow) plan.BadRow {

@@ -39,6 +39,8 @@ type Source struct {
 	// ReadOnce says that training reads each row only once, so that caching may not pay. ShortRuns makes samples
 	// consist of many short runs of rows instead of whole shards, which represents sorted data better.
 	ReadOnce, ShortRuns bool
+	// InOrder says that training will probably read long runs of rows, as full-batch methods do, and not single shards.
+	InOrder bool `json:"-"`
 	// Fitted, if not nil, has a trained model's preprocessing, which is applied instead of fitting Spec.
 	Fitted *FittedInput
 	// Like is set for a segment of a stream: it is the manifest of the stream's head, the first rows, to which the

@@ -6,19 +6,39 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+	"runtime"
 
 	"github.com/zeebo/xxh3"
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/internal/process/panics"
 	"parley/internal/rows/table"
 )
 
-// blockRows is the most rows of a block. The rows of Parquet and Arrow tables are decoded once, and kept
-// as a sequence of blocks (table.Batch.AppendBlock). A shard is read as the whole blocks that it overlaps.
-const blockRows = 512
+// The rows of Parquet and Arrow tables are decoded once, and kept as a sequence of blocks (table.Batch.AppendBlock). A
+// shard is read as the whole blocks that it overlaps, so a block has up to blockRows rows. Data that is read in order
+// has up to longBlockRows, since each value of a block's dictionaries is formatted, counted and looked up only once.
+const blockRows, longBlockRows = 512, 1 << 15
+
+// rowsPerBlock returns the most rows of a block of a file with the given size, of which some columns are read. No result
+// depends on it.
+func (d *decoder) rowsPerBlock(c columnSource, size int64, columns int) int {
+	const mostCells, mostStoredBytes, leastBlocks = 1 << 20, 4 << 20, 64
+	// Under older rules, the hash of a long integer depends on the others in its window of the file.
+	if !d.source.InOrder || !d.source.Spec.Rules.Has(compat.BinaryNumbers) || c.Rows() <= 0 || size <= 0 {
+		return blockRows
+	}
+	rowBytes := float64(size) / float64(c.Rows())
+	allRows := float64(d.listing.StoredBytes()) / rowBytes
+	if allRows < plan.CodedRows {
+		return blockRows
+	}
+	return max(blockRows, min(longBlockRows, mostCells/columns, int(mostStoredBytes/rowBytes), int(allRows/leastBlocks)))
+}
 
 // tableIndex describes the blocks of a split.
 type tableIndex struct {
@@ -49,17 +69,19 @@ func (x *tableIndex) split(s *openSplit) *decodedSplit {
 // tableWriter stores, hashes and indexes the batches of a split.
 type tableWriter struct {
 	tableIndex
-	header *fileHeader
-	hash   rowsHash
-	lines  csvLines
-	block  []byte
+	header  *fileHeader
+	rows    int // the most of a block
+	hash    rowsHash
+	encoder table.Encoder
+	lines   csvLines
+	block   []byte
 }
 
 // decode reads the columns want of all rows, which must be the first columns of the header, and writes them as blocks.
 // Decoding and writing run in separate goroutines, so that even a file with a single split uses two cores.
 func (w *tableWriter) decode(ctx context.Context, c columnSource, want []int, to io.Writer) error {
-	c.KeepCodes(blockRows)
-	n := batchesInFlight(c, len(want))
+	c.KeepCodes(w.rows)
+	n := batchesInFlight(c, w.rows*len(want))
 	free, decoded := make(chan *table.Batch, n), make(chan *table.Batch, n)
 	for range n {
 		free <- &table.Batch{Float32: w.lines.numbers != asShortestText}
@@ -97,11 +119,12 @@ func (w *tableWriter) decode(ctx context.Context, c columnSource, want []int, to
 	return err
 }
 
-// batchesInFlight returns how many decoded batches may be in use at once. It is 1 for very wide tables, and for all
+// batchesInFlight returns how many decoded batches of so many cells may be in use at once. It is 1 for all
 // sources but plain files, since their batches share memory.
-func batchesInFlight(c columnSource, columns int) int {
-	if _, plain := c.(*columnar.File); plain && columns <= 1024 {
-		return 4
+func batchesInFlight(c columnSource, cells int) int {
+	const mostCells = 2 << 20
+	if _, plain := c.(*columnar.File); plain && runtime.GOMAXPROCS(0) > 1 {
+		return max(1, min(4, mostCells/cells))
 	}
 	return 1
 }
@@ -109,7 +132,12 @@ func batchesInFlight(c columnSource, columns int) int {
 // add appends a batch as a block. Its rows are hashed as csv, so that a table has the data hash of the
 // csv file that it was made of, unless numbers are taken by their bits.
 func (w *tableWriter) add(b *table.Batch, to io.Writer) error {
-	for _, line := range w.lines.of(b, len(w.header.Names)-len(b.Columns)) {
+	if w.rows > blockRows { // writers stop using a dictionary when it gets large, although values still recur
+		b = w.encoder.Encode(b)
+	}
+	w.lines.begin(b)
+	for row := range b.Rows {
+		line := w.lines.line(row, len(w.header.Names)-len(b.Columns))
 		w.hash.add(xxh3.Hash(line))
 		w.Bytes += int64(len(line))
 	}
@@ -124,7 +152,7 @@ func (w *tableWriter) add(b *table.Batch, to io.Writer) error {
 func trimBlocks(e *Extent, all rowRun, columns int) error {
 	var b table.Batch
 	want := table.FirstColumns(columns)
-	e.Data = make([]byte, 0, min(len(all.text), len(all.text)/blockRows*int(all.rows+blockRows/8)))
+	e.Data = make([]byte, 0, min(int64(len(all.text)), int64(len(all.text))/e.heldRows()*2*all.rows))
 	e.Skip = 0
 	return eachBlock(all, func(run rowRun) error {
 		if _, rows, _ := table.CutBlock(run.text); run.rows == int64(rows) {
@@ -139,19 +167,34 @@ func trimBlocks(e *Extent, all rowRun, columns int) error {
 	})
 }
 
+// heldRows returns the rows of all typed blocks of an extent, including those that were not requested.
+func (e *Extent) heldRows() (n int64) {
+	for data := e.Data; ; {
+		block, rows, err := table.CutBlock(data)
+		if err != nil {
+			return n
+		}
+		data, n = data[len(block):], n+int64(rows)
+	}
+}
+
 // eachBlock calls each with a run for every block of an extent, which is given as one run.
 func eachBlock(all rowRun, each func(rowRun) error) error {
 	for data := all.text; all.rows > 0; {
 		block, rows, err := table.CutBlock(data)
-		if err != nil || int64(rows) <= all.skip {
+		if err != nil {
 			return all.malformed(io.ErrUnexpectedEOF)
+		}
+		data = data[len(block):]
+		if int64(rows) <= all.skip {
+			all.skip -= int64(rows)
+			continue
 		}
 		run := all
 		run.text, run.rows = block, min(all.rows, int64(rows)-all.skip)
 		if err := each(run); err != nil {
 			return err
 		}
-		data = data[len(block):]
 		all.skip = 0
 		all.rows -= run.rows
 		all.first += run.rows
@@ -183,7 +226,9 @@ func (r *rowRun) typedLine(row int) []byte {
 	if b.ReadBlock(r.text, columns, int(r.skip)+row, int(r.skip)+row+1) != nil {
 		return []byte{'\n'}
 	}
-	return new(csvLines).of(&b, len(r.layout.Names)-len(columns))[0]
+	var lines csvLines
+	lines.begin(&b)
+	return lines.line(0, len(r.layout.Names)-len(columns))
 }
 
 // asText returns a column whose numbers or times are written as text.

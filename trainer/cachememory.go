@@ -2,29 +2,25 @@ package trainer
 
 import (
 	"runtime"
-	"sync/atomic"
 	"unsafe"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	"parley/internal/storage/rowstore"
 )
-
-// residentBytes is the total size of the CacheMemory allocations that are in memory, over all jobs in the process. It
-// may reach the fraction residentShare of the node's memory limit.
-var residentBytes atomic.Int64
-
-const residentShare = 0.4
 
 // CacheMemory returns size zeroed bytes for data that a training method derives from its rows. If the node is short of
 // memory, they are backed by a temporary file and onDisk is true. They are valid only while owner is reachable. what
 // names the contents in the error message.
 func CacheMemory[T any](c *Config, owner *T, size int, what string) (memory []byte, onDisk bool, err error) {
-	resident := residentBytes.Add(int64(size))
-	if size == 0 || c.Memory == nil || c.Memory.Limit() <= 0 || float64(resident) <= residentShare*float64(c.Memory.Limit()) {
-		runtime.AddCleanup(owner, func(bytes int64) { residentBytes.Add(-bytes) }, int64(size))
+	var limit int64
+	if size > 0 && c.Memory != nil {
+		limit = c.Memory.Limit()
+	}
+	if rowstore.Process.Pin(int64(size), limit) {
+		runtime.AddCleanup(owner, rowstore.Process.Unpin, int64(size))
 		return make([]byte, size), false, nil
 	}
-	residentBytes.Add(-int64(size))
 	memory, release, err := mapTemporary(c.TempDir, size)
 	if err != nil {
 		return nil, false, param.Errorf(param.Full, "%s do not fit into memory, and cannot be kept on disk: %w: "+

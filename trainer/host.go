@@ -14,6 +14,7 @@ import (
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
 	"parley/internal/process/panics"
+	"parley/internal/storage/rowstore"
 )
 
 // Config has what a Host needs for one job.
@@ -79,6 +80,8 @@ type Host struct {
 	config   Config
 	held     ShardLoader // the training data as it is, for rows that are held out
 	raw      ShardLoader // the training data with class weights, but not standardized
+	store    *rowstore.Store
+	coded    *codedRows // nil unless the training data is kept as coded blocks
 	scaler   *scaling.RowScaler
 	data     atomic.Pointer[epochData] // of the current step of a stream, else nil
 	builders chan struct{}             // a semaphore that limits how many batches are built at once
@@ -118,13 +121,18 @@ func NewHost(config Config) *Host {
 	if config.Slow == nil {
 		config.Slow = func(compute func()) { compute() }
 	}
+	store := rowstore.Process.NewStore(config.TempDir)
+	blocks := newCodedRows(config.Plan, config.Train, store)
+	if blocks != nil {
+		config.Train = blocks
+	}
 	if k := config.Plan.Job.Model.About(); k.Values != kind.AnyValues {
 		config.Train = onlyNonnegative(config.Train, config.Plan.Train, k.Name)
 		config.Test = onlyNonnegative(config.Test, config.Held, k.Name)
 	}
 	// Building more batches at once than there are cores would only delay the workers whose batches are ready.
 	h := &Host{config: config, held: config.Train, builders: make(chan struct{}, runtime.GOMAXPROCS(0)),
-		ranges: NewPartitioner(config.Plan.Ranges), scaler: config.Plan.Scaling.Rows()}
+		ranges: NewPartitioner(config.Plan.Ranges), scaler: config.Plan.Scaling.Rows(), store: store, coded: blocks}
 	h.memory.guard = config.Memory
 	if config.Memory != nil {
 		h.memory.limit = config.Memory.Limit()
@@ -143,6 +151,9 @@ func (h *Host) Plan() *plan.Plan { return h.config.Plan }
 
 // Model returns the model of the host's job.
 func (h *Host) Model() Model { return h.config.Model }
+
+// Store returns where the method may keep what it derives from its rows.
+func (h *Host) Store() *rowstore.Store { return h.store }
 
 // Config returns the configuration of the host, which must not be changed.
 func (h *Host) Config() *Config { return &h.config }
@@ -203,6 +214,7 @@ func (h *Host) Close() {
 		r.cancel()
 	}
 	h.mu.Unlock()
+	defer h.store.Close()
 	h.group.Wait()
 }
 

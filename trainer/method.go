@@ -62,9 +62,14 @@ func (r *activeWorker) loadFrom(shards ShardLoader, id param.ShardID, spare *bat
 	if err != nil {
 		return nil, fmt.Errorf("load data shard %d: %w", id, err)
 	}
+	r.noteLoaded()
+	return rows, nil
+}
+
+// noteLoaded counts the time since the last phase as reading, and as progress.
+func (r *activeWorker) noteLoaded() {
 	r.clock.lap(reading)
 	r.ticks.Add(1)
-	return rows, nil
 }
 
 func (r *activeWorker) Compute(f func()) {

@@ -95,11 +95,7 @@ func (p *optimizerWorkers) selection(own *workerRowCache) *columnSelection {
 		return nil
 	}
 	if own.selections == nil {
-		var columns []uint32
-		if own.places != nil {
-			columns = own.places.Number()
-		}
-		own.selections = p.groups.found.selections(columns, uint32(p.Plan.Train.Columns), p.rows.setOf)
+		own.selections = p.groups.found.selections(own.columns.decode(), uint32(p.Plan.Train.Columns), p.rows.setOf)
 	}
 	return &own.selections[p.groups.found.selectionIndex(p.number)]
 }

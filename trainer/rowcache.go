@@ -2,10 +2,8 @@ package trainer
 
 import (
 	"maps"
-	"runtime"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
@@ -18,47 +16,22 @@ import (
 type hostRowCache struct {
 	host    *Host
 	exact   bool                             // workers list only the columns that they use, even if that is nearly all
-	columns []uint32                         // those that the host pulls, and then the bias; nil if it pulls all
+	pulled  []uint32                         // those that the host pulls, and then the bias; nil if it pulls all
 	places  *batch.ColumnIndex               // numbers those columns; nil if it pulls all
 	current map[param.Worker]*workerRowCache // the workers that these columns are for
 	widest  int                              // the largest number of columns of one worker
-	bytes   atomic.Int64                     // of the cached rows
-	budget  int64                            // the limit on bytes
-	buffers sync.Pool                        // of *shardBuffers
-	mu      struct {
+	buffers sync.Pool                        // of *readBuffers
+	// readsBlocks says that passes take the coded blocks of the host as they are, and not their sparse rows.
+	readsBlocks bool
+	mu          struct {
 		sync.Mutex
-		workers map[param.Worker]*workerRowCache // all that have been read
+		workers  map[param.Worker]*workerRowCache // all that have been read
+		replaced []*workerRowCache                // those that a running pass may still use
 	}
-}
-
-// workerRowCache caches as many of one worker's shards as fit in memory, renumbered to the columns of all its shards.
-type workerRowCache struct {
-	shards     []param.ShardID
-	rows       []*batch.CSR       // of the first shards
-	bytes      int64              // of these
-	places     *batch.ColumnIndex // numbers the worker's columns; nil if it has all
-	within     columnSet          // its columns and the bias, among those that the host pulls
-	curvatures [][]float64        // each shard's second derivatives for Hessian products; empty if unknown
-	scratch    []float64
-	selections []columnSelection // for tasks of param.Blocks; nil until they are needed
-}
-
-// shardBuffers is the memory for a shard that is not cached.
-type shardBuffers struct {
-	loaded batch.RowBuffer
-	placed batch.CSR
 }
 
 // A model of up to fewKeys parameters is always pulled whole.
 const fewKeys = 1 << 12
-
-// rowCacheBytes returns the memory of a host for cached rows. A host with more cores gets more of the rows, and reading
-// them back from disk in every pass would cost each core a quarter of its time. The cache grows only where the node's
-// memory limit is known, and to an eighth of it.
-func rowCacheBytes(cores int, limit int64) int64 {
-	const least, perCore, most = 256 << 20, 128 << 20, 4 << 30
-	return max(least, min(int64(cores)*perCore, limit/8, most))
-}
 
 // skipsUnusedColumns reports whether workers leave out the columns that no row has. An exact Hessian needs all.
 func skipsUnusedColumns(p *plan.Plan) bool {
@@ -69,67 +42,53 @@ func skipsUnusedColumns(p *plan.Plan) bool {
 func nearlyAll(used int, p *plan.Plan) bool { return int64(used) >= p.Train.Columns/16*15 }
 
 func newHostRowCache(h *Host, exact bool) *hostRowCache {
-	a := &hostRowCache{host: h, exact: exact, budget: rowCacheBytes(runtime.GOMAXPROCS(0), h.memory.limit)}
-	a.buffers.New = func() any { return new(shardBuffers) }
+	a := &hostRowCache{host: h, exact: exact}
+	a.buffers.New = func() any { return new(readBuffers) }
 	a.mu.workers = map[param.Worker]*workerRowCache{}
 	return a
 }
 
-// read caches as many of a worker's rows as fit, and records the columns of all.
+// keepsShards reports whether workers keep their sparse rows in memory. Rows that are expanded from coded blocks take
+// several times the memory of these, and would push them to disk unless there is plenty.
+func (a *hostRowCache) keepsShards() bool {
+	const nonzeroBytes, leastBytes, shareOfMemory = 8, 256 << 20, 4
+	p := a.host.config.Plan
+	bytes := p.Train.Rows / int64(p.Job.Run.Workers) * int64(a.host.hosted()) * (1 + p.RowValues()) * nonzeroBytes
+	return !a.host.HasBlocks() || bytes <= max(leastBytes, a.host.memory.limit/shareOfMemory)
+}
+
+// read stores a worker's rows, and records their columns.
 func (a *hostRowCache) read(of Assignment) error {
-	p, w := a.host.config.Plan, of.Worker()
-	o := &workerRowCache{shards: p.Pass(w)}
-	if skipsUnusedColumns(p) {
-		o.places = batch.NewColumnIndexAmong(p.Train.Columns, p.Job.Run.Workers)
+	w := of.Worker()
+	o := &workerRowCache{shards: a.host.config.Plan.Pass(w)}
+	r := a.newReader(of, o)
+	defer r.close()
+	if err := r.prepare(); err != nil {
+		o.free()
+		return err
 	}
-	buffers := a.buffers.Get().(*shardBuffers)
-	defer a.buffers.Put(buffers)
-	for i, id := range o.shards {
-		spare := &buffers.loaded
-		if len(o.rows) == i && a.hasRoom(o) {
-			spare = nil
-		}
-		rows, err := of.Load(id, spare)
-		if err != nil {
-			a.bytes.Add(-o.bytes)
-			return err
-		}
-		if o.places != nil {
-			o.places.Mark(rows.Columns)
-		}
-		if spare == nil {
-			o.bytes += rows.Bytes()
-			a.bytes.Add(rows.Bytes())
-			o.rows = append(o.rows, rows)
-		}
-	}
-	if o.places != nil {
-		if used := len(o.places.Number()); int64(used) == p.Train.Columns || !a.exact && nearlyAll(used, p) {
-			o.places = nil
-		}
-	}
-	for i, rows := range o.rows {
-		o.rows[i] = o.placed(rows, new(batch.CSR))
-	}
-	o.curvatures = make([][]float64, len(o.rows))
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.forgetLocked(w)
+	if old := a.mu.workers[w]; old != nil {
+		a.mu.replaced = append(a.mu.replaced, old)
+	}
 	a.mu.workers[w] = o
 	return nil
 }
 
-// hasRoom reports whether a worker may cache another shard. The workers of the host share its memory evenly, so that
-// they take about the same time for a pass.
-func (a *hostRowCache) hasRoom(o *workerRowCache) bool {
-	return o.bytes < a.budget/int64(a.host.hosted()) && a.bytes.Load() < a.budget
-}
-
-func (a *hostRowCache) forgetLocked(w param.Worker) {
-	if o := a.mu.workers[w]; o != nil {
-		a.bytes.Add(-o.bytes)
-		delete(a.mu.workers, w)
+// forgetDepartedLocked frees the rows of the workers that have left the host, or that were read again.
+func (a *hostRowCache) forgetDepartedLocked() {
+	for w, o := range a.mu.workers {
+		if !a.host.isMember(w) {
+			o.free()
+			a.host.coded.release(w)
+			delete(a.mu.workers, w)
+		}
 	}
+	for _, o := range a.mu.replaced {
+		o.free()
+	}
+	a.mu.replaced = nil
 }
 
 // partition returns the keys that the host pulls, if workers have come or gone since the last call.
@@ -137,26 +96,22 @@ func (a *hostRowCache) forgetLocked(w param.Worker) {
 func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for w := range a.mu.workers {
-		if !a.host.isMember(w) {
-			a.forgetLocked(w)
-		}
-	}
+	a.forgetDepartedLocked()
 	if maps.Equal(a.current, a.mu.workers) {
 		return nil, false
 	}
 	a.current = maps.Clone(a.mu.workers)
 	p, workers := a.host.config.Plan, slices.Collect(maps.Values(a.mu.workers))
-	a.places, a.columns = nil, nil
+	a.places, a.pulled = nil, nil
 	pulled := int(p.Train.Columns) + 1
-	if !slices.ContainsFunc(workers, func(o *workerRowCache) bool { return o.places == nil }) {
-		places := batch.NewColumnIndexAmong(p.Train.Columns, p.Job.Run.Workers)
+	if !slices.ContainsFunc(workers, func(o *workerRowCache) bool { return o.columns == nil }) {
+		places := batch.NewColumnIndex(p.Train.Columns)
 		for _, o := range workers {
-			places.Join(o.places)
+			places.Mark(o.columns.decode())
 		}
 		if columns := places.Number(); !nearlyAll(len(columns), p) {
-			a.places, a.columns = places, append(columns, uint32(p.Train.Columns))
-			pulled = len(a.columns)
+			a.places, a.pulled = places, append(columns, uint32(p.Train.Columns))
+			pulled = len(a.pulled)
 		}
 	}
 	if a.host.admitFullBatch(int64(pulled)*int64(p.Width)) != nil { // the driver ends the workers
@@ -165,10 +120,10 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 	parallel.Do(len(workers), len(workers)*pulled, func(i int) {
 		o := workers[i]
 		o.selections = nil
-		if o.places == nil {
+		if o.columns == nil {
 			o.within = fullColumnSet(pulled)
 		} else {
-			o.within = a.setOf(append(o.places.Number(), uint32(p.Train.Columns)))
+			o.within = a.setOf(append(o.columns.decode(), uint32(p.Train.Columns)))
 		}
 	})
 	a.widest = 0
@@ -178,7 +133,7 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 	if a.places == nil {
 		return a.host.ranges.All(), true
 	}
-	return a.host.ranges.Keys(a.columns, p.Width), true
+	return a.host.ranges.Keys(a.pulled, p.Width), true
 }
 
 // setOf returns the set of some pulled columns, among which may be the bias. It overwrites the list.
@@ -186,7 +141,7 @@ func (a *hostRowCache) setOf(columns []uint32) columnSet {
 	if a.places == nil {
 		return newColumnSet(int(a.host.config.Plan.Train.Columns)+1, columns)
 	}
-	return newColumnSet(len(a.columns), a.places.Of(columns[:0], columns))
+	return newColumnSet(len(a.pulled), a.places.Of(columns[:0], columns))
 }
 
 // keysOf returns the keys of a set, given those that the host pulls.
@@ -197,66 +152,7 @@ func (a *hostRowCache) keysOf(set columnSet, pulled *ColumnPartition) *ColumnPar
 	}
 	columns := set.appendPositions(make([]uint32, 0, n))
 	for i := 0; i < n && a.places != nil; i++ {
-		columns[i] = a.columns[columns[i]]
+		columns[i] = a.pulled[columns[i]]
 	}
 	return a.host.ranges.Keys(columns, width)
-}
-
-// placed returns rows with their columns renumbered to the worker's own numbering. It may use the memory of dst.
-func (o *workerRowCache) placed(rows, dst *batch.CSR) *batch.CSR {
-	if o.places == nil {
-		return rows
-	}
-	columns := o.places.Of(dst.Columns[:0], rows.Columns)
-	*dst = *rows
-	dst.Columns = columns
-	return dst
-}
-
-// load returns the rows of the worker's data shard i. They are valid until the buffers are used again.
-func (o *workerRowCache) load(a Assignment, i int, buffers *shardBuffers) (*batch.CSR, error) {
-	if i < len(o.rows) {
-		return o.rows[i], nil
-	}
-	rows, err := a.Load(o.shards[i], &buffers.loaded)
-	if err != nil {
-		return nil, err
-	}
-	return o.placed(rows, &buffers.placed), nil
-}
-
-// trialCurvatures returns the buffer for the curvatures of shard i at a trial point, or nil if the shard is not cached.
-// If the point is accepted, the following Hessian products use them.
-func (o *workerRowCache) trialCurvatures(model HessianMultiplier, i int, rows *batch.CSR) []float64 {
-	if i >= len(o.curvatures) {
-		return nil
-	}
-	return curvatureBuffer(&o.curvatures[i], model, rows)
-}
-
-// curvatureBuffer returns the memory for the curvatures of rows.
-func curvatureBuffer(curvatures *[]float64, model HessianMultiplier, rows *batch.CSR) []float64 {
-	n := rows.Rows() * model.RowHessianSize()
-	*curvatures = slices.Grow((*curvatures)[:0], n)[:n]
-	return *curvatures
-}
-
-// invalidateCurvatures discards the cached curvatures when the point changes.
-func (o *workerRowCache) invalidateCurvatures() {
-	for i := range o.curvatures {
-		o.curvatures[i] = o.curvatures[i][:0]
-	}
-}
-
-// curvaturesAt returns the curvatures at a point of the rows that load has returned for shard i.
-func (o *workerRowCache) curvaturesAt(model HessianMultiplier, i int, rows *batch.CSR, point []float32) []float64 {
-	curvatures := &o.scratch
-	if i < len(o.curvatures) {
-		curvatures = &o.curvatures[i]
-		if len(*curvatures) > 0 {
-			return *curvatures
-		}
-	}
-	model.RowHessians(curvatureBuffer(curvatures, model, rows), rows, point)
-	return *curvatures
 }

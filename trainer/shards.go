@@ -41,15 +41,19 @@ func (h *Host) forTraining(rows ShardLoader) (raw, standardized ShardLoader) {
 // withClassWeights multiplies each row's sample weight by the weight of its class. The labels ascend.
 func withClassWeights(shards ShardLoader, labels, weights []float32) ShardLoader {
 	return mappedShards{shards, func(shared *batch.CSR, _ *batch.RowBuffer) (*batch.CSR, error) {
-		rows := *shared
-		rows.Weights = make([]float32, len(rows.Labels))
-		for i, label := range rows.Labels {
-			if k, ok := slices.BinarySearch(labels, label); ok { // bad rows and unseen classes get the weight 0
-				rows.Weights[i] = float32(batch.Weight(shared.Weights, i)) * weights[k]
-			}
-		}
-		return &rows, nil
+		return classWeighted(shared, labels, weights), nil
 	}}
+}
+
+func classWeighted(shared *batch.CSR, labels, weights []float32) *batch.CSR {
+	rows := *shared
+	rows.Weights = make([]float32, len(rows.Labels))
+	for i, label := range rows.Labels {
+		if k, ok := slices.BinarySearch(labels, label); ok { // bad rows and unseen classes get the weight 0
+			rows.Weights[i] = float32(batch.Weight(shared.Weights, i)) * weights[k]
+		}
+	}
+	return &rows
 }
 
 // onlyNonnegative rejects rows with negative values, for the model kinds that are not defined on them.

@@ -8,6 +8,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 )
 
 // SparseWorkers is the common part of the worker halves whose passes pull and push only the columns that rows have, and
@@ -38,6 +39,9 @@ type pushedKeys struct {
 func NewSparseWorkers(h *Host, exact bool) *SparseWorkers {
 	return &SparseWorkers{Plan: h.config.Plan, Model: h.config.Model, rows: newHostRowCache(h, exact), none: h.ranges.None()}
 }
+
+// UseBlocks makes passes read coded blocks, if the host has them. They must then use SparsePass.EachBlock.
+func (w *SparseWorkers) UseBlocks() { w.rows.readsBlocks = w.rows.host.HasBlocks() }
 
 // Prepare implements FullBatch.
 func (w *SparseWorkers) Prepare(a Assignment) error { return w.rows.read(a) }
@@ -98,12 +102,38 @@ func (w *SparseWorkers) Begin(a Assignment, state []float32) *SparsePass {
 	return p
 }
 
-// Place returns the number that a column has in the worker's rows, if any of them has it.
-func (p *SparsePass) Place(column uint32) (place int, used bool) {
-	if p.rows.places == nil {
-		return int(column), true
+// Places returns the numbers that some columns have in the worker's rows, and -1 for those that no row has.
+func (p *SparsePass) Places(columns []uint32) []int {
+	own, places := p.rows.columns.decode(), make([]int, len(columns))
+	for i, column := range columns {
+		switch at, found := slices.BinarySearch(own, column); {
+		case own == nil:
+			places[i] = int(column)
+		case found:
+			places[i] = at
+		default:
+			places[i] = -1
+		}
 	}
-	return p.rows.places.Find(column)
+	return places
+}
+
+// EachBlock calls add with all rows of the worker: with its coded blocks after SparseWorkers.UseBlocks, and otherwise
+// with each shard as a block without fields.
+func (p *SparsePass) EachBlock(add func(b *coded.Block)) error {
+	if !p.workers.rows.readsBlocks {
+		var b coded.Block
+		return p.EachShard(func(rows *batch.CSR) {
+			b.CSR = *rows
+			add(&b)
+		})
+	}
+	r := p.workers.rows.newReader(p.of, p.rows)
+	defer r.close()
+	return r.host.EachBlock(p.of, func(i int, b *coded.Block) {
+		b = r.placeBlock(i, b)
+		p.of.Compute(func() { add(b) })
+	})
 }
 
 // EachShard calls add with each shard of the worker's rows.
@@ -112,10 +142,10 @@ func (p *SparsePass) EachShard(add func(rows *batch.CSR)) error {
 }
 
 func (p *SparsePass) eachShard(add func(shard int, rows *batch.CSR)) error {
-	buffers := p.workers.rows.buffers.Get().(*shardBuffers)
-	defer p.workers.rows.buffers.Put(buffers)
+	r := p.workers.rows.newReader(p.of, p.rows)
+	defer r.close()
 	for i := range p.rows.shards {
-		rows, err := p.rows.load(p.of, i, buffers)
+		rows, err := r.shard(i)
 		if err != nil {
 			return err
 		}

@@ -19,6 +19,7 @@ import (
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 )
 
 // ShardLoader loads the rows of a dataset by shard.
@@ -32,6 +33,12 @@ type ShardLoader interface {
 type Model interface {
 	// Evaluate adds the rows that keep selects to a summary. weights has all parameters, with the bias last.
 	Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary)
+}
+
+// BlockEvaluator is a Model that can evaluate a coded block of its training data without expanding it.
+type BlockEvaluator interface {
+	// EvaluateBlock is Model.Evaluate for a block.
+	EvaluateBlock(b *coded.Block, keep func(i int) bool, weights []float32, into *metric.Summary)
 }
 
 // Learner computes the contribution of a mini-batch.

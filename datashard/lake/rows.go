@@ -143,6 +143,14 @@ func (r *RowReader) ShowTypes() {
 	}
 }
 
+// Rows returns the rows of the data file, including deleted ones.
+func (r *RowReader) Rows() int64 {
+	if r.file == nil {
+		return 0
+	}
+	return r.file.Rows()
+}
+
 // KeepCodes is columnar.File.KeepCodes.
 func (r *RowReader) KeepCodes(rows int) {
 	if r.file != nil {

@@ -7,6 +7,7 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 	"parley/internal/rows/table"
 	"parley/internal/text"
 )
@@ -19,7 +20,8 @@ type Applier struct {
 	binding   columnBinding
 	in        batchParser
 	slots     slotMatrix
-	coded     codedSlot
+	coded     coded.Cells   // scratch for fill
+	fields    []coded.Cells // by feature, for ApplyFields; without Codes if the cells are in slots
 	classes   map[string]float32
 	spellings *coltype.Spellings // of classes; nil without compat.LabelSpellings
 	labels    []float32
@@ -74,9 +76,7 @@ func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 		a.t.events.appendRows(dst, in)
 		return
 	}
-	a.readLabels(in)
-	a.hideWeightless(in)
-	a.binding.check(in)
+	a.checkRows(in)
 	a.slots.resize(b.Rows)
 	for i := range a.t.fitted {
 		a.fill(in, i)
@@ -85,6 +85,13 @@ func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 	a.appendFactors(dst, in)
 	a.restoreWeightless(dst, in)
 	a.assemble(dst, in)
+}
+
+// checkRows reads the labels, hides the rows of weight 0, and validates the cells of the others.
+func (a *Applier) checkRows(in *batchParser) {
+	a.readLabels(in)
+	a.hideWeightless(in)
+	a.binding.check(in)
 }
 
 // readLabels fills a.labels, and marks rows without a valid label as bad.

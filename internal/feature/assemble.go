@@ -4,10 +4,11 @@ import (
 	"slices"
 
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 )
 
 // noColumn is the column of a row without a nonzero in a slot.
-const noColumn = ^uint32(0)
+const noColumn = uint32(coded.NoColumn)
 
 // slotMatrix holds the nonzeros that the features give the rows of a batch, before they are assembled into sparse rows.
 // A slot is an array with at most one (column, value) pair per row. Each feature fills one slot, and its missing

@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
+	"parley/internal/rows/coded"
 	"parley/internal/rows/table"
 )
 
@@ -16,7 +17,7 @@ import (
 // columnCodes holds the code of each row of a dictionary-encoded column. The codes stay available after the batch's
 // column has been decoded to a plain one.
 type columnCodes struct {
-	codes       []byte // nil for a plain column
+	codes       []uint16 // nil for a plain column
 	values      int
 	frequencies []int64 // of each code; empty until they are counted
 }
@@ -33,7 +34,7 @@ func (in *batchParser) beginCodes() {
 			continue
 		}
 		if in.values == nil {
-			in.values = &batchParser{b: new(table.Batch), bad: make([]bool, table.MaxCodes)}
+			in.values = &batchParser{b: new(table.Batch)}
 		}
 		v := in.values
 		v.binding = in.binding
@@ -55,13 +56,13 @@ func (in *batchParser) column(i int) *table.Column {
 // valuesOf returns a parser whose rows are the values of a dictionary-encoded column, and the codes. That parser is
 // valid until the next call, and must neither parse datetimes nor mark rows. For a plain column it returns the receiver
 // and nil.
-func (in *batchParser) valuesOf(column int) (values *batchParser, codes []byte) {
+func (in *batchParser) valuesOf(column int) (values *batchParser, codes []uint16) {
 	if in.coded == nil || in.coded[column].codes == nil {
 		return in, nil
 	}
 	c, v := &in.coded[column], in.values
 	v.b.Rows = c.values
-	v.bad = v.bad[:c.values]
+	v.bad = buffer.Resize(v.bad, c.values)
 	return v, c.codes
 }
 
@@ -76,11 +77,12 @@ func (in *batchParser) frequenciesOf(column int) (values *batchParser, rows freq
 	if c.values == 1 {
 		c.frequencies = append(c.frequencies[:0], int64(len(codes)))
 	} else if len(c.frequencies) == 0 {
-		var counts [table.MaxCodes]int64
+		counts := buffer.Resize(c.frequencies, c.values)
+		clear(counts)
 		for _, code := range codes {
 			counts[code]++
 		}
-		c.frequencies = append(c.frequencies, counts[:c.values]...)
+		c.frequencies = counts
 	}
 	return values, c.frequencies
 }
@@ -118,7 +120,7 @@ func (in *batchParser) countMissing(column int) (n int64) {
 
 // expand fills n with one parsed number per row, given the parsed dictionary values and each row's code. Bad rows
 // become absent.
-func (n *numericCells) expand(values *numericCells, codes []byte, in *batchParser) {
+func (n *numericCells) expand(values *numericCells, codes []uint16, in *batchParser) {
 	n.values = table.Gather(n.values, values.values, codes)
 	n.states = table.Gather(n.states, values.states, codes)
 	n.typed = values.typed
@@ -126,7 +128,7 @@ func (n *numericCells) expand(values *numericCells, codes []byte, in *batchParse
 	if len(values.unusual) == 0 {
 		return
 	}
-	var unusual [table.MaxCodes]bool
+	unusual := make([]bool, len(values.states))
 	for _, code := range values.unusual {
 		unusual[code] = true
 	}
@@ -179,42 +181,25 @@ func (f *featureSpec) prepareValues(in *batchParser, column int, out []float64) 
 	return out
 }
 
-// codedSlot holds what the values of a dictionary-encoded column contribute to a slot.
-type codedSlot struct {
-	columns [table.MaxCodes]uint32
-	values  [table.MaxCodes]float32
-}
-
-// fillCodedNumbers is fillOrdinary for a dictionary-encoded column: it computes each distinct value once, and copies
-// the results to the rows. It returns false if prepareValues gave no numbers or fillOrdinary does not apply.
-func (a *Applier) fillCodedNumbers(in *batchParser, i int, column uint32, columns []uint32, values []float32) bool {
-	prepared, s := a.binding.preparedValues[i], &a.coded
-	if len(prepared) == 0 || !a.t.fitted[i].fillOrdinary(&a.binding.Features[i], prepared, column, s.columns[:], s.values[:]) {
+// convertValues sets dst to the nonzeros that feature i gives the values of its column, and to the column's codes. It
+// returns false if the column is not dictionary-encoded, or if the feature has to be computed row by row.
+func (a *Applier) convertValues(dst *coded.Cells, in *batchParser, i int) bool {
+	f, column := &a.binding.Features[i], a.binding.features[i]
+	switch {
+	case f.Kind == category && f.isPlain() && f.Parts[0].Bins == nil:
+		column = a.binding.parts[i][0]
+	case f.Kind != numeric || len(a.binding.preparedValues[i]) == 0:
 		return false
 	}
-	codes := in.coded[a.binding.features[i]].codes
-	columns, values = columns[:len(codes)], values[:len(codes)]
-	for row, code := range codes {
-		columns[row], values[row] = s.columns[code], s.values[code]
-	}
-	return true
-}
-
-// fillCodedCategorical is fillCategorical. It computes each value of a dictionary-encoded column once.
-func (a *Applier) fillCodedCategorical(in *batchParser, i int, columns []uint32) {
-	f := &a.binding.Features[i]
-	if !f.isPlain() || f.Parts[0].Bins != nil {
-		a.fillCategorical(in, i, columns)
-		return
-	}
-	values, codes := in.valuesOf(a.binding.parts[i][0])
+	values, codes := in.valuesOf(column)
 	if codes == nil {
-		a.fillCategorical(in, i, columns)
-		return
+		return false
 	}
-	own := &a.coded.columns
-	a.fillCategorical(values, i, own[:values.b.Rows])
-	for row, code := range codes[:len(columns)] {
-		columns[row] = own[code]
+	dst.Codes, dst.Columns, dst.Values = codes, buffer.Resize(dst.Columns, values.b.Rows), buffer.Resize(dst.Values, values.b.Rows)
+	if f.Kind == numeric {
+		return a.t.fitted[i].fillOrdinary(f, a.binding.preparedValues[i], a.numberColumn(i), dst.Columns, dst.Values)
 	}
+	a.fillCategorical(values, i, dst.Columns)
+	fillWith(dst.Values, 1)
+	return true
 }

@@ -30,7 +30,7 @@ func (d *data) encoded(r *rand.Rand, want []int) *table.Batch {
 			if code < 0 || r.IntN(20) == 0 {
 				code, cells = len(cells), append(cells, row[column])
 			}
-			c.Codes = append(c.Codes, byte(code))
+			c.Codes = append(c.Codes, uint16(code))
 		}
 		values := new(data)
 		for _, cell := range cells {

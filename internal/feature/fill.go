@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 )
 
 // fill computes the slots of a feature. What they hold for bad rows is undefined.
@@ -13,25 +14,24 @@ func (a *Applier) fill(in *batchParser, i int) {
 	f, slot := &a.binding.Features[i], a.slots.first[i]
 	columns, values := a.slots.slot(slot)
 	if a.skipped[i] {
-		for row := range columns {
-			columns[row] = noColumn
-		}
+		fillWith(columns, noColumn)
 		return
 	}
-	switch f.Kind {
-	case category:
-		a.fillCodedCategorical(in, i, columns)
-		return
-	case numeric:
+	switch {
+	case a.convertValues(&a.coded, in, i):
+		table.Gather(columns, a.coded.Columns, a.coded.Codes)
+		if f.Kind == numeric {
+			table.Gather(values, a.coded.Values, a.coded.Codes)
+		}
+	case f.Kind == category:
+		a.fillCategorical(in, i, columns)
+	case f.Kind == numeric:
 		a.fillNumbers(in, i, columns, values)
-	case binned:
+	default:
 		a.fillBins(in, i, columns)
 	}
-	if b := &a.t.fitted[i]; b.Indicator {
-		column := b.base + uint32(b.width(f)) - 1
-		if a.hashes != nil {
-			column = a.hashes[i].indicator
-		}
+	if f.Kind != category && a.t.fitted[i].Indicator {
+		column := a.indicatorColumn(i)
 		columns, _ = a.slots.slot(slot + 1)
 		for row, x := range a.binding.prepared[i] {
 			columns[row] = columnIf(x != x, column)
@@ -39,16 +39,30 @@ func (a *Applier) fill(in *batchParser, i int) {
 	}
 }
 
+// numberColumn returns the column of a numeric feature or a product.
+func (a *Applier) numberColumn(i int) uint32 {
+	if a.hashes != nil {
+		return a.hashes[i].number
+	}
+	return a.t.fitted[i].base
+}
+
+// indicatorColumn returns the column of a feature's missing indicator.
+func (a *Applier) indicatorColumn(i int) uint32 {
+	if a.hashes != nil {
+		return a.hashes[i].indicator
+	}
+	b := &a.t.fitted[i]
+	return b.base + uint32(b.width(&a.binding.Features[i])) - 1
+}
+
 // columnIf returns the column, or noColumn if there is no nonzero. It takes no branch.
 func columnIf(nonzero bool, column uint32) uint32 { return column | (uint32(bit(nonzero)) - 1) }
 
 func (a *Applier) fillNumbers(in *batchParser, i int, columns []uint32, values []float32) {
 	f, b := &a.binding.Features[i], &a.t.fitted[i]
-	column := b.base
-	if a.hashes != nil {
-		column = a.hashes[i].number
-	}
-	if a.fillCodedNumbers(in, i, column, columns, values) || b.fillOrdinary(f, a.binding.prepared[i], column, columns, values) {
+	column := a.numberColumn(i)
+	if b.fillOrdinary(f, a.binding.prepared[i], column, columns, values) {
 		return
 	}
 	for row, x := range a.binding.prepared[i] {
@@ -109,13 +123,7 @@ func (a *Applier) fillBins(in *batchParser, i int, columns []uint32) {
 func (a *Applier) fillCategorical(in *batchParser, i int, columns []uint32) {
 	f, b := &a.binding.Features[i], &a.t.fitted[i]
 	if f.isProduct() {
-		column := b.base
-		if a.hashes != nil {
-			column = a.hashes[i].number
-		}
-		for row := range columns {
-			columns[row] = column
-		}
+		fillWith(columns, a.numberColumn(i))
 		return
 	}
 	if b.byTimePart != nil {

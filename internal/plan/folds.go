@@ -4,7 +4,9 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // Under data.split each row has a fold. Training rows have the folds 1 to param.Parts, which cross-validate
@@ -127,6 +129,37 @@ func (p *Plan) Members(set Set, first int64, folds []uint8) func(i int) bool {
 		return func(i int) bool { return p.Trains(first + int64(i)) }
 	}
 	return func(i int) bool { return training(i) && !validates(i) && !p.Train.IsBad(first+int64(i)) }
+}
+
+// TrainingParts sets dst[i] to 0 if row first+i of some training data is not in SetTrain, and otherwise to its Part, or
+// to 1 unless withParts is set. It returns the number of rows in the set.
+func (p *Plan) TrainingParts(dst []uint8, rows *batch.CSR, first int, withParts bool) (members int) {
+	switch position, seed := rows.FirstRow+int64(first), partsSeed(p.Job.Run.Seed); {
+	case !withParts:
+		for i := range dst {
+			dst[i] = 1
+		}
+	case p.Train.HasFolds():
+		for i := range dst {
+			dst[i] = uint8(p.Part(rows, first+i))
+		}
+	default:
+		for i := range dst {
+			dst[i] = uint8(1 + linalg.Mix(seed^linalg.Mix(uint64(position)+uint64(i)))%param.Parts) // as randomPart
+		}
+	}
+	members = len(dst)
+	if p.TrainRows == p.Train.Rows {
+		return members
+	}
+	trains := p.Members(SetTrain, rows.FirstRow, rows.Folds)
+	for i := range dst {
+		if !trains(first + i) {
+			dst[i] = 0
+			members--
+		}
+	}
+	return members
 }
 
 // trialFold returns the fold that a trial is scored on under data.split, or 0 if the job is no trial.

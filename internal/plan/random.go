@@ -96,8 +96,10 @@ func (p *Plan) Part(rows *batch.CSR, i int) int {
 	return fold
 }
 
+func partsSeed(seed uint64) uint64 { return linalg.Mix(forParts ^ linalg.Mix(seed)) }
+
 func randomPart(seed uint64, row int64) int {
-	return 1 + int(linalg.Mix(linalg.Mix(forParts^linalg.Mix(seed))^linalg.Mix(uint64(row)))%param.Parts)
+	return 1 + int(linalg.Mix(partsSeed(seed)^linalg.Mix(uint64(row)))%param.Parts)
 }
 
 // inFold reports whether the row at a position is in the validation fold of a trial. Each run of as

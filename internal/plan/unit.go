@@ -149,8 +149,7 @@ func (p *Plan) evaluationShards(u Unit, m *Manifest) (shards []Shard) {
 	}
 	workers := p.Job.Run.Workers
 	if p.Job.Method().FullBatch() {
-		own, part, parts := p.PassOf(w, m.Shards), u.Number/workers, p.unitsOfPass()
-		return own[len(own)*min(part, parts)/parts : len(own)*min(part+1, parts)/parts]
+		return p.unitOfPass(p.PassOf(w, m.Shards), u.Number/workers)
 	}
 	for i := int(w) + u.Number/workers*workers*UnitShards; i < len(m.Shards) && len(shards) < UnitShards; i += workers {
 		shards = append(shards, m.Shards[p.firstPermutation()[i]])

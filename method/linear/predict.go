@@ -1,11 +1,14 @@
 package linear
 
 import (
+	"sync"
+
 	"parley/internal/linalg"
 	"parley/internal/linalg/gram"
 	"parley/internal/numeric/metric"
 	"parley/internal/numeric/objective"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 )
 
 // Evaluate implements trainer.Model. Nonzeros in unknown columns are ignored, and counted.
@@ -16,6 +19,23 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 			margin, unknown := marginOf(rows, i, weights)
 			into.Unknown += int64(unknown)
 			scored.Add(rows, i, margin)
+		}
+	}
+	m.loss.Observe(into, scored)
+}
+
+var multipliers = sync.Pool{New: func() any { return new(coded.Multiplier) }}
+
+// EvaluateBlock implements trainer.BlockEvaluator.
+func (m *Model) EvaluateBlock(b *coded.Block, keep func(i int) bool, weights []float32, into *metric.Summary) {
+	multiplier := multipliers.Get().(*coded.Multiplier)
+	defer multipliers.Put(multiplier)
+	margins, scored := make([]float64, b.Rows()), objective.NewScored(b.Rows())
+	multiplier.AddMargins(margins, b.Fields, coded.Vector[float32]{Data: weights, Stride: 1})
+	for i, margin := range margins {
+		if keep(i) {
+			rest, _ := marginOf(&b.CSR, i, weights)
+			scored.Add(&b.CSR, i, margin+rest)
 		}
 	}
 	m.loss.Observe(into, scored)

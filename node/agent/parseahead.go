@@ -39,12 +39,10 @@ func (p *earlyParsing) noteFitted(units []*parleyv1.Unit) {
 // parseAhead begins to parse the fitted units in the background, once, if the job's workers will load their shards.
 func (w *jobData) parseAhead(j *job.Job, rows *datashard.Loader) {
 	p, train := &w.early, rows.Manifest()
-	// A linear model gets its optimizer only after the sample, but nearly always a full-batch one.
-	fullBatch := j.Method().FullBatch() || j.Model.About().AutoTraining && j.Open != nil && !j.Open.Given
-	regrouped := j.Model.About().IDsOnly || j.Data.Group != "" || train.Counted
+	hasBlocks := train.Rows >= plan.CodedRows && rows.BlockRows() > 0 // they follow the workers, which are not known yet
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.units) == 0 || regrouped || !fullBatch {
+	if len(p.units) == 0 || train.Counted || hasBlocks || !expectsFullBatch(j) {
 		return
 	}
 	var shards []plan.Shard

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/storage/rowstore"
 )
 
 // A server keeps its process below the memory limit, since the system would otherwise kill it with the
@@ -102,12 +103,14 @@ func (s *Server) usage() MemoryUsage {
 	return u
 }
 
-// UsageFor returns the memory of the process. If fewer than so many bytes are free, it collects the garbage first.
+// UsageFor returns the memory of the process. If fewer than so many bytes are free, it first moves cached rows to
+// disk, and collects the garbage.
 func (s *Server) UsageFor(bytes int64) MemoryUsage {
 	if s.memory.measure == nil {
 		return MemoryUsage{}
 	}
-	if u := s.usage(); u.Free() >= bytes {
+	u := s.usage()
+	if evicted := rowstore.Process.Observe(u.Used+bytes, u.Limit); !evicted && u.Free() >= bytes {
 		return u
 	}
 	reclaim()
@@ -213,6 +216,7 @@ func (s *Server) relieveLocked(full MemoryUsage) MemoryUsage {
 	if job == "" && g.mu.excused == 0 {
 		return full
 	}
+	rowstore.Process.Observe(full.Used, full.Limit)
 	reclaim()
 	u := s.usage()
 	g.mu.excused = 0

@@ -3,72 +3,85 @@ package columnar
 import (
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/table"
 )
 
 // KeepCodes makes NextTable return batches of at most the given number of rows. A column stays dictionary-encoded if
 // the file has a dictionary for it and the batch uses few of its values. All calls of NextTable must then request the
-// same columns.
+// same columns. rows must be less than table.MaxCodes.
 func (f *File) KeepCodes(rows int) { f.partRows, f.recoder = rows, new(recoder) }
 
-// recoder maps the positions in a file's dictionary, which may be large, to one-byte codes for the few values that one
-// batch uses.
+// recoder maps the positions in a file's dictionary, which may be large, to codes for the values that one batch uses.
 type recoder struct {
-	// slots is a direct-mapped cache from a position in the dictionary to its code: a slot has
-	// the high bits of the position, and the code in place of the low ones. A value that is evicted
-	// gets a second code, which does no harm.
-	slots  [recoderSlots]uint32
-	used   [table.MaxCodes + 1]int32 // the position of each code's value
-	cursor columnCursor              // over these values
+	// codes has 1 more than the code of each position, or 0 if it has none. Null, whose position is -1, comes first.
+	codes  []uint16
+	used   []int32      // the position of each code's value
+	cursor columnCursor // over these values
 }
 
-const (
-	recoderSlots = 2048
-	// skippedBatches is how many batches of a column stay plain after one that had too many values.
-	skippedBatches = 15
-)
+// skippedRows is how many rows of a column stay plain after a batch of at least leastProbed that had too many values.
+const skippedRows, leastProbed = 15 * leastProbed, 512
 
-// recode fills codes with a code for each dictionary position in index, and returns the position of each code. It
-// returns nil if more than limit codes are needed. limit is at most table.MaxCodes.
-func (r *recoder) recode(codes []byte, index []int32, limit uint32) []int32 {
-	codes = codes[:len(index)]
-	if limit > 0 && slices.Equal(index[1:], index[:len(index)-1]) { // common in sorted and in sparse columns
+// recode fills codes with a code for each dictionary position in index, and returns the position of each code. index
+// must be shorter than table.MaxCodes.
+func (r *recoder) recode(codes []uint16, index []int32) []int32 {
+	if slices.Equal(index[1:], index[:len(index)-1]) { // common in sorted and in sparse columns
 		clear(codes)
 		return index[:1]
 	}
-	clear(r.slots[:])
-	n := uint32(0)
-	for i, at := range index {
-		key := uint32(at) + 1 + recoderSlots // no key matches an empty slot
-		slot, tag := &r.slots[key%recoderSlots], key&^(recoderSlots-1)
-		code := *slot ^ tag
-		if code >= recoderSlots {
-			code = n
+	r.used = buffer.Resize(r.used, len(index))
+	n := 0
+	for len(index) > 0 {
+		var done int
+		done, n = assignCodes(codes, index, r.codes, r.used, n)
+		if codes, index = codes[done:], index[done:]; len(index) > 0 {
+			r.codes = append(r.codes, make([]uint16, int(slices.Max(index))+2)...)
 		}
-		r.used[code], *slot, codes[i] = at, tag|code, byte(code)
-		if n = max(n, code+1); n > limit {
-			return nil
-		}
+	}
+	for _, at := range r.used[:n] {
+		r.codes[at+1] = 0
 	}
 	return r.used[:n]
 }
 
+// assignCodes is the loop of recode, when n codes are in use. It stops at a position that known has no room for, and
+// returns the number of cells before that, and of the codes. It has no branch on whether a value is new.
+//
+//go:noinline
+func assignCodes(codes []uint16, index []int32, known []uint16, used []int32, n int) (done, assigned int) {
+	codes = codes[:len(index)]
+	for i, at := range index {
+		slot := uint(at + 1)
+		if slot >= uint(len(known)) {
+			return i, n
+		}
+		code := int(known[slot])
+		isNew := (code - 1) >> 63 // all ones or zeros
+		used[n] = at
+		n -= isNew
+		code |= n & isNew
+		known[slot], codes[i] = uint16(code), uint16(code-1)
+	}
+	return len(index), n
+}
+
 // encode makes dst a dictionary-encoded column of the next rows if that pays, and returns a cursor
 // from which its Values are to be filled. Otherwise it returns nil. r may be nil.
-func (r *recoder) encode(dst *table.Column, c *columnCursor, rows int) *columnCursor {
+func (r *recoder) encode(dst *table.Column, c *columnCursor, rows int, kind table.Kind) *columnCursor {
 	codes := dst.Codes
 	if dst.Codes = nil; r == nil || !c.vector.dictionary {
 		return nil
 	}
 	if c.skip > 0 {
-		c.skip--
+		c.skip -= rows
 		return nil
 	}
 	codes = slices.Grow(codes[:0], rows)[:rows]
-	used := r.recode(codes, c.vector.index[c.first:][:rows], uint32(min(table.MaxCodes, rows/2)))
-	if used == nil {
-		if rows >= 2*table.MaxCodes {
-			c.skip = skippedBatches
+	used := r.recode(codes, c.vector.index[c.first:][:rows])
+	if len(used) > table.CodeLimit(kind, rows) {
+		if rows >= leastProbed {
+			c.skip = skippedRows
 		}
 		return nil
 	}

@@ -60,15 +60,15 @@ func TestKeepCodes(t *testing.T) {
 	}
 }
 
-// TestRecodeCollisions has positions in a dictionary that share a slot.
-func TestRecodeCollisions(t *testing.T) {
-	index := []int32{5, 5 + recoderSlots, -1, 5, recoderSlots - 1, 1<<31 - 1, -1, 0, 5}
-	codes, r := make([]byte, len(index)), new(recoder)
-	used := r.recode(codes, index, table.MaxCodes)
-	if got := table.Gather(nil, used, codes); !slices.Equal(got, index) || len(used) == len(index) {
-		t.Errorf("the codes %v of %v", codes, used)
-	}
-	if r.recode(codes, index, 5) != nil {
-		t.Error("more codes than the limit")
+// TestRecode uses one recoder for dictionaries that grow and shrink.
+func TestRecode(t *testing.T) {
+	r := new(recoder)
+	for _, index := range [][]int32{{5, 7, -1, 5}, {7, 0, 7, 1 << 20, -1, 0, 5}, {3, 3}, {1, 5, 1}} {
+		codes := make([]uint16, len(index))
+		used := r.recode(codes, index)
+		distinct := slices.Compact(slices.Sorted(slices.Values(index)))
+		if got := table.Gather(nil, used, codes); !slices.Equal(got, index) || len(used) != len(distinct) {
+			t.Errorf("%v has the codes %v of %v", index, codes, used)
+		}
 	}
 }

@@ -9,9 +9,9 @@
 package columnar
 
 import (
-	"bytes"
 	"cmp"
 	"io"
+	"slices"
 	"strings"
 
 	"parley/internal/param"
@@ -225,7 +225,7 @@ func (f *File) nextTable(dst *table.Batch, want []int) error {
 // 16-digit integer is formatted differently as a number and as text, so the kind is chosen for the whole window, and
 // does not depend on the batch size of KeepCodes.
 func (f *File) beginWindow(cursors []*columnCursor, want []int, rows int) {
-	rows = min(rows, maxRows)
+	rows = min(rows, max(maxRows, f.partRows))
 	for _, c := range cursors {
 		rows = min(rows, c.left())
 	}
@@ -245,12 +245,12 @@ func (f *File) beginWindow(cursors []*columnCursor, want []int, rows int) {
 // fill sets a column to the next rows of a field.
 func (f *File) fill(dst *table.Column, c *columnCursor, rows int, kind table.Kind, field *Field) error {
 	cells := dst
-	if values := f.recoder.encode(dst, c, rows); values != nil {
+	if values := f.recoder.encode(dst, c, rows, kind); values != nil {
 		cells, c, rows = dst.Values, values, values.left()
 	}
 	if row := c.fill(cells, rows, kind); row >= 0 {
 		if dst.Codes != nil {
-			row = bytes.IndexByte(dst.Codes, byte(row))
+			row = slices.Index(dst.Codes, uint16(row))
 		}
 		return f.errValueRange(*field, f.next+int64(row), misfitText)
 	}

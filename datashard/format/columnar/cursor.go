@@ -48,7 +48,7 @@ func (v *cellVector) at(i int) int {
 type columnCursor struct {
 	vector cellVector
 	first  int // the current row's cell within vector
-	skip   int // how many more batches to return without trying dictionary encoding
+	skip   int // how many more rows to return without trying dictionary encoding
 }
 
 func (c *columnCursor) left() int { return c.vector.rows - c.first }

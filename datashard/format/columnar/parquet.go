@@ -136,7 +136,7 @@ func (s *parquetSource) left() (int, error) {
 	if err := s.load(); err != nil {
 		return 0, err
 	}
-	return int(min(s.rows-s.row, maxRows)), nil
+	return int(min(s.rows-s.row, int64(max(maxRows, s.f.partRows)))), nil
 }
 
 // load makes sure that the group has a row left.

@@ -92,6 +92,21 @@ func (r *RowScaler) ApplyIn(spare *batch.RowBuffer, rows *batch.CSR) *batch.CSR 
 	if spare != nil {
 		memory = &spare.Scaled
 	}
+	out := r.applyToTargets(rows)
+	switch {
+	case len(r.centered) > 0:
+		r.center(memory, &out)
+		out.Offsets, out.Columns, out.Values = memory.Offsets, memory.Columns, memory.Values
+	case len(r.columns) > 0 || r.rest != 1:
+		memory.Values = slices.Grow(memory.Values[:0], len(rows.Values))[:len(rows.Values)]
+		r.scaleAll(memory.Values, out.Columns, out.Values)
+		out.Values = memory.Values
+	}
+	return &out
+}
+
+// applyToTargets returns the rows with standardized labels and weights, and with data.offset moved out of its column.
+func (r *RowScaler) applyToTargets(rows *batch.CSR) batch.CSR {
 	center := r.labelCenter
 	if r.offset != nil {
 		rows = r.offset.apply(rows, center)
@@ -113,16 +128,7 @@ func (r *RowScaler) ApplyIn(spare *batch.RowBuffer, rows *batch.CSR) *batch.CSR 
 		}
 		out.Weights = standardize(out.Weights, 0, r.lossScale)
 	}
-	switch {
-	case len(r.centered) > 0:
-		r.center(memory, rows)
-		out.Offsets, out.Columns, out.Values = memory.Offsets, memory.Columns, memory.Values
-	case len(r.columns) > 0 || r.rest != 1:
-		memory.Values = slices.Grow(memory.Values[:0], len(rows.Values))[:len(rows.Values)]
-		r.scaleAll(memory.Values, rows.Columns, rows.Values)
-		out.Values = memory.Values
-	}
-	return &out
+	return out
 }
 
 func standardize(values []float32, center, scale float64) []float32 {

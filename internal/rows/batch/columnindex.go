@@ -20,15 +20,15 @@ type ColumnIndex struct {
 	shift   int      // reduces a column to its index in starts
 }
 
-// A bitmap takes a byte for 4 columns. These limits bound one to 16 MB, and several that are kept together to 256 MB.
-const maxBitmapColumns, maxTotalBitmapColumns = 1 << 26, 1 << 30
+// A bitmap takes a byte for 4 columns. It is limited to 16 MB, and beyond 1 MB it must be repaid by a mark for each word.
+const maxBitmapColumns, smallBitmapColumns = 1 << 26, 1 << 22
 
 // NewColumnIndex returns the empty set, of columns below n.
-func NewColumnIndex(n int64) *ColumnIndex { return NewColumnIndexAmong(n, 1) }
+func NewColumnIndex(n int64) *ColumnIndex { return NewColumnIndexFor(n, n) }
 
-// NewColumnIndexAmong is NewColumnIndex for a caller that keeps so many sets at a time.
-func NewColumnIndexAmong(n int64, sets int) *ColumnIndex {
-	if n > maxBitmapColumns || n*int64(sets) > maxTotalBitmapColumns {
+// NewColumnIndexFor is NewColumnIndex for a caller that will mark about so many columns, counting repeated ones.
+func NewColumnIndexFor(n, marks int64) *ColumnIndex {
+	if n > maxBitmapColumns || n > max(smallBitmapColumns, 64*marks) {
 		return &ColumnIndex{limit: n}
 	}
 	return &ColumnIndex{words: make(bitmap, (n+63)/64)}
@@ -58,7 +58,7 @@ func (p *ColumnIndex) sortPending() {
 }
 
 // union merges two ascending lists of distinct columns into a new one.
-func union[T uint32 | uint64](a []uint32, b []T) []uint32 {
+func union(a []uint32, b []uint64) []uint32 {
 	both := make([]uint32, 0, len(a)+len(b))
 	for len(a) > 0 && len(b) > 0 {
 		x, y := a[0], uint32(b[0])
@@ -74,17 +74,6 @@ func union[T uint32 | uint64](a []uint32, b []T) []uint32 {
 		both = append(both, uint32(c))
 	}
 	return append(both, a...)
-}
-
-// Join adds the columns of another set that was created with the same arguments.
-func (p *ColumnIndex) Join(other *ColumnIndex) {
-	if p.words == nil {
-		other.sortPending()
-		p.sorted, other.pending = union(p.sorted, other.sorted), nil
-	}
-	for i := range p.words {
-		p.words[i].present |= other.words[i].present
-	}
 }
 
 // Number computes the ranks, and returns the columns in ascending order.
@@ -129,13 +118,4 @@ func (p *ColumnIndex) Of(dst, columns []uint32) []uint32 {
 		dst[n+i] = lo + uint32(at)
 	}
 	return dst
-}
-
-// Find returns the rank of a column that is in range, and whether the set has it.
-func (p *ColumnIndex) Find(column uint32) (rank int, found bool) {
-	if p.words == nil {
-		return slices.BinarySearch(p.sorted, column)
-	}
-	word, bit := p.words[column>>6], uint64(1)<<(column&63)
-	return int(word.before) + bits.OnesCount64(word.present&(bit-1)), word.present&bit != 0
 }

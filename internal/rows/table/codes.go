@@ -2,8 +2,8 @@ package table
 
 import "parley/internal/linalg/buffer"
 
-// MaxCodes is the most values that a dictionary-encoded column has: a code is one byte.
-const MaxCodes = 256
+// MaxCodes is the most values that a dictionary-encoded column has: a code is two bytes.
+const MaxCodes = 1 << 16
 
 // Len returns the number of cells.
 func (c *Column) Len() int {
@@ -45,7 +45,7 @@ func (b *Batch) Expand() {
 }
 
 // Gather returns the value of each code, in the memory of dst.
-func Gather[T any](dst, values []T, codes []byte) []T {
+func Gather[T any](dst, values []T, codes []uint16) []T {
 	dst = buffer.Resize(dst, len(codes))
 	for i, code := range codes {
 		dst[i] = values[code]
@@ -53,24 +53,72 @@ func Gather[T any](dst, values []T, codes []byte) []T {
 	return dst
 }
 
-func gatherFlags(dst, flags []bool, codes []byte) []bool {
+func gatherFlags(dst, flags []bool, codes []uint16) []bool {
 	if flags == nil {
 		return nil
 	}
 	return Gather(dst, flags, codes)
 }
 
-// allBelow reports whether all codes are less than n, which is from 1 to MaxCodes. It adds
-// MaxCodes - n to eight codes at a time, and looks for a carry.
-func allBelow(codes []byte, n int) bool {
-	const high = 0x8080808080808080
-	added, carries := uint64(MaxCodes-n)*0x0101010101010101, uint64(0)
-	for ; len(codes) >= 8; codes = codes[8:] {
-		word := le.Uint64(codes)
+// dropUnused removes the values that no row of a dictionary-encoded column has.
+func (b *Batch) dropUnused(c *Column) {
+	b.recoded, b.used = buffer.Resize(b.recoded, c.Values.Len()), buffer.Resize(b.used, c.Values.Len())
+	recoded, used, n := b.recoded, b.used, 0
+	clear(recoded)
+	for _, code := range c.Codes {
+		recoded[code] = 1
+	}
+	for code, isUsed := range recoded {
+		recoded[code], used[n] = uint16(n), code
+		n += int(isUsed)
+	}
+	for i, code := range c.Codes {
+		c.Codes[i] = recoded[code]
+	}
+	c.Values.Select(c.Values, used[:n])
+}
+
+// codeWidth returns the bytes that a block has for each code of a column with n values.
+func codeWidth(n int) int { return 1 + int(bit(n > 1<<8)) }
+
+// appendCodes appends codes of a width. Like readCodes, it moves four at a time.
+func appendCodes(dst []byte, codes []uint16, width int) []byte {
+	dst, out := extend(dst, width*len(codes))
+	for ; len(codes) >= 4; codes, out = codes[4:], out[4*width:] {
+		word := uint64(codes[0]) | uint64(codes[1])<<16 | uint64(codes[2])<<32 | uint64(codes[3])<<48
+		if width == 2 {
+			le.PutUint64(out, word)
+			continue
+		}
+		word = (word | word>>8) & 0x0000FFFF0000FFFF
+		le.PutUint32(out, uint32(word|word>>16))
+	}
+	for i, code := range codes {
+		out[i*width+width-1], out[i*width] = byte(code>>8), byte(code)
+	}
+	return dst
+}
+
+// readCodes reads the codes of a column with n values, and reports whether all are below n. For that it adds
+// MaxCodes - n to each, and looks for a carry.
+func readCodes(dst []uint16, data []byte, n int) bool {
+	const high = 0x8000800080008000
+	width, added, carries := codeWidth(n), uint64(MaxCodes-n)*0x0001000100010001, uint64(0)
+	for ; len(dst) >= 4; dst, data = dst[4:], data[4*width:] {
+		var word uint64
+		if width == 2 {
+			word = le.Uint64(data)
+		} else {
+			word = uint64(le.Uint32(data))
+			word = (word | word<<16) & 0x0000FFFF0000FFFF
+			word = (word | word<<8) & 0x00FF00FF00FF00FF
+		}
+		dst[0], dst[1], dst[2], dst[3] = uint16(word), uint16(word>>16), uint16(word>>32), uint16(word>>48)
 		carries |= word&added | (word|added)&(word&^high+added&^high)
 	}
-	for _, code := range codes {
-		carries |= uint64(bit(int(code) >= n)) << 7
+	for i := range dst {
+		dst[i] = uint16(data[i*width]) | uint16(data[i*width+width-1])<<8*uint16(width-1)
+		carries |= uint64(bit(int(dst[i]) >= n)) << 15
 	}
 	return carries&high == 0
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"parley/internal/linalg/buffer"
 )
@@ -12,12 +13,12 @@ var errMalformedBlock = errors.New("a block of rows is malformed")
 
 // ReadBlock sets b to the rows [from, to) of the columns want of a block that AppendBlock wrote.
 // It reuses the memory of b, clears each Zone, and keeps no reference to the block. After an error,
-// b has no rows. A column that was dictionary-encoded stays so, unless it has more values than rows.
+// b has no rows. A column that was dictionary-encoded stays so, unless few of these rows share a value.
 //
 // Bad is set to the rows in which a wanted cell is not UTF-8, with the code and the reason that the
 // parser of csv gives.
 func (b *Batch) ReadBlock(block []byte, want []int, from, to int) error {
-	b.Rows, b.Bad, b.text = 0, b.Bad[:0], b.text[:0]
+	b.Rows, b.Bad, b.text, b.codes = 0, b.Bad[:0], b.text[:0], b.codes[:0]
 	if len(block) < blockHeaderSize {
 		return errMalformedBlock
 	}
@@ -71,8 +72,8 @@ func (b *Batch) readColumn(c *Column, data []byte, rows, from, to int) (flags by
 	flags, width := data[1], int(data[2])
 	c.Kind, c.Zone, c.Codes, data = Kind(data[0]), "", nil, data[columnHeaderSize:]
 	c.Text, c.Start, c.End, c.Numbers, c.Times = nil, c.Start[:0], c.End[:0], c.Numbers[:0], c.Times[:0]
-	if flags&hasCodes != 0 && len(data) >= rows {
-		return b.readCoded(c, data[from:to], data[rows:], width+1)
+	if flags&hasCodes != 0 && len(data) > 0 {
+		return b.readCoded(c, data[1:], 1+width+int(data[0])<<8, rows, from, to)
 	}
 	bitmap := (rows + 7) / 8
 	if width == 0 || len(data) < bitmap*int(flags&hasMissing+flags&hasPlain>>1)+width*rows {
@@ -102,22 +103,28 @@ func (b *Batch) readColumn(c *Column, data []byte, rows, from, to int) (flags by
 	return 0, false
 }
 
-// readCoded reads a dictionary-encoded column, given its codes and its column of n values.
-func (b *Batch) readCoded(c *Column, codes, values []byte, n int) (flags byte, ok bool) {
+// readCoded is readColumn for a dictionary-encoded column. data has its codes, and then its column of n values.
+func (b *Batch) readCoded(c *Column, data []byte, n, rows, from, to int) (flags byte, ok bool) {
 	if c.Values == nil {
 		c.Values = new(Column)
 	}
-	if len(values) < columnHeaderSize || values[1]&hasCodes != 0 || Kind(values[0]) != c.Kind || !allBelow(codes, n) {
+	values := data[min(len(data), rows*codeWidth(n)):]
+	if len(values) < columnHeaderSize || values[1]&hasCodes != 0 || Kind(values[0]) != c.Kind {
 		return 0, false
 	}
-	if flags, ok = b.readColumn(c.Values, values, n, 0, n); !ok {
+	first, end := len(b.codes), len(b.codes)+to-from
+	b.codes = slices.Grow(b.codes, to-from+1)[:end] // one more, so that it is not nil even without rows
+	flags, ok = b.readColumn(c.Values, values, n, 0, n)
+	if !ok || !readCodes(b.codes[first:], data[from*codeWidth(n):], n) {
 		return 0, false
 	}
-	c.Codes = codes
-	if len(codes) < n {
+	c.Codes = b.codes[first:end:end]
+	const fewRows, rowsPerValue = 64, 8
+	if size := to - from; fewRows <= size && size < min(rows*3/4, rowsPerValue*n) {
+		b.dropUnused(c)
+	}
+	if len(c.Codes) < c.Values.Len() {
 		c.Expand()
-	} else {
-		c.Codes = b.keep(codes)
 	}
 	return flags, true
 }

@@ -91,7 +91,7 @@ type Column struct {
 	// Codes is not nil if the column is dictionary-encoded. Then cell i is cell Codes[i] of Values, a
 	// plain column of the same Kind, and the other slices and the methods on cells must not be used
 	// before Expand. Values may be missing, repeated or unused.
-	Codes  []byte
+	Codes  []uint16
 	Values *Column
 }
 
@@ -121,5 +121,8 @@ type Batch struct {
 	// Float32 lets AppendBlock store numbers as float32 where that is exact. Nodes of release 0.2.1 would misread them.
 	Float32 bool
 
-	text []byte // the memory of the texts and codes that ReadBlock reads
+	text    []byte   // the memory of the texts that ReadBlock reads
+	codes   []uint16 // and of its codes
+	recoded []uint16 // scratch for dropUnused, like used
+	used    []int
 }

@@ -6,8 +6,8 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
-	"parley/internal/plan"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 	"parley/trainer"
 )
 
@@ -22,25 +22,27 @@ type pass struct {
 	sampler gramSampler
 	rows    int64
 	classes []float32
+	coded   *fieldPass // nil unless the current block has fields
 
-	// selected has the current shard's rows of nonzero weight: first the training rows, and then the validation rows,
+	// selected has the current chunk's rows of nonzero weight: first the training rows, and then the validation rows,
 	// which validating also lists.
 	selected, validating []int
+	parts                []uint8 // see plan.Plan.TrainingParts
 	labels               []float32
 	losses, nullLosses   []float64
 	squares              []float32 // the squared values of the current row
 	gradients, hessians  []float64 // one element for each selected row and output
 }
 
-// newPass begins a pass at the given weights. place returns the number that a column has in the worker's rows.
-func (w *workers) newPass(worker param.Worker, weights []float32, place func(column uint32) (int, bool)) *pass {
+// newPass begins a pass at the given weights. places is trainer.SparsePass.Places.
+func (w *workers) newPass(worker param.Worker, weights []float32, places func(columns []uint32) []int) *pass {
 	m := w.method
 	p := &pass{workers: w, passSums: newPassSums(m.Outputs), weights: weights, sums: w.Sums(len(weights) * w.task.pushed())}
 	p.classes = w.Plan.Train.LabelValues()
 	if w.task.refresh {
 		p.sampler = gramSampler{gram: w.Sums(packedGramSize(len(m.Head))), n: len(m.Head), places: make([]int16, len(weights)/m.Outputs)}
-		for i, column := range m.Head {
-			if at, used := place(column); used {
+		for i, at := range places(m.Head) {
+			if at >= 0 {
 				p.sampler.places[at] = int16(i + 1)
 			}
 		}
@@ -51,15 +53,56 @@ func (w *workers) newPass(worker param.Worker, weights []float32, place func(col
 	return p
 }
 
-// add adds a shard to the pass. Margins, derivatives and gradient sums each have their own loop over the rows, so that
+// chunk is a run of a block's rows, few enough for their derivatives to stay in the CPU cache. A shard is one chunk.
+type chunk struct {
+	first, end int
+	trained    []int // its training rows of nonzero weight
+}
+
+const chunkRows = 1024
+
+// add adds a block to the pass.
+func (p *pass) add(b *coded.Block) {
+	p.coded = nil
+	if len(b.Fields) > 0 {
+		p.coded = p.beginFields(b)
+	}
+	for first := 0; first < b.Rows(); first += chunkRows {
+		p.addChunk(&b.CSR, p.selectRows(&b.CSR, first, min(first+chunkRows, b.Rows())))
+	}
+	if p.coded != nil {
+		p.coded.finish(p.sums, len(p.weights))
+	}
+}
+
+// addChunk adds the selected rows. Margins, derivatives and gradient sums each have their own loop over the rows, so that
 // the CPU can overlap the cache misses of successive rows.
-func (p *pass) add(rows *batch.CSR) {
+func (p *pass) addChunk(rows *batch.CSR, c chunk) {
 	outputs := p.method.Outputs
 	columns := len(p.weights)/outputs - 1
-	trained := p.selectRows(rows)
 	p.setMargins(rows, columns)
 	p.model.DeriveAll(p.losses, p.gradients, p.hessians, p.labels)
-	p.validate(rows, len(trained))
+	p.validate(rows, len(c.trained))
+	if outputs == 1 && rows.Weights == nil {
+		p.addUnweighted(len(c.trained))
+	} else {
+		p.addWeighted(rows, c.trained)
+	}
+	for at := 0; at < len(c.trained) && len(rows.Columns) > 0; at++ {
+		index, values, _ := rows.Known(c.trained[at], columns)
+		scatter(p.sums, index, values, p.gradients[at*outputs:][:outputs])
+	}
+	if p.coded != nil {
+		p.coded.store(p.coded.margins, p.gradients, c)
+	}
+	if p.task.refresh {
+		p.measure(rows, c, columns)
+	}
+}
+
+// addWeighted multiplies the derivatives of the training rows by their weights, and adds the rows to the scalar sums.
+func (p *pass) addWeighted(rows *batch.CSR, trained []int) {
+	outputs := p.method.Outputs
 	for at, i := range trained {
 		weight, gradient := batch.Weight(rows.Weights, i), p.gradients[at*outputs:][:outputs]
 		p.loss += float64(weight * p.losses[at])
@@ -72,12 +115,22 @@ func (p *pass) add(rows *batch.CSR) {
 			p.biasGradient[k] += gradient[k]
 			p.biasCurvature[k] += hessians[k]
 		}
-		index, values, _ := rows.Known(i, columns)
-		scatter(p.sums, index, values, gradient)
 	}
-	if p.task.refresh {
-		p.measure(rows, trained, columns)
+}
+
+// addUnweighted is a faster addWeighted for n rows of weight 1 and a single output.
+func (p *pass) addUnweighted(n int) {
+	loss, squares, gradient, curvature := p.loss, p.squaredGradients, p.biasGradient[0], p.biasCurvature[0]
+	losses, hessians := p.losses[:n], p.hessians[:n]
+	for at, g := range p.gradients[:n] {
+		loss += losses[at]
+		squares += float64(g * g)
+		gradient += g
+		curvature += hessians[at]
 	}
+	p.loss, p.squaredGradients, p.biasGradient[0], p.biasCurvature[0] = loss, squares, gradient, curvature
+	p.weight += float64(n)
+	p.trainedWeights[0] += float64(n)
 }
 
 // classOf returns the class index of the row p.selected[at], or 0 if the model has a single output.
@@ -113,26 +166,32 @@ func (p *pass) validate(rows *batch.CSR, from int) {
 	}
 }
 
-// selectRows divides a shard's rows into training and validation rows, and returns the training rows.
-func (p *pass) selectRows(rows *batch.CSR) (trained []int) {
-	trains := p.Plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
-	all := p.Plan.TrainRows == p.Plan.Train.Rows
-	trained, p.validating = p.selected[:0], p.validating[:0]
-	for i := range rows.Labels {
-		if !all && !trains(i) {
-			continue
-		}
-		p.rows++
-		switch {
-		case batch.Weight(rows.Weights, i) == 0:
-		case p.task.fold > 0 && p.Plan.Part(rows, i) == p.task.fold:
-			p.validating = append(p.validating, i)
-		default:
-			trained = append(trained, i)
+// selectRows divides the rows from first up to end into training and validation rows.
+func (p *pass) selectRows(rows *batch.CSR, first, end int) chunk {
+	p.parts = buffer.Resize(p.parts, end-first)
+	p.rows += int64(p.Plan.TrainingParts(p.parts, rows, first, p.task.fold > 0))
+	for i := 0; rows.Weights != nil && i < len(p.parts); i++ {
+		if rows.Weights[first+i] == 0 {
+			p.parts[i] = 0
 		}
 	}
-	p.selected = append(trained, p.validating...)
-	return trained
+	// The folds are random, so a branch on them would often be mispredicted. Each row is written to both lists instead,
+	// and a table says which of them keeps it.
+	var keeps [1 << 8]struct{ trained, validating uint8 }
+	for part := 1; part <= param.Parts; part++ {
+		if part == p.task.fold {
+			keeps[part].validating = 1
+		} else {
+			keeps[part].trained = 1
+		}
+	}
+	trained, validating, t, v := buffer.Resize(p.selected, end-first), buffer.Resize(p.validating, end-first), 0, 0
+	for i, part := range p.parts {
+		trained[t], validating[v] = first+i, first+i
+		t, v = t+int(keeps[part].trained), v+int(keeps[part].validating)
+	}
+	p.selected, p.validating = append(trained[:t], validating[:v]...), validating[:v]
+	return chunk{first, end, trained[:t]}
 }
 
 // setMargins computes the margins (raw scores) of the selected rows. It stores them in p.gradients, where DeriveAll
@@ -141,52 +200,28 @@ func (p *pass) setMargins(rows *batch.CSR, columns int) {
 	n, outputs := len(p.selected), p.method.Outputs
 	p.labels, p.losses = buffer.Resize(p.labels, n), buffer.Resize(p.losses, n)
 	p.gradients, p.hessians = buffer.Resize(p.gradients, n*outputs), buffer.Resize(p.hessians, n*outputs)
-	biases := linalg.Doubles(p.weights[columns*outputs:])
+	labels, margins, all := p.labels, p.gradients, rows.Labels
 	for at, i := range p.selected {
-		p.labels[at] = rows.Labels[i]
-		index, values, _ := rows.Known(i, columns)
-		if outputs == 1 {
-			p.gradients[at] = linalg.WithExposure(biases[0]+linalg.GatherDot(index, values, p.weights), rows.Exposure, i)
-			continue
-		}
-		margins := p.gradients[at*outputs:][:outputs]
-		copy(margins, biases)
-		linalg.AddRows(margins, index, values, p.weights)
+		labels[at] = all[i]
 	}
-}
-
-// measure adds a shard to the statistics of the preconditioner: the moments of the columns, and the Gram matrix of the
-// head. The latter samples rows in proportion to their curvature (second derivative), because a few rows may have most
-// of it, and weights them by the inverse of that probability.
-func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
-	m := p.method
-	first, second := p.sums[len(p.weights):], p.sums[2*len(p.weights):]
-	mean := meanOf(p.hessians[:len(trained)*m.Outputs])
-	for at, i := range trained {
-		index, values, _ := rows.Known(i, columns)
-		hessians := p.hessians[at*m.Outputs:][:m.Outputs]
-		scatter(first, index, values, hessians)
-		// Under a log link or softmax, a step changes the curvature of a row with extreme values most. Such rows get a
-		// minimum curvature, which damps the steps of their columns before their loss explodes. It reaches the mean
-		// curvature when a row's sum of squares exceeds that of as many unit values by extremeSquares.
-		if m.LogLink || m.Outputs > 1 {
-			const extremeSquares = 3000
-			least := mean * (linalg.SumSquares(values) - float64(len(values))) / extremeSquares
-			for k := range hessians {
-				hessians[k] = max(hessians[k], least)
-			}
+	for k, bias := range p.weights[columns*outputs:] {
+		for at, x := k, float64(bias); at < len(margins); at += outputs {
+			margins[at] = x
 		}
-		p.squares = buffer.Resize(p.squares, len(values))
-		linalg.Multiply(p.squares, values, values)
-		scatter(second, index, p.squares, hessians)
-		if len(m.Head) == 0 {
-			continue
+	}
+	if p.coded != nil {
+		p.coded.addMargins(margins, p.selected)
+	}
+	for at := 0; at < n && len(rows.Columns) > 0; at++ {
+		index, values, _ := rows.Known(p.selected[at], columns)
+		if outputs == 1 {
+			margins[at] += linalg.GatherDot(index, values, p.weights)
+		} else {
+			linalg.AddRows(margins[at*outputs:][:outputs], index, values, p.weights)
 		}
-		const stream = 0x6772616d // an arbitrary salt, which keeps this hash independent of the one that assigns folds
-		draw := float64(linalg.Mix(stream^linalg.Mix(uint64(rows.FirstRow)+uint64(i)))>>11) / (1 << 53)
-		if curvature, threshold := meanOf(hessians), mean/m.SampleRate; curvature > draw*threshold {
-			p.sampler.add(index, values, max(curvature, threshold))
-		}
+	}
+	for at := 0; at < n && outputs == 1 && rows.Exposure != nil; at++ {
+		margins[at] = linalg.WithExposure(margins[at], rows.Exposure, p.selected[at])
 	}
 }
 

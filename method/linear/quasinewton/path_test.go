@@ -9,6 +9,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 )
 
 func near(got, want, tolerance float64) bool { return math.Abs(got-want) <= tolerance*math.Abs(want) }
@@ -258,7 +259,7 @@ func TestSumsOfAPassWithAFold(t *testing.T) {
 		}
 	}
 	p := f.newPass(1, f.weights, everyColumn)
-	p.add(rows)
+	p.add(&coded.Block{CSR: *rows})
 	got, all := linalg.FromWords(nil, p.fields().Append(nil)), linalg.FromWords(nil, want.fields().Append(nil))
 	if want.clipped == 0 || p.rows != 500 || !slices.EqualFunc(got, all, func(a, b float64) bool { return near(a, b, 1e-6) }) {
 		t.Errorf("%d rows have the sums %+v, want %+v", p.rows, p.passSums, want)
@@ -297,7 +298,7 @@ func TestSampledGramMatrix(t *testing.T) {
 	for rate, tolerance := range map[float64]float64{1e9: 1e-6, 0.3: 0.08} {
 		f.method.SampleRate = rate
 		p := f.newPass(0, f.weights, everyColumn)
-		p.add(rows)
+		p.add(&coded.Block{CSR: *rows})
 		p.complete()
 		got, total := p.sampler.gram, want.row(size)[size]
 		for i := range (size + 1) * (size + 2) / 2 {

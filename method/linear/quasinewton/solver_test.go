@@ -13,6 +13,7 @@ import (
 	"parley/internal/plan/choice"
 	"parley/internal/plan/scaling"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 	"parley/method/models"
 	"parley/ps"
 	"parley/ps/optim"
@@ -147,12 +148,17 @@ func (f *fit) gather(slot int) (weights []float32) {
 }
 
 // everyColumn is trainer.SparsePass.Place for a worker that has all columns.
-func everyColumn(column uint32) (int, bool) { return int(column), true }
+func everyColumn(columns []uint32) (places []int) {
+	for _, column := range columns {
+		places = append(places, int(column))
+	}
+	return places
+}
 
 func (f *fit) pass(round param.Round) {
 	f.weights = f.gather(slotTrial)
 	p := f.newPass(0, f.weights, everyColumn)
-	p.add(f.rows)
+	p.add(&coded.Block{CSR: *f.rows})
 	p.complete()
 	for _, s := range f.solvers {
 		var sums []float32

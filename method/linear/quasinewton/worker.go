@@ -32,6 +32,9 @@ type workers struct {
 func (m *Method) Worker(h *trainer.Host) trainer.FullBatch {
 	w := &workers{SparseWorkers: trainer.NewSparseWorkers(h, !m.AllKeys), method: m}
 	w.model = w.Model.(model)
+	if m.Outputs <= maxCodedOutputs {
+		w.UseBlocks()
+	}
 	return w
 }
 
@@ -87,8 +90,8 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 		return c, nil
 	}
 	own := w.Begin(a, w.weights)
-	p := w.newPass(a.Worker(), own.State, own.Place)
-	if err := own.EachShard(p.add); err != nil {
+	p := w.newPass(a.Worker(), own.State, own.Places)
+	if err := own.EachBlock(p.add); err != nil {
 		return nil, err
 	}
 	return p.contribution(own), nil

@@ -1,0 +1,70 @@
+package datashard
+
+import (
+	"context"
+	"slices"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/rows/coded"
+)
+
+// maxCodedCells bounds the rows times the features of a coded block, and so the memory in which it is built.
+const maxCodedCells = 1 << 22
+
+// BlockRows returns the most rows that LoadBlock takes, which are at least those of a shard. It is 0 for data that has
+// no coded blocks, such as text and sparse rows. It depends only on the job and its features.
+func (l *Loader) BlockRows() int64 {
+	if l.transform == nil || !l.transform.HasFields() || l.source.Spec.Group != "" {
+		return 0
+	}
+	return max(plan.ShardRows(l.manifest.Rows), int64(min(coded.MaxRows, maxCodedCells/l.transform.Features())))
+}
+
+// LoadBlock returns the rows that Load gives for consecutive shards, as one coded block. It uses no cache. The errors are
+// those of Load.
+func (l *Loader) LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Block, error) {
+	l.parsing <- struct{}{}
+	defer func() { <-l.parsing }()
+	r := l.readers.Get().(*rowParser)
+	defer l.readers.Put(r)
+	r.builder.Reset()
+	for some := range slices.Chunk(shards, l.shardsPerRead(len(shards))) {
+		if err := l.locator.cells(ctx, r, some, r.applier.Want(), l.addFields); err != nil {
+			return nil, err
+		}
+	}
+	first, rows := rowSpan(shards)
+	block := r.builder.Finish()
+	block.FirstRow = first
+	if l.manifest.Folds == nil {
+		return block, nil
+	}
+	var err error
+	block.Folds, err = l.readFolds(ctx, plan.Shard{FirstRow: first, Rows: rows})
+	return block, err
+}
+
+// addFields adds the cells of a run, which r has parsed, to its builder.
+func (l *Loader) addFields(r *rowParser, run rowRun) error {
+	if err := run.checkRows(r.table.Rows); err != nil {
+		return err
+	}
+	r.applier.ApplyFields(&r.builder, &r.table)
+	for _, b := range r.table.Bad {
+		if !l.manifest.IsBad(run.first + int64(b.Row)) {
+			return param.Errorf(param.Invalid, "%s", describe(run.badRow(&r.at, b)))
+		}
+	}
+	l.options.Progress()
+	return nil
+}
+
+// shardsPerRead returns how many of n consecutive shards are read together. Text is parsed in parts that fit into the
+// processor's cache. Typed blocks are not aligned with shards, so all are read at once.
+func (l *Loader) shardsPerRead(n int) int {
+	if l.schema.format == typedFormat {
+		return n
+	}
+	return l.shardsPerBlock
+}

@@ -1,0 +1,94 @@
+package feature
+
+import (
+	"slices"
+
+	"parley/internal/linalg/buffer"
+	"parley/internal/rows/coded"
+	"parley/internal/rows/table"
+)
+
+// HasFields reports whether each feature gives a row at most one nonzero and its missing indicator, so that
+// Applier.ApplyFields can be used. That holds for tables without text.
+func (t *Transform) HasFields() bool {
+	movesColumns := t.config.HashBits == 32 // see vacateColumn; coded.NoColumn may then be a column too
+	return len(t.fitted) > 0 && !t.sparse && t.events == nil && t.terms == nil && t.averaged == nil && !movesColumns
+}
+
+// ApplyFields is Apply for a coded block. The values of a dictionary-encoded column are converted once each, and are not
+// copied to its rows.
+func (a *Applier) ApplyFields(dst *coded.Builder, b *table.Batch) {
+	in := &a.in
+	in.begin(b, &a.binding)
+	a.checkRows(in)
+	// Slopes read the numbers of other features row by row.
+	slopes := slices.ContainsFunc(a.binding.Features, func(f featureSpec) bool { return f.Slope != "" })
+	a.fields = buffer.Resize(a.fields, len(a.t.fitted))
+	for i := range a.fields {
+		if slopes || !a.convertValues(&a.fields[i], in, i) {
+			a.fields[i].Codes = nil
+			a.slots.resize(b.Rows)
+			a.fill(in, i)
+		}
+	}
+	if slopes {
+		a.fillSlopes()
+	}
+	a.appendFactors(&dst.Rows, in)
+	a.restoreWeightless(&dst.Rows, in)
+	a.addFields(dst, in)
+	if a.binding.offset < 0 {
+		return
+	}
+	dst.Rows.Reserve(0, 0)
+	for row, bad := range in.bad {
+		if !bad {
+			a.appendOffset(&dst.Rows, in, row)
+		}
+		dst.Rows.Offsets = append(dst.Rows.Offsets, uint32(len(dst.Rows.Columns)))
+	}
+}
+
+// addFields gives the builder the cells of all features. It comes last, since any feature may have made a row bad.
+func (a *Applier) addFields(dst *coded.Builder, in *batchParser) {
+	empty, field := in.bad, 0
+	if in.allGood() {
+		empty = nil
+	}
+	add := func(cells coded.Cells) {
+		dst.Add(field, cells, empty)
+		field++
+	}
+	for i, cells := range a.fields {
+		f, b, numbers := &a.binding.Features[i], &a.t.fitted[i], a.binding.preparedValues[i]
+		if cells.Codes == nil {
+			cells.Columns, cells.Values = a.slots.slot(a.slots.first[i])
+			numbers = a.binding.prepared[i]
+		}
+		cells.Number = coded.NoColumn
+		if f.Kind == numeric {
+			cells.Number = a.numberColumn(i)
+		}
+		if b.Indicator {
+			// A missing number usually has no nonzero but its indicator, and then both share a field.
+			if f.Kind == numeric && float32(b.mean(f)) != 0 {
+				add(cells)
+				cells.Number = coded.NoColumn
+				fillWith(cells.Columns, noColumn)
+			}
+			indicator := a.indicatorColumn(i)
+			for at, x := range numbers {
+				if x != x {
+					cells.Columns[at], cells.Values[at] = indicator, 1
+				}
+			}
+		}
+		add(cells)
+	}
+}
+
+func fillWith[T any](s []T, x T) {
+	for i := range s {
+		s[i] = x
+	}
+}

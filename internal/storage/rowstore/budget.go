@@ -1,0 +1,108 @@
+package rowstore
+
+import "sync"
+
+// Budget decides how much memory the stores of a process may take. It has no fixed size, since the dictionaries and
+// parameters of a job can be of any size, and arrive at any time. Instead the stores take what is unused, and give it
+// back when something else needs it. The zero value is a budget that knows no memory limit yet.
+type Budget struct {
+	stores   sync.Map   // its keys are the open stores
+	evicting sync.Mutex // held while items move to disk
+	mu       struct {
+		sync.Mutex
+		taken   int64 // the bytes of the items in memory, and the pinned ones
+		pinned  int64
+		allowed int64 // the limit on taken, if known is set
+		known   bool
+	}
+}
+
+// Process is the budget of this process.
+var Process Budget
+
+const (
+	// Stores grow until the process uses fillShare of its memory limit. When it is about to use more than evictShare,
+	// they shrink to fillShare again. The rest is for garbage, and for the page cache through which files are read.
+	fillShare, evictShare = 0.72, 0.86
+	// pinShare is the share of the limit that may be pinned. It is lower, because that memory cannot be given back.
+	pinShare = 0.5
+	// unknownBudget is what stores may take where the memory limit is not known.
+	unknownBudget = 512 << 20
+)
+
+// Observe tells the budget how many bytes the process uses or is about to use, and how many it may use, or 0 if that is
+// unknown. It reports whether items were evicted, whose memory the next garbage collection frees.
+func (b *Budget) Observe(used, limit int64) (evicted bool) {
+	if limit <= 0 {
+		return false
+	}
+	excess := used - int64(fillShare*float64(limit))
+	b.mu.Lock()
+	allowed := b.mu.taken - excess
+	b.mu.allowed, b.mu.known = allowed, true
+	b.mu.Unlock()
+	if float64(used) <= evictShare*float64(limit) {
+		return false
+	}
+	b.evicting.Lock()
+	defer b.evicting.Unlock()
+	for s := range b.stores.Range {
+		for _, item := range s.(*Store).residentItems() {
+			if b.Taken() <= allowed {
+				return evicted
+			}
+			item.evict()
+			evicted = true
+		}
+	}
+	return evicted
+}
+
+// Taken returns the bytes of memory that items and pinned allocations take.
+func (b *Budget) Taken() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.mu.taken
+}
+
+func (b *Budget) reserve(bytes int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	allowed := b.mu.allowed
+	if !b.mu.known {
+		allowed = unknownBudget
+	}
+	if b.mu.taken+bytes > allowed {
+		return false
+	}
+	b.mu.taken += bytes
+	return true
+}
+
+func (b *Budget) release(bytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.mu.taken -= bytes
+}
+
+// Pin reserves memory for rows that a method changes as it trains, which a store cannot keep. It reports whether there
+// is room. limit is the node's memory limit. If that is 0, which means unknown, there always is.
+func (b *Budget) Pin(bytes, limit int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	full := b.mu.known && b.mu.taken+bytes > b.mu.allowed
+	if limit > 0 && (full || float64(b.mu.pinned+bytes) > pinShare*float64(limit)) {
+		return false
+	}
+	b.mu.pinned += bytes
+	b.mu.taken += bytes
+	return true
+}
+
+// Unpin ends a reservation of Pin.
+func (b *Budget) Unpin(bytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.mu.pinned -= bytes
+	b.mu.taken -= bytes
+}

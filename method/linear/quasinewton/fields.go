@@ -1,0 +1,106 @@
+package quasinewton
+
+import (
+	"sync"
+
+	"parley/internal/linalg/buffer"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
+)
+
+// maxCodedOutputs is the most outputs with which passes read coded blocks. Their kernels take one output at a time,
+// whereas those of sparse rows take several with each vector instruction.
+const maxCodedOutputs = 6
+
+// fieldPass is the part of a pass that concerns the fields of one coded block. Their kernels take all rows of the block,
+// so those that are not trained on get derivatives of 0.
+type fieldPass struct {
+	block   *coded.Block
+	outputs int
+	// These have the elements of all rows for one output after another. Each chunk's margins are replaced by its gradients.
+	// hessians and raised are for the two moments of pass.measure, and raised is empty if it would equal hessians.
+	margins, hessians, raised []float64
+	excess                    []float64 // see coded.Multiplier.AddExcessSquares; only with raised
+
+	multiplier coded.Multiplier
+	expander   coded.Expander
+	row        batch.CSR
+}
+
+var fieldPasses = sync.Pool{New: func() any { return new(fieldPass) }}
+
+func zeros(memory []float64, n int) []float64 {
+	memory = buffer.Resize(memory, n)
+	clear(memory)
+	return memory
+}
+
+// beginFields computes what the fields of a block add to the margins.
+func (p *pass) beginFields(b *coded.Block) *fieldPass {
+	f, n := fieldPasses.Get().(*fieldPass), b.Rows()*p.method.Outputs
+	f.block, f.outputs = b, p.method.Outputs
+	f.margins, f.hessians, f.raised = zeros(f.margins, n), f.hessians[:0], f.raised[:0]
+	for k := range f.outputs {
+		f.multiplier.AddMargins(f.output(f.margins, k), b.Fields, coded.Vector[float32]{Data: p.weights[k:], Stride: f.outputs})
+	}
+	if p.task.refresh {
+		f.hessians = buffer.Resize(f.hessians, n)
+	}
+	if p.task.refresh && p.method.raisesCurvature() {
+		f.raised, f.excess = buffer.Resize(f.raised, n), zeros(f.excess, b.Rows())
+		f.multiplier.AddExcessSquares(f.excess, b.Fields)
+	}
+	return f
+}
+
+// output returns the elements of output k.
+func (f *fieldPass) output(all []float64, k int) []float64 {
+	return all[k*f.block.Rows():][:f.block.Rows()]
+}
+
+// addMargins adds the margins of some rows to dst, which has the outputs of each next to each other.
+func (f *fieldPass) addMargins(dst []float64, rows []int) {
+	for k, outputs := 0, f.outputs; k < outputs; k++ {
+		own := f.output(f.margins, k)
+		for at, i := range rows {
+			dst[at*outputs+k] += own[i]
+		}
+	}
+}
+
+// store sets a chunk's elements of dst to the derivatives of its training rows, and to 0 for the other rows.
+func (f *fieldPass) store(dst, derivatives []float64, c chunk) {
+	for k, outputs := 0, f.outputs; k < outputs; k++ {
+		own := f.output(dst, k)
+		clear(own[c.first:c.end])
+		for at, i := range c.trained {
+			own[i] = derivatives[at*outputs+k]
+		}
+	}
+}
+
+// nonzeros returns all nonzeros of a row, which are valid until the next call.
+func (f *fieldPass) nonzeros(i int) ([]uint32, []float32) {
+	f.expander.Expand(&f.row, f.block, i, i+1)
+	return f.row.Columns, f.row.Values
+}
+
+// finish adds the block's derivatives to the sums of a pass over so many keys. f must not be used afterwards.
+func (f *fieldPass) finish(sums []float64, keys int) {
+	var none coded.Vector[float64]
+	for k := range f.outputs {
+		slot := func(s int) coded.Vector[float64] {
+			return coded.Vector[float64]{Data: sums[s*keys+k:], Stride: f.outputs}
+		}
+		f.multiplier.AddSums(slot(0), none, f.block.Fields, f.output(f.margins, k))
+		switch {
+		case len(f.raised) > 0:
+			f.multiplier.AddSums(slot(1), none, f.block.Fields, f.output(f.hessians, k))
+			f.multiplier.AddSums(none, slot(2), f.block.Fields, f.output(f.raised, k))
+		case len(f.hessians) > 0:
+			f.multiplier.AddSums(slot(1), slot(2), f.block.Fields, f.output(f.hessians, k))
+		}
+	}
+	f.block = nil
+	fieldPasses.Put(f)
+}

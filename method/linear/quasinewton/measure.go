@@ -1,0 +1,79 @@
+package quasinewton
+
+import (
+	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
+	"parley/internal/rows/batch"
+)
+
+// measure adds a chunk to the statistics of the preconditioner: the moments of the columns, and the Gram matrix of the
+// head.
+func (p *pass) measure(rows *batch.CSR, c chunk, columns int) {
+	m, f := p.method, p.coded
+	first, second := p.sums[len(p.weights):], p.sums[2*len(p.weights):]
+	mean := meanOf(p.hessians[:len(c.trained)*m.Outputs])
+	if f != nil {
+		f.store(f.hessians, p.hessians, c)
+	}
+	for at := 0; at < len(c.trained) && (len(rows.Columns) > 0 || m.raisesCurvature()); at++ {
+		index, values, _ := rows.Known(c.trained[at], columns)
+		hessians := p.hessians[at*m.Outputs:][:m.Outputs]
+		if len(index) > 0 {
+			scatter(first, index, values, hessians)
+		}
+		if m.raisesCurvature() && f != nil {
+			raiseCurvature(hessians, mean, f.excess[c.trained[at]])
+		} else if m.raisesCurvature() {
+			raiseCurvature(hessians, mean, linalg.SumSquares(values)-float64(len(values)))
+		}
+		if len(index) > 0 {
+			p.squares = buffer.Resize(p.squares, len(values))
+			linalg.Multiply(p.squares, values, values)
+			scatter(second, index, p.squares, hessians)
+		}
+	}
+	if f != nil && m.raisesCurvature() {
+		f.store(f.raised, p.hessians, c)
+	}
+	if len(m.Head) > 0 {
+		p.sampleHead(rows, c.trained, columns, mean/m.SampleRate)
+	}
+}
+
+// raisesCurvature reports whether the loss has a log link or softmax, under which a step changes the curvature of a row
+// with extreme values most.
+func (m *Method) raisesCurvature() bool { return m.LogLink || m.Outputs > 1 }
+
+// raiseCurvature gives a row with extreme values a minimum curvature, which damps the steps of its columns before its loss
+// explodes. excess is by how much the row's sum of squares exceeds that of as many unit values. The minimum reaches the
+// mean curvature at extremeSquares.
+func raiseCurvature(hessians []float64, mean, excess float64) {
+	const extremeSquares = 3000
+	least := mean * excess / extremeSquares
+	for k := range hessians {
+		hessians[k] = max(hessians[k], least)
+	}
+}
+
+// sampleHead adds a sample of the training rows to the Gram matrix. It draws rows in proportion to their curvature (second
+// derivative), because a few rows may have most of it, and weights them by the inverse of that probability. From the
+// threshold on, a row is always drawn.
+func (p *pass) sampleHead(rows *batch.CSR, trained []int, columns int, threshold float64) {
+	const stream = 0x6772616d // an arbitrary salt, which keeps this hash independent of the one that assigns folds
+	outputs := p.method.Outputs
+	for at, i := range trained {
+		draw := float64(linalg.Mix(stream^linalg.Mix(uint64(rows.FirstRow)+uint64(i)))>>11) / (1 << 53)
+		curvature := p.hessians[at]
+		if outputs > 1 {
+			curvature = meanOf(p.hessians[at*outputs:][:outputs])
+		}
+		if !(curvature > draw*threshold) {
+			continue
+		}
+		index, values, _ := rows.Known(i, columns)
+		if p.coded != nil {
+			index, values = p.coded.nonzeros(i)
+		}
+		p.sampler.add(index, values, max(curvature, threshold))
+	}
+}

@@ -1,0 +1,161 @@
+package trainer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"sort"
+	"sync"
+	"sync/atomic"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
+	"parley/internal/storage/rowstore"
+)
+
+// BlockLoader is a ShardLoader that can also load the rows of a table as coded blocks.
+type BlockLoader interface {
+	// BlockRows returns the most rows of a block, or 0 if the data has no coded blocks.
+	BlockRows() int64
+	// LoadBlock returns the rows of consecutive shards.
+	LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Block, error)
+}
+
+// codedRows keeps the training data of a full-batch method as coded blocks in the host's store, in its original units
+// (docs/adr/0059-coded-blocks.md). A block is built when it is first needed, and again if the store has lost it. For
+// methods without kernels for blocks, codedRows is a ShardLoader that expands them. It is safe for concurrent use.
+type codedRows struct {
+	loader BlockLoader
+	store  *rowstore.Store
+	shards [][]plan.Shard // of each block, in the order of the rows
+	first  []int          // worker w has the blocks from first[w] up to first[w+1]
+	items  []atomic.Pointer[rowstore.Item]
+	mu     struct {
+		sync.Mutex
+		idle []*blockReader // the least recently used first
+	}
+}
+
+// blockReader holds a block for one user. It stays with that block while it is idle, so that loading the block's shards
+// one after another reads it only once.
+type blockReader struct {
+	number   int
+	block    *coded.Block
+	buffer   rowstore.Buffer[coded.Block]
+	expander coded.Expander
+}
+
+// newCodedRows returns nil if the job does not keep its rows as coded blocks.
+func newCodedRows(p *plan.Plan, shards ShardLoader, store *rowstore.Store) *codedRows {
+	loader, ok := shards.(BlockLoader)
+	if method := p.Job.Method(); !ok || !method.FullBatch() || method.ReadsOnce || p.Train.Rows < plan.CodedRows || loader.BlockRows() == 0 {
+		return nil
+	}
+	c := &codedRows{loader: loader, store: store, first: []int{0}}
+	for w := range p.Job.Run.Workers {
+		c.shards = append(c.shards, p.Blocks(param.Worker(w), loader.BlockRows())...)
+		c.first = append(c.first, len(c.shards))
+	}
+	c.items = make([]atomic.Pointer[rowstore.Item], len(c.shards))
+	return c
+}
+
+// blockOf returns the number of the block that has a shard.
+func (c *codedRows) blockOf(id param.ShardID) int {
+	return sort.Search(len(c.shards), func(i int) bool { return c.shards[i][0].ID > id }) - 1
+}
+
+// with calls use with a reader that has block n.
+func (c *codedRows) with(ctx context.Context, n int, use func(*blockReader)) (err error) {
+	r := c.takeReader(n)
+	if r.number != n {
+		r.number, r.block = n, rowstore.Get(c.items[n].Load(), &r.buffer)
+		if n+1 < len(c.items) {
+			c.items[n+1].Load().Prefetch()
+		}
+	}
+	if r.block == nil {
+		r.block, err = c.loader.LoadBlock(ctx, c.shards[n])
+		if err != nil {
+			return err
+		}
+		c.items[n].Swap(c.store.Put(r.block)).Free()
+	}
+	use(r)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.idle = append(c.mu.idle, r)
+	return nil
+}
+
+// takeReader returns the idle reader that has block n, or else another one.
+func (c *codedRows) takeReader(n int) *blockReader {
+	const readersPerCore = 3 // two workers prepare on a core at a time
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	at := slices.IndexFunc(c.mu.idle, func(r *blockReader) bool { return r.number == n })
+	if at < 0 && len(c.mu.idle) < readersPerCore*runtime.GOMAXPROCS(0) {
+		return &blockReader{number: -1}
+	}
+	at = max(at, 0)
+	r := c.mu.idle[at]
+	c.mu.idle = slices.Delete(c.mu.idle, at, at+1)
+	return r
+}
+
+// Load implements ShardLoader.
+func (c *codedRows) Load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
+	n := c.blockOf(id)
+	shard := c.shards[n][id-c.shards[n][0].ID]
+	rows := cmp.Or(spare, new(batch.RowBuffer))
+	err := c.with(ctx, n, func(r *blockReader) {
+		first := int(shard.FirstRow - r.block.FirstRow)
+		r.expander.Expand(&rows.Rows, r.block, first, first+int(shard.Rows))
+	})
+	return &rows.Rows, err
+}
+
+// release frees the blocks of a worker that has moved to another trainer. c may be nil.
+func (c *codedRows) release(w param.Worker) {
+	if c == nil {
+		return
+	}
+	for n := c.first[w]; n < c.first[w+1]; n++ {
+		c.items[n].Swap(nil).Free()
+	}
+}
+
+// HasBlocks reports whether the host keeps the training data as coded blocks. That is the same on all trainers.
+func (h *Host) HasBlocks() bool { return h.coded != nil }
+
+// EachBlock calls visit with each coded block of a worker, standardized and with class weights, as Assignment.Load
+// returns its shards. Unlike there, rows of weight 0 may have nonzeros. A block is valid during the call. HasBlocks must
+// be true.
+func (h *Host) EachBlock(a Assignment, visit func(i int, b *coded.Block)) error {
+	c, worker := h.coded, a.(*activeWorker)
+	first := c.first[a.Worker()]
+	for n := first; n < c.first[a.Worker()+1]; n++ {
+		err := c.with(a.Context(), n, func(r *blockReader) {
+			worker.noteLoaded()
+			visit(n-first, h.scaler.ApplyBlock(h.weighClasses(r.block)))
+		})
+		if err != nil {
+			return fmt.Errorf("load data shard %d: %w", c.shards[n][0].ID, err)
+		}
+	}
+	return nil
+}
+
+// weighClasses returns a block with the class weights of the job, if it has any.
+func (h *Host) weighClasses(b *coded.Block) *coded.Block {
+	p := h.config.Plan
+	weights := p.ClassWeights()
+	if weights == nil {
+		return b
+	}
+	return &coded.Block{CSR: *classWeighted(&b.CSR, p.Train.LabelValues(), weights), Fields: b.Fields}
+}

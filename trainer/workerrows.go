@@ -1,0 +1,236 @@
+package trainer
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
+	"parley/internal/storage/rowstore"
+)
+
+// workerRowCache has what one worker keeps in the host's store between passes. A worker numbers the columns of its own
+// rows from 0, and these numbers are their places.
+type workerRowCache struct {
+	shards []param.ShardID
+	// items has each shard with its columns replaced by their places. If the method reads coded blocks, which the host
+	// keeps, it has only a placeList for each block.
+	items      []*rowstore.Item
+	columns    columnList  // nil if the worker has all, which are then their own places
+	within     columnSet   // its columns and the bias, among those that the host pulls
+	curvatures [][]float64 // the first shards' second derivatives for Hessian products; empty if unknown
+	scratch    []float64
+	selections []columnSelection // for tasks of param.Blocks; nil until they are needed
+}
+
+// placeList has the places of the result of coded.Block.AppendColumns.
+type placeList []uint32
+
+// Code implements rowstore.Value.
+func (l *placeList) Code(c *rowstore.Codec) { rowstore.Array(c, (*[]uint32)(l)) }
+
+// columnList has ascending columns, as varints of their differences. They mostly take one byte each.
+type columnList []byte
+
+func newColumnList(columns []uint32) columnList {
+	list, last := make(columnList, 0, len(columns)*9/8), uint32(0)
+	for _, column := range columns {
+		list, last = binary.AppendUvarint(list, uint64(column-last)), column
+	}
+	return list
+}
+
+// decode returns the columns, with room for one more. The result is nil if l is.
+func (l columnList) decode() []uint32 {
+	if l == nil {
+		return nil
+	}
+	columns, column, shift := make([]uint32, 0, len(l)+1), uint32(0), 0
+	for _, b := range l {
+		column += uint32(b&0x7F) << (shift & 31)
+		shift += 7
+		if b < 0x80 {
+			columns, shift = append(columns, column), 0
+		}
+	}
+	return columns
+}
+
+// workerReader reads the rows of a worker during one pass, or while it prepares.
+type workerReader struct {
+	*hostRowCache
+	*workerRowCache
+	of    Assignment
+	index *batch.ColumnIndex // gives the places of the worker's columns; nil until it is needed
+
+	*readBuffers
+}
+
+// readBuffers is the memory for rows that the store does not have in memory.
+type readBuffers struct {
+	loaded       batch.RowBuffer
+	storedShard  rowstore.Buffer[coded.Block]
+	storedPlaces rowstore.Buffer[placeList]
+	listed       []uint32
+}
+
+func (a *hostRowCache) newReader(of Assignment, o *workerRowCache) *workerReader {
+	return &workerReader{hostRowCache: a, workerRowCache: o, of: of, readBuffers: a.buffers.Get().(*readBuffers)}
+}
+
+func (r *workerReader) close() { r.buffers.Put(r.readBuffers) }
+
+// newWorkerIndex returns an empty index for the columns of one worker.
+func newWorkerIndex(p *plan.Plan) *batch.ColumnIndex {
+	return batch.NewColumnIndexFor(p.Train.Columns, p.Train.Rows/int64(p.Job.Run.Workers)*p.RowValues())
+}
+
+// prepare reads all rows of the worker, and finds its columns.
+func (r *workerReader) prepare() (err error) {
+	p, mark := r.host.config.Plan, func([]uint32) {}
+	if skipsUnusedColumns(p) {
+		r.index = newWorkerIndex(p)
+		mark = r.index.Mark
+	}
+	if r.readsBlocks {
+		err = r.host.EachBlock(r.of, func(_ int, b *coded.Block) {
+			r.items, r.listed = append(r.items, nil), b.AppendColumns(r.listed[:0])
+			mark(r.listed)
+		})
+	} else {
+		err = r.readShards(mark)
+	}
+	if err != nil || r.index == nil {
+		return err
+	}
+	used := r.index.Number()
+	if int64(len(used)) == p.Train.Columns || !r.exact && nearlyAll(len(used), p) {
+		return nil
+	}
+	r.columns = newColumnList(used)
+	for i, item := range r.items {
+		r.items[i] = nil
+		if b := rowstore.Get(item, &r.storedShard); b != nil && item.InMemory() {
+			r.items[i] = r.host.store.Put(b.WithColumns(r.placesOf(nil, b.Columns)))
+		}
+		item.Free()
+	}
+	return nil
+}
+
+// readShards passes the columns of all shards to mark, and keeps the first shards as far as they fit into memory. The
+// others are stored by the first pass, when their places are known.
+func (r *workerReader) readShards(mark func([]uint32)) error {
+	r.items = make([]*rowstore.Item, len(r.shards))
+	keeps := r.keepsShards()
+	for i, id := range r.shards {
+		spare := &r.loaded
+		if keeps && len(r.curvatures) == i {
+			spare = nil
+		}
+		rows, err := r.of.Load(id, spare)
+		if err != nil {
+			return err
+		}
+		mark(rows.Columns)
+		if spare == nil {
+			r.items[i] = r.host.store.PutInMemory(&coded.Block{CSR: *rows})
+		}
+		if r.items[i] != nil {
+			r.curvatures = append(r.curvatures, nil)
+		}
+	}
+	return nil
+}
+
+// placesOf appends the places of some of the worker's columns.
+func (r *workerReader) placesOf(dst, columns []uint32) []uint32 {
+	if r.index == nil {
+		r.index = newWorkerIndex(r.host.config.Plan)
+		r.index.Mark(r.columns.decode())
+		r.index.Number()
+	}
+	return r.index.Of(dst, columns)
+}
+
+// shard returns the worker's shard i, with places for columns. It is valid until the next call.
+func (r *workerReader) shard(i int) (*batch.CSR, error) {
+	const shardsAhead = 8
+	if i+shardsAhead < len(r.items) {
+		r.items[i+shardsAhead].Prefetch()
+	}
+	if b := rowstore.Get(r.items[i], &r.storedShard); b != nil {
+		return &b.CSR, nil
+	}
+	rows, err := r.of.Load(r.shards[i], &r.loaded)
+	if err != nil {
+		return nil, err
+	}
+	b := &coded.Block{CSR: *rows}
+	if r.columns != nil {
+		r.listed = r.placesOf(r.listed[:0], rows.Columns)
+		b.Columns = r.listed
+	}
+	if !r.host.HasBlocks() { // expanding a block again is as fast as reading its sparse rows from disk
+		r.items[i] = r.host.store.PutOnDisk(b)
+	}
+	return &b.CSR, nil
+}
+
+// placeBlock returns the worker's coded block i with places for columns. It is valid until the next call.
+func (r *workerReader) placeBlock(i int, b *coded.Block) *coded.Block {
+	if r.columns == nil {
+		return b
+	}
+	places := rowstore.Get(r.items[i], &r.storedPlaces)
+	if places == nil {
+		r.listed = b.AppendColumns(r.listed[:0])
+		places = new(placeList(r.placesOf(nil, r.listed)))
+		r.items[i] = r.host.store.Put(places)
+	}
+	return b.WithColumns(*places)
+}
+
+func (o *workerRowCache) free() {
+	for _, item := range o.items {
+		item.Free()
+	}
+}
+
+// trialCurvatures returns the buffer for the curvatures of shard i at a trial point, or nil if the shard is not cached.
+// If the point is accepted, the following Hessian products use them.
+func (o *workerRowCache) trialCurvatures(model HessianMultiplier, i int, rows *batch.CSR) []float64 {
+	if i >= len(o.curvatures) {
+		return nil
+	}
+	return curvatureBuffer(&o.curvatures[i], model, rows)
+}
+
+// curvatureBuffer returns the memory for the curvatures of rows.
+func curvatureBuffer(curvatures *[]float64, model HessianMultiplier, rows *batch.CSR) []float64 {
+	n := rows.Rows() * model.RowHessianSize()
+	*curvatures = slices.Grow((*curvatures)[:0], n)[:n]
+	return *curvatures
+}
+
+// invalidateCurvatures discards the cached curvatures when the point changes.
+func (o *workerRowCache) invalidateCurvatures() {
+	for i := range o.curvatures {
+		o.curvatures[i] = o.curvatures[i][:0]
+	}
+}
+
+// curvaturesAt returns the curvatures at a point of the rows that load has returned for shard i.
+func (o *workerRowCache) curvaturesAt(model HessianMultiplier, i int, rows *batch.CSR, point []float32) []float64 {
+	curvatures := &o.scratch
+	if i < len(o.curvatures) {
+		curvatures = &o.curvatures[i]
+		if len(*curvatures) > 0 {
+			return *curvatures
+		}
+	}
+	model.RowHessians(curvatureBuffer(curvatures, model, rows), rows, point)
+	return *curvatures
+}
