@@ -21,6 +21,11 @@ func (l *Loader) BlockRows() int64 {
 	return max(plan.ShardRows(l.manifest.Rows), int64(min(coded.MaxRows, maxCodedCells/l.transform.Features())))
 }
 
+// ExpectsBlocks reports whether training will probably use LoadBlock, so that there is no point in caching shards for it.
+func (l *Loader) ExpectsBlocks() bool {
+	return l.source.InOrder && l.manifest.Rows >= plan.CodedRows && l.BlockRows() > 0
+}
+
 // LoadBlock returns the rows that Load gives for consecutive shards, as one coded block. It uses no cache. The errors are
 // those of Load.
 func (l *Loader) LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Block, error) {

@@ -21,7 +21,14 @@ type csvLines struct {
 	sequence  []uint16     // 0, 1, 2 and so on: the codes of a plain column
 	buffer    []byte       // has room for the longest line
 	formatted table.Column
+
+	// tile has the cells of tileRows rows from tileStart on, row by row. Reading the codes of all columns for a single
+	// row would be slow, since they compete for the same sets of the processor's cache.
+	tile            []uint32
+	rows, tileStart int
 }
+
+const tileRows = 32
 
 // csvColumn says that row i has cells[first+codes[i]].
 type csvColumn struct {
@@ -57,6 +64,7 @@ func (w *csvLines) begin(b *table.Batch) {
 		w.sequence = append(w.sequence, uint16(len(w.sequence)))
 	}
 	w.columns, w.cells, w.long = w.columns[:0], w.cells[:0], w.long[:0]
+	w.rows, w.tileStart = b.Rows, -1
 	room := 0
 	for i := range b.Columns {
 		values, codes := &b.Columns[i], w.sequence
@@ -71,7 +79,7 @@ func (w *csvLines) begin(b *table.Batch) {
 
 // addCells appends to w.cells, and returns the room that any of these cells needs in a line.
 func (w *csvLines) addCells(cells csvCells) (room int) {
-	const gap = 4 // a cache line, so that the cells of a row are not a power of two apart, and evict each other
+	const gap = 4 // a cache line; the cells of a row would evict each other if they were a power of two apart
 	first := len(w.cells)
 	w.cells = slices.Grow(w.cells, len(cells.starts)+gap)[:first+len(cells.starts)+gap]
 	text := cells.text[:cap(cells.text)]
@@ -97,13 +105,13 @@ func (w *csvLines) addCells(cells csvCells) (room int) {
 // call.
 func (w *csvLines) line(row, empty int) []byte {
 	line, n := w.buffer, 0
-	for rest := w.columns; len(rest) > 0; {
+	for rest := w.cellsOf(row); len(rest) > 0; {
 		var done int
-		done, n = copyPadded(line, n, rest, w.cells, row)
+		done, n = copyPadded(line, n, rest, w.cells)
 		if done == len(rest) {
 			break
 		}
-		cell := w.cells[rest[done].first+int(rest[done].codes[row])][:]
+		cell := w.cells[rest[done]][:]
 		n += copy(line[n:], w.long[binary.LittleEndian.Uint64(cell):][:binary.LittleEndian.Uint64(cell[8:])+1])
 		rest = rest[done+1:]
 	}
@@ -116,12 +124,28 @@ func (w *csvLines) line(row, empty int) []byte {
 	return line
 }
 
+// cellsOf returns the positions of a row's cells in w.cells.
+func (w *csvLines) cellsOf(row int) []uint32 {
+	width, start := len(w.columns), row-row%tileRows
+	if start != w.tileStart {
+		w.tile, w.tileStart = buffer.Resize(w.tile, width*tileRows), start
+		tile := w.tile
+		for at, c := range w.columns {
+			for _, code := range c.codes[start:min(start+tileRows, w.rows)] {
+				tile[at] = uint32(c.first) + uint32(code)
+				at += width
+			}
+		}
+	}
+	return w.tile[(row-start)*width:][:width]
+}
+
 // copyPadded copies the cells of a row to line[n:], up to the first long one. It returns their number, and the new n.
 //
 //go:noinline
-func copyPadded(line []byte, n int, columns []csvColumn, cells []paddedCell, row int) (done, end int) {
-	for i := range columns {
-		cell := &cells[columns[i].first+int(columns[i].codes[row])]
+func copyPadded(line []byte, n int, row []uint32, cells []paddedCell) (done, end int) {
+	for i, at := range row {
+		cell := &cells[at]
 		size := int(cell[paddedBytes-1])
 		if size == 0 {
 			return i, n
@@ -129,7 +153,7 @@ func copyPadded(line []byte, n int, columns []csvColumn, cells []paddedCell, row
 		*(*paddedCell)(line[n : n+paddedBytes : n+paddedBytes]) = *cell
 		n += size
 	}
-	return len(columns), n
+	return len(row), n
 }
 
 // csvCells are cells as csv has them: cell i is text[starts[i]:ends[i]].

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"parley/internal/feature"
@@ -15,9 +16,10 @@ import (
 // Fitter computes the statistics that turn the manifest of a scan into the final one. Its units may be read by any
 // process and in any order; internal/feature/datastats merges their results.
 type Fitter struct {
-	rows *Loader
-	plan *feature.Plan
-	key  string // the hash of all that the statistics depend on; empty if they are not cached
+	rows  *Loader
+	plan  *feature.Plan
+	key   string    // the hash of all that the statistics depend on; empty if they are not cached
+	spent sync.Pool // of *feature.Fit, which are encoded, and whose memory can be reused
 }
 
 // Fitter returns a fitter for the manifest of a scan. The errors are those of Scanner.Loader.
@@ -42,6 +44,9 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 // maxCachedUnits is the most units that a dataset may have for its statistics to be cached, which bounds the number of
 // cache entries.
 const maxCachedUnits = 1024
+
+// maxCachedStatistics bounds the bytes of these entries. With many categories they are half as large as the files.
+const maxCachedStatistics = 64 << 20
 
 // MergedUnits returns how many units one call of FitPass.Fit may merge. It bounds their total size, since a dictionary
 // of categories can be as large as the data. The result is 1 with data.split, whose statistics are per unit, and if
@@ -76,7 +81,8 @@ func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detac
 	} else {
 		encoded, err = part.Encode()
 	}
-	if err == nil && keep != nil && len(part.Bad) == 0 {
+	f.spent.Put(part.Fit)
+	if err == nil && keep != nil && len(part.Bad) == 0 && len(encoded)/len(units) <= maxCachedStatistics/f.rows.manifest.FitUnits() {
 		keep(encoded)
 	}
 	return encoded, part.Bad, err
@@ -104,6 +110,9 @@ func (f *Fitter) fitMerged(ctx context.Context, units []int, limit int64) (sum *
 // bad rows.
 func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datastats.UnitStats, error) {
 	part := &datastats.UnitStats{Fit: f.plan.NewFit()}
+	if old, ok := f.spent.Get().(*feature.Fit); ok {
+		part.Fit.Reuse(old)
+	}
 	shards := unit.FitShards(f.rows.manifest)
 	if len(shards) == 0 {
 		return part, nil

@@ -147,6 +147,9 @@ func loadGroups(ctx context.Context, groups iter.Seq[[]plan.Shard],
 }
 
 func (l *Loader) loadOnce(ctx context.Context, s plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error) {
+	if !l.shared && l.ExpectsBlocks() {
+		return l.LoadRun(ctx, s, spare)
+	}
 	if !l.shared || l.shardsPerBlock > 1 {
 		return l.Load(ctx, s.ID, spare)
 	}

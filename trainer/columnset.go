@@ -53,7 +53,11 @@ const chunkWords = 32
 // gather copies the values of the members from src, which has width values for each pulled column, to dst.
 func (s columnSet) gather(dst, src []float32, width int) {
 	var memory [64 * chunkWords]uint32
-	for first := 0; first < len(s); first += chunkWords {
+	first, members := 0, 0
+	if width == 1 {
+		first, members = s.wideGather(dst, src)
+	}
+	for dst = dst[members:]; first < len(s); first += chunkWords {
 		positions := s[first:min(len(s), first+chunkWords)].appendPositions(memory[:0])
 		if width == 1 {
 			for i, at := range positions {
@@ -88,44 +92,67 @@ func (v *columnValues) add(other *columnValues, pool *sizedPool[float32]) {
 		addFloats(v.values, other.values)
 		return
 	}
-	// starts has, for each chunk, the number of columns before it in the two terms and in their union.
-	union, starts, before := make(columnSet, len(v.set)), [][3]int(nil), [3]int{}
-	for i, word := range v.set {
-		if i%chunkWords == 0 {
-			starts = append(starts, before)
-		}
-		union[i] = word | other.set[i]
-		for side, members := range [3]uint64{word, other.set[i], union[i]} {
-			before[side] += bits.OnesCount64(members)
-		}
+	// starts has, for each task, the number of columns before it in the two terms and in their union.
+	const taskWords = 16 * chunkWords
+	union, starts := make(columnSet, len(v.set)), [][3]int{{}}
+	for first := 0; first < len(union); first += taskWords {
+		end, before := min(len(union), first+taskWords), starts[len(starts)-1]
+		a, b, both := unite(union[first:end], v.set[first:end], other.set[first:end])
+		starts = append(starts, [3]int{before[0] + a, before[1] + b, before[2] + both})
 	}
-	starts = append(starts, before)
 	slots := max(v.slots, other.slots) // an operand without columns may have slots == 0
-	sum := columnValues{union, v.width, slots, pool.Get(before[2] * v.width * slots)}
-	const chunksPerTask = 16
-	parallel.Spans(len(starts)-1, chunksPerTask, len(sum.values), func(lo, hi int) {
-		var places [2][64*chunkWords + 1]uint32
-		for chunk := lo; chunk < hi; chunk++ {
-			first, end := chunk*chunkWords, min(len(union), (chunk+1)*chunkWords)
-			placesInUnion(&places, v.set[first:end], other.set[first:end])
-			from, to := starts[chunk], starts[chunk+1]
-			for s := range slots {
-				dst := sum.slot(s)[from[2]*v.width : to[2]*v.width]
-				clear(dst)
-				for side, term := range [2]*columnValues{v, other} {
-					scatterAdd(dst, places[side][:to[side]-from[side]], term.slot(s)[from[side]*v.width:to[side]*v.width], v.width)
-				}
+	sum := columnValues{union, v.width, slots, pool.Get(starts[len(starts)-1][2] * v.width * slots)}
+	parallel.Do(len(starts)-1, len(sum.values), func(task int) {
+		first, end := task*taskWords, min(len(union), (task+1)*taskWords)
+		for s := range slots {
+			part := func(of *columnValues, side int) []float32 {
+				return of.slot(s)[starts[task][side]*v.width : starts[task+1][side]*v.width]
 			}
+			addUnion(part(&sum, 2), part(v, 0), part(other, 1), v.set[first:end], other.set[first:end], v.width)
 		}
 	})
 	pool.Put(v.values)
 	*v = sum
 }
 
+// unite sets dst to the union of two sets, and returns the numbers of members of all three.
+func unite(dst, left, right columnSet) (a, b, both int) {
+	dst, right = dst[:len(left)], right[:len(left)]
+	for i, l := range left {
+		dst[i] = l | right[i]
+		a, b, both = a+bits.OnesCount64(l), b+bits.OnesCount64(right[i]), both+bits.OnesCount64(l|right[i])
+	}
+	return a, b, both
+}
+
+// addUnion sets dst, which is for the union of two sets, to the sum of their values a and b.
+func addUnion(dst, a, b []float32, left, right columnSet, width int) {
+	done := 0
+	if width == 1 {
+		done = wideAddUnion(dst, a, b, left, right)
+	}
+	// The other words are taken from the end, where the positions of their values are known.
+	var places [2][64*chunkWords + 1]uint32
+	for end := len(left); end > done; end -= chunkWords {
+		first := max(done, end-chunkWords)
+		inLeft, inRight, inUnion := placesInUnion(&places, left[first:end], right[first:end])
+		sums := cutLast(&dst, inUnion*width)
+		clear(sums)
+		scatterAdd(sums, places[0][:inLeft], cutLast(&a, inLeft*width), width)
+		scatterAdd(sums, places[1][:inRight], cutLast(&b, inRight*width), width)
+	}
+}
+
+// cutLast removes and returns the last n elements of a slice.
+func cutLast(s *[]float32, n int) (last []float32) {
+	*s, last = (*s)[:len(*s)-n], (*s)[len(*s)-n:]
+	return last
+}
+
 // placesInUnion lists, for the members of each of two chunks, their ranks in the union of both. It has no branch that
 // depends on which side has a column, since the processor could not predict that: it always writes to both lists, and
 // advances only where the column is a member.
-func placesInUnion(places *[2][64*chunkWords + 1]uint32, left, right columnSet) {
+func placesInUnion(places *[2][64*chunkWords + 1]uint32, left, right columnSet) (inLeft, inRight, inUnion int) {
 	var a, b uint64
 	rank := uint32(0)
 	for i, l := range left {
@@ -136,6 +163,7 @@ func placesInUnion(places *[2][64*chunkWords + 1]uint32, left, right columnSet) 
 			a, b, rank = a+l>>bit&1, b+r>>bit&1, rank+1
 		}
 	}
+	return int(a), int(b), int(rank)
 }
 
 // scatterAdd adds rows of a width to the given rows of dst.

@@ -60,9 +60,8 @@ const readBatchNonzeros = 1 << 16
 func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
 	manifest, shards := h.dataOf(u.Set)
 	share := h.residualShare(u.Set)
-	if scorer, ok := model.Model.(BlockEvaluator); ok && h.coded != nil && (u.Set == plan.SetTrain || u.Set == plan.SetHoldout) &&
-		u.Number >= 0 && share == 0 && model.weights != nil && model.centers == nil {
-		return h.evaluateBlocks(ctx, u, scorer, model.weights)
+	if share == 0 && h.evaluatesBlocks(u, model) {
+		return h.evaluateBlocks(ctx, u, model)
 	}
 	u.Set = h.config.Plan.RowsOf(u.Set)
 	if manifest == nil || u.Number < 0 {
@@ -101,30 +100,6 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 	}
 	sum.Scores = metric.Union(scores)
 	return sum, h.addResiduals(ctx, sum, model, u.Set, &sample)
-}
-
-// evaluateBlocks is evaluate for a unit of the training data or the holdout that consists of coded blocks.
-func (h *Host) evaluateBlocks(ctx context.Context, u plan.Unit, model BlockEvaluator, weights []float32) (*metric.Summary, error) {
-	sum := h.NewSummary(u.Set)
-	var scores []metric.Histogram // of each block
-	for shards := h.config.Plan.Measured(u, h.config.Plan.Train); len(shards) > 0; {
-		n := h.coded.blockOf(shards[0].ID)
-		err := h.coded.with(ctx, n, func(r *blockReader) {
-			b := r.block
-			belongs, given := h.rowFilter(u.Set, &b.CSR), b.Weights
-			if u.Set == plan.SetTrain {
-				b = h.weighClasses(b)
-			}
-			model.EvaluateBlock(b, func(i int) bool { return belongs(i) && batch.Weight(given, i) != 0 }, weights, sum)
-		})
-		if err != nil {
-			return nil, fmt.Errorf("load data shard %d: %w", shards[0].ID, err)
-		}
-		scores, sum.Scores = append(scores, sum.Scores), metric.Histogram{}
-		shards = shards[len(h.coded.shards[n]):]
-	}
-	sum.Scores = metric.Union(scores)
-	return sum, nil
 }
 
 // runLoader is a ShardLoader that can load just a run of consecutive rows of a shard.

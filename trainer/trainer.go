@@ -35,7 +35,7 @@ type Model interface {
 	Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary)
 }
 
-// BlockEvaluator is a Model that can evaluate a coded block of its training data without expanding it.
+// BlockEvaluator is a Model that can evaluate a coded block without expanding it.
 type BlockEvaluator interface {
 	// EvaluateBlock is Model.Evaluate for a block.
 	EvaluateBlock(b *coded.Block, keep func(i int) bool, weights []float32, into *metric.Summary)

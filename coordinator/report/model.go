@@ -10,7 +10,6 @@ import (
 	"parley/internal/job/kind"
 	"parley/internal/linalg"
 	"parley/internal/plan"
-	"parley/internal/rows/dictionary"
 )
 
 // Describer is an optional hook for model kinds that add keys of their own to model.json.
@@ -48,23 +47,32 @@ func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
 		return map[string][]byte{artifact.TransformFile: train.Transform}
 	}
 	files := map[string][]byte{}
-	names, terms := train.Names, new(dictionary.List)
-	if train.Earlier != nil {
-		names = slices.Concat(names, train.Earlier.Words)
-	}
 	if train.Baseline != nil {
 		files[artifact.BaselineFile] = train.Baseline
 	}
 	if train.Transform != nil {
 		files[artifact.TransformFile] = train.Transform
-		if t := (&feature.Transform{}); !train.Sparse || train.Hashed { // others keep their columns
-			if t.UnmarshalUnindexed(train.Transform) == nil && !t.KeepsColumns() { // of our own making
-				names, terms = t.SplitNames()
-			}
-		}
 	}
-	if (train.Sparse || train.Transform != nil) && int64(len(names)+terms.Len()) == train.Columns {
-		files[artifact.VocabularyFile] = artifact.VocabularyWith(names, terms)
+	if text, names := vocabulary(train); (train.Sparse || train.Transform != nil) && names == train.Columns {
+		files[artifact.VocabularyFile] = text
 	}
 	return files
+}
+
+// vocabulary returns the names of the columns as the text of a vocabulary file, and their number. They come from the
+// transform, unless the rows are sparse and keep their columns.
+func vocabulary(train *plan.Manifest) (text []byte, names int64) {
+	t := new(feature.Transform)
+	if train.Transform == nil || train.Sparse && !train.Hashed || t.UnmarshalUnindexed(train.Transform) != nil || t.KeepsColumns() {
+		words := train.Names
+		if train.Earlier != nil {
+			words = slices.Concat(words, train.Earlier.Words)
+		}
+		return artifact.Vocabulary(words), int64(len(words))
+	}
+	size := 0
+	t.EachName(func(name []byte) { size, names = size+len(name)+1, names+1 })
+	text = make([]byte, 0, size)
+	t.EachName(func(name []byte) { text = artifact.AppendName(text, name) })
+	return text, names
 }

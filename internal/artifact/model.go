@@ -324,22 +324,16 @@ const maxFile = 2 << 30
 
 // Vocabulary returns the content of a vocabulary file, with one column name per line. Line breaks in a name are written
 // as \n and \r, so that line j names column j.
-func Vocabulary(names []string) []byte { return VocabularyWith(names, new(dictionary.List)) }
-
-// VocabularyWith returns the content of a vocabulary file that lists names and then terms.
-func VocabularyWith(names []string, terms *dictionary.List) []byte {
-	text := make([]byte, 0, terms.Bytes()+terms.Len()+16*len(names))
+func Vocabulary(names []string) []byte {
+	text := []byte{}
 	for _, name := range names {
-		text = appendLine(text, name)
-	}
-	for i := range terms.Len() {
-		text = appendLine(text, terms.Key(i))
+		text = AppendName(text, name)
 	}
 	return text
 }
 
-// appendLine appends a line with a name, whose own line breaks are escaped.
-func appendLine[T string | []byte](text []byte, name T) []byte {
+// AppendName appends the line of a vocabulary file with a name, whose own line breaks are escaped.
+func AppendName[T string | []byte](text []byte, name T) []byte {
 	text = dictionary.Grow(text, len(name)+1)
 	for i := range len(name) {
 		switch c := name[i]; c {

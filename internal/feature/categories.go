@@ -2,6 +2,7 @@ package feature
 
 import (
 	"math"
+	"slices"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
@@ -79,46 +80,75 @@ func (d *categoryCounts) addColumn(in *batchParser, column int, filter cellFilte
 	if rows == nil {
 		cells, rows = in.frequenciesOf(column)
 	}
-	ids := d.idsOf(cells, column, rows, filter)
-	if d.full {
-		return
-	}
-	for i, id := range ids { // a loop separate from the lookups, so that its cache misses overlap
-		if id >= 0 {
-			d.counts[id] += rows.of(i)
+	chosen := cells.countedRows(column, rows, filter)
+	keys, first := cells.categoryKeys(column, chosen)
+	cells.ids = d.names.AddAll(cells.ids, keys)
+	for id := len(d.counts); id < d.names.Len(); id++ {
+		if !d.admit(d.names.Key(id)) {
+			return
 		}
+	}
+	for at, row := range chosen {
+		if first != nil {
+			at = int(first[at])
+		}
+		d.counts[cells.ids[at]] += rows.of(int(row))
 	}
 }
 
-// idsOf sets in.ids to the ids of the cells that addColumn counts, and to -1 for the others. It stops
-// when d is full.
-func (d *categoryCounts) idsOf(in *batchParser, column int, rows frequencies, filter cellFilter) []int {
-	var n *numericCells
+// countedRows lists the good rows that pass a filter, without those of frequency 0. The result is valid until the next
+// call.
+func (in *batchParser) countedRows(column int, rows frequencies, filter cellFilter) []int32 {
+	var numbers *numericCells
 	if filter != allCells {
-		n = in.number(column)
+		numbers = in.number(column)
 	}
-	if filter != onlyNumbers { // numeric cells are too few for prefetching to pay
-		in.prefetch(&d.names, column)
-	}
-	in.ids = buffer.Resize(in.ids, in.b.Rows)
-	ids, first, verbatim := in.ids, in.repeats(column), in.verbatim(column)
+	in.chosen = buffer.Resize(in.chosen, in.b.Rows)
+	chosen, n := in.chosen, 0
 	for row, bad := range in.bad {
-		switch {
-		case bad || rows.of(row) == 0,
-			n != nil && (n.states[row] == present && !cell.TooLarge(n.values[row])) == (filter == exceptNumbers):
-			ids[row] = -1
-		case verbatim != nil && !verbatim.IsMissing(row):
-			ids[row] = d.id(verbatim.Cell(row))
-		case first != nil && int(first[row]) < row && ids[first[row]] >= 0:
-			ids[row] = ids[first[row]]
-		default:
-			ids[row] = d.id(in.category(column, row))
+		if numbers != nil && (numbers.states[row] == present && !cell.TooLarge(numbers.values[row])) == (filter == exceptNumbers) {
+			continue
 		}
-		if d.full {
-			break
-		}
+		chosen[n] = int32(row)
+		n += int(bit(rows.of(row) != 0) &^ bit(bad))
 	}
-	return ids
+	return chosen[:n]
+}
+
+// categoryKeys returns the categories of some good rows of a column, which are valid until the next call. Row rows[i]
+// has key i, or key first[i] if first is not nil, since a number that recurs is formatted only once.
+func (in *batchParser) categoryKeys(column int, rows []int32) (keys *dictionary.Keys, first []int32) {
+	k := &in.keys
+	k.Start, k.End = buffer.Resize(k.Start, len(rows)), buffer.Resize(k.End, len(rows))
+	if c := in.verbatim(column); c != nil && !slices.Contains(c.Missing, true) {
+		starts, ends := k.Start, k.End
+		for at, row := range rows {
+			starts[at], ends[at] = c.Start[row], c.End[row]
+		}
+		k.Text = c.Text
+		return k, nil
+	}
+	text, n, earlier := in.keyText[:0], int32(0), in.repeats(column)
+	if earlier != nil {
+		in.keyOfRow, in.firstKeys = buffer.Resize(in.keyOfRow, in.b.Rows), buffer.Resize(in.firstKeys, len(rows))
+		first = in.firstKeys
+		fillWith(in.keyOfRow, -1)
+	}
+	for at, row := range rows {
+		if earlier != nil {
+			key := &in.keyOfRow[earlier[row]]
+			if first[at] = *key; *key >= 0 {
+				continue
+			}
+			*key, first[at] = n, n
+		}
+		k.Start[n] = uint32(len(text))
+		text = append(text, in.category(column, int(row))...)
+		k.End[n] = uint32(len(text))
+		n++
+	}
+	in.keyText, k.Text, k.Start, k.End = text, text, k.Start[:n], k.End[:n]
+	return k, first
 }
 
 func (d *categoryCounts) forget() {

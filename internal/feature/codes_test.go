@@ -80,11 +80,15 @@ func randomSpec(r *rand.Rand) Spec {
 		{{Numeric: "x", Transform: []string{"log1p", "standardize"}}, {Category: "when"}, {Category: "w"}},
 		{{Numeric: "x", Bins: 3}, {Cross: []string{"c", "x"}}},
 		{{Numeric: "x", Missing: "refuse"}, {Category: "x"}},
-	}[r.IntN(5)]
+		{{Numeric: "x", Transform: []string{"standardize"}}, {Cross: []string{"c", "x"}, Slope: true}},
+	}[r.IntN(6)]
+	if r.IntN(5) == 0 {
+		s.Offset = &job.Column{Column: "w"}
+	}
 	if r.IntN(2) == 0 {
 		s.Hash = &job.Hash{Bits: 4 + r.IntN(24)}
 	}
-	if r.IntN(3) == 0 {
+	if r.IntN(3) == 0 && s.Offset == nil {
 		s.Weight = &job.Column{Column: "w"}
 	}
 	if r.IntN(3) == 0 {

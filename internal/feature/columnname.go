@@ -1,7 +1,6 @@
 package feature
 
 import (
-	"slices"
 	"strconv"
 
 	"parley/internal/parse/cell"
@@ -43,54 +42,54 @@ func (t *Transform) Fields() (fields []batch.Field) {
 // "distance bin 3 [1.5,2)", or terms. It is nil where columns are hashed or have
 // no names.
 func (t *Transform) Names() []string {
-	features, terms := t.SplitNames()
-	return append(features, terms.Strings()...)
+	var names dictionary.List
+	t.EachName(names.Append)
+	return names.Strings()
 }
 
-// SplitNames returns the two parts of Names: those of the features, and the terms, which are not copied.
-func (t *Transform) SplitNames() (features []string, terms *dictionary.List) {
-	terms = new(dictionary.List)
+// EachName calls visit with each of Names, without making millions of strings. A name is valid during the call.
+func (t *Transform) EachName(visit func(name []byte)) {
 	if t.config.HashBits > 0 {
-		return nil, terms
+		return
+	}
+	for i := range t.fitted {
+		t.fitted[i].eachName(&t.config.Features[i], t.fitted, visit)
 	}
 	if t.terms != nil {
-		terms = t.terms.Vocabulary()
-	}
-	features = slices.Grow(features, int(t.firstTerm))
-	for i := range t.fitted {
-		features = t.fitted[i].appendNames(features, t.config.Features, i, t.fitted)
+		terms := t.terms.Vocabulary()
+		for i := range terms.Len() {
+			visit(terms.Key(i))
+		}
 	}
 	if t.config.Offset != "" {
-		return append(append(features, terms.Strings()...), t.config.offsetName()), new(dictionary.List)
+		visit([]byte(t.config.offsetName()))
 	}
-	return features, terms
 }
 
-func (b *fittedFeature) appendNames(names []string, features []featureSpec, i int, all []fittedFeature) []string {
-	f := &features[i]
+func (b *fittedFeature) eachName(f *featureSpec, all []fittedFeature, visit func(name []byte)) {
 	name := f.name()
 	switch f.Kind {
 	case numeric:
-		names = append(names, name)
+		visit([]byte(name))
 	case binned:
 		for bin := range b.bins() {
-			names = append(names, name+" "+b.binName(bin))
+			visit([]byte(name + " " + b.binName(bin)))
 		}
 	case category:
-		parts := len(f.Parts)
+		text, parts := []byte(name+"="), len(f.Parts)
 		for j := 0; j < len(b.Values); j += parts {
-			names = append(names, name+"="+joined(f.Parts, b.Values[j:j+parts], all))
+			text = append(text[:len(name)+1], joined(f.Parts, b.Values[j:j+parts], all)...)
+			visit(text)
 		}
 	}
 	switch {
 	case b.Indicator:
-		names = append(names, missingName(name))
+		visit([]byte(missingName(name)))
 	case f.isProduct():
-		names = append(names, name)
+		visit([]byte(name))
 	case b.Other:
-		names = append(names, name+"="+other)
+		visit([]byte(name + "=" + other))
 	}
-	return names
 }
 
 func missingName(name string) string { return name + " missing" }

@@ -153,17 +153,17 @@ func (a *Applier) fillCategorical(in *batchParser, i int, columns []uint32) {
 // fillCategories is fillCategorical for the cells of one column.
 func (a *Applier) fillCategories(in *batchParser, b *fittedFeature, column int, columns []uint32, rest uint32) {
 	index := b.index()
-	in.prefetch(index.names, column)
-	first, verbatim := in.repeats(column), in.verbatim(column)
-	for row, bad := range in.bad {
-		switch {
-		case bad:
-		case verbatim != nil && !verbatim.IsMissing(row):
-			columns[row] = a.lookUp(index, b.base, verbatim.Cell(row), rest)
-		case first != nil && int(first[row]) < row:
-			columns[row] = columns[first[row]]
-		default:
-			columns[row] = a.lookUp(index, b.base, in.category(column, row), rest)
+	rows := in.countedRows(column, nil, allCells)
+	keys, first := in.categoryKeys(column, rows)
+	in.ids = index.names.FindAll(in.ids, keys)
+	for at, row := range rows {
+		if first != nil {
+			at = int(first[at])
+		}
+		if id := in.ids[at]; id >= 0 {
+			columns[row] = b.base + uint32(id)
+		} else {
+			columns[row] = a.lookUpCanonical(index, b.base, keys.Key(at), rest)
 		}
 	}
 }
@@ -173,6 +173,11 @@ func (a *Applier) lookUp(index categoryIndex, base uint32, key []byte, rest uint
 	if id := index.names.Find(key); id >= 0 {
 		return base + uint32(id)
 	}
+	return a.lookUpCanonical(index, base, key, rest)
+}
+
+// lookUpCanonical is lookUp for a category that the index lacks in this spelling.
+func (a *Applier) lookUpCanonical(index categoryIndex, base uint32, key []byte, rest uint32) uint32 {
 	if len(index.byCanonical) == 0 {
 		return rest
 	}

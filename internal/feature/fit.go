@@ -78,6 +78,8 @@ type Fit struct {
 	held *Fit         // of the rows that are not trained on; nil unless Spec.HoldsOut
 	all  *Fit         // caches AllRows
 	some rowSelection // scratch for AddSplit
+
+	detaching *detachMemory // nil until DetachCategories is called
 }
 
 // featureStats holds the statistics of one feature: moments, quantiles or category counts.

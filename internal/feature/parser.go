@@ -50,7 +50,11 @@ type batchParser struct {
 	scratch []byte
 	counter valueCounter
 	texts   stats.TextCounter
-	ids     []int // by row, in a dictionary
+
+	// These are the memory of countedRows and categoryKeys, and the ids of the keys in a dictionary.
+	chosen, keyOfRow, firstKeys, ids []int32
+	keys                             dictionary.Keys
+	keyText                          []byte
 
 	users, items idCells      // of events
 	mapped       numericCells // see weights
@@ -173,18 +177,6 @@ func (in *batchParser) cell(column, row int) []byte {
 		in.scratch = c.AppendText(in.scratch[:0], row)
 	}
 	return in.scratch
-}
-
-// prefetch prepares a dictionary for looking up the cells of a column.
-func (in *batchParser) prefetch(d *dictionary.Dictionary, column int) {
-	if c := in.column(column); c.Kind == table.Text && d != nil {
-		d.Prefetch(0, in.b.Rows, func(row int) []byte {
-			if c.IsMissing(row) {
-				return nil
-			}
-			return c.Cell(row)
-		})
-	}
 }
 
 // notNumber says what is wrong with a cell that should be a number.

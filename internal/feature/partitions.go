@@ -1,17 +1,20 @@
 package feature
 
 import (
-	"github.com/twmb/murmur3"
+	"cmp"
+	"encoding/binary"
+	"maps"
+	"math"
+	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
-	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/dictionary"
-	"parley/internal/text"
 )
 
 // A column of ids has millions of values, and most of them occur once. One node would take longer to merge their counts
-// than the whole cluster takes to read the rows. So the counts of inferred columns are divided into partitions by a hash
+// than the whole cluster takes to read the rows. So the counts of categories are divided into partitions by a hash
 // of the value, and trainers merge a partition each. They also drop the values that occur once, which get no column.
 // Only a summary of those reaches the final Fit, which gives the same Transform and the same warnings as with all values.
 
@@ -23,53 +26,86 @@ const CategoryPartitions = 32
 // baseline for drift lists, which have at most namedBytes.
 const namedValues, namedBytes = 1024, 128
 
-// partitionSection has the counts of one column in a partition. An encoded partition is a sequence of sections.
+// partitionSection has the counts of one column or feature in a partition. An encoded partition is a sequence of sections.
 type partitionSection struct {
-	column string
-	held   bool // the counts are of held-out rows
-	names  dictionary.Dictionary
+	source partitionSource
+	held   bool            // the counts are of held-out rows
+	names  dictionary.Keys // adjacent in their text
 	counts []int64
 	terms  []byte // a marshaled text.Counter; a section that has one has nothing else
 
 	// The following are only set in a merged partition.
 	kept, dropped coltype.CategoryStats // of the values in names, and of the others
 	full          bool                  // the column has more values than a dictionary may have
+
+	sizes []byte // scratch for code
+}
+
+// partitionSource names what is counted: an inferred column, or a feature that the job lists.
+type partitionSource struct {
+	name   string
+	listed bool
 }
 
 func (s *partitionSection) add(name []byte, count int64) {
-	s.names.Append(name)
+	s.names.Start = append(s.names.Start, uint32(len(s.names.Text)))
+	s.names.Text = append(s.names.Text, name...)
+	s.names.End = append(s.names.End, uint32(len(s.names.Text)))
 	s.counts = append(s.counts, count)
 }
 
-func (s *partitionSection) reset(column string, held bool) {
-	s.names.Reset()
-	*s = partitionSection{column: column, held: held, names: s.names, counts: s.counts[:0]}
+func (s *partitionSection) reset(source partitionSource, held bool) {
+	names := dictionary.Keys{Text: s.names.Text[:0], Start: s.names.Start[:0], End: s.names.End[:0]}
+	*s = partitionSection{source: source, held: held, names: names, counts: s.counts[:0], sizes: s.sizes}
 }
 
-// code encodes or decodes the section. To decode, it must be reset.
+// code encodes or decodes the section. The names are one text, and their lengths and counts are pairs of uvarints.
 func (s *partitionSection) code(c *stats.Codec) {
-	s.column, s.held, s.full, s.terms = c.Text(s.column), c.Flag(s.held), c.Flag(s.full), c.Bytes(s.terms)
+	s.source = partitionSource{c.Text(s.source.name), c.Flag(s.source.listed)}
+	s.held, s.full, s.terms = c.Flag(s.held), c.Flag(s.full), c.Bytes(s.terms)
 	for _, x := range []*coltype.CategoryStats{&s.kept, &s.dropped} {
 		c.Counts(&x.Distinct, &x.Recurring, &x.Bytes, &x.Words)
 	}
-	n := c.Len(len(s.counts), 2)
+	n, text := c.Len(len(s.counts), 2), c.Bytes(s.names.Text)
 	if c.Decoding() {
-		for range n {
-			s.add(c.Bytes(nil), c.Count(0))
-		}
+		s.names.Text = append(s.names.Text[:0], text...)
+		c.Require(s.decodeSizes(c.Bytes(nil), n))
 		return
 	}
-	c.Reserve(s.names.Bytes() + 4*n)
+	sizes := s.sizes[:0]
 	for id, count := range s.counts {
-		c.Bytes(s.names.Key(id))
-		c.Count(count)
+		sizes = binary.AppendUvarint(binary.AppendUvarint(sizes, uint64(s.names.End[id]-s.names.Start[id])), uint64(count))
 	}
+	s.sizes = c.Bytes(sizes)
+}
+
+// decodeSizes sets the bounds and the counts of n names, and reports whether they are valid.
+func (s *partitionSection) decodeSizes(sizes []byte, n int) bool {
+	starts, ends, counts := buffer.Resize(s.names.Start, n), buffer.Resize(s.names.End, n), buffer.Resize(s.counts, n)
+	s.names.Start, s.names.End, s.counts = starts, ends, counts
+	end, at, limit := uint64(0), 0, min(uint64(len(s.names.Text)), math.MaxUint32)
+	for i := range counts {
+		var size, count uint64
+		if at+1 < len(sizes) && sizes[at]|sizes[at+1] < 0x80 {
+			size, count, at = uint64(sizes[at]), uint64(sizes[at+1]), at+2
+		} else {
+			var first, second int
+			size, first = binary.Uvarint(sizes[at:])
+			count, second = binary.Uvarint(sizes[at+max(0, first):])
+			if at += first + second; first <= 0 || second <= 0 || size > limit || count >= 1<<62 {
+				return false
+			}
+		}
+		starts[i], ends[i], counts[i] = uint32(end), uint32(end+size), int64(count)
+		end += size
+	}
+	return at == len(sizes) && end == limit
 }
 
 // each decodes the sections of a partition into s, one at a time, and calls visit with it.
 func (s *partitionSection) each(partition []byte, visit func(*partitionSection) error) error {
 	for c := stats.NewDecoder(partition); !c.Complete(); {
-		s.reset("", false)
+		s.reset(partitionSource{}, false)
 		if s.code(c); c.Failed() {
 			return errDamaged
 		}
@@ -80,56 +116,126 @@ func (s *partitionSection) each(partition []byte, visit func(*partitionSection) 
 	return nil
 }
 
-// DropsSingles reports whether the values of inferred columns that occur once get no column, so that a CategoryReducer
+// DropsSingles reports whether there are categories that get no column if they occur once, so that a CategoryReducer
 // may merge their counts.
-func (p *Plan) DropsSingles() bool {
-	return len(p.config.Auto) > 0 && p.autoMinCount() > 1 && p.spec.Earlier == "" && !p.spec.Stream
-}
+func (p *Plan) DropsSingles() bool { return len(p.partitioned()) > 0 }
 
-// DetachCategories removes the categories of the inferred columns and the terms from f, as far as DropsSingles and
-// TermsRecur allow, and returns them in CategoryPartitions encoded partitions.
-func (f *Fit) DetachCategories() [][]byte {
-	var sections [CategoryPartitions]partitionSection
-	encoded := f.detachTerms()
-	for side := f; side != nil && f.plan.DropsSingles(); side = side.held {
-		for i, column := range f.plan.config.Auto {
-			d := &side.auto[i].values
-			if len(d.counts) == 0 {
-				continue
-			}
-			for p := range sections {
-				sections[p].reset(column, side != f)
-			}
-			for id, count := range d.counts {
-				name := d.names.Key(id)
-				sections[murmur3.Sum32(name)%CategoryPartitions].add(name, count)
-			}
-			for p := range sections {
-				if len(sections[p].counts) > 0 {
-					c := stats.NewEncoder(encoded[p])
-					sections[p].code(c)
-					encoded[p] = c.Encoded()
-				}
-			}
-			*d = newAutoDictionary(f.plan.config.Rules)
+// partitioned returns the positions of the inferred columns and of the features whose counts go into partitions.
+func (p *Plan) partitioned() map[partitionSource]int {
+	all, r := map[partitionSource]int{}, &p.config
+	if p.spec.Earlier != "" || p.spec.Stream {
+		return nil
+	}
+	for i := 0; i < len(r.Auto) && p.autoMinCount() > 1; i++ {
+		all[partitionSource{name: r.Auto[i]}] = i
+	}
+	for i := range r.Features {
+		// The combinations of a cross with bins or numbers are merged into fewer later, so even single ones count.
+		f := &r.Features[i]
+		final := f.isPlain() || len(f.Parts) > 1 && f.Slope == "" && !slices.ContainsFunc(f.Parts, r.mayMultiply)
+		if f.Kind == category && final && !r.withBins(i) && f.MinCount > 1 && r.HashBits == 0 {
+			all[partitionSource{name: f.identity(), listed: true}] = i
 		}
 	}
-	return encoded
+	return all
+}
+
+// countsAt returns the counts of a source, given its position.
+func (f *Fit) countsAt(source partitionSource, i int) *categoryCounts {
+	if source.listed {
+		return &f.features[i].dictionary
+	}
+	return &f.auto[i].values
+}
+
+// detachMemory is the memory of DetachCategories.
+type detachMemory struct {
+	sections [CategoryPartitions]partitionSection
+	encoded  [CategoryPartitions][]byte
+}
+
+// DetachCategories removes the categories and the terms from f, as far as DropsSingles and TermsRecur allow, and returns
+// them in CategoryPartitions encoded partitions. These are valid until another Fit reuses f.
+func (f *Fit) DetachCategories() [][]byte {
+	if f.detaching == nil {
+		f.detaching = new(detachMemory)
+	}
+	m := f.detaching
+	for p, terms := range f.detachTerms() {
+		m.encoded[p] = append(m.encoded[p][:0], terms...)
+	}
+	positions := f.plan.partitioned()
+	for _, source := range slices.SortedFunc(maps.Keys(positions), func(a, b partitionSource) int { return cmp.Compare(a.name, b.name) }) {
+		for side := f; side != nil; side = side.held {
+			if d := side.countsAt(source, positions[source]); len(d.counts) > 0 {
+				m.detach(d, source, side != f)
+			}
+		}
+	}
+	return m.encoded[:]
+}
+
+// detach moves the counts of a source into the partitions.
+func (m *detachMemory) detach(d *categoryCounts, source partitionSource, held bool) {
+	for p := range m.sections {
+		m.sections[p].reset(source, held)
+	}
+	for id, count := range d.counts {
+		name := d.names.Key(id)
+		m.sections[dictionary.Hash(name)%CategoryPartitions].add(name, count)
+	}
+	for p := range m.sections {
+		if len(m.sections[p].counts) > 0 {
+			c := stats.NewEncoder(m.encoded[p])
+			m.sections[p].code(c)
+			m.encoded[p] = c.Encoded()
+		}
+	}
+	d.room, d.counts = d.room+int64(d.names.Bytes()), d.counts[:0]
+	d.names.Reset()
+}
+
+// Reuse gives a new Fit the memory of another one of the same Plan, which must not be used afterwards. Growing the
+// dictionaries anew for each unit would take as long as filling them.
+func (f *Fit) Reuse(old *Fit) {
+	f.in, f.some, f.detaching = old.in, old.some, old.detaching
+	reuse := func(d, old *categoryCounts) {
+		d.names, d.counts = old.names, old.counts[:0]
+		if d.names.Len() > 0 {
+			d.names.Reset()
+		}
+	}
+	for i := range f.auto {
+		reuse(&f.auto[i].values, &old.auto[i].values)
+	}
+	for i := range f.features {
+		reuse(&f.features[i].dictionary, &old.features[i].dictionary)
+		f.binding.prepared[i] = old.binding.prepared[i]
+	}
+	if f.held != nil {
+		f.held.Reuse(old.held)
+	}
 }
 
 // AttachCategories adds a merged partition to f, which must not have any other counts of that partition.
 func (f *Fit) AttachCategories(partition []byte) error {
 	f.all = nil
+	positions := f.plan.partitioned()
 	return new(partitionSection).each(partition, func(s *partitionSection) error {
 		if len(s.terms) > 0 {
 			return f.attachTerms(s.terms)
 		}
-		side, i := f, f.plan.auto.Of(s.column)
+		side := f
+		i, known := positions[s.source]
 		if s.held {
 			side = f.held
 		}
-		if side == nil || i < 0 {
+		if side == nil || !known {
 			return errDamaged
+		}
+		if s.source.listed {
+			side.features[i].dictionary.extend(s)
+			return nil
 		}
 		a := &side.auto[i]
 		described := a.categoryStats()
@@ -147,7 +253,7 @@ func (f *Fit) AttachCategories(partition []byte) error {
 func (d *categoryCounts) extend(s *partitionSection) {
 	if len(d.counts) == 0 && !d.full { // the other partitions have about as many
 		const expected = CategoryPartitions * 9 / 8
-		d.names.Reserve(expected*len(s.counts), int(min(expected*int64(s.names.Bytes()), d.room)))
+		d.names.Reserve(expected*len(s.counts), int(min(expected*int64(len(s.names.Text)), d.room)))
 		d.counts = make([]int64, 0, expected*len(s.counts))
 	}
 	for id, count := range s.counts {
@@ -156,111 +262,5 @@ func (d *categoryCounts) extend(s *partitionSection) {
 	d.singles.Merge(s.dropped)
 	if d.room -= s.dropped.Bytes; s.full || d.full || d.room < 0 || d.distinct() > d.limit {
 		d.forget()
-	}
-}
-
-// reducedColumn has the counts of a column's values in a partition. There are four sides: the training rows and the
-// held-out rows of the training data, and the same of the test data.
-type reducedColumn struct {
-	name   string
-	names  dictionary.Dictionary
-	counts [4][]int64 // by side and id; shorter if the side lacks the last values
-	total  []int64
-	sizes  [4]struct{ values, bytes int } // of the distinct values of each side
-}
-
-// isFull reports whether a side has so many values in this partition that its whole dictionary is over its limits. The
-// hash gives all partitions nearly the same number, so twice their share is certain enough. Bytes vary more.
-func (c *reducedColumn) isFull(side int) bool {
-	size := c.sizes[side]
-	return size.values > 2*maxAutoCategories/CategoryPartitions || size.bytes > 4*maxAutoBytes/CategoryPartitions && size.values > namedValues
-}
-
-// CategoryReducer merges the counts in one partition of the training data and of the test data. The zero value is
-// empty. It is not safe for concurrent use.
-type CategoryReducer struct {
-	columns []*reducedColumn
-	byName  map[string]*reducedColumn
-	terms   [2]*text.Counter // of the training data and of the test data
-	section partitionSection // scratch memory
-}
-
-// Add adds a partition that DetachCategories has returned.
-func (r *CategoryReducer) Add(partition []byte, test bool) error {
-	if r.byName == nil {
-		r.byName = map[string]*reducedColumn{}
-	}
-	return r.section.each(partition, func(s *partitionSection) error {
-		if len(s.terms) > 0 {
-			return r.addTerms(s.terms, test)
-		}
-		if r.byName[s.column] == nil {
-			r.byName[s.column] = &reducedColumn{name: s.column}
-			r.columns = append(r.columns, r.byName[s.column])
-		}
-		r.byName[s.column].add(s, int(2*bit(test)+bit(s.held)))
-		return nil
-	})
-}
-
-// Finish returns the merged partitions for AttachCategories. They lack most values that occur in a single row of both
-// datasets together.
-func (r *CategoryReducer) Finish() (train, test []byte) {
-	sets, s := [2]*stats.Codec{encodeTerms(r.terms[0]), encodeTerms(r.terms[1])}, &r.section
-	for _, column := range r.columns {
-		for side := range column.counts {
-			if column.section(s, side); len(s.counts) > 0 || s.full {
-				s.code(sets[side/2])
-			}
-		}
-	}
-	return sets[0].Encoded(), sets[1].Encoded()
-}
-
-func (c *reducedColumn) add(s *partitionSection, side int) {
-	if c.isFull(side) {
-		return
-	}
-	ids := c.names.Merge(&s.names)
-	lengthen := func(counts []int64) []int64 {
-		return dictionary.Grow(counts, c.names.Len()-len(counts))[:c.names.Len()]
-	}
-	c.counts[side], c.total = lengthen(c.counts[side]), lengthen(c.total)
-	for i, id := range ids {
-		if c.counts[side][id] == 0 {
-			c.sizes[side].values++
-			c.sizes[side].bytes += len(s.names.Key(i))
-		}
-		c.counts[side][id] += s.counts[i]
-		c.total[id] += s.counts[i]
-	}
-}
-
-// section sets s to the counts of a side.
-func (c *reducedColumn) section(s *partitionSection, side int) {
-	s.reset(c.name, side%2 == 1)
-	if s.full = c.isFull(side); s.full {
-		return
-	}
-	counts, recurring := c.counts[side], 0
-	drops := make([]int64, len(counts)) // 1 for the values that may be dropped
-	for id, n := range counts {
-		name := c.names.Key(id)
-		recurring += int(bit(n > 1 && len(name) <= namedBytes))
-		// Outside the training rows, keep values that have a canonical spelling. 3.0 is not an unseen category if
-		// training has seen 3, but 3 may be in another partition, so only the final Fit can tell.
-		drops[id] = int64(bit(n == 1 && c.total[id] == 1 && string(name) != missing && (side == 0 || cell.AppendCanonical(nil, name) == nil)))
-	}
-	singles := max(1, namedValues-recurring) // warnings need one as an example
-	for _, id := range stats.MostFrequent(len(counts), singles, func(id int) int64 { return drops[id] }, c.names.Key) {
-		drops[id] = 0
-	}
-	for id, n := range counts {
-		if name := c.names.Key(id); drops[id] == 1 {
-			s.dropped.Add(name, int64(len(name)), 1)
-		} else if n > 0 {
-			s.add(name, n)
-			s.kept.Add(name, int64(len(name)), n)
-		}
 	}
 }

@@ -13,7 +13,7 @@ func TestReducerIsBounded(t *testing.T) {
 	var r CategoryReducer
 	var s partitionSection
 	for first := 0; first < 3*share; first += each {
-		s.reset("id", false)
+		s.reset(partitionSource{name: "id"}, false)
 		for i := range each {
 			s.add(fmt.Appendf(nil, "v%d", first+i), 1)
 		}

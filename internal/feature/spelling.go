@@ -20,15 +20,22 @@ func (in *batchParser) category(column, row int) []byte {
 	return in.normal
 }
 
-// verbatim returns a column if its cells need no normalization as categories, else nil. It gives up on columns whose
-// text buffer is too long to scan cheaply.
+// verbatim returns a column if its cells need no normalization as categories, else nil.
 func (in *batchParser) verbatim(column int) *table.Column {
 	const shortCell = 64
 	c := in.column(column)
-	if c.Kind == table.Text && (!in.binding.Rules.Has(compat.UnicodeNFC) || len(c.Text) <= shortCell*in.b.Rows && cell.IsASCII(c.Text)) {
+	switch {
+	case c.Kind != table.Text:
+		return nil
+	case !in.binding.Rules.Has(compat.UnicodeNFC) || len(c.Text) <= shortCell*in.b.Rows && cell.IsASCII(c.Text):
 		return c
 	}
-	return nil
+	for row, bad := range in.bad { // the text is shared with other columns
+		if !bad && !c.IsMissing(row) && !cell.IsASCII(c.Cell(row)) {
+			return nil
+		}
+	}
+	return c
 }
 
 // booleanAliases has the other spelling of each boolean.

@@ -3,6 +3,8 @@ package feature
 import (
 	"slices"
 	"strconv"
+
+	"parley/internal/rows/dictionary"
 )
 
 // maxCombinations bounds the categories that Unhashed tries for a crossed feature.
@@ -27,7 +29,9 @@ func (t *Transform) Unhashed(known map[string][]string, keep func(column uint32)
 		h := t.hashesOf(i)
 		b.base = uint32(len(columns))
 		if len(f.Parts) == 0 {
-			for _, name := range b.appendNames(nil, u.config.Features, i, u.fitted) {
+			var own dictionary.List
+			b.eachName(&u.config.Features[i], u.fitted, own.Append)
+			for _, name := range own.Strings() {
 				columns = append(columns, h.column([]byte(name)))
 			}
 			continue

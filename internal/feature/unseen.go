@@ -119,7 +119,7 @@ func (n *unseenCategoryStats) notable(share float64) bool {
 }
 
 // unseenCategoriesOf counts the test rows whose category is known neither from training nor to the earlier model of a
-// warm start, which b includes.
+// warm start, which b includes. A count that is not notable may be too high.
 func unseenCategoriesOf(b *fittedFeature, train, test *categoryCounts) (n unseenCategoryStats) {
 	n.trained, n.once = train.singles.Distinct, train.singles.Distinct
 	n.rows, n.unseen = test.singles.Distinct, test.singles.Distinct // they occur once, so not in training
@@ -127,11 +127,26 @@ func unseenCategoriesOf(b *fittedFeature, train, test *categoryCounts) (n unseen
 		n.trained += rows
 		n.once += int64(bit(rows == 1))
 	}
+	// The test data has fewer categories, so a hash table of these is smaller.
+	seen := make([]bool, len(test.counts))
+	for id := range train.counts {
+		if i := test.names.Find(train.names.Key(id)); i >= 0 {
+			seen[i] = true
+		}
+	}
+	bound := n
+	for i, rows := range test.counts {
+		bound.rows += rows
+		bound.unseen += rows * int64(bit(!seen[i]))
+	}
+	if !bound.notable(0) { // this spares building the index of b, which can only lower the count
+		return bound
+	}
 	for i, rows := range test.counts {
 		name := test.names.Key(i)
 		_, alike := b.index().byCanonical[string(cell.AppendCanonical(nil, name))]
 		n.rows += rows
-		if !alike && b.index().names.Find(name) < 0 && train.names.Find(name) < 0 {
+		if !seen[i] && !alike && b.index().names.Find(name) < 0 {
 			n.add(name, rows)
 		}
 	}

@@ -77,7 +77,7 @@ func (d *categoryCounts) similar() []string {
 // manyUnique reports whether over a quarter of the rows have a category that occurs only once. If min_count merges such
 // categories into (other), the threshold is three quarters.
 func (d *categoryCounts) manyUnique(minCount int64) bool {
-	var once, rows int64
+	once, rows := d.singles.Distinct, d.singles.Distinct
 	for _, n := range d.counts {
 		once += int64(bit(n == 1))
 		rows += n

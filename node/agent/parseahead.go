@@ -39,10 +39,9 @@ func (p *earlyParsing) noteFitted(units []*parleyv1.Unit) {
 // parseAhead begins to parse the fitted units in the background, once, if the job's workers will load their shards.
 func (w *jobData) parseAhead(j *job.Job, rows *datashard.Loader) {
 	p, train := &w.early, rows.Manifest()
-	hasBlocks := train.Rows >= plan.CodedRows && rows.BlockRows() > 0 // they follow the workers, which are not known yet
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.units) == 0 || train.Counted || hasBlocks || !expectsFullBatch(j) {
+	if len(p.units) == 0 || train.Counted || rows.ExpectsBlocks() || !expectsFullBatch(j) {
 		return
 	}
 	var shards []plan.Shard

@@ -99,6 +99,8 @@ func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 		"test data": {Rules: feature.Rules},
 		"holdout":   {Rules: feature.Rules, Holdout: 0.4, FitsTrainingRows: true},
 		"trees":     {Rules: feature.Rules, Trees: true, MinCount: 2},
+		"listed": {Rules: feature.Rules, Holdout: 0.1, FitsTrainingRows: true, Features: []job.Feature{
+			{Category: "rare", MinCount: 2}, {Category: "few"}, {Cross: []string{"few", "rare"}, MinCount: 2}}},
 		"min_count": {Rules: feature.Rules, MinCount: 1},
 	} {
 		trainData, testData := scanned(t, trainText, spec), scanned(t, testText, spec)

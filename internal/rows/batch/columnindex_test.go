@@ -17,7 +17,7 @@ func TestPlaces(t *testing.T) {
 			all = append(all, c)
 			[]*ColumnIndex{a, b}[i%2].Mark([]uint32{c, 1 << 20})
 		}
-		a.Join(b)
+		a.Mark(b.Number())
 		slices.Sort(all)
 		want := slices.Compact(slices.Clone(all))
 		if got := a.Number(); !slices.Equal(got, want) {

@@ -19,7 +19,7 @@ func TestColumnIndexOfManyColumns(t *testing.T) {
 			a.Mark(some)
 		}
 		b.Mark(append(slices.Clone(columns[90_000:]), uint32(limit)))
-		a.Join(b)
+		a.Mark(b.Number())
 		want := slices.Compact(slices.Sorted(slices.Values(columns)))
 		if !slices.Equal(a.Number(), want) {
 			t.Fatalf("below %d: other columns", limit)
@@ -35,9 +35,9 @@ func TestColumnIndexOfManyColumns(t *testing.T) {
 	}
 }
 
-// Many sets of hashed columns take memory for the columns that they have, and not for all possible ones.
-func TestManyColumnIndexesAreLists(t *testing.T) {
-	if NewColumnIndexAmong(maxBitmapColumns, 64).words != nil || NewColumnIndexAmong(1<<20, 256).words == nil {
-		t.Error("the form does not follow the total size of the bitmaps")
+// Small sets of hashed columns take memory for the columns that they have, and not for all possible ones.
+func TestSmallColumnIndexesAreLists(t *testing.T) {
+	if NewColumnIndexFor(maxBitmapColumns, 1000).words != nil || NewColumnIndexFor(maxBitmapColumns, 1<<24).words == nil {
+		t.Error("the form does not follow the number of marks")
 	}
 }

@@ -46,9 +46,10 @@ func (d *Dictionary) Find(key []byte) int {
 		return -1
 	}
 	if d.indexed < len(d.ends) {
-		d.index()
+		d.index(1)
 	}
-	if s := d.probe(wordOf(key), key); s.size > 0 {
+	word := wordOf(key)
+	if s := d.probe(d.home(word, uint32(len(key)+1)), word, key); s.size > 0 {
 		return int(s.id)
 	}
 	return -1
@@ -57,10 +58,10 @@ func (d *Dictionary) Find(key []byte) int {
 // Add returns the id of a key, which is copied and gets the next id if it is new.
 func (d *Dictionary) Add(key []byte) int {
 	if d.indexed < len(d.ends) || 4*d.indexed >= 3*len(d.slots) {
-		d.index()
+		d.index(1)
 	}
 	word := wordOf(key)
-	s := d.probe(word, key)
+	s := d.probe(d.home(word, uint32(len(key)+1)), word, key)
 	if s.size == 0 {
 		*s = slot{word, uint32(len(key) + 1), uint32(d.indexed)}
 		d.Append(key)
@@ -106,10 +107,10 @@ func (d *Dictionary) Prefetch(from, to int, key func(i int) []byte) (ignored uin
 	return ignored
 }
 
-// probe returns the slot of a key, or the free one where it belongs.
-func (d *Dictionary) probe(word uint64, key []byte) *slot {
+// probe returns the slot of a key, or the free one where it belongs. The search begins at the key's home.
+func (d *Dictionary) probe(home int, word uint64, key []byte) *slot {
 	mask, size := len(d.slots)-1, uint32(len(key)+1)
-	for i := d.home(word, size); ; i = (i + 1) & mask {
+	for i := home; ; i = (i + 1) & mask {
 		s := &d.slots[i]
 		if s.word == word && s.size == size && (len(key) <= 8 || string(d.Key(int(s.id))) == string(key)) || s.size == 0 {
 			return s
@@ -121,9 +122,9 @@ func (d *Dictionary) home(word uint64, size uint32) int {
 	return int(mix(word^uint64(size)<<56, 0x9E3779B97F4A7C15) >> (d.shift & 63))
 }
 
-// index gives each key a slot, and makes room for one more.
-func (d *Dictionary) index() {
-	if n := len(d.ends); 4*n >= 3*len(d.slots) {
+// index gives each key a slot, and makes room for so many more.
+func (d *Dictionary) index(more int) {
+	if n := len(d.ends) + more - 1; 4*n >= 3*len(d.slots) {
 		old, log := d.slots, bits.Len(uint(n+n/3+8))
 		d.slots, d.shift = make([]slot, 1<<log), uint8(64-log)
 		for _, s := range old {
@@ -152,10 +153,17 @@ func (d *Dictionary) place(s slot) {
 
 // wordOf returns the bytes of a key, in some order, or a hash if there are more than 8.
 func wordOf(key []byte) uint64 {
-	if n := len(key); uint(n-4) <= 4 {
-		return uint64(binary.LittleEndian.Uint32(key)) | uint64(binary.LittleEndian.Uint32(key[n-4:]))<<32
+	if fillsWord(key) {
+		return shortWord(key)
 	}
 	return otherWord(key)
+}
+
+// fillsWord reports whether a key has 4 to 8 bytes, which shortWord reads with two loads.
+func fillsWord(key []byte) bool { return uint(len(key)-4) <= 4 }
+
+func shortWord(key []byte) uint64 {
+	return uint64(binary.LittleEndian.Uint32(key)) | uint64(binary.LittleEndian.Uint32(key[len(key)-4:]))<<32
 }
 
 func otherWord(key []byte) uint64 {

@@ -99,7 +99,7 @@ func freeze(n, bytes int, key func(i int) []byte) []string {
 // Index returns a Dictionary of the strings, which must be distinct. It shares their memory.
 func (l *List) Index() *Dictionary {
 	d := &Dictionary{List: List{slices.Clip(l.ends), slices.Clip(l.arena)}}
-	d.index()
+	d.index(1)
 	return d
 }
 

@@ -40,7 +40,7 @@ func randomBatch(r *rand.Rand, rows int) *Batch {
 		if values := c; rows > 0 && r.IntN(3) == 0 {
 			c = Column{Kind: c.Kind, Values: &values}
 			for range rows {
-				c.Codes = append(c.Codes, byte(r.IntN(rows)))
+				c.Codes = append(c.Codes, uint16(r.IntN(rows)))
 			}
 			values.Numbers, values.Times, values.Start = values.Numbers[:1+slices.Max(c.Codes)], values.Times[:1+slices.Max(c.Codes)], values.Start[:1+slices.Max(c.Codes)]
 		}
@@ -125,12 +125,14 @@ func TestMalformedBlock(t *testing.T) {
 	}
 }
 
-func TestAllBelow(t *testing.T) {
-	for n := 1; n <= MaxCodes; n++ {
-		for code := range MaxCodes {
-			codes := bytes.Repeat([]byte{byte(n - 1)}, 19)
-			if codes[(n+code)%len(codes)] = byte(code); allBelow(codes, n) != (code < n) {
-				t.Fatalf("%v are below %d: %t", codes, n, code >= n)
+func TestReadCodes(t *testing.T) {
+	for n := 1; n <= MaxCodes; n += 1 + n/300*254 {
+		size := 1 << (8 * codeWidth(n))
+		for _, code := range []int{0, n - 1, n % size, size/2 - 1, size / 2, size - 1} {
+			codes, got := slices.Repeat([]uint16{uint16(n - 1)}, 19), make([]uint16, 19)
+			codes[(n+code)%len(codes)] = uint16(code)
+			if readCodes(got, appendCodes(nil, codes, codeWidth(n)), n) != (code < n) || !slices.Equal(got, codes) {
+				t.Fatalf("%v of %d values are read as %v, or their check is wrong", codes, n, got)
 			}
 		}
 	}

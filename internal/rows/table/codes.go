@@ -81,44 +81,56 @@ func (b *Batch) dropUnused(c *Column) {
 // codeWidth returns the bytes that a block has for each code of a column with n values.
 func codeWidth(n int) int { return 1 + int(bit(n > 1<<8)) }
 
-// appendCodes appends codes of a width. Like readCodes, it moves four at a time.
+// appendCodes appends codes of a width. Like readCodes it moves several at a time, and so relies on a little-endian
+// processor.
 func appendCodes(dst []byte, codes []uint16, width int) []byte {
-	dst, out := extend(dst, width*len(codes))
-	for ; len(codes) >= 4; codes, out = codes[4:], out[4*width:] {
-		word := uint64(codes[0]) | uint64(codes[1])<<16 | uint64(codes[2])<<32 | uint64(codes[3])<<48
-		if width == 2 {
-			le.PutUint64(out, word)
-			continue
-		}
-		word = (word | word>>8) & 0x0000FFFF0000FFFF
-		le.PutUint32(out, uint32(word|word>>16))
+	if width == 2 {
+		return append(dst, buffer.View[byte](codes)...)
 	}
-	for i, code := range codes {
-		out[i*width+width-1], out[i*width] = byte(code>>8), byte(code)
+	dst, out := extend(dst, len(codes))
+	from, to := buffer.View[[8]byte](codes), buffer.View[[4]byte](out)
+	for i := range to[:len(from)] {
+		word := le.Uint64(from[i][:])
+		word = (word | word>>8) & 0x0000FFFF0000FFFF
+		le.PutUint32(to[i][:], uint32(word|word>>16))
+	}
+	for i := 4 * len(from); i < len(codes); i++ {
+		out[i] = byte(codes[i])
 	}
 	return dst
 }
 
-// readCodes reads the codes of a column with n values, and reports whether all are below n. For that it adds
-// MaxCodes - n to each, and looks for a carry.
+// readCodes reads the codes of a column with n values, and reports whether all are below n.
 func readCodes(dst []uint16, data []byte, n int) bool {
-	const high = 0x8000800080008000
-	width, added, carries := codeWidth(n), uint64(MaxCodes-n)*0x0001000100010001, uint64(0)
-	for ; len(dst) >= 4; dst, data = dst[4:], data[4*width:] {
-		var word uint64
-		if width == 2 {
-			word = le.Uint64(data)
-		} else {
-			word = uint64(le.Uint32(data))
-			word = (word | word<<16) & 0x0000FFFF0000FFFF
-			word = (word | word<<8) & 0x00FF00FF00FF00FF
-		}
-		dst[0], dst[1], dst[2], dst[3] = uint16(word), uint16(word>>16), uint16(word>>32), uint16(word>>48)
-		carries |= word&added | (word|added)&(word&^high+added&^high)
+	width := codeWidth(n)
+	data = data[:width*len(dst)]
+	if width == 2 {
+		copy(buffer.View[byte](dst), data)
+		return allBelow(data, n, 16)
 	}
-	for i := range dst {
-		dst[i] = uint16(data[i*width]) | uint16(data[i*width+width-1])<<8*uint16(width-1)
-		carries |= uint64(bit(int(dst[i]) >= n)) << 15
+	from, to := buffer.View[[4]byte](data), buffer.View[[8]byte](dst)
+	for i := range to[:len(from)] {
+		word := uint64(le.Uint32(from[i][:]))
+		word = (word | word<<16) & 0x0000FFFF0000FFFF
+		le.PutUint64(to[i][:], (word|word<<8)&0x00FF00FF00FF00FF)
+	}
+	for i := 4 * len(from); i < len(dst); i++ {
+		dst[i] = uint16(data[i])
+	}
+	return allBelow(data, n, 8)
+}
+
+// allBelow reports whether all codes of so many bits are less than n, which is from 1 to 2^bits. It adds 2^bits - n to a
+// word of codes at a time, and looks for a carry.
+func allBelow(codes []byte, n, bits int) bool {
+	ones := ^uint64(0) / (1<<bits - 1)
+	high, added := ones<<(bits-1), uint64(1<<bits-n)*ones
+	carriesOf := func(word uint64) uint64 { return word&added | (word|added)&(word&^high+added&^high) }
+	var last [8]byte
+	copy(last[:], codes[len(codes)&^7:])
+	words, carries := buffer.View[[8]byte](codes), carriesOf(le.Uint64(last[:]))
+	for i := range words {
+		carries |= carriesOf(le.Uint64(words[i][:]))
 	}
 	return carries&high == 0
 }

@@ -18,8 +18,13 @@ func CodeLimit(kind Kind, cells int) int {
 type Encoder struct {
 	encoded Batch
 	columns []encodedColumn
-	keys    dictionary.Dictionary
-	first   []int // the row in which each value first occurs
+
+	// These are for the current column.
+	keys   dictionary.Keys
+	values dictionary.Dictionary
+	ids    []int32 // of keys in values
+	codes  []int   // by id; -1 if only missing cells have had it
+	first  []int   // the row in which each code first occurs
 }
 
 // encodedColumn is the memory of a column that an Encoder has encoded.
@@ -43,40 +48,56 @@ func (e *Encoder) Encode(b *Batch) *Batch {
 
 // findCodes sets dst.codes and e.first, and reports whether the column has few enough values.
 func (e *Encoder) findCodes(dst *encodedColumn, c *Column) bool {
-	const probedRows = 1024 // if hardly any value recurs among these, as with measurements, the others are not tried
-	dst.codes, e.first = buffer.Resize(dst.codes, c.Len()), e.first[:0]
-	e.keys.Reset()
-	words := buffer.View[[8]byte](c.Numbers)
-	if c.Kind == Time {
-		words = buffer.View[[8]byte](c.Times)
-	}
-	limit, missing := CodeLimit(c.Kind, len(dst.codes)), -1
-	for row := range dst.codes {
-		var code int
-		switch {
-		case c.IsMissing(row):
-			if missing < 0 {
-				missing = len(e.first)
-			}
-			code = missing
-		default:
-			if c.Kind == Text {
-				code = e.keys.Add(c.Cell(row))
-			} else {
-				code = e.keys.Add(words[row][:])
-			}
-			code += int(bit(uint(code) >= uint(missing))) // the missing value has a code, but no key
+	const step = 1024
+	rows, missing := c.Len(), -1
+	dst.codes, e.first, e.codes = buffer.Resize(dst.codes, rows), e.first[:0], e.codes[:0]
+	e.values.Reset()
+	for from := 0; from < rows; from += step {
+		e.ids = e.values.AddAll(e.ids, e.keysOf(c, from, min(from+step, rows)))
+		for len(e.codes) < e.values.Len() {
+			e.codes = append(e.codes, -1)
 		}
-		dst.codes[row] = uint16(code)
-		if code < len(e.first) {
-			continue
+		for i, id := range e.ids {
+			code := &e.codes[id]
+			if c.IsMissing(from + i) {
+				code = &missing
+			}
+			if *code < 0 {
+				*code = len(e.first)
+				e.first = append(e.first, from+i)
+			}
+			dst.codes[from+i] = uint16(*code)
 		}
-		e.first = append(e.first, row)
-		if code >= limit || code == probedRows && row < probedRows*33/32 {
+		// If hardly any value recurs in the first step, as with measurements, the others are not tried.
+		if len(e.first) > min(CodeLimit(c.Kind, rows), (from+step)/32*31) {
 			return false
 		}
 	}
-	return len(e.first) > 0
+	return rows > 0
+}
+
+// keysOf returns the bytes of some cells. Those of a missing cell are empty.
+func (e *Encoder) keysOf(c *Column, from, to int) *dictionary.Keys {
+	k := &e.keys
+	k.Start, k.End = buffer.Resize(k.Start, to-from), buffer.Resize(k.End, to-from)
+	switch c.Kind {
+	case Text:
+		k.Text = c.Text
+		copy(k.Start, c.Start[from:])
+		copy(k.End, c.End[from:])
+	case Number:
+		k.Text = buffer.View[byte](c.Numbers[from:to])
+	case Time:
+		k.Text = buffer.View[byte](c.Times[from:to])
+	}
+	for i := 0; i < to-from && (c.Kind != Text || c.Missing != nil); i++ {
+		if c.IsMissing(from + i) {
+			k.Start[i], k.End[i] = 0, 0
+		} else if c.Kind != Text {
+			k.Start[i], k.End[i] = uint32(8*i), uint32(8*i+8)
+		}
+	}
+	return k
 }
 
 // setValues sets the values to the cells of some rows. Texts are copied next to each other, which blocks store fastest.

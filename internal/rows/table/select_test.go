@@ -20,7 +20,7 @@ func TestSelect(t *testing.T) {
 	src := Batch{Rows: 4, Bad: BadRows{{Row: 1, Code: "left out"}, {Row: 3, Code: "kept"}}, Columns: []Column{
 		{Kind: Number, Numbers: []float64{1, 2, 3, 4}, Missing: []bool{false, false, true, false}},
 		{Text: []byte("abcd"), Start: []uint32{0, 1, 2, 3}, End: []uint32{1, 2, 3, 4}},
-		{Kind: Number, Codes: []byte{1, 1, 0, 1}, Values: &Column{Kind: Number, Numbers: []float64{7, 8}}},
+		{Kind: Number, Codes: []uint16{1, 1, 0, 1}, Values: &Column{Kind: Number, Numbers: []float64{7, 8}}},
 	}}
 	rows := []int{0, 2, 3}
 	var some Batch

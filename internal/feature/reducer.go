@@ -1,0 +1,124 @@
+package feature
+
+import (
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/dictionary"
+	"parley/internal/text"
+)
+
+// reducedColumn has the counts of a column's values in a partition. There are four sides: the training rows and the
+// held-out rows of the training data, and the same of the test data.
+type reducedColumn struct {
+	source partitionSource
+	names  dictionary.Dictionary
+	counts [4][]int64                     // by side and id; shorter if the side lacks the last values
+	sizes  [4]struct{ values, bytes int } // of the distinct values of each side
+	ids    []int32                        // scratch for add
+}
+
+// isFull reports whether a side has so many values in this partition that its whole dictionary is over its limits. The
+// hash gives all partitions nearly the same number, so twice their share is certain enough. Bytes vary more.
+func (c *reducedColumn) isFull(side int) bool {
+	size := c.sizes[side]
+	if c.source.listed {
+		return size.values > 2*maxCategories/CategoryPartitions
+	}
+	return size.values > 2*maxAutoCategories/CategoryPartitions || size.bytes > 4*maxAutoBytes/CategoryPartitions && size.values > namedValues
+}
+
+// CategoryReducer merges the counts in one partition of the training data and of the test data. The zero value is
+// empty. It is not safe for concurrent use.
+type CategoryReducer struct {
+	columns  []*reducedColumn
+	bySource map[partitionSource]*reducedColumn
+	terms    [2]*text.Counter // of the training data and of the test data
+	section  partitionSection // scratch memory
+}
+
+// Add adds a partition that DetachCategories has returned.
+func (r *CategoryReducer) Add(partition []byte, test bool) error {
+	if r.bySource == nil {
+		r.bySource = map[partitionSource]*reducedColumn{}
+	}
+	return r.section.each(partition, func(s *partitionSection) error {
+		if len(s.terms) > 0 {
+			return r.addTerms(s.terms, test)
+		}
+		if r.bySource[s.source] == nil {
+			r.bySource[s.source] = &reducedColumn{source: s.source}
+			r.columns = append(r.columns, r.bySource[s.source])
+		}
+		r.bySource[s.source].add(s, int(2*bit(test)+bit(s.held)))
+		return nil
+	})
+}
+
+// Finish returns the merged partitions for AttachCategories. They lack most values that occur in a single row of both
+// datasets together.
+func (r *CategoryReducer) Finish() (train, test []byte) {
+	sets, s := [2]*stats.Codec{encodeTerms(r.terms[0]), encodeTerms(r.terms[1])}, &r.section
+	for _, column := range r.columns {
+		for side := range column.counts {
+			if column.section(s, side); len(s.counts) > 0 || s.full {
+				s.code(sets[side/2])
+			}
+		}
+	}
+	return sets[0].Encoded(), sets[1].Encoded()
+}
+
+func (c *reducedColumn) add(s *partitionSection, side int) {
+	if c.isFull(side) {
+		return
+	}
+	c.ids = c.names.AddAll(c.ids, &s.names)
+	counts := dictionary.Grow(c.counts[side], c.names.Len()-len(c.counts[side]))[:c.names.Len()]
+	size := c.sizes[side]
+	for i, id := range c.ids {
+		isNew := int(bit(counts[id] == 0))
+		size.values += isNew
+		size.bytes += isNew * int(s.names.End[i]-s.names.Start[i])
+		counts[id] += s.counts[i]
+	}
+	c.counts[side], c.sizes[side] = counts, size
+}
+
+// total returns the count of a value on all sides.
+func (c *reducedColumn) total(id int) (n int64) {
+	for side := range c.counts {
+		if id < len(c.counts[side]) {
+			n += c.counts[side][id]
+		}
+	}
+	return n
+}
+
+// section sets s to the counts of a side.
+func (c *reducedColumn) section(s *partitionSection, side int) {
+	s.reset(c.source, side%2 == 1)
+	if s.full = c.isFull(side); s.full {
+		return
+	}
+	counts, recurring := c.counts[side], 0
+	drops := make([]int64, len(counts)) // 1 for the values that may be dropped
+	for id, n := range counts {
+		name := c.names.Key(id)
+		recurring += int(bit(n > 1 && len(name) <= namedBytes))
+		// Outside the training rows, keep values that have a canonical spelling. 3.0 is not an unseen category if
+		// training has seen 3, but 3 may be in another partition, so only the final Fit can tell.
+		drops[id] = int64(bit(n == 1 && c.total(id) == 1 && string(name) != missing && (side == 0 || cell.AppendCanonical(nil, name) == nil)))
+	}
+	singles := max(1, namedValues-recurring) // warnings need one as an example
+	for _, id := range stats.MostFrequent(len(counts), singles, func(id int) int64 { return drops[id] }, c.names.Key) {
+		drops[id] = 0
+	}
+	for id, n := range counts {
+		if name := c.names.Key(id); drops[id] == 1 {
+			s.dropped.Add(name, int64(len(name)), 1)
+		} else if n > 0 {
+			s.add(name, n)
+			s.kept.Add(name, int64(len(name)), n)
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package trainer
+
+import (
+	"context"
+	"fmt"
+
+	"parley/internal/numeric/metric"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
+)
+
+// evaluatesBlocks reports whether evaluateBlocks can take a unit.
+func (h *Host) evaluatesBlocks(u plan.Unit, model evaluationModel) bool {
+	_, takesBlocks := model.Model.(BlockEvaluator)
+	if !takesBlocks || h.coded == nil || u.Number < 0 || model.weights == nil || model.centers != nil {
+		return false
+	}
+	if u.Set == plan.SetTest { // with run.stop it is evaluated in every epoch, so its shards are worth caching
+		_, hasBlocks := h.config.Test.(BlockLoader)
+		return hasBlocks && !h.unseen && h.config.Plan.Job.Run.Stop == nil
+	}
+	return u.Set == plan.SetTrain || u.Set == plan.SetHoldout
+}
+
+// evaluateBlocks is evaluate for a model that takes coded blocks.
+func (h *Host) evaluateBlocks(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
+	weights, err := h.weightsFor(ctx, model, u.Set, nil)
+	if err != nil {
+		return nil, err
+	}
+	sum := h.NewSummary(u.Set)
+	var scores []metric.Histogram // of each block
+	manifest, _ := h.dataOf(u.Set)
+	for shards := h.config.Plan.Measured(u, manifest); len(shards) > 0; {
+		taken, err := h.withFirstBlock(ctx, u.Set, shards, func(b *coded.Block) {
+			belongs, given := h.rowFilter(u.Set, &b.CSR), b.Weights
+			if u.Set == plan.SetTrain {
+				b = h.weighClasses(b)
+			}
+			keep := func(i int) bool { return belongs(i) && batch.Weight(given, i) != 0 } // see measuredRows
+			model.Model.(BlockEvaluator).EvaluateBlock(b, keep, weights, sum)
+		})
+		if err != nil {
+			return nil, fmt.Errorf("load data shard %d: %w", shards[0].ID, err)
+		}
+		scores, sum.Scores, shards = append(scores, sum.Scores), metric.Histogram{}, shards[taken:]
+	}
+	sum.Scores = metric.Union(scores)
+	return sum, nil
+}
+
+// withFirstBlock calls use with the block that begins the remaining shards of a unit, and returns its number of shards.
+func (h *Host) withFirstBlock(ctx context.Context, set plan.Set, shards []plan.Shard, use func(*coded.Block)) (int, error) {
+	if set != plan.SetTest {
+		n := h.coded.blockOf(shards[0].ID)
+		return len(h.coded.shards[n]), h.coded.with(ctx, n, func(r *blockReader) { use(r.block) })
+	}
+	loader := h.config.Test.(BlockLoader)
+	taken := min(len(shards), int(loader.BlockRows()/shards[0].Rows))
+	b, err := loader.LoadBlock(ctx, shards[:taken])
+	if err == nil {
+		use(b)
+	}
+	return taken, err
+}

@@ -1,0 +1,63 @@
+package trainer
+
+import (
+	"math/bits"
+
+	"golang.org/x/sys/cpu"
+
+	"parley/internal/linalg"
+)
+
+// wide says that the AVX2 kernels are used.
+var wide = linalg.Kernels() != "portable" && cpu.X86.HasAVX2 && cpu.X86.HasBMI2 && cpu.X86.HasPOPCNT
+
+// For each byte of a set, spreading has the rank of each member among the members, and -1 for the others. packing lists
+// the members. The kernels move 8 values at a time by these permutations.
+var spreading, packing = func() (spreading, packing [256][8]int8) {
+	for members := range 256 {
+		rank := int8(0)
+		for lane := range int8(8) {
+			spreading[members][lane] = -1
+			if members>>lane&1 == 1 {
+				spreading[members][lane], packing[members][rank] = rank, lane
+				rank++
+			}
+		}
+	}
+	return spreading, packing
+}()
+
+// wideWords returns how many of the first words of a set have at least 8 members behind them, so that a kernel stays
+// within the values of the set. It also returns the members of the other words.
+func (s columnSet) wideWords() (words, rest int) {
+	for words = len(s); words > 0 && rest < 8; words-- {
+		rest += bits.OnesCount64(s[words-1])
+	}
+	return words, rest
+}
+
+// wideGather does the work of gather for the first words of the set, and returns their number and their members.
+func (s columnSet) wideGather(dst, src []float32) (words, members int) {
+	const mostSparse = 32 // the kernel reads all of src, which does not pay for fewer members
+	if !wide || len(dst) < len(src)/mostSparse {
+		return 0, 0
+	}
+	words, rest := s.wideWords()
+	if words > 0 {
+		gatherMembersAVX2(&dst[0], &src[0], &s[0], words, &packing[0][0])
+	}
+	return words, len(dst) - rest
+}
+
+// wideAddUnion does the work of addUnion for the first words of the sets, and returns their number.
+func wideAddUnion(dst, a, b []float32, left, right columnSet) (words int) {
+	if !wide {
+		return 0
+	}
+	ofLeft, _ := left.wideWords()
+	ofRight, _ := right.wideWords()
+	if words = min(ofLeft, ofRight); words > 0 {
+		addUnionAVX2(&dst[0], &a[0], &b[0], &left[0], &right[0], words, &spreading[0][0])
+	}
+	return words
+}
