@@ -4,8 +4,11 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 	"sort"
 	"sync"
+
+	"parley/internal/storage/diskspace"
 )
 
 // spillFile is an unnamed temporary file that spools share. With one file per spool, a table of
@@ -54,6 +57,10 @@ func (t *spilledText) Write(p []byte) (int, error) {
 	at := t.spill.size
 	t.spill.size += int64(len(p))
 	t.spill.Unlock()
+	dir := filepath.Dir(t.file.Name())
+	if err := diskspace.Claim(dir, at, int64(len(p))); err != nil {
+		return 0, err
+	}
 	if n := len(t.extents); n == 0 || t.extents[n-1].at+t.size-t.extents[n-1].from != at {
 		t.extents = append(t.extents, spillExtent{t.size, at})
 	}

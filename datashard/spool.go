@@ -2,14 +2,13 @@ package datashard
 
 import (
 	"bufio"
-	"errors"
 	"fmt"
 	"io"
 	"math"
 	"sync/atomic"
-	"syscall"
 
 	"parley/internal/param"
+	"parley/internal/storage/diskspace"
 )
 
 // spooler creates spools. They share its memory budget, and the file to which they spill beyond it.
@@ -61,7 +60,7 @@ type spoolError struct {
 
 func (e *spoolError) Error() string {
 	text := fmt.Sprintf("%s: decompress into a temporary file: %v", e.path, e.err)
-	if errors.Is(e.err, syscall.ENOSPC) {
+	if diskspace.IsFull(e.err) {
 		text += ": free space there, add trainers, or use a larger disk (--data-dir of an agent, otherwise TMPDIR)"
 	}
 	return text

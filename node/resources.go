@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/internal/process/clock"
+	"parley/internal/storage/diskspace"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -70,3 +71,9 @@ func countersOf(device string) func() *parleyv1.Counters {
 // usableCores returns how many cores the process may keep busy. Under a CPU quota that can be a fraction, which
 // GOMAXPROCS rounds up to at least 2.
 func usableCores() float64 { return min(float64(runtime.GOMAXPROCS(0)), cpuQuota()) }
+
+// disk returns the total and available bytes of the data directory's file system.
+func (n *Node) disk() (size, free int64, err error) {
+	u, err := diskspace.Of(n.config.DataDir)
+	return u.Size, u.Free, err
+}

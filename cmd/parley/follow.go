@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/report/display"
 	"parley/internal/storage/checkpoint"
+	"parley/internal/storage/diskspace"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -118,7 +121,14 @@ func failure(id string, outcome *parleyv1.Outcome) error {
 // finish writes the model and the report to the output directory, and prints the result.
 func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outcome, log *client.EventWriter, to *client.Output, resume bool) error {
 	foldsErr := o.crossVal.save(outcome, to.Dir) // the model is saved even if this fails
+	offerCheckpoints(log.Job, id)
 	report, err := cl.Save(to, id, outcome, log, o.force)
+	if errors.Is(err, client.ErrUnsaved) && diskspace.IsFull(err) && !o.standing() {
+		// The working directory comes first, since a scheduler may delete the temporary one when its job ends.
+		if dir := cl.Rescue(id, outcome, ".", os.TempDir()); dir != "" {
+			return failuref("%w. The model and the report are in %s instead", err, dir)
+		}
+	}
 	if errors.Is(err, client.ErrUnsaved) {
 		err = fmt.Errorf("%w. %s", err, o.recoveryHint(id, log.Job, outcome))
 	}
@@ -135,6 +145,25 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 		})
 	}
 	return o.printReport(log.Job, report, to.Dir, resume) // log.Job names the staged files of a database source
+}
+
+// offerCheckpoints has all but the last checkpoint of a finished job give way to its model. A stream keeps them all,
+// since it may be rolled back.
+func offerCheckpoints(j *job.Job, id string) {
+	if j.IsStream() || j.Run.Checkpoint.Interval() == 0 {
+		return
+	}
+	var pruned atomic.Bool
+	diskspace.AddCache(j.Run.Checkpoint.To, func(int64) int64 {
+		if pruned.Swap(true) {
+			return 0
+		}
+		withCheckpoints(j, func(ctx context.Context, s checkpoint.Store) error {
+			_, err := checkpoint.Prune(ctx, s, param.JobID(id), 1)
+			return err
+		})
+		return 1 // their size is unknown, and any number above 0 has the model written again
+	})
 }
 
 // printReport prints the result of a job whose model is in dir.

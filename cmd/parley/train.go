@@ -194,6 +194,7 @@ func (o trainOptions) check(c *cobra.Command) error {
 	case o.servers > 64 || o.trainers > 256:
 		return errors.New("--servers must be at most 64 and --trainers at most 256: they share this process's cores")
 	}
+	o.data.offerCache()
 	return o.data.check()
 }
 

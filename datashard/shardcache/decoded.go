@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"parley/internal/storage/diskspace"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -32,7 +34,7 @@ func (c *Cache) File(key string, changed time.Time, need int64, write func(io.Wr
 		_ = errors.Join(f.Close(), os.Remove(path)) // a new file replaces it in any case
 	}
 	c.count(&c.mu.stats.Misses)
-	if c.now().Sub(changed) < minFileAge || need > c.limit {
+	if c.now().Sub(changed) < minFileAge || !c.couldHold(need) {
 		return nil, 0, nil
 	}
 	return c.create(key, path, write)
@@ -46,16 +48,28 @@ func (c *Cache) create(key, path string, write func(io.Writer) error) (*os.File,
 		return nil, 0, err
 	}
 	defer os.Remove(f.Name())
-	sum := crc32.New(castagnoli)
-	err = errors.Join(write(io.MultiWriter(f, sum)), binary.Write(f, binary.LittleEndian, sum.Sum32()))
+	sum, guard := crc32.New(castagnoli), &scratchGuard{dir: c.dir}
+	err = errors.Join(write(io.MultiWriter(guard, f, sum)), binary.Write(f, binary.LittleEndian, sum.Sum32()))
 	size, seekErr := f.Seek(0, io.SeekCurrent)
 	if err != nil || seekErr != nil {
 		return nil, 0, errors.Join(err, seekErr, f.Close())
 	}
 	if ok, _ := c.reserve(key, size); ok {
-		c.commitReserved(key, size, os.Rename(f.Name(), path) == nil)
+		c.commitReserved(key, size, os.Rename(f.Name(), path))
 	}
 	return f, size - crc32.Size, nil
+}
+
+// scratchGuard is a writer that only claims disk space, for a file whose size is not known in advance.
+type scratchGuard struct {
+	dir  string
+	size int64
+}
+
+func (g *scratchGuard) Write(p []byte) (int, error) {
+	err := diskspace.Claim(g.dir, g.size, int64(len(p)))
+	g.size += int64(len(p))
+	return len(p), err
 }
 
 // verify reads a file of create, and returns the size of its content.

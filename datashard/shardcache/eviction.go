@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"parley/internal/storage/diskspace"
 )
 
 // diskUsage is the known content of the cache directory. Other processes write and remove files
@@ -60,6 +62,7 @@ func (u *diskUsage) scanDue() bool { return !u.scanned || u.puts >= 1024+u.shard
 // reserve reserves space for a file of a dataset, evicting other files if necessary, and reports whether it succeeded.
 // If so, the caller must call commitReserved.
 func (c *Cache) reserve(key string, size int64) (bool, error) {
+	c.updateLimit()
 	c.mu.Lock()
 	c.mu.puts++
 	ok, trim := c.fitsLocked(key, size)
@@ -87,20 +90,23 @@ func (c *Cache) fitsLocked(key string, size int64) (ok, trim bool) {
 	if c.mu.scanDue() {
 		return false, true
 	}
-	if d.bytes+d.pending+size > c.limit {
+	if d.bytes+d.pending+size > c.limit.Load() {
 		return false, false
 	}
-	ok = c.mu.bytes()+size <= c.limit
+	ok = c.mu.bytes()+size <= c.limit.Load()
 	return ok, !ok && !c.mu.stuck
 }
 
-// commitReserved ends a reservation, and counts its bytes as used if the file was written.
-func (c *Cache) commitReserved(key string, size int64, written bool) {
+// commitReserved ends a reservation, and counts its bytes as used unless writing the file has failed.
+func (c *Cache) commitReserved(key string, size int64, failure error) {
+	if diskspace.IsFull(failure) { // the cache has used up a quota, which the free space of the disk does not show
+		defer c.Release(c.Stats().Bytes / 4)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	d := c.mu.dataset(key)
 	d.pending -= size
-	if written {
+	if failure == nil {
 		d.bytes, d.shards = d.bytes+size, d.shards+1
 		c.mu.stats.Written++
 	}
@@ -136,13 +142,13 @@ func (c *Cache) trim(key string, size int64) (bool, error) {
 func (c *Cache) makeRoom(key string, size int64) {
 	c.mu.Lock()
 	c.mu.stuck = false
-	if d := c.mu.dataset(key); d.bytes+d.pending+size > c.limit {
+	if d := c.mu.dataset(key); d.bytes+d.pending+size > c.limit.Load() {
 		size = 0
 	}
 	c.mu.Unlock()
 	if c.excess(size) > 0 {
 		for _, other := range c.leastRecent() {
-			if c.excess(size)+c.limit/16 <= 0 {
+			if c.excess(size)+c.limit.Load()/16 <= 0 {
 				break
 			}
 			if other != key {
@@ -150,14 +156,14 @@ func (c *Cache) makeRoom(key string, size int64) {
 			}
 		}
 	}
-	c.shorten(key)
+	c.shorten(key, c.limit.Load())
 }
 
 // excess returns by how much the directory would exceed the limit with a file more.
 func (c *Cache) excess(size int64) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.mu.bytes() + size - c.limit
+	return c.mu.bytes() + size - c.limit.Load()
 }
 
 // leastRecent returns the keys by time of last use.
@@ -188,10 +194,10 @@ func (c *Cache) evict(key string) {
 	d.shards, d.bytes, d.touched = left.shards, left.bytes, time.Time{}
 }
 
-// shorten removes a dataset's oldest shards until it is within the limit.
-func (c *Cache) shorten(key string) {
+// shorten removes a dataset's oldest shards until it is within a limit.
+func (c *Cache) shorten(key string, limit int64) {
 	c.mu.Lock()
-	over := c.mu.dataset(key).bytes - c.limit
+	over := c.mu.dataset(key).bytes - limit
 	c.mu.Unlock()
 	if over <= 0 {
 		return

@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/rows/batch"
+	"parley/internal/storage/diskspace"
 )
 
 // disk mounts a file system of so many bytes for the duration of the test.
@@ -42,40 +43,36 @@ func filesIn(t *testing.T, dir string) (files []string) {
 	return files
 }
 
+func TestLeavesRoomOnTheDisk(t *testing.T) {
+	c := open(t, disk(t, "16448k"), plenty)      // 64 KiB more than the reserve
+	rows := generate(1, 0, 500, 5, false, false) // about 24 KB
+	for i := range uint64(6) {
+		put(t, c, key("a"), i, rows)
+	}
+	stats(t, c, Stats{Written: 2, Declined: 4, Bytes: 2 * fileSize(rows)})
+}
+
+// TestFullDisk: a cache that runs into a quota, which it cannot measure, shrinks and stays small.
 func TestFullDisk(t *testing.T) {
 	dir := disk(t, "64k")
 	c := open(t, dir, plenty)
-	rows := generate(1, 0, 500, 5, false, false) // about 24 KB
-	failed := 0
-	for i := range 6 {
-		err := c.Put(key("a"), uint64(i), rows)
-		switch {
-		case err == nil:
-			want(t, c, key("a"), uint64(i), rows)
-		case errors.Is(err, syscall.ENOSPC):
-			failed++
-			if !strings.HasPrefix(err.Error(), "cache data shard ") {
-				t.Errorf("error %v", err)
-			}
-			absent(t, c, key("a"), uint64(i), rows)
-		default:
-			t.Error(err)
-		}
+	c.disk = func(string) (diskspace.Usage, error) { return diskspace.Usage{}, errors.ErrUnsupported }
+	rows := generate(1, 0, 500, 5, false, false)
+	put(t, c, key("a"), 0, rows)
+	put(t, c, key("a"), 1, rows)
+	err := c.Put(key("a"), 2, rows)
+	if !errors.Is(err, syscall.ENOSPC) || !strings.HasPrefix(err.Error(), "cache data shard ") {
+		t.Errorf("error %v", err)
 	}
-	written := c.Stats().Written
-	if failed == 0 || written == 0 || failed+int(written) != 6 {
-		t.Errorf("%d written, %d failed", written, failed)
-	}
-	if files := filesIn(t, dir); len(files) != int(written) {
+	put(t, c, key("a"), 3, rows)
+	stats(t, c, Stats{Written: 2, Declined: 1, Evicted: 1, Bytes: fileSize(rows)})
+	if files := filesIn(t, dir); len(files) != 1 {
 		t.Errorf("files: %v", files)
-	}
-	if got := c.Stats().Bytes; got != written*fileSize(rows) {
-		t.Errorf("%d bytes", got)
 	}
 }
 
 func TestReadOnly(t *testing.T) {
-	dir := disk(t, "1m")
+	dir := disk(t, "20m")
 	c := open(t, dir, plenty)
 	rows := generate(1, 0, 50, 5, false, false)
 	put(t, c, key("a"), 0, rows)

@@ -66,5 +66,5 @@ func (c *Cache) Store(key, name string, entry []byte) {
 		_, err := f.Write(append(binary.LittleEndian.AppendUint32(make([]byte, 0, size), checksum.Update(0, entry)), entry...))
 		return err
 	})
-	c.commitReserved(key, size, err == nil)
+	c.commitReserved(key, size, err)
 }

@@ -24,6 +24,7 @@ func (c *Cache) scan() error {
 			return err
 		}
 	}
+	defer c.updateLimit()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for key, d := range c.mu.datasets {

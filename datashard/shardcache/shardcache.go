@@ -32,10 +32,12 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"parley/internal/param"
 	"parley/internal/rows/batch"
+	"parley/internal/storage/diskspace"
 )
 
 // Version is the version of the cache's file format. It must be hashed into every key, so that files of another version
@@ -46,8 +48,10 @@ const Version = "1"
 // processes share it.
 type Cache struct {
 	dir   string
-	limit int64
+	given int64        // the limit of Open
+	limit atomic.Int64 // the limit in force, as of the last call of updateLimit
 	now   func() time.Time
+	disk  func(dir string) (diskspace.Usage, error)
 
 	// trimming is held while the directory is scanned and trimmed, which is I/O: a
 	// Put that needs room waits for the one that makes some. Get never does.
@@ -56,7 +60,8 @@ type Cache struct {
 	mu struct {
 		sync.Mutex
 		diskUsage
-		stats Stats
+		stats    Stats
+		released time.Time // when Release was last called
 	}
 }
 
@@ -71,15 +76,15 @@ type Stats struct {
 	Bytes    int64 // of all shards, as far as known: other processes' are seen at the next scan
 }
 
-// Open returns the cache in a directory, which it makes if there is none. Put keeps the
-// directory to limit bytes; what is there is not looked at before the first Trim or Put. A Cache
-// needs no closing.
+// Open returns the cache in a directory, which it makes if there is none. Put keeps the directory to limit bytes, which
+// may be FollowDisk, and always leaves the reserve of the disk free (diskspace.Usage.Spare). What is there is not
+// looked at before the first Trim or Put. A Cache needs no closing.
 //
 // The error is Invalid and names the directory if it cannot be written.
 func Open(dir string, limit int64, now func() time.Time) (*Cache, error) {
-	c := &Cache{dir: dir, limit: limit, now: now}
+	c := &Cache{dir: dir, given: limit, now: now, disk: diskspace.Of}
 	c.mu.datasets = map[string]*datasetUsage{}
-	if err := probe(dir); err != nil {
+	if err := probe(dir); err != nil && !diskspace.IsFull(err) { // on a full disk it can still be read and released
 		return nil, param.Errorf(param.Invalid, "cache directory %s: cannot be written (%w): choose a writable directory, or turn the cache off", dir, reason(err))
 	}
 	return c, nil
@@ -176,7 +181,7 @@ func (c *Cache) Put(key string, shard uint64, rows *batch.CSR) error {
 		return err
 	}
 	err = writeFile(path, shardIdentity{key, shard, rows.FirstRow}, rows)
-	c.commitReserved(key, size, err == nil)
+	c.commitReserved(key, size, err)
 	switch {
 	case err == nil:
 		c.touch(key)

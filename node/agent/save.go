@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"google.golang.org/grpc"
@@ -18,6 +17,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/process/clock"
+	"parley/internal/storage/diskspace"
 	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psclient"
@@ -50,12 +50,16 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 			model, g = w.writeAhead(ctx, early, dir)
 			m, err = early.wait(ctx)
 		}
-		if model == nil && err == nil {
+		write := func() (err error) {
 			model, g, err = w.writeModel(ctx, m, dir)
+			return err
+		}
+		if model == nil && err == nil {
+			err = diskspace.Retry(dir, write)
 		}
 		for !w.agent.config.Unattended && w.agent.isDiskFull(err) { // wait for free space instead of losing the trained model
 			clock.Sleep(ctx, diskFullRetry)
-			model, g, err = w.writeModel(ctx, m, dir)
+			err = diskspace.Retry(dir, write)
 		}
 		if share := w.agent.config.Share; err == nil && model != nil && share != nil {
 			share(ctx, w.id)
@@ -90,7 +94,7 @@ const diskFullRetry = 5 * time.Second
 // isDiskFull reports whether an error says that a disk is full. The node then tells the coordinator that it
 // waits for room.
 func (a *Agent) isDiskFull(err error) bool {
-	is := errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+	is := diskspace.IsFull(err)
 	a.diskFull.Store(is)
 	return is
 }

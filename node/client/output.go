@@ -13,6 +13,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/param"
+	"parley/internal/storage/diskspace"
 	"parley/internal/storage/source"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -28,7 +29,7 @@ type Output struct {
 // OpenOutput opens an output and checks that it can take the results. options are for object stores.
 func OpenOutput(ctx context.Context, output string, force bool, options source.Options) (*Output, error) {
 	if !strings.Contains(output, "://") {
-		return &Output{Dir: output}, artifact.CheckOutput(output, force)
+		return &Output{Dir: output}, diskspace.Retry(output, func() error { return artifact.CheckOutput(output, force) })
 	}
 	o := &Output{url: strings.TrimRight(output, "/"), remote: source.New(options)}
 	err := o.probe(ctx, force)
@@ -140,6 +141,26 @@ func (c *Client) Save(to *Output, id string, outcome *parleyv1.Outcome, log *Eve
 	return report, nil
 }
 
+// Rescue writes the model and the report of a job to a new directory in the first of some parents that can take them,
+// and returns that directory, or "". It is for a cluster that is about to end, after Save has failed.
+func (c *Client) Rescue(id string, outcome *parleyv1.Outcome, parents ...string) string {
+	report := new(artifact.Report)
+	if json.Unmarshal(outcome.GetReport(), report) != nil {
+		return ""
+	}
+	for _, parent := range parents {
+		dir, err := os.MkdirTemp(parent, "rescued-"+id+"-")
+		if err != nil {
+			continue
+		}
+		if c.save(&Output{Dir: dir}, id, outcome.GetModel(), report, false) == nil {
+			return dir
+		}
+		os.RemoveAll(dir)
+	}
+	return ""
+}
+
 // reportCopying calls save, and keeps the coordinator informed if the job waits for this client. A report that
 // does not arrive only gives the job a warning.
 func (c *Client) reportCopying(id string, save func() error) error {
@@ -176,14 +197,19 @@ var ErrUnsaved = errors.New("results could not be written")
 func (c *Client) save(to *Output, id, node string, report *artifact.Report, force bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), fetchTimeout)
 	defer cancel()
-	model, err := c.Fetch(ctx, id, node, to.Dir, force)
+	var model *artifact.Model
+	err := diskspace.Retry(to.Dir, func() (err error) {
+		model, err = c.Fetch(ctx, id, node, to.Dir, force)
+		return err
+	})
 	if err != nil {
 		return err
 	}
 	if model.SHA256() != report.ModelSHA256 {
 		return fmt.Errorf("the downloaded model has SHA-256 %s, but the job reported %s", model.SHA256(), report.ModelSHA256)
 	}
-	if err := artifact.WriteReport(to.Dir, report); err != nil {
+	err = diskspace.Retry(to.Dir, func() error { return artifact.WriteReport(to.Dir, report) })
+	if err != nil {
 		return err
 	}
 	return to.publish(ctx)

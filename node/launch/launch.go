@@ -39,7 +39,7 @@ type Ending struct {
 type Settings struct {
 	Within     time.Duration // how long members wait for each other
 	DataDir    string        // for the cache and temporary files; empty for the user's defaults
-	CacheLimit float64       // in GiB
+	CacheLimit float64       // in GiB; negative if it follows the free space of the disk
 	Network    string        // the subnet in which members talk to each other, such as 10.0.0.0/8; empty for any
 	Chaos      []string      // faults to inject, for tests
 }

@@ -18,6 +18,7 @@ import (
 
 	"parley/internal/net/pki"
 	"parley/internal/param"
+	"parley/internal/storage/diskspace"
 )
 
 // DefaultLimit is the default of --max-uploads, in bytes.
@@ -68,13 +69,4 @@ func Authorize(by *pki.Caller, names ...string) error {
 }
 
 // Size is a number of bytes, for messages.
-type Size int64
-
-// String returns the size in a decimal unit, such as 1.5 GB.
-func (s Size) String() string {
-	x, units := float64(s), []string{"bytes", "kB", "MB", "GB", "TB", "PB", "EB"}
-	for x >= 999.5 {
-		x, units = x/1000, units[1:]
-	}
-	return fmt.Sprintf("%.3g %s", x, units[0])
-}
+type Size = diskspace.Size

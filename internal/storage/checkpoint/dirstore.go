@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"parley/internal/param"
+	"parley/internal/storage/diskspace"
 )
 
 // Folder returns the store that is a directory, made when the first file is written.
@@ -62,7 +63,8 @@ func (f *dirStore) Write(ctx context.Context, name string, write func(io.Writer)
 	if err != nil {
 		return err
 	}
-	if err := f.makeDir(filepath.Dir(path)); err != nil {
+	err = diskspace.Retry(path, func() error { return f.makeDir(filepath.Dir(path)) })
+	if err != nil {
 		return storageError("create a directory for", path, err)
 	}
 	temp := filepath.Join(filepath.Dir(path), fmt.Sprintf(".%s.%016x%s", filepath.Base(path), rand.Uint64(), temporary))
@@ -103,7 +105,7 @@ func (f *dirStore) fill(ctx context.Context, temp string, write func(io.Writer) 
 	if err != nil {
 		return err
 	}
-	err = write(&contextWriter{ctx, out})
+	err = write(&contextWriter{ctx, diskspace.NewWriter(temp, out)})
 	if err == nil && durable {
 		err = out.Sync()
 	}

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/storage/checkpoint"
+	"parley/internal/storage/diskspace"
+)
+
+// TestOutputOnAFullDisk: the cache gives way to a model. One that still does not fit is kept elsewhere.
+func TestOutputOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	p, small := newPlace(t), t.TempDir()
+	smallDisk(t, small, "256k")
+	entry := filepath.Join(small, "cache", strings.Repeat("a", 64))
+	if err := os.MkdirAll(entry, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	fill(t, entry)
+	p.write("rows.svm", strings.Repeat("1 1:1 300:1\n0 2:1\n", 20))
+	p.write("net.yaml", "{data: {train: rows.svm}, model: {kind: mlp}, optimizer: {kind: adam, rate: 0.01}, "+
+		"run: {epochs: 1, checkpoint: {every: off}}}")
+	train := []string{"train", "net.yaml", "--data-dir", small, "--force", "output=" + filepath.Join(small, "out")}
+	p.ok(append(train, "model.hidden=[8]")...)
+
+	o := p.run(append(train, "model.hidden=[512]")...)
+	rescued, _ := filepath.Glob(p.path("rescued-*"))
+	if o.code != exitFailed || len(rescued) != 1 || !strings.Contains(o.stderr, filepath.Base(rescued[0])) {
+		t.Fatalf("%+v; rescued: %v", o, rescued)
+	}
+	p.ok("predict", rescued[0], "rows.svm")
+}
+
+func TestOldCheckpointsGiveWayToTheModel(t *testing.T) {
+	t.Parallel()
+	small := t.TempDir()
+	smallDisk(t, small, "256k")
+	j := &job.Job{Run: job.Run{Checkpoint: &job.Checkpoint{Every: "1s", To: small}}}
+	store := checkpoint.Folder(small)
+	for version := range param.Version(3) {
+		dir := checkpoint.Dir("j-1", version)
+		part, err := checkpoint.WritePart(t.Context(), store, dir, 0, struct{}{}, nil)
+		if err == nil {
+			m := &checkpoint.Manifest{Job: "j-1", Version: version, Parts: []checkpoint.Part{part}}
+			err = checkpoint.Commit(t.Context(), store, dir, m)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	fill(t, small)
+	offerCheckpoints(j, "j-1")
+	err := diskspace.Retry(small, func() error { return os.WriteFile(filepath.Join(small, "model"), []byte{1}, 0o644) })
+	if left, _ := filepath.Glob(filepath.Join(small, "*", "manifest.json")); err != nil || len(left) != 1 {
+		t.Errorf("error %v, with the checkpoints %v", err, left)
+	}
+}

@@ -1,0 +1,81 @@
+package diskspace
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// cachedDisk mounts a file system of 1 MiB, of which a cache takes three quarters.
+func cachedDisk(t *testing.T) (dir string, isCached func() bool) {
+	t.Helper()
+	dir = t.TempDir()
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
+		t.Skipf("mounting a small file system: %v", err)
+	}
+	t.Cleanup(func() { syscall.Unmount(dir, 0) })
+	entry := filepath.Join(dir, "entry")
+	if err := os.WriteFile(entry, make([]byte, 768<<10), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	AddCache(dir, func(int64) int64 {
+		if os.Remove(entry) != nil {
+			return 0
+		}
+		return 768 << 10
+	})
+	return dir, func() bool { return syscall.Access(entry, 0) == nil }
+}
+
+func TestCacheGivesWayToOutput(t *testing.T) {
+	dir, isCached := cachedDisk(t)
+	_, otherIsCached := cachedDisk(t)
+	write := func(size int) error {
+		return Retry(filepath.Join(dir, "not", "yet"), func() error {
+			defer os.Remove(filepath.Join(dir, "model"))
+			return os.WriteFile(filepath.Join(dir, "model"), make([]byte, size), 0o644)
+		})
+	}
+	if err := write(100 << 10); err != nil || !isCached() {
+		t.Errorf("an output that fits: error %v, cached %t", err, isCached())
+	}
+	if err := write(900 << 10); err != nil {
+		t.Errorf("an output that fits without the cache: %v", err)
+	}
+	if err := write(2 << 20); !IsFull(err) || !strings.Contains(err.Error(), "1.05 MB of 1.05 MB are free") {
+		t.Errorf("an output that is larger than the disk: %v", err)
+	}
+	if !otherIsCached() {
+		t.Error("the cache of another disk was evicted")
+	}
+}
+
+func TestScratchLeavesRoom(t *testing.T) {
+	dir, _ := cachedDisk(t)
+	if err := Claim(dir, 0, 900_000); err != nil {
+		t.Errorf("scratch that fits without the cache: %v", err)
+	}
+	if err := Claim(dir, 0, 1_000_000); !IsFull(err) || !strings.Contains(err.Error(), "need over 1 MB") {
+		t.Errorf("scratch that would leave no room: %v", err)
+	}
+}
+
+func TestCheckpointLeavesRoom(t *testing.T) {
+	dir, _ := cachedDisk(t)
+	f, err := os.Create(filepath.Join(dir, "part"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	data := bytes.Repeat([]byte("abcdefg"), 200_000)
+	n, err := NewWriter(f.Name(), f).Write(data)
+	if !IsFull(err) || n < 900_000 || n > 960_000 {
+		t.Errorf("%d bytes were written, with the error %v", n, err)
+	}
+	if written, _ := os.ReadFile(f.Name()); !bytes.Equal(written, data[:n]) {
+		t.Error("the file has other bytes")
+	}
+}

@@ -1,0 +1,7 @@
+//go:build !linux && !darwin
+
+package diskspace
+
+import "errors"
+
+func measure(string) (Usage, error) { return Usage{}, errors.ErrUnsupported }
