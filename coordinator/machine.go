@@ -20,6 +20,7 @@ type Machine struct {
 	tried time.Time // when all steps last ran
 
 	wait      waitReason
+	activity  activityMeter
 	timeline  timelineRecorder
 	processes map[uint64]*processUse // of all nodes that have been members, by Counters.Process
 	created   time.Time              // when this coordinator got the job
@@ -73,7 +74,7 @@ func (m *Machine) Tick(now time.Time) {
 		m.timeline.record(m.flow.progress())
 		for _, check := range []func(){
 			m.checkStart, m.placement.checkTrainers, m.placement.checkServers, m.checkMove, m.checkWorkers,
-			m.checkpoints.checkWrite, m.checkpoints.checkStop, m.flow.tick,
+			m.checkpoints.checkWrite, m.checkpoints.checkStop, m.flow.tick, m.measureActivity,
 		} {
 			if !m.over() {
 				check()

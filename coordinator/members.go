@@ -19,6 +19,7 @@ type member struct {
 	speed       float64 // measured relative speed of its cores (see capacity); 0 until measured
 	latestSpeed float64 // the last measurement in training, even if it was not worth changing the shares; 0 before
 	store       string  // why it waits for a data store, if it does
+	saved       float64 // as in NodeProgress
 }
 
 // trainerState says whether a trainer has opened the job's data.

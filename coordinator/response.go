@@ -153,6 +153,7 @@ type NodeProgress struct {
 	Err     error  // why the node has given up its work on the job, such as a lack of memory
 	// Computing says that a range, replica or worker is in a computation, which orders cannot interrupt.
 	Computing bool
+	Saved     float64 // the share of the parameters that the node has written to the model
 }
 
 // WorkerStatus is the status of a worker, as reported by its trainer.
@@ -162,6 +163,7 @@ type WorkerStatus struct {
 	Round   param.Round
 	Waiting bool             // it waits for a version, so it is no straggler
 	Ticks   uint64           // a counter of the worker's activity
+	Loaded  int64            // the rows that it has loaded under this term
 	Spent   param.WorkerTime // the time that it took under this term
 	// Busy is how long its trainer has computed, for all its workers, in the rounds that it has finished under this term.
 	// Only full-batch methods measure it.

@@ -69,7 +69,7 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 		m.fail(p.Err)
 		return
 	}
-	from.store = p.Store
+	from.store, from.saved = p.Store, p.Saved
 	if p.Computing {
 		m.computed = m.now
 	}

@@ -11,7 +11,8 @@ import (
 // Status is the state and progress of a job, as shown to users.
 type Status struct {
 	Outlook
-	Method   string `json:",omitempty"` // the optimizer or training method, once it is chosen
+	Activity *JobActivity `json:"-"`          // nil unless the job is at work
+	Method   string       `json:",omitempty"` // the optimizer or training method, once it is chosen
 	Phase    Phase
 	Owner    string // the node or nodes that are waited for
 	Why      string
@@ -54,6 +55,7 @@ func (m *Machine) Status(now time.Time) Status {
 		m.describeRounds(&s, now)
 	}
 	m.flow.describe(&s, now)
+	s.Activity = m.describeActivity(&s, now)
 	if m.phase == Done || m.phase == Saving {
 		s.Progress = new(1.0)
 	}

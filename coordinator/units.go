@@ -37,6 +37,10 @@ type workUnitSet struct {
 	reading map[param.NodeID]int              // how many each node reads, if any
 	scores  map[plan.Set]*metric.HistogramSum // of the evaluated units
 	meter   *readMeter                        // nil unless the current units are measured
+
+	// A batch is the units that were added or reopened since all were last done.
+	batchSize int
+	batchSet  plan.Set // of its first unit
 }
 
 func (us *workUnitSet) reset() { *us = workUnitSet{jobContext: us.jobContext} }
@@ -50,8 +54,25 @@ func (us *workUnitSet) push(set plan.Set, number int, size int64) *workUnit {
 		us.first[set], us.scores[set] = len(us.list), new(metric.HistogramSum)
 	}
 	us.list = append(us.list, &workUnit{Unit: plan.Unit{Set: set, Number: number}, size: size, contiguous: size > 0})
-	us.open++
+	us.addToBatch(set)
 	return us.list[len(us.list)-1]
+}
+
+// addToBatch counts a unit that has to be read.
+func (us *workUnitSet) addToBatch(set plan.Set) {
+	if us.allDone() {
+		us.batchSize, us.batchSet = 0, set
+	}
+	us.batchSize++
+	us.open++
+}
+
+// progress returns the share of the current batch that is done, or nil if it has too few units to tell.
+func (us *workUnitSet) progress() *float64 {
+	if us.batchSize <= 2 {
+		return nil
+	}
+	return new(1 - float64(len(us.list)-us.finished())/float64(us.batchSize))
 }
 
 // add appends the units of a dataset.
@@ -141,7 +162,7 @@ func (us *workUnitSet) reopen(sets ...plan.Set) {
 	for _, u := range us.list {
 		if slices.Contains(sets, u.Set) {
 			u.node, u.done = "", false
-			us.open++
+			us.addToBatch(u.Set)
 		}
 	}
 }

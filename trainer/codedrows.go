@@ -140,7 +140,7 @@ func (h *Host) EachBlock(a Assignment, visit func(i int, b *coded.Block)) error 
 	first := c.first[a.Worker()]
 	for n := first; n < c.first[a.Worker()+1]; n++ {
 		err := c.with(a.Context(), n, func(r *blockReader) {
-			worker.noteLoaded()
+			worker.noteLoaded(r.block.Rows())
 			visit(n-first, h.scaler.ApplyBlock(h.weighClasses(r.block)))
 		})
 		if err != nil {

@@ -68,6 +68,7 @@ type WorkerStatus struct {
 	Round   param.Round
 	Waiting bool // for the servers or other workers, so it is not stalled
 	Ticks   uint64
+	Loaded  int64            // the rows that it has loaded under this assignment, which shows how far the first pass is
 	Spent   param.WorkerTime // under this assignment
 	// Busy is how long the host has computed, for all its workers, in the rounds that this one has finished under this
 	// assignment. Only full-batch methods measure it. It is updated after the first round of each epoch, so that the
@@ -109,6 +110,7 @@ type activeWorker struct {
 	release atomic.Bool
 	round   atomic.Uint64
 	ticks   atomic.Uint64
+	loaded  atomic.Int64 // see WorkerStatus.Loaded
 	waiting atomic.Bool
 	busy    atomic.Int64 // see WorkerStatus.Busy
 	clock   phaseTimer
@@ -225,7 +227,7 @@ func (h *Host) Status() []WorkerStatus {
 	var out []WorkerStatus
 	for w, r := range h.mu.workers {
 		out = append(out, WorkerStatus{Worker: w, Term: r.term, Round: param.Round(r.round.Load()), Waiting: r.waiting.Load(),
-			Ticks: r.ticks.Load(), Spent: r.clock.total(), Busy: time.Duration(r.busy.Load())})
+			Ticks: r.ticks.Load(), Loaded: r.loaded.Load(), Spent: r.clock.total(), Busy: time.Duration(r.busy.Load())})
 	}
 	return out
 }

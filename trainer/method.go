@@ -62,13 +62,14 @@ func (r *activeWorker) loadFrom(shards ShardLoader, id param.ShardID, spare *bat
 	if err != nil {
 		return nil, fmt.Errorf("load data shard %d: %w", id, err)
 	}
-	r.noteLoaded()
+	r.noteLoaded(rows.Rows())
 	return rows, nil
 }
 
-// noteLoaded counts the time since the last phase as reading, and as progress.
-func (r *activeWorker) noteLoaded() {
+// noteLoaded counts the time since the last phase as reading, and so many rows as progress.
+func (r *activeWorker) noteLoaded(rows int) {
 	r.clock.lap(reading)
+	r.loaded.Add(int64(rows))
 	r.ticks.Add(1)
 }
 

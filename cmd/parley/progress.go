@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,14 +33,15 @@ type progress struct {
 	rows     int64
 	at       time.Time
 	rate     float64
-	left     string // the time left, as of the last status
-	waiting  string // the last wait message
-	loss     string // name of the loss in the status
+	left     string    // the time left, as of the last status
+	subject  string    // the activity or wait of the last plain status line
+	printed  time.Time // when the last line of progress was printed, or else when the job was submitted
+	loss     string    // name of the loss in the status
 }
 
 func newProgress(f *os.File) *progress {
 	live := widthOf(f) > 0 || os.Getenv("PARLEY_BAR") != "" // the Python package reads the bar from a pipe
-	return &progress{out: f, live: live, width: widthOf(f), loss: "progressive loss"}
+	return &progress{out: f, live: live, width: widthOf(f), loss: "progressive loss", printed: time.Now()}
 }
 
 // line prints a line of its own.
@@ -89,7 +91,7 @@ func (p *progress) Event(e artifact.Event) {
 		if p.live || time.Since(p.epoch) < epochLineInterval {
 			return
 		}
-		p.epoch = time.Now()
+		p.epoch, p.printed, p.subject = time.Now(), time.Now(), "training"
 		p.line("%s", strings.TrimSuffix(e.Message+", "+p.left, ", "))
 	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop, artifact.EventRefit, artifact.EventPublish:
 		p.line("%s", e.Message)
@@ -113,7 +115,7 @@ const longWait = 2.0
 
 func (p *progress) Status(s *parleyv1.JobStatus) {
 	now := time.Now()
-	p.left = timeLeft(s.GetLeft())
+	p.left = leftOf(s)
 	// Row counts arrive with the nodes' heartbeats. Keep the rate between heartbeats, and let it drop to zero only
 	// after a long pause.
 	switch dt, rows := now.Sub(p.at).Seconds(), s.GetRows()-p.rows; {
@@ -126,52 +128,114 @@ func (p *progress) Status(s *parleyv1.JobStatus) {
 	wait := p.waitOf(s)
 	if p.live {
 		p.draw(s, wait)
-	} else if wait != "" && wait != p.waiting {
+	} else {
+		p.printStatus(s, wait)
+	}
+}
+
+// Without a terminal, the first line of progress comes after shortSilence, so that a quick job prints none. Later
+// activities are named once they have taken that long. There is another line after longSilence in any case.
+const shortSilence, longSilence = 1500 * time.Millisecond, 15 * time.Second
+
+// printStatus prints a plain line about a job's activity or wait, if one is due.
+func (p *progress) printStatus(s *parleyv1.JobStatus, wait string) {
+	subject, silence := cmp.Or(wait, phaseOf(s)), time.Since(p.printed)
+	lasts := p.subject == "" || elapsedOf(s) >= shortSilence.Seconds()
+	isNew := subject != p.subject && (wait != "" || silence >= shortSilence && lasts)
+	isRepeated := silence >= longSilence && !p.stream // a stream may be idle for days
+	if !isNew && !isRepeated || slices.Contains([]string{"done", "failed", "stopped"}, s.GetPhase()) {
+		return
+	}
+	if p.stream && subject == "training" { // its events show its progress
+		p.subject = subject
+		return
+	}
+	p.subject, p.printed = subject, time.Now()
+	if wait != "" {
 		p.line("%s (for %.0f s)", wait, s.GetSince())
+		return
 	}
-	if wait != "" || p.waiting != phaseOf(s) { // a slow phase is named once, and not in each round
-		p.waiting = wait
+	var details []string
+	if subject == "training" && s.GetRounds() > 0 {
+		details = append(details, cmp.Or(s.GetStage(), epochOf(s)))
 	}
+	if share := shareOf(s); share != nil {
+		details = append(details, fmt.Sprintf("%d%%", int(100**share)))
+	}
+	details = append(details, cmp.Or(p.left, fmt.Sprintf("%.0f s so far", elapsedOf(s))))
+	p.line("%s: %s", subject, strings.Join(details, ", "))
+}
+
+// leftOf describes the time that a job's activity has left, or returns "" if that is unknown.
+func leftOf(s *parleyv1.JobStatus) string {
+	left := timeLeft(s.GetActivity().GetLeft())
+	switch {
+	case s.GetLeft() > 0:
+		return timeLeft(s.GetLeft())
+	case left != "" && s.GetConverges() && phaseOf(s) == "training": // this is extrapolated from the convergence so far
+		return "about " + left
+	}
+	return left
+}
+
+// elapsedOf returns the seconds that a job's activity or wait has taken so far.
+func elapsedOf(s *parleyv1.JobStatus) float64 {
+	return cmp.Or(s.GetActivity().GetElapsed(), s.GetSince())
+}
+
+// shareOf returns how far a job's activity is, from 0 to 1, or nil if that is unknown.
+func shareOf(s *parleyv1.JobStatus) *float64 {
+	switch {
+	case s.Activity != nil:
+		return s.Activity.Progress
+	case s.Progress == nil && s.GetRounds() > 0 && s.GetMethod() == "": // the coordinator is of an earlier release
+		return new(float64(s.GetRound()) / float64(s.GetRounds()))
+	}
+	return s.Progress
 }
 
 // phaseNames explains the phases whose names are not obvious.
 var phaseNames = map[string]string{"waiting": "starting", "profiling": "reading the data", "fitting": "fitting the features"}
 
-func phaseOf(s *parleyv1.JobStatus) string { return cmp.Or(phaseNames[s.GetPhase()], s.GetPhase()) }
+func phaseOf(s *parleyv1.JobStatus) string {
+	return cmp.Or(s.GetActivity().GetName(), phaseNames[s.GetPhase()], s.GetPhase())
+}
 
-// waitOf describes a long wait, or returns "". The nodes of a local job are not named, since users do not know them.
+// waitOf describes a long wait of a job that is not at work, or returns "". The nodes of a local job are not named,
+// since users do not know them.
 func (p *progress) waitOf(s *parleyv1.JobStatus) string {
 	_, store, blocked := strings.Cut(s.GetWhy(), "waits for the store: ")
 	switch {
 	case s.GetSince() <= longWait || s.GetOwner() == "" || s.GetPhase() == "done":
 		return ""
+	case s.GetActivity() != nil && !blocked:
+		return ""
 	case !p.embedded || s.GetOwner() == "cluster" || p.stream && !strings.Contains(s.GetWhy(), " round"):
 		return fmt.Sprintf("waits for %s: %s", s.GetOwner(), s.GetWhy())
 	case blocked:
 		return "waits for the store: " + store
-	case p.live:
-		return ""
 	}
-	return phaseOf(s)
+	return ""
 }
 
 func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
 	text := progressBar(s) + phaseOf(s)
-	if s.GetRounds() > 0 && s.GetPhase() == "training" {
+	trains := phaseOf(s) == "training"
+	if s.GetRounds() > 0 && trains {
 		text += "  " + epochOf(s)
 		if s.GetRows() > 0 && !math.IsNaN(s.GetLoss()) {
 			text += fmt.Sprintf("  %s %.4g", p.loss[strings.LastIndex(p.loss, " ")+1:], s.GetLoss())
 		}
 	}
-	if s.GetStage() != "" && p.left == "" && wait == "" {
+	if s.GetStage() != "" && (trains || s.GetActivity() == nil) && p.left == "" && wait == "" {
 		text += "  " + s.GetStage()
-	} else if p.rate > 0 && s.GetPhase() == "training" && wait == "" {
+	} else if p.rate > 0 && trains && wait == "" {
 		text += "  " + formatCount(p.rate) + " rows/s"
 	}
 	if p.left != "" {
 		text += "  " + p.left
-	} else if wait == "" && s.GetSince() > longWait {
-		text += fmt.Sprintf("  (%.0f s)", s.GetSince())
+	} else if wait == "" && elapsedOf(s) > longWait {
+		text += fmt.Sprintf("  (%.0f s)", elapsedOf(s))
 	}
 	if x := new(artifact.Stream); s.GetRows() > 0 && json.Unmarshal(s.GetStream(), x) == nil {
 		text = fmt.Sprintf("%s rows  %s rows/s  %s %.4g  lag %s %s",
@@ -202,14 +266,11 @@ func (p *progress) drafting(share float64) {
 // progressBar returns a bar and a space, or "" if the job's progress is unknown.
 func progressBar(s *parleyv1.JobStatus) string {
 	const size = 12
-	share := s.GetProgress()
-	if s.Progress == nil {
-		if s.GetRounds() == 0 || s.GetMethod() != "" {
-			return ""
-		}
-		share = float64(s.GetRound()) / float64(s.GetRounds()) // the coordinator is of an earlier release
+	share := shareOf(s)
+	if share == nil {
+		return ""
 	}
-	return fmt.Sprintf("[%-*s] ", size, strings.Repeat("=", int(share*size)))
+	return fmt.Sprintf("[%-*s] ", size, strings.Repeat("=", int(*share*size)))
 }
 
 func epochOf(s *parleyv1.JobStatus) string {

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"parley/internal/artifact"
 	parleyv1 "parley/proto/parley/v1"
@@ -16,6 +18,8 @@ func TestTimeLeft(t *testing.T) {
 		"[======      ] training  epoch 1/1":        {Phase: "training", Round: 4, Rounds: 8, Epoch: 1, Epochs: 1}, // from an earlier release
 		"[            ] scoring  3s left":           {Phase: "scoring", Progress: new(0.0), Left: 3},
 		"reading the data  (5 s)":                   {Phase: "profiling", Since: 5, Owner: "127.0.0.1:3-a864", Why: "reads the data"},
+		"[======      ] loading the rows  7s left": {Phase: "training", Rounds: 8, Progress: new(0.0),
+			Activity: &parleyv1.Activity{Name: "loading the rows", Progress: new(0.5), Left: 7}},
 	} {
 		var out strings.Builder
 		(&progress{out: &out, live: true, embedded: true, loss: "loss"}).Status(s)
@@ -34,4 +38,34 @@ func TestProgressSaysWhyTrainersAreIdle(t *testing.T) {
 	if got := out.String(); got != message+"\n" {
 		t.Errorf("%q, want %q", got, message)
 	}
+}
+
+func TestPlainProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		p := &progress{out: &out, printed: time.Now()}
+		fit := &parleyv1.Activity{Name: "fitting the features", Progress: new(0.25), Left: 90}
+		sample := &parleyv1.Activity{Name: "sampling the rows", Elapsed: 4}
+		for i, c := range []struct {
+			seconds  time.Duration
+			activity *parleyv1.Activity
+			want     string
+		}{
+			{1, fit, ""},
+			{1, fit, "fitting the features: 25%, 1m30s left\n"},
+			{10, fit, ""},
+			{10, fit, "fitting the features: 25%, 1m30s left\n"},
+			{4, sample, "sampling the rows: 4 s so far\n"},
+			{1, nil, "waits for a: reads (for 12 s)\n"},
+			{1, nil, ""},
+			{20, nil, "waits for a: reads (for 12 s)\n"},
+		} {
+			out.Reset()
+			time.Sleep(c.seconds * time.Second)
+			p.Status(&parleyv1.JobStatus{Phase: "fitting", Owner: "a", Why: "reads", Since: 12, Activity: c.activity})
+			if out.String() != c.want {
+				t.Errorf("step %d: %q, want %q", i, &out, c.want)
+			}
+		}
+	})
 }

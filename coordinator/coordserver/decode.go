@@ -92,6 +92,11 @@ func decodeHeartbeat(h *parleyv1.Heartbeat) map[param.JobID]coordinator.NodeProg
 		p.Computing = true
 		news[param.JobID(job)] = p
 	}
+	for job, share := range h.GetSaved() {
+		p := news[param.JobID(job)]
+		p.Saved = share
+		news[param.JobID(job)] = p
+	}
 	for job, fault := range h.GetFailed() {
 		news[param.JobID(job)] = coordinator.NodeProgress{Err: rpc.FromFault(fault)}
 	}
@@ -100,7 +105,8 @@ func decodeHeartbeat(h *parleyv1.Heartbeat) map[param.JobID]coordinator.NodeProg
 
 func decodeWorker(w *parleyv1.WorkerStatus) coordinator.WorkerStatus {
 	return coordinator.WorkerStatus{Worker: param.Worker(w.GetWorker()), Term: param.Term(w.GetTerm()), Round: param.Round(w.GetRound()),
-		Waiting: w.GetWaiting(), Ticks: w.GetTicks(), Spent: rpc.FromSpent(w.GetSpent()), Busy: time.Duration(w.GetBusy())}
+		Waiting: w.GetWaiting(), Ticks: w.GetTicks(), Spent: rpc.FromSpent(w.GetSpent()),
+		Busy: time.Duration(w.GetBusy()), Loaded: w.GetLoaded()}
 }
 
 func decodeRange(r *parleyv1.RangeStatus) coordinator.RangeStatus {

@@ -132,6 +132,10 @@ func (r *jobRecord) describe(config *Config, now time.Time, events bool) *parley
 	if r.job.Task != nil {
 		m.Task, m.Kind = r.job.Task.Kind, ""
 	}
+	if a := x.Activity; a != nil {
+		m.Activity = &parleyv1.Activity{Name: a.Name, Progress: a.Progress, Left: a.Left.Seconds(),
+			Elapsed: a.Elapsed.Seconds()}
+	}
 	m.Stream = x.Stream
 	if events && x.Stream != nil {
 		m.Stream = r.machine.StreamDetails()

@@ -30,12 +30,16 @@ func TestStatusArrives(t *testing.T) {
 	m := s.statusLocked(r, time.Time{}, true)
 	fieldtest.Copy{
 		Renamed: map[string]string{"Version": "Round", "Elapsed": "Seconds"},
-		Left:    map[string]string{"Left": "a job that is over has none", "LeftAtMost": "the same", "Stage": "the same"},
+		Left: map[string]string{"Left": "a job that is over has none", "LeftAtMost": "the same", "Stage": "the same",
+			"Activity": "the same"},
 		Other: map[string]string{"Job": "the record", "Name": "the job file", "Task": "the job file", "Events": "the record", "Spec": "the record", "Report": "the outcome", "User": "the record", "Submitted": "the record", "KeptUntil": "the record", "Delivering": "the record", "Undelivered": "the record", "DeliveryFailed": "the record",
 			"Kind": "the job file", "Data": "the job file", "Score": "the outcome", "History": "the record",
 			"Left": "a job that runs", "LeftAtMost": "a job that runs", "Stage": "a job that runs",
-			"Place": "the queue", "Timing": "Machine.Timing, which is looked at below"},
+			"Activity": "a job that runs",
+			"Place":    "the queue", "Timing": "Machine.Timing, which is looked at below"},
 	}.Check(t, status, m)
+	r.machine = coordinator.Ended("a", j, coordinator.DefaultLimits, state) // this one has not lost its activity
+	fieldtest.Copy{}.Check(t, status.Activity, s.statusLocked(r, time.Time{}, true).GetActivity())
 	asJSON := map[string]string{"Utilization": "it travels as JSON, see below"}
 	fieldtest.Copy{Left: asJSON, Other: asJSON}.Check(t, timing, m.GetTiming())
 	if got, want := string(m.GetTiming().GetUtilization()), string(mustMarshal(timing.Utilization)); got != want {

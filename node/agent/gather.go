@@ -21,6 +21,7 @@ import (
 type parameterWriter struct {
 	job       *job.Job
 	described artifact.ModelDescription
+	progress  *saveProgress
 
 	client   *psclient.Client
 	ranges   int
@@ -147,6 +148,7 @@ func (g *parameterWriter) writeTensor(ctx context.Context, to *artifact.Writer, 
 		} else {
 			values = artifact.Gather(values[:0], columns, g.layout.Width, t.First, t.Width)
 		}
+		defer g.progress.add(len(values), int(g.layout.Keys()))
 		if t.Across { // all columns are here
 			return writeTransposed(to, values, t.Width)
 		}

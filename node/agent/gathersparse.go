@@ -128,6 +128,7 @@ func (s *sparseSaver) writeBlocks(ctx context.Context, newBlock func() (string, 
 					blocks[i].Dir, replies[i], err = s.delegate(ctx, address, i, newBlock)
 					shared = err == nil
 					if shared {
+						s.progress.add(1, len(blocks))
 						continue
 					}
 				}
@@ -138,6 +139,7 @@ func (s *sparseSaver) writeBlocks(ctx context.Context, newBlock func() (string, 
 				local <- struct{}{}
 				replies[i], err = s.writeBlock(ctx, i, blocks[i].Dir)
 				<-local
+				s.progress.add(1, len(blocks))
 				if err != nil {
 					return err
 				}

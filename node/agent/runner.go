@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -36,6 +37,8 @@ type jobRunner struct {
 	writing sync.Mutex         // held by a save, so that a cancelled one has cleaned up before the next begins
 	ahead   *earlySave         // the last save, while it waits for its final order; only the order loop uses it
 	saving  context.CancelFunc // ends the last save; only the order loop uses it
+
+	saved atomic.Pointer[saveProgress] // of the last save, if any
 
 	mu      sync.Mutex
 	host    *trainer.Host               // nil before the job was prepared here

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -99,11 +100,25 @@ func (a *Agent) isDiskFull(err error) bool {
 	return is
 }
 
+// saveProgress is the share of a model's parameters that is written. A nil saveProgress counts nothing.
+type saveProgress struct{ billionths atomic.Int64 }
+
+// add notes that some of all parts were written.
+func (p *saveProgress) add(some, all int) {
+	if p != nil && all > 0 {
+		p.billionths.Add(int64(1e9 * float64(some) / float64(all)))
+	}
+}
+
+func (p *saveProgress) share() float64 { return min(1, float64(p.billionths.Load())/1e9) }
+
 // beginSave returns the writer of the parameters of an order's model, and its further files.
 func (w *jobRunner) beginSave(m *parleyv1.Save) (g *parameterWriter, files map[string][]byte, err error) {
 	if g, err = w.agent.parametersOf(w.id, m); err != nil {
 		return nil, nil, err
 	}
+	g.progress = new(saveProgress)
+	w.saved.Store(g.progress)
 	if own := w.agent.config.ModelFiles; own != nil && len(m.GetFiles()) == 0 {
 		files, err = own(w.id)
 	} else {

@@ -205,10 +205,13 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 	for _, id := range s.agent.config.Ranges.Computing() {
 		h.Computing = append(h.Computing, string(id))
 	}
-	h.Failed = map[string]*parleyv1.Fault{}
+	h.Failed, h.Saved = map[string]*parleyv1.Fault{}, map[string]float64{}
 	for _, w := range s.agent.runners() {
 		if err := w.failure.Load(); err != nil {
 			h.Failed[string(w.id)] = rpc.Fault(*err)
+		}
+		if p := w.saved.Load(); p != nil {
+			h.Saved[string(w.id)] = p.share()
 		}
 		host := w.trainer()
 		if host != nil && host.Computing() {
@@ -216,7 +219,8 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 		}
 		for _, x := range w.status() {
 			h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Job: string(w.id), Worker: uint32(x.Worker), Term: uint64(x.Term),
-				Round: uint64(x.Round), Waiting: x.Waiting, Ticks: x.Ticks, Spent: rpc.Spent(x.Spent), Busy: int64(x.Busy)})
+				Round: uint64(x.Round), Waiting: x.Waiting, Ticks: x.Ticks, Spent: rpc.Spent(x.Spent),
+				Busy: int64(x.Busy), Loaded: x.Loaded})
 		}
 	}
 	return h

@@ -1246,11 +1246,12 @@ type JobStatus struct {
 	Progress      *float64  `protobuf:"fixed64,52,opt,name=progress,proto3,oneof" json:"progress,omitempty"`
 	Converges     bool      `protobuf:"varint,53,opt,name=converges,proto3" json:"converges,omitempty"`
 	Stage         string    `protobuf:"bytes,54,opt,name=stage,proto3" json:"stage,omitempty"`
-	Kind          string    `protobuf:"bytes,55,opt,name=kind,proto3" json:"kind,omitempty"`       // of the model
-	Method        string    `protobuf:"bytes,56,opt,name=method,proto3" json:"method,omitempty"`   // the optimizer or training method; empty until it is chosen
-	Data          string    `protobuf:"bytes,57,opt,name=data,proto3" json:"data,omitempty"`       // where its rows are, without secrets
-	Score         *JobScore `protobuf:"bytes,58,opt,name=score,proto3" json:"score,omitempty"`     // of a job that is done
-	History       []byte    `protobuf:"bytes,59,opt,name=history,proto3" json:"history,omitempty"` // JSON of report.History, if it was asked for
+	Kind          string    `protobuf:"bytes,55,opt,name=kind,proto3" json:"kind,omitempty"`         // of the model
+	Method        string    `protobuf:"bytes,56,opt,name=method,proto3" json:"method,omitempty"`     // the optimizer or training method; empty until it is chosen
+	Data          string    `protobuf:"bytes,57,opt,name=data,proto3" json:"data,omitempty"`         // where its rows are, without secrets
+	Score         *JobScore `protobuf:"bytes,58,opt,name=score,proto3" json:"score,omitempty"`       // of a job that is done
+	History       []byte    `protobuf:"bytes,59,opt,name=history,proto3" json:"history,omitempty"`   // JSON of report.History, if it was asked for
+	Activity      *Activity `protobuf:"bytes,60,opt,name=activity,proto3" json:"activity,omitempty"` // unset if the job stands still, for streams, and in releases up to 0.4.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1593,6 +1594,82 @@ func (x *JobStatus) GetHistory() []byte {
 	return nil
 }
 
+func (x *JobStatus) GetActivity() *Activity {
+	if x != nil {
+		return x.Activity
+	}
+	return nil
+}
+
+// Activity is coordinator.JobActivity.
+type Activity struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Progress      *float64               `protobuf:"fixed64,2,opt,name=progress,proto3,oneof" json:"progress,omitempty"`
+	Left          float64                `protobuf:"fixed64,3,opt,name=left,proto3" json:"left,omitempty"` // seconds; 0 if it is unknown
+	Elapsed       float64                `protobuf:"fixed64,4,opt,name=elapsed,proto3" json:"elapsed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Activity) Reset() {
+	*x = Activity{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Activity) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Activity) ProtoMessage() {}
+
+func (x *Activity) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Activity.ProtoReflect.Descriptor instead.
+func (*Activity) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Activity) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Activity) GetProgress() float64 {
+	if x != nil && x.Progress != nil {
+		return *x.Progress
+	}
+	return 0
+}
+
+func (x *Activity) GetLeft() float64 {
+	if x != nil {
+		return x.Left
+	}
+	return 0
+}
+
+func (x *Activity) GetElapsed() float64 {
+	if x != nil {
+		return x.Elapsed
+	}
+	return 0
+}
+
 // JobScore is the main metric of a job.
 type JobScore struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1605,7 +1682,7 @@ type JobScore struct {
 
 func (x *JobScore) Reset() {
 	*x = JobScore{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[17]
+	mi := &file_parley_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1617,7 +1694,7 @@ func (x *JobScore) String() string {
 func (*JobScore) ProtoMessage() {}
 
 func (x *JobScore) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[17]
+	mi := &file_parley_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1630,7 +1707,7 @@ func (x *JobScore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobScore.ProtoReflect.Descriptor instead.
 func (*JobScore) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *JobScore) GetSet() string {
@@ -1666,7 +1743,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[18]
+	mi := &file_parley_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1678,7 +1755,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[18]
+	mi := &file_parley_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1691,7 +1768,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Timing) GetPerEpoch() uint64 {
@@ -1726,7 +1803,7 @@ type WorkerTiming struct {
 
 func (x *WorkerTiming) Reset() {
 	*x = WorkerTiming{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[19]
+	mi := &file_parley_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1738,7 +1815,7 @@ func (x *WorkerTiming) String() string {
 func (*WorkerTiming) ProtoMessage() {}
 
 func (x *WorkerTiming) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[19]
+	mi := &file_parley_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1751,7 +1828,7 @@ func (x *WorkerTiming) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerTiming.ProtoReflect.Descriptor instead.
 func (*WorkerTiming) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WorkerTiming) GetWorker() uint32 {
@@ -1785,7 +1862,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[20]
+	mi := &file_parley_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1797,7 +1874,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[20]
+	mi := &file_parley_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1810,7 +1887,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -1836,7 +1913,7 @@ type StopReply struct {
 
 func (x *StopReply) Reset() {
 	*x = StopReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[21]
+	mi := &file_parley_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1848,7 +1925,7 @@ func (x *StopReply) String() string {
 func (*StopReply) ProtoMessage() {}
 
 func (x *StopReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[21]
+	mi := &file_parley_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1861,7 +1938,7 @@ func (x *StopReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopReply.ProtoReflect.Descriptor instead.
 func (*StopReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StopReply) GetTimeout() float64 {
@@ -1882,7 +1959,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[22]
+	mi := &file_parley_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1894,7 +1971,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[22]
+	mi := &file_parley_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1907,7 +1984,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ScaleRequest) GetJob() string {
@@ -1939,7 +2016,7 @@ type ScaleReply struct {
 
 func (x *ScaleReply) Reset() {
 	*x = ScaleReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[23]
+	mi := &file_parley_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1951,7 +2028,7 @@ func (x *ScaleReply) String() string {
 func (*ScaleReply) ProtoMessage() {}
 
 func (x *ScaleReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[23]
+	mi := &file_parley_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1964,7 +2041,7 @@ func (x *ScaleReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleReply.ProtoReflect.Descriptor instead.
 func (*ScaleReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 type RemoveRequest struct {
@@ -1977,7 +2054,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[24]
+	mi := &file_parley_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1989,7 +2066,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[24]
+	mi := &file_parley_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2002,7 +2079,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RemoveRequest) GetJob() string {
@@ -2027,7 +2104,7 @@ type RemoveReply struct {
 
 func (x *RemoveReply) Reset() {
 	*x = RemoveReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[25]
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2039,7 +2116,7 @@ func (x *RemoveReply) String() string {
 func (*RemoveReply) ProtoMessage() {}
 
 func (x *RemoveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[25]
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2052,7 +2129,7 @@ func (x *RemoveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveReply.ProtoReflect.Descriptor instead.
 func (*RemoveReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 type FetchRequest struct {
@@ -2068,7 +2145,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2080,7 +2157,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2093,7 +2170,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FetchRequest) GetJob() string {
@@ -2129,7 +2206,7 @@ type FetchReply struct {
 
 func (x *FetchReply) Reset() {
 	*x = FetchReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2141,7 +2218,7 @@ func (x *FetchReply) String() string {
 func (*FetchReply) ProtoMessage() {}
 
 func (x *FetchReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2154,7 +2231,7 @@ func (x *FetchReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchReply.ProtoReflect.Descriptor instead.
 func (*FetchReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FetchReply) GetName() string {
@@ -2187,7 +2264,7 @@ type StepRequest struct {
 
 func (x *StepRequest) Reset() {
 	*x = StepRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2199,7 +2276,7 @@ func (x *StepRequest) String() string {
 func (*StepRequest) ProtoMessage() {}
 
 func (x *StepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2212,7 +2289,7 @@ func (x *StepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepRequest.ProtoReflect.Descriptor instead.
 func (*StepRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StepRequest) GetMessages() [][]byte {
@@ -2230,7 +2307,7 @@ type StepReply struct {
 
 func (x *StepReply) Reset() {
 	*x = StepReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2242,7 +2319,7 @@ func (x *StepReply) String() string {
 func (*StepReply) ProtoMessage() {}
 
 func (x *StepReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2255,7 +2332,7 @@ func (x *StepReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepReply.ProtoReflect.Descriptor instead.
 func (*StepReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 type CopyRequest struct {
@@ -2267,7 +2344,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2279,7 +2356,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2292,7 +2369,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CopyRequest) GetApplied() uint64 {
@@ -2313,7 +2390,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[31]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2325,7 +2402,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[31]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2338,7 +2415,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *KeepRequest) GetJob() string {
@@ -2370,7 +2447,7 @@ type KeepReply struct {
 
 func (x *KeepReply) Reset() {
 	*x = KeepReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[32]
+	mi := &file_parley_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2382,7 +2459,7 @@ func (x *KeepReply) String() string {
 func (*KeepReply) ProtoMessage() {}
 
 func (x *KeepReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[32]
+	mi := &file_parley_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2395,7 +2472,7 @@ func (x *KeepReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepReply.ProtoReflect.Descriptor instead.
 func (*KeepReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 type CoordinatorsRequest struct {
@@ -2406,7 +2483,7 @@ type CoordinatorsRequest struct {
 
 func (x *CoordinatorsRequest) Reset() {
 	*x = CoordinatorsRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[33]
+	mi := &file_parley_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2418,7 +2495,7 @@ func (x *CoordinatorsRequest) String() string {
 func (*CoordinatorsRequest) ProtoMessage() {}
 
 func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[33]
+	mi := &file_parley_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2431,7 +2508,7 @@ func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsRequest.ProtoReflect.Descriptor instead.
 func (*CoordinatorsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 type CoordinatorsReply struct {
@@ -2443,7 +2520,7 @@ type CoordinatorsReply struct {
 
 func (x *CoordinatorsReply) Reset() {
 	*x = CoordinatorsReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[34]
+	mi := &file_parley_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2455,7 +2532,7 @@ func (x *CoordinatorsReply) String() string {
 func (*CoordinatorsReply) ProtoMessage() {}
 
 func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[34]
+	mi := &file_parley_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2468,7 +2545,7 @@ func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsReply.ProtoReflect.Descriptor instead.
 func (*CoordinatorsReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CoordinatorsReply) GetMembers() []*CoordinatorStatus {
@@ -2490,7 +2567,7 @@ type CoordinatorStatus struct {
 
 func (x *CoordinatorStatus) Reset() {
 	*x = CoordinatorStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[35]
+	mi := &file_parley_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2502,7 +2579,7 @@ func (x *CoordinatorStatus) String() string {
 func (*CoordinatorStatus) ProtoMessage() {}
 
 func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[35]
+	mi := &file_parley_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2515,7 +2592,7 @@ func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorStatus.ProtoReflect.Descriptor instead.
 func (*CoordinatorStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CoordinatorStatus) GetId() string {
@@ -2556,7 +2633,7 @@ type DismissRequest struct {
 
 func (x *DismissRequest) Reset() {
 	*x = DismissRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[36]
+	mi := &file_parley_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2568,7 +2645,7 @@ func (x *DismissRequest) String() string {
 func (*DismissRequest) ProtoMessage() {}
 
 func (x *DismissRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[36]
+	mi := &file_parley_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2581,7 +2658,7 @@ func (x *DismissRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissRequest.ProtoReflect.Descriptor instead.
 func (*DismissRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *DismissRequest) GetId() string {
@@ -2606,7 +2683,7 @@ type DismissReply struct {
 
 func (x *DismissReply) Reset() {
 	*x = DismissReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[37]
+	mi := &file_parley_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2618,7 +2695,7 @@ func (x *DismissReply) String() string {
 func (*DismissReply) ProtoMessage() {}
 
 func (x *DismissReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[37]
+	mi := &file_parley_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2631,7 +2708,7 @@ func (x *DismissReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReply.ProtoReflect.Descriptor instead.
 func (*DismissReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 type AttendRequest struct {
@@ -2645,7 +2722,7 @@ type AttendRequest struct {
 
 func (x *AttendRequest) Reset() {
 	*x = AttendRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[38]
+	mi := &file_parley_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2657,7 +2734,7 @@ func (x *AttendRequest) String() string {
 func (*AttendRequest) ProtoMessage() {}
 
 func (x *AttendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[38]
+	mi := &file_parley_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2670,7 +2747,7 @@ func (x *AttendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttendRequest.ProtoReflect.Descriptor instead.
 func (*AttendRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AttendRequest) GetRank() uint32 {
@@ -2704,7 +2781,7 @@ type AttendReply struct {
 
 func (x *AttendReply) Reset() {
 	*x = AttendReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[39]
+	mi := &file_parley_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2716,7 +2793,7 @@ func (x *AttendReply) String() string {
 func (*AttendReply) ProtoMessage() {}
 
 func (x *AttendReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[39]
+	mi := &file_parley_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2729,7 +2806,7 @@ func (x *AttendReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttendReply.ProtoReflect.Descriptor instead.
 func (*AttendReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *AttendReply) GetExitCode() uint32 {
@@ -2847,7 +2924,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\fmemory_limit\x184 \x01(\x03R\vmemoryLimit\x122\n" +
 	"\tresources\x185 \x01(\v2\x14.parley.v1.ResourcesR\tresources\x12\x14\n" +
 	"\x05cause\x186 \x01(\tR\x05cause\x12\x18\n" +
-	"\adrained\x187 \x01(\bR\adrained\"\x81\t\n" +
+	"\adrained\x187 \x01(\bR\adrained\"\xb2\t\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -2897,7 +2974,14 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06method\x188 \x01(\tR\x06method\x12\x12\n" +
 	"\x04data\x189 \x01(\tR\x04data\x12)\n" +
 	"\x05score\x18: \x01(\v2\x13.parley.v1.JobScoreR\x05score\x12\x18\n" +
-	"\ahistory\x18; \x01(\fR\ahistoryB\v\n" +
+	"\ahistory\x18; \x01(\fR\ahistory\x12/\n" +
+	"\bactivity\x18< \x01(\v2\x13.parley.v1.ActivityR\bactivityB\v\n" +
+	"\t_progress\"z\n" +
+	"\bActivity\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
+	"\bprogress\x18\x02 \x01(\x01H\x00R\bprogress\x88\x01\x01\x12\x12\n" +
+	"\x04left\x18\x03 \x01(\x01R\x04left\x12\x18\n" +
+	"\aelapsed\x18\x04 \x01(\x01R\aelapsedB\v\n" +
 	"\t_progress\"J\n" +
 	"\bJobScore\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\x12\x16\n" +
@@ -3001,7 +3085,7 @@ func file_parley_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_parley_v1_cluster_proto_rawDescData
 }
 
-var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_parley_v1_cluster_proto_goTypes = []any{
 	(*DescribeRequest)(nil),     // 0: parley.v1.DescribeRequest
 	(*DescribeReply)(nil),       // 1: parley.v1.DescribeReply
@@ -3020,89 +3104,91 @@ var file_parley_v1_cluster_proto_goTypes = []any{
 	(*StatusReply)(nil),         // 14: parley.v1.StatusReply
 	(*MemberStatus)(nil),        // 15: parley.v1.MemberStatus
 	(*JobStatus)(nil),           // 16: parley.v1.JobStatus
-	(*JobScore)(nil),            // 17: parley.v1.JobScore
-	(*Timing)(nil),              // 18: parley.v1.Timing
-	(*WorkerTiming)(nil),        // 19: parley.v1.WorkerTiming
-	(*StopRequest)(nil),         // 20: parley.v1.StopRequest
-	(*StopReply)(nil),           // 21: parley.v1.StopReply
-	(*ScaleRequest)(nil),        // 22: parley.v1.ScaleRequest
-	(*ScaleReply)(nil),          // 23: parley.v1.ScaleReply
-	(*RemoveRequest)(nil),       // 24: parley.v1.RemoveRequest
-	(*RemoveReply)(nil),         // 25: parley.v1.RemoveReply
-	(*FetchRequest)(nil),        // 26: parley.v1.FetchRequest
-	(*FetchReply)(nil),          // 27: parley.v1.FetchReply
-	(*StepRequest)(nil),         // 28: parley.v1.StepRequest
-	(*StepReply)(nil),           // 29: parley.v1.StepReply
-	(*CopyRequest)(nil),         // 30: parley.v1.CopyRequest
-	(*KeepRequest)(nil),         // 31: parley.v1.KeepRequest
-	(*KeepReply)(nil),           // 32: parley.v1.KeepReply
-	(*CoordinatorsRequest)(nil), // 33: parley.v1.CoordinatorsRequest
-	(*CoordinatorsReply)(nil),   // 34: parley.v1.CoordinatorsReply
-	(*CoordinatorStatus)(nil),   // 35: parley.v1.CoordinatorStatus
-	(*DismissRequest)(nil),      // 36: parley.v1.DismissRequest
-	(*DismissReply)(nil),        // 37: parley.v1.DismissReply
-	(*AttendRequest)(nil),       // 38: parley.v1.AttendRequest
-	(*AttendReply)(nil),         // 39: parley.v1.AttendReply
-	(*Claim)(nil),               // 40: parley.v1.Claim
-	(*Fault)(nil),               // 41: parley.v1.Fault
-	(*Resources)(nil),           // 42: parley.v1.Resources
-	(*Spent)(nil),               // 43: parley.v1.Spent
+	(*Activity)(nil),            // 17: parley.v1.Activity
+	(*JobScore)(nil),            // 18: parley.v1.JobScore
+	(*Timing)(nil),              // 19: parley.v1.Timing
+	(*WorkerTiming)(nil),        // 20: parley.v1.WorkerTiming
+	(*StopRequest)(nil),         // 21: parley.v1.StopRequest
+	(*StopReply)(nil),           // 22: parley.v1.StopReply
+	(*ScaleRequest)(nil),        // 23: parley.v1.ScaleRequest
+	(*ScaleReply)(nil),          // 24: parley.v1.ScaleReply
+	(*RemoveRequest)(nil),       // 25: parley.v1.RemoveRequest
+	(*RemoveReply)(nil),         // 26: parley.v1.RemoveReply
+	(*FetchRequest)(nil),        // 27: parley.v1.FetchRequest
+	(*FetchReply)(nil),          // 28: parley.v1.FetchReply
+	(*StepRequest)(nil),         // 29: parley.v1.StepRequest
+	(*StepReply)(nil),           // 30: parley.v1.StepReply
+	(*CopyRequest)(nil),         // 31: parley.v1.CopyRequest
+	(*KeepRequest)(nil),         // 32: parley.v1.KeepRequest
+	(*KeepReply)(nil),           // 33: parley.v1.KeepReply
+	(*CoordinatorsRequest)(nil), // 34: parley.v1.CoordinatorsRequest
+	(*CoordinatorsReply)(nil),   // 35: parley.v1.CoordinatorsReply
+	(*CoordinatorStatus)(nil),   // 36: parley.v1.CoordinatorStatus
+	(*DismissRequest)(nil),      // 37: parley.v1.DismissRequest
+	(*DismissReply)(nil),        // 38: parley.v1.DismissReply
+	(*AttendRequest)(nil),       // 39: parley.v1.AttendRequest
+	(*AttendReply)(nil),         // 40: parley.v1.AttendReply
+	(*Claim)(nil),               // 41: parley.v1.Claim
+	(*Fault)(nil),               // 42: parley.v1.Fault
+	(*Resources)(nil),           // 43: parley.v1.Resources
+	(*Spent)(nil),               // 44: parley.v1.Spent
 }
 var file_parley_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: parley.v1.DescribeReply.members:type_name -> parley.v1.Member
-	40, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
+	41, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
 	16, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
 	12, // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
-	41, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
+	42, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
 	15, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	16, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
 	15, // 7: parley.v1.StatusReply.lost:type_name -> parley.v1.MemberStatus
-	35, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
-	42, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
-	18, // 10: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
-	17, // 11: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
-	19, // 12: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
-	43, // 13: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
-	35, // 14: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
-	0,  // 15: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
-	8,  // 16: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
-	10, // 17: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
-	13, // 18: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
-	20, // 19: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
-	22, // 20: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
-	24, // 21: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
-	5,  // 22: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
-	7,  // 23: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
-	3,  // 24: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
-	26, // 25: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
-	28, // 26: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
-	30, // 27: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
-	31, // 28: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
-	33, // 29: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
-	36, // 30: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
-	38, // 31: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
-	1,  // 32: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
-	9,  // 33: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
-	11, // 34: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
-	14, // 35: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
-	21, // 36: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
-	23, // 37: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
-	25, // 38: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
-	6,  // 39: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
-	27, // 40: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
-	4,  // 41: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
-	27, // 42: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
-	29, // 43: parley.v1.Council.Step:output_type -> parley.v1.StepReply
-	27, // 44: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
-	32, // 45: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
-	34, // 46: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
-	37, // 47: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
-	39, // 48: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
-	32, // [32:49] is the sub-list for method output_type
-	15, // [15:32] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	36, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
+	43, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
+	19, // 10: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
+	18, // 11: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
+	17, // 12: parley.v1.JobStatus.activity:type_name -> parley.v1.Activity
+	20, // 13: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
+	44, // 14: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
+	36, // 15: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
+	0,  // 16: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
+	8,  // 17: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
+	10, // 18: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
+	13, // 19: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
+	21, // 20: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
+	23, // 21: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
+	25, // 22: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
+	5,  // 23: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
+	7,  // 24: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
+	3,  // 25: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
+	27, // 26: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
+	29, // 27: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
+	31, // 28: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
+	32, // 29: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
+	34, // 30: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
+	37, // 31: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
+	39, // 32: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
+	1,  // 33: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
+	9,  // 34: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
+	11, // 35: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
+	14, // 36: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
+	22, // 37: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
+	24, // 38: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
+	26, // 39: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
+	6,  // 40: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
+	28, // 41: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
+	4,  // 42: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
+	28, // 43: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
+	30, // 44: parley.v1.Council.Step:output_type -> parley.v1.StepReply
+	28, // 45: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
+	33, // 46: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
+	35, // 47: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
+	38, // 48: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
+	40, // 49: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
+	33, // [33:50] is the sub-list for method output_type
+	16, // [16:33] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_cluster_proto_init() }
@@ -3113,13 +3199,14 @@ func file_parley_v1_cluster_proto_init() {
 	file_parley_v1_control_proto_init()
 	file_parley_v1_data_proto_init()
 	file_parley_v1_cluster_proto_msgTypes[16].OneofWrappers = []any{}
+	file_parley_v1_cluster_proto_msgTypes[17].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_cluster_proto_rawDesc), len(file_parley_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   40,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -687,6 +687,7 @@ type Heartbeat struct {
 	Computing       []string               `protobuf:"bytes,11,rep,name=computing,proto3" json:"computing,omitempty"`                                                                     // jobs for which a range, replica or worker is computing now
 	Resources       *Resources             `protobuf:"bytes,50,opt,name=resources,proto3" json:"resources,omitempty"`                                                                     // unset until they are measured
 	Counters        *Counters              `protobuf:"bytes,51,opt,name=counters,proto3" json:"counters,omitempty"`
+	Saved           map[string]float64     `protobuf:"bytes,52,rep,name=saved,proto3" json:"saved,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"` // by job: the share of its parameters that the node has written to the model
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -808,6 +809,13 @@ func (x *Heartbeat) GetResources() *Resources {
 func (x *Heartbeat) GetCounters() *Counters {
 	if x != nil {
 		return x.Counters
+	}
+	return nil
+}
+
+func (x *Heartbeat) GetSaved() map[string]float64 {
+	if x != nil {
+		return x.Saved
 	}
 	return nil
 }
@@ -982,8 +990,9 @@ type WorkerStatus struct {
 	Round         uint64                 `protobuf:"varint,4,opt,name=round,proto3" json:"round,omitempty"`
 	Waiting       bool                   `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"`
 	Ticks         uint64                 `protobuf:"varint,6,opt,name=ticks,proto3" json:"ticks,omitempty"`
-	Spent         *Spent                 `protobuf:"bytes,7,opt,name=spent,proto3" json:"spent,omitempty"` // under this term
-	Busy          int64                  `protobuf:"varint,8,opt,name=busy,proto3" json:"busy,omitempty"`  // nanoseconds: see coordinator.WorkerStatus
+	Spent         *Spent                 `protobuf:"bytes,7,opt,name=spent,proto3" json:"spent,omitempty"`    // under this term
+	Busy          int64                  `protobuf:"varint,8,opt,name=busy,proto3" json:"busy,omitempty"`     // nanoseconds: see coordinator.WorkerStatus
+	Loaded        int64                  `protobuf:"varint,9,opt,name=loaded,proto3" json:"loaded,omitempty"` // rows that it has loaded under this term
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1070,6 +1079,13 @@ func (x *WorkerStatus) GetSpent() *Spent {
 func (x *WorkerStatus) GetBusy() int64 {
 	if x != nil {
 		return x.Busy
+	}
+	return 0
+}
+
+func (x *WorkerStatus) GetLoaded() int64 {
+	if x != nil {
+		return x.Loaded
 	}
 	return 0
 }
@@ -5631,7 +5647,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03era\x18\x02 \x01(\x04R\x03era\x12\x16\n" +
 	"\x06ranges\x18\x03 \x03(\rR\x06ranges\x12\x1a\n" +
 	"\bprepared\x18\x04 \x01(\bR\bprepared\x121\n" +
-	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\xcf\x04\n" +
+	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\xc0\x05\n" +
 	"\tHeartbeat\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x121\n" +
 	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\x12.\n" +
@@ -5646,10 +5662,15 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	" \x03(\v2 .parley.v1.Heartbeat.FailedEntryR\x06failed\x12\x1c\n" +
 	"\tcomputing\x18\v \x03(\tR\tcomputing\x122\n" +
 	"\tresources\x182 \x01(\v2\x14.parley.v1.ResourcesR\tresources\x12/\n" +
-	"\bcounters\x183 \x01(\v2\x13.parley.v1.CountersR\bcounters\x1aK\n" +
+	"\bcounters\x183 \x01(\v2\x13.parley.v1.CountersR\bcounters\x125\n" +
+	"\x05saved\x184 \x03(\v2\x1f.parley.v1.Heartbeat.SavedEntryR\x05saved\x1aK\n" +
 	"\vFailedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
-	"\x05value\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05value:\x028\x01\"\x89\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05value:\x028\x01\x1a8\n" +
+	"\n" +
+	"SavedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\x89\x01\n" +
 	"\bCounters\x12\x18\n" +
 	"\aprocess\x18\x01 \x01(\x06R\aprocess\x12\x10\n" +
 	"\x03cpu\x18\x02 \x01(\x03R\x03cpu\x12\x12\n" +
@@ -5664,7 +5685,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04sent\x18\x05 \x01(\x01H\x00R\x04sent\x88\x01\x01\x12\x1f\n" +
 	"\breceived\x18\x06 \x01(\x01H\x01R\breceived\x88\x01\x01B\a\n" +
 	"\x05_sentB\v\n" +
-	"\t_received\"\xce\x01\n" +
+	"\t_received\"\xe6\x01\n" +
 	"\fWorkerStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\rR\x06worker\x12\x12\n" +
@@ -5673,7 +5694,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\awaiting\x18\x05 \x01(\bR\awaiting\x12\x14\n" +
 	"\x05ticks\x18\x06 \x01(\x04R\x05ticks\x12&\n" +
 	"\x05spent\x18\a \x01(\v2\x10.parley.v1.SpentR\x05spent\x12\x12\n" +
-	"\x04busy\x18\b \x01(\x03R\x04busy\"\xc8\x02\n" +
+	"\x04busy\x18\b \x01(\x03R\x04busy\x12\x16\n" +
+	"\x06loaded\x18\t \x01(\x03R\x06loaded\"\xc8\x02\n" +
 	"\vRangeStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05range\x18\x02 \x01(\rR\x05range\x12\x18\n" +
@@ -6053,7 +6075,7 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
@@ -6118,11 +6140,12 @@ var file_parley_v1_control_proto_goTypes = []any{
 	(*StreamOrder)(nil),        // 60: parley.v1.StreamOrder
 	(*StreamReport)(nil),       // 61: parley.v1.StreamReport
 	nil,                        // 62: parley.v1.Heartbeat.FailedEntry
-	nil,                        // 63: parley.v1.Snapped.PartsEntry
-	nil,                        // 64: parley.v1.Summary.ConfusionEntry
-	(*Spent)(nil),              // 65: parley.v1.Spent
-	(*Fault)(nil),              // 66: parley.v1.Fault
-	(*Claim)(nil),              // 67: parley.v1.Claim
+	nil,                        // 63: parley.v1.Heartbeat.SavedEntry
+	nil,                        // 64: parley.v1.Snapped.PartsEntry
+	nil,                        // 65: parley.v1.Summary.ConfusionEntry
+	(*Spent)(nil),              // 66: parley.v1.Spent
+	(*Fault)(nil),              // 67: parley.v1.Fault
+	(*Claim)(nil),              // 68: parley.v1.Claim
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,   // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
@@ -6154,83 +6177,84 @@ var file_parley_v1_control_proto_depIdxs = []int32{
 	62,  // 26: parley.v1.Heartbeat.failed:type_name -> parley.v1.Heartbeat.FailedEntry
 	6,   // 27: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
 	5,   // 28: parley.v1.Heartbeat.counters:type_name -> parley.v1.Counters
-	65,  // 29: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
-	9,   // 30: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
-	10,  // 31: parley.v1.Tally.step:type_name -> parley.v1.Step
-	66,  // 32: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
-	28,  // 33: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	66,  // 34: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
-	28,  // 35: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
-	66,  // 36: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	66,  // 37: parley.v1.Created.fault:type_name -> parley.v1.Fault
-	16,  // 38: parley.v1.Probed.found:type_name -> parley.v1.Found
-	66,  // 39: parley.v1.Probed.fault:type_name -> parley.v1.Fault
-	17,  // 40: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
-	66,  // 41: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	66,  // 42: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	66,  // 43: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
-	17,  // 44: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	63,  // 45: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	66,  // 46: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
-	17,  // 47: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	66,  // 48: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	66,  // 49: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
-	26,  // 50: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	66,  // 51: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	66,  // 52: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	65,  // 53: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
-	28,  // 54: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	30,  // 55: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	66,  // 56: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	64,  // 57: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	66,  // 58: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	34,  // 59: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	35,  // 60: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	36,  // 61: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	39,  // 62: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	40,  // 63: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	50,  // 64: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	51,  // 65: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	53,  // 66: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	54,  // 67: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	55,  // 68: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	57,  // 69: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	56,  // 70: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	38,  // 71: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	41,  // 72: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	42,  // 73: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	43,  // 74: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	46,  // 75: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	47,  // 76: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	48,  // 77: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	58,  // 78: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	59,  // 79: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	44,  // 80: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	45,  // 81: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	2,   // 82: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	60,  // 83: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
-	37,  // 84: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	37,  // 85: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	28,  // 86: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	49,  // 87: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	17,  // 88: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	17,  // 89: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	17,  // 90: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	26,  // 91: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	52,  // 92: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	52,  // 93: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	28,  // 94: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	67,  // 95: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	55,  // 96: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
-	66,  // 97: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
-	66,  // 98: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
-	0,   // 99: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	33,  // 100: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	100, // [100:101] is the sub-list for method output_type
-	99,  // [99:100] is the sub-list for method input_type
-	99,  // [99:99] is the sub-list for extension type_name
-	99,  // [99:99] is the sub-list for extension extendee
-	0,   // [0:99] is the sub-list for field type_name
+	63,  // 29: parley.v1.Heartbeat.saved:type_name -> parley.v1.Heartbeat.SavedEntry
+	66,  // 30: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	9,   // 31: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
+	10,  // 32: parley.v1.Tally.step:type_name -> parley.v1.Step
+	67,  // 33: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	28,  // 34: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
+	67,  // 35: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	28,  // 36: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
+	67,  // 37: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	67,  // 38: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	16,  // 39: parley.v1.Probed.found:type_name -> parley.v1.Found
+	67,  // 40: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	17,  // 41: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
+	67,  // 42: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	67,  // 43: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	67,  // 44: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	17,  // 45: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
+	64,  // 46: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	67,  // 47: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	17,  // 48: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
+	67,  // 49: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	67,  // 50: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	26,  // 51: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
+	67,  // 52: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	67,  // 53: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	66,  // 54: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	28,  // 55: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
+	30,  // 56: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
+	67,  // 57: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	65,  // 58: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
+	67,  // 59: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	34,  // 60: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	35,  // 61: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	36,  // 62: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	39,  // 63: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	40,  // 64: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	50,  // 65: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	51,  // 66: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	53,  // 67: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	54,  // 68: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	55,  // 69: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	57,  // 70: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	56,  // 71: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	38,  // 72: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	41,  // 73: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	42,  // 74: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	43,  // 75: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	46,  // 76: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	47,  // 77: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	48,  // 78: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	58,  // 79: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	59,  // 80: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	44,  // 81: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	45,  // 82: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	2,   // 83: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	60,  // 84: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	37,  // 85: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	37,  // 86: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	28,  // 87: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	49,  // 88: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	17,  // 89: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	17,  // 90: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	17,  // 91: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	26,  // 92: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	52,  // 93: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	52,  // 94: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	28,  // 95: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	68,  // 96: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	55,  // 97: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	67,  // 98: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	67,  // 99: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
+	0,   // 100: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	33,  // 101: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	101, // [101:102] is the sub-list for method output_type
+	100, // [100:101] is the sub-list for method input_type
+	100, // [100:100] is the sub-list for extension type_name
+	100, // [100:100] is the sub-list for extension extendee
+	0,   // [0:100] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -6296,7 +6320,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   65,
+			NumMessages:   66,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,150 @@
+package coordinator
+
+import (
+	"slices"
+	"time"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// JobActivity is the step that a healthy job is working on. A phase may have several steps.
+type JobActivity struct {
+	Name     string        // such as "fitting the features"
+	Progress *float64      // of this step, from 0 to 1; nil if it is unknown
+	Left     time.Duration // of this step; 0 if it is unknown
+	Elapsed  time.Duration
+}
+
+// activityMeter measures the pace of the current activity, and notices when a job stands still.
+type activityMeter struct {
+	name            string
+	share           float64
+	pace            pace
+	began, measured time.Time
+	alive           time.Time // the last sign of work
+}
+
+const (
+	// measureEvery limits how often the activity is measured, which visits all workers and epochs.
+	measureEvery = 500 * time.Millisecond
+	// stalledAfter is the time without a sign of work after which a job has no activity, so that commands say what it
+	// waits for.
+	stalledAfter = 10 * time.Second
+	// busyCores is the least processor use of a node that counts as work. Heartbeats alone take less.
+	busyCores = 0.05
+)
+
+// unitActivities names the work on the units of each set, in the phases Scanning and Fitting.
+var unitActivities = map[plan.Set]string{
+	plan.SetSplit:      "splitting the rows",
+	plan.SetTrain:      "fitting the features",
+	plan.SetCategories: "merging the categories",
+	plan.SetBaseline:   "sampling the rows",
+	plan.SetSample:     "sampling the rows",
+}
+
+// currentActivity returns the name and the progress of what the job does. The name is "" for streams, and for jobs that
+// have not started or are recovering. s has the outlook of the workflow.
+func (m *Machine) currentActivity(s *Status) (name string, progress *float64) {
+	t, trains := m.flow.(*trainingWorkflow)
+	switch {
+	case m.job.IsStream() || m.takeover != nil:
+		return "", nil
+	case m.phase == Scanning:
+		return "reading the data", m.units.progress()
+	case m.phase == Scoring:
+		return "scoring", s.Progress
+	case !trains:
+		return "", nil
+	case t.tunes():
+		return "tuning hyperparameters", nil
+	case m.phase == Fitting && !m.units.allDone() && unitActivities[m.units.batchSet] != "":
+		return unitActivities[m.units.batchSet], m.units.progress()
+	case m.phase == Fitting:
+		return "building the features", nil
+	case m.phase == Preparing:
+		return "preparing", nil
+	case t.working() || m.phase == Evaluating && t.inTrial():
+		if share := m.loadedShare(); m.phase == Training && share < 1 {
+			return "loading the rows", &share
+		}
+		return "training", s.Progress
+	case m.phase == Evaluating:
+		return "evaluating", m.units.progress()
+	case m.phase == Saving:
+		if saver := m.members.find(m.model.saver.Node); saver != nil && saver.saved > 0 {
+			progress = new(saver.saved)
+		}
+		return "saving the model", progress
+	}
+	return "", nil
+}
+
+// loadedShare returns the share of the rows that the workers of a full-batch method have loaded for their first pass.
+// It is 1 after that pass, and for other methods, which train while they load.
+func (m *Machine) loadedShare() float64 {
+	p := m.data.plan
+	if !m.job.Method().FullBatch() || m.ranges.version() >= m.checkpoints.from+param.Version(p.PerEpoch) {
+		return 1
+	}
+	var rows int64
+	for _, w := range m.workers.all {
+		rows += w.status.Loaded
+	}
+	return min(1, float64(rows)/float64(max(1, p.Train.Rows)))
+}
+
+// measureActivity notes the progress of the current activity, and any sign of work.
+func (m *Machine) measureActivity() {
+	a := &m.activity
+	if m.now.Sub(a.measured) < measureEvery || m.job.IsStream() {
+		return
+	}
+	var s Status
+	m.flow.describe(&s, m.now)
+	name, progress := m.currentActivity(&s)
+	if name != a.name {
+		*a = activityMeter{name: name, began: m.now, alive: m.now}
+	}
+	if progress != nil {
+		a.pace.note(m.now, *progress)
+		if *progress != a.share {
+			a.share, a.alive = *progress, m.now
+		}
+	}
+	if m.workedSince(a.measured) {
+		a.alive = m.now
+	}
+	a.measured = m.now
+}
+
+// workedSince reports whether any node has worked on the job since a time. Only workers and ranges report their work,
+// so outside of training the processor use of the nodes stands in for it.
+func (m *Machine) workedSince(then time.Time) bool {
+	if m.phase == Training {
+		moved := func(w *worker) bool { return !w.moved.Before(then) }
+		return !m.computed.Before(then) || slices.ContainsFunc(m.workers.all, moved)
+	}
+	return m.wait.owner == "coordinator" || m.members.any(func(x *member) bool {
+		p := m.processes[x.Counters.Process]
+		return p != nil && p.rate >= busyCores && !p.Counters.At.Before(then)
+	})
+}
+
+// describeActivity returns the activity for a status, or nil if the job lacks nodes or stands still.
+func (m *Machine) describeActivity(s *Status, now time.Time) *JobActivity {
+	name, progress := m.currentActivity(s)
+	switch a := &m.activity; {
+	case name == "" || s.Owner == cluster:
+		return nil
+	case name != a.name: // it has only just begun
+		return &JobActivity{Name: name, Progress: progress}
+	case now.Sub(a.alive) > stalledAfter:
+		return nil
+	case progress == nil:
+		return &JobActivity{Name: name, Elapsed: now.Sub(a.began)}
+	default:
+		return &JobActivity{Name: name, Progress: progress, Left: a.pace.until(now, 1), Elapsed: now.Sub(a.began)}
+	}
+}
