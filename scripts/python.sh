@@ -47,7 +47,7 @@ if [ -n "$checks" ]; then
 	for experiment in text/compare.py mnist/wide_deep.py dated evaluation gam glm holdout intervals losses pipeline readers sharding splits sql streams tracking; do
 		"$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
-	for experiment in als large lda passes ranking scoring; do
+	for experiment in als large lda passes ranking scoring size; do
 		MYPYPATH=experiments/sharding "$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
 	MYPYPATH=experiments/sharding:experiments/als "$venv/bin/mypy" experiments/speedup || failed=1

@@ -141,11 +141,15 @@ class Cluster(ExitStack):
 
     def train(self, trainers: int, job: Job, overrides: list[str]) -> Run:
         """Starts the nodes and runs a job. Call it once."""
-        for number, role in enumerate(["coordinator", "ps", *["trainer"] * trainers]):
+        return self.train_on(["ps", *["trainer"] * trainers], job, overrides)
+
+    def train_on(self, roles: list[str], job: Job, overrides: list[str]) -> Run:
+        """Is like train, given the roles of each node but the coordinator."""
+        for number, role in enumerate(["coordinator", *roles]):
             directory = self.directory / f"{role}-{number}"
             directory.mkdir()
             self.nodes.append(Node(role, self.start_node(role, directory)))
-            if number in (0, trainers + 1):
+            if number in (0, len(roles)):
                 wait_for("the nodes to join", lambda: len(self.get("members")) == len(self.nodes))
         command = [*train_command(self.binary, job, self.directory, overrides), "--cluster", f"127.0.0.1:{self.port}"]
         with process(command, self.directory / "log", self.environment) as client:

@@ -71,14 +71,18 @@ def click_part(format: str, rows: int, number: int) -> bytes:
         return text
     if format == "tsv.gz":
         return gzip.compress(text, compresslevel=1, mtime=0)
+    return parquet(click_table(text))
+
+
+def click_table(text: bytes) -> pa.Table:
+    """Parses the tsv output of tools/clicks."""
     types = {name: pa.string() if name in CATEGORIES else pa.int64() for name in COLUMNS}
-    table = pyarrow.csv.read_csv(
+    return pyarrow.csv.read_csv(
         io.BytesIO(text),
         pyarrow.csv.ReadOptions(column_names=COLUMNS),
         pyarrow.csv.ParseOptions(delimiter="\t"),
         pyarrow.csv.ConvertOptions(column_types=types),
     )
-    return parquet(table)
 
 
 def clicks(root: Path, format: str, rows: int, part_rows: int) -> Dataset:
