@@ -12,7 +12,6 @@ import (
 // shardCache is an LRU cache of parsed shards, bounded in bytes. It is safe for concurrent use.
 type shardCache struct {
 	limit int64
-	ahead sync.Map // of *batch.CSR, by id: those that Loader.ParseAhead keeps, apart from the limit
 	mu    struct {
 		sync.Mutex
 		bytes   int64

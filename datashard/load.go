@@ -44,15 +44,10 @@ func (l *Loader) load(ctx context.Context, id param.ShardID, spare *batch.RowBuf
 		return nil, param.Errorf(param.Invalid, "%s: load data shard %d: there are %d", l.source.Path, id, len(l.manifest.Shards))
 	}
 	n := int(id) / l.shardsPerBlock
-	block, err := l.cache.takeAhead(n), error(nil)
-	switch {
-	case block != nil:
-		l.cache.put(n, new(*block)) // for its other shards; put writes to the struct, which others may be reading
-	case l.bypassCache && l.shardsPerBlock == 1 && spare != nil:
+	if l.bypassCache && l.shardsPerBlock == 1 && spare != nil {
 		return l.loadBlock(ctx, n, spare, true)
-	default:
-		block, err = l.cachedBlock(ctx, n)
 	}
+	block, err := l.cachedBlock(ctx, n)
 	if err != nil || l.shardsPerBlock == 1 {
 		return block, err
 	}

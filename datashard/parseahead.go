@@ -8,10 +8,9 @@ import (
 
 	"parley/internal/linalg/parallel"
 	"parley/internal/plan"
-	"parley/internal/rows/batch"
 )
 
-// ParseAhead parses shards, and keeps each in memory for its first Load. It uses the cores that would otherwise wait for
+// ParseAhead parses shards into the caches, where Load finds them. It uses the cores that would otherwise wait for
 // the sample. It returns when stop is set, when the rows take maxBytes, or at an error, which that Load meets again and
 // reports.
 func (l *Loader) ParseAhead(ctx context.Context, shards []plan.Shard, maxBytes int64, stop *atomic.Bool) {
@@ -20,7 +19,7 @@ func (l *Loader) ParseAhead(ctx context.Context, shards []plan.Shard, maxBytes i
 	if !l.shared {
 		cores = max(0, cores-samplingCores)
 	}
-	if l.checkTransform() != nil {
+	if l.checkTransform() != nil || l.disk == nil && l.bypassCache {
 		return
 	}
 	var bytes atomic.Int64
@@ -31,16 +30,8 @@ func (l *Loader) ParseAhead(ctx context.Context, shards []plan.Shard, maxBytes i
 			if err != nil {
 				return
 			}
-			l.cache.ahead.Store(n, block)
 			bytes.Add(block.Bytes())
 			runtime.Gosched() // requests for the sample go first
 		}
 	})
-}
-
-// takeAhead removes and returns a block that ParseAhead has kept, or returns nil.
-func (c *shardCache) takeAhead(n int) *batch.CSR {
-	found, _ := c.ahead.LoadAndDelete(n)
-	block, _ := found.(*batch.CSR)
-	return block
 }

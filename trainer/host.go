@@ -119,11 +119,12 @@ type activeWorker struct {
 }
 
 // NewHost returns a host without work. Close ends it.
-func NewHost(config Config) *Host {
+func NewHost(config Config) *Host { return newHost(config, rowstore.Process.NewStore(config.TempDir)) }
+
+func newHost(config Config, store *rowstore.Store) *Host {
 	if config.Slow == nil {
 		config.Slow = func(compute func()) { compute() }
 	}
-	store := rowstore.Process.NewStore(config.TempDir)
 	blocks := newCodedRows(config.Plan, config.Train, store)
 	if blocks != nil {
 		config.Train = blocks

@@ -49,8 +49,6 @@ func (w *jobData) parseAhead(j *job.Job, rows *datashard.Loader) {
 		shards = append(shards, plan.Unit{Number: number}.FitShards(train)...)
 	}
 	p.units = nil
-	// The workers take the rows into their own cache, which is larger. A node with little memory parses few.
-	const mostBytes, shareOfMemory = 128 << 20, 16
-	bytes := min(mostBytes, w.memory.Limit()/shareOfMemory)
-	w.group.Go(func() { rows.ParseAhead(w.ctx, shards, bytes, &p.stop) })
+	const mostBytes = 128 << 20 // in case the workers get other rows
+	w.group.Go(func() { rows.ParseAhead(w.ctx, shards, mostBytes, &p.stop) })
 }

@@ -147,7 +147,7 @@ func (f *fit) gather(slot int) (weights []float32) {
 	return weights
 }
 
-// everyColumn is trainer.SparsePass.Place for a worker that has all columns.
+// everyColumn is trainer.SparsePass.Places for a worker that has all columns.
 func everyColumn(columns []uint32) (places []int) {
 	for _, column := range columns {
 		places = append(places, int(column))

@@ -1,0 +1,78 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"reflect"
+	"testing"
+
+	"github.com/parquet-go/parquet-go"
+
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/net/rpc"
+	"parley/internal/plan"
+	"parley/internal/process/panics"
+)
+
+type click struct {
+	Label int64    `parquet:"label"`
+	Price *float64 `parquet:"price"`
+	Count int64    `parquet:"count,dict"`
+	Shop  string   `parquet:"shop,dict"`
+	Item  string   `parquet:"item,plain"`
+}
+
+// clicks writes a table that is large enough for coded blocks, as all.csv and as three unequal files in parts. It
+// returns the log loss of the true probabilities too.
+func clicks(t *testing.T) (dir string, bestLoss float64) {
+	g, rows := rand.New(rand.NewPCG(1, 1)), make([]click, plan.CodedRows+9000)
+	text := []byte("label,price,count,shop,item\n")
+	for i := range rows {
+		shop, item, price, priceText := g.IntN(300), int(math.Pow(20_000, g.Float64())), float64(g.IntN(40_000))/8, ""
+		row := click{Count: g.Int64N(9), Shop: fmt.Sprint("s", shop), Item: fmt.Sprint("i", item)}
+		margin := float64(row.Count)/4 + math.Sin(float64(shop)) + math.Sin(float64(item))/4 - 2
+		if g.IntN(5) > 0 {
+			row.Price, priceText, margin = &price, fmt.Sprint(price), margin+price/3000
+		}
+		if g.Float64() < 1/(1+math.Exp(-margin)) {
+			row.Label, margin = 1, -margin
+		}
+		rows[i], bestLoss = row, bestLoss+math.Log1p(math.Exp(margin))/float64(len(rows))
+		text = fmt.Appendf(text, "%d,%s,%d,%s,%s\n", row.Label, priceText, row.Count, row.Shop, row.Item)
+	}
+	dir = t.TempDir()
+	err := errors.Join(os.WriteFile(filepath.Join(dir, "all.csv"), text, 0o644), os.Mkdir(filepath.Join(dir, "parts"), 0o755))
+	for i, part := range [][]click{rows[:77_777], rows[77_777:77_800], rows[77_800:]} {
+		err = errors.Join(err, parquet.WriteFile(filepath.Join(dir, "parts", fmt.Sprint(i, ".parquet")), part))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir, bestLoss
+}
+
+// A table in coded blocks gives a good model, and the same one from other files on a cluster that loses a trainer.
+func TestCodedBlocksGiveOneModel(t *testing.T) {
+	skipIfShort(t)
+	dir, bestLoss := clicks(t)
+	train := func(c *testCluster, data string, disturb func()) *artifact.Report {
+		text := fmt.Sprintf("{data: {train: %s, holdout: 0.2}, model: logistic, output: %s}", filepath.Join(dir, data), t.TempDir())
+		r, _ := c.report(panics.Must(job.Parse("job.yaml", []byte(text), nil)), disturb)
+		return r
+	}
+	var want *artifact.Report
+	onEmbedded(t, 1, 1, func(c *testCluster) { want = train(c, "all.csv", nil) })
+	if loss := want.Metrics.Holdout["logloss"]; math.Abs(loss-bestLoss) > 0.008 {
+		t.Errorf("the holdout loss is %g, and that of the true model %g", loss, bestLoss)
+	}
+	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps", "trainer", "trainer", "trainer")
+	got := train(c, "parts", func() { c.kill("2") })
+	if got.ModelSHA256 != want.ModelSHA256 || !reflect.DeepEqual(got.Metrics, want.Metrics) {
+		t.Errorf("the model %s has %v, want %s with %v", got.ModelSHA256, got.Metrics, want.ModelSHA256, want.Metrics)
+	}
+}

@@ -1,0 +1,101 @@
+package trainer
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"testing"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
+	"parley/internal/storage/rowstore"
+)
+
+// syntheticBlocks gives rows whose label is their position, and whose only column follows from it. It counts the rows
+// that it loads.
+type syntheticBlocks struct {
+	plan      *plan.Plan
+	blockRows int64
+	loaded    int
+}
+
+func columnAt(row int64) uint32 { return uint32(row * row % 997 * 300) }
+
+func (s *syntheticBlocks) BlockRows() int64 { return s.blockRows }
+
+func (s *syntheticBlocks) LoadBlock(_ context.Context, shards []plan.Shard) (*coded.Block, error) {
+	b, cells := coded.Builder{Rows: batch.CSR{FirstRow: shards[0].FirstRow}}, coded.Cells{Number: coded.NoColumn}
+	for _, shard := range shards {
+		for row := shard.FirstRow; row < shard.FirstRow+shard.Rows; row++ {
+			b.Rows.Labels = append(b.Rows.Labels, float32(row))
+			cells.Columns, cells.Values = append(cells.Columns, columnAt(row)), append(cells.Values, 1)
+		}
+	}
+	b.Add(0, cells, nil)
+	s.loaded += b.Rows.Rows()
+	return b.Finish(), nil
+}
+
+func (s *syntheticBlocks) Load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
+	b, err := s.LoadBlock(ctx, s.plan.Train.Shards[id:id+1])
+	rows := &cmp.Or(spare, new(batch.RowBuffer)).Rows
+	new(coded.Expander).Expand(rows, b, 0, b.Rows())
+	return rows, err
+}
+
+// checkPass checks that a pass has each of a worker's rows once, with the place of its column, and returns their number.
+func checkPass(t *testing.T, w *SparseWorkers, a Assignment) (rows int) {
+	pass := &SparsePass{workers: w, of: a, rows: w.rows.mu.workers[a.Worker()]}
+	shards, columns := w.Plan.PassOf(a.Worker(), w.Plan.Train.Shards), pass.rows.columns.decode()
+	var sparse batch.CSR
+	err := pass.EachBlock(func(b *coded.Block) {
+		new(coded.Expander).Expand(&sparse, b, 0, b.Rows())
+		for i, label := range sparse.Labels {
+			if row := shards[0].FirstRow + int64(rows); label != float32(row) || columns[sparse.Columns[i]] != columnAt(row) {
+				t.Fatalf("row %d has the label %g and the column %d", row, label, columns[sparse.Columns[i]])
+			}
+			rows++
+		}
+	})
+	places := pass.Places([]uint32{1, columns[5]})
+	if err != nil || rows != len(shards)*int(shards[0].Rows) || !slices.Equal(places, []int{-1, 5}) {
+		t.Fatalf("%d rows and the places %v: %v", rows, places, err)
+	}
+	return rows
+}
+
+// Passes have the same rows from memory and from disk, and read them again only if the store has lost them.
+func TestRowsOfAPass(t *testing.T) {
+	p := planOf(t, plan.CodedRows, "optimizer.kind=lbfgs", "run.batch=null", "run.workers=8")
+	p.Train.Columns, p.Keys = 300_000, 300_001
+	for name, blockRows := range map[string]int64{"blocks": 128, "expanded blocks": 128, "sparse rows": 0} {
+		t.Run(name, func(t *testing.T) {
+			loader, budget := &syntheticBlocks{plan: p, blockRows: blockRows * 3}, new(rowstore.Budget)
+			budget.Observe(0, 200_000) // which holds some of the rows
+			h := newHost(Config{Plan: p, Train: loader}, budget.NewStore(t.TempDir()))
+			defer h.Close()
+			if h.store.PutOnDisk(new(placeList)) == nil {
+				t.Skip("the temporary directory is in memory, or full")
+			}
+			w, a := NewSparseWorkers(h, true), &activeWorker{host: h, worker: 3, ctx: t.Context()}
+			if name == "blocks" {
+				w.UseBlocks()
+			}
+			if err := w.Prepare(a); err != nil {
+				t.Fatal(err)
+			}
+			if rows := checkPass(t, w, a); h.HasBlocks() != (loader.loaded == rows) {
+				t.Errorf("%d rows were loaded for the first pass over %d", loader.loaded, rows)
+			}
+			loader.loaded = 0
+			budget.Observe(1<<30, 200_000)
+			if checkPass(t, w, a); loader.loaded > 0 || budget.Taken() > 0 {
+				t.Errorf("%d rows were loaded again, and %d bytes are in memory", loader.loaded, budget.Taken())
+			}
+			h.store.Close()
+			checkPass(t, w, a)
+		})
+	}
+}
