@@ -29,6 +29,9 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 		return nil, err
 	}
 	defer c.Close() // read only
+	if runs := d.listing.files[id.File].runs; runs != nil {
+		c.Only(runs)
+	}
 	if id.Parts > 1 && (c.Schema().Sparse || !c.Restrict(id.Part, id.Parts)) {
 		return nil, errUndivided
 	}

@@ -49,6 +49,9 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 			return nil, err
 		}
 		defer rows.Close() // read only
+		if p.runs != nil {
+			rows.Only(p.runs)
+		}
 		return d.openTable(ctx, rows, id, rows.Size())
 	}
 	f, err := d.openPlain(ctx, p)
@@ -83,6 +86,9 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 
 // openPlain opens a file and decompresses it if its suffix or its first bytes say so.
 func (d *decoder) openPlain(ctx context.Context, p fileLocation) (*textFile, error) {
+	if p.runs != nil && d.listing.stored.columnar == nil {
+		return d.openRuns(ctx, p)
+	}
 	f, codec, err := openPacked(p, &d.listing.options)
 	if err != nil {
 		return nil, err

@@ -29,7 +29,7 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	parts := slices.Repeat([]int{1}, len(l.files))
 	var large []int
 	for i, f := range l.files {
-		if f.stored > max(size, total/dividedShare) && f.documents == nil {
+		if f.stored > max(size, total/dividedShare) && f.documents == nil && f.runs == nil {
 			large = append(large, i)
 		}
 	}

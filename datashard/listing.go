@@ -28,6 +28,7 @@ type Listing struct {
 	keyNames []string           // the selected partition keys
 	lake     *lakeTable         // nil unless the source is a Delta or Iceberg table
 	where    *condition.Untyped // Source.Where for plain files, or nil; a table filters its own rows
+	excerpt  *excerptPlan       // nil unless only some runs of the rows are read
 }
 
 func newListing(source Source, options Options) (*Listing, error) {

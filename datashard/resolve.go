@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"parley/datashard/format/columnar"
 	"parley/datashard/lake"
 	"parley/internal/param"
 	"parley/internal/rows/table"
@@ -30,6 +31,7 @@ type fileLocation struct {
 	stamp              FileStamp
 	part               *lake.DataFile // of a table; nil for all other files
 	documents          []document     // if this is a group of them, and not a file
+	runs               []columnar.Run // its part of an excerpt, in rows or stored bytes; nil for all of the file
 }
 
 var isURL = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*://`)

@@ -23,7 +23,7 @@ type RowReader struct {
 	deletes Deletes
 	keys    []deleteKeyColumn
 	where   []int       // fields that the condition looks at, -1 for columns that the file lacks
-	next    int64       // position in the file of the next row
+	next    int64       // position in the file of the first row of read
 	read    table.Batch // of the file
 	keep    []int
 }
@@ -151,6 +151,13 @@ func (r *RowReader) Rows() int64 {
 	return r.file.Rows()
 }
 
+// Only is columnar.File.Only.
+func (r *RowReader) Only(runs []columnar.Run) {
+	if r.file != nil {
+		r.file.Only(runs)
+	}
+}
+
 // KeepCodes is columnar.File.KeepCodes.
 func (r *RowReader) KeepCodes(rows int) {
 	if r.file != nil {
@@ -187,8 +194,8 @@ func (r *RowReader) NextTable(dst *table.Batch, want []int) error {
 		for i := own; i < len(fields); i++ {
 			r.read.Columns[i].Expand()
 		}
+		r.next = r.file.Position() - int64(r.read.Rows)
 		kept := r.remaining(r.read.Columns[own:])
-		r.next += int64(r.read.Rows)
 		if kept && len(r.keep) == 0 {
 			continue // all were deleted
 		}

@@ -70,6 +70,10 @@ func TestDeletedRows(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if deletes.At != nil && deletes.Equal != nil { // skipped rows must count for the positions too
+			in.Only([]columnar.Run{{From: 0, To: 1000}, {From: 5000, To: rows}})
+			want = slices.DeleteFunc(want, func(row float64) bool { return 1000 <= row && row < 5000 })
+		}
 		var got []float64
 		var b table.Batch
 		for err = in.NextTable(&b, []int{1, 0}); err == nil; err = in.NextTable(&b, []int{1, 0}) {

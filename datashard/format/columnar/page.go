@@ -18,6 +18,7 @@ type pageReader struct {
 	at, end int64 // the offsets of the next page header and of the chunk's end
 	codec   format.CompressionCodec
 	column  *schemaNode
+	skips   bool // most pages are not needed, so nothing is read ahead
 
 	*pageBuffers
 	windowAt   int64          // where window begins
@@ -127,7 +128,7 @@ func (p *pageReader) read() (*format.PageHeader, []byte, error) {
 // header decodes the header at p.at and returns its length. Most are short; what
 // makes some long is the statistics of texts.
 func (p *pageReader) header() (*format.PageHeader, int64, error) {
-	for _, most := range []int64{256, 16 << 20} {
+	for _, most := range []int64{256, 32 << 10, 16 << 20} {
 		b, err := p.fetch(p.at, min(most, p.end-p.at))
 		if err != nil {
 			return nil, 0, err
@@ -147,6 +148,9 @@ func (p *pageReader) fetch(at, n int64) ([]byte, error) {
 		return p.window[from:][:n:n], nil
 	}
 	size := min(max(n, readBufferSize), p.end-at)
+	if p.skips {
+		size = n
+	}
 	if int64(cap(p.window)) < size {
 		p.window = make([]byte, size)
 	}

@@ -1,0 +1,254 @@
+package datashard
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"parley/datashard/format/columnar"
+	"parley/datashard/format/csv"
+	"parley/internal/rows/table"
+)
+
+// planTextRuns places the runs of text files by their stored bytes. The beginning of the largest file tells how many
+// rows these have.
+func (l *Listing) planTextRuns(ctx context.Context, limit ExcerptLimit) error {
+	const probeBytes, leastRunBytes = 4 << 20, 1 << 10
+	e := l.excerpt
+	e.total = l.StoredBytes()
+	if l.stored.rows == nil || l.stored.unpack != nil || e.total <= max(limit.Rows, 4*ExcerptRuns*leastRunBytes) {
+		return ErrNoExcerpt
+	}
+	sizes := make([]int64, len(l.files))
+	for i, f := range l.files {
+		if f.stored == 0 && !f.empty {
+			return ErrNoExcerpt
+		}
+		sizes[i] = f.stored
+	}
+	t, err := l.openRunReader(ctx, l.files[slices.Index(sizes, slices.Max(sizes))], probeBytes)
+	if err != nil {
+		return err
+	}
+	defer t.close()
+	var at table.RowOffsets
+	t.parser.Rows(&at, endLine(t.head[t.begin:]))
+	rows := int64(max(1, len(at.Starts)))
+	most := limit.rows(int64(t.parser.Columns), int64(len(t.head))/rows)
+	stored := most * t.stored.n / rows
+	if e.total <= stored {
+		return ErrNoExcerpt
+	}
+	e.runLength = max(leastRunBytes, stored/4/ExcerptRuns)
+	e.runBytes = e.runLength * int64(len(t.head)) / max(1, t.stored.n)
+	l.placeRuns(sizes, e.total, e.runLength)
+	for i, f := range l.files {
+		// Of many compressed files only the last is read through, and the runs of the others move to their beginnings.
+		const manyFiles, depth = 8, 16 << 20
+		if t.sequential && len(l.files) >= manyFiles && i < len(l.files)-1 && f.stored > depth {
+			for k, r := range f.runs {
+				from := r.From / (1 + f.stored/depth)
+				f.runs[k] = columnar.Run{From: from, To: from + r.To - r.From}
+			}
+		}
+		if f.runs != nil {
+			e.work += f.runs[len(f.runs)-1].To
+		}
+	}
+	return nil
+}
+
+// runReader reads runs of whole rows from a text file.
+type runReader struct {
+	file       *textFile
+	sequential bool // the file is compressed, or its server sends no ranges
+	stored     countingReader
+	text       *bufio.Reader
+	head       []byte     // the beginning of text, which is valid until that is read
+	begin      int        // the offset of the first row
+	parser     csv.Parser // it takes the lines of other formats for rows without quotes
+	closers    []func()
+}
+
+// countingReader counts the bytes that it reads. Its reads are small and complete, so that the count stays close to a
+// decompressor's position, and does not depend on the network.
+type countingReader struct {
+	r io.Reader
+	n int64
+}
+
+func (c *countingReader) Read(p []byte) (int, error) {
+	n, err := io.ReadFull(c.r, p[:min(len(p), 1<<10)])
+	c.n += int64(n)
+	if n > 0 && errors.Is(err, io.ErrUnexpectedEOF) {
+		err = nil
+	}
+	return n, err
+}
+
+// openRunReader opens a file, and reads up to headSize bytes of its text. The caller closes the reader.
+func (l *Listing) openRunReader(ctx context.Context, p fileLocation, headSize int64) (*runReader, error) {
+	f, codec, err := openPacked(p, &l.options)
+	if err != nil {
+		return nil, err
+	}
+	t := &runReader{file: f, sequential: p.object != nil && p.object.Sequential()}
+	if codec == nil && !t.sequential {
+		codec, err = f.isPacked(p)
+	}
+	t.sequential = t.sequential || codec != nil
+	var stored io.Reader = io.NewSectionReader(f.at, 0, min(f.size, headSize))
+	if t.sequential {
+		stream, end := f.stream(ctx, p)
+		stored, t.closers = stream, append(t.closers, end)
+	} else {
+		headSize = min(headSize, f.size+1)
+	}
+	t.stored.r = bufio.NewReaderSize(&contextReader{ctx: ctx, r: stored}, int(headSize))
+	text, release, codecErr := cmp.Or(codec, plainCopy).open(&t.stored)
+	t.closers = append(t.closers, release)
+	if err = cmp.Or(err, codecErr); err == nil {
+		t.text = bufio.NewReaderSize(text, int(headSize))
+		err = t.readHead(l)
+	}
+	if err != nil {
+		t.close()
+		return nil, err
+	}
+	return t, nil
+}
+
+func (t *runReader) close() {
+	for _, end := range slices.Backward(t.closers) {
+		end()
+	}
+	_ = t.file.close() // read only
+}
+
+// readHead finds where the rows begin, and how they are quoted.
+func (t *runReader) readHead(l *Listing) (err error) {
+	t.head, err = t.text.Peek(t.text.Size())
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	cut, h := err == nil, new(fileHeader)
+	if l.recoder(t.head, h) != nil && !h.FFM || codecInside(t.head) != nil { // its lines are not its rows
+		return ErrNoExcerpt
+	}
+	t.parser.Quotes = csv.Plain
+	text := bytes.TrimPrefix(t.head, byteOrderMark)
+	if !l.stored.quotes || len(bytes.TrimSpace(text)) == 0 {
+		return nil
+	}
+	first := text[:min(len(text), headBytes)]
+	layout, err := csv.DetectLayout(endLine(first), cut || len(first) < len(text), l.stored.comma, l.source.Columns)
+	t.begin = len(t.head) - len(text) + min(layout.Next, len(text))
+	t.parser = csv.Parser{Dialect: layout.Dialect, Columns: layout.Columns}
+	return err
+}
+
+// openRuns returns the text of a file's header and runs.
+func (d *decoder) openRuns(ctx context.Context, p fileLocation) (*textFile, error) {
+	t, err := d.listing.openRunReader(ctx, p, headBytes)
+	if err != nil {
+		return nil, err
+	}
+	defer t.close()
+	return d.spooler.spool(p.path, -1, func(w *bufio.Writer) error {
+		w.Write(endLine(t.head[:t.begin])) // w keeps its errors
+		if t.sequential {
+			return t.streamRuns(w, p.runs, d.listing.excerpt)
+		}
+		var lines lineRange
+		var buffer []byte
+		t.file.begin = int64(t.begin)
+		for _, r := range p.runs {
+			from := max(r.From, t.file.begin)
+			if r.To <= from {
+				continue
+			}
+			if err := lines.read(t.file, &buffer, from, r.To, d.listing.sizes.line); err != nil {
+				return err
+			}
+			text := lines.text
+			if from > t.file.begin {
+				text = t.synchronize(text)
+			}
+			text = text[:csv.CompleteLength(text, t.parser.Dialect)]
+			d.listing.excerpt.covered.Add(from - r.From + int64(len(text)))
+			w.Write(text)
+		}
+		return nil
+	})
+}
+
+// synchronize returns lines from the beginning of a row on. They may begin inside a quoted cell, where the parser finds
+// false rows. It has recovered once several rows in succession have the right number of cells.
+func (t *runReader) synchronize(text []byte) []byte {
+	const streak, attempts = 16, 4
+	if t.parser.Quotes == csv.Plain || bytes.IndexByte(text, '"') < 0 {
+		return text
+	}
+	var rows table.Batch
+	var at table.RowOffsets
+	for range attempts {
+		t.parser.Parse(&rows, &at, text)
+		first := streak
+		for _, bad := range rows.Bad {
+			if bad.Row <= first {
+				first = bad.Row + 1 + streak
+			}
+		}
+		if first < rows.Rows {
+			return text[at.Starts[first]:]
+		}
+		// The parser may have taken every closing quote for an opening one, so it starts again after the next quote.
+		_, text, _ = bytes.Cut(text, []byte{'"'})
+		_, text, _ = bytes.Cut(text, []byte{'\n'})
+	}
+	return nil
+}
+
+// streamRuns reads a file up to the end of its last run, and writes the runs. Each begins where the decompressor has
+// reached its stored bytes. The last rows of the file are kept as well if a run ends there.
+func (t *runReader) streamRuns(w *bufio.Writer, runs []columnar.Run, e *excerptPlan) error {
+	_, _ = t.text.Discard(t.begin) // readHead has buffered them
+	toEnd := runs[len(runs)-1].To == t.file.size
+	var seen, kept, owed, reported int64
+	rows := bufio.NewScanner(t.text)
+	rows.Buffer(make([]byte, min(64<<10, 1+e.runBytes/4)), headBytes*64)
+	rows.Split(func(text []byte, atEOF bool) (int, []byte, error) {
+		n := len(text)
+		if !atEOF {
+			n = csv.CompleteLength(text, t.parser.Dialect)
+		}
+		if n == 0 {
+			return 0, nil, nil
+		}
+		return n, text[:n], nil
+	})
+	for (len(runs) > 0 || owed > 0 || toEnd) && rows.Scan() {
+		// The decompressor is ahead by the text that is buffered.
+		size := int64(len(rows.Bytes()))
+		seen += size
+		at := t.stored.n - t.stored.n*int64(t.text.Buffered())/(seen+int64(t.text.Buffered()))
+		for ; len(runs) > 0 && runs[0].From <= at; runs = runs[1:] {
+			owed += e.runBytes * (runs[0].To - runs[0].From) / e.runLength
+		}
+		if owed > 0 || len(runs) == 0 {
+			w.Write(rows.Bytes())
+			kept, owed = kept+size, owed-size
+		}
+		e.progress(float64(e.done.Add(at-reported)) / float64(e.work))
+		reported = at
+		if at > t.file.size { // the server has decompressed it
+			return ErrNoExcerpt
+		}
+	}
+	e.covered.Add(int64(float64(kept) / float64(max(1, seen)) * float64(reported)))
+	return rows.Err()
+}
