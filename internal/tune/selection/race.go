@@ -81,8 +81,9 @@ const (
 	// folds to find, and a change of the family even while it is in doubt.
 	negligible, substantial = 0.002, 0.02
 	// Trees gain more from further rows than additive models do. So they are credited with this share of the loss for
-	// each doubling from the sample to all rows.
-	creditPerDoubling = 0.005
+	// each doubling from the sample to all rows. The credit is limited, or trees would win on any data that is large
+	// enough, although an additive model goes on learning rare categories too.
+	creditPerDoubling, creditedDoublings = 0.005, 5
 	// The job also has a lower learning rate than a trial, and its folds back. That gains the more, the more trees the
 	// trial could use, and about creditOfLongest if it used all.
 	creditOfLongest = 0.03
@@ -153,7 +154,8 @@ func levelError(e *entry) float64 {
 func (s *search) contest(a, b *entry) difference {
 	d := s.compare(a, b)
 	length := float64(min(max(a.fits[0].Trees, b.fits[0].Trees), mostTrialTrees)) / mostTrialTrees
-	credit := float64(creditPerDoubling*float64(s.Doublings)) + float64(creditOfLongest*length*length)
+	credit := float64(creditPerDoubling * float64(min(s.Doublings, creditedDoublings)))
+	credit += float64(creditOfLongest * length * length)
 	d.gain += float64(credit * towardTrees(a, b))
 	return d
 }

@@ -55,6 +55,7 @@ func TestChoose(t *testing.T) {
 		"clearly better":        {Space{}, simulated{errors: sizes{trees: 0.5}}, trees},
 		"better within noise":   {Space{}, simulated{errors: sizes{"gam": 0.03, trees: 0}}, "gam"},
 		"a close race, sampled": {Space{Doublings: 6}, simulated{errors: sizes{"gam": 0, "gbdt": 0.05}}, "gbdt"},
+		"a clear lead, sampled": {Space{Doublings: 25}, simulated{errors: sizes{"gam": 0, "gbdt": 0.3}}, "gam"},
 		"exact splits":          {Space{}, simulated{errors: sizes{trees: 0.6, "gbdt": 0.1}}, "gbdt"},
 		"a failure":             {Space{}, simulated{errors: sizes{"gam": -1, trees: 0.5}}, trees},
 		"no trees allowed":      {Space{}, simulated{errors: sizes{trees: 0}, refuse: job.TreeFamily}, "gam"},
