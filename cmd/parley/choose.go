@@ -30,6 +30,7 @@ type chooser struct {
 	given     *job.Job
 	overrides []string
 	progress  *progress
+	watch     *draftProgress // shows the trials
 
 	dir    string       // a temporary directory for the sample and the models of the trials
 	runner *trialRunner // nil before the first trial
@@ -64,7 +65,9 @@ func (c *chooser) choose(ctx context.Context, j *job.Job, dataHash string) (*job
 			return earlier.Selection, nil // the trials would give the same result again
 		}
 	}
+	c.watch = c.progress.watchDraft("screening the features", firstDraftLine/3)
 	space, sample := c.draft.Variants(j)
+	c.watch.stop()
 	if sample == nil {
 		return nil, nil
 	}
@@ -79,8 +82,9 @@ func (c *chooser) choose(ctx context.Context, j *job.Job, dataHash string) (*job
 	}
 	defer c.disconnect()
 	c.progress.line("Choosing the model by validation on %d of the training rows. --model skips this.", space.Rows)
+	c.watch = c.progress.watchDraft("choosing the model", nextDraftLine)
 	chosen.Candidates, err = selection.Choose(ctx, space, c)
-	c.progress.erase()
+	c.watch.stop()
 	if ctx.Err() != nil {
 		return nil, exit(exitInterrupted, errors.New("interrupted while choosing the model: nothing was saved"))
 	} else if err != nil {
@@ -117,7 +121,7 @@ func (c *chooser) Accepts(ctx context.Context, v job.Variant) bool {
 
 // Train implements selection.Trainer. Trials are compared by their unweighted loss, so they have no class weights.
 func (c *chooser) Train(ctx context.Context, v job.Variant, fold int) (fit selection.Fit, err error) {
-	c.progress.show("trying " + selection.Name(v))
+	c.watch.report("trying "+selection.Name(v), 0)
 	j, err := c.load(ctx, v, "data.test=null", "data.refit=false", "data.cache=off", "run.checkpoint=off",
 		fmt.Sprint("data.holdout=", 1.0/selection.Folds), fmt.Sprint("data.fold=", fold),
 		"data.negative_rate=null", "model.class_weight=null", "model.threshold=null", "output="+filepath.Join(c.dir, "output"))
@@ -129,7 +133,9 @@ func (c *chooser) Train(ctx context.Context, v job.Variant, fold int) (fit selec
 	report, err := c.run(ctx, new(*j.Job))
 	// A cluster may refuse the sample, or fail for reasons of its own, and neither must change the choice.
 	if err != nil && c.options.cluster != "" && ctx.Err() == nil && codeOf(err) != exitUnreachable {
+		c.watch.stop()
 		c.progress.line("The remaining trials run in this process, since one has failed on the cluster: %v", err)
+		c.watch = c.progress.watchDraft("trying "+selection.Name(v), nextDraftLine)
 		c.disconnect()
 		c.options.clusterOptions = clusterOptions{}
 		report, err = c.run(ctx, new(*j.Job))

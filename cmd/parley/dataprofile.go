@@ -19,7 +19,7 @@ import (
 type profileOptions struct {
 	format, label, labels, vocab, page string
 	columns                            []string
-	job, json                          bool
+	job, json, allRows                 bool
 	tableSelection
 }
 
@@ -35,7 +35,8 @@ also reports the likely label column (--label selects another), columns that pre
 suspiciously well (possible target leakage), and bad rows.
 
 With --job it prints a job file instead. That job trains on the data as it is, and its comments
-explain what was inferred. With --html it also writes a web page with charts.
+explain what was inferred. It is drafted from a sample if the data is large. With --html it also
+writes a web page with charts.
 
 Exit codes: 0 success, regardless of data quality; 2 usage error, or PATH cannot be read.`,
 		Example: `  parley data profile flights.csv.gz
@@ -56,6 +57,7 @@ Exit codes: 0 success, regardless of data quality; 2 usage error, or PATH cannot
 	f.StringVar(&o.vocab, "vocab", "", "vocabulary file of uci-bow data")
 	selectionFlags(c, &o.tableSelection)
 	f.BoolVar(&o.job, "job", false, "print only a starter job file")
+	f.BoolVar(&o.allRows, "all-rows", false, "with --job: "+allRowsUsage)
 	f.BoolVar(&o.json, "json", false, "print only the profile, as JSON")
 	f.StringVar(&o.page, "html", "", "also write an HTML report with charts to this file")
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -114,7 +116,16 @@ func (o *profileOptions) profile(ctx context.Context, in *input) (*survey.Survey
 	}
 	remote := newRemote()
 	defer remote.Close()
-	s, err := survey.Profile(ctx, source, datashard.Options{Remote: remote, CacheBytes: 64 << 20})
+	var profiler survey.Profiler
+	if o.job {
+		watch := newProgress(os.Stderr).watchDraft("sampling", firstDraftLine)
+		defer watch.stop()
+		profiler.Label, profiler.Progress = o.label, watch.report
+		if !o.allRows && o.page == "" {
+			profiler.Limit = survey.DraftLimit
+		}
+	}
+	s, err := profiler.Profile(ctx, source, datashard.Options{Remote: remote, CacheBytes: 64 << 20})
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +138,7 @@ func (o *profileOptions) profile(ctx context.Context, in *input) (*survey.Survey
 			s.Places[i].File = in.name
 		}
 	}
-	if o.label != "" {
+	if o.label != "" && (!o.job || s.Rows == 0) {
 		err = s.SetLabel(o.label)
 	}
 	return s, err

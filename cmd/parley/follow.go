@@ -111,7 +111,7 @@ func failure(id string, outcome *parleyv1.Outcome) error {
 	err := errors.New(outcome.GetFault().GetMessage())
 	switch {
 	case outcome.GetEarly():
-		return exit(exitUsage, err)
+		return exit(exitUsage, rejectedInput{err})
 	case outcome.GetStopped():
 		return failuref("job %s: %w", id, err)
 	}

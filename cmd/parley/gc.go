@@ -14,9 +14,10 @@ import (
 // the live heap, which happens many times in a short job. Parley instead allows a fixed amount of garbage,
 // regardless of the size of the live heap.
 const (
-	defaultGarbage = 32 << 20 // bytes of garbage allowed between collections
-	serverGarbage  = 16 << 20 // the same for a dedicated parameter server, which allocates little
-	minGCPercent   = 10       // minimum GOGC
+	defaultGarbage = 32 << 20  // bytes of garbage allowed between collections
+	serverGarbage  = 16 << 20  // the same for a dedicated parameter server, which allocates little
+	trialGarbage   = 192 << 20 // the same while a model is chosen for large data, whose training will need far more
+	minGCPercent   = 10        // minimum GOGC
 )
 
 var maxGarbage atomic.Int64

@@ -258,11 +258,6 @@ func (p *progress) show(text string) {
 	}
 }
 
-// drafting shows how much of the data has been profiled for a draft.
-func (p *progress) drafting(share float64) {
-	p.show(progressBar(&parleyv1.JobStatus{Progress: &share}) + "drafting the job")
-}
-
 // progressBar returns a bar and a space, or "" if the job's progress is unknown.
 func progressBar(s *parleyv1.JobStatus) string {
 	const size = 12

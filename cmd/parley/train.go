@@ -116,6 +116,7 @@ which parley resume continues.`,
 	f.StringVar(&o.draft.model, "model", "", "with DATA: the `kind` of model: "+strings.Join(kinds, ", ")+
 		", or gam for an additive model (default: for a table, validation chooses between gam and gbdt)")
 	f.StringVar(&o.draft.task, "task", "", "with DATA: whether the labels are for classification or regression (default: guessed from the labels)")
+	f.BoolVar(&o.draft.allRows, "all-rows", false, "with DATA: "+allRowsUsage)
 	completeFlag(c, "task", oneOf("classification", "regression"))
 	f.StringVar(&o.test, "test", "", "measure the model on this `file` in place of a holdout; short for data.test=FILE")
 	f.StringArrayVar(&o.ignore, "ignore", nil, "leave this `column` out of the features; short for data.read.COLUMN=ignore, and may be repeated")
@@ -208,7 +209,8 @@ func train(ctx context.Context, o trainOptions, path string, overrides []string)
 		return trainOnData(ctx, o, path, overrides)
 	}
 	if o.draft != (draftFlags{}) {
-		return usageErrorf("%s is taken for a job file, but --label, --task and --model are for data: use data.label=COLUMN and model.kind=KIND", path)
+		return usageErrorf("%s is taken for a job file, but --all-rows, --label, --task and --model are for data: "+
+			"use data.label=COLUMN and model.kind=KIND", path)
 	}
 	j, err := job.Load(path, overrides, formatDetector(ctx))
 	if err != nil {

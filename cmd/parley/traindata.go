@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,7 +17,19 @@ import (
 )
 
 // draftFlags are the flags with which parley train takes data in place of a job file.
-type draftFlags struct{ label, model, task string }
+type draftFlags struct {
+	label, model, task string
+	allRows            bool
+}
+
+const allRowsUsage = "draft the job from all rows (default: from a sample, beyond a million rows or fewer wide ones)"
+
+// rejectedInput is the error of a job that has failed on its data or its settings, before it began to train.
+type rejectedInput struct{ error }
+
+// redraftMark is a line of a job whose draft from a sample was rejected. A command that continues the job finds it, and
+// so drafts the same job again.
+const redraftMark = "# The job that was drafted from a sample did not fit all rows.\n"
 
 // isData reports whether the argument of parley train names data. A valid job file is never data, whatever its name.
 func (f draftFlags) isData(path string, overrides []string) bool {
@@ -63,6 +76,16 @@ func trainOnData(ctx context.Context, o trainOptions, path string, overrides []s
 		o.shared = new(sharedClient)
 		defer o.shared.close()
 	}
+	o.jobFile = filepath.Join(dir, draftFile)
+	saved, _ := os.ReadFile(o.jobFile) // there may be none
+	redraft := (o.resume || o.once != "") && strings.Contains(string(saved), redraftMark)
+	return o.draftAndTrain(ctx, given, overrides, redraft)
+}
+
+// draftAndTrain drafts a job and runs it. The job checks all rows before it trains. If it rejects what a sample has
+// lacked, such as a third class, it is drafted again from all rows, which is a redraft.
+func (o trainOptions) draftAndTrain(ctx context.Context, given *job.Job, overrides []string, redraft bool) error {
+	o.draft.allRows = o.draft.allRows || redraft
 	j, err := o.draftJob(ctx, given, overrides)
 	if err != nil && mayMeanDocuments(given, overrides) {
 		given.Data.Train.Format = job.Documents
@@ -75,8 +98,15 @@ func trainOnData(ctx context.Context, o trainOptions, path string, overrides []s
 		j.Selection = nil // it is no key of a job file
 		return printJob(j.Job)
 	}
-	o.jobFile = filepath.Join(dir, draftFile)
+	j.draft = nil // the garbage collector would scan its sample again and again in training
+	if redraft {
+		j.text = append(j.text, redraftMark...)
+	}
 	err = launchDraft(ctx, o, j.Job, j.text)
+	if j.sampled && errors.As(err, new(rejectedInput)) {
+		warnf("the job is drafted again from all rows, since the draft from a sample has failed: %v", err)
+		return o.draftAndTrain(ctx, given, overrides, true)
+	}
 	d, flat := &j.Data, j.Model.About().FlatOutside
 	if err == nil && flat != "" && d.Holdout > 0 && !d.Refit && d.Split != nil && d.Split.Time != "" && j.Run.Stop == nil {
 		warnf("The latest rows were held out, and %s do not extrapolate. Before you predict later rows, fit all of them with: "+
@@ -170,26 +200,35 @@ func checkDraftable(path, output string) error {
 // draftedJob is a draft with the user's overrides.
 type draftedJob struct {
 	*job.Job
-	draft *survey.Draft
-	text  []byte // of its job file
+	draft   *survey.Draft
+	text    []byte // of its job file
+	sampled bool   // the draft has not seen all rows
 }
 
 func loadDraft(ctx context.Context, draft *survey.Draft, overrides []string) (*draftedJob, error) {
 	j, text, err := job.LoadDraft(draft.Text, overrides, formatDetector(ctx))
-	return &draftedJob{j, draft, text}, err
+	return &draftedJob{Job: j, draft: draft, text: text}, err
 }
 
 // draftJob profiles the data, drafts a job, and lets validation choose what the user has left open.
 func (o trainOptions) draftJob(ctx context.Context, given *job.Job, overrides []string) (*draftedJob, error) {
 	p := newProgress(os.Stderr)
-	s, err := profileFor(ctx, given, p)
+	watch := p.watchDraft("sampling", firstDraftLine)
+	s, err := o.draft.profile(ctx, given, watch)
 	if err != nil {
+		watch.stop()
 		return nil, err
 	}
+	watch.report("choosing the features", 0)
 	j, err := o.draft.firstValid(ctx, s, given, overrides)
+	watch.stop()
 	if err == nil && j.draft.HasVariants() {
 		if o.shared == nil {
 			o.clusterOptions = clusterOptions{}
+		}
+		if s.IsSample() {
+			maxGarbage.Store(trialGarbage)
+			defer maxGarbage.Store(defaultGarbage)
 		}
 		c := &chooser{options: o, draft: j.draft, given: given, overrides: overrides, progress: p}
 		j, err = c.improve(ctx, j, s.SHA256)
@@ -197,6 +236,7 @@ func (o trainOptions) draftJob(ctx context.Context, given *job.Job, overrides []
 	if err != nil {
 		return nil, err
 	}
+	j.sampled = s.IsSample()
 	for _, note := range j.draft.Notes {
 		p.line("%s", note)
 	}
@@ -223,14 +263,16 @@ func (f draftFlags) firstValid(ctx context.Context, s *survey.Survey, given *job
 	return nil, shortest
 }
 
-func profileFor(ctx context.Context, given *job.Job, p *progress) (*survey.Survey, error) {
-	defer p.erase()
+func (f draftFlags) profile(ctx context.Context, given *job.Job, watch *draftProgress) (*survey.Survey, error) {
 	remote := newRemote()
 	defer remote.Close()
 	t := &given.Data.Train
 	source := datashard.Source{Path: t.Path, Format: t.Format, Columns: t.Columns, Labels: t.Labels, Vocab: t.Vocab,
-		Version: t.Version, AsOf: t.AsOf, Where: t.Where, Select: t.Select, LocalHash: true}
-	profiler := survey.Profiler{Label: given.Data.Label.Column, Trials: survey.LeavesModelOpen(given), Progress: p.drafting}
-	p.drafting(0)
+		Version: t.Version, AsOf: t.AsOf, Where: t.Where, Select: t.Select}
+	profiler := survey.Profiler{Label: given.Data.Label.Column, Trials: survey.LeavesModelOpen(given),
+		Progress: watch.report}
+	if !f.allRows {
+		profiler.Limit = survey.DraftLimit
+	}
 	return profiler.Profile(ctx, source, datashard.Options{Remote: remote, CacheBytes: 64 << 20})
 }

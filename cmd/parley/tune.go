@@ -56,6 +56,7 @@ cluster unreachable; 130 interrupted, after writing the best job so far.`,
 	f := c.Flags()
 	o.train.clusterOptions.addFlags(c, "train")
 	f.StringVar(&o.train.draft.label, "label", "", "with DATA: the `column` to predict")
+	f.BoolVar(&o.train.draft.allRows, "all-rows", false, "with DATA: "+allRowsUsage)
 	f.StringVar(&o.train.draft.model, "model", "", "with DATA: the `kind` of model, as for parley train")
 	f.IntVar(&o.search.Trials, "trials", 20, "number of trials besides the unmodified job")
 	f.IntVar(&o.search.Folds, "folds", 0, "number of cross-validation folds; 1 for a single validation split (default: 5 below 10,000 rows, else 1)")

@@ -31,7 +31,8 @@ func (o *tuneOptions) findJob(ctx context.Context, path string, args []string) e
 		return o.draftJob(ctx, path, fixed)
 	}
 	if o.train.draft != (draftFlags{}) {
-		return usageErrorf("%s is a job, but --label and --model are for data: use data.label=COLUMN and model.kind=KIND", path)
+		return usageErrorf("%s is a job, but --all-rows, --label and --model are for data: "+
+			"use data.label=COLUMN and model.kind=KIND", path)
 	}
 	return nil
 }

@@ -57,6 +57,7 @@ func (c *Column) asLabel() *Column {
 		return c
 	}
 	c.Distinct = int64(len(c.classes.counts))
+	c.rarest = c.classes.counts[c.Distinct-1].Rows
 	c.Top = c.classes.counts[:min(c.Distinct, topValues)]
 	if c.Type == Number && c.whole {
 		c.Type = Integer

@@ -37,7 +37,7 @@ type Column struct {
 	Characters int64 `json:"characters"`
 
 	sample     sampledColumn
-	trialCells []string // its cells in the rows of Survey.trials
+	position   int // in Survey.Columns
 	reading    cell.Reading
 	code       string                   // describes the likely missing value codes
 	whole      bool                     // all numbers are integers, even if written as 3.0
@@ -45,6 +45,7 @@ type Column struct {
 	decision   *coltype.Decision        // nil if the type is obvious
 	magnitudes stats.MagnitudeHistogram // of numbers
 	mismatches int64                    // values that do not match the type, and make bad rows in training
+	rarest     int64                    // the rows of the least frequent value
 	negatives  int64                    // numbers below 0
 	infinite   [2]int64                 // the cells -inf and inf of a numeric column, which Numbers leaves out
 	unit       string                   // of measures such as 74 bhp
@@ -110,6 +111,7 @@ const (
 type columnAccumulator struct {
 	name           string
 	schemaType     cell.Reading // the type in the schema of a typed file
+	scale          float64      // as in Survey
 	missing        int64
 	counter        valueCounter
 	rising         bool    // the numbers, in order of first occurrence, ascend
@@ -132,6 +134,7 @@ func newColumnAccumulator(name string, room *memoryBudget) *columnAccumulator {
 // addCells adds the cells of the rows that are not to be skipped.
 func (c *columnAccumulator) addCells(cells *table.Column, skip []bool) {
 	for i, s := range skip {
+		c.counter.cells++
 		switch {
 		case s:
 		case cells.IsMissing(i):
@@ -211,6 +214,9 @@ func (c *columnAccumulator) finish() Column {
 	all := c.overflow // only its counts are used
 	for i := range c.counter.entries {
 		all.count(&c.counter.entries[i].info, c.counter.entries[i].rows)
+		if rows := c.counter.entries[i].rows; i == 0 || rows < out.rarest {
+			out.rarest = rows
+		}
 	}
 	out.Values, out.Characters, out.negatives = all.rows, all.characters, all.negatives
 	out.Distinct = min(out.Distinct, max(out.Values, 0))
@@ -230,6 +236,13 @@ func (c *columnAccumulator) finish() Column {
 	fits := all
 	fits.rows -= out.mismatches + out.infinities()
 	out.Type = c.kind(&fits, out.Distinct, names)
+	if c.scale > 1 && out.Distinct > maxClasses {
+		// Values that are unique in an excerpt may recur in the data, so the type follows the estimate.
+		out.Distinct, out.About = c.counter.estimateDistinct(out.Distinct, out.Values, c.scale), true
+		names.Distinct = int64(math.Round(float64(out.Distinct) / c.scale))
+		out.Type = c.kind(&fits, names.Distinct, names)
+		names.Distinct = out.Distinct
+	}
 	c.describe(&out, &all)
 	out.classes = c.mergeClasses(&out)
 	if c.reading.IsTime() && out.Type == Time {
@@ -249,7 +262,7 @@ func (c *Column) infinities() int64 { return c.infinite[0] + c.infinite[1] }
 func (c *columnAccumulator) ignored(out *Column, names coltype.CategoryStats) *coltype.Decision {
 	rows := out.Values + out.Missing
 	switch {
-	case c.reading.IsNumber() && out.Numbers != nil && out.Missing+out.infinities() == 0:
+	case c.reading.IsNumber() && out.Numbers != nil && out.Missing+out.infinities() == 0 && c.scale <= 1:
 		return feature.Constant(c.name, out.Numbers.Min, out.Numbers.Max, rows)
 	case c.reading == cell.AsCategory:
 		return feature.TooManyIDs(c.name, names, rows)

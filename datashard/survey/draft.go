@@ -130,7 +130,11 @@ func (d *jobDraft) line(format string, args ...any) {
 
 func (d *jobDraft) write() {
 	s := d.survey
-	d.line("# A starter job, drafted from %s rows of %s.", thousands(s.Rows), oneLine(path.Base(job.Shown(s.Path))))
+	rows := thousands(s.Rows)
+	if s.IsSample() {
+		rows = "a sample of the about " + thousands(roundCount(s.Rows))
+	}
+	d.line("# A starter job, drafted from %s rows of %s.", rows, oneLine(path.Base(job.Shown(s.Path))))
 	name, again := nameOf(s.Path), ""
 	if d.direct {
 		name, again = nameOf(Stem(s.Path)), " --force"
@@ -141,13 +145,14 @@ func (d *jobDraft) write() {
 	d.line("  # A relative path is resolved from the directory of this file.")
 	d.line("  train: %s", d.source())
 	if share := d.holdout(); share > 0 {
+		share = min(share, d.sufficientHoldout())
 		d.line("  holdout: %v   # fraction of the rows held out for validation; alternatively: test: {path: ...}", share)
-		if d.supervised() {
+		if d.supervised() && (share > negligibleHoldout || d.given.Data.Holdout > 0) {
 			d.line("  refit: true   # after that, the saved model is trained on all rows")
 		}
 		d.split()
 	}
-	if bad := d.badRows(); bad > 0 {
+	if bad := d.allowedBadRows(); bad > 0 {
 		d.line("  # Bad and unlabeled rows are skipped; the job fails if there are more than this.")
 		d.line("  quality: {max_bad_rows: %d}", bad)
 	}

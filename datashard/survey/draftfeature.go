@@ -101,9 +101,11 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 	case d.ratings != nil && (c == d.ratings.user || c == d.ratings.item): // categories, whatever they look like
 	case c.isUnreadable():
 		return "", c.decision.Why
+	case c.Type == Empty && d.survey.IsSample():
+		return "", "it is missing in every sampled row, and --all-rows would look at the others"
 	case c.Type == Empty:
 		return "", "it is missing in every row"
-	case c.Distinct == 1 && c.Missing == 0: // with missing values it would be an indicator
+	case c.Distinct == 1 && c.Missing == 0 && !d.survey.IsSample(): // with missing values it would be an indicator
 		return "", fmt.Sprintf("it is constant, %s", quoted(short(c.Top[0].Text, 24)))
 	case d.variant != nil && c.Type == Text && 10*c.Distinct <= 9*c.Values: // texts that recur are categories too
 	case d.trees && c.Type == Text:
@@ -116,6 +118,8 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return d.time(c)
 	case c.Type == Integer, c.Type == Number:
 		return d.number(c)
+	case !feature.FitsDictionary(c.Distinct) && d.given.Data.Hash == nil:
+		return "", "it has too many distinct values for a dictionary, and needs data.hash"
 	}
 	note = fmt.Sprintf("%s distinct values", distinct(c))
 	if c.NotNumbers > 0 {

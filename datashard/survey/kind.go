@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"math"
 	"strings"
 
 	"parley/internal/parse/cell"
@@ -54,7 +55,11 @@ func (c *columnAccumulator) kind(all *cellStats, distinct int64, names coltype.C
 // numbersRows reports whether a column numbers its rows, from 0 or 1. Ascending values alone do not show that, since the
 // rows may be sorted by the column.
 func (c *columnAccumulator) numbersRows(rows int64) bool {
-	return c.rising && (c.first == 0 || c.first == 1) && c.last-c.first == float64(rows-1)
+	complete := c.last-c.first == float64(rows-1)
+	if c.scale > 1 { // the number of rows is an estimate
+		complete = c.counter.isUnique() && math.Abs(c.last/c.scale/float64(rows)-1) < 0.2
+	}
+	return c.rising && (c.first == 0 || c.first == 1) && complete
 }
 
 // namesTime reports whether a column's name suggests that its numbers are Unix times.

@@ -209,11 +209,15 @@ func (d *jobDraft) checkBadRows() error {
 
 func (d *jobDraft) notes() (notes []string) {
 	note := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
+	if d.survey.IsSample() {
+		note("The job is drafted from a sample of the about %s rows. --all-rows reads them all for that.",
+			thousands(roundCount(d.survey.Rows)))
+	}
 	if d.events != nil {
-		return d.events.notes(&d.given.Data)
+		return append(notes, d.events.notes(&d.given.Data)...)
 	}
 	if !d.supervised() {
-		return nil
+		return notes
 	}
 	guessed := (d.given.Model.Kind == "" || d.trees) && d.given.Model.Loss == "" && d.task == ""
 	switch unsure := guessed && d.survey.Label.Values.mayBeClassCode() && d.exposure == nil; {
@@ -249,7 +253,8 @@ func (d *jobDraft) exclusions() (notes []string) {
 	}
 	byReason := map[string][]string{}
 	for _, c := range d.inputs {
-		if made, why := d.feature(c); made == "" && c.Name != "" && c.Distinct > 1 && d.given.Data.Read[c.Name] == "" {
+		mayVary := c.Distinct > 1 || d.survey.IsSample()
+		if made, why := d.feature(c); made == "" && c.Name != "" && mayVary && d.given.Data.Read[c.Name] == "" {
 			byReason[why] = append(byReason[why], c.Name)
 		}
 	}

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"encoding/binary"
 	"math"
 	"slices"
 
@@ -21,14 +22,15 @@ const (
 type reservoirSampler struct {
 	size      uint64
 	seen      uint64
-	cellBytes int        // longer cells are cut
-	cells     [][]string // by column; a missing cell is empty
-	rows      []int64    // the position of each sampled row in the dataset
+	cellBytes int      // longer cells are cut
+	packed    []string // by row, since a string for each cell would keep the garbage collector busy
+	buffer    []byte
+	rows      []int64 // the position of each sampled row in the dataset
 }
 
 func newSampler(columns int) *reservoirSampler {
 	size := min(max(sampleCells/max(columns, 1), leastSampleRows), mostSampleRows)
-	return &reservoirSampler{size: uint64(size), cellBytes: shownBytes, cells: make([][]string, columns)}
+	return &reservoirSampler{size: uint64(size), cellBytes: shownBytes}
 }
 
 // add offers the rows of a batch that are not to be skipped. first is the position of its row 0.
@@ -46,19 +48,41 @@ func (s *reservoirSampler) add(b *table.Batch, first int64, skip []bool) {
 			continue
 		}
 		if s.seen <= s.size {
-			s.rows = append(s.rows, 0)
+			s.rows, s.packed = append(s.rows, 0), append(s.packed, "")
 		}
 		s.rows[at] = first + int64(row)
-		for i := range s.cells {
-			if s.seen <= s.size {
-				s.cells[i] = append(s.cells[i], "")
-			}
-			s.cells[i][at] = ""
-			if c := &b.Columns[i]; !c.IsMissing(row) {
-				s.cells[i][at] = string(c.Cell(row)[:min(len(c.Cell(row)), s.cellBytes)])
-			}
-		}
+		s.packed[at] = s.pack(b, row)
 	}
+}
+
+// pack returns the cells of a row, preceded by the offsets of their boundaries. A missing cell is empty.
+func (s *reservoirSampler) pack(b *table.Batch, row int) string {
+	text := append(s.buffer[:0], make([]byte, 4*(len(b.Columns)+1))...)
+	binary.LittleEndian.PutUint32(text, uint32(len(text)))
+	for i := range b.Columns {
+		if c := &b.Columns[i]; !c.IsMissing(row) {
+			cell := c.Cell(row)
+			text = append(text, cell[:min(len(cell), s.cellBytes)]...)
+		}
+		binary.LittleEndian.PutUint32(text[4*(i+1):], uint32(len(text)))
+	}
+	s.buffer = text
+	return string(text)
+}
+
+// cell returns a cell of a sampled row.
+func (s *reservoirSampler) cell(row, column int) string {
+	bounds := []byte(s.packed[row][4*column:][:8])
+	return s.packed[row][binary.LittleEndian.Uint32(bounds):binary.LittleEndian.Uint32(bounds[4:])]
+}
+
+// column returns the cells of a column in all sampled rows.
+func (s *reservoirSampler) column(column int) []string {
+	cells := make([]string, len(s.rows))
+	for row := range cells {
+		cells[row] = s.cell(row, column)
+	}
+	return cells
 }
 
 func scramble(n uint64) uint64 {

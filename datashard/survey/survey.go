@@ -4,7 +4,7 @@
 //
 // The main function is Profile. parley data profile calls it. It reads all rows of a datashard.Scanner
 // once, in order, and returns a Survey. A Survey is plain data, and its JSON is an interface for
-// other programs. The result is deterministic.
+// other programs. The result is deterministic. For a draft of large data, a Profiler reads only an excerpt.
 //
 // Memory is bounded. Up to 100,000 distinct values per column are counted exactly, or fewer if
 // those of all columns exceed 128 MiB. Beyond that, statistics are estimated, and marked as
@@ -51,6 +51,7 @@ type Survey struct {
 	Decisions []coltype.Decision `json:"decisions"`
 
 	source  datashard.Source
+	scale   float64           // the rows of the data for each one that was read
 	folders int               // the number of trailing Columns that are partition keys
 	sampled []int64           // the position in the dataset of each row of the columns' samples
 	trials  *reservoirSampler // a larger sample of whole cells; it has no rows without Profiler.Trials
@@ -92,9 +93,12 @@ func Profile(ctx context.Context, source datashard.Source, options datashard.Opt
 
 // Profiler holds the optional settings of a profile.
 type Profiler struct {
-	Label    string              // the label column, as for SetLabel
-	Trials   bool                // keep the sample that Draft.Variants needs
-	Progress func(share float64) // is called as the rows of a table are read
+	Label  string // the label column, as for SetLabel
+	Trials bool   // keep the sample that Draft.Variants needs
+	// Limit is the size beyond which only an excerpt is read, for a draft. With the zero value all rows are read.
+	Limit datashard.ExcerptLimit
+	// Progress is told how much of a step is done. It may be nil, and is called from several goroutines.
+	Progress func(step string, share float64)
 }
 
 // Profile is the function Profile with these settings.
@@ -113,7 +117,18 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 			return nil, param.Errorf(param.Invalid, "%s: two columns are named %s: give each a unique name", source.Path, quoted(name))
 		}
 	}
-	d, err := open(ctx, source, options)
+	if p.Progress == nil {
+		p.Progress = func(string, float64) {}
+	}
+	if p.Limit.Rows > 0 {
+		if s, err = p.profileExcerpt(ctx, source, options); s != nil || err != nil {
+			return s, err
+		}
+	}
+	p.Progress("reading all rows", 0)
+	d, err := open(source, func(s datashard.Source) (*datashard.Scanner, error) {
+		return datashard.Open(ctx, s, options)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -125,10 +140,21 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 	if err != nil {
 		return nil, err
 	}
-	if names := d.Schema().Columns(); p.Label != "" && !d.Schema().Sparse() && !slices.Contains(names, p.Label) {
-		return nil, unknownLabel(job.Shown(source.Path), p.Label, names)
+	if err := p.checkLabel(source, d); err != nil {
+		return nil, err
 	}
-	return p.profileRows(ctx, source, d, scan.Manifest)
+	if s, err = p.profileRows(ctx, source, d, scan.Manifest); err != nil {
+		return nil, err
+	}
+	return s, p.setLabel(s)
+}
+
+// checkLabel rejects a label that is not a column.
+func (p Profiler) checkLabel(source datashard.Source, d *datashard.Scanner) error {
+	if names := d.Schema().Columns(); p.Label != "" && !d.Schema().Sparse() && !slices.Contains(names, p.Label) {
+		return unknownLabel(job.Shown(source.Path), p.Label, names)
+	}
+	return nil
 }
 
 func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *datashard.Scanner, m *plan.Manifest) (*Survey, error) {
@@ -138,6 +164,7 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 	}
 	s := &Survey{Path: source.Path, Format: source.Format, Files: len(m.Files), Rows: m.Rows, SHA256: m.SHA256, Table: m.Table, source: source,
 		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []coltype.Decision{}}
+	s.scale = d.Scale()
 	for _, f := range m.Files {
 		s.Bytes += f.Bytes
 	}
@@ -152,11 +179,16 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 	if err != nil {
 		return nil, err
 	}
+	s.extrapolate()
+	return s, nil
+}
+
+func (p Profiler) setLabel(s *Survey) error {
 	if p.Label != "" {
-		return s, s.SetLabel(p.Label)
+		return s.SetLabel(p.Label)
 	}
 	s.guessLabel()
-	return s, nil
+	return nil
 }
 
 // withoutRows is the survey of a file that has no rows, and says which columns they would have.
@@ -171,23 +203,24 @@ func withoutRows(source *datashard.Source, d *datashard.Scanner) *Survey {
 
 // open opens a dataset without a label or features, so that any columns are accepted. Tables are opened with an empty
 // FittedInput, and sparse rows with an empty Spec.
-func open(ctx context.Context, source datashard.Source, options datashard.Options) (*datashard.Scanner, error) {
+func open(source datashard.Source,
+	with func(datashard.Source) (*datashard.Scanner, error)) (*datashard.Scanner, error) {
 	bare := datashard.Source{Path: source.Path, Format: source.Format, Version: source.Version, AsOf: source.AsOf,
 		Where: source.Where, Select: source.Select, Columns: source.Columns, Labels: source.Labels, Vocab: source.Vocab, SkipsQueries: true}
 	asTable := bare
 	asTable.Fitted, asTable.ShowTypes = &datashard.FittedInput{}, true
 	switch source.Format {
 	case "libsvm", "vw", "uci-bow", "idx":
-		return datashard.Open(ctx, bare, options)
+		return with(bare)
 	}
-	d, err := datashard.Open(ctx, asTable, options)
+	d, err := with(asTable)
 	if err != nil || !d.Schema().Sparse() {
 		return d, err
 	}
 	if err := d.Close(); err != nil { // arrow and parquet files may hold sparse rows
 		return nil, err
 	}
-	return datashard.Open(ctx, bare, options)
+	return with(bare)
 }
 
 // profileColumns reads the cells of all columns.
@@ -198,6 +231,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 		want[i], columns[i] = i, newColumnAccumulator(name, room)
 		columns[i].schemaType, columns[i].profile.Commas = cell.Reading(kinds[name]), d.Schema().Commas()
 		columns[i].profile.Locale = locale
+		columns[i].scale, columns[i].counter.runGap = s.scale, uint32(s.Rows/datashard.ExcerptRuns)
 	}
 	bad := badRows{reasons: map[string]int64{}}
 	var skip []bool
@@ -217,9 +251,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 		if p.Trials {
 			s.trials.add(b, first, skip)
 		}
-		if p.Progress != nil {
-			p.Progress(float64(first) / float64(s.Rows))
-		}
+		p.Progress("profiling", float64(first)/float64(s.Rows))
 		return nil
 	})
 	if err != nil {
@@ -235,8 +267,8 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 	s.sampled = sampled.rows
 	for i, c := range columns {
 		s.Columns = append(s.Columns, c.finish())
-		s.Columns[i].sample = newSample(sampled.cells[i], c.reading)
-		s.Columns[i].trialCells, s.Columns[i].reading = s.trials.cells[i], c.reading
+		s.Columns[i].sample = newSample(sampled.column(i), c.reading)
+		s.Columns[i].position, s.Columns[i].reading = i, c.reading
 		if d := s.Columns[len(s.Columns)-1].decision; d != nil {
 			s.Decisions = append(s.Decisions, *d)
 		}

@@ -20,15 +20,7 @@ const trialRows, trialCells, trialBytes, trialOutputs = 1 << 16, 6_000_000, 64 <
 // newTrialSampler returns a sampler of whole cells.
 func (s *Survey) newTrialSampler(columns int) *reservoirSampler {
 	size := min(trialRows, trialCells/int64(max(columns, 1)), trialBytes/(1+s.Bytes/s.Rows))
-	return &reservoirSampler{size: uint64(max(1, size)), cellBytes: math.MaxInt, cells: make([][]string, columns)}
-}
-
-// releaseTrials frees the sampled cells, which the garbage collector would otherwise scan again and again in training.
-func (s *Survey) releaseTrials() {
-	s.trials = nil
-	for i := range s.Columns {
-		s.Columns[i].trialCells = nil
-	}
+	return &reservoirSampler{size: uint64(max(1, size)), cellBytes: math.MaxInt}
 }
 
 // trialSample is a sample of the rows that a job trains on.
@@ -57,7 +49,7 @@ func (s *Survey) trialSample(j *job.Job, outputs int) *trialSample {
 		}
 	}
 	for i, row := range t.rows {
-		if data.Split == nil {
+		if data.Split == nil && !s.IsSample() { // an excerpt does not know the numbers of its rows
 			counts[i] -= plan.HeldOutCount(s.trials.rows[row], counts[i], s.Rows, data.Holdout, data.Fold)
 		}
 		total += counts[i]
@@ -69,7 +61,7 @@ func (s *Survey) trialSample(j *job.Job, outputs int) *trialSample {
 		chance := float64(float64(scramble(uint64(row))>>40) / (1 << 24))
 		kept = append(kept, slices.Repeat([]int{row}, int(float64(counts[i])/step+chance))...)
 	}
-	t.rows, t.scale = kept, step*float64(s.trials.seen)/float64(len(s.trials.rows))
+	t.rows, t.scale = kept, s.scale*step*float64(s.trials.seen)/float64(len(s.trials.rows))
 	return t
 }
 
@@ -87,7 +79,7 @@ func (t *trialSample) followSplit(data *job.Data) {
 		folds.By, folds.Reading = "time", cmp.Or(data.Read[c.Name], string(c.reading))
 	}
 	cells := &table.Batch{Rows: len(t.rows), Columns: []table.Column{{Kind: table.Text}}}
-	for _, text := range c.trialCells {
+	for _, text := range t.survey.trials.column(c.position) {
 		cells.Columns[0].AddText([]byte(cmp.Or(text, "NA")))
 	}
 	keys := datastats.NewSplitKeys(&feature.Spec{Missing: data.Missing}, folds)
@@ -121,11 +113,20 @@ func (t *trialSample) column(name string) sampledColumn {
 	if c == nil {
 		return sampledColumn{}
 	}
-	return newSample(pick(c.trialCells, t.rows), c.reading)
+	cells := make([]string, len(t.rows))
+	for i, row := range t.rows {
+		cells[i] = t.survey.trials.cell(row, c.position)
+	}
+	return newSample(cells, c.reading)
 }
 
 // csv returns the sample as the text of a csv file.
 func (t *trialSample) csv() (text []byte) {
+	size := 0
+	for _, row := range t.rows {
+		size += len(t.survey.trials.packed[row])
+	}
+	text = make([]byte, 0, size)
 	line := func(cellOf func(c *Column) string) {
 		for i := range t.survey.Columns {
 			cell := cellOf(&t.survey.Columns[i])
@@ -139,7 +140,7 @@ func (t *trialSample) csv() (text []byte) {
 			if t.counts != "" && c.Name == t.counts {
 				return "1"
 			}
-			return c.trialCells[row]
+			return t.survey.trials.cell(row, c.position)
 		})
 	}
 	return text

@@ -186,6 +186,28 @@ func (d *jobDraft) split() {
 	}
 }
 
+// negligibleHoldout is the share of the rows that adds too little to a model to be worth a refit.
+const negligibleHoldout = 0.03
+
+// sufficientHoldout returns the share of random rows that measures a model well. It is 1 for other holdouts, and where
+// the rows of the rarest class are not known.
+func (d *jobDraft) sufficientHoldout() float64 {
+	// The metrics of a class with enoughOfClass rows have a relative standard error of about 1%.
+	const enoughRows, enoughOfClass, steps = 100_000, 10_000, 10_000
+	given := &d.given.Data
+	random := given.Split == nil && !d.groups.heldOut && d.splitTime() == nil
+	if !d.supervised() || !random || given.Holdout > 0 || given.Fold > 0 || d.mapsLabel() {
+		return 1
+	}
+	label := d.survey.Label.Values
+	rarest := label.Values - label.Top[0].Rows // a quantity may be 0 in nearly all rows
+	if d.goal.kind == "softmax" || !label.isNumeric() || label.Distinct <= fewClasses {
+		rarest = label.rarest
+	}
+	share := max(enoughRows/float64(label.Values), enoughOfClass/float64(max(1, rarest)))
+	return math.Ceil(share*steps) / steps
+}
+
 // trainingRows returns the sampled rows that have a label and are not held out, at random or as the latest ones. Only
 // their labels may help to choose the features and the kind of model. Under a split by group, or one that the user gives,
 // the held-out rows are not known before the job runs, so all labeled rows are returned.

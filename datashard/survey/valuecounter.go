@@ -17,6 +17,9 @@ const maxBytes = 128 << 20
 // shownBytes is how much is kept of the text of a value.
 const shownBytes = 64
 
+// mostRuns is the number of runs from which estimateDistinct takes a value for common.
+const mostRuns = 4
+
 // memoryBudget is the memory that the value counts of all columns share.
 type memoryBudget struct{ left int64 }
 
@@ -27,8 +30,10 @@ type valueEntry struct {
 	hash  uint64
 	rows  int64
 	info  cellInfo
-	start int // of its text
-	size  int // of its text, up to shownBytes
+	start int32 // of its text
+	size  int32 // of its text, up to shownBytes
+	// In an excerpt, runs counts the runs that have the value, up to mostRuns. at is the cell at which it last grew.
+	runs, at uint32
 }
 
 // valueCounter counts the values of a column in an open-addressing table of their 64-bit hashes. Among 100,000 values,
@@ -42,6 +47,9 @@ type valueCounter struct {
 	entries []valueEntry
 	text    []byte
 	sketch  *stats.HyperLogLog // nil until the table is full
+
+	// These count cells, including missing ones, for estimateDistinct. A run has about runGap of them.
+	cells, lastInsert, runGap uint32
 }
 
 // positionMask selects the bits of a slot that hold the position in entries. It must exceed maxDistinct.
@@ -56,7 +64,11 @@ func (t *valueCounter) count(hash uint64) bool {
 	}
 	i, found := t.find(hash)
 	if found {
-		t.entries[t.slots[i]&positionMask-1].rows++
+		e := &t.entries[t.slots[i]&positionMask-1]
+		e.rows++
+		if e.runs < mostRuns && t.cells-e.at >= t.runGap {
+			e.runs, e.at = e.runs+1, t.cells
+		}
 	}
 	return found
 }
@@ -94,7 +106,9 @@ func (t *valueCounter) insert(hash uint64, cell []byte, a cellInfo) bool {
 	if len(t.entries) == cap(t.entries) { // append grows in smaller steps, which leaves more garbage
 		t.entries = slices.Grow(t.entries, 16+len(t.entries)/2)
 	}
-	t.entries = append(t.entries, valueEntry{hash: hash, rows: 1, info: a, start: len(t.text), size: size})
+	t.entries = append(t.entries, valueEntry{hash: hash, rows: 1, info: a, start: int32(len(t.text)), size: int32(size),
+		runs: 1, at: t.cells})
+	t.lastInsert = t.cells
 	t.slots[i] = hash&^positionMask | uint64(len(t.entries))
 	t.text = append(t.text, cell[:size]...)
 	return true

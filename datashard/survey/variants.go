@@ -38,7 +38,7 @@ func (x *Draft) Variants(j *job.Job) (space selection.Space, sample []byte) {
 	if d.goal.kind == "softmax" {
 		space.Outputs = int(d.survey.Label.Values.Distinct)
 	}
-	defer d.survey.releaseTrials()
+	defer func() { d.survey.trials = nil }() // training needs the memory
 	t := d.survey.trialSample(j, space.Outputs)
 	if space.Rows = len(t.rows); space.Rows < max(leastTrialRows, leastClassRows*space.Outputs) {
 		return space, nil

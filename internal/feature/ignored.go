@@ -184,6 +184,9 @@ func TooManyIDs(column string, n coltype.CategoryStats, rows int64) *coltype.Dec
 	return &coltype.Decision{Column: column, As: cell.AsIgnored, Rows: rows, Why: whyTooMany(column)}
 }
 
+// FitsDictionary reports whether a categorical feature that a job lists may have so many distinct values.
+func FitsDictionary(distinct int64) bool { return distinct <= maxCategories }
+
 func whyTooMany(column string) string {
 	return fmt.Sprintf("it has too many distinct values for one-hot encoding: use it with data.hash or {category: %s} in data.features, or leave it out with {ignore: %s}", column, column)
 }

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"parley/internal/process/panics"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// draftProgress shows what a draft is doing. It follows a clock of its own, since a single step may take minutes.
+type draftProgress struct {
+	step atomic.Pointer[draftStep]
+	stop func() // ends the output; nothing else may use the progress before that
+}
+
+// draftStep is a step of a draft, of which a share is done. The share is 0 if it is not known.
+type draftStep struct {
+	name  string
+	share float64
+	began time.Time
+}
+
+// A draft that is done before firstDraftLine prints no plain line.
+const firstDraftLine, nextDraftLine = 2 * time.Second, 20 * time.Second
+
+// watchDraft starts to show steps, beginning with the named one. The first plain line comes after wait.
+func (p *progress) watchDraft(name string, wait time.Duration) *draftProgress {
+	d, done := new(draftProgress), make(chan struct{})
+	d.step.Store(&draftStep{name: name, began: time.Now()})
+	var group panics.WaitGroup
+	group.Go(func() {
+		defer p.erase()
+		for due := time.Now().Add(wait); ; {
+			step := d.step.Load()
+			p.show(progressBar(&parleyv1.JobStatus{Progress: &step.share}) + step.String())
+			if !p.live && !time.Now().Before(due) {
+				p.line("%s", step.String())
+				due = time.Now().Add(nextDraftLine)
+			}
+			select {
+			case <-done:
+				return
+			case <-time.After(200 * time.Millisecond):
+			}
+		}
+	})
+	d.stop = func() { close(done); group.Wait() }
+	return d
+}
+
+// report sets the current step. Any goroutine may call it.
+func (d *draftProgress) report(name string, share float64) {
+	step := *d.step.Load()
+	if step.name != name || share == 0 {
+		step.name, step.began = name, time.Now()
+	}
+	step.share = min(1, share)
+	d.step.Store(&step)
+}
+
+func (s *draftStep) String() string {
+	text := "drafting the job: " + s.name
+	if s.share <= 0 {
+		return text
+	}
+	left := time.Duration(float64(time.Since(s.began)) * (1/s.share - 1))
+	return fmt.Sprintf("%s, %.0f%%, about %v left", text, 100*s.share, left.Round(time.Second))
+}

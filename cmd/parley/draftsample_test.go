@@ -1,0 +1,85 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"parley/datashard/survey"
+)
+
+// smallSample is the environment variable with which a command samples data of more than 50,000 rows.
+const smallSample = "PARLEY_TEST_SMALL_SAMPLE"
+
+func init() {
+	if os.Getenv(smallSample) != "" {
+		survey.DraftLimit.Rows = 50_000
+	}
+}
+
+// TestDraftFromASample trains on two files that are sorted by label. A few rows in the last one are unlike the others,
+// and lie between the runs of the sample.
+func TestDraftFromASample(t *testing.T) {
+	longTest(t)
+	const rows = 27_500
+	for name, c := range map[string]struct {
+		first, last, odd string
+		oddRows          int
+		redraft          bool
+		probe, want      string
+	}{
+		"a third class":     {"1,0,,no", "2,0,,yes", "9,0,,odd", 200, true, "9,0,", "odd"},
+		"an unmapped class": {"1,0,,u", "2,0,,t", "9,0,,odd", 5, true, "9,0,", "odd"},
+		"a notation":        {"1,0,,no", "2,0,,yes", "2nd,0,,yes", 200, true, "2,0,", "yes"},
+		"a few bad rows":    {"1,0,,no", "2,0,,yes", "2", 3, false, "2,0,", "yes"},
+		"a constant column": {"1,0,,no", "2,0,,yes", "1,1,,yes", 200, false, "1,1,", "yes"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPlace(t)
+			p.env = append(p.env, smallSample+"=1")
+			p.writeGenerated("t1.csv", "x,flag,note,y", rows, func(int, *rand.Rand) string { return c.first })
+			p.writeGenerated("t2.csv", "x,flag,note,y", rows, func(i int, _ *rand.Rand) string {
+				if at := i - (rows - 1000); 0 <= at && at < c.oddRows {
+					return c.odd
+				}
+				return c.last
+			})
+			args := []string{"train", "t*.csv", "--label=y", "--model=gam", "data.refit=false", "output=out", "--resume"}
+			o := p.run(args...)
+			if o.code != exitDone || !strings.Contains(o.stderr, "missing in every sampled row") ||
+				strings.Contains(o.stderr, "drafted again") != c.redraft {
+				t.Fatalf("exit code %d:\n%s", o.code, o.stderr)
+			}
+			if o := p.run(args...); o.code != exitDone || !strings.Contains(o.stderr, "already finished") {
+				t.Errorf("the repeated command has the exit code %d:\n%s", o.code, o.stderr)
+			}
+			p.write("new.csv", fmt.Sprintf("x,flag,note\n%s\n", c.probe))
+			args = []string{"predict", "out", "new.csv"}
+			if c.want == "yes" {
+				args = append(args, "--threshold=0.5")
+			}
+			if o := p.run(args...); o.stdout != c.want+"\n" {
+				t.Errorf("the prediction is %q, want %s\n%s", o.stdout, c.want, o.stderr)
+			}
+		})
+	}
+}
+
+func TestDraftProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		watch := (&progress{out: &out}).watchDraft("sampling", firstDraftLine)
+		time.Sleep(3 * time.Second)
+		watch.report("sampling", 0.25)
+		time.Sleep(27 * time.Second)
+		watch.stop()
+		want := "drafting the job: sampling\ndrafting the job: sampling, 25%, about 1m6s left\n"
+		if out.String() != want {
+			t.Errorf("got %q, want %q", out.String(), want)
+		}
+	})
+}

@@ -1,0 +1,141 @@
+package survey
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"parley/datashard"
+	"parley/internal/linalg"
+)
+
+// DraftLimit is the size of a dataset beyond which a draft reads only an excerpt (docs/adr/0054-model-selection.md).
+var DraftLimit = datashard.ExcerptLimit{Rows: 1_000_000, Cells: 40_000_000, Bytes: 512 << 20}
+
+// IsSample reports whether the survey has read only an excerpt. Its counts are then estimates for the whole data, but
+// Files, Bytes, SHA256 and Places describe the excerpt.
+func (s *Survey) IsSample() bool { return s.scale > 1 }
+
+// profileExcerpt returns the survey of an excerpt, or nil if all rows have to be read. That is so if the excerpt has
+// too few rows or a single class, or if anything is wrong with it, since only the files have the line numbers for a
+// message.
+func (p Profiler) profileExcerpt(ctx context.Context, source datashard.Source,
+	options datashard.Options) (*Survey, error) {
+	progress := func(share float64) { p.Progress("sampling", share) }
+	d, err := open(source, func(source datashard.Source) (*datashard.Scanner, error) {
+		return datashard.OpenExcerpt(ctx, source, options, p.Limit, progress)
+	})
+	if err != nil {
+		return nil, context.Cause(ctx)
+	}
+	defer d.Close() // read only
+	if err := p.checkLabel(source, d); err != nil {
+		return nil, err
+	}
+	// A filter must leave a fifth of the excerpt.
+	leastRows := min(p.Limit.Rows, p.Limit.Cells/int64(max(1, len(d.Schema().Columns())))) / 20
+	scan, err := d.Scan(ctx)
+	if err != nil || source.Where != "" && scan.Manifest.Rows < leastRows {
+		return nil, context.Cause(ctx)
+	}
+	s, err := p.profileRows(ctx, source, d, scan.Manifest)
+	if err != nil || !s.IsSample() || s.BadRows > s.Rows/20 || s.lacksClasses(p.Label) {
+		return nil, context.Cause(ctx)
+	}
+	return s, p.setLabel(s)
+}
+
+// lacksClasses reports whether the label has fewer than two values. If it is not given, a column with a label's name
+// counts.
+func (s *Survey) lacksClasses(label string) bool {
+	if s.Sparse != nil {
+		return s.Sparse.Labels.Distinct < 2
+	}
+	return slices.ContainsFunc(s.Columns, func(c Column) bool {
+		if label == "" {
+			return c.Distinct < 2 && slices.Contains(outcomeNames, plainName(c.Name))
+		}
+		return c.Distinct < 2 && c.Name == label
+	})
+}
+
+// extrapolate turns the counts of an excerpt into estimates for the whole data.
+func (s *Survey) extrapolate() {
+	grow := func(counts ...*int64) {
+		for _, n := range counts {
+			*n = int64(math.Round(float64(*n) * s.scale))
+		}
+	}
+	column := func(c *Column) {
+		grow(&c.Values, &c.Missing, &c.NotNumbers, &c.mismatches, &c.negatives)
+		grow(&c.infinite[0], &c.infinite[1], &c.rarest)
+		for i := range c.Top {
+			grow(&c.Top[i].Rows)
+		}
+		for i := 0; c.classes != nil && i < len(c.classes.counts); i++ {
+			grow(&c.classes.counts[i].Rows)
+		}
+	}
+	grow(&s.Rows, &s.BadRows)
+	for i := range s.Columns {
+		column(&s.Columns[i])
+	}
+	if s.Sparse != nil {
+		column(&s.Sparse.Labels)
+	}
+}
+
+// estimateDistinct estimates the distinct values of the whole data from an excerpt, in which the column has the given
+// numbers of distinct values and of cells. It counts the runs of each value instead of its rows, since a value that
+// fills one place of a sorted file says nothing about the others.
+func (t *valueCounter) estimateDistinct(distinct, cells int64, scale float64) int64 {
+	all := math.Round(float64(cells) * scale)
+	if t.isUnique() {
+		return int64(all)
+	}
+	var f [mostRuns + 1]float64
+	for i := range t.entries {
+		f[t.entries[i].runs]++
+	}
+	// A full table lacks the values whose runs all came late.
+	late := 1 - float64(t.lastInsert)/float64(t.cells)
+	for k, missed := 1, late; k < len(f) && t.sketch != nil; k++ {
+		f[k] /= 1 - missed
+		missed = float64(missed * late)
+	}
+	return int64(min(all, float64(distinct)+unseenValues(f[1], f[2], f[3], scale-1)))
+}
+
+// unseenValues estimates how many new values t further samples would have, if f1, f2 and f3 values occur once, twice
+// and three times in one. In Fisher's model of species the frequencies have a gamma distribution, which includes
+// Zipf's law: (k+1) f(k+1) / f(k) = (k+a) p. If they are even, p is 0, and Chao's estimator for a finite population
+// applies.
+func unseenValues(f1, f2, f3, t float64) float64 {
+	if f1 == 0 {
+		return 0
+	}
+	ratio := 2 * f2 / f1
+	p := min(1, 3*f3/max(1, f2)-ratio)
+	if p <= 0 {
+		return f1 / (ratio + 1/t)
+	}
+	a := cmp.Or(ratio/p-1, 1e-6)
+	return f1 * (1 - linalg.Exp(-a*linalg.Log(1+float64(p*t)))) / (a * p)
+}
+
+// isUnique reports whether no counted value has recurred.
+func (t *valueCounter) isUnique() bool {
+	return len(t.entries) > 0 && !slices.ContainsFunc(t.entries, func(e valueEntry) bool { return e.rows > 1 })
+}
+
+// allowedBadRows returns data.quality.max_bad_rows. After a sample it leaves room for three standard errors, and for
+// bad rows that are too rare to be sampled. But a map of the classes makes bad rows of a further class, which must not
+// be lost.
+func (d *jobDraft) allowedBadRows() int64 {
+	n, scale := d.badRows(), d.survey.scale
+	if !d.survey.IsSample() || n == 0 && d.goal.option != "" {
+		return n
+	}
+	return n + int64(3*(math.Sqrt(float64(n)*scale)+scale))
+}
