@@ -248,7 +248,9 @@ func (c *axisChooser) categorical(s *feature.Span) basis.Axis {
 		a.Levels, a.Ordered = s.Order, len(s.Order)
 	} else {
 		for level := range s.End - s.First {
-			a.Levels = append(a.Levels, level)
+			if int(level) < most || c.count(s.First+level) > 0 { // the others cannot be chosen, and may be millions
+				a.Levels = append(a.Levels, level)
+			}
 		}
 		slices.SortStableFunc(a.Levels, func(x, y uint32) int { return c.count(s.First+y) - c.count(s.First+x) })
 		a.Levels = slices.Clone(a.Levels[:min(len(a.Levels), most)])

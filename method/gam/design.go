@@ -6,6 +6,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/numeric/basis"
 	"parley/internal/rows/batch"
+	"parley/internal/storage/rowstore"
 )
 
 // design holds training rows in the form that the kernels need, with each row's position on every axis precomputed.
@@ -74,19 +75,18 @@ func (d *design) locate(l *basis.Locator, rows *batch.CSR, kept []int) {
 	})
 }
 
-// reset empties d, and keeps its memory.
-func (d *design) reset() {
-	d.labels, d.weights, d.offsets = d.labels[:0], d.weights[:0], d.offsets[:0]
-	for a := range d.places {
-		d.places[a] = d.places[a][:0]
-	}
-	d.plain.Offsets, d.plain.Columns, d.plain.Values = d.plain.Offsets[:min(1, len(d.plain.Offsets))], d.plain.Columns[:0], d.plain.Values[:0]
+// Code implements rowstore.Value.
+func (d *design) Code(c *rowstore.Codec) {
+	rowstore.Array(c, &d.labels)
+	rowstore.Array(c, &d.weights)
+	rowstore.Array(c, &d.offsets)
+	rowstore.List(c, &d.places, rowstore.Array[basis.Place])
+	rowstore.Array(c, &d.plain.Offsets)
+	rowstore.Array(c, &d.plain.Columns)
+	rowstore.Array(c, &d.plain.Values)
 }
 
 func (d *design) rows() int { return len(d.labels) }
-
-// bytes estimates the memory that the rows take.
-func (d *design) bytes() int { return d.rows()*(24+4*len(d.places)) + 8*len(d.plain.Columns) }
 
 // row returns the columns and values of row i of d.plain.
 func (d *design) row(i int) ([]uint32, []float32) {

@@ -55,7 +55,7 @@ type output struct {
 	curvature  float64   // the sum of hessians
 	lines      part      // the bias, and the slope of each curve
 	gram       []float64 // the Hessian of lines; nil if it must be recomputed
-	columns    []float64 // the ordinary weight of each column; the groups' parameters are subslices of it
+	columns    []float64 // the ordinary weight of each searched column; the groups' parameters are subslices of it
 	groups     []part
 	terms      []*term
 	dispersion float64
@@ -115,11 +115,11 @@ func (p *problem) newFit(fold uint8) *fit {
 		}
 	}
 	for k := range p.layout.outputs {
-		o := &output{margins: slices.Clone(p.offsets), columns: make([]float64, p.Columns), lines: part{w: make([]float64, 1+len(p.lines))}}
+		o := &output{margins: slices.Clone(p.offsets), columns: make([]float64, len(p.searched)), lines: part{w: make([]float64, 1+len(p.lines))}}
 		for i := range o.margins {
 			o.margins[i] += p.null[k]
 		}
-		for _, g := range p.Groups {
+		for _, g := range p.searchedGroups {
 			o.groups = append(o.groups, part{w: o.columns[g.First:g.End]})
 		}
 		if f.outputs = append(f.outputs, o); p.multinomial {
@@ -140,7 +140,7 @@ func (f *fit) clone() *fit {
 	for _, from := range f.outputs {
 		o := *from
 		o.margins, o.columns, o.lines.w, o.groups, o.terms = slices.Clone(o.margins), slices.Clone(o.columns), slices.Clone(o.lines.w), slices.Clone(o.groups), nil
-		for i, g := range f.Groups {
+		for i, g := range f.searchedGroups {
 			o.groups[i].w = o.columns[g.First:g.End]
 		}
 		for _, t := range from.terms {

@@ -33,16 +33,17 @@ type Method struct {
 	ps.DenseMethod
 	*layout
 	tolerance float64
+	staged    bool // see sectionsOf
 }
 
 // New returns the method of a job.
 func New(j *job.Job) Method {
 	b := j.Model.Basis
-	return Method{layout: newLayout(b, len(b.Slopes), j.Model.RawPenalty), tolerance: j.Run.Tolerance}
+	l := newLayout(b, len(b.Slopes), j.Model.RawPenalty)
+	return Method{layout: l, tolerance: j.Run.Tolerance, staged: int(b.Columns)*l.outputs > unstagedWeights}
 }
 
-// totals are the float64 values at the end of a contribution. Before them comes the gradient. In the first round, the
-// gradient is followed by the starting point, which only worker 0 sends, and by the Hessians.
+// totals are the float64 values at the end of a contribution, after its sections.
 type totals struct{ loss, weight float64 }
 
 func (t *totals) fields() record.Fields { return record.Fields{&t.loss, &t.weight} }
@@ -51,12 +52,43 @@ func (t *totals) fields() record.Fields { return record.Fields{&t.loss, &t.weigh
 // the four off-diagonal entries of each effect's stencil.
 func (l *layout) hessians() int { return l.each + 4*l.Effects() }
 
+// sections says which vectors the contributions to a round have. They come in this order. Only worker 0 sends the
+// starting point, and the others send zeros in its place.
+type sections struct{ gradient, start, hessians bool }
+
+// sectionsOf returns the sections of a round. The first step needs all three. If they are too large for one message,
+// the method is staged: each of them gets a round of its own, at the same point.
+func (m Method) sectionsOf(round param.Round) sections {
+	return sections{gradient: round >= m.firstStep(), start: round == 0, hessians: round == m.firstStep()/2}
+}
+
+// firstStep returns the round after which the point first moves.
+func (m Method) firstStep() param.Round {
+	if m.staged {
+		return 2
+	}
+	return 0
+}
+
+// ends returns where each section ends in a contribution to a round. Those that it lacks are empty.
+func (m Method) ends(round param.Round) (gradient, start, hessians int) {
+	s := m.sectionsOf(round)
+	if s.gradient {
+		gradient = m.parameters()
+	}
+	if s.start {
+		start = m.parameters()
+	}
+	if s.hessians {
+		hessians = m.outputs * m.hessians()
+	}
+	return gradient, gradient + start, gradient + start + hessians
+}
+
 // floats returns the number of float32 values in a contribution to the given round.
 func (m Method) floats(round param.Round) int {
-	if round > 0 {
-		return m.parameters()
-	}
-	return 2*m.parameters() + m.outputs*m.hessians()
+	_, _, end := m.ends(round)
+	return end
 }
 
 // Server returns the part of the method that runs on the parameter server, which is m itself.

@@ -8,6 +8,28 @@ import (
 	"parley/internal/numeric/basis"
 )
 
+// compact renumbers the columns of the index, and returns their former numbers and the renumbered groups. With drop, it
+// leaves out the empty columns of groups, whose weights would stay 0, but a large group stays large.
+func (x *columnIndex) compact(groups []basis.Group, drop bool) (kept []uint32, renumbered []basis.Group) {
+	var offsets []uint32
+	next := uint32(0)
+	advance := func(end uint32, all bool) uint32 {
+		for ; next < end; next++ {
+			if all || x.count(next) > 0 {
+				kept, offsets = append(kept, next), append(offsets, x.offsets[next])
+			}
+		}
+		return uint32(len(kept))
+	}
+	for _, g := range groups {
+		first := advance(g.First, true)
+		advance(min(g.End, g.First+largeGroup), true)
+		renumbered = append(renumbered, basis.Group{First: first, End: advance(g.End, !drop)})
+	}
+	x.offsets = append(offsets, x.offsets[next])
+	return kept, renumbered
+}
+
 // coarseToFine returns the indexes of the groups, those with the most rows per column first. Backfitting is very slow
 // to move an effect from one group to another. In this order, a category gets the effect that its crosses have in
 // common, as it does at the optimum.
@@ -74,7 +96,7 @@ func (s *solver) solveGroup(index int) {
 	if entries := s.oneHots[index]; entries != nil {
 		s.descendByRow(d, entries)
 	} else {
-		s.descendByColumn(d, s.Groups[index].First)
+		s.descendByColumn(d, s.searchedGroups[index].First)
 	}
 	if updates > 0 && d.sumFreedom > 0 {
 		s.update(p, d.sumFreedom, d.sumRoughness)

@@ -119,7 +119,7 @@ func (l *layout) addToFeature(w []float64, axis int, values []float64) {
 	a := &l.Axes[axis]
 	if !a.Numeric() {
 		for level := range a.End - a.First {
-			w[a.First+level] += values[a.NodeOf(level)]
+			w[a.First+level] += values[l.PlaceOfEntry(axis, a.First+level, 1).Node()]
 		}
 		return
 	}

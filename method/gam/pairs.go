@@ -115,9 +115,9 @@ func (f *fit) effectSizes() map[uint32]float64 {
 				sizes[a.First] += float64(float64(x*x) * float64(a.Shares[j]))
 			}
 		}
-		for _, g := range f.Groups {
+		for i, g := range f.searchedGroups {
 			for c, x := range o.columns[g.First:g.End] {
-				sizes[g.First] += float64(float64(x*x)*float64(f.byColumn.count(g.First+uint32(c)))) / float64(f.rows())
+				sizes[f.Groups[i].First] += float64(float64(x*x)*float64(f.byColumn.count(g.First+uint32(c)))) / float64(f.rows())
 			}
 		}
 	}

@@ -18,7 +18,12 @@ import (
 const (
 	// maxWeights and maxEffects limit the linear weights and the effects of all outputs together, so that a round's
 	// parameters fit in one message.
-	maxWeights, maxEffects = 1 << 21, 1 << 19
+	maxWeights, maxEffects = 14_000_000, 1 << 19
+	// A model of more than unstagedWeights is staged (see Method.sectionsOf).
+	unstagedWeights = 1 << 22
+	// maxSearched limits the weights that the search fits, and so its time and the size of the starting point. If a model
+	// has more, the search leaves out the columns that the sample lacks.
+	maxSearched = 1 << 21
 	// maxOutputs limits the classes, and maxPenalties the terms of all classes together. The job stores a penalty for
 	// each, and must stay below its size limit.
 	maxOutputs, maxPenalties = 128, 40_000
@@ -55,20 +60,23 @@ type Sample struct {
 // problem is the prepared sample, which all fits share and none of them changes.
 type problem struct {
 	*design
-	*layout     // has every candidate axis, but only the curves as terms
-	byColumn    *columnIndex
-	oneHots     [][]entry   // for each group, the result of columnIndex.oneHot
-	groupOrder  []int       // the order in which a sweep solves for the groups
-	pooled      bool        // the penalties of the groups are estimated, and needsPooling holds
-	lineColumns [][]float64 // a column of ones for the bias, then each curve's line at each row
-	folds       []uint8
-	times       []*feature.Span // the time features that get a forecast
-	loss        objective.Function
-	measure     objective.Function // loss without smoothing, by which fits are compared
-	smoothing   float64            // the smoothing width of the pinball loss, which search.sharpen narrows
-	null        []float64          // the margin of each output under the null model
-	classLabels []float32          // the label of each output's class; nil if there is one output
-	multinomial bool
+	*layout // has every candidate axis, but only the curves as terms
+	// byColumn and the fits number the columns by their positions in searched, and so does searchedGroups.
+	searched       []uint32
+	searchedGroups []basis.Group
+	byColumn       *columnIndex
+	oneHots        [][]entry   // for each group, the result of columnIndex.oneHot
+	groupOrder     []int       // the order in which a sweep solves for the groups
+	pooled         bool        // the penalties of the groups are estimated, and needsPooling holds
+	lineColumns    [][]float64 // a column of ones for the bias, then each curve's line at each row
+	folds          []uint8
+	times          []*feature.Span // the time features that get a forecast
+	loss           objective.Function
+	measure        objective.Function // loss without smoothing, by which fits are compared
+	smoothing      float64            // the smoothing width of the pinball loss, which search.sharpen narrows
+	null           []float64          // the margin of each output under the null model
+	classLabels    []float32          // the label of each output's class; nil if there is one output
+	multinomial    bool
 	// forecastsSplit says that the data is split by a datetime that gets a forecast, so that the validation rows are
 	// the latest.
 	forecastsSplit bool
@@ -87,8 +95,7 @@ type problem struct {
 func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 	byName := slices.ContainsFunc(s.Spans, func(x feature.Span) bool { return x.Spline != 0 || x.Monotone != 0 })
 	plain := &plan.AdditiveSearch{Basis: &basis.Basis{Columns: uint32(s.Plan.Train.Columns)}}
-	if columns, width := s.Plan.Train.Columns, s.Plan.Width; columns*int64(width) > maxWeights || width > maxOutputs {
-		why := fmt.Sprintf("an additive model has at most %d classes and %d weights, and this one would have %d and %d", maxOutputs, maxWeights, width, columns*int64(width))
+	if why := s.exceededLimit(); why != "" {
 		if byName {
 			return nil, param.Errorf(param.Invalid, "%s: raise min_count of the features with the most categories, or remove spline and monotone", why)
 		}
@@ -112,6 +119,28 @@ func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 	plain.Basis.Axes = found.Basis.Axes // keep the axes, whose shares describe the data
 	plain.Summary = "the model is linear, since curves and pairs do not clearly lower the validation loss"
 	return plain, nil
+}
+
+// exceededLimit says why the data is too large for an additive model, or returns "" if it is not.
+func (s *Sample) exceededLimit() string {
+	width, most := s.Plan.Width, int64(maxWeights)
+	weights := s.Plan.Train.Columns * int64(width)
+	if s.Plan.Job.Run.Stop != nil { // it would take the first rounds of a staged method for a lack of progress
+		most = unstagedWeights
+	}
+	if weights > most || width > maxOutputs {
+		return fmt.Sprintf("an additive model has at most %d classes and %d weights, and this one would have %d and %d",
+			maxOutputs, most, width, weights)
+	}
+	if weights <= maxSearched {
+		return ""
+	}
+	used := batch.NewColumnIndex(s.Plan.Train.Columns)
+	used.Mark(s.Rows.Columns)
+	if n := len(used.Number()) * width; n > maxSearched {
+		return fmt.Sprintf("the sample of an additive model uses at most %d weights, and this one would use %d", maxSearched, n)
+	}
+	return ""
 }
 
 // problem prepares the sample for the search. It returns nil if there is nothing to choose: no feature can have a curve
@@ -180,9 +209,12 @@ func (s *Sample) folds(rows *batch.CSR) (folds []uint8) {
 // setGroups prepares what the solver needs for the groups.
 func (p *problem) setGroups() {
 	p.byColumn = indexColumns(&p.plain, int(p.Columns))
+	p.searched, p.searchedGroups = p.byColumn.compact(p.Groups, int(p.Columns)*p.outputs > maxSearched)
 	p.oneHots = make([][]entry, len(p.Groups))
-	parallel.Do(len(p.Groups), len(p.byColumn.rows), func(i int) { p.oneHots[i] = p.byColumn.oneHot(&p.Groups[i], p.rows()) })
-	p.groupOrder, p.pooled = p.byColumn.coarseToFine(p.Groups), p.l2 == 0 && needsPooling(p.Groups)
+	parallel.Do(len(p.Groups), len(p.byColumn.rows), func(i int) {
+		p.oneHots[i] = p.byColumn.oneHot(&p.searchedGroups[i], p.rows())
+	})
+	p.groupOrder, p.pooled = p.byColumn.coarseToFine(p.searchedGroups), p.l2 == 0 && needsPooling(p.Groups)
 }
 
 func (p *problem) setLineColumns() {

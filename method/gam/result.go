@@ -24,7 +24,9 @@ func (s *search) result() *plan.AdditiveSearch {
 	all := make([]float64, l.parameters())
 	for k, o := range f.outputs {
 		w := l.output(all, k)
-		copy(w, o.columns)
+		for i, column := range f.searched {
+			w[column] = o.columns[i]
+		}
 		w[len(w)-1], b.Slopes = o.lines.w[0], append(b.Slopes, rounded(f.strength(&o.lines)))
 		for curve := range l.lines {
 			w[l.axis(curve).First] = o.lines.w[1+curve]
@@ -47,8 +49,36 @@ func (s *search) result() *plan.AdditiveSearch {
 	finished := slices.Clone(all)
 	l.setImportance(finished, f.design, s.plan.Scaling.LabelScale)
 	summary := s.summary(len(l.lines), len(pairs)) + f.setForecasts(l, all, finished)
-	start, _ := binary.Append(nil, binary.LittleEndian, linalg.Singles(all)) // cannot fail for a []float32
-	return &plan.AdditiveSearch{Basis: b, Start: start, Summary: summary}
+	return &plan.AdditiveSearch{Basis: b, Start: encodeStart(linalg.Singles(all)), Summary: summary}
+}
+
+// encodeStart returns the bytes of a starting point: all its values, or if that is shorter, the position and the value
+// of each nonzero. The length tells the two forms apart.
+func encodeStart(point []float32) (data []byte) {
+	for i, x := range point {
+		if bits := math.Float32bits(x); bits != 0 {
+			data = binary.LittleEndian.AppendUint64(data, uint64(i)<<32|uint64(bits))
+		}
+	}
+	if len(data) == 0 || len(data) >= 4*len(point) {
+		data, _ = binary.Append(nil, binary.LittleEndian, point) // cannot fail for a []float32
+	}
+	return data
+}
+
+// decodeStart is the inverse of encodeStart. It reports whether the data suits the length of the point.
+func decodeStart(point []float32, data []byte) bool {
+	if _, err := binary.Decode(data, binary.LittleEndian, point); err == nil {
+		return true
+	}
+	clear(point)
+	for pair := range slices.Chunk(data, 8) {
+		if len(pair) < 8 || int(binary.LittleEndian.Uint32(pair[4:])) >= len(point) {
+			return false
+		}
+		point[binary.LittleEndian.Uint32(pair[4:])] = math.Float32frombits(binary.LittleEndian.Uint32(pair))
+	}
+	return len(data) > 0
 }
 
 func (s *search) summary(curves, pairs int) string {

@@ -81,15 +81,19 @@ func (s *optimizer) Sums(round param.Round) (int, record.Fields) {
 
 // Step takes the loss and the gradient at the trial point, and chooses the next one.
 func (s *optimizer) Step(round param.Round, sums []float32) {
-	n := s.parameters()
-	if round == 0 {
-		copy(s.trial, linalg.Doubles(sums[n:2*n]))
-		copy(s.hessians, linalg.Doubles(sums[2*n:]))
+	gradientEnd, startEnd, _ := s.ends(round)
+	copy(s.trial, linalg.Doubles(sums[gradientEnd:startEnd]))
+	copy(s.hessians, linalg.Doubles(sums[startEnd:]))
+	s.rounded = nil
+	if round < s.firstStep() {
+		copy(s.best, s.trial)
+		s.objective = s.totals.loss + s.penalize(s.gradient, s.trial) // the first step overwrites the gradient
+		return
 	}
-	gradient := linalg.Doubles(sums[:n])
+	gradient := linalg.Doubles(sums[:gradientEnd])
 	objective := s.totals.loss + s.penalize(gradient, s.trial)
-	if round == 0 || objective < s.objective {
-		s.accept(objective, gradient, round == 0)
+	if first := round == s.firstStep(); first || objective < s.objective {
+		s.accept(objective, gradient, first)
 		converged := s.iterations >= window && linalg.Sum(s.gains[:]) < s.tolerance*s.Unit*s.totals.weight
 		s.done = converged || !(linalg.Dot(s.gradient, s.direction) < 0)
 	} else {
@@ -97,7 +101,6 @@ func (s *optimizer) Step(round param.Round, sums []float32) {
 		s.done = s.backtracks > maxBacktracks
 	}
 	s.setTrial()
-	s.rounded = nil
 }
 
 // Progress implements ps.ProgressReporter. Row weights have the mean 1, so the number of rows stands in for their sum.

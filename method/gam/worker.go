@@ -1,9 +1,7 @@
 package gam
 
 import (
-	"encoding/binary"
 	"math"
-	"slices"
 	"sync"
 
 	"parley/internal/linalg"
@@ -12,45 +10,41 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
+	"parley/internal/storage/rowstore"
 	"parley/method/gam/additive"
 	"parley/method/softmax"
 	"parley/trainer"
 )
 
-const (
-	// cacheBytes is the memory in which a trainer keeps its workers' rows between passes.
-	cacheBytes = 256 << 20
-	// blockRows is the approximate number of rows that are processed together, few enough to stay in the CPU cache.
-	blockRows = 2048
-)
+// blockRows is the approximate number of sparse rows that are processed together, few enough to stay in the CPU cache.
+const blockRows = 2048
 
 // workers is the trainer's side of the method, shared by all workers on one trainer. It implements trainer.FullBatch.
 type workers struct {
 	Method
 	trainer.DenseWorkers
+	host    *trainer.Host
+	sends   sections           // of the current round
 	single  objective.Function // the loss of a model with one output; nil if classes is set
 	classes *softmax.Model
 	point   []float32
 	cells   [][]float64 // the cell coefficients at point, by output and term; nil for unused terms
-	caches  sync.Map    // maps each param.Worker to its *rowCache
+	blocks  sync.Map    // maps each param.Worker to its []block, unless the host has coded blocks
 	passes  sync.Pool   // of *pass, for their memory
+	parts   trainer.BufferPool[float32]
 }
 
-// rowCache has as many of a worker's first blocks as fit in the cache. The others are loaded again in each pass.
-type rowCache struct {
-	blocks []block
-	shards int // the number of shards in the blocks
-}
-
-// block has the rows of some shards. trained counts their training rows, including those of weight 0, which design
-// omits.
+// block stands for the sparse rows of some shards.
 type block struct {
-	*design
-	trained int64
+	shards  []param.ShardID
+	trained int64 // the number of their training rows, including those of weight 0, which the design omits
+	design  *rowstore.Item
 }
 
 func newWorkers(m Method, h *trainer.Host) *workers {
-	w := &workers{Method: m, DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, cells: make([][]float64, m.outputs*len(m.shapes))}
+	w := &workers{Method: m, DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, host: h}
+	w.cells = make([][]float64, m.outputs*len(m.shapes))
 	w.passes.New = func() any { return &pass{workers: w, cellGradients: make([][]float64, len(w.cells))} }
 	switch model := h.Model().(type) {
 	case *additive.Model:
@@ -64,34 +58,40 @@ func newWorkers(m Method, h *trainer.Host) *workers {
 	return w
 }
 
-// Prepare fills a worker's cache.
+// WorkerBytes implements trainer.WorkerSizer. A worker has up to two sums and three pushed values for each parameter.
+func (w *workers) WorkerBytes() int64 { return int64(w.parameters()) * (2*8 + 3*4) }
+
+// Prepare puts a worker's rows into the host's store.
 func (w *workers) Prepare(a trainer.Assignment) error {
-	if _, ok := w.caches.Load(a.Worker()); ok {
+	if w.host.HasBlocks() {
+		return w.host.EachBlock(a, func(int, *coded.Block) {})
+	}
+	if _, ok := w.blocks.Load(a.Worker()); ok {
 		return nil
 	}
-	cache, shards := new(rowCache), w.Plan.Pass(a.Worker())
+	var blocks []block
 	var spare batch.RowBuffer
-	for room := cacheBytes / w.Plan.Job.Run.Workers; room > 0 && cache.shards < len(shards); {
-		b, n, err := w.load(a, new(design), shards[cache.shards:], &spare)
+	for shards := w.Plan.Pass(a.Worker()); len(shards) > 0; {
+		b, d, err := w.load(a, shards, &spare)
 		if err != nil {
 			return err
 		}
-		cache.blocks = append(cache.blocks, b)
-		cache.shards += n
-		room -= b.bytes()
+		b.design = w.host.Store().Put(d)
+		blocks, shards = append(blocks, b), shards[len(b.shards):]
 	}
-	w.caches.Store(a.Worker(), cache)
+	w.blocks.Store(a.Worker(), blocks)
 	return nil
 }
 
-// load fills d with a block of rows from the first of the shards, and returns the number of shards that it used.
-func (w *workers) load(a trainer.Assignment, d *design, shards []param.ShardID, spare *batch.RowBuffer) (b block, n int, err error) {
-	d.reset()
-	for b.design = d; n < len(shards) && d.rows() < blockRows; n++ {
+// load returns a block of the first few of some shards, and its rows.
+func (w *workers) load(a trainer.Assignment, shards []param.ShardID, spare *batch.RowBuffer) (block, *design, error) {
+	b, d := block{}, new(design)
+	for n := 0; n < len(shards) && d.rows() < blockRows; n++ {
 		rows, err := a.Load(shards[n], spare)
 		if err != nil {
-			return b, 0, err
+			return b, nil, err
 		}
+		b.shards = shards[:n+1]
 		trains := w.Plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
 		for i := range rows.Rows() {
 			if trains(i) {
@@ -100,36 +100,39 @@ func (w *workers) load(a trainer.Assignment, d *design, shards []param.ShardID, 
 		}
 		d.add(w.Locator, w.curved, rows, trains)
 	}
-	return b, n, nil
+	return b, d, nil
 }
 
 // Read takes the trial point from the range's attachment. The first round uses the result of Search instead.
 func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 	n := w.parameters()
-	attachment := make([]float32, n+1)
+	attachment := buffer.Resize(w.point, n+1)
 	if err := front.DecodeAttachment(0, attachment, nil); err != nil {
 		return false, err
 	}
 	w.point, ended = attachment[:n], attachment[n] != 0
-	if w.Round == 0 {
-		if _, err := binary.Decode(w.Plan.Train.Additive.Start, binary.LittleEndian, w.point); err != nil {
-			return false, param.Errorf(param.Invalid, "the starting point of the additive model: %w", err)
-		}
+	if w.Round == 0 && !decodeStart(w.point, w.Plan.Train.Additive.Start) {
+		return false, param.Errorf(param.Invalid, "the starting point does not suit the terms of the additive model")
 	}
-	all := linalg.Doubles(w.point)
-	for k := range w.outputs {
-		own := w.output(all, k)
-		for term, s := range w.shapes {
-			at := k*len(w.shapes) + term
-			if effects := w.effects(own, term); term < len(w.lines) || w.Terms[term].Penalties[k] > 0 {
-				if term < len(w.lines) {
-					linalg.AddScaled(effects, w.lines[term].values, own[w.axis(term).First])
-				}
-				w.cells[at] = s.toCells(w.cells[at], effects)
-			}
-		}
-	}
+	w.beginRound()
 	return ended, nil
+}
+
+// beginRound computes what the passes of a round share, from its number and its point.
+func (w *workers) beginRound() {
+	w.sends = w.sectionsOf(w.Round)
+	for at := range w.cells {
+		k, term := at/len(w.shapes), at%len(w.shapes)
+		if term >= len(w.lines) && w.Terms[term].Penalties[k] <= 0 {
+			continue
+		}
+		own, s := w.point[k*w.each:], w.shapes[term]
+		effects := linalg.Doubles(own[int(w.Columns)+w.First(term):][:s.size])
+		if term < len(w.lines) {
+			linalg.AddScaled(effects, w.lines[term].values, float64(own[w.axis(term).First]))
+		}
+		w.cells[at] = s.toCells(w.cells[at], effects)
+	}
 }
 
 // pass is one worker's work in a round.
@@ -144,80 +147,100 @@ type pass struct {
 	moments            [][]float64
 	// For the current block, by output and row. derive overwrites the margins with the gradients.
 	margins, hessians, losses []float64
+	coded                     *fieldPass // nil until it is needed
 }
 
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
 	p := w.passes.Get().(*pass)
 	defer w.passes.Put(p)
-	p.trained, p.totals, p.gradient, p.diagonal, p.moments = 0, totals{}, zeros(p.gradient, w.parameters()), nil, nil
-	if w.Round == 0 {
-		p.diagonal, p.moments = make([]float64, w.parameters()), make([][]float64, len(w.cells))
+	p.begin()
+	var err error
+	if w.host.HasBlocks() {
+		err = w.host.EachBlock(a, func(_ int, b *coded.Block) { a.Compute(func() { p.addCoded(b) }) })
+	} else {
+		err = p.addSparse(a)
 	}
-	for i, cells := range w.cells {
-		p.cellGradients[i] = zeros(p.cellGradients[i], len(cells))
-		if s := w.shapes[i%len(w.shapes)]; w.Round == 0 && cells != nil {
-			p.moments[i] = make([]float64, s.size*s.momentsSize())
-		}
-	}
-	stored, _ := w.caches.Load(a.Worker())
-	cache := stored.(*rowCache)
-	for _, b := range cache.blocks {
-		a.Compute(func() { p.add(b) })
-	}
-	var spare batch.RowBuffer
-	for d, rest := new(design), w.Plan.Pass(a.Worker())[cache.shards:]; len(rest) > 0; {
-		b, n, err := w.load(a, d, rest, &spare)
-		if err != nil {
-			return nil, err
-		}
-		a.Compute(func() { p.add(b) })
-		rest = rest[n:]
+	if err != nil {
+		return nil, err
 	}
 	return p.contribution(a.Worker()), nil
 }
 
-// add adds the rows of a block to the sums.
-func (p *pass) add(b block) {
-	n := b.rows()
-	p.trained += b.trained
-	p.margins = zeros(p.margins, n*p.outputs)
+// begin clears the sums.
+func (p *pass) begin() {
+	p.trained, p.totals, p.gradient = 0, totals{}, zeros(p.gradient, p.parameters())
+	if p.sends.hessians {
+		p.diagonal, p.moments = zeros(p.diagonal, p.parameters()), buffer.Resize(p.moments, len(p.cells))
+	} else {
+		p.diagonal, p.moments = nil, nil
+	}
+	for i, cells := range p.cells {
+		p.cellGradients[i] = zeros(p.cellGradients[i], len(cells))
+		if s := p.shapes[i%len(p.shapes)]; p.sends.hessians && cells != nil {
+			p.moments[i] = zeros(p.moments[i], s.size*s.momentsSize())
+		}
+	}
+}
+
+// addSparse adds the blocks of a worker to the sums. It loads those again that the store does not have.
+func (p *pass) addSparse(a trainer.Assignment) (err error) {
+	var spare batch.RowBuffer
+	var stored rowstore.Buffer[design]
+	blocks, _ := p.blocks.Load(a.Worker())
+	for _, b := range blocks.([]block) {
+		d := rowstore.Get(b.design, &stored)
+		if d == nil {
+			_, d, err = p.load(a, b.shards, &spare)
+		}
+		if err != nil {
+			return err
+		}
+		p.trained, p.margins = p.trained+b.trained, zeros(p.margins, d.rows()*p.outputs)
+		a.Compute(func() { p.add(d) })
+	}
+	return nil
+}
+
+// add adds rows to the sums. p.margins must have the part of their margins that does not follow from the design.
+func (p *pass) add(d *design) {
+	n := d.rows()
 	p.hessians = zeros(p.hessians, n*p.outputs)
 	for k := range p.outputs {
-		p.setMargins(p.margins[k*n:][:n], b.design, k)
+		p.addMargins(p.margins[k*n:][:n], d, k)
 	}
-	p.derive(b.design)
+	p.derive(d)
 	for k := range p.outputs {
 		g, h, gradient := p.margins[k*n:][:n], p.hessians[k*n:][:n], p.output(p.gradient, k)
 		gradient[p.each-1] += linalg.Sum(g)
-		for i := 0; i < n && len(b.plain.Columns) > 0; i++ {
-			columns, values := b.row(i)
+		for i := 0; i < n && len(d.plain.Columns) > 0; i++ {
+			columns, values := d.row(i)
 			linalg.ScatterAxpy(gradient, columns, values, g[i])
-			if p.Round == 0 {
+			if p.sends.hessians {
 				linalg.ScatterSquares(p.output(p.diagonal, k), columns, values, h[i])
 			}
 		}
-		if p.Round == 0 {
+		if p.sends.hessians {
 			p.output(p.diagonal, k)[p.each-1] += linalg.Sum(h)
 		}
 		for term, s := range p.shapes {
 			if at := k*len(p.shapes) + term; p.cells[at] != nil {
-				s.sumGradients(p.cellGradients[at], b.design, 0, g)
-				if p.Round == 0 {
-					s.sumHessians(p.moments[at], b.design, h)
+				s.sumGradients(p.cellGradients[at], d, 0, g)
+				if p.sends.hessians {
+					s.sumHessians(p.moments[at], d, h)
 				}
 			}
 		}
 	}
 }
 
-func (p *pass) setMargins(margins []float64, d *design, k int) {
+func (p *pass) addMargins(margins []float64, d *design, k int) {
 	weights := p.point[k*p.each:][:p.each]
 	bias := float64(weights[p.each-1])
 	if null := p.Plan.Scaling.Offsets; null != nil {
 		bias += null[k]
 	}
 	for i := range margins {
-		margins[i] = bias + d.offsets[i]
+		margins[i] += bias + d.offsets[i]
 		if len(d.plain.Columns) > 0 {
 			columns, values := d.row(i)
 			margins[i] += linalg.GatherDot(columns, values, weights)
@@ -239,14 +262,22 @@ func (p *pass) derive(d *design) {
 	}
 	g, h := make([]float64, p.outputs), make([]float64, p.outputs)
 	for i, weight := range d.weights {
-		for k := range g {
-			g[k], h[k] = p.margins[k*n+i], p.hessians[k*n+i]
-		}
-		if p.single == nil {
+		switch {
+		case weight == 0: // its label may be invalid, and its loss may have overflowed
+			for k := range g {
+				p.margins[k*n+i], p.hessians[k*n+i] = 0, 0
+			}
+			continue
+		case p.single != nil:
+			p.margins[i], p.hessians[i] = p.margins[i]*weight, p.hessians[i]*weight
+		default:
+			for k := range g {
+				g[k], h[k] = p.margins[k*n+i], p.hessians[k*n+i]
+			}
 			p.losses[i] = p.classes.Derive(g, h, d.labels[i])
-		}
-		for k := range g {
-			p.margins[k*n+i], p.hessians[k*n+i] = g[k]*weight, h[k]*weight
+			for k := range g {
+				p.margins[k*n+i], p.hessians[k*n+i] = g[k]*weight, h[k]*weight
+			}
 		}
 		p.loss += float64(p.losses[i] * weight)
 		p.weight += weight
@@ -265,24 +296,24 @@ func (p *pass) contribution(worker param.Worker) *trainer.Contribution {
 			}
 		}
 	}
-	n := p.parameters()
-	part := make([]float32, p.floats(p.Round), p.floats(p.Round)+2*p.fields().Len()) // with room for the totals
-	linalg.Round(part[:n], p.gradient)
-	if p.Round == 0 {
-		if worker == 0 {
-			copy(part[n:], p.point)
-		}
-		p.putHessians(part[2*n:])
+	gradientEnd, startEnd, end := p.ends(p.Round)
+	part := p.parts.Get(end + 2*p.fields().Len())[:end] // with room for the totals
+	linalg.Round(part[:gradientEnd], p.gradient[:gradientEnd])
+	clear(part[gradientEnd:])
+	if worker == 0 {
+		copy(part[gradientEnd:startEnd], p.point)
+	}
+	if p.sends.hessians {
+		p.putHessians(part[startEnd:])
 	}
 	const largest = math.MaxFloat32 / (1 << 20)
 	if !(linalg.SumSquares(part) < largest*largest && math.Abs(p.loss) < trainer.OverflowLoss) {
-		start := slices.Clone(part[p.parameters():min(len(part), 2*p.parameters())])
-		clear(part)
-		copy(part[p.parameters():], start)
+		clear(part[:gradientEnd])
+		clear(part[startEnd:])
 		p.loss = trainer.OverflowLoss
 	}
 	part = p.fields().Append(part)
-	return &trainer.Contribution{Parts: [][]float32{part}, Scalars: p.fields().Len(), Rows: p.trained,
+	return &trainer.Contribution{Parts: [][]float32{part}, Scalars: p.fields().Len(), Rows: p.trained, Pool: &p.parts,
 		Loss: min(trainer.OverflowLoss, p.Plan.Scaling.RawLoss(p.loss))}
 }
 

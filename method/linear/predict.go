@@ -28,9 +28,15 @@ var multipliers = sync.Pool{New: func() any { return new(coded.Multiplier) }}
 
 // EvaluateBlock implements trainer.BlockEvaluator.
 func (m *Model) EvaluateBlock(b *coded.Block, keep func(i int) bool, weights []float32, into *metric.Summary) {
+	m.EvaluateBlockFrom(make([]float64, b.Rows()), b, keep, weights, into)
+}
+
+// EvaluateBlockFrom is EvaluateBlock for rows that have a part of their margins already. It overwrites these.
+func (m *Model) EvaluateBlockFrom(margins []float64, b *coded.Block, keep func(i int) bool, weights []float32,
+	into *metric.Summary) {
 	multiplier := multipliers.Get().(*coded.Multiplier)
 	defer multipliers.Put(multiplier)
-	margins, scored := make([]float64, b.Rows()), objective.NewScored(b.Rows())
+	scored := objective.NewScored(b.Rows())
 	multiplier.AddMargins(margins, b.Fields, coded.Vector[float32]{Data: weights, Stride: 1})
 	for i, margin := range margins {
 		if keep(i) {

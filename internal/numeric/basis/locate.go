@@ -94,6 +94,20 @@ func (l *Locator) Locate(places []Place, columns []uint32, values []float32) {
 	}
 }
 
+// PlaceOfEntry returns the place of a row that has a value in one of an axis's columns, and zeros in the others.
+func (l *Locator) PlaceOfEntry(axis int, column uint32, value float32) Place {
+	switch a := &l.Axes[axis]; {
+	case a.Numeric() && (column == a.First || value == 0):
+		return a.PlaceOf(value)
+	case a.Numeric():
+		return Place(len(a.Knots)) << 24
+	case value == 0:
+		return Nowhere
+	default:
+		return Place(l.nodes[axis][column-a.First]) << 24
+	}
+}
+
 // Expand appends the expanded form of a row to toColumns and toValues: its own nonzeros, then those in the columns of
 // the effects, then its columns that the model does not know, shifted past the effects. places is the result of Locate
 // for the row.

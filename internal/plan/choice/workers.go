@@ -62,6 +62,11 @@ func blocksFor(method *kind.Method, p *plan.Plan) (workers int) {
 	if s := p.Train.Statistics; s != nil {
 		columns = float64(NewProblem(p).Used)
 	}
+	if method.Name == "additive" && p.Train.Rows >= plan.CodedRows {
+		// A worker of an additive model sums all columns, and not only its own. That must stay a small part of its work.
+		const denseCost = 4
+		columns = denseCost * float64(p.Train.Columns)
+	}
 	for n := firstWorkers; n <= maxBlocks && p.TrainRows >= int64(n)*minWorkerRows; n *= 2 {
 		if values/float64(n) >= max(blockValues*float64(max(1, n/maxAutoWorkers)), perColumn*columns) {
 			workers = n
