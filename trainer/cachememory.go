@@ -13,12 +13,35 @@ import (
 // memory, they are backed by a temporary file and onDisk is true. They are valid only while owner is reachable. what
 // names the contents in the error message.
 func CacheMemory[T any](c *Config, owner *T, size int, what string) (memory []byte, onDisk bool, err error) {
+	return CacheMemoryLeaving(c, owner, size, 0, what)
+}
+
+// MemoryLimit returns how many bytes the node may use, or 0 if that is unknown.
+func (h *Host) MemoryLimit() int64 { return h.memory.limit }
+
+// HostedRows estimates how many rows of the training data the host's workers have.
+func (h *Host) HostedRows() int64 {
+	return h.config.Plan.Train.Rows / int64(h.config.Plan.Job.Run.Workers) * int64(h.hosted())
+}
+
+// PinMemory reserves size bytes for as long as owner is reachable, and reports whether it could. It does so only if
+// headroom more bytes would fit too. limit is the result of Host.MemoryLimit.
+func PinMemory[T any](owner *T, size int, headroom, limit int64) bool {
+	if !rowstore.Process.Pin(int64(size)+headroom, limit) {
+		return false
+	}
+	rowstore.Process.Unpin(headroom)
+	runtime.AddCleanup(owner, rowstore.Process.Unpin, int64(size))
+	return true
+}
+
+// CacheMemoryLeaving is like CacheMemory, but leaves headroom bytes of memory for data that has more need of it.
+func CacheMemoryLeaving[T any](c *Config, owner *T, size int, headroom int64, what string) ([]byte, bool, error) {
 	var limit int64
 	if size > 0 && c.Memory != nil {
 		limit = c.Memory.Limit()
 	}
-	if rowstore.Process.Pin(int64(size), limit) {
-		runtime.AddCleanup(owner, rowstore.Process.Unpin, int64(size))
+	if PinMemory(owner, size, headroom, limit) {
 		return make([]byte, size), false, nil
 	}
 	memory, release, err := mapTemporary(c.TempDir, size)

@@ -150,6 +150,28 @@ func (h *Host) EachBlock(a Assignment, visit func(i int, b *coded.Block)) error 
 	return nil
 }
 
+// BlockRows returns the most rows that LoadSetBlock takes, or 0 if it cannot be used.
+func (h *Host) BlockRows() int64 {
+	if loader, ok := h.held.(BlockLoader); ok {
+		return loader.BlockRows()
+	}
+	return 0
+}
+
+// LoadSetBlock is like LoadSet for consecutive shards of the training rows or the holdout. It is for methods that read
+// their rows only once, so the block is not stored.
+func (h *Host) LoadSetBlock(a Assignment, set plan.Set, shards []plan.Shard) (*coded.Block, error) {
+	b, err := h.held.(BlockLoader).LoadBlock(a.Context(), shards)
+	if err != nil {
+		return nil, fmt.Errorf("load data shard %d: %w", shards[0].ID, err)
+	}
+	a.(*activeWorker).noteLoaded(b.Rows())
+	if set == plan.SetTrain || h.config.Plan.WeighsStop() {
+		b = h.weighClasses(b)
+	}
+	return b, nil
+}
+
 // weighClasses returns a block with the class weights of the job, if it has any.
 func (h *Host) weighClasses(b *coded.Block) *coded.Block {
 	p := h.config.Plan

@@ -11,6 +11,7 @@ import (
 // histograms writes the kernels that build the histograms of boosted trees.
 func histograms(c *build.Context) {
 	gatherWords(c)
+	gatherFourWords(c)
 	quantizeDerivatives(c)
 	for columns := 1; columns <= 8; columns++ {
 		accumulateBins(c, columns)
@@ -39,6 +40,35 @@ func gatherWords(c *build.Context) {
 			k.IMULQ(stride, x)
 			k.MOVQ(operand.Mem{Base: src, Index: x, Scale: 8}, x)
 			k.MOVQ(x, k.at(dst, 8).Offset(8*i))
+		}
+	}, nil)
+}
+
+// gatherFourWords transposes four words of four rows at a time.
+func gatherFourWords(c *build.Context) {
+	k := begin(c, "gatherFourAVX2", "func(a, b, c, d, src *uint64, rows *uint16, n, stride int)",
+		"gatherFourAVX2 sets a[i], b[i], c[i] and d[i] to the four words from src[rows[i]·stride] on.")
+	var dst [4]operand.Mem
+	for i, name := range []string{"a", "b", "c", "d"} {
+		dst[i] = k.at(k.pointer(name), 8)
+	}
+	src, rows, stride := k.pointer("src"), k.pointer("rows"), k.pointer("stride")
+	k.loop(4, func() {
+		var from [4]operand.Mem
+		for i := range from {
+			x := k.GP64()
+			k.MOVWLZX(k.at(rows, 2).Offset(2*i), x.As32())
+			k.IMULQ(stride, x)
+			from[i] = operand.Mem{Base: src, Index: x, Scale: 8}
+		}
+		for half := range 2 {
+			even, odd := k.YMM(), k.YMM()
+			for i, y := range []reg.VecVirtual{even, odd} {
+				k.VMOVDQU(from[i].Offset(16*half), y.AsX())
+				k.VINSERTI128(operand.U8(1), from[i+2].Offset(16*half), y, y)
+			}
+			k.VMOVDQU(k.op(k.VPUNPCKLQDQ, even, odd), dst[2*half])
+			k.VMOVDQU(k.op(k.VPUNPCKHQDQ, even, odd), dst[2*half+1])
 		}
 	}, nil)
 }

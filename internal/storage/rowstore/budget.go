@@ -25,7 +25,7 @@ const (
 	// they shrink to fillShare again. The rest is for garbage, and for the page cache through which files are read.
 	fillShare, evictShare = 0.72, 0.86
 	// pinShare is the share of the limit that may be pinned. It is lower, because that memory cannot be given back.
-	pinShare = 0.5
+	pinShare = 0.66
 	// unknownBudget is what stores may take where the memory limit is not known.
 	unknownBudget = 512 << 20
 )

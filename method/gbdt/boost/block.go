@@ -17,7 +17,7 @@ type block struct {
 	rows       int
 	shards     []shardRows
 	validation bool // the rows are the validation set of run.stop, so no tree is fitted to them
-	onDisk     bool
+	onDisk     bool // some of its memory is a mapped file
 	// With data.group a block has no shards. Each row has an id instead, which is a hash of its position, and the first
 	// block of a worker's set has the groups of all its blocks.
 	ids    []uint32
@@ -42,15 +42,6 @@ type block struct {
 	begun  bool
 	totals []exactSum // the sums for the totaling round, indexed by totalLoss and firstTreeTotal
 	loss   float64    // the training loss of the first fit, which is the model that is saved
-}
-
-// codes are the binned features of a block's rows. They are stored column by column, which suits partitioning rows by a
-// split: one-byte columns in narrow, and two-byte columns in wide. words repeats the narrow columns row by row, which
-// suits building histograms.
-type codes struct {
-	narrow [][]uint8
-	wide   [][]uint16
-	words  []uint64
 }
 
 // shardRows are the consecutive rows of a block that come from one shard. Floating-point sums and random numbers are
@@ -158,7 +149,7 @@ func (k *block) follow(t *blockTree, r *routes, s *scratch) {
 			switch {
 			case len(rows) == 0:
 			case column < len(t.narrow):
-				middle += int32(partition(rows, s.rows[:], t.narrow[column], table))
+				middle += int32(partition(rows, s.rows[:], k.column(t.codes, column, rows, s), table))
 			default:
 				middle += int32(partition(rows, s.rows[:], t.wide[column-len(t.narrow)], table))
 			}

@@ -76,7 +76,8 @@ func (c *cluster) Result(_ context.Context, id param.RangeID) ([]float32, error)
 
 func (c *cluster) newModel() *gbdt.Model {
 	labels := c.plan.Train.LabelValues()
-	return &gbdt.Model{Loss: c.plan.Job.Model.Objective(labels), Labels: labels, Columns: c.plan.Train.Columns}
+	return &gbdt.Model{Loss: c.plan.Job.Model.Objective(labels), Labels: labels, Columns: c.plan.Train.Columns,
+		Offset: c.plan.Job.Data.Offset != nil}
 }
 
 // run starts so many new trainers at the version of the ranges, and stops them before the round until. It reports

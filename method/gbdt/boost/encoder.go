@@ -7,16 +7,23 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 )
 
 // encoder converts rows to the codes of a layout. It is immutable.
 type encoder struct {
 	*layout
-	// tallied lists the features that have statistics. Their cells have the bin in the low byte, and the category above.
-	tallied []int
+	tallied []talliedFeature
+	direct  [][]digit    // for each column, the digits that do not have to wait for the statistics
 	targets []target     // indexed by the column of the input matrix
 	edges   []*edgeIndex // indexed by feature; nil for categorical features
 	absent  []uint32     // for each feature, the cell (see target) of a row that has no entry for it
+}
+
+// talliedFeature is a feature that has statistics. Its cells (see target) are its categories.
+type talliedFeature struct {
+	feature int
+	bins    []uint8 // of each category, and of the rows without one
 }
 
 // target says which feature an input column belongs to, and which cell an entry in that column produces. A cell is a
@@ -35,18 +42,19 @@ func newEncoder(s *setup, columns int64) *encoder {
 	features := s.Features[:s.firstStatistic()]
 	e := &encoder{layout: s.layout(), targets: slices.Repeat([]target{{feature: -1}}, int(columns)),
 		edges: make([]*edgeIndex, len(features)), absent: make([]uint32, len(features))}
+	isTallied := func(feature int) bool { return s.Statistics != nil && slices.Contains(s.Statistics.Features, feature) }
+	waits := func(d digit) bool { return d.feature >= len(features) || isTallied(d.feature) }
+	for _, c := range e.columns {
+		e.direct = append(e.direct, slices.DeleteFunc(slices.Clone(c.digits), waits))
+	}
 	for i, f := range features {
 		e.absent[i] = uint32(len(f.Categories))
-		if s.Statistics != nil && slices.Contains(s.Statistics.Features, i) {
-			e.tallied = append(e.tallied, i)
-			for category := range f.End - f.First {
-				e.targets[f.First+category] = target{int32(i), category<<8 | e.absent[i]}
-			}
-			e.absent[i] |= (f.End - f.First) << 8
+		if isTallied(i) {
+			e.addTallied(i, &f)
+			continue
 		}
 		for bin, category := range f.Categories {
-			t := &e.targets[f.First+category]
-			*t = target{int32(i), t.cell&^0xff | uint32(bin)}
+			e.targets[f.First+category] = target{int32(i), uint32(bin)}
 		}
 		if !f.Numeric {
 			continue
@@ -61,26 +69,70 @@ func newEncoder(s *setup, columns int64) *encoder {
 	return e
 }
 
+func (e *encoder) addTallied(feature int, f *binning) {
+	e.absent[feature] = f.End - f.First
+	for category := range f.End - f.First {
+		e.targets[f.First+category] = target{int32(feature), category}
+	}
+	bins := slices.Repeat([]uint8{uint8(len(f.Categories))}, int(f.End-f.First)+1)
+	for bin, category := range f.Categories {
+		bins[category] = uint8(bin)
+	}
+	e.tallied = append(e.tallied, talliedFeature{feature, bins})
+}
+
+// newMappings returns, for each feature, the mapping from a coded block to the cells that transpose gives.
+func (e *encoder) newMappings(features []binning) []coded.Mapping[uint32] {
+	mappings := make([]coded.Mapping[uint32], len(e.absent))
+	for i, absent := range e.absent {
+		of := func(column uint32, value float32) uint32 {
+			switch t := e.targets[column]; {
+			case t.cell == valueCell:
+				return min(sortKey(value), valueCell)
+			case t.feature >= 0 && value == 1:
+				return t.cell
+			}
+			return absent
+		}
+		mappings[i] = coded.Mapping[uint32]{First: features[i].First, End: features[i].End, Of: of, Absent: absent}
+	}
+	return mappings
+}
+
+// sourceRows are rows that are being loaded. If mappings is not nil, it gives their features in place of the CSR, and
+// they are the rows of its coded block from first on.
+type sourceRows struct {
+	*batch.CSR
+	mappings []coded.Mapping[uint32]
+	first    int
+}
+
 // encode appends the codes of the rows listed in kept to a block. It returns its working memory for reuse.
-func (e *encoder) encode(k *block, rows *batch.CSR, kept []int, memory []uint32) []uint32 {
+func (e *encoder) encode(k *block, rows sourceRows, kept []int, memory []uint32) []uint32 {
 	// Setting this bit keeps the stride from being a multiple of the page size, which would map all features' cells to
 	// the same cache sets.
-	n, stride := len(kept), len(kept)|16
+	n, stride := len(kept), rows.Rows()|16
 	memory = buffer.Resize(memory, (len(e.absent)+2)*stride)
 	codes, bins, cells := memory[:n], memory[stride:][:n], memory[2*stride:]
-	e.transpose(cells, stride, rows, kept)
-	for i, feature := range e.tallied {
-		own, categories := cells[feature*stride:][:n], k.pending.categories[i][k.rows:][:n]
-		for row, cell := range own {
-			categories[row], own[row] = cell>>8, cell&0xff
+	if rows.mappings == nil {
+		e.transpose(cells, stride, rows.CSR, kept)
+	}
+	for feature := range rows.mappings {
+		own := cells[feature*stride:][:rows.Rows()]
+		rows.mappings[feature].Fill(own, rows.first)
+		for i := 0; n < len(own) && i < n; i++ {
+			own[i] = own[kept[i]]
 		}
 	}
-	for c, column := range e.columns {
+	for i, f := range e.tallied {
+		k.pending.categories[i].store(k.rows, cells[f.feature*stride:][:n])
+	}
+	for c, digits := range e.direct {
+		if len(digits) == 0 {
+			continue
+		}
 		clear(codes)
-		for _, d := range column.digits {
-			if d.feature >= len(e.absent) { // a statistic, which addStatistics adds
-				continue
-			}
+		for _, d := range digits {
 			own := cells[d.feature*stride:][:n]
 			if edges := e.edges[d.feature]; edges != nil {
 				own = edges.locate(bins, own)
@@ -89,7 +141,7 @@ func (e *encoder) encode(k *block, rows *batch.CSR, kept []int, memory []uint32)
 				codes[i] += bin * uint32(d.stride)
 			}
 		}
-		e.store(&k.codes[0], c, k.rows, codes)
+		e.store(k, c, codes)
 	}
 	return memory
 }
@@ -166,45 +218,14 @@ func (x *edgeIndex) locate(bins, keys []uint32) []uint32 {
 	return bins
 }
 
-// addStatistics completes the codes of a fit, which are still those of encode. tables are those of statistics.binTables.
-func (e *encoder) addStatistics(k *block, fit int, tables [][]uint8) {
-	own, codes, width := &k.codes[fit], make([]uint32, k.rows), len(tables)/len(e.tallied)
-	for c, column := range e.columns[:e.narrow] {
-		if !slices.ContainsFunc(column.digits, func(d digit) bool { return d.feature >= len(e.absent) }) {
-			continue
-		}
-		for i, code := range own.narrow[c][:k.rows] {
-			codes[i] = uint32(code)
-		}
-		for _, d := range column.digits {
-			if statistic := d.feature - len(e.absent); statistic >= 0 {
-				table := tables[statistic]
-				for i, category := range k.pending.categories[statistic/width][:k.rows] {
-					codes[i] += uint32(table[category*categoryCells+uint32(k.folds[i])]) * uint32(d.stride)
-				}
-			}
-		}
-		e.store(own, c, 0, codes)
-	}
-}
-
-// store writes the codes of a column, for the rows from first on.
-func (e *encoder) store(to *codes, column, first int, codes []uint32) {
-	if column >= e.narrow {
-		for i, code := range codes {
-			to.wide[column-e.narrow][first+i] = uint16(code)
-		}
-		return
-	}
-	dst := to.narrow[column][first:][:len(codes)]
-	for i, code := range codes {
-		dst[i] = uint8(code)
-	}
-	if len(to.words) > 0 && len(dst) > 0 {
-		stride := wordColumns * e.words()
-		byRow := buffer.View[uint8](to.words)[first*stride+column:]
-		for i, code := range dst {
-			byRow[i*stride] = code
-		}
+// store writes the codes of a column, for the rows that are being appended to a block.
+func (e *encoder) store(k *block, column int, codes []uint32) {
+	switch {
+	case column >= e.narrow:
+		narrowTo(k.codes[0].wide[column-e.narrow][k.rows:], codes)
+	case k.pending != nil:
+		narrowTo(k.pending.narrow[column][k.rows:], codes)
+	default:
+		storeByRow(&k.codes[0], column, k.rows, codes)
 	}
 }

@@ -101,7 +101,7 @@ func (l *loader) addMembers(x *groupIndex, rows *trainer.GroupRows, tallies bool
 			m := member{l.groupOf(rows, row), linalg.Mix(uint64(rows.Positions[row])), metric.Gain(rows.Labels[row]), uint32(len(x.blocks) - 1), uint16(k.rows + i)}
 			x.members.Items, k.ids[m.row] = append(x.members.Items, m), uint32(m.id)
 		}
-		s.cells = l.encoder.encode(k, &rows.CSR, some, s.cells)
+		s.cells = l.encoder.encode(k, sourceRows{CSR: &rows.CSR}, some, s.cells)
 		l.addRows(k, &rows.CSR, some)
 		kept = kept[len(some):]
 	}

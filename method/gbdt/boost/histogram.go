@@ -19,13 +19,15 @@ const chunkRows = 1024
 
 // scratch is the working memory of one goroutine.
 type scratch struct {
-	rows   [maxBlockRows]uint16
-	folds  [maxBlockRows]uint8
-	chosen []uint16
-	ones   []float32
-	labels []float32
-	memory []float64
-	cells  []uint32
+	rows    [maxBlockRows]uint16
+	folds   [maxBlockRows]uint8
+	column  [maxBlockRows]uint8
+	columns []uint8
+	chosen  []uint16
+	ones    []float32
+	labels  []float32
+	memory  []float64
+	cells   []uint32
 
 	group   metric.Group
 	lambdas objective.GroupDerivatives
@@ -36,7 +38,7 @@ type scratch struct {
 	gathered  int
 	floating  [chunkRows]derivatives
 	fixed     [chunkRows]sums
-	words     [][chunkRows + 8]uint64 // the 8 words of padding keep the arrays from mapping to the same cache sets
+	words     []wordChunk
 	wide      [][chunkRows]uint16
 }
 
@@ -95,9 +97,7 @@ func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
 
 func (s *scratch) gather(t *blockTree, rows []uint16) {
 	gather(buffer.View[uint64](s.floating[s.gathered:]), buffer.View[uint64](t.derivatives), rows, 1)
-	for w := range s.words {
-		gather(s.words[w][s.gathered:], t.words[w:], rows, len(s.words))
-	}
+	gatherWords(s.words, s.gathered, t.words, rows)
 	for c, codes := range t.wide {
 		dst := s.wide[c][s.gathered:][:len(rows)]
 		for i, row := range rows {
@@ -130,15 +130,17 @@ type piece struct {
 	rows    int
 }
 
-// diskBlocks is the number of blocks in a piece if blocks are on disk. All requests then work through one such group
-// before the next, so that it is read from disk only once per round.
-const diskBlocks = 4
+// diskBytes is the size of the rows of a piece if blocks are on disk. All requests then work through one such group of
+// blocks before the next, so that it is read from disk only once per round.
+const diskBytes = 64 << 20
 
 // cutPieces divides the work on a round's histograms into pieces, and also returns the total number of rows to add. The
 // largest pieces come first, so that the cores finish at about the same time.
 func cutPieces(requests []request, blocks []*block) (pieces []piece, total int) {
-	rows := make([]int, len(requests))
+	rows, bytes := make([]int, len(requests)), 0
 	for _, k := range blocks {
+		const treeBytes = 10 // a row's derivatives, and its place in the order
+		bytes += k.rows * len(k.codes) * (k.codes[0].rowBytes + 2*len(k.codes[0].wide) + treeBytes)
 		for i := range requests {
 			n := len(k.trees[requests[i].tree].rows(requests[i].nodes[0].node, inBag))
 			rows[i], total = rows[i]+n, total+n
@@ -150,7 +152,7 @@ func cutPieces(requests []request, blocks []*block) (pieces []piece, total int) 
 	for i, n := range rows {
 		count := max(1, min(n/size, len(blocks)))
 		if onDisk {
-			count = (len(blocks) + diskBlocks - 1) / diskBlocks
+			count = min(len(blocks), max(count, 1+bytes/diskBytes))
 		}
 		for j := range count {
 			pieces = append(pieces, piece{i, len(blocks) * j / count, len(blocks) * (j + 1) / count, n / count})

@@ -17,6 +17,23 @@ func gather(dst, src []uint64, rows []uint16, stride int) {
 	}
 }
 
+// wordChunk has one word for each row of a chunk. The padding keeps several chunks from mapping to the same cache sets.
+type wordChunk [chunkRows + 8]uint64
+
+// gatherWords sets dst[w][at+i] to src[rows[i]·len(dst) + w]. Prefetching the rows of the next chunk, while this one
+// is added to the histogram, was no faster.
+func gatherWords(dst []wordChunk, at int, src []uint64, rows []uint16) {
+	for first := 0; first < len(dst); first += 4 {
+		done := 0
+		if first+4 <= len(dst) {
+			done = wideGatherFour(dst[first:], at, src[first:], rows, len(dst))
+		}
+		for w := first; w < min(first+4, len(dst)) && done < len(rows); w++ {
+			gather(dst[w][at+done:], src[w:], rows[done:], len(dst))
+		}
+	}
+}
+
 // accumulate adds rows to the histograms of up to wordColumns columns. Row i adds values[i] to one bin of each column
 // j: the bin at offsets[j] plus byte j of words[i].
 func accumulate(histogram []sums, offsets []int, words []uint64, values []sums) {

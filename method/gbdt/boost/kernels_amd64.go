@@ -7,6 +7,11 @@ package boost
 //go:noescape
 func gatherAVX2(dst *uint64, src *uint64, rows *uint16, n int, stride int)
 
+// gatherFourAVX2 sets a[i], b[i], c[i] and d[i] to the four words from src[rows[i]·stride] on.
+//
+//go:noescape
+func gatherFourAVX2(a *uint64, b *uint64, c *uint64, d *uint64, src *uint64, rows *uint16, n int, stride int)
+
 // quantizeAVX2 converts pairs of floats to integers, with the three pairs of constants of a quantizer.
 //
 //go:noescape

@@ -35,6 +35,50 @@ loop:
 	VZEROUPPER
 	RET
 
+// func gatherFourAVX2(a *uint64, b *uint64, c *uint64, d *uint64, src *uint64, rows *uint16, n int, stride int)
+// Requires: AVX, AVX2
+TEXT ·gatherFourAVX2(SB), NOSPLIT, $0-64
+	MOVQ n+48(FP), CX
+	MOVQ a+0(FP), DX
+	MOVQ b+8(FP), BX
+	MOVQ c+16(FP), SI
+	MOVQ d+24(FP), DI
+	MOVQ src+32(FP), R8
+	MOVQ rows+40(FP), R9
+	MOVQ stride+56(FP), R10
+	XORQ AX, AX
+
+loop:
+	MOVWLZX     (R9)(AX*2), R11
+	IMULQ       R10, R11
+	MOVWLZX     2(R9)(AX*2), R12
+	IMULQ       R10, R12
+	MOVWLZX     4(R9)(AX*2), R13
+	IMULQ       R10, R13
+	MOVWLZX     6(R9)(AX*2), R14
+	IMULQ       R10, R14
+	VMOVDQU     (R8)(R11*8), X0
+	VINSERTI128 $0x01, (R8)(R13*8), Y0, Y0
+	VMOVDQU     (R8)(R12*8), X1
+	VINSERTI128 $0x01, (R8)(R14*8), Y1, Y1
+	VPUNPCKLQDQ Y1, Y0, Y2
+	VMOVDQU     Y2, (DX)(AX*8)
+	VPUNPCKHQDQ Y1, Y0, Y2
+	VMOVDQU     Y2, (BX)(AX*8)
+	VMOVDQU     16(R8)(R11*8), X3
+	VINSERTI128 $0x01, 16(R8)(R13*8), Y3, Y3
+	VMOVDQU     16(R8)(R12*8), X4
+	VINSERTI128 $0x01, 16(R8)(R14*8), Y4, Y4
+	VPUNPCKLQDQ Y4, Y3, Y2
+	VMOVDQU     Y2, (SI)(AX*8)
+	VPUNPCKHQDQ Y4, Y3, Y2
+	VMOVDQU     Y2, (DI)(AX*8)
+	ADDQ        $0x04, AX
+	CMPQ        AX, CX
+	JLT         loop
+	VZEROUPPER
+	RET
+
 // func quantizeAVX2(dst *int64, src *float32, n int, c *float64)
 // Requires: AVX, AVX2
 TEXT ·quantizeAVX2(SB), NOSPLIT, $0-32

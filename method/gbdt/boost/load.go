@@ -10,6 +10,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 	"parley/method/gbdt"
 	"parley/ps"
 	"parley/trainer"
@@ -26,6 +27,7 @@ type loader struct {
 	tail        []float32
 	forest      *gbdt.Forest
 	statistics  atomic.Pointer[statistics] // nil until they are known
+	allocated   atomic.Int64               // the number of training rows for which blocks have been made
 }
 
 // begin sets the model to which the job adds its trees. prior is as in setup.initial.
@@ -56,20 +58,6 @@ func (l *loader) learnStatistics(tallies []tally) error {
 	return nil
 }
 
-// addStatistics completes the codes of a block, once the statistics are known.
-func (l *loader) addStatistics(k *block) {
-	for fit := len(k.codes) - 1; fit >= 0; fit-- { // the first fit has the codes from which the others start
-		if fit > 0 {
-			copy(k.codes[fit].words, k.codes[0].words)
-			for c, column := range k.codes[0].narrow {
-				copy(k.codes[fit].narrow[c], column)
-			}
-		}
-		l.encoder.addStatistics(k, fit, l.statistics.Load().bins[fit])
-	}
-	k.pending = nil
-}
-
 // workerRows are the rows of a worker.
 type workerRows struct {
 	training, validation []*block
@@ -92,7 +80,7 @@ func (l *loader) load(a trainer.Assignment) (*workerRows, error) {
 
 // loadSet loads the worker's share of a data set into blocks. count includes the rows of weight 0, which are dropped.
 func (l *loader) loadSet(a trainer.Assignment, set plan.Set) (blocks []*block, count int64, err error) {
-	var spare batch.RowBuffer
+	read := l.newReader(a, set)
 	var memory []uint32
 	for _, shards := range l.blocksOf(a.Worker(), set) {
 		capacity := 0
@@ -103,8 +91,8 @@ func (l *loader) loadSet(a trainer.Assignment, set plan.Set) (blocks []*block, c
 		if err != nil {
 			return nil, 0, err
 		}
-		for _, shard := range shards {
-			rows, belongs, err := l.host.LoadSet(a, set, shard.ID, &spare)
+		for at, shard := range shards {
+			rows, belongs, err := read(shards[at:])
 			if err != nil {
 				return nil, 0, err
 			}
@@ -119,12 +107,50 @@ func (l *loader) loadSet(a trainer.Assignment, set plan.Set) (blocks []*block, c
 			if len(kept) > 0 {
 				memory = l.encoder.encode(k, rows, kept, memory)
 				k.shards = append(k.shards, shardRows{shard.ID, k.rows, k.rows + len(kept)})
-				l.addRows(k, rows, kept)
+				l.addRows(k, rows.CSR, kept)
 			}
 		}
 		blocks = append(blocks, k)
 	}
 	return blocks, count, nil
+}
+
+// codedRows is the size from which a table is read as coded blocks. It affects only speed, and tests lower it.
+var codedRows int64 = plan.CodedRows
+
+// shardReader returns the rows of the first of some consecutive shards, as trainer.Host.LoadSet does. It may read the
+// others ahead.
+type shardReader func(shards []plan.Shard) (rows sourceRows, belongs func(i int) bool, err error)
+
+// newReader returns a reader for a worker's shards of a set, which must be read in their order.
+func (l *loader) newReader(a trainer.Assignment, set plan.Set) shardReader {
+	var spare batch.RowBuffer
+	p := l.host.Plan()
+	// The trees of a warm start need sparse rows.
+	if p.Train.Rows < codedRows || l.host.BlockRows() == 0 || set == plan.SetTest || l.setup.Warm != nil {
+		return func(shards []plan.Shard) (sourceRows, func(int) bool, error) {
+			rows, belongs, err := l.host.LoadSet(a, set, shards[0].ID, &spare)
+			return sourceRows{CSR: rows}, belongs, err
+		}
+	}
+	var expander coded.Expander
+	var targets coded.Block // the current block without its fields
+	mappings, most := l.encoder.newMappings(l.setup.Features), int(l.host.BlockRows()/p.Train.Shards[0].Rows)
+	return func(shards []plan.Shard) (sourceRows, func(int) bool, error) {
+		if shards[0].FirstRow >= targets.FirstRow+int64(targets.Rows()) {
+			b, err := l.host.LoadSetBlock(a, set, shards[:min(most, len(shards))])
+			if err != nil {
+				return sourceRows{}, nil, err
+			}
+			targets.CSR = b.CSR
+			for i := range mappings {
+				mappings[i].Begin(b)
+			}
+		}
+		rows := sourceRows{&spare.Rows, mappings, int(shards[0].FirstRow - targets.FirstRow)}
+		expander.Expand(rows.CSR, &targets, rows.first, rows.first+int(shards[0].Rows))
+		return rows, p.Members(set, rows.FirstRow, rows.Folds), nil
+	}
 }
 
 // blocksOf divides a worker's shards into blocks of similar size.
@@ -210,35 +236,42 @@ func (l *loader) foldOf(rows *batch.CSR, i int) uint8 {
 // that the rows will take part in the tallying round, if the job has one.
 func (l *loader) newBlock(set plan.Set, rows int, tallies bool) (k *block, err error) {
 	k = &block{validation: set != plan.SetTrain, provisional: l.inherits() && l.statistics.Load() == nil}
-	k.onDisk, err = allocateRows(l.host.Config(), k, rows, func(a *arena) { l.carve(k, a) })
-	if err != nil || l.setup.Statistics == nil {
-		return k, err
+	// What every tree rewrites has the first claim to memory. In a file it would be written again and again, whereas the
+	// codes are only read. So these leave room for that part of the rows still to come, and for the statistics.
+	bytes, err := l.allocate(k, rows, 0, func(a *arena) { l.carveState(k, a) })
+	if err != nil {
+		return nil, err
 	}
-	p := new(pendingRows)
-	k.pending = p
-	_, err = allocateRows(l.host.Config(), p, rows, func(a *arena) {
-		p.categories = vectors[uint32](a, len(l.encoder.tallied))
-		if tallies {
-			p.terms = vector[int32](a, l.setup.width())
-		}
-	})
+	if !k.validation {
+		l.allocated.Add(int64(rows))
+	}
+	headroom := max(0, l.host.HostedRows()-l.allocated.Load()) * int64(bytes/rows)
+	if l.setup.Statistics != nil && l.statistics.Load() == nil {
+		headroom += 8 * int64(l.setup.tallyWords())
+	}
+	_, err = l.allocate(k, rows, headroom, func(a *arena) { l.carveCodes(k, a, tallies) })
 	return k, err
 }
 
-// allocateRows allocates the vectors that carve takes from an arena. Their memory lasts as long as owner.
-func allocateRows[T any](c *trainer.Config, owner *T, rows int, carve func(*arena)) (onDisk bool, err error) {
-	a := arena{rows: rows}
-	carve(&a)
-	if a.memory, onDisk, err = trainer.CacheMemory(c, owner, a.used, "the binned rows"); err != nil {
-		return false, err
+// allocate gives a block the vectors that carve takes from an arena, and returns their size. headroom is as for
+// trainer.CacheMemoryLeaving.
+func (l *loader) allocate(k *block, rows int, headroom int64, carve func(*arena)) (bytes int, err error) {
+	dry := arena{rows: rows}
+	carve(&dry)
+	memory, onDisk, err := trainer.CacheMemoryLeaving(l.host.Config(), k, dry.used, headroom, "the binned rows")
+	if err != nil {
+		return 0, err
 	}
-	if !onDisk {
-		ps.AdviseHugePages(buffer.View[float32](a.memory))
+	if onDisk {
+		k.onDisk = true
+	} else {
+		ps.AdviseHugePages(buffer.View[float32](memory))
 	}
-	a.used = 0
-	carve(&a)
-	return onDisk, nil
+	carve(&arena{memory: memory, rows: rows})
+	return dry.used, nil
 }
+
+const cacheLine = 64
 
 // arena divides one allocation into vectors. While memory is nil it only counts bytes, so that a dry run gives the size
 // to allocate.
@@ -249,7 +282,6 @@ type arena struct {
 
 // vector takes a vector with perRow elements for each row from the arena, padded to whole cache lines.
 func vector[T any](a *arena, perRow int) []T {
-	const cacheLine = 64
 	var x T
 	at, bytes := a.used, a.rows*perRow*int(unsafe.Sizeof(x))
 	a.used += (bytes + cacheLine - 1) &^ (cacheLine - 1)
@@ -266,18 +298,25 @@ func vectors[T any](a *arena, n int) (all [][]T) {
 	return all
 }
 
-func (l *loader) carve(k *block, a *arena) {
+// carveCodes takes the vectors of a block that no tree changes.
+func (l *loader) carveCodes(k *block, a *arena, tallies bool) {
 	s, e, p := l.setup, l.encoder, l.host.Plan()
+	overlay := *a // the pending rows use the memory of the words
 	k.codes = make([]codes, 1)
 	if s.Statistics != nil {
-		k.codes = make([]codes, len(s.Folds))
+		k.codes, k.pending = make([]codes, len(s.Folds)), e.carvePending(&overlay)
+		if tallies {
+			k.pending.terms = vector[int32](&overlay, s.width())
+		}
 	}
+	for fit := range k.codes {
+		k.codes[fit] = codes{words: vector[uint64](a, e.words()), rowBytes: wordColumns * e.words(),
+			narrow: make([]narrowColumn, e.narrow), memoryLimit: l.host.MemoryLimit()}
+	}
+	a.used = max(a.used, overlay.used)
 	wide := vectors[uint16](a, len(e.columns)-e.narrow) // statistics are narrow, so the fits share these
 	for fit := range k.codes {
-		k.codes[fit] = codes{narrow: vectors[uint8](a, e.narrow), wide: wide}
-		if !k.validation {
-			k.codes[fit].words = vector[uint64](a, e.words())
-		}
+		k.codes[fit].wide = wide
 	}
 	k.labels, k.folds = vector[float32](a, 1), vector[uint8](a, 1)
 	if p.Job.Data.Weight != nil || p.Job.Model.ClassWeight != "" || p.Train.Sparse {
@@ -286,6 +325,14 @@ func (l *loader) carve(k *block, a *arena) {
 	if p.Job.Model.RowLoss().Ranks {
 		k.ids = vector[uint32](a, 1)
 	}
+	if k.validation && p.Job.Data.Exposure != nil {
+		k.exposure = vector[float32](a, 1)
+	}
+}
+
+// carveState takes the vectors of a block that every tree rewrites.
+func (l *loader) carveState(k *block, a *arena) {
+	s := l.setup
 	k.margins, k.trees = make([][][]float64, len(s.Folds)), make([]blockTree, len(s.Folds)*s.Outputs)
 	for fit := range k.margins {
 		k.margins[fit] = vectors[float64](a, len(s.Bias))
@@ -294,9 +341,6 @@ func (l *loader) carve(k *block, a *arena) {
 		k.trees[i].order = vector[uint16](a, 1)
 	}
 	if k.validation {
-		if p.Job.Data.Exposure != nil {
-			k.exposure = vector[float32](a, 1)
-		}
 		return
 	}
 	for i := range k.trees {

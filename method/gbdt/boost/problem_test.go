@@ -45,6 +45,7 @@ var testFeatures = map[rune]struct {
 	'k': {true, func(r *rand.Rand) float64 { return math.Floor(14 * r.Float64() * r.Float64()) }},
 	'h': {true, func(r *rand.Rand) float64 { return math.Floor(600 * r.Float64() * r.Float64()) }},
 	'm': {false, func(r *rand.Rand) float64 { return []float64{-3, -1, 0, 1, 2, 5, math.NaN(), math.NaN()}[r.IntN(8)] }},
+	'n': {false, func(r *rand.Rand) float64 { return math.Sqrt(10*r.Float64() - 0.8) }}, // sometimes missing
 	'o': {false, func(r *rand.Rand) float64 { return []float64{-2, 0, 1, 2, 3, 4, 6, math.NaN()}[r.IntN(8)] }},
 	'w': {true, func(r *rand.Rand) float64 { return float64(r.IntN(90)) }},
 	'x': {false, func(r *rand.Rand) float64 { return float64(float32(r.NormFloat64())) }},
@@ -146,7 +147,7 @@ func (p *problem) selected(keep func(i int) bool) *batch.CSR {
 	return rows
 }
 
-var testColumns = strings.Fields("label weight years a b c d h k m o w x")
+var testColumns = strings.Fields("label weight years a b c d h k m n o w x")
 
 func batchOf(cells map[string][]float64, want []int) *table.Batch {
 	b := &table.Batch{Rows: len(cells["label"]), Columns: make([]table.Column, len(want))}
@@ -166,7 +167,7 @@ func batchOf(cells map[string][]float64, want []int) *table.Batch {
 func (p *problem) preprocess(t *testing.T) {
 	cells, data := p.draw(), &p.given.Data
 	spec := feature.Spec{Label: data.Label, Exposure: data.Exposure, Features: data.Features, Rules: feature.Rules, Trees: true,
-		Earlier: data.Earlier}
+		Offset: data.Offset, Earlier: data.Earlier}
 	if p.weighted {
 		spec.Weight = &job.Column{Column: data.Weight.Column}
 	}

@@ -19,7 +19,7 @@ import (
 // accounts for offsets and exposures. The mean of a category is then its Newton step, up to a constant factor.
 // margins are those of that model.
 func rowTerms(null *gbdt.Model, bias []float32, rows *batch.CSR, margins []float64) (terms []float64) {
-	residuals := slices.Clone(margins)
+	residuals, terms := slices.Clone(margins), make([]float64, 0, len(margins)+rows.Rows())
 	if null.Loss.Function != nil {
 		objective.DeriveAll(null.Loss.Function, make([]float64, len(margins)), residuals, make([]float64, len(margins)), rows.Labels)
 	}
@@ -63,12 +63,6 @@ func (s *statisticsSetup) quantize(dst []int32, terms []float64) {
 			dst[j] = int32(math.RoundToEven(max(-maxTerm, min(x/(s.Typical*s.unit(j)), maxTerm))))
 		}
 	}
-}
-
-// pendingRows is what a block keeps of its rows until their statistics are known.
-type pendingRows struct {
-	categories [][]uint32 // for each of statisticsSetup.Features
-	terms      []int32    // the fixed-point terms of one row after the other; nil if the rows are not tallied
 }
 
 // tally has the fixed-point sums of one feature over some rows. Only the cells that have rows are stored: each as its
@@ -140,8 +134,10 @@ func (s *setup) tallyBlocks(blocks []*block, rows, ranges int) [][]byte {
 	parallel.Do(len(tallies), 4*(rows*len(tallies)+s.tallyWords()), func(i int) {
 		t := s.emptyTally(i)
 		sums := make([]int64, t.cells*t.width)
+		var categories []uint32
 		for _, k := range blocks {
-			for row, category := range k.pending.categories[i][:k.rows] {
+			categories = k.pending.categories[i].load(categories, k.rows)
+			for row, category := range categories {
 				cell := sums[(int(category)*categoryCells+int(k.folds[row]))*t.width:][:t.width]
 				for j, x := range k.pending.terms[row*t.width:][:t.width] {
 					cell[j] += int64(x)

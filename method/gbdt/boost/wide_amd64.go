@@ -35,6 +35,14 @@ func wideGather(dst, src []uint64, rows []uint16, stride int) int {
 	return n
 }
 
+func wideGatherFour(dst []wordChunk, at int, src []uint64, rows []uint16, stride int) int {
+	n := leading(len(rows), 4)
+	if n > 0 {
+		gatherFourAVX2(&dst[0][at], &dst[1][at], &dst[2][at], &dst[3][at], &src[0], &rows[0], n, stride)
+	}
+	return n
+}
+
 var accumulators = [wordColumns]func(histogram *int64, offsets *int, words *uint64, values *int64, n int){
 	accumulate1, accumulate2, accumulate3, accumulate4, accumulate5, accumulate6, accumulate7, accumulate8}
 

@@ -10,3 +10,5 @@ func wideAdd(_, _, _ []int64) int                                   { return 0 }
 func wideSubtract(_, _ []int64) int                                 { return 0 }
 
 func wideDerive(fusedLoss, []derivatives, []float64, []float32, []float32, *laneSums) int { return 0 }
+
+func wideGatherFour([]wordChunk, int, []uint64, []uint16, int) int { return 0 }

@@ -233,7 +233,9 @@ func (w *workers) catchUp(ctx context.Context, rows *workerRows) error {
 			pending = append(pending, k)
 		}
 	}
-	parallel.Do(len(pending), work*len(b.Features), func(i int) { w.loader.addStatistics(pending[i]) })
+	inParallel(len(pending), work*len(b.Features), func(i int, s *scratch) {
+		w.loader.encoder.addStatistics(pending[i], w.loader.statistics.Load().bins, s)
+	})
 	for ; step < len(b.steps) && ctx.Err() == nil; step++ {
 		w.finishStep(blocks, step, work)
 	}
@@ -246,7 +248,8 @@ func (w *workers) catchUp(ctx context.Context, rows *workerRows) error {
 	}
 	errs := make([]error, len(rows.training))
 	inParallel(len(rows.training), work, func(i int, s *scratch) {
-		k := rows.training[i]
+		// Histograms take the blocks in the other direction, so each begins with those that are still in the page cache.
+		k := rows.training[len(rows.training)-1-i]
 		if !k.begun {
 			errs[i] = k.beginStep(b, w.deriver, s)
 		}
