@@ -57,7 +57,8 @@ func testWorkers(t *testing.T, outputs int) (*workers, *additive.Model) {
 	for i := range b.Terms {
 		b.Terms[i].Penalties = slices.Repeat([]float32{1}, outputs)
 	}
-	p := &plan.Plan{Job: &job.Job{Data: job.Data{Holdout: 0.2}}, Train: &plan.Manifest{Rows: 1 << 20}, Scaling: &scaling.Scaling{LabelScale: 1}}
+	p := &plan.Plan{Job: &job.Job{Data: job.Data{Holdout: 0.2}}, Train: &plan.Manifest{Rows: 1 << 20},
+		Scaling: &scaling.Scaling{LabelScale: 1}}
 	w := &workers{Method: Method{layout: newLayout(b, outputs, false)}, DenseWorkers: trainer.DenseWorkers{Plan: p}}
 	w.cells, w.point = make([][]float64, outputs*len(b.Terms)), linalg.Singles(noise(2, w.parameters()))
 	w.beginRound()
@@ -144,11 +145,13 @@ func TestStartRoundTrip(t *testing.T) {
 }
 
 func TestCompactKeepsTheRowsOfEachColumn(t *testing.T) {
-	rows := &batch.CSR{Labels: []float32{0, 0}, Offsets: []uint32{0, 2, 4}, Columns: []uint32{70, 199, 99, 101}, Values: []float32{1, 2, 3, 4}}
+	rows := &batch.CSR{Labels: []float32{0, 0}, Offsets: []uint32{0, 2, 4},
+		Columns: []uint32{70, 199, 99, 101}, Values: []float32{1, 2, 3, 4}}
 	all, x := indexColumns(rows, 203), indexColumns(rows, 203)
 	kept, groups := x.compact([]basis.Group{{First: 2, End: 100}, {First: 101, End: 200}}, true)
 	for i, g := range groups {
-		if want := [][3]uint32{{2, 99, largeGroup + 2}, {101, 199, largeGroup + 1}}[i]; want != [3]uint32{kept[g.First], kept[g.End-1], g.End - g.First} {
+		want := [][3]uint32{{2, 99, largeGroup + 2}, {101, 199, largeGroup + 1}}[i]
+		if want != [3]uint32{kept[g.First], kept[g.End-1], g.End - g.First} {
 			t.Errorf("group %d has the columns %d", i, kept[g.First:g.End])
 		}
 	}

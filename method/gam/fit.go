@@ -115,7 +115,8 @@ func (p *problem) newFit(fold uint8) *fit {
 		}
 	}
 	for k := range p.layout.outputs {
-		o := &output{margins: slices.Clone(p.offsets), columns: make([]float64, len(p.searched)), lines: part{w: make([]float64, 1+len(p.lines))}}
+		o := &output{margins: slices.Clone(p.offsets), columns: make([]float64, len(p.searched)),
+			lines: part{w: make([]float64, 1+len(p.lines))}}
 		for i := range o.margins {
 			o.margins[i] += p.null[k]
 		}

@@ -138,7 +138,8 @@ func (s *Sample) exceededLimit() string {
 	used := batch.NewColumnIndex(s.Plan.Train.Columns)
 	used.Mark(s.Rows.Columns)
 	if n := len(used.Number()) * width; n > maxSearched {
-		return fmt.Sprintf("the sample of an additive model uses at most %d weights, and this one would use %d", maxSearched, n)
+		return fmt.Sprintf("the sample of an additive model uses at most %d weights, and this one would use %d",
+			maxSearched, n)
 	}
 	return ""
 }

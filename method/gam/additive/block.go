@@ -9,8 +9,8 @@ import (
 	"parley/internal/rows/coded"
 )
 
-// ChunkRows is the most rows that a BlockLocator locates at a time. Fewer would keep their places in a faster cache, but
-// would make less use of each pair's table while that is in the cache.
+// ChunkRows is the most rows that a BlockLocator locates at a time. Fewer would keep their places in a faster cache,
+// but would make less use of each pair's table while that is in the cache.
 const ChunkRows = 8192
 
 // BlockLocator finds the places of the rows of coded blocks. It is not safe for concurrent use.
@@ -19,7 +19,7 @@ type BlockLocator struct {
 	places [][]basis.Place
 }
 
-// NewBlockLocator returns a locator for the terms of a basis. With clamp, the last node takes the place of basis.Nowhere.
+// NewBlockLocator returns a locator for the terms of a basis. With clamp, the last node replaces basis.Nowhere.
 func NewBlockLocator(l *basis.Locator, clamp bool) *BlockLocator {
 	x := &BlockLocator{axes: map[int]*coded.Mapping[basis.Place]{}, places: make([][]basis.Place, len(l.Axes))}
 	for i, a := range l.Axes {
