@@ -49,6 +49,9 @@ func (d *decoder) convertOnce(c conversion) (*textFile, error) {
 	key, _ := keyOf([]any{generation, p.path, p.stamp, c.id.Part, c.id.Parts, c.settings,
 		l.rules(), d.source.Where, l.keyNames, p.values}) // these types always marshal
 	need := cachedPerStored * l.StoredBytes()
+	if d.source.InOrder { // no parsed rows are cached
+		need /= 2
+	}
 	if l.options.Trainers != nil {
 		need /= int64(max(1, l.options.Trainers()))
 	}

@@ -28,7 +28,7 @@ cpu_bound+=(./method/linear/quasinewton)
 # The same holds for these tests of the other packages. Shorter tests take their concurrent code through the race detector.
 cpu_bound_tests='Test(ClassesOptimum|ManyClasses|LinearBaseline|ManySubmissions'
 cpu_bound_tests+='|Jobs|Simulated|Optimum|Search|Naive|Huge|HugeInputCostsLittle|Where|FaultAtEachOperation|Marks|HashParts|ReplicasOfAllKinds'
-cpu_bound_tests+='|(Planted|Rare)TopicsAreFound|TopicsAreMergedAndSplit|ReducedTermsGiveTheSameManifest|Stream(Forever|Kinds|OutgrowsHead))'
+cpu_bound_tests+='|(Planted|Rare)TopicsAreFound|TopicsAreMergedAndSplit|CodedBlocksGiveOneModel|ReducedTermsGiveTheSameManifest|Stream(Forever|Kinds|OutgrowsHead))'
 
 work=$(mktemp -d) || exit
 background=()
@@ -176,7 +176,7 @@ test_binary() {
 
 test_portable_kernels() {
 	# -count=1: the test cache does not see variables that are read during initialization.
-	PARLEY_KERNELS=portable go_test -short -count=1 ./internal/linalg ./ps/optim ./method/neural/mlp ./method/neural
+	PARLEY_KERNELS=portable go_test -short -count=1 ./internal/linalg ./trainer ./ps/optim ./method/neural/mlp ./method/neural
 }
 
 # nested DIRECTORY [GO TEST FLAGS...] vets and tests a nested module. Their large dependencies compile faster

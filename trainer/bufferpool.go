@@ -35,10 +35,18 @@ func (b *BufferPool[T]) Put(x []T) {
 	b.free = append(b.free, x)
 }
 
-// sizedPool is a BufferPool for slices of very different lengths. It keeps them apart by their order of magnitude, so
-// that a short request never takes a long buffer.
+// sizedPool is a pool of slices of very different lengths. It keeps them apart by their size, so that a short request
+// never takes a long buffer. The garbage collector frees those that are not in use for a while.
 type sizedPool[T any] struct {
-	pools [bits.UintSize]BufferPool[T]
+	pools [bits.UintSize * sizesPerDoubling]sync.Pool // of *[]T
+}
+
+const sizesPerDoubling = 4
+
+// poolFor returns the pool for n elements, and the capacity of its buffers.
+func (s *sizedPool[T]) poolFor(n int) (pool *sync.Pool, capacity int) {
+	shift := max(0, bits.Len(uint(n))-bits.Len(sizesPerDoubling))
+	return &s.pools[shift*sizesPerDoubling+n>>shift], (n>>shift + 1) << shift
 }
 
 // Get returns a buffer of n elements, with the contents that it had when it was put back, or zeros.
@@ -46,12 +54,16 @@ func (s *sizedPool[T]) Get(n int) []T {
 	if n == 0 {
 		return nil
 	}
-	return s.pools[bits.Len(uint(n))].Get(n)
+	pool, capacity := s.poolFor(n)
+	if x, ok := pool.Get().(*[]T); ok {
+		return (*x)[:n]
+	}
+	return make([]T, n, capacity)
 }
 
 // Put takes back a buffer from Get, with the length that it had then.
 func (s *sizedPool[T]) Put(x []T) {
-	if len(x) > 0 {
-		s.pools[bits.Len(uint(len(x)))].Put(x)
+	if pool, _ := s.poolFor(len(x)); len(x) > 0 {
+		pool.Put(&x)
 	}
 }

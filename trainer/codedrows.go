@@ -29,12 +29,13 @@ type BlockLoader interface {
 // (docs/adr/0059-coded-blocks.md). A block is built when it is first needed, and again if the store has lost it. For
 // methods without kernels for blocks, codedRows is a ShardLoader that expands them. It is safe for concurrent use.
 type codedRows struct {
-	loader BlockLoader
-	store  *rowstore.Store
-	shards [][]plan.Shard // of each block, in the order of the rows
-	first  []int          // worker w has the blocks from first[w] up to first[w+1]
-	items  []atomic.Pointer[rowstore.Item]
-	mu     struct {
+	loader  BlockLoader
+	store   *rowstore.Store
+	shards  [][]plan.Shard // of each block, in the order of the rows
+	first   []int          // worker w has the blocks from first[w] up to first[w+1]
+	items   []atomic.Pointer[rowstore.Item]
+	targets []atomic.Pointer[rowstore.Item] // see Host.targetsOf
+	mu      struct {
 		sync.Mutex
 		idle []*blockReader // the least recently used first
 	}
@@ -46,6 +47,7 @@ type blockReader struct {
 	number   int
 	block    *coded.Block
 	buffer   rowstore.Buffer[coded.Block]
+	targets  rowstore.Buffer[coded.Block]
 	expander coded.Expander
 }
 
@@ -61,6 +63,7 @@ func newCodedRows(p *plan.Plan, shards ShardLoader, store *rowstore.Store) *code
 		c.first = append(c.first, len(c.shards))
 	}
 	c.items = make([]atomic.Pointer[rowstore.Item], len(c.shards))
+	c.targets = make([]atomic.Pointer[rowstore.Item], len(c.shards))
 	return c
 }
 
@@ -126,6 +129,7 @@ func (c *codedRows) release(w param.Worker) {
 	}
 	for n := c.first[w]; n < c.first[w+1]; n++ {
 		c.items[n].Swap(nil).Free()
+		c.targets[n].Swap(nil).Free()
 	}
 }
 
@@ -141,7 +145,7 @@ func (h *Host) EachBlock(a Assignment, visit func(i int, b *coded.Block)) error 
 	for n := first; n < c.first[a.Worker()+1]; n++ {
 		err := c.with(a.Context(), n, func(r *blockReader) {
 			worker.noteLoaded(r.block.Rows())
-			visit(n-first, h.scaler.ApplyBlock(h.weighClasses(r.block)))
+			visit(n-first, &coded.Block{CSR: h.targetsOf(r), Fields: h.scaler.ApplyToFields(r.block)})
 		})
 		if err != nil {
 			return fmt.Errorf("load data shard %d: %w", c.shards[n][0].ID, err)
@@ -170,6 +174,20 @@ func (h *Host) LoadSetBlock(a Assignment, set plan.Set, shards []plan.Shard) (*c
 		b = h.weighClasses(b)
 	}
 	return b, nil
+}
+
+// targetsOf returns the standardized labels, weights and exposures of a reader's block. They are stored if computing them
+// would take a good part of each pass.
+func (h *Host) targetsOf(r *blockReader) batch.CSR {
+	item := &h.coded.targets[r.number]
+	if stored := rowstore.Get(item.Load(), &r.targets); stored != nil {
+		return stored.CSR
+	}
+	rows := h.scaler.ApplyToTargets(&h.weighClasses(r.block).CSR)
+	if j := h.config.Plan.Job; j.Data.Offset != nil || j.Model.ClassWeight != "" {
+		item.Swap(h.store.Put(&coded.Block{CSR: rows})).Free()
+	}
+	return rows
 }
 
 // weighClasses returns a block with the class weights of the job, if it has any.

@@ -53,7 +53,7 @@ type trainOptions struct {
 func (o *trainOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.IntVar(&o.servers, "servers", 1, "number of parameter servers in this process")
-	f.IntVar(&o.trainers, "trainers", 0, "number of trainers in this process (default: one per core; for newton, lbfgs, gibbs and lsi, a single one that uses all cores)")
+	f.IntVar(&o.trainers, "trainers", 0, "number of trainers in this process (default: one per core; for full-batch methods, a single one that uses all cores)")
 	o.data.addFlags(c, dataDirUsage)
 	o.addOutputFlags(c, "with --cluster: print the job ID and exit without waiting")
 }
@@ -367,7 +367,7 @@ func (o trainOptions) embed(j *job.Job) (e *node.Embedded, stop func(), err erro
 	trainers := o.trainers
 	switch {
 	case trainers > 0:
-	case j.Method().FullBatch() || j.IsStream(): // each trainer would hold a copy of all parameters, or read each segment
+	case j.ExpectsFullBatch() || j.IsStream(): // each trainer would hold a copy of all parameters, or read each segment
 		trainers = 1
 	default:
 		trainers = runtime.NumCPU()

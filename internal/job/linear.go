@@ -146,3 +146,9 @@ func (j *Job) linearMethod() string {
 	}
 	return ""
 }
+
+// ExpectsFullBatch reports whether the job has a full-batch method, or will probably get one. A linear model gets its
+// optimizer only after the data has been sampled, but nearly always such a one.
+func (j *Job) ExpectsFullBatch() bool {
+	return j.Method().FullBatch() || j.Model.About().AutoTraining && j.Open != nil && !j.Open.Given
+}

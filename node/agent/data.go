@@ -145,15 +145,13 @@ func trainingSource(j *job.Job, source job.Source) datashard.Source {
 	s := stage.DatasetSource(source, &j.Data)
 	s.Spec = datastats.SpecFor(j)
 	s.ReadOnce, s.ShortRuns = j.Method().ReadsOnce, j.Model.About().ShortRuns
-	s.InOrder = expectsFullBatch(j) && j.Data.Text == nil
+	s.InOrder = readsInOrder(j) && j.Data.Text == nil
 	return s
 }
 
-// expectsFullBatch reports whether the workers of a job will probably read consecutive shards in passes. A linear model
-// gets its optimizer only after the sample, but nearly always a full-batch one.
-func expectsFullBatch(j *job.Job) bool {
-	fullBatch := j.Method().FullBatch() || j.Model.About().AutoTraining && j.Open != nil && !j.Open.Given
-	return fullBatch && !j.Model.About().IDsOnly && j.Data.Group == ""
+// readsInOrder reports whether the workers of a job will probably read consecutive shards in passes.
+func readsInOrder(j *job.Job) bool {
+	return j.ExpectsFullBatch() && !j.Model.About().IDsOnly && j.Data.Group == ""
 }
 
 // resolveTable returns what a store or a catalog has for a dataset, nil for other data.

@@ -41,7 +41,7 @@ func (w *jobData) parseAhead(j *job.Job, rows *datashard.Loader) {
 	p, train := &w.early, rows.Manifest()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.units) == 0 || train.Counted || rows.ExpectsBlocks() || !expectsFullBatch(j) {
+	if len(p.units) == 0 || train.Counted || rows.ExpectsBlocks() || !readsInOrder(j) {
 		return
 	}
 	var shards []plan.Shard

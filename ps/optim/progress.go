@@ -15,7 +15,7 @@ type Progress struct {
 	// The method has converged when Measure falls to Threshold. Threshold is 0 if the method has no such criterion. If
 	// Measure is 0, the last decrease of Objective is used in its place.
 	Measure, Threshold float64
-	// Done is the completed share of a method with a fixed amount of work, otherwise 0.
+	// Done is the completed share of a method whose amount of work is fixed or can be estimated, otherwise 0.
 	Done float64
 }
 

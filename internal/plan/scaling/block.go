@@ -9,13 +9,12 @@ import (
 	"parley/internal/rows/coded"
 )
 
-// ApplyBlock returns a standardized block of a table, which shares with b what does not change. That is usually all its
-// fields, since inferred numeric features are standardized already.
-func (r *RowScaler) ApplyBlock(b *coded.Block) *coded.Block {
+// ApplyToFields returns the standardized fields of a block of a table, whose other parts ApplyToTargets takes. Fields that
+// do not change are shared. That is usually all, since inferred numeric features are standardized already.
+func (r *RowScaler) ApplyToFields(b *coded.Block) (fields []coded.Field) {
 	if r == nil {
-		return b
+		return b.Fields
 	}
-	out := &coded.Block{CSR: r.applyToTargets(&b.CSR)}
 	// Centering makes the zeros of a column nonzero, so each centered column becomes a dense field.
 	centered := make([]coded.Field, len(r.centered))
 	for i, c := range r.centered {
@@ -23,16 +22,21 @@ func (r *RowScaler) ApplyBlock(b *coded.Block) *coded.Block {
 	}
 	for _, f := range b.Fields {
 		if !r.changes(&f) || r.scaleField(&f, centered) {
-			out.Fields = append(out.Fields, f)
+			fields = append(fields, f)
 		}
 	}
 	for i, c := range r.centered {
-		for row, x := range centered[i].Values {
-			centered[i].Values[row] = finite(r.scale(c.Column, float64(x)-c.Center))
-		}
+		c.standardize(centered[i].Values, centered[i].Values)
 	}
-	out.Fields = append(out.Fields, centered...)
-	return out
+	return append(fields, centered...)
+}
+
+// standardize sets dst to some standardized values of the column.
+func (c Column) standardize(dst, values []float32) {
+	inverse := 1 / c.Scale
+	for i, x := range values[:len(dst)] {
+		dst[i] = finite(float32((float64(x) - c.Center) * inverse))
+	}
 }
 
 // finite clamps a value that has overflowed. A pass multiplies the rows that it leaves out by 0, which must give 0.
@@ -69,8 +73,13 @@ func (r *RowScaler) scaleField(f *coded.Field, centered []coded.Field) (remains 
 		return false
 	}
 	scaled := make([]float32, max(len(f.Columns), len(f.Values)))
-	for i := range scaled {
-		scaled[i] = finite(r.scale(f.Columns[min(i, len(f.Columns)-1)], float64(f.Value(i))))
+	if f.IsDense() {
+		find(r.columns, r.rest, f.Columns[0]).standardize(scaled, f.Values)
+		f.Values = scaled
+		return true
+	}
+	for code, column := range f.Columns {
+		scaled[code] = finite(r.scale(column, float64(f.Value(code))))
 	}
 	left := len(f.Columns)
 	for _, dense := range centered[from:to] {

@@ -11,7 +11,7 @@ import (
 )
 
 // A block is standardized as its sparse rows are, also where hashing gives several fields one column.
-func TestApplyBlock(t *testing.T) {
+func TestApplyToFields(t *testing.T) {
 	const rows, columns = 80, 12
 	expand := func(b *coded.Block) *batch.CSR {
 		out := new(batch.CSR)
@@ -46,7 +46,7 @@ func TestApplyBlock(t *testing.T) {
 			s.Columns = append(s.Columns, Column{Column: column, Center: float64(g.IntN(2) * 7), Scale: 0.5 + g.Float64()})
 		}
 		b := builder.Finish()
-		got := dense(expand(s.Rows().ApplyBlock(b)))
+		got := dense(expand(&coded.Block{CSR: s.Rows().ApplyToTargets(&b.CSR), Fields: s.Rows().ApplyToFields(b)}))
 		want := dense(s.Rows().Apply(expand(b))) // this comes second, and so also shows that b is unchanged
 		if !slices.EqualFunc(got, want, func(x, y float32) bool { return math.Abs(float64(x-y)) < 1e-4 }) {
 			t.Fatalf("seed %d: the rows differ under %+v", seed, s.Columns)

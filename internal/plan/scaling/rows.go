@@ -92,7 +92,7 @@ func (r *RowScaler) ApplyIn(spare *batch.RowBuffer, rows *batch.CSR) *batch.CSR 
 	if spare != nil {
 		memory = &spare.Scaled
 	}
-	out := r.applyToTargets(rows)
+	out := r.ApplyToTargets(rows)
 	switch {
 	case len(r.centered) > 0:
 		r.center(memory, &out)
@@ -105,8 +105,11 @@ func (r *RowScaler) ApplyIn(spare *batch.RowBuffer, rows *batch.CSR) *batch.CSR 
 	return &out
 }
 
-// applyToTargets returns the rows with standardized labels and weights, and with data.offset moved out of its column.
-func (r *RowScaler) applyToTargets(rows *batch.CSR) batch.CSR {
+// ApplyToTargets returns the rows with standardized labels and weights, and with data.offset moved out of its column.
+func (r *RowScaler) ApplyToTargets(rows *batch.CSR) batch.CSR {
+	if r == nil {
+		return *rows
+	}
 	center := r.labelCenter
 	if r.offset != nil {
 		rows = r.offset.apply(rows, center)

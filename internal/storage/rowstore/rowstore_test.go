@@ -6,7 +6,10 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
+
+	"parley/internal/storage/diskspace"
 )
 
 type sample struct {
@@ -120,5 +123,19 @@ func TestPinnedMemoryCounts(t *testing.T) {
 	}
 	if b.Unpin(40_000); b.Taken() != 40_000 {
 		t.Errorf("%d bytes are taken", b.Taken())
+	}
+}
+
+func TestDiskGivesWayToOutputs(t *testing.T) {
+	dir := t.TempDir()
+	_, s, items := filled(t, dir)
+	err := diskspace.Retry(dir, func() error {
+		if present(t, items) > 72 {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	if err != nil || s.Put(sampleOf(0)) != nil {
+		t.Errorf("the store keeps or retakes the space: %v", err)
 	}
 }

@@ -25,11 +25,12 @@ var order = [][]string{
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
-	{"internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/rows/table", "internal/parse/zone", "internal/tune/search", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
+	{"internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/parse/zone", "internal/tune/search", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
 	{"internal/storage/datafile", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
+	{"internal/rows/table"},
 	{"internal/linalg", "internal/parse/cell"},
 	{"internal/numeric/stats", "internal/numeric/conformal", "internal/rows/batch", "internal/storage/record", "internal/net/exchange", "internal/storage/checkpoint", "internal/storage/source", "internal/net/pki"},
-	{"internal/numeric/metric", "internal/numeric/expression", "internal/net/wire"},
+	{"internal/rows/coded", "internal/numeric/metric", "internal/numeric/expression", "internal/net/wire"},
 	{"internal/numeric/objective", "internal/numeric/expression/symbolic"},
 	{"internal/job/kind", "internal/numeric/smallfit"},
 	{"internal/job"},
@@ -196,7 +197,7 @@ var dependencies = []dependency{
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/net/duplex"), "http2/hpack, the heads of a gRPC call"},
 	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/process/panics"))), "groups of goroutines that end together"},
-	{"golang.org/x/sys", below("internal/artifact", "internal/rows/batch", "internal/storage/checksum", "internal/linalg", "internal/numeric/radix", "internal/plan/scaling", "datashard/format/libsvm", "method/gbdt", "method/als"), "renames that exchange, early writeback, and what the processor can do"},
+	{"golang.org/x/sys", below("trainer", "internal/storage/rowstore", "internal/artifact", "internal/rows/batch", "internal/storage/checksum", "internal/linalg", "internal/numeric/radix", "internal/plan/scaling", "datashard/format/libsvm", "method/gbdt", "method/als"), "renames that exchange, early writeback, and what the processor can do"},
 }
 
 // testDependencies may be imported by tests of any package, beside what the

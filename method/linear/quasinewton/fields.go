@@ -10,7 +10,7 @@ import (
 
 // maxCodedOutputs is the most outputs with which passes read coded blocks. Their kernels take one output at a time,
 // whereas those of sparse rows take several with each vector instruction.
-const maxCodedOutputs = 6
+const maxCodedOutputs = 4
 
 // fieldPass is the part of a pass that concerns the fields of one coded block. Their kernels take all rows of the block,
 // so those that are not trained on get derivatives of 0.

@@ -245,5 +245,23 @@ func (p *path) progress() optim.Progress {
 	if p.fold == 0 && p.steps >= minWindow && p.Smoothing == 0 {
 		progress.Measure, progress.Threshold = p.stoppingRule()
 	}
+	const manyRows = 1e6 // with fewer, the number of passes varies more, and nobody waits long
+	if p.folds == 1 && p.Rows >= manyRows && p.Smoothing == 0 && p.Tolerance == 0 {
+		progress.Done = float64(p.passes) / float64(p.passes+p.expectedPasses())
+	}
 	return progress
+}
+
+// expectedPasses estimates how many more passes a job with a single validation fold takes, for the display of the time
+// left. The search takes about one pass for each strong level and two for each further one, and ends a level beyond the
+// usual strength. The final fit takes about four.
+func (p *path) expectedPasses() int {
+	const finalPasses = 4
+	switch {
+	case p.over:
+		return 0
+	case p.fold == 0:
+		return max(1, finalPasses-1-p.steps, p.steps/3)
+	}
+	return max(0, p.Strong-p.level) + 2*max(1, p.Usual+2-max(p.level, p.Strong)) + finalPasses
 }
