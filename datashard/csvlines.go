@@ -42,6 +42,8 @@ type paddedCell [paddedBytes]byte
 
 const paddedBytes = 16
 
+func (c *paddedCell) size() int { return int(c[paddedBytes-1] % paddedBytes) }
+
 // numberEncoding says how csvLines writes numbers: as decimal text, or as bits, the 8 bytes of the float64.
 type numberEncoding int
 
@@ -144,9 +146,25 @@ func (w *csvLines) cellsOf(row int) []uint32 {
 //
 //go:noinline
 func copyPadded(line []byte, n int, row []uint32, cells []paddedCell) (done, end int) {
-	for i, at := range row {
-		cell := &cells[at]
-		size := int(cell[paddedBytes-1])
+	// Where a cell goes depends on the sizes of those before it. Loading four cells first lets their cache misses overlap.
+	i := 0
+	for ; i+4 <= len(row); i += 4 {
+		four := (*[4]uint32)(row[i:])
+		a, b, c, d := &cells[four[0]], &cells[four[1]], &cells[four[2]], &cells[four[3]]
+		p, q, r, s := a.size(), b.size(), c.size(), d.size()
+		if p*q*r*s == 0 {
+			break
+		}
+		room := (*[4 * paddedBytes]byte)(line[n:])
+		*(*paddedCell)(room[:]) = *a
+		*(*paddedCell)(room[p:]) = *b
+		*(*paddedCell)(room[p+q:]) = *c
+		*(*paddedCell)(room[p+q+r:]) = *d
+		n += p + q + r + s
+	}
+	for ; i < len(row); i++ {
+		cell := &cells[row[i]]
+		size := cell.size()
 		if size == 0 {
 			return i, n
 		}

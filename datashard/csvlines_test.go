@@ -15,7 +15,7 @@ func TestCSVLines(t *testing.T) {
 	words := []string{"a", "0123456789abcd", "0123456789abcde", "0123456789abcdef", strings.Repeat("x", 70), "", "a b", " a", "a\t", "a,b", `"`, "a\n", "\r", "é", "\uFEFFa", strings.Repeat("y", 40) + ","}
 	var w csvLines
 	for range 300 {
-		b := table.Batch{Rows: 1 + r.IntN(70), Columns: make([]table.Column, 1+r.IntN(4))}
+		b := table.Batch{Rows: 1 + r.IntN(70), Columns: make([]table.Column, 1+r.IntN(10))}
 		for i := range b.Columns {
 			c, odd := table.Column{Kind: table.Kind(r.IntN(5) % 3)}, words[r.IntN(len(words))]
 			for range b.Rows {
