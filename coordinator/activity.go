@@ -132,6 +132,9 @@ func (m *Machine) workedSince(then time.Time) bool {
 	})
 }
 
+// earlyConvergence is the progress of a converging method below which it says too little about the time left.
+const earlyConvergence = 0.15
+
 // describeActivity returns the activity for a status, or nil if the job lacks nodes or stands still.
 func (m *Machine) describeActivity(s *Status, now time.Time) *JobActivity {
 	name, progress := m.currentActivity(s)
@@ -144,6 +147,8 @@ func (m *Machine) describeActivity(s *Status, now time.Time) *JobActivity {
 		return nil
 	case progress == nil:
 		return &JobActivity{Name: name, Elapsed: now.Sub(a.began)}
+	case name == "training" && s.Converges && *progress < earlyConvergence:
+		return &JobActivity{Name: name, Progress: progress, Elapsed: now.Sub(a.began)}
 	default:
 		return &JobActivity{Name: name, Progress: progress, Left: a.pace.until(now, 1), Elapsed: now.Sub(a.began)}
 	}

@@ -90,7 +90,7 @@ func TestRowsOfAPass(t *testing.T) {
 				t.Errorf("%d rows were loaded for the first pass over %d", loader.loaded, rows)
 			}
 			loader.loaded = 0
-			budget.Observe(1<<30, 200_000)
+			budget.Observe(200_000+budget.Taken(), 200_000)
 			if checkPass(t, w, a); loader.loaded > 0 || budget.Taken() > 0 {
 				t.Errorf("%d rows were loaded again, and %d bytes are in memory", loader.loaded, budget.Taken())
 			}

@@ -36,7 +36,7 @@ func (w *jobData) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 	if err := w.open(j); err != nil {
 		return nil, err
 	}
-	if m.GetTrain() == nil && !w.agent.config.Embedded && w.train.Listing().WorthSharing() {
+	if m.GetTrain() == nil && w.scansInUnits() {
 		return w.listings()
 	}
 	train, err := w.manifest(w.train, m.GetTrain(), w.tables[0])
@@ -62,6 +62,29 @@ func (w *jobData) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 	}
 	response.Test = rpc.Pack(test.Manifest)
 	return response, nil
+}
+
+// scansInUnits reports whether the coordinator deals the scan to the trainers in units. The trainers of one process share
+// their datasets and gain nothing from that, except that a long scan then shows its progress.
+func (w *jobData) scansInUnits() bool {
+	const longScanBytes, leastUnits = 256 << 20, 8
+	l := w.train.Listing()
+	if !w.agent.config.Embedded || !l.WorthSharing() {
+		return l.WorthSharing()
+	}
+	if l.StoredBytes() < longScanBytes {
+		return false
+	}
+	listing, err := l.Divide(w.ctx)
+	return err == nil && listing.ScanUnits() >= leastUnits
+}
+
+// holder returns the plan.Split.Holder of the splits that this trainer decodes.
+func (w *jobData) holder() string {
+	if w.agent.config.Embedded {
+		return ""
+	}
+	return w.agent.config.Bind
 }
 
 // listings returns the listings of the datasets, with the versions of tables that all trainers must read.
@@ -98,7 +121,7 @@ func (w *jobData) manifest(d *datashard.Scanner, shared *parleyv1.SharedScan, ta
 	if listing.Splits == nil {
 		scan, err = d.Scan(w.ctx)
 	} else {
-		scan, err = d.Assemble(w.ctx, listing, shared.GetResults(), w.agent.config.Bind)
+		scan, err = d.Assemble(w.ctx, listing, shared.GetResults(), w.holder())
 	}
 	if err != nil {
 		return nil, err
@@ -129,7 +152,7 @@ func (w *jobData) scanUnits(m *parleyv1.Fit) error {
 		if d == nil {
 			return nil, nil, param.Errorf(param.Invalid, "there is no unit %d of %s", u.Number, key)
 		}
-		result, err := d.ScanUnit(ctx, listing, u.Number, w.agent.config.Bind)
+		result, err := d.ScanUnit(ctx, listing, u.Number, w.holder())
 		return result, nil, wrap(key, err)
 	})
 }

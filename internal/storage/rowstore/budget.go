@@ -40,8 +40,9 @@ func (b *Budget) Observe(used, limit int64) (evicted bool) {
 	b.mu.Lock()
 	allowed := b.mu.taken - excess
 	b.mu.allowed, b.mu.known = allowed, true
+	hopeless := used-(b.mu.taken-b.mu.pinned) > limit // a job that will be refused anyway must not slow the others
 	b.mu.Unlock()
-	if float64(used) <= evictShare*float64(limit) {
+	if hopeless || float64(used) <= evictShare*float64(limit) {
 		return false
 	}
 	b.evicting.Lock()

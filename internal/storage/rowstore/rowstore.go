@@ -28,6 +28,7 @@ type Store struct {
 	mu     struct {
 		sync.Mutex
 		resident map[*Item]bool // the items that are in memory
+		closed   bool
 	}
 }
 
@@ -51,8 +52,11 @@ func (b *Budget) NewStore(dir string) *Store {
 	return s
 }
 
-// Close frees all items.
+// Close frees all items. The store takes no more.
 func (s *Store) Close() {
+	s.mu.Lock()
+	s.mu.closed = true
+	s.mu.Unlock()
 	s.budget.stores.Delete(s)
 	for _, item := range s.residentItems() {
 		item.Free()
@@ -90,11 +94,11 @@ func (s *Store) PutOnDisk(v Value) *Item {
 // PutInMemory stores a value if there is memory for it, and otherwise returns nil. The item may move to disk later.
 func (s *Store) PutInMemory(v Value) *Item {
 	item := &Item{store: s, size: sizeOf(v), value: v}
-	if !s.budget.reserve(item.size) {
-		return nil
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.mu.closed || !s.budget.reserve(item.size) {
+		return nil
+	}
 	s.mu.resident[item] = true
 	return item
 }

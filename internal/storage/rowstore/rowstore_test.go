@@ -72,15 +72,15 @@ func TestMemoryThenDisk(t *testing.T) {
 		t.Errorf("without two: %d bytes in memory, and %d items", b.Taken(), present(t, items))
 	}
 	s.Close()
-	if b.Taken() != 0 || present(t, items) != 0 {
+	if s.Put(sampleOf(0)) != nil || b.Taken() != 0 || present(t, items) != 0 {
 		t.Errorf("closed: %d bytes in memory, and %d items", b.Taken(), present(t, items))
 	}
 }
 
 func TestMemoryGivesWayWhileItIsRead(t *testing.T) {
 	b, _, items := filled(t, t.TempDir())
-	if b.Observe(80_000, 100_000) {
-		t.Error("items are evicted although there is room")
+	if b.Observe(80_000, 100_000) || b.Observe(500_000, 100_000) {
+		t.Error("items are evicted although there is room, or although that cannot help")
 	}
 	var reader sync.WaitGroup
 	reader.Go(func() {
