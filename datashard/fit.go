@@ -82,7 +82,8 @@ func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detac
 		encoded, err = part.Encode()
 	}
 	f.spent.Put(part.Fit)
-	if err == nil && keep != nil && len(part.Bad) == 0 && len(encoded)/len(units) <= maxCachedStatistics/f.rows.manifest.FitUnits() {
+	small := len(encoded)*f.rows.manifest.FitUnits() <= maxCachedStatistics*len(units)
+	if err == nil && keep != nil && len(part.Bad) == 0 && small {
 		keep(encoded)
 	}
 	return encoded, part.Bad, err

@@ -54,7 +54,8 @@ type blockReader struct {
 // newCodedRows returns nil if the job does not keep its rows as coded blocks.
 func newCodedRows(p *plan.Plan, shards ShardLoader, store *rowstore.Store) *codedRows {
 	loader, ok := shards.(BlockLoader)
-	if method := p.Job.Method(); !ok || !method.FullBatch() || method.ReadsOnce || p.Train.Rows < plan.CodedRows || loader.BlockRows() == 0 {
+	method := p.Job.Method()
+	if !ok || !method.FullBatch() || method.ReadsOnce || p.Train.Rows < plan.CodedRows || loader.BlockRows() == 0 {
 		return nil
 	}
 	c := &codedRows{loader: loader, store: store, first: []int{0}}

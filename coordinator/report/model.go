@@ -63,7 +63,8 @@ func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
 // transform, unless the rows are sparse and keep their columns.
 func vocabulary(train *plan.Manifest) (text []byte, names int64) {
 	t := new(feature.Transform)
-	if train.Transform == nil || train.Sparse && !train.Hashed || t.UnmarshalUnindexed(train.Transform) != nil || t.KeepsColumns() {
+	keepsNames := train.Transform == nil || train.Sparse && !train.Hashed
+	if keepsNames || t.UnmarshalUnindexed(train.Transform) != nil || t.KeepsColumns() {
 		words := train.Names
 		if train.Earlier != nil {
 			words = slices.Concat(words, train.Earlier.Words)

@@ -106,7 +106,8 @@ func (in *batchParser) countedRows(column int, rows frequencies, filter cellFilt
 	in.chosen = buffer.Resize(in.chosen, in.b.Rows)
 	chosen, n := in.chosen, 0
 	for row, bad := range in.bad {
-		if numbers != nil && (numbers.states[row] == present && !cell.TooLarge(numbers.values[row])) == (filter == exceptNumbers) {
+		isNumber := numbers != nil && numbers.states[row] == present && !cell.TooLarge(numbers.values[row])
+		if numbers != nil && isNumber == (filter == exceptNumbers) {
 			continue
 		}
 		chosen[n] = int32(row)

@@ -195,7 +195,8 @@ func (a *Applier) convertValues(dst *coded.Cells, in *batchParser, i int) bool {
 	if codes == nil {
 		return false
 	}
-	dst.Codes, dst.Columns, dst.Values = codes, buffer.Resize(dst.Columns, values.b.Rows), buffer.Resize(dst.Values, values.b.Rows)
+	dst.Codes = codes
+	dst.Columns, dst.Values = buffer.Resize(dst.Columns, values.b.Rows), buffer.Resize(dst.Values, values.b.Rows)
 	if f.Kind == numeric {
 		return a.t.fitted[i].fillOrdinary(f, a.binding.preparedValues[i], a.numberColumn(i), dst.Columns, dst.Values)
 	}

@@ -165,7 +165,8 @@ func (f *Fit) DetachCategories() [][]byte {
 		m.encoded[p] = append(m.encoded[p][:0], terms...)
 	}
 	positions := f.plan.partitioned()
-	for _, source := range slices.SortedFunc(maps.Keys(positions), func(a, b partitionSource) int { return cmp.Compare(a.name, b.name) }) {
+	byName := func(a, b partitionSource) int { return cmp.Compare(a.name, b.name) }
+	for _, source := range slices.SortedFunc(maps.Keys(positions), byName) {
 		for side := f; side != nil; side = side.held {
 			if d := side.countsAt(source, positions[source]); len(d.counts) > 0 {
 				m.detach(d, source, side != f)

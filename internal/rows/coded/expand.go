@@ -23,7 +23,8 @@ const tileCells = 2048
 func (x *Expander) Expand(dst *batch.CSR, b *Block, first, end int) {
 	dst.Reset()
 	dst.FirstRow, dst.Labels = b.FirstRow+int64(first), append(dst.Labels, b.Labels[first:end]...)
-	dst.Weights, dst.Exposure, dst.Folds = part(b.Weights, first, end), part(b.Exposure, first, end), part(b.Folds, first, end)
+	dst.Weights, dst.Exposure = part(b.Weights, first, end), part(b.Exposure, first, end)
+	dst.Folds = part(b.Folds, first, end)
 	dst.Offsets = append(slices.Grow(dst.Offsets, end-first+1), 0)
 	ordered, width := b.isOrdered(), len(b.Fields)|1
 	for first < end {
@@ -64,7 +65,8 @@ func (b *Block) isOrdered() bool {
 
 // fillTile collects the nonzeros of n rows from first on. Those of row i begin at i*width.
 func (x *Expander) fillTile(b *Block, first, n, width int) {
-	x.columns, x.values, x.ends = buffer.Resize(x.columns, n*width), buffer.Resize(x.values, n*width), buffer.Resize(x.ends, n)
+	x.columns, x.values = buffer.Resize(x.columns, n*width), buffer.Resize(x.values, n*width)
+	x.ends = buffer.Resize(x.ends, n)
 	for i := range x.ends {
 		x.ends[i] = i * width
 	}

@@ -41,7 +41,8 @@ func (p *pass) beginFields(b *coded.Block) *fieldPass {
 	f.block, f.outputs = b, p.method.Outputs
 	f.margins, f.hessians, f.raised = zeros(f.margins, n), f.hessians[:0], f.raised[:0]
 	for k := range f.outputs {
-		f.multiplier.AddMargins(f.output(f.margins, k), b.Fields, coded.Vector[float32]{Data: p.weights[k:], Stride: f.outputs})
+		weights := coded.Vector[float32]{Data: p.weights[k:], Stride: f.outputs}
+		f.multiplier.AddMargins(f.output(f.margins, k), b.Fields, weights)
 	}
 	if p.task.refresh {
 		f.hessians = buffer.Resize(f.hessians, n)
