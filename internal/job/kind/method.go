@@ -34,6 +34,8 @@ type Method struct {
 	// by default. A worker's sums cost time for each column of the model, so it must have at least this many nonzeros
 	// for each.
 	ValuesPerColumn float64
+	// SumsAllColumns says that each worker sums over all columns of the data, and not only over those in its rows.
+	SumsAllColumns bool
 	// Exact says that the sums of a full-batch method are the same in any order. A trainer computes one for all of its
 	// consecutive workers, so further workers cost nothing, and the method gets many by default.
 	Exact bool

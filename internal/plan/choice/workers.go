@@ -62,8 +62,8 @@ func blocksFor(method *kind.Method, p *plan.Plan) (workers int) {
 	if s := p.Train.Statistics; s != nil {
 		columns = float64(NewProblem(p).Used)
 	}
-	if method.Name == "additive" && p.Train.Rows >= plan.CodedRows {
-		// A worker of an additive model sums all columns, and not only its own. That must stay a small part of its work.
+	if method.SumsAllColumns && p.Train.Rows >= plan.CodedRows {
+		// Summing all columns must stay a small part of a worker's work.
 		const denseCost = 4
 		columns = denseCost * float64(p.Train.Columns)
 	}
