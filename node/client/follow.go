@@ -81,6 +81,7 @@ func (f *jobFollower) reportWaiting() {
 		return
 	}
 	s := proto.Clone(f.status).(*parleyv1.JobStatus)
+	s.Activity = nil // the last known activity is out of date, and would be shown instead of the wait
 	s.Owner, s.Since = "a coordinator", time.Since(f.heard).Seconds()
 	s.Why = fmt.Sprintf("the coordinator at %s is not responding; training continues meanwhile", f.client.coordinator)
 	if f.client.group.replicated() {
