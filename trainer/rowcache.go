@@ -52,8 +52,7 @@ func newHostRowCache(h *Host, exact bool) *hostRowCache {
 // several times the memory of these, and would push them to disk unless there is plenty.
 func (a *hostRowCache) keepsShards() bool {
 	const nonzeroBytes, leastBytes, shareOfMemory = 8, 256 << 20, 4
-	p := a.host.config.Plan
-	bytes := p.Train.Rows / int64(p.Job.Run.Workers) * int64(a.host.hosted()) * (1 + p.RowValues()) * nonzeroBytes
+	bytes := a.host.HostedRows() * (1 + a.host.config.Plan.RowValues()) * nonzeroBytes
 	return !a.host.HasBlocks() || bytes <= max(leastBytes, a.host.memory.limit/shareOfMemory)
 }
 

@@ -77,8 +77,7 @@ func (in *batchParser) frequenciesOf(column int) (values *batchParser, rows freq
 	if c.values == 1 {
 		c.frequencies = append(c.frequencies[:0], int64(len(codes)))
 	} else if len(c.frequencies) == 0 {
-		counts := buffer.Resize(c.frequencies, c.values)
-		clear(counts)
+		counts := buffer.Zeros(c.frequencies, c.values)
 		for _, code := range codes {
 			counts[code]++
 		}

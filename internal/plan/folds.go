@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 )
@@ -61,7 +60,7 @@ func (f *Folds) Of(key uint64, row int64) uint8 {
 	case f.Held != nil && key < f.Held.Least && f.ByTime():
 		return FoldUnused
 	case len(f.Cuts) == 0:
-		return uint8(randomPart(0, row))
+		return uint8(randomPart(partsSeed(0), row))
 	}
 	before, found := slices.BinarySearch(f.Cuts, key)
 	if found {
@@ -145,7 +144,7 @@ func (p *Plan) TrainingParts(dst []uint8, rows *batch.CSR, first int, withParts 
 		}
 	default:
 		for i := range dst {
-			dst[i] = uint8(1 + linalg.Mix(seed^linalg.Mix(uint64(position)+uint64(i)))%param.Parts) // as randomPart
+			dst[i] = uint8(randomPart(seed, position+int64(i)))
 		}
 	}
 	members = len(dst)

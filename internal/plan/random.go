@@ -87,7 +87,7 @@ func HeldOut(row int64, fraction float64, fold int) bool {
 // data.split for its own validation, so the folds after that one are renumbered to close the gap.
 func (p *Plan) Part(rows *batch.CSR, i int) int {
 	if !p.Train.HasFolds() {
-		return randomPart(p.Job.Run.Seed, rows.FirstRow+int64(i))
+		return randomPart(partsSeed(p.Job.Run.Seed), rows.FirstRow+int64(i))
 	}
 	fold := int(rows.Folds[i])
 	if trial := p.trialFold(); 0 < trial && trial < fold {
@@ -98,8 +98,9 @@ func (p *Plan) Part(rows *batch.CSR, i int) int {
 
 func partsSeed(seed uint64) uint64 { return linalg.Mix(forParts ^ linalg.Mix(seed)) }
 
+// randomPart returns the cross-validation fold of a row. seed is a result of partsSeed, which a loop computes only once.
 func randomPart(seed uint64, row int64) int {
-	return 1 + int(linalg.Mix(partsSeed(seed)^linalg.Mix(uint64(row)))%param.Parts)
+	return 1 + int(linalg.Mix(seed^linalg.Mix(uint64(row)))%param.Parts)
 }
 
 // inFold reports whether the row at a position is in the validation fold of a trial. Each run of as

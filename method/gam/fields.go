@@ -29,7 +29,7 @@ func (p *pass) addCoded(b *coded.Block) {
 	}
 	f, n := p.coded, b.Rows()
 	plain := slices.DeleteFunc(slices.Clone(b.Fields), func(f coded.Field) bool { return p.curved[f.Columns[0]] })
-	f.margins, f.hessians = zeros(f.margins, n*p.outputs), buffer.Resize(f.hessians, n*p.outputs)
+	f.margins, f.hessians = buffer.Zeros(f.margins, n*p.outputs), buffer.Resize(f.hessians, n*p.outputs)
 	for k := range p.outputs {
 		f.multiplier.AddMargins(f.margins[k*n:][:n], plain, coded.Vector[float32]{Data: p.point[k*p.each:], Stride: 1})
 	}
@@ -64,7 +64,7 @@ func (f *fieldPass) designOf(rows *batch.CSR, first, end int, places [][]basis.P
 	d := &f.chunk
 	d.labels, d.places = rows.Labels[first:end], places
 	d.plain = batch.CSR{Offsets: rows.Offsets[first : end+1], Columns: rows.Columns, Values: rows.Values}
-	d.weights, d.offsets = zeros(d.weights, end-first), zeros(d.offsets, end-first)
+	d.weights, d.offsets = buffer.Zeros(d.weights, end-first), buffer.Zeros(d.offsets, end-first)
 	for i, trains := range f.trains[first:end] {
 		if weight := batch.Weight(rows.Weights, first+i); trains != 0 && weight != 0 {
 			d.weights[i], d.offsets[i] = weight, linalg.WithExposure(0, rows.Exposure, first+i)

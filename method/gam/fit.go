@@ -322,10 +322,3 @@ func (f *fit) addTerm(margins []float64, s *shape, w []float64) {
 	cells := s.toCells(nil, w)
 	eachSpan(len(margins), func(lo, hi int) { s.addTo(margins[lo:hi], f.design, lo, cells) })
 }
-
-// zeros returns a zeroed slice of length n, which reuses the memory of x.
-func zeros[T any](x []T, n int) []T {
-	x = slices.Grow(x[:0], n)[:n]
-	clear(x)
-	return x
-}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 )
 
@@ -183,7 +184,7 @@ func (s *solver) solveTerm(t *term) bool {
 	sums := s.sumCells(t.size, t.cellSize(), func(sums []float64, first int, gradients []float64) {
 		t.sumGradients(sums, s.design, first, gradients)
 	})
-	s.target, s.solution = zeros(s.target, t.size), zeros(s.solution, t.size)
+	s.target, s.solution = buffer.Zeros(s.target, t.size), buffer.Zeros(s.solution, t.size)
 	target, w := s.target, s.solution
 	t.toGradient(w, sums)
 	t.times(target, t.hessian, t.w)

@@ -39,7 +39,7 @@ func (s *solver) sumCells(n, size int, add func(sums []float64, first int, gradi
 	s.tables = buffer.Resize(s.tables, (s.rows()+span-1)/span*stride)
 	tables := mapSpans(s.rows(), span, func(lo, hi int) []float64 {
 		own := s.tables[lo/span*stride:]
-		sums := zeros(own, n*size)
+		sums := buffer.Zeros(own, n*size)
 		for ; lo < hi; lo += batchRows {
 			now := own[len(sums):][:min(batchRows, hi-lo)]
 			gradients, hessians, change := s.gradients[lo:][:len(now)], s.hessians[lo:][:len(now)], s.change[lo:][:len(now)]

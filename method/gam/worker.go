@@ -168,16 +168,16 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 
 // begin clears the sums.
 func (p *pass) begin() {
-	p.trained, p.totals, p.gradient = 0, totals{}, zeros(p.gradient, p.parameters())
+	p.trained, p.totals, p.gradient = 0, totals{}, buffer.Zeros(p.gradient, p.parameters())
 	if p.sends.hessians {
-		p.diagonal, p.moments = zeros(p.diagonal, p.parameters()), buffer.Resize(p.moments, len(p.cells))
+		p.diagonal, p.moments = buffer.Zeros(p.diagonal, p.parameters()), buffer.Resize(p.moments, len(p.cells))
 	} else {
 		p.diagonal, p.moments = nil, nil
 	}
 	for i, cells := range p.cells {
-		p.cellGradients[i] = zeros(p.cellGradients[i], len(cells))
+		p.cellGradients[i] = buffer.Zeros(p.cellGradients[i], len(cells))
 		if s := p.shapes[i%len(p.shapes)]; p.sends.hessians && cells != nil {
-			p.moments[i] = zeros(p.moments[i], s.size*s.momentsSize())
+			p.moments[i] = buffer.Zeros(p.moments[i], s.size*s.momentsSize())
 		}
 	}
 }
@@ -195,7 +195,7 @@ func (p *pass) addSparse(a trainer.Assignment) (err error) {
 		if err != nil {
 			return err
 		}
-		p.trained, p.margins = p.trained+b.trained, zeros(p.margins, d.rows()*p.outputs)
+		p.trained, p.margins = p.trained+b.trained, buffer.Zeros(p.margins, d.rows()*p.outputs)
 		a.Compute(func() { p.add(d) })
 	}
 	return nil
@@ -204,7 +204,7 @@ func (p *pass) addSparse(a trainer.Assignment) (err error) {
 // add adds rows to the sums. p.margins must have the part of their margins that does not follow from the design.
 func (p *pass) add(d *design) {
 	n := d.rows()
-	p.hessians = zeros(p.hessians, n*p.outputs)
+	p.hessians = buffer.Zeros(p.hessians, n*p.outputs)
 	for k := range p.outputs {
 		p.addMargins(p.margins[k*n:][:n], d, k)
 	}
@@ -256,7 +256,7 @@ func (p *pass) addMargins(margins []float64, d *design, k int) {
 // derive adds a block's loss to the totals, and sets each row's weighted gradient and second derivative.
 func (p *pass) derive(d *design) {
 	n := d.rows()
-	p.losses = zeros(p.losses, n)
+	p.losses = buffer.Zeros(p.losses, n)
 	if p.single != nil {
 		objective.DeriveAll(p.single, p.losses, p.margins, p.hessians, d.labels)
 	}

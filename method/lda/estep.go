@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/topicmath"
 )
 
@@ -89,12 +90,12 @@ func (s *step) selectTopics(index []uint32, values []float32) (steps int) {
 func (d *pruned) prune(document *topicmath.Terms, terms int, counts []float32, p *priors) {
 	d.Set(counts, p.scale, min(prunedTokens, prunedShare*largest(counts)))
 	width := topicmath.Padded(len(d.Topics))
-	d.prior, d.counts, d.weights = zeros(d.prior, width), zeros(d.counts, width), zeros(d.weights, terms)
+	d.prior, d.counts, d.weights = buffer.Zeros(d.prior, width), buffer.Zeros(d.counts, width), buffer.Zeros(d.weights, terms)
 	for j, k := range d.Topics {
 		d.prior[j] = counts[k] + p.alpha[k]
 	}
 	n := terms * width
-	d.table, d.shares = slices.Grow(d.table[:0], n+8)[:n], zeros(d.shares, n+8)[:n]
+	d.table, d.shares = slices.Grow(d.table[:0], n+8)[:n], buffer.Zeros(d.shares, n+8)[:n]
 	d.Pack(d.table, p.rows, document, terms, p.eta)
 }
 
@@ -107,6 +108,3 @@ func largest(x []float32) (most float32) {
 	}
 	return most
 }
-
-// zeros returns a zeroed slice of length n, which reuses the memory of x if it fits.
-func zeros(x []float32, n int) []float32 { return append(x[:0], make([]float32, n)...) }

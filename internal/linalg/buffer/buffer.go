@@ -10,6 +10,13 @@ import (
 // x, so those beyond its length may be left over from an earlier use.
 func Resize[T any](x []T, n int) []T { return slices.Grow(x[:0], n)[:n] }
 
+// Zeros returns a zeroed slice of length n, which reuses the memory of x if that has the capacity.
+func Zeros[T any](x []T, n int) []T {
+	x = Resize(x, n)
+	clear(x)
+	return x
+}
+
 // Sequence returns the numbers from 0 to n-1, such as the order of rows before they are sorted or shuffled.
 func Sequence[T int | int32 | uint32 | uint64](n int) []T {
 	x := make([]T, n)

@@ -123,9 +123,8 @@ func (b *Builder) appendField(dst []Field, p *pendingField) []Field {
 	if p.number != NoColumn {
 		limit = rows / sparseRatio
 	}
-	b.counts = buffer.Resize(b.counts, len(p.entries))
+	b.counts = buffer.Zeros(b.counts, len(p.entries))
 	counts := b.counts
-	clear(counts)
 	for _, at := range p.index {
 		counts[at]++
 	}
@@ -251,8 +250,7 @@ type entrySet struct {
 // reset empties the set, and makes room for n entries.
 func (s *entrySet) reset(n int) {
 	log := bits.Len(uint(2*n - 1))
-	s.entries, s.slots, s.shift = s.entries[:0], buffer.Resize(s.slots, 1<<log), 64-log
-	clear(s.slots)
+	s.entries, s.slots, s.shift = s.entries[:0], buffer.Zeros(s.slots, 1<<log), 64-log
 }
 
 func (s *entrySet) add(entry uint64) (id uint16) {

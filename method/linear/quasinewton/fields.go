@@ -29,17 +29,11 @@ type fieldPass struct {
 
 var fieldPasses = sync.Pool{New: func() any { return new(fieldPass) }}
 
-func zeros(memory []float64, n int) []float64 {
-	memory = buffer.Resize(memory, n)
-	clear(memory)
-	return memory
-}
-
 // beginFields computes what the fields of a block add to the margins.
 func (p *pass) beginFields(b *coded.Block) *fieldPass {
 	f, n := fieldPasses.Get().(*fieldPass), b.Rows()*p.method.Outputs
 	f.block, f.outputs = b, p.method.Outputs
-	f.margins, f.hessians, f.raised = zeros(f.margins, n), f.hessians[:0], f.raised[:0]
+	f.margins, f.hessians, f.raised = buffer.Zeros(f.margins, n), f.hessians[:0], f.raised[:0]
 	for k := range f.outputs {
 		weights := coded.Vector[float32]{Data: p.weights[k:], Stride: f.outputs}
 		f.multiplier.AddMargins(f.output(f.margins, k), b.Fields, weights)
@@ -48,7 +42,7 @@ func (p *pass) beginFields(b *coded.Block) *fieldPass {
 		f.hessians = buffer.Resize(f.hessians, n)
 	}
 	if p.task.refresh && p.method.raisesCurvature() {
-		f.raised, f.excess = buffer.Resize(f.raised, n), zeros(f.excess, b.Rows())
+		f.raised, f.excess = buffer.Resize(f.raised, n), buffer.Zeros(f.excess, b.Rows())
 		f.multiplier.AddExcessSquares(f.excess, b.Fields)
 	}
 	return f
