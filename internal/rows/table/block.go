@@ -12,7 +12,7 @@ import (
 //
 //	block:  rows (4 bytes), columns (4), the end offset of each column in the block (8 each), columns
 //	column: kind (1), flags (1), width (1), Missing bitmap, Plain bitmap, width bytes per row, text
-//	   or:  kind (1), hasCodes (1), number of values - 1 (2), a code per row (1 or 2), the values as a column
+//	   or:  kind (1), hasCodes (1), number of values - 1 (2), the packed codes, the values as a column
 //
 // A bitmap is there if its flag is set. The bytes of a row are the length of a Text cell, the
 // nanoseconds of a Time, or a Number: a float64 if the width is 8, else a signed integer or a float32.
@@ -67,7 +67,7 @@ func (c *Column) appendBlock(dst []byte, from, to int, narrow bool) []byte {
 	if c.Codes != nil {
 		values := c.Values.Len()
 		dst = le.AppendUint16(append(dst, byte(c.Kind), hasCodes), uint16(values-1))
-		dst = appendCodes(dst, c.Codes[from:to], codeWidth(values))
+		dst = appendCodes(dst, c.Codes[from:to], values)
 		return c.Values.appendBlock(dst, 0, values, narrow)
 	}
 	header := len(dst)

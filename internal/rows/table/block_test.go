@@ -126,13 +126,22 @@ func TestMalformedBlock(t *testing.T) {
 }
 
 func TestReadCodes(t *testing.T) {
-	for n := 1; n <= MaxCodes; n += 1 + n/300*254 {
-		size := 1 << (8 * codeWidth(n))
-		for _, code := range []int{0, n - 1, n % size, size/2 - 1, size / 2, size - 1} {
-			codes, got := slices.Repeat([]uint16{uint16(n - 1)}, 19), make([]uint16, 19)
-			codes[(n+code)%len(codes)] = uint16(code)
-			if readCodes(got, appendCodes(nil, codes, codeWidth(n)), n) != (code < n) || !slices.Equal(got, codes) {
-				t.Fatalf("%v of %d values are read as %v, or their check is wrong", codes, n, got)
+	for n := 1; n <= MaxCodes; n += max(1, min(n/5, MaxCodes-n)) {
+		for rows := 1; rows < 14; rows++ {
+			codes := make([]uint16, rows)
+			for i := range codes {
+				codes[i] = uint16(n - 1 - i*i*7919%n)
+			}
+			got := make([]uint16, (rows+3)/4*4)
+			for from := 0; from < rows; from += 4 {
+				valid := readCodes(got[from:], appendCodes(nil, codes, n), from/4, n)
+				if !valid || !slices.Equal(got[from:rows], codes[from:]) {
+					t.Fatalf("%d values, from row %d: got %v, want %v", n, from, got, codes)
+				}
+			}
+			codes[rows-1] = uint16(n)
+			if groupBytes(n+1) == groupBytes(n) && readCodes(got, appendCodes(nil, codes, n), 0, n) {
+				t.Fatalf("%d values: the codes %v are accepted", n, codes)
 			}
 		}
 	}

@@ -108,17 +108,18 @@ func (b *Batch) readCoded(c *Column, data []byte, n, rows, from, to int) (flags 
 	if c.Values == nil {
 		c.Values = new(Column)
 	}
-	values := data[min(len(data), rows*codeWidth(n)):]
+	values := data[min(len(data), packedSize(rows, n)):]
 	if len(values) < columnHeaderSize || values[1]&hasCodes != 0 || Kind(values[0]) != c.Kind {
 		return 0, false
 	}
-	first, end := len(b.codes), len(b.codes)+to-from
-	b.codes = slices.Grow(b.codes, to-from+1)[:end] // one more, so that it is not nil even without rows
+	skip, first := from%groupCodes, len(b.codes)
+	unpacked := (skip + to - from + groupCodes - 1) / groupCodes * groupCodes
+	b.codes = slices.Grow(b.codes, unpacked+1)[:first+unpacked] // one more, so that it is not nil even without rows
 	flags, ok = b.readColumn(c.Values, values, n, 0, n)
-	if !ok || !readCodes(b.codes[first:], data[from*codeWidth(n):], n) {
+	if !ok || !readCodes(b.codes[first:], data, from/groupCodes, n) {
 		return 0, false
 	}
-	c.Codes = b.codes[first:end:end]
+	c.Codes = slices.Clip(b.codes[first+skip:][:to-from])
 	const fewRows, rowsPerValue = 64, 8
 	if size := to - from; fewRows <= size && size < min(rows*3/4, rowsPerValue*n) {
 		b.dropUnused(c)
