@@ -240,10 +240,20 @@ func MayBeAmount(text []byte) bool {
 		bytes.HasPrefix(text, []byte("-"))
 }
 
+// isPrefixedID reports whether a text begins like site-17 or u_42. A number may begin with a currency, but that has at
+// most three letters. A date may begin with a longer word, but a space or a comma follows that.
+func isPrefixedID(text []byte) bool {
+	n := 0
+	for n < len(text) && (text[n]|0x20)-'a' < 26 {
+		n++
+	}
+	return n > 0 && n < len(text) && (text[n] == '_' || n > 3 && text[n] != ' ' && text[n] != ',')
+}
+
 // MayBeNumberOrTime is a quick test of whether a text can be a number or a datetime. Both have digits, and few letters can
 // be next to these, so most other texts fail within their first bytes.
 func MayBeNumberOrTime(text []byte) bool {
-	if len(text) > longestNumber {
+	if len(text) > longestNumber || isPrefixedID(text) {
 		return false
 	}
 	digit, before := false, byte(0)
