@@ -31,6 +31,17 @@ func LogisticDerivatives(margin float64, positive bool) (loss, gradient, curvatu
 	return loss, gradient, float64(p * (1 - p))
 }
 
+// SmallerOdds returns exp(-|margin|) for each margin, the odds of the less likely class. Losses and probabilities that
+// are computed from it have the bits of Logistic and Sigmoid.
+func SmallerOdds(margins []float64) []float64 {
+	odds := make([]float64, len(margins))
+	for i, margin := range margins {
+		odds[i] = -math.Abs(margin)
+	}
+	ExpAll(odds)
+	return odds
+}
+
 // logistic also returns e = exp(-|margin|).
 func logistic(margin float64, positive bool) (loss, gradient, e float64) {
 	y, z := -1.0, -margin

@@ -1,6 +1,10 @@
 package metric
 
-import "parley/internal/linalg"
+import (
+	"math"
+
+	"parley/internal/linalg"
+)
 
 // Bins is the number of bins of equal width that probabilities are cut into.
 const Bins = 10
@@ -16,8 +20,8 @@ type CalibrationBin struct {
 // calibrate counts rows by the probability of their margin, a log-odds.
 func (s *Summary) calibrate(margins []float64, positive []bool, weights []float32) {
 	part := make([]CalibrationBin, Bins)
-	for i, m := range margins {
-		p := linalg.Sigmoid(m)
+	for i, odds := range linalg.SmallerOdds(margins) {
+		p := [2]float64{1, odds}[math.Float64bits(margins[i])>>63] / (1 + odds) // the sigmoid, without a branch on the sign
 		b, n := &part[BinOf(p)], s.times(weights, i)
 		b.Rows += n
 		b.Sum += float64(float64(n) * p)
@@ -36,8 +40,10 @@ var edges = [Bins - 1]float64{0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9}
 // BinOf returns the bin of a probability, the first one for NaN.
 func BinOf(p float64) int {
 	bin := 0
-	for bin < len(edges) && p > edges[bin] {
-		bin++
+	for _, edge := range &edges { // counting is faster than a search, whose branches cannot be predicted
+		if p > edge {
+			bin++
+		}
 	}
 	return bin
 }

@@ -12,16 +12,6 @@ type binary struct{ positive float32 }
 
 func (binary) typicalSquaredGradient() float64 { return 0.25 }
 
-// outcomes returns the losses of rows, and which of them are positive.
-func (b binary) outcomes(f Function, rows *Scored) (losses []float64, positive []bool) {
-	losses, positive = make([]float64, len(rows.Labels)), make([]bool, len(rows.Labels))
-	for i, label := range rows.Labels {
-		losses[i], _ = f.Gradient(rows.Margins[i], label)
-		positive[i] = label == b.positive
-	}
-	return losses, positive
-}
-
 // logistic is ln(1 + exp(-y·margin)).
 type logistic struct{ binary }
 
@@ -76,7 +66,14 @@ func (l logistic) LogLikelihood(margin float64, label float32, weight, _ float64
 func (logistic) NullMargin(s LabelStatistics) float64 { return linalg.Log(s.Shares[1] / s.Shares[0]) }
 
 func (l logistic) Observe(into *metric.Summary, rows *Scored) {
-	losses, positive := l.outcomes(l, rows)
+	losses, positive := linalg.SmallerOdds(rows.Margins), make([]bool, len(rows.Margins))
+	for i, margin := range rows.Margins {
+		positive[i] = rows.Labels[i] == l.positive
+		if positive[i] {
+			margin = -margin
+		}
+		losses[i] = linalg.Log1p(losses[i]) + max(0, margin) // ln(1 + exp(margin)), without overflow
+	}
 	into.AddClassified(rows.Margins, losses, positive, rows.Weights)
 }
 
@@ -110,7 +107,11 @@ func (h hinge) Derivatives(margin float64, label float32) (loss, gradient, hessi
 func (hinge) NullMargin(s LabelStatistics) float64 { return s.Shares[1] - s.Shares[0] }
 
 func (h hinge) Observe(into *metric.Summary, rows *Scored) {
-	losses, positive := h.outcomes(h, rows)
+	losses, positive := make([]float64, len(rows.Labels)), make([]bool, len(rows.Labels))
+	for i, label := range rows.Labels {
+		losses[i], _ = h.Gradient(rows.Margins[i], label)
+		positive[i] = label == h.positive
+	}
 	into.AddMargins(rows.Margins, losses, positive, rows.Weights)
 }
 
