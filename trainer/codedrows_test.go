@@ -99,3 +99,22 @@ func TestRowsOfAPass(t *testing.T) {
 		})
 	}
 }
+
+func TestBlocksLeaveWithTheirWorker(t *testing.T) {
+	p, budget := planOf(t, plan.CodedRows, "optimizer.kind=lbfgs", "run.batch=null", "run.workers=8"), new(rowstore.Budget)
+	h := newHost(Config{Plan: p, Train: &syntheticBlocks{plan: p, blockRows: 1 << 14}}, budget.NewStore(t.TempDir()))
+	defer h.Close()
+	a, driver := &activeWorker{host: h, worker: 3, ctx: t.Context()}, &fullBatchDriver{host: h}
+	driver.group, h.mu.driver, h.mu.workers[3] = NewFullBatchGroup(8, h.ranges, 1), driver, a
+	if err := h.EachBlock(a, func(int, *coded.Block) {}); err != nil {
+		t.Fatal(err)
+	}
+	for _, returns := range []bool{true, false} {
+		driver.group.Join(GroupMember{ID: 3})
+		driver.drop(3)
+		if driver.releaseDropped(); (budget.Taken() > 0) != returns {
+			t.Errorf("the worker is assigned again: %t, and %d bytes are stored", returns, budget.Taken())
+		}
+		delete(h.mu.workers, 3)
+	}
+}

@@ -20,7 +20,8 @@ func (h *Host) evaluatesBlocks(u plan.Unit, model evaluationModel) bool {
 		_, hasBlocks := h.config.Test.(BlockLoader)
 		return hasBlocks && !h.unseen && h.config.Plan.Job.Run.Stop == nil
 	}
-	return u.Set == plan.SetTrain || u.Set == plan.SetHoldout
+	measuresAll := h.config.Plan.Job.Model.About().MeasuredRows == 0 // a sample of the shards has no whole blocks
+	return u.Set == plan.SetTrain && measuresAll || u.Set == plan.SetHoldout
 }
 
 // evaluateBlocks is evaluate for a model that takes coded blocks.

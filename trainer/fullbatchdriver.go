@@ -23,6 +23,7 @@ type fullBatchDriver struct {
 	wakeup  chan struct{}   // capacity 1: updateMembers has something to do
 	readers chan struct{}   // a semaphore that limits the concurrent calls of Prepare
 	joins   []pendingMember // guarded by the host's lock
+	dropped []param.Worker  // since the last call of releaseDropped
 	// releasing says that a member has been asked to leave since the last call of updateMembers.
 	releasing atomic.Bool
 }
@@ -104,6 +105,7 @@ func (t *fullBatchDriver) work(ctx context.Context) {
 				t.end(m, Outcome{})
 			}
 		default:
+			t.releaseDropped()
 			t.contribute(ctx, present)
 		}
 	}
@@ -128,8 +130,7 @@ func (t *fullBatchDriver) updateMembers() bool {
 	t.releasing.Store(false)
 	for id, r := range t.runs {
 		if r.ctx.Err() != nil { // nobody waits for its outcome
-			t.group.Drop(id)
-			delete(t.runs, id)
+			t.drop(id)
 		} else if r.release.Load() {
 			t.group.Member(id).Leaves = true
 		}
@@ -166,11 +167,27 @@ func (t *fullBatchDriver) join() bool {
 	}
 }
 
+func (t *fullBatchDriver) drop(w param.Worker) {
+	t.group.Drop(w)
+	delete(t.runs, w)
+	t.dropped = append(t.dropped, w)
+}
+
+// releaseDropped frees the coded blocks of the workers that training goes on without. That cannot be done as they are
+// dropped, since a worker may return at once under a new term, and the evaluation reads the blocks of finished ones.
+func (t *fullBatchDriver) releaseDropped() {
+	for _, w := range t.dropped {
+		if !t.host.isMember(w) {
+			t.host.coded.release(w)
+		}
+	}
+	t.dropped = nil
+}
+
 // end removes a member and reports its outcome.
 func (t *fullBatchDriver) end(m *GroupMember, o Outcome) {
 	r := t.runs[m.ID]
-	t.group.Drop(m.ID)
-	delete(t.runs, m.ID)
+	t.drop(m.ID)
 	o.Worker, o.Term, o.Round = m.ID, m.Term, m.Round
 	t.host.finish(r, o)
 }

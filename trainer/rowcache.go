@@ -80,7 +80,6 @@ func (a *hostRowCache) forgetDepartedLocked() {
 	for w, o := range a.mu.workers {
 		if !a.host.isMember(w) {
 			o.free()
-			a.host.coded.release(w)
 			delete(a.mu.workers, w)
 		}
 	}
