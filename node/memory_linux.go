@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"parley/internal/storage/rowstore"
 )
 
 // MemoryLimit returns the bytes that this process may use: its cgroup's limit or the machine's memory. It is 0 if unknown.
@@ -48,7 +50,8 @@ func leastLimit(root, groups string, most int64) (least int64, dir string) {
 var limitFiles = map[string]string{"": "memory.max", "memory": "memory.limit_in_bytes"}
 
 // measureMemory returns how many bytes this process uses, and how many it may use now: no more than its
-// container and the machine have left for it. The limit of a container may change while it runs.
+// container and the machine have left for it. The limit of a container may change while it runs. It also tells the
+// row store how much of that is not swap.
 func measureMemory() (used, limit int64) {
 	used = memoryUsed()
 	limit, group := recentGroup()
@@ -56,8 +59,9 @@ func measureMemory() (used, limit int64) {
 		stat := readKernelFile(path.Join(group, "memory.stat"))
 		limit = max(1, limit-usedByOthers(stat, used))
 	}
-	if available, known := availableIn(readKernelFile("/proc/meminfo")); known {
-		limit = min(limit, used+available)
+	if memory, swap, known := availableIn(readKernelFile("/proc/meminfo")); known {
+		limit = min(limit, used+memory+swap)
+		rowstore.Process.SetPhysicalLimit(used + memory)
 	}
 	return used, limit
 }
@@ -95,7 +99,7 @@ func usedByOthers(stat string, own int64) int64 {
 }
 
 // availableIn returns the bytes of memory and swap that the text of /proc/meminfo calls available.
-func availableIn(info string) (bytes int64, known bool) {
+func availableIn(info string) (memory, swap int64, known bool) {
 	for line := range strings.Lines(info) { // NAME: NUMBER kB
 		name, rest, _ := strings.Cut(line, ":")
 		if name != "MemAvailable" && name != "SwapFree" {
@@ -103,11 +107,15 @@ func availableIn(info string) (bytes int64, known bool) {
 		}
 		kB, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(rest), " kB"), 10, 64)
 		if err != nil {
-			return 0, false
+			return 0, 0, false
 		}
-		bytes, known = bytes+kB<<10, known || name == "MemAvailable"
+		if name == "SwapFree" {
+			swap = kB << 10
+		} else {
+			memory, known = kB<<10, true
+		}
 	}
-	return bytes, known
+	return memory, swap, known
 }
 
 // memoryUsed returns how much memory this process takes. Mapped files do not count: the system can drop

@@ -1,13 +1,18 @@
 package rowstore
 
-import "sync"
+import (
+	"cmp"
+	"sync"
+	"sync/atomic"
+)
 
 // Budget decides how much memory the stores of a process may take. It has no fixed size, since the dictionaries and
 // parameters of a job can be of any size, and arrive at any time. Instead the stores take what is unused, and give it
 // back when something else needs it. The zero value is a budget that knows no memory limit yet.
 type Budget struct {
-	stores   sync.Map   // its keys are the open stores
-	evicting sync.Mutex // held while items move to disk
+	stores   sync.Map     // its keys are the open stores
+	evicting sync.Mutex   // held while items move to disk
+	physical atomic.Int64 // see SetPhysicalLimit; 0 if it is unknown
 	mu       struct {
 		sync.Mutex
 		taken   int64 // the bytes of the items in memory, and the pinned ones
@@ -30,19 +35,24 @@ const (
 	unknownBudget = 512 << 20
 )
 
+// SetPhysicalLimit tells the budget how many bytes the process can use without swapping. Stores stay below that even if
+// the limit of Observe is higher, since their files are read much faster than swap is.
+func (b *Budget) SetPhysicalLimit(bytes int64) { b.physical.Store(bytes) }
+
 // Observe tells the budget how many bytes the process uses or is about to use, and how many it may use, or 0 if that is
 // unknown. It reports whether items were evicted, whose memory the next garbage collection frees.
 func (b *Budget) Observe(used, limit int64) (evicted bool) {
 	if limit <= 0 {
 		return false
 	}
-	excess := used - int64(fillShare*float64(limit))
+	physical := float64(min(limit, cmp.Or(b.physical.Load(), limit)))
+	excess := used - int64(fillShare*physical)
 	b.mu.Lock()
 	allowed := b.mu.taken - excess
 	b.mu.allowed, b.mu.known = allowed, true
 	hopeless := used-(b.mu.taken-b.mu.pinned) > limit // a job that will be refused anyway must not slow the others
 	b.mu.Unlock()
-	if hopeless || float64(used) <= evictShare*float64(limit) {
+	if hopeless || float64(used) <= evictShare*physical {
 		return false
 	}
 	b.evicting.Lock()

@@ -139,3 +139,11 @@ func TestDiskGivesWayToOutputs(t *testing.T) {
 		t.Errorf("the store keeps or retakes the space: %v", err)
 	}
 }
+
+func TestItemsAreNotKeptInSwap(t *testing.T) {
+	b, _, items := filled(t, t.TempDir())
+	b.SetPhysicalLimit(50_000)
+	if !b.Observe(72_000, 100_000) || b.Taken() != 36_000 || present(t, items) != 100 {
+		t.Errorf("%d bytes in memory, and %d items", b.Taken(), present(t, items))
+	}
+}
