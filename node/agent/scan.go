@@ -67,7 +67,7 @@ func (w *jobData) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 // scansInUnits reports whether the coordinator deals the scan to the trainers in units. The trainers of one process share
 // their datasets and gain nothing from that, except that a long scan then shows its progress.
 func (w *jobData) scansInUnits() bool {
-	const longScanBytes, leastUnits = 256 << 20, 8
+	const longScanBytes, leastUnits = 128 << 20, 8
 	l := w.train.Listing()
 	if !w.agent.config.Embedded || !l.WorthSharing() {
 		return l.WorthSharing()
