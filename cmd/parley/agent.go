@@ -165,7 +165,7 @@ func runAgent(ctx context.Context, o agentOptions) error {
 		return err
 	}
 	defer release()
-	if slices.Equal(o.roles, []string{"ps"}) {
+	if !slices.Contains(o.roles, "trainer") {
 		maxGarbage.Store(serverGarbage)
 	}
 	node.AwaitName(ctx, o.advertise, nil, logger)

@@ -15,7 +15,7 @@ import (
 // regardless of the size of the live heap.
 const (
 	defaultGarbage = 32 << 20  // bytes of garbage allowed between collections
-	serverGarbage  = 16 << 20  // the same for a dedicated parameter server, which allocates little
+	serverGarbage  = 16 << 20  // the same for a node without a trainer, which allocates little
 	trialGarbage   = 192 << 20 // the same while a model is chosen for large data, whose training will need far more
 	minGCPercent   = 10        // minimum GOGC
 )

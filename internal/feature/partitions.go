@@ -253,7 +253,7 @@ func (f *Fit) AttachCategories(partition []byte) error {
 // extend adds the values of a section, none of which d has.
 func (d *categoryCounts) extend(s *partitionSection) {
 	if len(d.counts) == 0 && !d.full { // the other partitions have about as many
-		const expected = CategoryPartitions * 9 / 8
+		const expected = CategoryPartitions * 17 / 16
 		d.names.Reserve(expected*len(s.counts), int(min(expected*int64(len(s.names.Text)), d.room)))
 		d.counts = make([]int64, 0, expected*len(s.counts))
 	}
