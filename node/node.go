@@ -104,8 +104,10 @@ type Config struct {
 	// Unattended says that nobody looks after the node, so a full disk fails a job instead of making it wait. Nor is a
 	// lost coordinator restarted, so its node gets a copy of each upload.
 	Unattended bool
-	Ranks      parleyv1.RanksServer // nil unless the node is rank 0 of a cluster that a scheduler has started
-	Logger     *slog.Logger
+	// SpareDirs return directories for models that do not fit in DataDir. A restarted node does not find those models.
+	SpareDirs []func() (string, error)
+	Ranks     parleyv1.RanksServer // nil unless the node is rank 0 of a cluster that a scheduler has started
+	Logger    *slog.Logger
 
 	memory func() (used, limit int64) // for tests; nil measures the process
 }
@@ -286,6 +288,7 @@ func (n *Node) assemble() {
 	n.agent = agent.New(agent.Config{ModelFiles: modelFiles, Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version, Cores: usableCores(),
 		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: memory, Resources: n.resources.Load, Counters: countersOf(interfaceOf(n.listener.Addr())), Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
 		Uploads: n.uploads, Unattended: n.config.Unattended, Replaced: n.members.Replaced, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
+	n.agent.Models().Spares = n.config.SpareDirs
 	if n.hasRole(Coordinator) {
 		var vanished func(string) bool
 		if tcp, ok := n.config.Network.(rpc.TCP); ok {

@@ -36,6 +36,18 @@ func TestOutputOnAFullDisk(t *testing.T) {
 	p.ok("predict", rescued[0], "rows.svm")
 }
 
+// TestModelBeyondTheDataDirectory: a node that a command has started keeps a model elsewhere, and cleans up there.
+func TestModelBeyondTheDataDirectory(t *testing.T) {
+	t.Parallel()
+	s, small := newScheduler(t, 2), t.TempDir()
+	smallDisk(t, small, "256k")
+	s.write("rows.svm", strings.Repeat("1 1:1 300:1\n0 2:1\n", 20))
+	s.write("net.yaml", "{data: {train: rows.svm}, model: {kind: mlp, hidden: [512]}, "+
+		"optimizer: {kind: adam, rate: 0.01}, run: {epochs: 1, checkpoint: {every: off}}, output: out}")
+	s.runAll(exitDone, "", "train", "net.yaml", "--data-dir", small)
+	s.ok("predict", "out", "rows.svm")
+}
+
 func TestOldCheckpointsGiveWayToTheModel(t *testing.T) {
 	t.Parallel()
 	small := t.TempDir()

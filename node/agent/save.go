@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -44,6 +45,7 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 		w.writing.Lock()
 		defer w.writing.Unlock()
 		saved, dir := &parleyv1.Saved{Job: string(w.id)}, filepath.Join(modelDir(w.agent.config.DataDir), string(w.id))
+		w.agent.models.moved.Delete(string(w.id)) // an earlier save may have been of other parameters
 		var model *artifact.Model
 		var g *parameterWriter
 		var err error
@@ -57,6 +59,12 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 		}
 		if model == nil && err == nil {
 			err = diskspace.Retry(dir, write)
+		}
+		if diskspace.IsFull(err) {
+			err = w.agent.models.writeElsewhere(string(w.id), err, func(spare string) (err error) {
+				model, g, err = w.writeModel(ctx, m, spare)
+				return err
+			})
 		}
 		for !w.agent.config.Unattended && w.agent.isDiskFull(err) { // wait for free space instead of losing the trained model
 			clock.Sleep(ctx, diskFullRetry)
@@ -203,13 +211,38 @@ func modelDir(dataDir string) string { return filepath.Join(dataDir, ModelsDir) 
 // ModelService serves the model directories of this node. It is safe for concurrent use.
 type ModelService struct {
 	parleyv1.UnimplementedModelsServer
-	dir string
+	// Spares return directories for models that do not fit in the data directory, in the order of preference. They are
+	// set before the node runs.
+	Spares []func() (string, error)
+
+	dir   string
+	moved sync.Map // the directories of the models that are in a spare one, by job ID
+}
+
+// writeElsewhere writes the model of a job to the first spare directory that takes it. If none does, it returns full,
+// which is the error of the data directory.
+func (m *ModelService) writeElsewhere(id string, full error, write func(dir string) error) error {
+	for _, spare := range m.Spares {
+		parent, err := spare()
+		if err != nil {
+			continue
+		}
+		dir := filepath.Join(modelDir(parent), id)
+		if err = diskspace.Retry(dir, func() error { return write(dir) }); !diskspace.IsFull(err) {
+			m.moved.Store(id, dir)
+			return err
+		}
+	}
+	return full
 }
 
 // Of returns the directory of a job's model.
 func (m *ModelService) Of(id string) (string, error) {
 	if id == "" || filepath.Base(id) != id || id == "." || id == ".." {
 		return "", param.Errorf(param.Invalid, "invalid job ID %q", id)
+	}
+	if dir, ok := m.moved.Load(id); ok {
+		return dir.(string), nil
 	}
 	return filepath.Join(m.dir, id), nil
 }

@@ -32,7 +32,7 @@ type place struct {
 type member struct {
 	*node.Node
 	network rpc.Network
-	remove  func() // removes the directory
+	remove  func() // removes its directories
 	cancel  context.CancelFunc
 	stopped chan struct{} // nil before start
 	err     error         // why the node has stopped
@@ -52,14 +52,20 @@ func newMember(ctx context.Context, p Process, s Settings, ca *pki.Authority, at
 	if err != nil {
 		return nil, err
 	}
-	dir, remove, err := newScratch(s.DataDir)
+	dir, removeScratch, err := newScratch(s.DataDir)
 	if err != nil {
 		return nil, err
+	}
+	spares, removeSpares := spareDirs()
+	remove := func() {
+		removeSpares()
+		removeScratch()
 	}
 	// Only the user who has started the nodes can submit a job, so jobs may run commands and fill the disk.
 	n, err := node.New(node.Config{Name: at.name, Keys: identity, Bind: at.bind, Roles: roles, Label: "parley", Gossip: gossip,
 		DataDir: dir, Blocks: p.Cache(s), Exec: true, MaxUploads: math.MaxInt64 / 2, StageLimit: node.DefaultStageLimit,
-		Unattended: true, Ranks: at.ranks, Limits: coordinator.DefaultLimits, Version: p.Version, Logger: p.Logger})
+		SpareDirs: spares, Unattended: true, Ranks: at.ranks,
+		Limits: coordinator.DefaultLimits, Version: p.Version, Logger: p.Logger})
 	if err != nil {
 		remove()
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -38,6 +39,30 @@ func newScratch(parent string) (dir string, remove func(), err error) {
 		os.RemoveAll(dir)
 		dismiss()
 	}, nil
+}
+
+// spareDirs returns functions that each create a directory, on their first call, for a model that does not fit in a
+// member's data directory. The last is in memory. The model stays there only until the command has copied it.
+func spareDirs() (dirs []func() (string, error), remove func()) {
+	parents := []string{os.TempDir(), "/var/tmp", os.Getenv("HOME"), "/dev/shm"}
+	made := make(chan func(), len(parents)) // removes a directory; each parent gets at most one
+	for _, parent := range parents {
+		dirs = append(dirs, sync.OnceValues(func() (string, error) {
+			if _, err := os.Stat(parent); err != nil {
+				return "", err
+			}
+			dir, remove, err := newScratch(parent)
+			if err == nil {
+				made <- remove
+			}
+			return dir, err
+		}))
+	}
+	return dirs, func() {
+		for len(made) > 0 {
+			(<-made)()
+		}
+	}
 }
 
 // startWatchdog starts a shell that removes a path once dismiss is called or this process ends. It does nothing
