@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"parley/datashard/survey"
+	"parley/internal/job"
+	"parley/internal/process/panics"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // smallSample is the environment variable with which a command samples data of more than 50,000 rows.
@@ -66,6 +69,40 @@ func TestDraftFromASample(t *testing.T) {
 				t.Errorf("the prediction is %q, want %s\n%s", o.stdout, c.want, o.stderr)
 			}
 		})
+	}
+}
+
+// placeRareRows writes t.jsonl, with 50 copies of a row between the runs of its sample.
+func placeRareRows(t *testing.T, rare string) *place {
+	p, usual := newPlace(t), `{"x":1,"late":null,"y":"no"}`+"\n"+`{"x":2,"late":"","y":"yes"}`+"\n"
+	p.env = append(p.env, smallSample+"=1")
+	p.write("t.jsonl", strings.Repeat(usual, 27_000)+strings.Repeat(rare+"\n", 50)+strings.Repeat(usual, 500))
+	return p
+}
+
+func TestUnsampledColumns(t *testing.T) {
+	t.Parallel()
+	p := placeRareRows(t, `{"x":1,"late":"a","rare":3,"y":"yes"}`)
+	args := []string{"train", "t.jsonl", "--label=y", "--model=logistic", "data.holdout=null", "output=out"}
+	if o := p.run(args...); !strings.Contains(o.stdout, "not features: late, rare. ") {
+		t.Fatalf("%+v", o)
+	}
+	o := p.run(append(args, "--all-rows", "--dry-run")...)
+	if !strings.Contains(o.stdout, `"late"`) || !strings.Contains(o.stdout, `"rare"`) {
+		t.Errorf("the remedy does not use the columns: %+v", o)
+	}
+}
+
+func TestRejectedSampleNamesAllRows(t *testing.T) {
+	t.Parallel()
+	p := placeRareRows(t, `{"x":9,"y":"odd"}`)
+	o := p.run("tune", "t.jsonl", "--label=y", "--model=gbdt", "output=out")
+	if o.code != exitUsage || !strings.Contains(o.stderr, "again from the data with --all-rows") {
+		t.Errorf("%+v", o)
+	}
+	detached := panics.Must(job.Load(p.path("out/job.yaml"), nil))
+	if end := outcomeOf(&parleyv1.JobStatus{Phase: "failed", Spec: detached.Canonical()}); end.Cause != allRowsHint {
+		t.Errorf("parley wait says %q", end)
 	}
 }
 

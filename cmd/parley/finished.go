@@ -35,6 +35,27 @@ func (o *trainOptions) planResume(ctx context.Context, j *job.Job) (finished *ar
 	return finished, true, err
 }
 
+// ofEarlierRelease returns the job in an output if a release with other training rules has begun it, and otherwise nil.
+func ofEarlierRelease(ctx context.Context, output string) *job.Job {
+	if j, err := jobOf(ctx, output); err == nil && j.Run.Rules < job.RunRules {
+		return j
+	}
+	return nil
+}
+
+// keepEarlierRules gives j the training rules with which an earlier release has begun the same job. Only then does the
+// coordinator migrate its checkpoints.
+func keepEarlierRules(ctx context.Context, j *job.Job) {
+	earlier, pinned := ofEarlierRelease(ctx, j.Output), j
+	if earlier == nil {
+		return
+	}
+	_ = artifact.EachEvent(j.Output, func(e artifact.Event) { pinned = e.Tables.Pin(pinned) }) // there may be none
+	if sameSettings(earlier, pinned) {
+		j.Run.Rules = earlier.Run.Rules
+	}
+}
+
 // finishedReport returns the report in a job's output if this job has finished there, and nil if it has yet to. It is an
 // error if the output has the model of another job or of other data. unsaved says that the job was killed between
 // writing its model and its report.

@@ -47,7 +47,7 @@ func follow(ctx context.Context, cl *client.Client, o trainOptions, j *job.Job, 
 	case outcome.GetStopped() && outcome.GetHasCheckpoint():
 		return failuref("job %s: %s; continue with %s", id, outcome.GetFault().GetMessage(), o.resumeCommandLine(j))
 	case o.resume && strings.Contains(outcome.GetFault().GetMessage(), "no checkpoint to resume from"):
-		return fmt.Errorf("%w, with --resume=false", failure(id, outcome))
+		return usageErrorf("%s, with --resume=false", outcome.GetFault().GetMessage()) // a redraft would not help
 	case outcome.GetFault() != nil:
 		return failure(id, outcome)
 	}
@@ -121,6 +121,7 @@ func failure(id string, outcome *parleyv1.Outcome) error {
 // finish writes the model and the report to the output directory, and prints the result.
 func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outcome, log *client.EventWriter, to *client.Output, resume bool) error {
 	foldsErr := o.crossVal.save(outcome, to.Dir) // the model is saved even if this fails
+	o.warnUnsampled(log.Job, outcome)
 	offerCheckpoints(log.Job, id)
 	report, err := cl.Save(to, id, outcome, log, o.force)
 	if errors.Is(err, client.ErrUnsaved) && diskspace.IsFull(err) && !o.standing() {

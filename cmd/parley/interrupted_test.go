@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/process/panics"
 )
 
 // uninterrupted is what an earlier release reports for a job that it finishes itself.
@@ -61,6 +63,32 @@ func TestInterruptedJobs(t *testing.T) {
 				t.Errorf("the checkpoint is of round %d:\n%s", round, log)
 			}
 		})
+	}
+}
+
+// TestResumeEarlierDraft: --resume keeps the draft and the rules of an earlier release, unless the command differs.
+func TestResumeEarlierDraft(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("t.csv", "x,z,y\n"+strings.Repeat("1,0,0\n2,1,1\n2,0,0\n", 20))
+	draft := fmt.Appendf(nil, "name: t\ndata: {train: {path: %q}, label: {column: y}, holdout: 0.37}\n"+
+		"model: {kind: logistic}\noutput: .\n", p.path("t.csv"))
+	if err := saveDraft(p.path("out/job.yaml"), draft); err != nil {
+		t.Fatal(err)
+	}
+	earlier := panics.Must(job.Load(p.path("out/job.yaml"), nil))
+	earlier.Run.Rules--
+	p.write("out/job.json", string(earlier.Canonical()))
+	args := []string{"train", "t.csv", "--label=y", "output=out", "--resume"}
+	p.ok(append(args, "--model=logistic")...)
+	if j := panics.Must(jobOf(t.Context(), p.path("out"))); j.Data.Holdout != 0.37 || j.Run.Rules == job.RunRules {
+		t.Errorf("the job is %s", j.Canonical())
+	}
+	p.ok(append(args, "--task=classification")...)
+	for _, change := range []string{"--label=z", "--model=hinge", "--model=gam", "model.l2=3"} {
+		if o := p.run(append(args, "--model=logistic", change)...); !strings.Contains(o.stderr, "of another job") {
+			t.Errorf("with %s: %+v", change, o)
+		}
 	}
 }
 

@@ -116,7 +116,7 @@ func joinOrDash(items []string) string { return cmp.Or(strings.Join(items, " "),
 
 // waitReason describes what a job is waiting for, or why it ended.
 func waitReason(j *parleyv1.JobStatus) string {
-	return formatWaitReason(j.GetCause(), j.GetOwner(), j.GetWhy(), j.GetSince(), timeLeft(j.GetLeft()))
+	return formatWaitReason(causeOf(j), j.GetOwner(), j.GetWhy(), j.GetSince(), timeLeft(j.GetLeft()))
 }
 
 func formatWaitReason(cause, owner, why string, since float64, left string) string {

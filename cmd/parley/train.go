@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
+	"parley/datashard/survey"
 	"parley/internal/artifact"
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
@@ -47,6 +48,8 @@ type trainOptions struct {
 	ignore   []string
 	tuning   bool   // the draft is for parley tune
 	jobFile  string // where a drafted job is saved
+
+	seen survey.SampledColumns // nil unless the features were drafted from a sample
 }
 
 // addFlags adds the flags of all commands that run a job.
@@ -276,6 +279,8 @@ func runJob(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 		} else if finished != nil {
 			warnf("the job has already finished in %s; --force trains it again", shortPath(job.Shown(j.Output)))
 			return o.printReport(j, finished, j.Output, false)
+		} else if resume {
+			keepEarlierRules(ctx, j)
 		}
 	}
 	// A resumed job keeps the --force of its first run. A stream replaces its own models, and rejects those of other jobs.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"parley/datashard/survey"
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/node/client"
 )
 
 // draftFlags are the flags with which parley train takes data in place of a job file.
@@ -78,8 +80,45 @@ func trainOnData(ctx context.Context, o trainOptions, path string, overrides []s
 	}
 	o.jobFile = filepath.Join(dir, draftFile)
 	saved, _ := os.ReadFile(o.jobFile) // there may be none
+	if j := o.earlierDraft(ctx, saved, given, overrides); j != nil && !o.dryRun {
+		warnf("--resume keeps the job that an earlier release has drafted, %s", shortPath(o.jobFile))
+		return runJob(ctx, o, j, false)
+	}
 	redraft := (o.resume || o.once != "") && strings.Contains(string(saved), redraftMark)
 	return o.draftAndTrain(ctx, given, overrides, redraft)
+}
+
+// earlierDraft returns the job of a saved draft if --resume has to continue it, and otherwise nil. That is so if an
+// earlier release has begun it, whose draft this one might not repeat, and if the command line changes nothing in it.
+func (o trainOptions) earlierDraft(ctx context.Context, saved []byte, given *job.Job, overrides []string) *job.Job {
+	text, _, _ := bytes.Cut(saved, []byte(draftMark))
+	_, unfinished := artifact.Open(given.Output)
+	startsOver := !o.resume || o.force && unfinished == nil && !client.Replaces(given.Output)
+	if startsOver || !bytes.Equal(saved, withChecksum(text)) {
+		return nil
+	}
+	flags := []string{"output=" + strconv.Quote(given.Output),
+		"data.train.path=" + strconv.Quote(given.Data.Train.Path)}
+	if o.draft.label != "" {
+		flags = append(flags, "data.label.column="+strconv.Quote(o.draft.label))
+	}
+	if kind := given.Model.Kind; kind != "" {
+		flags = append(flags, "model.kind="+kind, "model.gam=null")
+	}
+	earlier := ofEarlierRelease(ctx, given.Output)
+	drafted, err := job.Load(o.jobFile, nil, formatDetector(ctx))
+	if earlier == nil || err != nil {
+		return nil
+	}
+	j, _, err := job.LoadDraft(text, append(flags, overrides...), formatDetector(ctx))
+	if err != nil || !sameSettings(drafted.Public(), j) {
+		return nil
+	}
+	if o.draft.task != "" && j.Model.RowLoss().Labels.AreClasses() != (o.draft.task == string(survey.Classification)) {
+		return nil
+	}
+	j.Selection = earlier.Selection
+	return j
 }
 
 // draftAndTrain drafts a job and runs it. The job checks all rows before it trains. If it rejects what a sample has
@@ -98,9 +137,17 @@ func (o trainOptions) draftAndTrain(ctx context.Context, given *job.Job, overrid
 		j.Selection = nil // it is no key of a job file
 		return printJob(j.Job)
 	}
+	o.seen = j.draft.SampledColumns()
 	j.draft = nil // the garbage collector would scan its sample again and again in training
 	if redraft {
 		j.text = append(j.text, redraftMark...)
+	}
+	if redraft && o.once != "" { // the cluster knows the name as that of the rejected job
+		o.once += ".all-rows"
+	}
+	if j.sampled && o.detach {
+		warnf("a detached job is not drafted again. If it rejects rows or ignores columns that the sample lacked, " +
+			"as parley job events shows, repeat the command with --all-rows")
 	}
 	err = launchDraft(ctx, o, j.Job, j.text)
 	if j.sampled && errors.As(err, new(rejectedInput)) {
@@ -270,7 +317,7 @@ func (f draftFlags) profile(ctx context.Context, given *job.Job, watch *draftPro
 	source := datashard.Source{Path: t.Path, Format: t.Format, Columns: t.Columns, Labels: t.Labels, Vocab: t.Vocab,
 		Version: t.Version, AsOf: t.AsOf, Where: t.Where, Select: t.Select}
 	profiler := survey.Profiler{Label: given.Data.Label.Column, Trials: survey.LeavesModelOpen(given),
-		Progress: watch.report}
+		Given: given, Progress: watch.report}
 	if !f.allRows {
 		profiler.Limit = survey.DraftLimit
 	}

@@ -14,6 +14,9 @@ import (
 	"github.com/google/renameio/v2"
 	"github.com/spf13/cobra"
 
+	"parley/internal/artifact"
+	"parley/internal/feature/datastats"
+	"parley/internal/job"
 	"parley/internal/tune"
 )
 
@@ -123,7 +126,18 @@ func (o *tuneOptions) run(ctx context.Context, t *tune.Tuner) error {
 	if o.train.json {
 		table.out = io.Discard
 	}
-	if err := t.Run(ctx, runner.train, table.row); err != nil {
+	train := func(ctx context.Context, j *job.Job) (*artifact.Report, error) {
+		report, err := runner.train(ctx, j)
+		if err == nil {
+			printWarnings(o.train.seen.Warnings(j, datastats.DecisionsOf(report.Decisions)))
+			o.train.seen = nil // once is enough
+		}
+		return report, err
+	}
+	err = t.Run(ctx, train, table.row)
+	if errors.As(err, new(rejectedInput)) {
+		return fmt.Errorf("%w%s", err, sampleHint(o.search.Path))
+	} else if err != nil {
 		return o.interrupted(t, err)
 	}
 	return o.finish(t, table)

@@ -60,6 +60,7 @@ func (o *tuneOptions) draftJob(ctx context.Context, path string, overrides []str
 	if err != nil {
 		return err
 	}
+	o.train.seen = j.draft.SampledColumns()
 	// The overrides are now part of the draft, with their paths made relative to it, so they are removed from the
 	// arguments. The model.* overrides stay, so that the search does not tune those keys.
 	o.search.Args = slices.DeleteFunc(o.search.Args, func(arg string) bool {

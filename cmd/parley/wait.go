@@ -142,7 +142,7 @@ type jobOutcome struct {
 }
 
 func outcomeOf(j *parleyv1.JobStatus) jobOutcome {
-	return jobOutcome{Job: j.GetJob(), Phase: j.GetPhase(), Cause: j.GetCause(), Undelivered: undelivered(j)}
+	return jobOutcome{Job: j.GetJob(), Phase: j.GetPhase(), Cause: causeOf(j), Undelivered: undelivered(j)}
 }
 
 func (e jobOutcome) String() string {

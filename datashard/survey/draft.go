@@ -132,7 +132,7 @@ func (d *jobDraft) write() {
 	s := d.survey
 	rows := thousands(s.Rows)
 	if s.IsSample() {
-		rows = "a sample of the about " + thousands(roundCount(s.Rows))
+		rows = sampleOf + thousands(roundCount(s.Rows))
 	}
 	d.line("# A starter job, drafted from %s rows of %s.", rows, oneLine(path.Base(job.Shown(s.Path))))
 	name, again := nameOf(s.Path), ""

@@ -1,13 +1,19 @@
 package survey
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"math"
 	"slices"
+	"strings"
 
 	"parley/datashard"
+	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 )
 
 // DraftLimit is the size of a dataset beyond which a draft reads only an excerpt (docs/adr/0054-model-selection.md).
@@ -17,8 +23,14 @@ var DraftLimit = datashard.ExcerptLimit{Rows: 1_000_000, Cells: 40_000_000, Byte
 // Files, Bytes, SHA256 and Places describe the excerpt.
 func (s *Survey) IsSample() bool { return s.scale > 1 }
 
+// sampleOf precedes the number of rows in the first line of a job that is drafted from an excerpt.
+const sampleOf = "a sample of the about "
+
+// IsDraftOfSample reports whether a job file was drafted from an excerpt.
+func IsDraftOfSample(text []byte) bool { return bytes.Contains(text, []byte("drafted from "+sampleOf)) }
+
 // profileExcerpt returns the survey of an excerpt, or nil if all rows have to be read. That is so if the excerpt has
-// too few rows or a single class, or if anything is wrong with it, since only the files have the line numbers for a
+// too few rows or lacks a class, or if anything is wrong with it, since only the files have the line numbers for a
 // message.
 func (p Profiler) profileExcerpt(ctx context.Context, source datashard.Source,
 	options datashard.Options) (*Survey, error) {
@@ -43,7 +55,73 @@ func (p Profiler) profileExcerpt(ctx context.Context, source datashard.Source,
 	if err != nil || !s.IsSample() || s.BadRows > s.Rows/20 || s.lacksClasses(p.Label) {
 		return nil, context.Cause(ctx)
 	}
-	return s, p.setLabel(s)
+	if err := p.setLabel(s); err != nil {
+		return nil, err
+	}
+	if s.mayHideClass(p.Given) && !p.confirmsTwoClasses(ctx, s, options) {
+		return nil, context.Cause(ctx)
+	}
+	s.seen = SampledColumns{}
+	for name := range d.Schema().Kinds() { // these include the columns that no job can read
+		s.seen[name] = true
+	}
+	for _, c := range s.Columns { // other constant columns than datetimes stay features
+		s.seen[c.Name] = c.Type != Empty && (c.Type != Time || c.Distinct > 1)
+	}
+	return s, nil
+}
+
+// mayHideClass reports whether a draft would map two classes and also allow bad rows. Its job would then skip the rows
+// of a third class, instead of rejecting them. given may be nil.
+func (s *Survey) mayHideClass(given *job.Job) bool {
+	d := &jobDraft{survey: s, given: cmp.Or(given, new(job.Job))}
+	if s.Label == nil || s.Label.Values.Distinct != 2 || !d.supervised() || d.mapsLabel() {
+		return false
+	}
+	goal, quality := s.guessTask(), d.given.Data.Quality
+	maps := goal.option != "" && (given == nil || !goal.needsNoMap(given))
+	return maps && (d.badRows() > 0 || quality != nil && quality.MaxBadRows > 0)
+}
+
+// confirmsTwoClasses reads only the labels of all rows, and reports whether they have two classes. After an error it
+// returns false, and leaves the message to the profile of all columns.
+func (p Profiler) confirmsTwoClasses(ctx context.Context, s *Survey, options datashard.Options) bool {
+	source := s.source
+	source.Select = []string{s.Label.Column}
+	progress := func(_ string, share float64) { p.Progress("looking for rare classes", share) }
+	all, err := Profiler{Label: s.Label.Column, Progress: progress}.Profile(ctx, source, options)
+	return err == nil && all.Label.Values.Distinct == 2
+}
+
+// SampledColumns is the set of columns of which an excerpt has shown enough to decide whether they are features.
+type SampledColumns map[string]bool
+
+// SampledColumns returns nil unless the draft has chosen its features from an excerpt.
+func (d *Draft) SampledColumns() SampledColumns {
+	if !d.draft.supervised() || d.draft.given.Data.Features != nil {
+		return nil
+	}
+	return d.draft.survey.seen
+}
+
+// Warnings names the columns that the drafted job j has found in all rows, and has ignored only because the excerpt
+// lacked their values. decisions are those of its report.
+func (seen SampledColumns) Warnings(j *job.Job, decisions []coltype.Decision) []param.Warning {
+	var names []string
+	for _, d := range decisions {
+		if d.As == cell.AsIgnored && d.Column != "" && !seen[d.Column] && j.Data.Read[d.Column] == "" {
+			names = append(names, scalar(d.Column))
+		}
+	}
+	if seen == nil || names == nil {
+		return nil
+	}
+	if most := 20; len(names) > most {
+		names = append(names[:most], "and "+plural(int64(len(names)-most), "other"))
+	}
+	return []param.Warning{param.Warningf("unsampled_columns", "the job was drafted from a sample in which these "+
+		"columns are missing or constant, so they are not features: %s. To use the values that other rows may have, "+
+		"repeat the command with --all-rows --force", strings.Join(names, ", "))}
 }
 
 // lacksClasses reports whether the label has fewer than two values. If it is not given, a column with a label's name
@@ -131,7 +209,7 @@ func (t *valueCounter) isUnique() bool {
 
 // allowedBadRows returns data.quality.max_bad_rows. After a sample it leaves room for three standard errors, and for
 // bad rows that are too rare to be sampled. But a map of the classes makes bad rows of a further class, which must not
-// be lost.
+// be lost: see also mayHideClass.
 func (d *jobDraft) allowedBadRows() int64 {
 	n, scale := d.badRows(), d.survey.scale
 	if !d.survey.IsSample() || n == 0 && d.goal.option != "" {

@@ -76,6 +76,21 @@ func TestExcerptWithOneClassIsNotUsed(t *testing.T) {
 	}
 }
 
+// TestBadRowsHideNoClass: the draft maps fraud to 1, and allows the rows without a label.
+func TestBadRowsHideNoClass(t *testing.T) {
+	for rare, classes := range map[string]int64{"ok": 2, "disputed": 3} {
+		s := takeExcerpt(t, "x,y", func(i int) string {
+			if i == 5000 {
+				return "1," + rare
+			}
+			return "1," + []string{"ok", "ok", "fraud", ""}[i%4]
+		})
+		if s.Label.Values.Distinct != classes || s.IsSample() != (classes == 2) {
+			t.Errorf("the scale is %v, and the label has %v", s.scale, s.Label.Values.Top)
+		}
+	}
+}
+
 func TestHoldoutIsCapped(t *testing.T) {
 	for _, c := range []struct {
 		millions float64

@@ -134,7 +134,7 @@ func (d *jobDraft) followGiven() {
 		g.kind, g.why = "poisson", "the label has an exposure"
 	case c.Distinct > 2 && (!c.isNumeric() || d.task == Classification), c.isClassCode() && d.exposure == nil:
 		g.kind, g.why, g.option = "softmax", "multiclass classification: each value is a class", ""
-	case g.inOrder && (k.Name == "" || k.HasLoss(func(l objective.Loss) bool { return l.Labels.AreClasses() })):
+	case g.needsNoMap(d.given):
 		g.option = "" // so that the classes keep their names
 	}
 	if k.Name != "" && !d.trees {
@@ -142,6 +142,12 @@ func (d *jobDraft) followGiven() {
 	} else if d.given.Model.Loss.Formula() != nil && !d.trees { // another linear kind would change the default link
 		g.kind, g.why = "linear", "for a custom loss"
 	}
+}
+
+// needsNoMap reports whether the given model finds the two classes of the label's map by itself, in the same order.
+func (g *learningTask) needsNoMap(given *job.Job) bool {
+	k := given.Model.About()
+	return g.inOrder && (k.Name == "" || k.HasLoss(func(l objective.Loss) bool { return l.Labels.AreClasses() }))
 }
 
 // mayBeClassCode reports whether a label has a few different integers.

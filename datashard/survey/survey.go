@@ -52,6 +52,7 @@ type Survey struct {
 
 	source  datashard.Source
 	scale   float64           // the rows of the data for each one that was read
+	seen    SampledColumns    // nil unless only an excerpt was read
 	folders int               // the number of trailing Columns that are partition keys
 	sampled []int64           // the position in the dataset of each row of the columns' samples
 	trials  *reservoirSampler // a larger sample of whole cells; it has no rows without Profiler.Trials
@@ -97,6 +98,8 @@ type Profiler struct {
 	Trials bool   // keep the sample that Draft.Variants needs
 	// Limit is the size beyond which only an excerpt is read, for a draft. With the zero value all rows are read.
 	Limit datashard.ExcerptLimit
+	// Given has the settings that will be passed to Survey.DraftFor. It is nil for Survey.Draft.
+	Given *job.Job
 	// Progress is told how much of a step is done. It may be nil, and is called from several goroutines.
 	Progress func(step string, share float64)
 }
