@@ -32,7 +32,10 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 	if runs := d.listing.files[id.File].runs; runs != nil {
 		c.Only(runs)
 	}
-	if id.Parts > 1 && (c.Schema().Sparse || !c.Restrict(id.Part, id.Parts)) {
+	if id.ByRows {
+		first := func(part int) int64 { return c.Rows() * int64(part) / int64(id.Parts) }
+		c.Only([]columnar.Run{{From: first(id.Part), To: first(id.Part + 1)}})
+	} else if id.Parts > 1 && (c.Schema().Sparse || !c.Restrict(id.Part, id.Parts)) {
 		return nil, errUndivided
 	}
 	if c.Schema().Sparse && d.listing.where != nil {

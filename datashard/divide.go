@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/job/compat"
 	"parley/internal/linalg/parallel"
 	"parley/internal/plan"
 )
@@ -26,7 +27,7 @@ const (
 func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	total := l.StoredBytes()
 	size := max(l.sizes.split, total/maxSplits)
-	parts := slices.Repeat([]int{1}, len(l.files))
+	parts, byRows := slices.Repeat([]int{1}, len(l.files)), make([]bool, len(l.files))
 	var large []int
 	for i, f := range l.files {
 		if f.stored > max(size, total/dividedShare) && f.documents == nil && f.runs == nil {
@@ -36,6 +37,8 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	err := parallel.Try(ctx, len(large), func(_ context.Context, i int) error {
 		if f := &l.files[large[i]]; l.divisible(f) {
 			parts[large[i]] = int((f.stored + size - 1) / size)
+			exceedsShare := f.stored*int64(l.options.Decoders) > total
+			byRows[large[i]] = exceedsShare && l.dividesRowGroups(f, parts[large[i]])
 		}
 		return nil
 	})
@@ -43,7 +46,8 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	for i, f := range l.files {
 		m.Files = append(m.Files, plan.File{Path: f.path, Stored: f.stored})
 		for part := range parts[i] {
-			m.Splits = append(m.Splits, plan.Split{SplitID: plan.SplitID{File: i, Part: part, Parts: parts[i]}})
+			id := plan.SplitID{File: i, Part: part, Parts: parts[i], ByRows: byRows[i]}
+			m.Splits = append(m.Splits, plan.Split{SplitID: id})
 		}
 	}
 	return m, err
@@ -87,6 +91,27 @@ func (l *Listing) divisible(p *fileLocation) bool {
 	}
 	head, err := l.head(f, new([]byte))
 	return err == nil && l.recoder(head, new(fileHeader)) == nil && !(l.stored.quotes && bytes.IndexByte(head, '"') >= 0)
+}
+
+// dividesRowGroups reports whether a divisible file has too few row groups for its parts, and can be divided by rows.
+// Each part then reads the headers of the pages before it, which in a remote file would take a request each. Vectors
+// cannot be skipped at all. And under older rules, the hash of a long integer depends on the rows that are read with it.
+func (l *Listing) dividesRowGroups(p *fileLocation, parts int) bool {
+	if l.stored.name != "parquet" || p.object != nil || !l.source.InOrder || !l.rules().Has(compat.BinaryNumbers) {
+		return false
+	}
+	f, _, err := openPacked(*p, &l.options)
+	if err != nil {
+		return false
+	}
+	defer f.close() // read only
+	c, err := columnar.OpenPart(f.random(), f.size, f.path)
+	if err != nil {
+		return false
+	}
+	defer c.Close() // read only
+	hasVectors := slices.ContainsFunc(c.Schema().Fields, func(f columnar.Field) bool { return f.Vector })
+	return 2*c.RowGroups() <= parts && c.Rows() >= int64(parts) && !hasVectors
 }
 
 // undivide merges the splits of each file that must be rescanned as a whole, and returns the resulting list of splits.

@@ -38,6 +38,8 @@ type Options struct {
 	Address string
 	// Trainers returns how many trainers the job has. It may be nil.
 	Trainers func() int
+	// Decoders is about how many splits can be decoded at a time, on all trainers together. It may be 0.
+	Decoders int
 	// Progress is called often while a split is decoded. It may be nil.
 	Progress func()
 	// Recalled is called whenever Blocks has spared scanning or fitting some rows. It may be nil.

@@ -62,6 +62,6 @@ func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte))
 		return nil, nil
 	}
 	key, _ := keyOf([]any{generation, source, sc.listing.keyNames, len(sc.listing.files) > 1, sc.listed != nil,
-		path, f.stamp, id.Part, id.Parts, id.Separator}) // these types always marshal
+		path, f.stamp, id.Part, id.Parts, id.ByRows, id.Separator}) // these types always marshal
 	return sc.listing.options.recall(key, time.Unix(0, f.stamp.Changed))
 }

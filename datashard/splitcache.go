@@ -46,7 +46,7 @@ func (d *decoder) convertOnce(c conversion) (*textFile, error) {
 	if !ok || !l.isCacheable(p) || d.cacheFailed.Load() || d.cachedSplits.Add(1) > maxCachedSplits {
 		return d.spooler.spool(p.path, c.size, c.write)
 	}
-	key, _ := keyOf([]any{generation, p.path, p.stamp, c.id.Part, c.id.Parts, c.settings,
+	key, _ := keyOf([]any{generation, p.path, p.stamp, c.id.Part, c.id.Parts, c.id.ByRows, c.settings,
 		l.rules(), d.source.Where, l.keyNames, p.values}) // these types always marshal
 	need := cachedPerStored * l.StoredBytes()
 	if d.source.InOrder { // no parsed rows are cached

@@ -3,7 +3,7 @@ package plan
 import "slices"
 
 // Split is a part of a dataset that can be read by itself: a compressed file, a byte range of plain text,
-// or some row groups of a Parquet file. One trainer decodes it, and others get its rows from there.
+// or some rows of a Parquet file. One trainer decodes it, and others get its rows from there.
 // Splits say only where the rows are: no result depends on them.
 type Split struct {
 	SplitID
@@ -21,6 +21,8 @@ type SplitID struct {
 	File int // index into Manifest.Files
 	// The file is divided into Parts equal byte ranges. The split has the rows or row groups of range Part.
 	Part, Parts int
+	// ByRows says that the ranges are of the rows of a Parquet file instead, so that they divide its row groups.
+	ByRows bool `json:",omitempty"`
 	// Separator is that of the cells of a csv file, or 0 if it is detected from the file.
 	Separator byte `json:",omitempty"`
 }

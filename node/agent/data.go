@@ -99,6 +99,9 @@ func (w *jobData) dataset(test bool) *datashard.Scanner {
 // files in its data directory, which the page cache serves nearly as fast.
 const clusterDecodedBytes = 16 << 20
 
+// clusterDecoders is assumed for datashard.Options.Decoders, since the trainer that lists the data knows no others yet.
+const clusterDecoders = 32
+
 // openDataset opens a dataset. If it comes from a store or a catalog, the version of its table is stored in *found.
 func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found **plan.TableVersion) (*datashard.Scanner, error) {
 	config, data := &w.agent.config, &j.Data
@@ -107,8 +110,9 @@ func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found *
 	if data.Cache == "on" {
 		options.Blocks, options.Recalled = config.Blocks, func() { w.recalled.Store(true) }
 	}
+	options.Decoders = runtime.GOMAXPROCS(0) / 2 // a split of a table takes two cores
 	if !config.Embedded {
-		options.MemoryLimit = clusterDecodedBytes
+		options.MemoryLimit, options.Decoders = clusterDecodedBytes, clusterDecoders
 	}
 	return config.Library.acquire(w.cacheKey(set), func() (_ *datashard.Scanner, err error) {
 		defer w.agent.recoverCall(w.ctx, string(w.id), &err) // so that the cache entry is released

@@ -110,7 +110,8 @@ func (p *peerSet) fail(address string, now time.Time) bool {
 func (w *jobData) fetchRows(test bool) datashard.PeerFunc {
 	return func(ctx context.Context, holder string, r datashard.ExtentRequest, buffer *[]byte) (*datashard.Extent, error) {
 		reply, err := w.fetch(ctx, setSplit{test, r.Split}, holder, &parleyv1.GetRowsRequest{Test: test, From: r.From, To: r.To, Line: r.Line,
-			File: uint32(r.Split.File), Part: uint32(r.Split.Part), Parts: uint32(r.Split.Parts), Separator: uint32(r.Split.Separator),
+			File: uint32(r.Split.File), Part: uint32(r.Split.Part), Parts: uint32(r.Split.Parts),
+			Separator: uint32(r.Split.Separator), ByRows: r.Split.ByRows,
 			Shard: uint32(r.Shard), ShardKey: r.ShardKey, Wanted: string(r.Wanted)}, buffer)
 		if reply == nil {
 			return nil, err
@@ -189,7 +190,8 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 	if data == nil {
 		return nil, w.unprepared()
 	}
-	split := plan.SplitID{File: int(m.GetFile()), Part: int(m.GetPart()), Parts: int(m.GetParts()), Separator: byte(m.GetSeparator())}
+	split := plan.SplitID{File: int(m.GetFile()), Part: int(m.GetPart()), Parts: int(m.GetParts()),
+		ByRows: m.GetByRows(), Separator: byte(m.GetSeparator())}
 	if !data.Splits().Decoded(split) {
 		if done, err := w.data.await(ctx, setSplit{m.GetTest(), split}, func() error { return data.Splits().Decode(w.ctx, split) }); !done {
 			return &parleyv1.GetRowsReply{Decoding: true}, err

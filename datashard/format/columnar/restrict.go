@@ -2,6 +2,14 @@ package columnar
 
 import "math/bits"
 
+// RowGroups returns the number of row groups of a Parquet file that has just been opened, and 0 for an Arrow file.
+func (f *File) RowGroups() int {
+	if s, ok := f.src.(*parquetSource); ok {
+		return len(s.meta.RowGroups)
+	}
+	return 0
+}
+
 // Restrict limits a Parquet file to one of several parts, counted from 0. It must be called before
 // the first read. The part has the row groups whose middle byte lies in the part-th of so many equal
 // ranges of the file; it may have none. Each row group is in exactly one part, and the parts have

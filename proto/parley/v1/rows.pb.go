@@ -42,6 +42,7 @@ type GetRowsRequest struct {
 	// then identifies the pass of fitting.
 	Categories    string `protobuf:"bytes,13,opt,name=categories,proto3" json:"categories,omitempty"`
 	Wanted        string `protobuf:"bytes,14,opt,name=wanted,proto3" json:"wanted,omitempty"`
+	ByRows        bool   `protobuf:"varint,15,opt,name=by_rows,json=byRows,proto3" json:"by_rows,omitempty"` // as in plan.SplitID
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -174,6 +175,13 @@ func (x *GetRowsRequest) GetWanted() string {
 	return ""
 }
 
+func (x *GetRowsRequest) GetByRows() bool {
+	if x != nil {
+		return x.ByRows
+	}
+	return false
+}
+
 // GetRowsReply is datashard.Extent.
 type GetRowsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -271,7 +279,7 @@ var File_parley_v1_rows_proto protoreflect.FileDescriptor
 
 const file_parley_v1_rows_proto_rawDesc = "" +
 	"\n" +
-	"\x14parley/v1/rows.proto\x12\tparley.v1\"\xc9\x02\n" +
+	"\x14parley/v1/rows.proto\x12\tparley.v1\"\xe2\x02\n" +
 	"\x0eGetRowsRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04pass\x18\x02 \x01(\tR\x04pass\x12\x12\n" +
@@ -289,7 +297,8 @@ const file_parley_v1_rows_proto_rawDesc = "" +
 	"\n" +
 	"categories\x18\r \x01(\tR\n" +
 	"categories\x12\x16\n" +
-	"\x06wanted\x18\x0e \x01(\tR\x06wanted\"\xaa\x01\n" +
+	"\x06wanted\x18\x0e \x01(\tR\x06wanted\x12\x17\n" +
+	"\aby_rows\x18\x0f \x01(\bR\x06byRows\"\xaa\x01\n" +
 	"\fGetRowsReply\x12\x1a\n" +
 	"\bdecoding\x18\x01 \x01(\bR\bdecoding\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x12\n" +
