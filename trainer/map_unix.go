@@ -3,13 +3,23 @@
 package trainer
 
 import (
+	"cmp"
 	"os"
+	"sync/atomic"
 	"syscall"
+
+	"parley/internal/storage/diskspace"
 )
 
+// mappedBytes is the size of all files of mapTemporary in this process.
+var mappedBytes atomic.Int64
+
 // mapTemporary returns memory that the system may move to a file in dir. The file has no name, so it ends with release or
-// with the process.
+// with the process. Caches on its disk give way to it, and it leaves room for the job's results.
 func mapTemporary(dir string, size int) (memory []byte, release func(), err error) {
+	if err := diskspace.Claim(cmp.Or(dir, os.TempDir()), mappedBytes.Load(), int64(size)); err != nil {
+		return nil, nil, err
+	}
 	f, err := os.CreateTemp(dir, "rows-")
 	if err != nil {
 		return nil, nil, err
@@ -24,5 +34,12 @@ func mapTemporary(dir string, size int) (memory []byte, release func(), err erro
 		return nil, nil, err
 	}
 	memory, err = syscall.Mmap(int(f.Fd()), 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
-	return memory, func() { _ = syscall.Munmap(memory) }, err // it cannot fail for a valid mapping
+	if err != nil {
+		return nil, nil, err
+	}
+	mappedBytes.Add(int64(size))
+	return memory, func() {
+		_ = syscall.Munmap(memory) // it cannot fail for a valid mapping
+		mappedBytes.Add(-int64(size))
+	}, nil
 }
