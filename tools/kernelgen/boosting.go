@@ -12,9 +12,13 @@ import (
 func histograms(c *build.Context) {
 	gatherWords(c)
 	gatherFourWords(c)
+	prefetchWords(c)
 	quantizeDerivatives(c)
 	for columns := 1; columns <= 8; columns++ {
-		accumulateBins(c, columns)
+		accumulateBins(c, columns, false)
+	}
+	for columns := 1; columns <= 4; columns++ {
+		accumulateBins(c, columns, true)
 	}
 	combineIntegers(c, "addAVX2", "x + y", c.VPADDQ)
 	combineIntegers(c, "subtractAVX2", "x - y", c.VPSUBQ)
@@ -73,6 +77,18 @@ func gatherFourWords(c *build.Context) {
 	}, nil)
 }
 
+func prefetchWords(c *build.Context) {
+	k := begin(c, "prefetchAVX2", "func(src *uint64, rows *uint16, n, stride int)",
+		"prefetchAVX2 begins to load src[rows[i]·stride] into the L2 cache.")
+	src, rows, stride := k.pointer("src"), k.pointer("rows"), k.pointer("stride")
+	k.loop(1, func() {
+		x := k.GP64()
+		k.MOVWLZX(k.at(rows, 2), x.As32())
+		k.IMULQ(stride, x)
+		k.PREFETCHT1(operand.Mem{Base: src, Index: x, Scale: 8})
+	}, nil)
+}
+
 func quantizeDerivatives(c *build.Context) {
 	k := begin(c, "quantizeAVX2", "func(dst *int64, src *float32, n int, c *float64)",
 		"quantizeAVX2 converts pairs of floats to integers, with the three pairs of constants of a quantizer.")
@@ -93,8 +109,13 @@ func quantizeDerivatives(c *build.Context) {
 	}, nil)
 }
 
-func accumulateBins(c *build.Context, columns int) {
+// accumulateBins writes a kernel for codes of one byte, or for those of bundles. These have two bytes, and are already
+// multiplied by the size of a bin.
+func accumulateBins(c *build.Context, columns int, bundles bool) {
 	name := fmt.Sprint("accumulate", columns)
+	if bundles {
+		name = fmt.Sprint("accumulateBundles", columns)
+	}
 	k := begin(c, name, "func(histogram *int64, offsets *int, words *uint64, values *int64, n int)",
 		name+" adds n/2 pairs of values to the bins that the low bytes of their words select, in histograms at offsets.")
 	histogram, offsets := k.pointer("histogram"), k.pointer("offsets")
@@ -109,8 +130,12 @@ func accumulateBins(c *build.Context, columns int) {
 	add := func(row int, value reg.Register) {
 		for j, base := range bases {
 			bin, sum := k.GP64(), k.XMM()
-			k.MOVBLZX(k.at(words, 4).Offset(8*row+j), bin.As32())
-			k.SHLL(shift(16), bin.As32())
+			if bundles {
+				k.MOVWLZX(k.at(words, 4).Offset(8*row+2*j), bin.As32())
+			} else {
+				k.MOVBLZX(k.at(words, 4).Offset(8*row+j), bin.As32())
+				k.SHLL(shift(16), bin.As32())
+			}
 			k.ADDQ(base, bin) // an address without an index takes fewer micro-operations
 			k.VPADDQ(operand.Mem{Base: bin}, value, sum)
 			k.VMOVDQU(sum, operand.Mem{Base: bin})

@@ -16,6 +16,7 @@
 //	round   one exchange of all workers with the parameter servers
 //	step    the rounds in which a group of trees grows; an iteration has one or more steps
 //	column  one or several features whose bins are stored as a single integer, the code
+//	bundle  three columns that a trainer stores as one, since they all follow from a category
 package boost
 
 import (

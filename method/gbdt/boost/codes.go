@@ -1,6 +1,8 @@
 package boost
 
 import (
+	"slices"
+
 	"parley/internal/linalg/buffer"
 	"parley/trainer"
 )
@@ -10,6 +12,8 @@ import (
 type codes struct {
 	words    []uint64
 	rowBytes int
+	slots    []slot     // those of the rowFormat
+	books    []codebook // for each bundle
 	wide     [][]uint16 // the two-byte columns
 	// Partitioning rows by a split reads a whole cache line of words for one byte. So the columns that splits read most
 	// get a copy, as far as the memory allows.
@@ -22,9 +26,9 @@ type narrowColumn struct {
 	reads int     // how many of its codes have been read from words
 }
 
-// storeByRow writes the codes of a one-byte column, for the rows from first on.
-func storeByRow[T uint8 | uint32](to *codes, column, first int, values []T) {
-	dst, stride := buffer.View[uint8](to.words)[first*to.rowBytes+column:], to.rowBytes
+// storeByRow writes one byte of each row, for the rows from first on.
+func storeByRow[T uint8 | uint32](to *codes, at, first int, values []T) {
+	dst, stride := buffer.View[uint8](to.words)[first*to.rowBytes+at:], to.rowBytes
 	for i, code := range values {
 		dst[i*stride] = uint8(code)
 	}
@@ -49,7 +53,16 @@ func (k *block) column(c *codes, column int, rows []uint16, s *scratch) []uint8 
 		own.codes = make([]uint8, k.rows)
 		dst, rows = own.codes, allRows[:k.rows]
 	}
-	pickBytes(dst, buffer.View[uint8](c.words)[column:], rows, c.rowBytes)
+	x := c.slots[column]
+	for some := range slices.Chunk(rows, chunkRows) {
+		prefetch(c.words[x.at/wordColumns:], some, c.rowBytes/wordColumns)
+		if x.bundle < 0 {
+			pickBytes(dst, buffer.View[uint8](c.words)[x.at:], some, c.rowBytes)
+		} else {
+			members := buffer.View[uint8](c.books[x.bundle].combinations)[x.member:]
+			pickMembers(dst, members, buffer.View[uint16](c.words)[x.at/2:], some, c.rowBytes/2)
+		}
+	}
 	return dst
 }
 
@@ -59,5 +72,14 @@ func (k *block) column(c *codes, column int, rows []uint16, s *scratch) []uint8 
 func pickBytes(dst, src []uint8, rows []uint16, stride int) {
 	for _, row := range rows {
 		dst[row] = src[int(row)*stride]
+	}
+}
+
+// pickMembers is like pickBytes for a column of a bundle, which has every eighth byte of members.
+//
+//go:noinline
+func pickMembers(dst, members []uint8, src, rows []uint16, stride int) {
+	for _, row := range rows {
+		dst[row] = members[src[int(row)*stride]/(binBytes/wordColumns)]
 	}
 }

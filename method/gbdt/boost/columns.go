@@ -45,6 +45,7 @@ type layout struct {
 	narrow  int     // the number of one-byte columns, which come before the two-byte columns
 	offsets []int   // where each column starts in a node's histogram, followed by the total size
 	places  []place // the column and digit of each feature
+	rowFormat
 }
 
 type place struct {
@@ -80,6 +81,7 @@ func newLayout(features []binning, codes int) *layout {
 			l.narrow++
 		}
 	}
+	l.arrange(nil)
 	return l
 }
 
@@ -93,9 +95,6 @@ func offsetsOf(columns []column) []int {
 
 // size returns the number of bins in a node's histogram.
 func (l *layout) size() int { return l.offsets[len(l.columns)] }
-
-// words returns the number of 64-bit words that hold one row's one-byte columns.
-func (l *layout) words() int { return (l.narrow + wordColumns - 1) / wordColumns }
 
 // divide shares the columns among parameter ranges, so that each gets about equally many bins. Range i owns the columns
 // from result[i] up to result[i+1].

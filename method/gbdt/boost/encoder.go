@@ -42,6 +42,7 @@ func newEncoder(s *setup, columns int64) *encoder {
 	features := s.Features[:s.firstStatistic()]
 	e := &encoder{layout: s.layout(), targets: slices.Repeat([]target{{feature: -1}}, int(columns)),
 		edges: make([]*edgeIndex, len(features)), absent: make([]uint32, len(features))}
+	e.arrange(s.chooseBundles(e.layout))
 	isTallied := func(feature int) bool { return s.Statistics != nil && slices.Contains(s.Statistics.Features, feature) }
 	waits := func(d digit) bool { return d.feature >= len(features) || isTallied(d.feature) }
 	for _, c := range e.columns {
@@ -226,6 +227,6 @@ func (e *encoder) store(k *block, column int, codes []uint32) {
 	case k.pending != nil:
 		narrowTo(k.pending.narrow[column][k.rows:], codes)
 	default:
-		storeByRow(&k.codes[0], column, k.rows, codes)
+		storeByRow(&k.codes[0], e.slots[column].at, k.rows, codes)
 	}
 }

@@ -33,6 +33,7 @@ type scratch struct {
 	lambdas objective.GroupDerivatives
 
 	histogram []sums
+	bundled   bundleSums
 	long      []longBin
 	packed    []byte
 	gathered  int
@@ -68,10 +69,11 @@ func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
 		s.long = buffer.Resize(s.long, l.size())
 		clear(s.long)
 	}
-	s.gathered = 0
+	s.gathered, s.bundled.books = 0, nil
 	q, counted := r.quantizer(), 0 // counted is the number of rows added to s.histogram since it was last emptied
 	for _, k := range blocks {
 		t := &k.trees[r.tree]
+		s.bundled.books = t.books // all blocks have the same
 		for rows := t.rows(r.nodes[0].node, inBag); len(rows) > 0; {
 			n := min(len(rows), chunkRows-s.gathered)
 			s.gather(t, rows[:n])
@@ -82,12 +84,14 @@ func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
 			s.flush(l, &q)
 			counted += chunkRows
 			if r.long && counted+chunkRows > r.capacity() {
+				s.bundled.spread(s.histogram, l)
 				r.empty(s.long, s.histogram)
 				counted = 0
 			}
 		}
 	}
 	s.flush(l, &q)
+	s.bundled.spread(s.histogram, l)
 	if r.long {
 		r.empty(s.long, s.histogram)
 		return buffer.View[int64](s.long)
@@ -96,6 +100,9 @@ func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
 }
 
 func (s *scratch) gather(t *blockTree, rows []uint16) {
+	if int(rows[len(rows)-1]-rows[0]) > 2*len(rows) { // the processor prefetches dense rows by itself
+		prefetch(t.words, rows, len(s.words))
+	}
 	gather(buffer.View[uint64](s.floating[s.gathered:]), buffer.View[uint64](t.derivatives), rows, 1)
 	gatherWords(s.words, s.gathered, t.words, rows)
 	for c, codes := range t.wide {
@@ -111,9 +118,11 @@ func (s *scratch) gather(t *blockTree, rows []uint16) {
 func (s *scratch) flush(l *layout, q *quantizer) {
 	values := s.fixed[:s.gathered]
 	quantize(values, s.floating[:s.gathered], q)
-	for w := range s.words {
-		accumulate(s.histogram, l.offsets[w*wordColumns:min((w+1)*wordColumns, l.narrow)], s.words[w][:s.gathered], values)
+	for w := range l.singleWords() {
+		offsets := l.singles[w*wordColumns : min((w+1)*wordColumns, len(l.singles))]
+		accumulate(s.histogram, offsets, s.words[w][:s.gathered], values)
 	}
+	s.bundled.add(s.histogram, l, s.words[l.singleWords():], values)
 	for c := range s.wide {
 		histogram := s.histogram[l.offsets[l.narrow+c]:]
 		for i, code := range s.wide[c][:len(values)] {

@@ -37,12 +37,24 @@ func gatherWords(dst []wordChunk, at int, src []uint64, rows []uint16) {
 // accumulate adds rows to the histograms of up to wordColumns columns. Row i adds values[i] to one bin of each column
 // j: the bin at offsets[j] plus byte j of words[i].
 func accumulate(histogram []sums, offsets []int, words []uint64, values []sums) {
-	for i := wideAccumulate(histogram, offsets, words, values); i < len(words); i++ {
+	for i := wideAccumulate(histogram, offsets, words, values, 1); i < len(words); i++ {
 		word, value := words[i], values[i]
 		for _, offset := range offsets {
 			bin := &histogram[offset+int(uint8(word))]
 			*bin = bin.plus(value)
 			word >>= 8
+		}
+	}
+}
+
+// accumulateBundles is like accumulate, for up to wordBundles bundles.
+func accumulateBundles(histogram []sums, offsets []int, words []uint64, values []sums) {
+	for i := wideAccumulate(histogram, offsets, words, values, 2); i < len(words); i++ {
+		word, value := words[i], values[i]
+		for _, offset := range offsets {
+			bin := &histogram[offset+int(uint16(word)/binBytes)]
+			*bin = bin.plus(value)
+			word >>= 16
 		}
 	}
 }

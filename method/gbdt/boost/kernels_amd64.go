@@ -12,6 +12,11 @@ func gatherAVX2(dst *uint64, src *uint64, rows *uint16, n int, stride int)
 //go:noescape
 func gatherFourAVX2(a *uint64, b *uint64, c *uint64, d *uint64, src *uint64, rows *uint16, n int, stride int)
 
+// prefetchAVX2 begins to load src[rows[i]·stride] into the L2 cache.
+//
+//go:noescape
+func prefetchAVX2(src *uint64, rows *uint16, n int, stride int)
+
 // quantizeAVX2 converts pairs of floats to integers, with the three pairs of constants of a quantizer.
 //
 //go:noescape
@@ -56,6 +61,26 @@ func accumulate7(histogram *int64, offsets *int, words *uint64, values *int64, n
 //
 //go:noescape
 func accumulate8(histogram *int64, offsets *int, words *uint64, values *int64, n int)
+
+// accumulateBundles1 adds n/2 pairs of values to the bins that the low bytes of their words select, in histograms at offsets.
+//
+//go:noescape
+func accumulateBundles1(histogram *int64, offsets *int, words *uint64, values *int64, n int)
+
+// accumulateBundles2 adds n/2 pairs of values to the bins that the low bytes of their words select, in histograms at offsets.
+//
+//go:noescape
+func accumulateBundles2(histogram *int64, offsets *int, words *uint64, values *int64, n int)
+
+// accumulateBundles3 adds n/2 pairs of values to the bins that the low bytes of their words select, in histograms at offsets.
+//
+//go:noescape
+func accumulateBundles3(histogram *int64, offsets *int, words *uint64, values *int64, n int)
+
+// accumulateBundles4 adds n/2 pairs of values to the bins that the low bytes of their words select, in histograms at offsets.
+//
+//go:noescape
+func accumulateBundles4(histogram *int64, offsets *int, words *uint64, values *int64, n int)
 
 // addAVX2 sets dst to x + y.
 //

@@ -79,6 +79,25 @@ loop:
 	VZEROUPPER
 	RET
 
+// func prefetchAVX2(src *uint64, rows *uint16, n int, stride int)
+// Requires: AVX, MMX+
+TEXT ·prefetchAVX2(SB), NOSPLIT, $0-32
+	MOVQ n+16(FP), CX
+	MOVQ src+0(FP), DX
+	MOVQ rows+8(FP), BX
+	MOVQ stride+24(FP), SI
+	XORQ AX, AX
+
+loop:
+	MOVWLZX    (BX)(AX*2), DI
+	IMULQ      SI, DI
+	PREFETCHT1 (DX)(DI*8)
+	ADDQ       $0x01, AX
+	CMPQ       AX, CX
+	JLT        loop
+	VZEROUPPER
+	RET
+
 // func quantizeAVX2(dst *int64, src *float32, n int, c *float64)
 // Requires: AVX, AVX2
 TEXT ·quantizeAVX2(SB), NOSPLIT, $0-32
@@ -1194,6 +1213,328 @@ last:
 	ADDQ    R11, R14
 	VPADDQ  (R14), X1, X0
 	VMOVDQU X0, (R14)
+	ADDQ    $0x08, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+// func accumulateBundles1(histogram *int64, offsets *int, words *uint64, values *int64, n int)
+// Requires: AVX, AVX2
+TEXT ·accumulateBundles1(SB), NOSPLIT, $0-40
+	MOVQ n+32(FP), CX
+	MOVQ histogram+0(FP), AX
+	MOVQ offsets+8(FP), DX
+	MOVQ (DX), DX
+	SHLQ $0x04, DX
+	ADDQ AX, DX
+	MOVQ words+16(FP), BX
+	MOVQ values+24(FP), SI
+	XORQ AX, AX
+
+loop:
+	VMOVDQU      (SI)(AX*8), X1
+	VPBROADCASTQ (BX)(AX*4), Y0
+	VPXOR        (BX)(AX*4), Y0, Y0
+	VPTEST       Y0, Y0
+	JNZ          each
+	VPADDQ       16(SI)(AX*8), X1, X1
+	VPADDQ       32(SI)(AX*8), X1, X1
+	VPADDQ       48(SI)(AX*8), X1, X1
+	JMP          last
+
+each:
+	MOVWLZX (BX)(AX*4), DI
+	ADDQ    DX, DI
+	VPADDQ  (DI), X1, X0
+	VMOVDQU X0, (DI)
+	VMOVDQU 16(SI)(AX*8), X1
+	MOVWLZX 8(BX)(AX*4), DI
+	ADDQ    DX, DI
+	VPADDQ  (DI), X1, X0
+	VMOVDQU X0, (DI)
+	VMOVDQU 32(SI)(AX*8), X1
+	MOVWLZX 16(BX)(AX*4), DI
+	ADDQ    DX, DI
+	VPADDQ  (DI), X1, X0
+	VMOVDQU X0, (DI)
+	VMOVDQU 48(SI)(AX*8), X1
+
+last:
+	MOVWLZX 24(BX)(AX*4), DI
+	ADDQ    DX, DI
+	VPADDQ  (DI), X1, X0
+	VMOVDQU X0, (DI)
+	ADDQ    $0x08, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+// func accumulateBundles2(histogram *int64, offsets *int, words *uint64, values *int64, n int)
+// Requires: AVX, AVX2
+TEXT ·accumulateBundles2(SB), NOSPLIT, $0-40
+	MOVQ n+32(FP), CX
+	MOVQ histogram+0(FP), AX
+	MOVQ offsets+8(FP), BX
+	MOVQ (BX), DX
+	SHLQ $0x04, DX
+	ADDQ AX, DX
+	MOVQ 8(BX), BX
+	SHLQ $0x04, BX
+	ADDQ AX, BX
+	MOVQ words+16(FP), SI
+	MOVQ values+24(FP), DI
+	XORQ AX, AX
+
+loop:
+	VMOVDQU      (DI)(AX*8), X1
+	VPBROADCASTQ (SI)(AX*4), Y0
+	VPXOR        (SI)(AX*4), Y0, Y0
+	VPTEST       Y0, Y0
+	JNZ          each
+	VPADDQ       16(DI)(AX*8), X1, X1
+	VPADDQ       32(DI)(AX*8), X1, X1
+	VPADDQ       48(DI)(AX*8), X1, X1
+	JMP          last
+
+each:
+	MOVWLZX (SI)(AX*4), R8
+	ADDQ    DX, R8
+	VPADDQ  (R8), X1, X0
+	VMOVDQU X0, (R8)
+	MOVWLZX 2(SI)(AX*4), R8
+	ADDQ    BX, R8
+	VPADDQ  (R8), X1, X0
+	VMOVDQU X0, (R8)
+	VMOVDQU 16(DI)(AX*8), X1
+	MOVWLZX 8(SI)(AX*4), R8
+	ADDQ    DX, R8
+	VPADDQ  (R8), X1, X0
+	VMOVDQU X0, (R8)
+	MOVWLZX 10(SI)(AX*4), R8
+	ADDQ    BX, R8
+	VPADDQ  (R8), X1, X0
+	VMOVDQU X0, (R8)
+	VMOVDQU 32(DI)(AX*8), X1
+	MOVWLZX 16(SI)(AX*4), R8
+	ADDQ    DX, R8
+	VPADDQ  (R8), X1, X0
+	VMOVDQU X0, (R8)
+	MOVWLZX 18(SI)(AX*4), R8
+	ADDQ    BX, R8
+	VPADDQ  (R8), X1, X0
+	VMOVDQU X0, (R8)
+	VMOVDQU 48(DI)(AX*8), X1
+
+last:
+	MOVWLZX 24(SI)(AX*4), R8
+	ADDQ    DX, R8
+	VPADDQ  (R8), X1, X0
+	VMOVDQU X0, (R8)
+	MOVWLZX 26(SI)(AX*4), R8
+	ADDQ    BX, R8
+	VPADDQ  (R8), X1, X0
+	VMOVDQU X0, (R8)
+	ADDQ    $0x08, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+// func accumulateBundles3(histogram *int64, offsets *int, words *uint64, values *int64, n int)
+// Requires: AVX, AVX2
+TEXT ·accumulateBundles3(SB), NOSPLIT, $0-40
+	MOVQ n+32(FP), CX
+	MOVQ histogram+0(FP), AX
+	MOVQ offsets+8(FP), SI
+	MOVQ (SI), DX
+	SHLQ $0x04, DX
+	ADDQ AX, DX
+	MOVQ 8(SI), BX
+	SHLQ $0x04, BX
+	ADDQ AX, BX
+	MOVQ 16(SI), SI
+	SHLQ $0x04, SI
+	ADDQ AX, SI
+	MOVQ words+16(FP), DI
+	MOVQ values+24(FP), R8
+	XORQ AX, AX
+
+loop:
+	VMOVDQU      (R8)(AX*8), X1
+	VPBROADCASTQ (DI)(AX*4), Y0
+	VPXOR        (DI)(AX*4), Y0, Y0
+	VPTEST       Y0, Y0
+	JNZ          each
+	VPADDQ       16(R8)(AX*8), X1, X1
+	VPADDQ       32(R8)(AX*8), X1, X1
+	VPADDQ       48(R8)(AX*8), X1, X1
+	JMP          last
+
+each:
+	MOVWLZX (DI)(AX*4), R9
+	ADDQ    DX, R9
+	VPADDQ  (R9), X1, X0
+	VMOVDQU X0, (R9)
+	MOVWLZX 2(DI)(AX*4), R9
+	ADDQ    BX, R9
+	VPADDQ  (R9), X1, X0
+	VMOVDQU X0, (R9)
+	MOVWLZX 4(DI)(AX*4), R9
+	ADDQ    SI, R9
+	VPADDQ  (R9), X1, X0
+	VMOVDQU X0, (R9)
+	VMOVDQU 16(R8)(AX*8), X1
+	MOVWLZX 8(DI)(AX*4), R9
+	ADDQ    DX, R9
+	VPADDQ  (R9), X1, X0
+	VMOVDQU X0, (R9)
+	MOVWLZX 10(DI)(AX*4), R9
+	ADDQ    BX, R9
+	VPADDQ  (R9), X1, X0
+	VMOVDQU X0, (R9)
+	MOVWLZX 12(DI)(AX*4), R9
+	ADDQ    SI, R9
+	VPADDQ  (R9), X1, X0
+	VMOVDQU X0, (R9)
+	VMOVDQU 32(R8)(AX*8), X1
+	MOVWLZX 16(DI)(AX*4), R9
+	ADDQ    DX, R9
+	VPADDQ  (R9), X1, X0
+	VMOVDQU X0, (R9)
+	MOVWLZX 18(DI)(AX*4), R9
+	ADDQ    BX, R9
+	VPADDQ  (R9), X1, X0
+	VMOVDQU X0, (R9)
+	MOVWLZX 20(DI)(AX*4), R9
+	ADDQ    SI, R9
+	VPADDQ  (R9), X1, X0
+	VMOVDQU X0, (R9)
+	VMOVDQU 48(R8)(AX*8), X1
+
+last:
+	MOVWLZX 24(DI)(AX*4), R9
+	ADDQ    DX, R9
+	VPADDQ  (R9), X1, X0
+	VMOVDQU X0, (R9)
+	MOVWLZX 26(DI)(AX*4), R9
+	ADDQ    BX, R9
+	VPADDQ  (R9), X1, X0
+	VMOVDQU X0, (R9)
+	MOVWLZX 28(DI)(AX*4), R9
+	ADDQ    SI, R9
+	VPADDQ  (R9), X1, X0
+	VMOVDQU X0, (R9)
+	ADDQ    $0x08, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+// func accumulateBundles4(histogram *int64, offsets *int, words *uint64, values *int64, n int)
+// Requires: AVX, AVX2
+TEXT ·accumulateBundles4(SB), NOSPLIT, $0-40
+	MOVQ n+32(FP), CX
+	MOVQ histogram+0(FP), AX
+	MOVQ offsets+8(FP), DI
+	MOVQ (DI), DX
+	SHLQ $0x04, DX
+	ADDQ AX, DX
+	MOVQ 8(DI), BX
+	SHLQ $0x04, BX
+	ADDQ AX, BX
+	MOVQ 16(DI), SI
+	SHLQ $0x04, SI
+	ADDQ AX, SI
+	MOVQ 24(DI), DI
+	SHLQ $0x04, DI
+	ADDQ AX, DI
+	MOVQ words+16(FP), R8
+	MOVQ values+24(FP), R9
+	XORQ AX, AX
+
+loop:
+	VMOVDQU      (R9)(AX*8), X1
+	VPBROADCASTQ (R8)(AX*4), Y0
+	VPXOR        (R8)(AX*4), Y0, Y0
+	VPTEST       Y0, Y0
+	JNZ          each
+	VPADDQ       16(R9)(AX*8), X1, X1
+	VPADDQ       32(R9)(AX*8), X1, X1
+	VPADDQ       48(R9)(AX*8), X1, X1
+	JMP          last
+
+each:
+	MOVWLZX (R8)(AX*4), R10
+	ADDQ    DX, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	MOVWLZX 2(R8)(AX*4), R10
+	ADDQ    BX, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	MOVWLZX 4(R8)(AX*4), R10
+	ADDQ    SI, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	MOVWLZX 6(R8)(AX*4), R10
+	ADDQ    DI, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	VMOVDQU 16(R9)(AX*8), X1
+	MOVWLZX 8(R8)(AX*4), R10
+	ADDQ    DX, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	MOVWLZX 10(R8)(AX*4), R10
+	ADDQ    BX, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	MOVWLZX 12(R8)(AX*4), R10
+	ADDQ    SI, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	MOVWLZX 14(R8)(AX*4), R10
+	ADDQ    DI, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	VMOVDQU 32(R9)(AX*8), X1
+	MOVWLZX 16(R8)(AX*4), R10
+	ADDQ    DX, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	MOVWLZX 18(R8)(AX*4), R10
+	ADDQ    BX, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	MOVWLZX 20(R8)(AX*4), R10
+	ADDQ    SI, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	MOVWLZX 22(R8)(AX*4), R10
+	ADDQ    DI, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	VMOVDQU 48(R9)(AX*8), X1
+
+last:
+	MOVWLZX 24(R8)(AX*4), R10
+	ADDQ    DX, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	MOVWLZX 26(R8)(AX*4), R10
+	ADDQ    BX, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	MOVWLZX 28(R8)(AX*4), R10
+	ADDQ    SI, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
+	MOVWLZX 30(R8)(AX*4), R10
+	ADDQ    DI, R10
+	VPADDQ  (R10), X1, X0
+	VMOVDQU X0, (R10)
 	ADDQ    $0x08, AX
 	CMPQ    AX, CX
 	JLT     loop

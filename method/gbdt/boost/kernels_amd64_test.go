@@ -50,6 +50,13 @@ var kernelCases = map[string]func(r *rand.Rand, n int) any{
 		accumulate(histogram, offsets, words, buffer.View[sums](generate(2*n, r.Uint64)))
 		return histogram
 	},
+	"accumulate bundles": func(r *rand.Rand, n int) any {
+		histogram := make([]sums, 100+maxCombinations)
+		codes := generate(wordBundles*n, func() uint16 { return uint16(r.IntN(maxCombinations) * binBytes) })
+		offsets := generate(1+n%wordBundles, func() int { return r.IntN(100) })
+		accumulateBundles(histogram, offsets, buffer.View[uint64](codes), buffer.View[sums](generate(2*n, r.Uint64)))
+		return histogram
+	},
 	"partition": func(r *rand.Rand, n int) any {
 		rows, sides := slices.Clone(allRows[:n]), generate(byteBins, func() uint32 { return r.Uint32N(2) })
 		return []any{partition(rows, make([]uint16, n), buffer.View[uint8](generate(n, r.Uint32)), sides), rows}

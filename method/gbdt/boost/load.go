@@ -54,6 +54,9 @@ func (l *loader) learnStatistics(tallies []tally) error {
 		return err
 	}
 	t.chooseBins()
+	for _, tables := range t.bins {
+		t.books = append(t.books, l.encoder.newCodebooks(tables))
+	}
 	l.statistics.Store(t)
 	return nil
 }
@@ -305,13 +308,15 @@ func (l *loader) carveCodes(k *block, a *arena, tallies bool) {
 	k.codes = make([]codes, 1)
 	if s.Statistics != nil {
 		k.codes, k.pending = make([]codes, len(s.Folds)), e.carvePending(&overlay)
-		if tallies {
+		if tallies && s.width() == 2 { // no tree needs the derivatives yet, and they have just the size of the terms
+			k.pending.terms = buffer.View[int32](k.trees[0].derivatives)
+		} else if tallies {
 			k.pending.terms = vector[int32](&overlay, s.width())
 		}
 	}
 	for fit := range k.codes {
 		k.codes[fit] = codes{words: vector[uint64](a, e.words()), rowBytes: wordColumns * e.words(),
-			narrow: make([]narrowColumn, e.narrow), memoryLimit: l.host.MemoryLimit()}
+			slots: e.slots, narrow: make([]narrowColumn, e.narrow), memoryLimit: l.host.MemoryLimit()}
 	}
 	a.used = max(a.used, overlay.used)
 	wide := vectors[uint16](a, len(e.columns)-e.narrow) // statistics are narrow, so the fits share these

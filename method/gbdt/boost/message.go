@@ -141,6 +141,18 @@ func (r *report) code(c *stats.Codec) {
 	}
 }
 
+// encode returns the encoded report. Tallies can have many megabytes, so it makes room for them first.
+func (r *report) encode() []byte {
+	const others = 1 << 10 // usually enough for a tally's header, or for the edges of a statistic
+	size := 0
+	for _, t := range r.tallies {
+		size += len(t.data) + others
+	}
+	c := stats.NewEncoder(make([]byte, 0, size+others*len(r.edges)))
+	r.code(c)
+	return c.Encoded()
+}
+
 // merge keeps, for each node, the better of r's candidate and that in another range's report. It also
 // adds that range's tallies.
 func (r *report) merge(o *report) error {

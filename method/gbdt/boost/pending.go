@@ -60,8 +60,8 @@ func (e *encoder) carvePending(a *arena) *pendingRows {
 	return p
 }
 
-// addStatistics replaces the pending rows of a block by the codes of all fits. tables are those of statistics.bins.
-func (e *encoder) addStatistics(k *block, tables [][][]uint8, s *scratch) {
+// addStatistics replaces the pending rows of a block by the codes of all fits.
+func (e *encoder) addStatistics(k *block, t *statistics, s *scratch) {
 	s.packed = append(s.packed[:0], k.pending.memory...)
 	p := e.carvePending(&arena{memory: s.packed, rows: k.pending.size})
 	// The padding keeps the columns from mapping to the same cache sets.
@@ -69,15 +69,20 @@ func (e *encoder) addStatistics(k *block, tables [][][]uint8, s *scratch) {
 	s.columns = buffer.Resize(s.columns, e.words()*wordColumns*stride)
 	addDigit := func(feature int, table []uint8) {
 		place := e.places[feature]
-		codes, unit := s.columns[place.column*stride:][:len(s.cells)], uint8(place.stride)
+		x := e.slots[place.column]
+		if x.bundle >= 0 {
+			return
+		}
+		codes, unit := s.columns[x.at*stride:][:len(s.cells)], uint8(place.stride)
 		for i, cell := range s.cells {
 			codes[i] += table[cell] * unit
 		}
 	}
-	for fit, own := range tables {
+	for fit, own := range t.bins {
+		k.codes[fit].books = t.books[fit]
 		clear(s.columns)
 		for c, codes := range p.narrow {
-			copy(s.columns[c*stride:][:k.rows], codes)
+			copy(s.columns[e.slots[c].at*stride:][:k.rows], codes)
 		}
 		width := len(own) / len(e.tallied)
 		for i, f := range e.tallied {
@@ -85,6 +90,10 @@ func (e *encoder) addStatistics(k *block, tables [][][]uint8, s *scratch) {
 			addDigit(f.feature, f.bins)
 			for row, category := range s.cells {
 				s.cells[row] = category*categoryCells + uint32(k.folds[row])
+			}
+			if x := e.slots[e.places[f.feature].column]; x.bundle >= 0 {
+				low := s.columns[x.at*stride:]
+				lookUpBundles(low, low[stride:], s.cells, t.books[fit][x.bundle].codes)
 			}
 			for statistic := i * width; statistic < (i+1)*width; statistic++ {
 				addDigit(len(e.absent)+statistic, own[statistic])
@@ -98,4 +107,15 @@ func (e *encoder) addStatistics(k *block, tables [][][]uint8, s *scratch) {
 		}
 	}
 	k.pending = nil
+}
+
+// lookUpBundles writes the two bytes of each cell's code.
+//
+//go:noinline
+func lookUpBundles(low, high []uint8, cells []uint32, codes []uint16) {
+	low, high = low[:len(cells)], high[:len(cells)]
+	for i, cell := range cells {
+		code := codes[cell]
+		low[i], high[i] = uint8(code), uint8(code>>8)
+	}
 }

@@ -143,7 +143,7 @@ func (s *server) Apply(sum *ps.Push) {
 		s.history.log = append(s.history.log, bytes.Clone(c.entry))
 		s.allocated += int64(len(c.entry))
 	}
-	s.previous, s.report = s.report, encode(r.code)
+	s.previous, s.report = s.report, r.encode()
 }
 
 var searchers = sync.Pool{New: func() any { return new(searcher) }}

@@ -3,6 +3,7 @@ package boost
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"maps"
 	"slices"
 
@@ -35,7 +36,17 @@ func parseHistory(result []float32) (h history, err error) {
 // only the first range reports on a totaling round.
 func (s *server) Result() []float32 {
 	h := history{s.history.prior, append(slices.Clip(s.history.log), s.report)}
-	return appendSection(nil, encode(h.code))
+	// Every trainer asks for the result, which includes the tallies, so it is encoded in place.
+	most := len(h.prior) + 2*binary.MaxVarintLen64
+	for _, entry := range h.log {
+		most += len(entry) + binary.MaxVarintLen64
+	}
+	words := appendZeros(nil, most)
+	data, _, _ := cutSection(words)
+	c := stats.NewEncoder(data[:0])
+	h.code(c)
+	buffer.View[uint64](words)[0] = uint64(len(c.Encoded()))
+	return words[:sectionWords(len(c.Encoded()))]
 }
 
 // SetPrior implements ps.PriorState.

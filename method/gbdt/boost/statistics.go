@@ -62,6 +62,46 @@ func (t *categorySums) statistics(dst []float32, category int, earlier []float32
 	}
 }
 
+// tileCategories is the number of categories whose statistics are computed together.
+const tileCategories = 256
+
+// tile has a sum or a statistic for each cell of some consecutive categories.
+type tile [categoryCells][tileCategories]float32
+
+// eachTile gives the same values as statistics, for all categories and several times as fast. It visits n categories at
+// a time: values[j][v][i] is statistic j of the category first+i in views[v].
+func (t *categorySums) eachTile(views []view, visit func(first, n int, values []tile)) {
+	sums, values := make([]tile, t.width), make([]tile, t.width)
+	for first := 0; first < t.categories(); first += tileCategories {
+		n, stride := min(tileCategories, t.categories()-first), categoryCells*t.width
+		for at := range stride {
+			dst, src := sums[at%t.width][at/t.width][:n], t.cells[first*stride+at:]
+			for i := range dst {
+				dst[i] = src[i*stride]
+			}
+		}
+		for v, view := range views {
+			for j := range values {
+				clear(values[j][v][:n])
+				for _, fold := range view.folds {
+					linalg.Add(values[j][v][:n], values[j][v][:n], sums[j][fold][:n])
+				}
+			}
+			seen, earlierCounts := values[0][v][:n], sums[0][0][:n]
+			for j := 1; j < len(values); j++ {
+				means, earlier := values[j][v][:n], sums[j][0][:n]
+				for i, sum := range means {
+					means[i] = (earlier[i] + sum) / (earlierCounts[i] + seen[i] + smoothing)
+				}
+			}
+			for i, count := range seen {
+				seen[i] = earlierCounts[i] + float32(view.scale*count)
+			}
+		}
+		visit(first, n, values)
+	}
+}
+
 // statistics has a job's statistics, in the order of setup.Features. It is immutable.
 type statistics struct {
 	*setup
@@ -71,6 +111,7 @@ type statistics struct {
 	// Only training needs the bin edges of each statistic, and the binTables of each fit. chooseBins sets them.
 	edges [][]float32
 	bins  [][][]uint8
+	books [][]codebook // by fit and bundle
 
 	earlier []inherited // in a warm start, the statistics of the earlier model
 }
@@ -121,54 +162,43 @@ func (t *statistics) chooseViews() {
 	}
 }
 
-// eachCell visits the cells of feature i that have rows, with their sums and the statistics that these rows see.
-func (t *statistics) eachCell(i int, visit func(sums, values []float32)) {
-	sums, values := &t.sums[i], make([]float32, t.sums[i].width)
-	for category := range sums.categories() {
-		for fold := 1; fold < categoryCells; fold++ {
-			if own := sums.cell(category, fold); own[0] > 0 {
-				sums.statistics(values, category, sums.cell(category, 0), &t.views[0][fold])
-				visit(own, values)
-			}
-		}
-	}
-}
-
 // chooseEdges chooses equal-frequency bins for the statistics of feature i, from the values that the training rows see.
 // It samples those at equal steps along the rows of all categories. Statistics that are only noise get a single bin,
 // since trees would waste splits on them.
 func (t *statistics) chooseEdges(i int) {
 	const sampleRows = 1 << 14
-	if !t.predicts(i) {
-		return
-	}
-	samples := make([][]float32, t.sums[i].width)
+	sums := &t.sums[i]
+	samples, tests := make([][]float32, sums.width), make([]correlationTest, 2*len(t.Bias))
 	step, passed := positive(t.count)/min(sampleRows, float64(t.Rows)), 0.0
-	t.eachCell(i, func(sums, values []float32) {
-		// Only malformed tallies, in which the features have different numbers of rows, reach the limit.
-		for passed += float64(sums[0]); passed > step/2 && len(samples[0]) < 2*sampleRows; passed -= step {
-			for j, x := range values {
-				samples[j] = append(samples[j], x)
+	sums.eachTile(t.views[0][:], func(first, n int, values []tile) {
+		for at := range n {
+			for fold := 1; fold < categoryCells; fold++ {
+				own := sums.cell(first+at, fold)
+				if own[0] <= 0 {
+					continue
+				}
+				for j := 1; j < len(own); j++ {
+					tests[2*j-2].add(math.Sqrt(float64(values[0][fold][at])), float64(own[0]), float64(own[j]))
+					tests[2*j-1].add(float64(values[j][fold][at]), float64(own[0]), float64(own[j]))
+				}
+				// Only malformed tallies, in which the features have different numbers of rows, reach the limit.
+				for passed += float64(own[0]); passed > step/2 && len(samples[0]) < 2*sampleRows; passed -= step {
+					for j := range values {
+						samples[j] = append(samples[j], values[j][fold][at])
+					}
+				}
 			}
 		}
 	})
+	// The residuals of some output must be correlated with the count or the mean that their rows see. With few
+	// categories the test is cautious, but they have bins of their own.
+	if !slices.ContainsFunc(tests, correlationTest.isSignificant) {
+		return
+	}
 	for j, sample := range samples {
 		at := i*len(samples) + j
 		t.edges[at] = edgesOf(countValues(sample, len(sample)), t.Features[t.firstStatistic()+at].StatisticBins)
 	}
-}
-
-// predicts reports whether the residuals of some output are correlated with the count or the mean that their rows see
-// for feature i. With few categories the test is cautious, but they have bins of their own.
-func (t *statistics) predicts(i int) bool {
-	tests := make([]correlationTest, 2*len(t.Bias))
-	t.eachCell(i, func(sums, values []float32) {
-		for j := 1; j < len(sums); j++ {
-			tests[2*j-2].add(math.Sqrt(float64(values[0])), float64(sums[0]), float64(sums[j]))
-			tests[2*j-1].add(float64(values[j]), float64(sums[0]), float64(sums[j]))
-		}
-	})
-	return slices.ContainsFunc(tests, correlationTest.isSignificant)
 }
 
 // correlationTest is a score test for a correlation between a value x and the residuals, over groups of rows that share
@@ -201,22 +231,21 @@ func (t *statistics) binTables(fit int) [][]uint8 {
 	tables := make([][]uint8, len(t.edges))
 	parallel.Do(len(t.sums), 20*t.tallyWords(), func(i int) {
 		sums := &t.sums[i]
-		n, values := sums.categories()*categoryCells, make([]float32, sums.width)
-		keys, bins := make([]uint32, sums.width*n), make([]uint32, n)
-		for cell := range n {
-			category := cell / categoryCells
-			sums.statistics(values, category, sums.cell(category, 0), &t.views[fit][cell%categoryCells])
-			for j, x := range values {
-				keys[j*n+cell] = sortKey(x)
-			}
+		own, indexes := tables[i*sums.width:], make([]*edgeIndex, sums.width)
+		for j := range indexes {
+			own[j], indexes[j] = make([]uint8, sums.categories()*categoryCells), newEdgeIndex(t.edges[i*sums.width+j])
 		}
-		for j := range values {
-			table := make([]uint8, n)
-			for cell, bin := range newEdgeIndex(t.edges[i*sums.width+j]).locate(bins, keys[j*n:]) {
-				table[cell] = uint8(bin)
+		var keys, bins [tileCategories * categoryCells]uint32
+		sums.eachTile(t.views[fit][:], func(first, n int, values []tile) {
+			for j, index := range indexes {
+				for fold := range categoryCells {
+					for at, x := range values[j][fold][:n] {
+						keys[at*categoryCells+fold] = sortKey(x)
+					}
+				}
+				narrowTo(own[j][first*categoryCells:], index.locate(bins[:n*categoryCells], keys[:]))
 			}
-			tables[i*sums.width+j] = table
-		}
+		})
 	})
 	return tables
 }
@@ -227,16 +256,14 @@ func (t *statistics) save(forest *gbdt.Forest) (numbers []int32) {
 	all := forest.Statistics
 	for i, feature := range t.Statistics.Features {
 		sums, first := &t.sums[i], len(all)
-		values := make([]float32, sums.width)
-		for range values {
+		for range sums.width {
 			all = append(all, gbdt.Statistic{Feature: int32(feature), Values: make([]float32, sums.categories())})
 		}
-		for category := range sums.categories() {
-			sums.statistics(values, category, sums.cell(category, 0), &t.views[0][0])
-			for j, x := range values {
-				all[first+j].Values[category] = x
+		sums.eachTile(t.views[0][:1], func(category, n int, values []tile) {
+			for j := range values {
+				copy(all[first+j].Values[category:], values[j][0][:n])
 			}
-		}
+		})
 	}
 	order := make([]int, len(all))
 	for i := range order {

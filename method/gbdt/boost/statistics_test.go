@@ -196,13 +196,33 @@ func TestStatisticsOfNoiseAreNeverSplit(t *testing.T) {
 	}
 }
 
+func TestTilesHaveTheBitsOfSingleCategories(t *testing.T) {
+	const width, categories = 3, 2*tileCategories + 5
+	sums := categorySums{width, generate(categories*categoryCells*width, rand.New(rand.NewPCG(1, 2)).Float32)}
+	views, want, next := []view{{[]int{1, 2, 3, 4, 5}, 1}, {[]int{2, 4, 5}, 1.7}, {nil, 9}}, make([]float32, width), 0
+	sums.eachTile(views, func(first, n int, values []tile) {
+		for ; next < first+n; next++ {
+			for v := range views {
+				sums.statistics(want, next, sums.cell(next, 0), &views[v])
+				if !slices.EqualFunc(values, want, func(x tile, y float32) bool { return x[v][next-first] == y }) {
+					t.Fatalf("category %d differs in view %d", next, v)
+				}
+			}
+		}
+	})
+	if next != categories {
+		t.Errorf("%d categories were visited, want %d", next, categories)
+	}
+}
+
 func TestMalformedTalliesAreRejected(t *testing.T) {
 	good := tally{cells: 12, width: 2}
 	good.set(append(make([]int64, 22), 5, -7))
 	encoded := encode(good.code)
 	var sums []int64
 	if totals := mergeTallies(slices.Concat(encoded, encoded)); len(totals) != 1 ||
-		!totals[0].each(func(_ int, sum int64) { sums = append(sums, sum) }) || !slices.Equal(sums, []int64{10, -14}) {
+		!totals[0].each(func(_, _ int, sum int64) { sums = append(sums, sum) }) ||
+		!slices.Equal(sums, []int64{10, -14}) {
 		t.Errorf("twice the sums 5 and -7 are %v", sums)
 	}
 	for name, bad := range map[string]tally{"a cell beyond the end": {cells: 11, width: 2, data: good.data},
@@ -254,7 +274,8 @@ func FuzzTallies(f *testing.F) {
 		s.Apply(&left)
 		b, err := replay([][]byte{p.plan.Train.Prepared, s.report})
 		if err == nil {
-			err = (&loader{setup: b.setup, forest: new(gbdt.Forest)}).learnStatistics(b.tallied.tallies)
+			l := &loader{setup: b.setup, forest: new(gbdt.Forest), encoder: newEncoder(b.setup, p.plan.Train.Columns)}
+			err = l.learnStatistics(b.tallied.tallies)
 		}
 		if intact := cut == 0 && len(replacement) == 0; err != nil && (intact || param.KindOf(err) != param.Corrupt) {
 			t.Fatal(err)

@@ -1,10 +1,13 @@
 package boost
 
 import (
+	"encoding/binary"
 	"math"
 	"slices"
+	"sync"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/objective"
 	"parley/internal/numeric/stats"
@@ -81,33 +84,52 @@ func (t *tally) code(c *stats.Codec) {
 
 // set stores dense sums.
 func (t *tally) set(sums []int64) {
-	c, next := stats.NewEncoder(nil), 0
+	data, next := make([]byte, 0, len(sums)), 0
 	for cell := range t.cells {
 		own := sums[cell*t.width:][:t.width]
 		if !slices.ContainsFunc(own, func(x int64) bool { return x != 0 }) {
 			continue
 		}
-		c.Uvarint(uint64(cell - next))
+		data = binary.AppendUvarint(data, uint64(cell-next))
 		next = cell + 1
 		for _, x := range own {
-			c.Uvarint(uint64(x<<1 ^ x>>63)) // zigzag encoding keeps small negative numbers short
+			data = binary.AppendUvarint(data, uint64(x<<1^x>>63)) // zigzag encoding keeps small negative numbers short
 		}
 	}
-	t.data = c.Encoded()
+	t.data = data
 }
 
-// each visits the stored sums with their indexes in the dense form, and reports whether they are well-formed.
-func (t *tally) each(visit func(at int, sum int64)) bool {
-	c := stats.NewDecoder(t.data)
-	for cell := 0; !c.Complete(); cell++ {
-		gap := c.Uvarint(0)
-		if c.Failed() || gap >= uint64(t.cells-cell) {
+// tallyBuffers lets the features of a round share the memory of their dense sums. A scratch would keep it for too long.
+type tallyBuffers struct{ pool sync.Pool }
+
+// fill sets a tally to what count adds to dense sums of 0.
+func (b *tallyBuffers) fill(t *tally, count func(sums []int64)) {
+	sums, ok := b.pool.Get().(*[]int64)
+	if !ok {
+		sums = new([]int64)
+	}
+	defer b.pool.Put(sums)
+	*sums = buffer.Zeros(*sums, t.cells*t.width)
+	count(*sums)
+	t.set(*sums)
+}
+
+// each visits the stored sums with their indexes in the dense form and in their cell. It reports whether they are
+// well-formed.
+func (t *tally) each(visit func(at, j int, sum int64)) bool {
+	for cell, read := 0, 0; read < len(t.data); cell++ {
+		gap, n := binary.Uvarint(t.data[read:])
+		if n <= 0 || gap >= uint64(t.cells-cell) {
 			return false
 		}
-		cell += int(gap)
+		cell, read = cell+int(gap), read+n
 		for j := range t.width {
-			x := c.Uvarint(0)
-			visit(cell*t.width+j, int64(x>>1)^-int64(x&1))
+			x, n := binary.Uvarint(t.data[read:])
+			if n <= 0 {
+				return false
+			}
+			read += n
+			visit(cell*t.width+j, j, int64(x>>1)^-int64(x&1))
 		}
 	}
 	return true
@@ -131,20 +153,16 @@ func (s *setup) tallyWords() (n int) {
 // tallyBlocks returns the encoded tallies of the rows of some blocks for each range, which take turns at the features.
 func (s *setup) tallyBlocks(blocks []*block, rows, ranges int) [][]byte {
 	tallies := make([]tally, len(s.Statistics.Features))
+	var buffers tallyBuffers
 	parallel.Do(len(tallies), 4*(rows*len(tallies)+s.tallyWords()), func(i int) {
 		t := s.emptyTally(i)
-		sums := make([]int64, t.cells*t.width)
-		var categories []uint32
-		for _, k := range blocks {
-			categories = k.pending.categories[i].load(categories, k.rows)
-			for row, category := range categories {
-				cell := sums[(int(category)*categoryCells+int(k.folds[row]))*t.width:][:t.width]
-				for j, x := range k.pending.terms[row*t.width:][:t.width] {
-					cell[j] += int64(x)
-				}
+		buffers.fill(&t, func(sums []int64) {
+			var categories []uint32
+			for _, k := range blocks {
+				categories = k.pending.categories[i].load(categories, k.rows)
+				addTerms(sums, t.width, categories, k.folds, k.pending.terms)
 			}
-		}
-		t.set(sums)
+		})
 		tallies[i] = t
 	})
 	encoded := make([][]byte, ranges)
@@ -154,6 +172,20 @@ func (s *setup) tallyBlocks(blocks []*block, rows, ranges int) [][]byte {
 		encoded[i%ranges] = c.Encoded()
 	}
 	return encoded
+}
+
+// addTerms adds the terms of rows to the sums of their cells. It is not inlined, for the same reason as pickBytes.
+//
+//go:noinline
+func addTerms(sums []int64, width int, categories []uint32, folds []uint8, terms []int32) {
+	for row, category := range categories {
+		at, from := (int(category)*categoryCells+int(folds[row]))*width, row*width
+		sums[at] += int64(terms[from])
+		sums[at+1] += int64(terms[from+1])
+		for j := 2; j < width; j++ {
+			sums[at+j] += int64(terms[from+j])
+		}
+	}
 }
 
 // mergeTallies returns the total for each feature of some encoded tallies, or nil if they are malformed.
@@ -174,13 +206,13 @@ func mergeTallies(encoded []byte) []tally {
 		}
 	}
 	valid := slices.Repeat([]bool{true}, len(totals))
+	var buffers tallyBuffers
 	parallel.Do(len(totals), 10*len(encoded), func(i int) {
-		total := &totals[i]
-		sums := make([]int64, total.cells*total.width)
-		for _, t := range parts[total.index] {
-			valid[i] = valid[i] && t.each(func(at int, sum int64) { sums[at] += sum })
-		}
-		total.set(sums)
+		buffers.fill(&totals[i], func(sums []int64) {
+			for _, t := range parts[totals[i].index] {
+				valid[i] = valid[i] && t.each(func(at, _ int, sum int64) { sums[at] += sum })
+			}
+		})
 	})
 	if slices.Contains(valid, false) {
 		return nil
@@ -195,5 +227,5 @@ func (s *setup) sumsOf(i int, t *tally) (categorySums, bool) {
 		return categorySums{}, false
 	}
 	sums := categorySums{t.width, make([]float32, t.cells*t.width)}
-	return sums, t.each(func(at int, sum int64) { sums.cells[at] = float32(float64(sum) * s.Statistics.unit(at%t.width)) })
+	return sums, t.each(func(at, j int, sum int64) { sums.cells[at] = float32(float64(sum) * s.Statistics.unit(j)) })
 }

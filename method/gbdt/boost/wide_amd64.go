@@ -27,6 +27,14 @@ func wideQuantize(dst []sums, rows []derivatives, q *quantizer) int {
 	return n
 }
 
+// prefetch begins to load src[row·stride] for some rows, which lets more cache misses overlap than plain loads do.
+// Short rows share their cache lines, and are left alone.
+func prefetch(src []uint64, rows []uint16, stride int) {
+	if wide && stride >= 4 && len(rows) > 0 {
+		prefetchAVX2(&src[0], &rows[0], len(rows), stride)
+	}
+}
+
 func wideGather(dst, src []uint64, rows []uint16, stride int) int {
 	n := leading(min(len(dst), len(rows)), 4)
 	if n > 0 {
@@ -43,13 +51,16 @@ func wideGatherFour(dst []wordChunk, at int, src []uint64, rows []uint16, stride
 	return n
 }
 
-var accumulators = [wordColumns]func(histogram *int64, offsets *int, words *uint64, values *int64, n int){
-	accumulate1, accumulate2, accumulate3, accumulate4, accumulate5, accumulate6, accumulate7, accumulate8}
+// accumulators has the kernels by the bytes of a code, and by the number of codes less one.
+var accumulators = [...][]func(histogram *int64, offsets *int, words *uint64, values *int64, n int){
+	1: {accumulate1, accumulate2, accumulate3, accumulate4, accumulate5, accumulate6, accumulate7, accumulate8},
+	2: {accumulateBundles1, accumulateBundles2, accumulateBundles3, accumulateBundles4}}
 
-func wideAccumulate(histogram []sums, offsets []int, words []uint64, values []sums) int {
+func wideAccumulate(histogram []sums, offsets []int, words []uint64, values []sums, codeBytes int) int {
 	n := leading(min(len(words), len(values)), 4)
 	if n > 0 {
-		accumulators[len(offsets)-1](&histogram[0].gradient, &offsets[0], &words[0], &values[0].gradient, 2*n)
+		kernel := accumulators[codeBytes][len(offsets)-1]
+		kernel(&histogram[0].gradient, &offsets[0], &words[0], &values[0].gradient, 2*n)
 	}
 	return n
 }

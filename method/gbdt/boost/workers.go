@@ -125,7 +125,7 @@ func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
 			return false, fmt.Errorf("range %d: %w", i, err)
 		}
 	}
-	entry := encode(reports[0].code)
+	entry := reports[0].encode()
 	if len(reports[0].tallies) > 0 { // they are slices of the responses, whose memory is reused
 		_ = decode(entry, reports[0].code)
 	}
@@ -234,7 +234,7 @@ func (w *workers) catchUp(ctx context.Context, rows *workerRows) error {
 		}
 	}
 	inParallel(len(pending), work*len(b.Features), func(i int, s *scratch) {
-		w.loader.encoder.addStatistics(pending[i], w.loader.statistics.Load().bins, s)
+		w.loader.encoder.addStatistics(pending[i], w.loader.statistics.Load(), s)
 	})
 	for ; step < len(b.steps) && ctx.Err() == nil; step++ {
 		w.finishStep(blocks, step, work)
@@ -294,7 +294,7 @@ func (w *workers) contribution(first param.Worker, rows *workerRows, summaries [
 	if first == 0 {
 		message.entry = b.entry
 		if b.round == 1 && b.Statistics != nil {
-			message.entry = encode((&report{tallies: b.tallied.tallies, edges: w.loader.statistics.Load().edges}).code)
+			message.entry = (&report{tallies: b.tallied.tallies, edges: w.loader.statistics.Load().edges}).encode()
 		}
 	}
 	switch b.phase {
