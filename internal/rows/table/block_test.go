@@ -147,6 +147,33 @@ func TestReadCodes(t *testing.T) {
 	}
 }
 
+func TestFewRowsOfALongDictionary(t *testing.T) {
+	const n = 301
+	values, codes := &Column{Kind: Text}, make([]uint16, 1000)
+	for i := range n {
+		values.Start, values.Missing = append(values.Start, uint32(len(values.Text))), append(values.Missing, i == 256)
+		values.Text = append(values.Text, slices.Repeat([]byte{byte('a' + i%26)}, i%256)...)
+		values.End = append(values.End, uint32(len(values.Text)))
+	}
+	for row := range codes {
+		codes[row] = uint16(row * 17 % n)
+	}
+	column := Column{Kind: Text, Codes: codes, Values: values}
+	block, got := (&Batch{Columns: []Column{column, column}}).AppendBlock(nil, 0, len(codes)), new(Batch)
+	for from := 0; from+21 < len(codes); from += 21 {
+		if err := got.ReadBlock(block, []int{0, 1}, from, from+21); err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range got.Columns {
+			for row, code := range codes[from : from+21] {
+				if c.IsMissing(row) != values.Missing[code] || !slices.Equal(c.Cell(row), values.Cell(int(code))) {
+					t.Fatalf("row %d is %q, want %q", from+row, c.Cell(row), values.Cell(int(code)))
+				}
+			}
+		}
+	}
+}
+
 // BenchmarkBlock has columns of small integers and of short ids.
 func BenchmarkBlock(b *testing.B) {
 	const rows, columns = 512, 40

@@ -115,11 +115,19 @@ func (b *Batch) readCoded(c *Column, data []byte, n, rows, from, to int) (flags 
 	skip, first := from%groupCodes, len(b.codes)
 	unpacked := (skip + to - from + groupCodes - 1) / groupCodes * groupCodes
 	b.codes = slices.Grow(b.codes, unpacked+1)[:first+unpacked] // one more, so that it is not nil even without rows
-	flags, ok = b.readColumn(c.Values, values, n, 0, n)
-	if !ok || !readCodes(b.codes[first:], data, from/groupCodes, n) {
+	if !readCodes(b.codes[first:], data, from/groupCodes, n) {
 		return 0, false
 	}
-	c.Codes = slices.Clip(b.codes[first+skip:][:to-from])
+	codes := slices.Clip(b.codes[first+skip:][:to-from])
+	const valuesPerPick = 4
+	shortTexts := c.Kind == Text && values[1]&hasPlain == 0 && values[2] == 1
+	if shortTexts && valuesPerPick*len(codes) < n {
+		return values[1], b.pickTexts(c, values, n, codes)
+	}
+	if flags, ok = b.readColumn(c.Values, values, n, 0, n); !ok {
+		return 0, false
+	}
+	c.Codes = codes
 	const fewRows, rowsPerValue = 64, 8
 	if size := to - from; fewRows <= size && size < min(rows*3/4, rowsPerValue*n) {
 		b.dropUnused(c)
@@ -128,6 +136,45 @@ func (b *Batch) readCoded(c *Column, data []byte, n, rows, from, to int) (flags 
 		c.Expand()
 	}
 	return flags, true
+}
+
+// pickTexts sets a plain column to the values of a few codes. values is a column of n texts with lengths of one byte.
+// Samples read thousands of short runs from long blocks, and decoding all values each time would take seconds.
+func (b *Batch) pickTexts(c *Column, values []byte, n int, codes []uint16) bool {
+	begin := columnHeaderSize + (n+7)/8*int(values[1]&hasMissing)
+	if len(values) < begin+n {
+		return false
+	}
+	missing, lengths, text := values[columnHeaderSize:begin], values[begin:][:n], values[begin+n:]
+	words := buffer.View[[8]byte](lengths)
+	b.offsets = buffer.Resize(b.offsets, len(words)+1)
+	offsets, sum := b.offsets, 0
+	for i := range words {
+		const evenBytes, eachPair = 0x00FF00FF00FF00FF, 0x0001000100010001
+		word := le.Uint64(words[i][:])
+		offsets[i] = sum
+		sum += int((word&evenBytes + word>>8&evenBytes) * eachPair >> 48) // adds the word's eight bytes
+	}
+	offsets[len(words)] = sum
+	first := len(b.text)
+	c.Missing, c.Plain = nil, nil
+	for _, code := range codes {
+		start := offsets[code/8]
+		for _, length := range lengths[code&^7 : code] {
+			start += int(length)
+		}
+		if start+int(lengths[code]) > len(text) {
+			return false
+		}
+		c.Start = append(c.Start, uint32(len(b.text)-first))
+		b.text = append(b.text, text[start:][:lengths[code]]...)
+		c.End = append(c.End, uint32(len(b.text)-first))
+		if len(missing) > 0 {
+			c.Missing = append(c.Missing, bitsOfByte[missing[code/8]][code%8])
+		}
+	}
+	c.Text = slices.Clip(b.text[first:])
+	return true
 }
 
 // keep copies bytes of a block into the batch's own memory. The batch must not alias the block, since other readers

@@ -125,4 +125,5 @@ type Batch struct {
 	codes   []uint16 // and of its codes
 	recoded []uint16 // scratch for dropUnused, like used
 	used    []int
+	offsets []int // where every eighth value begins, for pickTexts
 }
