@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import pyarrow as pa
 import pyarrow.parquet
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "sharding"))
@@ -33,15 +32,10 @@ def print_row(*cells: object) -> None:
     print("| " + " | ".join(map(str, cells)) + " |", flush=True)
 
 
-def reading_seconds(files: list[Path]) -> float:
-    """Returns R, the processor time in which pyarrow reads the files with one thread."""
-    pa.set_cpu_count(1)
-    pa.set_io_thread_count(1)
-    pyarrow.parquet.read_table(files[0], use_threads=False)  # the first call imports modules and maps memory
-    began = time.process_time()
-    for path in files:
-        pyarrow.parquet.read_table(path, use_threads=False)
-    return time.process_time() - began
+def reading_seconds(files: list[Path], core: int) -> float:
+    """Returns R, the processor time in which pyarrow reads the files with one thread, on the core of the jobs."""
+    command = ["taskset", "-c", str(core), sys.executable, str(Path(__file__).with_name("reading.py"))]
+    return float(subprocess.check_output([*command, *map(str, files)]))
 
 
 def vw_command(arguments: str) -> list[str]:
@@ -56,7 +50,7 @@ class Experiment:
         self.options, self.work, self.files, self.test = options, work, train.files, test
         self.folder = str(options.train or train.link(work / "train"))
         self.binaries = {"": options.parley} | ({", against": options.against} if options.against else {})
-        self.reading = reading_seconds(self.files)
+        self.reading = reading_seconds(self.files, options.core)
         self.failed = False
 
     def job(self, model: Any, train: str = "", test: Path | None = None) -> Job:
