@@ -235,7 +235,7 @@ func (f *Fit) AttachCategories(partition []byte) error {
 			return errDamaged
 		}
 		if s.source.listed {
-			side.features[i].dictionary.extend(s)
+			side.features[i].dictionary.extend(s, nil)
 			return nil
 		}
 		a := &side.auto[i]
@@ -243,19 +243,24 @@ func (f *Fit) AttachCategories(partition []byte) error {
 		described.Merge(s.kept)
 		described.Merge(s.dropped)
 		a.described = &described
-		if a.values.extend(s); a.values.full {
+		if a.values.extend(s, a.numbers); a.values.full {
 			a.described = nil
 		}
 		return nil
 	})
 }
 
-// extend adds the values of a section, none of which d has.
-func (d *categoryCounts) extend(s *partitionSection) {
+// extend adds the values of a section, none of which d has. It leaves room for the categories in later, which may be
+// nil, since d would double its memory to take them.
+func (d *categoryCounts) extend(s *partitionSection, later *categoryCounts) {
 	if len(d.counts) == 0 && !d.full { // the other partitions have about as many
 		const expected = CategoryPartitions * 17 / 16
-		d.names.Reserve(expected*len(s.counts), int(min(expected*int64(len(s.names.Text)), d.room)))
-		d.counts = make([]int64, 0, expected*len(s.counts))
+		values, size := expected*len(s.counts), expected*int64(len(s.names.Text))
+		if later != nil {
+			values, size = values+len(later.counts), size+int64(later.names.Bytes())
+		}
+		d.names.Reserve(values, int(min(size, d.room)))
+		d.counts = make([]int64, 0, values)
 	}
 	for id, count := range s.counts {
 		d.addNew(s.names.Key(id), count)

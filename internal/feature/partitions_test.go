@@ -26,7 +26,7 @@ func TestReducerIsBounded(t *testing.T) {
 	d := newAutoDictionary(Rules)
 	merged, _ := r.Finish()
 	err := s.each(merged, func(s *partitionSection) error {
-		d.extend(s)
+		d.extend(s, nil)
 		return nil
 	})
 	if n := r.columns[0].names.Len(); err != nil || !d.full || n > 2*share+each {
