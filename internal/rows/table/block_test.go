@@ -139,9 +139,14 @@ func TestReadCodes(t *testing.T) {
 					t.Fatalf("%d values, from row %d: got %v, want %v", n, from, got, codes)
 				}
 			}
-			codes[rows-1] = uint16(n)
-			if groupBytes(n+1) == groupBytes(n) && readCodes(got, appendCodes(nil, codes, n), 0, n) {
-				t.Fatalf("%d values: the codes %v are accepted", n, codes)
+			for at := 0; at < rows && n < MaxCodes; at++ {
+				for _, code := range []int{n, 1<<(2*groupBytes(n)) - 1} {
+					invalid := slices.Clone(codes)
+					invalid[at] = uint16(code)
+					if groupBytes(n+1) == groupBytes(n) && readCodes(got, appendCodes(nil, invalid, n), 0, n) {
+						t.Fatalf("%d values: the codes %v are accepted", n, invalid)
+					}
+				}
 			}
 		}
 	}
