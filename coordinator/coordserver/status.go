@@ -176,8 +176,8 @@ func (r *jobRecord) diskSpaceWarning(config *Config) string {
 	}
 	node := config.Resources()
 	if free := node.GetDiskFree(); node.GetDisk() > 0 && free < perKey*keys {
-		return fmt.Sprintf("the model needs %.1f MB, but the data directory of the coordinator's node has only %.1f MB free: free some space, or the job will wait for it before saving",
-			float64(perKey*keys)/1e6, float64(free)/1e6)
+		return fmt.Sprintf("the model needs %.1f MB, but the data directory of the coordinator's node has only %.1f MB "+
+			"free: free some space before the job saves it", float64(perKey*keys)/1e6, float64(free)/1e6)
 	}
 	return ""
 }

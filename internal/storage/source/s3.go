@@ -155,8 +155,13 @@ func (s *s3Store) empty(ctx context.Context, at location) (*rangeResponse, error
 	return &rangeResponse{body: http.NoBody, first: -1, last: -1, total: info.Size, tag: quoted(info.ETag)}, nil
 }
 
-// quoted returns an ETag as HTTP writes it.
-func quoted(tag string) string { return `"` + tag + `"` }
+// quoted returns an ETag as HTTP writes it, or "" if the server has sent none.
+func quoted(tag string) string {
+	if tag == "" {
+		return ""
+	}
+	return `"` + tag + `"`
+}
 
 // explain turns an error of the client into one that is transient or final, and
 // says what to do.
