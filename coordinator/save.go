@@ -39,8 +39,15 @@ func (o *modelSaver) record(sums map[plan.Set]*metric.Summary) {
 		if train := o.data.train; train.Least != nil && float64(train.Least.Value)+train.LabelOffset >= 0 {
 			floor = new(0 - train.LabelOffset)
 		}
-		o.intervals = conformal.Fit(held.Residuals, floor)
+		fit := conformal.Fit
+		if o.job.Data.Split.ByTime() && o.job.Model.PredictsMean() {
+			fit = conformal.FitForecast
+		}
+		o.intervals = fit(held.Residuals, floor)
 		held.Residuals = nil // the summary outlives the job
+	}
+	if additive := o.data.train.Additive; additive != nil {
+		o.intervals = o.intervals.With(additive.Backtest)
 	}
 }
 

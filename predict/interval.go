@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/numeric/conformal"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
 )
 
 // CheckInterval returns an Invalid error unless the model has prediction intervals with the coverage level.
@@ -22,7 +23,7 @@ func (s *Scorer) CheckInterval(level float64) error {
 	case c == nil:
 		return param.Errorf(param.Invalid, "intervals need held-out rows, but the model was trained without any: "+
 			"train it with data.holdout=0.2 data.refit=true, or with data.test")
-	case c.Rows < conformal.RowsFor(level):
+	case c.Errors() < conformal.RowsFor(level):
 		return param.Errorf(param.Invalid, "the interval %v needs %d held-out rows, but the model had %d: "+
 			"ask for a lower coverage, or train with a larger data.holdout or data.test", level, conformal.RowsFor(level), c.Rows)
 	}
@@ -31,8 +32,23 @@ func (s *Scorer) CheckInterval(level float64) error {
 
 // Bounds returns the prediction interval of a row, with the precision of Number. Interval must be set.
 func (s *Scores) Bounds(row int) (lower, upper float64) {
-	lower, upper = s.calibration.Bounds(float64(s.Numbers[row]), s.Interval)
+	horizon := 0.0
+	if len(s.horizons) > 0 {
+		horizon = s.horizons[row]
+	}
+	lower, upper = s.calibration.Bounds(float64(s.Numbers[row]), horizon, s.Interval)
 	return s.offset + float64(float32(max(lower, -math.MaxFloat32))), s.offset + float64(float32(min(upper, math.MaxFloat32)))
+}
+
+// setHorizons notes how far each row lies ahead, if the intervals depend on that.
+func (s *Scores) setHorizons(rows *batch.CSR) {
+	if s.calibration == nil || s.calibration.Backtest == nil {
+		return
+	}
+	for i := range rows.Rows() {
+		lo, hi := rows.Offsets[i], rows.Offsets[i+1]
+		s.horizons = append(s.horizons, s.calibration.Backtest.Horizon(rows.Columns[lo:hi], rows.Values[lo:hi]))
+	}
 }
 
 // appendBounds appends the bounds of a row, each after its prefix, if Interval is set.

@@ -171,5 +171,6 @@ func (s *Scorer) ScoreProbabilities(dst *Scores, rows *batch.CSR) error {
 func (s *Scorer) reset(dst *Scores, rows *batch.CSR) {
 	*dst = Scores{Numbers: dst.Numbers[:0], Classes: dst.Classes[:0], Vectors: dst.Vectors[:0], Probabilities: dst.Probabilities[:0],
 		Rows: rows.Rows(), output: s.Output, threshold: s.Threshold, offset: s.Stored.LabelOffset, names: s.Classes, quoted: s.quoted,
-		quotedNames: s.quotedNames, calibration: s.Stored.Intervals}
+		quotedNames: s.quotedNames, calibration: s.Stored.Intervals, horizons: dst.horizons[:0]}
+	dst.setHorizons(rows)
 }

@@ -23,6 +23,7 @@ type Scores struct {
 	Interval float64
 
 	calibration   *conformal.Calibration
+	horizons      []float64 // of each row, if the calibration has a backtest
 	output        OutputKind
 	threshold     *float64 // the decision threshold of a binary classifier, or nil
 	offset        float64  // the label offset, which is added to each number

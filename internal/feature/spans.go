@@ -2,6 +2,7 @@ package feature
 
 import (
 	"cmp"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -131,7 +132,7 @@ func (s *Span) Range() (least, most float32) { return s.fitted.bounds(s.spec, 0)
 // Month returns the month of a datetime feature's value, from 0. It adds 0.01 days, so that a midnight that float32 has
 // rounded down does not fall on the day before.
 func (s *Span) Month(value float32) int {
-	return cell.UnixDay(int64(max(-1e6, min(s.Raw(value)+0.01, 1e6)))).Part(cell.Month) - 1
+	return cell.UnixDay(int64(math.Floor(max(-1e6, min(s.Raw(value)+0.01, 1e6))))).Part(cell.Month) - 1
 }
 
 // MonthWeight returns the weight of a value's month, given the weights of all columns, or 0 if the month has none.

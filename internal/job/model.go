@@ -98,6 +98,12 @@ func (m *Model) Layout(columns int64, classes int, layers []int) *kind.Layout {
 		Factors: m.Rank + m.Dim, Outputs: m.Outputs, Effects: m.Basis.Effects(), Components: m.Topics, Centered: m.Center})
 }
 
+// PredictsMean reports whether a regression predicts the mean of its label, so that its residuals should sum to 0.
+func (m *Model) PredictsMean() bool {
+	loss := m.RowLoss()
+	return loss.Formula == nil && (loss.Name == objective.Of("squared").Name || loss.Labels == objective.Counts)
+}
+
 // IsRegression reports whether the model predicts the value of a numeric label.
 func (m *Model) IsRegression() bool {
 	return m.About().Supervised() && !m.RowLoss().Ranks && (m.ExpectedLabel || !m.RowLoss().Labels.AreClasses())

@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/numeric/basis"
+	"parley/internal/numeric/conformal"
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
 )
@@ -227,4 +228,6 @@ type AdditiveSearch struct {
 	Start []byte `json:",omitempty"`
 	// Summary says what was chosen, and why.
 	Summary string
+	// Backtest has the errors of a regression's forecast, if it has one.
+	Backtest *conformal.Backtest `json:",omitempty"`
 }

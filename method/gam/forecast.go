@@ -8,15 +8,13 @@ import (
 	"parley/internal/feature"
 	"parley/internal/linalg"
 	"parley/internal/numeric/basis"
+	"parley/internal/plan"
 )
 
 // timeAxes takes the axes of a time feature, and returns four in their place: the curve's, the forecast's, and two for
 // pairs. The first of those keeps its last value beyond the training range, and the second may be Bounded. fit.beside
 // chooses between them.
 func (c *axisChooser) timeAxes(s *feature.Span, axes []basis.Axis) []basis.Axis {
-	// The forecast has this many knots before and after the training range, and reaches about as far as that range is
-	// long.
-	const before, after = 50, 200
 	first, last := s.Range()
 	curve, pairs := axes[0], axes[len(axes)-1]
 	// If the data is split by this time, use only three knots. A finer curve would fit transient events, which would
@@ -33,12 +31,45 @@ func (c *axisChooser) timeAxes(s *feature.Span, axes []basis.Axis) []basis.Axis 
 	bounded := pairs
 	// A pair with a coarse axis averages over enough time that its last value can be extrapolated.
 	curve.Trend, curve.Bounded, bounded.Bounded = false, true, len(curve.Knots) > 24
+	forecast := basis.Axis{First: s.First, End: s.End, Knots: forecastKnots(s, reach), Forecast: true}
+	return []basis.Axis{curve, forecast, pairs, bounded}
+}
+
+const daysOfYear = 365.2425
+
+// A forecast follows the single months for so many days before and after the training range. Further out it has too few
+// knots for that, and leaves the season to the weights of the months.
+const monthlyBefore, monthlyAfter = daysOfYear, 6 * daysOfYear
+
+// forecastKnots returns the knots of a forecast, which reach the given distance beyond both ends of the training range.
+func forecastKnots(s *feature.Span, reach float32) []float32 {
+	first, last := s.Range()
 	knots := []float32{math.Nextafter32(first, -math.MaxFloat32), first, last, math.Nextafter32(last, math.MaxFloat32)}
+	before, after := float32(50), float32(200)
+	if s.Months != nil {
+		before, after = 15, 60
+		knots = appendMonthStarts(knots, s, max(s.Raw(first-reach), s.Raw(first)-monthlyBefore), s.Raw(first))
+		knots = appendMonthStarts(knots, s, s.Raw(last), min(s.Raw(last+reach), s.Raw(last)+monthlyAfter))
+	}
 	for i := float32(1); i <= after; i++ {
 		knots = append(knots, first-reach*min(i, before)/before, last+reach*i*i/(after*after))
 	}
 	slices.Sort(knots)
-	return []basis.Axis{curve, {First: s.First, End: s.End, Knots: slices.Compact(knots), Forecast: true}, pairs, bounded}
+	return slices.Compact(knots)
+}
+
+// appendMonthStarts appends a knot on each side of the start of every month between two days. The weights of the months
+// jump there, and a forecast, which replaces them, must be able to jump too.
+func appendMonthStarts(knots []float32, s *feature.Span, from, to float64) []float32 {
+	const halfHour = 1.0 / 48 // more than float32 rounds a time by
+	for i := range int(to - math.Floor(from)) {
+		day := math.Floor(from) + float64(i+1)
+		end, start := s.Value(day-halfHour), s.Value(day)
+		if s.Month(s.Value(day-0.5)) != s.Month(s.Value(day+0.5)) {
+			knots = append(knots, end, start)
+		}
+	}
+	return knots
 }
 
 // timeline divides the rows of the sample into periods of time.
@@ -59,7 +90,7 @@ type timeline struct {
 // periods, and keeps only the latest most. If the data spans about a year or more, the periods are months or equal
 // parts of months.
 func newTimeline(s *feature.Span, a *basis.Axis, places []basis.Place, weights []float64) *timeline {
-	const usual, most, daysOfYear = 48, 120, 365.2425
+	const usual, most = 48, 120
 	end := len(a.Knots) - 1
 	span := s.Raw(a.Knots[end]) - s.Raw(a.Knots[0])
 	t, sums := &timeline{Span: s, unit: span / usual, values: make([]float32, len(places))}, map[int]period{}
@@ -132,8 +163,8 @@ func (f *fit) atValidationLevel() *fit {
 // forecast fits a time series model to the effect of time on output k, and writes its predictions to the effects of the
 // forecast term in all. w are that output's parameters after layout.finishOutput. It also replaces the bounded terms in
 // the margins by the series, so that the forecast of a second time feature does not count the same trend again. It
-// reports whether the forecast continues with a slope.
-func (f *fit) forecast(l *layout, t *timeline, term, k int, all, w []float64) (continues bool) {
+// returns the series.
+func (f *fit) forecast(l *layout, t *timeline, term, k int, all, w []float64) *series {
 	n := len(t.periods)
 	effects, offsets := make([]float64, f.rows()), f.fitOffsets(k, t.index, n+1)
 	for i, s := range l.shapes {
@@ -154,10 +185,25 @@ func (f *fit) forecast(l *layout, t *timeline, term, k int, all, w []float64) (c
 	first, last := t.Range()
 	for j, x := range l.axis(term).Knots {
 		if x < first || x > last {
-			l.effects(l.output(all, k), term)[j] = model.at(t.at(x)) - t.MonthWeight(w, x) + shift
+			l.effects(l.output(all, k), term)[j] = t.effect(model, w, x) + shift
 		}
 	}
-	return model.continues
+	return model
+}
+
+// effect returns what a forecast must add to the weight of the month at the knot x, for their sum to follow a series.
+// Where the knots no longer follow the months, that is the mean over a year.
+func (t *timeline) effect(s *series, w []float64, x float32) (mean float64) {
+	at := func(x float32) float64 { return s.at(t.at(x)) - t.MonthWeight(w, x) }
+	first, last := t.Range()
+	if t.Months == nil || t.Raw(first)-monthlyBefore <= t.Raw(x) && t.Raw(x) <= t.Raw(last)+monthlyAfter {
+		return at(x)
+	}
+	const month = daysOfYear / 12
+	for i := range 12 {
+		mean += at(t.Value((math.Round(t.Raw(x)/month)+float64(i)-5.5)*month)) / 12
+	}
+	return mean
 }
 
 // replace substitutes the lasting part of a series, without its autocorrelated noise, for the given effects in the
@@ -237,9 +283,10 @@ func (b *bracket) narrow(x, gradient float64) float64 {
 	return max(b.lo+offsetGrid, min(float64(math.Round(next/offsetGrid)*offsetGrid), b.hi-offsetGrid))
 }
 
-// setForecasts sets the effects of all forecast terms, and returns a description for the user. These terms have the
-// penalty 0, which makes training leave them unchanged.
-func (f *fit) setForecasts(l *layout, all, finished []float64) (summary string) {
+// setForecasts sets the effects of all forecast terms, and adds their description and their backtest to found. These
+// terms have the penalty 0, which makes training leave them unchanged.
+func (c *search) setForecasts(found *plan.AdditiveSearch, l *layout, all, finished []float64) {
+	f, split := c.fits[0], c.plan.Job.Data.Split
 	for _, s := range f.times {
 		term := slices.IndexFunc(l.shapes, func(x *shape) bool { return l.Axes[x.inner].Forecast && l.Axes[x.inner].First == s.First })
 		curve, course := l.shapes[term].inner-1, " stays at its long-run level"
@@ -248,11 +295,14 @@ func (f *fit) setForecasts(l *layout, all, finished []float64) (summary string) 
 		}
 		t := newTimeline(s, &l.Axes[curve], f.places[curve], f.weights)
 		for k := range f.outputs {
-			if f.forecast(l, t, term, k, all, l.output(finished, k)) {
+			model := f.forecast(l, t, term, k, all, l.output(finished, k))
+			if split.ByTime() && s.Column == split.Time || !split.ByTime() && s == f.times[0] {
+				found.Backtest = backtestOf(c.plan, t, model)
+			}
+			if model.continues {
 				course = " continues with its long-run slope"
 			}
 		}
-		summary += "; beyond the training range, " + s.Name + course
+		found.Summary += "; beyond the training range, " + s.Name + course
 	}
-	return summary
 }

@@ -48,8 +48,10 @@ func (s *search) result() *plan.AdditiveSearch {
 	}
 	finished := slices.Clone(all)
 	l.setImportance(finished, f.design, s.plan.Scaling.LabelScale)
-	summary := s.summary(len(l.lines), len(pairs)) + f.setForecasts(l, all, finished)
-	return &plan.AdditiveSearch{Basis: b, Start: encodeStart(linalg.Singles(all)), Summary: summary}
+	found := &plan.AdditiveSearch{Basis: b, Summary: s.summary(len(l.lines), len(pairs))}
+	s.setForecasts(found, l, all, finished)
+	found.Start = encodeStart(linalg.Singles(all))
+	return found
 }
 
 // encodeStart returns the bytes of a starting point: all its values, or if that is shorter, the position and the value

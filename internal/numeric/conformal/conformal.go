@@ -24,6 +24,10 @@ type Calibration struct {
 	// Floor stands for the label 0 if no label is negative, and is nil otherwise. No bound is below it.
 	Floor *float64 `json:"floor,omitempty"`
 	Bins  []Bin    `json:"bins"` // by ascending prediction
+	// LevelError is the size of the error that the held-out rows of a forecast have shared, relative to their scale. The
+	// bins do not include it. A Backtest, which has seen that error at many origins, takes its place.
+	LevelError float64   `json:"level_error,omitempty"`
+	Backtest   *Backtest `json:"backtest,omitempty"`
 }
 
 // Bin describes the residuals, label minus prediction, in a range of predictions.
@@ -48,6 +52,9 @@ func (c *Calibration) Validate() error {
 	if !valid {
 		return errors.New("the bins are missing, incomplete or out of order")
 	}
+	if b := c.Backtest; b != nil && (len(b.Variances) < 2 || !slices.IsSorted(b.Variances) || b.Period <= 0) {
+		return errors.New("the backtest is incomplete or out of order")
+	}
 	return nil
 }
 
@@ -56,8 +63,8 @@ func (c *Calibration) Validate() error {
 func RowsFor(level float64) int { return int(2/(1-level) - 1e-6) }
 
 // Bounds returns the interval that holds the label with the probability level. It includes the prediction, unless that
-// is below Floor.
-func (c *Calibration) Bounds(prediction, level float64) (lower, upper float64) {
+// is below Floor. horizon is that of Backtest.Horizon, and is ignored without a backtest.
+func (c *Calibration) Bounds(prediction, horizon, level float64) (lower, upper float64) {
 	prediction = c.clip(prediction)
 	b := &c.Bins[sort.Search(len(c.Bins)-1, func(i int) bool { return prediction < c.Bins[i+1].From })]
 	// Labels fall on both sides of the interval equally often, unless it has to move to include the prediction.
@@ -65,11 +72,11 @@ func (c *Calibration) Bounds(prediction, level float64) (lower, upper float64) {
 	// Where zeros are common, a lower bound just above 0 would miss all of them, so the interval moves down.
 	tail = max(0, tail-b.AtFloor)
 	scale := c.scale(prediction)
-	lower = c.clip(prediction + float64(scale*min(0, b.quantile(tail))))
+	lower = c.clip(prediction - c.widen(float64(scale*max(0, -b.quantile(tail))), prediction, horizon, level))
 	if c.Floor != nil && b.AtFloor > 0 && tail == 0 {
 		lower = *c.Floor
 	}
-	return lower, prediction + float64(scale*max(0, b.quantile(tail+level)))
+	return lower, prediction + c.widen(float64(scale*max(0, b.quantile(tail+level))), prediction, horizon, level)
 }
 
 func (c *Calibration) clip(x float64) float64 {

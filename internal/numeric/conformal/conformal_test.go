@@ -34,7 +34,7 @@ func TestCoverage(t *testing.T) {
 				c := Fit(draw(r, rows, label), new(0.0))
 				for i, row := range draw(r, rows, label) {
 					p, y := float64(row.Prediction), float64(row.Label)
-					lower, upper := c.Bounds(p, level)
+					lower, upper := c.Bounds(p, 0, level)
 					if lower > p || upper < p || name == "zeros" && lower < 0 {
 						t.Fatalf("%s: %v has the bounds %v and %v", name, p, lower, upper)
 					}
@@ -53,7 +53,7 @@ func TestCoverage(t *testing.T) {
 func TestBoundsAreThoseOfTheDistribution(t *testing.T) {
 	c := Fit(draw(rand.New(rand.NewPCG(1, 2)), 2*SampleRows, exponential), new(0.0))
 	for _, mean := range []float64{1, 5, 13} {
-		if lower, upper := c.Bounds(mean, 0.9); math.Abs(lower/mean+math.Log(0.95)) > 0.1 || math.Abs(upper/mean+math.Log(0.05)) > 0.25 {
+		if lower, upper := c.Bounds(mean, 0, 0.9); math.Abs(lower/mean+math.Log(0.95)) > 0.1 || math.Abs(upper/mean+math.Log(0.05)) > 0.25 {
 			t.Errorf("the mean %v has the bounds %v and %v", mean, lower, upper)
 		}
 	}
@@ -72,7 +72,7 @@ func TestCountsAreLikeRepeatedRows(t *testing.T) {
 
 func TestPerfectConstantModel(t *testing.T) {
 	c := Fit([]Row{{3, 3, 1e12}}, nil)
-	if lower, upper := c.Bounds(3, 0.9); c.Validate() != nil || lower != 3 || upper != 3 {
+	if lower, upper := c.Bounds(3, 0, 0.9); c.Validate() != nil || lower != 3 || upper != 3 {
 		t.Errorf("the bounds are %v and %v, of %+v", lower, upper, c)
 	}
 	if c.Bins[0].Quantiles = nil; c.Validate() == nil {
