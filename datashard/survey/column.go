@@ -317,6 +317,9 @@ func (c *columnAccumulator) decide() coltype.CategoryStats {
 	if r := c.profile.LikelyMeasure(names); c.reading == cell.AsCategory && r != cell.Undecided && c.allParse(r) {
 		c.reading = r
 	}
+	if r := c.digitTimes(names); r != cell.Undecided {
+		c.reading = r
+	}
 	if !c.reading.IsNumber() && !c.reading.IsTime() || c.reading == cell.AsNumber {
 		return names
 	}

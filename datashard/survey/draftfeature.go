@@ -198,11 +198,11 @@ func (c *Column) longTail() bool {
 // time drafts the features of a datetime column.
 func (d *jobDraft) time(c *Column) (made, note string) {
 	span := c.Numbers.Max - c.Numbers.Min
-	parts := coltype.TimeFeatures(int64(c.Numbers.Min), int64(c.Numbers.Max), c.Times.Clock)
+	parts := coltype.TimeFeatures(c.reading, int64(c.Numbers.Min), int64(c.Numbers.Max), c.Times.Clock)
 	if d.trees && span > 0 && !slices.Contains(parts, coltype.TrendPart) {
 		parts = append(parts, coltype.TrendPart)
 	}
-	if d.dayMatters(c) {
+	if c.reading != cell.Period && d.dayMatters(c) {
 		parts = append(parts, "day")
 	}
 	if c.dateless {

@@ -2,6 +2,7 @@ package survey
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"parley/internal/parse/cell"
@@ -61,6 +62,32 @@ func (c *columnAccumulator) numbersRows(rows int64) bool {
 	}
 	return c.rising && (c.first == 0 || c.first == 1) && complete
 }
+
+// digitTimes returns the reading of a column whose numbers are all dates such as 20210307, or all months such as 202103,
+// and otherwise cell.Undecided. Few numbers are valid dates, so many different ones need no name that suggests a time.
+func (c *columnAccumulator) digitTimes(names coltype.CategoryStats) cell.Reading {
+	const leastNamed, leastUnnamed = 3, 32
+	named := namesTime(c.name) || (&Column{Name: c.name}).hasWord(calendarWords)
+	enough := names.Distinct >= leastUnnamed || named && names.Distinct >= leastNamed
+	if !enough || c.profile.Values() != c.profile.Numbers || c.overflow.numbers > 0 {
+		return cell.Undecided
+	}
+	all := func(valid func(text []byte) bool) bool {
+		return c.profile.Numbers > 0 && !slices.ContainsFunc(c.counter.entries, func(e valueEntry) bool {
+			return e.info.is&isNumber != 0 && !valid(c.counter.textOf(&e))
+		})
+	}
+	switch {
+	case all(cell.IsDigitDate):
+		return cell.AsTime
+	case all(func(text []byte) bool { _, ok := cell.ParsePeriod(text); return ok }):
+		return cell.Period
+	}
+	return cell.Undecided
+}
+
+// calendarWords are words in the names of columns of dates or months, beside those of namesTime.
+var calendarWords = strings.Fields("day dt ds dob ymd yyyymmdd month yearmonth ym yyyymm period datum monat fecha mes mois")
 
 // namesTime reports whether a column's name suggests that its numbers are Unix times.
 func namesTime(name string) bool {

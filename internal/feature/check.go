@@ -284,6 +284,10 @@ func (in *batchParser) notTime(name string, column, row int) string {
 	if in.binding.readings[column] == cell.TimeOfDay {
 		return fmt.Sprintf("%s %s is not a time of day: write it without a date, as 18:34, 18:34:07 or 6:34 PM", name, table.Quote(in.cell(column, row)))
 	}
+	if in.binding.readings[column] == cell.Period {
+		return fmt.Sprintf("%s %s is not a month, quarter or week: write it as 2001-01, 2001-Q1 or 2001-W05",
+			name, table.Quote(in.cell(column, row)))
+	}
 	return fmt.Sprintf("%s %s is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970",
 		name, table.Quote(in.cell(column, row)))
 }

@@ -73,7 +73,7 @@ func (c *datetimePartCounts) merge(d *datetimePartCounts) {
 
 // finish adds a feature for each informative part.
 func (c *datetimePartCounts) finish(t *Transform, name string, r cell.Reading, spec *Spec) {
-	parts := coltype.TimeFeatures(c.seconds.Min, c.seconds.Max, c.counts[0][0] < c.seconds.Count)
+	parts := coltype.TimeFeatures(r, c.seconds.Min, c.seconds.Max, c.counts[0][0] < c.seconds.Count)
 	if spec.Trees && c.seconds.Min < c.seconds.Max && !slices.Contains(parts, coltype.TrendPart) {
 		parts = append(parts, coltype.TrendPart)
 	}
@@ -82,7 +82,7 @@ func (c *datetimePartCounts) finish(t *Transform, name string, r cell.Reading, s
 	if spec.Stream && t.config.HashBits > 0 && !slices.Contains(parts, "weekday") {
 		parts = append(parts, "weekday")
 	}
-	if c.labels.DayMatters() {
+	if r != cell.Period && c.labels.DayMatters() {
 		parts = append(parts, "day")
 	}
 	if r == cell.TimeOfDay {

@@ -99,6 +99,8 @@ func (in *batchParser) profileTimes(p *coltype.Profile, column int, assumed bool
 		case in.bad[row]:
 		case c.IsMissing(row):
 			p.Missing++
+		case !assumed:
+			p.AddTime(in.cell(column, row), 1)
 		default:
 			p.Add(in.cell(column, row), 1)
 		}
@@ -108,8 +110,12 @@ func (in *batchParser) profileTimes(p *coltype.Profile, column int, assumed bool
 // reading returns the type and notation of a column: those of the Spec, or else the inferred ones.
 func (f *Fit) reading(name string) cell.Reading {
 	i, given := f.plan.index.Of(name), cmp.Or(f.plan.config.Read[name], f.settled[name])
-	if f.profiles[i].HasClocks() && (given == cell.AsTime || given == cell.Undecided && (f.profileModes[i] == profileTimes || f.plan.config.isNumeric(name))) {
+	switch {
+	case given != cell.AsTime && (given != cell.Undecided || f.profileModes[i] != profileTimes && !f.plan.config.isNumeric(name)):
+	case f.profiles[i].HasClocks():
 		return cell.TimeOfDay
+	case f.profiles[i].HasPeriods():
+		return cell.Period
 	}
 	if r := f.profiles[i].Measure(given); r != cell.Undecided && f.mayHaveUnit(i) {
 		return r

@@ -112,6 +112,9 @@ func (k *SplitKeys) key(c *table.Column, row int) (key uint64, ok bool) {
 	if at, isTime := k.reading.Instant(text); isTime {
 		return k.ofTime(at)
 	}
+	if first, isPeriod := cell.ParsePeriod(text); isPeriod && k.folds.ByTime() {
+		return k.ofTime(time.Unix(first.Unix(), 0))
+	}
 	return k.ofText(text)
 }
 

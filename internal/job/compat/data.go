@@ -66,4 +66,6 @@ const (
 	TreeIndicators  DataBehavior = 6 // every number of trees has a missing indicator, so that none is imputed
 
 	CategoryStatistics DataBehavior = 6 // trees keep many more categories, and split them by their counts and mean labels
+
+	Periods DataBehavior = 7 // months, quarters and weeks, such as 2021-03, are times
 )

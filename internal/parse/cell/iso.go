@@ -122,16 +122,23 @@ func leadingDigits(text []byte) int {
 }
 
 // IsBasicISO reports whether a text has the shape of ISO 8601's basic format: 20240131, 20240131T0705 or
-// 20240131T070509, of which the last two may have a suffix such as a zone.
+// 20240131T070509, of which the last two may have a suffix such as a zone. pandas writes the first as 20240131.0
+// if its column has missing values.
 func IsBasicISO(text []byte) bool {
 	if leadingDigits(text) != 8 {
 		return false
 	}
-	if len(text) == 8 {
+	if len(TrimPointZero(text)) == 8 {
 		return true
 	}
 	clock := leadingDigits(text[9:])
 	return (text[8] == 'T' || text[8] == 't') && (clock == 4 || clock == 6)
+}
+
+// IsDigitDate reports whether a number is a date such as 20210307, in a plausible year.
+func IsDigitDate(text []byte) bool {
+	t, ok := ParseTime(text, AsTime)
+	return ok && IsBasicISO(text) && firstPeriodYear <= t.year && t.year <= lastPeriodYear
 }
 
 // ExtendedISO converts the basic format of ISO 8601 to the extended one. It returns other texts unchanged.
@@ -139,6 +146,7 @@ func ExtendedISO(text []byte) []byte {
 	if !IsBasicISO(text) {
 		return text
 	}
+	text = TrimPointZero(text)
 	clock := text[min(9, len(text)):]
 	n := leadingDigits(clock)
 	out := slices.Concat([]byte("0000-00-00T00:00:00"), clock[n:])

@@ -25,6 +25,8 @@ const (
 	MonthFirst   Reading = "m/d/y"
 	// TimeOfDay is what AsTime becomes for times without a date. They count as times of 1970-01-01.
 	TimeOfDay Reading = "h:m:s"
+	// Period is what AsTime becomes for months, quarters and weeks. Each counts as its first day.
+	Period Reading = "period"
 )
 
 // IsNumber reports whether the cells are numbers, however written.
@@ -44,7 +46,7 @@ func (r Reading) HasDecimalComma() bool {
 
 // IsTime reports whether the cells are times, however written.
 func (r Reading) IsTime() bool {
-	return r == AsTime || r == DayFirst || r == MonthFirst || r == TimeOfDay
+	return r == AsTime || r == DayFirst || r == MonthFirst || r == TimeOfDay || r == Period
 }
 
 // HasFormat reports whether the reading includes a number or date format, without which the cells

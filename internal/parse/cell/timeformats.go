@@ -8,13 +8,19 @@ import (
 
 // ParseTime parses a datetime as databases, spreadsheets and mail write it. Beyond what ParseISO accepts, it knows
 // one-digit days and hours, month names, AM and PM, and zones such as UTC and +00. A date such as 3/4/2024 is only
-// accepted if r is DayFirst or MonthFirst. If r is TimeOfDay, only times without a date are accepted.
+// accepted if r is DayFirst or MonthFirst. If r is TimeOfDay, only times without a date are accepted. If it is
+// Period, the texts of ParsePeriod are accepted too.
 func ParseTime(text []byte, r Reading) (Time, bool) {
 	if r == TimeOfDay {
 		return parseTimeOfDay(text)
 	}
 	if t, ok := ParseISO(text); ok {
 		return t, true
+	}
+	if r == Period {
+		if t, ok := ParsePeriod(text); ok {
+			return t, true
+		}
 	}
 	s := timeScanner{rest: ExtendedISO(text)}
 	t, ok := s.date(r)

@@ -17,6 +17,9 @@ const fewStrays = 4
 // MinValues is the number of values that it takes to tell ids from categories.
 const MinValues = 20
 
+// leastPeriods is the number of different months, quarters or weeks from which a trend says more than categories.
+const leastPeriods = 3
+
 // nearly reports whether some is nearly all. Even a short column may have one exception.
 func nearly(some, all int64) bool {
 	strays := all - some
@@ -39,6 +42,8 @@ func (p *Profile) Decide(kind cell.Reading, names CategoryStats) cell.Reading {
 		return cell.AsIgnored
 	case p.isTimeOfDay(names):
 		return cell.TimeOfDay
+	case p.Periods == values && names.Distinct >= leastPeriods:
+		return cell.Period
 	case kind == cell.AsCategory && p.has(compat.MoreNotations):
 		return p.ofStrings()
 	case kind != cell.AsTime && p.hasCodes(names):
@@ -82,6 +87,9 @@ func (p *Profile) Strays() int64 { return p.Others - p.Infinite[0] - p.Infinite[
 
 // HasClocks reports whether nearly all values are times without a date.
 func (p *Profile) HasClocks() bool { return nearly(p.Clocks, p.Values()) }
+
+// HasPeriods reports whether most values are months, quarters or weeks.
+func (p *Profile) HasPeriods() bool { return 2*p.Periods > p.Values() }
 
 // isTimeOfDay reports whether a column should be read as times of day rather than as categories. All values must be
 // such times, and many distinct ones: the few slots of a schedule predict better as categories. It is false for
@@ -209,13 +217,13 @@ func (p *Profile) Restyle(trained cell.Reading) cell.Reading {
 const TrendPart = "trend"
 
 // TimeFeatures returns the parts that become features for datetimes from first to last, in seconds: the hour if clock
-// says that some are not at midnight, and the weekday, month and trend if the range is long enough.
-func TimeFeatures(first, last int64, clock bool) (parts []string) {
+// says that some are not at midnight, and the weekday, month and trend if the range is long enough. r is their reading.
+func TimeFeatures(r cell.Reading, first, last int64, clock bool) (parts []string) {
 	const day = cell.SecondsPerDay
 	if clock {
 		parts = append(parts, "hour")
 	}
-	if last-first >= 6*day {
+	if last-first >= 6*day && r != cell.Period {
 		parts = append(parts, "weekday")
 	}
 	if last-first >= 330*day {

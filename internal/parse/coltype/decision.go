@@ -75,6 +75,8 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 		return fmt.Sprintf("its dates are written as %s", r)
 	case r == cell.TimeOfDay:
 		return "its values are times without a date: the time itself and its hour are features, as far as their range allows"
+	case r == cell.Period:
+		return "its values are months, quarters or weeks, which count as their first day"
 	case r == cell.AsTime:
 		return "its values are datetimes: hour, weekday, month and a trend are features, as far as their range allows"
 	case r == cell.AsNumber && 2*p.Numbers < values:
@@ -154,7 +156,7 @@ func (d Decision) MarshalJSON() ([]byte, error) {
 
 // NoteRange adds a note to d if datetimes from first to last, in seconds, get months but no trend as features.
 func (d *Decision) NoteRange(first, last int64) {
-	if parts := TimeFeatures(first, last, false); slices.Contains(parts, "month") && !slices.Contains(parts, TrendPart) {
+	if parts := TimeFeatures(cell.AsTime, first, last, false); slices.Contains(parts, "month") && !slices.Contains(parts, TrendPart) {
 		d.Why += fmt.Sprintf("; within one year a trend cannot be separated from the months, so none is learned: {time: %s, parts: [weekday, trend]} learns the trend instead of the months", d.Column)
 	}
 }

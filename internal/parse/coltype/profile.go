@@ -45,6 +45,7 @@ type Profile struct {
 	Infinite             [2]int64                 // -inf and inf
 	// Clocks counts times without a date, such as 18:34. The next fields count those with seconds, and from 24:00 on.
 	Clocks, WithSeconds, Long int64
+	Periods                   int64                 // months, quarters and weeks, such as 2021-03
 	measures                  map[string]unitCounts // cells such as 74 bhp, by unit
 
 	// Commas says that the file is comma-separated. Such files rarely have decimal commas, so 1,234 means 1234.
@@ -191,6 +192,16 @@ func (p *Profile) AddOther(text []byte, n int64) {
 	p.addTime(text, n)
 }
 
+// AddTime is Add for a cell of a column that is known to have times, so that 202103 is a month.
+func (p *Profile) AddTime(text []byte, n int64) {
+	if _, ok := cell.ParsePeriod(text); ok && p.has(compat.Periods) {
+		p.Others += n
+		p.Periods += n
+		return
+	}
+	p.Add(text, n)
+}
+
 // addTime is AddOther for a text that is no number in any notation.
 func (p *Profile) addTime(text []byte, n int64) {
 	if seconds, ok := cell.TimeOfDay.Time(text); ok && p.has(compat.TimesOfDay) {
@@ -199,6 +210,10 @@ func (p *Profile) addTime(text []byte, n int64) {
 		if seconds >= cell.SecondsPerDay {
 			p.Long += n
 		}
+		return
+	}
+	if _, ok := cell.ParsePeriod(text); ok && p.has(compat.Periods) {
+		p.Periods += n
 		return
 	}
 	dayFirst, monthFirst := cell.DateOrders(text)
@@ -218,7 +233,8 @@ func (p *Profile) addTime(text []byte, n int64) {
 
 // MayBeFormatted reports whether a cell may be a time, an infinity, or a number with separators or a unit.
 func (p *Profile) MayBeFormatted(text []byte) bool {
-	return cell.MayBeNumberOrTime(text) || p.has(compat.MoreNotations) && cell.MayBeAmount(text) || cell.Infinity(text) != 0
+	return cell.MayBeNumberOrTime(text) || p.has(compat.MoreNotations) && cell.MayBeAmount(text) || cell.Infinity(text) != 0 ||
+		cell.MayBePeriod(text) && p.has(compat.Periods)
 }
 
 // isAddress reports whether a text looks like an IPv4 address.
@@ -266,6 +282,9 @@ func (p *Profile) counts() []*int64 {
 	}
 	if p.has(compat.SharedNotation) { // the statistics of older jobs keep their encoding
 		all = append(all, &p.Grouped, &p.Unambiguous, &p.Infinite[0], &p.Infinite[1], &p.Clocks, &p.WithSeconds, &p.Long)
+	}
+	if p.has(compat.Periods) {
+		all = append(all, &p.Periods)
 	}
 	return all
 }

@@ -17,7 +17,7 @@ const (
 	year      = `([0-9]{4}|[0-9]{2})`
 	numbered  = `^([0-9]{1,2})[-/. ]([0-9]{1,2})[-/. ]` + year
 	plainISO  = `^[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[ t][0-9]{2}:[0-9]{2}(?::[0-9]{2}(?:[.][0-9]+)?)?)?$`
-	basicISO  = `^([0-9]{4})([0-9]{2})([0-9]{2})(?:t([0-9]{2})([0-9]{2})(?:([0-9]{2})(?:[.,][0-9]+)?)?(z|[+-][0-9]{2}(?::?[0-9]{2})?)?)?$`
+	basicISO  = `^([0-9]{4})([0-9]{2})([0-9]{2})(?:t([0-9]{2})([0-9]{2})(?:([0-9]{2})(?:[.,][0-9]+)?)?(z|[+-][0-9]{2}(?::?[0-9]{2})?)?|[.]0)?$`
 	epoch     = `^[0-9]{10}(?:[0-9]{3})?(?:[.]0)?$`
 )
 
@@ -53,9 +53,12 @@ func (q *query) time(column string) term {
 	if q.rules.Read[column] == cell.TimeOfDay {
 		return q.timeOfDay(q.cell(column))
 	}
-	cell := q.cell(column)
-	written, offset := q.parseTime(q.let(sqlf("lower(%s)", cell)), q.rules.Read[column])
-	q.reject(sqlf("%s IS NULL AND %s IS NOT NULL", written, cell))
+	text := q.let(sqlf("lower(%s)", q.cell(column)))
+	written, offset := q.parseTime(text, q.rules.Read[column])
+	if q.rules.Read[column] == cell.Period {
+		written = q.let(sqlf("COALESCE(%s, %s)", q.period(text), written))
+	}
+	q.reject(sqlf("%s IS NULL AND %s IS NOT NULL", written, text))
 	utc, zones := q.let(sqlf("%s - %s * INTERVAL '1 second'", written, offset)), q.rules.Zones[column]
 	if len(zones) == 0 {
 		return q.let(sqlf("CASE WHEN %s THEN %s ELSE %s END", q.isZoned(column), utc, written))
@@ -66,6 +69,34 @@ func (q *query) time(column string) term {
 	}
 	// The offset of a typed timestamp is that of the session, which must not matter.
 	return q.let(sqlf("CASE WHEN %s IS NULL OR NOT %s AND %s IN (%s) THEN %[3]s ELSE %[5]s END", offset, q.isZoned(column), written, list(", ", local), local[0]))
+}
+
+// period returns the first day of a month, quarter or week as a timestamp, as cell.ParsePeriod does. It is NULL for
+// other text.
+func (q *query) period(text term) term {
+	const year, inYear = `(1[7-9][0-9]{2}|2[01][0-9]{2})`, `([mqw]?)([0-9]{1,2})`
+	var cases []term
+	for _, f := range []dateFormat{ // the fields are the year, the unit and the period
+		{`^` + year + `([0-9]{2})(?:[.]0)?$`, `\1||\2`},
+		{`^` + year + `[-/ ]` + inYear + `$`, `\1|\2|\3`},
+		{`^` + year + `([mqw])([0-9]{1,2})$`, `\1|\2|\3`},
+		{`^` + year + `[-/ ]?` + monthName + `$`, `\1||\2`},
+		{`^` + inYear + `(?:[.,][-/ ]?|[-/ ])` + year + `$`, `\3|\1|\2`},
+		{`^` + monthName + `[.,]?[-/ ]?` + year + `$`, `\2||\1`},
+		{`^` + monthName + `-([0-9]{2})$`, `\2||\1`},
+	} {
+		cases = append(cases, sqlf("WHEN %s THEN %s", q.matches(text, f.pattern), q.replace(text, f.pattern, f.order)))
+	}
+	fields := q.let(sqlf("CASE %s END", list("\n      ", cases)))
+	field := func(n int) term { return q.let(sqlf("split_part(%s, '|', %d)", fields, n)) }
+	y := q.let(sqlf("CAST(%s AS INTEGER) + CASE WHEN length(%[1]s) > 2 THEN 0 WHEN CAST(%[1]s AS INTEGER) >= %d THEN 1900 ELSE 2000 END",
+		field(1), cell.PeriodPivot))
+	unit, n := field(2), q.month(field(3))
+	month := q.let(sqlf("CASE %s WHEN 'q' THEN 3 * %s - 2 ELSE %[2]s END", unit, n))
+	fourth := q.let(sqlf("make_date(%s, 1, 4)", y))
+	monday := sqlf("%s + CAST(7 * %s - 6 - extract(isodow FROM %[1]s) AS INTEGER)", fourth, n)
+	return q.let(sqlf("CAST(CASE WHEN %s = 'w' THEN CASE WHEN %s <= 53 THEN %s END"+
+		" WHEN %s BETWEEN 1 AND 12 THEN make_date(%s, %[4]s, 1) END AS TIMESTAMP)", unit, n, monday, month, y))
 }
 
 // timeOfDay returns a time without a date as a timestamp of 1970-01-01, NULL if it is missing.
@@ -120,7 +151,13 @@ func (q *query) parseTime(text term, r cell.Reading) (written, offset term) {
 // date returns a date, or NULL if there is no such day. The year and the month are texts.
 func (q *query) date(year, month, day term) term {
 	y := q.let(sqlf("CAST(%s AS INTEGER) + CASE WHEN length(%[1]s) > 2 THEN 0 WHEN CAST(%[1]s AS INTEGER) >= 69 THEN 1900 ELSE 2000 END", year))
-	m := q.let(sqlf("CASE WHEN length(%s) < 3 THEN CAST(%[1]s AS INTEGER) ELSE CAST((strpos('janfebmaraprmayjunjulaugsepoctnovdec', %[1]s) + 2) / 3 AS INTEGER) END", month))
+	m := q.month(month)
 	date := q.let(sqlf("CASE WHEN %s > 0 AND %s BETWEEN 1 AND 12 THEN make_date(%[1]s, %[2]s, 1) + (%[3]s - 1) END", y, m, day))
 	return q.let(sqlf("CASE WHEN extract(day FROM %s) = %s THEN %[1]s END", date, day))
+}
+
+// month returns the number that a text of up to two digits, or the first three letters of a month, stands for.
+func (q *query) month(text term) term {
+	return q.let(sqlf("CASE WHEN length(%s) < 3 THEN CAST(%[1]s AS INTEGER)"+
+		" ELSE CAST((strpos('janfebmaraprmayjunjulaugsepoctnovdec', %[1]s) + 2) / 3 AS INTEGER) END", text))
 }
