@@ -32,6 +32,8 @@ type Batch struct {
 	// Blank counts the rows of an unlabeled csv or tsv file that have no value in any input of the model.
 	Blank      int64
 	FirstBlank plan.BadRow
+	// Lacking counts, by input column, the rows of the runs in which that column has no value at all.
+	Lacking map[string]int64
 	// Skipped counts the lines of an unlabeled csv or tsv file that consist only of separators, and so yield no row.
 	// FirstSkipped is the first of them, as FILE:LINE.
 	Skipped      int64
@@ -114,7 +116,7 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 	b.Features.Reset()
 	b.Cells.Rows, b.Raw.Rows = 0, 0
 	b.Bad = b.Bad[:0]
-	b.Blank, b.Skipped, b.FirstSkipped = 0, 0, ""
+	b.Blank, b.Skipped, b.FirstSkipped, b.Lacking = 0, 0, "", map[string]int64{}
 	for i := range b.Inputs {
 		b.Inputs[i].Reset()
 	}
@@ -124,8 +126,14 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 		if size > math.MaxUint32 {
 			return param.Errorf(param.Invalid, "%s:%d: the %d rows around this one have more than 4 GiB: shorten them", run.file.path, run.line, rows)
 		}
+		before := b.Features.Rows()
 		if b.Bad, err = p.appendRun(&b.Features, b.Bad, run, nil); err != nil {
 			return err
+		}
+		if p.applier != nil && !p.schema.Sparse() {
+			for _, name := range p.applier.EmptyInputs() {
+				b.Lacking[name] += int64(b.Features.Rows() - before)
+			}
 		}
 		r.countBlank(run)
 		r.appendInputs(run)

@@ -63,7 +63,7 @@ func (s *ScanResult) isDelimited() bool {
 	return s.schema.format.quotes && s.schema.unpacked.Format == "" && len(s.Manifest.Shards) > 0
 }
 
-// detectNumberFormat makes the manifest's Transform read numbers as a csv or tsv file writes them, such as with
+// detectNumberFormat makes the manifest's Transform read numbers and dates as a csv or tsv file writes them, such as with
 // decimal commas. It decides by the first data shard, so that predictions need no second pass.
 // Later cells in another notation are rejected.
 func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
@@ -75,7 +75,7 @@ func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 	var names []string
 	var want []int
 	columns := table.NewIndex(s.schema.names)
-	for _, name := range t.NumericInputs() {
+	for _, name := range t.RestyledInputs() {
 		if columns.Has(name) {
 			names, want = append(names, name), append(want, columns.Of(name))
 		}
@@ -98,7 +98,7 @@ func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 		return err
 	}
 	m.Warnings = append(m.Warnings, param.Warning{Code: NumberFormatWarning,
-		Message: "the number format of these columns differs from the training data, and was detected from the input: " + nameList(notes)})
+		Message: "the format of these columns differs from the training data, and was detected from the input: " + nameList(notes)})
 	m.Transform, err = json.Marshal(t)
 	return err
 }

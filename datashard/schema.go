@@ -6,7 +6,9 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
 )
@@ -30,7 +32,7 @@ type Schema struct {
 // Columns returns the names of the raw columns, or nil if the format has none.
 func (s *Schema) Columns() []string { return s.names }
 
-// Kinds returns the declared kinds of columns by name, as in plan.Manifest. The caller must not change it.
+// Kinds returns the declared kinds of columns by name. The caller must not change it.
 func (s *Schema) Kinds() map[string]string { return s.kinds }
 
 // allKinds returns the kinds of columns for the manifest, including csv columns that are not read.
@@ -39,11 +41,26 @@ func (s *Schema) allKinds() map[string]string {
 	for _, l := range s.distinct {
 		maps.Copy(all, l.Dropped)
 	}
+	kinds := s.KindsWithLevels()
 	if len(all) == 0 {
+		return kinds
+	}
+	maps.Copy(all, kinds)
+	return all
+}
+
+// KindsWithLevels is Kinds, in which the columns of pandas' categorical dtype have the kind cell.OfLevels.
+func (s *Schema) KindsWithLevels() map[string]string {
+	if len(s.unpacked.Categorical) == 0 || !s.listing.rules().Has(compat.DecimalStrings) {
 		return s.kinds
 	}
-	maps.Copy(all, s.kinds)
-	return all
+	kinds := maps.Clone(s.kinds)
+	for _, name := range s.unpacked.Categorical {
+		if kinds[name] == string(cell.AsCategory) && s.IsCategorical(name) {
+			kinds[name] = string(cell.OfLevels)
+		}
+	}
+	return kinds
 }
 
 // Commas reports whether the cells of the files are separated by commas.

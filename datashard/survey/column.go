@@ -49,6 +49,7 @@ type Column struct {
 	negatives  int64                    // numbers below 0
 	infinite   [2]int64                 // the cells -inf and inf of a numeric column, which Numbers leaves out
 	unit       string                   // of measures such as 74 bhp
+	unlistedAs cell.Reading             // the data.read that gives it its type where data.features does not list it, if any
 	dateless   bool                     // its times have no date
 	classes    *labelClasses            // nil unless some values would be one class in a label
 }
@@ -111,6 +112,7 @@ const (
 type columnAccumulator struct {
 	name           string
 	schemaType     cell.Reading // the type in the schema of a typed file
+	isString       bool         // that type is a string, so the cells are read as in csv
 	scale          float64      // as in Survey
 	missing        int64
 	counter        valueCounter
@@ -228,6 +230,11 @@ func (c *columnAccumulator) finish() Column {
 		c.reading, out.mismatches = cell.AsCategory, 0
 	}
 	_, out.unit = c.reading.CutUnit()
+	if out.unit != "" || c.isString && c.reading.IsNumber() {
+		out.unlistedAs = cell.AsNumber
+	} else if c.reading.IsTime() && c.profile.Numbers > c.profile.Others {
+		out.unlistedAs = c.reading
+	}
 	out.magnitudes, out.code = c.profile.Magnitudes, c.profile.WhyCode()
 	out.decision = c.profile.Decision(c.name, c.schemaType, c.reading, names)
 	if c.reading != cell.AsCategory && out.decision != nil {
@@ -309,8 +316,10 @@ func (c *columnAccumulator) decide() coltype.CategoryStats {
 	names.IDName = coltype.IsIDName(c.name, feature.Rules)
 	names.CodeName = coltype.IsCodeName(c.name)
 	names.RatioName = coltype.IsRatioName(c.name)
+	names.DurationName = coltype.IsDurationName(c.name)
 	c.profile.Missing = c.missing
-	if names.IDName && c.schemaType == cell.AsNumber { // a data frame and its csv file must get the same draft
+	c.isString = c.schemaType == cell.AsCategory
+	if c.isString || names.IDName && c.schemaType == cell.AsNumber { // a data frame and its csv file must get the same draft
 		c.schemaType = cell.Undecided
 	}
 	c.reading = c.profile.Decide(c.schemaType, names)

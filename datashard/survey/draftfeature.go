@@ -18,6 +18,7 @@ func (d *jobDraft) features() {
 		d.inferredFeatures()
 		return
 	}
+	d.readings(true)
 	if d.hasFeature() {
 		d.line("  features:")
 	} else if len(d.inputs) > 0 {

@@ -69,7 +69,7 @@ func (c *columnAccumulator) digitTimes(names coltype.CategoryStats) cell.Reading
 	const leastNamed, leastUnnamed = 3, 32
 	named := namesTime(c.name) || (&Column{Name: c.name}).hasWord(calendarWords)
 	enough := names.Distinct >= leastUnnamed || named && names.Distinct >= leastNamed
-	if !enough || c.profile.Values() != c.profile.Numbers || c.overflow.numbers > 0 {
+	if !enough || c.schemaType == cell.OfLevels || c.profile.Values() != c.profile.Numbers || c.overflow.numbers > 0 {
 		return cell.Undecided
 	}
 	all := func(valid func(text []byte) bool) bool {

@@ -167,15 +167,7 @@ func (c *Column) isClassCode() bool {
 // inferredFeatures writes a data.features that only lists the ignored columns. The others keep their inferred types,
 // which data.read can only override for columns that are not listed.
 func (d *jobDraft) inferredFeatures() {
-	var measures []string
-	for _, c := range d.inputs {
-		if made, _ := d.feature(c); made != "" && c.unit != "" && d.given.Data.Read[c.Name] == "" {
-			measures = append(measures, scalar(c.Name)+": number")
-		}
-	}
-	if measures != nil {
-		d.line("  read: {%s}   # numbers with a unit", strings.Join(measures, ", "))
-	}
+	d.readings(false)
 	d.line("  features:   # all other columns are features")
 	d.line("    - {ignore: %s}   # the label", scalar(d.survey.Label.Column))
 	for _, c := range d.inputs {

@@ -228,7 +228,7 @@ func open(source datashard.Source,
 
 // profileColumns reads the cells of all columns.
 func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale coltype.Locale, p Profiler) error {
-	names, kinds := d.Schema().Columns(), d.Schema().Kinds()
+	names, kinds := d.Schema().Columns(), d.Schema().KindsWithLevels()
 	want, columns, room := make([]int, len(names)), make([]*columnAccumulator, len(names)), newBudget()
 	for i, name := range names {
 		want[i], columns[i] = i, newColumnAccumulator(name, room)

@@ -274,15 +274,33 @@ func (f *featureSpec) unusable(in *batchParser, column, row int) string {
 func (in *batchParser) checkTimes(column int) {
 	for row, state := range in.time(column).states {
 		if state == wrong && !in.bad[row] {
-			in.mark(row, "time", in.notTime(in.binding.names[column], column, row))
+			code := "time"
+			if in.hasOtherOrder(column, row) {
+				code = DateOrderCode
+			}
+			in.mark(row, code, in.notTime(in.binding.names[column], column, row))
 		}
 	}
+}
+
+// DateOrderCode is the code of a bad row whose date is valid only with its day and its month swapped.
+const DateOrderCode = "date_order"
+
+// hasOtherOrder reports whether a cell that is no date in the order of its column is one in the other order.
+func (in *batchParser) hasOtherOrder(column, row int) bool {
+	other := in.binding.readings[column].OtherOrder()
+	_, ok := other.Time(in.cell(column, row))
+	return ok && other != cell.Undecided
 }
 
 // notTime says what is wrong with a cell that should be a time.
 func (in *batchParser) notTime(name string, column, row int) string {
 	if in.binding.readings[column] == cell.TimeOfDay {
 		return fmt.Sprintf("%s %s is not a time of day: write it without a date, as 18:34, 18:34:07 or 6:34 PM", name, table.Quote(in.cell(column, row)))
+	}
+	if r := in.binding.readings[column]; in.hasOtherOrder(column, row) {
+		return fmt.Sprintf("%s %s has the order %s, but the training data has %s: write all its dates as %s or as 2024-01-31",
+			name, table.Quote(in.cell(column, row)), r.OtherOrder(), r, r.Example())
 	}
 	if in.binding.readings[column] == cell.Period {
 		return fmt.Sprintf("%s %s is not a month, quarter or week: write it as 2001-01, 2001-Q1 or 2001-W05",

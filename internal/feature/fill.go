@@ -181,7 +181,7 @@ func (a *Applier) lookUpCanonical(index categoryIndex, base uint32, key []byte, 
 	if len(index.byCanonical) == 0 {
 		return rest
 	}
-	if usual := cell.AppendCanonical(a.key[:0], key); usual != nil {
+	if usual := appendCanonical(a.key[:0], key); usual != nil {
 		a.key = usual
 		if id, ok := index.byCanonical[string(usual)]; ok {
 			return base + id
@@ -224,8 +224,8 @@ func (a *Applier) valueOf(in *batchParser, i, j, row int) []byte {
 	bins := a.binding.Features[i].Parts[j].Bins
 	if bins == nil {
 		value := a.binding.partValue(in, i, j, row)
-		if aliases := a.t.fitted[i].aliases; aliases != nil && aliases[j][string(value)] {
-			in.scratch = append(in.scratch[:0], booleanAliases[string(value)]...)
+		if aliases := a.t.fitted[i].aliases; aliases != nil && aliases[j][string(value)] != "" {
+			in.scratch = append(in.scratch[:0], aliases[j][string(value)]...)
 			return in.scratch
 		}
 		return value

@@ -78,7 +78,7 @@ func (f Fitted) Category(part int, text string, rules *CellRules) string {
 	}
 	switch {
 	case f.isPlain():
-		at, ok := f.index().byCanonical[string(cell.AppendCanonical(nil, []byte(text)))]
+		at, ok := f.index().byCanonical[string(appendCanonical(nil, []byte(text)))]
 		if ok && f.index().names.Find([]byte(text)) < 0 {
 			return f.Values[at]
 		}
@@ -87,22 +87,28 @@ func (f Fitted) Category(part int, text string, rules *CellRules) string {
 	case rules.Version.Has(compat.CanonicalCategories):
 		text = string(cell.TrimPointZero([]byte(text)))
 	}
-	if f.aliases != nil && f.aliases[part][text] {
-		return booleanAliases[text]
+	if f.aliases != nil && f.aliases[part][text] != "" {
+		return f.aliases[part][text]
 	}
 	return text
 }
 
 // ByCanonical returns the positions in Values of booleans and numbers, which match in any spelling. Its
-// keys are true, false and numbers.
+// keys are true, false and numbers. Those with leading zeros match only as they are.
 func (f Fitted) ByCanonical() map[string]uint32 { return f.index().byCanonical }
 
-// Aliases returns pairs (alias, known) for one part of a cross: a spelling of a boolean that the training data lacks,
-// such as 1, and the one that it has instead, such as true.
+// Aliases returns pairs (alias, known) for one part of a feature: a spelling that the training data lacks, such as 1 or
+// 2138, and the one that it has instead, such as true or 02138. Of a plain feature it returns only codes.
 func (f Fitted) Aliases(part int) (pairs [][2]string) {
-	for _, name := range sortedKeys(booleanAliases) {
-		if f.aliases != nil && f.aliases[part][name] {
-			pairs = append(pairs, [2]string{name, booleanAliases[name]})
+	if f.isPlain() {
+		for _, alias := range sortedKeys(codeAliases(f.Values, 1)) {
+			if at, ok := f.index().byCanonical[alias]; ok {
+				pairs = append(pairs, [2]string{alias, f.Values[at]})
+			}
+		}
+	} else if f.aliases != nil {
+		for _, alias := range sortedKeys(f.aliases[part]) {
+			pairs = append(pairs, [2]string{alias, f.aliases[part][alias]})
 		}
 	}
 	return pairs

@@ -77,12 +77,12 @@ func (f *Fit) profile(in *batchParser) {
 // mayHaveUnit reports whether the job declares a column numeric, so that its numbers may have a unit, as in 74 bhp. A
 // column whose type is inferred stays categorical, since the type of a job's inputs must not change between releases.
 func (f *Fit) mayHaveUnit(column int) bool {
-	name, target := f.plan.names[column], f.plan.spec.Target
+	name := f.plan.names[column]
 	switch given := f.plan.config.Read[name]; {
 	case given != cell.Undecided:
 		return given == cell.AsNumber || given == cell.PointNumber || given == cell.CommaNumber
 	case column == f.binding.label:
-		return target == ForNumbers || target == ForCounts || f.binding.Label.Above != nil
+		return f.hasNumericLabel()
 	}
 	return f.profileModes[column] == profileNumbers && !f.plan.auto.Has(name)
 }
@@ -110,15 +110,15 @@ func (in *batchParser) profileTimes(p *coltype.Profile, column int, assumed bool
 // reading returns the type and notation of a column: those of the Spec, or else the inferred ones.
 func (f *Fit) reading(name string) cell.Reading {
 	i, given := f.plan.index.Of(name), cmp.Or(f.plan.config.Read[name], f.settled[name])
+	if r := f.declaredNumbers(i, given); r != cell.Undecided {
+		return r
+	}
 	switch {
 	case given != cell.AsTime && (given != cell.Undecided || f.profileModes[i] != profileTimes && !f.plan.config.isNumeric(name)):
 	case f.profiles[i].HasClocks():
 		return cell.TimeOfDay
 	case f.profiles[i].HasPeriods():
 		return cell.Period
-	}
-	if r := f.profiles[i].Measure(given); r != cell.Undecided && f.mayHaveUnit(i) {
-		return r
 	}
 	if given != cell.Undecided {
 		return given
@@ -131,7 +131,7 @@ func (f *Fit) reading(name string) cell.Reading {
 		return f.profiles[i].Decide(f.plan.spec.Kinds[name], f.categoryStatsOf(i, auto))
 	}
 	// The job has set the type, so only the notation is inferred. Labels may be numbers or strings.
-	r := f.profiles[i].Decide(cell.Undecided, coltype.CategoryStats{})
+	r := f.profiles[i].DecideWithoutLimits(cell.Undecided, coltype.CategoryStats{})
 	switch {
 	case r.HasFormat() && (f.profileModes[i] == profileTimes) == r.IsTime():
 		return r
@@ -141,6 +141,26 @@ func (f *Fit) reading(name string) cell.Reading {
 		return r
 	}
 	return cell.Undecided
+}
+
+// declaredNumbers returns the reading of a column that the job declares numeric if it has durations, a unit or limits,
+// and otherwise cell.Undecided.
+func (f *Fit) declaredNumbers(column int, given cell.Reading) cell.Reading {
+	p := &f.profiles[column]
+	switch {
+	case !f.mayHaveUnit(column):
+		return cell.Undecided
+	case column == f.binding.label && !f.hasNumericLabel():
+		return p.Measure(given) // the classes 5 and >5 must stay apart
+	case p.Durations > 0 && !given.HasFormat() && p.HasDurations(given == cell.AsNumber || coltype.IsDurationName(f.plan.names[column])):
+		return cell.Duration
+	}
+	return cmp.Or(p.Measure(given), p.Limits(given))
+}
+
+// hasNumericLabel reports whether the job says that its labels are quantities.
+func (f *Fit) hasNumericLabel() bool {
+	return f.plan.spec.Target == ForNumbers || f.plan.spec.Target == ForCounts || f.binding.Label.Above != nil
 }
 
 // categoryStatsOf describes the values of an inferred column as categories.
@@ -154,6 +174,7 @@ func (f *Fit) categoryStatsOf(column, auto int) coltype.CategoryStats {
 	n.IDName = f.plan.config.Rules.Has(compat.IDNames) && coltype.IsIDName(f.plan.names[column], f.plan.config.Rules)
 	n.CodeName = f.plan.config.Rules.Has(compat.CodeNames) && coltype.IsCodeName(f.plan.names[column])
 	n.RatioName = f.profiles[column].Clocks > 0 && coltype.IsRatioName(f.plan.names[column])
+	n.DurationName = f.profiles[column].Durations > 0 && coltype.IsDurationName(f.plan.names[column])
 	return n
 }
 

@@ -36,5 +36,6 @@ func (f *Fit) ConfirmsTimes() bool {
 // typeNeedsStatistics reports whether a column's type may depend on its coltype.CategoryStats, beside its profile.
 func (f *Fit) typeNeedsStatistics(name string) bool {
 	p := &f.profiles[f.plan.index.Of(name)]
-	return p.Clocks+p.Periods > 0 || p.Numbers > 0 && (p.Values() > p.Numbers || coltype.IsIDName(name, f.plan.config.Rules) || coltype.IsCodeName(name))
+	return p.Clocks+p.Periods+p.Durations > 0 || p.Limits(cell.Undecided) != cell.Undecided ||
+		p.Numbers > 0 && (p.Values() > p.Numbers || coltype.IsIDName(name, f.plan.config.Rules) || coltype.IsCodeName(name))
 }

@@ -208,7 +208,12 @@ func (in *batchParser) numberAdvice(column int, text []byte) string {
 	_, isTime := cell.ParseTime(text, cell.AsTime)
 	_, unit := r.CutUnit()
 	_, measured := cell.SplitMeasure(text)
+	_, isLimit := cell.CutLimitSign(text)
+	_, hasLimits := r.CutLimits()
 	switch {
+	case isLimit && !hasLimits && unit == "" && in.binding.Rules.Has(compat.Limits):
+		return fmt.Sprintf(" but a limit, which the training data lacks: remove the sign, or train with data.read={%s: %s}",
+			name, cell.PointNumber.WithLimits())
 	case unit != "" && string(measured) != unit:
 		return fmt.Sprintf(" in the unit of its column: write it in %s, with or without that unit", unit)
 	case r.IsFormattedNumber():

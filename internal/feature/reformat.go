@@ -11,19 +11,19 @@ import (
 	"parley/internal/rows/table"
 )
 
-// NumericInputs returns the numeric input columns whose notation can be inferred.
-func (t *Transform) NumericInputs() (names []string) {
+// RestyledInputs returns the input columns whose notation can be inferred: numbers, and dates such as 3/4/2024.
+func (t *Transform) RestyledInputs() (names []string) {
 	for _, in := range t.Inputs() {
-		if in.Type == "number" && t.config.Rules.Has(compat.TypeInference) {
+		if (in.Type == "number" || in.Written.OtherOrder() != cell.Undecided) && t.config.Rules.Has(compat.TypeInference) {
 			names = append(names, in.Name)
 		}
 	}
 	return names
 }
 
-// Restyled returns a copy of t that parses numbers in the notation of a sample of new rows, such as with decimal
-// commas, and a note for each column whose notation differs from the training data's. names are the columns of the
-// sample, which must be NumericInputs. commas says that the files are comma-separated.
+// Restyled returns a copy of t that parses cells in the notation of a sample of new rows, such as with decimal commas
+// or the month first, and a note for each column whose notation differs from the training data's. names are the columns of the
+// sample, which must be RestyledInputs. commas says that the files are comma-separated.
 func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (*Transform, []string) {
 	restyled, notes := *t, []string(nil)
 	restyled.config.Read = map[string]cell.Reading{}
@@ -68,6 +68,24 @@ func (a *Applier) Blank() (rows []int) {
 		}
 	}
 	return rows
+}
+
+// EmptyInputs returns the columns that have no value in any row of the last batch.
+func (a *Applier) EmptyInputs() (names []string) {
+	for i, name := range a.binding.names {
+		cells, codes := a.in.valuesOf(i)
+		row := 0
+		for codes == nil && row < a.in.b.Rows && (a.in.bad[row] || cells.lacks(i, row)) {
+			row++
+		}
+		for row < len(codes) && cells.column(i).IsMissing(int(codes[row])) {
+			row++
+		}
+		if row == a.in.b.Rows {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // lacks reports whether a cell has no value. In a categorical column NA and None may be

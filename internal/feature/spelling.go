@@ -1,6 +1,9 @@
 package feature
 
 import (
+	"cmp"
+	"strings"
+
 	"golang.org/x/text/unicode/norm"
 
 	"parley/internal/job/compat"
@@ -51,18 +54,70 @@ func (x categoryIndex) aliasBooleans() {
 	}
 }
 
-// aliasBooleansOfCross does the same for each part of a crossed feature.
-func (b *fittedFeature) aliasBooleansOfCross(parts int) {
-	b.aliases = make([]map[string]bool, parts)
-	for i, value := range b.Values {
-		j := i % parts
-		if alias, ok := booleanAliases[value]; ok {
-			b.aliases[j] = with(b.aliases[j], value, false)
-			if _, known := b.aliases[j][alias]; !known {
-				b.aliases[j][alias] = true
-			}
+// aliasCodes lets an index find the codes among its names with their leading zeros lost or restored.
+func (x categoryIndex) aliasCodes(names []string) {
+	for alias, name := range codeAliases(names, 1) {
+		if _, known := x.byCanonical[alias]; !known {
+			x.byCanonical[alias] = uint32(x.names.Find([]byte(name)))
 		}
 	}
+}
+
+// codeAliases maps another spelling to each code of digits among every step-th name: 2138 to 02138, since spreadsheets
+// and pandas drop the zeros, or 02138 to 2138, if the training data has lost them. Codes have one length, so there are
+// no aliases if some have leading zeros and others are shorter: their zeros then mean something.
+func codeAliases(names []string, step int) (aliases map[string]string) {
+	const longestCode = 15 // digits that a float64 keeps
+	isCode := func(name string) bool {
+		_, digits := cell.Digits([]byte(name), 0, len(name))
+		return digits && name != "" && len(name) <= longestCode
+	}
+	shortest, longest, padded := longestCode, 0, false
+	for i := 0; i < len(names); i += step {
+		if name := names[i]; isCode(name) {
+			shortest, longest, padded = min(shortest, len(name)), max(longest, len(name)), padded || len(name) > 1 && name[0] == '0'
+		}
+	}
+	if padded == (shortest < longest) || longest == 0 {
+		return nil
+	}
+	for i := 0; i < len(names); i += step {
+		switch name := names[i]; {
+		case !isCode(name):
+		case padded && name[0] == '0':
+			aliases = with(aliases, cmp.Or(strings.TrimLeft(name, "0"), "0"), name)
+		case len(name) < longest:
+			aliases = with(aliases, strings.Repeat("0", longest-len(name))+name, name)
+		}
+	}
+	return aliases
+}
+
+// aliasPartsOfCross sets the aliases of the booleans and the codes in each part of a crossed feature.
+func (b *fittedFeature) aliasPartsOfCross(f *featureSpec, rules compat.DataRules) {
+	parts := len(f.Parts)
+	b.aliases = make([]map[string]string, parts)
+	for j := range min(parts, len(b.Values)) {
+		if p := f.Parts[j]; rules.Has(compat.PaddedCodes) && p.Time == "" && p.Bins == nil {
+			b.aliases[j] = codeAliases(b.Values[j:], parts)
+		}
+	}
+	for i, value := range b.Values {
+		if alias, ok := booleanAliases[value]; ok {
+			b.aliases[i%parts] = with(b.aliases[i%parts], alias, value)
+		}
+	}
+	for i, value := range b.Values {
+		delete(b.aliases[i%parts], value)
+	}
+}
+
+// appendCanonical is cell.AppendCanonical, but keeps a code with leading zeros, which byCanonical may have as an alias.
+func appendCanonical(dst, name []byte) []byte {
+	if cell.IsPadded(name) {
+		return append(dst, name...)
+	}
+	return cell.AppendCanonical(dst, name)
 }
 
 // readBooleans reads false and true as 0 and 1, in a column whose numbers are parsed.

@@ -66,7 +66,7 @@ type fittedFeature struct {
 	base       uint32               // first column
 	buildIndex func() categoryIndex // builds on the first call; nil for numeric and hashed features
 	byTimePart []uint32             // the column of each value of a datetime part
-	aliases    []map[string]bool    // by part of a cross: the booleans to respell through booleanAliases
+	aliases    []map[string]string  // by part of a cross: the known values, by their spellings that the training data lacks
 	averages   func() *Averages     // computes them once; nil if the feature has none
 }
 
@@ -197,11 +197,14 @@ func (t *Transform) prepareLookups(i int) {
 		if rules.Has(compat.BooleanDigits) {
 			index.aliasBooleans()
 		}
+		if rules.Has(compat.PaddedCodes) && plain {
+			index.aliasCodes(values)
+		}
 		return index
 	})
 	b.byTimePart = b.columnsOf(f)
 	if rules.Has(compat.BooleanDigits) && f.isCross() {
-		b.aliasBooleansOfCross(parts)
+		b.aliasPartsOfCross(f, rules)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"parley/internal/param"
-	"parley/internal/parse/cell"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
 )
@@ -144,7 +143,7 @@ func unseenCategoriesOf(b *fittedFeature, train, test *categoryCounts) (n unseen
 	}
 	for i, rows := range test.counts {
 		name := test.names.Key(i)
-		_, alike := b.index().byCanonical[string(cell.AppendCanonical(nil, name))]
+		_, alike := b.index().byCanonical[string(appendCanonical(nil, name))]
 		n.rows += rows
 		if !seen[i] && !alike && b.index().names.Find(name) < 0 {
 			n.add(name, rows)

@@ -224,7 +224,7 @@ func (f *Fit) continueCategories(t *Transform, i int, d *categoryCounts) {
 	for k, n := range d.counts {
 		name := d.names.Key(k)
 		known := was.index().names.Find(name) >= 0
-		if usual := cell.AppendCanonical(nil, name); !known && usual != nil {
+		if usual := appendCanonical(nil, name); !known && usual != nil {
 			_, known = was.index().byCanonical[string(usual)]
 		}
 		if !known {

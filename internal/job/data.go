@@ -25,7 +25,7 @@ type Data struct {
 	Features []Feature         `json:"features,omitempty" jsonschema_description:"Numeric, categorical, datetime and crossed features; inferred from the columns by default."`
 	MinCount int64             `json:"min_count,omitempty" jsonschema:"minimum=1" jsonschema_description:"Replaces the min_count of every category feature, and of the categorical columns whose type is inferred."`
 	Missing  []string          `json:"missing,omitempty" jsonschema:"minItems=1" jsonschema_description:"Additional markers of missing values, such as NA or -999."`
-	Read     map[string]string `json:"read,omitempty" jsonschema:"enum=number,enum=category,enum=time,enum=ignore,enum=point,enum=comma,enum=point%,enum=comma%,enum=d/m/y,enum=m/d/y,enum=period" jsonschema_description:"Column types and formats by column name; overrides type inference."`
+	Read     map[string]string `json:"read,omitempty" jsonschema:"enum=number,enum=category,enum=time,enum=ignore,enum=point,enum=comma,enum=point%,enum=comma%,enum=d/m/y,enum=m/d/y,enum=period,enum=m:s,enum=point+limit,enum=comma+limit,enum=point%+limit,enum=comma%+limit" jsonschema_description:"Column types and formats by column name; overrides type inference."`
 	ResolvedData
 	Scale   float64  `json:"scale" jsonschema:"exclusiveMinimum=0,default=1" jsonschema_description:"Factor applied to all feature values."`
 	Cache   string   `json:"cache" jsonschema:"enum=on,enum=off,default=on" jsonschema_description:"Whether parsed rows are cached on disk."`

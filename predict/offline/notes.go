@@ -3,12 +3,16 @@ package offline
 import (
 	"cmp"
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 
 	"parley/datashard"
 	"parley/internal/artifact"
+	"parley/internal/diagnostics/drift"
 	"parley/internal/feature"
 	"parley/internal/job/kind"
+	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
@@ -16,13 +20,17 @@ import (
 
 // Notes count what is unusual about some rows. They can be encoded as JSON, and [Dataset.Merge] adds them up.
 type Notes struct {
-	Bad        int64       `json:",omitempty"` // rows that cannot be used
-	FirstBad   plan.BadRow `json:",omitzero"`
-	Blank      int64       `json:",omitempty"` // rows without a value in any input of the model
-	FirstBlank plan.BadRow `json:",omitzero"`
-	Empty      int64       `json:",omitempty"` // rows that are not bad, but have no feature of the model
-	Unknown    int64       `json:",omitempty"` // values in columns beyond those of the model
-	Unseen     []int64     `json:",omitempty"` // as in feature.UnseenCounter
+	Bad        int64            `json:",omitempty"` // rows that cannot be used
+	FirstBad   plan.BadRow      `json:",omitzero"`
+	Blank      int64            `json:",omitempty"` // rows without a value in any input of the model
+	FirstBlank plan.BadRow      `json:",omitzero"`
+	Empty      int64            `json:",omitempty"` // rows that are not bad, but have no feature of the model
+	Unknown    int64            `json:",omitempty"` // values in columns beyond those of the model
+	Unseen     []int64          `json:",omitempty"` // as in feature.UnseenCounter
+	Lacking    map[string]int64 `json:",omitempty"` // as in datashard.Batch
+
+	Swapped      int64       `json:",omitempty"` // bad rows with a date that is valid in the other order of day and month
+	FirstSwapped plan.BadRow `json:",omitzero"`
 
 	Skipped      int64  `json:",omitempty"` // lines with only separators
 	FirstSkipped string `json:",omitempty"`
@@ -34,6 +42,12 @@ func NotesOf(m *artifact.Model, t *feature.Transform, b *Batch) Notes {
 	if n.Bad > 0 {
 		n.FirstBad = b.Bad[0]
 	}
+	for _, bad := range slices.Backward(b.Bad) {
+		if bad.Code == feature.DateOrderCode {
+			n.Swapped, n.FirstSwapped = n.Swapped+1, bad
+		}
+	}
+	n.Lacking = b.Lacking
 	rows := &b.Features
 	unseen := t.NewUnseen()
 	for row := range rows.Rows() {
@@ -50,13 +64,27 @@ func NotesOf(m *artifact.Model, t *feature.Transform, b *Batch) Notes {
 	return n
 }
 
-// Merge adds the notes of the rows that follow to n. The error is Invalid if these are more than MaxBadRows bad rows.
+// Dates in the other order of day and month are typos if at most one row in typoShare has one.
+const typoShare = 50
+
+// Merge adds the notes of the rows that follow to n. The error is Invalid if these are more than MaxBadRows bad rows,
+// or if their dates have another order than the model's.
 func (d *Dataset) Merge(n *Notes, next Notes) error {
 	if n.Bad == 0 {
 		n.FirstBad = next.FirstBad
 	}
 	if n.Blank == 0 {
 		n.FirstBlank = next.FirstBlank
+	}
+	if n.Swapped == 0 {
+		n.FirstSwapped = next.FirstSwapped
+	}
+	n.Swapped += next.Swapped
+	if n.Lacking == nil {
+		n.Lacking = map[string]int64{}
+	}
+	for name, rows := range next.Lacking {
+		n.Lacking[name] += rows
 	}
 	n.Bad, n.Blank, n.Empty, n.Unknown = n.Bad+next.Bad, n.Blank+next.Blank, n.Empty+next.Empty, n.Unknown+next.Unknown
 	n.Skipped, n.FirstSkipped = n.Skipped+next.Skipped, cmp.Or(n.FirstSkipped, next.FirstSkipped)
@@ -67,6 +95,8 @@ func (d *Dataset) Merge(n *Notes, next Notes) error {
 		n.Unseen[i] += count
 	}
 	switch {
+	case n.Swapped > max(1, d.Rows/typoShare):
+		return param.Errorf(param.Invalid, "%s. Since many dates are so, the others would be read with day and month swapped", describe(n.FirstSwapped))
 	case n.Bad <= d.MaxBadRows:
 		return nil
 	case d.MaxBadRows == 0:
@@ -101,7 +131,32 @@ func (d *Dataset) Warnings(n Notes) (lines []string) {
 		lines = append(lines, fmt.Sprintf("lines with only separators are not rows and have no line in the output: %d, the first at %s: "+
 			"if they are rows of missing values, add an id column, or write missing values as NA", n.Skipped, n.FirstSkipped))
 	}
+	if names := d.emptyInputs(n); names != nil {
+		lines = append(lines, fmt.Sprintf("these columns are empty in every row, unlike in the training data, so the predictions "+
+			"do without them: %s: check how the data was exported or joined", strings.Join(names, ", ")))
+	}
 	return append(lines, n.ValueWarnings(d.Model, d.set.Transform())...)
+}
+
+// emptyInputs returns the features that no row has, unless so many training rows lacked them that this may be chance.
+func (d *Dataset) emptyInputs(n Notes) (names []string) {
+	const unlikely = 0.01
+	if len(n.Lacking) == 0 || n.Blank+n.Bad >= d.Rows { // those rows have a warning of their own
+		return nil
+	}
+	missing := map[string]float64{}
+	text, _ := d.Model.Read(artifact.BaselineFile) // earlier models have none
+	if baseline, err := drift.Decode(text); err == nil {
+		for _, c := range baseline.Columns {
+			missing[c.Name] = float64(c.Missing) / float64(max(1, c.Missing+linalg.Sum(c.Counts)))
+		}
+	}
+	for _, in := range d.set.Transform().Inputs() {
+		if n.Lacking[in.Name] == d.Rows && !in.Optional && !in.Rare && math.Pow(missing[in.Name], float64(d.Rows)) < unlikely {
+			names = append(names, in.Name)
+		}
+	}
+	return names
 }
 
 // ValueWarnings returns the warnings about values that a model, with its transform t, has not been trained on.

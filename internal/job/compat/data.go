@@ -67,5 +67,9 @@ const (
 
 	CategoryStatistics DataBehavior = 6 // trees keep many more categories, and split them by their counts and mean labels
 
-	Periods DataBehavior = 7 // months, quarters and weeks, such as 2021-03, are times
+	Periods        DataBehavior = 7 // months, quarters and weeks, such as 2021-03, are times
+	Durations      DataBehavior = 7 // 59:10 beside 1:02:03 is a number of seconds
+	Limits         DataBehavior = 7 // <1 is the number 1
+	DecimalStrings DataBehavior = 7 // strings of a typed file, such as 1.731, are numbers
+	PaddedCodes    DataBehavior = 7 // the categories 02138 and 2138 match, if the training data has only one of them
 )

@@ -21,6 +21,16 @@ func (r Reading) Number(text []byte) (float64, bool) {
 // FormattedNumber parses a number in the notation r. If r is a percentage, every number but 0 must have the percent
 // sign, and otherwise none may. legacy is as in ParseAmount.
 func (r Reading) FormattedNumber(text []byte, legacy bool) (float64, bool) {
+	if notation, found := r.CutLimits(); found {
+		r = notation
+		text, _ = CutLimitSign(text)
+	}
+	if r == Duration {
+		if seconds, ok := ParseDuration(text); ok {
+			return seconds, true
+		}
+		return decimal.Float64(text)
+	}
 	if notation, unit := r.CutUnit(); unit != "" {
 		return parseMeasure(text, unit, notation == CommaNumber)
 	}

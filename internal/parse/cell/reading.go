@@ -27,15 +27,17 @@ const (
 	TimeOfDay Reading = "h:m:s"
 	// Period is what AsTime becomes for months, quarters and weeks. Each counts as its first day.
 	Period Reading = "period"
+	// Duration is a number of seconds, which may be written as 59:10 or 1:02:03.
+	Duration Reading = "m:s"
 )
 
 // IsNumber reports whether the cells are numbers, however written.
 func (r Reading) IsNumber() bool { return r == AsNumber || r.IsFormattedNumber() }
 
-// IsFormattedNumber reports whether the cells are numbers with thousands separators or units.
+// IsFormattedNumber reports whether the cells are numbers with thousands separators, units, limits or colons.
 func (r Reading) IsFormattedNumber() bool {
 	r, _ = r.CutUnit()
-	return r == PointNumber || r == CommaNumber || r == PointPercent || r == CommaPercent
+	return r == PointNumber || r == CommaNumber || r == PointPercent || r == CommaPercent || r == Duration
 }
 
 // HasDecimalComma reports whether the cells are numbers with a decimal comma.
@@ -49,19 +51,32 @@ func (r Reading) IsTime() bool {
 	return r == AsTime || r == DayFirst || r == MonthFirst || r == TimeOfDay || r == Period
 }
 
+// OtherOrder returns MonthFirst for DayFirst, DayFirst for MonthFirst, and Undecided for other readings.
+func (r Reading) OtherOrder() Reading {
+	return map[Reading]Reading{DayFirst: MonthFirst, MonthFirst: DayFirst}[r]
+}
+
 // HasFormat reports whether the reading includes a number or date format, without which the cells
 // cannot be parsed.
 func (r Reading) HasFormat() bool {
 	return r.IsFormattedNumber() || r.IsTime() && r != AsTime
 }
 
-// Example returns a number in the notation of r, for messages.
+// Example returns a number or a date in the notation of r, for messages.
 func (r Reading) Example() string {
+	if notation, found := r.CutLimits(); found {
+		return notation.Example() + " or <" + notation.Example()
+	}
 	if notation, unit := r.CutUnit(); unit != "" {
 		return notation.Example() + " " + unit
 	}
-	return map[Reading]string{PointNumber: "1,234.5", CommaNumber: "1.234,5", PointPercent: "12.5%", CommaPercent: "12,5%"}[r]
+	return map[Reading]string{PointNumber: "1,234.5", CommaNumber: "1.234,5", PointPercent: "12.5%", CommaPercent: "12,5%",
+		Duration: "59:10 or 1:02:03", DayFirst: "31/1/2024", MonthFirst: "1/31/2024"}[r]
 }
+
+// OfLevels is the kind of a column that a typed file marks as categorical, as pandas' dtype category does. Other
+// strings have the kind AsCategory.
+const OfLevels Reading = "levels"
 
 // Kinds of columns in typed files that are not features unless a job names them.
 const (

@@ -29,8 +29,21 @@ func nearly(some, all int64) bool {
 // Decide infers the type and notation of a column. kind is its type in the file's schema, or Undecided for text
 // formats.
 func (p *Profile) Decide(kind cell.Reading, names CategoryStats) cell.Reading {
+	r := p.DecideWithoutLimits(kind, names)
+	if r == cell.AsNumber && p.HasDurations(false) { // results of a race, of which a few took over a minute
+		return cell.Duration
+	}
+	limits := p.Limits(cell.Undecided)
+	if limits != cell.Undecided && (r.IsNumber() || r == cell.AsCategory && kind != cell.OfLevels && p.isCensored(names)) {
+		return limits
+	}
+	return r
+}
+
+// DecideWithoutLimits is Decide for a column in which cells such as <1 are no numbers.
+func (p *Profile) DecideWithoutLimits(kind cell.Reading, names CategoryStats) cell.Reading {
 	if finite := p.finite(); finite != p {
-		if r := finite.Decide(kind, names); r.IsNumber() {
+		if r := finite.DecideWithoutLimits(kind, names); r.IsNumber() {
 			return r
 		}
 	}
@@ -40,11 +53,15 @@ func (p *Profile) Decide(kind cell.Reading, names CategoryStats) cell.Reading {
 		return cell.AsIgnored
 	case values == 0:
 		return cell.AsIgnored
+	case p.HasDurations(names.DurationName) && p.isOnlyDurations(names):
+		return cell.Duration
 	case p.isTimeOfDay(names):
 		return cell.TimeOfDay
 	case p.Periods == values && names.Distinct >= leastPeriods:
 		return cell.Period
-	case kind == cell.AsCategory && p.has(compat.MoreNotations):
+	case kind == cell.AsCategory && p.has(compat.DecimalStrings) && p.hasDecimals(names):
+		return cell.AsNumber
+	case kind == cell.AsCategory && p.has(compat.MoreNotations), kind == cell.OfLevels:
 		return p.ofStrings()
 	case kind != cell.AsTime && p.hasCodes(names):
 		return cell.AsCategory
@@ -92,13 +109,42 @@ func (p *Profile) HasClocks() bool { return nearly(p.Clocks, p.Values()) }
 func (p *Profile) HasPeriods() bool { return 2*p.Periods > p.Values() }
 
 // isTimeOfDay reports whether a column should be read as times of day rather than as categories. All values must be
-// such times, and many distinct ones: the few slots of a schedule predict better as categories. It is false for
-// durations that mix 59:10 with 1:02:03, which would be ordered wrongly.
+// such times. It is false for durations that mix 59:10 with 1:02:03, which would be ordered wrongly.
 func (p *Profile) isTimeOfDay(names CategoryStats) bool {
+	return p.Clocks == p.Values() && p.hasManyClocks(names) && !p.mixesFields() && !names.RatioName
+}
+
+// hasManyClocks reports whether a column has too many different times or durations for categories, which predict better
+// for the few slots of a schedule.
+func (p *Profile) hasManyClocks(names CategoryStats) bool {
 	const slots = 100 // a day has 96 quarters of an hour
-	many := names.Distinct > slots || names.Distinct >= MinValues && p.Clocks < MinValues*names.Distinct
-	mixed := p.Long > 0 && 0 < p.WithSeconds && p.WithSeconds < p.Clocks
-	return p.Clocks == p.Values() && many && !mixed && !names.RatioName
+	return names.Distinct > slots || names.Distinct >= MinValues && max(p.Clocks, p.Durations) < MinValues*names.Distinct
+}
+
+// mixesFields reports whether a column has cells such as 59:10 beside cells such as 1:02:03.
+func (p *Profile) mixesFields() bool {
+	return p.Long > 0 && 0 < p.WithSeconds && p.WithSeconds < p.Clocks
+}
+
+// HasDurations reports whether the cells with a colon are durations, in which 12:30 has minutes and seconds, rather than
+// times of day. named says that the column's name suggests it. A timetable has only a few times from 24:00 on.
+func (p *Profile) HasDurations(named bool) bool {
+	hasFractions := p.Durations > p.Clocks // 1:23.4 is no time of day
+	return p.Durations >= max(1, p.Clocks) && nearly(p.Durations+p.Numbers, p.Values()) &&
+		(hasFractions || nearly(p.Durations, p.Values()) && (named || p.mixesFields() || 10*p.Long > p.Clocks))
+}
+
+// isOnlyDurations reports whether a column with durations should be numeric although the job does not say so. Results
+// of races have plain seconds below a minute, and scores such as 25:21 have neither fractions nor a third field.
+func (p *Profile) isOnlyDurations(names CategoryStats) bool {
+	mayBeScores := names.RatioName && p.WithSeconds == 0 && p.Durations == p.Clocks
+	return p.Durations+p.Numbers == p.Values() && p.hasManyClocks(names) && !mayBeScores
+}
+
+// hasDecimals reports whether all strings of a column are numbers, and some have a fraction. Codes such as 250.01 are
+// told by their name.
+func (p *Profile) hasDecimals(names CategoryStats) bool {
+	return p.Others == 0 && p.Fractions > 0 && !names.IDName && !names.CodeName
 }
 
 // hasCodes reports whether a column is named like a code, and has mostly integers.
@@ -198,7 +244,32 @@ func (p *Profile) allRead(r cell.Reading) bool {
 // changes if the new cells clearly show another, which an ambiguous 1,234 does not. It never switches between
 // percentages and plain numbers, whose units differ.
 func (p *Profile) Restyle(trained cell.Reading) cell.Reading {
-	found := p.finite().numberFormat()
+	if trained.IsTime() {
+		return p.reorder(trained)
+	}
+	notation, hadLimits := trained.CutLimits()
+	r := p.limitsAsNumbers().restyleNumbers(notation)
+	if _, unit := r.CutUnit(); hadLimits || p.limits != (limitCounts{}) && r.IsFormattedNumber() && unit == "" && r != cell.Duration {
+		return r.WithLimits()
+	}
+	return r
+}
+
+// reorder is Restyle for dates. The order changes if no date needs the trained one, and more than a few strays need the
+// other.
+func (p *Profile) reorder(trained cell.Reading) cell.Reading {
+	valid, other := p.DayFirst, p.MonthFirst
+	if trained == cell.MonthFirst {
+		valid, other = other, valid
+	}
+	if trained.OtherOrder() == cell.Undecided || other+p.Times < p.Values() || valid == other || nearly(valid, other) {
+		return trained
+	}
+	return p.dateOrder()
+}
+
+func (p *Profile) restyleNumbers(trained cell.Reading) cell.Reading {
+	found := p.numberFormat()
 	ambiguous := p.Locale == DecimalPoint && p.Grouped+p.Ambiguous > 0
 	point := p.Point > p.Comma || (p.Fractions > p.ThreeDecimals || ambiguous) && p.Point == p.Comma
 	switch {

@@ -60,6 +60,7 @@ func (p *Profile) Decision(column string, kind, r cell.Reading, names CategorySt
 func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) string {
 	values := p.Values()
 	set := func(r cell.Reading) string { return fmt.Sprintf("data.read={%s: %s}", column, r) }
+	_, limits := r.CutLimits()
 	switch {
 	case r == cell.AsIgnored && kind.WhyUnsupported() != "":
 		return kind.WhyUnsupported()
@@ -69,6 +70,10 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 		return fmt.Sprintf("its dates are ambiguous between day first and month first: set %s or %s", set(cell.DayFirst), set(cell.MonthFirst))
 	case r == cell.AsIgnored:
 		return "data.read says so"
+	case r == cell.Duration:
+		return fmt.Sprintf("its values are durations in seconds, and 12:30 is 12.5 minutes: if they are times of day, set %s", set(cell.AsTime))
+	case limits:
+		return "its limits count as their numbers, so that <1 is 1"
 	case r.IsFormattedNumber():
 		return fmt.Sprintf("its numbers are written as in %s", r.Example())
 	case r == cell.DayFirst || r == cell.MonthFirst:
@@ -94,7 +99,7 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 		return fmt.Sprintf("its values are numbers with a unit, as in %s: to read them as numbers, set %s", p.LikelyMeasure(names).Example(), set(cell.AsNumber))
 	case values >= MinValues && 10*names.Distinct > 9*values && !IsText(names, values):
 		return fmt.Sprintf("nearly all values are unique, which does not generalize: exclude it with {ignore: %s}", column)
-	case kind == cell.AsCategory && p.Numbers == values:
+	case (kind == cell.AsCategory || kind == cell.OfLevels) && p.Numbers == values:
 		return fmt.Sprintf("its type in the file is string or categorical, although all values are numbers: if it is numeric, set %s", set(cell.AsNumber))
 	case names.IDName && p.Numbers == values && p.Padded == 0:
 		return fmt.Sprintf("its name suggests an id, so its numbers are categories: if it is numeric, set %s", set(cell.AsNumber))

@@ -72,3 +72,10 @@ var ratioName = regexp.MustCompile(`\b(ratio|odds|scale|aspect|dilution|score|re
 func IsRatioName(name string) bool {
 	return ratioName.MatchString(strings.ToLower(wordBreaks.ReplaceAllString(name, "$1 $2")))
 }
+
+var durationName = regexp.MustCompile(`\b(duration|dauer|length|elapsed|pace|lap|runtime|(run|play|chip|net|gun|race|talk|wait) time)s?\b`)
+
+// IsDurationName reports whether a column is named so that a cell such as 12:30 is a duration, and not a time of day.
+func IsDurationName(name string) bool {
+	return durationName.MatchString(strings.ToLower(wordBreaks.ReplaceAllString(name, "$1 $2")))
+}

@@ -45,7 +45,9 @@ type Profile struct {
 	Infinite             [2]int64                 // -inf and inf
 	// Clocks counts times without a date, such as 18:34. The next fields count those with seconds, and from 24:00 on.
 	Clocks, WithSeconds, Long int64
-	Periods                   int64                 // months, quarters and weeks, such as 2021-03
+	Periods                   int64 // months, quarters and weeks, such as 2021-03
+	Durations                 int64 // cells such as 59:10 and 1:23.4, of which most are Clocks too
+	limits                    limitCounts
 	measures                  map[string]unitCounts // cells such as 74 bhp, by unit
 
 	// Commas says that the file is comma-separated. Such files rarely have decimal commas, so 1,234 means 1234.
@@ -161,6 +163,9 @@ func (p *Profile) addFraction(x float64, n int64) {
 // AddOther is Add for a text that is neither a plain number nor a spelling of a missing value.
 func (p *Profile) AddOther(text []byte, n int64) {
 	p.Others += n
+	if p.addLimit(text, n) {
+		return
+	}
 	if !p.MayBeFormatted(text) || isAddress(text) { // 192.168.100.200 has no thousands separators
 		p.AddMeasure(text, n)
 		return
@@ -204,6 +209,9 @@ func (p *Profile) AddTime(text []byte, n int64) {
 
 // addTime is AddOther for a text that is no number in any notation.
 func (p *Profile) addTime(text []byte, n int64) {
+	if _, ok := cell.ParseDuration(text); ok && p.has(compat.Durations) {
+		p.Durations += n
+	}
 	if seconds, ok := cell.TimeOfDay.Time(text); ok && p.has(compat.TimesOfDay) {
 		p.Clocks += n
 		p.WithSeconds += n * int64(bytes.Count(text, []byte(":"))-1)
@@ -284,7 +292,7 @@ func (p *Profile) counts() []*int64 {
 		all = append(all, &p.Grouped, &p.Unambiguous, &p.Infinite[0], &p.Infinite[1], &p.Clocks, &p.WithSeconds, &p.Long)
 	}
 	if p.has(compat.Periods) {
-		all = append(all, &p.Periods)
+		all = append(all, &p.Periods, &p.Durations, &p.limits.point, &p.limits.comma, &p.limits.percent)
 	}
 	return all
 }
@@ -304,14 +312,15 @@ func (p *Profile) NonNumeric() int64 { return p.Others + p.SpelledMissing() }
 
 // CategoryStats describes the values of a column as categories.
 type CategoryStats struct {
-	Recurring  int64 // distinct non-numeric values that occur more than once
-	Distinct   int64 // 0: not known
-	Words      int64 // of all cells
-	Bytes      int64
-	RowNumbers bool // the column numbers the rows, from 0 or 1
-	IDName     bool // see IsIDName
-	CodeName   bool // see IsCodeName
-	RatioName  bool // see IsRatioName
+	Recurring    int64 // distinct non-numeric values that occur more than once
+	Distinct     int64 // 0: not known
+	Words        int64 // of all cells
+	Bytes        int64
+	RowNumbers   bool // the column numbers the rows, from 0 or 1
+	IDName       bool // see IsIDName
+	CodeName     bool // see IsCodeName
+	RatioName    bool // see IsRatioName
+	DurationName bool // see IsDurationName
 }
 
 // Add counts a distinct value that occurs in a number of rows. The text may be truncated; size is its full length.

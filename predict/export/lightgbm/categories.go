@@ -82,7 +82,11 @@ func (e *exporter) categoryInput(name string, f feature.Fitted, rules *feature.C
 	if missing != unseen {
 		l.add(otherCategory, unseen)
 	}
-	for _, value := range f.Values {
+	values := slices.Clone(f.Values)
+	for _, alias := range f.Aliases(0) {
+		values = append(values, alias[0])
+	}
+	for _, value := range values {
 		for _, text := range feature.Spellings(value) {
 			l.add(text, find(f.Category(0, text, rules)))
 		}

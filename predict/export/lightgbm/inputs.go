@@ -45,6 +45,8 @@ func (e *exporter) addInputs() error {
 		}
 		if rules.Read[f.Column] == cell.TimeOfDay {
 			e.note("pass %s as the time since midnight in days, such as 0.75 for 18:00", name)
+		} else if rules.Read[f.Column] == cell.Duration {
+			e.note("pass the duration %s in seconds", name)
 		} else if span.Time {
 			e.note("pass %s as days since 1970, with their fraction, %s", name, clockOf(f.Column, &rules))
 		}

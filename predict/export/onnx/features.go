@@ -111,6 +111,8 @@ func (g *featureGraph) addInputs(inputs []feature.Input) error {
 			dataType = stringType
 		case all[0] == timeInput && g.rules.Read[in.Name] == cell.TimeOfDay:
 			clock = "; for this time of day, the seconds since midnight"
+		case g.rules.Read[in.Name] == cell.Duration:
+			clock = "; for this duration, its seconds"
 		case all[0] == timeInput && len(g.rules.Zones[in.Name]) == 0:
 			clock = ", on the local clock"
 		}

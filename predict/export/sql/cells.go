@@ -77,7 +77,13 @@ func (q *query) readNumber(column string, text term) term {
 		blanks := "[" + blank + "]*"
 		text, symbols = q.let(q.replace(text, blanks+regexp.QuoteMeta(unit)+blanks+"$", "")), nil
 	}
+	if _, limits := q.rules.Read[column].CutLimits(); limits {
+		text = q.let(q.replace(text, "^(?:"+strings.Join(cell.LimitSigns[:], "|")+")["+blank+"]*", ""))
+	}
 	plain := q.let(q.parseNumber(text))
+	if r == cell.Duration {
+		return q.let(sqlf("COALESCE(%s, %s)", q.duration(text), plain))
+	}
 	if !r.IsNumber() || r == cell.AsNumber {
 		return plain
 	}
@@ -87,6 +93,15 @@ func (q *query) readNumber(column string, text term) term {
 	}
 	// Other types than text may be formatted too, such as PostgreSQL's money.
 	return q.let(sqlf("COALESCE(CASE WHEN NOT %s THEN %s END, %s)", q.isText(column), plain, formatted))
+}
+
+// duration returns the seconds of a text such as 59:10 or 1:02:03.5. It is NULL for other text.
+func (q *query) duration(text term) term {
+	const pattern = `^([0-9]{1,4})(?::([0-5][0-9]))?:([0-5][0-9])(?:[.,]([0-9]*))?$`
+	fields := q.let(sqlf("CASE WHEN %s THEN %s END", q.matches(text, pattern), q.replace(text, pattern, `\1|\2|\3|\4`)))
+	field := func(n int) term { return sqlf("split_part(%s, '|', %d)", fields, n) }
+	minutes := sqlf("CASE WHEN %s = '' THEN CAST(%s AS INTEGER) ELSE CAST(%[2]s AS INTEGER) * 60 + CAST(%[1]s AS INTEGER) END", field(2), field(1))
+	return sqlf("CAST(%s * 60 + CAST(%s AS INTEGER) AS FLOAT8) + CAST('0.' || %s || '0' AS FLOAT8)", minutes, field(3), field(4))
 }
 
 // parseNumber parses plain decimal digits. It is NULL for other text.

@@ -11,6 +11,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
 )
 
 // effect returns what a feature adds to a margin, given the weights of its columns.
@@ -210,8 +211,12 @@ func (q *query) parts(f feature.Fitted, all []feature.Fitted, known func(part in
 			if q.hashed != nil && q.rules.Version.Has(compat.BooleanDigits) {
 				parts[i] = q.booleanDigit(parts[i])
 			}
+			var cases []term
 			for _, alias := range f.Aliases(i) {
-				parts[i] = q.let(sqlf("CASE WHEN %s = %s THEN %s ELSE %[1]s END", parts[i], q.quote(alias[0]), q.quote(alias[1])))
+				cases = append(cases, sqlf("WHEN %s THEN %s", q.quote(alias[0]), q.quote(alias[1])))
+			}
+			if cases != nil {
+				parts[i] = q.let(sqlf("CASE %s %s ELSE %[1]s END", q.let(parts[i]), list(" ", cases)))
 			}
 		}
 		parts[i] = q.orMissing(parts[i])
@@ -296,7 +301,7 @@ func (q *query) usualName(name term) term {
 // spelling.
 func (q *query) respelled(exact, name term, canonical map[string]uint32) term {
 	const largest = "1e15" // of the whole numbers that are looked up by their digits
-	var whole []entry
+	var whole, padded []entry
 	var fractions, positions []string
 	lookups := []term{exact}
 	for _, key := range slices.Sorted(maps.Keys(canonical)) {
@@ -304,11 +309,16 @@ func (q *query) respelled(exact, name term, canonical map[string]uint32) term {
 		switch x, err := strconv.ParseFloat(key, 64); {
 		case err != nil:
 			lookups = append(lookups, sqlf("CASE WHEN lower(%s) = %s THEN %d END", name, q.quote(key), position))
+		case cell.IsPadded([]byte(key)):
+			padded = append(padded, entry{key, position})
 		case x == math.Trunc(x) && math.Abs(x) < 1e15:
 			whole = append(whole, entry{key, position})
 		default:
 			fractions, positions = append(fractions, key), append(positions, strconv.Itoa(position))
 		}
+	}
+	if padded != nil {
+		lookups = append(lookups, q.lookUp(name, padded))
 	}
 	if len(whole)+len(fractions) == 0 {
 		return sqlf("COALESCE(%s)", list(", ", lookups))
