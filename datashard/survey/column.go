@@ -50,6 +50,7 @@ type Column struct {
 	infinite   [2]int64                 // the cells -inf and inf of a numeric column, which Numbers leaves out
 	unit       string                   // of measures such as 74 bhp
 	unlistedAs cell.Reading             // the data.read that gives it its type where data.features does not list it, if any
+	isLevels   bool                     // the file marks it as categorical
 	dateless   bool                     // its times have no date
 	classes    *labelClasses            // nil unless some values would be one class in a label
 }
@@ -229,6 +230,7 @@ func (c *columnAccumulator) finish() Column {
 	if out.Values > 0 && out.mismatches == out.Values { // no number or time can be read
 		c.reading, out.mismatches = cell.AsCategory, 0
 	}
+	out.isLevels = c.schemaType == cell.OfLevels
 	_, out.unit = c.reading.CutUnit()
 	if out.unit != "" || c.isString && c.reading.IsNumber() {
 		out.unlistedAs = cell.AsNumber

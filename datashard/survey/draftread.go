@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 )
 
 // readings writes data.read for the columns that training might read otherwise than the profile has. listed says that
@@ -32,3 +33,35 @@ func (d *jobDraft) readings(listed bool) {
 		d.line("  read: {%s}   # how these numbers and times are written", strings.Join(entries, ", "))
 	}
 }
+
+// unreadNotations returns a note for each column that is a category or an id, although it looks like numbers, times or
+// lists.
+func (d *jobDraft) unreadNotations() (notes []string) {
+	const most = 10
+	for _, c := range d.inputs {
+		open := d.given.Data.Features == nil && d.given.Data.Read[c.Name] == "" && !slices.Contains(d.texts, c)
+		if len(notes) == most || !open || c.reading != cell.AsCategory || c.isLevels {
+			continue
+		}
+		if why := coltype.WhyPatterned(scalar(c.Name), c.sampledValues()); why != "" {
+			notes = append(notes, strings.ToUpper(why[:1])+why[1:]+".")
+		}
+	}
+	return notes
+}
+
+// sampledValues returns up to a few thousand distinct values from all over the sampled rows, sorted.
+func (c *Column) sampledValues() []string {
+	const most = 4000
+	var values []string
+	for row := 0; row < len(c.sample.cells); row += 1 + len(c.sample.cells)/most {
+		if text := c.sample.cells[row]; text != "" {
+			values = append(values, text)
+		}
+	}
+	slices.Sort(values)
+	return slices.Compact(values)
+}
+
+// isList reports whether the values of a column are lists such as wifi|pool.
+func (c *Column) isList() bool { return coltype.ListExample(c.sampledValues()) != "" }

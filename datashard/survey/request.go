@@ -241,7 +241,7 @@ func (d *jobDraft) notes() (notes []string) {
 	if d.holdout() == 0 && d.given.Data.Test == nil {
 		note("There are too few rows to hold some out, so the metrics are too optimistic.")
 	}
-	return append(notes, d.exclusions()...)
+	return slices.Concat(notes, d.exclusions(), d.unreadNotations())
 }
 
 // exclusions returns a note for each reason why columns that vary are not features.

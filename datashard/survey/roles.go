@@ -92,7 +92,9 @@ func (d *jobDraft) assign() {
 	}
 	informs := func(c *Column) bool { return c.Type != ID && d.isFeature(c) }
 	if len(d.texts) == 0 && (!d.supervised() || !slices.ContainsFunc(d.inputs, informs)) { // short documents look like ids
-		if i := slices.IndexFunc(d.inputs, func(c *Column) bool { return c.Type == ID && c.Texts.Words >= 2 && checkColumnName(c.Name) == "" }); i >= 0 {
+		if i := slices.IndexFunc(d.inputs, func(c *Column) bool {
+			return c.Type == ID && c.Texts != nil && (c.Texts.Words >= 2 || c.isList()) && checkColumnName(c.Name) == ""
+		}); i >= 0 {
 			d.texts = []*Column{d.inputs[i]}
 			d.inputs = slices.Delete(d.inputs, i, i+1)
 		}

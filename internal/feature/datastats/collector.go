@@ -368,7 +368,8 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	f.complete(&final, &summary)
 	final.Lexicon, final.Languages = nil, f.languages
 	final.Read, _ = f.Readings()
-	final.Warnings = slices.Concat(final.Warnings, f.total().MissingCodes(), f.total().AmbiguousNumbers(f.spec.Read))
+	final.Warnings = slices.Concat(final.Warnings, f.total().MissingCodes(), f.total().AmbiguousNumbers(f.spec.Read),
+		f.total().UnreadNotations(f.spec.Read))
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,37 @@
+package feature
+
+import (
+	"slices"
+
+	"parley/internal/numeric/stats"
+	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+)
+
+// UnreadNotations warns of the inferred columns that have become categorical, although they look like numbers, times or
+// lists. given is the job's data.read.
+func (f *Fit) UnreadNotations(given map[string]cell.Reading) (all []param.Warning) {
+	const most = 10
+	for i, name := range f.plan.config.Auto {
+		if len(all) == most || given[name] != cell.Undecided || f.plan.spec.Kinds[name] == cell.OfLevels || f.reading(name) != cell.AsCategory {
+			continue
+		}
+		if why := coltype.WhyPatterned(name, f.auto[i].values.sample()); why != "" {
+			all = append(all, param.Warning{Code: "unread_notation", Message: why})
+		}
+	}
+	return all
+}
+
+// sample returns the most frequent categories, sorted. Partitions keep these by name (see namedValues), so the sample
+// does not depend on how the categories were counted.
+func (d *categoryCounts) sample() (names []string) {
+	for _, id := range stats.MostFrequent(len(d.counts), namedValues/2, func(id int) int64 { return d.counts[id] }, d.names.Key) {
+		if name := string(d.names.Key(id)); name != missing {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}

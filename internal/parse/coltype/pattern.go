@@ -1,0 +1,126 @@
+package coltype
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"parley/internal/job/compat"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
+)
+
+// WhyPatterned says that a column which has become a category or an id looks like numbers, times or lists in a notation
+// that is not read, with an example and the setting that may help. It returns "" for ordinary names and ids, and for
+// columns with so few values that categories lose nothing. values is a sorted sample of its distinct values.
+func WhyPatterned(column string, values []string) string {
+	if len(values) < MinValues || IsIDName(column, compat.DataRules(compat.StrictIDNames)) || IsCodeName(column) {
+		return ""
+	}
+	confirm := fmt.Sprintf("data.read.%s=%s", column, cell.AsCategory)
+	if example := commonPattern(values); example != "" {
+		advice := "if they are numbers or times, rewrite them as 1234.5 or 2024-01-31, with a column for each part"
+		if r := likelyReading(values); r != cell.Undecided {
+			advice = fmt.Sprintf("data.read.%s=%s reads most of them, and the others need data.missing or a correction", column, r)
+		}
+		return fmt.Sprintf("the values of column %s, such as %s, share a pattern of digits, but are taken for unrelated names: %s; %s confirms that they are names",
+			column, table.Quote(example), advice, confirm)
+	}
+	if example := ListExample(values); example != "" {
+		return fmt.Sprintf("the values of column %s, such as %s, look like lists, but each whole list is taken for one name: data.text=%[1]s learns their items; %[3]s confirms that they are names",
+			column, table.Quote(example), confirm)
+	}
+	return ""
+}
+
+var (
+	digitRuns  = regexp.MustCompile(`[0-9]+([.,][0-9]+)*`)
+	letterRuns = regexp.MustCompile(`\pL+`)
+	// serialName matches the patterns of ids such as site-17 and C1042.
+	serialName = regexp.MustCompile(`^\pL[\pL_#./:-]*9$`)
+)
+
+// patternOf replaces each number of a value by 9. Between several numbers, as in 3 März 2021, each word becomes an a.
+// Beside a single number the words stay, since a unit recurs and the name of a street does not.
+func patternOf(value string) string {
+	pattern := digitRuns.ReplaceAllString(value, "9")
+	if strings.Count(pattern, "9") > 1 {
+		return letterRuns.ReplaceAllString(pattern, "a")
+	}
+	return pattern
+}
+
+// commonPattern returns an example if most values have one of a few patterns of digits, and otherwise "". Several are
+// needed for notations such as 45m, 2h and 1h 30m.
+func commonPattern(values []string) (example string) {
+	const fewPatterns, mostNumbers, longestValue = 4, 7, 48
+	counts, examples := map[string]int{}, map[string]string{}
+	for _, value := range values {
+		if len(value) > longestValue {
+			continue
+		}
+		pattern := patternOf(value)
+		numbers := strings.Count(pattern, "9")
+		// Hexadecimal ids and the like have many runs of digits, and codes have leading zeros.
+		if numbers > 0 && numbers <= mostNumbers && !serialName.MatchString(pattern) && !cell.IsPadded([]byte(value)) {
+			counts[pattern]++
+			examples[pattern] = value
+		}
+	}
+	patterns := slices.Sorted(maps.Keys(counts))
+	slices.SortStableFunc(patterns, func(a, b string) int { return counts[b] - counts[a] })
+	covered := 0
+	for _, pattern := range patterns[:min(fewPatterns, len(patterns))] {
+		covered += counts[pattern]
+	}
+	if 3*covered < 2*len(values) {
+		return ""
+	}
+	return examples[patterns[0]]
+}
+
+// likelyReading returns the data.read under which most values are numbers or times, or cell.Undecided.
+func likelyReading(values []string) cell.Reading {
+	var p Profile
+	for _, value := range values {
+		p.Add([]byte(value), 1)
+	}
+	most := func(n int64) bool { return 2*n > p.Values() }
+	switch {
+	case most(p.Numbers), p.Measure(cell.Undecided) != cell.Undecided:
+		return cell.AsNumber
+	case most(p.Numbers + max(p.Point, p.Comma)):
+		return map[bool]cell.Reading{true: cell.CommaNumber, false: cell.PointNumber}[p.Comma > p.Point]
+	case most(p.Durations) && p.Long > 0:
+		return cell.Duration
+	case most(p.Times + p.Periods + p.Clocks):
+		return cell.AsTime
+	case most(p.Times + max(p.DayFirst, p.MonthFirst)):
+		return map[bool]cell.Reading{true: cell.MonthFirst, false: cell.DayFirst}[p.MonthFirst > p.DayFirst]
+	}
+	return cell.Undecided
+}
+
+// ListExample returns one of some distinct values if most are lists such as wifi|pool, and otherwise "". Unlike the
+// parts of names such as "Smith, John", the items of lists are few, and recur.
+func ListExample(values []string) (example string) {
+	items, lists := map[string]bool{}, 0
+	for _, value := range values {
+		parts := strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune("|,;/+&#", r) })
+		for _, part := range parts {
+			items[strings.Trim(part, ` []{}"'`)] = true
+		}
+		if len(parts) > 1 {
+			lists++
+			if example == "" || len(value) < len(example) {
+				example = value
+			}
+		}
+	}
+	if 2*lists <= len(values) || 3*len(items) > 2*len(values) {
+		return ""
+	}
+	return example
+}
