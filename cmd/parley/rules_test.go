@@ -94,7 +94,7 @@ func TestDecisions(t *testing.T) {
 	if got := p.read("out/model/vocabulary.txt"); !strings.HasPrefix(got, want) {
 		t.Errorf("the columns are\n%s", got)
 	}
-	if !strings.Contains(p.read("out/job.json"), `"rules":6`) || !strings.HasPrefix(p.read("out/model/transform.json"), `{"version":6`) {
+	if !strings.Contains(p.read("out/job.json"), `"rules":7`) || !strings.HasPrefix(p.read("out/model/transform.json"), `{"version":7`) {
 		t.Error("the version of the rules is missing")
 	}
 	p.ok("train", "job.yaml", "output=several", "--servers", "2", "--trainers", "3")

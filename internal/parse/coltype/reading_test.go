@@ -53,7 +53,7 @@ func TestWhatLooksLikeATime(t *testing.T) {
 		many:                    cell.TimeOfDay,
 		many + "|25:10":         cell.TimeOfDay,
 		many + "|16:9":          cell.AsCategory,
-		many + "|59:10|1:02:03": cell.AsCategory,
+		many + "|59:10|1:02:03": cell.Duration,
 		"09:00|09:30|10:00":     cell.AsCategory,
 		"1.5|inf|-Infinity":     cell.AsNumber,
 		"INF|MAT":               cell.AsCategory,

@@ -27,7 +27,7 @@ CROSS JOIN LATERAL (SELECT
       WHEN _parley17 ~ '^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?([0-9]{4})[-/.]([0-9]{1,2})[-/.]([0-9]{1,2})(?:(?:[ t]|, )([0-9]{1,2}):([0-9]{2})(?::([0-9]{2})(?:[.,][0-9]+)?)? ?(am|pm)? ?((?:z|utc|gmt)?(?:[+-][0-9]{1,2}(?::?[0-9]{2})?)?)(?::[0-9]{2})?)?$' THEN regexp_replace(_parley17, '^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?([0-9]{4})[-/.]([0-9]{1,2})[-/.]([0-9]{1,2})(?:(?:[ t]|, )([0-9]{1,2}):([0-9]{2})(?::([0-9]{2})(?:[.,][0-9]+)?)? ?(am|pm)? ?((?:z|utc|gmt)?(?:[+-][0-9]{1,2}(?::?[0-9]{2})?)?)(?::[0-9]{2})?)?$', E'\\1|\\2|\\3|\\4|\\5|\\6|\\7|\\8', 'g')
       WHEN _parley17 ~ '^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?([0-9]{1,2})[-/. ](jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*[-/. ]([0-9]{4}|[0-9]{2})(?:(?:[ t]|, )([0-9]{1,2}):([0-9]{2})(?::([0-9]{2})(?:[.,][0-9]+)?)? ?(am|pm)? ?((?:z|utc|gmt)?(?:[+-][0-9]{1,2}(?::?[0-9]{2})?)?)(?::[0-9]{2})?)?$' THEN regexp_replace(_parley17, '^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?([0-9]{1,2})[-/. ](jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*[-/. ]([0-9]{4}|[0-9]{2})(?:(?:[ t]|, )([0-9]{1,2}):([0-9]{2})(?::([0-9]{2})(?:[.,][0-9]+)?)? ?(am|pm)? ?((?:z|utc|gmt)?(?:[+-][0-9]{1,2}(?::?[0-9]{2})?)?)(?::[0-9]{2})?)?$', E'\\3|\\2|\\1|\\4|\\5|\\6|\\7|\\8', 'g')
       WHEN _parley17 ~ '^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]* ([0-9]{1,2}),? ([0-9]{4})(?:(?:[ t]|, )([0-9]{1,2}):([0-9]{2})(?::([0-9]{2})(?:[.,][0-9]+)?)? ?(am|pm)? ?((?:z|utc|gmt)?(?:[+-][0-9]{1,2}(?::?[0-9]{2})?)?)(?::[0-9]{2})?)?$' THEN regexp_replace(_parley17, '^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]* ([0-9]{1,2}),? ([0-9]{4})(?:(?:[ t]|, )([0-9]{1,2}):([0-9]{2})(?::([0-9]{2})(?:[.,][0-9]+)?)? ?(am|pm)? ?((?:z|utc|gmt)?(?:[+-][0-9]{1,2}(?::?[0-9]{2})?)?)(?::[0-9]{2})?)?$', E'\\3|\\1|\\2|\\4|\\5|\\6|\\7|\\8', 'g')
-      WHEN _parley17 ~ '^([0-9]{4})([0-9]{2})([0-9]{2})(?:t([0-9]{2})([0-9]{2})(?:([0-9]{2})(?:[.,][0-9]+)?)?(z|[+-][0-9]{2}(?::?[0-9]{2})?)?)?$' THEN regexp_replace(_parley17, '^([0-9]{4})([0-9]{2})([0-9]{2})(?:t([0-9]{2})([0-9]{2})(?:([0-9]{2})(?:[.,][0-9]+)?)?(z|[+-][0-9]{2}(?::?[0-9]{2})?)?)?$', E'\\1|\\2|\\3|\\4|\\5|\\6||\\7', 'g') END AS _parley18,
+      WHEN _parley17 ~ '^([0-9]{4})([0-9]{2})([0-9]{2})(?:t([0-9]{2})([0-9]{2})(?:([0-9]{2})(?:[.,][0-9]+)?)?(z|[+-][0-9]{2}(?::?[0-9]{2})?)?|[.]0)?$' THEN regexp_replace(_parley17, '^([0-9]{4})([0-9]{2})([0-9]{2})(?:t([0-9]{2})([0-9]{2})(?:([0-9]{2})(?:[.,][0-9]+)?)?(z|[+-][0-9]{2}(?::?[0-9]{2})?)?|[.]0)?$', E'\\1|\\2|\\3|\\4|\\5|\\6||\\7', 'g') END AS _parley18,
     _parley17 ~ '^[0-9]{10}(?:[0-9]{3})?(?:[.]0)?$' AS _parley28
   OFFSET 0) AS _parley_step4
 CROSS JOIN LATERAL (SELECT
@@ -65,7 +65,7 @@ CROSS JOIN LATERAL (SELECT
       OR (_parley7 IS NULL)
       OR (_parley3 IS NULL AND _parley2 IS NOT NULL AND NOT lower(_parley2) IN ('-inf', '-infinity', '-∞') AND NOT lower(_parley2) IN ('inf', 'infinity', '∞', '+inf', '+infinity', '+∞'))
       OR (abs(_parley3) > 3.4028234663852886e+38)
-      OR (_parley29 IS NULL AND _parley16 IS NOT NULL) AS _parley41
+      OR (_parley29 IS NULL AND _parley17 IS NOT NULL) AS _parley41
   OFFSET 0) AS _parley_step9
 CROSS JOIN LATERAL (SELECT
     CASE WHEN _parley34 THEN _parley33 ELSE _parley29 END AS _parley35
