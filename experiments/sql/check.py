@@ -21,7 +21,7 @@ import pandas as pd
 import psycopg
 import pyarrow as pa
 
-from tables import Case, generated, real, wide
+from tables import Case, generated, notations, real, wide
 
 TOLERANCE = 1e-5
 TABLE = 'my "table"'
@@ -132,7 +132,7 @@ def main() -> None:
     parser.add_argument("--hash", type=int, help="hash the features into so many bits")
     parser.add_argument("--trees", action="store_true", help="train boosted trees instead of linear models")
     args = parser.parse_args()
-    cases = [*map(generated, range(args.cases)), wide(), *(real(args.data) if args.data else [])]
+    cases = [*map(generated, range(args.cases)), notations(), wide(), *(real(args.data) if args.data else [])]
     for case in cases if args.hash else []:
         case.data["hash"] = args.hash
     for case in cases if args.trees else []:

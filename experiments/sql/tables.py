@@ -121,6 +121,37 @@ def generated(seed: int) -> Case:
     return Case(f"generated {seed}", train, test, ["csv", "parquet"][seed // 2 % 2], data, model)
 
 
+def notations() -> Case:
+    """Months, quarters and weeks in all spellings, durations, limits, and codes whose zeros differ in the new rows."""
+    rng, n = np.random.default_rng(0), 3000
+    days = pd.Timestamp("1949-01-01") + pd.to_timedelta(rng.integers(0, 28_000, n), unit="D")
+    spellings = ["%Y-%m", "%Y/%-m", "%Y%m", "%Y%m.0", "%YM%m", "%Ym%-m", "%Y %b", "%Y-%B", "%m/%Y", "%m.%Y", "%B, %Y"]
+    spellings += ["%b. %Y", "%b%Y", "%b-%y", "%YQ{}", "%Y-q{}", "Q{} %Y", "%G-W%V", "%Gw%-V", "W%V/%G", "%Y-%m-%d"]
+    seconds, level, code = rng.integers(5, 9000, n), rng.lognormal(size=n), rng.integers(1, 40, n) * 397
+    df = pd.DataFrame(
+        {
+            "period": [d.strftime(rng.choice(spellings)).format(d.quarter) for d in days],
+            "took": [
+                f"{s // 3600}:{s // 60 % 60:02}:{s % 60:02}".removeprefix("0:") + ".25" * (s % 2) for s in seconds
+            ],
+            "level": ["<0.5" if x < 0.5 else "≥ 5" if x > 5 else f"{x:.2f}" for x in level],
+            "wert": ["<=0,5" if x < 0.5 else f"{x:.2f}".replace(".", ",") for x in rng.lognormal(size=n)],
+            "zip": [f"{c:05}" for c in code],
+            "plz": [str(c) for c in code[::-1]],
+            "y": days.year / 10 + days.month + seconds / 1000 + level + code % 7 + code[::-1] % 5,
+        }
+    )
+    test = df[:1000].drop(columns="y")
+    test = test.assign(zip=test.zip.str.lstrip("0"), plz=test.plz.str.zfill(5))
+    features: list[dict[str, Any]] = [
+        {"time": "period", "parts": ["month", "weekday", "trend"]},
+        {"numeric": ["took", "level", "wert"]},
+        {"category": ["zip", "plz"]},
+        {"cross": ["zip", "plz"]},
+    ]
+    return Case("notations", df, test, "csv", {"label": "y", "features": features}, {"kind": "linear"})
+
+
 def wide() -> Case:
     """More columns than a select list of PostgreSQL holds after their feature steps, and 30,000 categories."""
     rng = np.random.default_rng(0)
