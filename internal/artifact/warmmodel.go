@@ -11,9 +11,6 @@ import (
 // Earlier describes the columns and labels of m for a warm start. The error is param.Corrupt for
 // files that were changed.
 func (m *Model) Earlier() (e *feature.WarmStartModel, err error) {
-	if err := m.RefuseAdditive("a warm start needs a model with one weight for each column", "train the initial model with gam: false and without spline and monotone, or remove model.init"); err != nil {
-		return nil, err
-	}
 	e = &feature.WarmStartModel{Columns: m.Columns, ZeroBased: m.ZeroBased, Labels: m.Labels, LabelNames: m.LabelNames, Clip: m.Clip,
 		FixedFields: m.Layout().Tensor("embeddings") != nil}
 	if hash := m.Files[TransformFile]; hash != "" {
@@ -22,6 +19,14 @@ func (m *Model) Earlier() (e *feature.WarmStartModel, err error) {
 		}
 	}
 	if e.Transform, err = m.Transform(); err != nil {
+		return nil, err
+	}
+	if t := e.Transform; t == nil || t.TakesSparse() {
+		err = m.RefuseAdditive("a warm start on sparse rows needs a linear model", "train anew on all rows")
+	} else if m.IsAdditive() {
+		e.Additive, err = m.additive()
+	}
+	if err != nil {
 		return nil, err
 	}
 	if t := e.Transform; t != nil {
@@ -37,13 +42,39 @@ func (m *Model) Earlier() (e *feature.WarmStartModel, err error) {
 	return e, err
 }
 
+// additive verifies and reads an additive model.
+func (m *Model) additive() (*feature.AdditiveModel, error) {
+	j, err := m.MadeBy()
+	if err == nil {
+		_, err = VerifyPresent(m.dir, func(string) {})
+	}
+	if err != nil {
+		return nil, err
+	}
+	params, err := m.Params()
+	if err != nil {
+		return nil, err
+	}
+	defer params.Close() // it was only read
+	a := &feature.AdditiveModel{Basis: j.Model.Basis, Centers: map[uint32]float64{}}
+	for _, c := range m.Centers {
+		a.Centers[c.Column] = c.Value
+	}
+	for name, values := range map[string]*[]float32{"weights": &a.Weights, "effects": &a.Effects, "bias": &a.Bias} {
+		if *values, err = params.Float32(name); err != nil {
+			return nil, err
+		}
+	}
+	return a, nil
+}
+
 // otherSuffix ends the name of the column that the rare values of a category share.
 const otherSuffix = "=(other)"
 
-// sourcesOf returns, for each column name of a new model, the index of the earlier model's column that initializes it,
+// SourcesOf returns, for each column name of a new model, the index of the earlier model's column that initializes it,
 // or -1. Repeated names, such as a column and a term that are spelled alike, are matched in order. A new value of a
 // categorical feature starts from the feature's column for rare values, which the earlier model used for it.
-func sourcesOf(names, earlier [][]byte) []int32 {
+func SourcesOf(names, earlier [][]byte) []int32 {
 	first, next := make(map[string]int32, len(earlier)), make([]int32, len(earlier))
 	others := map[string]int32{} // by the name of the feature
 	for i := len(earlier) - 1; i >= 0; i-- {

@@ -98,7 +98,7 @@ func (b *WarmStart) match(to *Model, vocabulary []byte) error {
 		return param.Errorf(param.Corrupt, "%s: %d names for %d columns, while the data has %d names for %d columns", filepath.Join(m.dir, VocabularyFile),
 			len(earlier), m.Columns, len(names), to.Columns)
 	}
-	b.sources = sourcesOf(names, earlier)
+	b.sources = SourcesOf(names, earlier)
 	return nil
 }
 

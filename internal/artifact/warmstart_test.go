@@ -123,7 +123,7 @@ func TestBeginRefuses(t *testing.T) {
 func TestSourcesOf(t *testing.T) {
 	earlier := lines([]byte("age\ncity=Oslo\ncity=(other)\nshop=a\nage\n"))
 	names := lines([]byte("age\ncity=Bern\ncity=Oslo\ncity=(other)\nshop=b\nage\nage\n"))
-	if got, want := fmt.Sprint(sourcesOf(names, earlier)), "[0 2 1 2 -1 4 -1]"; got != want {
+	if got, want := fmt.Sprint(SourcesOf(names, earlier)), "[0 2 1 2 -1 4 -1]"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 
+	"parley/internal/numeric/basis"
 	"parley/internal/param"
 )
 
@@ -28,6 +29,16 @@ type WarmStartModel struct {
 	Clip        []float32 `json:",omitempty"` // least and greatest prediction
 	// FixedFields says that the model cannot take another field (see Transform.Fields).
 	FixedFields bool `json:",omitempty"`
+	// Additive is nil unless the model has curves or pairs.
+	Additive *AdditiveModel `json:",omitempty"`
+}
+
+// AdditiveModel has the terms and the tensors of an additive model. The search of its warm start needs them, whereas
+// the parameters of other models go straight to the servers.
+type AdditiveModel struct {
+	Basis                  *basis.Basis
+	Weights, Effects, Bias []float32
+	Centers                map[uint32]float64 `json:",omitempty"` // what the model subtracts from some columns
 }
 
 // maxEarlier bounds the size of an unpacked WarmStartModel, in bytes of JSON.

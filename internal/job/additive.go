@@ -98,14 +98,12 @@ func (c *checker) additive(j *Job) {
 	for _, other := range []struct {
 		path string
 		set  bool
-		note string
 	}{
-		{"model.l1", m.L1 != 0, ""}, {"model.init", m.Init != "", ", also for the initial model"},
-		{"model.loss.expression", m.Loss.Formula() != nil, ""},
-		{"model.inference", m.Inference, ""}, {"model.penalize_bias", m.PenalizeBias && m.Basis == nil, ""},
+		{"model.l1", m.L1 != 0}, {"model.loss.expression", m.Loss.Formula() != nil},
+		{"model.inference", m.Inference}, {"model.penalize_bias", m.PenalizeBias && m.Basis == nil},
 	} {
 		if other.set {
-			c.fault(other.path, "cannot be used together with %s; %s%s, or remove it", key, j.withoutCurves(), other.note)
+			c.fault(other.path, "cannot be used together with %s; %s, or remove it", key, j.withoutCurves())
 		}
 	}
 	if j.Optimizer.Kind != "lbfgs" && m.Basis == nil && !m.Inference {

@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/basis"
 	"parley/internal/rows/batch"
@@ -264,7 +265,7 @@ func (c *axisChooser) categorical(s *feature.Span) basis.Axis {
 }
 
 // setShares sets each axis's Shares: the fraction of the rows' weight at each node. A row between two knots is divided
-// between them.
+// between them. The shares that an axis has from the model of a warm start count as much as the new ones.
 func setShares(b *basis.Basis, d *design) {
 	parallel.Do(len(b.Axes), rowWork*len(b.Axes)*d.rows(), func(i int) {
 		sums, total := make([]float64, b.Axes[i].Nodes()+1), 0.0
@@ -274,8 +275,10 @@ func setShares(b *basis.Basis, d *design) {
 			sums[p.Node()+1] += next
 			total += d.weights[row]
 		}
-		for j := range b.Axes[i].Shares {
-			b.Axes[i].Shares[j] = rounded(sums[j] / total)
+		earlier := linalg.Doubles(b.Axes[i].Shares)
+		whole := 1 + linalg.Sum(earlier)
+		for j, share := range earlier {
+			b.Axes[i].Shares[j] = rounded((sums[j]/total + share) / whole)
 		}
 	})
 }

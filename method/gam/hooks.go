@@ -3,6 +3,7 @@ package gam
 import (
 	"context"
 
+	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
@@ -11,8 +12,8 @@ import (
 // Hooks are the kind.Hooks of a linear model kind whose job asks for curves.
 type Hooks struct{}
 
-// Prepare runs Search on a sample. It does nothing if the labels do not suit the loss, because the coordinator reports
-// that error later.
+// Prepare runs Search or Continue on a sample. It does nothing if the labels do not suit the loss, because the
+// coordinator reports that error later.
 func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleStatistics) (err error) {
 	j, train := *s.Job, *s.Train
 	if !s.SuitsLoss() {
@@ -26,7 +27,13 @@ func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleSt
 			return err
 		}
 	}
-	found.Additive, err = Search(ctx, &Sample{Plan: p, Rows: sample.Rows, Spans: s.Transform.Spans(), Raw: sample.Raw})
+	own := &Sample{Plan: p, Rows: sample.Rows, Spans: s.Transform.Spans(), Raw: sample.Raw}
+	earlier, err := feature.UnpackEarlier(j.Data.Earlier)
+	if earlier != nil {
+		found.Additive, err = Continue(ctx, own, earlier, s.Transform)
+	} else if err == nil {
+		found.Additive, err = Search(ctx, own)
+	}
 	return err
 }
 

@@ -12,6 +12,7 @@ import (
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/scaling"
 	"parley/internal/rows/batch"
 )
 
@@ -70,6 +71,7 @@ type problem struct {
 	pooled         bool        // the penalties of the groups are estimated, and needsPooling holds
 	lineColumns    [][]float64 // a column of ones for the bias, then each curve's line at each row
 	folds          []uint8
+	scaling        *scaling.Scaling
 	times          []*feature.Span // the time features that get a forecast
 	loss           objective.Function
 	measure        objective.Function // loss without smoothing, by which fits are compared
@@ -147,15 +149,21 @@ func (s *Sample) exceededLimit() string {
 // problem prepares the sample for the search. It returns nil if there is nothing to choose: no feature can have a curve
 // or be in a pair, and one penalty will do for all.
 func (s *Sample) problem() *problem {
-	j := *s.Plan.Job
 	b, times := s.chooseAxes()
 	if len(b.Terms) == 0 && len(b.Axes) < 2 && !needsPooling(b.Groups) {
 		return nil
 	}
+	return s.problemOf(b, times)
+}
+
+// problemOf prepares the sample for a search with the axes of b, and sets their shares.
+func (s *Sample) problemOf(b *basis.Basis, times []*feature.Span) *problem {
+	j := *s.Plan.Job
 	j.Model.Basis = b
 	scaling, loss := s.Plan.For(&j).Scaling, j.Model.RowLoss()
 	rows := scaling.Rows().Apply(s.weighted())
 	p := &problem{design: new(design), times: times, null: scaling.Offsets, leastDispersion: 1e-12, likelihood: !loss.Margins && loss.Labels.AreClasses()}
+	p.scaling = scaling
 	if split := j.Data.Split; split != nil {
 		p.forecastsSplit = slices.ContainsFunc(times, func(t *feature.Span) bool { return t.Time && t.Column == split.Time })
 	}

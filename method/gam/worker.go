@@ -29,6 +29,7 @@ type workers struct {
 	single  objective.Function // the loss of a model with one output; nil if classes is set
 	classes *softmax.Model
 	point   []float32
+	prior   []float64   // the parameters of the earlier model in a warm start, and otherwise nil
 	cells   [][]float64 // the cell coefficients at point, by output and term; nil for unused terms
 	blocks  sync.Map    // maps each param.Worker to its []block, unless the host has coded blocks
 	passes  sync.Pool   // of *pass, for their memory
@@ -114,6 +115,11 @@ func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 	if w.Round == 0 && !decodeStart(w.point, w.Plan.Train.Additive.Start) {
 		return false, param.Errorf(param.Invalid, "the starting point does not suit the terms of the additive model")
 	}
+	if w.Plan.Job.Model.Init != "" && w.prior == nil {
+		start := make([]float32, n)
+		decodeStart(start, w.Plan.Train.Additive.Start) // round 0 has checked it
+		w.prior = linalg.Doubles(start)
+	}
 	w.beginRound()
 	return ended, nil
 }
@@ -123,7 +129,8 @@ func (w *workers) beginRound() {
 	w.sends = w.sectionsOf(w.Round)
 	for at := range w.cells {
 		k, term := at/len(w.shapes), at%len(w.shapes)
-		if term >= len(w.lines) && w.Terms[term].Penalties[k] <= 0 {
+		forecastsRows := w.prior != nil && w.axis(term).Forecast // new rows may be later than those of the earlier model
+		if term >= len(w.lines) && w.Terms[term].Penalties[k] <= 0 && !forecastsRows {
 			continue
 		}
 		own, s := w.point[k*w.each:], w.shapes[term]
@@ -296,6 +303,10 @@ func (p *pass) contribution(worker param.Worker) *trainer.Contribution {
 			}
 		}
 	}
+	rowLoss := p.loss
+	if worker == 0 && p.prior != nil {
+		p.loss += p.recenter(p.gradient, linalg.Doubles(p.point), p.prior)
+	}
 	gradientEnd, startEnd, end := p.ends(p.Round)
 	part := p.parts.Get(end + 2*p.fields().Len())[:end] // with room for the totals
 	linalg.Round(part[:gradientEnd], p.gradient[:gradientEnd])
@@ -310,11 +321,11 @@ func (p *pass) contribution(worker param.Worker) *trainer.Contribution {
 	if !(linalg.SumSquares(part) < largest*largest && math.Abs(p.loss) < trainer.OverflowLoss) {
 		clear(part[:gradientEnd])
 		clear(part[startEnd:])
-		p.loss = trainer.OverflowLoss
+		p.loss, rowLoss = trainer.OverflowLoss, trainer.OverflowLoss
 	}
 	part = p.fields().Append(part)
 	return &trainer.Contribution{Parts: [][]float32{part}, Scalars: p.fields().Len(), Rows: p.trained, Pool: &p.parts,
-		Loss: min(trainer.OverflowLoss, p.Plan.Scaling.RawLoss(p.loss))}
+		Loss: min(trainer.OverflowLoss, p.Plan.Scaling.RawLoss(rowLoss))}
 }
 
 // putHessians writes the Hessians of all outputs to zeroed memory, in the format of layout.hessians.

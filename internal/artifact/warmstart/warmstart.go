@@ -61,6 +61,9 @@ func packEarlier(m *artifact.Model) (string, error) {
 	if err != nil || len(packed) <= job.MaxEarlier {
 		return packed, err
 	}
+	if e.Additive != nil {
+		return "", param.Errorf(param.Invalid, "the additive model is too large to send with a job: train anew on all rows")
+	}
 	e.Transform, e.Words, e.Omitted = nil, nil, true
 	return e.Pack()
 }
@@ -75,6 +78,10 @@ func adopt(m *artifact.Model, j *job.Job) error {
 	var earlier job.Job
 	if err := json.Unmarshal(m.Job, &earlier); err != nil {
 		return param.Errorf(param.Corrupt, "the job of %s: %w", name, err)
+	}
+	if m.IsAdditive() && !j.Additive() {
+		return param.Errorf(param.Invalid, "%s is an additive model, with curves: set model.gam to true, or use another "+
+			"model", name)
 	}
 	j.ContinueModel(&earlier.Model)
 	if j.Model.OpenLoss != nil {
