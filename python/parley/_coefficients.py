@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ._inputs import input_columns
 from ._model import Model
 
 
@@ -39,7 +40,7 @@ def coefficients(model: Model, columns: Sequence[str]) -> Coefficients:
             "hashed features share their weights, so columns have no coefficients: see model_.arrays()"
         )
     factor, offset = _standardization(model._transform, names)
-    used = _used(model._inputs.recipe) | set(model._inputs.texts)
+    used = input_columns(model._inputs.recipe) | set(model._inputs.texts)
     if (column := model._inputs.recipe.get("offset")) and column not in used:
         names[-1], used = column, used | {column}  # with the coefficient 1
     return _by_columns(Coefficients(weights * factor, bias + weights @ offset, names), columns, used)
@@ -62,12 +63,6 @@ def _standardization(transform: Mapping[str, Any], names: list[str]) -> tuple[ND
             factor[at] = offset[at] = 0
         at += 1
     return factor, offset
-
-
-def _used(recipe: Mapping[str, Any]) -> set[str]:
-    """Return the input columns of all features except text terms."""
-    parts = [part for feature in recipe.get("features", []) for part in [feature, *feature.get("parts", [])]]
-    return {part["column"] for part in parts if "column" in part}
 
 
 def _by_columns(found: Coefficients, columns: Sequence[str], used: set[str]) -> Coefficients:

@@ -1,6 +1,7 @@
 """Converts rows in memory to the form that a model reads."""
 
 import os
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -9,7 +10,7 @@ from typing import Any
 import pyarrow as pa
 
 from ._errors import InputError
-from ._matrix import Matrix, column_names
+from ._matrix import Matrix
 from ._predictor import MAX_BYTES, MAX_ROWS
 from ._scratch import StrPath
 from ._table import column_of, is_documents, is_table, size_of, table_of, write_table
@@ -59,9 +60,8 @@ class Inputs:
         named = self.recipe.get("text", [])
         #: The text columns.
         self.texts: list[str] = [named] if isinstance(named, str) else list(named)
-        columns = [feature.get("column") for feature in self.recipe.get("features", [])]
-        # The width of the matrix with missing values that the training table stood for, or 0.
-        self._width = len(columns) if columns == column_names(len(columns)) and not self.texts else 0
+        # The width of the matrix that the training table stood for, or 0.
+        self._width = 0 if self.texts else _width_of(self.recipe)
 
     def convert(self, rows: Any) -> Rows | StrPath:
         """Validate rows in memory. A path is returned as it is."""
@@ -78,7 +78,10 @@ class Inputs:
             return pa.table({self.texts[0]: column_of(self.texts[0], rows)})
         if not self._width:
             raise InputError("the model matches columns by name: pass a data frame, an Arrow table, a dict or a path")
-        return _checked(Matrix.of(rows, allow_nan=True), self._width).table()
+        matrix = Matrix.of(rows, allow_nan=True)
+        drafted = self._info["job"].get("selection") or self._info["job"]["data"].get("refit")
+        # A draft may have left the last columns out of the features.
+        return _checked(matrix, max(self._width, matrix.values.shape[1]) if drafted else self._width).table()
 
     def _matrix(self, rows: Any) -> Matrix:
         data = self._info["job"]["data"]
@@ -87,6 +90,18 @@ class Inputs:
         if is_table(rows):
             raise InputError("the model's columns have no names: pass a matrix with the columns in training order")
         return _checked(Matrix.of(rows), self._info["columns"])
+
+
+def _width_of(recipe: Mapping[str, Any]) -> int:
+    """Return the width of the narrowest matrix that has all columns of a model, or 0 unless they are named like x7."""
+    found = [re.fullmatch(r"x(0|[1-9][0-9]{0,6})", name) for name in input_columns(recipe)]
+    return max(int(match[1]) + 1 for match in found if match) if found and all(found) else 0
+
+
+def input_columns(recipe: Mapping[str, Any]) -> set[str]:
+    """Return the input columns of all features except text terms."""
+    parts = [part for feature in recipe.get("features", []) for part in [feature, *feature.get("parts", [])]]
+    return {part["column"] for part in parts if "column" in part}
 
 
 def _checked(matrix: Matrix, columns: int) -> Matrix:

@@ -10,7 +10,7 @@ from sklearn.base import is_classifier
 from sklearn.utils import assert_all_finite, check_consistent_length, column_or_1d
 
 from ._coefficients import Coefficients, coefficients
-from ._errors import InputError
+from ._errors import InputError, warn
 from ._estimator import Estimator
 from ._evaluation import Target
 from ._importance import Importances
@@ -77,7 +77,8 @@ class Supervised(Estimator):
         return values
 
     def _coefficients(self) -> Coefficients:
-        return coefficients(self.model_, list(self._contents))
+        columns = column_names(self.n_features_in_) if self._drafts_matrix() else list(self._contents)
+        return coefficients(self.model_, columns)
 
     def _labelled(
         self, X: Any, y: Any, sample_weight: Any, weight: Any, more: Mapping[str, Any] | None = None
@@ -109,7 +110,11 @@ class Supervised(Estimator):
             keys["data.train"], y = rows.drop_columns(y), rows[y].to_pylist()
         y = _checked_labels(y)
         check_consistent_length(rows.values if isinstance(rows, Matrix) else rows, y)
-        if self._has_missing_values():
+        if self._drafts_matrix():
+            keys["data.train"] = rows.table()
+        elif isinstance(rows, Matrix) and self._is_auto():
+            warn("auto compares no models on a sparse matrix, and is linear by default: pass X.toarray() or a kind")
+        elif self._has_missing_values():
             empty = np.isnan(rows.values).all(axis=0)  # A job accepts a constant feature, but not an empty one.
             keys["data.train"] = Matrix(np.where(empty, 0, rows.values) if empty.any() else rows.values).table()
         if weight is not None and not isinstance(weight, str):
@@ -125,8 +130,15 @@ class Supervised(Estimator):
         """Report whether the training data is a matrix with NaN. It is trained as a table, which can hold them."""
         return bool(np.isnan(getattr(self, "_means", 0)).any())
 
+    def _is_auto(self) -> bool:
+        return getattr(self, "kind", None) == AUTO
+
+    def _drafts_matrix(self) -> bool:
+        """Report whether the training data is a dense matrix for the kind auto. It is drafted as a table."""
+        return self._is_auto() and hasattr(self, "_means")
+
     def _trains_matrix_as_table(self) -> bool:
-        return self._has_missing_values()
+        return self._has_missing_values() and not self._is_auto()
 
     def _fit(
         self, keys: dict[str, Any], labels: Any, kind: str, loss: str | None, classes: dict[Any, Any] | None = None

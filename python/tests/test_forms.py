@@ -1,0 +1,85 @@
+"""One table gets the same draft in every form, and its columns the same types with --model and --test."""
+
+import json
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+import scipy.sparse
+from sklearn.datasets import make_circles
+
+import parley
+from parley._table import table_of, write_table
+
+ROWS = 300
+OPTIONS = [[], ["--model=gbdt"], ["--test"], ["--model=linear", "--test"]]
+
+
+def generate(seed, numeric):
+    """Return a table of measurements, counts, codes, a constant and missing values, with the label y."""
+    random = np.random.default_rng(seed)
+    codes = random.integers(25, size=ROWS)
+    X = pd.DataFrame({"x0": random.normal(size=ROWS).round(3), "x1": random.poisson(9, ROWS), "x2": 1000 + 7 * codes})
+    X["x3"] = np.where(random.random(ROWS) < 0.1, np.nan, random.lognormal(size=ROWS).round(2))
+    y = np.sin(2 * X.x0) + X.x1 / 5 + 2 * random.normal(size=25)[codes] + random.normal(size=ROWS) / 2
+    X["x4"] = 1
+    if not numeric:
+        X["city"], X["garden"] = random.choice(["Oslo", "Rome", "Lima"], ROWS), random.random(ROWS) < 0.5
+        X["day"] = pd.Timestamp("2024-01-01") + pd.to_timedelta(np.arange(ROWS), unit="D")
+        y += (X.city == "Oslo") + X.garden
+    return X.assign(y=y.round(3))
+
+
+def types_of(job):
+    kinds = ("numeric", "category", "time")
+    return {feature[kind]: kind for feature in job["data"]["features"] for kind in kinds if kind in feature}
+
+
+def choice_of(job):
+    model = job["model"]
+    return model["kind"], model.get("gam", False), job["data"].get("split"), job["data"]["features"]
+
+
+@pytest.mark.parametrize("numeric", [True, False])
+def test_forms_get_the_same_draft(command, long_run, numeric):
+    writers = {
+        "csv": lambda rows, name: rows.to_csv(name, index=False),
+        "parquet": lambda rows, name: rows.to_parquet(name, index=False),
+        "arrow": lambda rows, name: write_table(Path(name), table_of(rows)),
+    }
+    for seed in range(10 if long_run else 1):
+        table = generate(seed, numeric)
+        want = {"x0": "numeric", "x1": "numeric", "x2": "category", "x3": "numeric"}
+        want |= {} if numeric else {"city": "category", "garden": "category", "day": "time"}
+        for form, write in writers.items():
+            write(table, f"t.{form}")
+            write(table.tail(20), f"test.{form}")
+        for i, options in enumerate(OPTIONS):
+            jobs = []
+            # A short run compares csv with only one of the other files.
+            for form in writers if long_run else ["csv", ["parquet", "arrow"][(i + numeric) % 2]]:
+                flags = [f"--test=test.{form}" if flag == "--test" else flag for flag in options]
+                jobs.append(json.loads(command("train", f"t.{form}", "--label=y", "--dry-run", *flags).stdout))
+            X = table.drop(columns="y")
+            for rows in [X, X.to_numpy()][: 1 + numeric] if "--test" not in options else []:
+                fitted = parley.Regressor("auto", model={"kind": "gbdt"} if options else None).fit(rows, table.y)
+                jobs.append(fitted.model_.info["job"])
+            for job in jobs:
+                assert types_of(job) == want, (seed, options)
+                assert choice_of(job) == choice_of(jobs[0]), (seed, options)
+
+
+def test_auto_on_an_array_is_not_linear():
+    X, y = make_circles(300, noise=0.05, random_state=0)
+    X = np.c_[np.ones(300), X, np.ones(300)]  # The draft leaves the constant columns out.
+    fitted = parley.Classifier("auto").fit(X, y)
+    assert fitted.score(X, y) > 0.9
+    assert fitted.model_.predict_proba(X[:1]) == pytest.approx(fitted.predict_proba(X)[:1])
+    assert fitted.feature_importances_[[0, 3]].tolist() == [0, 0]
+
+
+def test_auto_on_a_sparse_matrix_says_that_it_is_linear(matrix):
+    X, y = matrix
+    with pytest.warns(parley.ParleyWarning, match="sparse matrix"):
+        parley.Regressor("auto").fit(scipy.sparse.csr_matrix(X), y)
