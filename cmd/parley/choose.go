@@ -17,6 +17,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/report/display"
+	"parley/internal/tune"
 	"parley/internal/tune/selection"
 	"parley/predict"
 	"parley/predict/crossval"
@@ -26,6 +27,7 @@ import (
 // chooser chooses among the variants of a draft. It is the selection.Trainer, whose trials read a sample in a file.
 type chooser struct {
 	options   trainOptions
+	survey    *survey.Survey
 	draft     *survey.Draft
 	given     *job.Job
 	overrides []string
@@ -40,14 +42,11 @@ type chooser struct {
 const sampleFile = "sample.csv"
 
 // improve returns the job to train in place of the draft's own job j.
-func (c *chooser) improve(ctx context.Context, j *draftedJob, dataHash string) (*draftedJob, error) {
-	if j.Model.Init != "" {
-		if v := initialVariant(ctx, j.Model.Init); v != nil {
-			return c.load(ctx, *v)
-		}
-		return j, nil
+func (c *chooser) improve(ctx context.Context, j *draftedJob) (*draftedJob, error) {
+	if !c.draft.LeavesModelOpen() {
+		return c.chooseColumns(ctx, j)
 	}
-	chosen, err := c.choose(ctx, j.Job, dataHash)
+	chosen, err := c.choose(ctx, j.Job)
 	if chosen == nil || err != nil {
 		return j, err
 	}
@@ -58,42 +57,57 @@ func (c *chooser) improve(ctx context.Context, j *draftedJob, dataHash string) (
 }
 
 // choose returns the selection for the job of the draft, or nil if that job should be trained as it is.
-func (c *chooser) choose(ctx context.Context, j *job.Job, dataHash string) (*job.Selection, error) {
-	chosen := &job.Selection{Key: fmt.Sprintf("%.16x", sha256.Sum256(append(j.Public().Canonical(), dataHash...)))}
+func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Selection, error) {
+	key := sha256.Sum256(append(j.Public().Canonical(), c.survey.SHA256...))
+	chosen := &job.Selection{Key: fmt.Sprintf("%.16x", key)}
 	if text, err := artifact.ReadJob(j.Output); err == nil && (c.options.resume || c.options.once != "") {
 		if earlier, err := job.Decode(text); err == nil && earlier.Selection != nil && earlier.Selection.Key == chosen.Key {
 			return earlier.Selection, nil // the trials would give the same result again
 		}
 	}
-	c.watch = c.progress.watchDraft("screening the features", firstDraftLine/3)
-	space, sample := c.draft.Variants(j)
-	c.watch.stop()
+	space, sample := c.screen(c.draft.Variants, j)
 	if sample == nil {
 		return nil, nil
 	}
 	space.Tuned, space.GivenSplits = space.Tuned || c.options.tuning, c.sets("model.random_splits")
-	var err error
-	if c.dir, err = os.MkdirTemp("", "parley-trials-"); err == nil {
-		defer os.RemoveAll(c.dir)
-		err = os.WriteFile(filepath.Join(c.dir, sampleFile), sample, 0o600)
-	}
-	if err != nil {
-		return nil, failuref("cannot write the sample for choosing the model (%w): set TMPDIR to another directory, or name a model with --model", err)
-	}
-	defer c.disconnect()
 	c.progress.line("Choosing the model by validation on %d of the training rows. --model skips this.", space.Rows)
-	c.watch = c.progress.watchDraft("choosing the model", nextDraftLine)
-	chosen.Candidates, err = selection.Choose(ctx, space, c)
-	c.watch.stop()
-	if ctx.Err() != nil {
-		return nil, exit(exitInterrupted, errors.New("interrupted while choosing the model: nothing was saved"))
-	} else if err != nil {
+	err := c.onSample(ctx, sample, func() (err error) {
+		chosen.Candidates, err = selection.Choose(ctx, space, c)
+		return err
+	})
+	if err != nil {
 		return nil, err
 	} else if chosen.Candidates == nil {
 		c.progress.line("No candidate could be trained on these rows, so the model is the default for the label.")
 		return nil, nil
 	}
 	return chosen, c.print(chosen.Candidates, space)
+}
+
+// screen returns the variants of a job, and shows that it is looking for them.
+func (c *chooser) screen(variants func(*job.Job) (selection.Space, []byte), j *job.Job) (selection.Space, []byte) {
+	watch := c.progress.watchDraft("screening the features", firstDraftLine/3)
+	defer watch.stop()
+	return variants(j)
+}
+
+// onSample writes the sample to a file, and calls search, which runs the trials.
+func (c *chooser) onSample(ctx context.Context, sample []byte, search func() error) (err error) {
+	if c.dir, err = os.MkdirTemp("", "parley-trials-"); err == nil {
+		defer os.RemoveAll(c.dir)
+		err = os.WriteFile(filepath.Join(c.dir, sampleFile), sample, 0o600)
+	}
+	if err != nil {
+		return failuref("cannot write the sample for choosing the model (%w): set TMPDIR to another directory", err)
+	}
+	defer c.disconnect()
+	c.watch = c.progress.watchDraft("choosing the model", nextDraftLine)
+	err = search()
+	c.watch.stop()
+	if ctx.Err() != nil {
+		return exit(exitInterrupted, errors.New("interrupted while choosing the model: nothing was saved"))
+	}
+	return err
 }
 
 // load returns the job of a variant. The user's overrides take precedence over the variant's settings.
@@ -146,8 +160,12 @@ func (c *chooser) Train(ctx context.Context, v job.Variant, fold int) (fit selec
 	if err == nil {
 		fit, err = validate(ctx, j.Job, report)
 	}
-	if err != nil {
+	switch {
+	case tune.IsRepeatable(err):
 		fit.Error = strings.ReplaceAll(err.Error(), j.Data.Train.Path, "the sample")
+	case err != nil:
+		return fit, failuref("no model was chosen, since the trial of %s has failed for a reason outside the data: %w",
+			selection.Name(v), err)
 	}
 	return fit, ctx.Err()
 }
@@ -212,23 +230,4 @@ func (c *chooser) print(candidates []job.Candidate, space selection.Space) error
 		c.progress.line("Trees get a head start, because they gain more from the rows beyond this sample.")
 	}
 	return err
-}
-
-// initialVariant returns the variant of the model that model.init names, which a warm start has to continue. It returns
-// nil if the draft needs no change. The job reports a model that cannot be opened.
-func initialVariant(ctx context.Context, path string) *job.Variant {
-	dir, end, err := localModel(ctx, path)
-	if err != nil {
-		return nil
-	}
-	defer end()
-	m, err := artifact.Open(dir)
-	if err != nil {
-		return nil
-	}
-	earlier, err := m.MadeBy()
-	if err != nil {
-		return nil
-	}
-	return survey.VariantOf(earlier)
 }

@@ -106,7 +106,21 @@ func finishedReport(ctx context.Context, j *job.Job) (report *artifact.Report, u
 			return nil, false, cmp.Or(err, another("other test data"))
 		}
 	}
-	return report, false, nil
+	return report, false, verifyFinished(ctx, j.Output)
+}
+
+// verifyFinished checks all files of the model in an output against their hashes. A remote model is downloaded for that.
+func verifyFinished(ctx context.Context, output string) error {
+	dir, end, err := localModel(ctx, output)
+	if err != nil {
+		return failuref("cannot verify the finished model in %s: %w", job.Shown(output), err)
+	}
+	defer end()
+	if _, err := artifact.Verify(dir); err != nil {
+		return failuref("the job has finished in %s, but its model is damaged, so train it again with --force: %s",
+			job.Shown(output), strings.ReplaceAll(err.Error(), dir+string(filepath.Separator), ""))
+	}
+	return nil
 }
 
 // localResults returns a directory with the results in an output. Of an output at a URL it has only the descriptions.

@@ -20,7 +20,6 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
-	"parley/internal/job/kind"
 	"parley/internal/storage/checkpoint"
 	"parley/node"
 	"parley/node/client"
@@ -114,17 +113,8 @@ which parley resume continues.`,
 		ValidArgsFunction: completeTrain,
 	}
 	f := c.Flags()
-	kinds := kind.Names(kind.All)
-	f.StringVar(&o.draft.label, "label", "", "with DATA: the `column` to predict")
-	f.StringVar(&o.draft.model, "model", "", "with DATA: the `kind` of model: "+strings.Join(kinds, ", ")+
-		", or gam for an additive model (default: for a table, validation chooses between gam and gbdt)")
-	f.StringVar(&o.draft.task, "task", "", "with DATA: whether the labels are for classification or regression (default: guessed from the labels)")
-	f.BoolVar(&o.draft.allRows, "all-rows", false, "with DATA: "+allRowsUsage)
-	completeFlag(c, "task", oneOf("classification", "regression"))
+	o.addDraftFlags(c)
 	f.StringVar(&o.test, "test", "", "measure the model on this `file` in place of a holdout; short for data.test=FILE")
-	f.StringArrayVar(&o.ignore, "ignore", nil, "leave this `column` out of the features; short for data.read.COLUMN=ignore, and may be repeated")
-	completeFlag(c, "ignore", cobra.NoFileCompletions)
-	completeFlag(c, "model", oneOf(kinds...))
 	o.clusterOptions.addFlags(c, "run the job")
 	f.BoolVar(&o.resume, "resume", false, "continue from the output's checkpoint if there is one, succeed at once if this job has finished there, and otherwise start. It is the default with --cluster "+schedulerCluster)
 	f.StringVar(&o.once, "once", "", "with --cluster: a `name` that makes the submission idempotent. Repeating the command with the same name follows the existing job, or resumes it if it failed or was stopped")
@@ -153,7 +143,7 @@ func (o *trainOptions) flagOverrides() (overrides []string) {
 		overrides = append(overrides, "data.holdout=null", "data.fold=null", "data.test.path="+strconv.Quote(path))
 	}
 	for _, column := range o.ignore {
-		overrides = append(overrides, "data.read."+column+"=ignore")
+		overrides = append(overrides, job.ReadOverride(column, "ignore"))
 	}
 	return overrides
 }
@@ -163,7 +153,7 @@ func (o *trainOptions) outputOf(ctx context.Context, args []string) (string, err
 	var j *job.Job
 	var err error
 	if draft := o.draft; draft.isData(args[0], args[1:]) {
-		overrides := draft.expandGAM(args[1:])
+		overrides := draft.expand(args[1:])
 		j, err = draft.given(args[0], overrides)
 	} else {
 		j, err = job.Load(args[0], args[1:], formatDetector(ctx))

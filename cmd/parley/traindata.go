@@ -18,14 +18,6 @@ import (
 	"parley/node/client"
 )
 
-// draftFlags are the flags with which parley train takes data in place of a job file.
-type draftFlags struct {
-	label, model, task string
-	allRows            bool
-}
-
-const allRowsUsage = "draft the job from all rows (default: from a sample, beyond a million rows or fewer wide ones)"
-
 // rejectedInput is the error of a job that has failed on its data or its settings, before it began to train.
 type rejectedInput struct{ error }
 
@@ -33,33 +25,9 @@ type rejectedInput struct{ error }
 // so drafts the same job again.
 const redraftMark = "# The job that was drafted from a sample did not fit all rows.\n"
 
-// isData reports whether the argument of parley train names data. A valid job file is never data, whatever its name.
-func (f draftFlags) isData(path string, overrides []string) bool {
-	extension := strings.ToLower(filepath.Ext(path))
-	if extension == ".yaml" || extension == ".yml" {
-		return false
-	}
-	likely := f != draftFlags{} || job.FormatOf(path) != "" && extension != ".json" ||
-		slices.Contains([]string{".gz", ".zst", ".bz2", ".dat"}, extension)
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a pipe must not be read twice
-		return likely || err == nil && info.IsDir()
-	}
-	_, err := job.Load(path, overrides)
-	return likely && err != nil
-}
-
-// expandGAM turns --model gam into an override, since gam is an option of the linear kinds.
-func (f *draftFlags) expandGAM(overrides []string) []string {
-	if f.model != "gam" {
-		return overrides
-	}
-	f.model = ""
-	return append(overrides, "model.gam=true")
-}
-
 // trainOnData drafts a job for a dataset, saves it in its output, and runs it.
 func trainOnData(ctx context.Context, o trainOptions, path string, overrides []string) error {
-	overrides = o.draft.expandGAM(overrides)
+	overrides = o.draft.expand(overrides)
 	given, err := o.draft.given(path, overrides)
 	if err != nil {
 		return err
@@ -170,8 +138,7 @@ func mayMeanDocuments(given *job.Job, overrides []string) bool {
 		return false
 	}
 	label := given.Data.Label.Column
-	topics := given.Model.Kind != "" && !given.Model.About().Supervised() && !given.Model.About().IDsOnly
-	return (label == "folder" || topics) && job.HoldsDocumentsWith(given.Data.Train.Path, cmp.Or(label, "text"))
+	return (label == "folder" || findsTopics(given)) && job.HoldsDocumentsWith(given.Data.Train.Path, cmp.Or(label, "text"))
 }
 
 // launchDraft runs a drafted job, and saves its text.
@@ -190,40 +157,8 @@ func launchDraft(ctx context.Context, o trainOptions, j *job.Job, text []byte) e
 	return cmp.Or(saveDraft(o.jobFile, text), err)
 }
 
-// given returns the settings of the command line, with the data's format and the output.
-func (f draftFlags) given(path string, overrides []string) (*job.Job, error) {
-	for _, arg := range overrides {
-		if _, err := os.Stat(arg); err == nil && !strings.Contains(filepath.Base(arg), "=") {
-			return nil, usageErrorf("%s is a second dataset: give one directory or a glob in quotes, such as 'days/*.csv', or test on it with data.test=%s",
-				arg, quoted(arg))
-		}
-	}
-	if !slices.Contains([]survey.Task{"", survey.Classification, survey.Regression}, survey.Task(f.task)) {
-		return nil, usageErrorf("--task must be %s or %s, not %s", survey.Classification, survey.Regression, quoted(f.task))
-	}
-	flags := []string{"data.train.path=" + strconv.Quote(path)}
-	if f.model != "" {
-		flags = append(flags, "model.kind="+f.model)
-	}
-	j, err := job.Given(slices.Concat(flags, overrides))
-	if err != nil {
-		return nil, &rewordedError{err, strings.Replace(err.Error(), "override model.kind="+f.model+":", "--model:", 1)}
-	}
-	j.Data.Label = cmp.Or(j.Data.Label, new(job.Label))
-	j.Data.Label.Column = cmp.Or(j.Data.Label.Column, f.label)
-	if f.task != "" && j.Model.Kind != "" && !j.Model.About().OrderOnly {
-		return nil, usageErrorf("--task is for gam, gbdt or a model that Parley chooses: omit it, since the kind %s and its loss decide the task", j.Model.Kind)
-	}
-	if f.label != "" && j.Model.Kind != "" && !j.Model.About().Supervised() {
-		return nil, usageErrorf("%s does not learn from labels: remove --label", j.Model.Kind)
-	}
-	j.Data.Train.Format = cmp.Or(j.Data.Train.Format, job.GuessAt(j.Data.Train.Path))
-	j.Output, err = job.AtHome(cmp.Or(j.Output, filepath.Join("runs", cmp.Or(j.Name, survey.Stem(path)))))
-	return j, err
-}
-
-// checkDraftable rejects data that a saved job could not read again as it is now.
-func checkDraftable(path, output string) error {
+// checkRereadable rejects data that a draft cannot read before the job does.
+func checkRereadable(path string) error {
 	_, command := job.Command(path)
 	info, err := os.Stat(path)
 	switch {
@@ -231,6 +166,14 @@ func checkDraftable(path, output string) error {
 		return usageErrorf("%s needs a job file, as all databases, streams and commands do: see docs/job.md", job.Shown(path))
 	case path == "-" || err == nil && !info.IsDir() && !info.Mode().IsRegular():
 		return usageErrorf("a pipe can be read only once, but a job reads its data several times: copy it to a file and use that")
+	}
+	return nil
+}
+
+// checkDraftable rejects data that a saved job could not read again as it is now.
+func checkDraftable(path, output string) error {
+	if err := checkRereadable(path); err != nil {
+		return err
 	}
 	if _, err := os.Stat(filepath.Join(path, draftFile)); err == nil {
 		return usageErrorf("%s is a directory with a job file: name the data in it, or run parley train %s",
@@ -253,12 +196,24 @@ type draftedJob struct {
 }
 
 func loadDraft(ctx context.Context, draft *survey.Draft, overrides []string) (*draftedJob, error) {
-	j, text, err := job.LoadDraft(draft.Text, overrides, formatDetector(ctx))
+	j, text, err := job.LoadDraft(draft.Text, slices.Concat(overrides, draft.Overrides), formatDetector(ctx))
 	return &draftedJob{Job: j, draft: draft, text: text}, err
 }
 
 // draftJob profiles the data, drafts a job, and lets validation choose what the user has left open.
 func (o trainOptions) draftJob(ctx context.Context, given *job.Job, overrides []string) (*draftedJob, error) {
+	in, err := inherit(ctx, given)
+	if err != nil {
+		return nil, err
+	}
+	if in.overrides != nil {
+		overrides, o.draft.task = slices.Concat(in.overrides, overrides), "" // the model decides the task
+		own := given
+		if given, err = o.draft.given(own.Data.Train.Path, overrides); err != nil {
+			return nil, err
+		}
+		given.Data.Train = own.Data.Train // its format may be a second guess
+	}
 	p := newProgress(os.Stderr)
 	watch := p.watchDraft("sampling", firstDraftLine)
 	s, err := o.draft.profile(ctx, given, watch)
@@ -266,6 +221,7 @@ func (o trainOptions) draftJob(ctx context.Context, given *job.Job, overrides []
 		watch.stop()
 		return nil, err
 	}
+	s.Continue(in.columns)
 	watch.report("choosing the features", 0)
 	j, err := o.draft.firstValid(ctx, s, given, overrides)
 	watch.stop()
@@ -277,8 +233,8 @@ func (o trainOptions) draftJob(ctx context.Context, given *job.Job, overrides []
 			maxGarbage.Store(trialGarbage)
 			defer maxGarbage.Store(defaultGarbage)
 		}
-		c := &chooser{options: o, draft: j.draft, given: given, overrides: overrides, progress: p}
-		j, err = c.improve(ctx, j, s.SHA256)
+		c := &chooser{options: o, survey: s, draft: j.draft, given: given, overrides: overrides, progress: p}
+		j, err = c.improve(ctx, j)
 	}
 	if err != nil {
 		return nil, err
@@ -313,13 +269,31 @@ func (f draftFlags) firstValid(ctx context.Context, s *survey.Survey, given *job
 func (f draftFlags) profile(ctx context.Context, given *job.Job, watch *draftProgress) (*survey.Survey, error) {
 	remote := newRemote()
 	defer remote.Close()
-	t := &given.Data.Train
-	source := datashard.Source{Path: t.Path, Format: t.Format, Columns: t.Columns, Labels: t.Labels, Vocab: t.Vocab,
-		Version: t.Version, AsOf: t.AsOf, Where: t.Where, Select: t.Select}
-	profiler := survey.Profiler{Label: given.Data.Label.Column, Trials: survey.LeavesModelOpen(given),
-		Given: given, Progress: watch.report}
+	options := datashard.Options{Remote: remote, CacheBytes: 64 << 20}
+	hasTrials := given.Model.Init == "" && (given.Model.Kind == "" || given.Model.About().Supervised())
+	profiler := survey.Profiler{Label: given.Data.Label.Column, Trials: hasTrials, Given: given, Progress: watch.report}
 	if !f.allRows {
 		profiler.Limit = survey.DraftLimit
 	}
-	return profiler.Profile(ctx, source, datashard.Options{Remote: remote, CacheBytes: 64 << 20})
+	s, err := profiler.Profile(ctx, sourceOf(&given.Data.Train), options)
+	if test := given.Data.Test; err == nil && test != nil && checkRereadable(test.Path) == nil {
+		source := sourceOf(test)
+		if source.Path, err = job.AtHome(source.Path); err != nil {
+			return nil, err
+		}
+		if own := job.FormatAt(source.Path); source.Format == "" && own != job.FormatAt(s.Path) { // as in a job
+			source.Format = own
+		}
+		source.Format = cmp.Or(source.Format, s.Format)
+		if source.Columns == nil && source.Format == s.Format {
+			source.Columns = given.Data.Train.Columns
+		}
+		err = s.CompareTest(ctx, source, options, given.Data.Split == nil)
+	}
+	return s, err
+}
+
+func sourceOf(t *job.Source) datashard.Source {
+	return datashard.Source{Path: t.Path, Format: t.Format, Columns: t.Columns, Labels: t.Labels, Vocab: t.Vocab,
+		Version: t.Version, AsOf: t.AsOf, Where: t.Where, Select: t.Select}
 }

@@ -7,6 +7,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -39,7 +40,8 @@ func (o trainOptions) startTrials(ctx context.Context, j *job.Job) (r *trialRunn
 	return r, end, nil
 }
 
-// train trains a job without progress output, and returns its report. Without keepsModels, the model is discarded.
+// train trains a job without progress output, and returns its report. Without keepsModels, the model is discarded. The
+// error has the kind of the job's fault, for tune.IsRepeatable.
 func (r *trialRunner) train(ctx context.Context, j *job.Job) (*artifact.Report, error) {
 	if err := r.warm.Apply(j); err != nil {
 		return nil, err
@@ -56,7 +58,7 @@ func (r *trialRunner) train(ctx context.Context, j *job.Job) (*artifact.Report, 
 		return nil, exit(exitFailed, err)
 	}
 	if outcome.GetFault() != nil {
-		return nil, failure(id, outcome)
+		return nil, &param.Error{Kind: param.ErrorKind(outcome.GetFault().GetKind()), Err: failure(id, outcome)}
 	}
 	var report artifact.Report
 	if err := json.Unmarshal(outcome.GetReport(), &report); err != nil {
@@ -64,7 +66,8 @@ func (r *trialRunner) train(ctx context.Context, j *job.Job) (*artifact.Report, 
 	}
 	if r.keepsModels {
 		if _, err := r.client.Fetch(ctx, id, outcome.GetModel(), j.Output, true); err != nil {
-			return nil, failuref("model of job %s: %w", id, err)
+			// The job was valid, even if the error calls its output invalid, so the kind of that error is dropped.
+			return nil, failuref("model of job %s: %v", id, err)
 		}
 	}
 	return &report, r.client.Remove(ctx, id)

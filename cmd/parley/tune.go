@@ -46,8 +46,9 @@ cross-validation (--folds). data.test is not used. The first trial is the unmodi
 baseline. The search uses the results of earlier trials to choose the next one (Bayesian
 optimization), and the same seed tries the same settings. The data is parsed only once.
 
-Exit codes: 0 success; 1 all trials failed; 2 usage error, or an invalid job file or invalid data; 3
-cluster unreachable; 130 interrupted, after writing the best job so far.`,
+Exit codes: 0 success; 1 all trials failed, or a fault such as a full disk ended the search; 2 usage
+error, or an invalid job file or invalid data; 3 cluster unreachable; 130 interrupted, after writing
+the best job so far.`,
 		Example: `  parley tune runs/customers
   parley tune customers.csv --label churned --model gbdt
   parley tune job.yaml model.l2=1e-8..1e-2
@@ -58,9 +59,7 @@ cluster unreachable; 130 interrupted, after writing the best job so far.`,
 	}
 	f := c.Flags()
 	o.train.clusterOptions.addFlags(c, "train")
-	f.StringVar(&o.train.draft.label, "label", "", "with DATA: the `column` to predict")
-	f.BoolVar(&o.train.draft.allRows, "all-rows", false, "with DATA: "+allRowsUsage)
-	f.StringVar(&o.train.draft.model, "model", "", "with DATA: the `kind` of model, as for parley train")
+	o.train.addDraftFlags(c)
 	f.IntVar(&o.search.Trials, "trials", 20, "number of trials besides the unmodified job")
 	f.IntVar(&o.search.Folds, "folds", 0, "number of cross-validation folds; 1 for a single validation split (default: 5 below 10,000 rows, else 1)")
 	f.StringVar(&o.search.Metric, "metric", "", "validation metric to optimize (default: that of the loss, such as logloss or rmse)")
@@ -70,7 +69,7 @@ cluster unreachable; 130 interrupted, after writing the best job so far.`,
 	f.BoolVar(&o.train.json, "json", false, "print only the result, as JSON")
 	o.train.data.addFlags(c, dataDirUsage)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := o.findJob(c.Context(), args[0], args[1:]); err != nil {
+		if err := o.findJob(c.Context(), args[0], append(o.train.flagOverrides(), args[1:]...)); err != nil {
 			return err
 		}
 		o.search.DetectFormat = formatDetector(c.Context())
@@ -138,18 +137,22 @@ func (o *tuneOptions) run(ctx context.Context, t *tune.Tuner) error {
 	if errors.As(err, new(rejectedInput)) {
 		return fmt.Errorf("%w%s", err, sampleHint(o.search.Path))
 	} else if err != nil {
-		return o.interrupted(t, err)
+		return o.endedEarly(ctx, t, err)
 	}
 	return o.finish(t, table)
 }
 
-// interrupted writes the best job so far, if there is one, after the search has ended early.
-func (o *tuneOptions) interrupted(t *tune.Tuner, cause error) error {
+// endedEarly writes the best job so far, if there is one, after an interrupt or a fault has ended the search.
+func (o *tuneOptions) endedEarly(ctx context.Context, t *tune.Tuner, cause error) error {
 	if t.Best() == nil {
 		return cause
 	}
 	if err := o.writeBest(t); err != nil {
 		return errors.Join(cause, err)
+	}
+	if ctx.Err() == nil {
+		return failuref("the search has ended after %d trials, and the best job so far is in %s: %w",
+			len(t.Trials()), o.out, cause)
 	}
 	return exit(exitInterrupted, fmt.Errorf("interrupted after %d trials: the best job so far is in %s", len(t.Trials()), o.out))
 }

@@ -31,7 +31,7 @@ func (o *tuneOptions) findJob(ctx context.Context, path string, args []string) e
 		return o.draftJob(ctx, path, fixed)
 	}
 	if o.train.draft != (draftFlags{}) {
-		return usageErrorf("%s is a job, but --all-rows, --label and --model are for data: "+
+		return usageErrorf("%s is a job, but --all-rows, --label, --task and --model are for data: "+
 			"use data.label=COLUMN and model.kind=KIND", path)
 	}
 	return nil
@@ -39,7 +39,7 @@ func (o *tuneOptions) findJob(ctx context.Context, path string, args []string) e
 
 // draftJob drafts the job for a dataset as parley train does, but in an output directory that has no model.
 func (o *tuneOptions) draftJob(ctx context.Context, path string, overrides []string) error {
-	overrides = o.train.draft.expandGAM(overrides)
+	overrides = o.train.draft.expand(overrides)
 	given, err := o.train.draft.given(path, overrides)
 	if err != nil {
 		return err

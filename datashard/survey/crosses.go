@@ -52,9 +52,8 @@ type screening struct {
 	chosen             []*grouping
 }
 
-// propose sets the titles, the codes and the crosses that are worth a trial.
-func (d *jobDraft) propose(space *selection.Space, all *trialSample) {
-	var codes []string
+// propose sets the titles and the codes that are worth a trial and, with crosses, the crosses too.
+func (d *jobDraft) propose(space *selection.Space, all *trialSample, crosses bool) {
 	t := &trialSample{survey: d.survey, rows: pick(all.rows, shuffled(len(all.rows))[:min(len(all.rows), screenedRows)])}
 	s := d.newScreening(t.column(d.survey.Label.Column))
 	var singles []*grouping
@@ -64,7 +63,7 @@ func (d *jobDraft) propose(space *selection.Space, all *trialSample) {
 		}
 		g := s.single(c, t.column(c.Name), d.given.Data.Read[c.Name] == "category")
 		if singles = append(singles, g); g.columns != nil && c.isNumeric() && d.given.Data.Read[c.Name] == "" {
-			codes = append(codes, c.Name)
+			space.Codes, space.MayBeTimes = append(space.Codes, c.Name), space.MayBeTimes || c.mayCountTime()
 		}
 	}
 	slices.SortStableFunc(singles, func(a, b *grouping) int { return cmp.Compare(b.gain, a.gain) })
@@ -78,10 +77,10 @@ func (d *jobDraft) propose(space *selection.Space, all *trialSample) {
 			space.Titles = append(space.Titles, title)
 		}
 	}
-	if d.canListFeatures() {
+	if crosses && d.canListFeatures() {
 		singles = slices.DeleteFunc(singles, func(g *grouping) bool { return g.columns == nil })
 		growth := all.scale * float64(len(all.rows)) / float64(len(t.rows))
-		space.Codes, space.Crosses = codes, s.crosses(singles[:min(len(singles), crossedColumns)], int(mostCombinations/growth))
+		space.Crosses = s.crosses(singles[:min(len(singles), crossedColumns)], int(mostCombinations/growth))
 	}
 }
 
@@ -109,10 +108,23 @@ func (d *jobDraft) newScreening(label sampledColumn) *screening {
 	return s
 }
 
+// leastCodes is the number of distinct integers below which a model learns each one's effect as a number too.
+const leastCodes = 12
+
+func (c *Column) mayBeCodes() bool {
+	return c.Type == Integer && c.unit == "" && c.Distinct >= leastCodes
+}
+
+// mayCountTime reports whether a column of integers is named like a period, or holds years.
+func (c *Column) mayCountTime() bool {
+	periods := strings.Fields("t time date year yr quarter month week day period step")
+	return c.hasWord(periods) || c.Numbers.Min > 1800 && c.Numbers.Max < 2100
+}
+
 // single returns the grouping by a column's values, or by bins if it is numeric. Integers are taken for codes if their
 // values say much more about the label than their order does.
 func (s *screening) single(c *Column, values sampledColumn, isCategory bool) *grouping {
-	const mostBins, valuesPerBin, leastCodes = 16, 4, 12
+	const mostBins, valuesPerBin = 16, 4
 	byValue := func() *grouping {
 		return groupBy(s, []string{c.Name}, func(row int) string { return values.cells[row] })
 	}
@@ -129,7 +141,7 @@ func (s *screening) single(c *Column, values sampledColumn, isCategory bool) *gr
 		}
 		return int(ranks[row]) * bins / len(ranks)
 	})
-	if c.Type == Integer && c.unit == "" {
+	if c.mayBeCodes() {
 		if exact := byValue(); exact.gain > 2*binned.gain && s.isPromising(exact) {
 			return exact
 		}

@@ -150,6 +150,8 @@ func (d *jobDraft) write() {
 		if d.supervised() && (share > negligibleHoldout || d.given.Data.Holdout > 0) {
 			d.line("  refit: true   # after that, the saved model is trained on all rows")
 		}
+	}
+	if d.validates() {
 		d.split()
 	}
 	if bad := d.allowedBadRows(); bad > 0 {
@@ -166,6 +168,12 @@ func (d *jobDraft) write() {
 		d.unsupervised()
 	}
 	d.line("output: %s", scalar(cmp.Or(d.given.Output, "runs/"+name)))
+}
+
+// validates reports whether the job has a holdout, or test data in its place. With either, the draft decides how the
+// training rows are split to choose the model.
+func (d *jobDraft) validates() bool {
+	return d.holdout() > 0 || d.given.Data.Test != nil && d.supervised() && d.survey.Sparse == nil
 }
 
 // holdout returns the share of the rows that is held out.

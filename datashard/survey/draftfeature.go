@@ -14,7 +14,7 @@ import (
 // features writes data.features and data.text. Excluded columns appear as comments, with the reason.
 func (d *jobDraft) features() {
 	d.documents()
-	if d.given.Data.Read != nil && (d.variant == nil || !d.canListFeatures()) {
+	if !d.canListFeatures() {
 		d.inferredFeatures()
 		return
 	}
@@ -98,6 +98,9 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 	switch read := d.given.Data.Read[c.Name]; {
 	case read == "ignore":
 		return "", "data.read ignores it"
+	case d.survey.continued != nil && read == "" && !slices.Contains(d.survey.continued, c.Name):
+		return "", "the model of model.init does not use it"
+	case d.survey.continued != nil: // the new rows do not decide, although they may be too few to vary
 	case read == "category", d.variant != nil && slices.Contains(d.variant.Codes, c.Name):
 	case d.ratings != nil && (c == d.ratings.user || c == d.ratings.item): // categories, whatever they look like
 	case c.isUnreadable():
@@ -111,6 +114,8 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 	case d.variant != nil && c.Type == Text && 10*c.Distinct <= 9*c.Values: // texts that recur are categories too
 	case d.trees && c.Type == Text:
 		return "", "trees cannot split text"
+	case d.variant != nil && c.Type == Text && !d.choosesWords():
+		return "", "it is text, but not in data.text.field"
 	case d.variant != nil && c.Type == Text:
 		return "", "its words have not helped in validation"
 	case c.isID(), d.direct && c.isRowNumber():

@@ -1,15 +1,18 @@
 package survey
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math"
+	"os"
 	"slices"
 	"strings"
 
 	"parley/internal/job"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
+	"parley/internal/storage/datafile"
 )
 
 // TableModel is the model that a draft gives a table if neither the user nor validation chooses one.
@@ -36,7 +39,9 @@ const (
 type Draft struct {
 	Text  []byte
 	Notes []string // the guesses that the user must be told about
-	draft *jobDraft
+	// Overrides belong to Text, and follow those of the user, which may replace all of data.read.
+	Overrides []string
+	draft     *jobDraft
 }
 
 // DraftFor is like Survey.Draft. The draft is made to fit the settings in given, which the caller then applies to the text.
@@ -55,8 +60,11 @@ func (s *Survey) DraftFor(given *job.Job, task Task, model TableModel) (*Draft, 
 	if err := d.prepare(); err != nil {
 		return nil, err
 	}
+	if file := s.queryFile(); file != "" && ranks(given) {
+		return nil, param.Errorf(param.Invalid, "%s is not read: %s", file, queryAdvice)
+	}
 	if d.supervised() {
-		if l := s.Label; task == Regression && l.Values.Numbers == nil && !d.mapsLabel() {
+		if l := s.Label; task == Regression && l.Values.Numbers == nil && !d.mapsLabel() && !d.ranksClicks() {
 			if ranks(given) {
 				return nil, param.Errorf(param.Invalid, "a ranking needs numeric grades, but the label %s has %s: give each a grade with data.label.map",
 					quoted(l.Column), balance(l.Values))
@@ -75,6 +83,27 @@ func ranks(given *job.Job) bool {
 	return given.Data.Group != "" || objective.Of(string(given.Model.Loss)).Ranks
 }
 
+const queryAdvice = "give each row the number of its query after the label, such as qid:7 (see docs/ranking.md)"
+
+// queryFile returns the file beside libsvm data in which LightGBM keeps the sizes of the groups, or "".
+func (s *Survey) queryFile() string {
+	if _, err := os.Stat(s.Path + ".query"); err != nil || s.Format != "libsvm" {
+		return ""
+	}
+	if bytes.Contains(datafile.Head(s.Path), []byte("qid:")) {
+		return ""
+	}
+	return s.Path + ".query"
+}
+
+// ranksClicks reports whether the grades of a ranking are two names, such as true and false, of which one is known to
+// be the relevant one.
+func (d *jobDraft) ranksClicks() bool {
+	c := d.survey.Label.Values
+	isPositive := func(v ValueCount) bool { return slices.Contains(positives, strings.ToLower(v.Text)) }
+	return ranks(d.given) && c.Numbers == nil && c.Distinct == 2 && isPositive(c.Top[0]) != isPositive(c.Top[1])
+}
+
 // asRanking adds the settings that a ranking implies, so that a draft guesses no others.
 func asRanking(given job.Job) *job.Job {
 	given.Model.Kind, given.Model.Loss = cmp.Or(given.Model.Kind, "gbdt"), "lambdarank"
@@ -85,7 +114,13 @@ func asRanking(given job.Job) *job.Job {
 func (d *jobDraft) finish() *Draft {
 	d.text = nil
 	d.write()
-	return &Draft{Text: d.text, Notes: d.notes(), draft: d}
+	x := &Draft{Text: d.text, Notes: d.notes(), draft: d}
+	if d.variant != nil && !d.canListFeatures() {
+		for _, name := range d.variant.Codes {
+			x.Overrides = append(x.Overrides, job.ReadOverride(name, "category"))
+		}
+	}
+	return x
 }
 
 func (d *jobDraft) supervised() bool {
@@ -102,11 +137,14 @@ func (d *jobDraft) givenFields() []string {
 	if t := d.given.Data.Text; t != nil && t.Field != nil {
 		return t.Field
 	}
-	if d.direct && d.survey.Format == job.Documents {
+	if d.direct && (d.survey.Format == job.Documents || d.survey.Format == "text") {
 		return []string{"text"}
 	}
 	return nil
 }
+
+// Continue makes the drafts those of a warm start from a model that reads the given columns.
+func (s *Survey) Continue(columns []string) { s.continued = columns }
 
 // isTaken reports whether the given settings keep a column from being a feature.
 func (d *jobDraft) isTaken(name string) bool {
@@ -123,7 +161,10 @@ func (d *jobDraft) followGiven() {
 	g, c, k := &d.goal, d.survey.Label.Values, d.given.Model.About()
 	switch {
 	case ranks(d.given):
-		g.kind, g.why, g.option = string(d.given.Model.Loss), "ranking: the labels are grades within each group", ""
+		g.kind, g.why = string(d.given.Model.Loss), "ranking: the labels are grades within each group"
+		if !d.ranksClicks() || d.mapsLabel() {
+			g.option = ""
+		}
 	case d.task == Regression && d.given.Data.Exposure == nil:
 		if g.kind != "poisson" {
 			g.kind, g.why, g.option = "linear", "regression: the label is numeric", ""
@@ -136,6 +177,9 @@ func (d *jobDraft) followGiven() {
 		g.kind, g.why, g.option = "softmax", "multiclass classification: each value is a class", ""
 	case g.needsNoMap(d.given):
 		g.option = "" // so that the classes keep their names
+	}
+	if d.given.Model.Init != "" { // the classes are those of the model, whichever of them the new rows have
+		g.option = ""
 	}
 	if k.Name != "" && !d.trees {
 		g.kind, g.why = k.Name, "for "+k.For
@@ -167,7 +211,11 @@ func (c *Column) isClassCode() bool {
 // inferredFeatures writes a data.features that only lists the ignored columns. The others keep their inferred types,
 // which data.read can only override for columns that are not listed.
 func (d *jobDraft) inferredFeatures() {
-	d.readings(false)
+	if d.survey.continued == nil {
+		d.readings(false)
+	} else {
+		d.line("  # The columns keep the notations and the features that they have in the model of model.init.")
+	}
 	d.line("  features:   # all other columns are features")
 	d.line("    - {ignore: %s}   # the label", scalar(d.survey.Label.Column))
 	for _, c := range d.inputs {
@@ -179,7 +227,7 @@ func (d *jobDraft) inferredFeatures() {
 
 // unsupervised writes the text columns and the model of a job without labels.
 func (d *jobDraft) unsupervised() {
-	if len(d.texts) > 0 {
+	if len(d.texts) > 0 && d.survey.Format != "text" { // its lines are the documents
 		d.line("  text: {field: %s}   # stop words, and very rare and very common terms, are left out", d.textField())
 	}
 	d.line("model: {kind: %s, topics: %d}   # more topics are more specific", d.given.Model.Kind, d.topics())
@@ -211,6 +259,9 @@ func (d *jobDraft) notes() (notes []string) {
 		note("The job is drafted from a sample of the about %s rows. --all-rows reads them all for that.",
 			thousands(roundCount(d.survey.Rows)))
 	}
+	if file := d.survey.queryFile(); file != "" {
+		note("%s is not read. To rank the rows, %s.", file, queryAdvice)
+	}
 	if d.events != nil {
 		return append(notes, d.events.notes(&d.given.Data)...)
 	}
@@ -232,13 +283,18 @@ func (d *jobDraft) notes() (notes []string) {
 	if d.weight != nil {
 		note("Column %s is taken for the weight of each row, so it is not a feature.", d.weight.Name)
 	}
+	if v := d.variant; v != nil && v.Codes != nil {
+		note("The values of %s are taken for codes, and so for categories. If they are quantities, add %s.",
+			strings.Join(v.Codes, ", "), job.ReadOverride(v.Codes[0], "number"))
+	}
 	if d.groups.column != nil {
 		note("%s", d.groups.note())
 	}
-	if c := d.splitTime(); c != nil && d.given.Data.Test != nil {
-		note("Validation uses random rows, although column %s dates them. If the test rows are later ones, add data.split.time=%s.", c.Name, scalar(c.Name))
+	if c := d.splitTime(); c != nil && d.validates() {
+		note("Validation uses the latest rows by column %s, as for a forecast. To predict rows of the same period, "+
+			"add data.split=null.", c.Name)
 	}
-	if d.holdout() == 0 && d.given.Data.Test == nil {
+	if !d.validates() {
 		note("There are too few rows to hold some out, so the metrics are too optimistic.")
 	}
 	return slices.Concat(notes, d.exclusions(), d.unreadNotations())

@@ -80,18 +80,20 @@ func (c *Column) isCount(exposed bool) bool {
 // assign gives each column one role: label, exposure, weight, text, or input of a feature.
 func (d *jobDraft) assign() {
 	s, fields := d.survey, d.givenFields()
+	guessesText := fields == nil && s.continued == nil
 	for i := range s.Columns {
 		switch c := &s.Columns[i]; {
 		case d.isTaken(c.Name):
 		case d.supervised() && (c == s.Label.Values || d.assignFactor(c)):
-		case slices.Contains(fields, c.Name), fields == nil && !d.trees && c.Type == Text && d.given.Data.Read[c.Name] == "" && checkColumnName(c.Name) == "":
+		case slices.Contains(fields, c.Name), guessesText && !d.trees && c.Type == Text && d.given.Data.Read[c.Name] == "" && checkColumnName(c.Name) == "":
 			d.texts = append(d.texts, c)
 		default:
 			d.inputs = append(d.inputs, c)
 		}
 	}
 	informs := func(c *Column) bool { return c.Type != ID && d.isFeature(c) }
-	if len(d.texts) == 0 && (!d.supervised() || !slices.ContainsFunc(d.inputs, informs)) { // short documents look like ids
+	needsText := len(d.texts) == 0 && s.continued == nil && (!d.supervised() || !slices.ContainsFunc(d.inputs, informs))
+	if needsText { // short documents look like ids
 		if i := slices.IndexFunc(d.inputs, func(c *Column) bool {
 			return c.Type == ID && c.Texts != nil && (c.Texts.Words >= 2 || c.isList()) && checkColumnName(c.Name) == ""
 		}); i >= 0 {
@@ -109,7 +111,7 @@ func (d *jobDraft) assignFactor(c *Column) bool {
 	needsExposure := takesExposure && !ranks(d.given) && d.exposure == nil && d.given.Data.Exposure == nil && !d.mapsLabel() && d.task != Classification
 	needsWeight := d.weight == nil && d.given.Data.Weight == nil
 	switch {
-	case d.given.Data.Read[c.Name] != "":
+	case d.given.Data.Read[c.Name] != "", d.survey.continued != nil:
 		return false
 	case needsExposure && c.namedExposure() && c.isFactor() && c.Numbers.Min > 0 && label.isCount(true):
 		d.exposure = c

@@ -56,6 +56,9 @@ type Survey struct {
 	folders int               // the number of trailing Columns that are partition keys
 	sampled []int64           // the position in the dataset of each row of the columns' samples
 	trials  *reservoirSampler // a larger sample of whole cells; it has no rows without Profiler.Trials
+
+	continued []string // set by Continue
+	test      *Survey  // set by CompareTest, if the dates of the test data matter
 }
 
 // BadRowCount is the number of bad rows with one error code.

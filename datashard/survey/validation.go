@@ -167,7 +167,7 @@ func (d *jobDraft) splitTime() *Column {
 		return nil
 	case d.events != nil:
 		return d.events.time
-	case i >= 0:
+	case i >= 0 && d.predictsLater(d.inputs[i]):
 		return d.inputs[i]
 	}
 	return nil

@@ -14,24 +14,41 @@ import (
 // Validation cannot tell models apart on fewer than leastTrialRows rows, or leastClassRows for the average class.
 const leastTrialRows, leastClassRows = 50, 10
 
-// HasVariants reports whether there is anything for validation to choose. That takes a table with features besides text,
-// and a user who has not named the model.
+// HasVariants reports whether there is anything for validation to choose. That takes a table with features besides
+// text. A warm start has the features and the kind of its model.
 func (x *Draft) HasVariants() bool {
 	d := x.draft
-	return LeavesModelOpen(d.given) && d.supervised() && d.survey.Sparse == nil && d.ratings == nil && d.hasFeature()
+	return d.supervised() && d.survey.Sparse == nil && d.ratings == nil && d.hasFeature() && d.given.Model.Init == ""
 }
 
-// LeavesModelOpen reports whether the user's settings leave the model to validation. A quantile or a custom loss does
-// not, since the candidates are compared as predictions of the mean.
-func LeavesModelOpen(given *job.Job) bool {
-	m := &given.Model
+// LeavesModelOpen reports whether the user's settings leave the model to validation, and not only the types of the
+// columns. A quantile, a ranking or a custom loss does not, since the candidates are compared as predictions of the mean.
+func (x *Draft) LeavesModelOpen() bool {
+	m := &x.draft.given.Model
 	return m.Kind == "" && !m.GAM && m.Quantile == 0 && m.Loss != "quantile" && m.Loss.Formula() == nil
+}
+
+// HasOpenColumns reports whether some column may hold codes or words. It is a quick test that spares most named models
+// the screening.
+func (x *Draft) HasOpenColumns() bool {
+	d := x.draft
+	mayBeCodes := func(c *Column) bool { return c.mayBeCodes() && d.isFeature(c) && d.given.Data.Read[c.Name] == "" }
+	return d.given.Data.Features == nil && (slices.ContainsFunc(d.inputs, mayBeCodes) || !d.trees && d.titles() != nil)
 }
 
 // Variants returns the variants that are worth a trial, and the sample to try them on, as csv. j is the job of the
 // draft: the rows that it holds out are left out. The sample is nil if it would have too few rows. It can be called once
 // for a Survey.
 func (x *Draft) Variants(j *job.Job) (space selection.Space, sample []byte) {
+	return x.variants(j, true)
+}
+
+// ColumnVariants is Variants for selection.ChooseColumns. The sample is also nil if no column has a variant.
+func (x *Draft) ColumnVariants(j *job.Job) (space selection.Space, sample []byte) {
+	return x.variants(j, false)
+}
+
+func (x *Draft) variants(j *job.Job, all bool) (space selection.Space, sample []byte) {
 	d, given, byTime := x.draft, x.draft.given, j.Data.Split.ByTime()
 	space = selection.Space{Losses: d.losses(byTime), Columns: len(d.inputs) + len(d.texts), Outputs: 1, ByTime: byTime,
 		Tuned: given.Model.Trees != 0 || given.Optimizer.Rate != 0 || given.Run.Stop != nil || given.Model.ClassWeight != ""}
@@ -48,7 +65,10 @@ func (x *Draft) Variants(j *job.Job) (space selection.Space, sample []byte) {
 		space.Documents = namesOf(d.texts)
 	}
 	if given.Data.Features == nil {
-		d.propose(&space, t)
+		d.propose(&space, t, all)
+	}
+	if !all && space.Codes == nil && space.Titles == nil {
+		return space, nil
 	}
 	return space, t.csv()
 }
@@ -76,16 +96,36 @@ func (x *Draft) With(v job.Variant) *Draft {
 	return d.finish()
 }
 
+// RatingIDs returns the columns of the users and the items if the rows are ratings, and otherwise nil. They are
+// categories without a trial.
+func (x *Draft) RatingIDs() []string {
+	if r := x.draft.ratings; r != nil {
+		return []string{r.user.Name, r.item.Name}
+	}
+	return nil
+}
+
+// WithColumns returns the draft of the same model with the result of selection.ChooseColumns.
+func (x *Draft) WithColumns(codes, titles []string) *Draft {
+	v := job.Variant{Family: x.Family(), Codes: codes}
+	if !x.draft.trees {
+		v.Words = slices.Concat(namesOf(x.draft.texts), titles)
+	}
+	return x.With(v)
+}
+
 // choosesWords reports whether the user has left it open which columns are text.
 func (d *jobDraft) choosesWords() bool {
 	return d.given.Data.Text == nil && d.given.Data.Features == nil && d.givenFields() == nil
 }
 
 // canListFeatures reports whether the draft knows the feature of every column in data.read. The profile says nothing
-// about a column in another notation, so training then has to infer the features.
+// about a column in another notation, so training then has to infer the features. In a warm start, that gives it those
+// of the earlier model.
 func (d *jobDraft) canListFeatures() bool {
 	readings := slices.Collect(maps.Values(d.given.Data.Read))
-	return !slices.ContainsFunc(readings, func(r string) bool { return r != "ignore" && r != "category" })
+	isNotation := func(r string) bool { return r != "ignore" && r != "category" }
+	return d.survey.continued == nil && !slices.ContainsFunc(readings, isNotation)
 }
 
 // losses returns selection.Space.Losses. A skewed label that is never negative starts with the Poisson loss, which like
@@ -139,30 +179,4 @@ func (x *Draft) Family() job.Family {
 		return job.AdditiveFamily
 	}
 	return job.LinearFamily
-}
-
-// VariantOf returns the variant with which a warm start continues the model of an earlier job, or nil if that is the
-// plain draft. An additive model cannot be continued, but it may have turned out to be linear.
-func VariantOf(earlier *job.Job) *job.Variant {
-	if !earlier.Model.About().OrderOnly {
-		if earlier.Selection.Chosen() == nil {
-			return nil
-		}
-		v := earlier.Selection.Chosen().Variant
-		v.Family, v.Settings = job.LinearFamily, nil
-		return &v
-	}
-	// Trees are described by their job, since those of a saved job file or of another warm start have no selection.
-	v := &job.Variant{Family: job.TreeFamily}
-	if slices.Contains([]job.Loss{"mse", "poisson", "gamma"}, earlier.Model.Loss) {
-		v.Loss = string(earlier.Model.Loss)
-	}
-	for _, f := range earlier.Data.Features {
-		if f.Cross != nil {
-			v.Crosses = append(v.Crosses, f.Cross)
-		} else if f.Category != "" {
-			v.Codes = append(v.Codes, f.Columns()...)
-		}
-	}
-	return v
 }

@@ -2,14 +2,37 @@ package job
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
+
+// quotedName matches a key path whose last name has an equals sign, and so is quoted: data.read."a=b"=ignore.
+var quotedName = regexp.MustCompile(`^([^="]+\.)("(?:[^"\\]|\\.)*=(?:[^"\\]|\\.)*")=`)
+
+// cutOverride returns the key path and the value of an override.
+func cutOverride(text string) (path, value string, found bool) {
+	if m := quotedName.FindStringSubmatch(text); m != nil {
+		if name, err := strconv.Unquote(m[2]); err == nil {
+			return m[1] + name, text[len(m[0]):], true
+		}
+	}
+	return strings.Cut(text, "=")
+}
+
+// ReadOverride returns the override that sets data.read for one column, whatever its name.
+func ReadOverride(column, reading string) string {
+	if strings.Contains(column, "=") {
+		column = strconv.Quote(column)
+	}
+	return "data.read." + column + "=" + reading
+}
 
 // override applies the overrides to the tree.
 func (r *faultCollector) override(tree *yamlNode) {
 	for i, text := range r.overrides {
-		path, value, ok := strings.Cut(text, "=")
+		path, value, ok := cutOverride(text)
 		at := textPosition{override: i + 1, line: 1}
 		switch {
 		case !utf8Text(text):

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 
 	yaml "go.yaml.in/yaml/v4"
 )
@@ -28,7 +27,7 @@ func Rewrite(text []byte, overrides []string) ([]byte, error) {
 	}
 	r := newFaultCollector(textSource{overrides: normalizeOverrides(overrides)})
 	for i, text := range r.overrides {
-		path, value, _ := strings.Cut(text, "=")
+		path, value, _ := cutOverride(text)
 		at := textPosition{override: i + 1, line: 1}
 		literal := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value}
 		if !isLiteral(path, value) {

@@ -74,7 +74,7 @@ func normalizeOverrides(overrides []string) []string {
 		}
 	}
 	for i, text := range all {
-		path, value, found := strings.Cut(text, "=")
+		path, value, found := cutOverride(text)
 		// Leave a path that is valid as it stands: a name in a mapping such as data.label.map may end with a space.
 		if short := strings.TrimSpace(path); found && short != path && short != "" && typeAt(path) == nil {
 			all[i] = short + "=" + strings.TrimSpace(value)

@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/tune/search"
 )
 
@@ -24,9 +25,17 @@ type run struct {
 	output  string // temporary output directory of all trials
 }
 
-// Run trains the baseline and then the trials, and calls onTrial after each. A trial that fails is recorded, and
-// the search continues. Run returns an error if the baseline fails or ctx is cancelled; the trials completed by
-// then remain available.
+// IsRepeatable reports whether a job has failed because of its settings or its data, as it would on any machine. Only
+// such an error may eliminate a trial. After any other, such as a full disk or too little memory, the best of the
+// remaining trials would depend on the machine.
+func IsRepeatable(err error) bool {
+	kind := param.KindOf(err)
+	return kind == param.Invalid || kind == param.Diverged
+}
+
+// Run trains the baseline and then the trials, and calls onTrial after each. A trial whose failure IsRepeatable is
+// recorded, and the search continues. Run returns an error after any other failure, if the baseline fails, or if ctx is
+// cancelled; the trials completed by then remain available.
 func (t *Tuner) Run(ctx context.Context, train TrainFunc, onTrial func(*Trial)) error {
 	output, err := os.MkdirTemp("", "parley-tune-")
 	if err != nil {
@@ -66,7 +75,7 @@ func (r *run) evaluate(ctx context.Context, values []string) (*Trial, error) {
 			report, err = r.train(ctx, j)
 		}
 		switch {
-		case ctx.Err() != nil || err != nil && values == nil:
+		case ctx.Err() != nil || err != nil && (values == nil || !IsRepeatable(err)):
 			return nil, cmp.Or(err, ctx.Err())
 		case err != nil:
 			trial.Error, sum = err.Error(), math.NaN()

@@ -14,6 +14,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/param"
 )
 
 func newTuner(t *testing.T, config Config) (*Tuner, error) {
@@ -29,7 +30,9 @@ func newTuner(t *testing.T, config Config) (*Tuner, error) {
 func scored(rows int64) TrainFunc {
 	return func(_ context.Context, j *job.Job) (*artifact.Report, error) {
 		if j.Model.L2 == 4 {
-			return nil, errors.New("diverged")
+			return nil, param.Errorf(param.Diverged, "diverged")
+		} else if j.Model.L2 == 5 {
+			return nil, param.Errorf(param.Full, "out of memory")
 		}
 		r, value := &artifact.Report{Rows: rows}, j.Model.L2+float64(j.Data.Fold)
 		r.Metrics.Holdout = map[string]float64{"logloss": value, "auc": value}
@@ -110,6 +113,17 @@ func TestEarlyEnd(t *testing.T) {
 	err = tuner.Run(ctx, scored(1e6), func(*Trial) { cancel() })
 	if !errors.Is(err, context.Canceled) || len(tuner.Trials()) != 1 || *tuner.Best().Value != 8 {
 		t.Errorf("cancelled after the baseline: error %v, %d trials", err, len(tuner.Trials()))
+	}
+}
+
+// The trial that runs out of memory might have been the best, so the search must not go on without it.
+func TestFaultOfTheMachineEndsTheSearch(t *testing.T) {
+	tuner, err := newTuner(t, Config{Args: []string{"model.l2=5,6"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := tuner.Run(t.Context(), scored(1e6), func(*Trial) {}); param.KindOf(err) != param.Full {
+		t.Errorf("error %v after %d trials", err, len(tuner.Trials()))
 	}
 }
 

@@ -35,6 +35,9 @@ type Space struct {
 	// Tuned says that the user sets or tunes keys on which the number of trees depends, so a trial cannot fix it.
 	Tuned       bool
 	GivenSplits bool // the user has set model.random_splits
+	// MayBeTimes says that some of the Codes may count time. Later values would be unknown categories, which no
+	// validation on random rows shows.
+	MayBeTimes bool
 }
 
 // Fit is the result of training a variant without one fold.
@@ -63,12 +66,31 @@ type search struct {
 	err     error // the first error of the Trainer, after which nothing is trained
 }
 
-// Choose returns a constant model and the candidates in the order of their trials, of which one is chosen. It returns
-// none if no variant can be trained.
-func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error) {
+func newSearch(ctx context.Context, space Space, t Trainer) *search {
 	s := &search{Space: space}
 	s.accepts = func(v job.Variant) bool { return t.Accepts(ctx, v) }
 	s.train = func(v job.Variant, fold int) (Fit, error) { return t.Train(ctx, v, fold) }
+	return s
+}
+
+// ChooseColumns runs only those trials of Choose that decide the types of the columns. It returns the codes that are
+// categories, and the titles whose words are features.
+func ChooseColumns(ctx context.Context, space Space, t Trainer) (codes, titles []string, err error) {
+	s := newSearch(ctx, space, t)
+	best := s.bestColumns()
+	if best == nil {
+		return nil, nil, s.err
+	}
+	if s.Titles != nil && slices.Contains(best.Words, s.Titles[0]) {
+		titles = s.Titles
+	}
+	return best.Codes, titles, s.err
+}
+
+// Choose returns a constant model and the candidates in the order of their trials, of which one is chosen. It returns
+// none if no variant can be trained.
+func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error) {
+	s := newSearch(ctx, space, t)
 	additive := s.bestAdditive()
 	trees := s.bestTrees(additive)
 	best := s.betterOnAllRows(additive, trees)
@@ -110,8 +132,8 @@ func (s *search) challengeByConstant(best *entry) (constant *entry, wins bool) {
 	return constant, d.gain < d.standardError/2
 }
 
-// bestAdditive chooses the loss and the roles of the columns. Additive models are the cheaper ones to do that with.
-func (s *search) bestAdditive() *entry {
+// bestColumns chooses the types of the columns. Additive models are the cheaper ones to do that with.
+func (s *search) bestColumns() *entry {
 	first := job.Variant{Family: job.AdditiveFamily, Loss: s.Losses[0], Words: s.Documents}
 	if !s.accepts(first) {
 		first.Family = job.LinearFamily
@@ -122,10 +144,26 @@ func (s *search) bestAdditive() *entry {
 	}
 	// A model without text is the simpler one, so the documents have to earn their place like the titles.
 	best = s.betterOnAllRows(s.vary(best, func(v *job.Variant) { v.Words = nil }), best)
-	best = s.challenge(best, func(v *job.Variant) { v.Codes = s.Codes })
-	best = s.challenge(best, func(v *job.Variant) { v.Words = slices.Concat(v.Words, s.Titles) })
+	best = s.challengeByCodes(best)
+	return s.challenge(best, func(v *job.Variant) { v.Words = slices.Concat(v.Words, s.Titles) })
+}
+
+// challengeByCodes returns the better of an entry and a copy whose codes are categories. A curve can follow a few dozen
+// codes too, so that is often a tie, in which the type would depend on the validation rows. The screening has found that
+// the order of the values says little, so the categories win a tie.
+func (s *search) challengeByCodes(numbers *entry) *entry {
+	categories := s.vary(numbers, func(v *job.Variant) { v.Codes = s.Codes })
+	if s.MayBeTimes {
+		return s.better(numbers, categories)
+	}
+	return s.better(categories, numbers)
+}
+
+// bestAdditive chooses the types of the columns, and then the loss.
+func (s *search) bestAdditive() *entry {
+	best := s.bestColumns()
 	for _, loss := range s.Losses[1:] {
-		if best.Loss == s.Losses[0] {
+		if best != nil && best.Loss == s.Losses[0] {
 			best = s.challenge(best, func(v *job.Variant) { v.Loss = loss })
 		}
 	}

@@ -114,3 +114,25 @@ func TestCompareIsThePairedTest(t *testing.T) {
 		t.Errorf("got %+v, want a gain of %v with the deviation %v", d, mean, deviation)
 	}
 }
+
+// A named model gets the types of the columns that the whole choice would give them.
+func TestChooseColumns(t *testing.T) {
+	space := Space{Losses: []string{""}, Codes: []string{"office"}, Titles: []string{"title"}, Rows: 2000, Outputs: 1}
+	for best, want := range map[string]string{
+		"gam":                      "",
+		"gam, codes as categories": "office",
+		"gam, words of title":      "title",
+	} {
+		errors := map[string]float64{"gam": 0.5, best: 0}
+		codes, titles, err := ChooseColumns(t.Context(), space, &simulated{rows: 2000, errors: errors})
+		if got := strings.Join(slices.Concat(codes, titles), " "); err != nil || got != want {
+			t.Errorf("if %s is best: %q, %v", best, got, err)
+		}
+	}
+	tie := &simulated{rows: 2000, errors: map[string]float64{"gam": 0, "gam, codes as categories": 0}}
+	for _, space.MayBeTimes = range []bool{false, true} {
+		if codes, _, _ := ChooseColumns(t.Context(), space, tie); (codes == nil) != space.MayBeTimes {
+			t.Errorf("in a tie the codes are %v, and may be times: %t", codes, space.MayBeTimes)
+		}
+	}
+}

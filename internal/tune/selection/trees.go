@@ -38,6 +38,9 @@ func (s *search) bestTrees(additive *entry) *entry {
 		first.Settings = append(slices.Clip(trialSettings), randomSplits)
 	}
 	best := s.try(first)
+	if best != nil && additive == nil { // the user's settings allow only trees, so no trial has judged the codes
+		best = s.challengeByCodes(best)
+	}
 	const reach = 0.05 // trees have no words, and crosses seldom make up for more than this share of the loss
 	if best != nil && (additive == nil || additive.Words == nil || s.contest(additive, best).gain > -reach) {
 		best = s.challenge(best, s.addCrosses)

@@ -1,0 +1,68 @@
+package survey
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"parley/datashard"
+	"parley/internal/job"
+	"parley/internal/param"
+)
+
+// testLimit bounds what is read of test data. A few rows show whether its dates are later.
+var testLimit = datashard.ExcerptLimit{Rows: 100_000, Cells: 4_000_000, Bytes: 64 << 20}
+
+// CompareTest looks at the test data of a table before a job is drafted. The error is Invalid if it lacks the label.
+// With dates, the draft learns from a column that dates the rows whether the model is for a forecast.
+func (s *Survey) CompareTest(ctx context.Context, test datashard.Source, options datashard.Options, dates bool) error {
+	if s.Sparse != nil || s.Format == job.Documents || !s.hasGivenLabel() {
+		return nil
+	}
+	// If the test data cannot be opened here, the nodes of a cluster may still see it, and otherwise the job says so.
+	d, err := open(test, func(s datashard.Source) (*datashard.Scanner, error) { return datashard.Open(ctx, s, options) })
+	if err == nil {
+		defer d.Close() // it was only read
+		if names := d.Schema().Columns(); !d.Schema().Sparse() && !slices.Contains(names, s.Label.Column) {
+			return param.Errorf(param.Invalid, "%s: the test data has no column %s, which is the label. If its rows "+
+				"have no labels, train without it, and then run: parley predict OUTPUT %[1]s",
+				job.Shown(test.Path), quoted(s.Label.Column))
+		}
+	}
+	if !dates || !slices.ContainsFunc(s.Columns, func(c Column) bool { return c.datesRows() }) {
+		return nil
+	}
+	if s.test, err = (Profiler{Limit: testLimit}).Profile(ctx, test, options); err != nil {
+		return fmt.Errorf("data.test: %w; its dates decide how the model is validated, unless you set data.split", err)
+	}
+	return nil
+}
+
+// predictsLater reports whether the model is for rows that are later than the training rows, by a column that dates
+// them. That is assumed unless there is test data. It holds if most test rows are later than nine tenths of the
+// training rows, which allows for series that end on different days.
+func (d *jobDraft) predictsLater(c *Column) bool {
+	if d.survey.test == nil {
+		return true
+	}
+	test := d.survey.test.column(c.Name)
+	if test == nil { // the job reports that
+		return true
+	}
+	// A few test rows may not show the order of day and month, so they are read like the training rows if possible.
+	times := newSample(test.sample.cells, c.reading)
+	if 2*len(times.present()) < len(times.cells) {
+		times = test.sample
+	}
+	return times.numbers == nil || times.quantile(0.5) > c.sample.quantile(0.9)
+}
+
+// quantile returns a quantile of the sampled numbers, or 0 if there are none.
+func (s *sampledColumn) quantile(share float64) float64 {
+	numbers := pick(s.numbers, s.present())
+	if len(numbers) == 0 {
+		return 0
+	}
+	slices.Sort(numbers)
+	return numbers[int(share*float64(len(numbers)))]
+}
