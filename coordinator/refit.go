@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
 	"parley/internal/numeric/conformal"
 	"parley/internal/numeric/metric"
@@ -46,7 +47,7 @@ func (t *trainingWorkflow) endFirstFit(measured []float64) {
 	first := &FirstFit{Plan: t.data.plan.Hash(), Scores: t.trials.scores, Goal: j.Model.Threshold, Intervals: t.model.intervals,
 		Decisions: slices.Concat(choice.Split(t.data.train.Folds), threshold.Decisions),
 		Refitted:  job.Refitted{Holdout: j.Data.Holdout, Fold: j.Data.Fold, Rows: t.data.plan.TrainRows, Threshold: threshold.Value},
-		Warnings:  slices.Concat(t.data.unseenClasses(holdout), threshold.Warnings)}
+		Warnings:  slices.Concat(t.data.unseenClasses(holdout), threshold.Warnings, selfcheck.AboutHoldout(t.data.train.Warnings))}
 	if chooser, ok := t.hooks.(EpochChooser); ok {
 		first.Refitted.Epochs = chooser.ChosenEpochs(j, measured)
 	} else if j.StopByEvaluation() != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/diagnostics/drift"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
@@ -114,7 +115,7 @@ func (x *fitter) finishSampling(found *plan.SampleStatistics, baseline []byte) {
 	train.Baseline = nil
 	train.Additive, train.Prepared = found.Additive, found.Prepared
 	if len(baseline) > 0 {
-		train.Baseline = baseline
+		train.Baseline = drift.WithRows(baseline, found.Rows)
 	}
 	x.units.reset()
 	x.fitting, train.Unsampled = nil, false

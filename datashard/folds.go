@@ -2,6 +2,7 @@ package datashard
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -32,12 +33,24 @@ func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) 
 	return datastats.CountKeys(all, keys.Kinds, f.rows.manifest.Folds.Pending)
 }
 
-// eachKeys reads the data.split column of consecutive shards into keys, one run of rows at a time. After each run it
+// splitColumns returns the columnIndex of each column of data.split.
+func (s *Schema) splitColumns() (columns []int) {
+	for _, name := range s.source.Spec.Split.Columns() {
+		columns = append(columns, s.columnIndex(name))
+	}
+	return columns
+}
+
+// eachKeys reads the data.split columns of consecutive shards into keys, one run of rows at a time. After each run it
 // calls each with the position of the run's first row.
 func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *datastats.SplitKeys, each func(r *rowParser, first int64)) error {
-	want := []int{l.schema.columnIndex(l.manifest.Folds.Column)}
+	columns := l.schema.splitColumns()
+	want := slices.Compact(slices.Sorted(slices.Values(columns))) // parsers take the columns in the data's order
+	for i := range columns {
+		columns[i] = slices.Index(want, columns[i])
+	}
 	return l.eachCells(ctx, shards, want, func(r *rowParser, run rowRun) error {
-		keys.Read(&r.table, 0)
+		keys.Read(&r.table, columns...)
 		each(r, run.first)
 		return nil
 	})
@@ -59,7 +72,7 @@ func (f *Fitter) newSplitFit(unit plan.Unit, part *datastats.UnitStats) *splitFi
 
 // add adds the next rows of the unit.
 func (s *splitFit) add(r *rowParser, run rowRun) {
-	s.keys.Read(&r.table, s.fitter.plan.SplitColumn())
+	s.keys.Read(&r.table, s.fitter.plan.SplitColumns()...)
 	s.folds = appendFolds(s.folds, s.fitter.rows.manifest.Folds, s.keys.Keys, run.first)
 	folds := s.folds[len(s.folds)-r.table.Rows:]
 	s.part.Fit.AddSplit(&r.table, r.locateRows(run), func(row int) bool { return folds[row] < plan.FoldHeldOut })

@@ -96,7 +96,7 @@ func (s *Schema) check(m *plan.Manifest) error {
 		}
 		first += shard.Rows
 	}
-	if m.Folds != nil && (s.source.Spec.Split == nil || m.Folds.Column != s.source.Spec.Split.Column() || s.columnIndex(m.Folds.Column) < 0) {
+	if m.Folds != nil && (s.source.Spec.Split == nil || m.Folds.Column != s.source.Spec.Split.Column() || slices.Contains(s.splitColumns(), -1)) {
 		return param.Errorf(param.Invalid, "%s: the manifest is split by another column than the job", s.source.Path)
 	}
 	return nil

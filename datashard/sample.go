@@ -29,7 +29,7 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 			s.Categories = append(s.Categories, scaling.ColumnSpan{First: first, End: end})
 		})
 	}
-	s.Expanded = e != nil
+	s.Expanded, s.HeldOut.Offsets = e != nil, []uint32{0}
 	if s.Expanded {
 		return s, l.sampleExpanded(ctx, s.Rows, e, sampleRows)
 	}
@@ -43,8 +43,12 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 			s.Rows.Columns, s.Rows.Values = make([]uint32, 0, n), make([]float32, 0, n)
 		}
 		for i := range rows.Rows() {
-			if row := rows.FirstRow + int64(i); !m.IsBad(row) && isTraining(rows, i, data) {
+			switch {
+			case m.IsBad(rows.FirstRow + int64(i)):
+			case isTraining(rows, i, data):
 				weighing += sampleRow(s.Rows, rows, i)
+			case data.Earlier != "" && len(s.HeldOut.Values) < sampleNonzeros/8:
+				sampleRow(&s.HeldOut, rows, i)
 			}
 		}
 		if weighing >= sampleRows || len(s.Rows.Values) >= sampleNonzeros {

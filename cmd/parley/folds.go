@@ -8,11 +8,15 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/google/renameio/v2"
 
 	"parley/internal/artifact"
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/report/display"
 	"parley/predict"
 	"parley/predict/crossval"
@@ -22,9 +26,10 @@ import (
 
 // crossValidation holds the results of parley train --folds until the job's own model is saved.
 type crossValidation struct {
-	dir     string // a temporary directory
-	metrics []artifact.MetricValues
-	files   []string // the predictions of each fold; empty if only the cluster can read the data
+	dir      string // a temporary directory
+	metrics  []artifact.MetricValues
+	warnings []param.Warning // about the rows that the first fold has held out
+	files    []string        // the predictions of each fold; empty if only the cluster can read the data
 }
 
 // checkFolds rejects a job that --folds does not apply to.
@@ -80,6 +85,9 @@ func (c *crossValidation) add(ctx context.Context, runner *trialRunner, j *job.J
 		return usageErrorf("it has no rows: use fewer folds")
 	}
 	c.metrics = append(c.metrics, report.Metrics.Holdout)
+	if j.Data.Fold == 0 {
+		c.warnings = selfcheck.AboutHoldout(report.Warnings)
+	}
 	if j.Data.Fold > 0 && len(c.files) == 0 {
 		return nil
 	}
@@ -117,6 +125,11 @@ func (c *crossValidation) save(outcome *parleyv1.Outcome, output string) (err er
 	if err := json.Unmarshal(outcome.GetReport(), &report); err != nil {
 		return err
 	}
+	for _, w := range c.warnings { // a job without a holdout of its own has not given them
+		if !slices.ContainsFunc(report.Warnings, func(own param.Warning) bool { return own.Code == w.Code }) {
+			report.Warnings = append(report.Warnings, w)
+		}
+	}
 	if outcome.Report, err = json.Marshal(&report); err != nil || len(c.files) == 0 {
 		return err
 	}
@@ -139,15 +152,26 @@ func printFolds(out io.Writer, c *artifact.CrossValidation) error {
 	display.Fprintf(out, "\nCross-validation on %d folds:\n\n", len(c.Metrics))
 	w := newNumberTable(out, 3)
 	display.Fprintf(w, "\tmean\tstd\t\n")
+	var partial []string
 	for _, name := range artifact.MetricNames(c.Mean) {
+		if n := len(c.Values(name)); n < len(c.Metrics) {
+			partial = append(partial, fmt.Sprintf("%s in %d", name, n))
+		}
 		switch mean := c.Mean[name]; {
 		case math.IsNaN(mean):
 			display.Fprintf(w, "%s\t-\t-\t\n", name)
+		case math.IsNaN(c.Std[name]):
+			display.Fprintf(w, "%s\t%.4f\t-\t\n", name, mean)
 		case mean != 0 && math.Abs(mean) < 0.001:
 			display.Fprintf(w, "%s\t%.3e\t%.3e\t\n", name, mean, c.Std[name])
 		default:
 			display.Fprintf(w, "%s\t%.4f\t%.4f\t\n", name, mean, c.Std[name])
 		}
 	}
-	return w.Flush()
+	err := w.Flush()
+	if partial != nil {
+		display.Fprintf(out, "\nSome metrics are defined only in some folds, and are averaged over these: %s.\n"+
+			"The other folds lack a class, or have only one label. Fewer folds avoid that.\n", strings.Join(partial, ", "))
+	}
+	return err
 }

@@ -29,6 +29,7 @@ func TestFoldsAreSeparateJobs(t *testing.T) {
 		{"label: x", "gbdt, trees: 5", "mae", 1.0 / 3},
 		{"label: amount, split: {time: day}", "linear, l2: 0.1", "mae", 0.25},
 		{"label: class, split: {group: shop}", "softmax, l2: 0.1", "accuracy", 1.0 / 3},
+		{"label: amount, split: {copies: [x, shop]}", "linear, l2: 0.2", "mae", 1.0 / 3},
 	} {
 		t.Run(c.model, func(t *testing.T) {
 			p, train := shopTable(t)

@@ -115,7 +115,8 @@ type jobDraft struct {
 
 	events, ratings *eventLog // nil unless the model is als, or fm for ratings
 	groups          rowGroups
-	mayFactorize    bool // the user's settings allow the kind fm
+	copies          *rowCopies // nil unless the rows are split by them
+	mayFactorize    bool       // the user's settings allow the kind fm
 
 	exposure, weight *Column   // nil for none
 	counted          bool      // the weights are counts

@@ -287,9 +287,7 @@ func (d *jobDraft) notes() (notes []string) {
 		note("The values of %s are taken for codes, and so for categories. If they are quantities, add %s.",
 			strings.Join(v.Codes, ", "), job.ReadOverride(v.Codes[0], "number"))
 	}
-	if d.groups.column != nil {
-		note("%s", d.groups.note())
-	}
+	notes = append(notes, d.splitNotes()...)
 	if c := d.splitTime(); c != nil && d.validates() {
 		note("Validation uses the latest rows by column %s, as for a forecast. To predict rows of the same period, "+
 			"add data.split=null.", c.Name)

@@ -15,7 +15,6 @@ var (
 	exposureNames = strings.Fields("exposure exposures expo exposureyears earnedexposure personyears persontime pyears policyyears timeatrisk yearsatrisk")
 	// The bare name weight is not listed, since it is more often a physical weight than a sample weight.
 	weightNames = strings.Fields("sampleweight sampleweights samplingweight rowweight caseweight instanceweight exampleweight obsweight surveyweight")
-	rowNames    = strings.Fields("rownames rowname rownumber rownum rowid")
 	countWords  = strings.Fields("count counts cnt nb num n claims numclaims claimnb visits events cases incidents accidents deaths defects goals orders clicks calls")
 	birthWords  = strings.Fields("birth birthday birthdate dateofbirth born dob hire hired hiredate founded built")
 	amountWords = strings.Fields("price cost amount income salary revenue age year rating score stars quality grade class category level delay")
@@ -48,12 +47,6 @@ func (c *Column) namedExposure() bool {
 
 func (c *Column) namedWeight() bool {
 	return c.isNumeric() && slices.Contains(weightNames, plainName(c.Name))
-}
-
-// isRowNumber reports whether a column holds row numbers, even shuffled or sampled ones. They leak the label if the
-// original table was sorted by it.
-func (c *Column) isRowNumber() bool {
-	return c.Type == Integer && 10*c.Distinct > 9*c.Values && slices.Contains(rowNames, plainName(c.Name))
 }
 
 // isFactor reports whether all rows have a number that is valid as a weight.
@@ -134,6 +127,7 @@ func (d *jobDraft) isFeature(c *Column) bool {
 func (d *jobDraft) choose() {
 	s := d.survey
 	d.findGroups()
+	d.findCopies()
 	d.goal = s.guessTask()
 	plain := d.goal
 	if s.Label.Values.isCount(d.exposure != nil) {

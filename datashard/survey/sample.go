@@ -17,20 +17,38 @@ const (
 	leastSampleRows, mostSampleRows = 100, 20_000
 )
 
-// A reservoirSampler keeps a uniform sample of whole rows, to tell how columns relate to the label.
-// It is reservoir sampling (Vitter 1985), with a hash of the row number as the random number.
+// A reservoir chooses a uniform sample of rows (Vitter 1985), with a hash of the row number as the random number.
+type reservoir struct {
+	size, seen uint64
+	rows       []int64 // the position of each sampled row in the dataset
+}
+
+// offer returns the place of the next row in the sample, or -1.
+func (r *reservoir) offer(position int64) int {
+	r.seen++
+	if r.seen <= r.size {
+		r.rows = append(r.rows, position)
+		return len(r.rows) - 1
+	}
+	at := scramble(r.seen-1) % r.seen
+	if at >= r.size {
+		return -1
+	}
+	r.rows[at] = position
+	return int(at)
+}
+
+// A reservoirSampler keeps a sample of whole rows, to tell how columns relate to the label.
 type reservoirSampler struct {
-	size      uint64
-	seen      uint64
+	reservoir
 	cellBytes int      // longer cells are cut
 	packed    []string // by row, since a string for each cell would keep the garbage collector busy
 	buffer    []byte
-	rows      []int64 // the position of each sampled row in the dataset
 }
 
 func newSampler(columns int) *reservoirSampler {
 	size := min(max(sampleCells/max(columns, 1), leastSampleRows), mostSampleRows)
-	return &reservoirSampler{size: uint64(size), cellBytes: shownBytes}
+	return &reservoirSampler{reservoir: reservoir{size: uint64(size)}, cellBytes: shownBytes}
 }
 
 // add offers the rows of a batch that are not to be skipped. first is the position of its row 0.
@@ -39,19 +57,11 @@ func (s *reservoirSampler) add(b *table.Batch, first int64, skip []bool) {
 		if skipped {
 			continue
 		}
-		at := s.seen
-		s.seen++
-		if at >= s.size {
-			at = scramble(at) % s.seen
+		if at := s.offer(first + int64(row)); at == len(s.packed) {
+			s.packed = append(s.packed, s.pack(b, row))
+		} else if at >= 0 {
+			s.packed[at] = s.pack(b, row)
 		}
-		if at >= s.size {
-			continue
-		}
-		if s.seen <= s.size {
-			s.rows, s.packed = append(s.rows, 0), append(s.packed, "")
-		}
-		s.rows[at] = first + int64(row)
-		s.packed[at] = s.pack(b, row)
 	}
 }
 

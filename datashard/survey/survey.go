@@ -51,10 +51,11 @@ type Survey struct {
 	Decisions []coltype.Decision `json:"decisions"`
 
 	source  datashard.Source
-	scale   float64           // the rows of the data for each one that was read
-	seen    SampledColumns    // nil unless only an excerpt was read
-	folders int               // the number of trailing Columns that are partition keys
-	sampled []int64           // the position in the dataset of each row of the columns' samples
+	scale   float64        // the rows of the data for each one that was read
+	seen    SampledColumns // nil unless only an excerpt was read
+	folders int            // the number of trailing Columns that are partition keys
+	sampled []int64        // the position in the dataset of each row of the columns' samples
+	hashed  *hashSampler
 	trials  *reservoirSampler // a larger sample of whole cells; it has no rows without Profiler.Trials
 
 	continued []string // set by Continue
@@ -242,7 +243,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 	bad := badRows{reasons: map[string]int64{}}
 	var skip []bool
 	sampled := newSampler(len(names))
-	s.trials = s.newTrialSampler(len(names))
+	s.trials, s.hashed = s.newTrialSampler(len(names)), newHashSampler(len(names))
 	err := d.Cells(ctx, want, func(b *table.Batch, first int64) error {
 		skip = slices.Grow(skip[:0], b.Rows)[:b.Rows]
 		clear(skip)
@@ -254,6 +255,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 			c.addCells(&b.Columns[i], skip)
 		}
 		sampled.add(b, first, skip)
+		s.hashed.add(b, first, skip)
 		if p.Trials {
 			s.trials.add(b, first, skip)
 		}

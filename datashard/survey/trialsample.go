@@ -20,7 +20,7 @@ const trialRows, trialCells, trialBytes, trialOutputs = 1 << 16, 6_000_000, 64 <
 // newTrialSampler returns a sampler of whole cells.
 func (s *Survey) newTrialSampler(columns int) *reservoirSampler {
 	size := min(trialRows, trialCells/int64(max(columns, 1)), trialBytes/(1+s.Bytes/s.Rows))
-	return &reservoirSampler{size: uint64(max(1, size)), cellBytes: math.MaxInt}
+	return &reservoirSampler{reservoir: reservoir{size: uint64(max(1, size))}, cellBytes: math.MaxInt}
 }
 
 // trialSample is a sample of the rows that a job trains on.
@@ -69,21 +69,23 @@ func (s *Survey) trialSample(j *job.Job, outputs int) *trialSample {
 // exact boundary is not known before the job has run, so a margin around it is removed too.
 func (t *trialSample) followSplit(data *job.Data) {
 	const margin = 0.01
-	c := t.survey.column(data.Split.Column())
-	if c == nil { // the job reports that
-		t.rows = nil
-		return
-	}
-	folds := new(plan.Folds)
-	if data.Split.ByTime() {
-		folds.By, folds.Reading = "time", cmp.Or(data.Read[c.Name], string(c.reading))
-	}
-	cells := &table.Batch{Rows: len(t.rows), Columns: []table.Column{{Kind: table.Text}}}
-	for _, text := range t.survey.trials.column(c.position) {
-		cells.Columns[0].AddText([]byte(cmp.Or(text, "NA")))
+	folds, cells := new(plan.Folds), &table.Batch{Rows: len(t.rows)}
+	for _, name := range data.Split.Columns() {
+		c, column := t.survey.column(name), table.Column{Kind: table.Text}
+		if c == nil { // the job reports that
+			t.rows = nil
+			return
+		}
+		if data.Split.ByTime() {
+			folds.By, folds.Reading = "time", cmp.Or(data.Read[c.Name], string(c.reading))
+		}
+		for _, text := range t.survey.trials.column(c.position) {
+			column.AddText([]byte(cmp.Or(text, "NA")))
+		}
+		cells.Columns = append(cells.Columns, column)
 	}
 	keys := datastats.NewSplitKeys(&feature.Spec{Missing: data.Missing}, folds)
-	keys.Read(cells, 0)
+	keys.Read(cells)
 	slices.SortStableFunc(t.rows, func(a, b int) int { return cmp.Compare(keys.Keys[a], keys.Keys[b]) })
 	if data.Holdout == 0 {
 		return

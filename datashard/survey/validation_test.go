@@ -34,7 +34,8 @@ func TestDraftFindsGroups(t *testing.T) {
 		{"subject#", 0.4, false, false, true},
 		{"who", 0.4, true, false, true},
 		{"Subject", 1.3, false, false, true},
-		{"name", 0.1, true, false, true},
+		{"name", 0.1, true, true, true},
+		{"name", 0.1, false, false, false},
 		{"year", 0, false, false, false},
 		{"customer_id", 3, true, false, false},
 	} {

@@ -12,24 +12,35 @@ type CrossValidation struct {
 	Metrics []MetricValues `json:"metrics"` // on the held-out rows of each fold
 }
 
-// NewCrossValidation summarizes the metrics of two or more folds. A metric that some fold lacks has the mean NaN.
+// Values returns a metric of the folds that have it. A fold with a single class has no AUC, for example.
+func (c *CrossValidation) Values(name string) (values []float64) {
+	for _, fold := range c.Metrics {
+		if value, defined := fold[name]; defined && !math.IsNaN(value) {
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+// NewCrossValidation summarizes the metrics of two or more folds, each over the folds that have it.
 func NewCrossValidation(folds []MetricValues) *CrossValidation {
 	c := &CrossValidation{Mean: MetricValues{}, Std: MetricValues{}, Metrics: folds}
 	for _, fold := range folds {
-		for name, value := range fold {
-			c.Mean[name] += value / float64(len(folds))
+		for name := range fold {
+			c.Mean[name], c.Std[name] = math.NaN(), math.NaN()
 		}
 	}
 	for name := range c.Mean {
-		squares := 0.0
-		for _, fold := range folds {
-			value, defined := fold[name]
-			if !defined {
-				c.Mean[name] = math.NaN()
-			}
-			squares += float64((value - c.Mean[name]) * (value - c.Mean[name]))
+		values, mean, squares := c.Values(name), 0.0, 0.0
+		for _, value := range values {
+			mean += value / float64(len(values))
 		}
-		c.Std[name] = math.Sqrt(squares / float64(len(folds)-1))
+		for _, value := range values {
+			squares += float64((value - mean) * (value - mean))
+		}
+		if len(values) > 0 {
+			c.Mean[name], c.Std[name] = mean, math.Sqrt(squares/float64(len(values)-1))
+		}
 	}
 	return c
 }

@@ -242,9 +242,7 @@ func (c *planCompiler) wanted() {
 		need = append(need, l.Column)
 	}
 	need = append(need, c.plan.unique, c.spec.Group)
-	if c.plan.spec.Split != nil {
-		need = append(need, c.plan.spec.Split.Column())
-	}
+	need = append(need, c.plan.spec.Split.Columns()...)
 	c.plan.want, c.plan.names = c.find(need)
 	c.plan.index, c.plan.auto = table.NewIndex(c.plan.names), table.NewIndex(c.plan.config.Auto)
 }

@@ -196,12 +196,12 @@ func (p *Plan) Unfitted() (*Transform, error) {
 	return t, t.layOut(p.paths)
 }
 
-// SplitColumn returns the position of the column of data.split among those that Want lists, or -1.
-func (p *Plan) SplitColumn() int {
-	if p.spec.Split == nil {
-		return -1
+// SplitColumns returns the positions of the columns of data.split among those that Want lists.
+func (p *Plan) SplitColumns() (positions []int) {
+	for _, name := range p.spec.Split.Columns() {
+		positions = append(positions, p.index.Of(name))
 	}
-	return p.index.Of(p.spec.Split.Column())
+	return positions
 }
 
 // groupColumn returns the column of data.split.group, or "". It is a feature only if the job names it,

@@ -31,7 +31,7 @@ func (s *Spec) Mentions(name string) bool {
 	is := func(c *job.Column) bool { return c != nil && c.Column == name }
 	switch {
 	case read, is(s.Weight), is(s.Exposure), is(s.Offset), name != "" && (name == s.User || name == s.Item || name == s.Group),
-		s.Split != nil && s.Split.Column() == name, s.Label != nil && s.Label.Column == name,
+		slices.Contains(s.Split.Columns(), name), s.Label != nil && s.Label.Column == name,
 		s.Text != nil && (s.Text.Label == name || slices.Contains(textFields(s.Text), name)):
 		return true
 	case q != nil && (q.Unique == name || q.Range[name] != nil || slices.Contains(sortedKeys(q.MaxMissing), name)):

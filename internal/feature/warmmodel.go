@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 
+	"parley/internal/diagnostics/related"
 	"parley/internal/numeric/basis"
 	"parley/internal/param"
 )
@@ -28,7 +29,8 @@ type WarmStartModel struct {
 	LabelOffset float64   `json:",omitempty"` // see Transform.LabelOffset
 	Clip        []float32 `json:",omitempty"` // least and greatest prediction
 	// FixedFields says that the model cannot take another field (see Transform.Fields).
-	FixedFields bool `json:",omitempty"`
+	FixedFields bool            `json:",omitempty"`
+	Rows        *related.Sketch `json:",omitempty"` // of its training rows
 	// Additive is nil unless the model has curves or pairs.
 	Additive *AdditiveModel `json:",omitempty"`
 }

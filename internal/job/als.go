@@ -82,8 +82,8 @@ func (c *checker) eventData(d *Data, name string) {
 	if d.Quality != nil && len(d.Quality.Labels) > 0 {
 		c.fault("data.quality.labels", "does nothing for model.kind %s, which has no labels; remove it", name)
 	}
-	if d.Split != nil && d.Split.Group != "" {
-		c.fault("data.split.group", "is not for model.kind %s, which is validated on other events of its users; use data.split.time, or data.holdout alone", name)
+	if d.Split != nil && (d.Split.Group != "" || d.Split.Copies != nil) {
+		c.fault(d.Split.Key(), "is not for model.kind %s, which is validated on other events of its users; use data.split.time, or data.holdout alone", name)
 	}
 }
 

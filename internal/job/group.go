@@ -21,7 +21,7 @@ func defaultGroup(j *Job) {
 
 // splitsByGroup reports whether data.split is the one that follows from data.group.
 func (d *Data) splitsByGroup() bool {
-	return d.Group != "" && d.Split != nil && *d.Split == Split{Group: d.Group}
+	return d.Group != "" && d.Split != nil && d.Split.By() == "group" && d.Split.Group == d.Group
 }
 
 // group checks that data.group and a loss that ranks come together.

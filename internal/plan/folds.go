@@ -17,7 +17,7 @@ const (
 )
 
 // Folds divides the rows of the training data as data.split asks. Each row has a sort key, which is a
-// function of its cell in the split column: later times have smaller keys, and a group has its hash.
+// function of its cells in the split's columns: later times have smaller keys, and groups and copies have a hash.
 // The folds are ranges of keys, so trainers find the fold of a row from the row alone.
 type Folds struct {
 	// Reading says how the cells of a time column are read, as in cell.Reading.
@@ -37,8 +37,8 @@ type KeyRange struct{ Least, Most uint64 }
 
 // SplitSummary says where a split fell. It is split in report.json.
 type SplitSummary struct {
-	By          string `json:"by"` // time or group
-	Column      string `json:"column"`
+	By          string `json:"by"`     // time, group or copies
+	Column      string `json:"column"` // by copies, all columns with commas between them
 	TrainRows   int64  `json:"train_rows"`
 	HoldoutRows int64  `json:"holdout_rows"`
 	UnusedRows  int64  `json:"unused_rows,omitempty"`

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"parley/internal/diagnostics/related"
 	"parley/internal/job"
 	"parley/internal/numeric/basis"
 	"parley/internal/numeric/conformal"
@@ -195,6 +196,7 @@ func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 type SampleStatistics struct {
 	Statistics *scaling.Statistics
 	Warnings   []param.Warning
+	Rows       *related.Sketch `json:",omitempty"`
 	Expansion  *Expansion      `json:",omitempty"`
 	Additive   *AdditiveSearch `json:",omitempty"`
 	Prepared   []byte          `json:",omitempty"`

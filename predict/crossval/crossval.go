@@ -37,8 +37,8 @@ type Fold struct {
 func (f Fold) Open(ctx context.Context, r offline.Reader, s job.Source) (*offline.Dataset, error) {
 	in := offline.Input{Path: s.Path, Format: s.Format, Vocab: s.Vocab, Labels: s.Labels, Where: s.Where,
 		Version: string(s.Version), AsOf: s.AsOf, Labeled: true, Evaluation: true}
-	if split := f.Report.Split; split != nil {
-		in.Keep = []string{split.Column}
+	if f.Report.Split != nil {
+		in.Keep = f.Model.Job.Data.Split.Columns()
 	}
 	return r.Open(ctx, f.Model.Stored, in)
 }
@@ -90,7 +90,7 @@ func (f Fold) heldOut(b *offline.Batch, total int64) []int64 {
 	if held := f.Report.HoldoutKeys; held != nil {
 		keys := datastats.NewSplitKeys(&feature.Spec{Missing: data.Missing}, &plan.Folds{Reading: held.Reading, SplitSummary: *f.Report.Split})
 		cells := b.Cells // Read marks bad rows, which must not stay for the next batch
-		keys.Read(&cells, 0)
+		keys.Read(&cells)
 		for i, key := range keys.Keys {
 			if held.Least <= key && key <= held.Most && !cells.Bad.Has(i) {
 				counts[i] = 1

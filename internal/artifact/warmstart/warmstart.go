@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"parley/internal/artifact"
+	"parley/internal/diagnostics/drift"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -56,6 +57,10 @@ func packEarlier(m *artifact.Model) (string, error) {
 	e, err := m.Earlier()
 	if err != nil {
 		return "", err
+	}
+	text, _ := m.Read(artifact.BaselineFile) // a copy of a model may lack it, which only costs a warning
+	if baseline, err := drift.Decode(text); err == nil && baseline != nil {
+		e.Rows = baseline.Rows
 	}
 	packed, err := e.Pack()
 	if err != nil || len(packed) <= job.MaxEarlier {

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/diagnostics/related"
 	"parley/internal/process/panics"
 )
 
@@ -29,6 +30,18 @@ const (
 type Baseline struct {
 	Format  int      `json:"format"`
 	Columns []Column `json:"columns"`
+	// Rows lets a warm start recognize the training rows. It is nil for streams, and for the models of earlier releases.
+	Rows *related.Sketch `json:"rows,omitempty"`
+}
+
+// WithRows returns an encoded baseline with Rows, which may be nil. A malformed one is left for its readers to report.
+func WithRows(encoded []byte, rows *related.Sketch) []byte {
+	b := new(Baseline)
+	if rows == nil || json.Unmarshal(encoded, b) != nil {
+		return encoded
+	}
+	b.Rows = rows
+	return b.Encode()
 }
 
 // Column is the histogram of one input column, or of one feature of sparse rows.
@@ -66,7 +79,7 @@ func (b *Baseline) Encode() []byte {
 	if len(b.Columns) == 0 {
 		return nil
 	}
-	return panics.Must(json.Marshal(Baseline{baselineFormat, b.Columns})) // edges are finite
+	return panics.Must(json.Marshal(Baseline{baselineFormat, b.Columns, b.Rows})) // edges are finite
 }
 
 // Decode reads the result of Encode.

@@ -28,15 +28,15 @@ type FoldSearch struct {
 
 // NewFoldSearch begins the search for the training data with the manifest of a scan. s must have a split.
 func NewFoldSearch(s feature.Spec, m *plan.Manifest) (*FoldSearch, error) {
-	column := s.Split.Column()
-	if !slices.Contains(m.Names, column) && (column != s.Group || column != job.QueryColumn) { // libsvm has qid, but no names
-		return nil, param.Errorf(param.Invalid, "%s: no column %q; %s", s.Split.Key(), column, feature.Suggest(column, m.Names))
+	for _, column := range s.Split.Columns() {
+		if !slices.Contains(m.Names, column) && (column != s.Group || column != job.QueryColumn) { // libsvm has qid, but no names
+			return nil, param.Errorf(param.Invalid, "%s: no column %q; %s", s.Split.Key(), column, feature.Suggest(column, m.Names))
+		}
 	}
 	f := &FoldSearch{spec: s}
-	f.folds.By, f.folds.Column = "group", column
+	f.folds.By, f.folds.Column = s.Split.By(), s.Split.Column()
 	if s.Split.ByTime() {
-		f.folds.By = "time"
-		if r := s.Read[column]; r.IsTime() || r.IsNumber() {
+		if r := s.Read[s.Split.Time]; r.IsTime() || r.IsNumber() {
 			f.folds.Reading = string(r)
 		}
 	}

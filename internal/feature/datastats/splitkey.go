@@ -2,6 +2,7 @@ package datastats
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -48,17 +49,29 @@ func NewSplitKeys(s *feature.Spec, folds *plan.Folds) *SplitKeys {
 	return &SplitKeys{folds: folds, reading: cell.Reading(folds.Reading), markers: s.Missing, codes: codes}
 }
 
-// Read sets Keys from a column of a batch, and adds to Kinds. It marks the rows whose cell is neither
-// missing nor a valid time as bad. Bad rows have MissingKey.
-func (k *SplitKeys) Read(b *table.Batch, column int) {
-	c := &b.Columns[column]
+// Read sets Keys from the split's columns, and adds to Kinds. Without their positions, these are all columns of the
+// batch. It marks the rows whose cell is neither missing nor a valid time as bad. Bad rows have MissingKey.
+func (k *SplitKeys) Read(b *table.Batch, positions ...int) {
+	k.Keys = slices.Grow(k.Keys[:0], b.Rows)[:b.Rows]
+	for i := range cmp.Or(len(positions), len(b.Columns)) {
+		c := &b.Columns[i]
+		if positions != nil {
+			c = &b.Columns[positions[i]]
+		}
+		if k.read(b, c, i > 0); i > 0 {
+			k.Kinds.Missing = 0 // rows that lack one of several cells are not one group
+		}
+	}
+}
+
+// read sets Keys from one column, or with further combines them with it.
+func (k *SplitKeys) read(b *table.Batch, c *table.Column, further bool) {
 	if c.Codes != nil { // the batch keeps its encoding
 		k.column.Kind, k.column.Codes, k.column.Values = c.Kind, c.Codes, c.Values
 		c = &k.column
 		c.Expand()
 	}
-	k.Keys = slices.Grow(k.Keys[:0], b.Rows)[:b.Rows]
-	for row := range b.Rows {
+	for row, before := range k.Keys {
 		k.Keys[row] = MissingKey
 		if b.Bad.Has(row) {
 			continue
@@ -67,6 +80,8 @@ func (k *SplitKeys) Read(b *table.Batch, column int) {
 		if k.Keys[row], ok = k.key(c, row); !ok {
 			k.Keys[row] = MissingKey
 			b.Bad.Mark(row, "time", k.invalid(c, row))
+		} else if further {
+			k.Keys[row] = linalg.Mix(linalg.Mix(before) + k.Keys[row])
 		}
 	}
 }

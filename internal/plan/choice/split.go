@@ -18,6 +18,8 @@ func Split(f *plan.Folds) []Decision {
 	case f.ByTime():
 		why = fmt.Sprintf("%d rows (%.1f%%) from %s to %s are held out, and %d rows up to %s are trained on",
 			f.HoldoutRows, share, f.HoldoutFrom, f.HoldoutTo, f.TrainRows, f.TrainTo)
+	case f.By == "copies":
+		why = fmt.Sprintf("%d rows (%.1f%%) are held out, and none of the %d training rows is a copy of one", f.HoldoutRows, share, f.TrainRows)
 	default:
 		why = fmt.Sprintf("%d rows (%.1f%%) are held out, and %d rows with other values are trained on", f.HoldoutRows, share, f.TrainRows)
 	}

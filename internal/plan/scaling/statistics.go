@@ -68,6 +68,7 @@ type Statistics struct {
 type Sample struct {
 	// Rows has no rows that are held out or bad. Rows of weight 0 have no values.
 	Rows    *batch.CSR
+	HeldOut batch.CSR // in a warm start, some of the held-out rows
 	Columns int64
 	Labels  []float32 // the distinct ones, ascending; nil if there are too many
 	// Raw says that every column may have an arbitrary unit, and so may need scaling. Otherwise only the columns in

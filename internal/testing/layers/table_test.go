@@ -29,7 +29,7 @@ var order = [][]string{
 	{"internal/storage/datafile", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
 	{"internal/rows/table"},
 	{"internal/linalg", "internal/parse/cell"},
-	{"internal/numeric/stats", "internal/numeric/conformal", "internal/rows/batch", "internal/storage/record", "internal/net/exchange", "internal/storage/checkpoint", "internal/storage/source", "internal/net/pki"},
+	{"internal/numeric/stats", "internal/diagnostics/related", "internal/numeric/conformal", "internal/rows/batch", "internal/storage/record", "internal/net/exchange", "internal/storage/checkpoint", "internal/storage/source", "internal/net/pki"},
 	{"internal/rows/coded", "internal/numeric/metric", "internal/numeric/expression", "internal/net/wire"},
 	{"internal/numeric/objective", "internal/numeric/expression/symbolic"},
 	{"internal/job/kind", "internal/numeric/smallfit"},

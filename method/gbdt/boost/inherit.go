@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/method/gbdt"
@@ -176,7 +177,9 @@ func (o *overlapTest) add(x *inherited) {
 }
 
 // overlaps reports whether the means are significantly closer than those of different rows. The ratio of the two
-// variances has a standard error of about 2/√categories. With few categories, only a ratio near 0 is telling.
+// variances has a standard error of about 2/√categories. With few categories that holds only for its logarithm, and only
+// a ratio near 0 is telling.
 func (o *overlapTest) overlaps() bool {
-	return o.categories > 0 && o.between <= o.within*max(0.3, 1-5/math.Sqrt(o.categories))
+	root := math.Sqrt(o.categories)
+	return o.categories > 0 && o.between < o.within*max(min(0.3, linalg.Exp(-7/root)), 1-5/root)
 }

@@ -48,12 +48,12 @@ func (l *loader) begin(prior []byte) (err error) {
 func (l *loader) inherits() bool { return len(l.forest.Statistics) > 0 && l.setup.Statistics != nil }
 
 // learnStatistics computes the statistics from the result of the tallying round.
-func (l *loader) learnStatistics(tallies []tally) error {
-	t, err := newStatistics(l.setup, tallies, l.forest)
+func (l *loader) learnStatistics(tallied *report) error {
+	t, err := newStatistics(l.setup, tallied.tallies, l.forest)
 	if err != nil {
 		return err
 	}
-	t.chooseBins()
+	t.chooseBins(tallied.edges)
 	for _, tables := range t.bins {
 		t.books = append(t.books, l.encoder.newCodebooks(tables))
 	}

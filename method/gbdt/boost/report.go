@@ -99,9 +99,10 @@ func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
 	j, warnings := r.Plan.Job, slices.Concat(rankingWarnings(r), growthWarnings(r))
 	validates := j.HoldsOut() || isAuto(j, "model.trees") && j.Run.Stop == nil
 	if validates && len(r.Measured) == figureCount && r.Measured[repeatedRows] > 0 {
-		warnings = append(warnings, param.Warningf("repeated_rows", "model.init was fitted to many rows of this data, so the holdout metrics "+
-			"may be far too good, and validation may keep too few trees: judge by rows that neither job has trained on, "+
-			"with data.test and run.stop, or train without model.init"))
+		// The sketch of the earlier rows tells more surely, in selfcheck.OfHoldout, but earlier releases stored none.
+		if earlier, _ := feature.UnpackEarlier(j.Data.Earlier); earlier == nil || earlier.Rows == nil {
+			warnings = append(warnings, selfcheck.WarnOfRepeats())
+		}
 	}
 	return warnings
 }

@@ -132,9 +132,12 @@ func newStatistics(s *setup, tallies []tally, earlier *gbdt.Forest) (*statistics
 	return t, nil
 }
 
-func (t *statistics) chooseBins() {
-	t.edges = make([][]float32, len(t.sums)*t.width())
-	parallel.Do(len(t.sums), 20*t.tallyWords(), t.chooseEdges)
+// chooseBins keeps the edges that the job has recorded, if there are any. An earlier release may have chosen others.
+func (t *statistics) chooseBins(recorded [][]float32) {
+	if t.edges = recorded; len(recorded) != len(t.sums)*t.width() {
+		t.edges = make([][]float32, len(t.sums)*t.width())
+		parallel.Do(len(t.sums), 20*t.tallyWords(), t.chooseEdges)
+	}
 	for fit := range t.Folds {
 		t.bins = append(t.bins, t.binTables(fit))
 	}
@@ -169,6 +172,7 @@ func (t *statistics) chooseEdges(i int) {
 	const sampleRows = 1 << 14
 	sums := &t.sums[i]
 	samples, tests := make([][]float32, sums.width), make([]correlationTest, 2*len(t.Bias))
+	var means correlationTest // of all outputs together
 	step, passed := positive(t.count)/min(sampleRows, float64(t.Rows)), 0.0
 	sums.eachTile(t.views[0][:], func(first, n int, values []tile) {
 		for at := range n {
@@ -180,6 +184,7 @@ func (t *statistics) chooseEdges(i int) {
 				for j := 1; j < len(own); j++ {
 					tests[2*j-2].add(math.Sqrt(float64(values[0][fold][at])), float64(own[0]), float64(own[j]))
 					tests[2*j-1].add(float64(values[j][fold][at]), float64(own[0]), float64(own[j]))
+					means.add(float64(values[j][fold][at]), float64(own[0]), float64(own[j]))
 				}
 				// Only malformed tallies, in which the features have different numbers of rows, reach the limit.
 				for passed += float64(own[0]); passed > step/2 && len(samples[0]) < 2*sampleRows; passed -= step {
@@ -192,7 +197,9 @@ func (t *statistics) chooseEdges(i int) {
 	})
 	// The residuals of some output must be correlated with the count or the mean that their rows see. With few
 	// categories the test is cautious, but they have bins of their own.
-	if !slices.ContainsFunc(tests, correlationTest.isSignificant) {
+	// A negative correlation with the mean is no effect of the category. Its rows compete, as those of a race do for one
+	// win, so the other rows would give a row's label away, which they cannot do for a new race.
+	if !slices.ContainsFunc(tests, correlationTest.isSignificant) || means.isSignificant() && means.score() < 0 {
 		return
 	}
 	for j, sample := range samples {
@@ -216,12 +223,13 @@ func (c *correlationTest) add(x, count, r float64) {
 	c.rr, c.xrr, c.xxrr = c.rr+float64(r*r), c.xrr+float64(xr*r), c.xxrr+float64(xr*xr)
 }
 
+func (c correlationTest) score() float64 { return c.xr - float64(c.x/positive(c.count)*c.r) }
+
 func (c correlationTest) isSignificant() bool {
 	// The mean that a fold sees is made of the other folds' residuals, so each pair of folds counts twice. That doubles
 	// the variance, and a squared score of 12 variances is then exceeded by chance in 1.4% of the cases.
 	const variances = 12
-	m := c.x / positive(c.count)
-	score := c.xr - float64(m*c.r)
+	m, score := c.x/positive(c.count), c.score()
 	return score*score > variances*(c.xxrr-float64(2*m*c.xrr)+float64(m*m*c.rr))
 }
 

@@ -50,7 +50,7 @@ func (a *audit) addStatistics(result *trained) {
 	}
 	t, err := newStatistics(s, result.booster.tallied.tallies, new(gbdt.Forest))
 	check(a.t, err)
-	if t.chooseBins(); !slices.EqualFunc(t.edges, result.booster.tallied.edges, slices.Equal) {
+	if t.chooseBins(nil); !slices.EqualFunc(t.edges, result.booster.tallied.edges, slices.Equal) {
 		a.t.Fatalf("the log has the edges %g, want %g", result.booster.tallied.edges, t.edges)
 	}
 	compare := func(got []float32, want []float64) {
@@ -196,6 +196,47 @@ func TestStatisticsOfNoiseAreNeverSplit(t *testing.T) {
 	}
 }
 
+// The rows of each category have one winner, so the other folds would tell whether a row has won.
+func TestStatisticsOfCompetingRowsGetNoBins(t *testing.T) {
+	for _, compete := range []bool{true, false} {
+		const categories = 400
+		r, sums := rand.New(rand.NewPCG(1, 2)), categorySums{2, make([]float32, categories*categoryCells*2)}
+		for category := range categories {
+			winner := r.IntN(param.Parts)
+			for row := range param.Parts {
+				cell := sums.cell(category, 1+r.IntN(param.Parts))
+				if cell[0], cell[1] = cell[0]+1, cell[1]-0.2; compete && row == winner || !compete && winner == 0 {
+					cell[1]++
+				}
+			}
+		}
+		s := &statistics{sums: []categorySums{sums}, edges: make([][]float32, 2), setup: &setup{Rows: categories * param.Parts,
+			Bias: []float32{0}, Folds: []int{0}, Statistics: &statisticsSetup{Features: []int{0}},
+			Features: []binning{{}, {StatisticBins: 32}, {StatisticBins: 32}}}}
+		s.chooseViews()
+		if s.chooseEdges(0); compete != (len(s.edges[1]) == 0) {
+			t.Errorf("if the rows compete (%v), the mean has the edges %v", compete, s.edges[1])
+		}
+	}
+}
+
+// A few new rows say little about the noise of the labels, and must not pass for repeated ones.
+func TestFewNewRowsDoNotOverlap(t *testing.T) {
+	r, overlaps := rand.New(rand.NewPCG(1, 2)), 0
+	for trial := range 1000 {
+		o := overlapTest{categories: float64(1 + trial%10)}
+		for range 1 + trial%10 {
+			o.between, o.within = o.between+math.Pow(r.NormFloat64(), 2), o.within+math.Pow(r.NormFloat64(), 2)
+		}
+		if o.overlaps() {
+			overlaps++
+		}
+	}
+	if constant := (overlapTest{categories: 5}); overlaps > 15 || constant.overlaps() {
+		t.Errorf("%d of 1000 new samples overlap, or one whose labels do not vary", overlaps)
+	}
+}
+
 func TestTilesHaveTheBitsOfSingleCategories(t *testing.T) {
 	const width, categories = 3, 2*tileCategories + 5
 	sums := categorySums{width, generate(categories*categoryCells*width, rand.New(rand.NewPCG(1, 2)).Float32)}
@@ -275,7 +316,7 @@ func FuzzTallies(f *testing.F) {
 		b, err := replay([][]byte{p.plan.Train.Prepared, s.report})
 		if err == nil {
 			l := &loader{setup: b.setup, forest: new(gbdt.Forest), encoder: newEncoder(b.setup, p.plan.Train.Columns)}
-			err = l.learnStatistics(b.tallied.tallies)
+			err = l.learnStatistics(&b.tallied)
 		}
 		if intact := cut == 0 && len(replacement) == 0; err != nil && (intact || param.KindOf(err) != param.Corrupt) {
 			t.Fatal(err)

@@ -141,7 +141,7 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 // ContributeTeam implements trainer.TeamContributor.
 func (w *workers) ContributeTeam(team []trainer.Assignment) (c *trainer.Contribution, err error) {
 	if w.booster.tallied.tallies != nil && w.loader.statistics.Load() == nil {
-		if team[0].Compute(func() { err = w.loader.learnStatistics(w.booster.tallied.tallies) }); err != nil {
+		if team[0].Compute(func() { err = w.loader.learnStatistics(&w.booster.tallied) }); err != nil {
 			return nil, err
 		}
 	}

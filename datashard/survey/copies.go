@@ -1,0 +1,91 @@
+package survey
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/internal/diagnostics/related"
+	"parley/internal/rows/table"
+)
+
+// A hashSampler keeps a sample of rows with a hash in place of each cell. Finding a row and its copy in one sample takes
+// more rows than a reservoirSampler has room for.
+type hashSampler struct {
+	reservoir
+	columns [][]uint32
+}
+
+func newHashSampler(columns int) *hashSampler {
+	const mostRows, mostCells = 1 << 17, 1 << 22
+	size := min(mostRows, max(leastSampleRows, mostCells/max(1, columns)))
+	return &hashSampler{reservoir{size: uint64(size)}, make([][]uint32, columns)}
+}
+
+// add is like reservoirSampler.add.
+func (s *hashSampler) add(b *table.Batch, first int64, skip []bool) {
+	for row, skipped := range skip {
+		if skipped {
+			continue
+		}
+		at := s.offer(first + int64(row))
+		for i := 0; at >= 0 && i < len(s.columns); i++ {
+			if at == len(s.columns[i]) {
+				s.columns[i] = append(s.columns[i], 0)
+			}
+			if s.columns[i][at] = 0; !b.Columns[i].IsMissing(row) {
+				s.columns[i][at] = uint32(hashOf(b.Columns[i].Cell(row)) >> 32)
+			}
+		}
+	}
+}
+
+// rowCopies are copies of rows, as from overlapping exports or from oversampling a class.
+type rowCopies struct {
+	*related.Copies
+	names []string // of the columns by which they are recognized
+}
+
+// findCopies sets d.copies, unless another split keeps them together already.
+func (d *jobDraft) findCopies() {
+	s := d.survey
+	if s.Sparse != nil || d.ratings != nil || !d.choosesSplit() || !d.validates() || d.groups.heldOut ||
+		d.splitTime() != nil || d.counted || d.given.Data.Weight.AreCounts() {
+		return
+	}
+	rate := float64(len(s.hashed.rows)) / float64(s.hashed.seen)
+	t := related.Table{Labels: s.hashed.columns[s.Label.Values.position], Positions: s.hashed.rows,
+		Rate: rate / s.scale, NearRate: rate}
+	var names []string
+	for _, c := range slices.Concat(d.inputs, d.texts) {
+		isText := slices.Contains(d.texts, c)
+		if !isText && !d.isFeature(c) {
+			continue
+		}
+		t.Columns, names = append(t.Columns, s.hashed.columns[c.position]), append(names, c.Name)
+		if isText { // equal documents are no coincidence, so they count like several equal cells
+			t.Columns, names = append(t.Columns, s.hashed.columns[c.position]), append(names, c.Name)
+		}
+	}
+	if found := t.Copies(); found != nil {
+		d.copies = &rowCopies{found, slices.Compact(pick(names, found.Columns))}
+	}
+}
+
+// note says what the user must know about the copies. c may be nil.
+func (c *rowCopies) note() string {
+	if c == nil {
+		return ""
+	}
+	where := ""
+	if c.Partial {
+		where = " in some columns, such as " + oneLine(strings.Join(c.names[:min(3, len(c.names))], " and ")) + ","
+	}
+	note := fmt.Sprintf("About %.0f%% of the rows have copies%s with the same label, far more than chance allows. So copies "+
+		"stay on one side of every split (data.split.copies). If the model will meet the same rows again, add data.split=null.",
+		100*c.Share, where)
+	if c.Oversampled {
+		note += " A class seems to be oversampled, which would inflate its predicted probability."
+	}
+	return note
+}

@@ -1,0 +1,99 @@
+package survey
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"parley/internal/job"
+)
+
+// original returns the dice of the row or the group with a number.
+func original(number int) dice { return dice{rand.New(rand.NewPCG(uint64(number), 7))} }
+
+func TestDraftKeepsRelatedRowsTogether(t *testing.T) {
+	copied := func(r dice, i int) []any {
+		own := original(r.IntN(500))
+		return []any{fmt.Sprint("n", i), own.Float64(), own.IntN(9), own.coin(0)}
+	}
+	races := func(r dice, i int) []any {
+		return []any{fmt.Sprint("r", i/5), r.Float64(), r.IntN(9), min(1, (i+original(i/5).IntN(5))%5)}
+	}
+	for _, c := range []struct {
+		header, override string
+		row              func(r dice, i int) []any
+		split, note      string
+	}{
+		{"id,a,b,y", "", copied, "{copies: [a, b]}", "data.split=null"},
+		{"id,a,b,y", "data.test=new.csv", copied, "{copies: [a, b]}", "data.split=null"},
+		{"id,a,b,y", "data.split=null", copied, "", ""},
+		{"race,a,b,y", "", races, "{group: race}", "exclude each other"},
+		{"race,a,b,y", "data.split=null", races, "", ""},
+		{"farm,a,y", "", func(r dice, i int) []any {
+			return []any{fmt.Sprint("f", i/4), r.Float64(), original(i / 4).coin(0)}
+		}, "{group: farm}", "the same label"},
+		{"a,b,c,y", "", func(r dice, _ int) []any {
+			a := r.IntN(9)
+			return []any{a, r.IntN(9), r.IntN(9), a % 2}
+		}, "", ""},
+		{"a,week,y", "", func(r dice, i int) []any {
+			a := r.NormFloat64()
+			return []any{a, i / 50, a*float64(i-750)/750 + r.NormFloat64()}
+		}, "", "data.split.time=week"},
+		{"a,week,y", "", func(r dice, i int) []any { return []any{r.Float64(), i / 50, r.Float64()} }, "", ""},
+	} {
+		i := -1
+		s := generate(t, c.header, 1500, func(r dice) []any { i++; return c.row(r, i) })
+		given, err := job.Given(strings.Fields(c.override))
+		if err != nil || s.SetLabel("y") != nil {
+			t.Fatal(err)
+		}
+		text, notes, err := draftFor(s, given, AdditiveModel)
+		_, split, _ := strings.Cut(string(text), "\n  split: ")
+		split, _, _ = strings.Cut(split, "\n")
+		all := strings.Join(notes, "\n")
+		if err != nil || split != c.split || !strings.Contains(all, c.note) || c.note == "" && strings.Contains(all, "data.split") {
+			t.Errorf("%s %s: the split is %q, and the notes are %q; %v", c.header, c.override, split, all, err)
+		}
+	}
+}
+
+// The trials must have either all copies of a row or none, since the job holds out all or none.
+func TestTrialsLackTheCopiesOfHeldOutRows(t *testing.T) {
+	_, sample := variantsOf(t, "a,b,y", func(i int) string {
+		own := original(i % 1000)
+		return fmt.Sprint(own.Float64(), ",", own.Float64(), ",", own.coin(0))
+	})
+	copies := map[string]int{}
+	for _, cells := range sample {
+		copies[cells[0]]++
+	}
+	if len(sample) != 4*len(copies) || len(copies) > 900 || len(copies) < 850 {
+		t.Errorf("the sample has %d rows, of which %d are distinct", len(sample), len(copies))
+	}
+}
+
+func TestRowNumbersAreNoFeatures(t *testing.T) {
+	shuffledRows := rand.New(rand.NewPCG(1, 2)).Perm(2000)
+	sampled := func(_ dice, i int) int { return shuffledRows[i] }
+	for _, c := range []struct {
+		name     string
+		value    func(r dice, i int) int
+		excluded bool
+	}{
+		{"Unnamed: 0", sampled, true},
+		{"Unnamed: 0.1", func(_ dice, i int) int { return i % 300 }, true}, // of concatenated frames
+		{"serial", sampled, true},
+		{"X", func(_ dice, i int) int { return 1000 * shuffledRows[i] }, true},
+		{"day", sampled, false},
+		{"price", func(r dice, _ int) int { return r.IntN(2000) }, false},
+		{"income", func(r dice, _ int) int { return r.IntN(1e7) }, false},
+	} {
+		i := -1
+		s := generate(t, c.name+",a,y", 800, func(r dice) []any { i++; return []any{c.value(r, i), r.Float64(), r.Float64()} })
+		if text, _ := draftWithNotes(t, s, "y"); strings.Contains(text, scalar(c.name)+" is excluded") != c.excluded {
+			t.Errorf("%s: the draft is\n%s", c.name, text)
+		}
+	}
+}

@@ -1,0 +1,212 @@
+package related
+
+import (
+	"cmp"
+	"slices"
+
+	"parley/internal/linalg"
+)
+
+// Table is a sample of rows, in which each cell is replaced by a hash.
+type Table struct {
+	Columns   [][]uint32
+	Labels    []uint32
+	Positions []int64 // of the rows in the data that was read
+	// Rate is the chance of a row to be in the sample. NearRate is that of a neighbor of a sampled row, which is higher
+	// if the data was read in runs.
+	Rate, NearRate float64
+}
+
+// Copies describes rows that are equal in some columns far more often than chance allows, and have the same label.
+type Copies struct {
+	Columns []int   // ascending; they suffice to tell the originals apart
+	Partial bool    // the rows differ in other columns
+	Share   float64 // of the rows that have a copy
+	// Oversampled says that only some of the classes have copies.
+	Oversampled bool
+}
+
+const (
+	leastOriginals = 8 // rows with copies that it takes to be sure
+	// Fewer copies than these shares of the rows, or of those of a class, hardly change a score.
+	leastShare, leastClassShare = 0.06, 0.25
+	beyondChance                = 3   // the factor by which copies must be more frequent than chance allows
+	largestShare                = 0.1 // more equal rows are a common case, and would fill the holdout
+	// mostCounted bounds the copies that count for one row, so that a few common rows, such as empty ones, do not decide.
+	mostCounted = 3
+	// If all columns are equal, the labels must agree mostly, since some of these rows may be equal by chance. If only
+	// some columns are, the labels must agree nearly always, the sets of equal rows must be small on average, and one
+	// column must have many values. Otherwise these are ordinary features that predict the label.
+	mostly, nearlyAlways, smallGroup, manyValues = 0.5, 0.98, 30, 30
+)
+
+// copySearch holds the rows of a table, grouped by each column and by the label.
+type copySearch struct {
+	*Table
+	columns []*Groups
+	labels  *Groups
+	order   []int // the columns whose values recur, those with the most values first
+}
+
+// Copies returns the copies among the rows, or nil. They may differ in some columns, such as an id, or the measurements
+// at each visit of a patient.
+func (t *Table) Copies() *Copies {
+	s := &copySearch{Table: t, labels: GroupBy(t.Labels)}
+	for i, cells := range t.Columns {
+		s.columns = append(s.columns, GroupBy(cells))
+		if s.columns[i].repeats() >= leastOriginals {
+			s.order = append(s.order, i)
+		}
+	}
+	slices.SortStableFunc(s.order, func(a, b int) int { return cmp.Compare(s.columns[a].repeats(), s.columns[b].repeats()) })
+	const anchors = 3
+	for _, anchor := range s.order[:min(anchors, len(s.order))] {
+		if found := s.copiesBy(s.companions(anchor)); found != nil {
+			return found
+		}
+	}
+	return s.copiesBy(s.order)
+}
+
+// companions returns a column, and those that tend most to be equal in rows where it is.
+func (s *copySearch) companions(anchor int) []int {
+	const somewhat, nearlyAsMuch = 0.2, 0.7
+	agreements, most := make([]float64, len(s.columns)), somewhat
+	for _, c := range s.order {
+		if agreements[c] = s.columns[anchor].agreement(s.columns[c], leastOriginals); c != anchor {
+			most = max(most, agreements[c])
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(s.order), func(c int) bool { return agreements[c] < nearlyAsMuch*most })
+}
+
+// term returns what a cell adds to the key of its row.
+func (s *copySearch) term(column, row int) uint64 {
+	return linalg.Mix(uint64(column)<<32 | uint64(s.Columns[column][row]))
+}
+
+func (s *copySearch) keys(columns []int) []uint64 {
+	keys := make([]uint64, len(s.Labels))
+	for _, c := range columns {
+		for row := range keys {
+			keys[row] += s.term(c, row)
+		}
+	}
+	return keys
+}
+
+// copiesBy tests whether the rows that are equal in some columns are copies.
+func (s *copySearch) copiesBy(columns []int) *Copies {
+	if len(columns) < 2 { // equal values of a single column are just a category
+		return nil
+	}
+	keys := s.keys(columns)
+	equal, partial := GroupBy(keys), len(columns) < len(s.Columns)
+	agreement, small := equal.agreement(s.labels, leastOriginals), equal.others() <= smallGroup
+	if float64(slices.Max(equal.sizes)) > largestShare*float64(len(keys)) || agreement < mostly ||
+		partial && (agreement < nearlyAlways || !small || len(s.columns[columns[0]].sizes) < manyValues) {
+		return nil
+	}
+	all, classes := s.count(equal, s.byChance(columns, keys, equal))
+	found := &Copies{Partial: partial, Share: all.share()}
+	ofClass := func(c repeatCounts) bool { return c.areCopies(leastClassShare) }
+	if !all.areCopies(leastShare) && !slices.ContainsFunc(classes, ofClass) {
+		return nil
+	}
+	hasFew := func(c repeatCounts) bool { return c.share() < all.share()/4 && c.rows > all.rows/4 }
+	found.Oversampled = slices.ContainsFunc(classes, hasFew)
+	// A short list of columns is easier to read and faster to split by.
+	n := 8
+	for n < len(columns) && len(GroupBy(s.keys(columns[:n])).sizes) < len(equal.sizes) {
+		n *= 2
+	}
+	found.Columns = slices.Sorted(slices.Values(columns[:min(n, len(columns))]))
+	return found
+}
+
+// byChance returns how many further rows are expected to equal each distinct row, by several estimates, each of which is
+// too low if its assumption fails. One takes all columns for independent. The others divide them into two sets, and
+// assume that only of the sets: one is a single column, or a column with those that are correlated with it. They count
+// near misses, which rows that are equal by chance have many of, and copies have not.
+func (s *copySearch) byChance(columns []int, keys []uint64, equal *Groups) (estimates [][]float64) {
+	const mostDivided, correlated = 12, 0.05
+	n := float64(len(keys))
+	divide := func(some []int) {
+		part, rest, expected := s.keys(some), slices.Clone(keys), make([]float64, len(equal.first))
+		for row := range rest {
+			rest[row] -= part[row]
+		}
+		a, b := GroupBy(part), GroupBy(rest)
+		for i, row := range equal.first { // one cell of a 2×2 table follows from the three others
+			both := float64(equal.sizes[i])
+			onlyA, onlyB := float64(a.sizes[a.of[row]])-both, float64(b.sizes[b.of[row]])-both
+			expected[i] = onlyA * onlyB / max(1, n-onlyA-onlyB-both)
+		}
+		estimates = append(estimates, expected)
+	}
+	originals, independent := make([]*Groups, len(s.columns)), slices.Repeat([]float64{n}, len(equal.first))
+	for _, c := range columns {
+		cells := make([]uint32, len(equal.first))
+		for i, row := range equal.first {
+			cells[i], independent[i] = s.Columns[c][row], independent[i]*s.columns[c].share(int(row))
+		}
+		originals[c] = GroupBy(cells) // since copies make all columns look correlated
+	}
+	for _, c := range columns[:min(mostDivided, len(columns))] {
+		divide([]int{c})
+		divide(slices.DeleteFunc(slices.Clone(columns), func(other int) bool {
+			return originals[c].agreement(originals[other], 1) < correlated
+		}))
+	}
+	return append(estimates, independent)
+}
+
+// repeatCounts describes the equal rows of a sample, or of one class.
+type repeatCounts struct {
+	rows, copied       float64 // copied estimates those that have a copy in the whole data
+	uncounted          float64 // those beyond mostCounted
+	originals, repeats float64
+	expected           []float64 // the repeats by each estimate of byChance
+}
+
+func (c repeatCounts) share() float64 { return min(1, c.copied/max(1, c.rows)) }
+
+func (c repeatCounts) areCopies(share float64) bool {
+	return c.originals >= leastOriginals && c.copied-c.uncounted >= share*(c.rows-c.uncounted) &&
+		c.repeats >= beyondChance*slices.Max(c.expected)
+}
+
+// count returns the counts of all rows, and of each class if the labels are few.
+func (s *copySearch) count(equal *Groups, estimates [][]float64) (all repeatCounts, classes []repeatCounts) {
+	const nearRows = 1024
+	counts := make([]repeatCounts, 1+min(len(s.labels.sizes), fewLabels+1))
+	for i := range counts {
+		counts[i].expected = make([]float64, len(estimates))
+	}
+	for row, group := range equal.of {
+		first, size := int(equal.first[group]), float64(equal.sizes[group])
+		for _, c := range []*repeatCounts{&counts[0], &counts[1+min(s.labels.of[first], fewLabels)]} {
+			c.rows++
+			// A single pair stands for the many pairs of which the sample has only one row.
+			switch distance := s.Positions[row] - s.Positions[first]; {
+			case size > 2:
+				c.copied++
+			case first != row && max(distance, -distance) < nearRows:
+				c.copied += 2 / s.NearRate
+			case first != row:
+				c.copied += 2 / s.Rate
+			}
+			if first == row {
+				c.uncounted += max(0, size-1-mostCounted)
+				c.originals, c.repeats = c.originals+min(size-1, 1), c.repeats+min(size-1, mostCounted)
+				for i, expected := range estimates {
+					c.expected[i] += min(expected[group], mostCounted)
+				}
+			}
+		}
+	}
+	if len(s.labels.sizes) > fewLabels {
+		return counts[0], nil
+	}
+	return counts[0], counts[1:]
+}

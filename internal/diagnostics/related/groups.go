@@ -1,0 +1,75 @@
+package related
+
+import "math"
+
+// Relation says how the values of a column, usually the labels, are related within groups of rows.
+type Relation struct {
+	// Agreement is the intraclass correlation: 1 if the rows of a group have the same value, 0 if they differ as much as
+	// random rows do, and -1/(k-1) if the values of each k rows have the same sum. It is 0 if the rows are too few to
+	// tell.
+	Agreement float64
+	// Compete says that the values of small groups exclude each other, as if each race has one winner.
+	Compete bool
+	// Small says that most rows are in groups of a few, as those of patients are, and not those of ordinary categories.
+	Small bool
+}
+
+// Relate analyzes the variance of values within and between the groups. With classes, the values only name classes.
+// Rows whose value is NaN are left out. rate is the chance of a row of the data to be among these.
+func (g *Groups) Relate(values []float64, classes bool, rate float64) (r Relation) {
+	const leastDiffering, leastGroups, standardErrors = 20, 20, 4.5
+	var groups, hashes []uint64
+	var kept []float64
+	for row, x := range values { // a row that is alone in its group says nothing
+		if !math.IsNaN(x) && g.sizes[g.of[row]] > 1 {
+			groups, hashes, kept = append(groups, uint64(g.of[row])), append(hashes, math.Float64bits(x)), append(kept, x)
+		}
+	}
+	own, distinct := GroupBy(groups), GroupBy(hashes)
+	n, count := float64(len(kept)), float64(len(own.sizes))
+	total := distinct.impurity(GroupBy(make([]uint64, len(kept))))
+	if len(kept) == 0 || total/n*(n-count) < leastDiffering {
+		return r
+	}
+	within := distinct.impurity(own)
+	if !classes {
+		within, total = own.squares(kept), GroupBy(make([]uint64, len(kept))).squares(kept)
+	}
+	r.Agreement = 1 - within/(n-count)/(total/(n-1))
+	others := g.others() / rate // in the whole data
+	r.Small = count >= leastGroups && others <= smallGroup && 2*n >= float64(rate*float64(len(g.of)))
+	// Among quantities, the weeks of a panel of stores have nearly equal sums too, since each has every store. So only
+	// sums that are all but constant count there, such as those of shares.
+	equalSums := total-within < 0.02*total*count/n
+	if len(distinct.sizes) <= fewLabels {
+		equalSums = r.Agreement*others < -0.5
+	}
+	r.Compete = equalSums && others <= 2*smallGroup && r.Agreement < -standardErrors*math.Sqrt(2*count/n/(n-count))
+	return r
+}
+
+// squares returns the sum of the squared differences of values from the means of their groups.
+func (g *Groups) squares(values []float64) (sum float64) {
+	means := make([]float64, len(g.sizes))
+	for row, group := range g.of {
+		means[group] += values[row] / float64(g.sizes[group])
+	}
+	for row, group := range g.of {
+		sum += float64((values[row] - means[group]) * (values[row] - means[group]))
+	}
+	return sum
+}
+
+// impurity is squares for one-hot classes, which g has, within other groups. That is the Gini impurity of each group
+// times its rows.
+func (g *Groups) impurity(within *Groups) (sum float64) {
+	keys := make([]uint64, len(g.of))
+	for row := range keys {
+		keys[row] = uint64(within.of[row])<<32 | uint64(g.of[row])
+	}
+	cells := GroupBy(keys)
+	for row, cell := range cells.of {
+		sum += 1 - float64(cells.sizes[cell])/float64(within.sizes[within.of[row]])
+	}
+	return sum
+}

@@ -1,0 +1,54 @@
+package related
+
+import (
+	"math"
+	"slices"
+)
+
+// Sketch recognizes some of the rows of a sample. It keeps their smallest hashes, so any other sample can be compared
+// with it on the rows whose hashes are as small (a bottom-k sketch).
+type Sketch struct {
+	Hashes []uint32 `json:"hashes"` // ascending
+	// Chance is the share of the rows that equal another one. By Good and Turing, that is also the chance of an
+	// unrelated row to equal one of them.
+	Chance float64 `json:"chance"`
+}
+
+const sketchHashes = 256
+
+// NewSketch returns the sketch of rows with these hashes, or nil if there are none.
+func NewSketch(rows []uint32) *Sketch {
+	if len(rows) == 0 {
+		return nil
+	}
+	g, s := GroupBy(rows), new(Sketch)
+	for i, first := range g.first {
+		s.Hashes = append(s.Hashes, rows[first])
+		if g.sizes[i] > 1 {
+			s.Chance += float64(g.sizes[i])
+		}
+	}
+	slices.Sort(s.Hashes)
+	s.Hashes, s.Chance = s.Hashes[:min(sketchHashes, len(s.Hashes))], s.Chance/float64(len(rows))
+	return s
+}
+
+// Knows reports whether clearly more of some rows are among those of the sketch than chance allows. s may be nil.
+func (s *Sketch) Knows(rows []uint32) bool {
+	const leastKnown, leastExcess, standardErrors = 4, 0.1, 3.5
+	if s == nil {
+		return false
+	}
+	var compared, known float64
+	for _, first := range GroupBy(rows).first {
+		at, found := slices.BinarySearch(s.Hashes, rows[first])
+		if at < len(s.Hashes) || len(s.Hashes) < sketchHashes {
+			compared++
+		}
+		if found {
+			known++
+		}
+	}
+	excess := known - float64(s.Chance*compared)
+	return excess >= max(leastKnown, leastExcess*compared, standardErrors*math.Sqrt(compared*s.Chance*(1-s.Chance)))
+}
