@@ -35,10 +35,11 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 		}
 	}
 	err := parallel.Try(ctx, len(large), func(_ context.Context, i int) error {
-		if f := &l.files[large[i]]; l.divisible(f) {
-			parts[large[i]] = int((f.stored + size - 1) / size)
+		f := &l.files[large[i]]
+		n := int((f.stored + size - 1) / size)
+		if divisible, fewRowGroups := l.divisible(f, n); divisible {
 			exceedsShare := f.stored*int64(l.options.Decoders) > total
-			byRows[large[i]] = exceedsShare && l.dividesRowGroups(f, parts[large[i]])
+			parts[large[i]], byRows[large[i]] = n, exceedsShare && fewRowGroups
 		}
 		return nil
 	})
@@ -69,12 +70,12 @@ func (l *Listing) WorthSharing() bool {
 	return l.StoredBytes() >= smallBytes || slices.ContainsFunc(l.files, func(f fileLocation) bool { return f.stored == 0 && !f.empty })
 }
 
-// divisible reports whether parts of a file can be read independently. A file that cannot be opened is
-// not: the scan reports its error.
-func (l *Listing) divisible(p *fileLocation) bool {
+// divisible reports whether parts of a file can be read independently. A file that cannot be opened is not: the scan
+// reports its error. byRows is the result of dividesRowGroups for so many parts.
+func (l *Listing) divisible(p *fileLocation, parts int) (divisible, byRows bool) {
 	f, codec, err := openPacked(*p, &l.options)
 	if err != nil {
-		return false
+		return false, false
 	}
 	defer f.close() // read only
 	if codec == nil {
@@ -82,34 +83,29 @@ func (l *Listing) divisible(p *fileLocation) bool {
 	}
 	switch {
 	case codec != nil || err != nil:
-		return false
+		return false, false
 	case l.stored.name == "parquet":
 		c, err := columnar.OpenPart(f.random(), f.size, f.path)
-		return err == nil && !c.Schema().Sparse && c.Close() == nil
+		if err != nil {
+			return false, false
+		}
+		defer c.Close() // read only
+		return !c.Schema().Sparse, l.dividesRowGroups(p, c, parts)
 	case l.stored.rows == nil || l.stored.unpack != nil || l.where != nil: // filtered text is rewritten
-		return false
+		return false, false
 	}
 	head, err := l.head(f, new([]byte))
-	return err == nil && l.recoder(head, new(fileHeader)) == nil && !(l.stored.quotes && bytes.IndexByte(head, '"') >= 0)
+	isQuoted := l.stored.quotes && bytes.IndexByte(head, '"') >= 0
+	return err == nil && l.recoder(head, new(fileHeader)) == nil && !isQuoted, false
 }
 
-// dividesRowGroups reports whether a divisible file has too few row groups for its parts, and can be divided by rows.
+// dividesRowGroups reports whether a Parquet file has too few row groups for its parts, and can be divided by rows.
 // Each part then reads the headers of the pages before it, which in a remote file would take a request each. Vectors
 // cannot be skipped at all. And under older rules, the hash of a long integer depends on the rows that are read with it.
-func (l *Listing) dividesRowGroups(p *fileLocation, parts int) bool {
-	if l.stored.name != "parquet" || p.object != nil || !l.source.InOrder || !l.rules().Has(compat.BinaryNumbers) {
+func (l *Listing) dividesRowGroups(p *fileLocation, c *columnar.File, parts int) bool {
+	if p.object != nil || !l.source.InOrder || !l.rules().Has(compat.BinaryNumbers) {
 		return false
 	}
-	f, _, err := openPacked(*p, &l.options)
-	if err != nil {
-		return false
-	}
-	defer f.close() // read only
-	c, err := columnar.OpenPart(f.random(), f.size, f.path)
-	if err != nil {
-		return false
-	}
-	defer c.Close() // read only
 	hasVectors := slices.ContainsFunc(c.Schema().Fields, func(f columnar.Field) bool { return f.Vector })
 	return 2*c.RowGroups() <= parts && c.Rows() >= int64(parts) && !hasVectors
 }
