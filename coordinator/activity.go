@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -23,7 +24,11 @@ type activityMeter struct {
 	pace            pace
 	began, measured time.Time
 	alive           time.Time // the last sign of work
+	pass            passStart
 }
+
+// passStart has the rows that the workers had loaded when an epoch, counted from 0, began.
+type passStart struct{ epoch, loaded int64 }
 
 const (
 	// measureEvery limits how often the activity is measured, which visits all workers and epochs.
@@ -69,6 +74,9 @@ func (m *Machine) currentActivity(s *Status) (name string, progress *float64) {
 		if share := m.loadedShare(); m.phase == Training && share < 1 {
 			return "loading the rows", &share
 		}
+		if share, ok := m.earlyPassShare(s); ok {
+			return fmt.Sprintf("reading the rows for epoch %d", m.activity.pass.epoch+1), &share
+		}
 		return "training", s.Progress
 	case m.phase == Evaluating:
 		return "evaluating", m.units.progress()
@@ -88,11 +96,31 @@ func (m *Machine) loadedShare() float64 {
 	if !m.job.Method().FullBatch() || m.ranges.version() >= m.checkpoints.from+param.Version(p.PerEpoch) {
 		return 1
 	}
-	var rows int64
+	return min(1, float64(m.loadedRows())/float64(max(1, p.Train.Rows)))
+}
+
+// loadedRows returns the rows that the workers have loaded in all passes so far.
+func (m *Machine) loadedRows() (rows int64) {
 	for _, w := range m.workers.all {
 		rows += w.status.Loaded
 	}
-	return min(1, float64(rows)/float64(max(1, p.Train.Rows)))
+	return rows
+}
+
+// longPassRows is the number of rows from which a pass over them takes several seconds on a core. Tests lower it.
+var longPassRows int64 = 1 << 24
+
+// earlyPassShare returns how far the current pass of a converging method is. ok is false if passes are short, or once
+// the convergence so far tells the time left for all training.
+func (m *Machine) earlyPassShare(s *Status) (share float64, ok bool) {
+	rows, method := m.data.plan.Train.Rows, m.job.Method()
+	isEarly := s.Converges && (s.Progress == nil || *s.Progress < earlyConvergence)
+	if !isEarly || m.phase != Training || rows < longPassRows || !method.FullBatch() || method.ReadsOnce {
+		return 0, false
+	}
+	// The first pass follows the loading of all rows. A worker that moves counts from 0 again.
+	read := m.loadedRows() - max(rows, m.activity.pass.loaded)
+	return min(1, float64(read)/float64(rows)), read > 0
 }
 
 // measureActivity notes the progress of the current activity, and any sign of work.
@@ -103,9 +131,14 @@ func (m *Machine) measureActivity() {
 	}
 	var s Status
 	m.flow.describe(&s, m.now)
+	if m.phase == Training {
+		if epoch := int64(m.ranges.version()) / int64(m.data.plan.PerEpoch); epoch != a.pass.epoch {
+			a.pass = passStart{epoch, m.loadedRows()}
+		}
+	}
 	name, progress := m.currentActivity(&s)
 	if name != a.name {
-		*a = activityMeter{name: name, began: m.now, alive: m.now}
+		*a = activityMeter{name: name, began: m.now, alive: m.now, pass: a.pass}
 	}
 	if progress != nil {
 		a.pace.note(m.now, *progress)

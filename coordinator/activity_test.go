@@ -34,6 +34,15 @@ func TestActivity(t *testing.T) {
 	if a := load(4); a == nil || a.Name != "training" {
 		t.Errorf("after all rows: %+v", a)
 	}
+	if a := load(5); a == nil || a.Name != "training" {
+		t.Errorf("in a short pass: %+v", a)
+	}
+	defer func(rows int64) { longPassRows = rows }(longPassRows)
+	longPassRows = 1
+	load(5)
+	if a := load(6); a == nil || a.Name != "reading the rows for epoch 1" || *a.Progress != 0.5 || a.Left != 2*time.Second {
+		t.Errorf("in the middle of a long pass: %+v", a)
+	}
 }
 
 // TestProgressOfUnits: the units of earlier steps do not count.
