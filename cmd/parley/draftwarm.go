@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"reflect"
 
-	"parley/internal/artifact"
 	"parley/internal/job"
 )
 
@@ -35,7 +34,7 @@ func inherit(ctx context.Context, given *job.Job) (in inheritance, err error) {
 	if err != nil || !earlier.Model.About().Supervised() || given.Model.Kind != "" && given.Model.Kind != m.Kind {
 		return in, err // the job reports another kind
 	}
-	in.addModel(m, &earlier.Model)
+	in.addModel(&earlier.Model)
 	t, err := m.Transform()
 	if err != nil || t == nil || t.TakesSparse() {
 		return in, err
@@ -43,6 +42,10 @@ func inherit(ctx context.Context, given *job.Job) (in inheritance, err error) {
 	for _, input := range t.Inputs() {
 		if !input.Optional {
 			in.columns = append(in.columns, input.Name)
+		}
+		// The features keep their notations anyway, but a split by time needs the order of day and month too.
+		if input.Written.IsTime() && given.Data.Train.Format == earlier.Data.Train.Format {
+			in.overrides = append(in.overrides, job.ReadOverride(input.Name, string(input.Written)))
 		}
 	}
 	in.addData(&earlier.Data, &given.Data)
@@ -57,9 +60,9 @@ func (in *inheritance) add(key string, value any) {
 	}
 }
 
-func (in *inheritance) addModel(stored *artifact.Model, m *job.Model) {
+func (in *inheritance) addModel(m *job.Model) {
 	in.add("model.kind", m.Kind)
-	in.add("model.gam", stored.IsAdditive())
+	in.overrides = append(in.overrides, m.CurveOverrides()...)
 	in.add("model.quantile", m.Quantile)
 	in.add("model.power", m.Power)
 	in.add("model.rank", m.Rank)

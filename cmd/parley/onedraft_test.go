@@ -152,16 +152,20 @@ func TestWarmStartOfAnAdditiveModel(t *testing.T) {
 	}
 }
 
-// The new rows have two classes of three, and a constant column. A draft of them alone would be another model.
+// The new rows have two classes of three, a constant column, and dates that may have the day or the month first.
+// A draft of them alone would be another model.
 func TestWarmStartKeepsTheFeatures(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	for name, kinds := range map[string]int{"old.csv": 3, "new.csv": 2} {
-		p.writeGenerated(name, "promo,x,leak,y", 90, func(i int, r *rand.Rand) string {
-			return fmt.Sprintf("%d,%.2f,%d,c%[3]d", i%5/4*(kinds-2), r.Float64()+float64(i%kinds), i%kinds)
+		p.writeGenerated(name, "day,promo,x,note,leak,y", 120, func(i int, r *rand.Rand) string {
+			day, promo, class := 1+i%(12*kinds-12), i%5/4*(kinds-2), i%kinds
+			return fmt.Sprintf("%02d/0%d/2024,%d,%.2f,a rather long note about the product number %d of this shop,%d,c%[6]d",
+				day, 5-kinds, promo, r.Float64()+float64(class), i%30, class)
 		})
 	}
-	old := p.trainReport("old.csv", "--label=y", "--ignore=leak", "--model=softmax", "output=old")
+	old := p.trainReport("old.csv", "--label=y", "--ignore=leak", "--model=softmax", "output=old",
+		"data.text=note", "data.features=[{time: day, parts: [weekday]}, {numeric: [promo, x]}, {category: note}]")
 	warm := p.trainReport("new.csv", "--label=y", "model.init=old")
 	if warm.Columns != old.Columns || warnsOf(&warm, "init_features_dropped") {
 		t.Errorf("%d columns after %d, and %v", warm.Columns, old.Columns, warm.Warnings)

@@ -287,6 +287,11 @@ func timeLeft(seconds float64) string {
 func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jobFile string) error {
 	columns, hashOn, words := terminalWidth(), "  ", view.Of(j.Model.Kind).Words(j, r)
 	if columns > 0 {
+		if m, err := artifact.Open(j.Output); err == nil { // only the saved job says whether training has found curves
+			if trained, err := m.MadeBy(); err == nil {
+				words.Model = view.Of(j.Model.Kind).Words(trained, r).Model
+			}
+		}
 		hashOn = "\n  "
 		text := fmt.Sprintf("Trained %s, on %d rows in %.1f s.%s", words.Model, r.Rows, r.Seconds.Total, describeHoldout(j, words))
 		text += words.SizeSentence

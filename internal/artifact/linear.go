@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/feature"
 	"parley/internal/linalg"
 	"parley/internal/param"
 )
@@ -44,6 +45,35 @@ func (m *Model) RefuseAdditive(what, instead string) error {
 		return nil
 	}
 	return param.Errorf(param.Invalid, "%s, and this is an additive model, with curves: %s", what, instead)
+}
+
+// additive verifies and reads an additive model with the transform t, for a warm start. It returns nil for other models.
+func (m *Model) additive(t *feature.Transform) (*feature.AdditiveModel, error) {
+	if !m.IsAdditive() || t == nil || t.TakesSparse() {
+		return nil, m.RefuseAdditive("a warm start on sparse rows needs a linear model", "train anew on all rows")
+	}
+	j, err := m.MadeBy()
+	if err == nil {
+		_, err = VerifyPresent(m.dir, func(string) {})
+	}
+	if err != nil {
+		return nil, err
+	}
+	params, err := m.Params()
+	if err != nil {
+		return nil, err
+	}
+	defer params.Close() // it was only read
+	a := &feature.AdditiveModel{Basis: j.Model.Basis, Centers: map[uint32]float64{}}
+	for _, c := range m.Centers {
+		a.Centers[c.Column] = c.Value
+	}
+	for name, values := range map[string]*[]float32{"weights": &a.Weights, "effects": &a.Effects, "bias": &a.Bias} {
+		if *values, err = params.Float32(name); err != nil {
+			return nil, err
+		}
+	}
+	return a, nil
 }
 
 // Linear opens the parameters. The error is param.Invalid where IsLinear does not

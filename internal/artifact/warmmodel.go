@@ -21,12 +21,7 @@ func (m *Model) Earlier() (e *feature.WarmStartModel, err error) {
 	if e.Transform, err = m.Transform(); err != nil {
 		return nil, err
 	}
-	if t := e.Transform; t == nil || t.TakesSparse() {
-		err = m.RefuseAdditive("a warm start on sparse rows needs a linear model", "train anew on all rows")
-	} else if m.IsAdditive() {
-		e.Additive, err = m.additive()
-	}
-	if err != nil {
+	if e.Additive, err = m.additive(e.Transform); err != nil {
 		return nil, err
 	}
 	if t := e.Transform; t != nil {
@@ -40,32 +35,6 @@ func (m *Model) Earlier() (e *feature.WarmStartModel, err error) {
 		e.Words = append(e.Words, string(word))
 	}
 	return e, err
-}
-
-// additive verifies and reads an additive model.
-func (m *Model) additive() (*feature.AdditiveModel, error) {
-	j, err := m.MadeBy()
-	if err == nil {
-		_, err = VerifyPresent(m.dir, func(string) {})
-	}
-	if err != nil {
-		return nil, err
-	}
-	params, err := m.Params()
-	if err != nil {
-		return nil, err
-	}
-	defer params.Close() // it was only read
-	a := &feature.AdditiveModel{Basis: j.Model.Basis, Centers: map[uint32]float64{}}
-	for _, c := range m.Centers {
-		a.Centers[c.Column] = c.Value
-	}
-	for name, values := range map[string]*[]float32{"weights": &a.Weights, "effects": &a.Effects, "bias": &a.Bias} {
-		if *values, err = params.Float32(name); err != nil {
-			return nil, err
-		}
-	}
-	return a, nil
 }
 
 // otherSuffix ends the name of the column that the rare values of a category share.

@@ -112,11 +112,15 @@ func (f *featureSpec) columns() []string {
 	return names
 }
 
-// freeColumns returns the columns whose type would be inferred, with their entries of data.read.
+// freeColumns returns the columns whose type would be inferred, with their entries of data.read. Text columns count
+// too, since a model may have both their words and their categories.
 func (c *planCompiler) freeColumns() map[string]cell.Reading {
 	free := map[string]cell.Reading{}
 	for _, name := range c.plan.config.Auto {
 		free[name] = c.plan.config.Read[name]
+	}
+	for i := 0; i < len(c.plan.config.Text) && c.spec.Automatic(); i++ {
+		free[c.plan.config.Text[i]] = cell.AsCategory
 	}
 	return free
 }

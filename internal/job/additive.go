@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/numeric/basis"
 	"parley/internal/numeric/objective"
+	"parley/internal/param"
 )
 
 // AdditiveOptions holds the keys that make a linear kind an additive model.
@@ -41,6 +42,23 @@ func (j *Job) Additive() bool { return j.additiveKey() != "" }
 // also holds if the job ends up with a plain linear model.
 func (j *Job) SetsAdditiveTolerance() bool {
 	return j.Additive() && j.Run.Tolerance != additiveTolerance
+}
+
+// CheckCurves rejects a job that would lose the curves of the model that it continues.
+func (j *Job) CheckCurves(earlier *Model) error {
+	if earlier.Basis.HasTerms() && !j.Additive() {
+		return param.Errorf(param.Invalid, "%s is an additive model, with curves: set model.gam to true, or use another "+
+			"model", j.Model.Init)
+	}
+	return nil
+}
+
+// CurveOverrides returns the overrides with which a job passes CheckCurves for the trained model m.
+func (m *Model) CurveOverrides() []string {
+	if m.Basis.HasTerms() {
+		return []string{"model.gam=true"}
+	}
+	return nil
 }
 
 // additiveKey returns a key that asks for curves, or "".

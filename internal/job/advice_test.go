@@ -31,7 +31,7 @@ func TestFaultsBlameGivenKeys(t *testing.T) {
 }
 
 func TestAdviceIsAccepted(t *testing.T) {
-	for _, key := range []string{"model.inference=true", "model.init=old", "data.hash=8", "run.until=now"} {
+	for _, key := range []string{"model.inference=true", "data.hash=8", "run.until=now"} {
 		before, after := faultsWith("model.gam=true", key), faultsWith("model.gam=false", key)
 		if len(before) != 1 || !strings.Contains(before[0].Text, "set gam: false") || after != nil {
 			t.Errorf("%s: %v, and then %v", key, before, after)

@@ -37,6 +37,9 @@ func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleSt
 	return err
 }
 
+// StartsItself reports whether the job is trained by Method, which gets its starting point from Prepare.
+func (Hooks) StartsItself(j *job.Job) bool { return j.Model.Basis.HasPenalties() }
+
 // Defaults completes a job with the terms and penalties that Prepare has found. Without any, it is a plain linear job.
 func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	found := p.Train.Additive

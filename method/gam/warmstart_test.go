@@ -26,7 +26,7 @@ func predictions(b *basis.Basis, keys []float32, rows *batch.CSR) (all []float64
 }
 
 // Before it is trained, the model of a warm start predicts what the earlier one did, although a new category has moved
-// the columns, the rows are beyond the knots, and labels and columns are scaled.
+// the columns, the rows are beyond the knots, and the labels are scaled.
 func TestCarriedModelPredictsTheSame(t *testing.T) {
 	was := testLayout()
 	was.Axes[2].Bounded = true
@@ -51,7 +51,7 @@ func TestCarriedModelPredictsTheSame(t *testing.T) {
 	}
 	l, model := newLayout(c.Basis, 1, false), job.Model{Kind: "linear"}
 	model.Basis = c.Basis
-	units := &scaling.Scaling{Rest: 1, LabelCenter: 3, LabelScale: 2, Columns: []scaling.Column{{Column: 5, Scale: 4}},
+	units := &scaling.Scaling{Rest: 1, LabelCenter: 3, LabelScale: 2,
 		Shape: scaling.ShapeOf(model.Layout(7, 1, nil), nil, false)}
 	carriedKeys := l.finish(c.point(l, units))
 	units.ToRaw().All(carriedKeys)

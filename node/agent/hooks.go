@@ -39,6 +39,10 @@ type (
 		// Prior returns what a ps.PriorState needs of the model of a warm start.
 		Prior(earlier *artifact.Model) ([]float32, error)
 	}
+	selfStarter interface {
+		// StartsItself reports whether the workers of a warm start send the servers the earlier model's parameters.
+		StartsItself(*job.Job) bool
+	}
 	learnerMaker interface {
 		// Learner returns the model that workers train with, given the one that predicts.
 		Learner(*plan.Plan, trainer.Model) trainer.Model

@@ -18,11 +18,14 @@ import (
 )
 
 // applyWarmStart sets new ranges to the parameters of model.init, if the job has one. Each node verifies the model
-// once, and reads only the parameters of its ranges. An additive model gets its starting point from its search instead.
+// once, and reads only the parameters of its ranges.
 func (w *jobRanges) applyWarmStart(m *parleyv1.Create, ranges []*ps.Range) error {
 	j, err := job.Decode(m.GetSpec())
-	if err != nil || len(ranges) == 0 || j.Model.Init == "" || j.Model.Basis.HasPenalties() {
+	if err != nil || len(ranges) == 0 || j.Model.Init == "" {
 		return err
+	}
+	if h, ok := method.HooksOf(j).(selfStarter); ok && h.StartsItself(j) {
+		return nil
 	}
 	dir, end, err := w.agent.model(w.ctx, j.Model.Init, j.Uploads.Inputs["model.init"])
 	if err != nil {

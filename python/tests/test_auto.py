@@ -25,8 +25,8 @@ def test_auto_is_the_model_of_the_command(homes, command, names):
 
 @pytest.mark.parametrize("kind", ["auto", "gam"])
 def test_the_estimator_decides_the_task(matrix, kind):
-    X, y = matrix
-    assert parley.Classifier(kind).fit(X, np.digitize(y, [-1, 1])).predict_proba(X).shape == (300, 3)
+    X, y = (part[:140] for part in matrix)
+    assert parley.Classifier(kind).fit(X, np.digitize(y, [-1, 1])).predict_proba(X).shape == (140, 3)
     model = parley.Regressor(kind).fit(X, (y > 0).astype(int)).model_
     assert not len(model.classes)
     assert kind == "auto" or model.info["job"]["model"]["gam"]

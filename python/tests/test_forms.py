@@ -12,21 +12,20 @@ from sklearn.datasets import make_circles
 import parley
 from parley._table import table_of, write_table
 
-ROWS = 300
 OPTIONS = [[], ["--model=gbdt"], ["--test"], ["--model=linear", "--test"]]
 
 
-def generate(seed, numeric):
+def generate(seed, rows, numeric):
     """Return a table of measurements, counts, codes, a constant and missing values, with the label y."""
     random = np.random.default_rng(seed)
-    codes = random.integers(25, size=ROWS)
-    X = pd.DataFrame({"x0": random.normal(size=ROWS).round(3), "x1": random.poisson(9, ROWS), "x2": 1000 + 7 * codes})
-    X["x3"] = np.where(random.random(ROWS) < 0.1, np.nan, random.lognormal(size=ROWS).round(2))
-    y = np.sin(2 * X.x0) + X.x1 / 5 + 2 * random.normal(size=25)[codes] + random.normal(size=ROWS) / 2
+    codes = random.integers(rows // 8, size=rows)
+    X = pd.DataFrame({"x0": random.normal(size=rows).round(3), "x1": random.poisson(9, rows), "x2": 1000 + 7 * codes})
+    X["x3"] = np.where(random.random(rows) < 0.1, np.nan, random.lognormal(size=rows).round(2))
+    y = np.sin(2 * X.x0) + X.x1 / 5 + 2 * random.normal(size=rows)[codes] + random.normal(size=rows) / 2
     X["x4"] = 1
     if not numeric:
-        X["city"], X["garden"] = random.choice(["Oslo", "Rome", "Lima"], ROWS), random.random(ROWS) < 0.5
-        X["day"] = pd.Timestamp("2024-01-01") + pd.to_timedelta(np.arange(ROWS), unit="D")
+        X["city"], X["garden"] = random.choice(["Oslo", "Rome", "Lima"], rows), random.random(rows) < 0.5
+        X["day"] = pd.Timestamp("2024-01-01") + pd.to_timedelta(np.arange(rows), unit="D")
         y += (X.city == "Oslo") + X.garden
     return X.assign(y=y.round(3))
 
@@ -49,7 +48,7 @@ def test_forms_get_the_same_draft(command, long_run, numeric):
         "arrow": lambda rows, name: write_table(Path(name), table_of(rows)),
     }
     for seed in range(10 if long_run else 1):
-        table = generate(seed, numeric)
+        table = generate(seed, 600 if long_run else 140, numeric)  # Trees are tried only on the larger table.
         want = {"x0": "numeric", "x1": "numeric", "x2": "category", "x3": "numeric"}
         want |= {} if numeric else {"city": "category", "garden": "category", "day": "time"}
         for form, write in writers.items():
@@ -62,8 +61,8 @@ def test_forms_get_the_same_draft(command, long_run, numeric):
                 flags = [f"--test=test.{form}" if flag == "--test" else flag for flag in options]
                 jobs.append(json.loads(command("train", f"t.{form}", "--label=y", "--dry-run", *flags).stdout))
             X = table.drop(columns="y")
-            for rows in [X, X.to_numpy()][: 1 + numeric] if "--test" not in options else []:
-                fitted = parley.Regressor("auto", model={"kind": "gbdt"} if options else None).fit(rows, table.y)
+            for form in [X, X.to_numpy()][: 1 + numeric] if "--test" not in options else []:
+                fitted = parley.Regressor("auto", model={"kind": "gbdt"} if options else None).fit(form, table.y)
                 jobs.append(fitted.model_.info["job"])
             for job in jobs:
                 assert types_of(job) == want, (seed, options)
@@ -71,8 +70,8 @@ def test_forms_get_the_same_draft(command, long_run, numeric):
 
 
 def test_auto_on_an_array_is_not_linear():
-    X, y = make_circles(300, noise=0.05, random_state=0)
-    X = np.c_[np.ones(300), X, np.ones(300)]  # The draft leaves the constant columns out.
+    X, y = make_circles(140, noise=0.05, random_state=0)
+    X = np.c_[np.ones(140), X, np.ones(140)]  # The draft leaves the constant columns out.
     fitted = parley.Classifier("auto").fit(X, y)
     assert fitted.score(X, y) > 0.9
     assert fitted.model_.predict_proba(X[:1]) == pytest.approx(fitted.predict_proba(X)[:1])

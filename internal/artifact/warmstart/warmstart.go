@@ -84,9 +84,8 @@ func adopt(m *artifact.Model, j *job.Job) error {
 	if err := json.Unmarshal(m.Job, &earlier); err != nil {
 		return param.Errorf(param.Corrupt, "the job of %s: %w", name, err)
 	}
-	if m.IsAdditive() && !j.Additive() {
-		return param.Errorf(param.Invalid, "%s is an additive model, with curves: set model.gam to true, or use another "+
-			"model", name)
+	if err := j.CheckCurves(&earlier.Model); err != nil {
+		return err
 	}
 	j.ContinueModel(&earlier.Model)
 	if j.Model.OpenLoss != nil {
