@@ -38,8 +38,13 @@ func (d *jobDraft) readings(listed bool) {
 // lists.
 func (d *jobDraft) unreadNotations() (notes []string) {
 	const most = 10
-	for _, c := range d.inputs {
-		open := d.given.Data.Features == nil && d.given.Data.Read[c.Name] == "" && !slices.Contains(d.texts, c)
+	for i := range d.survey.Columns {
+		c := &d.survey.Columns[i]
+		open := slices.Contains(d.inputs, c)
+		if slices.Contains(d.texts, c) { // as words, 1h and 30m are still no numbers
+			open = d.givenFields() == nil && !c.isList()
+		}
+		open = open && d.given.Data.Features == nil && d.given.Data.Read[c.Name] == ""
 		if len(notes) == most || !open || c.reading != cell.AsCategory || c.isLevels {
 			continue
 		}
@@ -55,12 +60,21 @@ func (c *Column) sampledValues() []string {
 	const most = 4000
 	var values []string
 	for row := 0; row < len(c.sample.cells); row += 1 + len(c.sample.cells)/most {
-		if text := c.sample.cells[row]; text != "" {
+		text := c.sample.cells[row]
+		if end := strings.LastIndexAny(text, "|,;"); len(text) == shownBytes && end > 0 { // the sample has cut its last item
+			text = text[:end]
+		}
+		if text != "" {
 			values = append(values, text)
 		}
 	}
 	slices.Sort(values)
 	return slices.Compact(values)
+}
+
+// hasOnlyLists reports whether all text columns have lists, and the user has left it open how they are split.
+func (d *jobDraft) hasOnlyLists() bool {
+	return d.given.Data.Text == nil && !slices.ContainsFunc(d.texts, func(c *Column) bool { return !c.isList() })
 }
 
 // isList reports whether the values of a column are lists such as wifi|pool.

@@ -25,7 +25,7 @@ type Text struct {
 	Phrases    bool      `json:"phrases,omitempty" jsonschema:"default=false" jsonschema_description:"Whether collocations of two words, such as new york, replace their parts."`
 	Lowercase  bool      `json:"lowercase" jsonschema:"default=true" jsonschema_description:"Whether text is converted to lower case."`
 	// Analyzer is empty in jobs that began before this key existed. They use scikit-learn's word pattern for all scripts.
-	Analyzer string `json:"analyzer,omitempty" jsonschema:"enum=word,enum=char,default=word" jsonschema_description:"Whether terms are word or character n-grams."`
+	Analyzer string `json:"analyzer,omitempty" jsonschema:"enum=word,enum=char,enum=tags,default=word" jsonschema_description:"Whether terms are word n-grams, character n-grams, or the items of a list such as wifi|pool."`
 	NGrams   []int  `json:"ngrams" jsonschema:"minItems=2,maxItems=2,minimum=1,maximum=8,default=1 1" jsonschema_description:"Minimum and maximum n-gram length; [1, 3] by default for analyzer char."`
 	Weight   string `json:"weight" jsonschema:"enum=count,enum=binary,enum=tfidf,default=tfidf" jsonschema_description:"Term weighting."`
 	// IDF is ln((1+N)/(1+df))+1 for smooth, as in scikit-learn, and ln(N/df) for plain, as in gensim.
@@ -68,9 +68,12 @@ func (c *checker) text(d *Data) {
 func (c *checker) wordKeys(t *Text) {
 	used := map[string]bool{"stop": !t.Stop.Is("none"), "numbers": t.DropsNumbers(), "stem": t.Stem, "phrases": t.Phrases}
 	for _, key := range slices.Sorted(maps.Keys(used)) {
-		if used[key] && t.Analyzer == "char" {
-			c.fault(join("data.text", key), "does nothing for analyzer char, only for word; remove it")
+		if used[key] && (t.Analyzer == "char" || t.Analyzer == "tags") {
+			c.fault(join("data.text", key), "does nothing for analyzer %s, only for word; remove it", t.Analyzer)
 		}
+	}
+	if t.Analyzer == "tags" && !slices.Equal(t.NGrams, []int{1, 1}) {
+		c.fault("data.text.ngrams", "does nothing for analyzer tags, whose order means nothing; remove it")
 	}
 	if s := t.Stop; s.Keep != nil && s.Language == "none" && s.Words == nil && s.File == "" {
 		c.fault("data.text.stop.keep", "does nothing without stop words; add data.text.stop.language")

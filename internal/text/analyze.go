@@ -2,8 +2,20 @@ package text
 
 import (
 	"bytes"
+	"iter"
 	"unicode/utf8"
 )
+
+// Tags yields the items of a list such as wifi|pool or ['wifi', 'pool'], which bars, commas or semicolons separate.
+func Tags(list []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for item := range bytes.FieldsFuncSeq(list, func(r rune) bool { return r == '|' || r == ',' || r == ';' }) {
+			if tag := bytes.Trim(item, ` []{}"'`); len(tag) > 0 && !yield(tag) {
+				return
+			}
+		}
+	}
+}
 
 // characters emits the character n-grams of a normalized text.
 func (s *tokenizer) characters(text []byte) {

@@ -30,7 +30,7 @@ type Options struct {
 	Sublinear bool    // 1+ln(tf) in place of tf
 	Normalize bool    // scale each row to an L2 norm of 1
 	HashBits  int     // hash terms to 2^HashBits columns; 0 builds a vocabulary instead
-	// Analyzer is "word", "char" or "". The empty string applies scikit-learn's token pattern to all scripts, without
+	// Analyzer is "word", "char", "tags" or "". The empty string applies scikit-learn's token pattern to all scripts, without
 	// Unicode normalization.
 	Analyzer string `json:",omitempty"`
 	// WordsOnly keeps single characters, and terms with punctuation or symbols, out of a dictionary.
@@ -65,8 +65,8 @@ func (o Options) check() error {
 	switch l := o.Lexicon; {
 	case l != nil && (len(l.Stems) != len(l.Forms) || l.Stemmer != "" && !HasStemmer(l.Stemmer)):
 		return param.Errorf(param.Invalid, "the stemmer %q is unknown, or its forms are incomplete", l.Stemmer)
-	case o.Analyzer != "" && o.Analyzer != "word" && o.Analyzer != "char":
-		return param.Errorf(param.Invalid, "unknown analyzer %q: use word or char", o.Analyzer)
+	case o.Analyzer != "" && o.Analyzer != "word" && o.Analyzer != "char" && o.Analyzer != "tags":
+		return param.Errorf(param.Invalid, "unknown analyzer %q: use word, char or tags", o.Analyzer)
 	case o.Stop != "none" && o.Stop != "english":
 		return param.Errorf(param.Invalid, "unknown stop word list %q: use none or english", o.Stop)
 	case o.NGramMin < 1 || o.NGramMax < o.NGramMin || o.NGramMax > maxWords:

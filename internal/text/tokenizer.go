@@ -112,6 +112,10 @@ func (s *tokenizer) scan(doc []byte) {
 	switch {
 	case s.analyzer == "char":
 		s.characters(s.normal.of(doc, s.lower))
+	case s.analyzer == "tags":
+		for tag := range Tags(s.normal.of(doc, s.lower)) {
+			s.emit(tag)
+		}
 	case s.analyzer == "word" && (s.lexicon.Stemmer != "" || s.lexicon.joins() || !isPlain(doc)):
 		s.tokens(s.normal.of(doc, s.lower))
 	default:

@@ -79,7 +79,11 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 	case r == cell.DayFirst || r == cell.MonthFirst:
 		return fmt.Sprintf("its dates are written as %s", r)
 	case r == cell.TimeOfDay:
-		return "its values are times without a date: the time itself and its hour are features, as far as their range allows"
+		why := "its values are times without a date: the time itself and its hour are features, as far as their range allows"
+		if p.WithSeconds == 0 && p.Durations == p.Clocks && p.Durations > 0 {
+			why += fmt.Sprintf("; if they are minutes and seconds, set %s", set(cell.Duration))
+		}
+		return why
 	case r == cell.Period:
 		return "its values are months, quarters or weeks, which count as their first day"
 	case r == cell.AsTime:

@@ -10,6 +10,7 @@ import (
 	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
+	"parley/internal/text"
 )
 
 // WhyPatterned says that a column which has become a category or an id looks like numbers, times or lists in a notation
@@ -20,17 +21,19 @@ func WhyPatterned(column string, values []string) string {
 		return ""
 	}
 	confirm := fmt.Sprintf("data.read.%s=%s", column, cell.AsCategory)
+	if example := ListExample(values); example != "" {
+		return fmt.Sprintf("the values of column %s, such as %s, look like lists, but each whole list is taken for one name: "+
+			"data.text={field: %[1]s, analyzer: tags} learns their items; %[3]s confirms that they are names",
+			column, table.Quote(example), confirm)
+	}
 	if example := commonPattern(values); example != "" {
-		advice := "if they are numbers or times, rewrite them as 1234.5 or 2024-01-31, with a column for each part"
+		advice := "to use them as such, rewrite them as 1234.5 or 2024-01-31, with a column for each part"
 		if r := likelyReading(values); r != cell.Undecided {
 			advice = fmt.Sprintf("data.read.%s=%s reads most of them, and the others need data.missing or a correction", column, r)
 		}
-		return fmt.Sprintf("the values of column %s, such as %s, share a pattern of digits, but are taken for unrelated names: %s; %s confirms that they are names",
+		return fmt.Sprintf("the values of column %s, such as %s, share a pattern of digits, but are not read as numbers or times: "+
+			"%s; %s confirms that they are names",
 			column, table.Quote(example), advice, confirm)
-	}
-	if example := ListExample(values); example != "" {
-		return fmt.Sprintf("the values of column %s, such as %s, look like lists, but each whole list is taken for one name: data.text=%[1]s learns their items; %[3]s confirms that they are names",
-			column, table.Quote(example), confirm)
 	}
 	return ""
 }
@@ -78,6 +81,9 @@ func commonPattern(values []string) (example string) {
 	if 3*covered < 2*len(values) {
 		return ""
 	}
+	if i := slices.IndexFunc(values, func(value string) bool { return isName([]byte(value)) }); patterns[0] == "9" && i >= 0 { // it shows why they are no numbers
+		return values[i]
+	}
 	return examples[patterns[0]]
 }
 
@@ -103,23 +109,25 @@ func likelyReading(values []string) cell.Reading {
 	return cell.Undecided
 }
 
-// ListExample returns one of some distinct values if most are lists such as wifi|pool, and otherwise "". Unlike the
-// parts of names such as "Smith, John", the items of lists are few, and recur.
+// ListExample returns one of some distinct values if most are lists such as wifi|pool, and otherwise "". Unlike those of
+// prose or of names, the items of lists are few, and recur. Pairs such as 120,80 are no lists.
 func ListExample(values []string) (example string) {
-	items, lists := map[string]bool{}, 0
+	const leastUses = 5 // of the average item
+	items, uses, lists := map[string]bool{}, 0, 0
 	for _, value := range values {
-		parts := strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune("|,;/+&#", r) })
-		for _, part := range parts {
-			items[strings.Trim(part, ` []{}"'`)] = true
+		before := uses
+		for item := range text.Tags([]byte(value)) {
+			items[string(item)] = true
+			uses++
 		}
-		if len(parts) > 1 {
+		if uses-before > 1 {
 			lists++
-			if example == "" || len(value) < len(example) {
-				example = value
-			}
+		}
+		if uses-before > 1 && (example == "" || len(value) < len(example)) {
+			example = value
 		}
 	}
-	if 2*lists <= len(values) || 3*len(items) > 2*len(values) {
+	if 2*lists <= len(values) || uses < leastUses*len(items) || lists == len(values) && uses == 2*lists {
 		return ""
 	}
 	return example
