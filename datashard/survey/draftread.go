@@ -20,7 +20,7 @@ func (d *jobDraft) readings(listed bool) {
 		}
 		// Training infers a notation from the training rows, but the only limit or the only hour may be held out.
 		r := cell.Undecided
-		if _, limits := c.reading.CutLimits(); limits || c.reading == cell.Duration {
+		if _, limits := c.reading.CutLimits(); limits && c.unit == "" || c.reading == cell.Duration {
 			r = c.reading
 		} else if !listed && !isLabel && slices.Contains(d.inputs, c) {
 			r = c.unlistedAs

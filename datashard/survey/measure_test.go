@@ -24,6 +24,7 @@ func TestWhichColumnsHaveAUnit(t *testing.T) {
 	}{
 		{all("%d bhp"), "bhp"}, {all("%d.5kg"), "kg"}, {all("1,0%d CC"), "CC"}, {all("%d,5 m²"), "m²"}, {all("-%d °C"), "°C"},
 		{all("%d sq ft"), "sq ft"}, {all("%d km/h"), "km/h"}, {all("%dm"), "m"},
+		{except(all("%d mg/l"), "<5 mg/l"), "mg/l"},
 		{except(all("%d bhp"), "0"), "bhp"}, {except(all("%d bhp"), " bhp"), "bhp"}, {except(all("%d bhp"), "NA"), "bhp"},
 		{except(all("%d kmpl"), "17 km/kg"), ""}, {except(all("%d bhp"), "unknown"), ""}, {except(all("%d bhp"), "$5"), ""},
 		{all("%dA"), ""}, {all("2%dB"), ""}, {all("%dth"), ""}, {all("19%ds"), ""}, {all("%d Main St"), ""}, {all("%d Broadway"), ""},

@@ -55,10 +55,13 @@ func TestStringsAreReadAsInCSV(t *testing.T) {
 }
 
 func TestDraftOfNotations(t *testing.T) {
-	s := take(t, "csv", rowsOf("month,level,extras,took,y", 300, func(i int) string {
-		extras := fmt.Sprintf("t%d|u%d|v%d", i%5, i%7, i%3)
-		return fmt.Sprintf("%d-%02d,%s%d.5,%s,%dh %dm,%d", 2015+i/60, 1+i/5%12, strings.Repeat("<", 1-min(1, i%9)), i%40, extras, i%2, i%29, i*i%83)
-	}))
+	text := "month,level,extras,took,y\n"
+	for i := range 300 {
+		sign := strings.Repeat("<", 1-min(1, i%9))
+		text += fmt.Sprintf("%d-%02d,%s%d.5,", 2015+i/60, 1+i/5%12, sign, i%40)
+		text += fmt.Sprintf("t%d|u%d|v%d,%dh %dm,%d\n", i%5, i%7, i%3, i%2, i%29, i*i%83)
+	}
+	s := take(t, "csv", text)
 	if err := s.SetLabel("y"); err != nil {
 		t.Fatal(err)
 	}

@@ -32,6 +32,7 @@ func TestNotationsGiveTheRowsOfPlainCells(t *testing.T) {
 		{month("%d%02d"), month("%d-%02d-01"), time, false},
 		{duration, seconds, number, true},
 		{limit, seconds, number, true},
+		{func(i int) string { return limit(i) + "mg" }, seconds, number, false},
 	} {
 		written, plain := generated("x", 60, c.written), generated("x", 60, c.plain)
 		rows := func(d *data, features []job.Feature) []string {

@@ -15,13 +15,13 @@ import (
 // WithUnit returns the reading of measures in a unit, whose numbers have the notation r.
 func (r Reading) WithUnit(unit string) Reading { return r + " " + Reading(unit) }
 
-// CutUnit is the inverse of WithUnit. For other readings it returns r, without its limits, and "".
+// CutUnit is the inverse of WithUnit. For other readings it returns r and "". The notation has no limits.
 func (r Reading) CutUnit() (notation Reading, unit string) {
 	const n = len(PointNumber) // and of CommaNumber
+	r, _ = r.CutLimits()
 	if len(r) > n+1 && r[n] == ' ' && (r[:n] == PointNumber || r[:n] == CommaNumber) {
 		return r[:n], string(r[n+1:])
 	}
-	r, _ = r.CutLimits()
 	return r, ""
 }
 

@@ -85,7 +85,7 @@ func MayBePeriod(text []byte) bool {
 	const lower = 0x20
 	if text[0]-'1' <= 1 {
 		unit := text[4] | lower
-		if unit == '-' {
+		if unit == '-' || unit == ' ' {
 			unit = text[5] | lower
 		}
 		return unit == 'm' || unit == 'q' || unit == 'w'

@@ -24,8 +24,9 @@ type unitCounts struct {
 
 // AddMeasure counts n cells with the same text by their unit, if they are measures. It changes no other count.
 func (p *Profile) AddMeasure(text []byte, n int64) {
+	text, isLimit := cell.CutLimitSign(text)
 	number, unit := cell.SplitMeasure(text)
-	if number == nil || !p.has(compat.Measures) {
+	if number == nil || !p.has(compat.Measures) || isLimit && !p.has(compat.Limits) {
 		return
 	}
 	x, s, point := cell.ParseAmount(number, false, false)
@@ -44,6 +45,9 @@ func (p *Profile) AddMeasure(text []byte, n int64) {
 	}
 	if point || comma {
 		p.addUnit(string(unit), c)
+	}
+	if isLimit && (point || comma) {
+		p.measureLimits += n
 	}
 }
 
@@ -87,6 +91,9 @@ func (p *Profile) Measure(given cell.Reading) cell.Reading {
 			notation = p.notationOf(c)
 		}
 		if notation == cell.PointNumber && nearly(bare+c.point, values) || notation == cell.CommaNumber && nearly(bare+c.comma, values) {
+			if p.measureLimits > 0 {
+				return notation.WithUnit(unit).WithLimits()
+			}
 			return notation.WithUnit(unit)
 		}
 	}

@@ -81,7 +81,8 @@ func commonPattern(values []string) (example string) {
 	if 3*covered < 2*len(values) {
 		return ""
 	}
-	if i := slices.IndexFunc(values, func(value string) bool { return isName([]byte(value)) }); patterns[0] == "9" && i >= 0 { // it shows why they are no numbers
+	isWord := func(value string) bool { return isName([]byte(value)) && !digitRuns.MatchString(value) }
+	if i := slices.IndexFunc(values, isWord); patterns[0] == "9" && i >= 0 { // it shows why they are no numbers
 		return values[i]
 	}
 	return examples[patterns[0]]

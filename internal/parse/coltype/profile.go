@@ -48,6 +48,7 @@ type Profile struct {
 	Periods                   int64 // months, quarters and weeks, such as 2021-03
 	Durations                 int64 // cells such as 59:10 and 1:23.4, of which most are Clocks too
 	limits                    limitCounts
+	measureLimits             int64                 // cells such as <5 mg, which count among the measures
 	measures                  map[string]unitCounts // cells such as 74 bhp, by unit
 
 	// Commas says that the file is comma-separated. Such files rarely have decimal commas, so 1,234 means 1234.
@@ -292,7 +293,8 @@ func (p *Profile) counts() []*int64 {
 		all = append(all, &p.Grouped, &p.Unambiguous, &p.Infinite[0], &p.Infinite[1], &p.Clocks, &p.WithSeconds, &p.Long)
 	}
 	if p.has(compat.Periods) {
-		all = append(all, &p.Periods, &p.Durations, &p.limits.point, &p.limits.comma, &p.limits.percent)
+		all = append(all, &p.Periods, &p.Durations, &p.limits.point, &p.limits.comma, &p.limits.percent,
+			&p.measureLimits)
 	}
 	return all
 }
