@@ -67,7 +67,11 @@ func (x categoryIndex) aliasCodes(names []string) {
 // and pandas drop the zeros, or 02138 to 2138, if the training data has lost them. Codes have one length, so there are
 // no aliases if some have leading zeros and others are shorter: their zeros then mean something.
 func codeAliases(names []string, step int) (aliases map[string]string) {
-	const longestCode = 15 // digits that a float64 keeps
+	const longestCode = 15    // digits that a float64 keeps
+	const mostCodes = 1 << 17 // millions of ids would make every trainer wait for their aliases
+	if len(names) > mostCodes*step {
+		return nil
+	}
 	isCode := func(name string) bool {
 		_, digits := cell.Digits([]byte(name), 0, len(name))
 		return digits && name != "" && len(name) <= longestCode

@@ -12,6 +12,7 @@ import (
 
 	"parley/internal/job/compat"
 	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
 
@@ -149,4 +150,20 @@ func (p *Profile) whySerial(column string) string {
 	date := func(serial float64) string { return excelEpoch.AddDate(0, 0, int(serial)).Format(time.DateOnly) }
 	return fmt.Sprintf("its numbers may be Excel's serial dates, from %s to %s: if so, export them as dates (%[1]s) to get weekday and month as features",
 		date(least), date(most))
+}
+
+// whyDigitTimes describes numbers that look like dates or months, such as 20210307 or 202103, or returns "". It goes by
+// the least and the greatest ones.
+func (p *Profile) whyDigitTimes(column string) string {
+	var text []byte
+	for _, v := range slices.Concat(p.Tails[0], p.Tails[1]) {
+		text = cell.AppendNumber(text[:0], math.Abs(v.Value))
+		if _, isMonth := cell.ParsePeriod(text); p.Fractions > 0 || !isMonth && !cell.IsDigitDate(text) {
+			return ""
+		}
+	}
+	if len(p.Tails[0]) < stats.TailSize {
+		return ""
+	}
+	return fmt.Sprintf("its numbers, such as %s, look like dates: if they are, set data.read={%s: %s}", text, column, cell.AsTime)
 }

@@ -96,7 +96,7 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 	case r == cell.AsNumber && names.RowNumbers && values >= MinValues:
 		return fmt.Sprintf("it is a row number, which does not generalize: exclude it with {ignore: %s}", column)
 	case r == cell.AsNumber:
-		return cmp.Or(p.WhyOutliers(column), p.WhyCode(), p.whySerial(column))
+		return cmp.Or(p.WhyOutliers(column), p.WhyCode(), p.whySerial(column), p.whyDigitTimes(column))
 	case values == 0:
 		return ""
 	case p.LikelyMeasure(names) != cell.Undecided:
