@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"reflect"
 
+	"parley/datashard/survey"
 	"parley/internal/job"
 )
 
@@ -17,7 +18,7 @@ type inheritance struct {
 
 // inherit returns the inheritance of a command line. It is empty unless model.init is a model with labels, of the kind
 // that the user expects.
-func inherit(ctx context.Context, given *job.Job) (in inheritance, err error) {
+func inherit(ctx context.Context, given *job.Job, task survey.Task) (in inheritance, err error) {
 	if given.Model.Init == "" {
 		return in, nil
 	}
@@ -33,6 +34,10 @@ func inherit(ctx context.Context, given *job.Job) (in inheritance, err error) {
 	earlier, err := m.MadeBy()
 	if err != nil || !earlier.Model.About().Supervised() || given.Model.Kind != "" && given.Model.Kind != m.Kind {
 		return in, err // the job reports another kind
+	}
+	if task != "" && earlier.Model.RowLoss().Labels.AreClasses() != (task == survey.Classification) {
+		return in, usageErrorf("model.init: %s is not a model for %s: use another model, or another task",
+			job.Shown(given.Model.Init), task)
 	}
 	in.addModel(&earlier.Model)
 	t, err := m.Transform()

@@ -166,6 +166,7 @@ func TestWarmStartKeepsTheFeatures(t *testing.T) {
 	}
 	old := p.trainReport("old.csv", "--label=y", "--ignore=leak", "--model=softmax", "output=old",
 		"data.text=note", "data.features=[{time: day, parts: [weekday]}, {numeric: [promo, x]}, {category: note}]")
+	p.says(t, exitUsage, "not a model for regression", "train new.csv model.init=old --task regression")
 	warm := p.trainReport("new.csv", "--label=y", "model.init=old")
 	if warm.Columns != old.Columns || warnsOf(&warm, "init_features_dropped") {
 		t.Errorf("%d columns after %d, and %v", warm.Columns, old.Columns, warm.Warnings)

@@ -202,7 +202,7 @@ func loadDraft(ctx context.Context, draft *survey.Draft, overrides []string) (*d
 
 // draftJob profiles the data, drafts a job, and lets validation choose what the user has left open.
 func (o trainOptions) draftJob(ctx context.Context, given *job.Job, overrides []string) (*draftedJob, error) {
-	in, err := inherit(ctx, given)
+	in, err := inherit(ctx, given, survey.Task(o.draft.task))
 	if err != nil {
 		return nil, err
 	}

@@ -63,7 +63,8 @@ func (d *jobDraft) propose(space *selection.Space, all *trialSample, crosses boo
 		}
 		g := s.single(c, t.column(c.Name), d.given.Data.Read[c.Name] == "category")
 		if singles = append(singles, g); g.columns != nil && c.isNumeric() && d.given.Data.Read[c.Name] == "" {
-			space.Codes, space.MayBeTimes = append(space.Codes, c.Name), space.MayBeTimes || c.mayCountTime()
+			space.Codes = append(space.Codes, c.Name)
+			space.MayBeOrdered = space.MayBeOrdered || c.mayCountTime() || c.isCount(false)
 		}
 	}
 	slices.SortStableFunc(singles, func(a, b *grouping) int { return cmp.Compare(b.gain, a.gain) })

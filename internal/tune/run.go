@@ -7,6 +7,8 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strings"
+	"syscall"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -30,8 +32,14 @@ type run struct {
 // remaining trials would depend on the machine.
 func IsRepeatable(err error) bool {
 	kind := param.KindOf(err)
-	return kind == param.Invalid || kind == param.Diverged
+	mentions := func(e syscall.Errno) bool { return strings.Contains(err.Error(), e.Error()) }
+	return kind == param.Diverged || kind == param.Invalid && !slices.ContainsFunc(machineFaults, mentions)
 }
+
+// machineFaults are the errors of the system for which a job calls its input invalid, as it does for any file that it
+// cannot read. Only their texts reach the client.
+var machineFaults = []syscall.Errno{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EIO, syscall.ENOSPC,
+	syscall.EDQUOT, syscall.EFBIG, syscall.ENOENT, syscall.EACCES, syscall.ESTALE}
 
 // Run trains the baseline and then the trials, and calls onTrial after each. A trial whose failure IsRepeatable is
 // recorded, and the search continues. Run returns an error after any other failure, if the baseline fails, or if ctx is

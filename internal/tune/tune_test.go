@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -124,6 +125,19 @@ func TestFaultOfTheMachineEndsTheSearch(t *testing.T) {
 	}
 	if err := tuner.Run(t.Context(), scored(1e6), func(*Trial) {}); param.KindOf(err) != param.Full {
 		t.Errorf("error %v after %d trials", err, len(tuner.Trials()))
+	}
+}
+
+func TestIsRepeatable(t *testing.T) {
+	for err, want := range map[error]bool{
+		param.Errorf(param.Invalid, "the label is negative"):        true,
+		param.Errorf(param.Invalid, "rows.csv: %v", syscall.EMFILE): false,
+		errors.New("the node is lost"):                              false,
+		nil:                                                         false,
+	} {
+		if IsRepeatable(err) != want {
+			t.Errorf("%v: want %t", err, want)
+		}
 	}
 }
 

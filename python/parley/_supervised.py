@@ -1,5 +1,6 @@
 """The base of Classifier, Regressor and Ranker: labels, sample weights and training parameters."""
 
+import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -16,6 +17,7 @@ from ._evaluation import Target
 from ._importance import Importances
 from ._kinds import AUTO, GAM
 from ._matrix import Matrix, column_names, numbers_of, reject_masked
+from ._model import Model
 from ._table import collected, column_of, with_column
 
 
@@ -110,9 +112,10 @@ class Supervised(Estimator):
             keys["data.train"], y = rows.drop_columns(y), rows[y].to_pylist()
         y = _checked_labels(y)
         check_consistent_length(rows.values if isinstance(rows, Matrix) else rows, y)
-        if self._drafts_matrix():
+        chooses = isinstance(rows, Matrix) and self._is_auto() and not self._continues_matrix_model()
+        if chooses and self._drafts_matrix():
             keys["data.train"] = rows.table()
-        elif isinstance(rows, Matrix) and self._is_auto():
+        elif chooses:
             warn("auto compares no models on a sparse matrix, and is linear by default: pass X.toarray() or a kind")
         elif self._has_missing_values():
             empty = np.isnan(rows.values).all(axis=0)  # A job accepts a constant feature, but not an empty one.
@@ -132,6 +135,11 @@ class Supervised(Estimator):
 
     def _is_auto(self) -> bool:
         return getattr(self, "kind", None) == AUTO
+
+    def _continues_matrix_model(self) -> bool:
+        """Report whether model.init is a local model whose columns have no names."""
+        init = (self.model or {}).get("init")
+        return init is not None and os.path.isdir(init) and not Model(init).takes_tables
 
     def _drafts_matrix(self) -> bool:
         """Report whether the training data is a dense matrix for the kind auto. It is drafted as a table."""

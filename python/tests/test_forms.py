@@ -78,6 +78,13 @@ def test_auto_on_an_array_is_not_linear():
     assert fitted.feature_importances_[[0, 3]].tolist() == [0, 0]
 
 
+@pytest.mark.parametrize("kind", ["linear", "auto"])
+def test_auto_continues_a_model_of_an_array(matrix, kind):
+    X, y = matrix
+    parley.Regressor(kind).fit(X[:140], y[:140]).model_.save("old")
+    assert parley.Regressor("auto", model={"init": "old"}).fit(X[140:150], y[140:150]).score(X, y) > 0.6
+
+
 def test_auto_on_a_sparse_matrix_says_that_it_is_linear(matrix):
     X, y = matrix
     with pytest.warns(parley.ParleyWarning, match="sparse matrix"):

@@ -35,9 +35,9 @@ type Space struct {
 	// Tuned says that the user sets or tunes keys on which the number of trees depends, so a trial cannot fix it.
 	Tuned       bool
 	GivenSplits bool // the user has set model.random_splits
-	// MayBeTimes says that some of the Codes may count time. Later values would be unknown categories, which no
-	// validation on random rows shows.
-	MayBeTimes bool
+	// MayBeOrdered says that some of the Codes may be times or counts. Greater values would be unknown categories, which
+	// validation on random rows hardly shows.
+	MayBeOrdered bool
 }
 
 // Fit is the result of training a variant without one fold.
@@ -153,7 +153,7 @@ func (s *search) bestColumns() *entry {
 // the order of the values says little, so the categories win a tie.
 func (s *search) challengeByCodes(numbers *entry) *entry {
 	categories := s.vary(numbers, func(v *job.Variant) { v.Codes = s.Codes })
-	if s.MayBeTimes {
+	if s.MayBeOrdered {
 		return s.better(numbers, categories)
 	}
 	return s.better(categories, numbers)

@@ -130,9 +130,9 @@ func TestChooseColumns(t *testing.T) {
 		}
 	}
 	tie := &simulated{rows: 2000, errors: map[string]float64{"gam": 0, "gam, codes as categories": 0}}
-	for _, space.MayBeTimes = range []bool{false, true} {
-		if codes, _, _ := ChooseColumns(t.Context(), space, tie); (codes == nil) != space.MayBeTimes {
-			t.Errorf("in a tie the codes are %v, and may be times: %t", codes, space.MayBeTimes)
+	for _, space.MayBeOrdered = range []bool{false, true} {
+		if codes, _, _ := ChooseColumns(t.Context(), space, tie); (codes == nil) != space.MayBeOrdered {
+			t.Errorf("in a tie the codes are %v, and may be ordered: %t", codes, space.MayBeOrdered)
 		}
 	}
 }
