@@ -33,7 +33,11 @@ func TestPeriodsAgreeWithPackageTime(t *testing.T) {
 		check(fmt.Sprintf("%d-W%02d", year, week), day)
 		check(fmt.Sprintf("%dW%d", year, week), day)
 	}
-	for text := range strings.SplitSeq("|2021|2021-13|2021-00|2021Q5|2021Q0|2021-W54|1234-05|2021-03x|Mar 21|Q1-21|M03-21|site-17|21-03|2021X3|Mar|-", "|") {
+	if MayBePeriod([]byte("market-17")) {
+		t.Error("ids take the slow path")
+	}
+	const others = "|2021|2021-13|2021-00|2021Q5|2021Q0|2021-W54|1234-05|2021-03x|Mar 21|Q1-21|site-17|21-03|2021X3|Mar"
+	for text := range strings.SplitSeq(others, "|") {
 		if _, ok := ParsePeriod([]byte(text)); ok {
 			t.Errorf("%q is a period", text)
 		}

@@ -121,6 +121,9 @@ func cutUnit(raw []byte) (rest []byte, s Unit, ok bool) {
 	}
 	for i := 1; i < len(Symbols); i++ {
 		text := []byte(Symbols[i])
+		if len(raw) == 0 || raw[0] != text[0] && raw[len(raw)-1] != text[len(text)-1] {
+			continue // this spares ids such as A1042 nearly all comparisons
+		}
 		short, found := bytes.CutSuffix(raw, text)
 		if !found && i >= int(FirstCurrency) {
 			short, found = bytes.CutPrefix(raw, text)

@@ -2,6 +2,7 @@ package cell
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 )
 
@@ -92,7 +93,9 @@ func MayBePeriod(text []byte) bool {
 	}
 	switch string([]byte{text[0] | lower, text[1] | lower, text[2] | lower}) {
 	case "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec":
-		return bytes.ContainsAny(text, "-/. ")
+		end := bytes.IndexAny(text, "-/., ")
+		isMonth := func(name string) bool { return len(name) >= end && bytes.EqualFold(text[:end], []byte(name[:end])) }
+		return end > 0 && slices.ContainsFunc(months, isMonth) // and not market-17
 	}
 	return text[0] == 'q' && text[1]-'1' <= 3
 }
