@@ -63,9 +63,9 @@ func (s *ScanResult) isDelimited() bool {
 	return s.schema.format.quotes && s.schema.unpacked.Format == "" && len(s.Manifest.Shards) > 0
 }
 
-// detectNumberFormat makes the manifest's Transform read numbers and dates as a csv or tsv file writes them, such as with
-// decimal commas. It decides by the first data shard, so that predictions need no second pass.
-// Later cells in another notation are rejected.
+// detectNumberFormat makes the manifest's Transform read numbers and dates as a csv or tsv file writes them, such as
+// with decimal commas. It decides by the first data shard, so that predictions need no second pass. Later cells in
+// another notation are rejected.
 func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 	m := s.Manifest
 	t := new(feature.Transform)
@@ -98,7 +98,8 @@ func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 		return err
 	}
 	m.Warnings = append(m.Warnings, param.Warning{Code: NumberFormatWarning,
-		Message: "the format of these columns differs from the training data, and was detected from the input: " + nameList(notes)})
+		Message: "the format of these columns differs from the training data, and was detected from the input: " +
+			nameList(notes)})
 	m.Transform, err = json.Marshal(t)
 	return err
 }

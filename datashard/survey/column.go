@@ -49,10 +49,11 @@ type Column struct {
 	negatives  int64                    // numbers below 0
 	infinite   [2]int64                 // the cells -inf and inf of a numeric column, which Numbers leaves out
 	unit       string                   // of measures such as 74 bhp
-	unlistedAs cell.Reading             // the data.read that gives it its type where data.features does not list it, if any
-	isLevels   bool                     // the file marks it as categorical
-	dateless   bool                     // its times have no date
-	classes    *labelClasses            // nil unless some values would be one class in a label
+	// unlistedAs is the data.read, if any, that gives the column its type where data.features does not list it.
+	unlistedAs cell.Reading
+	isLevels   bool          // the file marks it as categorical
+	dateless   bool          // its times have no date
+	classes    *labelClasses // nil unless some values would be one class in a label
 }
 
 // NumericStats describe the distribution of a numeric column. Datetimes count as seconds since
@@ -321,7 +322,8 @@ func (c *columnAccumulator) decide() coltype.CategoryStats {
 	names.DurationName = coltype.IsDurationName(c.name)
 	c.profile.Missing = c.missing
 	c.isString = c.schemaType == cell.AsCategory
-	if c.isString || names.IDName && c.schemaType == cell.AsNumber { // a data frame and its csv file must get the same draft
+	// A data frame and its csv file must get the same draft.
+	if c.isString || names.IDName && c.schemaType == cell.AsNumber {
 		c.schemaType = cell.Undecided
 	}
 	c.reading = c.profile.Decide(c.schemaType, names)

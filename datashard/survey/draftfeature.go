@@ -62,7 +62,8 @@ func (d *jobDraft) documents() {
 	switch {
 	case len(d.texts) == 0:
 	case d.hasOnlyLists():
-		d.line("  text: {field: %s, analyzer: tags, min_df: %d, weight: binary}   # each item of a list is a feature", d.textField(), d.minDF())
+		d.line("  text: {field: %s, analyzer: tags, min_df: %d, weight: binary}   # each item of a list is a feature",
+			d.textField(), d.minDF())
 	case d.variant != nil && d.choosesWords() && d.survey.Rows < smallTable && !slices.ContainsFunc(d.texts, isLong):
 		d.line("  text: {field: %s, min_df: 1, weight: binary}   # words become features", d.textField())
 	default:

@@ -63,8 +63,9 @@ func (c *columnAccumulator) numbersRows(rows int64) bool {
 	return c.rising && (c.first == 0 || c.first == 1) && complete
 }
 
-// digitTimes returns the reading of a column whose numbers are all dates such as 20210307, or all months such as 202103,
-// and otherwise cell.Undecided. Few numbers are valid dates, so many different ones need no name that suggests a time.
+// digitTimes returns the reading of a column whose numbers are all dates such as 20210307, or all months such as
+// 202103, and otherwise cell.Undecided. Few numbers are valid dates, so many different ones need no name that
+// suggests a time.
 func (c *columnAccumulator) digitTimes(names coltype.CategoryStats) cell.Reading {
 	const leastNamed, leastUnnamed = 3, 32
 	named := namesTime(c.name) || (&Column{Name: c.name}).hasWord(calendarWords)
@@ -87,7 +88,8 @@ func (c *columnAccumulator) digitTimes(names coltype.CategoryStats) cell.Reading
 }
 
 // calendarWords are words in the names of columns of dates or months, beside those of namesTime.
-var calendarWords = strings.Fields("day dt ds dob ymd yyyymmdd month yearmonth ym yyyymm period datum monat fecha mes mois")
+var calendarWords = strings.Fields("day dt ds dob ymd yyyymmdd month yearmonth ym yyyymm period datum monat " +
+	"fecha mes mois")
 
 // namesTime reports whether a column's name suggests that its numbers are Unix times.
 func namesTime(name string) bool {

@@ -73,12 +73,14 @@ func TestDraftOfNotations(t *testing.T) {
 		t.Errorf("only the words of %q would be tried", titles)
 	}
 	d = d.With(job.Variant{Family: job.LinearFamily, Words: []string{"extras"}})
-	for _, want := range []string{"{time: month, parts: [month, trend]}", "split: {time: month}", `level: "point+limit"`, "analyzer: tags"} {
+	for _, want := range []string{"{time: month, parts: [month, trend]}", "split: {time: month}", `level: "point+limit"`,
+		"analyzer: tags"} {
 		if !strings.Contains(string(d.Text), want) {
 			t.Errorf("the draft lacks %s:\n%s", want, d.Text)
 		}
 	}
-	if notes := strings.Join(d.Notes, "\n"); !strings.Contains(notes, "data.read.took=") || strings.Contains(notes, "extras") {
+	if notes := strings.Join(d.Notes, "\n"); !strings.Contains(notes, "data.read.took=") ||
+		strings.Contains(notes, "extras") {
 		t.Errorf("the notes are\n%s", notes)
 	}
 }

@@ -151,13 +151,14 @@ func (d *jobDraft) losses(byTime bool) []string {
 	return []string{""}
 }
 
-// titles returns the few columns of short texts or lists that have the most distinct values. Words help where values are too
-// rare to be learned one by one.
+// titles returns the few columns of short texts or lists that have the most distinct values. Words help where values
+// are too rare to be learned one by one.
 func (d *jobDraft) titles() []string {
 	const mostTitles, leastValues, leastWords, manyRows = 5, 50, 1.2, 100
 	found := slices.DeleteFunc(slices.Clone(d.inputs), func(c *Column) bool {
 		usable := d.choosesWords() && c.Texts != nil && !c.isUnreadable() && checkColumnName(c.Name) == "" && d.given.Data.Read[c.Name] == ""
-		return !usable || c.Distinct < leastValues || c.Values > manyRows*c.Distinct || c.Texts.Words < leastWords && !c.isList()
+		return !usable || c.Distinct < leastValues || c.Values > manyRows*c.Distinct ||
+			c.Texts.Words < leastWords && !c.isList()
 	})
 	slices.SortStableFunc(found, func(a, b *Column) int { return cmp.Compare(b.Distinct, a.Distinct) })
 	return namesOf(found[:min(mostTitles, len(found))])

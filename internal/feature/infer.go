@@ -114,10 +114,10 @@ func (f *Fit) reading(name string) cell.Reading {
 		return r
 	}
 	switch {
-	case given != cell.AsTime && (given != cell.Undecided || f.profileModes[i] != profileTimes && !f.plan.config.isNumeric(name)):
+	case !f.profiles[i].HasClocks() && !f.profiles[i].HasPeriods(), !f.mayBeTimes(i, given):
 	case f.profiles[i].HasClocks():
 		return cell.TimeOfDay
-	case f.profiles[i].HasPeriods():
+	default:
 		return cell.Period
 	}
 	if given != cell.Undecided {
@@ -143,6 +143,14 @@ func (f *Fit) reading(name string) cell.Reading {
 	return cell.Undecided
 }
 
+// mayBeTimes reports whether the job says that a column has times, or lists it as numeric, which times may be too.
+func (f *Fit) mayBeTimes(column int, given cell.Reading) bool {
+	if given != cell.Undecided {
+		return given == cell.AsTime
+	}
+	return f.profileModes[column] == profileTimes || f.plan.config.isNumeric(f.plan.names[column])
+}
+
 // declaredNumbers returns the reading of a column that the job declares numeric if it has durations, a unit or limits,
 // and otherwise cell.Undecided.
 func (f *Fit) declaredNumbers(column int, given cell.Reading) cell.Reading {
@@ -152,7 +160,8 @@ func (f *Fit) declaredNumbers(column int, given cell.Reading) cell.Reading {
 		return cell.Undecided
 	case column == f.binding.label && !f.hasNumericLabel():
 		return p.Measure(given) // the classes 5 and >5 must stay apart
-	case p.Durations > 0 && !given.HasFormat() && p.HasDurations(given == cell.AsNumber || coltype.IsDurationName(f.plan.names[column])):
+	case p.Durations > 0 && !given.HasFormat() &&
+		p.HasDurations(given == cell.AsNumber || coltype.IsDurationName(f.plan.names[column])):
 		return cell.Duration
 	}
 	return cmp.Or(p.Measure(given), p.Limits(given))

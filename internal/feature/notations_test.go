@@ -41,7 +41,8 @@ func TestNotationsGiveTheRowsOfPlainCells(t *testing.T) {
 		}
 		same(t, rows(written, c.features), rows(plain, c.features))
 		if c.inferred && c.features[0].Time != "" {
-			same(t, rows(written, nil), rows(plain, []job.Feature{{Time: "x", Parts: []string{"month", "trend"}, MinCount: AutoMinCount}}))
+			same(t, rows(written, nil), rows(plain,
+				[]job.Feature{{Time: "x", Parts: []string{"month", "trend"}, MinCount: AutoMinCount}}))
 		} else if c.inferred {
 			same(t, rows(written, nil), rows(plain, nil))
 		}
@@ -49,7 +50,10 @@ func TestNotationsGiveTheRowsOfPlainCells(t *testing.T) {
 }
 
 func TestClassesWithALimitStayApart(t *testing.T) {
-	d := generated("y,x", 200, func(i int) string { return strings.Repeat(">", 1-min(1, i%5)) + fmt.Sprintf("%d,%d", i%10, i) })
+	d := generated("y,x", 200, func(i int) string {
+		return strings.Repeat(">", 1-min(1, i%5)) + fmt.Sprintf("%d,%d",
+			i%10, i)
+	})
 	if r := d.fit(t, Spec{Rules: Rules, Label: &job.Label{Column: "y"}}).Readings()["y"]; r.IsNumber() {
 		t.Errorf("the classes are read as %s", r)
 	}
@@ -80,9 +84,11 @@ func TestCodesMatchWithoutTheirZeros(t *testing.T) {
 }
 
 func TestDatesInTheOtherOrderAreNamed(t *testing.T) {
-	_, tr := generated("d", 28, func(i int) string { return fmt.Sprintf("%d/1/2024", 1+i) }).inferred(t, Spec{Rules: Rules})
+	_, tr := generated("d", 28, func(i int) string { return fmt.Sprintf("%d/1/2024", 1+i) }).inferred(t,
+		Spec{Rules: Rules})
 	_, bad := parse("d", "1/13/2024", "13/13/2024").apply(t, tr)
-	if len(bad) != 2 || bad[0].Code != DateOrderCode || !strings.Contains(bad[0].Reason, "m/d/y") || bad[1].Code != "time" {
+	if len(bad) != 2 || bad[0].Code != DateOrderCode || !strings.Contains(bad[0].Reason, "m/d/y") ||
+		bad[1].Code != "time" {
 		t.Errorf("the bad rows are %+v", bad)
 	}
 }

@@ -14,7 +14,8 @@ import (
 func (f *Fit) UnreadNotations(given map[string]cell.Reading) (all []param.Warning) {
 	const most = 10
 	for i, name := range f.plan.config.Auto {
-		if len(all) == most || given[name] != cell.Undecided || f.plan.spec.Kinds[name] == cell.OfLevels || f.reading(name) != cell.AsCategory {
+		if len(all) == most || given[name] != cell.Undecided || f.plan.spec.Kinds[name] == cell.OfLevels ||
+			f.reading(name) != cell.AsCategory {
 			continue
 		}
 		if why := coltype.WhyPatterned(name, f.auto[i].values.sample()); why != "" {
@@ -27,7 +28,8 @@ func (f *Fit) UnreadNotations(given map[string]cell.Reading) (all []param.Warnin
 // sample returns the most frequent categories, sorted. Partitions keep these by name (see namedValues), so the sample
 // does not depend on how the categories were counted.
 func (d *categoryCounts) sample() (names []string) {
-	for _, id := range stats.MostFrequent(len(d.counts), namedValues/2, func(id int) int64 { return d.counts[id] }, d.names.Key) {
+	count := func(id int) int64 { return d.counts[id] }
+	for _, id := range stats.MostFrequent(len(d.counts), namedValues/2, count, d.names.Key) {
 		if name := string(d.names.Key(id)); name != missing {
 			names = append(names, name)
 		}

@@ -106,7 +106,8 @@ func (c *reducedColumn) section(s *partitionSection, side int) {
 		recurring += int(bit(n > 1 && len(name) <= namedBytes))
 		// Outside the training rows, keep values that have a canonical spelling. 3.0 is not an unseen category if
 		// training has seen 3, but 3 may be in another partition, so only the final Fit can tell.
-		drops[id] = int64(bit(n == 1 && c.total(id) == 1 && string(name) != missing && (side == 0 || appendCanonical(nil, name) == nil)))
+		drops[id] = int64(bit(n == 1 && c.total(id) == 1 && string(name) != missing &&
+			(side == 0 || appendCanonical(nil, name) == nil)))
 	}
 	singles := max(1, namedValues-recurring) // warnings need one as an example
 	for _, id := range stats.MostFrequent(len(counts), singles, func(id int) int64 { return drops[id] }, c.names.Key) {

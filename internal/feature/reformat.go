@@ -22,8 +22,8 @@ func (t *Transform) RestyledInputs() (names []string) {
 }
 
 // Restyled returns a copy of t that parses cells in the notation of a sample of new rows, such as with decimal commas
-// or the month first, and a note for each column whose notation differs from the training data's. names are the columns of the
-// sample, which must be RestyledInputs. commas says that the files are comma-separated.
+// or the month first, and a note for each column whose notation differs from the training data's. names are the
+// columns of the sample, which must be RestyledInputs. commas says that the files are comma-separated.
 func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (*Transform, []string) {
 	restyled, notes := *t, []string(nil)
 	restyled.config.Read = map[string]cell.Reading{}

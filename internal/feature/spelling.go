@@ -79,7 +79,8 @@ func codeAliases(names []string, step int) (aliases map[string]string) {
 	shortest, longest, padded := longestCode, 0, false
 	for i := 0; i < len(names); i += step {
 		if name := names[i]; isCode(name) {
-			shortest, longest, padded = min(shortest, len(name)), max(longest, len(name)), padded || len(name) > 1 && name[0] == '0'
+			shortest, longest = min(shortest, len(name)), max(longest, len(name))
+			padded = padded || cell.IsPadded([]byte(name))
 		}
 	}
 	if padded == (shortest < longest) || longest == 0 {

@@ -66,8 +66,9 @@ type fittedFeature struct {
 	base       uint32               // first column
 	buildIndex func() categoryIndex // builds on the first call; nil for numeric and hashed features
 	byTimePart []uint32             // the column of each value of a datetime part
-	aliases    []map[string]string  // by part of a cross: the known values, by their spellings that the training data lacks
-	averages   func() *Averages     // computes them once; nil if the feature has none
+	// aliases has, for each part of a cross, the known values by their spellings that the training data lacks.
+	aliases  []map[string]string
+	averages func() *Averages // computes them once; nil if the feature has none
 }
 
 // categoryIndex finds the position of a category among those of a feature.

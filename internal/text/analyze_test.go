@@ -134,7 +134,10 @@ func TestAnalyzerIsSaved(t *testing.T) {
 
 func TestTags(t *testing.T) {
 	var got []string
-	newScanner(analyzing("tags", 1, 1), func(term []byte) { got = append(got, string(term)) }).scan([]byte(`['Sci-Fi', "C++"]|a;;free  WiFi,7`))
+	newScanner(analyzing("tags", 1, 1), func(term []byte) {
+		got = append(got,
+			string(term))
+	}).scan([]byte(`['Sci-Fi', "C++"]|a;;free  WiFi,7`))
 	if want := "sci-fi|c++|a|free wifi|7"; strings.Join(got, "|") != want {
 		t.Errorf("got %q, want %s", got, want)
 	}

@@ -30,8 +30,8 @@ type Options struct {
 	Sublinear bool    // 1+ln(tf) in place of tf
 	Normalize bool    // scale each row to an L2 norm of 1
 	HashBits  int     // hash terms to 2^HashBits columns; 0 builds a vocabulary instead
-	// Analyzer is "word", "char", "tags" or "". The empty string applies scikit-learn's token pattern to all scripts, without
-	// Unicode normalization.
+	// Analyzer is "word", "char", "tags" or "". The empty string applies scikit-learn's token pattern to all scripts,
+	// without Unicode normalization.
 	Analyzer string `json:",omitempty"`
 	// WordsOnly keeps single characters, and terms with punctuation or symbols, out of a dictionary.
 	WordsOnly bool `json:",omitempty"`

@@ -96,7 +96,8 @@ func (d *Dataset) Merge(n *Notes, next Notes) error {
 	}
 	switch {
 	case n.Swapped > max(1, d.Rows/typoShare):
-		return param.Errorf(param.Invalid, "%s. Since many dates are so, the others would be read with day and month swapped", describe(n.FirstSwapped))
+		return param.Errorf(param.Invalid, "%s. Since many dates are so, the others would be read with day and month "+
+			"swapped", describe(n.FirstSwapped))
 	case n.Bad <= d.MaxBadRows:
 		return nil
 	case d.MaxBadRows == 0:
@@ -132,8 +133,8 @@ func (d *Dataset) Warnings(n Notes) (lines []string) {
 			"if they are rows of missing values, add an id column, or write missing values as NA", n.Skipped, n.FirstSkipped))
 	}
 	if names := d.emptyInputs(n); names != nil {
-		lines = append(lines, fmt.Sprintf("these columns are empty in every row, unlike in the training data, so the predictions "+
-			"do without them: %s: check how the data was exported or joined", strings.Join(names, ", ")))
+		lines = append(lines, fmt.Sprintf("these columns are empty in every row, unlike in the training data, so the "+
+			"predictions do without them: %s: check how the data was exported or joined", strings.Join(names, ", ")))
 	}
 	return append(lines, n.ValueWarnings(d.Model, d.set.Transform())...)
 }
@@ -152,7 +153,8 @@ func (d *Dataset) emptyInputs(n Notes) (names []string) {
 		}
 	}
 	for _, in := range d.set.Transform().Inputs() {
-		if n.Lacking[in.Name] == d.Rows && !in.Optional && !in.Rare && math.Pow(missing[in.Name], float64(d.Rows)) < unlikely {
+		if n.Lacking[in.Name] == d.Rows && !in.Optional && !in.Rare &&
+			math.Pow(missing[in.Name], float64(d.Rows)) < unlikely {
 			names = append(names, in.Name)
 		}
 	}

@@ -21,7 +21,8 @@ func TestPeriodsAgreeWithPackageTime(t *testing.T) {
 	}
 	for day := time.Date(1945, 1, 1, 0, 0, 0, 0, time.UTC); day.Year() < 2045; day = day.AddDate(0, 0, 49) {
 		month := day.AddDate(0, 0, 1-day.Day())
-		for _, layout := range []string{"2006-01", "2006/1", "200601", "2006M01", "2006 Jan", "2006-January", "01/2006", "01.2006",
+		for _, layout := range []string{"2006-01", "2006/1", "200601", "2006M01", "2006 Jan", "2006-January", "01/2006",
+			"01.2006",
 			"January 2006", "January-2006", "Jan. 2006", "Jan-06", "2006-01-02"} {
 			check(month.Format(layout), month)
 		}

@@ -165,5 +165,6 @@ func (p *Profile) whyDigitTimes(column string) string {
 	if len(p.Tails[0]) < stats.TailSize {
 		return ""
 	}
-	return fmt.Sprintf("its numbers, such as %s, look like dates: if they are, set data.read={%s: %s}", text, column, cell.AsTime)
+	return fmt.Sprintf("its numbers, such as %s, look like dates: if they are, set data.read={%s: %s}", text, column,
+		cell.AsTime)
 }

@@ -126,8 +126,8 @@ func (p *Profile) mixesFields() bool {
 	return p.Long > 0 && 0 < p.WithSeconds && p.WithSeconds < p.Clocks
 }
 
-// HasDurations reports whether the cells with a colon are durations, in which 12:30 has minutes and seconds, rather than
-// times of day. named says that the column's name suggests it. A timetable has only a few times from 24:00 on.
+// HasDurations reports whether the cells with a colon are durations, in which 12:30 has minutes and seconds, rather
+// than times of day. named says that the column's name suggests it. A timetable has only a few times from 24:00 on.
 func (p *Profile) HasDurations(named bool) bool {
 	hasFractions := p.Durations > p.Clocks // 1:23.4 is no time of day
 	return p.Durations >= max(1, p.Clocks) && nearly(p.Durations+p.Numbers, p.Values()) &&
@@ -249,7 +249,8 @@ func (p *Profile) Restyle(trained cell.Reading) cell.Reading {
 	}
 	notation, hadLimits := trained.CutLimits()
 	r := p.limitsAsNumbers().restyleNumbers(notation)
-	if _, unit := r.CutUnit(); hadLimits || p.limits != (limitCounts{}) && r.IsFormattedNumber() && unit == "" && r != cell.Duration {
+	_, unit := r.CutUnit()
+	if hadLimits || p.limits != (limitCounts{}) && r.IsFormattedNumber() && unit == "" && r != cell.Duration {
 		return r.WithLimits()
 	}
 	return r

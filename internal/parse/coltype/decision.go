@@ -71,7 +71,8 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 	case r == cell.AsIgnored:
 		return "data.read says so"
 	case r == cell.Duration:
-		return fmt.Sprintf("its values are durations in seconds, and 12:30 is 12.5 minutes: if they are times of day, set %s", set(cell.AsTime))
+		return fmt.Sprintf("its values are durations in seconds, and 12:30 is 12.5 minutes: if they are times of day, "+
+			"set %s", set(cell.AsTime))
 	case limits:
 		return "its limits count as their numbers, so that <1 is 1"
 	case r.IsFormattedNumber():
@@ -165,7 +166,8 @@ func (d Decision) MarshalJSON() ([]byte, error) {
 
 // NoteRange adds a note to d if datetimes from first to last, in seconds, get months but no trend as features.
 func (d *Decision) NoteRange(first, last int64) {
-	if parts := TimeFeatures(cell.AsTime, first, last, false); slices.Contains(parts, "month") && !slices.Contains(parts, TrendPart) {
+	parts := TimeFeatures(cell.AsTime, first, last, false)
+	if slices.Contains(parts, "month") && !slices.Contains(parts, TrendPart) {
 		d.Why += fmt.Sprintf("; within one year a trend cannot be separated from the months, so none is learned: {time: %s, parts: [weekday, trend]} learns the trend instead of the months", d.Column)
 	}
 }

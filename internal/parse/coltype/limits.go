@@ -39,8 +39,8 @@ func (p *Profile) limitsAsNumbers() *Profile {
 	return &q
 }
 
-// Limits returns the reading of a numeric column that has limits, or cell.Undecided if it has none. given is the reading
-// that the job sets, which may fix the notation.
+// Limits returns the reading of a numeric column that has limits, or cell.Undecided if it has none. given is the
+// reading that the job sets, which may fix the notation.
 func (p *Profile) Limits(given cell.Reading) cell.Reading {
 	if p.limits == (limitCounts{}) {
 		return cell.Undecided

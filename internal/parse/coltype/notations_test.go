@@ -33,14 +33,16 @@ func TestNotationsOfVersion7(t *testing.T) {
 		{"runs", "", cells(200, clocks(20, 59), 5, "1:02:03"), cell.Duration, cell.AsCategory},
 		{"runs", "", cells(200, clocks(20, 59), 1), cell.Duration, cell.TimeOfDay},
 		{"duration", "", cells(200, clocks(2, 9), 1), cell.Duration, cell.TimeOfDay},
-		{"laps", "", cells(200, func(i int) string { return clocks(1, 2)(i) + ".5" }, 3, "58.1"), cell.Duration, cell.AsCategory},
+		{"laps", "", cells(200, func(i int) string { return clocks(1, 2)(i) + ".5" }, 3, "58.1"), cell.Duration,
+			cell.AsCategory},
 		{"departure", "", cells(200, clocks(5, 24), 1), cell.TimeOfDay, cell.TimeOfDay},
 		{"score", "", cells(200, clocks(20, 35), 1), cell.AsCategory, cell.AsCategory},
 		{"level", "", cells(200, decimals, 5, "<1", "> 20"), limits, cell.AsCategory},
 		{"level", cell.AsCategory, cells(200, decimals, 5, "<1"), limits, cell.AsCategory},
 		{"few limits", "", cells(200, decimals, 50, "<1"), limits, cell.AsNumber},
 		{"limits and words", "", cells(200, decimals, 5, "<1", "clotted"), cell.AsCategory, cell.AsCategory},
-		{"children", "", cells(200, func(i int) string { return fmt.Sprint(i % 4) }, 5, ">3"), cell.AsCategory, cell.AsCategory},
+		{"children", "", cells(200, func(i int) string { return fmt.Sprint(i % 4) }, 5, ">3"), cell.AsCategory,
+			cell.AsCategory},
 		{"height", cell.AsCategory, cells(60, decimals, 1), cell.AsNumber, cell.AsCategory},
 		{"height", cell.OfLevels, cells(60, decimals, 1), cell.AsCategory, cell.AsCategory},
 		{"icd", cell.AsCategory, cells(60, decimals, 1), cell.AsCategory, cell.AsCategory},
@@ -53,7 +55,8 @@ func TestNotationsOfVersion7(t *testing.T) {
 			before.Add([]byte(text), 1)
 		}
 		if got, was := now.Decide(c.kind, names), before.Decide(c.kind, names); got != c.want || was != c.was {
-			t.Errorf("%s (%s) is %s, and %s under the rules of version 6; want %s and %s", c.name, c.kind, got, was, c.want, c.was)
+			t.Errorf("%s (%s) is %s, and %s under the rules of version 6; want %s and %s", c.name, c.kind, got, was, c.want,
+				c.was)
 		}
 	}
 }

@@ -22,17 +22,18 @@ func WhyPatterned(column string, values []string) string {
 	}
 	confirm := fmt.Sprintf("data.read.%s=%s", column, cell.AsCategory)
 	if example := ListExample(values); example != "" {
-		return fmt.Sprintf("the values of column %s, such as %s, look like lists, but each whole list is taken for one name: "+
-			"data.text={field: %[1]s, analyzer: tags} learns their items; %[3]s confirms that they are names",
+		return fmt.Sprintf("the values of column %s, such as %s, look like lists, but each whole list is taken for "+
+			"one name: data.text={field: %[1]s, analyzer: tags} learns their items; %[3]s confirms that they are names",
 			column, table.Quote(example), confirm)
 	}
 	if example := commonPattern(values); example != "" {
 		advice := "to use them as such, rewrite them as 1234.5 or 2024-01-31, with a column for each part"
 		if r := likelyReading(values); r != cell.Undecided {
-			advice = fmt.Sprintf("data.read.%s=%s reads most of them, and the others need data.missing or a correction", column, r)
+			advice = fmt.Sprintf("data.read.%s=%s reads most of them, and the others need data.missing or a correction",
+				column, r)
 		}
-		return fmt.Sprintf("the values of column %s, such as %s, share a pattern of digits, but are not read as numbers or times: "+
-			"%s; %s confirms that they are names",
+		return fmt.Sprintf("the values of column %s, such as %s, share a pattern of digits, but are not read as "+
+			"numbers or times: %s; %s confirms that they are names",
 			column, table.Quote(example), advice, confirm)
 	}
 	return ""
@@ -110,8 +111,8 @@ func likelyReading(values []string) cell.Reading {
 	return cell.Undecided
 }
 
-// ListExample returns one of some distinct values if most are lists such as wifi|pool, and otherwise "". Unlike those of
-// prose or of names, the items of lists are few, and recur. Pairs such as 120,80 are no lists.
+// ListExample returns one of some distinct values if most are lists such as wifi|pool, and otherwise "". Unlike
+// those of prose or of names, the items of lists are few, and recur. Pairs such as 120,80 are no lists.
 func ListExample(values []string) (example string) {
 	const leastUses = 5 // of the average item
 	items, uses, lists := map[string]bool{}, 0, 0

@@ -242,8 +242,8 @@ func (p *Profile) addTime(text []byte, n int64) {
 
 // MayBeFormatted reports whether a cell may be a time, an infinity, or a number with separators or a unit.
 func (p *Profile) MayBeFormatted(text []byte) bool {
-	return cell.MayBeNumberOrTime(text) || p.has(compat.MoreNotations) && cell.MayBeAmount(text) || cell.Infinity(text) != 0 ||
-		cell.MayBePeriod(text) && p.has(compat.Periods)
+	return cell.MayBeNumberOrTime(text) || p.has(compat.MoreNotations) && cell.MayBeAmount(text) ||
+		cell.Infinity(text) != 0 || cell.MayBePeriod(text) && p.has(compat.Periods)
 }
 
 // isAddress reports whether a text looks like an IPv4 address.

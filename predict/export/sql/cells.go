@@ -100,8 +100,10 @@ func (q *query) duration(text term) term {
 	const pattern = `^([0-9]{1,4})(?::([0-5][0-9]))?:([0-5][0-9])(?:[.,]([0-9]*))?$`
 	fields := q.let(sqlf("CASE WHEN %s THEN %s END", q.matches(text, pattern), q.replace(text, pattern, `\1|\2|\3|\4`)))
 	field := func(n int) term { return sqlf("split_part(%s, '|', %d)", fields, n) }
-	minutes := sqlf("CASE WHEN %s = '' THEN CAST(%s AS INTEGER) ELSE CAST(%[2]s AS INTEGER) * 60 + CAST(%[1]s AS INTEGER) END", field(2), field(1))
-	return sqlf("CAST(%s * 60 + CAST(%s AS INTEGER) AS FLOAT8) + CAST('0.' || %s || '0' AS FLOAT8)", minutes, field(3), field(4))
+	minutes := sqlf("CASE WHEN %s = '' THEN CAST(%s AS INTEGER) ELSE CAST(%[2]s AS INTEGER) * 60 + CAST(%[1]s AS "+
+		"INTEGER) END", field(2), field(1))
+	return sqlf("CAST(%s * 60 + CAST(%s AS INTEGER) AS FLOAT8) + CAST('0.' || %s || '0' AS FLOAT8)", minutes, field(3),
+		field(4))
 }
 
 // parseNumber parses plain decimal digits. It is NULL for other text.

@@ -89,7 +89,8 @@ func (q *query) period(text term) term {
 	}
 	fields := q.let(sqlf("CASE %s END", list("\n      ", cases)))
 	field := func(n int) term { return q.let(sqlf("split_part(%s, '|', %d)", fields, n)) }
-	y := q.let(sqlf("CAST(%s AS INTEGER) + CASE WHEN length(%[1]s) > 2 THEN 0 WHEN CAST(%[1]s AS INTEGER) >= %d THEN 1900 ELSE 2000 END",
+	y := q.let(sqlf("CAST(%s AS INTEGER) + CASE WHEN length(%[1]s) > 2 THEN 0 WHEN CAST(%[1]s AS INTEGER) >= %d "+
+		"THEN 1900 ELSE 2000 END",
 		field(1), cell.PeriodPivot))
 	unit, n := field(2), q.month(field(3))
 	month := q.let(sqlf("CASE %s WHEN 'q' THEN 3 * %s - 2 ELSE %[2]s END", unit, n))
