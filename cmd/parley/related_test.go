@@ -15,7 +15,8 @@ func TestJobsWarnOfRelatedRows(t *testing.T) {
 		lines := []string{"a,b,c,y"}
 		for i := from; i < to; i++ {
 			r := rand.New(rand.NewPCG(uint64(i%distinct), 1))
-			lines = append(lines, fmt.Sprintf("%.3f,%.3f,c%d,%.2f", r.Float64(), r.Float64(), r.IntN(5+i%distinct/100), r.Float64()))
+			lines = append(lines, fmt.Sprintf("%.3f,%.3f,c%d,%.2f",
+				r.Float64(), r.Float64(), r.IntN(5+i%distinct/100), r.Float64()))
 		}
 		p.write(name, strings.Join(lines, "\n"))
 	}
@@ -23,7 +24,8 @@ func TestJobsWarnOfRelatedRows(t *testing.T) {
 	write("old.csv", 0, 500, 1e6)
 	write("grown.csv", 100, 700, 1e6)
 	write("new.csv", 500, 540, 1e6)
-	p.write("j.yaml", "data: {train: old.csv, label: y, holdout: 0.2, refit: true}\nmodel: {kind: gbdt, trees: 3}\noutput: old\n")
+	p.write("j.yaml", "data: {train: old.csv, label: y, holdout: 0.2, refit: true}\n"+
+		"model: {kind: gbdt, trees: 3}\noutput: old\n")
 	p.ok("train", "j.yaml")
 	for i, c := range [][2]string{
 		{"data.train.path=copied.csv", "related_rows"},

@@ -9,8 +9,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// A hashSampler keeps a sample of rows with a hash in place of each cell. Finding a row and its copy in one sample takes
-// more rows than a reservoirSampler has room for.
+// A hashSampler keeps a sample of rows with a hash in place of each cell. Finding a row and its copy in one sample
+// takes more rows than a reservoirSampler has room for.
 type hashSampler struct {
 	reservoir
 	columns [][]uint32
@@ -79,11 +79,11 @@ func (c *rowCopies) note() string {
 	}
 	where := ""
 	if c.Partial {
-		where = " in some columns, such as " + oneLine(strings.Join(c.names[:min(3, len(c.names))], " and ")) + ","
+		where = " in some columns, such as " + oneLine(strings.Join(c.names[:min(2, len(c.names))], " and ")) + ","
 	}
-	note := fmt.Sprintf("About %.0f%% of the rows have copies%s with the same label, far more than chance allows. So copies "+
-		"stay on one side of every split (data.split.copies). If the model will meet the same rows again, add data.split=null.",
-		100*c.Share, where)
+	note := fmt.Sprintf("About %.0f%% of the rows have copies%s with the same label, far more than chance allows. "+
+		"So copies stay on one side of every split (data.split.copies). "+
+		"If the model will meet the same rows again, add data.split=null.", 100*c.Share, where)
 	if c.Oversampled {
 		note += " A class seems to be oversampled, which would inflate its predicted probability."
 	}

@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-var periodName = regexp.MustCompile(`^(t|time|timestep|step|period|year|yr|quarter|month|week|day|hour)s?(no|nr|num|number|index|idx)?$`)
+var periodName = regexp.MustCompile(
+	`^(t|time|timestep|step|period|year|yr|quarter|month|week|day|hour)s?(no|nr|num|number|index|idx)?$`)
 
 // namesPeriod reports whether a column is named like a number that counts time.
 func namesPeriod(name string) bool { return periodName.MatchString(plainName(name)) }

@@ -23,8 +23,8 @@ type rowGroups struct {
 }
 
 // entityWords name things that often have several rows.
-var entityWords = strings.Fields("customer client user member subscriber account patient subject participant person student " +
-	"employee household device session speaker volunteer proband kunde pid")
+var entityWords = strings.Fields("customer client user member subscriber account patient subject participant " +
+	"person student employee household device session speaker volunteer proband kunde pid")
 
 // findGroups sets d.groups to the input that is most clearly a column of groups, if there is one.
 func (d *jobDraft) findGroups() {
@@ -51,7 +51,8 @@ func (d *jobDraft) findGroups() {
 }
 
 // asGroups returns the groups of a column, and how clearly they are such, or 0. The labels must agree more the less its
-// name and the other columns suggest entities such as customers, so that ordinary categories and numbers are left alone.
+// name and the other columns suggest entities such as customers, so that ordinary categories and numbers are left
+// alone.
 func (d *jobDraft) asGroups(c *Column) (g rowGroups, clarity float64) {
 	const somewhat, similar, alike, equal = 0.2, 0.5, 0.9, 0.98
 	rows, isID := c.sample.groups(), coltype.IsIDName(c.Name, feature.Rules)
@@ -65,15 +66,20 @@ func (d *jobDraft) asGroups(c *Column) (g rowGroups, clarity float64) {
 		return rowGroups{column: c, heldOut: true, compete: true}, 2
 	}
 	agreement := labels.Agreement
-	if agreement <= somewhat || !c.namesEntity() && (agreement <= similar || c.Distinct < coltype.MinValues) {
+	weak := !c.namesEntity() && (agreement <= similar || c.Distinct < coltype.MinValues)
+	if agreement <= somewhat || weak && !labels.Small {
 		return g, 0
 	}
 	attributes := d.attributes(c, rows)
+	if weak && attributes < 3 {
+		return g, 0
+	}
 	entities := named || attributes >= 3 || c.Type == Category && labels.Small && c.hasEvenCounts()
 	if !entities && (agreement <= alike || c.Values < 3*c.Distinct || c.Type != Category && attributes == 0) {
 		return g, 0
 	}
-	givesAway := agreement >= equal && (named || entities && labels.Small) || agreement >= alike && c.namesEntity() && labels.Small
+	givesAway := agreement >= equal && (named || entities && labels.Small) ||
+		agreement >= alike && c.namesEntity() && labels.Small
 	if givesAway && 2*c.Values >= 3*c.Distinct && c.Distinct >= coltype.MinValues {
 		return rowGroups{column: c, heldOut: true}, 1 + agreement
 	}
@@ -100,7 +106,8 @@ func (c *Column) namesEntity() bool {
 	words := slices.DeleteFunc(wordsOf(c.Name), func(w string) bool {
 		return slices.Contains([]string{"id", "no", "nr", "nbr", "num", "number", "name", "code"}, w)
 	})
-	return len(words) == 1 && (slices.Contains(entityWords, words[0]) || slices.Contains(entityWords, strings.TrimSuffix(words[0], "id")))
+	return len(words) == 1 &&
+		(slices.Contains(entityWords, words[0]) || slices.Contains(entityWords, strings.TrimSuffix(words[0], "id")))
 }
 
 // attributes counts the other numeric inputs that are constant within the groups of a column, as a customer's age is.

@@ -53,7 +53,8 @@ func TestDraftKeepsRelatedRowsTogether(t *testing.T) {
 		_, split, _ := strings.Cut(string(text), "\n  split: ")
 		split, _, _ = strings.Cut(split, "\n")
 		all := strings.Join(notes, "\n")
-		if err != nil || split != c.split || !strings.Contains(all, c.note) || c.note == "" && strings.Contains(all, "data.split") {
+		if err != nil || split != c.split || !strings.Contains(all, c.note) ||
+			c.note == "" && strings.Contains(all, "data.split") {
 			t.Errorf("%s %s: the split is %q, and the notes are %q; %v", c.header, c.override, split, all, err)
 		}
 	}
@@ -91,7 +92,10 @@ func TestRowNumbersAreNoFeatures(t *testing.T) {
 		{"income", func(r dice, _ int) int { return r.IntN(1e7) }, false},
 	} {
 		i := -1
-		s := generate(t, c.name+",a,y", 800, func(r dice) []any { i++; return []any{c.value(r, i), r.Float64(), r.Float64()} })
+		s := generate(t, c.name+",a,y", 800, func(r dice) []any {
+			i++
+			return []any{c.value(r, i), r.Float64(), r.Float64()}
+		})
 		if text, _ := draftWithNotes(t, s, "y"); strings.Contains(text, scalar(c.name)+" is excluded") != c.excluded {
 			t.Errorf("%s: the draft is\n%s", c.name, text)
 		}

@@ -28,6 +28,7 @@ func (c *Column) isRowNumber() bool {
 	// a quantity would often collide: n random ones among r values have n²/2r equal pairs.
 	const leastCollisions, leastGaps = 10, 10
 	n, span := float64(c.Values), c.Numbers.Max-c.Numbers.Min+1
-	dense := c.position == 0 && c.Numbers.Min <= leastGaps*span/n && n*n/(2*span) >= leastCollisions+4*float64(c.Values-c.Distinct)
+	dense := c.position == 0 && c.Numbers.Min <= leastGaps*span/n &&
+		n*n/(2*span) >= leastCollisions+4*float64(c.Values-c.Distinct)
 	return dense || c.position <= 1 && mayNumberRows.MatchString(strings.ReplaceAll(c.Name, "level_", "level"))
 }

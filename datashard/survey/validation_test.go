@@ -33,6 +33,8 @@ func TestDraftFindsGroups(t *testing.T) {
 		{"customer_id", 0, false, true, true},
 		{"subject#", 0.4, false, false, true},
 		{"who", 0.4, true, false, true},
+		{"who", 1.3, true, false, true},
+		{"who", 1.3, false, false, false},
 		{"Subject", 1.3, false, false, true},
 		{"name", 0.1, true, true, true},
 		{"name", 0.1, false, false, false},

@@ -58,9 +58,16 @@ func (t *Table) Copies() *Copies {
 			s.order = append(s.order, i)
 		}
 	}
-	slices.SortStableFunc(s.order, func(a, b int) int { return cmp.Compare(s.columns[a].repeats(), s.columns[b].repeats()) })
-	const anchors = 3
-	for _, anchor := range s.order[:min(anchors, len(s.order))] {
+	slices.SortStableFunc(s.order, func(a, b int) int { return s.columns[a].repeats() - s.columns[b].repeats() })
+	// If rows are equal only in some columns, these are the ones whose equal values most often have equal labels.
+	const mostAnchors = 3
+	anchors := slices.DeleteFunc(slices.Clone(s.order), func(c int) bool { return len(s.columns[c].sizes) < manyValues })
+	withLabel := make([]float64, len(s.columns))
+	for _, c := range anchors {
+		withLabel[c] = s.columns[c].agreement(s.labels, leastOriginals)
+	}
+	slices.SortStableFunc(anchors, func(a, b int) int { return cmp.Compare(withLabel[b], withLabel[a]) })
+	for _, anchor := range anchors[:min(mostAnchors, len(anchors))] {
 		if found := s.copiesBy(s.companions(anchor)); found != nil {
 			return found
 		}
@@ -68,16 +75,27 @@ func (t *Table) Copies() *Copies {
 	return s.copiesBy(s.order)
 }
 
-// companions returns a column, and those that tend most to be equal in rows where it is.
+// companions returns a column, and those that tend most to be equal in rows where it is. Most of these rows may be
+// equal by chance, so the closest column is added first, and the others are judged by the rows that are equal in both.
 func (s *copySearch) companions(anchor int) []int {
-	const somewhat, nearlyAsMuch = 0.2, 0.7
-	agreements, most := make([]float64, len(s.columns)), somewhat
-	for _, c := range s.order {
-		if agreements[c] = s.columns[anchor].agreement(s.columns[c], leastOriginals); c != anchor {
-			most = max(most, agreements[c])
+	const slightly, clearly, nearlyAsMuch = 0.03, 0.3, 0.7
+	chosen, agreements := []int{anchor}, make([]float64, len(s.columns))
+	for _, least := range []float64{slightly, clearly} {
+		equal := GroupBy(s.keys(chosen))
+		for _, c := range s.order {
+			if agreements[c] = 0; !slices.Contains(chosen, c) {
+				agreements[c] = equal.agreement(s.columns[c], leastOriginals)
+			}
 		}
+		if slices.Max(agreements) < least {
+			break
+		}
+		chosen = append(chosen, slices.Index(agreements, slices.Max(agreements)))
 	}
-	return slices.DeleteFunc(slices.Clone(s.order), func(c int) bool { return agreements[c] < nearlyAsMuch*most })
+	least := max(clearly, nearlyAsMuch*slices.Max(agreements))
+	return slices.DeleteFunc(slices.Clone(s.order), func(c int) bool {
+		return agreements[c] < least && !slices.Contains(chosen, c)
+	})
 }
 
 // term returns what a cell adds to the key of its row.
@@ -124,8 +142,8 @@ func (s *copySearch) copiesBy(columns []int) *Copies {
 	return found
 }
 
-// byChance returns how many further rows are expected to equal each distinct row, by several estimates, each of which is
-// too low if its assumption fails. One takes all columns for independent. The others divide them into two sets, and
+// byChance returns how many further rows are expected to equal each distinct row, by several estimates, each of which
+// is too low if its assumption fails. One takes all columns for independent. The others divide them into two sets, and
 // assume that only of the sets: one is a single column, or a column with those that are correlated with it. They count
 // near misses, which rows that are equal by chance have many of, and copies have not.
 func (s *copySearch) byChance(columns []int, keys []uint64, equal *Groups) (estimates [][]float64) {

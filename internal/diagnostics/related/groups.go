@@ -27,26 +27,32 @@ func (g *Groups) Relate(values []float64, classes bool, rate float64) (r Relatio
 	}
 	own, distinct := GroupBy(groups), GroupBy(hashes)
 	n, count := float64(len(kept)), float64(len(own.sizes))
-	total := distinct.impurity(GroupBy(make([]uint64, len(kept))))
+	total := distinct.impurity(oneGroup(len(kept)))
 	if len(kept) == 0 || total/n*(n-count) < leastDiffering {
 		return r
 	}
 	within := distinct.impurity(own)
 	if !classes {
-		within, total = own.squares(kept), GroupBy(make([]uint64, len(kept))).squares(kept)
+		within, total = own.squares(kept), oneGroup(len(kept)).squares(kept)
 	}
 	r.Agreement = 1 - within/(n-count)/(total/(n-1))
 	others := g.others() / rate // in the whole data
 	r.Small = count >= leastGroups && others <= smallGroup && 2*n >= float64(rate*float64(len(g.of)))
 	// Among quantities, the weeks of a panel of stores have nearly equal sums too, since each has every store. So only
 	// sums that are all but constant count there, such as those of shares.
-	equalSums := total-within < 0.02*total*count/n
+	sums := make([]float64, len(own.sizes))
+	for row, group := range own.of {
+		sums[group] += kept[row]
+	}
+	equalSums := !classes && oneGroup(len(sums)).squares(sums) < 0.02*total
 	if len(distinct.sizes) <= fewLabels {
 		equalSums = r.Agreement*others < -0.5
 	}
 	r.Compete = equalSums && others <= 2*smallGroup && r.Agreement < -standardErrors*math.Sqrt(2*count/n/(n-count))
 	return r
 }
+
+func oneGroup(rows int) *Groups { return GroupBy(make([]uint32, rows)) }
 
 // squares returns the sum of the squared differences of values from the means of their groups.
 func (g *Groups) squares(values []float64) (sum float64) {

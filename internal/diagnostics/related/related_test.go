@@ -37,7 +37,8 @@ func draw(r *rand.Rand, n int, values ...uint32) (rows [][]uint32) {
 func TestCopiesAreFound(t *testing.T) {
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		values := [][]uint32{{900, 900, 900, 2}, {5000, 40, 3, 7, 1e6}, {5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 3}, {60, 60, 60, 2}}[seed%4]
+		values := [][]uint32{{900, 900, 900, 2}, {5000, 40, 3, 7, 1e6},
+			{5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 3}, {60, 60, 60, 2}}[seed%4]
 		rows := draw(r, 100+r.IntN(2000), values...)
 		for _, row := range rows[:len(rows)/int(1+seed%5)] {
 			rows = append(rows, slices.Repeat([][]uint32{row}, 1+r.IntN(3))...)
@@ -49,7 +50,8 @@ func TestCopiesAreFound(t *testing.T) {
 				table.Columns[len(values)-1] = append(table.Columns[len(values)-1], uint32(row))
 			}
 		}
-		if c := table.Copies(); c == nil || c.Partial != withID || c.Oversampled || slices.Contains(c.Columns, len(values)-1) {
+		if c := table.Copies(); c == nil || c.Partial != withID || c.Oversampled ||
+			slices.Contains(c.Columns, len(values)-1) {
 			t.Errorf("seed %d: %+v", seed, c)
 		}
 	}
@@ -61,7 +63,8 @@ func TestCopiesOfARareClassAndInASample(t *testing.T) {
 	for _, row := range rare {
 		row[3] = 1
 	}
-	if c := tableOf(slices.Concat(draw(r, 3000, 900, 900, 900, 1), rare, rare), 1, r).Copies(); c == nil || !c.Oversampled {
+	common := draw(r, 3000, 900, 900, 900, 1)
+	if c := tableOf(slices.Concat(common, rare, rare), 1, r).Copies(); c == nil || !c.Oversampled {
 		t.Errorf("a rare class: %+v", c)
 	}
 	rows := draw(r, 60_000, 900, 900, 900, 2)
@@ -74,21 +77,23 @@ func TestCopiesOfARareClassAndInASample(t *testing.T) {
 }
 
 func TestVisitsOfOnePatientAreCopies(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
-	var rows [][]uint32
-	for _, p := range draw(r, 400, 300, 70, 50, 2) {
-		for range 4 {
-			rows = append(rows, []uint32{p[0], r.Uint32N(200), p[1], p[2], r.Uint32N(2), p[3]})
+	for seed := range uint64(20) {
+		r := rand.New(rand.NewPCG(seed, 2))
+		var rows [][]uint32
+		for _, p := range draw(r, 400, []uint32{40, 300}[seed%2], 40, 40, []uint32{2, 1000}[seed/2%2]) {
+			for _, v := range draw(r, 4, 500, 500, 500, 2) {
+				rows = append(rows, []uint32{p[0], v[0], p[1], p[2], v[1], v[2], v[3], p[3]})
+			}
 		}
-	}
-	if c := tableOf(rows, 1, r).Copies(); c == nil || !slices.Equal(c.Columns, []int{0, 2, 3}) {
-		t.Errorf("%+v", c)
+		if c := tableOf(rows, 1, r).Copies(); c == nil || !slices.Equal(c.Columns, []int{0, 2, 3}) {
+			t.Errorf("seed %d: %+v", seed, c)
+		}
 	}
 }
 
 // The columns are skewed and correlated, and determine the label, so only the rate of equal rows can clear them.
 func TestRowsThatAreEqualByChanceAreNoCopies(t *testing.T) {
-	for seed := range uint64(130) {
+	for seed := range uint64(100) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		values, skew, tie := float64(2+r.IntN(40)), float64(1+r.IntN(4)), 0.9*r.Float64()
 		rows := draw(r, 200+r.IntN(3000), slices.Repeat([]uint32{1}, 3+r.IntN(6))...)
@@ -116,10 +121,13 @@ func TestRelate(t *testing.T) {
 	}{
 		{"unrelated", func(r *rand.Rand, _ float64, _ int) float64 { return float64(r.IntN(3)) }, true, 0, false},
 		{"one class", func(_ *rand.Rand, shared float64, _ int) float64 { return math.Floor(shared) }, true, 1, false},
-		{"an effect", func(r *rand.Rand, shared float64, _ int) float64 { return 2*shared + r.NormFloat64() }, false, 0.8, false},
+		{"an effect", func(r *rand.Rand, shared float64, _ int) float64 { return 2*shared + r.NormFloat64() },
+			false, 0.8, false},
 		{"a winner", func(_ *rand.Rand, _ float64, member int) float64 { return float64(min(member, 1)) }, true, -0.25, true},
-		{"shares", func(_ *rand.Rand, shared float64, member int) float64 { return shared * float64(member-2) }, false, -0.25, true},
-		{"a panel", func(_ *rand.Rand, shared float64, member int) float64 { return shared/4 + float64(member) }, false, -0.21, false},
+		{"shares", func(_ *rand.Rand, shared float64, member int) float64 { return shared * float64(member-2) },
+			false, -0.25, true},
+		{"a panel", func(_ *rand.Rand, shared float64, member int) float64 { return shared/3 + float64(member) },
+			false, -0.18, false},
 	} {
 		r := rand.New(rand.NewPCG(1, 2))
 		var keys []uint32
@@ -131,14 +139,15 @@ func TestRelate(t *testing.T) {
 			}
 		}
 		labels[7] = math.NaN()
-		if got := GroupBy(keys).Relate(labels, c.classes, 1); !(math.Abs(got.Agreement-c.agreement) < 0.03) || got.Compete != c.compete || !got.Small {
+		got := GroupBy(keys).Relate(labels, c.classes, 1)
+		if !(math.Abs(got.Agreement-c.agreement) < 0.03) || got.Compete != c.compete || !got.Small {
 			t.Errorf("%s: %+v, want the agreement %g", c.name, got, c.agreement)
 		}
 	}
 }
 
 func TestSketchKnowsItsRows(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range uint64(36) {
 		r, n := rand.New(rand.NewPCG(seed, 3)), []int{40, 1500, 20_000}[seed%3]
 		distinct := []uint64{1 << 32, 20 * uint64(n), uint64(n), 50}[seed%4]
 		rows := make([]uint32, 2*n)

@@ -1,11 +1,11 @@
 package selfcheck
 
 import (
-	"cmp"
 	"fmt"
 	"hash/crc32"
 	"math"
 	"slices"
+	"sort"
 
 	"parley/internal/diagnostics/related"
 	"parley/internal/feature"
@@ -21,9 +21,10 @@ import (
 // The codes of the warnings that the held-out rows are not as new to the model as later ones will be.
 const RelatedRows, RepeatedRows = "related_rows", "repeated_rows"
 
-// OfHoldout returns the warnings that a job's validation is too kind, because of rows that give each other's label away,
-// or that model.init was fitted to. The sketch of the training rows is for a later warm start. t may be nil.
-func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform, sample *scaling.Sample) (*related.Sketch, []param.Warning) {
+// OfHoldout returns the warnings that a job's validation is too kind, because of rows that give each other's label
+// away, or that model.init was fitted to. The sketch of the training rows is for a later warm start. t may be nil.
+func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform,
+	sample *scaling.Sample) (*related.Sketch, []param.Warning) {
 	if !j.Model.About().Supervised() || j.IsStream() || sample.Expanded {
 		return nil, nil
 	}
@@ -47,7 +48,9 @@ func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform, sample *s
 
 // AboutHoldout returns those of some warnings that OfHoldout gives.
 func AboutHoldout(all []param.Warning) []param.Warning {
-	return slices.DeleteFunc(slices.Clone(all), func(w param.Warning) bool { return w.Code != RelatedRows && w.Code != RepeatedRows })
+	return slices.DeleteFunc(slices.Clone(all), func(w param.Warning) bool {
+		return w.Code != RelatedRows && w.Code != RepeatedRows
+	})
 }
 
 // WarnOfRepeats returns the warning RepeatedRows.
@@ -89,7 +92,8 @@ func cellHash(column uint64, value float32) uint64 {
 }
 
 // relatedRows warns of groups or copies in a sample that has the share rate of the rows.
-func relatedRows(sample *scaling.Sample, spans []feature.Span, labels objective.LabelType, sparse bool, rate float64) []param.Warning {
+func relatedRows(sample *scaling.Sample, spans []feature.Span, labels objective.LabelType,
+	sparse bool, rate float64) []param.Warning {
 	const alike = 0.9
 	t, inputs, values := cellsOf(sample, spans)
 	t.Rate, t.NearRate = rate*float64(len(values))/float64(max(1, sample.Rows.Rows())), 1
@@ -148,7 +152,7 @@ func cellsOf(sample *scaling.Sample, spans []feature.Span) (t related.Table, inp
 			column := rows.Columns[at]
 			// Neighboring sparse features are often the values of one category, so they share a column.
 			place := len(inputs) + int(min(merged-1, (int64(column)-end)*merged/max(1, sample.Columns-end)))
-			if i, _ := slices.BinarySearchFunc(spans, column+1, func(s feature.Span, c uint32) int { return cmp.Compare(s.End, c) }); i < len(spans) {
+			if i := sort.Search(len(spans), func(i int) bool { return spans[i].End > column }); i < len(spans) {
 				place = places[i]
 			}
 			if place >= 0 {
