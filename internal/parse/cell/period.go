@@ -2,7 +2,6 @@ package cell
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 )
 
@@ -93,9 +92,8 @@ func MayBePeriod(text []byte) bool {
 	}
 	switch string([]byte{text[0] | lower, text[1] | lower, text[2] | lower}) {
 	case "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec":
-		end := bytes.IndexAny(text, "-/., ")
-		isMonth := func(name string) bool { return len(name) >= end && bytes.EqualFold(text[:end], []byte(name[:end])) }
-		return end > 0 && slices.ContainsFunc(months, isMonth) // and not market-17
+		// The name of a month ends here or goes on with one of a few letters, which market-17 does not.
+		return strings.IndexByte("-/., urcieyto", text[3]|lower) >= 0 && bytes.ContainsAny(text, "-/., ")
 	}
 	return text[0] == 'q' && text[1]-'1' <= 3
 }
