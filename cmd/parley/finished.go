@@ -109,7 +109,7 @@ func finishedReport(ctx context.Context, j *job.Job) (report *artifact.Report, u
 	return report, false, verifyFinished(ctx, j.Output)
 }
 
-// verifyFinished checks all files of the model in an output against their hashes. A remote model is downloaded for that.
+// verifyFinished checks all files of the model in an output against their hashes. It downloads a remote model.
 func verifyFinished(ctx context.Context, output string) error {
 	dir, end, err := localModel(ctx, output)
 	if err != nil {

@@ -138,7 +138,8 @@ func mayMeanDocuments(given *job.Job, overrides []string) bool {
 		return false
 	}
 	label := given.Data.Label.Column
-	return (label == "folder" || findsTopics(given)) && job.HoldsDocumentsWith(given.Data.Train.Path, cmp.Or(label, "text"))
+	return (label == "folder" || findsTopics(given)) &&
+		job.HoldsDocumentsWith(given.Data.Train.Path, cmp.Or(label, "text"))
 }
 
 // launchDraft runs a drafted job, and saves its text.

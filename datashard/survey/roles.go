@@ -78,7 +78,8 @@ func (d *jobDraft) assign() {
 		switch c := &s.Columns[i]; {
 		case d.isTaken(c.Name):
 		case d.supervised() && (c == s.Label.Values || d.assignFactor(c)):
-		case slices.Contains(fields, c.Name), guessesText && !d.trees && c.Type == Text && d.given.Data.Read[c.Name] == "" && checkColumnName(c.Name) == "":
+		case slices.Contains(fields, c.Name),
+			guessesText && !d.trees && c.Type == Text && d.given.Data.Read[c.Name] == "" && checkColumnName(c.Name) == "":
 			d.texts = append(d.texts, c)
 		default:
 			d.inputs = append(d.inputs, c)

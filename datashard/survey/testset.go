@@ -20,7 +20,9 @@ func (s *Survey) CompareTest(ctx context.Context, test datashard.Source, options
 		return nil
 	}
 	// If the test data cannot be opened here, the nodes of a cluster may still see it, and otherwise the job says so.
-	d, err := open(test, func(s datashard.Source) (*datashard.Scanner, error) { return datashard.Open(ctx, s, options) })
+	d, err := open(test, func(s datashard.Source) (*datashard.Scanner, error) {
+		return datashard.Open(ctx, s, options)
+	})
 	if err == nil {
 		defer d.Close() // it was only read
 		if names := d.Schema().Columns(); !d.Schema().Sparse() && !slices.Contains(names, s.Label.Column) {

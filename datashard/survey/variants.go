@@ -22,7 +22,7 @@ func (x *Draft) HasVariants() bool {
 }
 
 // LeavesModelOpen reports whether the user's settings leave the model to validation, and not only the types of the
-// columns. A quantile, a ranking or a custom loss does not, since the candidates are compared as predictions of the mean.
+// columns. A quantile, a ranking or a custom loss does not, since candidates are compared as predictions of the mean.
 func (x *Draft) LeavesModelOpen() bool {
 	m := &x.draft.given.Model
 	return m.Kind == "" && !m.GAM && m.Quantile == 0 && m.Loss != "quantile" && m.Loss.Formula() == nil

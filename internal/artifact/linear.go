@@ -47,7 +47,7 @@ func (m *Model) RefuseAdditive(what, instead string) error {
 	return param.Errorf(param.Invalid, "%s, and this is an additive model, with curves: %s", what, instead)
 }
 
-// additive verifies and reads an additive model with the transform t, for a warm start. It returns nil for other models.
+// additive verifies and reads an additive model with the transform t, for a warm start. It is nil for other models.
 func (m *Model) additive(t *feature.Transform) (*feature.AdditiveModel, error) {
 	if !m.IsAdditive() || t == nil || t.TakesSparse() {
 		return nil, m.RefuseAdditive("a warm start on sparse rows needs a linear model", "train anew on all rows")

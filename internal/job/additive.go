@@ -47,8 +47,8 @@ func (j *Job) SetsAdditiveTolerance() bool {
 // CheckCurves rejects a job that would lose the curves of the model that it continues.
 func (j *Job) CheckCurves(earlier *Model) error {
 	if earlier.Basis.HasTerms() && !j.Additive() {
-		return param.Errorf(param.Invalid, "%s is an additive model, with curves: set model.gam to true, or use another "+
-			"model", j.Model.Init)
+		return param.Errorf(param.Invalid, "%s is an additive model, with curves: set model.gam to true, or use "+
+			"another model", j.Model.Init)
 	}
 	return nil
 }

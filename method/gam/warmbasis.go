@@ -23,8 +23,8 @@ type carried struct {
 	nodes [][]basis.Place
 }
 
-// carry returns the earlier model in the columns of the sample, which are matched by their names. Terms of features that
-// the job has dropped are left out.
+// carry returns the earlier model in the columns of the sample, which are matched by their names. Terms of features
+// that the job has dropped are left out.
 func (s *Sample) carry(e *feature.AdditiveModel, earlierNames, names []string) (*carried, error) {
 	columns := uint32(len(names))
 	c := &carried{Basis: &basis.Basis{Columns: columns}, earlier: e}

@@ -122,7 +122,7 @@ func (s *search) setPenalties(c *carried, prior []float64) {
 			if at := slices.IndexFunc(o.terms, func(t *term) bool { return t.shape == shape }); at >= 0 {
 				linalg.AddScaled(f.effects(w, i), o.terms[at].w, 1)
 				c.Terms[i].Penalties[k] = rounded(f.strength(&o.terms[at].part))
-			} else if c.hasPair(i, k) { // it needs no correction, but the penalty 0 would say that there is no such pair
+			} else if c.hasPair(i, k) { // it needs no correction, but the penalty 0 would mean that there is no pair
 				c.Terms[i].Penalties[k] = rounded(10 * float64(f.rows()))
 			}
 		}

@@ -129,7 +129,7 @@ func (w *workers) beginRound() {
 	w.sends = w.sectionsOf(w.Round)
 	for at := range w.cells {
 		k, term := at/len(w.shapes), at%len(w.shapes)
-		forecastsRows := w.prior != nil && w.axis(term).Forecast // new rows may be later than those of the earlier model
+		forecastsRows := w.prior != nil && w.axis(term).Forecast // the new rows may be later than the earlier ones
 		if term >= len(w.lines) && w.Terms[term].Penalties[k] <= 0 && !forecastsRows {
 			continue
 		}

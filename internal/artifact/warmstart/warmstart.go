@@ -67,7 +67,7 @@ func packEarlier(m *artifact.Model) (string, error) {
 		return packed, err
 	}
 	if e.Additive != nil {
-		return "", param.Errorf(param.Invalid, "the additive model is too large to send with a job: train anew on all rows")
+		return "", param.Errorf(param.Invalid, "the additive model is too large for a warm start: train anew on all rows")
 	}
 	e.Transform, e.Words, e.Omitted = nil, nil, true
 	return e.Pack()

@@ -35,8 +35,8 @@ type Space struct {
 	// Tuned says that the user sets or tunes keys on which the number of trees depends, so a trial cannot fix it.
 	Tuned       bool
 	GivenSplits bool // the user has set model.random_splits
-	// MayBeOrdered says that some of the Codes may be times or counts. Greater values would be unknown categories, which
-	// validation on random rows hardly shows.
+	// MayBeOrdered says that some of the Codes may be times or counts. Greater values would be unknown categories,
+	// which validation on random rows hardly shows.
 	MayBeOrdered bool
 }
 
@@ -149,8 +149,8 @@ func (s *search) bestColumns() *entry {
 }
 
 // challengeByCodes returns the better of an entry and a copy whose codes are categories. A curve can follow a few dozen
-// codes too, so that is often a tie, in which the type would depend on the validation rows. The screening has found that
-// the order of the values says little, so the categories win a tie.
+// codes too, so that is often a tie, in which the type would depend on the validation rows. The screening has found
+// that the order of the values says little, so the categories win a tie.
 func (s *search) challengeByCodes(numbers *entry) *entry {
 	categories := s.vary(numbers, func(v *job.Variant) { v.Codes = s.Codes })
 	if s.MayBeOrdered {
