@@ -48,6 +48,7 @@ type rowCopies struct {
 
 // findCopies sets d.copies, unless another split keeps them together already.
 func (d *jobDraft) findCopies() {
+	const sentenceWords = 6
 	s := d.survey
 	if s.Sparse != nil || d.ratings != nil || !d.choosesSplit() || !d.validates() || d.groups.heldOut ||
 		d.splitTime() != nil || d.counted || d.given.Data.Weight.AreCounts() {
@@ -63,7 +64,8 @@ func (d *jobDraft) findCopies() {
 			continue
 		}
 		t.Columns, names = append(t.Columns, s.hashed.columns[c.position]), append(names, c.Name)
-		if isText { // equal documents are no coincidence, so they count like several equal cells
+		if isText || c.Texts != nil && c.Texts.Words >= sentenceWords {
+			// Equal sentences are no coincidence, so they count like several equal cells
 			t.Columns, names = append(t.Columns, s.hashed.columns[c.position]), append(names, c.Name)
 		}
 	}

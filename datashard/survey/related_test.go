@@ -28,6 +28,10 @@ func TestDraftKeepsRelatedRowsTogether(t *testing.T) {
 		{"id,a,b,y", "", copied, "{copies: [a, b]}", "data.split=null"},
 		{"id,a,b,y", "data.test=new.csv", copied, "{copies: [a, b]}", "data.split=null"},
 		{"id,a,b,y", "data.split=null", copied, "", ""},
+		{"text,y", "", func(_ dice, i int) []any {
+			own := original(i % 300)
+			return []any{strings.Repeat(fmt.Sprint("w", own.IntN(1e6), " "), 14), own.coin(0)}
+		}, "{copies: [text]}", "data.split=null"},
 		{"race,a,b,y", "", races, "{group: race}", "exclude each other"},
 		{"race,a,b,y", "data.split=null", races, "", ""},
 		{"farm,a,y", "", func(r dice, i int) []any {
