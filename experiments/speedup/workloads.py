@@ -104,7 +104,6 @@ WORKLOADS = {
     "gbdt-clicks": Workload(clicks, 4_000_000, {"label": "label"}, {"kind": "gbdt", "trees": 30}),
     "gbdt-numbers": Workload(numbers, 5_000_000, {"label": "y"}, {"kind": "gbdt", "trees": 30}),
     "logistic-625k": Workload(clicks, 625_000, {"label": "label"}, {"kind": "logistic"}),
-    "logistic-6m": Workload(clicks, 6_000_000, {"label": "label"}, {"kind": "logistic"}),
     "logistic-12m": Workload(clicks, 12_000_000, {"label": "label"}, {"kind": "logistic"}),
     "gbdt-12m": Workload(clicks, 12_000_000, {"label": "label"}, {"kind": "gbdt", "trees": 30}),
 }
