@@ -123,6 +123,9 @@ func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 		if f.Categorical {
 			u.Categorical = append(u.Categorical, f.Name)
 		}
+		if f.Period {
+			u.Periods = append(u.Periods, f.Name)
+		}
 		if f.Unsupported {
 			u.Unread = append(u.Unread, fmt.Sprintf("%s (%s)", table.Quote(f.Name), f.Type))
 		}

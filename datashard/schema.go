@@ -125,6 +125,13 @@ func (s *Schema) warnings() (all []param.Warning) {
 		all = append(all, param.Warning{Code: "shared_feature_ids",
 			Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})
 	}
+	for _, name := range s.unpacked.Periods {
+		if s.source.Spec.Read[name] == cell.Undecided {
+			all = append(all, param.Warningf("unread_notation", "%s: column %s has periods of pandas, which are stored as "+
+				"plain numbers, and so give no seasons and no forecast: convert them with .dt.to_timestamp(), or confirm "+
+				"that they are numbers with data.read.%s=number", s.source.Path, table.Quote(name), name))
+		}
+	}
 	return append(all, coltype.Unread(s.source.Path, s.kinds)...)
 }
 

@@ -26,6 +26,7 @@ type unpackedInfo struct {
 	Zones     map[string]string `json:",omitempty"` // time zones by column, as in table.Column
 
 	Categorical []string `json:",omitempty"` // columns that had pandas' categorical dtype
+	Periods     []string `json:",omitempty"` // those that had a period dtype
 }
 
 // unpacker converts a binary file to text in one streaming pass.

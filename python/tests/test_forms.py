@@ -89,3 +89,11 @@ def test_auto_on_a_sparse_matrix_says_that_it_is_linear(matrix):
     X, y = matrix
     with pytest.warns(parley.ParleyWarning, match="sparse matrix"):
         parley.Regressor("auto").fit(scipy.sparse.csr_matrix(X), y)
+
+
+def test_periods_of_pandas_are_not_read_as_numbers_in_silence(command):
+    X = pd.DataFrame({"month": pd.period_range("2001-01", periods=60, freq="M")})
+    X.assign(y=np.arange(60.0)).to_parquet("t.parquet")
+    train = ["train", "t.parquet", "--label=y", "--model=linear", "--force"]
+    assert "to_timestamp" in command(*train).stdout
+    assert "to_timestamp" not in command(*train, "data.read.month=number").stdout

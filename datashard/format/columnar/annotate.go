@@ -6,32 +6,36 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"parley/internal/rows/table"
 )
 
-// applyPandasMetadata marks the columns that were the index of a data frame, or had the categorical dtype.
+// applyPandasMetadata marks the columns that were the index of a data frame, or had the categorical or a period dtype.
 func (f *File) applyPandasMetadata(pandas string) {
 	var metadata struct {
 		Index   []any `json:"index_columns"`
 		Columns []struct {
-			Name any    `json:"field_name"`
-			Type string `json:"pandas_type"`
+			Name  any    `json:"field_name"`
+			Type  string `json:"pandas_type"`
+			DType string `json:"numpy_type"`
 		} `json:"columns"`
 	}
 	if json.Unmarshal([]byte(pandas), &metadata) != nil { // the file is readable without it
 		return
 	}
-	categorical := map[string]bool{}
+	categorical, period := map[string]bool{}, map[string]bool{}
 	for _, c := range metadata.Columns {
 		categorical[fmt.Sprint(c.Name)] = c.Type == "categorical"
+		period[fmt.Sprint(c.Name)] = strings.HasPrefix(c.DType, "period[")
 	}
 	for i := range f.schema.Fields {
 		field := &f.schema.Fields[i]
 		// pandas lists a RangeIndex as an object instead of a name, so it matches no column.
 		field.Index = slices.ContainsFunc(metadata.Index, func(name any) bool { return name == field.Name })
 		field.Categorical = field.Categorical || categorical[field.Name]
+		field.Period = period[field.Name]
 	}
 }
 

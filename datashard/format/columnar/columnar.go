@@ -59,6 +59,8 @@ type Field struct {
 	Index bool
 	// Categorical columns had that dtype in pandas, whatever the type of their values.
 	Categorical bool
+	// Period columns had that dtype in pandas, which stores the number of months or other periods since 1970.
+	Period bool
 	// Vector marks a column that is one element of a Spark ML vector.
 	Vector bool
 	// ID is the Parquet field ID, by which table formats such as Iceberg identify a column, or 0 if there is none.
