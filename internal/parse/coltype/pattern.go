@@ -32,6 +32,10 @@ func WhyPatterned(column string, values []string) string {
 			advice = fmt.Sprintf("data.read.%s=%s reads most of them, and the others need data.missing or a correction",
 				column, r)
 		}
+		if !digitRuns.MatchString(example) {
+			return fmt.Sprintf("most values of column %s are numbers, but some are not, such as %s, so none is read as "+
+				"a number: %s; %s confirms that they are names", column, table.Quote(example), advice, confirm)
+		}
 		return fmt.Sprintf("the values of column %s, such as %s, share a pattern of digits, but are not read as "+
 			"numbers or times: %s; %s confirms that they are names",
 			column, table.Quote(example), advice, confirm)
@@ -59,7 +63,7 @@ func patternOf(value string) string {
 // commonPattern returns an example if most values have one of a few patterns of digits, and otherwise "". Several are
 // needed for notations such as 45m, 2h and 1h 30m.
 func commonPattern(values []string) (example string) {
-	const fewPatterns, mostNumbers, longestValue = 4, 7, 48
+	const fewPatterns, mostNumbers, mostOtherWords, longestValue = 4, 7, 2, 48
 	counts, examples := map[string]int{}, map[string]string{}
 	for _, value := range values {
 		if len(value) > longestValue {
@@ -67,6 +71,9 @@ func commonPattern(values []string) (example string) {
 		}
 		pattern := patternOf(value)
 		numbers := strings.Count(pattern, "9")
+		if len(letterRuns.FindAllString(pattern, -1)) > numbers+mostOtherWords { // a sentence
+			continue
+		}
 		// Hexadecimal ids and the like have many runs of digits, and codes have leading zeros.
 		if numbers > 0 && numbers <= mostNumbers && !serialName.MatchString(pattern) && !cell.IsPadded([]byte(value)) {
 			counts[pattern]++
