@@ -106,7 +106,7 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 	case d.survey.continued != nil: // the new rows do not decide, although they may be too few to vary
 	case read == "category", d.variant != nil && slices.Contains(d.variant.Codes, c.Name):
 	case d.ratings != nil && (c == d.ratings.user || c == d.ratings.item): // categories, whatever they look like
-	case c.isUnreadable():
+	case c.isUnreadable(), c.Type == Unread:
 		return "", c.decision.Why
 	case c.Type == Empty && d.survey.IsSample():
 		return "", "it is missing in every sampled row, and --all-rows would look at the others"
