@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"parley/datashard/survey"
 	"parley/internal/artifact"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
+	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -36,14 +38,26 @@ func causeOf(s *parleyv1.JobStatus) string {
 	return s.GetCause() + sampleHint(filepath.Join(j.Output, draftFile))
 }
 
-// warnUnsampled adds the warning about columns that the sample of a draft has lacked to the report of its job.
-func (o trainOptions) warnUnsampled(j *job.Job, outcome *parleyv1.Outcome) {
+// addDraftWarnings adds the warnings of a draft to the report of its job, unless that has one with the same code.
+func (o trainOptions) addDraftWarnings(j *job.Job, outcome *parleyv1.Outcome) {
 	var report artifact.Report
-	if o.seen == nil || json.Unmarshal(outcome.GetReport(), &report) != nil { // saving reports a damaged one
+	isSilent := o.seen == nil && o.draftWarnings == nil
+	if isSilent || json.Unmarshal(outcome.GetReport(), &report) != nil { // saving reports a damaged one
 		return
 	}
-	report.Warnings = append(report.Warnings, o.seen.Warnings(j, datastats.DecisionsOf(report.Decisions))...)
+	unsampled := o.seen.Warnings(j, datastats.DecisionsOf(report.Decisions))
+	report.Warnings = withNewWarnings(report.Warnings, slices.Concat(unsampled, o.draftWarnings))
 	if text, err := json.Marshal(&report); err == nil {
 		outcome.Report = text
 	}
+}
+
+// withNewWarnings appends those of the added warnings whose codes the others lack.
+func withNewWarnings(all, added []param.Warning) []param.Warning {
+	for _, w := range added {
+		if !slices.ContainsFunc(all, func(own param.Warning) bool { return own.Code == w.Code }) {
+			all = append(all, w)
+		}
+	}
+	return all
 }

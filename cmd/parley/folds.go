@@ -8,7 +8,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/google/renameio/v2"
@@ -125,11 +124,7 @@ func (c *crossValidation) save(outcome *parleyv1.Outcome, output string) (err er
 	if err := json.Unmarshal(outcome.GetReport(), &report); err != nil {
 		return err
 	}
-	for _, w := range c.warnings { // a job without a holdout of its own has not given them
-		if !slices.ContainsFunc(report.Warnings, func(own param.Warning) bool { return own.Code == w.Code }) {
-			report.Warnings = append(report.Warnings, w)
-		}
-	}
+	report.Warnings = withNewWarnings(report.Warnings, c.warnings) // a job without a holdout has not given them
 	if outcome.Report, err = json.Marshal(&report); err != nil || len(c.files) == 0 {
 		return err
 	}

@@ -121,7 +121,7 @@ func failure(id string, outcome *parleyv1.Outcome) error {
 // finish writes the model and the report to the output directory, and prints the result.
 func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outcome, log *client.EventWriter, to *client.Output, resume bool) error {
 	foldsErr := o.crossVal.save(outcome, to.Dir) // the model is saved even if this fails
-	o.warnUnsampled(log.Job, outcome)
+	o.addDraftWarnings(log.Job, outcome)
 	offerCheckpoints(log.Job, id)
 	report, err := cl.Save(to, id, outcome, log, o.force)
 	if errors.Is(err, client.ErrUnsaved) && diskspace.IsFull(err) && !o.standing() {

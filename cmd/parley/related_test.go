@@ -42,3 +42,38 @@ func TestJobsWarnOfRelatedRows(t *testing.T) {
 		}
 	}
 }
+
+// TestDraftsWarnOfWhatNoSplitPrevents: the report has the warning, since the notes of a draft scroll by.
+func TestDraftsWarnOfWhatNoSplitPrevents(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	of := func(i int) *rand.Rand { return rand.New(rand.NewPCG(uint64(i), 2)) }
+	for _, c := range []struct {
+		code, header string
+		row          func(i int) string
+	}{
+		{"related_rows", "id,x,y", func(i int) string { // the labels of a child agree by 0.2
+			return fmt.Sprint(i/4, ",", i%4, ",", of(-1-i/4).NormFloat64()+2*of(i).NormFloat64())
+		}},
+		{"drifting_rows", "week,x,y", func(i int) string {
+			return fmt.Sprint(i/100, ",", i%4, ",", float64(i)/500+of(i).NormFloat64())
+		}},
+		{"oversampled_class", "a,b,y", func(i int) string {
+			r := of(min(i, 1000+i%100))
+			return fmt.Sprint(r.Float64(), ",", r.Float64(), ",", i/1000)
+		}},
+		{"", "id,x,y", func(i int) string { return fmt.Sprint(i/4, ",", i%4, ",", of(i).NormFloat64()) }},
+	} {
+		lines := []string{c.header}
+		for i := range 1600 {
+			lines = append(lines, c.row(i))
+		}
+		p.write("t.csv", strings.Join(lines, "\n"))
+		report := p.ok("train", "t.csv", "--label=y", "--model=linear", "--force", "--json")
+		for _, code := range []string{"related_rows", "drifting_rows", "oversampled_class"} {
+			if strings.Contains(report, code) != (code == c.code) {
+				t.Errorf("%s, in which the warning should be %q: %s", c.header, c.code, report)
+			}
+		}
+	}
+}

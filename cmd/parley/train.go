@@ -20,6 +20,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
 	"parley/node"
 	"parley/node/client"
@@ -48,7 +49,8 @@ type trainOptions struct {
 	tuning   bool   // the draft is for parley tune
 	jobFile  string // where a drafted job is saved
 
-	seen survey.SampledColumns // nil unless the features were drafted from a sample
+	seen          survey.SampledColumns // nil unless the features were drafted from a sample
+	draftWarnings []param.Warning
 }
 
 // addFlags adds the flags of all commands that run a job.

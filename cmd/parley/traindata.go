@@ -105,7 +105,7 @@ func (o trainOptions) draftAndTrain(ctx context.Context, given *job.Job, overrid
 		j.Selection = nil // it is no key of a job file
 		return printJob(j.Job)
 	}
-	o.seen = j.draft.SampledColumns()
+	o.seen, o.draftWarnings = j.draft.SampledColumns(), j.draft.Warnings()
 	j.draft = nil // the garbage collector would scan its sample again and again in training
 	if redraft {
 		j.text = append(j.text, redraftMark...)

@@ -83,11 +83,7 @@ func (c *rowCopies) note() string {
 	if c.Partial {
 		where = " in some columns, such as " + oneLine(strings.Join(c.names[:min(2, len(c.names))], " and ")) + ","
 	}
-	note := fmt.Sprintf("About %.0f%% of the rows have copies%s with the same label, far more than chance allows. "+
+	return fmt.Sprintf("About %.0f%% of the rows have copies%s with the same label, far more than chance allows. "+
 		"So copies stay on one side of every split (data.split.copies). "+
 		"If the model will meet the same rows again, add data.split=null.", 100*c.Share, where)
-	if c.Oversampled {
-		note += " A class seems to be oversampled, which would inflate its predicted probability."
-	}
-	return note
 }

@@ -13,20 +13,29 @@ var periodName = regexp.MustCompile(
 // namesPeriod reports whether a column is named like a number that counts time.
 func namesPeriod(name string) bool { return periodName.MatchString(plainName(name)) }
 
-// driftNote names a number that counts time, such as a week, if the rows are in its order and change with it. The draft
-// does not split by it, since it may as well be the age of a patient or the step of an experiment.
-func (d *jobDraft) driftNote() string {
+// driftColumn returns a number that counts time, such as a week, if the rows are in its order and change with it, or
+// nil. The draft does not split by it, since it may as well be the age of a patient or the step of an experiment.
+func (d *jobDraft) driftColumn() *Column {
 	const leastPeriods = 5
 	if !d.supervised() || !d.choosesSplit() || d.groups.heldOut || d.splitTime() != nil || d.holdout() == 0 {
-		return ""
+		return nil
 	}
 	for _, c := range d.inputs {
 		if c.sample.numbers != nil && c.Distinct >= leastPeriods && namesPeriod(c.Name) && d.driftsWith(c) {
-			return fmt.Sprintf("The rows are in the order of %s, and change with it, which a random holdout ignores. For the "+
-				"score of later rows, add data.split.time=%s.", oneLine(c.Name), scalar(c.Name))
+			return c
 		}
 	}
-	return ""
+	return nil
+}
+
+// driftNote names the driftColumn, or is empty if there is none.
+func (d *jobDraft) driftNote() string {
+	c := d.driftColumn()
+	if c == nil {
+		return ""
+	}
+	return fmt.Sprintf("The rows are in the order of %s, and change with it, which a random holdout ignores. For the "+
+		"score of later rows, add data.split.time=%s.", oneLine(c.Name), scalar(c.Name))
 }
 
 // driftsWith reports whether the sampled rows are sorted by a column, and the label or its slope in a numeric input has

@@ -20,6 +20,7 @@ type rowGroups struct {
 	// since only new groups are then worth predicting. Otherwise only the user knows which ones the model will meet.
 	heldOut bool
 	compete bool // the labels of a group exclude each other
+	small   bool // most groups have few rows, so that new rows will often be of new groups
 }
 
 // entityWords name things that often have several rows.
@@ -67,11 +68,13 @@ func (d *jobDraft) asGroups(c *Column) (g rowGroups, clarity float64) {
 	}
 	agreement := labels.Agreement
 	weak := !c.namesEntity() && (agreement <= similar || c.Distinct < coltype.MinValues)
-	if agreement <= somewhat || weak && !labels.Small {
+	// Even a slight agreement is much to learn from for a model that has an id with a few rows for each value.
+	recurs := named && labels.Small && labels.Similar
+	if !recurs && (agreement <= somewhat || weak && !labels.Small) {
 		return g, 0
 	}
 	attributes := d.attributes(c, rows)
-	if weak && attributes < 3 {
+	if !recurs && weak && attributes < 3 {
 		return g, 0
 	}
 	entities := named || attributes >= 3 || c.Type == Category && labels.Small && c.hasEvenCounts()
@@ -83,7 +86,7 @@ func (d *jobDraft) asGroups(c *Column) (g rowGroups, clarity float64) {
 	if givesAway && 2*c.Values >= 3*c.Distinct && c.Distinct >= coltype.MinValues {
 		return rowGroups{column: c, heldOut: true}, 1 + agreement
 	}
-	return rowGroups{column: c}, agreement
+	return rowGroups{column: c, small: labels.Small}, agreement
 }
 
 // mayBeGroup reports whether nearly all rows have a value in the column, and none of these is common.

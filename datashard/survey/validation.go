@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/param"
 	"parley/internal/plan"
 )
 
@@ -21,6 +22,28 @@ func (d *jobDraft) keepsRowsTogether() bool { return d.groups.heldOut || d.copie
 func (d *jobDraft) splitNotes() []string {
 	notes := []string{d.groups.note(), d.copies.note(), d.driftNote()}
 	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
+}
+
+// Warnings returns what the report of the drafted job must say, since no split of the draft prevents it: that its
+// holdout score or its probabilities may not hold for new rows.
+func (d *Draft) Warnings() (all []param.Warning) {
+	j := d.draft
+	if g := j.groups; g.column != nil && !g.heldOut && g.small && j.holdout() > 0 {
+		all = append(all, param.Warningf("related_rows", "the rows of one %s have similar labels, so the holdout score "+
+			"is too good, unless the model will meet the same ones again: hold out whole groups with data.split.group=%s",
+			oneLine(g.column.Name), scalar(g.column.Name)))
+	}
+	if c := j.driftColumn(); c != nil {
+		all = append(all, param.Warningf("drifting_rows", "the rows are in the order of %s, and change with it, so the "+
+			"score of a random holdout is too good for later rows: hold those out with data.split.time=%s",
+			oneLine(c.Name), scalar(c.Name)))
+	}
+	if j.copies != nil && j.copies.Oversampled {
+		all = append(all, param.Warningf("oversampled_class", "only some classes have copies of their rows, as after "+
+			"oversampling, so their predicted probabilities are too high: train without the copies, and set "+
+			"model.threshold to find more rows of a rare class"))
+	}
+	return all
 }
 
 // splitTime returns the column by whose times the drafted job holds out rows, or nil.

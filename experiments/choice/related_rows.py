@@ -19,6 +19,7 @@ import tools
 from tablesets import SETS
 
 FRESH_ROWS = 4000
+WARNINGS = {"related_rows", "drifting_rows", "oversampled_class", "unread_notation"}
 # What a note or a warning says about related rows.
 CAUSES = {
     "copies": "have copies",
@@ -126,7 +127,7 @@ def train(folder: str, *args: str) -> tuple[Any, list[str]]:
     command = [tools.PARLEY, "train", f"{folder}/train.csv", "--label", "y", "--json", f"output={folder}/run", *args]
     done = subprocess.run(command, capture_output=True, text=True, check=True)
     report = json.loads(done.stdout)
-    warned = [w["code"] for w in report["warnings"] if w["code"] == "related_rows"]
+    warned = [w["code"] for w in report["warnings"] if w["code"] in WARNINGS]
     return report, [name for name, words in CAUSES.items() if re.search(words, done.stderr)][:1] + warned
 
 

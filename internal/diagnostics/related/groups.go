@@ -8,6 +8,8 @@ type Relation struct {
 	// random rows do, and -1/(k-1) if the values of each k rows have the same sum. It is 0 if the rows are too few to
 	// tell.
 	Agreement float64
+	// Similar says that the agreement is not negligible, and is higher than chance allows.
+	Similar bool
 	// Compete says that the values of small groups exclude each other, as if each race has one winner.
 	Compete bool
 	// Small says that most rows are in groups of a few, as those of patients are, and not those of ordinary categories.
@@ -17,7 +19,7 @@ type Relation struct {
 // Relate analyzes the variance of values within and between the groups. With classes, the values only name classes.
 // Rows whose value is NaN are left out. rate is the chance of a row of the data to be among these.
 func (g *Groups) Relate(values []float64, classes bool, rate float64) (r Relation) {
-	const leastDiffering, leastGroups, standardErrors = 20, 20, 4.5
+	const leastDiffering, leastGroups, standardErrors, negligible = 20, 20, 4.5, 0.1
 	var groups, hashes []uint64
 	var kept []float64
 	for row, x := range values { // a row that is alone in its group says nothing
@@ -48,7 +50,9 @@ func (g *Groups) Relate(values []float64, classes bool, rate float64) (r Relatio
 	if len(distinct.sizes) <= fewLabels {
 		equalSums = r.Agreement*others < -0.5
 	}
-	r.Compete = equalSums && others <= 2*smallGroup && r.Agreement < -standardErrors*math.Sqrt(2*count/n/(n-count))
+	beyondChance := standardErrors * math.Sqrt(2*count/n/(n-count))
+	r.Compete = equalSums && others <= 2*smallGroup && r.Agreement < -beyondChance
+	r.Similar = r.Agreement > max(negligible, beyondChance)
 	return r
 }
 
