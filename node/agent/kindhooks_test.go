@@ -26,6 +26,7 @@ type allHooks interface {
 	choice.Searcher
 	initializer
 	priorReader
+	selfStarter
 	learnerMaker
 	converter
 	linearEmbedder

@@ -3,7 +3,6 @@ package offline
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -154,7 +153,7 @@ func (d *Dataset) emptyInputs(n Notes) (names []string) {
 	}
 	for _, in := range d.set.Transform().Inputs() {
 		if n.Lacking[in.Name] == d.Rows && !in.Optional && !in.Rare &&
-			math.Pow(missing[in.Name], float64(d.Rows)) < unlikely {
+			float64(d.Rows)*linalg.Log(missing[in.Name]) < linalg.Log(unlikely) {
 			names = append(names, in.Name)
 		}
 	}
