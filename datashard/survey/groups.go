@@ -68,8 +68,10 @@ func (d *jobDraft) asGroups(c *Column) (g rowGroups, clarity float64) {
 	}
 	agreement := labels.Agreement
 	weak := !c.namesEntity() && (agreement <= similar || c.Distinct < coltype.MinValues)
-	// Even a slight agreement is much to learn from for a model that has an id with a few rows for each value.
-	recurs := named && labels.Small && labels.Similar
+	// A model learns much even from a slight agreement, if it has the id of a subject with a few rows. Other ids, such as
+	// those of products, are usually meant to be met again.
+	isSubject := c.namesEntity() || isID && (plainName(c.Name) == "id" || c.hasEvenCounts())
+	recurs := isSubject && labels.Small && labels.Similar
 	if !recurs && (agreement <= somewhat || weak && !labels.Small) {
 		return g, 0
 	}
