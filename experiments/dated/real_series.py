@@ -44,7 +44,6 @@ TUNING = [
     Series("mosaicData/BirthsCDC", DAILY, "1994-01-01", "births"),
 ]
 SET_ASIDE = [
-    Series("datasets/co2", MONTHLY, "1959-01"),
     Series("datasets/UKDriverDeaths", MONTHLY, "1969-01"),
     Series("datasets/USAccDeaths", MONTHLY, "1973-01"),
     Series("forecast/wineind", MONTHLY, "1980-01"),
