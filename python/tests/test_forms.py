@@ -93,7 +93,7 @@ def test_auto_on_a_sparse_matrix_says_that_it_is_linear(matrix):
 
 def test_periods_of_pandas_are_not_read_as_numbers_in_silence(command):
     X = pd.DataFrame({"month": pd.period_range("2001-01", periods=60, freq="M")})
-    X.assign(y=np.arange(60.0)).to_parquet("t.parquet")
+    X.assign(y=np.arange(60.0) % 12).to_parquet("t.parquet")
     train = ["train", "t.parquet", "--label=y", "--model=linear", "--force"]
     assert "to_timestamp" in command(*train).stdout
     assert "to_timestamp" not in command(*train, "data.read.month=number").stdout
