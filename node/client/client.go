@@ -45,6 +45,9 @@ const (
 
 // Client is a connection to the coordinator of a cluster.
 type Client struct {
+	// Offline, if set, reports whether this machine's link to the cluster is being restored. The client does not give
+	// up meanwhile, so Offline must not stay true forever.
+	Offline func() bool
 	// Kept, if set, returns the directory of this machine in which a node keeps the model of a
 	// job, so that Fetch need not copy it.
 	Kept        func(node, job string) (string, error)
@@ -95,7 +98,7 @@ func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitReq
 		return err
 	}
 	for began := time.Now(); ; c.reconnect(ctx) {
-		err := c.callOnce(ctx, submit)
+		err := c.outlast(ctx, func() error { return c.callOnce(ctx, submit) })
 		switch {
 		case err == nil:
 			if r.GetCopies() {

@@ -32,12 +32,10 @@ func (c *Client) Fetch(ctx context.Context, id, node, output string, force bool)
 			return m, err
 		}
 	}
-	if node != "" {
-		return c.fetch(ctx, id, node, output, force)
-	}
 	for began := time.Now(); ; c.reconnect(ctx) {
-		m, err := c.fetch(ctx, id, c.coordinator, output, force)
-		if param.KindOf(err) != param.Retryable || time.Since(began) >= restartTimeout {
+		m, err := c.fetch(ctx, id, cmp.Or(node, c.coordinator), output, force)
+		patient := c.offline() || node == "" && time.Since(began) < restartTimeout
+		if param.KindOf(err) != param.Retryable || !patient {
 			return m, err
 		}
 		if !clock.Sleep(ctx, c.retryDelay()) {

@@ -30,7 +30,7 @@ func (c *Client) Follow(ctx context.Context, id string, w Watcher) (*parleyv1.Ou
 	for away := time.Duration(0); ; {
 		began, heard := time.Now(), f.heard
 		outcome, err := f.watch(ctx)
-		if f.heard != heard {
+		if f.heard != heard || c.offline() {
 			away, began = 0, time.Now()
 		}
 		pause := retryInterval

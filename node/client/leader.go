@@ -170,6 +170,10 @@ func (c *Client) callOnce(ctx context.Context, call func(context.Context) error)
 
 // callWithFailover calls the coordinator. In a Raft group it retries on the next leader, for at most patience.
 func (c *Client) callWithFailover(ctx context.Context, patience time.Duration, call func(context.Context) error) error {
+	return c.outlast(ctx, func() error { return c.callLeader(ctx, patience, call) })
+}
+
+func (c *Client) callLeader(ctx context.Context, patience time.Duration, call func(context.Context) error) error {
 	within, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {

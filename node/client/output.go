@@ -120,8 +120,8 @@ func (o *Output) Close() {
 	}
 }
 
-// fetchTimeout bounds the copy of a model.
-const fetchTimeout = 10 * time.Minute
+// fetchTimeout bounds the copy of a model. It leaves time to start again after this machine was offline.
+const fetchTimeout = 30 * time.Minute
 
 // Save puts the model and the report of a job that is done into an output. It does so also if the
 // events could not be written, and returns that error afterwards: the model matters more.
