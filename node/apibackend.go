@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -18,43 +17,34 @@ import (
 	"parley/internal/param"
 	"parley/internal/process/clock"
 	"parley/node/httpapi"
+	"parley/node/rafthost"
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// apiBackend implements the interfaces of httpapi by calling the coordinator over one connection. With
-// authentication, each call carries the token of the HTTP client.
+// apiBackend implements the interfaces of httpapi by calling the coordinator over one connection.
 type apiBackend struct {
-	node *Node
-	mu   struct {
+	leader leaderFinder
+	dial   func(address string, class rpc.Class) (rpc.Conn, error)
+	ready  func() error
+	raft   *rafthost.Host // nil unless the endpoint is that of one of several coordinators
+	mu     struct {
 		sync.Mutex
 		bind string // of the coordinator that conn goes to
 		conn rpc.Conn
 	}
 }
 
-// Ready implements httpapi.StatusReporter.
-func (r *apiBackend) Ready() error {
-	if bind, _ := r.node.members.Coordinator(); bind == "" {
-		if waits := r.node.raft.WaitReason(); waits != "" {
-			return errors.New("this coordinator waits for " + waits)
-		}
-		return errors.New("no node with the role coordinator is known")
+// newBackend returns the backend of a node's endpoint. Each of its calls carries the token of the HTTP client.
+func (n *Node) newBackend() *apiBackend {
+	dial := func(address string, class rpc.Class) (rpc.Conn, error) {
+		conn, err := n.config.Network.Dial(address, class)
+		return tokenForwardingConn{conn}, err
 	}
-	if h := r.node.raft; h != nil && !h.Joined() {
-		return errors.New("this coordinator is not in the Raft group: it waits for " + cmp.Or(h.JoinWaitReason(), "the group to be bootstrapped"))
-	}
-	if !r.node.agent.InSession() {
-		return errors.New("not registered with the coordinator")
-	}
-	if _, free, err := r.node.disk(); err == nil && free < minFreeBytes {
-		return fmt.Errorf("the data directory %s has only %d MB free: free some disk space", r.node.config.DataDir, free>>20)
-	}
-	return nil
+	return &apiBackend{leader: n.members, dial: dial, ready: n.ready, raft: n.raft}
 }
 
-// minFreeBytes is what the data directory of a node has to have left for models, checkpoints and temporary
-// files, in bytes.
-const minFreeBytes = 64 << 20
+// Ready implements httpapi.StatusReporter.
+func (r *apiBackend) Ready() error { return r.ready() }
 
 // leaderPollInterval is how often a call checks for a change of leader.
 const leaderPollInterval = 100 * time.Millisecond
@@ -73,7 +63,7 @@ func (r *apiBackend) call(ctx context.Context, do func(context.Context, parleyv1
 
 // canFailOver reports whether a failed call may succeed on another coordinator.
 func (r *apiBackend) canFailOver(err error) bool {
-	return param.IsUnavailable(err) && len(r.node.members.Group()) > 0
+	return param.IsUnavailable(err) && len(r.leader.Group()) > 0
 }
 
 // waitForRetry waits a moment if a call that has failed is worth another try, and reports whether it is.
@@ -86,7 +76,7 @@ func (r *apiBackend) waitForRetry(ctx context.Context, err error) bool {
 
 // callOnce cancels the call if the leader changes, since the old one may be stopped or partitioned.
 func (r *apiBackend) callOnce(ctx context.Context, do func(context.Context, parleyv1.JobsClient) error) error {
-	bind, _ := r.node.members.Coordinator()
+	bind, _ := r.leader.Coordinator()
 	c, err := r.client(bind)
 	if err != nil {
 		return err
@@ -101,7 +91,7 @@ func (r *apiBackend) callOnce(ctx context.Context, do func(context.Context, parl
 			select {
 			case <-ctx.Done():
 			case <-ticks:
-				if r.node.members.Replaced(bind) {
+				if r.leader.Replaced(bind) {
 					cancel(replaced)
 				}
 			}
@@ -115,7 +105,7 @@ func (r *apiBackend) callOnce(ctx context.Context, do func(context.Context, parl
 
 func (r *apiBackend) noLeaderError() error {
 	why := "the Raft group has no leader: a quorum (majority) of the coordinators must be running"
-	if waits := r.node.raft.WaitReason(); waits != "" {
+	if waits := r.raft.WaitReason(); waits != "" {
 		why += ". This coordinator waits for " + waits
 	}
 	return param.Errorf(param.Retryable, "%s", why)
@@ -123,12 +113,12 @@ func (r *apiBackend) noLeaderError() error {
 
 func (r *apiBackend) client(bind string) (parleyv1.JobsClient, error) {
 	if bind == "" {
-		return nil, param.Errorf(param.Retryable, "no node with the role coordinator is known")
+		return nil, param.Errorf(param.Retryable, "%v", cmp.Or(r.ready(), errNoCoordinator))
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.mu.conn == nil || r.mu.bind != bind {
-		conn, err := r.node.config.Network.Dial(bind, rpc.Control) // does not wait for an answer
+		conn, err := r.dial(bind, rpc.Control) // does not wait for an answer
 		if err != nil {
 			return nil, err
 		}
@@ -137,18 +127,18 @@ func (r *apiBackend) client(bind string) (parleyv1.JobsClient, error) {
 		}
 		r.mu.conn, r.mu.bind = conn, bind
 	}
-	return parleyv1.NewJobsClient(tokenForwardingConn{r.mu.conn}), nil
+	return parleyv1.NewJobsClient(r.mu.conn), nil
 }
 
 // tokenForwardingConn adds the HTTP client's token, if there is one, to each gRPC call.
-type tokenForwardingConn struct{ grpc.ClientConnInterface }
+type tokenForwardingConn struct{ rpc.Conn }
 
 func (c tokenForwardingConn) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
-	return c.ClientConnInterface.Invoke(withToken(ctx), method, args, reply, opts...)
+	return c.Conn.Invoke(withToken(ctx), method, args, reply, opts...)
 }
 
 func (c tokenForwardingConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	return c.ClientConnInterface.NewStream(withToken(ctx), desc, method, opts...)
+	return c.Conn.NewStream(withToken(ctx), desc, method, opts...)
 }
 
 func withToken(ctx context.Context) context.Context {

@@ -19,8 +19,8 @@ func (r *apiBackend) FetchModel(ctx context.Context, id string, write func(name 
 	if err != nil {
 		return err
 	}
-	bind, _ := r.node.members.Coordinator()
-	conn, err := r.node.config.Network.Dial(bind, rpc.Data) // so that status calls do not queue behind the model
+	bind, _ := r.leader.Coordinator()
+	conn, err := r.dial(bind, rpc.Data) // so that status calls do not queue behind the model
 	if err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func (r *apiBackend) FetchModel(ctx context.Context, id string, write func(name 
 	defer cancel(nil)
 	silence := time.AfterFunc(2*relayIdleTimeout, func() { cancel(param.Errorf(param.Retryable, "the model transfer from the coordinator has stalled")) })
 	defer silence.Stop()
-	stream, err := parleyv1.NewModelsClient(tokenForwardingConn{conn}).Fetch(ctx, &parleyv1.FetchRequest{Job: id, From: keeper})
+	stream, err := parleyv1.NewModelsClient(conn).Fetch(ctx, &parleyv1.FetchRequest{Job: id, From: keeper})
 	for err == nil {
 		var piece *parleyv1.FetchReply
 		if piece, err = stream.Recv(); errors.Is(err, io.EOF) {

@@ -140,7 +140,14 @@ type Node struct {
 
 // membership is a node's view of the other nodes.
 type membership interface {
+	leaderFinder
 	Run(ctx context.Context) error
+	Gossip() string
+	Members() []*parleyv1.Member
+}
+
+// leaderFinder knows which coordinator leads a cluster.
+type leaderFinder interface {
 	// Coordinator returns the address of the coordinator, empty while there is
 	// none, and whether it is this node.
 	Coordinator() (bind string, self bool)
@@ -148,8 +155,6 @@ type membership interface {
 	Replaced(address string) bool
 	// Group returns the addresses of the coordinators in the Raft group, if there are such.
 	Group() []string
-	Gossip() string
-	Members() []*parleyv1.Member
 }
 
 // New binds the addresses and assembles the node, which Run starts. The error is rpc.ErrInUse if an address is taken.
@@ -307,6 +312,7 @@ func (n *Node) assemble() {
 
 // register adds the services that the node's roles ask for. methodRoles says who may use their methods.
 func (n *Node) register(r grpc.ServiceRegistrar, ranges *psserver.Server) {
+	n.registerMetrics(r)
 	parleyv1.RegisterClusterServer(r, &clusterService{node: n})
 	parleyv1.RegisterUploadsServer(r, n.uploads.Own)
 	if n.config.Ranks != nil {

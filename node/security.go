@@ -28,6 +28,7 @@ const (
 // checks that only admins change the jobs of others.
 var methodRoles = map[string][]string{
 	parleyv1.Cluster_Describe_FullMethodName: {Coordinator, Server, Trainer, admin, submit, read},
+	gatherMethod:                             {admin, submit, read},
 
 	parleyv1.Jobs_Status_FullMethodName:  {Coordinator, Server, Trainer, admin, submit, read}, // nodes deliver results
 	parleyv1.Jobs_Watch_FullMethodName:   {Coordinator, Server, Trainer, admin, submit, read},
@@ -98,6 +99,7 @@ var serviceRoles = map[string][]string{
 	parleyv1.Handover_ServiceDesc.ServiceName:   {Server},
 	parleyv1.Rows_ServiceDesc.ServiceName:       {Trainer},
 	path.Dir(rpc.ExchangeMethod)[1:]:            {Server},
+	metricsService:                              Roles,
 	parleyv1.Cluster_ServiceDesc.ServiceName:    Roles,
 	parleyv1.Uploads_ServiceDesc.ServiceName:    Roles,
 }

@@ -66,6 +66,7 @@ unreachable; 130 interrupted, after writing a checkpoint.`,
 		}
 		return runJob(c.Context(), o, j, true)
 	}
+	o.addMonitor(c)
 	o.wrap(c, &o.data, directoryOf)
 	return c
 }

@@ -49,6 +49,7 @@ type trainOptions struct {
 	tuning   bool   // the draft is for parley tune
 	jobFile  string // where a drafted job is saved
 
+	monitor       *node.Monitor         // nil without --http
 	seen          survey.SampledColumns // nil unless the features were drafted from a sample
 	draftWarnings []param.Warning
 }
@@ -107,6 +108,7 @@ which parley resume continues.`,
   parley train experiments/a9a/job.yaml
   parley train job.yaml run.epochs=1 output=/tmp/out --servers 3 --trainers 2
   parley train job.yaml --hosts host1,host2,ann@host3 --resume
+  parley train job.yaml --hosts host1,host2 --http 127.0.0.1:7780
   srun parley train job.yaml --cluster env://
   parley train job.yaml --cluster 127.0.0.1:7700 --json
   parley train job.yaml --cluster 127.0.0.1:7700 --detach
@@ -131,6 +133,7 @@ which parley resume continues.`,
 		o.resume = o.resume || o.cluster == schedulerCluster && !f.Changed("resume")
 		return train(c.Context(), o, args[0], append(o.flagOverrides(), args[1:]...))
 	}
+	o.addMonitor(c)
 	o.wrap(c, &o.data, o.outputOf)
 	return c
 }
@@ -330,6 +333,12 @@ func runJob(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 
 // connect returns a client of the cluster that the flags give, or of an embedded cluster that it starts for the job.
 func (o trainOptions) connect(ctx context.Context, j *job.Job) (cl *client.Client, end func(), err error) {
+	defer func() {
+		if err == nil && o.monitor != nil {
+			route := cl.Uploads()
+			o.monitor.Watch(route.Network, route.Entry())
+		}
+	}()
 	if o.shared != nil {
 		if o.shared.client == nil {
 			o.shared.client, err = o.open(ctx)

@@ -29,6 +29,11 @@ var allowedRoles = map[accessLevel][]string{
 
 // authorize wraps a route's handler in its access check.
 func (a *api) authorize(r route) http.HandlerFunc {
+	if a.ReadOnly && r.access > accessRead {
+		r.handle = func(w http.ResponseWriter, _ *http.Request) {
+			problem(w, http.StatusForbidden, "this endpoint is read-only: its command controls the job and saves the model")
+		}
+	}
 	if a.Holder == nil || r.access == accessPublic {
 		return r.handle
 	}
@@ -36,7 +41,7 @@ func (a *api) authorize(r route) http.HandlerFunc {
 		token := bearer(q)
 		if token == "" && (r.access == accessRead || strings.HasPrefix(r.pattern, "GET /jobs/")) && strings.Contains(q.Header.Get("Accept"), "text/html") {
 			// A browser sends no token when it navigates to a page, so serve the page that asks for one.
-			show(w, http.StatusOK, "enter.html", pageData{})
+			show(w, http.StatusOK, "enter.html", pageData{ReadOnly: a.ReadOnly})
 			return
 		}
 		ctx := context.WithValue(q.Context(), tokenKey{}, token)
@@ -77,10 +82,15 @@ func (a *api) authenticate(ctx context.Context) (*pki.Caller, error) {
 		return nil, nil
 	}
 	token := Token(ctx)
-	if token == "" {
+	if token == "" && !a.ReadOnly {
 		return nil, param.Errorf(param.Unauthenticated, "this cluster requires authentication: send a token in the header Authorization: Bearer TOKEN. Create one with parley token create")
 	}
 	ctx, cancel := context.WithTimeout(ctx, coordinatorTimeout)
 	defer cancel()
-	return a.Holder(ctx, token)
+	caller, err := a.Holder(ctx, token)
+	if err != nil && a.ReadOnly { // the advice for a standing cluster does not apply
+		return nil, param.Errorf(param.Unauthenticated, "the token is missing or wrong: the command that runs the job "+
+			"has printed the name of its file. Programs send it in the header Authorization: Bearer TOKEN")
+	}
+	return caller, err
 }

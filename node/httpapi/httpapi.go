@@ -16,6 +16,8 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"parley/datashard/shardcache"
 	"parley/internal/job"
 	"parley/internal/net/pki"
@@ -67,6 +69,11 @@ type Config struct {
 	Follower   JobFollower
 	Models     ModelFetcher
 	TempDir    string // for copies of models; empty for that of the system
+	// ReadOnly refuses all requests that a read token does not allow. Controller and Models may then be nil.
+	ReadOnly bool
+	// Members is set if the endpoint belongs to no node. It returns the LabeledMetrics of all members, which are served
+	// in place of the metrics of this process.
+	Members prometheus.GathererFunc
 	// Leads reports whether the node is the leading coordinator. Only that one exports cluster metrics, so sums count
 	// them once.
 	Leads   func() bool

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
 )
 
 // metrics are the endpoint's Prometheus metrics; see docs/metrics.md.
@@ -25,7 +26,6 @@ type metrics struct {
 }
 
 func newMetrics(c Config) *metrics {
-	start := time.Now()
 	m := &metrics{
 		config:   c,
 		registry: prometheus.NewRegistry(),
@@ -33,16 +33,37 @@ func newMetrics(c Config) *metrics {
 		streams:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "parley_http_event_streams", Help: "Open event streams."}),
 		dropped:  prometheus.NewCounter(prometheus.CounterOpts{Name: "parley_http_dropped_streams_total", Help: "Event streams closed because the client stopped reading."}),
 	}
+	m.registry.MustRegister(m.requests, m.streams, m.dropped)
+	if c.Members == nil {
+		registerOwn(m.registry, c, nil)
+	}
+	return m
+}
+
+// LabeledMetrics returns the metrics of the node itself and of its process, each with the label node.
+func LabeledMetrics(c Config) ([]*dto.MetricFamily, error) {
+	registry := prometheus.NewRegistry()
+	registerOwn(registry, c, prometheus.Labels{"node": c.Node})
+	return registry.Gather()
+}
+
+// started is when this process was started, and with it its nodes.
+var started = time.Now()
+
+// registerOwn registers the metrics of the node itself and of its process. All but parley_node_info, which names the
+// node in any case, get the labels.
+func registerOwn(r prometheus.Registerer, c Config, labels prometheus.Labels) {
 	info := prometheus.NewGauge(prometheus.GaugeOpts{Name: "parley_node_info", Help: "Always 1; the labels give the node name and the Parley version.", ConstLabels: prometheus.Labels{"node": c.Node, "version": c.Version}})
 	info.Set(1)
-	m.registry.MustRegister(m.requests, m.streams, m.dropped, info, diskCollector{c},
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "parley_node_uptime_seconds", Help: "Time since the node was started."}, func() float64 { return time.Since(start).Seconds() }),
+	r.MustRegister(info)
+	r = prometheus.WrapRegistererWith(labels, r)
+	r.MustRegister(diskCollector{c},
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "parley_node_uptime_seconds", Help: "Time since the node was started."}, func() float64 { return time.Since(started).Seconds() }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "parley_node_ready", Help: "1 if the node is ready to run jobs, otherwise 0."}, func() float64 { return boolValue(c.Reporter.Ready() == nil) }),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if c.Ends != nil {
-		m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "parley_certificate_expiry_timestamp_seconds", Help: "Expiry of the node's TLS certificate, in Unix seconds. The node renews the certificate before then."}, func() float64 { return float64(c.Ends().Unix()) }))
+		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "parley_certificate_expiry_timestamp_seconds", Help: "Expiry of the node's TLS certificate, in Unix seconds. The node renews the certificate before then."}, func() float64 { return float64(c.Ends().Unix()) }))
 	}
-	return m
 }
 
 func boolValue(b bool) float64 {
@@ -62,7 +83,11 @@ func (m *metrics) handler() http.Handler {
 func (m *metrics) gather(w http.ResponseWriter, q *http.Request) {
 	cluster := prometheus.NewRegistry()
 	cluster.MustRegister(clusterCollector{m.config, context.WithoutCancel(q.Context())})
-	promhttp.HandlerFor(prometheus.Gatherers{m.registry, cluster}, promhttp.HandlerOpts{}).ServeHTTP(w, q)
+	all := prometheus.Gatherers{m.registry, cluster}
+	if m.config.Members != nil {
+		all = append(all, m.config.Members)
+	}
+	promhttp.HandlerFor(all, promhttp.HandlerOpts{}).ServeHTTP(w, q)
 }
 
 func (m *metrics) count(next http.Handler) http.Handler {

@@ -61,16 +61,17 @@ type frame struct{ Title, Section, Script string }
 type pageData struct {
 	Node, Version string
 	Caller        *pki.Caller // the viewer; nil in a cluster without TLS
+	ReadOnly      bool        // as in Config
 	Problem       string      // why there is nothing else to show
 }
 
 func (a *api) page(q *http.Request) pageData {
-	return pageData{Node: a.Node, Version: a.Version, Caller: pki.CallerOf(q.Context())}
+	return pageData{Node: a.Node, Version: a.Version, Caller: pki.CallerOf(q.Context()), ReadOnly: a.ReadOnly}
 }
 
 // MayChange reports whether the viewer may submit jobs and download models.
 func (p pageData) MayChange() bool {
-	return p.Caller == nil || p.Caller.May(allowedRoles[accessSubmit]...)
+	return !p.ReadOnly && (p.Caller == nil || p.Caller.May(allowedRoles[accessSubmit]...))
 }
 
 // showProblem shows a page that says why there is nothing else on it. Its template gets only the pageData.

@@ -194,6 +194,7 @@ var dependencies = []dependency{
 	{"gonum.org/v1/gonum", below("internal/numeric/smallfit", "internal/tune", "internal/artifact/inference", "internal/diagnostics/selfcheck", "internal/diagnostics/leakage",
 		"datashard/survey", "predict/evaluate"), "statistics and linear algebra on which no model hash depends"},
 	{"github.com/prometheus/client_golang", below("node/httpapi", "serve"), "metrics, and what the Go runtime and the process say of themselves"},
+	{"github.com/prometheus/client_model", below("node"), "the messages in which members send their metrics"},
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/net/duplex"), "http2/hpack, the heads of a gRPC call"},
 	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/process/panics"))), "groups of goroutines that end together"},
