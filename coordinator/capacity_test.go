@@ -117,7 +117,7 @@ func TestRecoveredTrainer(t *testing.T) {
 		}
 		j.measure(j.nodes, 100*meteredRounds)
 	}
-	if got := j.members.capacityOf("d").speed; got != 1 {
+	if got := j.members.capacityOf("d").speed; math.Abs(got-1) > 1e-9 {
 		t.Errorf("its speed is %g", got)
 	}
 }

@@ -12,7 +12,9 @@ import (
 // the job enough, it changes the speeds of the members, and placement moves the workers and ranges accordingly
 // (docs/adr/0051-blocks-and-shares.md).
 //
-// It compares the trainers over a window of passes in which no worker has moved.
+// It compares the trainers over a window of passes in which no worker has moved. A window that speaks for other shares
+// opens a suspicion, and the following windows are averaged with it until the evidence suffices or is gone. How much
+// suffices depends on the noise, which the meter learns from suspicions that have passed and from its own moves.
 type speedMeter struct {
 	*jobContext
 	workers *workerSet
@@ -20,8 +22,40 @@ type speedMeter struct {
 	start   map[param.NodeID]passReading // at the start of the window; nil if none is open
 	// recent has each trainer's last two readings. A trainer that waits for the others is one pass ahead of them, so
 	// its previous reading is the one to compare.
-	recent  map[param.NodeID][2]passReading
-	suspect param.NodeID // the trainer whose share was wrong in the last window, if any
+	recent    map[param.NodeID][2]passReading
+	suspicion suspicion
+	// noise is the most evidence that a recent suspicion has had. One that has moved workers counts too, so that each
+	// move in a series needs twice the evidence of the one before.
+	noise float64
+}
+
+// suspicion collects consecutive windows whose mean speaks for other shares.
+type suspicion struct {
+	windows float64
+	// logs has the sum of the logarithms of each trainer's seconds per pass. A single long pause weighs less in the
+	// geometric mean than in the arithmetic one.
+	logs map[param.NodeID]float64
+	// evidence is the highest value so far of the number of windows times the logarithm of the factor by which their
+	// mean exceeds the threshold for a move. A lasting difference makes it grow with every window, and noise does not.
+	evidence float64
+}
+
+// add adds a window, and returns each trainer's mean seconds per pass.
+func (s *suspicion) add(seconds map[param.NodeID]float64) map[param.NodeID]float64 {
+	if s.windows++; s.logs == nil {
+		s.logs = map[param.NodeID]float64{}
+	}
+	means := map[param.NodeID]float64{}
+	for node, x := range seconds {
+		s.logs[node] += math.Log(x)
+		means[node] = math.Exp(s.logs[node] / s.windows)
+	}
+	return means
+}
+
+// closeSuspicion ends the suspicion, if there is one.
+func (s *speedMeter) closeSuspicion() {
+	s.noise, s.suspicion = max(s.noise, s.suspicion.evidence), suspicion{}
 }
 
 // passReading is a trainer's total computing time after some passes.
@@ -37,11 +71,15 @@ const (
 	// Passes differ in cost, so trainers are compared over exactly the same passes, or else over at least mixedPasses,
 	// which averages out the difference.
 	mixedPasses = 8
-	// Workers move if that shortens a pass to worthwhileTime of its length in two consecutive windows, or to
-	// urgentTime in one.
-	worthwhileTime, urgentTime = 0.85, 0.5
-	// A trainer has recovered if it is recoveryFactor times as fast as its share assumes.
-	recoveryFactor = 2
+	// Workers move only if that shortens a pass to worthwhileTime of its length.
+	worthwhileTime = 0.85
+	// A move needs the evidence minEvidence + noiseFactor × noise. Without noise, that is one window if the move halves
+	// the time of a pass, and two if it saves a good third.
+	minEvidence, noiseFactor = 0.5, 2
+	// The noise is multiplied by noiseDecay after each window, which halves it in 230 windows.
+	noiseDecay = 0.997
+	// A trainer has recovered if it is more than recoveryFactor times as fast as its share assumes.
+	recoveryFactor = 1.7
 	// movePasses is the cost of moving a worker, in passes: fetching and parsing its rows on the new trainer takes
 	// about as long as that many passes over them. Boosted trees must also be applied to them: see kind.Method.Replay.
 	movePasses = 8
@@ -66,7 +104,7 @@ func (s *speedMeter) read() map[param.NodeID]passReading {
 		readings[w.node], terms[i], least = r, w.term, min(least, r.passes)
 	}
 	if !slices.Equal(terms, s.terms) {
-		*s = speedMeter{jobContext: s.jobContext, workers: s.workers, terms: terms, recent: map[param.NodeID][2]passReading{}}
+		s.terms, s.start, s.recent, s.suspicion = terms, nil, map[param.NodeID][2]passReading{}, suspicion{}
 	}
 	for node, r := range readings {
 		recent := s.recent[node]
@@ -102,8 +140,9 @@ func (s *speedMeter) measure(trainers []param.NodeID, target param.Round) {
 		seconds[node], longest, done = busy.Seconds()/float64(passes), max(longest, busy), max(done, r.passes)
 	}
 	if longest >= minWindow {
-		s.start = now
-		s.adopt(trainers, seconds, done, min(int64(target/s.data.plan.PerEpoch)-done, max(done, expectedPasses)))
+		s.start, s.noise = now, s.noise*noiseDecay
+		left := min(int64(target/s.data.plan.PerEpoch)-done, max(done, expectedPasses))
+		s.adopt(trainers, s.suspicion.add(seconds), done, left)
 	}
 }
 
@@ -117,7 +156,8 @@ func isLevel(readings map[param.NodeID]passReading) bool {
 }
 
 // adopt derives the trainers' speeds from their seconds per pass. It stores them in the members, which makes placement
-// move workers, only if the time saved over passesLeft passes exceeds the cost of the moves.
+// move workers, only if the time saved over passesLeft passes exceeds the cost of the moves, and the evidence stands
+// out from the noise.
 func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]float64, passesDone, passesLeft int64) {
 	capacities, held := make([]capacity, len(trainers)), make([]int, len(trainers))
 	unit, slowest := 0.0, trainers[0] // unit is the seconds for which a core of speed 1 computes a worker's pass
@@ -135,7 +175,7 @@ func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]flo
 			slowest = node
 		}
 	}
-	suspect, worthwhile := slowest, worthwhileTime
+	suspect, recovery := slowest, 0.0
 	for i, node := range trainers {
 		if held[i] == 0 {
 			continue
@@ -143,8 +183,8 @@ func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]flo
 		capacities[i].speed *= unit
 		s.members.find(node).latestSpeed = capacities[i].speed
 		// Among many trainers, one that has recovered shortens a pass only a little. It still gets its share back.
-		if capacities[i].speed >= recoveryFactor*s.members.capacityOf(node).speed {
-			suspect, worthwhile = node, 1
+		if factor := capacities[i].speed / s.members.capacityOf(node).speed / recoveryFactor; factor > max(1, recovery) {
+			suspect, recovery = node, factor
 		}
 	}
 	shares, loading := sharesOf(capacities, len(s.workers.all), true), 0.0
@@ -153,14 +193,17 @@ func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]flo
 		loading = max(loading, passesOfMove*c.time(max(0, shares[i]-held[i])))
 	}
 	before, after := makespan(capacities, held), makespan(capacities, shares)
-	confirmed := s.suspect == suspect || after <= urgentTime*before
-	s.suspect = ""
-	if unit == 0 || after >= worthwhile*before || (before-after)*float64(passesLeft) < loading {
+	excess := max(worthwhileTime*before/after, recovery)
+	if unit == 0 || excess <= 1 || after >= before || (before-after)*float64(passesLeft) < loading {
+		s.closeSuspicion()
 		return
 	}
-	if s.suspect = suspect; !confirmed {
+	evidence := s.suspicion.windows * math.Log(excess)
+	s.suspicion.evidence = max(s.suspicion.evidence, evidence)
+	if evidence < minEvidence+float64(noiseFactor*s.noise) {
 		return
 	}
+	s.closeSuspicion()
 	for i, node := range trainers {
 		s.members.find(node).speed = capacities[i].speed
 	}
