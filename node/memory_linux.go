@@ -13,7 +13,8 @@ import (
 	"parley/internal/storage/rowstore"
 )
 
-// MemoryLimit returns the bytes that this process may use: its cgroup's limit or the machine's memory. It is 0 if unknown.
+// MemoryLimit returns the bytes that this process may use: the least of its cgroup's limit, its share of a Slurm
+// allocation and the machine's memory. It is 0 if unknown.
 func MemoryLimit() int64 {
 	limit, _ := tightestGroup()
 	return limit
@@ -25,7 +26,12 @@ func tightestGroup() (limit int64, dir string) {
 	if syscall.Sysinfo(&machine) != nil {
 		return 0, ""
 	}
-	return leastLimit("/sys/fs/cgroup", readKernelFile("/proc/self/cgroup"), int64(machine.Totalram)*int64(machine.Unit))
+	total := int64(machine.Totalram) * int64(machine.Unit)
+	limit, dir = leastLimit("/sys/fs/cgroup", readKernelFile("/proc/self/cgroup"), total)
+	if allocated, tasks := allocatedMemory(); 0 < allocated && allocated < limit { // no cgroup enforces it
+		return allocated / tasks, ""
+	}
+	return limit, dir
 }
 
 // leastLimit returns the lowest limit below most among some cgroups and their ancestors, and that cgroup's directory.
@@ -35,19 +41,22 @@ func leastLimit(root, groups string, most int64) (least int64, dir string) {
 	for line := range strings.Lines(groups) { // NUMBER:CONTROLLERS:PATH
 		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		controllers, group, _ := strings.Cut(rest, ":")
-		file, known := limitFiles[controllers]
+		files, known := limitFiles[controllers]
 		for at := path.Clean("/" + group); known; at, known = path.Dir(at), at != "/" {
-			text := readKernelFile(path.Join(root, controllers, at, file))
-			if limit, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64); err == nil && limit < least { // not "max"
-				least, dir = limit, path.Join(root, controllers, at)
+			for _, file := range files {
+				text := strings.TrimSpace(readKernelFile(path.Join(root, controllers, at, file)))
+				if limit, err := strconv.ParseInt(text, 10, 64); err == nil && limit < least { // not "max"
+					least, dir = limit, path.Join(root, controllers, at)
+				}
 			}
 		}
 	}
 	return least, dir
 }
 
-// limitFiles maps the controllers of a cgroup to its limit file, for cgroup v2 and v1.
-var limitFiles = map[string]string{"": "memory.max", "memory": "memory.limit_in_bytes"}
+// limitFiles maps the controllers of a cgroup to its limit files, for cgroup v2 and v1. Above memory.high a process is
+// not killed, but throttled until it nearly stands still.
+var limitFiles = map[string][]string{"": {"memory.max", "memory.high"}, "memory": {"memory.limit_in_bytes"}}
 
 // measureMemory returns how many bytes this process uses, and how many it may use now: no more than its
 // container and the machine have left for it. The limit of a container may change while it runs. It also tells the

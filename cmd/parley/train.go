@@ -376,7 +376,7 @@ func (o trainOptions) embed(j *job.Job) (e *node.Embedded, stop func(), err erro
 	case j.ExpectsFullBatch() || j.IsStream(): // each trainer would hold a copy of all parameters, or read each segment
 		trainers = 1
 	default:
-		trainers = runtime.NumCPU()
+		trainers = min(runtime.NumCPU(), runtime.GOMAXPROCS(0))
 	}
 	if e, err = node.NewEmbedded(o.servers, trainers, version, blocks, logger); err != nil {
 		return nil, nil, err
