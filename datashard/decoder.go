@@ -62,6 +62,9 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 		_ = f.close() // read only
 		return nil, param.Errorf(param.Corrupt, "%s: has changed from %d to %d bytes since it was listed: do not modify it while a job reads it, and restart the job", p.path, p.stored, f.size)
 	}
+	if p.queries != nil && p.runs == nil {
+		return d.openWithQueries(ctx, f, id)
+	}
 	if d.listing.stored.unpack == nil && d.listing.stored.columnar == nil {
 		s, err := d.openText(ctx, f, unpackedInfo{}, id.Separator)
 		if err != nil || d.listing.where == nil {

@@ -32,6 +32,9 @@ func closeLocations(found []fileLocation) {
 		if p.object != nil {
 			_ = p.object.Close() // read only
 		}
+		if p.queries != nil {
+			closeLocations([]fileLocation{*p.queries})
+		}
 		for _, d := range p.documents {
 			closeLocations([]fileLocation{d.fileLocation})
 		}

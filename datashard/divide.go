@@ -30,7 +30,7 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	parts, byRows := slices.Repeat([]int{1}, len(l.files)), make([]bool, len(l.files))
 	var large []int
 	for i, f := range l.files {
-		if f.stored > max(size, total/dividedShare) && f.documents == nil && f.runs == nil {
+		if f.stored > max(size, total/dividedShare) && f.documents == nil && f.runs == nil && f.queries == nil {
 			large = append(large, i)
 		}
 	}

@@ -2,6 +2,7 @@ package datashard
 
 import (
 	"context"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -77,6 +78,11 @@ func (l *Listing) prepare(ctx context.Context, folder *lakeDir) (err error) {
 	if err := s.checkVersion(folder != nil); err != nil {
 		return err
 	}
+	var queryFiles map[string]fileLocation
+	if s.Format == "" || s.Format == "libsvm" {
+		queryFiles = l.takeQueryFiles()
+		defer func() { closeLocations(slices.Collect(maps.Values(queryFiles))) }()
+	}
 	switch {
 	case folder != nil:
 		s.Format = "parquet"
@@ -93,6 +99,7 @@ func (l *Listing) prepare(ctx context.Context, folder *lakeDir) (err error) {
 			return err
 		}
 	}
+	l.attachQueryFiles(ctx, queryFiles)
 	l.selectKeys()
 	return nil
 }

@@ -29,6 +29,7 @@ type fileLocation struct {
 	empty              bool     // has no bytes
 	stored             int64    // its size; 0 if that is not known
 	stamp              FileStamp
+	queries            *fileLocation  // has the sizes of the groups of libsvm rows; nil unless they are read
 	part               *lake.DataFile // of a table; nil for all other files
 	documents          []document     // if this is a group of them, and not a file
 	runs               []columnar.Run // its part of an excerpt, in rows or stored bytes; nil for all of the file

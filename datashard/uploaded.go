@@ -42,6 +42,9 @@ func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, er
 	}
 	for _, f := range l.storedFiles() {
 		files = append(files, f.path)
+		if f.queries != nil {
+			files = append(files, f.queries.path)
+		}
 	}
 	return u, files, nil
 }

@@ -69,10 +69,9 @@ func TestDraftOfEveryFormat(t *testing.T) {
 	p.write("labels", "\x00\x00\x08\x01\x00\x00\x00\x02\x00\x01")
 	for _, args := range []string{"docs.txt --model lda", "docs.txt --model nmf data.train.format=text", "docs --model lda",
 		"train.svm", "t.vw", "docword.t.txt --model lda", "t-ubyte data.train.labels=labels",
-		"search.train model.loss=lambdarank", "search.train --task ranking"} {
+		"search.train model.loss=lambdarank", "search.train --task ranking", "sizes.train --model lambdarank"} {
 		p.ok(strings.Fields("train --dry-run " + args)...)
 	}
-	p.says(t, exitUsage, "sizes.train.query is not read", "train sizes.train --model lambdarank")
 }
 
 func TestDraftFlags(t *testing.T) {

@@ -60,9 +60,6 @@ func (s *Survey) DraftFor(given *job.Job, task Task, model TableModel) (*Draft, 
 	if err := d.prepare(); err != nil {
 		return nil, err
 	}
-	if file := s.queryFile(); file != "" && ranks(given) {
-		return nil, param.Errorf(param.Invalid, "%s is not read: %s", file, queryAdvice)
-	}
 	if d.supervised() {
 		if l := s.Label; task == Regression && l.Values.Numbers == nil && !d.mapsLabel() && !d.ranksClicks() {
 			if ranks(given) {
@@ -82,8 +79,6 @@ func (s *Survey) DraftFor(given *job.Job, task Task, model TableModel) (*Draft, 
 func ranks(given *job.Job) bool {
 	return given.Data.Group != "" || objective.Of(string(given.Model.Loss)).Ranks
 }
-
-const queryAdvice = "give each row the number of its query after the label, such as qid:7 (see docs/ranking.md)"
 
 // queryFile returns the file beside libsvm data in which LightGBM keeps the sizes of the groups, or "".
 func (s *Survey) queryFile() string {
@@ -259,8 +254,8 @@ func (d *jobDraft) notes() (notes []string) {
 		note("The job is drafted from a sample of the about %s rows. --all-rows reads them all for that.",
 			thousands(roundCount(d.survey.Rows)))
 	}
-	if file := d.survey.queryFile(); file != "" {
-		note("%s is not read. To rank the rows, %s.", file, queryAdvice)
+	if file := d.survey.queryFile(); file != "" && !ranks(d.given) {
+		note("%s is not read. To rank the rows within its groups, add --task ranking.", file)
 	}
 	if d.events != nil {
 		return append(notes, d.events.notes(&d.given.Data)...)

@@ -49,6 +49,10 @@ func Write(w io.Writer, stored *artifact.Model) (notes []string, err error) {
 		return nil, err
 	}
 	e.noteOutputs()
+	if e.Job.Model.Loss.Formula() != nil {
+		e.note("LightGBM lacks the custom loss: it predicts the same, but refit and further training would minimize "+
+			"its objective %s instead. Use model.init to continue with your loss", objective)
+	}
 	err = e.write(w, objective)
 	return e.notes, err
 }
