@@ -112,6 +112,10 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 	}
 	b.last, b.kept = m.now, s.began
 	b.margin, b.failed = 0, ""
+	if c.Unreplicated != "" && !b.unreplicated {
+		b.logf("failure", from.Node, "the checkpoints may not survive the loss of a machine: %s", c.Unreplicated)
+	}
+	b.unreplicated = c.Unreplicated != ""
 	m.flow.handle(from, c)
 	b.settled()
 }
@@ -179,12 +183,20 @@ func (m *Machine) Resume() { m.checkpoints.resume = true }
 func (m *Machine) Newest() *Checkpoint { return m.checkpoints.newest() }
 
 // stopTimeout returns how long a stopping job waits for its final checkpoint. The checkpoint of a wide model
-// (plan.Plan.Wide) can take gigabytes, so it gets one more second for every 4 million parameters in use.
+// (plan.Plan.Wide) can take gigabytes, so it gets one more second for every 4 million parameters in use. One
+// that the nodes hold crosses the network, perhaps to a single machine, and gets a second for every million.
 func (b *checkpointer) stopTimeout() time.Duration {
-	const keysPerSecond, mostSeconds = 4 << 20, 300
-	if p := b.data.plan; p != nil && !b.over() && p.Wide() { // ReleaseData leaves only a stub of the plan
-		_, used := p.UsedKeys()
-		return b.limits.Checkpoint + time.Duration(min(used/keysPerSecond, mostSeconds))*time.Second
+	const mostSeconds = 300
+	p := b.data.plan
+	if p == nil || b.over() || !p.Wide() && !b.onNodes() { // ReleaseData leaves only a stub of the plan
+		return b.limits.Checkpoint
 	}
-	return b.limits.Checkpoint
+	keys, keysPerSecond := int64(p.Keys), int64(4<<20)
+	if p.Wide() {
+		_, keys = p.UsedKeys()
+	}
+	if b.onNodes() {
+		keysPerSecond = 1 << 20
+	}
+	return b.limits.Checkpoint + time.Duration(min(keys/keysPerSecond, mostSeconds))*time.Second
 }

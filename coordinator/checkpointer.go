@@ -37,7 +37,9 @@ type checkpointer struct {
 
 	rate roundRate
 
-	requested time.Time // when departing nodes last asked for an immediate checkpoint
+	unreplicated bool // the user has been told that a file lacks its second copy
+
+	requested time.Time // when departing nodes last asked for an immediate checkpoint, or a holder of one left
 
 	stopReason string    // why the job ends with the next checkpoint; empty while it goes on
 	asked      time.Time // when the job was asked to stop
@@ -78,6 +80,9 @@ func (b *checkpointer) start() {
 
 // settled clears the pending checkpoint, whether it succeeded or not. A job that was asked to stop may now do so.
 func (b *checkpointer) settled() { b.running, b.ends = nil, b.stopReason != "" }
+
+// onNodes reports whether the nodes hold the checkpoints on their own disks, for lack of shared storage.
+func (b *checkpointer) onNodes() bool { return b.job.Uploads.Checkpoints != "" }
 
 // urgent reports whether nodes wait for a checkpoint before they leave.
 func (b *checkpointer) urgent() bool {

@@ -77,6 +77,9 @@ func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
 		m.logf("failure", node, "node %s was lost (%s) while reading the data", node, reason)
 		m.recovery.restarts++
 	}
+	if b := m.checkpoints; b.onNodes() && b.newest() != nil { // the node may have held files, which a commit replaces
+		b.requested = m.now
+	}
 	m.flow.lose(node)
 	m.ranges.loseReplicas(node)
 	replaced := m.recovery.failOver(node, reason)

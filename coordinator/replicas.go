@@ -46,7 +46,8 @@ const (
 )
 
 // maintainReplicas replicates each range to another server if run.replicas asks for it, and replaces lost
-// replicas. New replicas start only while no range is moving.
+// replicas. One on the machine of its range is replaced once there is another machine. New replicas start only while no
+// range is moving.
 func (m *Machine) maintainReplicas() {
 	r := m.ranges
 	if m.job.Run.Replicas < 2 || !r.ready() {
@@ -72,10 +73,11 @@ func (m *Machine) maintainReplicas() {
 		return
 	}
 	for _, id := range r.ids() {
-		if c := r.replicas[id]; r.promoting(id) || c.node != "" && slices.Contains(pool, c.node) {
+		placed := slices.Contains(pool, r.replicas[id].node)
+		if r.promoting(id) || placed && !r.onMachineOf(id, r.replicas[id].node) {
 			continue
 		}
-		if to := r.placeReplica(id, pool); to != "" {
+		if to := r.placeReplica(id, pool); to != "" && !(placed && r.onMachineOf(id, to)) {
 			r.dropReplica(id)
 			r.replicas[id] = r.replicateTo(id, to, false)
 		}
@@ -102,8 +104,13 @@ func (r *rangeSet) anyPromoting() bool {
 	return slices.ContainsFunc(r.ids(), r.promoting)
 }
 
-// placeReplica returns the server with the fewest replicas that does not have the range, "" if there is none.
+// placeReplica returns the server with the fewest replicas that does not have the range, "" if there is none. It takes
+// one on the range's own machine only if there is no other.
 func (r *rangeSet) placeReplica(id param.RangeID, pool []param.NodeID) (best param.NodeID) {
+	elsewhere := slices.DeleteFunc(slices.Clone(pool), func(node param.NodeID) bool { return r.onMachineOf(id, node) })
+	if len(elsewhere) > 0 {
+		pool = elsewhere
+	}
 	copies := map[param.NodeID]int{}
 	for _, c := range r.replicas {
 		copies[c.node]++
@@ -114,6 +121,12 @@ func (r *rangeSet) placeReplica(id param.RangeID, pool []param.NodeID) (best par
 		}
 	}
 	return best
+}
+
+// onMachineOf reports whether a node is on the same machine as a range.
+func (r *rangeSet) onMachineOf(id param.RangeID, node param.NodeID) bool {
+	a, b := r.members.find(r.servers[id]), r.members.find(node)
+	return a != nil && b != nil && param.MachineOf(a.Bind) == param.MachineOf(b.Bind)
 }
 
 // dropReplica discards the replica of a range and tells its node to delete it.

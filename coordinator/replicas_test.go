@@ -124,3 +124,23 @@ func TestCopyIsCancelled(t *testing.T) {
 		t.Error("a copy on a server that is lost counts")
 	}
 }
+
+// TestReplicaPrefersAnotherMachine: replicas stay on the machine of their ranges only until there is another one.
+func TestReplicaPrefersAnotherMachine(t *testing.T) {
+	f := start(t, parse(t, "run.replicas=2"), 2, 1)
+	f.members.find("s2").Bind = "s1:2"
+	f.run(Training)
+	f.settle()
+	before := slices.Clone(f.ranges.replicas)
+	f.pass(2 * time.Second)
+	if before[0].node == "" || !slices.Equal(before, f.ranges.replicas) {
+		t.Fatalf("on one machine, the replicas are %v, and then %v", before, f.ranges.replicas)
+	}
+	f.join("s3", false, true)
+	f.settle()
+	for id, c := range f.ranges.replicas {
+		if c.node == "" || (c.node == "s3") == (f.ranges.servers[id] == "s3") {
+			t.Errorf("range %d is on %s, and its replica on %q", id, f.ranges.servers[id], c.node)
+		}
+	}
+}

@@ -66,6 +66,8 @@ type CommitCheckpointResponse struct {
 	Checkpoint
 	Kept []string // directories of the checkpoints left after pruning; nil if pruning failed
 	Err  error
+	// Unreplicated says why a file that the nodes hold lacks its second copy. It is empty if none does.
+	Unreplicated string
 }
 
 // FitResponse holds the statistics that a trainer collected from a work unit.

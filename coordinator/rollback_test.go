@@ -98,6 +98,24 @@ func TestCheckpoint(t *testing.T) {
 	}
 }
 
+// TestLostHolder: without shared storage, a node that leaves makes the next checkpoint due at once.
+func TestLostHolder(t *testing.T) {
+	for store, want := range map[string]int{"": 1, "on the nodes": 2} {
+		f := running(t)
+		f.job.Uploads.Checkpoints = store
+		f.reach(3)
+		f.pass(11 * time.Second)
+		f.snapped(nil)
+		f.reach(5)
+		f.pass(time.Second)
+		f.leave("t2")
+		f.snapped(nil)
+		if len(f.commits) != want {
+			t.Errorf("store %q: %d checkpoints, want %d", store, len(f.commits), want)
+		}
+	}
+}
+
 // TestBackToTheEnd: a job that goes back to a checkpoint of its last round waits until servers have told what their
 // ranges have counted, however fast trainers measure the model.
 func TestBackToTheEnd(t *testing.T) {

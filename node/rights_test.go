@@ -49,8 +49,8 @@ var allowed = map[string]string{
 	"/parley.v1.Rows/Get":             "trainer",
 	"/parley.v1.Uploads/Survey":       "coordinator ps trainer admin submit",
 	"/parley.v1.Uploads/Read":         "coordinator ps trainer admin submit",
-	"/parley.v1.Uploads/Put":          "coordinator trainer admin submit",
-	"/parley.v1.Uploads/Discard":      "coordinator admin submit",
+	"/parley.v1.Uploads/Put":          "coordinator ps trainer admin submit",
+	"/parley.v1.Uploads/Discard":      "coordinator ps admin submit",
 	"/parley.v1.Jobs/UploadsInUse":    "trainer",
 }
 

@@ -42,8 +42,8 @@ var methodRoles = map[string][]string{
 	// Nodes relay for clients. upload.Authorize confines a token to its own uploads.
 	parleyv1.Uploads_Survey_FullMethodName:    {Coordinator, Server, Trainer, admin, submit},
 	parleyv1.Uploads_Read_FullMethodName:      {Coordinator, Server, Trainer, admin, submit},
-	parleyv1.Uploads_Put_FullMethodName:       {Coordinator, Trainer, admin, submit},
-	parleyv1.Uploads_Discard_FullMethodName:   {Coordinator, admin, submit},
+	parleyv1.Uploads_Put_FullMethodName:       {Coordinator, Server, Trainer, admin, submit},
+	parleyv1.Uploads_Discard_FullMethodName:   {Coordinator, Server, admin, submit},
 	parleyv1.Jobs_UploadsInUse_FullMethodName: {Trainer},
 
 	parleyv1.Council_Step_FullMethodName:         {Coordinator},

@@ -11,7 +11,8 @@ import (
 
 // newUploads returns the node's client of the cluster's uploads, which has its own service of them.
 func (n *Node) newUploads() *upload.Client {
-	store := upload.StoreConfig{Dir: filepath.Join(n.config.DataDir, UploadsDir), Disk: n.disk, InUse: n.uploadsInUse}
+	store := upload.StoreConfig{Dir: filepath.Join(n.config.DataDir, UploadsDir), Disk: n.disk, InUse: n.uploadsInUse,
+		Server: n.hasRole(Server)}
 	if n.hasRole(Trainer) {
 		store.Limit = n.config.MaxUploads
 	}

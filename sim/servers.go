@@ -174,6 +174,9 @@ func (s *serverNode) create(o *coordinator.CreateRangesOrder) error {
 				return err
 			}
 			r = panics.Must(ps.Restore(w.spec(id), part))
+			if id == 0 {
+				w.After(w.UpTo(w.config.Delay), w.repair)
+			}
 		}
 		r.SetTerms(o.Floor)
 		s.ranges[id] = r
@@ -234,7 +237,7 @@ func (s *serverNode) takeSnapshots() {
 			s.tell(coordinator.SnapshotResponse{Checkpoint: *c, Err: param.Errorf(param.Retryable, "no space left on device")})
 			return
 		}
-		s.parts[id] = w.writePart(id, s.ranges[id].Snapshot())
+		s.parts[id] = w.writePart(s, id, s.ranges[id].Snapshot())
 	}
 	if len(s.parts) == len(s.wanted) {
 		done := coordinator.SnapshotResponse{Checkpoint: *c, Parts: s.parts}

@@ -123,6 +123,27 @@ func TestServersComeAndGo(t *testing.T) {
 	}
 }
 
+// TestLostHolders is the same without shared storage, so that a server takes its files of checkpoints with it. One lost
+// server costs no checkpoint. Several may, and the job then falls back to an earlier one or to its start.
+func TestLostHolders(t *testing.T) {
+	t.Parallel()
+	j, m := small(t, "run.epochs=12", "run.checkpoint.every=1s")
+	j.Uploads.Checkpoints = "on the nodes"
+	for _, kills := range []int{1, 4} {
+		total := sameBits(t, j, m, 40, func(j *job.Job, m *plan.Manifest, seed uint64) Config {
+			c := faulty(j, m, seed)
+			c.Servers, c.Kills, c.Stops, c.Joins, c.Span = 2+int(seed%2), 2, 1, 1, 8*time.Second
+			c.ServerKills, c.OfficeKills, c.Drains = kills, int(seed/2%2), kills/4
+			return c
+		})
+		// The few seeds of a short run may lack two failures close together.
+		if total.LostHolders == 0 && !testing.Short() || kills == 1 && total.LostParts > 0 ||
+			kills > 1 && total.LostParts == 0 && !testing.Short() {
+			t.Errorf("%d lost servers: %d parts have lost a holder, and %d all", kills, total.LostHolders, total.LostParts)
+		}
+	}
+}
+
 // TestCoordinators is the same with coordinators that die or are replaced, whatever servers and trainers do meanwhile.
 func TestCoordinators(t *testing.T) {
 	t.Parallel()

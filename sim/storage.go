@@ -11,9 +11,11 @@ import (
 	"parley/ps"
 )
 
-// Storage is the shared file system with a job's output and checkpoints. The zero value is empty.
+// Storage is the shared file system with a job's output and checkpoints. The zero value is empty. If the job has
+// Uploads.Checkpoints, each part of a checkpoint exists only as long as one of its holders does.
 type Storage struct {
 	parts    map[partKey]*ps.Snapshot
+	held     []*heldPart
 	complete []coordinator.FoundCheckpoint // oldest first
 	versions []artifact.StreamVersion
 	probed   bool // it has the job's probe file
@@ -25,12 +27,13 @@ type partKey struct {
 }
 
 // writePart returns the name of a new file.
-func (w *World) writePart(id param.RangeID, part *ps.Snapshot) []byte {
+func (w *World) writePart(by *serverNode, id param.RangeID, part *ps.Snapshot) []byte {
 	s, name := w.storage, fmt.Sprint("part at ", w.Now())
 	if s.parts == nil {
 		s.parts = map[partKey]*ps.Snapshot{}
 	}
 	s.parts[partKey{name, id}] = part
+	w.hold(part, by)
 	return []byte(name)
 }
 
@@ -81,7 +84,7 @@ func (w *World) commit(o *coordinator.CommitCheckpointOrder) error {
 	}
 	s := w.storage
 	for id, name := range o.Parts {
-		if s.parts[partKey{string(name), param.RangeID(id)}] == nil {
+		if part := s.parts[partKey{string(name), param.RangeID(id)}]; part == nil || w.isLost(part) {
 			return param.Errorf(param.Retryable, "part %d of %s is missing", id, o.Dir)
 		}
 	}
@@ -90,6 +93,7 @@ func (w *World) commit(o *coordinator.CommitCheckpointOrder) error {
 	for id, name := range o.Parts { // a repeated round writes other files, which count only from now on
 		s.parts[partKey{o.Dir, param.RangeID(id)}] = s.parts[partKey{string(name), param.RangeID(id)}]
 	}
+	w.repair()
 	return nil
 }
 
@@ -100,6 +104,8 @@ func (w *World) readPart(dir string, id param.RangeID) (*ps.Snapshot, error) {
 		panic("a checkpoint that is not complete is to be read")
 	case !complete:
 		return nil, param.Errorf(param.Corrupt, "the checkpoint %s is missing", dir)
+	case w.isLost(w.storage.parts[partKey{dir, id}]):
+		return nil, param.Errorf(param.Corrupt, "no running node has part %d of %s", id, dir)
 	case w.Mishap(w.config.Damage, "damaged parts of checkpoints"):
 		w.Faults.Damaged++
 		return nil, param.Errorf(param.Corrupt, "part %d of %s is damaged", id, dir)

@@ -117,6 +117,8 @@ type FaultCounts struct {
 	Outages, Unmounts   int
 	StorageErrors       int
 	Damaged             int // parts of checkpoints
+	LostHolders         int // parts that were needed when one of their holders was gone
+	LostParts           int // parts that were needed when all their holders were gone
 	Coordinators        int // that were replaced
 	Dropped, Repeated   int
 	Blocked             int // messages dropped on a cut link

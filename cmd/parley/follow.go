@@ -35,7 +35,7 @@ func follow(ctx context.Context, cl *client.Client, o trainOptions, j *job.Job, 
 		log.Replaces = true
 	}
 	defer log.Close()
-	outcome, err := followOrStop(ctx, cl, id, watcher{p, log}, func() { p.line("stopping the job ...") })
+	outcome, err := o.followAndMirror(ctx, cl, j, id, watcher{p, log})
 	p.erase()
 	switch {
 	case ctx.Err() != nil && (err != nil || outcome.GetFault() != nil):
@@ -83,8 +83,6 @@ func (o trainOptions) interruption(id string, j *job.Job, outcome *parleyv1.Outc
 		return fmt.Errorf("interrupted: the coordinator has not confirmed that job %s was stopped, so it may still be running: see parley job show %s%s", id, id, o.arguments())
 	case outcome == nil:
 		return fmt.Errorf("interrupted: job %s ended without a final checkpoint: continue from an earlier one, if there is one, with %s", id, o.resumeCommandLine(j))
-	case o.own != nil && j.Uploads.Checkpoints != "":
-		return fmt.Errorf("interrupted: job %s was stopped, and has to start again because its machines share no directory for checkpoints: set run.checkpoint.to", id)
 	case !outcome.GetHasCheckpoint():
 		return fmt.Errorf("interrupted: job %s was stopped before its first checkpoint: start it again", id)
 	}
@@ -139,8 +137,8 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 	if foldsErr != nil {
 		return failuref("the model was saved, but not %s: %w", artifact.FoldsFile, foldsErr)
 	}
-	// Servers that end with the command may not get to mark the checkpoints as done.
-	if !o.standing() {
+	// Servers that end with the command may not get to mark the checkpoints as done. Others do not see those here.
+	if !o.standing() || log.Job.Uploads.Checkpoints != "" {
 		withCheckpoints(log.Job, func(ctx context.Context, s checkpoint.Store) error {
 			return checkpoint.MarkDone(ctx, s, checkpoint.OwnerOf(log.Job.Public().Canonical()), report.PlanSHA256)
 		})

@@ -33,8 +33,8 @@ the checkpoint in its checkpoints subdirectory. ID is a job that the cluster sti
 must be unchanged and in the same location. User names, passwords and signatures in data URLs are
 not stored in the output, so pass such a URL again as KEY=ADDRESS.
 
-The job continues in this process, or on a cluster with --cluster. All parameter servers of that
-cluster need access to the checkpoints.
+The job continues in this process, or on a cluster with --cluster or --hosts. Checkpoints that
+the parameter servers do not see are uploaded.
 
 Exit codes: 0 success; 1 the job failed; 2 usage error, or there is no job to resume; 3 cluster
 unreachable; 130 interrupted, after writing a checkpoint.`,

@@ -182,12 +182,16 @@ func TestSSH(t *testing.T) {
 		h.ends(other, exitDone, "starts from scratch")
 		h.sameModel(output, "alone")
 		h.sameModel("out", "alone")
-		h.ends(h.start("train", "job.yaml", "--force", "--hosts", "blind1"), exitDone, "checkpoints end with this command")
-		// The first host must have a copy of the upload, or losing two other hosts could end the job.
+		// The command keeps a checkpoint, and sends it to other hosts.
 		th := newThrottle(t)
-		b = h.start(th.flags(append(slowJob, "run.epochs=50", "output=last", "--hosts", "blind1,blind2,blind2,blind2")...)...)
-		says(t, b, "epoch ")
-		if copies, _ := filepath.Glob(h.dir + "/blind1/*/upload-store/*-*"); len(copies) != 1 {
+		b = h.start(th.flags(append(slowJob, "output=last", "--hosts", "blind2")...)...)
+		says(t, b, "has a copy of the checkpoint")
+		b.send(t, syscall.SIGINT)
+		h.ends(b, exitInterrupted, "its last checkpoint is at round")
+		b = h.start(th.flags(append(slowJob, "--resume", "output=last", "--hosts", "blind1,blind2,blind2,blind2")...)...)
+		says(t, b, "resumes from the checkpoint")
+		// The first host must have a copy of the upload, or losing two other hosts could end the job.
+		if copies, _ := filepath.Glob(h.dir + "/blind1/*/upload-store/[0-9a-f]*-*"); len(copies) != 1 {
 			t.Errorf("the first host has the uploads %q", copies)
 		}
 		th.release()

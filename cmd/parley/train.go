@@ -52,6 +52,7 @@ type trainOptions struct {
 	monitor       *node.Monitor         // nil without --http
 	seen          survey.SampledColumns // nil unless the features were drafted from a sample
 	draftWarnings []param.Warning
+	sent          *checkpoint.Manifest // of the checkpoint that was uploaded to resume from, or nil
 }
 
 // addFlags adds the flags of all commands that run a job.
@@ -307,9 +308,13 @@ func runJob(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 	if err := uploads.prepare(ctx, j); err != nil {
 		return err
 	}
-	if o.single && j.Uploads.Checkpoints != "" { // several hosts write no checkpoints then, and the job says so
-		warnf("the host does not see %s, so checkpoints end with this command: to be able to resume, set run.checkpoint.to to a directory that exists on the host",
-			shortPath(j.Run.Checkpoint.To))
+	if resume && j.Uploads.Checkpoints != "" {
+		o.sent, err = uploads.sendCheckpoints(ctx, j)
+		if o.standing() && param.KindOf(err) == param.Full {
+			warnf("the job resumes from the cluster's own checkpoint, or else starts over: %v", err)
+		} else if err != nil {
+			return err
+		}
 	}
 	if o.detach {
 		return o.submit(ctx, cl, j, resume)

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/storage/checkpoint"
 	"parley/node/client"
 	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
@@ -38,6 +39,16 @@ func (u *uploader) prepare(ctx context.Context, j *job.Job, models ...*artifact.
 	}
 	defer u.progress.erase()
 	return unreachable(u.session.Prepare(ctx, j, models...))
+}
+
+// sendCheckpoints uploads the checkpoints that a prepared job may resume from, and returns the latest one, or nil.
+func (u *uploader) sendCheckpoints(ctx context.Context, j *job.Job) (*checkpoint.Manifest, error) {
+	if u == nil {
+		return nil, nil
+	}
+	defer u.progress.erase()
+	sent, err := u.session.SendCheckpoints(ctx, j)
+	return sent, unreachable(err)
 }
 
 func (u *uploader) close(ctx context.Context) {

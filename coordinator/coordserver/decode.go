@@ -35,7 +35,8 @@ func decode(m *parleyv1.AgentMessage) (answer coordinator.Response, err error) {
 		answer = decodeSnapped(b.Snapped)
 	case *parleyv1.AgentMessage_Committed:
 		c := b.Committed
-		answer = coordinator.CommitCheckpointResponse{Checkpoint: decodeName(c.GetName()), Kept: c.GetKept(), Err: rpc.FromFault(c.GetFault())}
+		answer = coordinator.CommitCheckpointResponse{Checkpoint: decodeName(c.GetName()), Kept: c.GetKept(),
+			Unreplicated: c.GetUnreplicated(), Err: rpc.FromFault(c.GetFault())}
 	case *parleyv1.AgentMessage_Fenced:
 		answer = decodeFenced(b.Fenced)
 	case *parleyv1.AgentMessage_WorkerEnd:

@@ -13,7 +13,7 @@ type Uploads struct {
 	Inputs map[string]Upload `json:"inputs,omitempty"`
 	// Results names the scores of a task, if the trainers keep them for the client to download.
 	Results string `json:"results,omitempty"`
-	// Checkpoints names a directory in a server's data directory, if that replaces run.checkpoint.to.
+	// Checkpoints names a directory in the nodes' data directories, if that replaces run.checkpoint.to.
 	Checkpoints string `json:"checkpoints,omitempty"`
 }
 

@@ -19,6 +19,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
 	"parley/internal/stream/versions"
+	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )
@@ -32,10 +33,11 @@ type jobStorage struct {
 	mu    sync.Mutex
 	store checkpoint.Store // nil before it was opened
 	to    string
-	own   string // a local directory used in place of to, if that exists only on the client
 	owner checkpoint.Owner
 	made  []string // directories that were not there before the job, the deepest first
 	wrote map[param.RangeID]lastWrittenPart
+
+	pruning sync.Mutex // keeps a repair from copying files that are being pruned
 }
 
 // lastWrittenPart is the checkpoint part that this node last wrote for a range, the base of an incremental
@@ -57,24 +59,24 @@ func (w *jobStorage) openStore(spec []byte) (checkpoint.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := w.agent.config.Permit.Write(j.Run.Checkpoint.To); err != nil {
+	w.to, w.owner = j.Run.Checkpoint.To, checkpoint.OwnerOf(j.Public().Canonical())
+	if name := j.Uploads.Checkpoints; name != "" {
+		w.store = w.agent.config.Uploads.Checkpoints(name)
+		return w.store, nil
+	}
+	if err := w.agent.config.Permit.Write(w.to); err != nil {
 		return nil, fmt.Errorf("run.checkpoint.to: %w", err)
 	}
-	folders := []string{j.Run.Checkpoint.To, j.Output}
-	if name := j.Uploads.Checkpoints; name != "" {
-		w.own = w.agent.config.Uploads.CheckpointDir(name)
-		folders = []string{w.own}
-	}
-	for _, folder := range folders {
+	for _, folder := range []string{w.to, j.Output} {
 		if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) && !strings.Contains(folder, "://") {
 			w.made = append(w.made, folder)
 		}
 	}
-	store, err := w.agent.config.Checkpoints(folders[0])
+	store, err := w.agent.config.Checkpoints(w.to)
 	if err != nil {
 		return nil, fmt.Errorf("run.checkpoint.to: %w", err)
 	}
-	w.store, w.to, w.owner = store, j.Run.Checkpoint.To, checkpoint.OwnerOf(j.Public().Canonical())
+	w.store = store
 	return store, nil
 }
 
@@ -97,6 +99,13 @@ func (w *jobStorage) opened() (checkpoint.Store, error) {
 	return w.store, nil
 }
 
+// onNodes returns the opened store if the nodes hold the checkpoints themselves, and otherwise nil.
+func (w *jobStorage) onNodes() *upload.Checkpoints {
+	store, _ := w.opened()
+	held, _ := store.(*upload.Checkpoints)
+	return held
+}
+
 // probe tells whether this node sees the location of checkpoints.
 func (w *jobStorage) probe(m *parleyv1.Probe) {
 	w.group.Go(func() {
@@ -116,17 +125,8 @@ func (w *jobStorage) probeStorage(ctx context.Context, m *parleyv1.Probe) (*parl
 	if err != nil {
 		return nil, err
 	}
-	err = checkpoint.Probe(ctx, store, string(w.id), m.GetWrite())
-	if w.own != "" && errors.Is(err, fs.ErrNotExist) {
-		return nil, param.Errorf(param.Invalid, "%s is not shared with the other nodes; set run.checkpoint.to to a directory "+
-			"shared by all servers, or to an s3:// prefix", w.to)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("checkpoints in %s: %w", w.to, err)
-	}
-	context.AfterFunc(w.ctx, checkpoint.Hold(store, w.id))
-	if m.GetWrite() {
-		if err := checkpoint.Announce(ctx, store, w.id, w.owner); err != nil {
+	if w.onNodes() == nil {
+		if err := w.probeShared(ctx, store, m.GetWrite()); err != nil {
 			return nil, fmt.Errorf("checkpoints in %s: %w", w.to, err)
 		}
 	}
@@ -154,15 +154,29 @@ func (w *jobStorage) probeStorage(ctx context.Context, m *parleyv1.Probe) (*parl
 	return answer, nil
 }
 
+// probeShared checks that this node shares a store with the others, and shows there that the job is running.
+func (w *jobStorage) probeShared(ctx context.Context, store checkpoint.Store, write bool) error {
+	if err := checkpoint.Probe(ctx, store, string(w.id), write); err != nil {
+		return err
+	}
+	context.AfterFunc(w.ctx, checkpoint.Hold(store, w.id))
+	if !write {
+		return nil
+	}
+	return checkpoint.Announce(ctx, store, w.id, w.owner)
+}
+
 // cleanUpProbe removes the probe file of a job that is over here, and the directories that were made for it
 // and have nothing else. With donePlan it marks the job's checkpoints as those of a finished job.
 func (w *jobStorage) cleanUpProbe(donePlan string) {
-	if store, err := w.opened(); err == nil {
+	if held := w.onNodes(); held != nil {
+		if donePlan != "" { // users cannot reach checkpoints in the nodes' own directories
+			held.RemoveAll(context.Background())
+		}
+	} else if store, err := w.opened(); err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), probeWithin)
 		defer cancel()
-		if donePlan != "" && w.own != "" { // users cannot reach checkpoints in the node's own directory
-			os.RemoveAll(w.own)
-		} else if donePlan != "" {
+		if donePlan != "" {
 			w.markDone(donePlan)
 		}
 		checkpoint.EndProbe(ctx, store, string(w.id)) // a leftover probe file does no harm
@@ -309,39 +323,6 @@ func (c *snapshotWriter) finishLocked(err error, passed bool) {
 	c.over = true
 	c.storage.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Snapped{Snapped: &parleyv1.Snapped{
 		Job: string(c.storage.id), Name: c.name, Parts: c.parts, Passed: passed, Fault: rpc.Fault(err)}}})
-}
-
-// commit completes a checkpoint, and prunes old ones.
-func (w *jobStorage) commit(m *parleyv1.Commit) {
-	w.group.Go(func() {
-		kept, err := w.complete(m)
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Committed{Committed: &parleyv1.Committed{
-			Job: string(w.id), Name: m.GetName(), Kept: kept, Fault: rpc.Fault(err)}}})
-	})
-}
-
-// complete writes a checkpoint's manifest, and prunes old checkpoints. It returns the directories of the complete
-// checkpoints that remain, or nil if pruning failed.
-func (w *jobStorage) complete(m *parleyv1.Commit) (kept []string, err error) {
-	store, err := w.opened()
-	if err != nil {
-		return nil, err
-	}
-	manifest := &checkpoint.Manifest{}
-	if err := json.Unmarshal(m.GetManifest(), manifest); err != nil {
-		return nil, param.Errorf(param.Invalid, "manifest of a checkpoint: %w", err)
-	}
-	if err := checkpoint.Commit(w.ctx, store, m.GetName().GetDir(), manifest); err != nil {
-		return nil, err
-	}
-	left, err := checkpoint.Prune(w.ctx, store, w.id, int(m.GetKeep()), m.GetName().GetDir())
-	if err != nil {
-		w.agent.config.Logger.Warn("cannot remove old checkpoints", "job", w.id, "error", err)
-	}
-	for _, e := range left {
-		kept = append(kept, e.Dir)
-	}
-	return kept, nil
 }
 
 func (w *jobStorage) openOutput(j *job.Job) (*versions.Output, error) {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"time"
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 	"parley/internal/process/panics"
 	"parley/internal/storage/checkpoint"
 	parleyv1 "parley/proto/parley/v1"
@@ -35,17 +37,25 @@ func (w *jobRanges) restoreRange(ctx context.Context, dir string, part checkpoin
 	return readRange(read, dir, part, spec)
 }
 
+// holderWait is how long a server looks for a checkpoint that the nodes hold, since its holders may be restarting.
+const holderWait = 10 * time.Second
+
 // partsOf returns the parts of a complete checkpoint.
 func (w *jobRanges) partsOf(store checkpoint.Store, dir string) ([]checkpoint.Part, error) {
-	found, _, err := checkpoint.Complete(w.ctx, store)
-	if err != nil {
-		return nil, err
+	for began := time.Now(); ; clock.Sleep(w.ctx, time.Second) {
+		found, _, err := checkpoint.Complete(w.ctx, store)
+		at := slices.IndexFunc(found, func(e checkpoint.Entry) bool { return e.Dir == dir })
+		switch {
+		case err != nil:
+			return nil, err
+		case at >= 0:
+			return found[at].Manifest.Parts, nil
+		case w.storage.onNodes() == nil:
+			return nil, param.Errorf(param.Corrupt, "the checkpoint %s is missing from %s", dir, w.storage.to)
+		case time.Since(began) >= holderWait:
+			return nil, param.Errorf(param.Corrupt, "the running nodes do not have all files of the checkpoint %s", dir)
+		}
 	}
-	at := slices.IndexFunc(found, func(e checkpoint.Entry) bool { return e.Dir == dir })
-	if at < 0 {
-		return nil, param.Errorf(param.Corrupt, "the checkpoint %s is missing from %s", dir, w.storage.to)
-	}
-	return found[at].Manifest.Parts, nil
 }
 
 // restore makes the ranges of an order from their parts of its checkpoint.
@@ -84,7 +94,11 @@ func (w *jobRanges) restore(store checkpoint.Store, m *parleyv1.Create, specs []
 			return err
 		})
 	}
-	return ranges, group.Wait()
+	err = group.Wait()
+	if err == nil && slices.ContainsFunc(specs, func(s ps.Spec) bool { return s.ID == 0 }) { // this server also prunes
+		w.group.Go(w.storage.repair)
+	}
+	return ranges, err
 }
 
 // restoreConcurrency is how many checkpoint parts are read at once, to overlap the waits for the storage.

@@ -66,6 +66,11 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 				return err
 			})
 		}
+		// The checkpoints of a launch give way to its model. Other machines have their second copies.
+		if held := w.storage.onNodes(); held != nil && w.agent.config.Unattended && diskspace.IsFull(err) {
+			_ = held.RemoveOwn() // if this fails, so does the write
+			err = diskspace.Retry(dir, write)
+		}
 		for !w.agent.config.Unattended && w.agent.isDiskFull(err) { // wait for free space instead of losing the trained model
 			clock.Sleep(ctx, diskFullRetry)
 			err = diskspace.Retry(dir, write)

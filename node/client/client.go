@@ -64,9 +64,14 @@ type Client struct {
 // Close ends the connection.
 func (c *Client) Close() error { return c.conn.Close() }
 
-// Uploads returns a client of the cluster's uploads, which follows the coordinator. Like c, it is not for concurrent use.
+// Uploads returns a client of the cluster's uploads, which follows the coordinator. It must not be used at the same time
+// as c, except in a launched cluster, whose coordinator never moves.
 func (c *Client) Uploads() *upload.Client {
-	return &upload.Client{Network: c.network, Entry: func() string { return c.coordinator }, Failover: c.awaitLeader, AtCoordinator: c.Launched}
+	if first := c.coordinator; c.Launched {
+		return &upload.Client{Network: c.network, Entry: func() string { return first }, Offline: c.Offline,
+			AtCoordinator: true}
+	}
+	return &upload.Client{Network: c.network, Entry: func() string { return c.coordinator }, Failover: c.awaitLeader}
 }
 
 // awaitLeader connects to the current coordinator. It fails if a Raft group elects none.

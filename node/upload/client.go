@@ -33,10 +33,12 @@ type Client struct {
 	Entry func() string
 	// Failover, if set, is called before a retry, and may change the entry node. Its error ends the retries.
 	Failover func(context.Context) error
+	// Offline, if set, reports an outage of this machine's link, which does not count against retryTimeout.
+	Offline func() bool
 	// Own is the service of the node on which this client runs. It is nil in a command-line client.
 	Own *Service
 	// AtCoordinator puts a copy of each upload on the coordinator's node, if that is a trainer with room. In a cluster
-	// that ends with that node anyway, uploads then survive the loss of any number of others.
+	// that ends with that node anyway, uploads then survive the loss of any number of others. So do checkpoints.
 	AtCoordinator bool
 
 	routes sync.Map // caches route: maps a node's name to its reachable address, or to ""
@@ -48,6 +50,9 @@ func (c *Client) retry(ctx context.Context, try func(entry string) error) error 
 	err := try(c.Entry())
 	for failed := time.Now(); param.IsUnavailable(err) && time.Since(failed) < retryTimeout; err = try(c.Entry()) {
 		c.routes.Clear()
+		if c.Offline != nil && c.Offline() {
+			failed = time.Now()
+		}
 		if !clock.Sleep(ctx, retryInterval) {
 			return context.Cause(ctx)
 		}
@@ -126,7 +131,7 @@ func place(trainers []*parleyv1.NodeReport) ([]*parleyv1.NodeReport, error) {
 		case n.Fault == nil:
 			others = append(others, n)
 		default:
-			refusal = noRoom(n.Node, rpc.FromFault(n.Fault))
+			refusal = noRoom("trainer "+n.Node, rpc.FromFault(n.Fault))
 		}
 	}
 	holders = append(holders, others...)
@@ -140,6 +145,7 @@ func place(trainers []*parleyv1.NodeReport) ([]*parleyv1.NodeReport, error) {
 type content struct {
 	name, hash string
 	size       int64
+	stamp      int64                 // only for a file of a checkpoint
 	write      func(io.Writer) error // writes the data; called again for each attempt that must send it
 }
 
@@ -185,8 +191,14 @@ func (c *Client) put(ctx context.Context, data content) (r receipt, err error) {
 	return r, err
 }
 
+func (c *Client) headerOf(data content) *parleyv1.PutHeader {
+	return &parleyv1.PutHeader{Name: data.name, Size: data.size, Hash: data.hash, Stamp: data.stamp, FromServer: c.Own != nil}
+}
+
+func (c *Client) isOwn(n *parleyv1.NodeReport) bool { return c.Own != nil && n.Node == c.Own.Node }
+
 func (c *Client) send(ctx context.Context, address string, holders []*parleyv1.NodeReport, data content) (*sender, error) {
-	h := &parleyv1.PutHeader{Name: data.name, Size: data.size, Hash: data.hash}
+	h := c.headerOf(data)
 	for _, n := range holders {
 		h.Holders = append(h.Holders, n.Node)
 	}
@@ -215,11 +227,17 @@ func (c *Client) send(ctx context.Context, address string, holders []*parleyv1.N
 // discard asks the trainers to remove an upload, or the results of a job. It ignores errors, since the files will be
 // evicted eventually.
 func (c *Client) discard(ctx context.Context, name string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+	_ = c.discardAt(context.WithoutCancel(ctx), c.Entry(), &parleyv1.DiscardRequest{Name: name})
+}
+
+func (c *Client) discardAt(ctx context.Context, address string, r *parleyv1.DiscardRequest) error {
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
-	conn, err := c.Network.Dial(c.Entry(), rpc.Control)
-	if err == nil {
-		defer conn.Close()
-		_, _ = parleyv1.NewUploadsClient(conn).Discard(ctx, &parleyv1.DiscardRequest{Name: name})
+	conn, err := c.Network.Dial(address, rpc.Control)
+	if err != nil {
+		return err
 	}
+	defer conn.Close()
+	_, err = parleyv1.NewUploadsClient(conn).Discard(ctx, r)
+	return err
 }

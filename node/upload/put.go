@@ -107,9 +107,14 @@ func (s *Service) Put(stream parleyv1.Uploads_PutServer) error {
 		return err
 	}
 	h := first.GetHeader()
-	if err := Authorize(pki.CallerOf(stream.Context()), h.GetName()); err != nil {
+	if err := authorizeCall(stream.Context(), h.GetName()); err != nil {
 		return err
 	}
+	by := pki.CallerOf(stream.Context())
+	if by != nil && by.Node && !by.May(coordinator, trainer) && !isCheckpoint(h.Name) {
+		return param.Errorf(param.Denied, "permission denied for %s: a parameter server stores only checkpoints", by.Name)
+	}
+	h.FromServer = h.FromServer && (by == nil || by.Node)
 	if h.GetSize() < 0 || len(h.GetHolders()) == 0 || len(h.GetHolders()) > copies {
 		return param.Errorf(param.Invalid, "the header of the upload is malformed")
 	}
@@ -124,7 +129,7 @@ func (s *Service) Put(stream parleyv1.Uploads_PutServer) error {
 		err = r.commit()
 	}
 	if err != nil {
-		return explainFull(s.Node, err)
+		return s.explainFull(err)
 	}
 	_, _ = stream.Recv() // keep the upload pinned until the caller closes the stream
 	return nil
@@ -135,15 +140,12 @@ func (r *receiver) open(ctx context.Context, s *Service) (err error) {
 	h := r.header
 	if h.Holders[0] == s.Node {
 		h.Holders = h.Holders[1:]
-		r.stored, err = os.Open(s.Store.path(h.Name))
-		if err != nil {
-			r.copy, err = s.Store.create(ctx, h.Size)
-		}
+		err = r.openCopy(ctx, s.Store)
 	} else if h.Relayed {
 		return errRestarted
 	}
 	if param.KindOf(err) == param.Full {
-		return noRoom(s.Node, err)
+		return s.noRoom(err)
 	}
 	if err != nil || len(h.Holders) == 0 {
 		return err
@@ -154,6 +156,18 @@ func (r *receiver) open(ctx context.Context, s *Service) (err error) {
 	}
 	h.Relayed = true
 	r.next, err = newSender(ctx, conn, h)
+	return err
+}
+
+func (r *receiver) openCopy(ctx context.Context, s *Store) (err error) {
+	if isCheckpoint(r.header.Name) { // its name does not tell its content, so an existing copy is replaced
+		r.copy, err = s.createCheckpointFile(ctx, r.header)
+		return err
+	}
+	r.stored, err = os.Open(s.path(r.header.Name))
+	if err != nil {
+		r.copy, err = s.create(ctx, r.header.Size)
+	}
 	return err
 }
 
@@ -171,7 +185,7 @@ func (r *receiver) transfer() error {
 		w = io.MultiWriter(w, r.next)
 	}
 	if r.copy != nil {
-		w = io.MultiWriter(w, r.copy)
+		w = io.MultiWriter(w, r.copy.sparing())
 	}
 	if needed {
 		err = r.receive(w)
@@ -220,7 +234,7 @@ func (r *receiver) commit() (err error) {
 		err = r.next.awaitStored()
 	}
 	if r.copy != nil && err == nil {
-		err = r.copy.commit(r.header.Name)
+		err = r.copy.commit(r.stream.Context(), r.header)
 	}
 	if err != nil {
 		return err

@@ -70,7 +70,7 @@ func (r *reader) findLocked(entry string) error {
 	if len(nodes) > 1 && r.holder != nil {
 		nodes = filter(nodes, func(n *parleyv1.NodeReport) bool { return n.Node != r.holder.Node })
 	}
-	own := slices.IndexFunc(nodes, func(n *parleyv1.NodeReport) bool { return c.Own != nil && n.Node == c.Own.Node })
+	own := slices.IndexFunc(nodes, c.isOwn)
 	if own >= 0 {
 		r.holder = &holder{NodeReport: nodes[own]}
 		return nil

@@ -27,13 +27,13 @@ func (r Results) Write(ctx context.Context, file string, write func(io.Writer) e
 	own := r.client.Own
 	spool, err := own.Store.createTemp() // buffer on disk, since the holders need the size in advance
 	if err != nil {
-		return explainFull(own.Node, err)
+		return own.explainFull(err)
 	}
 	defer spool.close()
 	hash := xxh3.New()
 	w := bufio.NewWriterSize(io.MultiWriter(spool, hash), pieceBytes)
 	if err := cmp.Or(write(w), w.Flush()); err != nil {
-		return explainFull(own.Node, err)
+		return own.explainFull(err)
 	}
 	size, err := spool.Seek(0, io.SeekCurrent)
 	if err != nil {

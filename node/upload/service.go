@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -61,11 +62,11 @@ func (s *Service) askAll(ctx context.Context, ask func(context.Context, *parleyv
 	group.Wait()
 }
 
-// Survey asks every node about an input, an output directory or an upload, and returns their reports. With r.Local only
-// this node reports. Nodes that do not respond, or whose release has no uploads, are left out.
+// Survey asks every node about an input, an output directory, an upload or checkpoints, and returns their reports. With
+// r.Local only this node reports. Nodes that do not respond, or whose release has no uploads, are left out.
 func (s *Service) Survey(ctx context.Context, r *parleyv1.SurveyRequest) (*parleyv1.SurveyReply, error) {
-	if name := r.GetUpload().GetName(); name != "" {
-		if err := Authorize(pki.CallerOf(ctx), name); err != nil {
+	if name := cmp.Or(r.GetUpload().GetName(), r.GetCheckpoints()); name != "" {
+		if err := authorizeCall(ctx, name); err != nil {
 			return nil, err
 		}
 	}
@@ -105,6 +106,9 @@ func (s *Service) report(ctx context.Context, r *parleyv1.SurveyRequest) *parley
 		n.Has = s.sharesOutput(r.GetOutput())
 	case r.GetUpload() != nil:
 		s.reportUpload(ctx, n, r.GetUpload())
+	case isCheckpoint(r.GetCheckpoints()):
+		s.Store.expireCheckpoints(r.GetCheckpoints())
+		n.Has, n.Files = s.Store.holdsCheckpoints(), s.Store.filesBelow(r.GetCheckpoints())
 	}
 	return n
 }
@@ -162,7 +166,7 @@ func (s *Service) reportUpload(ctx context.Context, n *parleyv1.NodeReport, p *p
 
 // Read returns a range of an upload.
 func (s *Service) Read(ctx context.Context, r *parleyv1.ReadUploadRequest) (*parleyv1.ReadUploadReply, error) {
-	if err := Authorize(pki.CallerOf(ctx), r.GetName()); err != nil {
+	if err := authorizeCall(ctx, r.GetName()); err != nil {
 		return nil, err
 	}
 	if r.GetHolder() == s.Node {
@@ -187,14 +191,14 @@ var errRestarted = param.Errorf(param.Retryable, "the trainer has been restarted
 
 // Discard removes an upload from the nodes that respond. The others evict it when they need the room.
 func (s *Service) Discard(ctx context.Context, r *parleyv1.DiscardRequest) (*parleyv1.DiscardReply, error) {
-	if err := Authorize(pki.CallerOf(ctx), r.GetName()); err != nil {
+	if err := authorizeCall(ctx, r.GetName()); err != nil {
 		return nil, err
 	}
 	if r.GetLocal() {
 		return &parleyv1.DiscardReply{}, s.Store.discard(ctx, r.GetName())
 	}
 	s.askAll(ctx, func(ctx context.Context, m *parleyv1.Member, c parleyv1.UploadsClient) {
-		if slices.Contains(m.GetRoles(), trainer) {
+		if slices.Contains(m.GetRoles(), trainer) || isCheckpoint(r.GetName()) {
 			_, _ = c.Discard(ctx, &parleyv1.DiscardRequest{Local: true, Name: r.GetName()})
 		}
 	})

@@ -93,7 +93,7 @@ func (s *Session) Prepare(ctx context.Context, j *job.Job, models ...*artifact.M
 	return s.redirectCheckpoints(ctx, j)
 }
 
-// redirectCheckpoints makes the parameter servers keep checkpoints in their own data directories if they do not share
+// redirectCheckpoints makes the nodes keep checkpoints in their own data directories if the servers do not share
 // the job's checkpoint directory. They would otherwise create that client-side path on their disks. A job that uploads
 // nothing and sets its own location is assumed to mean a path on the cluster, and is left alone.
 func (s *Session) redirectCheckpoints(ctx context.Context, j *job.Job) error {
@@ -239,7 +239,8 @@ func (s *Session) upload(ctx context.Context, path string, files []string) (stri
 		return "", err
 	}
 	name := s.namespace + sum(hash)
-	r, err := s.put(ctx, content{name, sum(hash), a.size, func(w io.Writer) error { return read("uploading", w) }})
+	r, err := s.put(ctx, content{name: name, hash: sum(hash), size: a.size,
+		write: func(w io.Writer) error { return read("uploading", w) }})
 	if err != nil {
 		return "", err
 	}

@@ -4,15 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/storage/diskspace"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 const (
@@ -28,6 +30,8 @@ const (
 type StoreConfig struct {
 	Dir   string // created with the first upload
 	Limit int64  // the most bytes to store; 0 turns uploads off on this node
+	// Server says that the node is a parameter server, which holds checkpoints whatever its Limit.
+	Server bool
 	// Disk returns the total and available bytes of the file system. If it fails, only Limit is enforced.
 	Disk func() (size, free int64, err error)
 	// InUse asks the coordinator for the names of the uploads that unfinished jobs use.
@@ -60,6 +64,9 @@ func (s *Store) path(name string) string { return filepath.Join(s.config.Dir, na
 
 // pin keeps an upload, which need not exist yet, from being removed until release is called.
 func (s *Store) pin(name string) (release func()) {
+	if isCheckpoint(name) { // it is never evicted, and its modification time is its stamp
+		return func() {}
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.pins[name]++
@@ -179,13 +186,17 @@ func (s *Store) victimsLocked(size int64, u usage) (victims []string, err error)
 		return nil, param.Errorf(param.Full, "%v do not fit into its --max-uploads of %v, of which %v are in use",
 			Size(size), Size(s.config.Limit), Size(s.config.Limit-quota))
 	case size > disk:
-		return nil, param.Errorf(param.Full, "its disk is too full, with space for %v of the %v", Size(max(disk, 0)), Size(size))
+		return nil, param.Errorf(param.Full, "its disk is too full, with space for %v of the %v %s",
+			Size(max(disk, 0)), Size(size), s.place())
 	}
 	return victims, nil
 }
 
-// discard removes an upload, or all results of a job, unless they are in use.
+// discard removes an upload, or all results of a job, unless they are in use. Checkpoints are removed in any case.
 func (s *Store) discard(ctx context.Context, name string) error {
+	if isCheckpoint(name) {
+		return s.removeCheckpoints(name)
+	}
 	u, err := s.askUsage(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -230,17 +241,30 @@ func (s *Store) createTemp() (*partial, error) {
 	return &partial{File: f, store: s}, err
 }
 
-// commit renames the file to the upload's name, and syncs the directory so that the rename is durable.
-func (p *partial) commit(name string) error {
-	s := p.store
+// sparing returns a writer of the file that leaves the last of the disk to the results of jobs.
+func (p *partial) sparing() io.Writer { return diskspace.NewWriter(p.Name(), p) }
+
+// commit gives the file its name and stamp, and syncs the directories so that this is durable. It does nothing once ctx
+// has ended, since the checkpoints of a finished job may have been removed already.
+func (p *partial) commit(ctx context.Context, h *parleyv1.PutHeader) (err error) {
+	s, path := p.store, p.store.path(h.Name)
+	if isCheckpoint(h.Name) {
+		err = os.Chtimes(p.Name(), time.Time{}, time.Unix(h.Stamp, 0))
+	}
 	s.mu.Lock()
-	err := os.Rename(p.Name(), s.path(name))
+	if err = cmp.Or(err, ctx.Err()); err == nil {
+		err = cmp.Or(os.MkdirAll(filepath.Dir(path), 0o700), os.Rename(p.Name(), path))
+	}
 	delete(s.mu.reserved, p)
 	s.mu.Unlock()
-	if err != nil {
-		return err
+	for name := h.Name; name != "." && err == nil; name = filepath.Dir(name) {
+		err = syncDir(s.path(filepath.Dir(name)))
 	}
-	dir, err := os.Open(s.config.Dir)
+	return err
+}
+
+func syncDir(path string) error {
+	dir, err := os.Open(path)
 	if err != nil {
 		return err
 	}
@@ -257,14 +281,26 @@ func (p *partial) close() {
 }
 
 // explainFull converts a disk-full error to one of the kind param.Full, and returns other errors unchanged.
-func explainFull(node string, err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return noRoom(node, param.Errorf(param.Full, "there is no space left on its disk"))
+func (s *Service) explainFull(err error) error {
+	if diskspace.IsFull(err) {
+		return s.noRoom(param.Errorf(param.Full, "there is no space left on its disk %s", s.Store.place()))
 	}
 	return err
 }
 
-// noRoom explains why a trainer does not take an upload.
+// place ends a message about a full disk.
+func (s *Store) place() string {
+	return "in " + s.config.Dir + " (choose another place with --data-dir)"
+}
+
+func (s *Service) noRoom(why error) error {
+	if s.Store.config.Server && s.Store.config.Limit == 0 {
+		return noRoom("server "+s.Node, why)
+	}
+	return noRoom("trainer "+s.Node, why)
+}
+
+// noRoom explains why a node, given by its role and name, does not take a file.
 func noRoom(node string, why error) error {
-	return param.Errorf(param.KindOf(why), "trainer %s has no room: %v. Make room there, or %s", node, why, sharedStorage)
+	return param.Errorf(param.KindOf(why), "%s has no room: %v. Make room there, or %s", node, why, sharedStorage)
 }

@@ -5,6 +5,9 @@
 // on a node or in a command. A command's [Session] decides what must be uploaded, and records that in the job. No node
 // keeps a catalog of the uploads: whoever needs one asks all trainers. See docs/adr/0047-uploads.md.
 //
+// The same service carries the [Checkpoints] of a job whose servers share no storage. A [Mirror] copies them to the
+// command's machine, and a Session sends them back. See docs/adr/0060-checkpoints-on-nodes.md.
+//
 // All types but Session are safe for concurrent use.
 package upload
 

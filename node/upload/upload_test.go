@@ -27,6 +27,7 @@ type cluster struct {
 	dir       string
 	members   []*parleyv1.Member
 	servers   map[string]*rpc.Server
+	services  []*Service
 	free      atomic.Int64
 	inUse     atomic.Value // a name
 	entryOnly bool         // the client reaches no trainer
@@ -51,6 +52,7 @@ func newCluster(t *testing.T, trainers int) *cluster {
 			InUse: func(context.Context) ([]string, error) { return []string{c.inUse.Load().(string)}, nil }})
 		s := &Service{Node: m.Node, Store: store, Network: c.TCP, Permit: &permit.Policy{Reads: []string{}},
 			Members: func() []*parleyv1.Member { return c.members }}
+		c.services = append(c.services, s)
 		register := func(r grpc.ServiceRegistrar) { parleyv1.RegisterUploadsServer(r, s) }
 		c.servers[m.Node] = rpc.NewServer(rpc.ServerConfig{Listener: listener, Services: []func(grpc.ServiceRegistrar){register}})
 	}
@@ -159,7 +161,8 @@ func TestRefusalsLeaveNothing(t *testing.T) {
 	c.upload("abc", "--max-uploads of 7.86 MB, of which 6.29 MB are in use. Make room there, or use shared storage")
 	c.midway = func() { c.expect(os.Truncate(filepath.Join(c.dir, "a"), inputBytes+1), "") }
 	c.upload("a", "a changed while it was uploaded")
-	_, err := c.client().put(t.Context(), content{namespace(nil) + digest("x"), digest("x"), 0, func(io.Writer) error { return nil }})
+	_, err := c.client().put(t.Context(), content{name: namespace(nil) + digest("x"), hash: digest("x"), size: 0,
+		write: func(io.Writer) error { return nil }})
 	c.expect(err, "the data changed")
 	c.free.Store(1000)
 	c.upload("a", "its disk is too full")

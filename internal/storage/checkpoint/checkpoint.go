@@ -1,6 +1,6 @@
 // Package checkpoint writes and reads checkpoints: the state of a job, in a directory shared by all
-// servers or in an object store, where it outlives every node. docs/formats/checkpoint.md describes
-// the files.
+// servers or in an object store, where it outlives every node, or else on the nodes' own disks.
+// docs/formats/checkpoint.md describes the files.
 //
 // Each server calls [WritePart] for its ranges. When all parts are durable, the server of the first
 // range calls [Commit], which writes the [Manifest]. The manifest is written last and atomically, so a
@@ -12,9 +12,9 @@
 // Several jobs may share a store. [Owner] distinguishes their checkpoints, [Resumable] finds those of
 // one job, and [Hold] shows other processes that a job is running.
 //
-// A [Store] is the storage interface. [Folder] implements it for a directory, and internal/storage/source for
-// S3. node/agent calls this package. It starts no goroutines, and its functions may run concurrently
-// on one Store.
+// A [Store] is the storage interface. [Folder] implements it for a directory, internal/storage/source for
+// S3, and node/upload for the nodes' disks. node/agent calls this package. It starts no goroutines, and
+// its functions may run concurrently on one Store.
 package checkpoint
 
 import (
@@ -36,6 +36,7 @@ const manifestFile = "manifest.json"
 // Store may implement String to give its location for messages.
 type Store interface {
 	// Write creates or replaces a file atomically and durably. An error of write is returned, wrapped.
+	// A store that keeps several copies calls write for each.
 	Write(ctx context.Context, name string, write func(io.Writer) error) error
 	// Open reads a file; the context bounds all reads. If there is none,
 	// errors.Is(err, fs.ErrNotExist).

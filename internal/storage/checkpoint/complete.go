@@ -17,6 +17,20 @@ type Entry struct {
 	Manifest *Manifest
 }
 
+// Files returns the names of all files that the checkpoint needs, the manifest last.
+func (e Entry) Files() (names []string) {
+	for name := range e.Manifest.files(e.Dir) {
+		names = append(names, name)
+	}
+	return append(names, e.Dir+"/"+manifestFile)
+}
+
+// Is reports whether m, which may be nil, is the manifest of this checkpoint. The directory alone does not tell, since a
+// job may reach a version twice.
+func (e Entry) Is(m *Manifest) bool {
+	return m != nil && e.Dir == Dir(m.Job, m.Version) && e.Manifest.Created.Equal(m.Created)
+}
+
 // Complete returns all checkpoints that have a sound manifest and all of their parts, the oldest first by Created, then
 // Version. Those that are damaged, or of another format, are reported in damaged, each with the name of its file. It
 // fails if the store cannot be reached: an older checkpoint must not be taken for the newest.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 
@@ -30,15 +31,52 @@ func copyFile(ctx context.Context, dst, src Store, name string) error {
 	if link(dst, src, name) {
 		return nil
 	}
-	in, err := src.Open(ctx, name)
+	return dst.Write(ctx, name, func(w io.Writer) error { return ReadFile(ctx, w, src, name) })
+}
+
+// ReadFile writes the content of a file to dst.
+func ReadFile(ctx context.Context, dst io.Writer, s Store, name string) error {
+	in, err := s.Open(ctx, name)
 	if err != nil {
 		return err
 	}
 	defer in.Close() // it was only read
-	return dst.Write(ctx, name, func(w io.Writer) error {
-		_, err := io.Copy(w, in)
+	_, err = io.Copy(dst, in)
+	return err
+}
+
+// Transfer is Copy over a network. It verifies each part, and skips those that dst has, such as the bases of incremental
+// parts or what an earlier attempt has left. begin is told how many bytes remain. One part at a time is in memory.
+func Transfer(ctx context.Context, dst, src Store, e Entry, begin func(missing int64)) error {
+	there, err := e.Manifest.list(ctx, dst, e.Dir)
+	if err != nil {
 		return err
-	})
+	}
+	var missing []BasePart
+	var bytes int64
+	for name, p := range e.Manifest.files(e.Dir) {
+		if !slices.Contains(there, name) {
+			missing, bytes = append(missing, BasePart{path.Dir(name), p}), bytes+p.Bytes
+		}
+	}
+	begin(bytes)
+	for _, p := range missing {
+		if _, err := rewritePart(ctx, dst, src, p, p.Dir); err != nil {
+			return err
+		}
+	}
+	return Commit(ctx, dst, e.Dir, e.Manifest)
+}
+
+// rewritePart verifies a part, and writes it to the directory dir of dst.
+func rewritePart(ctx context.Context, dst, src Store, p BasePart, dir string) (*BasePart, error) {
+	var header json.RawMessage
+	sections, err := ReadPart(ctx, src, p.Dir, p.Part, &header)
+	if err != nil {
+		return nil, err
+	}
+	part, err := WritePart(ctx, dst, dir, p.Range, header, sections)
+	return &BasePart{Dir: dir, Part: part}, err
 }
 
 // link reports whether it has made a hard link. Files of a store are replaced, but never modified.
@@ -56,14 +94,7 @@ func link(dst, src Store, name string) bool {
 // CopyParts verifies the parts of a checkpoint and writes them to dst as those of another job. The caller commits them.
 func CopyParts(ctx context.Context, dst, src Store, e Entry, id param.JobID) ([]Part, error) {
 	rewrite := func(dir string, p Part) (*BasePart, error) {
-		var header json.RawMessage
-		sections, err := ReadPart(ctx, src, dir, p, &header)
-		if err != nil {
-			return nil, err
-		}
-		renamed := dir[:len(dir)-len(jobOf(dir))] + string(id)
-		part, err := WritePart(ctx, dst, renamed, p.Range, header, sections)
-		return &BasePart{Dir: renamed, Part: part}, err
+		return rewritePart(ctx, dst, src, BasePart{dir, p}, dir[:len(dir)-len(jobOf(dir))]+string(id))
 	}
 	parts := slices.Clone(e.Manifest.Parts)
 	for i, p := range parts {

@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"parley/internal/param"
@@ -41,6 +42,37 @@ func Prune(ctx context.Context, s Store, id param.JobID, keep int, protect ...st
 		}
 	}
 	return left, nil
+}
+
+// Sweep removes what cut transfers have left: the files that no complete checkpoint needs, of the job id and of the
+// owner's earlier jobs. That job must not be writing. If a checkpoint is damaged, its needs are unknown, so the files of
+// its job stay.
+func Sweep(ctx context.Context, s Store, id param.JobID, owner Owner) error {
+	c, err := listStore(ctx, s)
+	if err != nil {
+		return err
+	}
+	needed, damaged := map[string]bool{}, map[param.JobID]bool{}
+	for _, e := range c.complete {
+		for _, name := range append(e.Files(), e.Dir+"/"+doneFile) {
+			needed[name] = true
+		}
+	}
+	for dir := range c.damaged {
+		damaged[jobOf(dir)] = true
+	}
+	for _, dir := range c.dirs {
+		job := jobOf(dir)
+		if damaged[job] || job != id && (!owner.InOutput() || !owner.named(job) || c.mayRun(s, job)) {
+			continue
+		}
+		for _, name := range c.files[dir] {
+			if !needed[name] {
+				err = errors.Join(err, s.Remove(ctx, name))
+			}
+		}
+	}
+	return err
 }
 
 // supersededBy returns the checkpoints of other jobs that newest makes obsolete, the oldest first. Such a checkpoint

@@ -2159,7 +2159,8 @@ type Committed struct {
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Name          *CheckpointName        `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Fault         *Fault                 `protobuf:"bytes,3,opt,name=fault,proto3" json:"fault,omitempty"`
-	Kept          []string               `protobuf:"bytes,4,rep,name=kept,proto3" json:"kept,omitempty"` // folders of the checkpoints that were not removed; empty: all are there
+	Kept          []string               `protobuf:"bytes,4,rep,name=kept,proto3" json:"kept,omitempty"`                 // folders of the checkpoints that were not removed; empty: all are there
+	Unreplicated  string                 `protobuf:"bytes,5,opt,name=unreplicated,proto3" json:"unreplicated,omitempty"` // why a file that nodes hold lacks its second copy
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2220,6 +2221,13 @@ func (x *Committed) GetKept() []string {
 		return x.Kept
 	}
 	return nil
+}
+
+func (x *Committed) GetUnreplicated() string {
+	if x != nil {
+		return x.Unreplicated
+	}
+	return ""
 }
 
 // Delivered answers Deliver.
@@ -5784,12 +5792,13 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"PartsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x88\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xac\x01\n" +
 	"\tCommitted\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12-\n" +
 	"\x04name\x18\x02 \x01(\v2\x19.parley.v1.CheckpointNameR\x04name\x12&\n" +
 	"\x05fault\x18\x03 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x12\n" +
-	"\x04kept\x18\x04 \x03(\tR\x04kept\"[\n" +
+	"\x04kept\x18\x04 \x03(\tR\x04kept\x12\"\n" +
+	"\funreplicated\x18\x05 \x01(\tR\funreplicated\"[\n" +
 	"\tDelivered\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\bR\x05found\x12&\n" +

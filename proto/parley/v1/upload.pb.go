@@ -31,6 +31,7 @@ type SurveyRequest struct {
 	//	*SurveyRequest_Input
 	//	*SurveyRequest_Output
 	//	*SurveyRequest_Upload
+	//	*SurveyRequest_Checkpoints
 	Subject       isSurveyRequest_Subject `protobuf_oneof:"subject"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -107,6 +108,15 @@ func (x *SurveyRequest) GetUpload() *UploadProbe {
 	return nil
 }
 
+func (x *SurveyRequest) GetCheckpoints() string {
+	if x != nil {
+		if x, ok := x.Subject.(*SurveyRequest_Checkpoints); ok {
+			return x.Checkpoints
+		}
+	}
+	return ""
+}
+
 type isSurveyRequest_Subject interface {
 	isSurveyRequest_Subject()
 }
@@ -123,11 +133,17 @@ type SurveyRequest_Upload struct {
 	Upload *UploadProbe `protobuf:"bytes,4,opt,name=upload,proto3,oneof"`
 }
 
+type SurveyRequest_Checkpoints struct {
+	Checkpoints string `protobuf:"bytes,5,opt,name=checkpoints,proto3,oneof"` // the directory to list
+}
+
 func (*SurveyRequest_Input) isSurveyRequest_Subject() {}
 
 func (*SurveyRequest_Output) isSurveyRequest_Subject() {}
 
 func (*SurveyRequest_Upload) isSurveyRequest_Subject() {}
+
+func (*SurveyRequest_Checkpoints) isSurveyRequest_Subject() {}
 
 // InputProbe asks whether a node sees the very files that the client does.
 type InputProbe struct {
@@ -367,12 +383,13 @@ type NodeReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	Roles         []string               `protobuf:"bytes,2,rep,name=roles,proto3" json:"roles,omitempty"`
-	Addresses     []string               `protobuf:"bytes,3,rep,name=addresses,proto3" json:"addresses,omitempty"`             // its IP address as the surveying node sees it, and its bind address
-	Limit         int64                  `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`                    // of its uploads, in bytes
-	Has           bool                   `protobuf:"varint,5,opt,name=has,proto3" json:"has,omitempty"`                        // the input, the output or the upload
-	HasPath       bool                   `protobuf:"varint,6,opt,name=has_path,json=hasPath,proto3" json:"has_path,omitempty"` // it has files at the input's path, the same or others
-	Fault         *Fault                 `protobuf:"bytes,7,opt,name=fault,proto3" json:"fault,omitempty"`                     // why it cannot read the input, or has no room for the upload
-	Size          int64                  `protobuf:"varint,8,opt,name=size,proto3" json:"size,omitempty"`                      // of the upload that it has
+	Addresses     []string               `protobuf:"bytes,3,rep,name=addresses,proto3" json:"addresses,omitempty"`                                                                   // its IP address as the surveying node sees it, and its bind address
+	Limit         int64                  `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`                                                                          // of its uploads, in bytes
+	Has           bool                   `protobuf:"varint,5,opt,name=has,proto3" json:"has,omitempty"`                                                                              // the input, the output or the upload; for checkpoints, that it can hold them
+	HasPath       bool                   `protobuf:"varint,6,opt,name=has_path,json=hasPath,proto3" json:"has_path,omitempty"`                                                       // it has files at the input's path, the same or others
+	Fault         *Fault                 `protobuf:"bytes,7,opt,name=fault,proto3" json:"fault,omitempty"`                                                                           // why it cannot read the input, or has no room for the upload
+	Size          int64                  `protobuf:"varint,8,opt,name=size,proto3" json:"size,omitempty"`                                                                            // of the upload that it has
+	Files         map[string]*HeldFile   `protobuf:"bytes,9,rep,name=files,proto3" json:"files,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of the checkpoints, by their names in the directory
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -463,6 +480,66 @@ func (x *NodeReport) GetSize() int64 {
 	return 0
 }
 
+func (x *NodeReport) GetFiles() map[string]*HeldFile {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+// HeldFile is a node's copy of a file of a checkpoint.
+type HeldFile struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Size          int64                  `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"`
+	Stamp         int64                  `protobuf:"varint,2,opt,name=stamp,proto3" json:"stamp,omitempty"` // its modification time in seconds; of several copies, those with the highest one count
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HeldFile) Reset() {
+	*x = HeldFile{}
+	mi := &file_parley_v1_upload_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HeldFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HeldFile) ProtoMessage() {}
+
+func (x *HeldFile) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_upload_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HeldFile.ProtoReflect.Descriptor instead.
+func (*HeldFile) Descriptor() ([]byte, []int) {
+	return file_parley_v1_upload_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *HeldFile) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *HeldFile) GetStamp() int64 {
+	if x != nil {
+		return x.Stamp
+	}
+	return 0
+}
+
 type PutRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Header        *PutHeader             `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"` // in the first message
@@ -474,7 +551,7 @@ type PutRequest struct {
 
 func (x *PutRequest) Reset() {
 	*x = PutRequest{}
-	mi := &file_parley_v1_upload_proto_msgTypes[6]
+	mi := &file_parley_v1_upload_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -486,7 +563,7 @@ func (x *PutRequest) String() string {
 func (*PutRequest) ProtoMessage() {}
 
 func (x *PutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_upload_proto_msgTypes[6]
+	mi := &file_parley_v1_upload_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -499,7 +576,7 @@ func (x *PutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRequest.ProtoReflect.Descriptor instead.
 func (*PutRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_upload_proto_rawDescGZIP(), []int{6}
+	return file_parley_v1_upload_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PutRequest) GetHeader() *PutHeader {
@@ -528,15 +605,17 @@ type PutHeader struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Size          int64                  `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
 	Hash          string                 `protobuf:"bytes,3,opt,name=hash,proto3" json:"hash,omitempty"`
-	Holders       []string               `protobuf:"bytes,4,rep,name=holders,proto3" json:"holders,omitempty"`  // the nodes of the chain, those first that have a copy
-	Relayed       bool                   `protobuf:"varint,5,opt,name=relayed,proto3" json:"relayed,omitempty"` // a node has sent it, so the receiver must be the first holder
+	Holders       []string               `protobuf:"bytes,4,rep,name=holders,proto3" json:"holders,omitempty"`                          // the nodes of the chain, those first that have a copy
+	Relayed       bool                   `protobuf:"varint,5,opt,name=relayed,proto3" json:"relayed,omitempty"`                         // a node has sent it, so the receiver must be the first holder
+	Stamp         int64                  `protobuf:"varint,6,opt,name=stamp,proto3" json:"stamp,omitempty"`                             // as in HeldFile; 0 for an upload
+	FromServer    bool                   `protobuf:"varint,7,opt,name=from_server,json=fromServer,proto3" json:"from_server,omitempty"` // a server has written this file of a checkpoint, so --max-uploads does not apply
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutHeader) Reset() {
 	*x = PutHeader{}
-	mi := &file_parley_v1_upload_proto_msgTypes[7]
+	mi := &file_parley_v1_upload_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -548,7 +627,7 @@ func (x *PutHeader) String() string {
 func (*PutHeader) ProtoMessage() {}
 
 func (x *PutHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_upload_proto_msgTypes[7]
+	mi := &file_parley_v1_upload_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -561,7 +640,7 @@ func (x *PutHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutHeader.ProtoReflect.Descriptor instead.
 func (*PutHeader) Descriptor() ([]byte, []int) {
-	return file_parley_v1_upload_proto_rawDescGZIP(), []int{7}
+	return file_parley_v1_upload_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PutHeader) GetName() string {
@@ -599,6 +678,20 @@ func (x *PutHeader) GetRelayed() bool {
 	return false
 }
 
+func (x *PutHeader) GetStamp() int64 {
+	if x != nil {
+		return x.Stamp
+	}
+	return 0
+}
+
+func (x *PutHeader) GetFromServer() bool {
+	if x != nil {
+		return x.FromServer
+	}
+	return false
+}
+
 type PutReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Send          bool                   `protobuf:"varint,1,opt,name=send,proto3" json:"send,omitempty"` // in the first reply: the data is needed
@@ -608,7 +701,7 @@ type PutReply struct {
 
 func (x *PutReply) Reset() {
 	*x = PutReply{}
-	mi := &file_parley_v1_upload_proto_msgTypes[8]
+	mi := &file_parley_v1_upload_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -620,7 +713,7 @@ func (x *PutReply) String() string {
 func (*PutReply) ProtoMessage() {}
 
 func (x *PutReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_upload_proto_msgTypes[8]
+	mi := &file_parley_v1_upload_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -633,7 +726,7 @@ func (x *PutReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReply.ProtoReflect.Descriptor instead.
 func (*PutReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_upload_proto_rawDescGZIP(), []int{8}
+	return file_parley_v1_upload_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PutReply) GetSend() bool {
@@ -656,7 +749,7 @@ type ReadUploadRequest struct {
 
 func (x *ReadUploadRequest) Reset() {
 	*x = ReadUploadRequest{}
-	mi := &file_parley_v1_upload_proto_msgTypes[9]
+	mi := &file_parley_v1_upload_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -668,7 +761,7 @@ func (x *ReadUploadRequest) String() string {
 func (*ReadUploadRequest) ProtoMessage() {}
 
 func (x *ReadUploadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_upload_proto_msgTypes[9]
+	mi := &file_parley_v1_upload_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -681,7 +774,7 @@ func (x *ReadUploadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadUploadRequest.ProtoReflect.Descriptor instead.
 func (*ReadUploadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_upload_proto_rawDescGZIP(), []int{9}
+	return file_parley_v1_upload_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ReadUploadRequest) GetName() string {
@@ -728,7 +821,7 @@ type ReadUploadReply struct {
 
 func (x *ReadUploadReply) Reset() {
 	*x = ReadUploadReply{}
-	mi := &file_parley_v1_upload_proto_msgTypes[10]
+	mi := &file_parley_v1_upload_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -740,7 +833,7 @@ func (x *ReadUploadReply) String() string {
 func (*ReadUploadReply) ProtoMessage() {}
 
 func (x *ReadUploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_upload_proto_msgTypes[10]
+	mi := &file_parley_v1_upload_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -753,7 +846,7 @@ func (x *ReadUploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadUploadReply.ProtoReflect.Descriptor instead.
 func (*ReadUploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_upload_proto_rawDescGZIP(), []int{10}
+	return file_parley_v1_upload_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ReadUploadReply) GetData() []byte {
@@ -766,14 +859,14 @@ func (x *ReadUploadReply) GetData() []byte {
 type DiscardRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Local         bool                   `protobuf:"varint,1,opt,name=local,proto3" json:"local,omitempty"` // as in SurveyRequest
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`    // of an upload, or of a job's results
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`    // of an upload, of a job's results, or of a file or directory of checkpoints
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_parley_v1_upload_proto_msgTypes[11]
+	mi := &file_parley_v1_upload_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -785,7 +878,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_upload_proto_msgTypes[11]
+	mi := &file_parley_v1_upload_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -798,7 +891,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_upload_proto_rawDescGZIP(), []int{11}
+	return file_parley_v1_upload_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DiscardRequest) GetLocal() bool {
@@ -823,7 +916,7 @@ type DiscardReply struct {
 
 func (x *DiscardReply) Reset() {
 	*x = DiscardReply{}
-	mi := &file_parley_v1_upload_proto_msgTypes[12]
+	mi := &file_parley_v1_upload_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -835,7 +928,7 @@ func (x *DiscardReply) String() string {
 func (*DiscardReply) ProtoMessage() {}
 
 func (x *DiscardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_upload_proto_msgTypes[12]
+	mi := &file_parley_v1_upload_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -848,19 +941,20 @@ func (x *DiscardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardReply.ProtoReflect.Descriptor instead.
 func (*DiscardReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_upload_proto_rawDescGZIP(), []int{12}
+	return file_parley_v1_upload_proto_rawDescGZIP(), []int{13}
 }
 
 var File_parley_v1_upload_proto protoreflect.FileDescriptor
 
 const file_parley_v1_upload_proto_rawDesc = "" +
 	"\n" +
-	"\x16parley/v1/upload.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\"\xc3\x01\n" +
+	"\x16parley/v1/upload.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\"\xe7\x01\n" +
 	"\rSurveyRequest\x12\x14\n" +
 	"\x05local\x18\x01 \x01(\bR\x05local\x12-\n" +
 	"\x05input\x18\x02 \x01(\v2\x15.parley.v1.InputProbeH\x00R\x05input\x120\n" +
 	"\x06output\x18\x03 \x01(\v2\x16.parley.v1.OutputProbeH\x00R\x06output\x120\n" +
-	"\x06upload\x18\x04 \x01(\v2\x16.parley.v1.UploadProbeH\x00R\x06uploadB\t\n" +
+	"\x06upload\x18\x04 \x01(\v2\x16.parley.v1.UploadProbeH\x00R\x06upload\x12\"\n" +
+	"\vcheckpoints\x18\x05 \x01(\tH\x00R\vcheckpointsB\t\n" +
 	"\asubject\"n\n" +
 	"\n" +
 	"InputProbe\x12\x12\n" +
@@ -877,7 +971,7 @@ const file_parley_v1_upload_proto_rawDesc = "" +
 	"\x04size\x18\x02 \x01(\x03R\x04size\"X\n" +
 	"\vSurveyReply\x12+\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x15.parley.v1.NodeReportR\x05nodes\x12\x1c\n" +
-	"\tnamespace\x18\x02 \x01(\tR\tnamespace\"\xd3\x01\n" +
+	"\tnamespace\x18\x02 \x01(\tR\tnamespace\"\xda\x02\n" +
 	"\n" +
 	"NodeReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
@@ -887,18 +981,29 @@ const file_parley_v1_upload_proto_rawDesc = "" +
 	"\x03has\x18\x05 \x01(\bR\x03has\x12\x19\n" +
 	"\bhas_path\x18\x06 \x01(\bR\ahasPath\x12&\n" +
 	"\x05fault\x18\a \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x12\n" +
-	"\x04size\x18\b \x01(\x03R\x04size\"f\n" +
+	"\x04size\x18\b \x01(\x03R\x04size\x126\n" +
+	"\x05files\x18\t \x03(\v2 .parley.v1.NodeReport.FilesEntryR\x05files\x1aM\n" +
+	"\n" +
+	"FilesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
+	"\x05value\x18\x02 \x01(\v2\x13.parley.v1.HeldFileR\x05value:\x028\x01\"4\n" +
+	"\bHeldFile\x12\x12\n" +
+	"\x04size\x18\x01 \x01(\x03R\x04size\x12\x14\n" +
+	"\x05stamp\x18\x02 \x01(\x03R\x05stamp\"f\n" +
 	"\n" +
 	"PutRequest\x12,\n" +
 	"\x06header\x18\x01 \x01(\v2\x14.parley.v1.PutHeaderR\x06header\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x16\n" +
-	"\x06commit\x18\x03 \x01(\bR\x06commit\"{\n" +
+	"\x06commit\x18\x03 \x01(\bR\x06commit\"\xb2\x01\n" +
 	"\tPutHeader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x03R\x04size\x12\x12\n" +
 	"\x04hash\x18\x03 \x01(\tR\x04hash\x12\x18\n" +
 	"\aholders\x18\x04 \x03(\tR\aholders\x12\x18\n" +
-	"\arelayed\x18\x05 \x01(\bR\arelayed\"\x1e\n" +
+	"\arelayed\x18\x05 \x01(\bR\arelayed\x12\x14\n" +
+	"\x05stamp\x18\x06 \x01(\x03R\x05stamp\x12\x1f\n" +
+	"\vfrom_server\x18\a \x01(\bR\n" +
+	"fromServer\"\x1e\n" +
 	"\bPutReply\x12\x12\n" +
 	"\x04send\x18\x01 \x01(\bR\x04send\"\x89\x01\n" +
 	"\x11ReadUploadRequest\x12\x12\n" +
@@ -931,7 +1036,7 @@ func file_parley_v1_upload_proto_rawDescGZIP() []byte {
 	return file_parley_v1_upload_proto_rawDescData
 }
 
-var file_parley_v1_upload_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_parley_v1_upload_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_parley_v1_upload_proto_goTypes = []any{
 	(*SurveyRequest)(nil),     // 0: parley.v1.SurveyRequest
 	(*InputProbe)(nil),        // 1: parley.v1.InputProbe
@@ -939,35 +1044,39 @@ var file_parley_v1_upload_proto_goTypes = []any{
 	(*UploadProbe)(nil),       // 3: parley.v1.UploadProbe
 	(*SurveyReply)(nil),       // 4: parley.v1.SurveyReply
 	(*NodeReport)(nil),        // 5: parley.v1.NodeReport
-	(*PutRequest)(nil),        // 6: parley.v1.PutRequest
-	(*PutHeader)(nil),         // 7: parley.v1.PutHeader
-	(*PutReply)(nil),          // 8: parley.v1.PutReply
-	(*ReadUploadRequest)(nil), // 9: parley.v1.ReadUploadRequest
-	(*ReadUploadReply)(nil),   // 10: parley.v1.ReadUploadReply
-	(*DiscardRequest)(nil),    // 11: parley.v1.DiscardRequest
-	(*DiscardReply)(nil),      // 12: parley.v1.DiscardReply
-	(*Fault)(nil),             // 13: parley.v1.Fault
+	(*HeldFile)(nil),          // 6: parley.v1.HeldFile
+	(*PutRequest)(nil),        // 7: parley.v1.PutRequest
+	(*PutHeader)(nil),         // 8: parley.v1.PutHeader
+	(*PutReply)(nil),          // 9: parley.v1.PutReply
+	(*ReadUploadRequest)(nil), // 10: parley.v1.ReadUploadRequest
+	(*ReadUploadReply)(nil),   // 11: parley.v1.ReadUploadReply
+	(*DiscardRequest)(nil),    // 12: parley.v1.DiscardRequest
+	(*DiscardReply)(nil),      // 13: parley.v1.DiscardReply
+	nil,                       // 14: parley.v1.NodeReport.FilesEntry
+	(*Fault)(nil),             // 15: parley.v1.Fault
 }
 var file_parley_v1_upload_proto_depIdxs = []int32{
 	1,  // 0: parley.v1.SurveyRequest.input:type_name -> parley.v1.InputProbe
 	2,  // 1: parley.v1.SurveyRequest.output:type_name -> parley.v1.OutputProbe
 	3,  // 2: parley.v1.SurveyRequest.upload:type_name -> parley.v1.UploadProbe
 	5,  // 3: parley.v1.SurveyReply.nodes:type_name -> parley.v1.NodeReport
-	13, // 4: parley.v1.NodeReport.fault:type_name -> parley.v1.Fault
-	7,  // 5: parley.v1.PutRequest.header:type_name -> parley.v1.PutHeader
-	0,  // 6: parley.v1.Uploads.Survey:input_type -> parley.v1.SurveyRequest
-	6,  // 7: parley.v1.Uploads.Put:input_type -> parley.v1.PutRequest
-	9,  // 8: parley.v1.Uploads.Read:input_type -> parley.v1.ReadUploadRequest
-	11, // 9: parley.v1.Uploads.Discard:input_type -> parley.v1.DiscardRequest
-	4,  // 10: parley.v1.Uploads.Survey:output_type -> parley.v1.SurveyReply
-	8,  // 11: parley.v1.Uploads.Put:output_type -> parley.v1.PutReply
-	10, // 12: parley.v1.Uploads.Read:output_type -> parley.v1.ReadUploadReply
-	12, // 13: parley.v1.Uploads.Discard:output_type -> parley.v1.DiscardReply
-	10, // [10:14] is the sub-list for method output_type
-	6,  // [6:10] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	15, // 4: parley.v1.NodeReport.fault:type_name -> parley.v1.Fault
+	14, // 5: parley.v1.NodeReport.files:type_name -> parley.v1.NodeReport.FilesEntry
+	8,  // 6: parley.v1.PutRequest.header:type_name -> parley.v1.PutHeader
+	6,  // 7: parley.v1.NodeReport.FilesEntry.value:type_name -> parley.v1.HeldFile
+	0,  // 8: parley.v1.Uploads.Survey:input_type -> parley.v1.SurveyRequest
+	7,  // 9: parley.v1.Uploads.Put:input_type -> parley.v1.PutRequest
+	10, // 10: parley.v1.Uploads.Read:input_type -> parley.v1.ReadUploadRequest
+	12, // 11: parley.v1.Uploads.Discard:input_type -> parley.v1.DiscardRequest
+	4,  // 12: parley.v1.Uploads.Survey:output_type -> parley.v1.SurveyReply
+	9,  // 13: parley.v1.Uploads.Put:output_type -> parley.v1.PutReply
+	11, // 14: parley.v1.Uploads.Read:output_type -> parley.v1.ReadUploadReply
+	13, // 15: parley.v1.Uploads.Discard:output_type -> parley.v1.DiscardReply
+	12, // [12:16] is the sub-list for method output_type
+	8,  // [8:12] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_upload_proto_init() }
@@ -980,6 +1089,7 @@ func file_parley_v1_upload_proto_init() {
 		(*SurveyRequest_Input)(nil),
 		(*SurveyRequest_Output)(nil),
 		(*SurveyRequest_Upload)(nil),
+		(*SurveyRequest_Checkpoints)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -987,7 +1097,7 @@ func file_parley_v1_upload_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_upload_proto_rawDesc), len(file_parley_v1_upload_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

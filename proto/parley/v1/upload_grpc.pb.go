@@ -31,7 +31,8 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Uploads is served by all nodes. Only trainers store uploads; the others relay.
+// Uploads is served by all nodes. Only trainers store uploads; the others relay. It also carries the files of
+// checkpoints, whose names begin with "checkpoints/", and which servers store too.
 type UploadsClient interface {
 	// Survey asks the nodes which of a client's paths they see, and whether they have an upload or room for it.
 	Survey(ctx context.Context, in *SurveyRequest, opts ...grpc.CallOption) (*SurveyReply, error)
@@ -98,7 +99,8 @@ func (c *uploadsClient) Discard(ctx context.Context, in *DiscardRequest, opts ..
 // All implementations must embed UnimplementedUploadsServer
 // for forward compatibility.
 //
-// Uploads is served by all nodes. Only trainers store uploads; the others relay.
+// Uploads is served by all nodes. Only trainers store uploads; the others relay. It also carries the files of
+// checkpoints, whose names begin with "checkpoints/", and which servers store too.
 type UploadsServer interface {
 	// Survey asks the nodes which of a client's paths they see, and whether they have an upload or room for it.
 	Survey(context.Context, *SurveyRequest) (*SurveyReply, error)

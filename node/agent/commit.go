@@ -1,0 +1,63 @@
+package agent
+
+import (
+	"encoding/json"
+
+	"parley/internal/net/rpc"
+	"parley/internal/param"
+	"parley/internal/storage/checkpoint"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// commit completes a checkpoint, and prunes old ones.
+func (w *jobStorage) commit(m *parleyv1.Commit) {
+	w.group.Go(func() {
+		answer := &parleyv1.Committed{Job: string(w.id), Name: m.GetName()}
+		answer.Fault = rpc.Fault(w.complete(m, answer))
+		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Committed{Committed: answer}})
+	})
+}
+
+// complete writes a checkpoint's manifest, and prunes old checkpoints. Unless pruning fails, it lists the remaining ones
+// in answer.
+func (w *jobStorage) complete(m *parleyv1.Commit, answer *parleyv1.Committed) error {
+	store, err := w.opened()
+	if err != nil {
+		return err
+	}
+	manifest := &checkpoint.Manifest{}
+	if err := json.Unmarshal(m.GetManifest(), manifest); err != nil {
+		return param.Errorf(param.Invalid, "manifest of a checkpoint: %w", err)
+	}
+	if err := checkpoint.Commit(w.ctx, store, m.GetName().GetDir(), manifest); err != nil {
+		return err
+	}
+	held, protected := w.onNodes(), []string{m.GetName().GetDir()}
+	if held != nil {
+		w.pruning.Lock()
+		defer w.pruning.Unlock()
+		protected = append(protected, held.Pinned(w.ctx))
+	}
+	left, err := checkpoint.Prune(w.ctx, store, w.id, int(m.GetKeep()), protected...)
+	if err != nil {
+		w.agent.config.Logger.Warn("cannot remove old checkpoints", "job", w.id, "error", err)
+	}
+	for _, e := range left {
+		answer.Kept = append(answer.Kept, e.Dir)
+	}
+	if held != nil { // an incremental part may be based on one whose holder was lost
+		answer.Unreplicated = rpc.Fault(held.Repair(w.ctx, left)).GetMessage()
+	}
+	return nil
+}
+
+// repair restores the second copies of checkpoints that the nodes hold. A job that has just read one has usually lost a
+// holder, or got a single copy from its client. Errors are left to the next commit, which tries again.
+func (w *jobStorage) repair() {
+	if held := w.onNodes(); held != nil {
+		w.pruning.Lock()
+		defer w.pruning.Unlock()
+		complete, _, _ := checkpoint.Complete(w.ctx, held)
+		_ = held.Repair(w.ctx, complete)
+	}
+}
