@@ -32,6 +32,7 @@ const (
 type clusterOptions struct {
 	cluster string // an address, schedulerCluster or the value of hosts; empty for this process
 	hosts   string
+	ports   string
 	within  time.Duration  // how long to wait for the cluster; 0 for the default
 	single  bool           // hosts has only one host
 	own     launch.Cluster // nil unless the cluster is started for this command
@@ -58,6 +59,9 @@ func (o *clusterOptions) addFlags(c *cobra.Command, does string) {
 		schedulerCluster+" for the processes that a scheduler starts with this command")
 	c.Flags().StringVar(&o.hosts, "hosts", "", does+" on a cluster that ssh starts on these `hosts`: host1,user@host2, or @FILE with one on each line")
 	completeFlag(c, "hosts", cobra.NoFileCompletions)
+	c.Flags().StringVar(&o.ports, "ports", "", "with --hosts or "+schedulerCluster+
+		": listen only on the ports `FIRST-LAST`, such as 7700-7709 (default: $"+launch.PortsVariable+", or any)")
+	completeFlag(c, "ports", cobra.NoFileCompletions)
 	c.Flags().DurationVar(&o.within, "connect-within", 0,
 		"how long to wait for the cluster, such as 5m (default: a few seconds; 20s with --hosts; 5m with "+schedulerCluster+")")
 }
@@ -71,6 +75,9 @@ func (o *clusterOptions) wrap(c *cobra.Command, data *dataOptions, output func(c
 		if err := o.check(c); err != nil {
 			return exit(exitUsage, err)
 		}
+		if data != nil && o.hosts+o.cluster == "" {
+			warnOfOtherRanks()
+		}
 		if dryRun, _ := c.Flags().GetBool("dry-run"); dryRun && o.cluster == schedulerCluster {
 			o.cluster = "" // a dry run needs no other ranks
 		}
@@ -78,6 +85,10 @@ func (o *clusterOptions) wrap(c *cobra.Command, data *dataOptions, output func(c
 			return run(c, args)
 		}
 		settings := launch.Settings{Within: o.within, CacheLimit: defaultCacheLimit, Network: os.Getenv(launch.NetworkVariable)}
+		settings.Program = os.Getenv(launch.ProgramVariable)
+		if settings.Ports, err = launch.ParsePorts(cmp.Or(o.ports, os.Getenv(launch.PortsVariable))); err != nil {
+			return usageErrorf("--ports or $%s: %w", launch.PortsVariable, err)
+		}
 		settings.Chaos, _ = c.Flags().GetStringArray("chaos") // only parley train has it
 		if data != nil {
 			if err := data.check(); err != nil {
@@ -119,6 +130,8 @@ func (o *clusterOptions) check(c *cobra.Command) error {
 		return errors.New("--hosts is empty: give the hosts as in host1,user@host2")
 	case o.hosts != "" && o.cluster != "":
 		return errors.New("--hosts starts a cluster of its own: omit --cluster")
+	case o.ports != "" && !own:
+		return errors.New("--ports requires --hosts or --cluster " + schedulerCluster)
 	case o.within < 0:
 		return fmt.Errorf("--connect-within %v is negative: give a duration such as 5m", o.within)
 	case o.within != 0 && o.hosts+o.cluster == "":
@@ -140,7 +153,7 @@ func (o *clusterOptions) useHosts(s launch.Settings, lose func(error)) error {
 			list = "@" + full
 		}
 	}
-	hosts, err := launch.ParseHosts(list)
+	hosts, err := launch.ParseHosts(list, printWarning)
 	if err != nil {
 		return err
 	}
@@ -149,12 +162,25 @@ func (o *clusterOptions) useHosts(s launch.Settings, lose func(error)) error {
 	return nil
 }
 
+// warnOfOtherRanks warns if a scheduler has started a command several times that does not form a cluster. It is no
+// error, since a script may give each task a job of its own.
+func warnOfOtherRanks() {
+	if rank, err := launch.RankOf(os.Getenv); err == nil && rank.Size > 1 && rank.Number == 0 {
+		warnf("this is one of %d tasks, and each trains alone: add --cluster %s to train one job on all of them",
+			rank.Size, schedulerCluster)
+	}
+}
+
 // useRanks sets up the cluster on rank 0. On any other rank it works until rank 0 has ended, and returns its result.
 func (o *clusterOptions) useRanks(ctx context.Context, s launch.Settings, output func() (string, error)) error {
 	const shortSecret = 16
 	rank, err := launch.RankOf(os.Getenv)
 	if err != nil {
 		return err
+	}
+	// The shell of salloc or srun --pty is a step with one task, whatever the size of the job.
+	if nodes := os.Getenv("SLURM_JOB_NUM_NODES"); rank.Size == 1 && nodes != "" && nodes != "1" {
+		warnf("this command uses only one of the %s nodes of its Slurm job: start it with srun to use all", nodes)
 	}
 	secret := launch.Secret{Text: strings.TrimSpace(os.Getenv(launch.SecretVariable))}
 	os.Unsetenv(launch.SecretVariable) // exec: commands of jobs must not inherit it
@@ -238,8 +264,12 @@ func memberProcess() launch.Process {
 // memberCommand is the process that --hosts starts on each host. Its protocol is private to package launch.
 func memberCommand() *cobra.Command {
 	c := &cobra.Command{Use: launch.HostCommand, Short: "Run a node for the --hosts of another machine", Hidden: true}
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		return launch.ServeHost(untilHangup(c.Context()), os.Stdin, os.Stdout, memberProcess())
+	c.Args = cobra.MaximumNArgs(1)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			return launch.Attach(args[0])
+		}
+		return launch.ServeHost(untilHangup(c.Context()), memberProcess())
 	}
 	return c
 }

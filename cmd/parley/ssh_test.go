@@ -231,13 +231,16 @@ func TestSSH(t *testing.T) {
 	})
 
 	run("a silent connection", func(t *testing.T, h *sshHosts) {
-		b := h.start(newThrottle(t).flags(append(slowJob, "--hosts", "host1,host2")...)...)
+		th := newThrottle(t)
+		h.ok(append(slowJob, "output=alone")...)
+		b := h.start(th.flags(append(slowJob, "--hosts", "host1,host2")...)...)
 		says(t, b, "epoch ")
 		for _, pid := range processes("cmdline", h.dir+"/config") {
 			syscall.Kill(pid, syscall.SIGSTOP)
 		}
-		eventually(t, time.Minute, "the hosts clean up by themselves", h.clean)
-		h.ends(b, exitUnreachable, "the connection to host1 has ended")
+		th.release() // the job ends while the command is cut off
+		h.ends(b, exitDone, "reconnected to host1")
+		h.sameModel("out", "alone")
 		if left := processes("cmdline", h.dir+"/config"); len(left) > 0 {
 			t.Errorf("ssh is still running: %v", left)
 		}

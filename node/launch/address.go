@@ -4,7 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"strings"
+	"slices"
 
 	"parley/internal/net/rpc"
 	"parley/internal/param"
@@ -14,37 +14,77 @@ import (
 // NetworkVariable is the environment variable that gives Settings.Network.
 const NetworkVariable = "PARLEY_NETWORK"
 
-// ownAddress returns the IP address at which other members reach this one: its address in the subnet of the settings,
-// or else the one from which it reaches the host of another member.
-func ownAddress(ctx context.Context, s Settings, other string) (string, error) {
-	if s.Network != "" {
-		subnet, err := netip.ParsePrefix(s.Network)
-		if err != nil {
-			return "", param.Errorf(param.Invalid, "%s=%s is not a subnet such as 10.0.0.0/8", NetworkVariable, s.Network)
+const networkAdvice = "The machines must reach each other: open a range of ports in their firewalls and give it to " +
+	"--ports, or name the subnet to use in " + NetworkVariable
+
+// ownAddresses returns the IP addresses at which other members may reach this machine, the likeliest first.
+func ownAddresses(s Settings, preferred string) ([]string, error) {
+	var all []netip.Addr
+	devices, _ := net.Interfaces() // on error there are none
+	for _, device := range devices {
+		addresses, _ := device.Addrs()
+		for _, a := range addresses {
+			if subnet, err := netip.ParsePrefix(a.String()); err == nil && device.Flags&net.FlagUp != 0 {
+				all = append(all, subnet.Addr())
+			}
 		}
-		if address := findAddress(subnet.Contains); address != "" {
-			return address, nil
-		}
-		return "", param.Errorf(param.Invalid, "this machine has no address in %s=%s", NetworkVariable, s.Network)
 	}
-	address, err := node.AddressToward(ctx, other)
-	// Debian resolves a machine's own name to a loopback address, which other machines cannot reach.
-	if outer := outerAddress(); err == nil && rpc.IsLoopback(address) && !rpc.IsLoopback(other) && outer != "" {
-		return outer, nil
-	}
-	return address, err
+	return rankAddresses(all, s.Network, preferred)
 }
 
-// outerAddress returns an address of this machine that is not loopback, or "" if it has none.
-func outerAddress() string { return findAddress(netip.Addr.IsGlobalUnicast) }
-
-func findAddress(wanted func(netip.Addr) bool) string {
-	all, _ := net.InterfaceAddrs() // on error there are none
+// rankAddresses returns those of a machine's addresses that are in a subnet, or else those that have a meaning on other
+// machines. The preferred one comes first, and IPv4 before IPv6. A machine without a network gets loopback.
+func rankAddresses(all []netip.Addr, network, preferred string) (ranked []string, err error) {
+	best, _ := netip.ParseAddr(preferred)
+	// A link-local IPv6 address needs a zone, which differs from machine to machine.
+	usable := func(a netip.Addr) bool { return a.IsGlobalUnicast() || a == best && (a.Is4() || a.IsLoopback()) }
+	if network != "" {
+		subnet, err := netip.ParsePrefix(network)
+		if err != nil {
+			return nil, param.Errorf(param.Invalid, "%s=%s is not a subnet such as 10.0.0.0/8", NetworkVariable, network)
+		}
+		usable = subnet.Contains
+	}
+	slices.SortStableFunc(all, func(a, b netip.Addr) int { return a.BitLen() - b.BitLen() })
+	if slices.Contains(all, best) || best.IsLoopback() {
+		all = slices.Insert(all, 0, best)
+	}
 	for _, a := range all {
-		text, _, _ := strings.Cut(a.String(), "/")
-		if ip, err := netip.ParseAddr(text); err == nil && wanted(ip) {
-			return text
+		if usable(a) && !slices.Contains(ranked, a.String()) {
+			ranked = append(ranked, a.String())
 		}
 	}
-	return ""
+	switch {
+	case ranked != nil:
+		return ranked, nil
+	case network != "":
+		return nil, param.Errorf(param.Invalid, "this machine has no address in %s=%s", NetworkVariable, network)
+	}
+	return []string{"127.0.0.1"}, nil
+}
+
+// addressToward returns the IP address that this machine uses in the cluster whose first member is at an address.
+func addressToward(ctx context.Context, s Settings, first string) (string, error) {
+	host, _, _ := net.SplitHostPort(first)
+	// Without a route any address will do: the attempt to reach the first member then fails, and says why.
+	routed, _ := node.AddressToward(ctx, host)
+	addresses, err := ownAddresses(s, routed)
+	if err != nil {
+		return "", err
+	}
+	return addresses[0], nil
+}
+
+// reach checks that a member of this launch answers at an address. Being able to connect is not enough, since many
+// machines have the same private address, such as that of Docker's bridge.
+func reach(ctx context.Context, network rpc.TCP, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_, err = network.Security.Client(ctx, conn)
+	return err
 }

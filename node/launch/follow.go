@@ -2,7 +2,6 @@ package launch
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,11 +12,12 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/process/clock"
+	"parley/node"
 	parleyv1 "parley/proto/parley/v1"
 )
 
 const (
-	// dialTimeout bounds one attempt to reach rank 0.
+	// dialTimeout bounds one attempt to reach another member.
 	dialTimeout = 3 * time.Second
 	// sharingDelay is how long a shared file system may take to show the secret that rank 0 has written.
 	sharingDelay = 10 * time.Second
@@ -33,8 +33,24 @@ func Follow(ctx context.Context, r Rank, secret Secret, p Process, s Settings) (
 		return end, err
 	}
 	f := &follower{rank: r, secret: secret, process: p, settings: s}
+	f.first = withPorts(r.Host, r.ports(s.Ports))[0]
 	defer f.close()
-	if err := retry(ctx, r, p, s.Within, func() error { return f.join(ctx) }); err != nil {
+	f.addHosts(r.Host)
+	if secret.Text != "" && r.step != "" { // otherwise rank 0's addresses come with the secret
+		f.addHosts(slurmAddress(ctx, r.Host))
+	}
+	err = await(ctx, s.Within, p.Warn, func() error {
+		switch err := f.join(ctx); {
+		case err == nil:
+			return nil
+		case param.KindOf(err) == param.Invalid:
+			return fmt.Errorf("%v: %w", r, err)
+		default:
+			clock.Sleep(ctx, retryInterval)
+			return fmt.Errorf("%v did not reach rank 0 at %s: %w", r, f.first, err)
+		}
+	})
+	if err != nil {
 		return end, err
 	}
 	f.member.start()
@@ -58,7 +74,7 @@ func Follow(ctx context.Context, r Rank, secret Secret, p Process, s Settings) (
 		}
 	}
 	if broken != nil {
-		return end, unreachable("%v has lost rank 0 at %s: start all ranks again to continue from the last checkpoint", r, r.first())
+		return end, unreachable("%v has lost rank 0 at %s: start all ranks again to continue from the last checkpoint", r, f.first)
 	}
 	return Ending{int(reply.GetExitCode()), reply.GetError()}, nil
 }
@@ -70,6 +86,10 @@ type follower struct {
 	process  Process
 	settings Settings
 
+	hosts    []string // where rank 0 may be
+	first    string   // the address of rank 0; a guess until there is a member
+	text     string   // the secret from which ca is derived
+	ca       *pki.Authority
 	answered time.Time // when rank 0 first accepted a connection
 	member   *member
 	conn     rpc.Conn
@@ -84,7 +104,7 @@ func (f *follower) join(ctx context.Context) (err error) {
 		}
 	}
 	if f.conn == nil {
-		if f.conn, err = f.member.network.Dial(f.rank.first(), rpc.Control); err != nil {
+		if f.conn, err = f.member.network.Dial(f.first, rpc.Control); err != nil {
 			return err
 		}
 	}
@@ -99,42 +119,19 @@ func (f *follower) join(ctx context.Context) (err error) {
 
 // createMember creates the member, once rank 0 listens and has proved that it has the same secret.
 func (f *follower) createMember(ctx context.Context) error {
-	r := f.rank
-	dialing, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	conn, err := new(net.Dialer).DialContext(dialing, "tcp", r.first())
+	if err := f.readSecret(); err != nil {
+		return err
+	}
+	admin, err := f.ca.Admin(ctx)
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
-	if f.answered.IsZero() {
-		f.answered = time.Now()
-	}
-	text, err := f.secret.read(r)
-	if errors.Is(err, fs.ErrNotExist) && time.Since(f.answered) > min(sharingDelay, f.settings.Within/2) {
-		return param.Errorf(param.Invalid, "it has no secret, because it does not see the one that rank 0 writes into %s: use an output that all ranks share, or %s", f.secret.Dir, secretAdvice)
-	}
+	first, err := f.locate(ctx, node.Secure(admin))
 	if err != nil {
 		return err
 	}
-	ca, err := pki.Derive(text, r.cluster())
-	if err != nil {
-		return err
-	}
-	admin, err := ca.Admin(ctx)
-	if err != nil {
-		return err
-	}
-	if _, err := admin.Client(dialing, conn); errors.As(err, new(x509.UnknownAuthorityError)) {
-		return param.Errorf(param.Invalid, "the process at %s has another secret, or belongs to another job: %s, and each job its own MASTER_PORT", r.first(), secretAdvice)
-	} else if err != nil {
-		return err
-	}
-	at := place{name: r.name(), first: r.first()}
-	if at.address, err = ownAddress(ctx, f.settings, r.Host); err != nil {
-		return err
-	}
-	if f.member, err = newMember(ctx, f.process, f.settings, ca, at); err != nil {
+	f.first = first
+	if f.member, err = newMember(ctx, f.process, f.settings, f.ca, place{name: f.rank.name(), first: first}); err != nil {
 		return err
 	}
 	if err := f.member.CheckSeeds(ctx); err != nil {
@@ -152,27 +149,28 @@ func (f *follower) close() {
 	}
 }
 
-// retry repeats a rank's attempt to reach rank 0 until it succeeds, its error is Invalid, or the time is over.
-func retry(ctx context.Context, r Rank, p Process, within time.Duration, attempt func() error) error {
-	for began, warned := time.Now(), false; ; {
-		err := attempt()
-		switch waited := time.Since(began); {
-		case err == nil:
-			return nil
-		case param.KindOf(err) == param.Invalid:
-			return fmt.Errorf("%v: %w", r, err)
-		case waited >= within:
-			return unreachable("%v did not reach rank 0 at %s within %v: %w", r, r.first(), within, err)
-		case waited > patience && !warned:
-			warned = true
-			awaited := "rank 0 at " + r.first()
-			if r.Number == 0 {
-				awaited = "its name " + r.Host + " to resolve"
-			}
-			p.Warn(fmt.Sprintf("%v waits up to %v for %s: %v", r, within, awaited, err))
-		}
-		if !clock.Sleep(ctx, retryInterval) {
-			return ctx.Err()
+// readSecret derives the CA, and learns the addresses that rank 0 has written beside the secret.
+func (f *follower) readSecret() error {
+	text, addresses, err := f.secret.read(f.rank)
+	// In a range of ports, whatever listens may be another launch.
+	if errors.Is(err, fs.ErrNotExist) && f.answered.IsZero() && len(f.rank.ports(f.settings.Ports)) == 1 {
+		if conn, err := net.DialTimeout("tcp", f.first, dialTimeout); err == nil {
+			conn.Close()
+			f.answered = time.Now()
 		}
 	}
+	if errors.Is(err, fs.ErrNotExist) {
+		kind := param.Retryable
+		if !f.answered.IsZero() && time.Since(f.answered) > min(sharingDelay, f.settings.Within/2) {
+			kind = param.Invalid
+		}
+		return param.Errorf(kind, "it has no secret, because it does not see the one that rank 0 writes into %s: "+
+			"if rank 0 runs, use an output that all ranks share, or %s", f.secret.Dir, secretAdvice)
+	}
+	f.addHosts(addresses...)
+	if err == nil && text != f.text {
+		f.text = text
+		f.ca, err = pki.Derive(text, f.rank.cluster())
+	}
+	return err
 }

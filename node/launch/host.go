@@ -1,165 +1,199 @@
 package launch
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/yamux"
+	"golang.org/x/sys/unix"
 
 	"parley/internal/net/pki"
-	"parley/internal/net/rpc"
-)
-
-// The command and a host exchange these messages in this order, as JSON on the first stream of their session. Each
-// further stream is a connection to the host's node.
-type (
-	// hostGreeting says where a host is.
-	hostGreeting struct {
-		Hostname string
-		Reached  string // the IP address at which ssh has reached it
-		Outer    string // an IP address of its own that is not loopback, if it has one
-	}
-	// hostOrder tells a host to start its member.
-	hostOrder struct {
-		Settings
-		Name, Secret string
-		First        string // the address of the first member; empty for that member itself
-		Toward       string // another member's host, which tells the network to use
-	}
-	// hostReport says that the member runs.
-	hostReport struct{ Node, Address string }
 )
 
 const (
-	// Each side of a session gives up if a ping takes pingTimeout. A ping waits behind at most streamWindow bytes of an
-	// upload, which take that long on a link of 1 Mbit/s.
-	pingInterval, pingTimeout = 2 * time.Second, 18 * time.Second
-	streamWindow              = 2 << 20
+	// hangupDelay is how long sshd may take to close all its pipes when it loses its connection.
+	hangupDelay = 300 * time.Millisecond
+	// killedTimeout is how long a host waits after the command was killed. The death of an ssh that uses a ControlMaster
+	// looks the same, and a new one needs no login.
+	killedTimeout = 2 * time.Second
 	// finalCheckpointTimeout bounds the wait for a checkpoint after the command has vanished.
 	finalCheckpointTimeout = 10 * time.Second
 )
 
-func sessionConfig() *yamux.Config {
-	c := yamux.DefaultConfig()
-	c.KeepAliveInterval, c.ConnectionWriteTimeout, c.MaxStreamWindowSize, c.LogOutput = pingInterval, pingTimeout, streamWindow, io.Discard
-	return c
+// These are variables so that tests can shorten them.
+var (
+	// outageTimeout is how long both ends of a link that has fallen silent wait for a new one.
+	outageTimeout = 10 * time.Minute
+	// closedTimeout is how long a host waits if its connection was closed while it worked. Either ssh alone was killed,
+	// and the command is back in a moment, or both were, as when a container is removed.
+	closedTimeout = 10 * time.Second
+)
+
+// These are the reasons for a host to end that are no failures.
+var errDone, errAbandoned = errors.New("the command is done"), errors.New("the command has vanished")
+
+// hostServer is a host's side of a launch.
+type hostServer struct {
+	process  Process
+	life     context.Context
+	end      context.CancelCauseFunc
+	lingers  atomic.Bool          // the command can attach a new link
+	link     atomic.Pointer[link] // an earlier one ends when its ping is not answered
+	member   atomic.Pointer[member]
+	starting sync.Mutex // held while member is replaced
 }
 
-// ServeHost runs a member for the command at the other end of input and output, until that hangs up or falls silent.
-// If ctx ends first, the member hands its work to the others.
-func ServeHost(ctx context.Context, input io.Reader, output io.WriteCloser, p Process) error {
-	fmt.Fprintln(output, marker+"ready")
-	// The session is never closed here, because that would wait for a read of input, which nothing can interrupt.
-	session, err := yamux.Server(struct {
-		io.Reader
-		io.WriteCloser
-	}{input, output}, sessionConfig())
-	if err != nil {
-		return err
-	}
-	control, err := session.AcceptStreamWithContext(ctx)
-	if err != nil {
-		return err
-	}
-	greeting := hostGreeting{Reached: "127.0.0.1", Outer: outerAddress()}
-	greeting.Hostname, _ = os.Hostname()
-	if fields := strings.Fields(os.Getenv("SSH_CONNECTION")); len(fields) == 4 { // the client's address and port, then the server's
-		greeting.Reached = fields[2]
-	}
-	m, err := startOnOrder(ctx, control, greeting, p)
-	if err != nil {
-		return err
+// ServeHost runs a member for the command at the other end of the standard input and output, until that ends or stays
+// away. If ctx ends first, the member hands its work to the others. The process must exit afterwards, since reads of
+// its input cannot be interrupted.
+func ServeHost(ctx context.Context, p Process) error {
+	h := &hostServer{process: p}
+	h.life, h.end = context.WithCancelCause(ctx)
+	go h.serve(os.Stdin, os.Stdout, unix.Stderr)
+	<-h.life.Done()
+	h.starting.Lock()
+	defer h.starting.Unlock()
+	m := h.member.Load()
+	if m == nil {
+		return nil
 	}
 	defer m.close()
-	go forwardStreams(session, m.Address())
-	// The command closes the first stream when it is done, so a session that ends before that was lost.
-	done := make(chan struct{})
-	go func() {
-		_, _ = io.Copy(io.Discard, control)
-		close(done)
-	}()
-	select {
-	case <-m.stopped:
-		return m.err
-	case <-ctx.Done():
+	switch cause := context.Cause(h.life); {
+	case ctx.Err() != nil:
 		m.Drain(context.WithoutCancel(ctx))
-	case <-done:
-	case <-session.CloseChan():
-	}
-	if session.IsClosed() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalCheckpointTimeout)
+	case cause == errAbandoned:
+		ctx, cancel := context.WithTimeout(ctx, finalCheckpointTimeout)
 		defer cancel()
 		m.Drain(ctx)
+	case cause != errDone:
+		return cause
 	}
 	return nil
 }
 
-// startOnOrder exchanges the messages of a session's first stream, and returns the running member.
-func startOnOrder(ctx context.Context, control *yamux.Stream, greeting hostGreeting, p Process) (*member, error) {
-	var order hostOrder
-	received := make(chan error, 1)
-	go func() {
-		received <- cmp.Or(json.NewEncoder(control).Encode(greeting), json.NewDecoder(control).Decode(&order))
-	}()
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-control.Session().CloseChan():
-		return nil, io.ErrUnexpectedEOF
-	case err := <-received:
-		if err != nil {
-			return nil, err
+// serve answers the requests of one link until that ends. It has the host end too, unless another link comes in time.
+func (h *hostServer) serve(input io.Reader, output io.WriteCloser, stderr int) {
+	fmt.Fprintln(output, marker+"ready")
+	l := newLink(yamux.Server, input, output, h.lingers.Load())
+	l.serve(func(r request, rest io.Reader, stream io.Writer) {
+		// A login that the command has given up may still arrive, so a link counts only once the command has chosen it.
+		if r.Action == lingerAction || r.Action == switchAction {
+			h.link.Store(l)
+			_ = unix.Dup2(stderr, unix.Stderr) // on error, messages are lost and the host ends later
 		}
+		h.handle(r, rest, stream)
+	})
+	if !h.lingers.Load() {
+		h.end(errDone)
+		return
 	}
-	ca, err := pki.Derive(order.Secret, "")
-	if err != nil {
-		return nil, err
-	}
-	at := place{name: order.Name, first: order.First}
-	if at.address, err = ownAddress(ctx, order.Settings, order.Toward); err != nil {
-		return nil, fmt.Errorf("no route to the other hosts: %w", err)
-	}
-	// The second attempt keeps a moment of overload or packet loss from failing the launch.
-	if order.First != "" && (rpc.TCP{}).Vanished(order.First) && (rpc.TCP{}).Vanished(order.First) {
-		return nil, fmt.Errorf("it does not reach the first host at %s. %s", order.First, networkAdvice)
-	}
-	m, err := newMember(ctx, p, order.Settings, ca, at)
-	if err != nil {
-		return nil, err
-	}
-	m.start()
-	// If this write fails, the session has ended, which the caller notices.
-	_ = json.NewEncoder(control).Encode(hostReport{string(m.Name()), m.Address()})
-	return m, nil
+	time.AfterFunc(patienceAfter(l), func() {
+		if h.link.Load() == l {
+			h.end(errAbandoned)
+		}
+	})
 }
 
-const networkAdvice = "The hosts must reach each other on all ports: open their firewalls, or name the subnet to use in " + NetworkVariable
-
-// forwardStreams connects each new stream of a session to an address.
-func forwardStreams(session *yamux.Session, address string) {
-	for {
-		stream, err := session.Accept()
-		if err != nil {
-			return
-		}
-		go func() {
-			defer stream.Close()
-			conn, err := net.DialTimeout("tcp", address, dialTimeout)
-			if err != nil {
-				return
-			}
-			go func() {
-				defer conn.Close()
-				_, _ = io.Copy(conn, stream)
-			}()
-			_, _ = io.Copy(stream, conn)
-		}()
+// patienceAfter returns how long to wait for the command after a link has ended.
+//
+// The input ends both when the command is killed and when sshd gives up its connection. But ssh outlives the command,
+// so only in the first case can the standard error still be written to.
+func patienceAfter(l *link) time.Duration {
+	time.Sleep(hangupDelay)
+	unsteady, hungUp := l.state()
+	if !hungUp {
+		return outageTimeout
 	}
+	_, err := fmt.Fprintln(os.Stderr)
+	switch {
+	case err == nil:
+		return killedTimeout
+	case unsteady:
+		return outageTimeout
+	}
+	return closedTimeout
+}
+
+func (h *hostServer) handle(r request, rest io.Reader, stream io.Writer) {
+	var answer reply
+	var err error
+	switch m := h.member.Load(); {
+	case r.Action == offerAction:
+		answer.Addresses, err = ownAddresses(r.Settings, reachedAt())
+	case r.Action == startAction:
+		answer, err = h.start(r)
+	case r.Action == endAction:
+		defer h.end(errDone)
+	case m == nil:
+		err = errors.New("no node runs")
+	case r.Action == reachAction:
+		err = reach(context.Background(), m.network, r.Address)
+	case r.Action == lingerAction:
+		answer.Script, err = h.linger(m)
+	case r.Action == tunnelAction:
+		forward(rest, stream, m.Address())
+		return
+	}
+	if err != nil {
+		answer.Error = err.Error()
+	}
+	_ = json.NewEncoder(stream).Encode(answer) // if this fails, the link has ended
+}
+
+// reachedAt returns the IP address at which ssh has reached this host.
+func reachedAt() string {
+	fields := strings.Fields(os.Getenv("SSH_CONNECTION")) // the client's address and port, then the server's
+	if len(fields) != 4 {
+		return "127.0.0.1"
+	}
+	return fields[2]
+}
+
+// start starts a member, in place of an earlier one.
+func (h *hostServer) start(r request) (reply, error) {
+	h.starting.Lock()
+	defer h.starting.Unlock()
+	if earlier := h.member.Swap(nil); earlier != nil {
+		earlier.close()
+	}
+	at := place{name: r.Name, address: r.Address, first: r.First}
+	ca, err := pki.Derive(r.Secret, "")
+	if err != nil {
+		return reply{}, err
+	}
+	m, err := newMember(h.life, h.process, r.Settings, ca, at)
+	if err != nil {
+		return reply{}, err
+	}
+	m.start()
+	h.member.Store(m)
+	go func() {
+		<-m.stopped
+		if h.member.Load() == m {
+			h.end(m.err)
+		}
+	}()
+	return reply{Node: string(m.Name()), Address: m.Address()}, nil
+}
+
+// forward connects a stream to an address, until either closes.
+func forward(from io.Reader, to io.Writer, address string) {
+	conn, err := net.DialTimeout("tcp", address, dialTimeout)
+	if err != nil {
+		return
+	}
+	go func() {
+		defer conn.Close()
+		_, _ = io.Copy(conn, from)
+	}()
+	_, _ = io.Copy(to, conn)
 }

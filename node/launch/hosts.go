@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,7 +17,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"parley/internal/net/pki"
-	"parley/internal/net/rpc"
 	"parley/internal/report/display"
 	"parley/node/client"
 )
@@ -30,24 +30,30 @@ type hostCluster struct {
 	settings Settings
 	lost     func(error)
 	hosts    []*host
-	closing  atomic.Bool
+
+	open, life  context.Context // open ends when Close is called, and life when that waits no longer
+	close, end  context.CancelFunc
+	maintained  bool // each host has a goroutine in maintainers
+	maintainers sync.WaitGroup
+	impatient   atomic.Bool // the command was interrupted, and does not wait for the end of an outage
 }
 
 // host is the command's connection to one member.
 type host struct {
-	name     string
-	shell    *shell
-	session  *yamux.Session
-	control  net.Conn
-	messages *json.Decoder // from control
-	hostGreeting
-	hostReport
+	name          string
+	shell         *shell
+	link          atomic.Pointer[link]
+	node, address string      // of its member
+	script        string      // attaches a new link
+	gone          atomic.Bool // its member has ended or was given up
 }
 
 // Hosts returns a cluster of hosts from ParseHosts, which Connect starts. lost is called if the first host is lost, since
 // no job continues without it.
 func Hosts(names []string, p Process, s Settings, lost func(error)) Cluster {
 	c := &hostCluster{process: p, settings: s, lost: lost}
+	c.open, c.close = context.WithCancel(context.Background())
+	c.life, c.end = context.WithCancel(context.Background())
 	for _, name := range names {
 		c.hosts = append(c.hosts, &host{name: name})
 	}
@@ -64,38 +70,53 @@ func (c *hostCluster) Connect(ctx context.Context) (*client.Client, error) {
 	if err := each(ctx, c.hosts, func(ctx context.Context, h *host) error { return c.greet(ctx, h, program) }); err != nil {
 		return nil, err
 	}
-	first, order := c.hosts[0], hostOrder{Settings: c.settings, Secret: rand.Text(), Toward: c.meetingPoint()}
-	derive := sync.OnceValues(func() (*pki.Authority, error) { return pki.Derive(order.Secret, "") })
-	go derive() // while the hosts do the same
-	if err := c.start(ctx, first, order); err != nil {
-		return nil, err
-	}
-	others := order
-	others.First = first.Address
-	others.Toward, _, _ = net.SplitHostPort(first.Address)
-	if err := each(ctx, c.hosts[1:], func(ctx context.Context, h *host) error { return c.start(ctx, h, others) }); err != nil {
-		return nil, err
-	}
-	ca, err := derive()
+	ca, err := c.startMembers(ctx)
 	if err != nil {
 		return nil, err
 	}
+	err = each(ctx, c.hosts, func(ctx context.Context, h *host) error {
+		answer, err := c.ask(ctx, h, "prepare for reconnecting", request{Action: lingerAction})
+		h.script = answer.Script
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	c.maintained = true
+	for _, h := range c.hosts {
+		c.maintainers.Go(func() { c.maintain(h) })
+	}
+	context.AfterFunc(ctx, func() { time.AfterFunc(patience, func() { c.impatient.Store(true) }) })
+	return c.newClient(ctx, ca)
+}
+
+// newClient returns a client that uses the links, once all members have joined the first.
+func (c *hostCluster) newClient(ctx context.Context, ca *pki.Authority) (*client.Client, error) {
 	network, err := adminNetwork(context.WithoutCancel(ctx), ca)
 	if err != nil {
 		return nil, err
 	}
 	network.Tunnel = c.dial
-	var nodes []string
-	for _, h := range c.hosts {
-		nodes = append(nodes, h.Node)
+	first := c.hosts[0]
+	nodes := func() (nodes []string) {
+		for _, h := range c.hosts {
+			nodes = append(nodes, h.node)
+		}
+		return nodes
 	}
-	return connectToAll(ctx, network, first.Address, c.settings.Within, c.process.Warn, func() []string { return nodes }, func(missing []int) error {
+	explain := func(missing []int) error {
 		var names []string
 		for _, i := range missing {
 			names = append(names, c.hosts[i].name)
 		}
-		return fmt.Errorf("%s did not join %s at %s. %s", display.Abbreviate(names, namesShown), first.name, first.Address, networkAdvice)
-	})
+		return fmt.Errorf("%s did not join %s at %s. %s",
+			display.Abbreviate(names, namesShown), first.name, first.address, networkAdvice)
+	}
+	cl, err := connectToAll(ctx, network, first.address, c.settings.Within, c.process.Warn, nodes, explain)
+	if err == nil {
+		cl.Offline = c.offline
+	}
+	return cl, err
 }
 
 // each calls a function for all hosts concurrently, until one call fails.
@@ -114,25 +135,16 @@ func each(ctx context.Context, hosts []*host, do func(context.Context, *host) er
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// greet logs in to a host, starts ServeHost there, and receives its greeting.
+// greet logs in to a host, and starts ServeHost there.
 func (c *hostCluster) greet(ctx context.Context, h *host, p *program) (err error) {
 	if h.shell, err = openShell(h.name, c.settings.Within); err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { h.shell.end(cancelGrace) })()
-	if err := p.run(h.shell, c.process.Warn); err != nil {
+	if err := p.run(h.shell, c.settings, c.process.Warn); err != nil {
 		return err
 	}
-	if h.session, err = yamux.Client(h.shell, sessionConfig()); err != nil {
-		return err
-	}
-	if h.control, err = h.session.Open(); err == nil {
-		h.messages = json.NewDecoder(h.control)
-		err = h.messages.Decode(&h.hostGreeting)
-	}
-	if err != nil {
-		return h.shell.explain("start Parley", err)
-	}
+	h.link.Store(newLink(yamux.Client, h.shell, h.shell, false))
 	return nil
 }
 
@@ -140,53 +152,93 @@ func (c *hostCluster) greet(ctx context.Context, h *host, p *program) (err error
 // the end of its input, and is killed after this time.
 const cancelGrace = 500 * time.Millisecond
 
-// meetingPoint returns the address toward which the first host should listen. That is the one at which ssh has reached
-// it, unless ssh came by loopback, as for this machine itself or through a tunnel. Then it is another machine's address.
-func (c *hostCluster) meetingPoint() string {
-	first := c.hosts[0]
-	for _, h := range c.hosts {
-		if !rpc.IsLoopback(h.Reached) {
-			return h.Reached
-		}
-		if h.Hostname != first.Hostname && h.Outer != "" {
-			return h.Outer
-		}
+// closeTimeout is how long the hosts have to clean up at the end, and to be reconnected for that.
+const closeTimeout = 2 * stopTimeout
+
+// ask sends a host a request of the launch's start. doing completes "cannot" in an error.
+func (c *hostCluster) ask(ctx context.Context, h *host, doing string, r request) (reply, error) {
+	limited, cancel := context.WithTimeout(ctx, c.settings.Within+2*dialTimeout)
+	defer cancel()
+	r.Settings, r.Name = c.settings, h.name
+	answer, err := h.link.Load().call(limited, r)
+	switch {
+	case ctx.Err() != nil:
+		return answer, context.Cause(ctx)
+	case err != nil:
+		return answer, h.shell.explain(doing, err)
+	case answer.Error != "":
+		return answer, fmt.Errorf("%s: cannot %s: %s", h.name, doing, answer.Error)
 	}
-	return first.Reached
+	return answer, nil
 }
 
-// start has a host start its member, and watches the connection from then on.
-func (c *hostCluster) start(ctx context.Context, h *host, order hostOrder) error {
-	defer context.AfterFunc(ctx, func() { h.shell.end(cancelGrace) })()
-	order.Name = h.name
-	_ = h.control.SetDeadline(time.Now().Add(c.settings.Within + 2*dialTimeout))
-	if err := cmp.Or(json.NewEncoder(h.control).Encode(order), h.messages.Decode(&h.hostReport)); err != nil {
-		return cmp.Or(context.Cause(ctx), h.shell.explain("start a node", err))
+// routeError says that one host does not reach another at the address that was tried.
+type routeError struct{ error }
+
+// startMembers tries the addresses of the first host in turn, until it and all the others reach each other.
+func (c *hostCluster) startMembers(ctx context.Context) (*pki.Authority, error) {
+	offer, err := c.ask(ctx, c.hosts[0], "start a node", request{Action: offerAction})
+	if err != nil {
+		return nil, err
 	}
-	_ = h.control.SetDeadline(time.Time{})
-	h.shell.relayErrors(func(line string) {
-		if !c.closing.Load() {
-			c.process.Warn(h.name + ": " + line)
+	var failures []string
+	for _, address := range offer.Addresses {
+		secret := rand.Text() // a new one keeps out the members of the last attempt
+		derive := sync.OnceValues(func() (*pki.Authority, error) { return pki.Derive(secret, "") })
+		go derive() // while the hosts do the same
+		err := c.startAt(ctx, address, secret)
+		if err == nil {
+			return derive()
 		}
+		if !errors.As(err, new(routeError)) {
+			return nil, err
+		}
+		failures = append(failures, err.Error())
+	}
+	return nil, fmt.Errorf("%s. %s", strings.Join(failures, "; "), networkAdvice)
+}
+
+// startAt starts the first member on an IP address, and each other one on its own address toward that.
+func (c *hostCluster) startAt(ctx context.Context, address, secret string) error {
+	start := func(ctx context.Context, h *host, first string) error {
+		r := request{Action: startAction, Secret: secret, Address: address, First: first}
+		answer, err := c.ask(ctx, h, "start a node", r)
+		h.node, h.address = answer.Node, answer.Address
+		return err
+	}
+	first := c.hosts[0]
+	if err := start(ctx, first, ""); err != nil {
+		return err
+	}
+	// Only ctx cancels a start: one that was abandoned could overtake that of the next attempt.
+	return each(ctx, c.hosts[1:], func(attempt context.Context, h *host) error {
+		if err := start(ctx, h, first.address); err != nil {
+			return err
+		}
+		if err := c.checkRoute(attempt, h, first); err != nil {
+			return err
+		}
+		return c.checkRoute(attempt, first, h)
 	})
-	go func() {
-		<-h.session.CloseChan()
-		switch {
-		case c.closing.Load():
-		case h == c.hosts[0]:
-			c.lost(unreachable("the connection to %s has ended, and the job cannot continue without the first host", h.name))
-		default:
-			c.process.Warn("the connection to " + h.name + " has ended: the job continues on the other hosts")
+}
+
+// checkRoute returns a routeError unless the member of one host reaches that of another.
+func (c *hostCluster) checkRoute(ctx context.Context, from, to *host) (err error) {
+	for range 2 { // a moment of overload or packet loss must not fail the launch
+		var answer reply
+		answer, err = c.ask(ctx, from, "reach "+to.name, request{Action: reachAction, Address: to.address})
+		if answer.Error == "" {
+			return err
 		}
-	}()
-	return nil
+	}
+	return routeError{err}
 }
 
 // dial connects to the member at an address, through the ssh connection to its host.
 func (c *hostCluster) dial(_ context.Context, address string) (net.Conn, error) {
 	for _, h := range c.hosts {
-		if at, err := netip.ParseAddrPort(address); err == nil && h.Address == address {
-			stream, err := h.session.Open()
+		if at, err := netip.ParseAddrPort(address); err == nil && h.address == address {
+			stream, err := h.link.Load().send(request{Action: tunnelAction})
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", h.name, err)
 			}
@@ -196,7 +248,7 @@ func (c *hostCluster) dial(_ context.Context, address string) (net.Conn, error) 
 	return nil, fmt.Errorf("no host has the address %s", address)
 }
 
-// tunnel is a stream of a session that behaves like a TCP connection to a member.
+// tunnel is a stream of a link that behaves like a TCP connection to a member.
 type tunnel struct {
 	net.Conn
 	member net.Addr
@@ -212,26 +264,12 @@ func (t tunnel) Close() error {
 
 // Close implements Cluster. It returns when the hosts have cleaned up, or have had the time to.
 func (c *hostCluster) Close(context.Context, Ending) {
-	c.closing.Store(true)
-	var group sync.WaitGroup
+	c.close()
+	defer time.AfterFunc(closeTimeout, c.end).Stop()
 	for _, h := range c.hosts {
-		if h.shell == nil {
-			continue
+		if !c.maintained && h.shell != nil {
+			c.maintainers.Go(func() { h.shell.end(closeTimeout) })
 		}
-		group.Go(func() {
-			grace := 2 * stopTimeout
-			if h.Node != "" && h.session.IsClosed() {
-				grace = cancelGrace
-			} else if h.Node != "" {
-				go h.control.Close() // it may block on a dead link
-				select {
-				case <-h.session.CloseChan():
-				case <-time.After(grace):
-					grace = 0
-				}
-			}
-			h.shell.end(grace)
-		})
 	}
-	group.Wait()
+	c.maintainers.Wait()
 }

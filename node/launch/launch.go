@@ -7,6 +7,7 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"parley/datashard"
 	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
+	"parley/internal/param"
 	"parley/internal/process/clock"
 	"parley/node"
 	"parley/node/client"
@@ -41,6 +43,8 @@ type Settings struct {
 	DataDir    string        // for the cache and temporary files; empty for the user's defaults
 	CacheLimit float64       // in GiB; negative if it follows the free space of the disk
 	Network    string        // the subnet in which members talk to each other, such as 10.0.0.0/8; empty for any
+	Ports      Ports         // on which members listen
+	Program    string        // the path of Parley on hosts of another platform; empty to search for it
 	Chaos      []string      // faults to inject, for tests
 }
 
@@ -77,7 +81,7 @@ func adminNetwork(ctx context.Context, ca *pki.Authority) (rpc.TCP, error) {
 
 // connectToAll connects to the first member, and waits until all members have registered with it. names returns the
 // node of each member, or "" for one that has not been heard from. explain gets the numbers of the missing members,
-// and returns the error for them. It is also shown as a warning during a long wait.
+// and returns the error for them.
 func connectToAll(ctx context.Context, network rpc.Network, first string, within time.Duration, warn func(string),
 	names func() []string, explain func(missing []int) error) (*client.Client, error) {
 	cl, err := client.Connect(ctx, network, first)
@@ -85,7 +89,7 @@ func connectToAll(ctx context.Context, network rpc.Network, first string, within
 		return nil, err
 	}
 	cl.Launched = true
-	for began, warned := time.Now(), false; ; clock.Sleep(ctx, pollInterval) {
+	err = await(ctx, within, warn, func() error {
 		status, err := cl.Status(ctx, "")
 		var missing []int
 		for i, name := range names() {
@@ -93,21 +97,32 @@ func connectToAll(ctx context.Context, network rpc.Network, first string, within
 				missing = append(missing, i)
 			}
 		}
+		if missing == nil {
+			return nil
+		}
+		return cmp.Or(err, explain(missing))
+	})
+	if err != nil {
+		cl.Close()
+		return nil, err
+	}
+	return cl, nil
+}
+
+// await polls until check succeeds, its error is Invalid, or the time is over. It shows the error during a long wait.
+func await(ctx context.Context, within time.Duration, warn func(string), check func() error) error {
+	for began, warned := time.Now(), false; ; clock.Sleep(ctx, pollInterval) {
+		err := check()
 		switch waited := time.Since(began); {
-		case len(missing) == 0:
-			return cl, nil
+		case err == nil || param.KindOf(err) == param.Invalid:
+			return err
 		case ctx.Err() != nil:
-			cl.Close()
-			return nil, context.Cause(ctx)
+			return context.Cause(ctx)
 		case waited >= within:
-			cl.Close()
-			if err != nil {
-				return nil, err
-			}
-			return nil, unreachable("after %v, %w", within, explain(missing))
-		case waited > patience && !warned && err == nil:
+			return unreachable("after %v, %w", within, err)
+		case waited > patience && !warned:
 			warned = true
-			warn("waiting up to " + within.String() + ": " + explain(missing).Error())
+			warn("waiting up to " + within.String() + ": " + err.Error())
 		}
 	}
 }

@@ -12,16 +12,27 @@ import (
 
 func TestRankOf(t *testing.T) {
 	const slurm = "SLURM_JOB_ID=42 SLURM_STEP_ID=0 SLURM_PROCID=2 SLURM_STEP_NUM_TASKS=4 SLURM_STEP_NODELIST=rack[1-2]-n[07-09,11],login "
+	const mpi = "OMPI_COMM_WORLD_RANK=1 OMPI_COMM_WORLD_SIZE=3 "
+	const batch = "AWS_BATCH_JOB_NUM_NODES=3 AWS_BATCH_JOB_MAIN_NODE_INDEX=2 "
 	for _, c := range []struct {
 		env   string
 		want  Rank
 		fault string
 	}{
-		{env: "RANK=1 WORLD_SIZE=2 MASTER_ADDR=first MASTER_PORT=9", want: Rank{1, 2, "first", "9", ""}},
-		{env: "JOB_COMPLETION_INDEX=1 WORLD_SIZE=2 MASTER_ADDR=[::1]", want: Rank{1, 2, "::1", "7700", ""}},
-		{env: slurm, want: Rank{2, 4, "rack1-n07", "20042", "42.0"}},
-		{env: slurm + "SLURM_STEP_ID=1 SLURM_STEP_NODELIST=a,b[1-3]", want: Rank{2, 4, "a", "23613", "42.1"}},
-		{env: slurm + "RANK=5 WORLD_SIZE=6 MASTER_ADDR=other MASTER_PORT=9", want: Rank{5, 6, "other", "9", "42.0"}},
+		{env: "RANK=1 WORLD_SIZE=2 MASTER_ADDR=first MASTER_PORT=9", want: Rank{1, 2, "first", "9", "", true}},
+		{env: "JOB_COMPLETION_INDEX=1 WORLD_SIZE=2 MASTER_ADDR=[::1]", want: Rank{1, 2, "::1", "7700", "", false}},
+		{env: slurm, want: Rank{2, 4, "rack1-n07", "20042", "42.0", false}},
+		{env: slurm + "SLURM_STEP_ID=1 SLURM_STEP_NODELIST=a,b[1-3]", want: Rank{2, 4, "a", "23613", "42.1", false}},
+		{env: slurm + "RANK=5 WORLD_SIZE=6 MASTER_ADDR=other MASTER_PORT=9", want: Rank{5, 6, "other", "9", "42.0", true}},
+		{env: "RANK=1 WORLD_SIZE=4 PET_NNODES=1:2 MASTER_ADDR=a MASTER_PORT=29500 TORCHELASTIC_USE_AGENT_STORE=True",
+			want: Rank{1, 4, "a", "24500", "", false}},
+		{env: "PET_NODE_RANK=1 PET_NNODES=2 PET_MASTER_ADDR=a PET_MASTER_PORT=9", want: Rank{1, 2, "a", "9", "", true}},
+		{env: mpi, want: Rank{1, 3, "", "7700", "", false}},
+		{env: mpi + "SLURM_JOB_ID=42", want: Rank{1, 3, "", "20042", "42.0", false}},
+		{env: mpi + slurm + "SLURM_STEP_ID=1", want: Rank{1, 3, "", "20042", "42.0", false}},
+		{env: batch + "AWS_BATCH_JOB_NODE_INDEX=2", want: Rank{0, 3, "", "7700", "", false}},
+		{env: batch + "AWS_BATCH_JOB_NODE_INDEX=0 AWS_BATCH_JOB_MAIN_NODE_PRIVATE_IPV4_ADDRESS=10.0.0.1",
+			want: Rank{1, 3, "10.0.0.1", "7700", "", false}},
 		{env: "SLURM_JOB_ID=42 SLURM_PROCID=0 SLURM_NTASKS=3", fault: "start it with srun"},
 		{env: "", fault: "WORLD_SIZE is not set"},
 		{env: "WORLD_SIZE=2 MASTER_ADDR=a", fault: "RANK is not set"},
@@ -43,25 +54,35 @@ func TestRankOf(t *testing.T) {
 }
 
 func TestParseHosts(t *testing.T) {
-	hosts, err := ParseHosts("a, ann@b.example.com,10.0.0.1:2222,ann@[::1]:22,fd00::1")
+	hosts, err := ParseHosts("a, ann@b.example.com,10.0.0.1:2222,ann@[::1]:22,fd00::1,[fe80::1%eth0],r[1-2]n[09-10,7]", nil)
 	var got []string
 	for _, host := range hosts {
-		got = append(got, destination(host))
+		options, name := destination(host)
+		got = append(got, strings.Join(append(options, name), " "))
 	}
-	if want := []string{"a", "ann@b.example.com", "ssh://10.0.0.1:2222", "ssh://ann@[::1]:22", "fd00::1"}; err != nil || !slices.Equal(got, want) {
+	want := []string{"a", "ann@b.example.com", "-p 2222 10.0.0.1", "-p 22 ann@::1", "fd00::1", "fe80::1%eth0",
+		"r1n09", "r1n10", "r1n7", "r2n09", "r2n10", "r2n7"}
+	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q and %v, want %q", got, err, want)
 	}
-	for _, bad := range []string{"a,,b", "-v", "ann@-v", "-l@a", "a b", "a;b", "$(id)", "`id`", "a'b", `a"b`, "a\nb", "%h", "a:port"} {
-		if hosts, err := ParseHosts(bad); err == nil {
+	for _, bad := range []string{"a,,b", "-v", "ann@-v", "-l@a", "a b", "a;b", "$(id)", "`id`", "a'b", `a"b`, "a\nb", "%h",
+		"a:port", "a,", ",a", "a[3-1]", "a[1-]", "a[1-3", "a[0-999]b[0-999]"} {
+		if hosts, err := ParseHosts(bad, nil); err == nil {
 			t.Errorf("%q is taken for %q", bad, hosts)
 		}
 	}
 	file := filepath.Join(t.TempDir(), "hosts")
-	for text, fault := range map[string]string{"a\r\n# none\nb slots=4\n": `hosts:3: "b slots=4" is not a host`, "# none\n": "lists no host"} {
+	for text, fault := range map[string]string{"a\r\n# none\nb c\n": `hosts:3: "b c" is not a host`, "# none\n": "lists no host"} {
 		os.WriteFile(file, []byte(text), 0o644)
-		if _, err := ParseHosts("@" + file); err == nil || !strings.Contains(err.Error(), fault) {
+		if _, err := ParseHosts("@"+file, nil); err == nil || !strings.Contains(err.Error(), fault) {
 			t.Errorf("%q: got %v, want %q", text, err, fault)
 		}
+	}
+	os.WriteFile(file, []byte("a slots=4 max_slots=8 # MPI\nb[1-2]\na\n"), 0o644)
+	var warning string
+	hosts, err = ParseHosts("@"+file, func(text string) { warning = text })
+	if !slices.Equal(hosts, []string{"a", "b1", "b2", "a"}) || !strings.Contains(warning, "4 nodes in place of 3") {
+		t.Errorf("got %q, %v and the warning %q", hosts, err, warning)
 	}
 }
 

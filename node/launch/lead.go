@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,6 +17,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/process/clock"
 	"parley/internal/report/display"
+	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -49,26 +49,32 @@ func Lead(ctx context.Context, r Rank, secret Secret, p Process, s Settings) (_ 
 		return nil, err
 	}
 	l := &leader{rank: r, process: p, within: s.Within, ended: make(chan struct{}), nodes: make([]string, r.Size), arrived: map[int]bool{}}
-	at := place{name: r.name(), bind: net.JoinHostPort("", r.Port), ranks: l}
-	// A scheduler may publish the name of a container some time after its start.
-	err = retry(ctx, r, p, s.Within, func() (err error) {
-		at.address, err = ownAddress(ctx, s, r.Host)
-		return err
-	})
-	if err != nil {
-		return nil, err
+	preferred, _ := node.AddressToward(ctx, r.Host) // only the other ranks need to resolve the name
+	// Debian resolves a machine's own name to a loopback address, which other machines cannot reach.
+	if rpc.IsLoopback(preferred) && !rpc.IsLoopback(r.Host) {
+		preferred = ""
 	}
-	if rpc.IsLoopback(at.address) {
-		at.bind = r.first()
+	addresses, err := ownAddresses(s, preferred)
+	if err != nil {
+		return nil, fmt.Errorf("%v: %w", r, err)
+	}
+	ports := r.ports(s.Ports)
+	at := place{name: r.name(), binds: withPorts("", ports), ranks: l}
+	if rpc.IsLoopback(addresses[0]) && rpc.IsLoopback(r.Host) {
+		addresses, at.binds = addresses[:1], withPorts(r.Host, ports)
 	}
 	var text string
-	if text, l.withdraw, err = secret.publish(r); err != nil {
+	if text, l.withdraw, err = secret.publish(r, addresses); err != nil {
 		return nil, fmt.Errorf("%v: %w", r, err)
 	}
 	if l.ca, err = pki.Derive(text, r.cluster()); err == nil {
+		at.address, err = l.electAddress(ctx, addresses, ports)
+	}
+	if err == nil {
 		l.member, err = newMember(ctx, p, s, l.ca, at)
 	}
-	if errors.Is(err, rpc.ErrInUse) { // a file with the secret may belong to the launch that has the port, so it is not withdrawn
+	// A file with the secret may belong to the launch that has the port, so it is not withdrawn.
+	if errors.Is(err, rpc.ErrInUse) && len(ports) == 1 {
 		return nil, param.Errorf(param.Invalid, "%v: port %s is in use: choose another one with MASTER_PORT", r, r.Port)
 	}
 	if err != nil {
@@ -83,8 +89,8 @@ func Lead(ctx context.Context, r Rank, secret Secret, p Process, s Settings) (_ 
 // Attend implements parleyv1.RanksServer.
 func (l *leader) Attend(r *parleyv1.AttendRequest, stream grpc.ServerStreamingServer[parleyv1.AttendReply]) error {
 	number := int(r.GetRank())
-	if int(r.GetSize()) != l.rank.Size || number >= l.rank.Size {
-		return param.Errorf(param.Invalid, "it counts %d ranks, but %v counts %d: give all ranks the same WORLD_SIZE", r.GetSize(), l.rank, l.rank.Size)
+	if err := l.rank.checkPeer(number, int(r.GetSize())); err != nil {
+		return err
 	}
 	l.mu.Lock()
 	other := l.nodes[number]
@@ -130,13 +136,21 @@ func (l *leader) Connect(ctx context.Context) (*client.Client, error) {
 		return nodes
 	}
 	return connectToAll(ctx, network, l.member.Address(), l.within, l.process.Warn, names, func(missing []int) error {
-		var list []string
-		for _, number := range missing {
-			list = append(list, "rank "+strconv.Itoa(number))
-		}
-		return fmt.Errorf("%s of %d ranks did not join %v at %s: check that each runs, can reach that address, and has the same %s or shares the output",
-			display.Abbreviate(list, namesShown), l.rank.Size, l.rank, l.rank.first(), SecretVariable)
+		return l.explainMissing(missing, l.member.Address())
 	})
+}
+
+// explainMissing returns the error for ranks that have not come to an address, or nil if there are none.
+func (l *leader) explainMissing(missing []int, address string) error {
+	if missing == nil {
+		return nil
+	}
+	var list []string
+	for _, number := range missing {
+		list = append(list, "rank "+strconv.Itoa(number))
+	}
+	return fmt.Errorf("%s of %d ranks did not join %v at %s: check that each runs, and has the same %s or shares the "+
+		"output. %s", display.Abbreviate(list, namesShown), l.rank.Size, l.rank, address, SecretVariable, networkAdvice)
 }
 
 // Close implements Cluster. If the command has ended without needing the other ranks, it first waits for them, since

@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"io"
@@ -38,10 +39,10 @@ func (s Secret) check() error {
 
 func (s Secret) file(r Rank) string { return filepath.Join(s.Dir, ".parley-secret-"+r.cluster()) }
 
-// publish returns the secret of rank 0, after writing it to the file if that is used. remove deletes the file, and the
-// directories that were created for it if they are empty. A file that an earlier rank 0 has left is used again, since
-// other ranks may have read it already.
-func (s Secret) publish(r Rank) (text string, remove func(), err error) {
+// publish returns the secret of rank 0. If the file is used, it writes the secret there, followed by rank 0's addresses.
+// remove deletes the file, and the directories that were created for it if they are empty. A secret that an earlier
+// rank 0 has left is used again, since other ranks may have read it already.
+func (s Secret) publish(r Rank, addresses []string) (text string, remove func(), err error) {
 	if s.Text != "" {
 		return s.Text, func() {}, nil
 	}
@@ -54,17 +55,19 @@ func (s Secret) publish(r Rank) (text string, remove func(), err error) {
 			os.Remove(dir)
 		}
 	}
-	if text, err = s.read(r); !errors.Is(err, fs.ErrNotExist) {
+	if text, _, err = s.read(r); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return text, remove, err
 	}
+	left := text != ""
+	content := cmp.Or(text, rand.Text()) + "\n" + strings.Join(addresses, " ")
 	if err = os.MkdirAll(s.Dir, 0o755); err == nil {
-		err = renameio.WriteFile(s.file(r), []byte(rand.Text()), 0o600, renameio.WithTempDir(s.Dir), renameio.WithStaticPermissions(0o600))
+		err = renameio.WriteFile(s.file(r), []byte(content), 0o600, renameio.WithTempDir(s.Dir), renameio.WithStaticPermissions(0o600))
 	}
 	if err != nil {
 		err = param.Errorf(param.Invalid, "cannot write a secret for the other ranks: %w: %s", err, secretAdvice)
-	} else {
+	} else if !left { // a file that was there may belong to a launch that still runs
 		dismiss = startWatchdog(s.file(r))
-		text, err = s.read(r) // some file systems ignore permissions
+		text, _, err = s.read(r) // some file systems ignore permissions
 	}
 	if err != nil {
 		remove()
@@ -72,17 +75,17 @@ func (s Secret) publish(r Rank) (text string, remove func(), err error) {
 	return text, remove, err
 }
 
-// read returns the secret. The error is fs.ErrNotExist if rank 0 has not written its file.
-func (s Secret) read(r Rank) (string, error) {
+// read returns the secret and the addresses in its file. The error is fs.ErrNotExist if rank 0 has not written that.
+func (s Secret) read(r Rank) (secret string, addresses []string, err error) {
 	if s.Text != "" {
-		return s.Text, nil
+		return s.Text, nil, nil
 	}
 	if dir, err := os.Open(claim.ExistingDir(s.Dir)); err == nil {
 		dir.Close() // opening a directory makes NFS forget that a file was missing from it
 	}
 	f, err := os.OpenFile(s.file(r), os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", err
+		return "", nil, err
 	}
 	var info fs.FileInfo
 	var text []byte
@@ -91,13 +94,14 @@ func (s Secret) read(r Rank) (string, error) {
 		info, err = f.Stat()
 	}
 	if err == nil {
-		text, err = io.ReadAll(io.LimitReader(f, 1<<10))
+		text, err = io.ReadAll(io.LimitReader(f, 1<<16))
 	}
 	if err != nil {
-		return "", param.Errorf(param.Invalid, "cannot read the secret: %w: %s", err, secretAdvice)
+		return "", nil, param.Errorf(param.Invalid, "cannot read the secret: %w: %s", err, secretAdvice)
 	}
-	if len(text) == 0 || info.Mode() != 0o600 || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
-		return "", param.Errorf(param.Invalid, "%s is not a secret that only this user can read: remove it, or %s", f.Name(), secretAdvice)
+	secret, rest, _ := strings.Cut(string(text), "\n")
+	if secret == "" || info.Mode() != 0o600 || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
+		return "", nil, param.Errorf(param.Invalid, "%s is not a secret that only this user can read: remove it, or %s", f.Name(), secretAdvice)
 	}
-	return string(text), nil
+	return secret, strings.Fields(rest), nil
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -29,7 +30,7 @@ type shell struct {
 
 	mu    sync.Mutex
 	said  []string     // the last lines of standard error
-	relay func(string) // if set, it gets those lines instead
+	relay func(string) // if set, it gets those lines too
 }
 
 // openShell starts ssh, without waiting for it to connect.
@@ -38,8 +39,9 @@ func openShell(host string, within time.Duration) (*shell, error) {
 	s.ssh = exec.Command("ssh", "-T",
 		"-o", "BatchMode=yes", // several hosts cannot ask for passwords on one terminal
 		"-o", "ControlMaster=no", // use the user's shared connection, but do not become one that others depend on
-		"-o", "ClearAllForwardings=yes", "-o", "RemoteCommand=none",
-		"--", destination(host), "sh")
+		"-o", "ClearAllForwardings=yes", "-o", "RemoteCommand=none")
+	options, name := destination(host)
+	s.ssh.Args = slices.Concat(s.ssh.Args, options, []string{"--", name, "sh"})
 	// Ctrl-C must not reach ssh, which carries the order to write a final checkpoint. It ends with its input instead.
 	s.ssh.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	// Unlike the pipes of package exec, these support deadlines, and stay readable after ssh has exited.
@@ -55,7 +57,8 @@ func openShell(host string, within time.Duration) (*shell, error) {
 	input.Close()
 	output.Close()
 	if err != nil {
-		s.Close()
+		s.input.Close()
+		s.output.Close()
 		return nil, param.Errorf(param.Invalid, "--hosts needs the OpenSSH client: %w", err)
 	}
 	go func() {
@@ -81,6 +84,7 @@ func (s *shell) readErrors(from io.Reader) {
 		case line == "":
 		case s.relay != nil:
 			s.relay(line)
+			fallthrough
 		default:
 			s.said = append(s.said[max(0, len(s.said)-kept+1):], line)
 		}
@@ -95,15 +99,32 @@ func (s *shell) relayErrors(to func(line string)) {
 	s.relay = to
 }
 
+// lastWords returns the last lines of standard error, once the shell has ended.
+func (s *shell) lastWords() string { return strings.Join(s.said, " ") }
+
+// quote returns a text as one word of a script, in which nothing is expanded.
+func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+
 func (s *shell) Write(p []byte) (int, error) { return s.input.Write(p) }
 
-// Close closes both pipes, which ends what runs on the host.
-func (s *shell) Close() error { return errors.Join(s.input.Close(), s.output.Close()) }
+// Close ends pending reads. It leaves the input open, whose end would tell the host that the command has ended.
+func (s *shell) Close() error { return s.output.Close() }
 
-// end closes the shell's input, and waits for ssh to exit. It kills ssh if that takes longer than grace.
+// end closes the shell's input, which ends what runs on the host, and then calls disconnect.
 func (s *shell) end(grace time.Duration) {
 	s.input.Close()
+	s.disconnect(grace)
+}
+
+// disconnect waits for ssh to exit, and kills it if that takes longer than grace.
+func (s *shell) disconnect(grace time.Duration) {
+	defer s.input.Close()
 	defer s.output.Close()
+	select {
+	case <-s.exited: // its process ID may be another's by now
+		return
+	default:
+	}
 	defer time.AfterFunc(grace, func() { _ = syscall.Kill(-s.ssh.Process.Pid, syscall.SIGKILL) }).Stop() // with its ProxyCommand
 	<-s.exited
 }
@@ -131,21 +152,21 @@ func (s *shell) ask(text io.Reader) (string, error) {
 
 // explain ends the shell after an error of its pipes, and returns an error with what ssh or the host have said.
 func (s *shell) explain(doing string, err error) error {
-	grace := stopTimeout
 	silent := errors.Is(err, os.ErrDeadlineExceeded)
 	if silent {
-		grace = 0
+		s.disconnect(0)
 	}
-	s.end(grace)
-	said := strings.Join(s.said, " ")
+	s.end(stopTimeout)
+	said := s.lastWords()
 	switch {
 	case silent:
 		return unreachable("%s: cannot %s: no answer within %v", s.host, doing, s.within)
 	case !s.ssh.ProcessState.Exited(): // end has killed it
 		return unreachable("%s: cannot %s: the connection has stopped responding", s.host, doing)
 	case s.ssh.ProcessState.ExitCode() == 255: // the code of ssh's own failures
+		options, name := destination(s.host)
 		return unreachable("%s: cannot %s: %s: check that ssh %s works without asking anything",
-			s.host, doing, strings.TrimSuffix(said, "."), destination(s.host))
+			s.host, doing, strings.TrimSuffix(said, "."), strings.Join(append(options, name), " "))
 	}
 	return fmt.Errorf("%s: cannot %s: %s (%v)", s.host, doing, said, s.ssh.ProcessState)
 }

@@ -19,6 +19,7 @@ import (
 // Usage describes a file system. Quotas are not included: they show only as failed writes.
 type Usage struct {
 	Size, Free int64 // in bytes; Free is what an unprivileged user may write
+	InMemory   bool  // it is a tmpfs
 	device     uint64
 }
 

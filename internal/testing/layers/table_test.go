@@ -198,7 +198,7 @@ var dependencies = []dependency{
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/net/duplex"), "http2/hpack, the heads of a gRPC call"},
 	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/process/panics"))), "groups of goroutines that end together"},
-	{"golang.org/x/sys", below("trainer", "internal/storage/rowstore", "internal/artifact", "internal/rows/batch", "internal/storage/checksum", "internal/linalg", "internal/numeric/radix", "internal/plan/scaling", "datashard/format/libsvm", "method/gbdt", "method/als"), "renames that exchange, early writeback, and what the processor can do"},
+	{"golang.org/x/sys", below("trainer", "node/launch", "internal/storage/rowstore", "internal/artifact", "internal/rows/batch", "internal/storage/checksum", "internal/linalg", "internal/numeric/radix", "internal/plan/scaling", "datashard/format/libsvm", "method/gbdt", "method/als"), "renames that exchange, early writeback, passing open files, and what the processor can do"},
 }
 
 // testDependencies may be imported by tests of any package, beside what the

@@ -1,0 +1,104 @@
+package launch
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"os/exec"
+	"regexp"
+	"slices"
+
+	"parley/internal/net/rpc"
+	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// sighting is the result of looking for rank 0 on one host.
+type sighting struct {
+	*parleyv1.DescribeReply
+	host string
+	err  error
+}
+
+// addHosts adds names or IP addresses at which rank 0 may be.
+func (f *follower) addHosts(hosts ...string) {
+	for _, host := range hosts {
+		if host != "" && !slices.Contains(f.hosts, host) {
+			f.hosts = append(f.hosts, host)
+		}
+	}
+}
+
+// locate asks all hosts that may be rank 0 for the address of its node. This also votes in its addressElection.
+func (f *follower) locate(ctx context.Context, network rpc.TCP) (address string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*dialTimeout)
+	defer cancel()
+	sightings := make(chan sighting, len(f.hosts))
+	for _, host := range f.hosts {
+		go func() {
+			reply, err := f.describe(ctx, network, host)
+			sightings <- sighting{reply, host, err}
+		}()
+	}
+	var electing error
+	for range cap(sightings) {
+		switch s := <-sightings; {
+		case s.GetCoordinator() != "" || param.KindOf(s.err) == param.Invalid:
+			return s.GetCoordinator(), s.err
+		case s.err == nil:
+			f.addHosts(s.GetGroup()...)
+			electing = errors.New("it answers, but waits for other ranks")
+		case err == nil || s.host == f.hosts[0]:
+			err = s.err
+		}
+	}
+	return "", cmp.Or(electing, err, errors.New("its address is unknown: set MASTER_ADDR"))
+}
+
+// describe calls Describe on the first port of a host that proves to have the launch's secret.
+func (f *follower) describe(ctx context.Context, network rpc.TCP, host string) (*parleyv1.DescribeReply, error) {
+	var failure error
+	ports := f.rank.ports(f.settings.Ports)
+	for _, address := range withPorts(host, ports) {
+		err := reach(ctx, network, address)
+		if errors.As(err, new(x509.UnknownAuthorityError)) {
+			kind := param.Retryable
+			if host == f.rank.Host && len(ports) == 1 { // rank 0 can be nowhere else
+				kind = param.Invalid
+			}
+			failure = param.Errorf(kind, "the process at %s has another secret, or belongs to another job: %s, "+
+				"and each job its own MASTER_PORT", address, secretAdvice)
+		}
+		if err != nil {
+			failure = cmp.Or(failure, err)
+			continue
+		}
+		conn, err := network.Dial(address, rpc.Control)
+		if err != nil {
+			return nil, err
+		}
+		defer conn.Close()
+		voter := fmt.Sprintf(voterFormat, f.rank.Number, f.rank.Size)
+		return parleyv1.NewClusterClient(conn).Describe(ctx, &parleyv1.DescribeRequest{Node: voter})
+	}
+	return nil, failure
+}
+
+// slurmAddress returns the NodeAddr of a Slurm node whose name does not resolve, and otherwise "".
+func slurmAddress(ctx context.Context, name string) string {
+	lookup, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	if _, err := net.DefaultResolver.LookupHost(lookup, name); err == nil || name == "" {
+		return ""
+	}
+	ctx, cancel = context.WithTimeout(ctx, patience)
+	defer cancel()
+	text, _ := exec.CommandContext(ctx, "scontrol", "show", "node", name).Output() // on error nothing matches
+	if match := regexp.MustCompile(`NodeAddr=(\S+)`).FindSubmatch(text); match != nil {
+		return string(match[1])
+	}
+	return ""
+}
