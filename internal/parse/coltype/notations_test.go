@@ -94,6 +94,8 @@ func TestWhyPatterned(t *testing.T) {
 		{"x", cells(200, func(i int) string { return word(i%7) + "|" + word(i%5) + "|" + word(i%3) }, 1), "analyzer: tags"},
 		{"x", cells(19, format("%dh %dm"), 1), ""},
 		{"order_id", cells(200, format("%d-%d"), 1), ""},
+		{"x", cells(24, format("f%03dc%03d"), 1), ""},
+		{"x", cells(24, format("1%02dD%02d"), 1), "rewrite them"},
 		{"x", cells(200, func(i int) string { return fmt.Sprintf("site-%d", i) }, 1), ""},
 		{"x", cells(200, func(i int) string { return fmt.Sprintf("%05d", i) }, 1), ""},
 		{"x", cells(200, func(i int) string { return fmt.Sprintf("%x", uint64(i)*0x9E3779B97F4A7C15) }, 1), ""},

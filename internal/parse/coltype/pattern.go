@@ -20,6 +20,9 @@ func WhyPatterned(column string, values []string) string {
 	if len(values) < MinValues || IsIDName(column, compat.DataRules(compat.StrictIDNames)) || IsCodeName(column) {
 		return ""
 	}
+	if areHashes(values) {
+		return ""
+	}
 	confirm := fmt.Sprintf("data.read.%s=%s", column, cell.AsCategory)
 	if example := ListExample(values); example != "" {
 		return fmt.Sprintf("the values of column %s, such as %s, look like lists, but each whole list is taken for "+
@@ -41,6 +44,22 @@ func WhyPatterned(column string, values []string) string {
 			column, table.Quote(example), advice, confirm)
 	}
 	return ""
+}
+
+// areHashes reports whether the values are hexadecimal numbers of one length, most of them with letters, as the
+// anonymized categories of click logs are. A few dozen of these often share a pattern of digits by chance.
+func areHashes(values []string) bool {
+	const shortest = 6
+	lettered := 0
+	for _, value := range values {
+		if len(value) != len(values[0]) || len(value) < shortest || strings.Trim(value, "0123456789abcdefABCDEF") != "" {
+			return false
+		}
+		if strings.ContainsAny(value, "abcfABCF") { // not the d and e of exponents
+			lettered++
+		}
+	}
+	return 2*lettered > len(values)
 }
 
 var (
