@@ -108,7 +108,7 @@ func (ExactMethod) exact() {}
 
 // ResultState is a State or Solver that computes more than parameters, such as their covariance.
 type ResultState interface {
-	// Result returns a copy of the result, as words (linalg.AppendWords).
+	// Result returns the result as words (linalg.AppendWords), which neither later rounds nor the caller may change.
 	Result() []float32
 }
 

@@ -1,7 +1,6 @@
 package feature
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"slices"
@@ -110,20 +109,19 @@ func (p *Plan) limited(d *categoryCounts, minCount int64) *categoryCounts {
 	}
 	slices.Sort(frequent)
 	least, top := frequent[len(frequent)-most-1], newCategoryCounts(maxCategories)
-	var ties []int // the categories with the count least, of which the first by name fill the remaining places
+	var ties []uint64 // the categories with the count least, of which the first by name fill the remaining places
 	for id, n := range d.counts {
 		if n > least {
-			top.add(d.names.Key(id), n)
+			top.addNew(d.names.Key(id), n)
 		} else if n == least {
-			ties = append(ties, id)
+			ties = append(ties, uint64(id))
 		}
 	}
-	slices.SortFunc(ties, func(a, b int) int { return bytes.Compare(d.names.Key(a), d.names.Key(b)) })
-	places := most - len(top.counts)
-	for _, id := range ties[:places] {
-		top.add(d.names.Key(id), least)
+	names, places := d.names.SortedStrings(ties), most-len(top.counts)
+	for _, name := range names[:places] {
+		top.addNew([]byte(name), least)
 	}
-	top.add(d.names.Key(ties[places]), 0)
+	top.addNew([]byte(names[places]), 0)
 	return &top
 }
 

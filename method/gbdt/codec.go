@@ -96,7 +96,7 @@ func (f *Forest) codeType(c *stats.Codec, x *Feature, feature int32) {
 		if c.Decoding() {
 			f.Statistics = append(f.Statistics, Statistic{Feature: feature})
 		}
-		stats.CodeList(c, &f.Statistics[i].Values, func(value *float32) { codeFloat(c, value) })
+		c.FiniteFloats(&f.Statistics[i].Values)
 		c.Require(len(f.Statistics[i].Values) == int(x.End-x.First)+1)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
+	"parley/internal/rows/dictionary"
 	"parley/internal/process/clock"
 	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
@@ -64,7 +65,7 @@ func (c *Client) Range(ctx context.Context, id param.RangeID, piece func([]float
 // Result reads what the method of a range has found besides its weights (ps.ResultState). It waits as Range does.
 func (c *Client) Result(ctx context.Context, id param.RangeID) (words []float32, err error) {
 	r := rangeReader{client: c, id: id, result: true, piece: func(p Piece) error {
-		words = append(words, p.Weights...)
+		words = append(dictionary.Grow(words, len(p.Weights)), p.Weights...)
 		return nil
 	}}
 	err = r.readAll(ctx)

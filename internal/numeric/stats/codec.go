@@ -142,6 +142,31 @@ func (c *Codec) Float(x float64) float64 {
 	return x
 }
 
+// FiniteFloats codes a list of finite numbers in place: its length, and the bits of each as a uvarint. It is for long
+// lists, which CodeList would take several times as long for.
+func (c *Codec) FiniteFloats(list *[]float32) {
+	n := c.Len(len(*list), 1)
+	if !c.decoding {
+		data := dictionary.Grow(c.data, n*binary.MaxVarintLen32)
+		for _, x := range *list {
+			data = binary.AppendUvarint(data, uint64(math.Float32bits(x)))
+		}
+		c.data = data
+		return
+	}
+	const exponent = 0xff << 23 // infinities and NaNs have all of these bits
+	values, data := make([]float32, n), c.data
+	for i := range values {
+		bits, size := binary.Uvarint(data)
+		if size <= 0 || size > 1 && data[size-1] == 0 || bits > math.MaxUint32 || bits&exponent == exponent {
+			c.Require(false)
+			return
+		}
+		values[i], data = math.Float32frombits(uint32(bits)), data[size:]
+	}
+	*list, c.data = values, data
+}
+
 // Bounded is Float for a number whose magnitude is at most limit.
 func (c *Codec) Bounded(x, limit float64) float64 {
 	x = c.Float(x)

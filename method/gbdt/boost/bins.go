@@ -59,15 +59,15 @@ func spansOf(s *choice.Sample) []feature.Span {
 
 // binFeatures chooses the bins of each feature.
 func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int64) []binning {
-	offsets, _, values := s.Rows.Transposed(int(s.Columns))
-	count := func(column uint32) int { return int(offsets[column+1] - offsets[column]) }
+	counts, nonzeros := countColumns(s.Rows, int(s.Columns), spans)
+	count := func(column uint32) int { return int(counts[column]) }
 	rows := weighing(s.Rows)
 	least := minCategoryRows
 	if int64(s.Rows.Rows()) < trainRows {
 		least = 0 // a category that is rare in the sample may be frequent enough in the full data
 	}
 	features := make([]binning, len(spans))
-	parallel.Do(len(spans), 50*len(values), func(i int) {
+	parallel.Do(len(spans), 50*len(s.Rows.Values), func(i int) {
 		span, b := &spans[i], &features[i]
 		b.Feature = gbdt.Feature{First: span.First, End: span.End, Numeric: span.Numeric || span.Product}
 		b.Monotone = span.Monotone
@@ -75,8 +75,7 @@ func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int
 		b.Complete = span.Complete && s.Job.Run.Stop == nil
 		switch {
 		case b.Numeric:
-			nonzeros := values[offsets[b.First]:offsets[b.First+1]]
-			distinct := countValues(nonzeros, rows)
+			distinct := countValues(nonzeros[i], rows)
 			if b.hasDefault() {
 				distinct = without(distinct, span.Imputed(), count(b.First+1))
 			}
@@ -88,6 +87,29 @@ func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int
 		}
 	})
 	return features
+}
+
+// countColumns returns the number of nonzeros in each column, and for each numeric span those of its first column. With
+// many categories that is much faster than transposing the rows, and all other trainers wait for it.
+func countColumns(rows *batch.CSR, columns int, spans []feature.Span) (counts []uint32, nonzeros [][]float32) {
+	counts, nonzeros = make([]uint32, columns), make([][]float32, len(spans))
+	for _, column := range rows.Columns {
+		counts[column]++
+	}
+	var spanOf []int32 // by column, up to the last numeric one: the number of its span from 1, or 0
+	for i, span := range spans {
+		if span.Numeric || span.Product {
+			spanOf = append(spanOf, make([]int32, max(0, int(span.First)+1-len(spanOf)))...)
+			spanOf[span.First], nonzeros[i] = int32(i+1), make([]float32, 0, counts[span.First])
+		}
+	}
+	for at, column := range rows.Columns {
+		if int(column) < len(spanOf) && spanOf[column] > 0 {
+			own := &nonzeros[spanOf[column]-1]
+			*own = append(*own, rows.Values[at])
+		}
+	}
+	return counts, nonzeros
 }
 
 // weighing returns the number of rows with a nonzero weight, which are the only rows that training uses.

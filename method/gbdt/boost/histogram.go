@@ -156,8 +156,9 @@ func cutPieces(requests []request, blocks []*block) (pieces []piece, total int) 
 		}
 	}
 	onDisk := slices.ContainsFunc(blocks, func(k *block) bool { return k.onDisk })
-	// About four pieces per core balance the load. The minimum size amortizes clearing and merging a histogram.
-	size := max(8*chunkRows, total/(4*runtime.GOMAXPROCS(0)))
+	// Four pieces for each core after the first balance the load. The minimum size amortizes clearing and merging a
+	// histogram.
+	size := max(8*chunkRows, total/(1+4*(runtime.GOMAXPROCS(0)-1)))
 	for i, n := range rows {
 		count := max(1, min(n/size, len(blocks)))
 		if onDisk {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/numeric/radix"
 	"parley/internal/numeric/stats"
 )
 
@@ -81,6 +82,7 @@ type searcher struct {
 
 	marginal [byteBins]sums
 	keys     []uint64
+	sorter   radix.Sorter
 	short    []sums // the buffer for the result of shorten
 }
 
@@ -252,7 +254,7 @@ func (s *searcher) searchCategories(bins []sums) (set []uint16) {
 			s.keys = append(s.keys, uint64(sortKey(mean))<<16|uint64(i))
 		}
 	}
-	slices.Sort(s.keys)
+	s.sorter.Sort(s.keys, 16, 32)
 	s.l2 += s.Smoothing
 	for range 2 {
 		if n := s.searchPrefix(bins, s.keys[:min(maxSetSize, (len(s.keys)+1)/2)]); n > 0 {

@@ -26,6 +26,7 @@ type server struct {
 	report, previous []byte             // the encoded reports of the last round and of the one before
 	histograms       map[nodeID][]int64 // the histogram of each leaf of the growing trees, over the range's columns
 	history          history            // only the first range keeps it
+	result           []float32          // what Result has returned since the last round, or nil
 
 	free      [][]int64
 	allocated int64
@@ -143,7 +144,7 @@ func (s *server) Apply(sum *ps.Push) {
 		s.history.log = append(s.history.log, bytes.Clone(c.entry))
 		s.allocated += int64(len(c.entry))
 	}
-	s.previous, s.report = s.report, r.encode()
+	s.previous, s.report, s.result = s.report, r.encode(), nil
 }
 
 var searchers = sync.Pool{New: func() any { return new(searcher) }}

@@ -34,9 +34,13 @@ func parseHistory(result []float32) (h history, err error) {
 // Result implements ps.ResultState, and returns the encoded history. Trainers send a round's merged report only with
 // the next round, so the range appends its own last report instead. At the end of an epoch the two are equal, since
 // only the first range reports on a totaling round.
+//
+// It includes the tallies, and all trainers ask for it at the same time, so they share one copy.
 func (s *server) Result() []float32 {
+	if s.result != nil {
+		return s.result
+	}
 	h := history{s.history.prior, append(slices.Clip(s.history.log), s.report)}
-	// Every trainer asks for the result, which includes the tallies, so it is encoded in place.
 	most := len(h.prior) + 2*binary.MaxVarintLen64
 	for _, entry := range h.log {
 		most += len(entry) + binary.MaxVarintLen64
@@ -46,13 +50,14 @@ func (s *server) Result() []float32 {
 	c := stats.NewEncoder(data[:0])
 	h.code(c)
 	buffer.View[uint64](words)[0] = uint64(len(c.Encoded()))
-	return words[:sectionWords(len(c.Encoded()))]
+	s.result = words[:sectionWords(len(c.Encoded()))]
+	return s.result
 }
 
 // SetPrior implements ps.PriorState.
 func (s *server) SetPrior(tail []float32) {
 	if s.first {
-		s.history.prior = bytes.Clone(buffer.View[byte](tail))
+		s.history.prior, s.result = bytes.Clone(buffer.View[byte](tail)), nil
 	}
 }
 
@@ -77,7 +82,7 @@ func (s *server) Save(to *ps.Snapshot) {
 // Load implements ps.State.
 func (s *server) Load(from *ps.Snapshot) error {
 	data, _, _ := cutSection(from.Memory)
-	s.allocated = int64(len(data))
+	s.allocated, s.result = int64(len(data)), nil
 	return decode(bytes.Clone(data), s.code)
 }
 

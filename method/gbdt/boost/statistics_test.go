@@ -260,10 +260,10 @@ func TestMalformedTalliesAreRejected(t *testing.T) {
 	good := tally{cells: 12, width: 2}
 	good.set(append(make([]int64, 22), 5, -7))
 	encoded := encode(good.code)
-	var sums []int64
+	sums := make([]int64, 24)
 	if totals := mergeTallies(slices.Concat(encoded, encoded)); len(totals) != 1 ||
-		!totals[0].each(func(_, _ int, sum int64) { sums = append(sums, sum) }) ||
-		!slices.Equal(sums, []int64{10, -14}) {
+		!addTally(sums, &totals[0], []int64{1, 1}) ||
+		!slices.Equal(sums, append(make([]int64, 22), 10, -14)) {
 		t.Errorf("twice the sums 5 and -7 are %v", sums)
 	}
 	for name, bad := range map[string]tally{"a cell beyond the end": {cells: 11, width: 2, data: good.data},

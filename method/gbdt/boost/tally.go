@@ -114,22 +114,22 @@ func (b *tallyBuffers) fill(t *tally, count func(sums []int64)) {
 	t.set(*sums)
 }
 
-// each visits the stored sums with their indexes in the dense form and in their cell. It reports whether they are
-// well-formed.
-func (t *tally) each(visit func(at, j int, sum int64)) bool {
-	for cell, read := 0, 0; read < len(t.data); cell++ {
-		gap, n := binary.Uvarint(t.data[read:])
-		if n <= 0 || gap >= uint64(t.cells-cell) {
+// addTally adds the stored sums to dense ones, each times the factor for its place in a cell, and reports whether they
+// are well-formed.
+func addTally[Sum int64 | float32, Factor int64 | float64](sums []Sum, t *tally, factors []Factor) bool {
+	for data := t.data; len(data) > 0; sums = sums[len(factors):] {
+		gap, n := binary.Uvarint(data)
+		if n <= 0 || gap >= uint64(t.cells) || int(gap)*len(factors) >= len(sums) {
 			return false
 		}
-		cell, read = cell+int(gap), read+n
-		for j := range t.width {
-			x, n := binary.Uvarint(t.data[read:])
+		sums, data = sums[int(gap)*len(factors):], data[n:]
+		for j, factor := range factors {
+			x, n := binary.Uvarint(data)
 			if n <= 0 {
 				return false
 			}
-			read += n
-			visit(cell*t.width+j, j, int64(x>>1)^-int64(x&1))
+			sums[j] += Sum(Factor(int64(x>>1)^-int64(x&1)) * factor)
+			data = data[n:]
 		}
 	}
 	return true
@@ -210,7 +210,7 @@ func mergeTallies(encoded []byte) []tally {
 	parallel.Do(len(totals), 10*len(encoded), func(i int) {
 		buffers.fill(&totals[i], func(sums []int64) {
 			for _, t := range parts[totals[i].index] {
-				valid[i] = valid[i] && t.each(func(at, _ int, sum int64) { sums[at] += sum })
+				valid[i] = valid[i] && addTally(sums, &t, slices.Repeat([]int64{1}, t.width))
 			}
 		})
 	})
@@ -227,5 +227,9 @@ func (s *setup) sumsOf(i int, t *tally) (categorySums, bool) {
 		return categorySums{}, false
 	}
 	sums := categorySums{t.width, make([]float32, t.cells*t.width)}
-	return sums, t.each(func(at, j int, sum int64) { sums.cells[at] = float32(float64(sum) * s.Statistics.unit(j)) })
+	units := make([]float64, t.width)
+	for j := range units {
+		units[j] = s.Statistics.unit(j)
+	}
+	return sums, addTally(sums.cells, t, units)
 }
