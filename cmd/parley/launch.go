@@ -34,7 +34,6 @@ type clusterOptions struct {
 	hosts   string
 	ports   string
 	within  time.Duration  // how long to wait for the cluster; 0 for the default
-	single  bool           // hosts has only one host
 	own     launch.Cluster // nil unless the cluster is started for this command
 	shared  *sharedClient  // nil unless the command connects several times
 }
@@ -158,7 +157,7 @@ func (o *clusterOptions) useHosts(s launch.Settings, lose func(error)) error {
 		return err
 	}
 	s.Within = cmp.Or(s.Within, hostsWithin)
-	o.cluster, o.single, o.own = o.hosts, len(hosts) == 1, launch.Hosts(hosts, memberProcess(), s, lose)
+	o.cluster, o.own = o.hosts, launch.Hosts(hosts, memberProcess(), s, lose)
 	return nil
 }
 
@@ -241,13 +240,17 @@ func (o *clusterOptions) describe() string {
 // standing reports whether the cluster outlives the command.
 func (o *clusterOptions) standing() bool { return o.cluster != "" && o.own == nil }
 
-// arguments returns the flag that selects the same cluster in another command, after a space, or "" if there is none.
+// arguments returns the flags that select the same cluster in another command, after a space, or "" if none do.
 func (o *clusterOptions) arguments() string {
+	var ports string
+	if o.ports != "" {
+		ports = " --ports " + o.ports
+	}
 	switch {
 	case o.hosts != "":
-		return " --hosts " + quoted(o.hosts)
+		return " --hosts " + quoted(o.hosts) + ports
 	case o.cluster != "":
-		return " --cluster " + o.cluster
+		return " --cluster " + o.cluster + ports
 	}
 	return ""
 }

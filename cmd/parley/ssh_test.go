@@ -258,6 +258,7 @@ func TestSSH(t *testing.T) {
 		h.ends(train("host1", "--data-dir", "/dev/null/full"), exitFailed, "host1: cannot start a node", "--data-dir")
 		h.ends(train("host1,host2", "data.train.path=none.svm"), exitUsage, "none.svm")
 		h.ends(train("host1,-oProxyCommand=touch x"), exitUsage, `"-oProxyCommand=touch x" is not a host`)
+		h.ends(train("host1", "--ports", "7700"), exitUsage, "not a range of at least two ports")
 		h.ends(train("host1", "--detach"), exitUsage, "--detach needs a standing cluster")
 		silent, err := net.Listen("tcp", "127.0.0.1:0") // it accepts connections, but never answers
 		if err != nil {

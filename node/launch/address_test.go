@@ -108,7 +108,8 @@ func launchRanks(t *testing.T, s Settings, secret Secret, host0, host1 string, c
 	followed := make(chan struct{})
 	go func() {
 		defer close(followed)
-		end, err := Follow(context.Background(), Rank{Number: 1, Size: 2, Host: host1, Port: "7700"}, secret, testProcess(), s)
+		rank := Rank{Number: 1, Size: 2, Host: host1, Port: "7700"}
+		end, err := Follow(context.Background(), rank, secret, testProcess(), s)
 		if err != nil || end.Code != code {
 			t.Errorf("rank 1 ends with %v and %v, want the code %d", end, err, code)
 		}

@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -99,7 +100,7 @@ func (l *leader) electAddress(ctx context.Context, candidates, ports []string) (
 	err = await(ctx, l.within, l.process.Warn, func() error {
 		address, missing := e.leading()
 		_, port, _ := net.SplitHostPort(listener.Addr())
-		return l.explainMissing(missing, net.JoinHostPort(address, port))
+		return l.explainMissing(missing, net.JoinHostPort(cmp.Or(l.rank.Host, address), port))
 	})
 	if address, _ := e.leading(); err == nil && address != candidates[0] {
 		time.Sleep(retryInterval) // the last rank's vote for a better address may be on its way

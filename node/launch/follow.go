@@ -74,7 +74,8 @@ func Follow(ctx context.Context, r Rank, secret Secret, p Process, s Settings) (
 		}
 	}
 	if broken != nil {
-		return end, unreachable("%v has lost rank 0 at %s: start all ranks again to continue from the last checkpoint", r, f.first)
+		return end, unreachable("%v has lost rank 0 at %s: start all ranks again to continue from the last checkpoint",
+			r, f.first)
 	}
 	return Ending{int(reply.GetExitCode()), reply.GetError()}, nil
 }

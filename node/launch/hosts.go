@@ -153,7 +153,7 @@ func (c *hostCluster) greet(ctx context.Context, h *host, p *program) (err error
 const cancelGrace = 500 * time.Millisecond
 
 // closeTimeout is how long the hosts have to clean up at the end, and to be reconnected for that.
-const closeTimeout = 2 * stopTimeout
+const closeTimeout = 15 * time.Second
 
 // ask sends a host a request of the launch's start. doing completes "cannot" in an error.
 func (c *hostCluster) ask(ctx context.Context, h *host, doing string, r request) (reply, error) {

@@ -54,7 +54,8 @@ func TestRankOf(t *testing.T) {
 }
 
 func TestParseHosts(t *testing.T) {
-	hosts, err := ParseHosts("a, ann@b.example.com,10.0.0.1:2222,ann@[::1]:22,fd00::1,[fe80::1%eth0],r[1-2]n[09-10,7]", nil)
+	hosts, err := ParseHosts("a, ann@b.example.com,10.0.0.1:2222,ann@[::1]:22,fd00::1,"+
+		"[fe80::1%eth0],r[1-2]n[09-10,7]", nil)
 	var got []string
 	for _, host := range hosts {
 		options, name := destination(host)
@@ -72,7 +73,8 @@ func TestParseHosts(t *testing.T) {
 		}
 	}
 	file := filepath.Join(t.TempDir(), "hosts")
-	for text, fault := range map[string]string{"a\r\n# none\nb c\n": `hosts:3: "b c" is not a host`, "# none\n": "lists no host"} {
+	for text, fault := range map[string]string{"a\r\n# none\nb c\n": `hosts:3: "b c" is not a host`,
+		"# none\n": "lists no host"} {
 		os.WriteFile(file, []byte(text), 0o644)
 		if _, err := ParseHosts("@"+file, nil); err == nil || !strings.Contains(err.Error(), fault) {
 			t.Errorf("%q: got %v, want %q", text, err, fault)

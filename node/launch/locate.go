@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strings"
 
 	"parley/internal/net/rpc"
 	"parley/internal/param"
@@ -19,8 +20,7 @@ import (
 // sighting is the result of looking for rank 0 on one host.
 type sighting struct {
 	*parleyv1.DescribeReply
-	host string
-	err  error
+	err error
 }
 
 // addHosts adds names or IP addresses at which rank 0 may be.
@@ -40,10 +40,11 @@ func (f *follower) locate(ctx context.Context, network rpc.TCP) (address string,
 	for _, host := range f.hosts {
 		go func() {
 			reply, err := f.describe(ctx, network, host)
-			sightings <- sighting{reply, host, err}
+			sightings <- sighting{reply, err}
 		}()
 	}
 	var electing error
+	var failures []string
 	for range cap(sightings) {
 		switch s := <-sightings; {
 		case s.GetCoordinator() != "" || param.KindOf(s.err) == param.Invalid:
@@ -51,11 +52,11 @@ func (f *follower) locate(ctx context.Context, network rpc.TCP) (address string,
 		case s.err == nil:
 			f.addHosts(s.GetGroup()...)
 			electing = errors.New("it answers, but waits for other ranks")
-		case err == nil || s.host == f.hosts[0]:
-			err = s.err
+		default:
+			failures = append(failures, s.err.Error())
 		}
 	}
-	return "", cmp.Or(electing, err, errors.New("its address is unknown: set MASTER_ADDR"))
+	return "", cmp.Or(electing, errors.New(cmp.Or(strings.Join(failures, "; "), "MASTER_ADDR is not set")))
 }
 
 // describe calls Describe on the first port of a host that proves to have the launch's secret.

@@ -36,7 +36,7 @@ func (c *hostCluster) maintain(h *host) {
 	case h == c.hosts[0]:
 		c.lost(unreachable("the connection to %s has ended, and the job cannot continue without the first host: %v",
 			h.name, err))
-	default:
+	case !c.hosts[0].link.Load().IsClosed(): // otherwise the job may not continue
 		c.process.Warn(fmt.Sprintf("the connection to %s has ended: the job continues on the other hosts (%v)", h.name, err))
 	}
 }
@@ -74,6 +74,7 @@ func (c *hostCluster) reconnect(h *host) error {
 	closed := strings.Contains(h.shell.lastWords(), "closed by remote host")
 	began, warned := time.Now(), false
 	for pause := retryInterval; ctx.Err() == nil; pause = min(2*pause, maxLoginPause) {
+		next := time.Now().Add(pause)
 		err := c.attach(ctx, h)
 		switch {
 		case err == nil:
@@ -89,7 +90,7 @@ func (c *hostCluster) reconnect(h *host) error {
 			c.process.Warn(fmt.Sprintf("trying for up to %v to reconnect to %s: %s",
 				outageTimeout, h.name, cmp.Or(h.shell.lastWords(), "no answer")))
 		}
-		clock.Sleep(ctx, pause)
+		clock.Sleep(ctx, time.Until(next))
 	}
 	return context.Cause(ctx)
 }

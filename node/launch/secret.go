@@ -39,7 +39,7 @@ func (s Secret) check() error {
 
 func (s Secret) file(r Rank) string { return filepath.Join(s.Dir, ".parley-secret-"+r.cluster()) }
 
-// publish returns the secret of rank 0. If the file is used, it writes the secret there, followed by rank 0's addresses.
+// publish returns the secret of rank 0. If the file is used, it writes the secret there, with rank 0's addresses.
 // remove deletes the file, and the directories that were created for it if they are empty. A secret that an earlier
 // rank 0 has left is used again, since other ranks may have read it already.
 func (s Secret) publish(r Rank, addresses []string) (text string, remove func(), err error) {
@@ -61,7 +61,8 @@ func (s Secret) publish(r Rank, addresses []string) (text string, remove func(),
 	left := text != ""
 	content := cmp.Or(text, rand.Text()) + "\n" + strings.Join(addresses, " ")
 	if err = os.MkdirAll(s.Dir, 0o755); err == nil {
-		err = renameio.WriteFile(s.file(r), []byte(content), 0o600, renameio.WithTempDir(s.Dir), renameio.WithStaticPermissions(0o600))
+		err = renameio.WriteFile(s.file(r), []byte(content), 0o600,
+			renameio.WithTempDir(s.Dir), renameio.WithStaticPermissions(0o600))
 	}
 	if err != nil {
 		err = param.Errorf(param.Invalid, "cannot write a secret for the other ranks: %w: %s", err, secretAdvice)
@@ -101,7 +102,8 @@ func (s Secret) read(r Rank) (secret string, addresses []string, err error) {
 	}
 	secret, rest, _ := strings.Cut(string(text), "\n")
 	if secret == "" || info.Mode() != 0o600 || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
-		return "", nil, param.Errorf(param.Invalid, "%s is not a secret that only this user can read: remove it, or %s", f.Name(), secretAdvice)
+		return "", nil, param.Errorf(param.Invalid, "%s is not a secret that only this user can read: remove it, or %s",
+			f.Name(), secretAdvice)
 	}
 	return secret, strings.Fields(rest), nil
 }
