@@ -144,7 +144,7 @@ func TestRanksFail(t *testing.T) {
 	s, th := newScheduler(t, 3, "PARLEY_SECRET=a secret of some length"), newThrottle(t)
 	s.ok(append(slowJob, "output=alone")...)
 	ranks := s.startAll(th.flags(slowJob...)...)
-	says(t, ranks[0].background, "epoch 1")
+	says(t, ranks[0].background, "epoch 1:")
 	for _, r := range ranks {
 		r.send(t, syscall.SIGTERM)
 	}
