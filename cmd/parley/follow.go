@@ -83,6 +83,8 @@ func (o trainOptions) interruption(id string, j *job.Job, outcome *parleyv1.Outc
 		return fmt.Errorf("interrupted: the coordinator has not confirmed that job %s was stopped, so it may still be running: see parley job show %s%s", id, id, o.arguments())
 	case outcome == nil:
 		return fmt.Errorf("interrupted: job %s ended without a final checkpoint: continue from an earlier one, if there is one, with %s", id, o.resumeCommandLine(j))
+	case !outcome.GetHasCheckpoint() && outcome.GetCheckpoint() > 0: // see followAndMirror
+		return fmt.Errorf("interrupted: job %s was stopped before a checkpoint had reached this machine: start it again", id)
 	case !outcome.GetHasCheckpoint():
 		return fmt.Errorf("interrupted: job %s was stopped before its first checkpoint: start it again", id)
 	}

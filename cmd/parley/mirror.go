@@ -3,6 +3,10 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/signal"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"parley/internal/artifact"
@@ -31,7 +35,11 @@ type mirrorWatcher struct {
 // one on this machine, since the others end with the command.
 func (o trainOptions) followAndMirror(ctx context.Context, cl *client.Client, j *job.Job, id string,
 	inner watcher) (*parleyv1.Outcome, error) {
-	stopping := func() { inner.line("stopping the job ...") }
+	var interrupted atomic.Int64 // in Unix nanoseconds
+	stopping := func() {
+		interrupted.Store(time.Now().UnixNano())
+		inner.line("stopping the job ...")
+	}
 	if o.own == nil || j.Uploads.Checkpoints == "" {
 		return followOrStop(ctx, cl, id, inner, stopping)
 	}
@@ -43,7 +51,7 @@ func (o trainOptions) followAndMirror(ctx context.Context, cl *client.Client, j 
 	cancel()
 	<-copied
 	if outcome.GetFault() != nil && outcome.GetHasCheckpoint() {
-		w.fetchLast(ctx)
+		w.fetchLast(ctx, time.Unix(0, interrupted.Load()))
 	}
 	w.mirror.Sweep(ctx)
 	if outcome == nil || outcome.GetFault() != nil && outcome.GetHasCheckpoint() {
@@ -68,17 +76,23 @@ func inBackground(do func()) <-chan struct{} {
 	return done
 }
 
-// fetchLast fetches the last checkpoint of a job that has failed or was stopped.
-func (w *mirrorWatcher) fetchLast(ctx context.Context) {
+// fetchLast fetches the last checkpoint of a job that has failed or was stopped, unless another signal arrives.
+func (w *mirrorWatcher) fetchLast(ctx context.Context, interrupted time.Time) {
 	w.line("fetching the last checkpoint; Ctrl-C skips this")
-	if ctx.Err() != nil { // the first signal has stopped the job, and a second one ends the process
-		ctx = context.WithoutCancel(ctx)
-	}
+	ctx, skip := context.WithCancel(context.WithoutCancel(ctx))
+	defer skip()
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	defer signal.Stop(signals)
 	fetched := inBackground(func() { w.mirror.FetchLast(ctx) })
 	for pause := time.Second; ; pause = lagReportInterval {
 		select {
 		case <-fetched:
 			return
+		case <-signals:
+			if time.Since(interrupted) > signalDebounce { // otherwise it is an echo of the one that has stopped the job
+				skip()
+			}
 		case <-time.After(pause):
 			w.report()
 		}

@@ -151,7 +151,11 @@ func (m *Mirror) fetch(ctx context.Context) error {
 		return err
 	}
 	m.update(func(s *MirrorState) { s.Last, s.Next = e.Manifest, nil })
-	_, err = checkpoint.Prune(context.WithoutCancel(ctx), m.local, m.id, m.keep, e.Dir)
+	ctx = context.WithoutCancel(ctx)
+	if last := state.Last; last != nil && last.Job == m.id && last.PlanHash != e.Manifest.PlanHash {
+		_ = checkpoint.MarkDone(ctx, m.local, m.owner, last.PlanHash) // a refit has begun, so a later job may prune these
+	}
+	_, err = checkpoint.Prune(ctx, m.local, m.id, m.keep, e.Dir)
 	return err
 }
 

@@ -76,6 +76,9 @@ func (s *Checkpoints) replicate(ctx context.Context, nodes []*parleyv1.NodeRepor
 	if len(machinesOf(holders)) >= wanted {
 		return len(holders), nil
 	}
+	if param.KindOf(failure) == param.Full && s.client.Own != nil {
+		failure = fmt.Errorf("%w. A lower run.checkpoint.keep needs less room", failure)
+	}
 	return len(holders), failure
 }
 
