@@ -118,6 +118,9 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 	b.unreplicated = c.Unreplicated != ""
 	m.flow.handle(from, c)
 	b.settled()
+	if b.onNodes() && s.began.Before(b.asked) { // many rounds may have passed while it was copied, so it is not the final one
+		b.ends = false
+	}
 }
 
 // writeFactor is the timeout for writing a checkpoint, as a multiple of Limits.Checkpoint.

@@ -116,6 +116,21 @@ func TestLostHolder(t *testing.T) {
 	}
 }
 
+// TestStopDuringACopy: a checkpoint that the nodes are still copying does not stand in for the final one.
+func TestStopDuringACopy(t *testing.T) {
+	f := running(t)
+	f.job.Uploads.Checkpoints = "on the nodes"
+	f.reach(3)
+	f.pass(12 * time.Second)
+	f.reach(5)
+	f.Stop(f.now, "interrupted")
+	f.snapped(nil)
+	f.snapped(nil)
+	if f.Phase() != Stopped || f.Newest().Version < 5 {
+		t.Errorf("phase %s, with the checkpoint %v", f.Phase(), f.Newest())
+	}
+}
+
 // TestBackToTheEnd: a job that goes back to a checkpoint of its last round waits until servers have told what their
 // ranges have counted, however fast trainers measure the model.
 func TestBackToTheEnd(t *testing.T) {
