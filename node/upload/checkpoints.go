@@ -123,7 +123,7 @@ func (s *Checkpoints) Open(ctx context.Context, name string) (io.ReadCloser, err
 		size: holders[0].Files[name].Size, piece: minPiece}, nil
 }
 
-// A checkpointReader sizes its requests to take about pieceTime, since on a slow link the job's events wait behind them.
+// A checkpointReader sizes its requests to take about pieceTime: on a slow link the job's events wait behind them.
 const minPiece, pieceTime = 32 << 10, 500 * time.Millisecond
 
 // checkpointReader reads a file from its first holder, and goes on with the next one if that fails.
@@ -164,7 +164,8 @@ func (r *checkpointReader) request() (err error) {
 		}
 	}
 	began, length := time.Now(), min(r.piece, r.size-r.offset)
-	request := &parleyv1.ReadUploadRequest{Name: r.name, Holder: r.holders[0].Node, Offset: r.offset, Length: uint32(length)}
+	request := &parleyv1.ReadUploadRequest{Name: r.name, Holder: r.holders[0].Node,
+		Offset: r.offset, Length: uint32(length)}
 	reply, err := parleyv1.NewUploadsClient(r.conn).Read(r.ctx, request)
 	if int64(len(reply.GetData())) != length {
 		return cmp.Or(err, io.ErrUnexpectedEOF)

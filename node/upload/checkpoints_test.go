@@ -103,7 +103,8 @@ func TestSecondCopyIsOnAnotherMachine(t *testing.T) {
 	for _, c := range []struct {
 		holders, candidates string
 		want                int
-	}{{"a:1", "a:2 b:1", 1}, {"a:1", "a:2 a:3", 0}, {"a:1 a:2", "a:3", -1}, {"a:1 a:2", "a:3 b:1", 1}, {"a:1 b:1", "c:1", -1}} {
+	}{{"a:1", "a:2 b:1", 1}, {"a:1", "a:2 a:3", 0}, {"a:1 a:2", "a:3", -1},
+		{"a:1 a:2", "a:3 b:1", 1}, {"a:1 b:1", "c:1", -1}} {
 		if got := nextHolder(at(c.candidates), at(c.holders), "file", copies); got != c.want {
 			t.Errorf("%+v: got %d", c, got)
 		}

@@ -192,7 +192,8 @@ func (c *Client) put(ctx context.Context, data content) (r receipt, err error) {
 }
 
 func (c *Client) headerOf(data content) *parleyv1.PutHeader {
-	return &parleyv1.PutHeader{Name: data.name, Size: data.size, Hash: data.hash, Stamp: data.stamp, FromServer: c.Own != nil}
+	return &parleyv1.PutHeader{Name: data.name, Size: data.size, Hash: data.hash,
+		Stamp: data.stamp, FromServer: c.Own != nil}
 }
 
 func (c *Client) isOwn(n *parleyv1.NodeReport) bool { return c.Own != nil && n.Node == c.Own.Node }

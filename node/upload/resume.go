@@ -57,7 +57,8 @@ func (s *Session) SendCheckpoints(ctx context.Context, j *job.Job) (latest *chec
 	return latest, nil
 }
 
-func (s *Session) sendCheckpoint(ctx context.Context, to *Checkpoints, from checkpoint.Store, c checkpoint.Candidate) error {
+func (s *Session) sendCheckpoint(ctx context.Context, to *Checkpoints, from checkpoint.Store,
+	c checkpoint.Candidate) error {
 	began, what := time.Now(), fmt.Sprint("the checkpoint of round ", c.Manifest.Version)
 	var done, total Size
 	to.progress = func(bytes Size) {
