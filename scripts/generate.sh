@@ -6,17 +6,29 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-case "${1:-}" in
-"") flags=() ;;
---check) flags=(-check) ;;
-*)
+if [ $# -gt 1 ] || [ "${1---check}" != --check ]; then
 	echo "usage: scripts/generate.sh [--check]" >&2
 	exit 2
-	;;
-esac
+fi
 
+new=$(mktemp -d)
+trap 'rm -rf "$new"' EXIT
+# shellcheck disable=SC2046
+go -C tools run ./protogen ../proto "$new/proto" $(find proto -name '*.proto' | cut -d / -f 2- | sort)
+go -C tools run ./kernelgen "$new"
+
+# The committed .pb.go files are listed too, to find those whose source is gone.
 failed=0
-for generator in protogen kernelgen; do
-	go -C tools run "./$generator" -root .. "${flags[@]}" || failed=1
+for file in $( (find ./proto -name '*.pb.go' && cd "$new" && find . -type f) | sort -u); do
+	if cmp -s "$new/$file" "$file"; then
+		continue
+	elif [ $# = 1 ]; then
+		echo "$file is out of date: run scripts/generate.sh and commit the result" >&2
+		failed=1
+	elif [ -e "$new/$file" ]; then
+		cp -v "$new/$file" "$file"
+	else
+		rm -v "$file"
+	fi
 done
 exit $failed

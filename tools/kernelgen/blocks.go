@@ -25,8 +25,7 @@ func mulTransposedTile(c *build.Context) {
 	m, width := k.byteStrides()
 	acc := k.zeros(blockTile, k.ZMM)
 	k.loop(1, func() {
-		row := k.ZMM()
-		k.VMOVUPS(operand.Mem{Base: b}, row)
+		row := k.apply(k.VMOVUPS, operand.Mem{Base: b})
 		for i := range acc {
 			y := k.ZMM()
 			k.VMULPS_BCST(operand.Mem{Base: a, Disp: 4 * i}, row, y)
@@ -49,9 +48,8 @@ func mulTransposedStrip(c *build.Context) {
 	m, width := k.byteStrides()
 	acc := k.zeros(8, k.YMM)
 	k.loop(1, func() {
-		low, high := k.YMM(), k.YMM()
-		k.VMOVUPS(operand.Mem{Base: b}, low)
-		k.VMOVUPS(operand.Mem{Base: b, Disp: 32}, high)
+		low := k.loadSingles(operand.Mem{Base: b})
+		high := k.loadSingles(operand.Mem{Base: b, Disp: 32})
 		for i := range 4 {
 			k.addSingles(acc[2*i:], operand.Mem{Base: a, Disp: 4 * i}, low, high)
 		}
@@ -83,8 +81,7 @@ func addMulTile(c *build.Context) {
 	m, width := k.byteStrides()
 	var tile []reg.VecVirtual
 	for range blockTile {
-		y := k.ZMM()
-		k.VMOVUPS(operand.Mem{Base: h}, y)
+		y := k.apply(k.VMOVUPS, operand.Mem{Base: h})
 		k.ADDQ(width, h)
 		tile = append(tile, y)
 	}
@@ -113,9 +110,8 @@ func addMulStrip(c *build.Context) {
 	at := []operand.Mem{{Base: a}, {Base: a, Index: m, Scale: 1}, {Base: a, Index: m, Scale: 2}, {Base: last}}
 	acc := k.zeros(8, k.YMM)
 	k.loop(1, func() {
-		low, high := k.YMM(), k.YMM()
-		k.VMOVUPS(operand.Mem{Base: h}, low)
-		k.VMOVUPS(operand.Mem{Base: h, Disp: 32}, high)
+		low := k.loadSingles(operand.Mem{Base: h})
+		high := k.loadSingles(operand.Mem{Base: h, Disp: 32})
 		for r := range at {
 			k.addSingles(acc[2*r:], at[r], low, high)
 		}

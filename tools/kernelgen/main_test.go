@@ -2,17 +2,18 @@ package main
 
 import (
 	"bytes"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 )
 
+var generated = sync.OnceValues(generate)
+
 // Fused instructions round once where the portable kernels round twice.
 func TestNothingIsFused(t *testing.T) {
-	files, err := generate()
+	files, err := generated()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +29,7 @@ func TestNothingIsFused(t *testing.T) {
 // avo gives out the registers 16 to 31 when the others are taken, although only AVX-512 has them. Processors with
 // AVX-512 run such a kernel, and all others crash.
 func TestAVX2KernelsNeedNoAVX512(t *testing.T) {
-	files, err := generate()
+	files, err := generated()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,29 +74,5 @@ func TestNEONEncodings(t *testing.T) {
 		if want := b[4] + b[3] + b[2] + b[1]; words[i] != want {
 			t.Fatalf("%s is encoded as %s, want %s", comments[i], words[i], want)
 		}
-	}
-}
-
-func TestCheck(t *testing.T) {
-	root := t.TempDir()
-	for _, p := range places {
-		if err := os.MkdirAll(filepath.Join(root, p.folder), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := run(root, true); err == nil {
-		t.Error("missing files pass")
-	}
-	if err := run(root, false); err != nil {
-		t.Fatal(err)
-	}
-	if err := run(root, true); err != nil {
-		t.Errorf("after writing: %v", err)
-	}
-	if err := os.WriteFile(filepath.Join(root, places[0].folder, "kernels_amd64.s"), nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	if err := run(root, true); err == nil || !strings.Contains(err.Error(), "kernels_amd64.s is not") || strings.Contains(err.Error(), "amd64.go") {
-		t.Errorf("after an edit: %v", err)
 	}
 }

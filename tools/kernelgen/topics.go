@@ -101,8 +101,7 @@ func expect(c *build.Context) {
 		k.scan("dots", 8, func() {
 			x := k.load(theta)
 			for i, row := range rows {
-				y := k.YMM()
-				k.mul(y, x, k.at(row, 4))
+				y := k.op(k.VMULPS, x, k.at(row, 4))
 				k.add(dots[i], dots[i], y)
 			}
 		})
@@ -130,8 +129,7 @@ func scatterOuter(c *build.Context) {
 	k.repeat("rows", func() {
 		row, value := k.rowAt(table, starts, 0), k.broadcastSingle(operand.Mem{Base: values})
 		k.scan("row", 8, func() {
-			y := k.YMM()
-			k.mul(y, value, k.at(x, 4))
+			y := k.op(k.VMULPS, value, k.at(x, 4))
 			k.add(y, y, k.at(row, 4))
 			k.store(row, y)
 		})
@@ -185,8 +183,7 @@ func assign(c *build.Context) {
 		k.VMOVSS(sum.AsX(), operand.Mem{Base: weights})
 		k.VDIVPS(sum, one, sum)
 		k.scan("divide", 8, func() {
-			y := k.YMM()
-			k.mul(y, sum, k.at(shares, 4))
+			y := k.op(k.VMULPS, sum, k.at(shares, 4))
 			k.store(shares, y)
 			k.mul(y, y, count)
 			k.add(y, y, k.at(topics, 4))
@@ -269,8 +266,7 @@ func sweep(c *build.Context) {
 		k.scan("row", 1, func() {
 			g := k.broadcastSingle(k.at(gram, 4))
 			for i, sum := range sums {
-				y := k.YMM()
-				k.mul(y, g, operand.Mem{Base: other, Disp: size * i})
+				y := k.op(k.VMULPS, g, operand.Mem{Base: other, Disp: size * i})
 				k.add(sum, sum, y)
 			}
 			k.ADDQ(operand.U32(size*vectors), other)

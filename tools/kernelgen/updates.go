@@ -66,8 +66,7 @@ func momentum(ctx *build.Context, name string, nesterov bool) {
 			k.mul(d, c[4], b)
 			k.add(d, g, d)
 		}
-		step := k.YMM()
-		k.mul(step, c[3], d)
+		step := k.op(k.VMULPS, c[3], d)
 		k.sub(w, w, step)
 		rest := k.rest(touched, c)
 		k.keep(w, rest, src[0])

@@ -115,8 +115,7 @@ func axpy(ctx *build.Context) {
 	k := begin(ctx, "axpySIMD", "func(dst, y, x *float32, n int, c *[1]float32)", "axpySIMD is Axpy.")
 	dst, y, x, scale := k.pointer("dst"), k.pointer("y"), k.pointer("x"), k.constants(1)[0]
 	k.loop(8, func() {
-		v := k.YMM()
-		k.mul(v, scale, k.at(x, 4))
+		v := k.op(k.VMULPS, scale, k.at(x, 4))
 		k.add(v, v, k.at(y, 4))
 		k.store(dst, v)
 	}, nil)
