@@ -113,8 +113,9 @@ check_format() {
 # staticcheck only warns if it finds no package, so any output is a failure.
 run_staticcheck() {
 	local output
-	go tool -modfile=tools/go.mod -n staticcheck >/dev/null # downloads and builds it
-	if ! output=$(GOGC=300 GOMEMLIMIT=4GiB go tool -modfile=tools/go.mod staticcheck ./... 2>&1) || [ -n "$output" ]; then
+	# go tool ignores the compiler flags in GOFLAGS, so it would compile the standard library again.
+	go -C tools build -o "$work/staticcheck" honnef.co/go/tools/cmd/staticcheck
+	if ! output=$(GOGC=300 GOMEMLIMIT=4GiB "$work/staticcheck" ./... 2>&1) || [ -n "$output" ]; then
 		echo "$output"
 		return 1
 	fi
@@ -144,15 +145,15 @@ test_others() {
 	"${@:2}" $packages
 }
 
-# test_short_only runs the short tests of the packages that no other step of --all tests in full. It includes those with
-# tests that the race detector turns off.
+# test_short_only runs the short tests of the packages that no other step of --all tests in full. In those others, a test
+# that skips cases under the race detector must be in cpu_bound_tests.
 test_short_only() {
 	local full packages
 	full=$(other_packages concurrent && other_packages sequential)
 	full=$(go list -f '{{.Dir}}' "${real_time[@]}" "${cpu_bound[@]}" ./internal/testing/layers && sed "s|^\.|$PWD|" <<<"$full")
-	packages=$(go list -f '{{.Dir}}' ./... | grep -vxF "$full" && grep -rlE --include='*_test.go' '^//go:build !race' "$PWD" | xargs dirname)
-	# shellcheck disable=SC2046
-	go_test -short $(sort -u <<<"$packages")
+	packages=$(go list -f '{{.Dir}}' ./... | grep -vxF "$full")
+	# shellcheck disable=SC2086
+	go_test -short $packages
 }
 
 # test_cpu_bound runs the tests that the race detector has skipped. Only the packages that have one are linked.
@@ -201,8 +202,8 @@ nested() {
 
 test_tools() {
 	cd tools
-	go vet ./...
-	go_test "$@" ./...
+	go vet -buildvcs=false ./...
+	go_test -buildvcs=false "$@" ./...
 }
 
 go_background() {

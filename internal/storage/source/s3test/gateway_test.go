@@ -66,7 +66,10 @@ func runTests(m *testing.M) int {
 // packages keep the default flags, so that they come from the build cache.
 func buildGateway(path string) error {
 	args := []string{"build", "-buildvcs=false", "-ldflags=-s -w", "-o", path}
-	for _, prefix := range []string{"versity", "aws", "Azure", "AzureAD", "DataDog", "go-ldap", "gofiber", "hashicorp/vault-client-go", "nats-io", "rabbitmq", "segmentio/kafka-go", "urfave", "valyala"} {
+	const aws = "aws/aws-sdk-go-v2/" // Parley has compiled its other packages already
+	for _, prefix := range []string{"versity", aws + "service/s3", aws + "service/iam", aws + "feature/s3",
+		"Azure", "AzureAD", "DataDog", "go-ldap", "gofiber",
+		"hashicorp/vault-client-go", "nats-io", "rabbitmq", "segmentio/kafka-go", "urfave", "valyala"} {
 		args = append(args, "-gcflags=github.com/"+prefix+"/...=-N -l -dwarf=false")
 	}
 	if out, err := exec.Command("go", append(args, "github.com/versity/versitygw/cmd/versitygw")...).CombinedOutput(); err != nil {

@@ -1,23 +1,48 @@
-package main
+package samebits
 
 import (
 	"bytes"
+	"io/fs"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 )
 
-var generated = sync.OnceValues(generate)
+type assemblyFile struct {
+	name string
+	text []byte
+}
+
+// generatedKernels returns the assembly that tools/kernelgen has written; scripts/generate.sh --check shows that it is
+// current. Tests in that command's own package would compile it a second time, which takes about a minute.
+func generatedKernels(t *testing.T) (files []assemblyFile) {
+	t.Helper()
+	const root = "../../.."
+	err := filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case e.IsDir() && path != root && strings.HasPrefix(e.Name(), "."):
+			return fs.SkipDir
+		case strings.Contains(e.Name(), "kernels_") && strings.HasSuffix(path, ".s"):
+			text, err := os.ReadFile(path)
+			files = append(files, assemblyFile{path, text})
+			return err
+		}
+		return nil
+	})
+	if err != nil || len(files) == 0 {
+		t.Fatalf("found %d files with kernels: %v", len(files), err)
+	}
+	return files
+}
 
 // Fused instructions round once where the portable kernels round twice.
 func TestNothingIsFused(t *testing.T) {
-	files, err := generated()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range files {
+	for _, f := range generatedKernels(t) {
 		for _, fused := range []string{"VFMADD", "VFMSUB", "VFNMADD", "VFNMSUB", "VRCPPS", "VRSQRTPS", "FMLA", "FMLS"} {
 			if bytes.Contains(f.text, []byte(fused)) {
 				t.Errorf("%s has %s", f.name, fused)
@@ -29,14 +54,10 @@ func TestNothingIsFused(t *testing.T) {
 // avo gives out the registers 16 to 31 when the others are taken, although only AVX-512 has them. Processors with
 // AVX-512 run such a kernel, and all others crash.
 func TestAVX2KernelsNeedNoAVX512(t *testing.T) {
-	files, err := generated()
-	if err != nil {
-		t.Fatal(err)
-	}
 	name := regexp.MustCompile(`^\w+`)
 	avx512 := regexp.MustCompile(`Requires:.*AVX512|\b([XY](1[6-9]|[23]\d)|Z\d+|K[0-7])\b`)
 	kernels := 0
-	for _, f := range files {
+	for _, f := range generatedKernels(t) {
 		if !strings.HasSuffix(f.name, "_amd64.s") {
 			continue
 		}
@@ -59,7 +80,7 @@ func TestNEONEncodings(t *testing.T) {
 		t.Skip(llvm.Err)
 	}
 	var words, comments []string
-	for _, f := range generateNEON() {
+	for _, f := range generatedKernels(t) {
 		for _, m := range regexp.MustCompile(`WORD \$0x(\w+) // (.*)`).FindAllStringSubmatch(string(f.text), -1) {
 			words, comments = append(words, m[1]), append(comments, m[2])
 		}
