@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/linalg"
 	"parley/internal/param"
 )
 
@@ -47,8 +48,8 @@ func (s *suspicion) add(seconds map[param.NodeID]float64) map[param.NodeID]float
 	}
 	means := map[param.NodeID]float64{}
 	for node, x := range seconds {
-		s.logs[node] += math.Log(x)
-		means[node] = math.Exp(s.logs[node] / s.windows)
+		s.logs[node] += linalg.Log(x)
+		means[node] = linalg.Exp(s.logs[node] / s.windows)
 	}
 	return means
 }
@@ -140,7 +141,7 @@ func (s *speedMeter) measure(trainers []param.NodeID, target param.Round) {
 		seconds[node], longest, done = busy.Seconds()/float64(passes), max(longest, busy), max(done, r.passes)
 	}
 	if longest >= minWindow {
-		s.start, s.noise = now, s.noise*noiseDecay
+		s.start, s.noise = now, float64(s.noise*noiseDecay)
 		left := min(int64(target/s.data.plan.PerEpoch)-done, max(done, expectedPasses))
 		s.adopt(trainers, s.suspicion.add(seconds), done, left)
 	}
@@ -198,7 +199,7 @@ func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]flo
 		s.closeSuspicion()
 		return
 	}
-	evidence := s.suspicion.windows * math.Log(excess)
+	evidence := float64(s.suspicion.windows * linalg.Log(excess))
 	s.suspicion.evidence = max(s.suspicion.evidence, evidence)
 	if evidence < minEvidence+float64(noiseFactor*s.noise) {
 		return
