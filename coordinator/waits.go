@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -110,11 +111,7 @@ func (m *Machine) waitsForInPhase() (owner, why string) {
 }
 
 func joined[T any](list []T) string {
-	names := make([]string, len(list))
-	for i, x := range list {
-		names[i] = fmt.Sprint(x)
-	}
-	return strings.Join(names, ", ")
+	return strings.Join(buffer.Strings(list), ", ")
 }
 
 // busyStore returns a note on the data store that the owner of a wait is blocked on, or "".

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -105,11 +106,7 @@ func (c *workerSet) finished() bool {
 
 // homes returns each worker's home. Finished workers are included, so that they cause no rebalancing.
 func (c *workerSet) homes() []param.NodeID {
-	homes := make([]param.NodeID, len(c.all))
-	for i, w := range c.all {
-		homes[i] = w.home()
-	}
-	return homes
+	return buffer.Map(c.all, (*worker).home)
 }
 
 // on returns how many workers are on a node, or on their way there.

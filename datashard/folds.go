@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"parley/internal/feature/datastats"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -34,11 +35,8 @@ func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) 
 }
 
 // splitColumns returns the columnIndex of each column of data.split.
-func (s *Schema) splitColumns() (columns []int) {
-	for _, name := range s.source.Spec.Split.Columns() {
-		columns = append(columns, s.columnIndex(name))
-	}
-	return columns
+func (s *Schema) splitColumns() []int {
+	return buffer.Map(s.source.Spec.Split.Columns(), s.columnIndex)
 }
 
 // eachKeys reads the data.split columns of consecutive shards into keys, one run of rows at a time. After each run it

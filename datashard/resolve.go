@@ -212,8 +212,7 @@ func openError(path string, err error) error {
 	case errors.Is(err, fs.ErrPermission):
 		return param.Errorf(param.Invalid, "%s: permission denied", path)
 	}
-	var pathError *fs.PathError
-	if errors.As(err, &pathError) {
+	if pathError, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathError.Err
 	}
 	return param.Errorf(param.Invalid, "%s: %w", path, err)

@@ -7,6 +7,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/node/httpapi"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -15,12 +16,8 @@ import (
 func StatusOf(m *parleyv1.StatusReply) *httpapi.Status {
 	s := &httpapi.Status{Coordinator: m.GetCoordinator(), Members: []httpapi.Member{}, Jobs: []httpapi.Job{},
 		CoordinatorsExpected: int(m.GetCoordinatorsExpected()), CoordinatorsActive: int(m.GetCoordinatorsActive())}
-	for _, x := range m.GetMembers() {
-		s.Members = append(s.Members, memberOf(x))
-	}
-	for _, x := range m.GetLost() {
-		s.Lost = append(s.Lost, memberOf(x))
-	}
+	s.Members = append(s.Members, buffer.Map(m.GetMembers(), memberOf)...)
+	s.Lost = buffer.Map(m.GetLost(), memberOf)
 	for _, c := range m.GetCoordinators() {
 		s.Coordinators = append(s.Coordinators, httpapi.Coordinator{ID: c.GetId(), Address: c.GetAddress(), Leader: c.GetLeader(), Alive: c.GetAlive()})
 	}

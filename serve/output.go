@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"parley/datashard/format/csv"
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/batch"
 	"parley/predict"
 )
@@ -32,12 +33,7 @@ func (s signature) isBound() bool { return s == lowerBound || s == upperBound }
 var signatures = [...]signature{prediction, probabilities, class, similar, explanation, recommendations}
 
 // signatureNames are the names of the signatures other than the default.
-var signatureNames = func() (names []string) {
-	for _, s := range signatures[1:] {
-		names = append(names, string(s))
-	}
-	return names
-}()
+var signatureNames = buffer.Strings(signatures[1:])
 
 // resolve returns the signature that a request means: the prediction, which is the default, may be recommendations.
 func (v *version) resolve(s signature) signature {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -175,7 +176,7 @@ func decodeFitted(m *parleyv1.Fitted) (coordinator.FitResponse, error) {
 	if f.Err != nil {
 		return f, nil
 	}
-	f.Merged = mapped(m.GetMerged(), decodeUnit)
+	f.Merged = buffer.Map(m.GetMerged(), decodeUnit)
 	return f, rpc.Unpack(m.GetBad(), &f.Bad)
 }
 
@@ -215,7 +216,7 @@ func jobOf(m *parleyv1.AgentMessage) param.JobID {
 
 func decodeHeld(m *parleyv1.Holding) coordinator.NodeInventory {
 	return coordinator.NodeInventory{Any: true, Era: int(m.GetEra()), Prepared: m.GetPrepared(),
-		Ranges: numbers[param.RangeID](m.GetRanges()), Workers: mapped(m.GetWorkers(), decodeWorker)}
+		Ranges: numbers[param.RangeID](m.GetRanges()), Workers: buffer.Map(m.GetWorkers(), decodeWorker)}
 }
 
 func decodeName(m *parleyv1.CheckpointName) coordinator.Checkpoint {

@@ -6,9 +6,11 @@ import (
 
 	"parley/coordinator"
 	"parley/coordinator/report"
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
 	"parley/internal/storage/checkpoint"
 	"parley/internal/stream/streamjob"
 	parleyv1 "parley/proto/parley/v1"
@@ -27,7 +29,8 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		s := &parleyv1.Scan{Job: id, Spec: spec(), Pass: r.pass}
 		m.Body, fill = &parleyv1.CoordinatorMessage_Scan{Scan: s}, func() { s.Train, s.Test = sharedScan(o.Scan.Train), sharedScan(o.Scan.Test) }
 	case o.Fit != nil:
-		f := &parleyv1.Fit{Job: id, Spec: spec(), Units: mapped(o.Fit, encodeUnit), Pass: r.pass, Trainers: r.machine.Placement().TrainerAddresses()}
+		f := &parleyv1.Fit{Job: id, Spec: spec(), Units: buffer.Map(o.Fit, encodeUnit), Pass: r.pass,
+			Trainers: r.machine.Placement().TrainerAddresses()}
 		f.Merge, f.Results = len(f.Trainers) > 1, o.Inputs
 		if o.Task != nil {
 			f.State, f.Results = o.Task.State, o.Task.Results
@@ -35,7 +38,8 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		packed := r.packedOf(r.machine.Scans())
 		m.Body, fill = &parleyv1.CoordinatorMessage_Fit{Fit: f}, func() { f.Train, f.Test = packed.manifests() }
 	case o.Prepare != nil:
-		p := &parleyv1.Prepare{Job: id, Spec: spec(), Ranges: o.Prepare.Servers, Pass: r.pass, Trainers: r.machine.Placement().TrainerAddresses()}
+		p := &parleyv1.Prepare{Job: id, Spec: spec(), Ranges: o.Prepare.Servers, Pass: r.pass,
+			Trainers: r.machine.Placement().TrainerAddresses()}
 		packed := r.final()
 		m.Body, fill = &parleyv1.CoordinatorMessage_Prepare{Prepare: p}, func() { p.Train, p.Test = packed.manifests() }
 	case o.Create != nil:
@@ -57,7 +61,7 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		manifest := r.checkpoint(o.Commit)
 		m.Body, fill = &parleyv1.CoordinatorMessage_Commit{Commit: c}, func() { c.Manifest = manifest() }
 	case o.Evaluate != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{Job: id, Units: mapped(o.Evaluate, encodeUnit)}}
+		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{Job: id, Units: buffer.Map(o.Evaluate, encodeUnit)}}
 	case o.Poll:
 		m.Body = &parleyv1.CoordinatorMessage_Poll{Poll: &parleyv1.Poll{}}
 	case o.Save != nil:
@@ -96,9 +100,9 @@ func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinato
 		}
 		m.Body = &parleyv1.CoordinatorMessage_Fence{Fence: f}
 	case o.Assign != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Assign{Assign: &parleyv1.Assign{Job: id, Workers: mapped(o.Assign, encodeAssignment)}}
+		m.Body = &parleyv1.CoordinatorMessage_Assign{Assign: &parleyv1.Assign{Job: id, Workers: buffer.Map(o.Assign, encodeAssignment)}}
 	case o.Release != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Release{Release: &parleyv1.Release{Job: id, Workers: mapped(o.Release, encodeAssignment)}}
+		m.Body = &parleyv1.CoordinatorMessage_Release{Release: &parleyv1.Release{Job: id, Workers: buffer.Map(o.Release, encodeAssignment)}}
 	}
 }
 
@@ -233,17 +237,11 @@ type checkpointExtra struct {
 }
 
 // mustMarshal is for values that always have a JSON encoding. Metrics encode NaN as null.
-func mustMarshal(x any) []byte {
-	text, err := json.Marshal(x)
-	if err != nil {
-		panic("coordserver: " + err.Error())
-	}
-	return text
-}
+func mustMarshal(x any) []byte { return panics.Must(json.Marshal(x)) }
 
 // numbers converts a list of integers.
 func numbers[To, From ~int | ~uint32 | ~uint64](list []From) []To {
-	return mapped(list, func(x From) To { return To(x) })
+	return buffer.Map(list, func(x From) To { return To(x) })
 }
 
 func nameOf(c coordinator.Checkpoint) *parleyv1.CheckpointName {
@@ -266,12 +264,4 @@ func sharedScan(s *coordinator.SharedScan) *parleyv1.SharedScan {
 		return nil
 	}
 	return &parleyv1.SharedScan{Listing: rpc.Pack(s.Listing), Results: s.Results}
-}
-
-// mapped applies f to each element. It returns nil for none.
-func mapped[From, To any](list []From, f func(From) To) (out []To) {
-	for _, x := range list {
-		out = append(out, f(x))
-	}
-	return out
 }

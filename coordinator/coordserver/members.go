@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/protocol"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
@@ -61,7 +62,7 @@ func (s *Server) membersLocked(now time.Time) (list []*parleyv1.MemberStatus) {
 }
 
 func qualify[T param.Worker | param.RangeID](id param.JobID, numbers []T) []string {
-	return mapped(numbers, func(n T) string { return fmt.Sprintf("%s/%d", id, n) })
+	return buffer.Map(numbers, func(n T) string { return fmt.Sprintf("%s/%d", id, n) })
 }
 
 func (x *session) status(now time.Time) *parleyv1.MemberStatus {

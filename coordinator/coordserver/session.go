@@ -12,6 +12,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/pki"
 	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
@@ -236,7 +237,7 @@ func (x *session) disown(job string) {
 
 // join tells a job of members.
 func (r *jobRecord) join(now time.Time, nodes []*session) {
-	r.machine.Join(now, mapped(nodes, func(x *session) coordinator.Member { return x.member })...)
+	r.machine.Join(now, buffer.Map(nodes, func(x *session) coordinator.Member { return x.member })...)
 	for _, x := range nodes {
 		if x.draining {
 			r.machine.Drain(now, x.member.Node)

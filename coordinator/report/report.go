@@ -12,6 +12,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
@@ -93,10 +94,7 @@ func perSecond(n float64, d time.Duration) float64 {
 // describeClasses adds the names that the classes have in the data and, for a binary classifier, the positive class and
 // the measures that suit a rare one.
 func describeClasses(r *artifact.Report, x coordinator.Result) {
-	var classes []string
-	for _, l := range x.Train.Labels {
-		classes = append(classes, l.Text())
-	}
+	classes := buffer.Map(x.Train.Labels, plan.Label.Text)
 	names := artifact.ClassNames(x.Plan.Job.Data.Label, classes)
 	if names != nil {
 		classes = names

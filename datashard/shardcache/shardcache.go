@@ -121,8 +121,7 @@ func probe(dir string) error {
 
 // reason takes path and operation out of an error of the file system.
 func reason(err error) error {
-	var path *fs.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		return path.Err
 	}
 	return err

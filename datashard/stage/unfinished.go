@@ -6,14 +6,17 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 )
 
 // unfinished ends the names of directories under construction. The process that writes one has it locked. So
 // a directory without a lock was left by a process that was killed.
 const unfinished = ".unfinished"
 
-// errLocked says that another process has locked a directory.
-var errLocked = errors.New("is locked")
+// lock locks a directory until the file is closed, or its process ends.
+func lock(folder *os.File) error {
+	return syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+}
 
 // newUnfinished makes a directory beside a place, and locks it until the file is closed.
 func newUnfinished(to string) (folder string, locked *os.File, err error) {
@@ -34,7 +37,7 @@ func hold(folder string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !errors.Is(lock(f), errLocked) {
+	if !errors.Is(lock(f), syscall.EWOULDBLOCK) {
 		if _, err := os.Stat(folder); err == nil {
 			return f, nil
 		}

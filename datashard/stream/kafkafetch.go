@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -33,11 +34,8 @@ func newPartitionRead(r Range) *partitionRead {
 	return &partitionRead{partition: r.Partition, next: r.From.At, end: r.To.At}
 }
 
-func newPartitionReads(s Segment) (all []*partitionRead) {
-	for _, r := range s.Ranges {
-		all = append(all, newPartitionRead(r))
-	}
-	return all
+func newPartitionReads(s Segment) []*partitionRead {
+	return buffer.Map(s.Ranges, newPartitionRead)
 }
 
 func (k *kafka) Read(ctx context.Context, s Segment) (*Data, error) {

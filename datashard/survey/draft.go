@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -304,10 +305,7 @@ func appendNames(keys []string, key string, names []string) []string {
 	if len(names) == 0 {
 		return keys
 	}
-	written := make([]string, len(names))
-	for i, name := range names {
-		written[i] = scalar(name)
-	}
+	written := buffer.Map(names, scalar)
 	return append(keys, key+": ["+strings.Join(written, ", ")+"]")
 }
 

@@ -67,8 +67,7 @@ func KindOf(err error) ErrorKind {
 	if err == nil {
 		return Unknown // avoids allocating e
 	}
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Kind
 	}
 	return Unknown

@@ -7,6 +7,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
 )
@@ -69,10 +70,7 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 	p.Keys = param.Key(p.Layout.Keys())
 	p.Ranges = p.cutKeys()
 	if kept == nil {
-		p.kept = make([]int64, len(train.Shards))
-		for i, s := range train.Shards {
-			p.kept[i] = p.keptRows(s)
-		}
+		p.kept = buffer.Map(train.Shards, p.keptRows)
 	}
 	for _, rows := range p.kept {
 		p.TrainRows += rows

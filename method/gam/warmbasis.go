@@ -7,6 +7,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
@@ -106,10 +107,7 @@ func extendKnots(a *basis.Axis, values []float32) []float32 {
 
 // addAxis adds the axis a, which continues was, and finds its nodes there. They keep their shares of the earlier rows.
 func (c *carried) addAxis(a basis.Axis, was *basis.Axis, span *feature.Span) {
-	var places []basis.Place
-	for _, x := range a.Knots {
-		places = append(places, was.PlaceOf(x))
-	}
+	places := buffer.Map(a.Knots, was.PlaceOf)
 	for node := range a.Levels {
 		places = append(places, basis.Place(node<<24))
 	}

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"encoding/json"
 	"errors"
-	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -26,7 +25,7 @@ func (a *api) guard(next http.Handler) http.Handler {
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
-		switch host := hostOf(q.Host); {
+		switch host := (&url.URL{Host: q.Host}).Hostname(); {
 		case q.TLS == nil && !a.knownHost(host) && !slices.Contains(anyHostPaths, q.URL.Path):
 			problem(w, http.StatusForbidden, "use an IP address, localhost, or a host from --advertise or --join instead of the host name "+host)
 		case crossSite(q):
@@ -41,25 +40,10 @@ func (a *api) guard(next http.Handler) http.Handler {
 // that the node does not know. They reveal only counts and states.
 var anyHostPaths = []string{"/metrics", "/healthz", "/readyz"}
 
-func hostOf(hostport string) string {
-	if host, _, err := net.SplitHostPort(hostport); err == nil {
-		return host
-	}
-	return hostport
-}
-
 // knownHost prevents DNS rebinding: it accepts only IP addresses and the node's own names. With TLS the certificate does that.
 func (a *api) knownHost(host string) bool {
-	_, err := netip.ParseAddr(trimBrackets(host))
+	_, err := netip.ParseAddr(host)
 	return err == nil || host == "localhost" || slices.Contains(a.Hosts, host)
-}
-
-// trimBrackets takes the brackets off an IPv6 address that has no port.
-func trimBrackets(host string) string {
-	if len(host) > 1 && host[0] == '[' && host[len(host)-1] == ']' {
-		return host[1 : len(host)-1]
-	}
-	return host
 }
 
 // crossSite reports whether a browser says that the request comes from a page of

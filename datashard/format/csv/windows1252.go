@@ -3,25 +3,14 @@ package csv
 import (
 	"bytes"
 	"unicode/utf8"
-)
 
-// high are the characters of Windows-1252 from 0x80 to 0x9F, 0 for bytes that stand for
-// none. From 0xA0 on they are those of Unicode.
-var high = [32]rune{
-	'€', 0, '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', 0, 'Ž', 0,
-	0, '‘', '’', '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', 0, 'ž', 'Ÿ',
-}
+	"golang.org/x/text/encoding/charmap"
+)
 
 // appendWindows1252 appends text in Windows-1252 as UTF-8.
 func appendWindows1252(dst, text []byte) []byte {
 	for _, c := range text {
-		r := rune(c)
-		if 0x80 <= c && c < 0xA0 {
-			if r = high[c-0x80]; r == 0 {
-				r = utf8.RuneError
-			}
-		}
-		dst = utf8.AppendRune(dst, r)
+		dst = utf8.AppendRune(dst, charmap.Windows1252.DecodeByte(c))
 	}
 	return dst
 }
@@ -46,7 +35,7 @@ func isWindows1252(text []byte) bool {
 			valid, i, run = valid+1, i+size, 0
 			continue
 		}
-		if other++; c < 0xA0 && high[c-0x80] == 0 {
+		if other++; charmap.Windows1252.DecodeByte(c) == utf8.RuneError {
 			return false
 		}
 		if run++; run > 3 || 0xA0 < c && c < 0xC0 && i > 0 && letter(text[i-1]) && letter(text[i+1]) {

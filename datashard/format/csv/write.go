@@ -43,10 +43,7 @@ func hasSyntax(cell []byte, comma byte) bool {
 }
 
 func needsQuotes(cell []byte, comma byte) bool {
-	if len(cell) == 0 {
-		return true
-	}
-	if hasSyntax(cell, comma) {
+	if len(cell) == 0 || hasSyntax(cell, comma) {
 		return true
 	}
 	first, last := cell[0], cell[len(cell)-1]

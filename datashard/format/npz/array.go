@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"parley/internal/linalg/buffer"
 )
 
 // Array is one array of an .npz file.
@@ -19,10 +21,7 @@ type Array struct {
 
 // Shape is the shape of an array of these dimensions, as Python writes it.
 func Shape(dims ...int64) string {
-	text := make([]string, len(dims))
-	for i, d := range dims {
-		text[i] = fmt.Sprint(d)
-	}
+	text := buffer.Strings(dims)
 	if len(dims) == 1 {
 		return "(" + text[0] + ",)"
 	}

@@ -11,6 +11,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/lake"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -185,12 +186,9 @@ func text(v any) string {
 	return s
 }
 
-func texts(v any) (all []string) {
+func texts(v any) []string {
 	items, _ := v.([]any)
-	for _, item := range items {
-		all = append(all, text(item))
-	}
-	return all
+	return buffer.Map(items, text)
 }
 
 func number64(v any) int64 {

@@ -201,8 +201,7 @@ func (t *Table) find(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	all, err := t.database.ListCollectionSpecifications(ctx, bson.D{})
-	var command mongo.CommandError
-	if errors.As(err, &command) && command.Code == unauthorized && t.name != "" {
+	if command, ok := errors.AsType[mongo.CommandError](err); ok && command.Code == unauthorized && t.name != "" {
 		return nil // the user may still read the collection
 	}
 	if err != nil {

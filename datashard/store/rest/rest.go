@@ -123,8 +123,7 @@ func (s *Server) unreached(ctx context.Context, err error) error {
 	case errors.As(err, &name), errors.As(err, &dial) && dial.Op == "dial":
 		return s.Invalid("cannot connect: correct the host and port, or start the server (%w)", store.CauseOf(err))
 	}
-	var request *url.Error // its text has the whole address
-	if errors.As(err, &request) {
+	if request, ok := errors.AsType[*url.Error](err); ok { // its text has the whole address
 		err = request.Err
 	}
 	return s.Lost(err)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"parley/internal/diagnostics/leakage"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/parse/coltype"
@@ -89,10 +90,7 @@ func offsetUnit(s *scaling.Statistics) float64 {
 }
 
 func listed(columns []uint32, features Features) string {
-	var names []string
-	for _, c := range columns[:min(len(columns), maxNamed)] {
-		names = append(names, features.FeatureName(c))
-	}
+	names := buffer.Map(columns[:min(len(columns), maxNamed)], features.FeatureName)
 	if names = slices.Compact(names); len(columns) > maxNamed {
 		names = append(names, fmt.Sprintf("%d more", len(columns)-maxNamed))
 	}

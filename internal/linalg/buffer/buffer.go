@@ -1,7 +1,8 @@
-// Package buffer has the helpers with which hot loops reuse the memory of slices.
+// Package buffer has the helpers for slices that package slices lacks, most of which let hot loops reuse memory.
 package buffer
 
 import (
+	"fmt"
 	"slices"
 	"unsafe"
 )
@@ -24,6 +25,20 @@ func Sequence[T int | int32 | uint32 | uint64](n int) []T {
 		x[i] = T(i)
 	}
 	return x
+}
+
+// Map returns a new slice with f of each element, in order. It returns nil if there are none.
+func Map[From, To any](x []From, f func(From) To) []To {
+	results := slices.Grow([]To(nil), len(x))
+	for _, element := range x {
+		results = append(results, f(element))
+	}
+	return results
+}
+
+// Strings returns each element as fmt.Sprint formats it.
+func Strings[T any](x []T) []string {
+	return Map(x, func(element T) string { return fmt.Sprint(element) })
 }
 
 // View returns the memory of a slice as elements of another type, in the byte order of the machine. Neither type may

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -78,11 +79,7 @@ func (c *Change) checkToken() error {
 }
 
 func kindList() string {
-	var names []string
-	for _, k := range Kinds {
-		names = append(names, string(k))
-	}
-	return strings.Join(names, ", ")
+	return strings.Join(buffer.Strings(Kinds), ", ")
 }
 
 func (a *Authority) addToken(c *Change, now time.Time) (Token, TokenRecord) {

@@ -98,8 +98,7 @@ func FromError(err error) error {
 	if err == nil || err == io.EOF { // grpc never wraps it
 		return err
 	}
-	var kinded *param.Error
-	if errors.As(err, &kinded) {
+	if _, ok := errors.AsType[*param.Error](err); ok {
 		return err
 	}
 	st := status.Convert(err)

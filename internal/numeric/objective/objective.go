@@ -11,6 +11,7 @@ package objective
 
 import (
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/rows/batch"
 )
@@ -210,9 +211,5 @@ func (s *Scored) Add(rows *batch.CSR, i int, margin float64) {
 
 // Predictions returns a function of each margin.
 func (s *Scored) Predictions(predict func(margin float64) float64) []float64 {
-	predictions := make([]float64, len(s.Margins))
-	for i, margin := range s.Margins {
-		predictions[i] = predict(margin)
-	}
-	return predictions
+	return buffer.Map(s.Margins, predict)
 }

@@ -16,6 +16,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan/choice"
 	"parley/internal/process/panics"
@@ -205,11 +206,7 @@ type Cell struct {
 // Table returns the settings that differ, the metrics, and the figures of the runs.
 func Table(runs []*Run) (rows []Row) {
 	add := func(title string, cell func(r *Run) Cell) {
-		row := Row{Title: title}
-		for _, r := range runs {
-			row.Cells = append(row.Cells, cell(r))
-		}
-		rows = append(rows, row)
+		rows = append(rows, Row{Title: title, Cells: buffer.Map(runs, cell)})
 	}
 	for _, key := range slices.DeleteFunc(Differing(runs), isInternal) {
 		row := Row{Title: key}

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"parley/internal/linalg/buffer"
 )
 
 // isControl reports whether a character moves the cursor, begins an escape sequence, breaks the
@@ -48,11 +50,7 @@ type Raw string
 
 // Join makes one message of several lines, and escapes each.
 func Join(lines []string) string {
-	escaped := make([]string, len(lines))
-	for i, line := range lines {
-		escaped[i] = Escape(line)
-	}
-	return strings.Join(escaped, "\n")
+	return strings.Join(buffer.Map(lines, Escape), "\n")
 }
 
 // Block is for a message that may have several lines, such as an error. It escapes each line, and

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -135,10 +136,7 @@ func (p *Policy) IsForbidden(path string) bool {
 func notAllowedError(place string, roots []string, verb, flag string) error {
 	allowed := "nothing"
 	if len(roots) > 0 {
-		names := make([]string, len(roots))
-		for i, r := range roots {
-			names[i] = redacted(r)
-		}
+		names := buffer.Map(roots, redacted)
 		allowed = "only locations under " + strings.Join(names, " or ")
 	}
 	return param.Errorf(param.Invalid, "%s: on this node, jobs may %s %s: use an allowed location, or add this one to %s of the node's agent", redacted(place), verb, allowed, flag)

@@ -28,8 +28,7 @@ func (p *transientError) Unwrap() error { return p.err }
 // classifyConnError marks connection errors as transient, except for permanent ones: invalid
 // certificates, and redirects that are not followed.
 func classifyConnError(name string, err error) error {
-	var later *transientError
-	if errors.As(err, &later) {
+	if later, ok := errors.AsType[*transientError](err); ok {
 		return later
 	}
 	err = redact(err)

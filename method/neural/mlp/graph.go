@@ -173,10 +173,7 @@ func (o *graphOp) Type() hm.Type {
 		}
 		return gorgonia.TensorType{Dims: dims, Of: tensor.Float32}
 	}
-	var types []hm.Type
-	for _, dims := range o.inputs {
-		types = append(types, kind(dims))
-	}
+	types := buffer.Map(o.inputs, kind)
 	return hm.NewFnType(append(types, kind(o.output))...)
 }
 

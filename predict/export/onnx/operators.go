@@ -5,6 +5,8 @@ import (
 	"math"
 	"math/bits"
 	"slices"
+
+	"parley/internal/linalg/buffer"
 )
 
 // op adds a node unless the graph has an equal one, and returns the name of its output. An operand is the name of a
@@ -13,10 +15,7 @@ func (g *graph) op(op string, operands ...any) string { return g.opWith(op, nil,
 
 // opWith is op with attributes.
 func (g *graph) opWith(op string, attributes message, operands ...any) string {
-	inputs := make([]string, len(operands))
-	for i, operand := range operands {
-		inputs[i] = g.nameOf(operand)
-	}
+	inputs := buffer.Map(operands, g.nameOf)
 	definition := fmt.Sprintf("%s%q%s", op, inputs, attributes)
 	return g.once(op, definition, func(name string) { g.node(op, name, attributes, inputs...) })
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 )
 
@@ -39,10 +40,7 @@ func (q *query) text(column string) term {
 	}
 	marked := q.oneOf(text, q.rules.Markers)
 	if len(q.rules.Codes) > 0 {
-		codes := make([]term, len(q.rules.Codes))
-		for i, x := range q.rules.Codes {
-			codes[i] = number(x)
-		}
+		codes := buffer.Map(q.rules.Codes, number)
 		marked = sqlf("%s OR %s IN (%s) AND NOT %s", marked, q.readNumber(column, text), list(", ", codes), q.matches(text, `^0[0-9]+$`))
 	}
 	return q.let(sqlf("CASE WHEN %s THEN NULL ELSE %s END", marked, text))

@@ -1,10 +1,10 @@
 package sql
 
 import (
-	"fmt"
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/linalg/buffer"
 	"parley/method/gbdt"
 	"parley/predict/trees"
 )
@@ -99,18 +99,9 @@ func (q *query) treeInput(in trees.Input, f feature.Fitted, all []feature.Fitted
 	_, categories := f.Span()
 	position := sqlf("COALESCE(%s, %d)", q.position(f, all), categories+1)
 	if in.Ranks != nil {
-		return sqlf("%s[%s]", q.array(texts(in.Ranks), "INTEGER"), position)
+		return sqlf("%s[%s]", q.array(buffer.Strings(in.Ranks), "INTEGER"), position)
 	}
 	return sqlf("%s - 1", position)
-}
-
-// texts writes numbers with the fewest digits that are read back exactly.
-func texts[T int | uint32 | float64](numbers []T) []string {
-	all := make([]string, len(numbers))
-	for i, x := range numbers {
-		all[i] = fmt.Sprint(x)
-	}
-	return all
 }
 
 // cases returns the value of the subtree at n as a CASE expression. Only the child with fewer training rows is nested,
@@ -124,7 +115,7 @@ func (f forest) cases(t gbdt.Tree, n *gbdt.Node, values []term) term {
 		input, threshold := f.inputs.Of(n)
 		test := sqlf("%s <= %s", values[input], number(float64(threshold)))
 		if f.ListsCategories(n) { // not IN, for the reason in oneOf
-			test = sqlf(f.dialect.contains, f.dialect.array(texts(n.Categories), "INTEGER"), values[input])
+			test = sqlf(f.dialect.contains, f.dialect.array(buffer.Strings(n.Categories), "INTEGER"), values[input])
 		}
 		nested, rest := &t[n.Left], &t[n.Right]
 		if nested.Rows > rest.Rows {
@@ -173,15 +164,15 @@ func (a *treeTable) add(f forest, t gbdt.Tree, at int32) int {
 
 // walk returns the sum of the leaves that a row reaches, given the array of its inputs.
 func (a *treeTable) walk(d *dialect, row term) term {
-	integers := func(all []int) term { return d.array(texts(all), "INTEGER") }
+	integers := func(all []int) term { return d.array(buffer.Strings(all), "INTEGER") }
 	x := sqlf("%s[%s[_parley_n]]", row, integers(a.inputs))
-	goesLeft := sqlf("%s <= %s[_parley_n]", x, d.array(texts(a.thresholds), "FLOAT8"))
+	goesLeft := sqlf("%s <= %s[_parley_n]", x, d.array(buffer.Strings(a.thresholds), "FLOAT8"))
 	if a.lists != nil {
-		listed := sqlf("%s[%s[_parley_n] + 1 : %[2]s[_parley_n + 1]]", d.array(texts(a.lists), "FLOAT8"), integers(a.listEnds))
+		listed := sqlf("%s[%s[_parley_n] + 1 : %[2]s[_parley_n + 1]]", d.array(buffer.Strings(a.lists), "FLOAT8"), integers(a.listEnds))
 		goesLeft = sqlf("%s\n      OR %s", goesLeft, sqlf(d.contains, listed, x))
 	}
 	child := sqlf("CASE WHEN %s\n      THEN %s[_parley_n] ELSE %s[_parley_n] END", goesLeft, integers(a.left), integers(a.right))
-	values := d.array(texts(a.values), "FLOAT8")
+	values := d.array(buffer.Strings(a.values), "FLOAT8")
 	// The inner SELECT hides the number of trees, whose estimated cost would turn on the JIT compiler.
 	return sqlf("(WITH RECURSIVE nodes(_parley_n) AS (SELECT unnest((SELECT %s)) UNION ALL SELECT %s FROM nodes WHERE _parley_n > 0)"+
 		"\n      SELECT sum(%s[-_parley_n]) FROM nodes WHERE _parley_n < 0)", integers(a.roots), child, values)
