@@ -12,7 +12,7 @@ import (
 // its final checkpoint has ended, it stops the job.
 func (b *checkpointer) takePeriodic(target param.Round) {
 	if b.ranges.moving == nil && b.running == nil && !b.ends {
-		due := b.phase == Training && (b.now.Sub(b.last) >= b.job.Run.Checkpoint.Interval() || b.urgent())
+		due := b.phase == Training && (b.now.Sub(b.last) >= b.interval() || b.urgent())
 		if b.off == "" && !b.inTrial() && (b.stopReason != "" || due) {
 			b.begin(param.Version(target))
 		}
@@ -20,6 +20,18 @@ func (b *checkpointer) takePeriodic(target param.Round) {
 	if b.ends {
 		b.stop(b.stopReason)
 	}
+}
+
+// interval returns the pause between two checkpoints. Copying a large model between the nodes takes processor time and
+// bandwidth from the rounds. So the default pause grows until such checkpoints are in progress for only a tenth of the
+// time, which bounds their cost on any hardware. Any other interval is the user's choice, and is kept.
+func (b *checkpointer) interval() time.Duration {
+	const defaultPause, longestPause = 30 * time.Second, 10 * time.Minute
+	every := b.job.Run.Checkpoint.Interval()
+	if every != defaultPause || !b.onNodes() {
+		return every
+	}
+	return min(max(every, 9*b.took), longestPause)
 }
 
 // begin starts a checkpoint at a version that no range has reached yet, and at most until.
@@ -110,7 +122,7 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 	if c.Kept != nil {
 		b.done = slices.DeleteFunc(b.done, func(x Checkpoint) bool { return !slices.Contains(c.Kept, x.Dir) })
 	}
-	b.last, b.kept = m.now, s.began
+	b.last, b.kept, b.took = m.now, s.began, since(&s.reached, true, m.now)
 	b.margin, b.failed = 0, ""
 	if c.Unreplicated != "" && !b.unreplicated {
 		b.logf("failure", from.Node, "the checkpoints may not survive the loss of a machine: %s", c.Unreplicated)

@@ -31,6 +31,7 @@ type checkpointer struct {
 	running *pendingCheckpoint // the checkpoint that is being made; nil if there is none
 	last    time.Time          // when the last checkpoint ended, or training began: the next one is due an interval later
 	kept    time.Time          // work done after this time is not in any checkpoint
+	took    time.Duration      // how long the last complete checkpoint took to write
 	failed  string             // the error of the last checkpoint, if any
 	retries int                // failed reads of the newest checkpoint in this recovery
 	margin  param.Round        // lower bound for lead; raised when a range had already passed a checkpoint's version

@@ -116,6 +116,32 @@ func TestLostHolder(t *testing.T) {
 	}
 }
 
+// TestSlowCopiesLengthenTheDefaultPause: a checkpoint takes about 10 s, and the next is due after 30 s, or after 90.
+func TestSlowCopiesLengthenTheDefaultPause(t *testing.T) {
+	byDefault := parse(t).Run.Checkpoint.Every
+	for _, c := range []struct {
+		store, every string
+		waits        bool
+	}{{"on the nodes", byDefault, true}, {"on the nodes", "29s", false}, {"", byDefault, false}} {
+		f := running(t)
+		f.job.Uploads.Checkpoints = c.store
+		f.reach(3)
+		f.pass(11 * time.Second)
+		f.checkpoints.running.reached = f.now.Add(-10 * time.Second)
+		f.snapped(nil)
+		f.job.Run.Checkpoint.Every = c.every
+		f.reach(5)
+		dueAfter := func(pause time.Duration) bool {
+			f.checkpoints.last = f.now.Add(-pause)
+			f.pass(time.Second)
+			return f.checkpoints.running != nil
+		}
+		if early, late := dueAfter(time.Minute), dueAfter(2*time.Minute); early == c.waits || !late {
+			t.Errorf("%+v: due after a minute: %v; after two: %v", c, early, late)
+		}
+	}
+}
+
 // TestStopDuringACopy: a checkpoint that the nodes are still copying does not stand in for the final one.
 func TestStopDuringACopy(t *testing.T) {
 	f := running(t)

@@ -47,7 +47,7 @@ func (m *Machine) Status(now time.Time) Status {
 	}
 	m.updateWaitReason() // heartbeats of an idle job do not update it
 	s := Status{Phase: m.phase, Owner: m.wait.owner, Why: m.wait.why + m.members.busyStore(m.wait.owner), Since: elapsed(m.wait.since, now),
-		Epochs: m.job.Run.Epochs, Elapsed: elapsed(m.begun(), now), Restarts: m.recovery.restarts, Warning: m.warning(), Interval: m.job.Run.Checkpoint.Interval()}
+		Epochs: m.job.Run.Epochs, Elapsed: elapsed(m.begun(), now), Restarts: m.recovery.restarts, Warning: m.warning(), Interval: m.checkpoints.interval()}
 	if m.cause != nil {
 		s.Cause = m.cause.Error()
 	}

@@ -194,6 +194,9 @@ func (s *Service) Discard(ctx context.Context, r *parleyv1.DiscardRequest) (*par
 	if err := authorizeCall(ctx, r.GetName()); err != nil {
 		return nil, err
 	}
+	if by := pki.CallerOf(ctx); by != nil && by.Node && !by.May(coordinator) && !isCheckpoint(r.GetName()) {
+		return nil, param.Errorf(param.Denied, "permission denied for %s: a server removes only checkpoints", by.Name)
+	}
 	if r.GetLocal() {
 		return &parleyv1.DiscardReply{}, s.Store.discard(ctx, r.GetName())
 	}
