@@ -118,7 +118,7 @@ func TestLostHolder(t *testing.T) {
 
 // TestSlowCopiesLengthenTheDefaultPause: a checkpoint takes about 10 s, and the next is due after 30 s, or after 90.
 func TestSlowCopiesLengthenTheDefaultPause(t *testing.T) {
-	byDefault := parse(t).Run.Checkpoint.Every
+	byDefault := parse(t, "run.checkpoint.every=null").Run.Checkpoint.Every
 	for _, c := range []struct {
 		store, every string
 		waits        bool

@@ -229,3 +229,11 @@ func TestAccessToCheckpoints(t *testing.T) {
 		}
 	}
 }
+
+func TestServersDiscardNoUploads(t *testing.T) {
+	ctx := pki.With(t.Context(), &pki.Caller{Node: true, Roles: []string{server}})
+	request := &parleyv1.DiscardRequest{Name: namespace(&pki.Caller{Name: "ann"}) + digest("x")}
+	if _, err := new(Service).Discard(ctx, request); param.KindOf(err) != param.Denied {
+		t.Errorf("got %v, want a denial", err)
+	}
+}
