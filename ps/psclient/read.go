@@ -12,9 +12,9 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/internal/rows/dictionary"
 	"parley/internal/process/clock"
 	"parley/internal/process/panics"
+	"parley/internal/rows/dictionary"
 	parleyv1 "parley/proto/parley/v1"
 )
 
