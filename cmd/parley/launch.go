@@ -111,6 +111,8 @@ func (o *clusterOptions) wrap(c *cobra.Command, data *dataOptions, output func(c
 			err = exit(exitUnreachable, lost) // it has cancelled the command
 			if c.Flag("resume") != nil {
 				err = fmt.Errorf("%w. Repeat the command with --resume, on hosts that work", err)
+			} else if c.Name() == "resume" {
+				err = fmt.Errorf("%w. Repeat the command on hosts that work", err)
 			}
 		}
 		end := launch.Ending{Code: codeOf(err)}

@@ -120,7 +120,7 @@ func (w *mirrorWatcher) Status(status *parleyv1.JobStatus) {
 }
 
 func (w *mirrorWatcher) report() {
-	s, text := w.mirror.State(), w.dir+" has no copy of a checkpoint yet"
+	s, text := w.mirror.State(), w.dir+" has no copy of a checkpoint of this run yet"
 	if s.Last != nil {
 		text = fmt.Sprintf("%s has a copy of the checkpoint of round %d, which is %v old",
 			w.dir, s.Last.Version, s.Age().Round(time.Second))

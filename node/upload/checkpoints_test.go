@@ -192,6 +192,19 @@ func TestSendCheckpoints(t *testing.T) {
 	c.expect(err, "all are corrupt")
 }
 
+func TestFirstFitStandsInForADamagedRefit(t *testing.T) {
+	c := newCluster(t, 1)
+	j := jobIn(filepath.Join(c.dir, "out"))
+	local := checkpoint.Folder(j.Run.Checkpoint.To)
+	first := c.commit(local, 1, nil).Manifest
+	c.expect(checkpoint.MarkDone(t.Context(), local, checkpoint.OwnerOf(first.Spec), first.PlanHash), "")
+	refit := c.commit(local, 2, nil)
+	c.expect(os.Truncate(filepath.Join(j.Run.Checkpoint.To, refit.Files()[0]), partBytes), "")
+	_, err := NewSession(c.client(), tolerant{c}).SendCheckpoints(t.Context(), j)
+	c.expect(err, "")
+	c.has(c.storeOf(1), 1)
+}
+
 // tolerant takes warnings as notes.
 type tolerant struct{ *cluster }
 

@@ -24,7 +24,11 @@ func (s *Session) SendCheckpoints(ctx context.Context, j *job.Job) (latest *chec
 		return nil, err
 	}
 	there, _, _ := checkpoint.Complete(ctx, remote) // if this fails, everything is sent
-	unfinished := slices.ContainsFunc(found, func(c checkpoint.Candidate) bool { return !c.Optional })
+	// Optional checkpoints, such as those of a finished first fit, are needed only if no other one is sound.
+	found = slices.Concat(
+		slices.DeleteFunc(slices.Clone(found), func(c checkpoint.Candidate) bool { return !c.Optional }),
+		slices.DeleteFunc(found, func(c checkpoint.Candidate) bool { return c.Optional }))
+	unfinished := false       // the nodes have a checkpoint that is not optional
 	sent := map[string]bool{} // by plan
 	for _, c := range slices.Backward(found) {
 		m := c.Manifest
@@ -32,6 +36,7 @@ func (s *Session) SendCheckpoints(ctx context.Context, j *job.Job) (latest *chec
 		passed := slices.ContainsFunc(there, func(e checkpoint.Entry) bool {
 			return e.Manifest.PlanHash == m.PlanHash && e.Manifest.Version >= m.Version
 		})
+		unfinished = unfinished || passed && !c.Optional
 		if unlikely || passed || sent[m.PlanHash] && j.StopByEvaluation() == nil {
 			continue
 		}
@@ -44,7 +49,7 @@ func (s *Session) SendCheckpoints(ctx context.Context, j *job.Job) (latest *chec
 		}
 		sent[m.PlanHash] = true
 		if !c.Optional && (latest == nil || m.Created.After(latest.Created)) {
-			latest = m
+			latest, unfinished = m, true
 		}
 	}
 	for _, err := range damaged {
