@@ -67,7 +67,7 @@ func (l *Loader) textBytes() (n int64) {
 
 // generation invalidates disk caches. Raise it when the same data and settings give different rows, blocks
 // or statistics.
-const generation = 9
+const generation = 10
 
 // blockKey hashes everything that the parsed rows depend on.
 func (l *Loader) blockKey() string {

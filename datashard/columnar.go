@@ -99,13 +99,15 @@ type columnSource interface {
 	Schema() columnar.Schema
 	Rows() int64 // of the whole file, or -1 if that is unknown
 	ShowTypes()
+	ReadLists(field int)
 	KeepCodes(rows int)
 	NextTable(dst *table.Batch, want []int) error
 }
 
 // describeColumns returns what a schema says about the columns of a table.
 func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
-	u := unpackedInfo{Format: typedFormat.name, Kinds: map[string]string{}, Types: map[string]string{}, Zones: map[string]string{}}
+	u := unpackedInfo{Format: typedFormat.name, Kinds: map[string]string{}, Types: map[string]string{},
+		Zones: map[string]string{}, Vectors: map[string]int{}}
 	cells := table.NewIndex(schema.Cells)
 	for _, f := range schema.Fields {
 		u.Schema = append(u.Schema, f.Name)
@@ -123,6 +125,11 @@ func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 		if f.Categorical {
 			u.Categorical = append(u.Categorical, f.Name)
 		}
+		if f.Vector {
+			u.Vectors[table.VectorOf(f.Name)]++
+		} else if f.List == columnar.StringLists {
+			u.Tags = append(u.Tags, f.Name)
+		}
 		if f.Period {
 			u.Periods = append(u.Periods, f.Name)
 		}
@@ -136,6 +143,10 @@ func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 // kindOf classifies a column of a typed file. Decimals are numeric although they are read as text, to keep all digits.
 func kindOf(f columnar.Field) cell.Reading {
 	switch {
+	case f.Unsupported && f.List == columnar.NumberLists:
+		return cell.OfNumberLists
+	case f.Unsupported && f.List == columnar.StringLists:
+		return cell.OfStringLists
 	case f.Unsupported:
 		return cell.OfLists
 	case f.Bytes:
@@ -211,7 +222,7 @@ func (d *decoder) chooseColumns(fields []columnar.Field, path string, u *unpacke
 		if !d.source.selects(f.Name) {
 			continue
 		}
-		if unused.Has(f.Name) {
+		if unused.Has(f.Name) || f.Unsupported && d.source.Spec.Read[f.Name] == cell.AsIgnored {
 			ignored = append(ignored, f.Name)
 		} else if (!f.Unsupported || d.source.ShowTypes) && !d.source.isOptIn(f) {
 			all, names = append(all, i), append(names, f.Name)
@@ -237,7 +248,7 @@ func (d *decoder) needed(names, ignored []string) []int {
 		if p, err := datastats.Compile(d.source.Spec, known, false, false); err == nil {
 			want = p.Want()
 		}
-	} else if t := d.source.transform(); t != nil {
+	} else if t := d.listing.model(); t != nil {
 		if a, err := d.source.bind(t, known); err == nil {
 			want = a.Want()
 		}

@@ -10,6 +10,7 @@ import (
 	"parley/datashard/format/bow"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/table"
 	"parley/internal/storage/datafile"
 )
 
@@ -23,6 +24,9 @@ type decoder struct {
 	cachedSplits atomic.Int64
 	cacheFailed  atomic.Bool // further splits are decoded without the cache
 
+	measuring sync.Mutex
+	measured  map[string]table.ListLengths // the results of measure, by column
+
 	// These fields describe the separate label file Source.Labels, if there is one.
 	number  func(dst, label []byte) ([]byte, string) // see numberLabel
 	classes []string                                 // nil if the labels are numeric
@@ -30,7 +34,8 @@ type decoder struct {
 }
 
 func newDecoder(ctx context.Context, l *Listing) (d *decoder, err error) {
-	d = &decoder{source: l.source, listing: l, spooler: newSpooler(l.options, l.sizes.bomb)}
+	d = &decoder{source: l.source, listing: l, spooler: newSpooler(l.options, l.sizes.bomb),
+		measured: map[string]table.ListLengths{}}
 	if l.source.Labels != "" {
 		d.number, err = d.numberLabel(ctx)
 	}
@@ -52,7 +57,7 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 		if p.runs != nil {
 			rows.Only(p.runs)
 		}
-		return d.openTable(ctx, rows, id, rows.Size())
+		return d.openFiltered(ctx, rows, id, rows.Size())
 	}
 	f, err := d.openPlain(ctx, p)
 	if err != nil {

@@ -106,7 +106,7 @@ func (l *Listing) dividesRowGroups(p *fileLocation, c *columnar.File, parts int)
 	if p.object != nil || !l.source.InOrder || !l.rules().Has(compat.BinaryNumbers) {
 		return false
 	}
-	hasVectors := slices.ContainsFunc(c.Schema().Fields, func(f columnar.Field) bool { return f.Vector })
+	hasVectors := slices.ContainsFunc(c.Schema().Fields, func(f columnar.Field) bool { return f.List.HasNumbers() })
 	return 2*c.RowGroups() <= parts && c.Rows() >= int64(parts) && !hasVectors
 }
 

@@ -51,6 +51,7 @@ func (d *decoder) openDocuments(ctx context.Context, id plan.SplitID) (*openSpli
 	return s, err
 }
 
+func (*documentReader) ReadLists(int) {}
 func (*documentReader) ShowTypes()    {}
 func (*documentReader) KeepCodes(int) {}
 

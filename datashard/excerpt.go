@@ -52,7 +52,7 @@ func OpenExcerpt(ctx context.Context, source Source, options Options, limit Exce
 	l := sc.listing
 	l.excerpt = &excerptPlan{progress: progress}
 	if l.stored.columnar != nil {
-		err = l.planRowRuns(ctx, limit)
+		err = l.planRowRuns(ctx, sc.decoder, limit)
 	} else {
 		err = l.planTextRuns(ctx, limit)
 	}
@@ -104,14 +104,14 @@ func (l *Listing) placeRuns(sizes []int64, total, length int64) {
 
 // planRowRuns places the runs of typed files by row numbers, so that they do not depend on the division into files. Of
 // very many files, only some evenly spread ones take part.
-func (l *Listing) planRowRuns(ctx context.Context, limit ExcerptLimit) error {
+func (l *Listing) planRowRuns(ctx context.Context, d *decoder, limit ExcerptLimit) error {
 	const mostFooters = 1024
 	files, measured := len(l.files), min(len(l.files), mostFooters)
 	sizes, columns := make([]int64, files), make([]int64, files)
 	var rows, bytes atomic.Int64
 	err := parallel.Try(ctx, measured, func(ctx context.Context, n int) error {
 		i := n * (files - 1) / max(1, measured-1)
-		shape, err := l.shapeOf(ctx, l.files[i])
+		shape, err := l.shapeOf(ctx, d, l.files[i])
 		sizes[i], columns[i] = shape.rows, shape.columns
 		rows.Add(shape.rows)
 		bytes.Add(shape.bytes)
@@ -137,14 +137,21 @@ func (l *Listing) planRowRuns(ctx context.Context, limit ExcerptLimit) error {
 type fileShape struct{ rows, columns, bytes int64 }
 
 // shapeOf reads the footer of a typed file.
-func (l *Listing) shapeOf(ctx context.Context, p fileLocation) (fileShape, error) {
+func (l *Listing) shapeOf(ctx context.Context, d *decoder, p fileLocation) (fileShape, error) {
+	shape := func(file columnSource, size int64) (fileShape, error) {
+		c, err := d.withLists(ctx, file)
+		if err != nil {
+			return fileShape{}, err
+		}
+		return fileShape{c.Rows(), int64(len(c.Schema().Fields)), size}, nil
+	}
 	if p.part != nil {
 		r, err := l.lake.Open(ctx, l.lake.folder, p.part)
 		if err != nil {
 			return fileShape{}, err
 		}
 		defer r.Close() // read only
-		return fileShape{r.Rows(), int64(len(r.Schema().Fields)), r.Size()}, nil
+		return shape(r, r.Size())
 	}
 	f, _, err := openPacked(p, &l.options)
 	if err != nil {
@@ -163,5 +170,5 @@ func (l *Listing) shapeOf(ctx context.Context, p fileLocation) (fileShape, error
 	if c.Rows() < 0 || c.Schema().Sparse {
 		return fileShape{}, ErrNoExcerpt
 	}
-	return fileShape{c.Rows(), int64(len(c.Schema().Fields)), f.size}, nil
+	return shape(c, f.size)
 }

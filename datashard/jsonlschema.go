@@ -5,6 +5,7 @@ import (
 	"maps"
 	"runtime"
 	"slices"
+	"strings"
 
 	"parley/datashard/format/jsonl"
 	"parley/internal/feature"
@@ -56,12 +57,18 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *jsonField
 		return sc.noFields(ctx)
 	}
 	s.addNames(sc.listing.expectedNames())
+	known := table.NewIndex(s.names)
+	for _, name := range s.names {
+		if vector, first := strings.CutSuffix(name, ".0"); first && sc.source.selects(vector) {
+			s.vectors[vector] = len(known.Elements(vector))
+		}
+	}
 	return nil
 }
 
 // hasModelInputs reports whether the columns that are known include all inputs of the model that predicts.
 func (s *Schema) hasModelInputs() bool {
-	t := s.source.transform()
+	t := s.listing.model()
 	if t == nil || !s.source.Unlabeled || len(t.Inputs()) == 0 {
 		return false
 	}
@@ -100,7 +107,8 @@ func (l *Listing) fieldsOf(schema *jsonl.Schema) *jsonFields {
 		return nil
 	}
 	found := new(jsonFields)
-	names, unread := schema.Columns(l.source.ignores)
+	schema.SetVectors(l.vectorLength)
+	names, unread := schema.Columns(func(name string) bool { return l.source.ignores(name) || l.keepsArrays(name) })
 	found.Names = slices.DeleteFunc(names, func(name string) bool { return !l.source.selects(name) })
 	maps.DeleteFunc(unread, func(name string, _ jsonl.SkipReason) bool { return !l.source.selects(name) })
 	if len(unread) > 0 {
@@ -110,6 +118,13 @@ func (l *Listing) fieldsOf(schema *jsonl.Schema) *jsonFields {
 		found.Kinds[name] = string(unreadKinds[why])
 	}
 	return found
+}
+
+// keepsArrays reports whether the arrays of a field are single cells, since it is text, or data.read ignores it.
+func (l *Listing) keepsArrays(name string) bool {
+	spec := &l.source.Spec
+	return spec.Read[name] == cell.AsIgnored || spec.Text != nil && slices.Contains(spec.Text.Field, name) ||
+		l.model() != nil && slices.Contains(l.model().CellRules().Text, name)
 }
 
 // readSplitFields finds the fields in all lines of a split.

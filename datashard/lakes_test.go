@@ -254,7 +254,10 @@ func TestSelect(t *testing.T) {
 		}
 		refused(t, Source{Path: path, Select: []string{"a", "nix"}}, `the selected column "`)
 	}
-	refused(t, Source{Path: lakes + "/delta-id/data", Select: []string{"id", "tags"}}, `the selected column "tags" cannot be read`)
+	_, rows := lakeCells(t, openAs(t, Source{Path: lakes + "/delta-id/data", Select: []string{"tags"}, Fitted: &FittedInput{}}, Options{}))
+	if !strings.HasSuffix(*rows[0][0], "|") {
+		t.Errorf("the first list of tags is %q", *rows[0][0])
+	}
 	refused(t, Source{Path: dir + "/x.csv", Select: []string{"a"}, Spec: feature.Spec{Label: &job.Label{Column: "b"}}}, `"b"`)
 }
 

@@ -35,7 +35,7 @@ func (l *fileLayout) cell(column int) int {
 
 // newSchema merges the headers of all files. Scanner.readSchema completes the result.
 func newSchema(listing *Listing, headers []*fileHeader) (*Schema, error) {
-	s := &Schema{source: listing.source, listing: listing}
+	s := &Schema{source: listing.source, listing: listing, vectors: map[string]int{}}
 	byHeader := map[*fileHeader]*fileLayout{}
 	for i, h := range headers {
 		if byHeader[h] == nil {
@@ -184,6 +184,8 @@ func (s *Schema) checkUnpacked() error {
 			return param.Errorf(param.Invalid, "%s: has a different kind of rows than %s: all files must have the same columns", l.path, s.distinct[0].path)
 		}
 		s.unpacked.Columns = max(s.unpacked.Columns, u.Columns)
+		s.unpacked.Tags = append(slices.Clip(u.Tags), s.unpacked.Tags...)
+		maps.Copy(s.vectors, u.Vectors)
 		s.ffm = s.ffm || l.FFM
 		s.addKinds(u.Kinds)
 		for name, t := range s.unpacked.Types {

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"parley/datashard/lake/condition"
+	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -19,8 +20,9 @@ import (
 
 // Listing holds the files of a source and their format. It is immutable. NewScanner takes ownership of its files.
 type Listing struct {
-	source   *Source                 // with the detected format
-	rules    func() compat.DataRules // caches Source.rules, which may have to parse a large transform
+	source   *Source                   // with the detected format
+	rules    func() compat.DataRules   // caches Source.rules, which may have to parse a large transform
+	model    func() *feature.Transform // caches Source.transform
 	options  Options
 	sizes    sizeLimits
 	stored   *formatSpec // the format of the files, before decoding
@@ -37,7 +39,8 @@ func newListing(source Source, options Options) (*Listing, error) {
 		return nil, param.Errorf(param.Invalid, "%s: unknown format %s: the formats are %s",
 			source.Path, table.Quote(source.Format), strings.Join(Formats(), ", "))
 	}
-	return &Listing{source: &source, rules: sync.OnceValue(source.rules), options: options.withDefaults(), sizes: defaultLimits}, nil
+	return &Listing{source: &source, rules: sync.OnceValue(source.rules), model: sync.OnceValue(source.transform),
+		options: options.withDefaults(), sizes: defaultLimits}, nil
 }
 
 // List finds the files of a source, without reading their rows. The errors are Invalid and name the path.

@@ -30,12 +30,15 @@ func (r *MemoryReader) Read(stream []byte, rows int) (*Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() // read only
-	if err := r.bind(f.Schema()); err != nil {
+	defer f.Close()                                                // read only
+	c, _ := withLists(f, func(f columnar.Field) (listUse, error) { // which never fails
+		return listUse{length: r.Transform.VectorLength(f.Name), tags: f.List == columnar.StringLists}, nil
+	})
+	if err := r.bind(c.Schema()); err != nil {
 		return nil, err
 	}
 	b := new(Batch)
-	bad, err := r.apply(&b.Features, f)
+	bad, err := r.apply(&b.Features, f, c)
 	if err == nil && (len(bad) > 0 || b.Features.Rows() != rows) {
 		err = errNeedsLoader
 	}
@@ -67,8 +70,8 @@ func (r *MemoryReader) bind(schema columnar.Schema) error {
 	return nil
 }
 
-// apply sets dst to the features of a file's first batch.
-func (r *MemoryReader) apply(dst *batch.CSR, f *columnar.File) (bad table.BadRows, err error) {
+// apply sets dst to the features of a file's first batch. c is the same file, with its lists.
+func (r *MemoryReader) apply(dst *batch.CSR, f *columnar.File, c columnSource) (bad table.BadRows, err error) {
 	if f.Schema().Sparse {
 		if err = f.NextSparse(dst); err == nil && r.applier != nil {
 			r.applier.ApplySparse(dst, &bad)
@@ -76,12 +79,13 @@ func (r *MemoryReader) apply(dst *batch.CSR, f *columnar.File) (bad table.BadRow
 		return bad, err
 	}
 	var cells table.Batch
-	if err := f.NextTable(&cells, r.applier.Want()); err != nil {
+	if err := c.NextTable(&cells, r.applier.Want()); err != nil {
 		return nil, err
 	}
 	for i, column := range r.applier.Want() {
 		cells.Columns[i].Zone = r.fields[column].Zone()
 	}
+	markBadVectors(&cells, func(i int) string { return r.applier.Names()[i] }, r.Transform.VectorLength)
 	dst.Reset()
 	r.applier.Apply(dst, &cells)
 	return cells.Bad, nil

@@ -43,7 +43,7 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 		r.libsvm.HashBits = s.source.Spec.Hash.Bits
 	}
 	r.vw, r.csv = s.source.newVWParser(), s.source.newCSVParser()
-	r.jsonl.Arrays = s.listing.infersFields()
+	r.jsonl.Arrays, r.jsonl.Vectors, r.jsonl.Tags = s.listing.infersFields(), s.vectors, s.listing.keepsArrays
 	r.jsonl.MarksPlain = s.source.Fitted != nil // the model may know a column with decimal commas
 	return r
 }
@@ -143,6 +143,7 @@ func (r *rowParser) columns(run rowRun, want []int) error {
 	for i, column := range want {
 		r.table.Columns[i].Zone = run.layout.Unpacked.Zones[r.names[column]]
 	}
+	markBadVectors(&r.table, func(i int) string { return r.names[want[i]] }, r.schema.VectorLength)
 	return nil
 }
 

@@ -3,6 +3,7 @@ package datashard
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
@@ -25,6 +26,7 @@ type Schema struct {
 	plan      *feature.Plan     // nil if the features are fitted already
 	unpacked  unpackedInfo      // merged from all binary files
 	kinds     map[string]string // the declared kinds of columns, as in plan.Manifest
+	vectors   map[string]int    // the lengths of the vectors, by name
 	separator byte              // between the cells of csv and tsv
 	ffm       bool              // some files are in libffm format
 }
@@ -62,6 +64,12 @@ func (s *Schema) KindsWithLevels() map[string]string {
 	}
 	return kinds
 }
+
+// VectorLength returns the length of a vector whose elements are columns, or 0 if there is none of that name.
+func (s *Schema) VectorLength(name string) int { return s.vectors[name] }
+
+// Tags returns the columns of typed files that have lists of strings.
+func (s *Schema) Tags() []string { return s.unpacked.Tags }
 
 // Commas reports whether the cells of the files are separated by commas.
 func (s *Schema) Commas() bool { return s.separator == ',' }
@@ -132,6 +140,12 @@ func (s *Schema) warnings() (all []param.Warning) {
 				"that they are numbers with data.read.%s=number", s.source.Path, table.Quote(name), name))
 		}
 	}
+	for _, name := range widestOf(s.distinct).Unpacked.Schema {
+		if kind := cell.Reading(s.kinds[name]); kind.IsUnread() && s.source.selects(name) && s.plan.WouldUse(name) {
+			all = append(all, param.Warningf("field_not_read", "%s: column %s is left out: %s", s.source.Path,
+				table.Quote(name), strings.ReplaceAll(kind.WhyUnsupported(), "COLUMN", name)))
+		}
+	}
 	return append(all, coltype.Unread(s.source.Path, s.kinds)...)
 }
 
@@ -152,7 +166,7 @@ func (s *Schema) checkSelected() error {
 		return param.Errorf(param.Invalid, "%s: has sparse rows, which have no named columns to select: remove select", s.source.Path)
 	}
 	for _, name := range s.source.Select {
-		if !slices.Contains(s.names, name) {
+		if !slices.Contains(s.names, name) && !slices.Contains(s.names, table.Element(name, 0)) {
 			return widestOf(s.distinct).Unpacked.lacks(s.source.Path, name)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/table"
 )
 
 // Source describes a dataset: its location, its format, and the features to extract from it.
@@ -58,7 +59,7 @@ type Source struct {
 	// LocalHash says that the data hash is neither reported nor compared with that of another node. It then takes typed
 	// numbers by their bits, which is far faster than by their text.
 	LocalHash bool `json:"-"`
-	// ShowTypes includes columns of unsupported types, such as lists. Their cells hold the type's name.
+	// ShowTypes includes all vectors and tags, and the columns of unsupported types, whose cells hold the type's name.
 	ShowTypes bool
 }
 
@@ -98,7 +99,7 @@ func (s *Source) rules() compat.DataRules {
 
 // selects reports whether a column is read.
 func (s *Source) selects(name string) bool {
-	return len(s.Select) == 0 || slices.Contains(s.Select, name)
+	return len(s.Select) == 0 || slices.Contains(s.Select, name) || slices.Contains(s.Select, table.VectorOf(name))
 }
 
 // ignores reports whether the job explicitly ignores a column.
@@ -131,11 +132,17 @@ func (s *Source) labelBits() int {
 	return 64
 }
 
-// transform decodes the transform of the model Fitted. It is nil if there is none, or if it is malformed, which
-// Scanner.Loader reports.
+// transform decodes the transform of the model Fitted, or of Like. It is nil if there is none, or if it is malformed,
+// which Scanner.Loader reports.
 func (s *Source) transform() *feature.Transform {
+	var saved []byte
+	if s.Fitted != nil {
+		saved = s.Fitted.Transform
+	} else if s.Like != nil {
+		saved = s.Like.Transform
+	}
 	t := new(feature.Transform)
-	if s.Fitted == nil || json.Unmarshal(s.Fitted.Transform, t) != nil {
+	if saved == nil || t.UnmarshalUnindexed(saved) != nil {
 		return nil
 	}
 	return t

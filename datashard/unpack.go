@@ -24,9 +24,11 @@ type unpackedInfo struct {
 	Kinds     map[string]string `json:",omitempty"` // of the columns of a table, as in plan.Manifest
 	Types     map[string]string `json:",omitempty"` // column types, as the file format names them
 	Zones     map[string]string `json:",omitempty"` // time zones by column, as in table.Column
+	Vectors   map[string]int    `json:",omitempty"` // the lengths of the vectors that are read
 
 	Categorical []string `json:",omitempty"` // columns that had pandas' categorical dtype
 	Periods     []string `json:",omitempty"` // those that had a period dtype
+	Tags        []string `json:",omitempty"` // those with lists of strings
 }
 
 // unpacker converts a binary file to text in one streaming pass.

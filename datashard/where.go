@@ -139,8 +139,12 @@ type filteredTable struct {
 	read   table.Batch
 }
 
-// openFiltered is openTable for the rows of a file that match.
+// openFiltered is openTable for the rows of a file that match, with the lists that the source asks for.
 func (d *decoder) openFiltered(ctx context.Context, c columnSource, id plan.SplitID, size int64) (*openSplit, error) {
+	c, err := d.withLists(ctx, c)
+	if err != nil {
+		return nil, err
+	}
 	if d.listing.where == nil {
 		return d.openTable(ctx, c, id, size)
 	}

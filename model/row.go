@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"reflect"
 	"strconv"
+	"strings"
 	"time"
 
 	"parley/predict"
@@ -14,7 +15,7 @@ type Row interface{ isRow() }
 
 // Fields is a row of a table, by the names of its columns. Values are strings, numbers, bools, time.Time, or
 // pointers to them. nil and NaN are missing values. A map[string]any has nested fields, such as user.age,
-// and a slice has the elements of an array, such as embedding.0.
+// a slice of numbers is a vector, and a []string has the tags of a text field.
 // All of [Model.Fields] must be there, except the exposure. Others are ignored.
 type Fields map[string]any
 
@@ -76,10 +77,16 @@ func (c *scratch) fields(m *predict.Model, prefix string, row map[string]any) {
 	for name, value := range row {
 		c.name = append(append(c.name[:0], prefix...), name...)
 		if m.ReadsWithin(c.name) {
+			if v := reflect.ValueOf(value); v.Kind() == reflect.Slice {
+				c.rows.EndVector(c.name, v.Len())
+			}
 			if nested, ok := members(value); ok {
 				c.fields(m, prefix+name+".", nested)
 				continue
 			}
+		}
+		if tags, ok := value.([]string); ok && m.TakesTags(c.name) {
+			value = strings.Join(tags, "|")
 		}
 		cell, ok := c.cell(reflect.ValueOf(value))
 		if !ok && m.Reads(c.name) {

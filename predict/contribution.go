@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 	"parley/method/models"
 )
 
@@ -16,7 +17,7 @@ type Contribution = batch.Contribution
 // models they are the effects of [Model.Explain], which may be SHAP values.
 func (m *Model) Contributions(dst []Contribution, rows *batch.CSR, row, top int) ([]Contribution, error) {
 	all, err := m.contributions(dst[:0], m.rowOf(rows, row), nil)
-	return largest(all, top), err
+	return largest(m.foldVectors(all), top), err
 }
 
 // contributions appends all contributions for a single row to dst, which is empty. effects are the effects of the row's
@@ -42,6 +43,12 @@ func (m *Model) contributions(dst []Contribution, one *batch.CSR, effects []floa
 		dst = append(dst, Contribution{Column: one.Columns[i], Value: effect})
 	}
 	return dst, err
+}
+
+// foldVectors sums the contributions of each vector, under one of its columns.
+func (m *Model) foldVectors(all []Contribution) []Contribution {
+	return table.FoldVectors(all, func(c Contribution) string { return m.vectors[c.Column] },
+		func(sum *Contribution, c Contribution, _ string) { sum.Column, sum.Value = c.Column, sum.Value+c.Value })
 }
 
 // largest moves the top contributions to the front, in order, and returns them. Equal ones keep their order.

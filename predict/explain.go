@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 	"parley/method/models"
 )
 
@@ -24,7 +25,7 @@ type Explanation struct {
 // FeatureEffect is how much one feature changes a prediction.
 type FeatureEffect struct {
 	Feature string  `json:"feature"`
-	Value   float32 `json:"value"`  // as the model sees it, after the transform
+	Value   float32 `json:"value"`  // as the model sees it, after the transform; 0 for a vector
 	Effect  float32 `json:"effect"` // the explained number minus its value without the feature
 	// Contribution is the feature's value from [Model.Contributions], which parley predict --explain writes.
 	Contribution float32 `json:"contribution"`
@@ -69,6 +70,10 @@ func (m *Model) Explain(r *RowEncoder, row, top int) (Explanation, error) {
 			e.Features = append(e.Features, FeatureEffect{Feature: name(c.Column), Contribution: c.Value})
 		}
 	}
+	vectorOf := func(f FeatureEffect) string { return m.transform.WholeVector(table.Element(f.Feature, 0)) }
+	e.Features = table.FoldVectors(e.Features, vectorOf, func(sum *FeatureEffect, f FeatureEffect, vector string) {
+		*sum = FeatureEffect{Feature: vector, Effect: sum.Effect + f.Effect, Contribution: sum.Contribution + f.Contribution}
+	})
 	slices.SortStableFunc(e.Features, func(a, b FeatureEffect) int { return cmp.Compare(max(b.Effect, -b.Effect), max(a.Effect, -a.Effect)) })
 	e.Features = e.Features[:min(top, len(e.Features))]
 	return e, nil
@@ -85,6 +90,7 @@ func (m *Model) rowOf(rows *batch.CSR, row int) *batch.CSR {
 }
 
 // effects returns the number that is explained for a single row, and by how much it falls without each of its features.
+// The columns of a vector are removed together, and the first has the effect of all.
 func (m *Model) effects(row *batch.CSR) (of string, value float32, effects []float32, err error) {
 	columns, values := row.Columns, row.Values
 	if len(columns) > maxExplainedFeatures {
@@ -97,14 +103,19 @@ func (m *Model) effects(row *batch.CSR) (of string, value float32, effects []flo
 	}
 	of, read := m.explained(&scores)
 	value = read()
-	rest := batch.CSR{Labels: row.Labels, Exposure: row.Exposure, Offsets: []uint32{0, uint32(len(columns) - 1)}}
-	for i := range columns {
-		rest.Columns = append(append(rest.Columns[:0], columns[:i]...), columns[i+1:]...)
-		rest.Values = append(append(rest.Values[:0], values[:i]...), values[i+1:]...)
+	rest := batch.CSR{Labels: row.Labels, Exposure: row.Exposure, Offsets: []uint32{0, 0}}
+	effects = make([]float32, len(columns))
+	for i, end := 0, 1; i < len(columns); i, end = end, end+1 {
+		for vector := m.vectors[columns[i]]; vector != "" && end < len(columns) && m.vectors[columns[end]] == vector; {
+			end++
+		}
+		rest.Columns = append(append(rest.Columns[:0], columns[:i]...), columns[end:]...)
+		rest.Values = append(append(rest.Values[:0], values[:i]...), values[end:]...)
+		rest.Offsets[1] = uint32(len(rest.Columns))
 		if err := m.Score(&scores, &rest, true); err != nil {
 			return "", 0, nil, err
 		}
-		effects = append(effects, value-read())
+		effects[i] = value - read()
 	}
 	return of, value, effects, nil
 }
@@ -128,6 +139,9 @@ func (m *Model) explained(s *Scores) (of string, read func() float32) {
 // FeatureName returns the name of a contribution's column. A hashed column has no name, so it calls hashed, which
 // returns the feature of the current row that was hashed to the column, or "" if that is unknown.
 func (m *Model) FeatureName(column uint32, hashed func() string) string {
+	if vector := m.vectors[column]; vector != "" {
+		return vector
+	}
 	if span := m.spans[column]; span != nil {
 		return span.Name
 	}

@@ -35,8 +35,19 @@ func (r *RowEncoder) setField(name []byte, c Cell) {
 		for _, i := range below {
 			r.setInput(i, c)
 		}
+	} else if below != nil && r.schema.transform.VectorLength(string(name)) > 0 {
+		r.Reject("field %q is a vector: give a list of numbers, or null", string(name))
 	} else if r.count == 0 {
 		r.ignore(name)
+	}
+}
+
+// EndVector checks the length of a list whose elements the current row has set. An empty list is a missing vector.
+func (r *RowEncoder) EndVector(name []byte, length int) {
+	if want := r.schema.transform.VectorLength(string(name)); length == 0 {
+		r.Set(name, Cell{Missing: true})
+	} else if want > 0 && length != want {
+		r.Reject("%s", table.WhyBadLength(string(name), length, want))
 	}
 }
 

@@ -25,7 +25,8 @@ import (
 type Model struct {
 	*Scorer
 	*Schema
-	spans map[uint32]*feature.Span // the features by their first columns, if contributions are of whole features
+	spans   map[uint32]*feature.Span // the features by their first columns, if contributions are of whole features
+	vectors map[uint32]string        // the columns that are explained together, with the name of their vector
 }
 
 // New reads a model without verifying the hashes of its files.
@@ -47,7 +48,7 @@ func (s *Scorer) WithSchema() (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Model{Scorer: s, Schema: schema, spans: map[uint32]*feature.Span{}}
+	m := &Model{Scorer: s, Schema: schema, spans: map[uint32]*feature.Span{}, vectors: schema.transform.VectorColumns()}
 	if _, ok := s.model.(models.SHAPExplainer); ok {
 		for _, span := range schema.transform.Spans() {
 			m.spans[span.First] = &span

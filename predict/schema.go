@@ -124,6 +124,11 @@ func (s *Schema) Reads(name []byte) bool { return s.Sparse && isID(name) || s.In
 // ReadsWithin reports whether the model reads fields nested in the named one, as user.age is nested in user.
 func (s *Schema) ReadsWithin(name []byte) bool { return s.within[string(name)] != nil }
 
+// TakesTags reports whether a field is text, and so may be given as a list of tags. Each is then followed by a bar.
+func (s *Schema) TakesTags(name []byte) bool {
+	return s.Input(name) != nil && s.Input(name).Type == "text"
+}
+
 // Document returns the name of the field for documents. It is empty if the model knows no terms.
 func (s *Schema) Document() string {
 	if i := slices.IndexFunc(s.Inputs, func(in feature.Input) bool { return in.Type == "text" }); i >= 0 {

@@ -19,9 +19,11 @@ func (m *Model) explainSHAP(explainer models.SHAPExplainer, one *batch.CSR, top 
 		margin += float64(c.Value)
 	}
 	e := Explanation{Of: m.describeMargin(output), Value: float32(margin), Expected: new(float32(expected))}
-	for _, c := range largest(all, top) {
+	for _, c := range largest(m.foldVectors(all), top) {
 		f := FeatureEffect{Feature: m.FeatureName(c.Column, func() string { return "" }), Effect: c.Value, Contribution: c.Value}
-		f.Value, f.Category = m.valueOf(one, c.Column)
+		if m.vectors[c.Column] == "" {
+			f.Value, f.Category = m.valueOf(one, c.Column)
+		}
 		e.Features = append(e.Features, f)
 	}
 	return e

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"parley/datashard/format/jsonl"
+	"parley/internal/rows/table"
 	"parley/predict"
 	"parley/serve/decode"
 )
@@ -125,7 +126,10 @@ func (v *version) inputTensors() (tensors []tensor) {
 			tensors = append(tensors, t)
 		}
 	}
-	return tensors
+	return table.FoldVectors(tensors, func(t tensor) string { return v.Transform().WholeVector(t.Name) },
+		func(sum *tensor, _ tensor, name string) {
+			*sum = tensor{name, "FP64", []int{-1, v.Transform().VectorLength(name)}}
+		})
 }
 
 func (v *version) outputTensor(s signature) tensor {

@@ -102,7 +102,7 @@ func (o *profileOptions) run(ctx context.Context, in *input) (err error) {
 	if page == nil {
 		return nil
 	}
-	if err := s.WritePage(page); err != nil {
+	if err := s.WithWholeVectors().WritePage(page); err != nil {
 		return err
 	}
 	return page.commit()
@@ -168,9 +168,9 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 		}
 		return err
 	case o.json:
-		return printJSON(w, s)
+		return printJSON(w, s.WithWholeVectors())
 	}
-	if err := s.Print(w, terminalWidth()); err != nil {
+	if err := s.WithWholeVectors().Print(w, terminalWidth()); err != nil {
 		return err
 	}
 	if again && terminalWidth() > 0 && s.IsEventLog() {

@@ -86,9 +86,6 @@ func (r *RowReader) Size() int64 {
 // findColumns finds the columns of the table among the fields of the file.
 func (r *RowReader) findColumns(fields []columnar.Field) {
 	for i, c := range r.table.Columns {
-		if r.findVector(i, fields) {
-			continue
-		}
 		field, at := c.Type.field(c.Name), c.in(fields)
 		if _, set := r.part.Set[i]; set {
 			at = -1
@@ -98,24 +95,13 @@ func (r *RowReader) findColumns(fields []columnar.Field) {
 			if field.Kind == table.Number { // the file gives Text for integers that a float64 cannot hold
 				field.Kind = fields[at].Kind
 			}
+		} else if at >= 0 {
+			field.List = fields[at].List
+		} else if field.Unsupported { // the column was added later, and may have lists in other files
+			field.List = columnar.NullLists
 		}
 		r.from, r.schema.Fields = append(r.from, fieldOrigin{i, at}), append(r.schema.Fields, field)
 	}
-}
-
-// findVector adds a field for each element of a table column that is a Spark ML vector, and reports whether it is one.
-func (r *RowReader) findVector(column int, fields []columnar.Field) (found bool) {
-	c := &r.table.Columns[column]
-	for at, f := range fields {
-		before := f.Name[:max(0, strings.LastIndexByte(f.Name, '.'))]
-		if _, ok := c.Type.kind(); ok || !f.Vector || !slices.Contains(c.Names, before) {
-			continue
-		}
-		f.Name = c.Name + f.Name[len(before):]
-		r.from, r.schema.Fields = append(r.from, fieldOrigin{column, at}), append(r.schema.Fields, f)
-		found = true
-	}
-	return found
 }
 
 // in returns where a file has a column, or -1.
@@ -140,6 +126,13 @@ func (r *RowReader) Schema() columnar.Schema { return r.schema }
 func (r *RowReader) ShowTypes() {
 	if r.file != nil {
 		r.file.ShowTypes()
+	}
+}
+
+// ReadLists is columnar.File.ReadLists.
+func (r *RowReader) ReadLists(field int) {
+	if at := r.from[field].field; at >= 0 {
+		r.file.ReadLists(at)
 	}
 }
 

@@ -35,6 +35,11 @@ type Column struct {
 	Histogram    []Bin         `json:"histogram,omitempty"`
 	// Characters is the total length of the values, in Unicode code points.
 	Characters int64 `json:"characters"`
+	// Length is that of the vector to which the column belongs, or 0.
+	Length int `json:"length,omitempty"`
+
+	vector  string // the name of that vector
+	hasTags bool   // the file has lists of strings
 
 	sample     sampledColumn
 	position   int // in Survey.Columns
@@ -207,7 +212,7 @@ func parseCell(text []byte) cellInfo {
 // finish infers the type of the column, and returns its profile.
 func (c *columnAccumulator) finish() Column {
 	names := c.decide()
-	if c.schemaType == cell.OfLists {
+	if c.schemaType.IsUnread() {
 		values := c.profile.Values()
 		return Column{Name: c.name, Type: Unread, Missing: c.missing, Values: values, Top: []ValueCount{},
 			decision: coltype.UnsupportedColumn(c.name, c.schemaType, values+c.missing)}

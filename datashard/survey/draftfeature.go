@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // features writes data.features and data.text. Excluded columns appear as comments, with the reason.
@@ -25,9 +27,12 @@ func (d *jobDraft) features() {
 		d.line("  # no other column is a feature:")
 	}
 	for _, c := range d.inputs {
+		if d.isWhole(c) && c.Name != table.Element(c.vector, 0) {
+			continue
+		}
 		made, note := d.feature(c)
 		if made == "" {
-			d.line("    # %s is excluded: %s", scalar(c.Name), note)
+			d.line("    # %s is excluded: %s", scalar(cmp.Or(c.vector, c.Name)), note)
 			continue
 		}
 		if slices.Contains(d.survey.Label.Leaks, c.Name) {
@@ -103,6 +108,8 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", "data.read ignores it"
 	case d.survey.continued != nil && read == "" && !slices.Contains(d.survey.continued, c.Name):
 		return "", "the model of model.init does not use it"
+	case d.isWhole(c):
+		return d.vector(c)
 	case d.survey.continued != nil: // the new rows do not decide, although they may be too few to vary
 	case read == "category", d.variant != nil && slices.Contains(d.variant.Codes, c.Name):
 	case d.ratings != nil && (c == d.ratings.user || c == d.ratings.item): // categories, whatever they look like
@@ -114,7 +121,7 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", "it is missing in every row"
 	case c.Distinct == 1 && c.Missing == 0 && !d.survey.IsSample(): // with missing values it would be an indicator
 		return "", fmt.Sprintf("it is constant, %s", quoted(short(c.Top[0].Text, 24)))
-	case d.variant != nil && c.Type == Text && 10*c.Distinct <= 9*c.Values: // texts that recur are categories too
+	case d.variant != nil && c.Type == Text && !c.hasTags && 10*c.Distinct <= 9*c.Values: // texts that recur are categories too
 	case d.trees && c.Type == Text:
 		return "", "trees cannot split text"
 	case d.variant != nil && c.Type == Text && !d.choosesWords():

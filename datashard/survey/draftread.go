@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
 )
 
 // readings writes data.read for the columns that training might read otherwise than the profile has. listed says that
@@ -25,7 +26,9 @@ func (d *jobDraft) readings(listed bool) {
 		} else if !listed && !isLabel && slices.Contains(d.inputs, c) {
 			r = c.unlistedAs
 		}
-		if r != cell.Undecided {
+		if !listed && d.isWhole(c) && c.Name == table.Element(c.vector, 0) {
+			entries = append(entries, scalar(c.vector)+": number")
+		} else if r != cell.Undecided {
 			entries = append(entries, scalar(c.Name)+": "+scalar(string(r)))
 		}
 	}
@@ -78,4 +81,4 @@ func (d *jobDraft) hasOnlyLists() bool {
 }
 
 // isList reports whether the values of a column are lists such as wifi|pool.
-func (c *Column) isList() bool { return coltype.ListExample(c.sampledValues()) != "" }
+func (c *Column) isList() bool { return c.hasTags || coltype.ListExample(c.sampledValues()) != "" }

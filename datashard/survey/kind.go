@@ -22,7 +22,8 @@ const (
 	Text     Type = "text"   // documents
 	ID       Type = "id"     // nearly all values are unique
 	Empty    Type = "empty"  // no value at all
-	Unread   Type = "unread" // lists, structs and other types that are not read
+	Vector   Type = "vector" // only in the result of Survey.WithWholeVectors
+	Unread   Type = "unread" // structs and other types that are not read
 )
 
 // fewRows is the number of values that it takes to recognize an id.

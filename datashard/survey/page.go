@@ -23,7 +23,7 @@ func (s *Survey) WritePage(w io.Writer) error {
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		rows = append(rows, c.tableRow())
-		if s.Label == nil || s.Label.Values != c {
+		if s.Label == nil || s.Label.Column != c.Name {
 			cards = append(cards, c.card())
 		}
 	}

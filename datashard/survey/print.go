@@ -162,6 +162,8 @@ func (c *Column) summary() string {
 	switch {
 	case c.Type == Empty:
 		return "missing in every row"
+	case c.Type == Vector:
+		return plural(int64(c.Length), "number")
 	case c.Type == Unread:
 		return "unsupported type"
 	case c.Type == Time && c.dateless:

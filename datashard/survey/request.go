@@ -300,7 +300,7 @@ func (d *jobDraft) exclusions() (notes []string) {
 	}
 	byReason := map[string][]string{}
 	for _, c := range d.inputs {
-		mayVary := c.Distinct > 1 || d.survey.IsSample()
+		mayVary := (c.Distinct > 1 || d.survey.IsSample() || c.Type == Unread) && d.given.Data.Read[c.vector] == ""
 		if made, why := d.feature(c); made == "" && c.Name != "" && mayVary && d.given.Data.Read[c.Name] == "" {
 			byReason[why] = append(byReason[why], c.Name)
 		}

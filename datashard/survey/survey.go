@@ -186,6 +186,7 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 	if err != nil {
 		return nil, err
 	}
+	s.markLists(d.Schema())
 	s.extrapolate()
 	return s, nil
 }

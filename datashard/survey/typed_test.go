@@ -13,8 +13,8 @@ import (
 // read.
 func TestTypedFiles(t *testing.T) {
 	type row struct {
-		Age  int64    `parquet:"age"`
-		Tags []string `parquet:"tags,optional,list"`
+		Age  int64  `parquet:"age"`
+		Tags []bool `parquet:"tags,optional,list"`
 	}
 	path := filepath.Join(t.TempDir(), "rows.parquet")
 	for _, c := range []struct {
@@ -22,7 +22,7 @@ func TestTypedFiles(t *testing.T) {
 		tags Column
 	}{
 		{nil, Column{Name: "tags", Type: Empty}},
-		{[]row{{1, []string{"a"}}, {2, nil}, {3, []string{"b", "c"}}}, Column{Name: "tags", Type: Unread, Values: 2, Missing: 1}},
+		{[]row{{1, []bool{true}}, {2, nil}, {3, []bool{false, true}}}, Column{Name: "tags", Type: Unread, Values: 2, Missing: 1}},
 	} {
 		if err := parquet.WriteFile(path, c.rows); err != nil {
 			t.Fatal(err)

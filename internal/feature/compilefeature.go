@@ -55,6 +55,9 @@ func (c *planCompiler) automatic() {
 			c.fault("data.features", "the name of column %q is not UTF-8: rename it", name)
 		case c.has("data.features", name):
 			r.Auto = append(r.Auto, name)
+			if vector, first := strings.CutSuffix(name, ".0"); first && !c.spec.Selects && r.Rules.Has(compat.VectorLengths) {
+				c.addVector(vector, false)
+			}
 		}
 	}
 	if len(r.Auto) == 0 && len(c.faults) == 0 && c.spec.Text == nil {
@@ -68,6 +71,9 @@ func (c *planCompiler) readings() {
 	auto := table.NewIndex(r.Auto)
 	for _, name := range sortedKeys(c.spec.Read) {
 		reading, path := c.spec.Read[name], "data.read."+name
+		if c.readsVector(name, reading) {
+			continue
+		}
 		if !c.has(path, name) {
 			continue
 		}

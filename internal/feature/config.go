@@ -42,6 +42,8 @@ type featureConfig struct {
 	// Zones lists, for each datetime column, the time zones that are consistent with the UTC offsets in the training
 	// data. A datetime whose offset fits none of them is converted to the first.
 	Zones map[string][]string `json:"zones,omitempty"`
+	// Vectors describes the inputs that are vectors, by name.
+	Vectors map[string]vectorRule `json:"vectors,omitempty"`
 	// Rules is data.rules. It is saved as the version of the Transform.
 	Rules compat.DataRules `json:"-"`
 }

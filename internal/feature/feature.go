@@ -85,6 +85,8 @@ type Spec struct {
 	ZeroBased bool
 	// JSON says that the training rows are JSON objects, which may omit fields.
 	JSON bool
+	// Selects says that only some columns are read, which may be a part of a vector.
+	Selects bool `json:",omitempty"`
 	// Holdout and Fold say which rows are held out of training.
 	Holdout float64
 	Fold    int

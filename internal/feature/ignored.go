@@ -60,7 +60,7 @@ func (p *Plan) Account(t *Transform, decisions []coltype.Decision, columns []str
 			decisions = append(decisions, d)
 		}
 	}
-	return decisions
+	return FoldDecisions(decisions, t.WholeVector)
 }
 
 func (p *Plan) whyUnused(name string, ignored, auto bool) string {

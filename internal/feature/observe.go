@@ -44,6 +44,7 @@ const (
 // InputValues are the parsed values of one input of a model, in some rows.
 type InputValues struct {
 	Name, Type string // as in Input
+	Vector     string // see Transform.WholeVector
 	States     []ValueState
 	// Numbers has the values of a numeric input, the hours since Monday 0:00 of datetimes, or the bytes of texts.
 	Numbers []float64
@@ -75,7 +76,8 @@ func (a *Applier) NewInputValues() (all []InputValues) {
 		if in.Optional {
 			continue
 		}
-		v := InputValues{Name: in.Name, Type: in.Type, column: int(columns[in.Name]), feature: -1, ends: []int{0}}
+		v := InputValues{Name: in.Name, Type: in.Type, Vector: a.t.WholeVector(in.Name),
+			column: int(columns[in.Name]), feature: -1, ends: []int{0}}
 		if i, ok := features[in.Name]; ok && in.Type == "category" {
 			v.feature, v.Dictionary = i, true
 		}

@@ -63,7 +63,7 @@ func (c *planCompiler) entries() (ignored, listed []featureEntry, patterns bool)
 		claimed[name] = ""
 	}
 	for _, f := range c.spec.Features {
-		for _, name := range f.Columns() {
+		for _, name := range c.columnsOf(f) {
 			claimed[name] = ""
 			patterns = patterns || f.Ignore == "" && c.isPattern(name)
 		}
@@ -87,7 +87,7 @@ func (c *planCompiler) expand(entries []featureEntry, i int, claimed map[string]
 	if f.Columns() == nil {
 		return append(entries, featureEntry{f, at})
 	}
-	for _, name := range f.Columns() {
+	for _, name := range c.columnsOf(f) {
 		columns := []string{name}
 		if c.isPattern(name) {
 			columns = c.claim(at, name, claimed)

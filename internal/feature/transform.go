@@ -298,6 +298,9 @@ func (t *Transform) bindTo(r featureConfig, columns []string) (*Applier, error) 
 	a := &Applier{t: t}
 	r.Features = slices.Clone(r.Features)
 	c := newCompiler(Spec{}, columns, &Plan{})
+	if err := c.checkVectors(&r); err != nil {
+		return nil, err
+	}
 	for i := range r.Features {
 		c.needs(r.Features[i].name(), r.Features[i].Column)
 		for _, p := range r.Features[i].Parts {

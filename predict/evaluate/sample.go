@@ -18,7 +18,7 @@ type tableSample struct {
 	set    *datashard.Loader
 	cells  table.Batch // as text
 	inputs []string
-	at     []int // the column of cells that holds each input
+	at     map[string][]int // the columns of cells that hold each input; a vector has several
 }
 
 func readTableSample(ctx context.Context, set *datashard.Loader, rows int64) (sample, error) {
@@ -27,14 +27,18 @@ func readTableSample(ctx context.Context, set *datashard.Loader, rows int64) (sa
 		appendCells(piece, &b.Raw, good)
 		return piece
 	})
-	s := &tableSample{set: set}
+	s := &tableSample{set: set, at: map[string][]int{}}
 	for _, piece := range pieces {
 		appendCells(&s.cells, piece, table.FirstColumns(piece.Rows))
 	}
 	applier := set.NewApplier()
 	names := table.NewIndex(applier.Names())
 	for _, in := range applier.NewInputValues() {
-		s.inputs, s.at = append(s.inputs, in.Name), append(s.at, names.Of(in.Name))
+		name := cmp.Or(in.Vector, in.Name)
+		if s.at[name] == nil {
+			s.inputs = append(s.inputs, name)
+		}
+		s.at[name] = append(s.at[name], names.Of(in.Name))
 	}
 	return s, err
 }
@@ -71,9 +75,11 @@ func (s *tableSample) shuffled(column int) func(from []int32, first, end int) *b
 			*to = table.Column{Text: all.Text, Zone: all.Zone, Start: append(to.Start[:0], all.Start[first:end]...), End: append(to.End[:0], all.End[first:end]...),
 				Missing: append(to.Missing[:0], all.Missing[first:end]...), Plain: append(to.Plain[:0], all.Plain[first:end]...)}
 		}
-		to, all := &b.Columns[s.at[column]], &s.cells.Columns[s.at[column]]
-		for i, row := range from[first:end] {
-			to.Start[i], to.End[i], to.Missing[i], to.Plain[i] = all.Start[row], all.End[row], all.Missing[row], all.Plain[row]
+		for _, at := range s.at[s.inputs[column]] {
+			to, all := &b.Columns[at], &s.cells.Columns[at]
+			for i, row := range from[first:end] {
+				to.Start[i], to.End[i], to.Missing[i], to.Plain[i] = all.Start[row], all.End[row], all.Missing[row], all.Plain[row]
+			}
 		}
 		features.Reset()
 		applier.Apply(features, &b)

@@ -55,6 +55,9 @@ func (general) Read(m *artifact.Model, top int, draw bool) (l Learned, err error
 			title += " of class " + display.Printable(o.Class)
 		}
 		display.Fprintf(table, "\n%s (bias %+.6g)\n", title, o.Bias)
+		for _, name := range slices.Sorted(maps.Keys(o.Vectors)) {
+			display.Fprintf(table, "  %.6g\t%s (the norm of its weights)\n", o.Vectors[name], display.Printable(name))
+		}
 		for _, weight := range slices.Concat(o.Positive, o.Negative) {
 			display.Fprintf(table, "  %+.6g\t%s\n", weight.Weight, display.Printable(weight.Feature))
 		}

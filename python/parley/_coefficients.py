@@ -40,7 +40,7 @@ def coefficients(model: Model, columns: Sequence[str]) -> Coefficients:
             "hashed features share their weights, so columns have no coefficients: see model_.arrays()"
         )
     factor, offset = _standardization(model._transform, names)
-    used = input_columns(model._inputs.recipe) | set(model._inputs.texts)
+    used = input_columns(model._inputs.recipe) | {*model._inputs.texts, *model._inputs.recipe.get("vectors", ())}
     if (column := model._inputs.recipe.get("offset")) and column not in used:
         names[-1], used = column, used | {column}  # with the coefficient 1
     return _by_columns(Coefficients(weights * factor, bias + weights @ offset, names), columns, used)

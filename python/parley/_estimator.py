@@ -15,6 +15,7 @@ from sklearn.utils.validation import check_is_fitted, validate_data
 
 from ._errors import InputError, warn
 from ._job import Draft, flatten, nest
+from ._lists import tag_columns
 from ._matrix import Matrix, plain_row, reject_masked
 from ._model import Model
 from ._scratch import StrPath
@@ -140,7 +141,7 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         return keys
 
     def _detect_text(self, keys: dict[str, Any]) -> None:
-        """Use a table's columns of documents as text, unless the job says what its features are."""
+        """Use a table's columns of documents or tags as text, unless the job says what its features are."""
         chosen = ("data.text", "data.text.field", "data.features", "model.inference", "model.init")
         if self.text is not None or not self._contents or any(keys.get(key) for key in chosen):
             return
@@ -148,8 +149,12 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
             return
         split = nest(keys)["data"].get("split")
         taken = {*keys.get("data.read", ()), *(split.values() if isinstance(split, Mapping) else ())}
-        if found := text_columns(keys["data.train"], [name for name in self._contents if name not in taken]):
-            keys["data.text.field"] = found
+        names = [name for name in self._contents if name not in taken]
+        documents, tags = text_columns(keys["data.train"], names), tag_columns(keys["data.train"], names)
+        if documents or tags:
+            keys["data.text.field"] = documents + tags
+        if tags and not documents and not any(key.startswith("data.text.") for key in keys.keys() - chosen):
+            keys.update({"data.text.analyzer": "tags", "data.text.weight": "binary"})
 
     def _train(self, keys: Mapping[str, Any], task: str | None = None) -> None:
         """Run the job with these keys or, with a `task`, the one that the command drafts from them."""
@@ -188,8 +193,8 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         names, types = fields_of(table)
         for name, now in zip(names, map(content_of_type, types), strict=True):
             before = self._contents.get(name) or now
-            # Pickles of earlier releases have the unit too, as in duration[s].
-            if now != before and content_of(table[name]) and not before.startswith("duration["):
+            # Pickles of earlier releases have the unit too, as in duration[s], and the type of a list's elements.
+            if now != before and content_of(table[name]) and not before.startswith("duration[") and "list<" not in before:
                 raise InputError(f"column {name!r} has {now}, but it had {before} in fit: convert it")
 
     def _in_order(self, table: pa.Table) -> pa.Table:

@@ -3,6 +3,7 @@
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 from typing import Any
 
 import numpy as np
@@ -16,6 +17,7 @@ from ._estimator import Estimator
 from ._evaluation import Target
 from ._importance import Importances
 from ._kinds import AUTO, GAM
+from ._lists import vector_columns
 from ._matrix import Matrix, column_names, numbers_of, reject_masked
 from ._model import Model
 from ._table import collected, column_of, with_column
@@ -162,6 +164,7 @@ class Supervised(Estimator):
                 raise InputError(f"class_weight: y has no class {unknown[0]!r}")
             keys["model.class_weight"] = {str(classes[name]): weight for name, weight in weights.items()}
         self._detect_text(keys)
+        self._detect_vectors(keys)
         self._list_features(keys)
         task = "classification" if is_classifier(self) else "regression"
         self._train(keys, task if kind == AUTO else None)
@@ -199,6 +202,16 @@ class Supervised(Estimator):
             "run.epochs": self.epochs,
             "run.tolerance": self.tolerance,
         }
+
+    def _detect_vectors(self, keys: dict[str, Any]) -> None:
+        """Name a table's vectors, which a job would leave out of its inferred features. A draft finds them itself."""
+        features = keys.get("data.features") or []
+        if not self._contents or "model.kind" not in keys or any("ignore" not in feature for feature in features):
+            return
+        ignored = [str(pattern) for feature in features for pattern in np.atleast_1d(feature["ignore"])]
+        names = [name for name in self._contents if not any(fnmatchcase(name, pattern) for pattern in ignored)]
+        if vectors := vector_columns(keys["data.train"], names):
+            keys["data.read"] = {**dict.fromkeys(vectors, "number"), **keys.get("data.read", {})}
 
     def _list_features(self, keys: dict[str, Any]) -> None:
         """Set data.features where its default does not suit an estimator."""

@@ -223,6 +223,8 @@ def content_of_type(of: pa.DataType) -> str:
         return "numbers"
     if pa.types.is_timestamp(of) or pa.types.is_date(of):
         return "times with a zone" if getattr(of, "tz", None) else "times"
+    if pa.types.is_list(of) or pa.types.is_large_list(of) or pa.types.is_fixed_size_list(of):
+        return "lists"
     return "durations" if pa.types.is_duration(of) else str(of)
 
 

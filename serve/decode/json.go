@@ -169,6 +169,12 @@ func (s *Sink) field(name []byte, c *jsonl.Cursor) {
 		s.Rows.Set(name, s.cell(name, c))
 	case first == '[' && s.Model.IsList(name):
 		s.list(name, c)
+	case first == '[' && s.Model.TakesTags(name):
+		var tags []byte
+		for c.Enter(); c.More(); {
+			tags = append(append(tags, s.cell(name, c).Text...), '|')
+		}
+		s.Rows.Set(name, predict.Cell{Text: tags})
 	case s.Model.ReadsWithin(name):
 		s.nested(name, c)
 	case s.Model.Sparse && string(name) == predict.FeaturesField:
@@ -195,12 +201,16 @@ func (s *Sink) list(name []byte, c *jsonl.Cursor) {
 func (s *Sink) nested(name []byte, c *jsonl.Cursor) {
 	prefix, object := append(slices.Clip(name), '.'), c.Peek() == '{'
 	c.Enter()
-	for i := int64(0); c.More(); i++ {
+	i := int64(0)
+	for ; c.More(); i++ {
 		if object {
 			s.field(append(prefix, c.Key()...), c)
 		} else {
 			s.field(strconv.AppendInt(prefix, i, 10), c)
 		}
+	}
+	if !object {
+		s.Rows.EndVector(name, int(i))
 	}
 }
 

@@ -25,7 +25,9 @@ func Parquet(file []byte, most int64) Source {
 		defer f.Close()
 		var want []int
 		for i, field := range f.Schema().Fields {
-			if s.Model.Reads([]byte(field.Name)) {
+			name := []byte(field.Name)
+			if field.List != 0 && s.Model.ReadsWithin(name) || !field.List.HasNumbers() && s.Model.Reads(name) {
+				f.ReadLists(i)
 				want = append(want, i)
 			}
 		}
@@ -53,6 +55,10 @@ func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int) error 
 	for row := range b.Rows {
 		for i, at := range want {
 			c, field := &b.Columns[i], &fields[at]
+			if field.List.HasNumbers() {
+				s.vector(field.Name, columnar.Numbers(c.Cell(row)))
+				continue
+			}
 			text = c.AppendText(text[:0], row)
 			s.Rows.Set([]byte(field.Name), predict.Cell{Text: text, Missing: c.IsMissing(row), Plain: field.IsNumber(), Zone: zones[i],
 				Binary: c.Kind == table.Number})
@@ -62,4 +68,12 @@ func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int) error 
 		}
 	}
 	return nil
+}
+
+// vector sets the elements of a vector.
+func (s *Sink) vector(name string, elements []float64) {
+	for i, x := range elements {
+		s.Rows.Set([]byte(table.Element(name, i)), predict.Float(s.buffer[:0], x, 64))
+	}
+	s.Rows.EndVector([]byte(name), len(elements))
 }

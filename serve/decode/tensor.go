@@ -47,6 +47,9 @@ func (s *Sink) tensorRow(t *tensor, alone bool) {
 		s.Rows.Reject("input %q has %d values for it: give one", t.name, t.width)
 	}
 	vector := t.matrix && s.Model.ReadsWithin(t.name)
+	if vector {
+		s.Rows.EndVector(t.name, t.width)
+	}
 	for i := range t.width {
 		switch cell := s.next(t); {
 		case unnamed:

@@ -4,11 +4,9 @@ import (
 	"bytes"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
 	"parley/internal/param"
-	"parley/internal/rows/batch"
 )
 
 const arrowMagic = "ARROW1"
@@ -22,6 +20,7 @@ type arrowSource struct {
 	batch  arrow.RecordBatch // nil before the first
 	at     int               // the number of rows of batch that have been read
 	made   []*columnCursor
+	lists  map[int]*listCursor // in place of made, for the fields of File.ReadLists
 }
 
 func openArrow(f *File) error {
@@ -38,7 +37,8 @@ func openArrow(f *File) error {
 	var types []int
 	for _, c := range schema.Fields() {
 		kind, ok := arrowKind(c.Type)
-		f.schema.Fields = append(f.schema.Fields, Field{Name: c.Name, Kind: kind, Type: c.Type.String(), Unsupported: !ok})
+		f.schema.Fields = append(f.schema.Fields,
+			Field{Name: c.Name, Kind: kind, Type: c.Type.String(), Unsupported: !ok, List: arrowListKind(c.Type)})
 		f.bytes = append(f.bytes, isArrowBytes(c.Type))
 		types = append(types, arrowSparseType(c.Type))
 	}
@@ -91,7 +91,7 @@ func isOldStream(in *inputFile) (is bool) {
 func (s *arrowSource) load() error {
 	for s.batch == nil || s.at >= int(s.batch.NumRows()) {
 		s.mem.reset()
-		s.made = make([]*columnCursor, len(s.f.schema.Fields))
+		s.made, s.lists = make([]*columnCursor, len(s.f.schema.Fields)), map[int]*listCursor{}
 		next, err := s.reader.Read()
 		if err != nil {
 			return err
@@ -117,9 +117,18 @@ func (s *arrowSource) left() (int, error) {
 	return int(s.batch.NumRows()) - s.at, nil
 }
 
-func (s *arrowSource) cursors(want []int) ([]*columnCursor, error) {
+func (s *arrowSource) cursors(want []int) (_ []*columnCursor, err error) {
 	cursors := make([]*columnCursor, len(want))
 	for i, column := range want {
+		if s.f.isList(column) {
+			if s.lists[column] == nil {
+				s.lists[column] = arrowLists(s.batch.Column(column), s.f.schema.Fields[column].List)
+			}
+			if cursors[i], err = s.lists[column].seek(s.f, int64(s.at), s.batch.NumRows()); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		if s.made[column] == nil {
 			if field := s.f.schema.Fields[column]; field.Unsupported {
 				s.made[column] = &columnCursor{vector: arrowTypes(s.batch.Column(column), field.Type)}
@@ -138,58 +147,6 @@ func (s *arrowSource) advance(rows int) { s.at += rows }
 func (s *arrowSource) close() error {
 	s.reader.Release()
 	return nil
-}
-
-func (s *arrowSource) sparse(dst *batch.CSR) error {
-	if err := s.load(); err != nil {
-		return err
-	}
-	at := s.f.layout
-	scalar := func(column, row int) (float32, bool) {
-		if column < 0 {
-			return 1, true
-		}
-		c := s.batch.Column(column).(*array.Float32)
-		return c.Value(row), c.IsValid(row)
-	}
-	indices, values := s.batch.Column(at.indices).(array.ListLike), s.batch.Column(at.values).(array.ListLike)
-	columns, numbers := indices.ListValues().(*array.Uint32), values.ListValues().(*array.Float32)
-	for ; s.at < int(s.batch.NumRows()) && !full(dst); s.at++ {
-		var r sparseRow
-		var ok [5]bool
-		if wide, is := s.batch.Column(at.label).(*array.Float64); is {
-			r.exact = wide.Value(s.at)
-			r.label, ok[0] = float32(r.exact), wide.IsValid(s.at)
-		} else {
-			r.label, ok[0] = scalar(at.label, s.at)
-		}
-		r.weight, ok[1] = scalar(at.weight, s.at)
-		r.exposure, ok[2] = scalar(at.exposure, s.at)
-		r.indices, ok[3] = element(indices, columns, columns.Values(), s.at)
-		r.values, ok[4] = element(values, numbers, numbers.Values(), s.at)
-		if ok != [5]bool{true, true, true, true, true} {
-			return s.f.invalid(s.f.next+int64(dst.Rows()), "%s", misfitNull)
-		}
-		if err := s.f.add(dst, r); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-const misfitNull = "a value is null, which sparse rows do not support: remove the row or the column"
-
-// element returns the values of a list; ok is false where there is a null.
-func element[T any](list array.ListLike, elements arrow.Array, values []T, row int) (v []T, ok bool) {
-	start, end := list.ValueOffsets(row)
-	if elements.NullN() > 0 {
-		for i := start; i < end; i++ {
-			if elements.IsNull(int(i)) {
-				return nil, false
-			}
-		}
-	}
-	return values[start:end], list.IsValid(row)
 }
 
 // arrowSparseType classifies a type as one of those that the columns of a sparse file have, or as otherType.

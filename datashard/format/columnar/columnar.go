@@ -50,7 +50,7 @@ type Field struct {
 	// Type is the type in the file's own words, for display. For a writer it may be one of
 	// those in writetypes.go.
 	Type string
-	// Unsupported columns cannot be asked for, unless ShowTypes is called: lists outside of
+	// Unsupported columns cannot be asked for, unless ShowTypes or ReadLists is called: lists outside of
 	// a sparse file, structs, maps, unions, durations.
 	Unsupported bool
 	// Bytes marks a binary column that is not text, such as images or hashes. Its cells are returned in hexadecimal.
@@ -61,7 +61,9 @@ type Field struct {
 	Categorical bool
 	// Period columns had that dtype in pandas, which stores the number of months or other periods since 1970.
 	Period bool
-	// Vector marks a column that is one element of a Spark ML vector.
+	// List is set for a column that File.ReadLists can read.
+	List ListKind
+	// Vector marks a column that its reader has made of one element of a list of numbers.
 	Vector bool
 	// ID is the Parquet field ID, by which table formats such as Iceberg identify a column, or 0 if there is none.
 	ID int
@@ -76,7 +78,8 @@ type Field struct {
 const (
 	maxRows   = 8192    // of a batch: some hundred KB a column
 	maxText   = 4 << 20 // bytes of a batch's texts, unless one row has more
-	maxValues = 1 << 20 // nonzeros of a sparse batch, unless one row has more
+	maxValues = 1 << 20 // a batch ends once the lists of a column have so many numbers
+	listRows  = 1024    // of a batch with lists, unless KeepCodes says otherwise
 )
 
 // rowSource reads the rows of a file in one of the two formats.
@@ -89,15 +92,13 @@ type rowSource interface {
 	cursors(want []int) ([]*columnCursor, error)
 	// advance moves past the given number of rows, which is at most the last result of left.
 	advance(rows int)
-	// sparse appends rows to dst, as many as fit a batch and at least one; io.EOF
-	// when there are none.
-	sparse(dst *batch.CSR) error
 	close() error
 }
 
 // File is an open file. Its rows are read once, in order.
 type File struct {
-	exact  []float64 // see ExactLabel
+	cells  table.Batch // of sparse rows
+	lists  []int       // the fields of ReadLists
 	name   string
 	in     *inputFile
 	schema Schema
@@ -187,7 +188,7 @@ func (f *File) check(want []int) error {
 		if i < 0 || i >= len(f.schema.Fields) {
 			return param.Errorf(param.Invalid, "%s: there is no column %d: the file has %d", f.name, i, len(f.schema.Fields))
 		}
-		if c := f.schema.Fields[i]; c.Unsupported && !f.typed {
+		if c := f.schema.Fields[i]; c.Unsupported && !f.typed && !f.isList(i) {
 			return param.Errorf(param.Invalid, "%s: column %s: cannot read values of type %s: exclude the column, or store it as numbers, text or timestamps", f.name, table.Quote(c.Name), c.Type)
 		}
 	}
@@ -232,7 +233,9 @@ func (f *File) beginWindow(cursors []*columnCursor, want []int, rows int) {
 		rows = min(rows, c.left())
 	}
 	for i, c := range cursors {
-		rows = c.fit(rows, f.schema.Fields[want[i]].Kind)
+		if !f.isList(want[i]) {
+			rows = c.fit(rows, f.schema.Fields[want[i]].Kind)
+		}
 	}
 	f.window, f.kinds = rows, f.kinds[:0]
 	for i, c := range cursors {
@@ -284,13 +287,7 @@ func (f *File) NextSparse(dst *batch.CSR) error {
 	if !f.schema.Sparse {
 		return param.Errorf(param.Invalid, "%s: is a table, not sparse rows, which have the columns label, indices and values (lists of uint32 and of float32)", f.name)
 	}
-	return f.guard(func() error {
-		if err := f.src.sparse(dst); err != nil {
-			return err
-		}
-		f.next += int64(dst.Rows())
-		return nil
-	})
+	return f.guard(func() error { return f.nextSparse(dst) })
 }
 
 // Close releases the memory of the file; what it was opened on stays open.
@@ -309,5 +306,4 @@ type closedSource struct{}
 func (closedSource) left() (int, error)                     { return 0, io.EOF }
 func (closedSource) cursors([]int) ([]*columnCursor, error) { return nil, io.EOF }
 func (closedSource) advance(int)                            {}
-func (closedSource) sparse(*batch.CSR) error                { return io.EOF }
 func (closedSource) close() error                           { return nil }

@@ -247,14 +247,14 @@ func (p *pageReader) readValues(encoding format.Encoding, data []byte) (err erro
 	return err
 }
 
-// index returns the cellVector.index of a page of a column that is not nested. It reuses memory.
-func (p *dataPage) index(memory *[]int32) []int32 {
-	if p.define == nil || bytes.IndexByte(p.define, 0) < 0 {
+// index returns the cellVector.index of a page whose values have the definition level defined. It reuses memory.
+func (p *dataPage) index(memory *[]int32, defined byte) []int32 {
+	if bytes.Count(p.define, []byte{defined}) == len(p.define) {
 		return p.places
 	}
 	index := slices.Grow((*memory)[:0], p.cells)[:p.cells]
 	*memory = index
-	present(index, p.define, 1)
+	present(index, p.define, defined)
 	if len(p.places) > 0 {
 		for i, at := range index {
 			index[i] = p.places[at&^(at>>31)] | at>>31

@@ -20,22 +20,20 @@ type parquetSource struct {
 	f         *File
 	meta      parquetMeta
 	root      *schemaNode
-	columns   []parquetColumn      // parallel to f.schema.Fields
-	group     int                  // row group; at first, the one before the first that is read
-	endGroup  int                  // the first row group that is not read
-	row, rows int64                // within the group
-	open      []*pageCursor        // parallel to columns; nil until first read in this row group
-	lists     *listReaders         // of a sparse file
-	wide      []*sparkVectorReader // Spark vectors with more than maxVectorElements elements
+	columns   []parquetColumn     // parallel to f.schema.Fields
+	group     int                 // row group; at first, the one before the first that is read
+	endGroup  int                 // the first row group that is not read
+	row, rows int64               // within the group
+	open      []*pageCursor       // parallel to columns; nil until first read in this row group
+	lists     map[int]*listCursor // the same for the fields of File.ReadLists
+	listPages []*pageReader       // of all lists that are open
+	wide      []int               // the lengths of Spark's vectors with more than maxVectorElements elements
 }
 
 // parquetColumn is a top-level column.
 type parquetColumn struct {
 	*schemaNode
 	values func(parquetValues) valueAccessors
-	// vectors is set if the column is one element of a Spark ML vector, and element is then its index.
-	vectors *sparkVectorReader
-	element int
 }
 
 func openParquet(f *File) error {
@@ -46,7 +44,7 @@ func openParquet(f *File) error {
 	if err := f.in.charge(16 * int64(len(footer))); err != nil { // the decoded footer is larger than its bytes
 		return err
 	}
-	s := &parquetSource{f: f, group: -1}
+	s := &parquetSource{f: f, group: -1, lists: map[int]*listCursor{}}
 	f.src, f.rows = s, 0
 	if err := decodeThrift(footer, &s.meta); err != nil {
 		return err
@@ -108,20 +106,19 @@ func readFooter(f *File) ([]byte, error) {
 // recognized.
 func (s *parquetSource) readSchema(root *schemaNode) (types []int, err error) {
 	for _, column := range root.children {
+		kind, name, values := parquetType(column)
+		if (name == "int64" || name == "uint64") && s.meta.hasHuge(column.leaf, name == "uint64") {
+			kind = table.Text
+		}
+		field := Field{Name: column.Name, Kind: kind, Type: name, Unsupported: values == nil, ID: int(column.FieldID),
+			List: parquetListKind(column)}
 		if isVector(column) {
-			if err := s.addVector(column); err != nil {
+			if err := s.describeVectors(&field, column); err != nil {
 				return nil, err
 			}
-		} else {
-			kind, name, values := parquetType(column)
-			if (name == "int64" || name == "uint64") && s.meta.hasHuge(column.leaf, name == "uint64") {
-				kind = table.Text
-			}
-			s.addField(Field{Name: column.Name, Kind: kind, Type: name, Unsupported: values == nil, ID: int(column.FieldID)}, parquetColumn{schemaNode: column, values: values})
 		}
-		for len(types) < len(s.columns) {
-			types = append(types, parquetSparseType(column))
-		}
+		s.addField(field, parquetColumn{schemaNode: column, values: values})
+		types = append(types, parquetSparseType(column))
 	}
 	return types, nil
 }
@@ -157,8 +154,8 @@ func (s *parquetSource) load() error {
 func (s *parquetSource) cursors(want []int) ([]*columnCursor, error) {
 	cursors := make([]*columnCursor, len(want))
 	for i, column := range want {
-		if v := s.columns[column].vectors; v != nil {
-			c, err := v.cursor(s, s.columns[column].element)
+		if s.f.isList(column) {
+			c, err := s.listCursor(column)
 			if err != nil {
 				return nil, err
 			}
@@ -172,6 +169,22 @@ func (s *parquetSource) cursors(want []int) ([]*columnCursor, error) {
 		cursors[i] = &c.columnCursor
 	}
 	return cursors, nil
+}
+
+// listCursor is cursor for a field of File.ReadLists.
+func (s *parquetSource) listCursor(column int) (*columnCursor, error) {
+	if s.lists[column] == nil {
+		field, node, open := s.f.schema.Fields[column], s.columns[column].schemaNode, s.openList
+		if field.List == SparkVectors {
+			open = s.openVectors
+		}
+		next, err := open(field.Name, node, field.List)
+		if err != nil {
+			return nil, err
+		}
+		s.lists[column] = &listCursor{next: next}
+	}
+	return s.lists[column].seek(s.f, s.row, s.rows)
 }
 
 // cursor returns the cursor of a column at the current row.
@@ -225,19 +238,11 @@ func (s *parquetSource) close() error {
 		}
 	}
 	clear(s.open)
-	for _, c := range s.columns {
-		if c.vectors != nil {
-			c.vectors.close()
-		}
+	for _, p := range s.listPages {
+		p.close()
 	}
-	for _, v := range s.wide {
-		v.close()
-	}
-	if s.lists != nil {
-		s.lists.indices.pages.close()
-		s.lists.values.pages.close()
-		s.lists = nil
-	}
+	clear(s.lists)
+	s.listPages = nil
 	return nil
 }
 
@@ -277,7 +282,7 @@ func (c *pageCursor) seek(row, rows int64) error {
 			if c.dictionary = nil; page.places != nil {
 				c.dictionary = c.pages.dictionary
 			}
-			c.vector.rows, c.vector.index = page.cells, page.index(&c.pages.index)
+			c.vector.rows, c.vector.index = page.cells, page.index(&c.pages.index, 1)
 			c.vector.dictionary = page.places != nil
 		}
 		if c.start+int64(c.vector.rows) > rows {

@@ -28,11 +28,17 @@ func parquetType(c *schemaNode) (kind table.Kind, name string, make func(parquet
 	case !c.isLeaf():
 		return table.Text, typeName(e), nil
 	}
-	kind, make = annotated(e)
-	if make == nil && plain(e) {
-		kind, make = physical(e.Type.V)
-	}
+	kind, make = leafType(e)
 	return kind, typeName(e), make
+}
+
+// leafType is parquetType for a leaf, whether it is repeated or not.
+func leafType(e *format.SchemaElement) (table.Kind, func(parquetValues) valueAccessors) {
+	kind, make := annotated(e)
+	if make == nil && plain(e) {
+		return physical(e.Type.V)
+	}
+	return kind, make
 }
 
 // maybeBytes reports whether a column has byte strings without a type annotation, which may be text or binary data.

@@ -61,8 +61,7 @@ func (s *parquetSource) skipPages(want []int) error {
 	const concurrent = 16 // on a remote file, each page costs the latency of a request
 	var flat []*pageCursor
 	for _, i := range slices.Compact(slices.Sorted(slices.Values(want))) {
-		column := s.columns[i]
-		if column.vectors != nil || s.f.schema.Fields[i].Unsupported {
+		if s.f.schema.Fields[i].Unsupported {
 			continue
 		}
 		if s.open[i] == nil {

@@ -2,9 +2,11 @@ package columnar
 
 import (
 	"encoding/json"
+	"math"
 	"strconv"
 
 	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // The metadata of a sparse file.
@@ -20,7 +22,12 @@ const indexKey = "parley.index"
 const cellsKey = "parley.cells"
 
 // sparseColumns are the positions of a sparse file's columns, -1 for absent ones.
-type sparseColumns struct{ label, weight, exposure, indices, values int }
+type sparseColumns struct {
+	label, weight, exposure, indices, values int
+
+	exact bool // labels may have more bits than a float32
+	spark bool // rows are Spark's vectors, which may be dense, and whose zeros are dropped
+}
 
 // The types of a sparse file's columns.
 const (
@@ -34,13 +41,13 @@ const (
 // sparseLayout finds the columns of a sparse file by name and type; ok is false
 // if the file is a table.
 func sparseLayout(fields []Field, types []int) (at sparseColumns, ok bool) {
-	at = sparseColumns{-1, -1, -1, -1, -1}
+	at = sparseColumns{label: -1, weight: -1, exposure: -1, indices: -1, values: -1}
 	for i, field := range fields {
 		place, want := &at.label, float32Type
 		switch field.Name {
 		case "label":
 			if types[i] == float64Type {
-				want = float64Type
+				want, at.exact = float64Type, true
 			}
 		case "weight":
 			place = &at.weight
@@ -86,54 +93,81 @@ func (f *File) finish(types []int, metadata func(key string) (string, bool)) {
 	}
 }
 
-// sparseRow is a row of a sparse file, with its indices as they are stored.
-type sparseRow struct {
-	label, weight, exposure float32
-	exact                   float64 // the label before rounding, if it is stored with more bits; else 0
-	indices                 []uint32
-	values                  []float32
-}
-
 // ExactLabel returns the unrounded label of a row of the last NextSparse batch, if the file stores labels as float64.
 // It returns false otherwise, and for the label 0, which needs no rounding.
-func (f *File) ExactLabel(row int) (float64, bool) { return f.exact[row], f.exact[row] != 0 }
-
-// add checks a row and appends it to dst.
-func (f *File) add(dst *batch.CSR, r sparseRow) error {
-	row := f.next + int64(dst.Rows())
-	for _, x := range []struct {
-		name string
-		v    float32
-	}{{"label", r.label}, {"weight", r.weight}, {"exposure", r.exposure}} {
-		if !finite(x.v) {
-			return f.invalid(row, "the %s %v is not finite: remove the row", x.name, x.v)
-		}
-	}
-	if len(r.indices) != len(r.values) {
-		return f.invalid(row, "%d indices, but %d values: give one value for each index", len(r.indices), len(r.values))
-	}
-	if err := f.addColumns(dst, row, r); err != nil {
-		return err
-	}
-	dst.Labels, f.exact = append(dst.Labels, r.label), append(f.exact[:dst.Rows()], r.exact)
-	if f.layout.weight >= 0 {
-		dst.Weights = append(dst.Weights, r.weight)
-	}
-	if f.layout.exposure >= 0 {
-		dst.Exposure = append(dst.Exposure, r.exposure)
-	}
-	dst.Offsets = append(dst.Offsets, uint32(len(dst.Columns)))
-	return nil
+func (f *File) ExactLabel(row int) (float64, bool) {
+	label := f.cells.Columns[0].Numbers[row]
+	return label, f.layout.exact && label != 0
 }
 
-func (f *File) addColumns(dst *batch.CSR, row int64, r sparseRow) error {
+const misfitNull = "a value is null, which sparse rows do not support: remove the row or the column"
+
+// nextSparse appends the next batch of a sparse file to dst, which is empty.
+func (f *File) nextSparse(dst *batch.CSR) error {
+	at := f.layout
+	f.ReadLists(at.indices)
+	f.ReadLists(at.values)
+	// The label stands in for a weight or an exposure that the file lacks.
+	want := []int{at.label, at.weight, at.exposure, at.indices, at.values}
+	for i := range want {
+		if want[i] < 0 {
+			want[i] = at.label
+		}
+	}
+	err := f.nextTable(&f.cells, want)
+	for row := 0; row < f.cells.Rows && err == nil; row++ {
+		err = f.add(dst, row)
+	}
+	return err
+}
+
+// add checks row i of f.cells, and appends it to dst.
+func (f *File) add(dst *batch.CSR, i int) error {
+	row, cells := dst.FirstRow+int64(i), f.cells.Columns
+	var scalars [3]float32
+	for k, name := range []string{"label", "weight", "exposure"} {
+		if cells[k].IsMissing(i) || cells[k].Kind != table.Number {
+			return f.invalid(row, "%s", misfitNull)
+		}
+		if scalars[k] = float32(cells[k].Numbers[i]); !finite(scalars[k]) {
+			return f.invalid(row, "the %s %v is not finite: remove the row", name, scalars[k])
+		}
+	}
+	indices, values := Numbers(cells[3].Cell(i)), Numbers(cells[4].Cell(i))
+	switch dense := cells[3].IsMissing(i); {
+	case cells[4].IsMissing(i), dense && !f.layout.spark:
+		return f.invalid(row, "%s", misfitNull)
+	case !dense && len(indices) != len(values):
+		return f.invalid(row, "%d indices, but %d values: give one value for each index", len(indices), len(values))
+	}
+	dst.Labels = append(dst.Labels, scalars[0])
+	if f.layout.weight >= 0 {
+		dst.Weights = append(dst.Weights, scalars[1])
+	}
+	if f.layout.exposure >= 0 {
+		dst.Exposure = append(dst.Exposure, scalars[2])
+	}
+	return f.addColumns(dst, row, indices, values)
+}
+
+// addColumns checks and appends the nonzeros of a row. A dense vector has no indices.
+func (f *File) addColumns(dst *batch.CSR, row int64, indices, values []float64) error {
 	base := uint32(1)
 	if f.schema.ZeroBased {
 		base = 0
 	}
 	last := int64(-1)
-	for i, index := range r.indices {
+	for i, x := range values {
+		stored := float64(i)
+		if indices != nil {
+			stored = indices[i]
+		}
+		index, value := uint32(int64(stored)), float32(x)
 		switch at := int64(index); {
+		case x == 0 && f.layout.spark:
+			continue
+		case stored != stored, math.Float64bits(x) == nullElement:
+			return f.invalid(row, "%s", misfitNull)
 		case index < base:
 			return f.invalid(row, "index 0, but the file is one-based (%s is false): renumber the columns", zeroBasedKey)
 		case at == last:
@@ -142,18 +176,15 @@ func (f *File) addColumns(dst *batch.CSR, row int64, r sparseRow) error {
 			return f.invalid(row, "index %d comes after %d: sort the indices of a row", index, last)
 		case f.schema.Columns > 0 && at-int64(base) >= f.schema.Columns:
 			return f.invalid(row, "index %d exceeds the %d columns of the file: correct %s", index, f.schema.Columns, columnsKey)
-		case !finite(r.values[i]):
-			return f.invalid(row, "the value %v at index %d is not finite: remove it or the row", r.values[i], index)
+		case !finite(value):
+			return f.invalid(row, "the value %v at index %d is not finite: remove it or the row", value, index)
 		default:
 			last = at
 		}
-		dst.Columns = append(dst.Columns, index-base)
+		dst.Columns, dst.Values = append(dst.Columns, index-base), append(dst.Values, value)
 	}
-	dst.Values = append(dst.Values, r.values...)
+	dst.Offsets = append(dst.Offsets, uint32(len(dst.Columns)))
 	return nil
 }
-
-// full reports whether a sparse batch has reached its limit of rows or nonzeros.
-func full(dst *batch.CSR) bool { return dst.Rows() >= maxRows || len(dst.Columns) >= maxValues }
 
 func finite(x float32) bool { return x-x == 0 } // Inf-Inf and NaN-NaN are NaN

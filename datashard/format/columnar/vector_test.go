@@ -42,7 +42,7 @@ func sparkBytes(t testing.TB, rows ...sparkRow) []byte {
 	return out.Bytes()
 }
 
-// TestVectors makes a column of each element of dense and sparse vectors.
+// TestVectors reads dense and sparse vectors as lists.
 func TestVectors(t *testing.T) {
 	three := int32(3)
 	file := sparkFile(t,
@@ -50,15 +50,10 @@ func TestVectors(t *testing.T) {
 		sparkRow{0, nil},
 		sparkRow{0, &sparkVector{Size: &three, Indices: []int32{2}, Values: []float64{7}}},
 		sparkRow{1, &sparkVector{Type: 1, Values: []float64{4, 5, 6}}},
+		sparkRow{0, &sparkVector{Size: new(int32(2)), Indices: []int32{0}, Values: []float64{8}}},
 	)
-	if names := []string{file.Schema().Fields[1].Name, file.Schema().Fields[3].Name}; !cmp.Equal(names, []string{"features.0", "features.2"}) {
-		t.Errorf("%q", names)
-	}
-	got, err := readTable(file, nil)
-	n := func(x float64) string { return numberBits(x) + " " }
-	want := []string{n(1) + n(1) + n(0) + n(2.5), n(0) + "- - - ", n(0) + n(0) + n(0) + n(7), n(1) + n(4) + n(5) + n(6)}
-	if d := cmp.Diff(want, got); d != "" || err != nil {
-		t.Error(err, d)
+	if diff := cmp.Diff([]string{"[1 0 2.5]", "-", "[0 0 7]", "[4 5 6]", "[8 0]"}, readLists(t, file, 1)); diff != "" {
+		t.Error(diff)
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"parley/internal/rows/table"
 )
 
 // pathNode is a node in the tree of keys that lead to requested fields.
@@ -101,12 +103,19 @@ func (n *pathNode) value(s *scanner, depth int) bool {
 		c.kind = array
 		if n.items != nil {
 			n.note(c)
-			return s.elements(depth+1, func(i int) bool {
+			length := 0
+			ok = s.elements(depth+1, func(i int) bool {
+				length++
 				if i < len(n.items) && n.items[i] != nil {
 					return n.items[i].value(s, depth+1)
 				}
 				return s.value(depth+1, nil)
 			})
+			n.checkLength(length)
+			return ok
+		}
+		if n.p.Tags != nil && n.p.Tags(n.name) {
+			c.kind = escaped
 		}
 	case 'n':
 		c.kind = none
@@ -124,9 +133,19 @@ func (n *pathNode) value(s *scanner, depth int) bool {
 // note records c as the value of the requested fields that end at n. A key that spells the whole name, such as
 // "user.age", takes precedence over nested keys.
 func (n *pathNode) note(c valueSpan) {
+	if n.items != nil && (c.kind == simple || c.kind == escaped) {
+		n.checkLength(1)
+	}
 	for _, l := range n.leaves {
 		if c.whole = l.whole; l.whole || !n.p.cells[l.column].whole {
 			n.p.cells[l.column] = c
 		}
+	}
+}
+
+// checkLength makes the line a bad row if n is a vector of another length. An empty array is a missing vector.
+func (n *pathNode) checkLength(length int) {
+	if want := n.p.Vectors[n.name]; want > 0 && length > 0 && length != want {
+		n.p.badLength = table.WhyBadLength(n.name, length, want)
 	}
 }

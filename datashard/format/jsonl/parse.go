@@ -16,12 +16,17 @@ type Parser struct {
 	MarksPlain bool
 	// Arrays lets Want name the elements of arrays: "a.0" is the first element of a.
 	Arrays bool
+	// Vectors has the lengths of vectors. A row is bad if it has another, and some element is wanted.
+	Vectors map[string]int
+	// Tags, unless it is nil, reports whether a field may be an array of tags. Its cell is then the text of the array.
+	Tags func(name string) bool
 
-	built []string // the value of Want from which the tree at root was built
-	root  *pathNode
-	line  uint64      // counts the lines, so that a node can tell whether it has occurred in this one
-	cells []valueSpan // the value of each requested field in the current line
-	twice *pathNode   // a field that the line has more than once
+	built     []string // the value of Want from which the tree at root was built
+	root      *pathNode
+	line      uint64      // counts the lines, so that a node can tell whether it has occurred in this one
+	cells     []valueSpan // the value of each requested field in the current line
+	twice     *pathNode   // a field that the line has more than once
+	badLength string      // why a vector of the line has the wrong length, or ""
 
 	scan    scanner
 	key     []byte // a key without its escapes
@@ -107,7 +112,7 @@ func (p *Parser) row(dst *table.Batch, text []byte, begin, i int) int {
 	}
 	p.line++
 	clear(p.cells)
-	p.twice, p.scan = nil, scanner{text: text, i: i}
+	p.twice, p.badLength, p.scan = nil, "", scanner{text: text, i: i}
 	ok := p.scan.line(p.root)
 	next := p.scan.i + bytes.IndexByte(text[p.scan.i:], '\n') + 1
 	code, reason := "", ""
@@ -118,6 +123,8 @@ func (p *Parser) row(dst *table.Batch, text []byte, begin, i int) int {
 		code, reason = "json", p.scan.explain(begin)
 	case p.twice != nil:
 		code, reason = "duplicate", fmt.Sprintf("field %s occurs twice: remove one", table.Quote(p.twice.name))
+	case p.badLength != "":
+		code, reason = table.BadLength, p.badLength
 	default:
 		code, reason = p.wrongType()
 	}

@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"parley/internal/rows/table"
 )
 
 const (
@@ -36,6 +39,7 @@ type Schema struct {
 	keys   []schemaField // in order of first occurrence
 	index  map[string]int
 	beyond string // the first key that was not remembered
+	placed int    // the greatest place of a key
 
 	line   []fieldOccurrence // the fields of the current line, which count only if it is well-formed
 	names  []byte            // the names of those fields, concatenated
@@ -47,6 +51,8 @@ type Schema struct {
 type schemaField struct {
 	name string
 	valueShape
+	lengths table.ListLengths // of its arrays
+	place   int               // its rank, from 1, in the order in which Add has first seen the fields as a scalar or null
 }
 
 // valueShape records which kinds of values a field has had.
@@ -83,7 +89,12 @@ func (f *Schema) Add(text []byte) {
 		if s := (scanner{text: text, i: skipBlanks(text, i)}); (valid || utf8.Valid(text[i:end])) && s.line(f) {
 			start := 0
 			for n, seen := range f.line {
-				f.note(f.names[start:seen.end], seen.valueShape, n)
+				if k := f.note(f.names[start:seen.end], seen.valueShape, n); seen.length > 0 {
+					k.lengths[seen.length]++
+				} else if k.place == 0 && k.isColumn() {
+					f.placed++
+					k.place = f.placed
+				}
 				start = seen.end
 			}
 		}
@@ -94,7 +105,10 @@ func (f *Schema) Add(text []byte) {
 // Merge adds the schema of the lines that follow.
 func (f *Schema) Merge(g *Schema) {
 	for i, k := range g.keys {
-		f.note([]byte(k.name), k.valueShape, i)
+		lengths := f.note([]byte(k.name), k.valueShape, i).lengths
+		for length, arrays := range k.lengths {
+			lengths[length] += arrays
+		}
 	}
 	f.beyond = cmp.Or(f.beyond, g.beyond)
 }
@@ -107,16 +121,17 @@ type encodedSchema struct {
 
 type encodedField struct {
 	Name                  string
-	Scalar, Object, Array bool       `json:",omitempty"`
-	Length                int        `json:",omitempty"`
-	Unread                SkipReason `json:",omitempty"`
+	Scalar, Object, Array bool              `json:",omitempty"`
+	Length                int               `json:",omitempty"`
+	Unread                SkipReason        `json:",omitempty"`
+	Lengths               table.ListLengths `json:",omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.
 func (f *Schema) MarshalJSON() ([]byte, error) {
 	e := encodedSchema{Beyond: f.beyond}
 	for _, k := range f.keys {
-		e.Fields = append(e.Fields, encodedField{k.name, k.scalar, k.object, k.array, k.length, k.unread})
+		e.Fields = append(e.Fields, encodedField{k.name, k.scalar, k.object, k.array, k.length, k.unread, k.lengths})
 	}
 	return json.Marshal(e)
 }
@@ -127,14 +142,14 @@ func (f *Schema) UnmarshalJSON(text []byte) error {
 	err := json.Unmarshal(text, &e)
 	*f = Schema{beyond: e.Beyond}
 	for i, k := range e.Fields {
-		f.note([]byte(k.Name), valueShape{k.Scalar, k.Object, k.Array, k.Length, k.Unread}, i)
+		maps.Copy(f.note([]byte(k.Name), valueShape{k.Scalar, k.Object, k.Array, k.Length, k.Unread}, i).lengths, k.Lengths)
 	}
 	return err
 }
 
 // note merges the shape s into the field with the given name. It looks at index likely first, since most lines have
-// their keys in the same order.
-func (f *Schema) note(name []byte, s valueShape, likely int) {
+// their keys in the same order. It returns the field, or a scratch one if it is not remembered.
+func (f *Schema) note(name []byte, s valueShape, likely int) *schemaField {
 	i, known := likely, likely < len(f.keys) && f.keys[likely].name == string(name)
 	if !known {
 		i, known = f.index[string(name)]
@@ -142,15 +157,18 @@ func (f *Schema) note(name []byte, s valueShape, likely int) {
 	switch {
 	case known:
 		f.keys[i].merge(s)
+		return &f.keys[i]
 	case len(f.keys) < maxKeys:
 		if f.index == nil {
 			f.index = map[string]int{}
 		}
-		k := schemaField{string(name), s}
+		k := schemaField{name: string(name), valueShape: s, lengths: table.ListLengths{}}
 		f.index[k.name], f.keys = len(f.keys), append(f.keys, k)
+		return &f.keys[len(f.keys)-1]
 	case f.beyond == "":
 		f.beyond = string(name)
 	}
+	return &schemaField{lengths: table.ListLengths{}}
 }
 
 func (f *Schema) member(s *scanner, start, end int, escaped bool, depth int) bool {
@@ -205,9 +223,22 @@ func (s *scanner) shapeOfArray(depth int) (a valueShape, ok bool) {
 	return a, ok
 }
 
+// SetVectors makes a vector of each field for which lengthOf returns a length, whatever some lines have. lengths is nil
+// unless all values of the field are arrays of numbers.
+func (f *Schema) SetVectors(lengthOf func(name string, lengths table.ListLengths) int) {
+	for i, k := range f.keys {
+		if k.scalar || k.object || k.unread == OtherArray {
+			k.lengths = nil
+		}
+		if length := lengthOf(k.name, k.lengths); length > 0 {
+			f.keys[i].valueShape = valueShape{array: true, length: length}
+		}
+	}
+}
+
 // Columns returns the names of the columns in order of first occurrence, and for each other field the reason why it is
 // not a column. A field whose arrays of numbers all have one length gives the columns NAME.0, NAME.1, …, if the limit
-// on columns allows. An array for which whole returns true stays a single column, which cannot be parsed.
+// on columns allows. An array for which whole returns true stays a single column, which only Parser.Tags reads.
 func (f *Schema) Columns(whole func(name string) bool) (names []string, unread map[string]SkipReason) {
 	unread = map[string]SkipReason{}
 	scalars, beyond := 0, ""

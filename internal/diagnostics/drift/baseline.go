@@ -47,6 +47,8 @@ func WithRows(encoded []byte, rows *related.Sketch) []byte {
 // Column is the histogram of one input column, or of one feature of sparse rows.
 type Column struct {
 	Name string `json:"name"`
+	// Vector names the vector as which the column is reported, if any.
+	Vector string `json:"vector,omitempty"`
 	// Type is that of feature.Input. A time is binned by its hour of the week, and a text by its length.
 	Type string `json:"type"`
 	// Feature is the model's column, of sparse rows.

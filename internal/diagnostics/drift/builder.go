@@ -58,12 +58,12 @@ type sparseColumn struct {
 func (c *sparseColumn) len() int { return c.ones + len(c.others) }
 
 type sampledColumn struct {
-	name, kind string
-	numbers    []float64
-	seconds    []int64 // of a time
-	values     stats.TextCounter
-	long       int64 // categories beyond maxValueBytes
-	missing    int64
+	name, vector, kind string
+	numbers            []float64
+	seconds            []int64 // of a time
+	values             stats.TextCounter
+	long               int64 // categories beyond maxValueBytes
+	missing            int64
 }
 
 // NewBuilder returns a Builder that takes the histograms of categorical columns from counted, which OfFit has made from
@@ -87,7 +87,7 @@ func (b *Builder) Add(inputs []feature.InputValues, rows []int) {
 	for i := range inputs {
 		in := &inputs[i]
 		if i == len(b.columns) {
-			b.columns = append(b.columns, sampledColumn{name: in.Name, kind: in.Type})
+			b.columns = append(b.columns, sampledColumn{name: in.Name, kind: in.Type, vector: in.Vector})
 		}
 		if !b.HasCounted(in.Name) {
 			b.columns[i].add(in, rows)
@@ -190,7 +190,7 @@ func (s *sampledColumn) histogram(whole bool) (c Column) {
 	default:
 		c = numberColumn(s.numbers, 0)
 	}
-	c.Name, c.Type, c.Missing = s.name, s.kind, s.missing
+	c.Name, c.Vector, c.Type, c.Missing = s.name, s.vector, s.kind, s.missing
 	return c
 }
 

@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -32,7 +33,8 @@ type Bin struct {
 // leastShare replaces smaller shares in the PSI, which an empty bin would make infinite.
 const leastShare = 1e-4
 
-// Reports compares the counts of new rows with the baseline.
+// Reports compares the counts of new rows with the baseline. A vector has the report of the element that has shifted
+// most.
 func (c *Counter) Reports(counts *Counts) []Report {
 	all := []Report{}
 	for i := range counts.Columns {
@@ -41,7 +43,7 @@ func (c *Counter) Reports(counts *Counts) []Report {
 			found.Bins = slices.Clone(found.Bins)
 			found.Bins[column.binOf(0)] += counts.Rows - linalg.Sum(found.Bins)
 		}
-		r := Report{Column: column.Name, Missing: found.Missing, Bins: column.bins(&found)}
+		r := Report{Column: cmp.Or(column.Vector, column.Name), Missing: found.Missing, Bins: column.bins(&found)}
 		if !found.Unlisted {
 			r.Unseen = &found.Unseen
 		}
@@ -52,7 +54,11 @@ func (c *Counter) Reports(counts *Counts) []Report {
 		if r.Bins != nil {
 			trained, seen := linalg.Sum(column.Counts)+column.Missing, linalg.Sum(found.Bins)+found.Missing
 			r.Chance = r.PSI >= Moderate && column.pValue(r.Bins, float64(trained), float64(seen)) > falseAlarms/float64(len(counts.Columns))
-			all = append(all, r)
+			if last := len(all) - 1; column.Vector == "" || last < 0 || all[last].Column != r.Column {
+				all = append(all, r)
+			} else if r.Shift() > all[last].Shift() {
+				all[last] = r
+			}
 		}
 	}
 	return all

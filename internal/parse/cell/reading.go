@@ -83,6 +83,9 @@ const (
 	OfBytes Reading = "bytes"
 	OfIndex Reading = "index"
 	OfLists Reading = "lists" // and other types that are not read
+
+	OfNumberLists Reading = "number lists"
+	OfStringLists Reading = "string lists"
 )
 
 // Kinds of JSON fields that cannot be columns.
@@ -94,6 +97,9 @@ const (
 	OfTooMany      Reading = "too many" // the first field beyond the limit on columns
 )
 
+// IsUnread reports whether the values of a typed file's column of such a kind are not read.
+func (r Reading) IsUnread() bool { return r == OfLists || r == OfNumberLists || r == OfStringLists }
+
 // WhyUnsupported says why a column of such a kind is not a feature, or "" for other kinds.
 func (r Reading) WhyUnsupported() string {
 	switch r {
@@ -103,6 +109,10 @@ func (r Reading) WhyUnsupported() string {
 		return "it is a pandas index, so it is ignored"
 	case OfLists:
 		return "its type is unsupported, so it is ignored"
+	case OfNumberLists:
+		return "lists of numbers are read only if they have one length, and data.features has {numeric: COLUMN}"
+	case OfStringLists:
+		return "lists of strings are read only with data.text: {field: COLUMN, analyzer: tags}"
 	case OfArrays:
 		return "its values are non-numeric arrays: write the elements as separate fields, or as one text"
 	case OfUnevenArrays:

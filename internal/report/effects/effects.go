@@ -16,6 +16,7 @@ import (
 	"parley/internal/numeric/basis"
 	"parley/internal/param"
 	"parley/internal/report/explain"
+	"parley/internal/rows/table"
 )
 
 // Model has the effects of a saved model.
@@ -36,12 +37,12 @@ type Model struct {
 // Effect is a feature, or a pair of features.
 type Effect struct {
 	Name string `json:"name"`
-	// Type is curve, categories or pair.
+	// Type is curve, categories, pair or vector.
 	Type string `json:"type"`
 	// Importance is the mean absolute contribution to the margin of a training row, over the classes.
 	Importance float64 `json:"importance"`
 
-	span *feature.Span // nil for a pair
+	span *feature.Span // nil for a pair or a vector
 	axis *basis.Axis   // of a curve
 	term int           // of the basis, or -1
 }
@@ -87,7 +88,7 @@ func (m *Model) readEffects(t *feature.Transform) (err error) {
 	if t.HashesNames() {
 		m.unhash(t)
 	}
-	m.list()
+	m.list(t)
 	return nil
 }
 
@@ -105,7 +106,7 @@ func (m *Model) unhash(t *feature.Transform) {
 }
 
 // list sets Effects.
-func (m *Model) list() {
+func (m *Model) list(t *feature.Transform) {
 	for _, a := range m.basis.Axes {
 		if m.spanAt(a.First) == nil { // of sparse rows
 			m.spans = append(m.spans, feature.Span{Name: m.stored.FeatureName(m.names, int64(a.First)), First: a.First, End: a.End, Numeric: true})
@@ -118,6 +119,11 @@ func (m *Model) list() {
 			m.Effects = append(m.Effects, m.categories(s))
 		}
 	}
+	// A model does not store how the elements of a vector are correlated, so their effects add up as independent ones.
+	m.Effects = table.FoldVectors(m.Effects, func(e Effect) string { return t.WholeVector(e.span.Column) },
+		func(sum *Effect, e Effect, name string) {
+			*sum = Effect{Name: name, Type: "vector", Importance: math.Hypot(sum.Importance, e.Importance)}
+		})
 	for i, t := range m.basis.Terms {
 		if len(t.Axes) == 2 {
 			name := m.spanAt(m.basis.Axes[t.Axes[0]].First).Name + " × " + m.spanAt(m.basis.Axes[t.Axes[1]].First).Name

@@ -110,6 +110,8 @@ func ClassName(stored *artifact.Model, k, n int) string {
 
 func (m *Model) draw(e *Effect, k int) []chart.HTML {
 	switch {
+	case e.Type == "vector":
+		return []chart.HTML{chart.Text("A vector: its importance is an estimate that takes the elements as independent.")}
 	case e.span == nil:
 		return m.drawPair(&m.basis.Terms[e.term], e.term, k)
 	case e.span.Numeric:

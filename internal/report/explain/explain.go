@@ -6,6 +6,7 @@ package explain
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"parley/internal/artifact"
@@ -26,6 +27,8 @@ type OutputWeights struct {
 	// equal ones the lower column. Weights of 0 are in neither.
 	Positive []Weight `json:"positive"`
 	Negative []Weight `json:"negative"`
+	// Vectors has the Euclidean norm of the weights of each vector, whose elements are in neither list.
+	Vectors map[string]float64 `json:"vectors,omitempty"`
 }
 
 // Heaviest returns at most top positive and top negative weights of each output of
@@ -35,12 +38,16 @@ func Heaviest(m *artifact.Model, top int) ([]OutputWeights, error) {
 	if err != nil {
 		return nil, err
 	}
+	t, err := m.Transform()
+	if err != nil {
+		return nil, err
+	}
 	l, err := m.Linear()
 	if err != nil {
 		return nil, err
 	}
 	defer l.Close()
-	outputs := make([]OutputWeights, len(l.Bias))
+	outputs, vectors := make([]OutputWeights, len(l.Bias)), t.VectorColumns()
 	for k, bias := range l.Bias {
 		outputs[k] = OutputWeights{Bias: float32(bias), Positive: []Weight{}, Negative: []Weight{}}
 		if len(l.Bias) > 1 {
@@ -48,8 +55,9 @@ func Heaviest(m *artifact.Model, top int) ([]OutputWeights, error) {
 		}
 	}
 	if err := l.EachStored(func(column int64, weights []float32) error {
+		vector := vectors[uint32(column)]
 		for k, v := range weights {
-			outputs[k].add(Weight{Column: column, Weight: v}, top)
+			outputs[k].add(Weight{Column: column, Feature: vector, Weight: v}, top)
 		}
 		return nil
 	}); err != nil {
@@ -70,8 +78,13 @@ func Heaviest(m *artifact.Model, top int) ([]OutputWeights, error) {
 	return outputs, err
 }
 
+// add considers a weight, which has a Feature only if it belongs to that vector.
 func (o *OutputWeights) add(w Weight, top int) {
 	switch {
+	case w.Feature != "" && o.Vectors == nil:
+		o.Vectors = map[string]float64{w.Feature: float64(abs(w.Weight))}
+	case w.Feature != "":
+		o.Vectors[w.Feature] = math.Hypot(o.Vectors[w.Feature], float64(w.Weight))
 	case w.Weight > cutoff(o.Positive, top):
 		o.Positive = insert(o.Positive, w, top)
 	case -w.Weight > cutoff(o.Negative, top):

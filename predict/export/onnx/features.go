@@ -3,6 +3,7 @@ package onnx
 import (
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"parley/internal/feature"
@@ -36,7 +37,7 @@ func (g *featureGraph) addFeatures(t *feature.Transform) (slots []slot, err erro
 	if err := g.checkSupported(); err != nil {
 		return nil, err
 	}
-	if err := g.addInputs(t.Inputs()); err != nil {
+	if err := g.addInputs(t); err != nil {
 		return nil, err
 	}
 	for _, f := range g.all {
@@ -81,7 +82,7 @@ func (g *featureGraph) checkSupported() error {
 const withoutHashing = "train without data.hash, which streams have by default, or score with parley predict or parley serve"
 
 // addInputs adds an input for each column that is used. One that is both a number and a category is a number.
-func (g *featureGraph) addInputs(inputs []feature.Input) error {
+func (g *featureGraph) addInputs(t *feature.Transform) error {
 	uses := map[string][]inputType{g.rules.Offset: {numberInput}, g.rules.Exposure: {numberInput}}
 	use := func(column string, as inputType, isTime bool) {
 		if isTime {
@@ -98,7 +99,7 @@ func (g *featureGraph) addInputs(inputs []feature.Input) error {
 		}
 	}
 	g.types = map[string]inputType{}
-	for _, in := range inputs {
+	for _, in := range t.Inputs() {
 		all, dataType, clock := slices.Compact(uses[in.Name]), int64(doubleType), ""
 		switch {
 		case len(all) == 0: // only data.quality reads it
@@ -117,9 +118,22 @@ func (g *featureGraph) addInputs(inputs []feature.Input) error {
 			clock = ", on the local clock"
 		}
 		g.types[in.Name] = all[0]
-		g.addInput(in.Name, dataType, 1, string(all[0])+clock)
+		if vector := t.WholeVector(in.Name); vector != "" {
+			g.addElement(in.Name, vector, t.VectorLength(vector))
+		} else {
+			g.addInput(in.Name, dataType, 1, string(all[0])+clock)
+		}
 	}
 	return nil
+}
+
+// addElement adds a value with the name of a column, which it takes from the input of its vector.
+func (g *featureGraph) addElement(column, input string, length int) {
+	if !g.inputNames[input] {
+		g.addInput(input, doubleType, int64(length), "a vector")
+	}
+	i, _ := strconv.ParseInt(column[len(input)+1:], 10, 64) // the name of an element ends in its position
+	g.node("Gather", column, intAttribute("axis", 1), input, g.nameOf(vector([]int64{i})))
 }
 
 // reject makes the outputs NaN where a condition is true.

@@ -9,10 +9,10 @@ import (
 )
 
 // nestedFields returns the inputs that may be fields of nested objects or arrays, such as user.age.
-func nestedFields(m *artifact.Model, inputs []feature.Input) (names []string) {
+func nestedFields(m *artifact.Model, t *feature.Transform) (names []string) {
 	j, err := m.MadeBy()
-	for _, in := range inputs {
-		if err == nil && j.Data.Train.RowFormat() == "jsonl" && strings.Contains(in.Name, ".") {
+	for _, in := range t.Inputs() {
+		if err == nil && j.Data.Train.RowFormat() == "jsonl" && strings.Contains(in.Name, ".") || t.WholeVector(in.Name) != "" {
 			names = append(names, in.Name)
 		}
 	}

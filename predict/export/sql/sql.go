@@ -56,7 +56,7 @@ func Write(w io.Writer, m *artifact.Model, o Options) error {
 	}
 	q := &query{dialect: d, rules: t.CellRules(), known: map[string]term{}}
 	if !d.postgres {
-		q.fields = nestedFields(m, t.Inputs())
+		q.fields = nestedFields(m, t)
 	}
 	compute := q.linearOutputs
 	if m.Kind == "gbdt" {

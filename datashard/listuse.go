@@ -1,0 +1,133 @@
+package datashard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"parley/datashard/format/columnar"
+	"parley/internal/feature"
+	"parley/internal/job"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
+)
+
+const (
+	// measuredLists is how many lists, from the beginning of a dataset, decide the length of its vectors. Since that does
+	// not depend on the files, all of them get the same columns.
+	measuredLists = 1000
+	// maxElements is the length of the longest vector.
+	maxElements = 1 << 16
+)
+
+// withLists makes the lists of a file readable, as far as the source asks for them. Jobs that do not name a list leave
+// it out, as they always have, except for Spark's vectors.
+func (d *decoder) withLists(ctx context.Context, c columnSource) (columnSource, error) {
+	return withLists(c, func(f columnar.Field) (listUse, error) {
+		if length := d.listing.model().VectorLength(f.Name); length > 0 || f.List == 0 {
+			return listUse{length: length}, nil
+		}
+		named := f.List == columnar.SparkVectors || d.listing.asksFor(f.Name)
+		if !named && !d.source.ShowTypes {
+			return listUse{}, nil
+		}
+		if f.List == columnar.StringLists {
+			return listUse{tags: true}, nil
+		}
+		lengths, err := d.measure(ctx, f.Name)
+		if length, even := lengths.Usual(); length <= maxElements && (even || named) {
+			return listUse{length: length, tags: length == 0 && f.List == columnar.NullLists && named}, err
+		}
+		return listUse{}, err
+	})
+}
+
+// vectorLength decides the same for a field of jsonl whose arrays have some lengths. 0 leaves the field as it is.
+func (l *Listing) vectorLength(name string, lengths table.ListLengths) int {
+	length, even := lengths.Usual()
+	if length > 0 && !(even && l.source.ShowTypes) && !l.asksFor(name) {
+		length = 0
+	}
+	return cmp.Or(l.model().VectorLength(name), length)
+}
+
+// asksFor reports whether the job or the model names a list, or some of its elements.
+func (l *Listing) asksFor(list string) bool {
+	s := l.source
+	is := func(name string) bool { return name == list || name == list+".*" || table.VectorOf(name) == list }
+	lists := func(f job.Feature) bool { return f.Ignore == "" && slices.ContainsFunc(f.Columns(), is) }
+	if t := l.model(); t != nil && slices.ContainsFunc(t.Inputs(), func(in feature.Input) bool { return is(in.Name) }) {
+		return true
+	}
+	return s.Spec.Mentions(list) && s.Spec.Read[list] != cell.AsIgnored || slices.ContainsFunc(s.Spec.Features, lists) ||
+		slices.ContainsFunc(s.Select, is)
+}
+
+// measure counts the first lists of numbers in a column by their length. It reads them once for all files.
+func (d *decoder) measure(ctx context.Context, column string) (table.ListLengths, error) {
+	d.measuring.Lock()
+	defer d.measuring.Unlock()
+	if lengths, ok := d.measured[column]; ok {
+		return lengths, nil
+	}
+	m := listMeter{column: column, left: measuredLists, lengths: table.ListLengths{}}
+	for i := 0; i < len(d.listing.files) && m.left > 0; i++ {
+		if err := errors.Join(context.Cause(ctx), d.readTyped(ctx, d.listing.files[i], m.read)); err != nil {
+			return nil, err
+		}
+	}
+	d.measured[column] = m.lengths
+	return m.lengths, nil
+}
+
+// readTyped opens a typed file or a data file of a table, and calls read.
+func (d *decoder) readTyped(ctx context.Context, p fileLocation, read func(columnSource) error) error {
+	if p.part != nil {
+		rows, err := d.listing.lake.Open(ctx, d.listing.lake.folder, p.part)
+		if err != nil {
+			return err
+		}
+		defer rows.Close() // read only
+		return read(rows)
+	}
+	f, err := d.openPlain(ctx, p)
+	if err != nil {
+		return err
+	}
+	defer f.close() // read only
+	c, err := d.listing.stored.columnar(f.random(), f.size, f.path)
+	if err != nil {
+		return err
+	}
+	defer c.Close() // read only
+	return read(c)
+}
+
+// listMeter counts the lengths of lists, until it has seen enough of them.
+type listMeter struct {
+	column  string
+	left    int
+	lengths table.ListLengths
+}
+
+func (m *listMeter) read(c columnSource) error {
+	isList := func(f columnar.Field) bool { return f.Name == m.column && f.List.HasNumbers() }
+	field := slices.IndexFunc(c.Schema().Fields, isList)
+	for b := new(table.Batch); field >= 0 && m.left > 0; {
+		c.ReadLists(field)
+		if err := c.NextTable(b, []int{field}); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return err
+		}
+		for row := 0; row < b.Rows && m.left > 0; row++ {
+			if length := len(columnar.Numbers(b.Columns[0].Cell(row))); length > 0 {
+				m.lengths[length]++
+				m.left--
+			}
+		}
+	}
+	return nil
+}

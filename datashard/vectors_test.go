@@ -1,0 +1,120 @@
+package datashard
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/parquet-go/parquet-go"
+
+	"parley/internal/feature"
+	"parley/internal/job"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
+)
+
+type listRow struct {
+	Y    int32     `parquet:"y" json:"y"`
+	X    int32     `parquet:"x" json:"x"`
+	E    []float32 `parquet:"e,optional,list" json:"e"`
+	Tags []string  `parquet:"tags,list" json:"tags"`
+}
+
+// listRows returns rows with vectors of three numbers, of which the second is missing.
+func listRows(n int) (rows []listRow) {
+	for i := range int32(n) {
+		rows = append(rows, listRow{i % 2, i % 3, []float32{float32(i), 0.5, -float32(i % 7)}, []string{"b&b", "a b"}[:i%3]})
+	}
+	rows[1].E = nil
+	return rows
+}
+
+// listFiles writes rows to a directory, so many to a file.
+func listFiles(t *testing.T, format string, rows []listRow, each int) string {
+	var files []string
+	for some := range slices.Chunk(rows, each) {
+		var out bytes.Buffer
+		for i := 0; format == "jsonl" && i < len(some); i++ {
+			_ = json.NewEncoder(&out).Encode(some[i])
+		}
+		if format == "parquet" {
+			_ = parquet.Write(&out, some)
+		}
+		files = append(files, fmt.Sprintf("%04d.%s", len(files), format), out.String())
+	}
+	return write(t, files...)
+}
+
+func listSpec(features ...job.Feature) feature.Spec {
+	return feature.Spec{Rules: feature.Rules, Label: &job.Label{Column: "y"}, Features: features}
+}
+
+func TestListsGiveTheRowsOfPlainColumns(t *testing.T) {
+	rows, spec := listRows(30), listSpec(job.Feature{Numeric: "e"})
+	spec.Text = &job.Text{Field: []string{"tags"}, Analyzer: "tags", Weight: "binary", IDF: "smooth", MinDF: 1, MaxDF: 1}
+	spec.Text.Stop.Language = "none"
+	plain, want := trainedOn(t, "a.csv", linesOf("y,tags,e.0,e.1,e.2\n", len(rows), func(i int) string {
+		line := fmt.Sprint(rows[i].Y, ",", strings.Join(rows[i].Tags, "|"))
+		if e := rows[i].E; e != nil {
+			return fmt.Sprint(line, ",", e[0], ",", e[1], ",", e[2])
+		}
+		return line + ",,,"
+	}), spec)
+	for _, format := range []string{"parquet", "jsonl"} {
+		for _, each := range []int{1, 30} {
+			d := openAs(t, Source{Path: listFiles(t, format, rows, each), Spec: spec}, Options{})
+			if diff := cmp.Diff(namesOf(t, want), namesOf(t, manifestOf(t, d))) + cmp.Diff(all(t, plain), all(t, d)); diff != "" {
+				t.Errorf("%s, %d rows a file: %s", format, each, diff)
+			}
+		}
+	}
+}
+
+func TestVectorsOfAnotherLengthAreBadRows(t *testing.T) {
+	rows := listRows(12)
+	rows[0].E, rows[11].E = rows[0].E[:2], append(rows[11].E, 1)
+	want := map[int64]string{0: table.WhyBadLength("e", 2, 3), 11: table.WhyBadLength("e", 4, 3)}
+	for _, format := range []string{"parquet", "jsonl"} {
+		for _, each := range []int{1, 3, 12} {
+			source := Source{Path: listFiles(t, format, rows, each), Where: "x < 9", Spec: listSpec(job.Feature{Numeric: "e"})}
+			d := openAs(t, source, Options{})
+			scan, err := d.Scan(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := use(d, scan.Manifest); err != nil {
+				t.Fatal(err)
+			}
+			got, element := map[int64]string{}, slices.Index(scan.Manifest.Names, "e.1")
+			err = d.last.Cells(t.Context(), []int{element}, func(b *table.Batch, first int64) error {
+				for _, bad := range b.Bad {
+					got[first+int64(bad.Row)] = bad.Reason
+				}
+				return nil
+			})
+			if diff := cmp.Diff(want, got); diff != "" || err != nil {
+				t.Errorf("%s, %d rows a file: %v %s", format, each, err, diff)
+			}
+		}
+	}
+}
+
+func TestListsAreLeftOutUnlessNamed(t *testing.T) {
+	dir := listFiles(t, "parquet", listRows(12), 12)
+	for reading, want := range map[cell.Reading]string{
+		cell.Undecided: "false [field_not_read]", cell.AsIgnored: "false []", cell.AsNumber: "true []",
+	} {
+		spec := listSpec(job.Feature{Ignore: "tags"})
+		if reading != cell.Undecided {
+			spec.Read = map[string]cell.Reading{"e": reading}
+		}
+		m := manifestOf(t, openAs(t, Source{Path: dir, Spec: spec}, Options{}))
+		if got := fmt.Sprint(slices.Contains(namesOf(t, m), "e.2"), warningCodes(m)); got != want {
+			t.Errorf("data.read %q: the use of the vector and the warnings are %s, want %s", reading, got, want)
+		}
+	}
+}

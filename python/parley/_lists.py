@@ -1,0 +1,34 @@
+"""Finds the columns of a table that hold vectors or tags."""
+
+from collections.abc import Iterable
+
+import numpy as np
+import pyarrow as pa
+
+from ._table import content_of_type
+
+# The command takes the length of a vector from as many lists.
+MEASURED_LISTS = 1000
+
+
+def tag_columns(table: pa.Table, names: Iterable[str]) -> list[str]:
+    """Return those of the named columns that have lists of strings."""
+    return [name for name in names if _elements(table[name].type) == "text"]
+
+
+def vector_columns(table: pa.Table, names: Iterable[str]) -> list[str]:
+    """Return those of the named columns that a draft takes for vectors: lists of numbers, nearly all of one length."""
+    return [name for name in names if _elements(table[name].type) == "numbers" and _is_even(table[name])]
+
+
+def _elements(of: pa.DataType) -> str | None:
+    return content_of_type(of.value_type) if content_of_type(of) == "lists" else None
+
+
+def _is_even(column: pa.ChunkedArray) -> bool:
+    import pyarrow.compute as pc  # It takes long to import, and few tables need it.
+
+    lengths = pc.list_value_length(column).drop_null().to_numpy()
+    lengths = lengths[lengths > 0][:MEASURED_LISTS]
+    others = len(lengths) - np.bincount(lengths, minlength=1).max()
+    return bool(len(lengths) and others <= max(1, len(lengths) // 20) and 4 * others <= len(lengths))
