@@ -24,7 +24,7 @@ func (b *checkpointer) takePeriodic(target param.Round) {
 
 // interval returns the pause between two checkpoints. Copying a large model between the nodes takes processor time and
 // bandwidth from the rounds. So the default pause grows until such checkpoints are in progress for only a tenth of the
-// time, which bounds their cost on any hardware. Any other interval is the user's choice, and is kept.
+// time. Any other interval is the user's choice, and is kept.
 func (b *checkpointer) interval() time.Duration {
 	const defaultPause, longestPause = 30 * time.Second, 10 * time.Minute
 	every := b.job.Run.Checkpoint.Interval()

@@ -93,6 +93,16 @@ func TestCheckpointsSurviveTheirHolders(t *testing.T) {
 	c.hasFiles("0/*", 0)
 }
 
+func TestTransferReplacesDamagedParts(t *testing.T) {
+	c, dir := newCluster(t, 1), t.TempDir()
+	e, local := c.commit(c.storeOf(0), 1, nil), checkpoint.Folder(dir)
+	c.expect(checkpoint.Transfer(t.Context(), local, c.storeOf(0), e, func(int64) {}), "")
+	part := e.Manifest.Parts[0]
+	c.expect(os.WriteFile(filepath.Join(dir, e.Dir, part.File), make([]byte, part.Bytes), 0o600), "")
+	c.expect(checkpoint.Transfer(t.Context(), local, c.storeOf(0), e, func(int64) {}), "")
+	c.has(local, 1)
+}
+
 func TestSecondCopyIsOnAnotherMachine(t *testing.T) {
 	at := func(addresses string) (nodes []*parleyv1.NodeReport) {
 		for _, a := range strings.Fields(addresses) {

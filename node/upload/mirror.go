@@ -69,12 +69,7 @@ func (m *Mirror) update(change func(*MirrorState)) {
 }
 
 // Notify tells Run that the job has a new checkpoint. It does not block.
-func (m *Mirror) Notify() {
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
-}
+func (m *Mirror) Notify() { clock.Wake(m.wake) }
 
 // Run copies checkpoints until ctx ends. It outlasts any outage of the network, and then continues with the files that
 // are missing. After other errors it waits for the next checkpoint.

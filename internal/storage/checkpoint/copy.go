@@ -55,7 +55,7 @@ func Transfer(ctx context.Context, dst, src Store, e Entry, begin func(missing i
 	var missing []BasePart
 	var bytes int64
 	for name, p := range e.Manifest.files(e.Dir) {
-		if !slices.Contains(there, name) {
+		if !slices.Contains(there, name) || differsLocally(ctx, dst, BasePart{path.Dir(name), p}) {
 			missing, bytes = append(missing, BasePart{path.Dir(name), p}), bytes+p.Bytes
 		}
 	}
@@ -66,6 +66,16 @@ func Transfer(ctx context.Context, dst, src Store, e Entry, begin func(missing i
 		}
 	}
 	return Commit(ctx, dst, e.Dir, e.Manifest)
+}
+
+// differsLocally reports whether a directory has a damaged or another file under the name of a part. Other stores are
+// not checked, since reading a part from them takes as long as sending it.
+func differsLocally(ctx context.Context, s Store, p BasePart) bool {
+	if _, local := s.(*dirStore); !local {
+		return false
+	}
+	_, err := ReadPart(ctx, s, p.Dir, p.Part, new(json.RawMessage))
+	return err != nil
 }
 
 // rewritePart verifies a part, and writes it to the directory dir of dst.
