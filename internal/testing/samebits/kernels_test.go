@@ -40,9 +40,12 @@ func generatedKernels(t *testing.T) (files []assemblyFile) {
 	return files
 }
 
-// Fused instructions round once where the portable kernels round twice.
+// Fused instructions round once where the portable kernels round twice. The exception is linalg.SplitSquares, which
+// calls math.FMA.
 func TestNothingIsFused(t *testing.T) {
+	exception := regexp.MustCompile(`(?s)TEXT ·splitSquaresAVX2\(.*?RET`)
 	for _, f := range generatedKernels(t) {
+		f.text = exception.ReplaceAll(f.text, nil)
 		for _, fused := range []string{"VFMADD", "VFMSUB", "VFNMADD", "VFNMSUB", "VRCPPS", "VRSQRTPS", "FMLA", "FMLS"} {
 			if bytes.Contains(f.text, []byte(fused)) {
 				t.Errorf("%s has %s", f.name, fused)

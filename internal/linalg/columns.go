@@ -1,0 +1,77 @@
+package linalg
+
+import "math"
+
+// The functions in this file work on dense columns of a table, which have a number for each row.
+
+// Bounds returns the smallest and the largest of some numbers. Both are NaN if any number is, and neither is -0.
+func Bounds(x []float64) (least, most float64) {
+	least, most = math.Inf(1), math.Inf(-1)
+	for _, value := range x[wideBounds(&least, &most, x):] {
+		least, most = min(least, value), max(most, value)
+	}
+	return least + 0, most + 0
+}
+
+// CutHigh splits each number exactly into a high part, which is a multiple of 2⁻⁵³·pivot, and a remainder of at most
+// that size. It stores the remainders in rest, which may be x, and reports whether any is nonzero. The pivot must be a
+// power of two, and at least twice the sum of all magnitudes. The returned sum of the high parts is then exact, in any
+// order (ExtractVector of Rump, Ogita and Oishi, "Accurate floating-point summation, part I", 2008).
+func CutHigh(rest, x []float64, pivot float64) (sum float64, remains bool) {
+	checkLength(len(x), len(rest))
+	var bits uint64
+	for i := wideCutHigh(&sum, &bits, rest, x, pivot); i < len(x); i++ {
+		high := (x[i] + pivot) - pivot
+		sum += high
+		rest[i] = x[i] - high
+		bits |= math.Float64bits(rest[i])
+	}
+	return sum, bits<<1 != 0
+}
+
+// SplitSquares sets high to the rounded squares of some numbers, and low to what the rounding has lost.
+func SplitSquares(high, low, x []float64) {
+	for i := wideSplitSquares(high[:len(x)], low[:len(x)], x); i < len(x); i++ {
+		high[i] = float64(x[i] * x[i])
+		low[i] = math.FMA(x[i], x[i], -high[i])
+	}
+}
+
+// Standardize sets dst[i] = (x[i] - center) / scale, with 0 in place of -0.
+func Standardize(dst []float32, x []float64, center, scale float64) {
+	checkLength(len(x), len(dst))
+	for i := wideStandardize(dst, x, center, scale); i < len(x); i++ {
+		dst[i] = float32((x[i]-center)/scale) + 0
+	}
+}
+
+// ColumnGroup is the most columns that AddColumns and DotColumns take. Several streams from memory are faster than one.
+const ColumnGroup = 4
+
+// AddColumns adds each column times its weight to dst, one column after another.
+func AddColumns(dst []float64, columns [][]float32, weights []float32) {
+	done := wideAddColumns(dst, columns, weights)
+	for j, column := range columns {
+		for i, x := range column[done:len(dst)] {
+			dst[done+i] += product(weights[j], x)
+		}
+	}
+}
+
+// DotColumns returns the dot product of the factors and each column, or with squared set, its elementwise square.
+// Each sum has four lanes, so that an addition need not wait for the one before.
+func DotColumns(factors []float64, columns [][]float32, squared bool) (sums [ColumnGroup]float64) {
+	var lanes [ColumnGroup][4]float64
+	done := wideDotColumns(&lanes, factors, columns, squared)
+	for j, column := range columns {
+		for i := done; i < len(factors); i++ {
+			term := float64(factors[i] * float64(column[i]))
+			if squared {
+				term = float64(term * float64(column[i]))
+			}
+			lanes[j][i&3] += term
+		}
+		sums[j] = Sum(lanes[j][:])
+	}
+	return sums
+}

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"github.com/mmcloughlin/avo/build"
+	"github.com/mmcloughlin/avo/operand"
+	"github.com/mmcloughlin/avo/reg"
+)
+
+// denseColumns writes the kernels of linalg's columns.go.
+func denseColumns(c *build.Context) {
+	columnBounds(c)
+	cutHighParts(c)
+	splitSquares(c)
+	standardizeColumn(c)
+	addColumns(c)
+	dotColumns(c, "dotColumnsAVX2", 1)
+	dotColumns(c, "dotSquaresAVX2", 2)
+}
+
+// unary returns a new register with the result of an instruction that has one source.
+func (k *kernel) unary(instruction func(...operand.Op), from operand.Op) reg.VecVirtual {
+	y := k.YMM()
+	instruction(from, y)
+	return y
+}
+
+// storeLanes writes registers one after another to the array that the parameter lanes points to.
+func (k *kernel) storeLanes(registers ...reg.VecVirtual) {
+	lanes := k.pointer("lanes")
+	for i, y := range registers {
+		k.VMOVUPD(y, operand.Mem{Base: lanes, Disp: 32 * i})
+	}
+}
+
+func columnBounds(c *build.Context) {
+	k := begin(c, "boundsAVX2", "func(lanes *[12]float64, x *float64, n int)",
+		"boundsAVX2 returns four lanes each of minima, of maxima, and of flags that are NaN if an element is.")
+	x, unordered := k.pointer("x"), k.zeros(1, k.YMM)[0]
+	least, most := k.unary(k.VMOVUPD, operand.Mem{Base: x}), k.unary(k.VMOVUPD, operand.Mem{Base: x})
+	k.loop(8, func() {
+		a, b := k.unary(k.VMOVUPD, k.at(x, 8)), k.unary(k.VMOVUPD, k.at(x, 8).Offset(32))
+		k.VMINPD(k.op(k.VMINPD, a, b), least, least)
+		k.VMAXPD(k.op(k.VMAXPD, a, b), most, most)
+		k.VCMPPD(operand.U8(3), a, b, a) // sets all bits if either is NaN
+		k.VORPD(a, unordered, unordered)
+	}, func() { k.storeLanes(least, most, unordered) })
+}
+
+func cutHighParts(c *build.Context) {
+	k := begin(c, "cutHighAVX2", "func(lanes *[12]float64, rest, x *float64, pivot float64, n int)",
+		"cutHighAVX2 is CutHigh. It returns eight lanes of sums, and four with the bitwise or of the remainders.")
+	rest, x, pivot, lanes := k.pointer("rest"), k.pointer("x"), k.scalar("pivot", false), k.zeros(3, k.YMM)
+	k.loop(8, func() {
+		for i, sum := range lanes[:2] {
+			value := k.unary(k.VMOVUPD, k.at(x, 8).Offset(32*i))
+			high := k.op(k.VSUBPD, k.op(k.VADDPD, value, pivot), pivot)
+			k.VADDPD(high, sum, sum)
+			k.VSUBPD(high, value, value)
+			k.VORPD(value, lanes[2], lanes[2])
+			k.VMOVUPD(value, k.at(rest, 8).Offset(32*i))
+		}
+	}, func() { k.storeLanes(lanes...) })
+}
+
+func splitSquares(c *build.Context) {
+	k := begin(c, "splitSquaresAVX2", "func(high, low, x *float64, n int)", "splitSquaresAVX2 is SplitSquares.")
+	high, low, x := k.pointer("high"), k.pointer("low"), k.pointer("x")
+	k.loop(4, func() {
+		value := k.unary(k.VMOVUPD, k.at(x, 8))
+		square := k.op(k.VMULPD, value, value)
+		k.VMOVUPD(square, k.at(high, 8))
+		k.VFMSUB231PD(value, value, square) // the portable version fuses too, with math.FMA
+		k.VMOVUPD(square, k.at(low, 8))
+	}, nil)
+}
+
+func standardizeColumn(c *build.Context) {
+	k := begin(c, "standardizeAVX2", "func(dst *float32, x *float64, center, scale float64, n int)",
+		"standardizeAVX2 is Standardize.")
+	dst, x, center, scale := k.pointer("dst"), k.pointer("x"), k.scalar("center", false), k.scalar("scale", false)
+	zero, rounded := k.zeros(1, k.XMM)[0], k.XMM()
+	k.loop(4, func() {
+		k.VCVTPD2PSY(k.op(k.VDIVPD, k.op(k.VSUBPD, k.unary(k.VMOVUPD, k.at(x, 8)), center), scale), rounded)
+		k.VADDPS(zero, rounded, rounded)
+		k.VMOVUPS(rounded, k.at(dst, 4))
+	}, nil)
+}
+
+func addColumns(c *build.Context) {
+	k := begin(c, "addColumnsAVX2", "func(dst *float64, columns *[4]*float32, weights *[4]float64, n int)",
+		"addColumnsAVX2 is AddColumns for four columns.")
+	dst, columns, weights := k.pointer("dst"), k.slots("columns", 4), k.doubleConstants("weights", 4)
+	k.loop(4, func() {
+		sum := k.unary(k.VMOVUPD, k.at(dst, 8))
+		for i, column := range columns {
+			k.VADDPD(k.op(k.VMULPD, k.unary(k.VCVTPS2PD, k.at(column, 4)), weights[i]), sum, sum)
+		}
+		k.VMOVUPD(sum, k.at(dst, 8))
+	}, nil)
+}
+
+func dotColumns(c *build.Context, name string, power int) {
+	k := begin(c, name, "func(lanes *[4][4]float64, factors *float64, columns *[4]*float32, n int)",
+		name+" computes the lanes of DotColumns for four columns.")
+	factors, columns, sums := k.pointer("factors"), k.slots("columns", 4), k.zeros(4, k.YMM)
+	k.loop(4, func() {
+		factor := k.unary(k.VMOVUPD, k.at(factors, 8))
+		for i, column := range columns {
+			product, x := factor, k.unary(k.VCVTPS2PD, k.at(column, 4))
+			for range power {
+				product = k.op(k.VMULPD, product, x)
+			}
+			k.VADDPD(product, sums[i], sums[i])
+		}
+	}, func() { k.storeLanes(sums...) })
+}
