@@ -21,9 +21,19 @@ func (l *Loader) BlockRows() int64 {
 	return max(plan.ShardRows(l.manifest.Rows), int64(min(coded.MaxRows, maxCodedCells/l.transform.Features())))
 }
 
+// isDense reports whether the data has coded blocks that are mostly numbers, and enough of them for matrix products to
+// pay. It depends only on the job and the data.
+func (l *Loader) isDense() bool {
+	const leastCells = 1 << 20
+	return l.BlockRows() > 0 && l.cells() >= leastCells && l.transform.IsDense()
+}
+
+func (l *Loader) cells() int64 { return l.manifest.Rows * int64(l.transform.Features()) }
+
 // ExpectsBlocks reports whether training will probably use LoadBlock, so that there is no point in caching shards for it.
 func (l *Loader) ExpectsBlocks() bool {
-	return l.source.InOrder && l.manifest.Rows >= plan.CodedRows && l.BlockRows() > 0
+	large := l.manifest.Rows >= plan.CodedRows || l.isDense() && l.cells() > 2*sampleNonzeros
+	return l.source.InOrder && large && l.BlockRows() > 0
 }
 
 // LoadBlock returns the rows that Load gives for consecutive shards, as one coded block. It uses no cache. The errors are

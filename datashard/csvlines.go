@@ -26,6 +26,12 @@ type csvLines struct {
 	// row would be slow, since they compete for the same sets of the processor's cache.
 	tile            []uint32
 	rows, tileStart int
+
+	// A batch that mostly has plain numbers gains nothing from cells, and they would not fit into the cache. Its lines are
+	// written directly, a tile at a time.
+	direct     *table.Batch // nil for other batches
+	lines      [tileRows][]byte
+	prefetched uint64 // keeps the compiler from removing the reads of prefetch
 }
 
 const tileRows = 32
@@ -67,6 +73,10 @@ func (w *csvLines) begin(b *table.Batch) {
 	}
 	w.columns, w.cells, w.long = w.columns[:0], w.cells[:0], w.long[:0]
 	w.rows, w.tileStart = b.Rows, -1
+	if w.direct = nil; hasMostlyNumbers(b) {
+		w.direct = b
+		return
+	}
 	room := 0
 	for i := range b.Columns {
 		values, codes := &b.Columns[i], w.sequence
@@ -77,6 +87,75 @@ func (w *csvLines) begin(b *table.Batch) {
 		room += w.addCells(w.format(values))
 	}
 	w.buffer = buffer.Resize(w.buffer, room)
+}
+
+func hasMostlyNumbers(b *table.Batch) bool {
+	others := 0
+	for i := range b.Columns {
+		if c := &b.Columns[i]; c.Kind != table.Number || c.Codes != nil {
+			others++
+		}
+	}
+	return others < len(b.Columns)/4
+}
+
+// directLine returns a row of w.direct, with a comma after each cell.
+func (w *csvLines) directLine(row int) []byte {
+	if start := row - row%tileRows; start != w.tileStart {
+		w.tileStart = start
+		lines := w.lines[:min(tileRows, w.rows-start)]
+		for i := range lines {
+			lines[i] = lines[i][:0]
+		}
+		for columns := range slices.Chunk(w.direct.Columns, 8) {
+			w.prefetch(columns, start)
+			for i := range columns {
+				w.appendColumn(lines, &columns[i], start)
+			}
+		}
+	}
+	return w.lines[row-w.tileStart]
+}
+
+// prefetch reads a number from each cache line of a tile, so that the cache misses of several columns overlap.
+func (w *csvLines) prefetch(columns []table.Column, start int) {
+	for i := range columns {
+		for numbers, row := columns[i].Numbers, start; row < min(len(numbers), start+tileRows); row += 8 {
+			w.prefetched ^= math.Float64bits(numbers[row])
+		}
+	}
+}
+
+// appendColumn appends a cell and a comma to the line of each row from start on.
+func (w *csvLines) appendColumn(lines [][]byte, c *table.Column, start int) {
+	i := 0
+	if c.Kind == table.Number && c.Codes == nil && c.Missing == nil && w.numbers >= longAsBits {
+		i = appendBits(lines, c.Numbers[start:], w.numbers == allAsBits)
+	}
+	for ; i < len(lines); i++ {
+		values, at := c, start+i
+		if c.Codes != nil {
+			values, at = c.Values, int(c.Codes[at])
+		}
+		lines[i] = append(w.appendCell(lines[i], values, at), ',')
+	}
+}
+
+// appendBits is a faster appendColumn for the first numbers, as long as they are certainly written as bits and their
+// lines have room. It returns how many it has done.
+func appendBits(lines [][]byte, numbers []float64, all bool) int {
+	for i, x := range numbers[:len(lines)] {
+		line := &lines[i]
+		n := len(*line)
+		if n+9 > cap(*line) || !all && !table.HasMoreDecimals(x, 1e6) {
+			return i
+		}
+		*line = (*line)[:n+9]
+		cell := (*[9]byte)((*line)[n:])
+		binary.LittleEndian.PutUint64(cell[:], math.Float64bits(x))
+		cell[8] = ','
+	}
+	return len(lines)
 }
 
 // addCells appends to w.cells, and returns the room that any of these cells needs in a line.
@@ -106,6 +185,25 @@ func (w *csvLines) addCells(cells csvCells) (room int) {
 // line returns a row of the batch of begin, with the given number of empty cells appended. It is valid until the next
 // call.
 func (w *csvLines) line(row, empty int) []byte {
+	var line []byte
+	if w.direct != nil {
+		line = w.directLine(row)
+	} else {
+		line = w.assemble(row)
+	}
+	line = line[:max(0, len(line)-1)]
+	for range empty {
+		line = append(line, ',')
+	}
+	line = append(line, '\n')
+	if w.direct == nil {
+		w.buffer = line[:cap(line)]
+	}
+	return line
+}
+
+// assemble returns the cells of a row, with a comma after each.
+func (w *csvLines) assemble(row int) []byte {
 	line, n := w.buffer, 0
 	for rest := w.cellsOf(row); len(rest) > 0; {
 		var done int
@@ -117,13 +215,7 @@ func (w *csvLines) line(row, empty int) []byte {
 		n += copy(line[n:], w.long[binary.LittleEndian.Uint64(cell):][:binary.LittleEndian.Uint64(cell[8:])+1])
 		rest = rest[done+1:]
 	}
-	line = line[:max(0, n-1)]
-	for range empty {
-		line = append(line, ',')
-	}
-	line = append(line, '\n')
-	w.buffer = line[:cap(line)]
-	return line
+	return line[:n]
 }
 
 // cellsOf returns the positions of a row's cells in w.cells.
@@ -189,21 +281,26 @@ func (w *csvLines) format(c *table.Column) csvCells {
 	text, starts, ends := f.Text[:0], f.Start[:0], f.End[:0]
 	for row := range c.Len() {
 		starts = append(starts, uint32(len(text)))
-		switch {
-		case c.IsMissing(row):
-		case c.Kind == table.Text:
-			text = csv.AppendCell(text, c.Cell(row), ',', false)
-		case c.Kind == table.Number && w.numbers.takesBits(c.Numbers[row]):
-			text = binary.LittleEndian.AppendUint64(text, math.Float64bits(c.Numbers[row]))
-		case c.Kind == table.Number && w.numbers == asLegacyText:
-			text = table.AppendLegacyNumber(text, c.Numbers[row])
-		default:
-			text = c.AppendText(text, row)
-		}
+		text = w.appendCell(text, c, row)
 		ends = append(ends, uint32(len(text)))
 	}
 	f.Text, f.Start, f.End = text, starts, ends
 	return csvCells{text, starts, ends}
+}
+
+// appendCell appends a cell of a plain column.
+func (w *csvLines) appendCell(text []byte, c *table.Column, row int) []byte {
+	switch {
+	case c.IsMissing(row):
+		return text
+	case c.Kind == table.Text:
+		return csv.AppendCell(text, c.Cell(row), ',', false)
+	case c.Kind == table.Number && w.numbers.takesBits(c.Numbers[row]):
+		return binary.LittleEndian.AppendUint64(text, math.Float64bits(c.Numbers[row]))
+	case c.Kind == table.Number && w.numbers == asLegacyText:
+		return table.AppendLegacyNumber(text, c.Numbers[row])
+	}
+	return c.AppendText(text, row)
 }
 
 // isVerbatim reports whether the cells of a Text column certainly need no quotes, and the

@@ -1,6 +1,8 @@
 package datashard
 
 import (
+	"encoding/binary"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -41,6 +43,45 @@ func TestCSVLines(t *testing.T) {
 			}
 			if want := strings.Join(cells, ",") + "\n"; string(line) != want {
 				t.Fatalf("got %q, want %q", line, want)
+			}
+		}
+	}
+}
+
+// TestLinesOfNumbers compares the lines of wide batches with those of docs/formats/data.md.
+func TestLinesOfNumbers(t *testing.T) {
+	r := rand.New(rand.NewPCG(2, 5))
+	var w csvLines
+	for n := range 60 {
+		b := table.Batch{Rows: 1 + r.IntN(100), Columns: make([]table.Column, 8+r.IntN(20))}
+		for i := range b.Columns {
+			c, scale := &b.Columns[i], math.Pow10(r.IntN(22)-9)
+			c.Kind = table.Number
+			for range b.Rows {
+				x := r.NormFloat64() * scale
+				if r.IntN(9) == 0 {
+					x = math.Round(x*1e6) / 1e6
+				}
+				if c.Numbers = append(c.Numbers, x); i%5 == 0 {
+					c.Missing = append(c.Missing, r.IntN(4) == 0)
+				}
+			}
+		}
+		b.Columns[0] = table.Column{Kind: table.Number, Values: new(b.Columns[0]), Codes: make([]uint16, b.Rows)}
+		w.numbers = []numberEncoding{asShortestText, longAsBits, allAsBits}[n%3]
+		w.begin(&b)
+		for row := range b.Rows {
+			var want []byte
+			for _, c := range b.Columns {
+				if c.Expand(); !c.IsMissing(row) && w.numbers.takesBits(c.Numbers[row]) {
+					want = binary.LittleEndian.AppendUint64(want, math.Float64bits(c.Numbers[row]))
+				} else if !c.IsMissing(row) {
+					want = c.AppendText(want, row)
+				}
+				want = append(want, ',')
+			}
+			if got := w.line(row, 1); string(got) != string(want)+"\n" || w.direct == nil {
+				t.Fatalf("got %q, want %q", got, want)
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/parse/cell"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 )
@@ -50,15 +51,30 @@ const maxCachedStatistics = 64 << 20
 
 // MergedUnits returns how many units one call of FitPass.Fit may merge. It bounds their total size, since a dictionary
 // of categories can be as large as the data. The result is 1 with data.split, whose statistics are per unit, and if
-// values do not recur across units, so that merging would save nothing.
+// values do not recur across units, so that merging would save nothing. The statistics of numbers do not grow with the
+// rows, and for many columns, a unit's cost as much to begin and to send as to compute.
 func (f *Fitter) MergedUnits() int {
 	const mostUnits, mostBytes = 16, 128 << 20
 	m := f.rows.manifest
+	if m.Folds == nil && f.hasManyNumbers() {
+		return mostUnits
+	}
 	if m.Folds != nil || !f.rows.source.Spec.ValuesRecur() {
 		return 1
 	}
 	fitting := mostBytes * int64(m.FitUnits()) / max(1, f.rows.textBytes())
 	return int(min(max(1, fitting), mostUnits))
+}
+
+// hasManyNumbers reports whether the files have hundreds of columns, and declare nearly all of them numeric.
+func (f *Fitter) hasManyNumbers() bool {
+	kinds, others := f.rows.manifest.Kinds, 0
+	for _, kind := range kinds {
+		if kind != string(cell.AsNumber) {
+			others++
+		}
+	}
+	return len(kinds) > 100*max(1, others)
 }
 
 // fitEncoded returns the merged and encoded statistics of some units, and up to limit bad rows of each. Those of Parquet
@@ -91,6 +107,12 @@ func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detac
 
 func (f *Fitter) fitMerged(ctx context.Context, units []int, limit int64) (sum *datastats.UnitStats, err error) {
 	for _, number := range units {
+		if sum != nil && f.hasManyNumbers() { // dictionaries are faster to fill while they are small, and then to merge
+			if err := f.addUnit(ctx, sum, plan.Unit{Number: number}, limit); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		part, err := f.Fit(ctx, plan.Unit{Number: number}, limit)
 		if err != nil {
 			return nil, err
@@ -114,9 +136,14 @@ func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datasta
 	if old, ok := f.spent.Get().(*feature.Fit); ok {
 		part.Fit.Reuse(old)
 	}
+	return part, f.addUnit(ctx, part, unit, limit)
+}
+
+// addUnit adds the rows of a unit to part, and describes up to limit of its bad ones.
+func (f *Fitter) addUnit(ctx context.Context, part *datastats.UnitStats, unit plan.Unit, limit int64) error {
 	shards := unit.FitShards(f.rows.manifest)
 	if len(shards) == 0 {
-		return part, nil
+		return nil
 	}
 	add := func(r *rowParser, run rowRun) { part.Fit.Add(&r.table, r.locateRows(run)) }
 	var split *splitFit
@@ -124,11 +151,11 @@ func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datasta
 		split = f.newSplitFit(unit, part)
 		add = split.add
 	}
-	step := f.rows.shardsPerRead(len(shards))
+	step, before := f.rows.shardsPerRead(len(shards)), len(part.Bad)
 	for some := range slices.Chunk(shards, step) {
 		var bad []plan.BadRow
 		var err error
-		room := max(0, limit-int64(len(part.Bad)))
+		room := max(0, limit-int64(len(part.Bad)-before))
 		if f.rows.schema.format.sparse {
 			bad, err = f.fitBlock(ctx, int(some[0].ID)/step, part.Fit)
 			if err == nil && split != nil {
@@ -138,14 +165,14 @@ func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datasta
 			bad, err = f.fitCells(ctx, some, add, room)
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 		part.Bad = append(part.Bad, bad[:min(int64(len(bad)), room)]...)
 	}
 	if split != nil {
 		split.finish(shards)
 	}
-	return part, nil
+	return nil
 }
 
 // fitBlock parses a block of a sparse format. It caches the rows if they need no transform and are not for other

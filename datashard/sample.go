@@ -24,7 +24,7 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 	m := l.manifest
 	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: m.Columns, Labels: m.LabelValues(), Raw: m.Sparse && data.Text == nil}
 	if t := l.transform; t != nil {
-		s.Numbers = t.RawNumbers()
+		s.Numbers, s.Dense = t.RawNumbers(), l.isDense()
 		t.OneHot(func(first, end uint32) {
 			s.Categories = append(s.Categories, scaling.ColumnSpan{First: first, End: end})
 		})

@@ -55,7 +55,12 @@ type blockReader struct {
 func newCodedRows(p *plan.Plan, shards ShardLoader, store *rowstore.Store) *codedRows {
 	loader, ok := shards.(BlockLoader)
 	method := p.Job.Method()
-	if !ok || !method.FullBatch() || method.ReadsOnce || p.Train.Rows < plan.CodedRows || loader.BlockRows() == 0 {
+	if !ok || !method.FullBatch() || method.ReadsOnce || loader.BlockRows() == 0 {
+		return nil
+	}
+	// Dense columns need no recurring values, so the quasi-Newton method gains from blocks of any length.
+	dense := p.Job.Run.Solver != nil && p.Job.Run.Solver.Path != nil && p.Job.Run.Solver.Path.Dense
+	if !dense && p.Train.Rows < plan.CodedRows {
 		return nil
 	}
 	c := &codedRows{loader: loader, store: store, first: []int{0}}

@@ -58,7 +58,7 @@ func (f *Fit) checkAuto(in *batchParser) {
 		case r.IsTime():
 			in.checkTimes(column)
 			continue
-		case !r.IsNumber():
+		case !r.IsNumber() || in.dense(column) != nil:
 			continue
 		}
 		n, spec := in.number(column), featureSpec{Kind: numeric, Column: f.binding.Auto[i], Scale: 1}
@@ -79,17 +79,13 @@ func (a *inferredColumnStats) add(in *batchParser, column int, categories, squar
 		a.times.add(in, column)
 		return
 	}
-	counts := in.countSingle(column)
-	a.moments.Missing += counts.absent
-	a.nonNumeric = a.nonNumeric || counts.wrong > 0
-	a.described = nil
-	others := counts.absent+counts.wrong > 0
-	values, tooLarge := counts.values, func(v stats.ValueCount) bool { return cell.TooLarge(v.Value) }
-	if slices.ContainsFunc(values, tooLarge) {
-		a.nonNumeric, others = true, true
-		values = slices.DeleteFunc(slices.Clone(values), tooLarge)
+	numbers, others := true, false
+	if d := in.dense(column); d != nil {
+		a.moments.AddDense(d, squares)
+	} else {
+		numbers, others = a.addCounts(in.countSingle(column), squares)
 	}
-	a.moments.AddAll(values, squares)
+	a.described = nil
 	switch {
 	case !categories || a.reading.IsNumber():
 	case a.reading == cell.AsCategory || !in.binding.Rules.Has(compat.TypeInference):
@@ -98,9 +94,23 @@ func (a *inferredColumnStats) add(in *batchParser, column int, categories, squar
 		a.values.addColumn(in, column, exceptNumbers)
 	}
 	a.dropIfNumeric()
-	if a.numbers != nil && len(counts.values) > 0 {
+	if a.numbers != nil && numbers {
 		a.numbers.addColumn(in, column, onlyNumbers)
 	}
+}
+
+// addCounts updates the moments, and reports whether there are numbers, and whether there are other cells.
+func (a *inferredColumnStats) addCounts(counts *valueCounts, squares bool) (numbers, others bool) {
+	a.moments.Missing += counts.absent
+	a.nonNumeric = a.nonNumeric || counts.wrong > 0
+	others = counts.absent+counts.wrong > 0
+	values, tooLarge := counts.values, func(v stats.ValueCount) bool { return cell.TooLarge(v.Value) }
+	if slices.ContainsFunc(values, tooLarge) {
+		a.nonNumeric, others = true, true
+		values = slices.DeleteFunc(slices.Clone(values), tooLarge)
+	}
+	a.moments.AddAll(values, squares)
+	return len(counts.values) > 0, others
 }
 
 func (a *inferredColumnStats) dropIfNumeric() {

@@ -11,6 +11,7 @@ import (
 	"parley/internal/job/compat"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
+	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
@@ -31,6 +32,7 @@ type columnBinding struct {
 	readings                []cell.Reading     // by column; Undecided before type inference
 	prepared                [][]float64        // by feature: numbers after scale and logarithms; NaN is missing
 	preparedValues          [][]float64        // the same for the values of a dictionary-encoded column, or empty
+	dense                   []*stats.Dense     // by feature: set if its prepared numbers are those of the batch itself
 	zones                   [][]*time.Location // of the columns, in the training data
 	binary                  map[string]bool    // the columns of Binary features
 	codes                   []float64          // numbers that mark a missing value
@@ -78,6 +80,7 @@ func (r *featureConfig) bind(names []string) columnBinding {
 		b.weightKeys = coltype.NewSpellings(sortedKeys(r.WeightMap))
 	}
 	b.codes = cell.MissingNumbers(r.Missing, r.Rules)
+	b.dense = make([]*stats.Dense, len(r.Features))
 	b.prepared, b.preparedValues = make([][]float64, len(r.Features)), make([][]float64, len(r.Features))
 	return b
 }
@@ -118,6 +121,13 @@ func (b *columnBinding) check(in *batchParser) {
 // prepare sets the prepared numbers of a feature.
 func (b *columnBinding) prepare(in *batchParser, i int) {
 	f, column := &b.Features[i], b.features[i]
+	if b.dense[i] != nil {
+		b.prepared[i] = nil // it is the memory of an earlier batch
+	}
+	if b.dense[i] = f.denseInput(in, column); b.dense[i] != nil {
+		b.prepared[i], b.preparedValues[i] = b.dense[i].Values, b.preparedValues[i][:0]
+		return
+	}
 	b.preparedValues[i] = f.prepareValues(in, column, b.preparedValues[i])
 	if len(b.preparedValues[i]) > 0 {
 		b.prepared[i] = table.Gather(b.prepared[i], b.preparedValues[i], in.coded[column].codes)

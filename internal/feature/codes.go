@@ -99,7 +99,7 @@ func (f frequencies) of(i int) int64 {
 // isNumeric reports whether the rows or the values of a column have been parsed as numbers.
 func (in *batchParser) isNumeric(column int) bool {
 	values, _ := in.valuesOf(column)
-	return in.numbers[column].fresh || values.numbers[column].fresh
+	return in.numbers[column].fresh || values.numbers[column].fresh || in.numbers[column].dense.Values != nil
 }
 
 // countMissing returns how many rows of a column have no value, bad ones included.

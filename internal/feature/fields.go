@@ -3,6 +3,7 @@ package feature
 import (
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/rows/coded"
 	"parley/internal/rows/table"
@@ -15,6 +16,16 @@ func (t *Transform) HasFields() bool {
 	return len(t.fitted) > 0 && !t.sparse && t.events == nil && t.terms == nil && t.averaged == nil && !movesColumns
 }
 
+// IsDense reports whether most features, and at least a few dozen, are numbers. Their columns are then best multiplied
+// as a matrix.
+func (t *Transform) IsDense() bool {
+	numbers := 0
+	for i := range t.config.Features {
+		numbers += int(bit(t.config.Features[i].Kind == numeric))
+	}
+	return numbers >= max(32, len(t.fitted)*3/4)
+}
+
 // ApplyFields is Apply for a coded block. The values of a dictionary-encoded column are converted once each, and are not
 // copied to its rows.
 func (a *Applier) ApplyFields(dst *coded.Builder, b *table.Batch) {
@@ -25,6 +36,9 @@ func (a *Applier) ApplyFields(dst *coded.Builder, b *table.Batch) {
 	slopes := slices.ContainsFunc(a.binding.Features, func(f featureSpec) bool { return f.Slope != "" })
 	a.fields = buffer.Resize(a.fields, len(a.t.fitted))
 	for i := range a.fields {
+		if _, _, ok := a.denseScaling(i); ok && !slopes {
+			continue // addFields converts these straight into the builder
+		}
 		if slopes || !a.convertValues(&a.fields[i], in, i) {
 			a.fields[i].Codes = nil
 			a.slots.resize(b.Rows)
@@ -36,7 +50,7 @@ func (a *Applier) ApplyFields(dst *coded.Builder, b *table.Batch) {
 	}
 	a.appendFactors(&dst.Rows, in)
 	a.restoreWeightless(&dst.Rows, in)
-	a.addFields(dst, in)
+	a.addFields(dst, in, slopes)
 	if a.binding.offset < 0 {
 		return
 	}
@@ -50,7 +64,7 @@ func (a *Applier) ApplyFields(dst *coded.Builder, b *table.Batch) {
 }
 
 // addFields gives the builder the cells of all features. It comes last, since any feature may have made a row bad.
-func (a *Applier) addFields(dst *coded.Builder, in *batchParser) {
+func (a *Applier) addFields(dst *coded.Builder, in *batchParser, slopes bool) {
 	empty, field := in.bad, 0
 	if in.allGood() {
 		empty = nil
@@ -61,6 +75,18 @@ func (a *Applier) addFields(dst *coded.Builder, in *batchParser) {
 	}
 	for i, cells := range a.fields {
 		f, b, numbers := &a.binding.Features[i], &a.t.fitted[i], a.binding.preparedValues[i]
+		// A missing number usually has no nonzero but its indicator, and then both share a field.
+		twoFields := b.Indicator && f.Kind == numeric && float32(b.mean(f)) != 0
+		if center, scale, ok := a.denseScaling(i); ok && !slopes {
+			a.coded.Values = buffer.Resize(a.coded.Values, in.b.Rows)
+			linalg.Standardize(a.coded.Values, a.binding.prepared[i], center, scale)
+			add(coded.Cells{Values: a.coded.Values, Number: a.numberColumn(i)})
+			if twoFields {
+				clear(a.coded.Values)
+				add(coded.Cells{Values: a.coded.Values, Number: coded.NoColumn})
+			}
+			continue
+		}
 		if cells.Codes == nil {
 			cells.Columns, cells.Values = a.slots.slot(a.slots.first[i])
 			numbers = a.binding.prepared[i]
@@ -70,8 +96,7 @@ func (a *Applier) addFields(dst *coded.Builder, in *batchParser) {
 			cells.Number = a.numberColumn(i)
 		}
 		if b.Indicator {
-			// A missing number usually has no nonzero but its indicator, and then both share a field.
-			if f.Kind == numeric && float32(b.mean(f)) != 0 {
+			if twoFields {
 				add(cells)
 				cells.Number = coded.NoColumn
 				fillWith(cells.Columns, noColumn)

@@ -87,13 +87,11 @@ func (a *Applier) fillNumbers(in *batchParser, i int, columns []uint32, values [
 // fillOrdinary is a faster fillNumbers for features without outliers or limits. It is false for
 // others, and if some value is out of range.
 func (b *fittedFeature) fillOrdinary(f *featureSpec, prepared []float64, column uint32, columns []uint32, values []float32) bool {
-	if b.Constant || b.Far > 0 || b.Limits != nil {
+	center, scale, ok := b.ordinaryScaling(f)
+	if !ok {
 		return false
 	}
-	center, scale, mean := 0.0, 1.0, math.Float32bits(float32(b.mean(f)))
-	if f.Standardize {
-		center, scale = b.Mean, b.Deviation
-	}
+	mean := math.Float32bits(float32(b.mean(f)))
 	columns, values = columns[:len(prepared)], values[:len(prepared)]
 	var largest uint32
 	for row, x := range prepared {
@@ -103,6 +101,15 @@ func (b *fittedFeature) fillOrdinary(f *featureSpec, prepared []float64, column 
 		largest = max(largest, v<<1)
 	}
 	return largest>>1 < math.Float32bits(math.MaxFloat32)
+}
+
+// ordinaryScaling returns what a numeric feature subtracts from a number and divides it by. ok says that it does no more.
+func (b *fittedFeature) ordinaryScaling(f *featureSpec) (center, scale float64, ok bool) {
+	ok = !b.Constant && b.Far <= 0 && b.Limits == nil
+	if f.Standardize {
+		return b.Mean, b.Deviation, ok
+	}
+	return 0, 1, ok
 }
 
 func (a *Applier) fillBins(in *batchParser, i int, columns []uint32) {

@@ -213,8 +213,14 @@ func (f *Fit) countMissing(in *batchParser) {
 // countNumbers updates the statistics of the columns that were parsed as numbers.
 func (f *Fit) countNumbers(in *batchParser) {
 	for i := range f.columns {
-		if in.isNumeric(i) {
-			f.columns[i].add(in.count(i).values)
+		if !in.isNumeric(i) {
+			continue
+		}
+		if c, d := &f.columns[i], in.dense(i); d != nil {
+			c.numbers, c.least, c.most = c.numbers+int64(len(d.Values)), min(c.least, d.Least), max(c.most, d.Most)
+			c.total.AddDense(d)
+		} else {
+			c.add(in.count(i).values)
 		}
 	}
 }
@@ -227,10 +233,15 @@ func (f *Fit) addFeature(in *batchParser, i int) {
 		}
 		return
 	}
+	squares := spec.Standardize || f.binding.HashBits > 0 && f.plan.crossed[spec.Column]
+	if d := f.binding.dense[i]; d != nil && in.allGood() {
+		fit.moments.AddDense(d, squares)
+		return
+	}
 	values, missing := in.countSinglePrepared(f.binding.prepared[i])
 	fit.moments.Missing += missing
 	if spec.Kind != binned {
-		fit.moments.AddAll(values, spec.Standardize || f.binding.HashBits > 0 && f.plan.crossed[spec.Column])
+		fit.moments.AddAll(values, squares)
 		return
 	}
 	for _, v := range values {

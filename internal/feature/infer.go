@@ -68,6 +68,8 @@ func (f *Fit) profile(in *batchParser) {
 		case what == notProfiled:
 		case what == profileTimes || f.binding.readings[i].IsTime():
 			in.profileTimes(p, i, slices.Contains(f.plan.spec.LikelyTimes, f.plan.names[i]))
+		case in.dense(i) != nil:
+			p.AddDense(in.dense(i))
 		default:
 			in.profileNumbers(p, i, f.mayHaveUnit(i))
 		}

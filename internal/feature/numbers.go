@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
+	"parley/internal/numeric/stats"
 	"parley/internal/parse/decimal"
 	"parley/internal/rows/table"
 )
@@ -22,6 +23,9 @@ type numericCells struct {
 
 	counted bool // all is valid for the current batch
 	all     valueCounts
+
+	probed bool        // batchParser.dense has looked at the current batch
+	dense  stats.Dense // without values unless it has found the column dense
 }
 
 // number returns the cells of a column as numbers. The values of bad rows are undefined.

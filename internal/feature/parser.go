@@ -85,6 +85,7 @@ func (in *batchParser) begin(b *table.Batch, of *columnBinding) {
 	in.beginCodes()
 	for i := range columns {
 		in.numbers[i].fresh, in.numbers[i].counted, in.times[i].fresh = false, false, false
+		in.numbers[i].probed, in.numbers[i].dense.Values = false, nil
 		cells, codes := in.valuesOf(i)
 		c := cells.column(i)
 		if c.Missing != nil {

@@ -211,7 +211,7 @@ func (f *Fit) Reuse(old *Fit) {
 	}
 	for i := range f.features {
 		reuse(&f.features[i].dictionary, &old.features[i].dictionary)
-		f.binding.prepared[i] = old.binding.prepared[i]
+		f.binding.prepared[i], f.binding.dense[i] = old.binding.prepared[i], old.binding.dense[i]
 	}
 	if f.held != nil {
 		f.held.Reuse(old.held)

@@ -27,6 +27,40 @@ func TestAddAll(t *testing.T) {
 	}
 }
 
+// TestAddDense compares with adding one value after another.
+func TestAddDense(t *testing.T) {
+	r := rand.New(rand.NewPCG(8, 2))
+	for n := range 200 {
+		var all, each struct {
+			ExactMoments
+			Tails
+			MagnitudeHistogram
+		}
+		top, orders, offset := 126-r.IntN(2)*r.IntN(1200), []int{1, 30, 1200}[n%3], float64(r.IntN(3)-1)*0.99
+		for range 3 {
+			d := Dense{Values: make([]float64, 1+r.IntN(1200))}
+			for i := range d.Values {
+				x := math.Ldexp(offset+(r.Float64()-0.5)/100, top-r.IntN(orders))
+				if i > 0 && r.IntN(9) == 0 {
+					x = d.Values[r.IntN(i)]
+				}
+				d.Values[i] = x
+				each.ExactMoments.Add(x, 1, true)
+				each.Tails.Add(x, 1)
+				each.MagnitudeHistogram.Add(x, 1)
+			}
+			d.Least, d.Most = linalg.Bounds(d.Values)
+			all.ExactMoments.AddDense(&d, true)
+			all.Tails.AddDense(&d)
+			all.MagnitudeHistogram.AddDense(&d)
+		}
+		sameSums := all.total.units().Cmp(each.total.units()) == 0 && all.squares.units().Cmp(each.squares.units()) == 0
+		if !sameSums || !reflect.DeepEqual(all, each) {
+			t.Fatalf("the statistics of %d binary orders below 2^%d differ", orders, top)
+		}
+	}
+}
+
 // wild returns a float64 of any finite magnitude.
 func wild(r *rand.Rand) float64 {
 	for {

@@ -24,11 +24,10 @@ func (m *ExactMoments) Add(x float64, n int64, squares bool) {
 
 // AddAll is Add for each value.
 func (m *ExactMoments) AddAll(values []ValueCount, squares bool) {
-	e := &m.Extremes
 	for _, v := range values {
 		m.Present += v.Rows
-		if len(e.Low) <= MaxOutliers || v.Value < e.Low[MaxOutliers] || v.Value > e.High[MaxOutliers] {
-			e.Add(v.Value, v.Rows)
+		if low, high := m.Extremes.inner(); v.Value < low || v.Value > high {
+			m.Extremes.Add(v.Value, v.Rows)
 		}
 	}
 	m.total.AddAll(values)

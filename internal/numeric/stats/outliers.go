@@ -24,7 +24,7 @@ type Extremes struct{ Low, High []float64 }
 func (e *Extremes) Add(x float64, n int64) {
 	x += 0 // -0 is 0
 	for i := int64(0); i < n && (len(e.Low) <= MaxOutliers || x < e.Low[MaxOutliers]); i++ {
-		e.Low = keepFirst(e.Low, x, cmp.Compare)
+		e.Low = keepFirst(e.Low, x, ascending)
 	}
 	for i := int64(0); i < n && (len(e.High) <= MaxOutliers || x > e.High[MaxOutliers]); i++ {
 		e.High = keepFirst(e.High, x, descending)
@@ -33,18 +33,23 @@ func (e *Extremes) Add(x float64, n int64) {
 
 func (e *Extremes) merge(f *Extremes) {
 	for i := range f.Low {
-		e.Low, e.High = keepFirst(e.Low, f.Low[i], cmp.Compare), keepFirst(e.High, f.High[i], descending)
+		e.Low, e.High = keepFirst(e.Low, f.Low[i], ascending), keepFirst(e.High, f.High[i], descending)
 	}
 }
 
 // keepFirst inserts x into a sorted list, of which the first MaxOutliers+1 numbers stay.
-func keepFirst(list []float64, x float64, order func(a, b float64) int) []float64 {
-	i, _ := slices.BinarySearchFunc(list, x, order)
-	list = slices.Insert(list, i, x)
+func keepFirst(list []float64, x, order float64) []float64 {
+	i := len(list)
+	list = append(slices.Grow(list, MaxOutliers+2-i), x)
+	for ; i > 0 && order*list[i-1] > order*x; i-- {
+		list[i] = list[i-1]
+	}
+	list[i] = x
 	return list[:min(len(list), MaxOutliers+1)]
 }
 
-func descending(a, b float64) int { return cmp.Compare(b, a) }
+// These are the orders of keepFirst.
+const ascending, descending = 1, -1
 
 // fewOf reports whether some of n numbers are few enough to be outliers.
 func fewOf(some int, n int64) bool { return some == 1 || int64(some)*farShare <= n }
@@ -99,7 +104,8 @@ func (e *Extremes) code(c *Codec, n int64) {
 		e.Low[i] = c.Bounded(e.Low[i], math.MaxFloat64)
 		e.High[i] = c.Bounded(e.High[i], math.MaxFloat64)
 	}
-	c.Require(int64(size) == min(n, MaxOutliers+1) && slices.IsSorted(e.Low) && slices.IsSortedFunc(e.High, descending))
+	reversed := func(a, b float64) int { return cmp.Compare(b, a) }
+	c.Require(int64(size) == min(n, MaxOutliers+1) && slices.IsSorted(e.Low) && slices.IsSortedFunc(e.High, reversed))
 }
 
 const (
@@ -123,8 +129,12 @@ func (s *MagnitudeHistogram) Add(x float64, n int64) {
 	if x == 0 {
 		return
 	}
-	s.Orders[min(max(int(math.Float64bits(x)>>52&0x7FF)-1023-leastOrder, 0), orders-1)] += n
+	s.Orders[orderOf(x)] += n
 	s.see(x)
+}
+
+func orderOf(x float64) int {
+	return min(max(int(math.Float64bits(x)>>52&0x7FF)-1023-leastOrder, 0), orders-1)
 }
 
 func (s *MagnitudeHistogram) see(x float64) {

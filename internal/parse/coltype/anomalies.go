@@ -83,7 +83,7 @@ func (p *Profile) missingCodes() (best []stats.ValueCount) {
 func isMissingCode(t stats.ValueCount, least, most float64, varied bool) bool {
 	gap := max(least-t.Value, t.Value-most) / (most - least)
 	switch {
-	case t.Value == 0:
+	case t.Value == 0 || gap < 2 && t.Value > -99: // this spares most columns the regular expression
 		return false
 	case !usualCode.MatchString(formatCode(t.Value)):
 		return varied && t.Rows >= 5 && gap >= 20

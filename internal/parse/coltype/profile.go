@@ -124,6 +124,24 @@ func (p *Profile) AddNumbers(values []stats.ValueCount, typed bool) {
 	}
 }
 
+// AddDense is AddNumbers for a dense column of a typed file.
+func (p *Profile) AddDense(d *stats.Dense) {
+	p.Numbers += int64(len(d.Values))
+	p.Magnitudes.AddDense(d)
+	p.Tails.AddDense(d)
+	long := int64(len(d.Values)) // the numbers with more than three decimals
+	for _, x := range d.Values {
+		if !table.HasMoreDecimals(x, 1e3) {
+			long--
+			if x != math.Trunc(x) {
+				p.addFraction(x, 1)
+			}
+		}
+	}
+	p.Fractions += long
+	p.Unambiguous += long
+}
+
 // AddNotation counts how n cells write the number x.
 func (p *Profile) AddNotation(text []byte, x float64, n int64) {
 	if cell.IsPadded(text) {
@@ -281,8 +299,9 @@ func (p *Profile) Merge(m *Profile) {
 
 // counts returns all counters, in the order in which they are encoded.
 func (p *Profile) counts() []*int64 {
-	all := []*int64{&p.Missing, &p.Numbers, &p.Padded, &p.Fractions, &p.ThreeDecimals, &p.Others, &p.Large, &p.Point,
-		&p.Comma, &p.Ambiguous, &p.Dotted, &p.Times, &p.DayFirst, &p.MonthFirst}
+	all := make([]*int64, 0, 32+len(p.Spelled)+len(p.Units))
+	all = append(all, &p.Missing, &p.Numbers, &p.Padded, &p.Fractions, &p.ThreeDecimals, &p.Others, &p.Large, &p.Point,
+		&p.Comma, &p.Ambiguous, &p.Dotted, &p.Times, &p.DayFirst, &p.MonthFirst)
 	for i := range p.Spelled {
 		all = append(all, &p.Spelled[i])
 	}

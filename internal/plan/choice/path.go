@@ -28,7 +28,7 @@ func (x *Problem) lbfgs(j *job.Job, p *plan.Plan) (decisions []Decision) {
 func (x *Problem) followPath(j *job.Job, p *plan.Plan) {
 	const blocks, minBlockColumns, maxBlockKeys = 1024, 256, 1 << 22
 	s := &param.PathSettings{Columns: p.Train.Columns, Outputs: p.Width, History: 8, AllKeys: !p.Train.Sparse && !p.Hashed() && !p.Wide()}
-	s.Tolerance = j.Run.Tolerance
+	s.Tolerance, s.Dense = j.Run.Tolerance, x.Dense
 	s.BlockColumns = max(1, min(max(minBlockColumns, int(s.Columns/blocks)), maxBlockKeys/s.Outputs))
 	if x.keys > 1<<17 { // with so many parameters, a long L-BFGS history would cost more than a pass over the rows
 		s.History = 4
@@ -116,10 +116,19 @@ func (x *Problem) setStrengths(s *param.PathSettings, j *job.Job) {
 // setHead chooses the head: the most frequent columns, whose Hessian is estimated from a sample of the rows as a
 // preconditioner. Their number and the sample rate are limited so that this costs a fraction of the passes.
 func (x *Problem) setHead(s *param.PathSettings) {
-	const maxEntries = 1 << 15
+	maxEntries := 1 << 15
+	if s.Dense { // a pass multiplies each row with as many weights
+		maxEntries = 1 << 20
+	}
 	n := float64(min(len(x.Frequent), maxEntries/s.Outputs))
 	for n > thoroughKeys && n*n*n > 4*x.PassWork() {
 		n--
+	}
+	// If a part of the dense columns is decorrelated, the rest still has the same strong directions, and the fit takes
+	// more passes than without a head. A longer history learns these directions instead.
+	if s.Dense && n < 0.9*x.Nonzeros {
+		s.History *= 3
+		return
 	}
 	s.Head = slices.Sorted(slices.Values(x.Frequent[:int(n)]))
 	rowWork := max(1, min(x.Squares/2, n*n/32))

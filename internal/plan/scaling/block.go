@@ -12,7 +12,7 @@ import (
 // ApplyToFields returns the standardized fields of a block of a table, whose other parts ApplyToTargets takes. Fields that
 // do not change are shared. That is usually all, since inferred numeric features are standardized already.
 func (r *RowScaler) ApplyToFields(b *coded.Block) (fields []coded.Field) {
-	if r == nil {
+	if r == nil || r.rest == 1 && len(r.columns) == 0 {
 		return b.Fields
 	}
 	// Centering makes the zeros of a column nonzero, so each centered column becomes a dense field.
@@ -20,6 +20,7 @@ func (r *RowScaler) ApplyToFields(b *coded.Block) (fields []coded.Field) {
 	for i, c := range r.centered {
 		centered[i] = coded.Field{Columns: []uint32{c.Column}, Values: make([]float32, b.Rows())}
 	}
+	fields = make([]coded.Field, 0, len(b.Fields))
 	for _, f := range b.Fields {
 		if !r.changes(&f) || r.scaleField(&f, centered) {
 			fields = append(fields, f)

@@ -23,7 +23,7 @@ const (
 // columns as they are. Documents of equal length are scaled as a whole.
 func (s *Statistics) measureColumns(sample *Sample) {
 	used := sample.Used()
-	s.Used = int64(len(used))
+	s.Used, s.Dense = int64(len(used)), sample.Dense
 	if !sample.Raw && len(sample.Numbers) == 0 {
 		return
 	}

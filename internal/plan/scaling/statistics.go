@@ -50,6 +50,7 @@ type Statistics struct {
 	Rest    float64
 	// Documents says that the rows look like normalized documents, and are scaled as a whole.
 	Documents bool `json:",omitempty"`
+	Dense     bool `json:",omitempty"` // see Sample.Dense
 	// Imprecise are the columns whose spread is near the resolution of float32.
 	Imprecise  []uint32     `json:",omitempty"`
 	Categories []ColumnSpan `json:",omitempty"`
@@ -76,6 +77,8 @@ type Sample struct {
 	Raw        bool
 	Numbers    []uint32
 	Categories []ColumnSpan // one-hot features of which each row has exactly one column
+	// Dense says that the data is a table of many numeric columns, which full-batch methods can read as coded blocks.
+	Dense bool
 	// Power and Quantile are the variance power and the quantile of the job's model, or 0.
 	Power, Quantile float64
 	Offset          *RowOffset // see RemoveOffset

@@ -43,10 +43,13 @@ type pendingField struct {
 	number  uint32   // see Cells.Number
 	entries []uint64 // the first is noEntry
 	index   []uint32 // for each row, its position in entries
+	// numbers has the values of further rows, from Cells without Columns. They become entries only if necessary.
+	numbers []float32
 }
 
 // Cells are the nonzeros that a field gives the rows of a batch.
 type Cells struct {
+	// If Columns is nil, Values has each row's value of the column Number, which may be 0.
 	Columns []uint32
 	Values  []float32
 	// Codes has each row's position in Columns and Values. If it is nil, these have an element for each row.
@@ -68,8 +71,15 @@ func (b *Builder) Add(field int, c Cells, empty []bool) {
 		b.fields = slices.Grow(b.fields, 1)[:field+1]
 		f := &b.fields[field]
 		f.number, f.entries, f.index = c.Number, append(f.entries[:0], noEntry), f.index[:0]
+		f.numbers = f.numbers[:0]
 	}
 	f := &b.fields[field]
+	if c.Columns == nil {
+		f.numbers = append(f.numbers, c.Values...)
+		clearMarked(f.numbers[len(f.numbers)-len(c.Values):], empty)
+		return
+	}
+	f.listNumbers()
 	base, rows := uint32(len(f.entries)), len(c.Codes)
 	entries, values := extend(&f.entries, len(c.Columns)), c.Values[:len(c.Columns)]
 	for i, column := range c.Columns {
@@ -88,11 +98,26 @@ func (b *Builder) Add(field int, c Cells, empty []bool) {
 			index[i] = base + uint32(code)
 		}
 	}
-	for i, is := range empty {
+	clearMarked(index, empty)
+}
+
+func clearMarked[T uint32 | float32](s []T, marked []bool) {
+	for i, is := range marked {
 		if is {
-			index[i] = 0
+			s[i] = 0
 		}
 	}
+}
+
+// listNumbers turns p.numbers into entries.
+func (p *pendingField) listNumbers() {
+	index := extend(&p.index, len(p.numbers))
+	for row, x := range p.numbers {
+		if index[row] = 0; x != 0 {
+			index[row], p.entries = uint32(len(p.entries)), append(p.entries, entryOf(p.number, x))
+		}
+	}
+	p.numbers = p.numbers[:0]
 }
 
 // extend makes a slice n elements longer, and returns these.
@@ -103,7 +128,7 @@ func extend[T any](s *[]T, n int) []T {
 
 // Finish returns the block of the rows since Reset, which must be at most MaxRows. It shares no memory with the builder.
 func (b *Builder) Finish() *Block {
-	block := &Block{CSR: *new(batch.RowBuffer).Copy(&b.Rows)}
+	block := &Block{CSR: *new(batch.RowBuffer).Copy(&b.Rows), Fields: make([]Field, 0, len(b.fields))}
 	if n := block.Rows() + 1; len(block.Columns) == 0 {
 		block.Offsets = emptyRows[:n:n]
 	}
@@ -119,6 +144,15 @@ const sparseRatio = 8
 
 // appendField appends the final form of a pending field, which may be no field or two.
 func (b *Builder) appendField(dst []Field, p *pendingField) []Field {
+	if len(p.index) == 0 {
+		switch limit := len(p.numbers) / sparseRatio; b.countDistinct(p.numbers, limit+1) {
+		case 0:
+			return dst
+		case limit + 1:
+			return append(dst, Field{Columns: []uint32{p.number}, Values: slices.Clone(p.numbers)})
+		}
+	}
+	p.listNumbers()
 	rows, limit := len(p.index), MaxRows
 	if p.number != NoColumn {
 		limit = rows / sparseRatio
@@ -155,6 +189,17 @@ func (b *Builder) appendField(dst []Field, p *pendingField) []Field {
 		f.Wide = codesOf[uint16](p.index, b.codes)
 	}
 	return append(dst, f)
+}
+
+// countDistinct returns how many distinct nonzeros there are, up to a limit.
+func (b *Builder) countDistinct(numbers []float32, limit int) int {
+	b.distinct.reset(2 * limit) // a sparser table has fewer collisions
+	for i := 0; i < len(numbers) && len(b.distinct.entries) < limit; i++ {
+		if numbers[i] != 0 {
+			b.distinct.add(entryOf(0, numbers[i]))
+		}
+	}
+	return len(b.distinct.entries)
 }
 
 func codesOf[C uint8 | uint16](index []uint32, codes []uint16) []C {

@@ -75,6 +75,20 @@ func Lookup[T any](dst []T, f *Field, first int, table []T) {
 	}
 }
 
+// codeOf returns the code of a row in a coded field.
+func (f *Field) codeOf(row int) uint16 {
+	switch {
+	case f.Narrow != nil:
+		return uint16(f.Narrow[row])
+	case f.Rows == nil:
+		return f.Wide[row]
+	}
+	if at, listed := slices.BinarySearch(f.Rows, uint16(row)); listed {
+		return f.Wide[at]
+	}
+	return uint16(len(f.Columns))
+}
+
 // listedFrom returns the position in f.Rows of the first row that is not before the given one.
 func (f *Field) listedFrom(row int) int {
 	at, _ := slices.BinarySearch(f.Rows, uint16(row))

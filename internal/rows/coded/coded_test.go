@@ -161,6 +161,57 @@ func TestProducts(t *testing.T) {
 	eachTable(func(g *rand.Rand, table naiveTable, b *Block) { checkProducts(t, &m, g, table, b) })
 }
 
+func TestPick(t *testing.T) {
+	var x Expander
+	var got batch.CSR
+	eachTable(func(g *rand.Rand, table naiveTable, b *Block) {
+		rows := slices.Sorted(slices.Values(g.Perm(table.rows)[:1+table.rows/9]))
+		x.Pick(&got, b, rows)
+		for at, row := range rows {
+			columns, values, _ := got.Known(at, math.MaxInt)
+			if c, v := table.row(row); !slices.Equal(columns, c) || !slices.Equal(values, v) {
+				t.Fatalf("row %d has %v and %v, want %v and %v", row, columns, values, c, v)
+			}
+		}
+	})
+}
+
+// The products of a Matrix and of the sparse rows that it leaves are those of the whole rows.
+func TestMatrix(t *testing.T) {
+	const outputs = 5
+	var m Matrix
+	eachTable(func(g *rand.Rand, table naiveTable, b *Block) {
+		first := g.IntN(table.rows)
+		n := min(MatrixRows, table.rows-first)
+		rows, weights := g.Perm(n)[:1+n/2], make([]float32, table.columns*outputs)
+		for i := range weights {
+			weights[i] = float32(i%101-50) / 1e5
+		}
+		m.Begin(b, weights, outputs)
+		rest, factors := m.Load(first, first+n), make([]float64, len(rows)*outputs)
+		margins, sums := make([]float64, len(factors)), make([]float64, len(weights))
+		add := func(i int, columns []uint32, values []float32, sign float64) {
+			for j, column := range columns {
+				key, x := int(column)*outputs+i%outputs, sign*float64(values[j])
+				margins[i] += x * float64(weights[key])
+				sums[key] += x * factors[i]
+			}
+		}
+		for i := range factors {
+			factors[i] = g.NormFloat64() / 1e4
+			columns, values := table.row(first + rows[i/outputs])
+			add(i, columns, values, -1)
+			columns, values, _ = rest.Known(rows[i/outputs], math.MaxInt)
+			add(i, columns, values, 1)
+		}
+		m.AddMargins(margins, rows)
+		m.AddSums(sums, factors, rows)
+		if slices.ContainsFunc(append(sums, margins...), func(x float64) bool { return !(math.Abs(x) < 1e-5) }) {
+			t.Fatalf("the products of %d rows differ from the naive ones", n)
+		}
+	})
+}
+
 func TestLookup(t *testing.T) {
 	eachTable(func(g *rand.Rand, table naiveTable, b *Block) {
 		first := g.IntN(table.rows)

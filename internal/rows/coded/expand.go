@@ -14,6 +14,11 @@ type Expander struct {
 	values  []float32
 	ends    []int // of each row's nonzeros so far
 	sorter  batch.RowSorter
+
+	// picked has the rows of Pick, whose fields are in the other two.
+	picked       Block
+	pickedValues []float32
+	pickedCodes  []uint16
 }
 
 // tileCells is the size of a tile that stays in the processor's first cache.
@@ -43,6 +48,36 @@ func (x *Expander) Expand(dst *batch.CSR, b *Block, first, end int) {
 		}
 		first += len(x.ends)
 	}
+}
+
+// Pick sets dst to the nonzeros that the fields of a block give some ascending rows. That is much faster than to expand
+// these one by one, since it goes through each field only once.
+func (x *Expander) Pick(dst *batch.CSR, b *Block, rows []int) {
+	p := &x.picked
+	p.Labels, p.Offsets = pick(p.Labels, b.Labels, rows), emptyRows[:len(rows)+1]
+	p.Fields = buffer.Resize(p.Fields, len(b.Fields))
+	x.pickedValues = buffer.Resize(x.pickedValues, len(rows)*len(b.Fields))
+	x.pickedCodes = buffer.Resize(x.pickedCodes, len(rows)*len(b.Fields))
+	for i := range b.Fields {
+		f, codes := &b.Fields[i], x.pickedCodes[i*len(rows):][:len(rows)]
+		if f.IsDense() {
+			p.Fields[i] = Field{Columns: f.Columns, Values: pick(x.pickedValues[i*len(rows):], f.Values, rows)}
+			continue
+		}
+		for at, row := range rows {
+			codes[at] = f.codeOf(row)
+		}
+		p.Fields[i] = Field{Columns: f.Columns, Values: f.Values, Wide: codes}
+	}
+	x.Expand(dst, p, 0, len(rows))
+}
+
+func pick(dst, all []float32, rows []int) []float32 {
+	dst = buffer.Resize(dst, len(rows))
+	for at, row := range rows {
+		dst[at] = all[row]
+	}
+	return dst
 }
 
 // part returns a copy of a part of an optional slice.

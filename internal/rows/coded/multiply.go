@@ -1,5 +1,7 @@
 package coded
 
+import "parley/internal/linalg"
+
 // A product with a coded field has two steps. A table with an element for each entry is filled from the weights, or is
 // added to the gradient. And each row reads or adds to the element of its code. So the model, which may be far larger
 // than the processor's caches, is touched once for each entry, and not once for each row.
@@ -9,7 +11,7 @@ package coded
 // scatter no faster than single loads and stores do.
 
 // groupFields is the number of fields that one loop over the rows takes.
-const groupFields = 4
+const groupFields = linalg.ColumnGroup
 
 // tables has a table for each field of a group. Any code is a valid index, so the loops need no bounds checks. The
 // padding puts the tables' first elements into different sets of the cache.
@@ -17,7 +19,8 @@ type tables [groupFields][MaxRows + 136]float64
 
 // Multiplier multiplies the fields of blocks with vectors. It ignores the nonzeros in Block.CSR. The zero value is ready.
 type Multiplier struct {
-	tables *tables
+	tables  *tables
+	columns [groupFields][]float32
 }
 
 // Vector is a vector with an element for each column, at Data[column*Stride].
@@ -26,17 +29,19 @@ type Vector[T float32 | float64] struct {
 	Stride int
 }
 
-// eachGroup calls visit with each field once: with groupFields at a time that have codes of the same width for all rows,
-// and with the others alone.
+// eachGroup calls visit with each field once: with groupFields at a time that are dense or have codes of the same width
+// for all rows, and with the others alone.
 func (m *Multiplier) eachGroup(fields []Field, visit func(group []*Field)) {
 	if m.tables == nil {
 		m.tables = new(tables)
 	}
-	var narrow, wide, single []*Field
+	var narrow, wide, dense, single []*Field
 	for i := range fields {
 		f, group := &fields[i], &wide
 		switch {
-		case f.IsDense() || f.Rows != nil:
+		case f.IsDense():
+			group = &dense
+		case f.Rows != nil:
 			group = &single
 		case f.Narrow != nil:
 			group = &narrow
@@ -50,16 +55,28 @@ func (m *Multiplier) eachGroup(fields []Field, visit func(group []*Field)) {
 	for _, f := range append(narrow, wide...) {
 		visit(append(single, f))
 	}
+	if len(dense) > 0 {
+		visit(dense)
+	}
+}
+
+// valuesOf returns the columns of a group of dense fields, which are valid until the next call.
+func (m *Multiplier) valuesOf(group []*Field) [][]float32 {
+	for i, f := range group {
+		m.columns[i] = f.Values
+	}
+	return m.columns[:len(group)]
 }
 
 // AddMargins adds to each row's margin the dot product of the row and the weights.
 func (m *Multiplier) AddMargins(margins []float64, fields []Field, weights Vector[float32]) {
 	m.eachGroup(fields, func(group []*Field) {
-		if f := group[0]; f.IsDense() {
-			w := float64(weights.Data[int(f.Columns[0])*weights.Stride])
-			for i, x := range f.Values[:len(margins)] {
-				margins[i] += float64(w * float64(x))
+		if group[0].IsDense() {
+			var own [groupFields]float32
+			for i, f := range group {
+				own[i] = weights.Data[int(f.Columns[0])*weights.Stride]
 			}
+			linalg.AddColumns(margins, m.valuesOf(group), own[:])
 			return
 		}
 		for i, f := range group {
@@ -89,9 +106,11 @@ func (m *Multiplier) AddExcessSquares(dst []float64, fields []Field) {
 		return float64(float64(x)*float64(x)) - 1
 	}
 	m.eachGroup(fields, func(group []*Field) {
-		if f := group[0]; f.IsDense() {
-			for i, x := range f.Values {
-				dst[i] += excess(x)
+		if group[0].IsDense() {
+			for _, f := range group {
+				for i, x := range f.Values {
+					dst[i] += excess(x)
+				}
 			}
 			return
 		}
@@ -146,8 +165,9 @@ func gatherOne[C uint8 | uint16](dst []float64, t *tables, codes []C) {
 // squares the sum of factor times value². Either may be without Data.
 func (m *Multiplier) AddSums(sums, squares Vector[float64], fields []Field, factors []float64) {
 	m.eachGroup(fields, func(group []*Field) {
-		if f := group[0]; f.IsDense() {
-			addDenseSums(sums, squares, f, factors)
+		if group[0].IsDense() {
+			m.addDenseSums(sums, group, factors, false)
+			m.addDenseSums(squares, group, factors, true)
 			return
 		}
 		m.scatter(factors, group)
@@ -174,33 +194,14 @@ func addTable(dst Vector[float64], f *Field, table []float64) {
 	}
 }
 
-func addDenseSums(sums, squares Vector[float64], f *Field, factors []float64) {
-	if sums.Data != nil {
-		sums.Data[int(f.Columns[0])*sums.Stride] += dot(factors, f.Values)
-	}
-	if squares.Data == nil {
+func (m *Multiplier) addDenseSums(dst Vector[float64], group []*Field, factors []float64, squared bool) {
+	if dst.Data == nil {
 		return
 	}
-	sum := 0.0
-	for i, x := range f.Values[:len(factors)] {
-		sum += float64(factors[i] * float64(x) * float64(x))
+	sums := linalg.DotColumns(factors, m.valuesOf(group), squared)
+	for i, f := range group {
+		dst.Data[int(f.Columns[0])*dst.Stride] += sums[i]
 	}
-	squares.Data[int(f.Columns[0])*squares.Stride] += sum
-}
-
-// dot has four partial sums, so that an addition need not wait for the one before.
-func dot(x []float64, y []float32) float64 {
-	var a, b, c, d float64
-	for ; len(x) >= 4 && len(y) >= 4; x, y = x[4:], y[4:] {
-		a += float64(x[0] * float64(y[0]))
-		b += float64(x[1] * float64(y[1]))
-		c += float64(x[2] * float64(y[2]))
-		d += float64(x[3] * float64(y[3]))
-	}
-	for i := range x {
-		a += float64(x[i] * float64(y[i]))
-	}
-	return a + b + c + d
 }
 
 // scatter sets each code's table element to the sum of the factors of its rows.

@@ -1,10 +1,14 @@
 package table
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"slices"
 	"unicode/utf8"
+
+	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 )
 
 // A block is a sequence of rows in binary form. It is temporary: no version reads the blocks of
@@ -161,9 +165,7 @@ func appendNumbers(dst []byte, numbers []float64, narrow bool) (whole []byte, wi
 			return whole, 4, isFloat32
 		}
 		dst, out = extend(dst, 8*len(numbers))
-		for i, x := range numbers {
-			le.PutUint64(out[8*i:], math.Float64bits(x))
-		}
+		copy(out, buffer.View[byte](numbers))
 		return dst, 8, 0
 	case magnitudes > math.MaxInt16:
 		dst, out = extend(dst, 4*len(numbers))
@@ -187,11 +189,14 @@ func appendNumbers(dst []byte, numbers []float64, narrow bool) (whole []byte, wi
 
 // putFloat32s stores numbers as float32, and reports whether that is exact.
 func putFloat32s(dst []byte, numbers []float64) bool {
-	for i, x := range numbers {
-		if float64(float32(x)) != x {
+	var again [256]float64
+	singles := buffer.View[float32](dst)
+	for some := range slices.Chunk(numbers, len(again)) {
+		linalg.Round(singles[:len(some)], some)
+		if !bytes.Equal(buffer.View[byte](linalg.AppendDoubles(again[:0], singles[:len(some)])), buffer.View[byte](some)) {
 			return false
 		}
-		le.PutUint32(dst[4*i:4*i+4], math.Float32bits(float32(x)))
+		singles = singles[len(some):]
 	}
 	return true
 }

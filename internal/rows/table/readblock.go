@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 )
 
@@ -210,9 +211,7 @@ func readBitmap(dst []bool, bitmap []byte, from, to int) []bool {
 func readNumbers(dst []float64, values []byte, width int, flags byte) bool {
 	switch {
 	case width == 4 && flags&isFloat32 != 0:
-		for i := range dst {
-			dst[i] = float64(math.Float32frombits(le.Uint32(values[4*i : 4*i+4])))
-		}
+		linalg.AppendDoubles(dst[:0], buffer.View[float32](values))
 	case width == 1:
 		for i, v := range values {
 			dst[i] = float64(int8(v))
@@ -226,9 +225,7 @@ func readNumbers(dst []float64, values []byte, width int, flags byte) bool {
 			dst[i] = float64(int32(le.Uint32(values[4*i:])))
 		}
 	case width == 8:
-		for i := range dst {
-			dst[i] = math.Float64frombits(le.Uint64(values[8*i : 8*i+8]))
-		}
+		copy(buffer.View[byte](dst), values)
 	default:
 		return false
 	}

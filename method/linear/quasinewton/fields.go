@@ -4,13 +4,30 @@ import (
 	"sync"
 
 	"parley/internal/linalg/buffer"
-	"parley/internal/rows/batch"
 	"parley/internal/rows/coded"
 )
 
-// maxCodedOutputs is the most outputs with which passes read coded blocks. Their kernels take one output at a time,
-// whereas those of sparse rows take several with each vector instruction.
+// maxCodedOutputs is the most outputs with which passes use the kernels of coded fields, which take one output at a time.
+// Those of sparse rows and of matrices take several with each vector instruction.
 const maxCodedOutputs = 4
+
+// allowsMatrix reports whether the float32 sums of a coded.Matrix are precise enough. They change the mean loss by
+// about 10⁻⁸, and a tolerance asks the line search to resolve its square.
+func (m *Method) allowsMatrix() bool { return m.Tolerance == 0 || m.Tolerance >= 1e-3 }
+
+var matrices = sync.Pool{New: func() any { return new(coded.Matrix) }}
+
+// addMatrix adds a block to a pass with many outputs.
+func (p *pass) addMatrix(b *coded.Block) {
+	p.matrix = matrices.Get().(*coded.Matrix)
+	p.matrix.Begin(b, p.weights, p.method.Outputs)
+	for first := 0; first < b.Rows(); first += coded.MatrixRows {
+		rows := p.matrix.Load(first, min(first+coded.MatrixRows, b.Rows()))
+		p.addChunk(rows, p.selectRows(rows, 0, rows.Rows()))
+	}
+	matrices.Put(p.matrix)
+	p.matrix = nil
+}
 
 // fieldPass is the part of a pass that concerns the fields of one coded block. Their kernels take all rows of the block,
 // so those that are not trained on get derivatives of 0.
@@ -23,8 +40,6 @@ type fieldPass struct {
 	excess                    []float64 // see coded.Multiplier.AddExcessSquares; only with raised
 
 	multiplier coded.Multiplier
-	expander   coded.Expander
-	row        batch.CSR
 }
 
 var fieldPasses = sync.Pool{New: func() any { return new(fieldPass) }}
@@ -72,12 +87,6 @@ func (f *fieldPass) store(dst, derivatives []float64, c chunk) {
 			own[i] = derivatives[at*outputs+k]
 		}
 	}
-}
-
-// nonzeros returns all nonzeros of a row, which are valid until the next call.
-func (f *fieldPass) nonzeros(i int) ([]uint32, []float32) {
-	f.expander.Expand(&f.row, f.block, i, i+1)
-	return f.row.Columns, f.row.Values
 }
 
 // finish adds the block's derivatives to the sums of a pass over so many keys. f must not be used afterwards.

@@ -30,7 +30,7 @@ func asFields(rows *batch.CSR) *coded.Block {
 
 // A pass over a coded block has the sums of one over its sparse rows.
 func TestFieldsGiveTheSumsOfSparseRows(t *testing.T) {
-	for kind, classes := range map[string]int{"logistic": 2, "poisson": 3, "softmax": 3} {
+	for classes, kind := range map[int]string{2: "logistic", 3: "poisson", 4: "softmax", 7: "softmax"} {
 		g := rand.New(rand.NewPCG(1, 2))
 		rows := weighted(generate(2500, classes, 1), g, 0)
 		rows.Values[rows.Offsets[1500]] = 90 // its curvature is raised
@@ -41,7 +41,14 @@ func TestFieldsGiveTheSumsOfSparseRows(t *testing.T) {
 		}
 		sums := func(b *coded.Block) []float64 {
 			p := f.newPass(1, weights, everyColumn)
-			p.add(b)
+			if len(b.Fields) > 0 || classes <= maxCodedOutputs {
+				p.add(b)
+			} else { // the sample for the Gram matrix depends on the chunks, which a matrix makes shorter
+				p.block = b
+				for first := 0; first < b.Rows(); first += coded.MatrixRows {
+					p.addChunk(rows, p.selectRows(rows, first, min(first+coded.MatrixRows, b.Rows())))
+				}
+			}
 			p.complete()
 			return slices.Concat(p.sums, p.sampler.gram, linalg.FromWords(nil, p.fields().Append(nil)), []float64{float64(p.rows)})
 		}

@@ -2,9 +2,12 @@ package quasinewton
 
 import (
 	"math"
+	"sync"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/gemm"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 )
 
 // packedGram is the lower triangle, row by row, of the weighted Gram matrix XᵀWX of the n head columns and a column of
@@ -26,6 +29,27 @@ type gramSampler struct {
 	values  []float64 // their values, multiplied by the square root of the row's weight
 	dense   []float32 // buffered rows with so many nonzeros that a dense matrix product is faster for them
 	product []float32
+
+	// These are for the drawn rows of a coded block, which are expanded together.
+	drawn    []int
+	weights  []float64
+	expander coded.Expander
+	rows     batch.CSR
+}
+
+var samplers = sync.Pool{New: func() any { return new(gramSampler) }}
+
+// addDrawn adds the rows that have been drawn from a block.
+func (g *gramSampler) addDrawn(b *coded.Block) {
+	const together = 32
+	for first := 0; first < len(g.drawn); first += together {
+		g.expander.Pick(&g.rows, b, g.drawn[first:min(first+together, len(g.drawn))])
+		for i := range g.rows.Rows() {
+			columns, values, _ := g.rows.Known(i, len(g.places))
+			g.add(columns, values, g.weights[first+i])
+		}
+	}
+	g.drawn, g.weights = g.drawn[:0], g.weights[:0]
 }
 
 // denseRows is the number of dense rows that are buffered for one matrix product.

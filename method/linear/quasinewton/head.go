@@ -16,6 +16,7 @@ type headSolver struct {
 	gram    packedGram
 	// shares has, for each column, the fraction of its diagonal element that comes from the data rather than the
 	// penalty, as of the last factorization. A column's correlations are scaled by the square root of its share.
+	// The shares of regular columns (see regularVariance) are negated.
 	shares []float64
 	// solution has y·P·y (see recursion.scale), followed by the solved vector of each output.
 	solution []float64
@@ -69,7 +70,10 @@ func (h *headSolver) solve(norm float64, entries []float64) {
 // similarShares reports whether a factorization for the share a can be reused for b. It can while the penalty's part of
 // the diagonal element, 1 - share, has changed by at most a factor of 2.
 func similarShares(a, b float64) bool {
-	return (a == 0) == (b == 0) && 1+jitter-min(a, b) <= 2*(1+jitter-max(a, b))
+	if a < 0 && b < 0 {
+		a, b = -a, -b
+	}
+	return (a == 0) == (b == 0) && min(a, b) >= 0 && 1+jitter-min(a, b) <= 2*(1+jitter-max(a, b))
 }
 
 const (
@@ -97,14 +101,18 @@ func (h *headSolver) factorize() {
 		row := h.memory.row(i)
 		square := row[i]
 		linalg.AddScaled(row, sums[:i+1], -sums[i]/total)
-		if square > 0 {
+		diagonal := 1.0
+		if share := -h.shares[i]; share > 0 {
+			scales[i] = math.Sqrt(share / total)
+			diagonal = float64(row[i]*scales[i]*scales[i]) + (1 - share) + jitter
+		} else if square > 0 {
 			damping := h.damping + pseudoRows/counts[i] + float64(tailDamping*tail*max(0, 1-counts[i]/counts[h.n]))
 			scales[i] = math.Sqrt(h.shares[i] / (row[i] + float64(square*damping)))
 		}
 		for j := range i {
 			row[j] *= scales[i] * scales[j]
 		}
-		row[i] = 1
+		row[i] = diagonal
 		h.factor[i] = row
 	}
 	// Linearly dependent columns would get no step, and their weights would never move. Fall back to the diagonal

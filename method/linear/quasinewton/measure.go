@@ -4,6 +4,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/coded"
 )
 
 // measure adds a chunk to the statistics of the preconditioner: the moments of the columns, and the Gram matrix of the
@@ -15,6 +16,11 @@ func (p *pass) measure(rows *batch.CSR, c chunk, columns int) {
 	if f != nil {
 		f.store(f.hessians, p.hessians, c)
 	}
+	var excess [coded.MatrixRows]float64
+	if p.matrix != nil {
+		p.matrix.AddSums(first, p.hessians, c.trained)
+		p.matrix.Square(excess[:])
+	}
 	for at := 0; at < len(c.trained) && (len(rows.Columns) > 0 || m.raisesCurvature()); at++ {
 		index, values, _ := rows.Known(c.trained[at], columns)
 		hessians := p.hessians[at*m.Outputs:][:m.Outputs]
@@ -23,6 +29,8 @@ func (p *pass) measure(rows *batch.CSR, c chunk, columns int) {
 		}
 		if m.raisesCurvature() && f != nil {
 			raiseCurvature(hessians, mean, f.excess[c.trained[at]])
+		} else if p.matrix != nil {
+			raiseCurvature(hessians, mean, excess[c.trained[at]]+linalg.SumSquares(values)-float64(len(values)))
 		} else if m.raisesCurvature() {
 			raiseCurvature(hessians, mean, linalg.SumSquares(values)-float64(len(values)))
 		}
@@ -34,6 +42,9 @@ func (p *pass) measure(rows *batch.CSR, c chunk, columns int) {
 	}
 	if f != nil && m.raisesCurvature() {
 		f.store(f.raised, p.hessians, c)
+	}
+	if p.matrix != nil {
+		p.matrix.AddSums(second, p.hessians, c.trained)
 	}
 	if len(m.Head) > 0 {
 		p.sampleHead(rows, c.trained, columns, mean/m.SampleRate)
@@ -70,10 +81,13 @@ func (p *pass) sampleHead(rows *batch.CSR, trained []int, columns int, threshold
 		if !(curvature > draw*threshold) {
 			continue
 		}
-		index, values, _ := rows.Known(i, columns)
-		if p.coded != nil {
-			index, values = p.coded.nonzeros(i)
+		g, weight := p.sampler, max(curvature, threshold)
+		if len(p.block.Fields) > 0 {
+			g.drawn, g.weights = append(g.drawn, int(rows.FirstRow-p.block.FirstRow)+i), append(g.weights, weight)
+		} else {
+			index, values, _ := rows.Known(i, columns)
+			g.add(index, values, weight)
 		}
-		p.sampler.add(index, values, max(curvature, threshold))
 	}
+	p.sampler.addDrawn(p.block)
 }

@@ -19,10 +19,13 @@ type pass struct {
 	// sums has the gradient. If task.refresh is set, each column's curvature-weighted sums of values and of squared
 	// values follow.
 	sums    []float64
-	sampler gramSampler
+	sampler *gramSampler
 	rows    int64
 	classes []float32
-	coded   *fieldPass // nil unless the current block has fields
+	coded   *fieldPass    // nil unless the current block has fields
+	matrix  *coded.Matrix // replaces coded in a model with many outputs
+
+	block *coded.Block // the current one
 
 	// selected has the current chunk's rows of nonzero weight: first the training rows, and then the validation rows,
 	// which validating also lists.
@@ -39,8 +42,10 @@ func (w *workers) newPass(worker param.Worker, weights []float32, places func(co
 	m := w.method
 	p := &pass{workers: w, passSums: newPassSums(m.Outputs), weights: weights, sums: w.Sums(len(weights) * w.task.pushed())}
 	p.classes = w.Plan.Train.LabelValues()
+	p.sampler = samplers.Get().(*gramSampler)
 	if w.task.refresh {
-		p.sampler = gramSampler{gram: w.Sums(packedGramSize(len(m.Head))), n: len(m.Head), places: make([]int16, len(weights)/m.Outputs)}
+		p.sampler.gram, p.sampler.n = w.Sums(packedGramSize(len(m.Head))), len(m.Head)
+		p.sampler.places = make([]int16, len(weights)/m.Outputs)
 		for i, at := range places(m.Head) {
 			if at >= 0 {
 				p.sampler.places[at] = int16(i + 1)
@@ -63,7 +68,11 @@ const chunkRows = 1024
 
 // add adds a block to the pass.
 func (p *pass) add(b *coded.Block) {
-	p.coded = nil
+	p.block, p.coded = b, nil
+	if len(b.Fields) > 0 && p.method.Outputs > maxCodedOutputs {
+		p.addMatrix(b)
+		return
+	}
 	if len(b.Fields) > 0 {
 		p.coded = p.beginFields(b)
 	}
@@ -94,6 +103,9 @@ func (p *pass) addChunk(rows *batch.CSR, c chunk) {
 	}
 	if p.coded != nil {
 		p.coded.store(p.coded.margins, p.gradients, c)
+	}
+	if p.matrix != nil {
+		p.matrix.AddSums(p.sums, p.gradients, c.trained)
 	}
 	if p.task.refresh {
 		p.measure(rows, c, columns)
@@ -212,6 +224,9 @@ func (p *pass) setMargins(rows *batch.CSR, columns int) {
 	if p.coded != nil {
 		p.coded.addMargins(margins, p.selected)
 	}
+	if p.matrix != nil {
+		p.matrix.AddMargins(margins, p.selected)
+	}
 	for at := 0; at < n && len(rows.Columns) > 0; at++ {
 		index, values, _ := rows.Known(p.selected[at], columns)
 		if outputs == 1 {
@@ -245,6 +260,8 @@ func (p *pass) complete() {
 func (p *pass) contribution(own *trainer.SparsePass) *trainer.Contribution {
 	p.complete()
 	c, finite := own.Finish(p.rows, p.loss, p.sums, p.sampler.gram)
+	p.sampler.gram, p.sampler.places = nil, nil
+	samplers.Put(p.sampler)
 	if !finite {
 		p.loss = trainer.OverflowLoss
 	}

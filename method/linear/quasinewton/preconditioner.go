@@ -34,10 +34,29 @@ func (s *solver) refresh(sums, gram []float32) {
 			variances[i] = max(0, variances[i]-float32((1-leastVariance)*mean*mean))
 		}
 	})
+	if s.Dense {
+		s.eachHeadColumn(func(_ int, b block) { roundToRegular(b.slot(slotVariance)) })
+	}
 	if b, has := s.biases(); has {
 		repeat(b.slot(slotVariance), []float32{1})
 	}
 	s.gramPart, s.age = slices.Clone(gram), 0
+}
+
+// The columns of an embedding are so collinear that scaling them unequally by a few percent spoils the head's inverse. So
+// in a dense table, a head column whose variance is near 1 for all outputs is regular: it gets exactly that variance and
+// no bound on its steps, and headSolver takes its covariances as they are.
+const regularVariance = 1
+
+// roundToRegular makes a column regular if its variances are near 1, and differ among the outputs by less than about a
+// third. Those of a column with rare, extreme values differ far more, and the diagonal has to follow them.
+func roundToRegular(variances []float32) {
+	const leastMean, mostMean, mostSpread = 0.4, 2, 1.1
+	n := float64(len(variances))
+	mean, meanSquare := float64(linalg.Sum(variances))/n, linalg.SumSquares(variances)/n
+	if leastMean < mean && mean < mostMean && meanSquare < mostSpread*mean*mean {
+		repeat(variances, []float32{regularVariance})
+	}
 }
 
 // repeat fills dst with copies of a pattern.
@@ -69,7 +88,11 @@ func (s *solver) setInverse(dst []float32, b block) {
 	// keeps gradient/diagonal below maxStep.
 	if s.BoundSteps {
 		const maxStep = 3
+		variances := b.penalized().slot(slotVariance)
 		for i, gradient := range b.slot(slotGradient) {
+			if s.Dense && i < len(variances) && variances[i] == regularVariance {
+				continue
+			}
 			dst[i] += float32(math.Float32frombits(math.Float32bits(gradient)&^(1<<31)) * (1.0 / maxStep))
 		}
 	}
@@ -140,6 +163,9 @@ func (s *solver) shareHead(entries []float64) {
 				shares[i] += float64(variances[k]) * s.curvature[k] * float64(inverse[k]) / float64(s.Outputs)
 				vector[k*n+i], change[k*n+i] = float64(x)/root, float64(centered[k])*root
 			}
+		}
+		if s.Dense && variances[0] == regularVariance {
+			shares[i] = -shares[i]
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package quasinewton
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -200,6 +201,32 @@ func TestConvergesInFewPasses(t *testing.T) {
 		if passes > 14 || !(gap < 2e-3) {
 			t.Errorf("%s: %d passes leave up to %.2g of the objective", kind, passes, gap)
 		}
+	}
+}
+
+// The labels depend on the small differences between nearly equal columns, as they can with an embedding.
+func TestCollinearDenseColumns(t *testing.T) {
+	const classes, l2 = 6, 1e-7
+	rows, r := generate(5000, classes, 0), rand.New(rand.NewPCG(2, 2))
+	for i := range rows.Labels {
+		x, shared, utilities := rows.Values[rows.Offsets[i]:rows.Offsets[i+1]], r.NormFloat64(), make([]float64, classes)
+		clear(x)
+		for j := range denseColumns {
+			z := r.NormFloat64()
+			x[j] = float32(shared + z*math.Pow(0.01, float64(j+1)/denseColumns))
+			utilities[j%classes] += z + r.NormFloat64()
+		}
+		rows.Labels[i] = float32(linalg.Largest(utilities))
+	}
+	train := func(dense bool) (objective float64, passes int) {
+		f := newFit(t, rows, "model.kind=softmax", "optimizer.kind=quasi_newton", fmt.Sprint("model.l2=", l2))
+		f.method.Dense = dense
+		_, passes = f.run()
+		return f.solvers[0].path.objective, passes
+	}
+	objective, passes := train(true)
+	if damped, more := train(false); objective > damped+1e-4 || 2*passes > more {
+		t.Errorf("%d passes reach %.5f, and with damped correlations %d reach %.5f", passes, objective, more, damped)
 	}
 }
 

@@ -32,7 +32,7 @@ type workers struct {
 func (m *Method) Worker(h *trainer.Host) trainer.FullBatch {
 	w := &workers{SparseWorkers: trainer.NewSparseWorkers(h, !m.AllKeys), method: m}
 	w.model = w.Model.(model)
-	if m.Outputs <= maxCodedOutputs {
+	if m.Outputs <= maxCodedOutputs || m.Dense && m.allowsMatrix() {
 		w.UseBlocks()
 	}
 	return w

@@ -1,0 +1,63 @@
+package feature
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/linalg"
+	"parley/internal/numeric/stats"
+	"parley/internal/rows/table"
+)
+
+// Embeddings and wide tables of measurements have typed numbers that are all present and valid, and hardly recur. Such a
+// column of a batch is dense: vector kernels take it where it is, without a state for each cell. This is only an
+// optimization, and the general path gives the same results.
+
+// dense returns the numbers of a column, or nil unless it is dense and all rows are still good.
+func (in *batchParser) dense(column int) *stats.Dense {
+	n := &in.numbers[column]
+	if !in.allGood() || in.counts != nil {
+		return nil
+	}
+	if r := in.binding.readings[column]; !n.probed && !r.IsTime() && !r.IsFormattedNumber() {
+		n.probed, n.dense = true, denseOf(&in.b.Columns[column], in.b.Rows)
+	}
+	if n.dense.Values == nil {
+		return nil
+	}
+	return &n.dense
+}
+
+// denseOf returns the numbers of a dense column, or none. A repeat among the first few numbers suggests that there are
+// few distinct ones, which are faster to count first.
+func denseOf(c *table.Column, rows int) (d stats.Dense) {
+	const first = 12
+	if c.Kind != table.Number || c.Codes != nil || c.Missing != nil || rows < first {
+		return d
+	}
+	for i, x := range c.Numbers[:first] {
+		if slices.Contains(c.Numbers[:i], x) {
+			return d
+		}
+	}
+	if d.Least, d.Most = linalg.Bounds(c.Numbers[:rows]); d.Magnitude() <= math.MaxFloat32 {
+		d.Values = c.Numbers[:rows]
+	}
+	return d
+}
+
+// denseInput returns the numbers of a feature's column if that is dense and the feature takes them as they are.
+func (f *featureSpec) denseInput(in *batchParser, column int) *stats.Dense {
+	if f.Kind != numeric || f.Infinite != 0 || f.Trend || len(f.Logs) > 0 || f.Scale != 1 {
+		return nil
+	}
+	return in.dense(column)
+}
+
+// denseScaling returns what feature i subtracts from its numbers and divides them by. ok says that its input is dense,
+// and that this gives a valid value in each row.
+func (a *Applier) denseScaling(i int) (center, scale float64, ok bool) {
+	d := a.binding.dense[i]
+	center, scale, ok = a.t.fitted[i].ordinaryScaling(&a.binding.Features[i])
+	return center, scale, ok && d != nil && (d.Magnitude()+math.Abs(center))/scale < math.MaxFloat32/2
+}
