@@ -80,14 +80,19 @@ func (p *Plan) SparseSave() *SparseSave {
 func (p *Plan) Hashed() bool { return p.Train.Hashed || p.Job.Data.Hash != nil }
 
 // UsedKeys estimates from the sample how many parameters belong to columns that occur in the training rows. least
-// counts the sample's columns, and most assumes that all other rows bring new columns at the same rate.
+// counts the sample's columns, and most assumes that all other rows bring new columns at the same rate. If the columns
+// come from dictionaries, each occurs in some row, so both are the latter.
 func (p *Plan) UsedKeys() (least, most int64) {
 	s, all := p.Train.Statistics, int64(p.Bias())
 	if s == nil || s.Rows == 0 {
 		return 0, int64(min(float64(all), float64(p.Train.Rows)*float64(p.RowValues())*float64(p.Width)))
 	}
 	least = s.Used * int64(p.Width)
-	return least, int64(min(float64(all), float64(least)*max(1, float64(p.Train.Rows)/float64(s.Rows))))
+	most = int64(min(float64(all), float64(least)*max(1, float64(p.Train.Rows)/float64(s.Rows))))
+	if !p.Train.Sparse && !p.Hashed() && !p.Job.IsStream() {
+		least = most
+	}
+	return least, most
 }
 
 // leastRanges returns how many ranges the keys below end need to stay within rangeKeys each, if every key takes times

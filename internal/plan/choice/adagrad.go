@@ -47,19 +47,7 @@ func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all 
 	if open.SelectedBy != "" {
 		all = append(all, Decision{"optimizer.kind", "adagrad", fmt.Sprintf("%s selects it; without that key, newton trains until the model has converged", open.SelectedBy)})
 	}
-	if open.Workers && open.Batch && j.Run.Consistency == "bsp" {
-		all = append(all, x.limitWorkers(j, p)...)
-	}
-	rounds := wantedRounds
-	// With momentum on the servers, fewer rounds learn as well, and larger batches are faster.
-	if j.Run.Workers > 4 && x.TrainRows >= largeRows {
-		rounds /= 2
-	}
-	batch := max(smallestBatch, int(x.TrainRows)*j.Run.Epochs/(j.Run.Workers*rounds))
-	if open.Batch && 2*batch <= j.Run.Batch {
-		j.Run.Batch = batch
-		all = append(all, Decision{"run.batch", batch, fmt.Sprintf("so that %.0f rows give enough updates", x.TrainRows)})
-	}
+	all = append(all, x.chooseRounds(j, open, p)...)
 	if j.Model.Init != "" { // large steps or a penalty would erase what the initial model has learned
 		if open.Rate && x.weightedRows() < warmRows {
 			root := math.Sqrt(x.weightedRows() / warmRows)
@@ -75,6 +63,27 @@ func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all 
 	if l2 := x.overfitPenalty(j); open.L2 && l2 > 0 && j.Run.Epochs > 1 && (p.Keys <= MaxPenalizedKeys || p.Wide() && j.Run.Consistency == "bsp") {
 		j.Model.L2 = l2
 		all = append(all, Decision{"model.l2", l2, fmt.Sprintf("%.0f parameters would overfit %.0f rows in several epochs (in standardized units)", x.keys, x.TrainRows)})
+	}
+	return all
+}
+
+// chooseRounds chooses the unset workers and batch size.
+func (x *Problem) chooseRounds(j *job.Job, open *job.AutoSettings, p *plan.Plan) (all []Decision) {
+	if open.Workers && j.Run.Consistency == "bsp" && x.tooManyClasses(j, p) != "" {
+		return x.classRounds(j, open, p)
+	}
+	if open.Workers && open.Batch && j.Run.Consistency == "bsp" {
+		all = append(all, x.limitWorkers(j, p)...)
+	}
+	rounds := wantedRounds
+	// With momentum on the servers, fewer rounds learn as well, and larger batches are faster.
+	if j.Run.Workers > 4 && x.TrainRows >= largeRows {
+		rounds /= 2
+	}
+	batch := max(smallestBatch, int(x.TrainRows)*j.Run.Epochs/(j.Run.Workers*rounds))
+	if open.Batch && 2*batch <= j.Run.Batch {
+		j.Run.Batch = batch
+		all = append(all, Decision{"run.batch", batch, fmt.Sprintf("so that %.0f rows give enough updates", x.TrainRows)})
 	}
 	return all
 }

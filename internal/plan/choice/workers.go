@@ -79,6 +79,10 @@ func blocksFor(method *kind.Method, p *plan.Plan) (workers int) {
 // maxAutoRanges, since each trainer sends several messages to each range in every pass.
 const rangeKeys, maxAutoRanges = 1 << 14, 32
 
+// messageKeys bounds the parameters of a range of quasi_newton, so that a message with three floats for each fits into
+// the pooled buffers of a connection.
+const messageKeys = 1 << 22
+
 // Ranges returns run.ranges for a job that has left it unset, given the cluster's number of servers and their total
 // cores. The job's other defaults must be filled in. The trained model does not depend on the result. Only methods that
 // send large parts of the model in every round gain from more ranges than the default.
@@ -96,5 +100,10 @@ func Ranges(hooks kind.Hooks, p *plan.Plan, servers, cores int) int {
 		servers = max(1, servers, cores)
 		servers = (max(1, j.Run.Ranges-1)+servers-1)/servers*servers + 1
 	}
-	return max(j.Run.Ranges, min(servers, maxAutoRanges, int(p.Keys/rangeKeys)))
+	least := 0
+	if j.FollowsPath() {
+		keys, _ := p.UsedKeys()
+		least = int(1 + keys/messageKeys)
+	}
+	return max(j.Run.Ranges, least, min(servers, maxAutoRanges, int(p.Keys/rangeKeys)))
 }

@@ -1,0 +1,88 @@
+package choice
+
+import (
+	"fmt"
+	"math"
+
+	"parley/internal/job"
+	"parley/internal/numeric/objective"
+	"parley/internal/plan"
+)
+
+// A multiclass model on sparse rows can have far more parameters than the data has values. A full-batch method stores,
+// sends and updates all of them in each of some 50 passes, whereas adagrad needs a few epochs.
+const (
+	// pathKeyBytes is about the memory that quasi_newton needs for a parameter, on a server and a trainer together.
+	pathKeyBytes = 170
+	// Beyond maxPathBytes such a model is trained by adagrad. On documents in many classes one worker of adagrad is as
+	// accurate as the optimum, so there the limit is maxDocumentPathBytes.
+	maxPathBytes, maxDocumentPathBytes = pathKeyBytes << 24, pathKeyBytes << 21
+	// classWorkerRows is the number of rows for each worker. A worker sees few rows of most classes, so the mean of the
+	// steps of more workers learns much less from an epoch.
+	classWorkerRows = 1 << 19
+	// A job has as many epochs as take classWork steps of single parameters, within these bounds.
+	classWork, minClassEpochs, maxClassEpochs = 4e9, 2, 5
+	// A batch has at most maxClassBatch rows, and maxBatchWork steps of single parameters, which take seconds. A run has
+	// at least minClassRounds, over which the learning rate decays.
+	maxClassBatch, maxBatchWork, minClassRounds = 1 << 16, 1 << 30, 8
+	// A batch may have a quarter of the model's parameters, clamped to these bounds. Each takes about 40 bytes.
+	minBatchKeys, maxBatchKeys = 7 << 23, 1 << 27
+)
+
+// tooManyClasses says why a multiclass model is too large for quasi_newton, or returns "".
+func (x *Problem) tooManyClasses(j *job.Job, p *plan.Plan) string {
+	_, keys := p.UsedKeys()
+	limit := int64(maxPathBytes)
+	onlyText := x.documents(j) && len(j.Data.Features) == 0
+	// Adagrad's rate is tuned for plain softmax, and a job with its own penalty or an earlier model expects the optimum.
+	plain := p.Job.Open.L2 && j.Model.Init == "" && j.Model.ClassWeight == "" && !x.Weighted && !j.Model.OneAgainstRest()
+	if onlyText && plain && x.width > manyClasses && p.Job.AutoWorkers && x.TrainRows <= classWorkerRows {
+		limit = maxDocumentPathBytes
+	}
+	if x.loss.Labels != objective.Classes || !x.sparse() || keys*pathKeyBytes <= limit {
+		return ""
+	}
+	return fmt.Sprintf("%d classes have %d parameters, for which quasi_newton would need %.1f GB and dozens of passes",
+		p.Width, keys, float64(keys*pathKeyBytes)/1e9)
+}
+
+// rowSteps returns how many parameters a row changes.
+func (x *Problem) rowSteps() float64 { return (x.Nonzeros + 1) * x.width }
+
+// classAdaGrad completes a job that has tooManyClasses and leaves its training to the defaults.
+func (x *Problem) classAdaGrad(j *job.Job, p *plan.Plan, why string) []Decision {
+	j.Optimizer, j.Run.Tolerance = job.Optimizer{Kind: "adagrad", Rate: j.Optimizer.Rate}, 0
+	j.Run.Epochs = int(max(minClassEpochs, min(maxClassEpochs, classWork/(x.TrainRows*x.rowSteps()))))
+	all := []Decision{{"optimizer.kind", "adagrad", why}, {"run.epochs", j.Run.Epochs, "further passes gain little"}}
+	open := &job.AutoSettings{Batch: true, Rate: true, Workers: p.Job.AutoWorkers, L2: p.Job.Open.L2}
+	return append(all, adagrad(j, open, x, p)...)
+}
+
+// classRounds chooses the workers and the batch size of a job that has tooManyClasses. A round moves all classes of
+// each of its columns, so batches are as large as memory allows: their rows then share most columns.
+func (x *Problem) classRounds(j *job.Job, open *job.AutoSettings, p *plan.Plan) (all []Decision) {
+	if n := int(math.Ceil(x.TrainRows / classWorkerRows)); n < j.Run.Workers {
+		j.Run.Workers = max(1, n)
+		if n < p.Job.Run.Workers { // Of explains a number above the usual one
+			all = []Decision{{"run.workers", j.Run.Workers, "more workers would learn less from the rows of each class"}}
+		}
+	}
+	if !open.Batch {
+		return all
+	}
+	keys, _ := p.UsedKeys()
+	rows := x.TrainRows / float64(j.Run.Workers)
+	batch := min(maxClassBatch, maxBatchWork/x.rowSteps(), rows*float64(j.Run.Epochs)/minClassRounds)
+	for batch > smallestBatch && x.batchKeys(batch) > float64(max(minBatchKeys, min(maxBatchKeys, keys/4))) {
+		batch /= math.Sqrt2
+	}
+	j.Run.Batch = max(smallestBatch, int(math.Ceil(rows/math.Ceil(rows/batch)))) // equal batches
+	return append(all, Decision{"run.batch", j.Run.Batch, "large batches move each parameter less often"})
+}
+
+// batchKeys estimates how many parameters a batch of so many rows has. By Heaps' law the number of distinct terms grows
+// like the square root of the rows. A vocabulary without rare terms is used up sooner, hence the margin.
+func (x *Problem) batchKeys(rows float64) float64 {
+	const margin = 1.5
+	return min(rows*x.rowSteps(), x.keys*min(1, margin*math.Sqrt(rows/float64(max(1, x.Rows)))))
+}
