@@ -31,13 +31,13 @@ func (c *Client) Weights(ctx context.Context, dst []float32) ([]float32, error) 
 
 // Values implements trainer.ServerClient, and waits as Weights does.
 func (c *Client) Values(ctx context.Context, offsets [][]uint32) ([]float32, error) {
-	values := make([][]float32, len(offsets))
+	pieces := make([][][]float32, len(offsets))
 	group, ctx := panics.WithContext(ctx)
 	for i, all := range offsets {
 		group.Go(func() error {
 			for some := range slices.Chunk(all, readColumns) {
 				r := rangeReader{client: c, id: param.RangeID(i), offsets: some, piece: func(p Piece) error {
-					values[i] = append(values[i], p.Weights...)
+					pieces[i] = append(pieces[i], p.Weights)
 					return nil
 				}}
 				if err := r.readAll(ctx); err != nil {
@@ -48,7 +48,7 @@ func (c *Client) Values(ctx context.Context, offsets [][]uint32) ([]float32, err
 		})
 	}
 	err := group.Wait()
-	return slices.Concat(values...), err
+	return slices.Concat(slices.Concat(pieces...)...), err
 }
 
 // readColumns bounds the columns of a request of Values.

@@ -120,21 +120,27 @@ func TestEncodings(t *testing.T) {
 	})
 }
 
-// TestTooLarge: a request that no message has room for fails, and its neighbours do
-// not.
-func TestTooLarge(t *testing.T) {
+// TestInvalidRequest: a request that cannot be sent fails, and its neighbours do not.
+func TestInvalidRequest(t *testing.T) {
 	everywhere(t, func(t *testing.T, network rpc.Network) {
 		j := newJob(t, network, 1, 1, 1)
 		c, ctx := j.client(t), bounded(t)
-		large := ask(ctx, c, exchange.Request{Term: 1, Push: true, Offsets: []uint32{1}, Change: make([]float32, wire.MaxMessage/4)})
-		if r := receive(t, ctx, large); param.KindOf(r.Err) != param.Invalid {
-			t.Errorf("got %v", r.Err)
-		}
 		unsorted := ask(ctx, c, exchange.Request{Term: 1, Offsets: []uint32{5, 2, 1}})
 		if r := receive(t, ctx, unsorted); param.KindOf(r.Err) != param.Invalid {
 			t.Errorf("got %v", r.Err)
 		}
 		if r := receive(t, ctx, ask(ctx, c, exchange.Request{Term: 1, Offsets: []uint32{1}})); r.Err != nil {
+			t.Errorf("got %v", r.Err)
+		}
+	})
+}
+
+// TestLargeRequest: a request of more than the window and the largest pooled buffer reaches its range in full.
+func TestLargeRequest(t *testing.T) {
+	everywhere(t, func(t *testing.T, network rpc.Network) {
+		c, ctx := newJob(t, network, 1, 1, 1).client(t), bounded(t)
+		push := exchange.Request{Term: 1, Push: true, Offsets: []uint32{1}, Change: make([]float32, 17_000_000)}
+		if r := receive(t, ctx, ask(ctx, c, push)); r.Err == nil || !strings.Contains(r.Err.Error(), "17000000 values for 1 col") {
 			t.Errorf("got %v", r.Err)
 		}
 	})

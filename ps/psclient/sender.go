@@ -7,7 +7,6 @@ import (
 
 	"parley/internal/net/exchange"
 	"parley/internal/net/wire"
-	"parley/internal/param"
 )
 
 const (
@@ -40,9 +39,8 @@ func (o *frameSender) send(ctx context.Context, ids []uint64) error {
 		}
 		r := o.encode(id, p.request)
 		r.Whole, r.Done = whole, done
-		if r.Bound() > wire.MaxMessage-1<<10 {
-			o.link.fail(id, param.Errorf(param.Invalid, "a request of %d parameters and %d values exceeds the maximum message size",
-				len(r.Offsets), len(r.Values)))
+		if err := wire.CheckSize(r.Bound()); err != nil {
+			o.link.fail(id, err)
 			continue
 		}
 		if r.Push && !o.link.reserve(id, p, r.Bound()) {

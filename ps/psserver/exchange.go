@@ -249,9 +249,9 @@ func (w responseTarget) respond(a ps.PullResponse) {
 	if a.Done != nil {
 		r.Home = wire.ReleaseFunc(a.Done)
 	}
-	if r.Bound() > largestReply {
+	if err := wire.CheckSize(r.Bound()); err != nil {
 		r.Free()
-		w.reject(param.Errorf(param.Invalid, "a pull of %d values exceeds the maximum message size", len(a.Values)))
+		w.reject(err)
 		return
 	}
 	w.hold.Release()
@@ -263,9 +263,6 @@ func (w responseTarget) reject(err error) {
 	w.hold.Release()
 	w.out.put(wire.Reply{ID: w.id, Refused: err})
 }
-
-// largestReply leaves room for the header of its frame.
-const largestReply = wire.MaxMessage - 1<<10
 
 // readPiece is the number of weights in one message of Read: 1 MB.
 const readPiece = 1 << 18

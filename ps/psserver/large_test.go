@@ -9,8 +9,7 @@ import (
 	"parley/ps"
 )
 
-// TestLargeAnswer: an answer that just fits comes through, behind small ones; one
-// that does not is refused, and the stream goes on.
+// TestLargeAnswer: answers just below and above the largest pooled buffer come through, between small ones.
 func TestLargeAnswer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("sends messages of 64 MB")
@@ -28,20 +27,17 @@ func TestLargeAnswer(t *testing.T) {
 			r.Job, r.Offsets = "big", columns[:n]
 			return r
 		}
-		const most = largestReply/4 - 100
+		const most = 1<<24 - 400
 		a.send(pull(1, 0, 0), ask(2, most), ask(3, 1<<24), pull(4, 0, 0))
 		replies := map[uint64]*wire.Reply{} // those of different ranges come in any order
 		for range 4 {
 			r := a.next()
 			replies[r.ID] = r
 		}
-		for id, want := range map[uint64]int{1: 1, 2: most, 4: 1} {
+		for id, want := range map[uint64]int{1: 1, 2: most, 3: 1 << 24, 4: 1} {
 			if r := replies[id]; r.Refused != nil || len(r.Values) != want {
 				t.Errorf("reply %d: %d values, %v", id, len(r.Values), r.Refused)
 			}
-		}
-		if r := replies[3]; param.KindOf(r.Refused) != param.Invalid {
-			t.Errorf("reply 3: %d values, %v", len(r.Values), r.Refused)
 		}
 	})
 }

@@ -13,8 +13,10 @@ package wire
 import "parley/internal/param"
 
 const (
-	// MaxMessage bounds the bytes of one frame, in either direction.
-	MaxMessage = 64 << 20
+	// MaxMessage bounds the bytes of one frame, in either direction. It is the most that gRPC's implementations can
+	// describe. A connection divides a frame into small pieces under flow control, so a large one holds up no pings,
+	// and takes the receiver's memory only as it arrives.
+	MaxMessage = 1<<31 - 1
 	// MaxList bounds the number of keys in one list. Even at one byte per value, more would not fit into a frame.
 	MaxList = MaxMessage
 	// CacheBytes bounds the key lists that are remembered for a stream.
@@ -23,6 +25,15 @@ const (
 	maxNames = 1024
 	maxName  = 512
 )
+
+// CheckSize returns an error unless a request or reply of so many bytes fits into a frame beside its header.
+func CheckSize(bytes int) error {
+	if bytes <= MaxMessage-1<<10 {
+		return nil
+	}
+	return param.Errorf(param.Invalid, "a round would move %d MB of one range, but the limit is %d MB: "+
+		"raise run.ranges, or lower run.batch or the sizes of a network's layers", bytes/1e6, MaxMessage/1_000_000)
+}
 
 // Request is a pull or a push.
 type Request struct {

@@ -318,9 +318,14 @@ func TestUnsorted(t *testing.T) {
 }
 
 func TestTooLarge(t *testing.T) {
-	f := &Frame{Requests: []Request{{Push: true, Values: make([]float32, MaxMessage/4)}}, Sender: NewSender()}
-	if _, err := f.Encode(); param.KindOf(err) != param.Invalid {
+	if err := CheckSize(MaxMessage); param.KindOf(err) != param.Invalid || CheckSize(1<<30) != nil {
 		t.Error(err)
+	}
+	if _, err := NewBody(MaxMessage + 1); param.KindOf(err) != param.Corrupt {
+		t.Error(err)
+	}
+	if b, err := NewBody(MaxMessage); err != nil || cap(*b.buf) > firstBytes {
+		t.Errorf("a declared length alone takes memory, or fails: %v", err)
 	}
 }
 
