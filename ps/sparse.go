@@ -76,11 +76,11 @@ func (l *columnList) append(offsets, counts []uint32, values []float32, width in
 }
 
 // add defers the addition, since adding many contributions at once is faster. It waits until they are as large as the
-// sum so far, which amortizes the cost of merging with that.
+// sum so far, which amortizes the cost of merging with that. Adding up a single one would only copy it.
 func (t *sparseParameters) add(p *Push) {
 	t.pending = append(t.pending, p)
 	t.keys += len(p.Offsets) * t.layout.width
-	if t.keys > max(t.limit, len(t.now.offsets)*t.layout.width) {
+	if len(t.pending) > 1 && t.keys > max(t.limit, len(t.now.offsets)*t.layout.width) {
 		t.sumPending()
 	}
 }
@@ -120,6 +120,11 @@ func (t *sparseParameters) releasePending() {
 
 func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 	t.last.reset()
+	if n := len(t.pending); n > 0 { // growing by append would copy a large record many times
+		for s, values := range t.last.values {
+			t.last.values[s] = slices.Grow(values, t.keys/n)
+		}
+	}
 	if t.deferred != nil {
 		if round.Number > 0 && round.Number%optim.ClockRounds == 0 {
 			t.restartClock()

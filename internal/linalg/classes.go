@@ -3,6 +3,8 @@ package linalg
 import (
 	"math"
 	"slices"
+
+	"parley/internal/linalg/buffer"
 )
 
 const badWidth = "linalg: rows of another width than the classes"
@@ -65,11 +67,13 @@ func ScatterRowsAdaGrad(weights, squares []float32, index []uint32, values, grad
 	if len(index) != len(values) || len(weights) != len(squares) {
 		panic(badLength)
 	}
+	ignored := buffer.View[uint32](gradients) // with All, the kernel reads its counts of contributions without effect
 	for j, i := range index {
 		x := values[j]
 		w, squares := rowOf(weights, i, len(gradients)), rowOf(squares, i, len(gradients))
-		for k, gradient := range gradients {
-			g := float32(gradient * x)
+		slots, step := [2][]float32{w, squares}, AdaGradStep{GradientScale{Scale: x, All: true}, rate, epsilon}
+		for k := wideAdaGrad(slots, slots, gradients, ignored, step); k < len(gradients); k++ {
+			g := float32(gradients[k] * x)
 			s := squares[k] + float32(g*g)
 			squares[k] = s
 			w[k] -= float32(rate*g) / (sqrt(s) + epsilon)

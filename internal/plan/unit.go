@@ -107,6 +107,8 @@ func (u Unit) FitShards(m *Manifest) []Shard {
 const (
 	sampleRows = 1 << 18
 	largeRows  = 1 << 20
+	// A large model with costlyWidth parameters or more for each column, such as its classes, has a smaller sample.
+	costlyWidth, costlyRows = 256, 1 << 15
 )
 
 // evaluatesByWorker reports whether each unit of a set's evaluation has shards of one worker, whose trainer has
@@ -166,6 +168,9 @@ func (p *Plan) evaluationShards(u Unit, m *Manifest) (shards []Shard) {
 func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 	shards, share := p.evaluationShards(u, m), 1
 	few := p.Job.Model.About().MeasuredRows
+	if p.Width >= costlyWidth && p.Keys > MaxSmallKeys && !p.Job.Method().FullBatch() {
+		few = cmp.Or(few, costlyRows)
+	}
 	if u.Set == SetTrain && (few > 0 || p.TrainRows >= largeRows && !p.Job.Method().FullBatch()) {
 		for p.TrainRows/int64(2*share) >= cmp.Or(few, sampleRows) && share < UnitShards {
 			share *= 2

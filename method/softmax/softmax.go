@@ -93,6 +93,9 @@ func New(s Settings, rule Stepper) (*Model, error) {
 // class returns the number of the class with a label. Jobs whose data has other
 // labels are rejected before training.
 func (m *Model) class(label float32) int {
+	if k := int(label); 0 <= k && k < len(m.labels) && m.labels[k] == label { // as for all classes with names
+		return k
+	}
 	k, ok := slices.BinarySearch(m.labels, label)
 	if !ok {
 		panic("softmax: the label is not one of the classes")
@@ -112,6 +115,9 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 	}
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
+	if cap(s.before) < len(state) { // the next batch is often slightly larger
+		s.before = make([]float32, 0, len(state)+len(state)/16)
+	}
 	s.before = append(s.before[:0], state...)
 	weights := s.before
 	var step func(state []float32, n int, index []uint32, values, gradients []float32)
