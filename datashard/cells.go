@@ -12,12 +12,22 @@ import (
 // Cells calls each with the wanted columns (positions in Schema.Columns) of all rows, as text and in order. first is
 // the position of the batch's first row. A batch is valid during the call.
 func (l *Loader) Cells(ctx context.Context, want []int, each func(b *table.Batch, first int64) error) error {
+	return l.CellsWithNumbers(ctx, want, func(int) bool { return false }, each)
+}
+
+// CellsWithNumbers is Cells, except that numbers of typed files stay numbers in the columns that keeps selects.
+func (l *Loader) CellsWithNumbers(ctx context.Context, want []int, keeps func(column int) bool,
+	each func(b *table.Batch, first int64) error) error {
 	r := l.schema.newRowParser(l.manifest)
 	for shards := range slices.Chunk(l.manifest.Shards, l.shardsPerBlock) {
 		err := l.locator.cells(ctx, r, shards, want, func(r *rowParser, run rowRun) error {
-			text := table.Batch{Rows: r.table.Rows, Bad: r.table.Bad}
-			for _, c := range r.table.Columns {
-				text.Columns = append(text.Columns, asText(c, text.Rows))
+			text := table.Batch{Rows: r.table.Rows, Bad: r.table.Bad, Columns: slices.Clone(r.table.Columns)}
+			for i, c := range text.Columns {
+				if c.Kind == table.Number && keeps(want[i]) {
+					text.Columns[i].Expand()
+				} else {
+					text.Columns[i] = asText(c, text.Rows)
+				}
 			}
 			return each(&text, run.first)
 		})

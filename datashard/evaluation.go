@@ -58,15 +58,16 @@ const SamplePieces = 256
 // SamplePieces equal parts, so that sorted data is represented. each is called concurrently with the part's number, its
 // batch (with Inputs, and Raw if raw is set), and the indices of the valid rows.
 func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func(piece int, b *Batch, good []int)) error {
-	return l.readSample(ctx, rows, func(r *BatchReader) { r.raw = raw }, each)
+	return l.readSample(ctx, rows, 1, func(r *BatchReader) { r.raw = raw }, each)
 }
 
-// readSample is ReadSample with readers that setUp has adjusted.
-func (l *Loader) readSample(ctx context.Context, rows int64, setUp func(*BatchReader), each func(piece int, b *Batch, good []int)) error {
+// readSample is ReadSample with readers that setUp has adjusted, and pieces of at least pieceRows rows.
+func (l *Loader) readSample(ctx context.Context, rows, pieceRows int64, setUp func(*BatchReader),
+	each func(piece int, b *Batch, good []int)) error {
 	m := l.manifest
 	pieces := min(SamplePieces, (m.Rows+1023)/1024)
 	if rows < m.Rows {
-		pieces = min(SamplePieces, rows)
+		pieces = min(SamplePieces, rows/pieceRows)
 	}
 	var readers sync.Pool
 	calls := runtime.GOMAXPROCS(0)
@@ -122,8 +123,8 @@ func (l *Loader) RowWidth(ctx context.Context) (int64, error) {
 }
 
 // The sample for the drift baseline has about baselineValues values, but from baselineLeastRows to baselineMostRows
-// rows.
-const baselineValues, baselineLeastRows, baselineMostRows = 1 << 20, 1 << 12, 1 << 16
+// rows. Each of its pieces reads a whole block, and so takes at least baselinePieceRows from it.
+const baselineValues, baselineLeastRows, baselineMostRows, baselinePieceRows = 1 << 20, 1 << 10, 1 << 16, 16
 
 // Baseline returns the histograms of the training data, as the JSON of a drift.Baseline. It is nil for hashed sparse
 // rows, whose features have no names.
@@ -154,7 +155,7 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 			}
 		}
 	}
-	err = l.readSample(ctx, rows, skipCounted, func(_ int, b *Batch, good []int) {
+	err = l.readSample(ctx, rows, baselinePieceRows, skipCounted, func(_ int, b *Batch, good []int) {
 		if m.Counted {
 			good = singleRows(b, good, share)
 		}

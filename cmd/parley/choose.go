@@ -129,8 +129,8 @@ func (c *chooser) Accepts(ctx context.Context, v job.Variant) bool {
 		return false // these keys would have no effect
 	}
 	v.Settings = nil // they are valid only for a trial, which has a holdout
-	_, err := c.load(ctx, v)
-	return err == nil
+	j, err := c.load(ctx, v)
+	return err == nil && (v.Family != job.AdditiveFamily || j.draft.Family() == v.Family) // hashing rules out curves
 }
 
 // Train implements selection.Trainer. Trials are compared by their unweighted loss, so they have no class weights.
@@ -201,6 +201,8 @@ func validate(ctx context.Context, j *job.Job, report *artifact.Report) (fit sel
 	}
 	defer rows.Close()
 	fit.Job, fit.Trees = model.Job, *cmp.Or(report.Trees, new(0))
+	train := report.Metrics.Train
+	fit.TrainingLoss = cmp.Or(train["logloss"], train["rmse"]*train["rmse"])
 	fit.Rows, err = fold.Outcomes(ctx, rows)
 	return fit, err
 }
@@ -226,7 +228,12 @@ func (c *chooser) print(candidates []job.Candidate, space selection.Space) error
 	if space.ByTime {
 		c.progress.line("The values are those of the latest rows. One period can mislead, so coming closer to its level is not enough to win.")
 	}
-	if space.Doublings > 0 {
+	switch {
+	case space.IsTooWideForTrees():
+		c.progress.line("Trees take very long on so many columns. --model gbdt trains them all the same.")
+	case space.IDGain > 0 || space.IsWide() && space.Doublings > 0:
+		c.progress.line("This sample is small for so many weights, so models are credited with what they gain from all rows.")
+	case space.Doublings > 0:
 		c.progress.line("Trees get a head start, because they gain more from the rows beyond this sample.")
 	}
 	return err

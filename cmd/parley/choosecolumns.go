@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"strconv"
@@ -20,7 +21,11 @@ func (c *chooser) chooseColumns(ctx context.Context, named *draftedJob) (_ *draf
 			return nil, err
 		}
 	}
-	return loadDraft(ctx, named.draft.WithColumns(codes, titles), c.overrides)
+	draft := named.draft.WithColumns(codes, titles)
+	if codes == nil && bytes.Equal(draft.Text, named.draft.Text) { // thousands of features take long to load
+		return named, nil
+	}
+	return loadDraft(ctx, draft, c.overrides)
 }
 
 // tryColumns runs the trials with which the same command would begin without its model. So a column gets the same type

@@ -276,6 +276,9 @@ func (f draftFlags) profile(ctx context.Context, given *job.Job, watch *draftPro
 	if !f.allRows {
 		profiler.Limit = survey.DraftLimit
 	}
+	if given.Model.Kind != "" { // only the choice of the model needs so many cells
+		profiler.Limit.WideCells = profiler.Limit.Cells / 4
+	}
 	s, err := profiler.Profile(ctx, sourceOf(&given.Data.Train), options)
 	if test := given.Data.Test; err == nil && test != nil && checkRereadable(test.Path) == nil {
 		source := sourceOf(test)

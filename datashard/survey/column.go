@@ -6,6 +6,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"parley/internal/diagnostics/related"
 	"parley/internal/feature"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
@@ -56,9 +57,11 @@ type Column struct {
 	unit       string                   // of measures such as 74 bhp
 	// unlistedAs is the data.read, if any, that gives the column its type where data.features does not list it.
 	unlistedAs cell.Reading
-	isLevels   bool          // the file marks it as categorical
-	dateless   bool          // its times have no date
-	classes    *labelClasses // nil unless some values would be one class in a label
+	isLevels   bool             // the file marks it as categorical
+	dateless   bool             // its times have no date
+	classes    *labelClasses    // nil unless some values would be one class in a label
+	idLabels   related.Relation // how the labels of equal values are related; zero unless testIDs has tested that
+	isLargeID  bool             // a job uses it only if data.features lists it
 }
 
 // NumericStats describe the distribution of a numeric column. Datetimes count as seconds since
@@ -131,6 +134,8 @@ type columnAccumulator struct {
 	reading        cell.Reading
 	spelledMissing int64 // cells in overflow such as NA
 	infinite       int64 // cells in overflow such as inf
+	summarizes     bool  // further numbers only count towards the range and the type: see wide.go
+	isLabel        bool
 }
 
 func newColumnAccumulator(name string, room *memoryBudget) *columnAccumulator {
@@ -155,10 +160,13 @@ func (c *columnAccumulator) addCells(cells *table.Column, skip []bool) {
 }
 
 func (c *columnAccumulator) add(cell []byte) {
-	hash := hashOf(cell)
-	if c.counter.count(hash) {
-		return
+	if hash := hashOf(cell); !c.counter.count(hash) {
+		c.addNew(hash, cell)
 	}
+}
+
+// addNew adds a cell whose value the counter does not have.
+func (c *columnAccumulator) addNew(hash uint64, cell []byte) {
 	a := parseCell(cell)
 	if a.is&isNumber != 0 {
 		if math.IsInf(c.last, -1) {
@@ -220,6 +228,7 @@ func (c *columnAccumulator) finish() Column {
 	c.dropMissingTokens()
 	out := Column{Name: c.name, Missing: c.missing, Top: c.counter.top(), dateless: c.reading == cell.TimeOfDay}
 	out.Distinct, out.About = c.counter.distinct()
+	out.About = out.About || c.summarizes
 	all := c.overflow // only its counts are used
 	for i := range c.counter.entries {
 		all.count(&c.counter.entries[i].info, c.counter.entries[i].rows)
@@ -251,7 +260,7 @@ func (c *columnAccumulator) finish() Column {
 	fits := all
 	fits.rows -= out.mismatches + out.infinities()
 	out.Type = c.kind(&fits, out.Distinct, names)
-	if c.scale > 1 && out.Distinct > maxClasses {
+	if c.scale > 1 && out.Distinct > maxClasses && (!c.isLabel || c.reading != cell.AsCategory) {
 		// Values that are unique in an excerpt may recur in the data, so the type follows the estimate.
 		out.Distinct, out.About = c.counter.estimateDistinct(out.Distinct, out.Values, c.scale), true
 		names.Distinct = int64(math.Round(float64(out.Distinct) / c.scale))
@@ -264,7 +273,7 @@ func (c *columnAccumulator) finish() Column {
 		out.decision.NoteRange(int64(out.Numbers.Min), int64(out.Numbers.Max))
 	}
 	if d := c.ignored(&out, names); d != nil {
-		out.decision = d
+		out.decision, out.isLargeID = d, out.Type == Category && c.reading == cell.AsCategory
 	}
 	return out
 }

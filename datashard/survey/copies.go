@@ -34,7 +34,7 @@ func (s *hashSampler) add(b *table.Batch, first int64, skip []bool) {
 				s.columns[i] = append(s.columns[i], 0)
 			}
 			if s.columns[i][at] = 0; !b.Columns[i].IsMissing(row) {
-				s.columns[i][at] = uint32(hashOf(b.Columns[i].Cell(row)) >> 32)
+				s.columns[i][at] = uint32(cellHash(&b.Columns[i], row) >> 32)
 			}
 		}
 	}

@@ -57,8 +57,9 @@ func (d *jobDraft) propose(space *selection.Space, all *trialSample, crosses boo
 	t := &trialSample{survey: d.survey, rows: pick(all.rows, shuffled(len(all.rows))[:min(len(all.rows), screenedRows)])}
 	s := d.newScreening(t.column(d.survey.Label.Column))
 	var singles []*grouping
+	onlyCodes := !crosses && d.titles() == nil // whether a column holds codes does not depend on the others
 	for _, c := range d.inputs {
-		if !d.isFeature(c) {
+		if !d.isFeature(c) || onlyCodes && !c.mayBeCodes() {
 			continue
 		}
 		g := s.single(c, t.column(c.Name), d.given.Data.Read[c.Name] == "category")

@@ -108,6 +108,7 @@ type jobDraft struct {
 	direct bool     // the job is trained at once, without the user's review
 	curves bool     // the model of a table is additive
 	trees  bool     // the model is gbdt
+	hashed bool     // the draft sets data.hash
 	goal   learningTask
 	text   []byte
 
@@ -211,6 +212,10 @@ func (d *jobDraft) inputKeys() {
 		d.missing()
 		d.label()
 		d.factors()
+		if d.hashed = d.hashes(); d.hashed {
+			d.curves = false // additive models need dictionaries
+			d.line("  hash: {bits: %d}   # some column has too many distinct values for a dictionary", hashBits)
+		}
 		d.features()
 	} else {
 		if d.goal.option != "" {

@@ -136,20 +136,29 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return d.time(c)
 	case c.Type == Integer, c.Type == Number:
 		return d.number(c)
-	case !feature.FitsDictionary(c.Distinct) && d.given.Data.Hash == nil:
-		return "", "it has too many distinct values for a dictionary, and needs data.hash"
+	case c.isUselessID():
+		return "", "it is an id whose rows do not have similar labels, so it would only make the model larger"
+	case c.needsHashing() && !d.mayHash():
+		return "", "it has too many distinct values for a dictionary, and needs a linear model or fm with data.hash"
 	}
 	note = fmt.Sprintf("%s distinct values", distinct(c))
 	if c.NotNumbers > 0 {
 		note += "; " + c.describeNonNumeric() + ", so it is treated as categorical"
+	}
+	if d.hashed {
+		return fmt.Sprintf("{category: %s}", scalar(c.Name)), note
 	}
 	return fmt.Sprintf("{category: %s, min_count: %d}", scalar(c.Name), d.minCount(c)), note
 }
 
 // minCount returns how many rows a category needs for a weight of its own. Merging the categories that occur only once
 // keeps a model small at little cost. But if most categories are that rare, many new rows would have one of them, so
-// all are kept. So are those of trees on a small table.
+// all are kept. So are those of trees on a small table. With several classes, only as many are kept as make 2^hashBits
+// weights.
 func (d *jobDraft) minCount(c *Column) int64 {
+	if k := d.outputs(); !d.trees && k > 1 && c.Distinct*k > 1<<hashBits {
+		return 1 + c.Values*k>>hashBits
+	}
 	if d.trees && d.survey.Rows <= feature.MostRowsWithSingles {
 		return 1
 	}
@@ -159,9 +168,10 @@ func (d *jobDraft) minCount(c *Column) int64 {
 	return feature.AutoMinCount
 }
 
-// isUnreadable reports whether type inference ignores a column although it has several values.
+// isUnreadable reports whether type inference ignores a column although it has several values. That excludes
+// an id that is merely large, since a draft lists it.
 func (c *Column) isUnreadable() bool {
-	return c.decision != nil && c.decision.As == cell.AsIgnored && c.Type != Empty && c.Distinct > 1
+	return !c.isLargeID && c.decision != nil && c.decision.As == cell.AsIgnored && c.Type != Empty && c.Distinct > 1
 }
 
 // isID reports whether a column only identifies rows. That excludes one with many missing values, since whether it is

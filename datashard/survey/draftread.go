@@ -43,7 +43,7 @@ func (d *jobDraft) unreadNotations() (notes []string) {
 	const most = 10
 	for i := range d.survey.Columns {
 		c := &d.survey.Columns[i]
-		open := slices.Contains(d.inputs, c)
+		open := c.reading == cell.AsCategory && slices.Contains(d.inputs, c)
 		if slices.Contains(d.texts, c) { // as words, 1h and 30m are still no numbers
 			open = d.givenFields() == nil && !c.isList()
 		}

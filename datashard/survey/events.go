@@ -75,7 +75,8 @@ func (e *eventLog) takeNamed(name string) (column *Column) {
 func (e *eventLog) guessID(role **Column, names []string) {
 	for _, name := range names {
 		e.guess(role, func(c *Column) bool {
-			return plainName(c.Name) == name || idSuffix.ReplaceAllString(plainName(c.Name), "") == name
+			plain := plainName(c.Name)
+			return plain == name || strings.HasPrefix(plain, name) && idSuffix.ReplaceAllString(plain, "") == name
 		})
 	}
 }

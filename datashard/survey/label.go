@@ -24,7 +24,7 @@ var (
 	serialWords = strings.Fields("no nr code invoice")
 )
 
-// maxClasses is the most categories that a label may have.
+// maxClasses is the most categories that a label may have, unless the user names it.
 const maxClasses = 1000
 
 // guessLabel chooses the column that is most likely to be the label.
@@ -111,9 +111,9 @@ func (s *Survey) SetLabel(name string) error {
 	var names []string
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if c.Name == name && !c.canBeLabel() {
+		if c.Name == name && !c.canBeLabelWith(param.MaxLabels) {
 			return param.Errorf(param.Invalid, "%s: column %s (%s, %s) cannot be the label: choose one with at least two distinct numbers, or with 2 to %d classes",
-				job.Shown(s.Path), quoted(name), c.Type, plural(c.Distinct, "distinct value"), maxClasses)
+				job.Shown(s.Path), quoted(name), c.Type, plural(c.Distinct, "distinct value"), param.MaxLabels)
 		}
 		if c.Name == name {
 			s.Label = &Label{Column: name, Why: givenLabel, Values: c.asLabel()}
@@ -153,7 +153,10 @@ func plainName(name string) string {
 	return name
 }
 
-func (c *Column) canBeLabel() bool {
+func (c *Column) canBeLabel() bool { return c.canBeLabelWith(maxClasses) }
+
+// canBeLabelWith reports whether a column can be a label that is numeric, or has up to mostClasses classes.
+func (c *Column) canBeLabelWith(mostClasses int64) bool {
 	if c.Distinct < 2 || checkColumnName(c.Name) != "" {
 		return false
 	}
@@ -161,7 +164,7 @@ func (c *Column) canBeLabel() bool {
 	case Integer, Number:
 		return !c.huge()
 	case Boolean, Category:
-		return !c.About && c.Distinct <= maxClasses && c.Top[0].canBeClass() && c.Top[1].canBeClass()
+		return !c.About && c.Distinct <= mostClasses && c.Top[0].canBeClass() && c.Top[1].canBeClass()
 	}
 	return false
 }

@@ -65,16 +65,25 @@ func (s *reservoirSampler) add(b *table.Batch, first int64, skip []bool) {
 	}
 }
 
+// binaryCell is set in the end offset of a cell that holds the bits of a number. Most sampled cells are never read, so
+// they are only formatted on demand.
+const binaryCell = 1 << 31
+
 // pack returns the cells of a row, preceded by the offsets of their boundaries. A missing cell is empty.
 func (s *reservoirSampler) pack(b *table.Batch, row int) string {
 	text := append(s.buffer[:0], make([]byte, 4*(len(b.Columns)+1))...)
 	binary.LittleEndian.PutUint32(text, uint32(len(text)))
 	for i := range b.Columns {
-		if c := &b.Columns[i]; !c.IsMissing(row) {
+		flag := uint32(0)
+		switch c := &b.Columns[i]; {
+		case c.IsMissing(row):
+		case c.Kind == table.Number:
+			text, flag = binary.LittleEndian.AppendUint64(text, math.Float64bits(c.Numbers[row])), binaryCell
+		default:
 			cell := c.Cell(row)
 			text = append(text, cell[:min(len(cell), s.cellBytes)]...)
 		}
-		binary.LittleEndian.PutUint32(text[4*(i+1):], uint32(len(text)))
+		binary.LittleEndian.PutUint32(text[4*(i+1):], uint32(len(text))|flag)
 	}
 	s.buffer = text
 	return string(text)
@@ -83,7 +92,13 @@ func (s *reservoirSampler) pack(b *table.Batch, row int) string {
 // cell returns a cell of a sampled row.
 func (s *reservoirSampler) cell(row, column int) string {
 	bounds := []byte(s.packed[row][4*column:][:8])
-	return s.packed[row][binary.LittleEndian.Uint32(bounds):binary.LittleEndian.Uint32(bounds[4:])]
+	start, end := binary.LittleEndian.Uint32(bounds), binary.LittleEndian.Uint32(bounds[4:])
+	text := s.packed[row][start&^binaryCell : end&^binaryCell]
+	if end&binaryCell == 0 {
+		return text
+	}
+	var digits [32]byte
+	return string(table.AppendNumber(digits[:0], math.Float64frombits(binary.LittleEndian.Uint64([]byte(text)))))
 }
 
 // column returns the cells of a column in all sampled rows.

@@ -58,6 +58,8 @@ type Survey struct {
 	hashed  *hashSampler
 	trials  *reservoirSampler // a larger sample of whole cells; it has no rows without Profiler.Trials
 
+	positions map[string]int // of the Columns, by name
+
 	continued []string // set by Continue
 	test      *Survey  // set by CompareTest, if the dates of the test data matter
 }
@@ -106,6 +108,9 @@ type Profiler struct {
 	Given *job.Job
 	// Progress is told how much of a step is done. It may be nil, and is called from several goroutines.
 	Progress func(step string, share float64)
+
+	// observe, unless it is nil, gets each column of each batch, and the position of the batch's first row.
+	observe func(name string, cells *table.Column, first int64, skip []bool)
 }
 
 // Profile is the function Profile with these settings.
@@ -127,6 +132,17 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 	if p.Progress == nil {
 		p.Progress = func(string, float64) {}
 	}
+	if s, err = p.read(ctx, source, options); err != nil {
+		return nil, err
+	}
+	if (p.Given != nil || p.Limit.Rows > 0) && p.Label != "" && s.hasGivenLabel() {
+		err = p.testIDs(ctx, s, options)
+	}
+	return s, err
+}
+
+// read surveys an excerpt of the data, or else all of it.
+func (p Profiler) read(ctx context.Context, source datashard.Source, options datashard.Options) (s *Survey, err error) {
 	if p.Limit.Rows > 0 {
 		if s, err = p.profileExcerpt(ctx, source, options); s != nil || err != nil {
 			return s, err
@@ -134,6 +150,7 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 	}
 	p.Progress("reading all rows", 0)
 	d, err := open(source, func(s datashard.Source) (*datashard.Scanner, error) {
+		s.LocalHash = p.Given != nil // a draft does not show the hash
 		return datashard.Open(ctx, s, options)
 	})
 	if err != nil {
@@ -235,17 +252,25 @@ func open(source datashard.Source,
 func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale coltype.Locale, p Profiler) error {
 	names, kinds := d.Schema().Columns(), d.Schema().KindsWithLevels()
 	want, columns, room := make([]int, len(names)), make([]*columnAccumulator, len(names)), newBudget()
+	s.positions = map[string]int{}
 	for i, name := range names {
+		s.positions[name] = i
 		want[i], columns[i] = i, newColumnAccumulator(name, room)
 		columns[i].schemaType, columns[i].profile.Commas = cell.Reading(kinds[name]), d.Schema().Commas()
 		columns[i].profile.Locale = locale
 		columns[i].scale, columns[i].counter.runGap = s.scale, uint32(s.Rows/datashard.ExcerptRuns)
+		if p.Label != "" && name == p.Label { // the other columns must not take the room for its classes
+			columns[i].isLabel, columns[i].counter.room = true, newBudget()
+		}
 	}
 	bad := badRows{reasons: map[string]int64{}}
 	var skip []bool
 	sampled := newSampler(len(names))
 	s.trials, s.hashed = s.newTrialSampler(len(names)), newHashSampler(len(names))
-	err := d.Cells(ctx, want, func(b *table.Batch, first int64) error {
+	var wide wideTable
+	isWide := p.Given != nil && p.Label != "" && len(names) > wideColumns && s.Rows*int64(len(names)) > wideCells
+	isWideInput := func(i int) bool { return isWide && !columns[i].isLabel }
+	err := d.CellsWithNumbers(ctx, want, isWideInput, func(b *table.Batch, first int64) error {
 		skip = slices.Grow(skip[:0], b.Rows)[:b.Rows]
 		clear(skip)
 		for _, r := range b.Bad {
@@ -253,7 +278,14 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 			bad.add(plan.BadRow{Row: first + int64(r.Row), Code: r.Code, Reason: r.Reason})
 		}
 		for i, c := range columns {
-			c.addCells(&b.Columns[i], skip)
+			if cells := &b.Columns[i]; isWideInput(i) && cells.Zone == "" {
+				c.addWideCells(cells, skip, &wide)
+			} else {
+				c.addCells(cells, skip)
+			}
+			if p.observe != nil {
+				p.observe(c.name, &b.Columns[i], first, skip)
+			}
 		}
 		sampled.add(b, first, skip)
 		s.hashed.add(b, first, skip)
@@ -278,6 +310,9 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 		s.Columns = append(s.Columns, c.finish())
 		s.Columns[i].sample = newSample(sampled.column(i), c.reading)
 		s.Columns[i].position, s.Columns[i].reading = i, c.reading
+		if n := s.Columns[i].Numbers; c.summarizes && n != nil && c.reading.IsNumber() { // its first rows may be atypical
+			n.Quartiles[2] = s.Columns[i].sample.quantile(0.75)
+		}
 		if d := s.Columns[len(s.Columns)-1].decision; d != nil {
 			s.Decisions = append(s.Decisions, *d)
 		}

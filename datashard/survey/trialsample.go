@@ -103,7 +103,7 @@ func (t *trialSample) followSplit(data *job.Data) {
 
 // column returns the column with a name, or nil.
 func (s *Survey) column(name string) *Column {
-	if i := slices.IndexFunc(s.Columns, func(c Column) bool { return c.Name == name }); i >= 0 {
+	if i, ok := s.positions[name]; ok {
 		return &s.Columns[i]
 	}
 	return nil

@@ -14,6 +14,9 @@ const maxDistinct = 100_000
 // maxBytes bounds the memory of all columns' value counts together.
 const maxBytes = 128 << 20
 
+// leastEntries is the number of values that a column may count even if the others have taken all of maxBytes.
+const leastEntries = 64
+
 // shownBytes is how much is kept of the text of a value.
 const shownBytes = 64
 
@@ -88,7 +91,8 @@ func (t *valueCounter) find(hash uint64) (slot uint64, found bool) {
 // insert adds a new value, and returns false if there is no room.
 func (t *valueCounter) insert(hash uint64, cell []byte, a cellInfo) bool {
 	size := min(len(cell), shownBytes)
-	if t.sketch == nil && (len(t.entries) == maxDistinct || t.room.left < int64(entryBytes+size)) {
+	lacksRoom := len(t.entries) >= leastEntries && t.room.left < int64(entryBytes+size)
+	if t.sketch == nil && (len(t.entries) == maxDistinct || lacksRoom) {
 		t.sketch = new(stats.HyperLogLog)
 		for _, e := range t.entries {
 			t.sketch.Add(e.hash)

@@ -50,11 +50,9 @@ func (x *Draft) ColumnVariants(j *job.Job) (space selection.Space, sample []byte
 
 func (x *Draft) variants(j *job.Job, all bool) (space selection.Space, sample []byte) {
 	d, given, byTime := x.draft, x.draft.given, j.Data.Split.ByTime()
-	space = selection.Space{Losses: d.losses(byTime), Columns: len(d.inputs) + len(d.texts), Outputs: 1, ByTime: byTime,
+	space = selection.Space{Losses: d.losses(byTime), Columns: len(d.inputs) + len(d.texts), ByTime: byTime,
+		Outputs: int(d.outputs()), IDGain: d.idGain(),
 		Tuned: given.Model.Trees != 0 || given.Optimizer.Rate != 0 || given.Run.Stop != nil || given.Model.ClassWeight != ""}
-	if d.goal.kind == "softmax" {
-		space.Outputs = int(d.survey.Label.Values.Distinct)
-	}
 	defer func() { d.survey.trials = nil }() // training needs the memory
 	t := d.survey.trialSample(j, space.Outputs)
 	if space.Rows = len(t.rows); space.Rows < max(leastTrialRows, leastClassRows*space.Outputs) {
@@ -121,11 +119,18 @@ func (d *jobDraft) choosesWords() bool {
 
 // canListFeatures reports whether the draft knows the feature of every column in data.read. The profile says nothing
 // about a column in another notation, so training then has to infer the features. In a warm start, that gives it those
-// of the earlier model.
+// of the earlier model. It also infers them if they are too many for a job file.
 func (d *jobDraft) canListFeatures() bool {
+	const lineBytes, fileBytes = 180, 1 << 20
+	size := 0
+	for _, c := range d.inputs {
+		if !d.isWhole(c) {
+			size += len(c.Name) + lineBytes
+		}
+	}
 	readings := slices.Collect(maps.Values(d.given.Data.Read))
 	isNotation := func(r string) bool { return r != "ignore" && r != "category" }
-	return d.survey.continued == nil && !slices.ContainsFunc(readings, isNotation)
+	return d.survey.continued == nil && !slices.ContainsFunc(readings, isNotation) && size < fileBytes
 }
 
 // losses returns selection.Space.Losses. A skewed label that is never negative starts with the Poisson loss, which like

@@ -184,8 +184,11 @@ func TooManyIDs(column string, n coltype.CategoryStats, rows int64) *coltype.Dec
 	return &coltype.Decision{Column: column, As: cell.AsIgnored, Rows: rows, Why: whyTooMany(column)}
 }
 
-// FitsDictionary reports whether a categorical feature that a job lists may have so many distinct values.
-func FitsDictionary(distinct int64) bool { return distinct <= maxCategories }
+// FitsDictionary reports whether a categorical feature that a job lists may have about so many distinct values, of the
+// given mean length. It leaves room for the error of an estimate.
+func FitsDictionary(distinct int64, bytes float64) bool {
+	return distinct <= maxCategories*3/4 && float64(distinct)*bytes <= maxAutoBytes
+}
 
 func whyTooMany(column string) string {
 	return fmt.Sprintf("it has too many distinct values for one-hot encoding: use it with data.hash or {category: %s} in data.features, or leave it out with {ignore: %s}", column, column)

@@ -18,11 +18,14 @@ import (
 // of such a category still help to predict its next row. In larger tables they would mostly fill the dictionaries.
 const MostRowsWithSingles = 1 << 17
 
+// MaxTreeCategories is the most categories that a feature of trees keeps under the current rules.
+const MaxTreeCategories = 1 << 17
+
 // maxTreeCategories returns the most categories that a feature keeps. Every trainer has the statistics of all of them.
 // Without statistics, each needs a bin of a histogram.
 func (p *Plan) maxTreeCategories() int {
 	if p.config.Rules.Has(compat.CategoryStatistics) {
-		return 1 << 17
+		return MaxTreeCategories
 	}
 	return 4094
 }

@@ -8,6 +8,8 @@ type Relation struct {
 	// random rows do, and -1/(k-1) if the values of each k rows have the same sum. It is 0 if the rows are too few to
 	// tell.
 	Agreement float64
+	// StandardError is that of the agreement of unrelated rows, or 0 if the rows are too few.
+	StandardError float64
 	// Similar says that the agreement is not negligible, and is higher than chance allows.
 	Similar bool
 	// Compete says that the values of small groups exclude each other, as if each race has one winner.
@@ -50,7 +52,8 @@ func (g *Groups) Relate(values []float64, classes bool, rate float64) (r Relatio
 	if len(distinct.sizes) <= fewLabels {
 		equalSums = r.Agreement*others < -0.5
 	}
-	beyondChance := standardErrors * math.Sqrt(2*count/n/(n-count))
+	r.StandardError = math.Sqrt(2 * count / n / (n - count))
+	beyondChance := standardErrors * r.StandardError
 	r.Compete = equalSums && others <= 2*smallGroup && r.Agreement < -beyondChance
 	r.Similar = r.Agreement > max(negligible, beyondChance)
 	return r

@@ -66,12 +66,17 @@ func (s *search) extend(e *entry, folds int) (failure string) {
 	return ""
 }
 
-// workOf estimates the work of a fit as the number of cells that it visits for all outputs. A tree visits each once, and
-// an additive model takes about as long as additiveTrees trees. The fixed costs are like those of some further rows and
-// columns.
+// iterationWork estimates the work of one tree for each output, as the number of cells that they visit. The fixed costs
+// are like those of some further rows and columns.
+func (s Space) iterationWork() int {
+	const fixedRows, fixedColumns = 2000, 10
+	return (s.Rows + fixedRows) * (s.Columns + fixedColumns) * s.Outputs
+}
+
+// workOf estimates the work of a fit. An additive model takes about as long as additiveTrees trees.
 func (s *search) workOf(fit Fit) int {
-	const additiveTrees, fixedRows, fixedColumns = 100, 2000, 10
-	return (s.Rows + fixedRows) * (s.Columns + fixedColumns) * s.Outputs * max(fit.Trees, additiveTrees)
+	const additiveTrees = 100
+	return s.iterationWork() * max(fit.Trees, additiveTrees)
 }
 
 const (
@@ -150,12 +155,13 @@ func levelError(e *entry) float64 {
 	return squares / total
 }
 
-// contest is compare with a credit for what trees gain between a trial and the job.
+// contest is compare with a credit for what trees gain between a trial and the job, less what the other model gains.
 func (s *search) contest(a, b *entry) difference {
 	d := s.compare(a, b)
-	length := float64(min(max(a.fits[0].Trees, b.fits[0].Trees), mostTrialTrees)) / mostTrialTrees
+	length := float64(min(max(a.fits[0].Trees, b.fits[0].Trees), s.trialTrees())) / float64(s.trialTrees())
 	credit := float64(creditPerDoubling * float64(min(s.Doublings, creditedDoublings)))
 	credit += float64(creditOfLongest * length * length)
+	credit -= s.linearCredit(a) + s.linearCredit(b)
 	d.gain += float64(credit * towardTrees(a, b))
 	return d
 }

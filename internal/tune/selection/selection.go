@@ -38,6 +38,9 @@ type Space struct {
 	// MayBeOrdered says that some of the Codes may be times or counts. Greater values would be unknown categories,
 	// which validation on random rows hardly shows.
 	MayBeOrdered bool
+	// IDGain is the share of the loss that ids explain on all rows, if they have too many values for trees. They hardly
+	// recur in the sample, so no trial shows it.
+	IDGain float64
 }
 
 // Fit is the result of training a variant without one fold.
@@ -46,6 +49,8 @@ type Fit struct {
 	Job   *job.Job         // with the defaults that were chosen from the data
 	Trees int
 	Error string // why the variant cannot be trained
+	// TrainingLoss is the log loss or the mean squared error of the other folds, or 0 if it is not known.
+	TrainingLoss float64
 }
 
 // Trainer trains variants on a sample of the training rows.
@@ -99,7 +104,7 @@ func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error
 	case best == additive:
 		best = s.refineAdditive(best, trees)
 	case s.work < budget: // exact splits are better where the label has sharp steps and little noise
-		best = s.challenge(best, func(v *job.Variant) { v.Settings = trialSettings })
+		best = s.challenge(best, func(v *job.Variant) { v.Settings = s.trialSettings() })
 	}
 	if best == nil {
 		return nil, s.err
@@ -135,7 +140,7 @@ func (s *search) challengeByConstant(best *entry) (constant *entry, wins bool) {
 // bestColumns chooses the types of the columns. Additive models are the cheaper ones to do that with.
 func (s *search) bestColumns() *entry {
 	first := job.Variant{Family: job.AdditiveFamily, Loss: s.Losses[0], Words: s.Documents}
-	if !s.accepts(first) {
+	if linear := (job.Variant{Family: job.LinearFamily}); s.IsWide() && s.accepts(linear) || !s.accepts(first) {
 		first.Family = job.LinearFamily
 	}
 	best := s.try(first)

@@ -17,12 +17,13 @@ import (
 
 // simulated is a Trainer whose labels are a signal plus noise, and whose models miss the signal by a random error.
 type simulated struct {
-	rows   int
-	signal float64
-	errors map[string]float64 // the size of the error by the variant's name; 1 for others, and negative for a failure
-	levels map[job.Family]float64
-	refuse job.Family
-	err    error
+	rows         int
+	signal       float64
+	errors       map[string]float64 // the size of the error by the variant's name; 1 for others, and negative for a failure
+	levels       map[job.Family]float64
+	trainingLoss float64
+	refuse       job.Family
+	err          error
 }
 
 func (s *simulated) Accepts(_ context.Context, v job.Variant) bool { return v.Family != s.refuse }
@@ -34,7 +35,7 @@ func (s *simulated) Train(_ context.Context, v job.Variant, fold int) (Fit, erro
 	} else if size < 0 {
 		return Fit{Error: "it diverges"}, s.err
 	}
-	fit := Fit{Job: new(job.Job), Trees: 80}
+	fit := Fit{Job: new(job.Job), Trees: 80, TrainingLoss: s.trainingLoss}
 	data, own := rand.New(rand.NewPCG(1, uint64(fold))), rand.New(rand.NewPCG(uint64(len(Name(v))), uint64(fold)))
 	for range s.rows / Folds {
 		mean := s.signal * data.NormFloat64()
@@ -65,6 +66,12 @@ func TestChoose(t *testing.T) {
 		"few of many rows":      {Space{Rows: 100, Doublings: 1}, simulated{signal: 1e-9, errors: sizes{"gam": 0.2}, refuse: job.TreeFamily}, "gam"},
 		"noise on many rows":    {Space{}, simulated{signal: 1e-9, errors: sizes{"gam": 0.01}}, "gam"},
 		"better on later rows":  {Space{ByTime: true}, simulated{errors: sizes{trees: 0}}, trees},
+		"a large id":            {Space{Doublings: 6, IDGain: 0.05}, simulated{errors: sizes{"gam": 0, "gbdt": 0.05}}, "gam"},
+		"wide, with enough rows": {Space{Columns: 2000, Doublings: 4},
+			simulated{errors: sizes{"linear": 0.4, "gbdt": 0}, trainingLoss: 1.1}, "gbdt"},
+		"wide, with too few rows": {Space{Columns: 2000, Doublings: 4},
+			simulated{errors: sizes{"linear": 0.4, "gbdt": 0}, trainingLoss: 0.5}, "linear"},
+		"too wide for trees": {Space{Columns: 2000, Doublings: 9}, simulated{errors: sizes{"gbdt": 0}}, "linear"},
 		"a lucky level": {Space{ByTime: true},
 			simulated{errors: sizes{"gam": 0, trees: 0}, levels: map[job.Family]float64{job.AdditiveFamily: 2}}, "gam"},
 		"changes build on each other": {Space{Losses: []string{"mse", "poisson"}, Titles: []string{"t"}},

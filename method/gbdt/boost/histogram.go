@@ -17,6 +17,10 @@ import (
 // columns (one word) at a time, so that the bins of those columns stay in the L1 cache.
 const chunkRows = 1024
 
+// Wide rows are added in strips of stripWords words, each for all rows of a node, so that the bins and the chunk of a
+// strip stay in the L2 cache. The last strip also has the bundles and the two-byte columns.
+const stripWords = 16
+
 // scratch is the working memory of one goroutine.
 type scratch struct {
 	rows    [maxBlockRows]uint16
@@ -39,6 +43,7 @@ type scratch struct {
 	gathered  int
 	floating  [chunkRows]derivatives
 	fixed     [chunkRows]sums
+	firstWord int // of the current strip
 	words     []wordChunk
 	wide      [][chunkRows]uint16
 }
@@ -63,20 +68,37 @@ func (s *scratch) floats(n int) (a, b, c []float64) {
 // build returns the histogram of r.nodes[0] over the in-bag rows of the given blocks. The result is valid until the
 // scratch is used again.
 func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
-	s.histogram, s.words, s.wide = buffer.Resize(s.histogram, l.size()), buffer.Resize(s.words, l.words()), buffer.Resize(s.wide, len(l.columns)-l.narrow)
+	s.histogram = buffer.Resize(s.histogram, l.size())
 	clear(s.histogram)
 	if r.long {
 		s.long = buffer.Resize(s.long, l.size())
 		clear(s.long)
 	}
+	s.words, s.wide = buffer.Resize(s.words, stripWords), s.wide[:0]
+	for s.firstWord = 0; s.firstWord+stripWords < l.singleWords(); s.firstWord += stripWords {
+		s.addStrip(l, r, blocks)
+	}
+	s.words, s.wide = buffer.Resize(s.words, l.words()-s.firstWord), buffer.Resize(s.wide, len(l.columns)-l.narrow)
+	s.addStrip(l, r, blocks)
+	if r.long {
+		r.empty(s.long, s.histogram)
+		return buffer.View[int64](s.long)
+	}
+	return buffer.View[int64](s.histogram)
+}
+
+// addStrip adds the columns of the current strip to the histogram, for all rows of the node.
+func (s *scratch) addStrip(l *layout, r *request, blocks []*block) {
 	s.gathered, s.bundled.books = 0, nil
 	q, counted := r.quantizer(), 0 // counted is the number of rows added to s.histogram since it was last emptied
 	for _, k := range blocks {
 		t := &k.trees[r.tree]
-		s.bundled.books = t.books // all blocks have the same
+		if s.firstWord+len(s.words) == l.words() {
+			s.bundled.books = t.books // all blocks have the same
+		}
 		for rows := t.rows(r.nodes[0].node, inBag); len(rows) > 0; {
 			n := min(len(rows), chunkRows-s.gathered)
-			s.gather(t, rows[:n])
+			s.gather(t, rows[:n], l.words())
 			rows = rows[n:]
 			if s.gathered < chunkRows {
 				continue
@@ -92,20 +114,21 @@ func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
 	}
 	s.flush(l, &q)
 	s.bundled.spread(s.histogram, l)
-	if r.long {
-		r.empty(s.long, s.histogram)
-		return buffer.View[int64](s.long)
-	}
-	return buffer.View[int64](s.histogram)
 }
 
-func (s *scratch) gather(t *blockTree, rows []uint16) {
-	if int(rows[len(rows)-1]-rows[0]) > 2*len(rows) { // the processor prefetches dense rows by itself
-		prefetch(t.words, rows, len(s.words))
+// gather appends rows to the chunk. Each has stride words.
+func (s *scratch) gather(t *blockTree, rows []uint16, stride int) {
+	words := t.words[s.firstWord:]
+	if len(s.words) < stride {
+		for w := 0; w < len(s.words); w += cacheLine / wordColumns {
+			prefetch(words[w:], rows, stride)
+		}
+	} else if int(rows[len(rows)-1]-rows[0]) > 2*len(rows) { // the processor prefetches dense rows by itself
+		prefetch(words, rows, stride)
 	}
 	gather(buffer.View[uint64](s.floating[s.gathered:]), buffer.View[uint64](t.derivatives), rows, 1)
-	gatherWords(s.words, s.gathered, t.words, rows)
-	for c, codes := range t.wide {
+	gatherWords(s.words, s.gathered, words, rows, stride)
+	for c, codes := range t.wide[:len(s.wide)] {
 		dst := s.wide[c][s.gathered:][:len(rows)]
 		for i, row := range rows {
 			dst[i] = codes[row]
@@ -118,11 +141,12 @@ func (s *scratch) gather(t *blockTree, rows []uint16) {
 func (s *scratch) flush(l *layout, q *quantizer) {
 	values := s.fixed[:s.gathered]
 	quantize(values, s.floating[:s.gathered], q)
-	for w := range l.singleWords() {
-		offsets := l.singles[w*wordColumns : min((w+1)*wordColumns, len(l.singles))]
+	singles, singleWords := l.singles[s.firstWord*wordColumns:], min(len(s.words), l.singleWords()-s.firstWord)
+	for w := range singleWords {
+		offsets := singles[w*wordColumns : min((w+1)*wordColumns, len(singles))]
 		accumulate(s.histogram, offsets, s.words[w][:s.gathered], values)
 	}
-	s.bundled.add(s.histogram, l, s.words[l.singleWords():], values)
+	s.bundled.add(s.histogram, l, s.words[singleWords:], values)
 	for c := range s.wide {
 		histogram := s.histogram[l.offsets[l.narrow+c]:]
 		for i, code := range s.wide[c][:len(values)] {

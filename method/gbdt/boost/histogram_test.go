@@ -9,11 +9,11 @@ import (
 	"parley/method/gbdt"
 )
 
-// TestHistogramOfLongRows compares rows of more than four words with a loop over rows and columns.
+// TestHistogramOfLongRows compares rows of more than two strips with a loop over rows and columns.
 func TestHistogramOfLongRows(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	feature := binning{Feature: gbdt.Feature{Numeric: true}, StatisticBins: 40}
-	l := (&setup{Features: slices.Repeat([]binning{feature}, 43), Rows: longRows, Leaves: 2}).layout()
+	l := (&setup{Features: slices.Repeat([]binning{feature}, 2*stripWords*wordColumns+43), Rows: longRows, Leaves: 2}).layout()
 	for _, units := range []scale{newScale(longRows, 1e4, 1e4), newLongScale(longRows, 1e4, 1e4)} {
 		r, want := &request{scale: units, nodes: make([]leaf, 1)}, make([]sums, l.size())
 		q, stride := r.quantizer(), wordColumns*l.words()

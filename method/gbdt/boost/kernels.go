@@ -20,16 +20,16 @@ func gather(dst, src []uint64, rows []uint16, stride int) {
 // wordChunk has one word for each row of a chunk. The padding keeps several chunks from mapping to the same cache sets.
 type wordChunk [chunkRows + 8]uint64
 
-// gatherWords sets dst[w][at+i] to src[rows[i]·len(dst) + w]. Prefetching the rows of the next chunk, while this one
+// gatherWords sets dst[w][at+i] to src[rows[i]·stride + w]. Prefetching the rows of the next chunk, while this one
 // is added to the histogram, was no faster.
-func gatherWords(dst []wordChunk, at int, src []uint64, rows []uint16) {
+func gatherWords(dst []wordChunk, at int, src []uint64, rows []uint16, stride int) {
 	for first := 0; first < len(dst); first += 4 {
 		done := 0
 		if first+4 <= len(dst) {
-			done = wideGatherFour(dst[first:], at, src[first:], rows, len(dst))
+			done = wideGatherFour(dst[first:], at, src[first:], rows, stride)
 		}
 		for w := first; w < min(first+4, len(dst)) && done < len(rows); w++ {
-			gather(dst[w][at+done:], src[w:], rows[done:], len(dst))
+			gather(dst[w][at+done:], src[w:], rows[done:], stride)
 		}
 	}
 }
