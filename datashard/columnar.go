@@ -57,16 +57,15 @@ func (d *decoder) openTable(ctx context.Context, c columnSource, id plan.SplitID
 	if d.source.ShowTypes {
 		c.ShowTypes()
 	}
-	u := d.describeColumns(c.Schema())
-	names, want, err := d.chooseColumns(c.Schema().Fields, path, &u)
+	chosen, err := d.columnsOf(c.Schema(), path)
 	if err != nil {
 		return nil, err
 	}
-	s := &openSplit{header: &fileHeader{Names: names, Cells: len(want), Unpacked: u}}
+	s, want := &openSplit{header: chosen.header}, chosen.want
 	t := &tableWriter{header: s.header, rows: d.rowsPerBlock(c, size, len(want))}
 	if d.source.LocalHash || d.source.Spec.Rules.Has(compat.BinaryNumbers) {
 		t.lines.numbers = longAsBits
-		if d.source.LocalHash || slices.ContainsFunc(want, func(i int) bool { return c.Schema().Fields[i].Vector }) {
+		if d.source.LocalHash || slices.ContainsFunc(want, func(i int) bool { return chosen.schema.Fields[i].Vector }) {
 			t.lines.numbers = allAsBits
 		}
 	}
@@ -78,6 +77,30 @@ func (d *decoder) openTable(ctx context.Context, c columnSource, id plan.SplitID
 	}
 	s.table, s.filtered = t.split(s), t.Filter
 	return s, nil
+}
+
+// chosenColumns is what is decoded of the files with one schema. It is immutable.
+type chosenColumns struct {
+	schema columnar.Schema
+	header *fileHeader
+	want   []int
+}
+
+// columnsOf chooses the columns of a file, unless the last one had the same schema. For a small file, that would take
+// longer than decoding it, and its own header would be larger than its rows.
+func (d *decoder) columnsOf(schema columnar.Schema, path string) (*chosenColumns, error) {
+	c := d.lastColumns.Load()
+	if c != nil && slices.Equal(c.schema.Fields, schema.Fields) && slices.Equal(c.schema.Cells, schema.Cells) {
+		return c, nil
+	}
+	u := d.describeColumns(schema)
+	names, want, err := d.chooseColumns(schema.Fields, path, &u)
+	if err != nil {
+		return nil, err
+	}
+	c = &chosenColumns{schema, &fileHeader{Names: names, Cells: len(want), Unpacked: u}, want}
+	d.lastColumns.Store(c)
+	return c, nil
 }
 
 // openSparse converts the sparse rows of a file to libsvm text.
@@ -132,6 +155,9 @@ func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 		}
 		if f.Period {
 			u.Periods = append(u.Periods, f.Name)
+		}
+		if f.Unsupported && f.List == columnar.NumberLists {
+			f.Type += "; a vector needs {numeric: " + f.Name + "} in data.features"
 		}
 		if f.Unsupported {
 			u.Unread = append(u.Unread, fmt.Sprintf("%s (%s)", table.Quote(f.Name), f.Type))

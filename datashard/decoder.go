@@ -21,6 +21,9 @@ type decoder struct {
 	listing *Listing
 	spooler *spooler
 
+	storedBytes func() int64 // caches Listing.StoredBytes
+	lastColumns atomic.Pointer[chosenColumns]
+
 	cachedSplits atomic.Int64
 	cacheFailed  atomic.Bool // further splits are decoded without the cache
 
@@ -35,7 +38,7 @@ type decoder struct {
 
 func newDecoder(ctx context.Context, l *Listing) (d *decoder, err error) {
 	d = &decoder{source: l.source, listing: l, spooler: newSpooler(l.options, l.sizes.bomb),
-		measured: map[string]table.ListLengths{}}
+		storedBytes: sync.OnceValue(l.StoredBytes), measured: map[string]table.ListLengths{}}
 	if l.source.Labels != "" {
 		d.number, err = d.numberLabel(ctx)
 	}

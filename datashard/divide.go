@@ -36,11 +36,8 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	}
 	err := parallel.Try(ctx, len(large), func(_ context.Context, i int) error {
 		f := &l.files[large[i]]
-		n := int((f.stored + size - 1) / size)
-		if divisible, fewRowGroups := l.divisible(f, n); divisible {
-			exceedsShare := f.stored*int64(l.options.Decoders) > total
-			parts[large[i]], byRows[large[i]] = n, exceedsShare && fewRowGroups
-		}
+		exceedsShare := f.stored*int64(l.options.Decoders) > total
+		parts[large[i]], byRows[large[i]] = l.partsOf(f, int((f.stored+size-1)/size), exceedsShare)
 		return nil
 	})
 	m := &plan.Manifest{Table: l.lake.planTable()}
@@ -70,12 +67,12 @@ func (l *Listing) WorthSharing() bool {
 	return l.StoredBytes() >= smallBytes || slices.ContainsFunc(l.files, func(f fileLocation) bool { return f.stored == 0 && !f.empty })
 }
 
-// divisible reports whether parts of a file can be read independently. A file that cannot be opened is not: the scan
-// reports its error. byRows is the result of dividesRowGroups for so many parts.
-func (l *Listing) divisible(p *fileLocation, parts int) (divisible, byRows bool) {
+// partsOf returns into how many of the wanted parts a file can be divided. One that cannot be opened has a single part:
+// the scan reports its error. The row groups of Parquet are only divided, byRows, if the file exceeds a decoder's share.
+func (l *Listing) partsOf(p *fileLocation, wanted int, exceedsShare bool) (parts int, byRows bool) {
 	f, codec, err := openPacked(*p, &l.options)
 	if err != nil {
-		return false, false
+		return 1, false
 	}
 	defer f.close() // read only
 	if codec == nil {
@@ -83,20 +80,26 @@ func (l *Listing) divisible(p *fileLocation, parts int) (divisible, byRows bool)
 	}
 	switch {
 	case codec != nil || err != nil:
-		return false, false
+		return 1, false
 	case l.stored.name == "parquet":
 		c, err := columnar.OpenPart(f.random(), f.size, f.path)
-		if err != nil {
-			return false, false
-		}
 		defer c.Close() // read only
-		return !c.Schema().Sparse, l.dividesRowGroups(p, c, parts)
+		if err != nil || c.Schema().Sparse {
+			return 1, false
+		}
+		if exceedsShare && l.dividesRowGroups(p, c, wanted) {
+			return wanted, true
+		}
+		return max(1, min(wanted, c.RowGroups())), false
 	case l.stored.rows == nil || l.stored.unpack != nil || l.where != nil: // filtered text is rewritten
-		return false, false
+		return 1, false
 	}
 	head, err := l.head(f, new([]byte))
 	isQuoted := l.stored.quotes && bytes.IndexByte(head, '"') >= 0
-	return err == nil && l.recoder(head, new(fileHeader)) == nil && !isQuoted, false
+	if err != nil || l.recoder(head, new(fileHeader)) != nil || isQuoted {
+		return 1, false
+	}
+	return wanted, false
 }
 
 // dividesRowGroups reports whether a Parquet file has too few row groups for its parts, and can be divided by rows.

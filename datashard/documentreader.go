@@ -43,7 +43,8 @@ func (d *decoder) openDocuments(ctx context.Context, id plan.SplitID) (*openSpli
 	r := &documentReader{ctx: ctx, options: &d.listing.options, left: group.documents, notes: fileNotes{}}
 	s, err := d.openFiltered(ctx, r, id, group.stored)
 	if err == nil {
-		s.header.Notes = r.notes
+		s.header = new(*s.header) // it was shared with the other groups
+		s.header.Notes, s.table.scan.header = r.notes, s.header
 	}
 	if err == nil && r.rowless.Sign() != 0 {
 		s.header.Rowless = &r.rowless

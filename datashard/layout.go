@@ -103,18 +103,8 @@ func (s *Schema) mergeColumns(layouts []*fileLayout) error {
 				return param.Errorf(param.Invalid, "%s: %w", l.path, err)
 			}
 		}
-		s.addNames(l.Names)
 	}
-	for _, l := range layouts {
-		if slices.Equal(l.Names, s.names) {
-			continue
-		}
-		l.order = make([]int, len(s.names))
-		own := table.NewIndex(l.Names)
-		for k, name := range s.names {
-			l.order[k] = own.Of(name) // absent if it is not there
-		}
-	}
+	s.uniteColumns(layouts)
 	return nil
 }
 

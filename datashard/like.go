@@ -57,6 +57,9 @@ func (s *Schema) uniteColumns(layouts []*fileLayout) {
 	}
 	s.addNames(s.listing.expectedNames())
 	for _, l := range layouts {
+		if slices.Equal(l.Names, s.names) {
+			continue
+		}
 		own := table.NewIndex(l.Names)
 		order := make([]int, len(s.names))
 		for k, name := range s.names {

@@ -131,8 +131,9 @@ func (l *Listing) checkFiles(m *plan.Manifest) error {
 	if !m.ValidSplits() {
 		return param.Errorf(param.Invalid, "%s: the manifest has a split outside the files", l.source.Path)
 	}
-	for i, f := range l.files {
-		if want := m.Files[i]; want.Stored != f.stored || filepath.Base(want.Path) != filepath.Base(f.path) {
+	for i := range l.files {
+		if f, want := &l.files[i], &m.Files[i]; want.Stored != f.stored ||
+			want.Path != f.path && filepath.Base(want.Path) != filepath.Base(f.path) {
 			return otherFile(f.path, f.stored, want.Path, want.Stored)
 		}
 	}

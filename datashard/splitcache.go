@@ -48,7 +48,7 @@ func (d *decoder) convertOnce(c conversion) (*textFile, error) {
 	}
 	key, _ := keyOf([]any{generation, p.path, p.stamp, c.id.Part, c.id.Parts, c.id.ByRows, c.settings,
 		l.rules(), d.source.Where, l.keyNames, p.values}) // these types always marshal
-	need := cachedPerStored * l.StoredBytes()
+	need := cachedPerStored * d.storedBytes()
 	if d.source.InOrder { // no parsed rows are cached
 		need /= 2
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"sync"
 	"sync/atomic"
 
 	"parley/internal/param"
@@ -162,9 +163,14 @@ func (p *spooler) spool(path string, size int64, write func(w *bufio.Writer) err
 	return s.finish(), nil
 }
 
+// spoolWriters are reused, since their buffers may be far larger than each of thousands of files.
+var spoolWriters = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 128<<10) }}
+
 // fill appends the output of write.
 func (s *spool) fill(write func(w *bufio.Writer) error) error {
-	w := bufio.NewWriterSize(s, 128<<10)
+	w := spoolWriters.Get().(*bufio.Writer)
+	defer spoolWriters.Put(w)
+	w.Reset(s)
 	err := write(w)
 	if err == nil {
 		err = w.Flush()

@@ -33,7 +33,7 @@ func (d *decoder) rowsPerBlock(c columnSource, size int64, columns int) int {
 		return blockRows
 	}
 	rowBytes := float64(size) / float64(c.Rows())
-	allRows := float64(d.listing.StoredBytes()) / rowBytes
+	allRows := float64(d.storedBytes()) / rowBytes
 	if allRows < plan.CodedRows {
 		return blockRows
 	}
@@ -132,7 +132,7 @@ func batchesInFlight(c columnSource, cells int) int {
 // add appends a batch as a block. Its rows are hashed as csv, so that a table has the data hash of the
 // csv file that it was made of, unless numbers are taken by their bits.
 func (w *tableWriter) add(b *table.Batch, to io.Writer) error {
-	if w.rows > blockRows { // writers stop using a dictionary when it gets large, although values still recur
+	if b.Rows > blockRows { // writers stop using a dictionary when it gets large, although values still recur
 		b = w.encoder.Encode(b)
 	}
 	w.lines.begin(b)

@@ -263,21 +263,6 @@ func (p *dataPage) index(memory *[]int32, defined byte) []int32 {
 	return index
 }
 
-// given returns a cellVector index for a page of a nested column, with one entry per row: -1 if the row's definition
-// level is below define, so that it is null, and 0 otherwise.
-func (p *dataPage) given(define byte) (index []int32) {
-	for i := range p.cells {
-		switch {
-		case p.repeat != nil && p.repeat[i] > 0: // one more element of the row before
-		case p.define != nil && p.define[i] < define:
-			index = append(index, -1)
-		default:
-			index = append(index, 0)
-		}
-	}
-	return index
-}
-
 // present sets index to each cell's position among the non-null values of its page, or to -1 if the cell is null, which
 // is when its definition level is not defined.
 func present(index []int32, levels []byte, defined byte) {

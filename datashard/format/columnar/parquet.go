@@ -25,8 +25,8 @@ type parquetSource struct {
 	endGroup  int                 // the first row group that is not read
 	row, rows int64               // within the group
 	open      []*pageCursor       // parallel to columns; nil until first read in this row group
-	lists     map[int]*listCursor // the same for the fields of File.ReadLists
-	listPages []*pageReader       // of all lists that are open
+	lists     map[int]*listCursor // the same for unsupported fields
+	readers   []*pageReader       // all that are open
 	wide      []int               // the lengths of Spark's vectors with more than maxVectorElements elements
 }
 
@@ -151,34 +151,45 @@ func (s *parquetSource) load() error {
 	return nil
 }
 
-func (s *parquetSource) cursors(want []int) ([]*columnCursor, error) {
+func (s *parquetSource) cursors(want []int) (_ []*columnCursor, err error) {
 	cursors := make([]*columnCursor, len(want))
-	for i, column := range want {
-		if s.f.isList(column) {
-			c, err := s.listCursor(column)
-			if err != nil {
-				return nil, err
-			}
-			cursors[i] = c
-			continue
-		}
-		c, err := s.cursor(column)
-		if err != nil {
-			return nil, err
-		}
-		cursors[i] = &c.columnCursor
+	for i := 0; i < len(want) && err == nil; i++ {
+		cursors[i], err = s.cursor(want[i])
 	}
-	return cursors, nil
+	return cursors, err
 }
 
-// listCursor is cursor for a field of File.ReadLists.
+// cursor returns the cursor of a column at the current row.
+func (s *parquetSource) cursor(column int) (*columnCursor, error) {
+	if s.f.schema.Fields[column].Unsupported {
+		return s.listCursor(column)
+	}
+	if s.open[column] == nil {
+		if err := s.openColumn(column); err != nil {
+			return nil, err
+		}
+	}
+	return &s.open[column].columnCursor, s.open[column].seek(s.row, s.rows)
+}
+
+func (s *parquetSource) openColumn(column int) error {
+	p, err := s.pages(s.f.schema.Fields[column].Name, s.columns[column].schemaNode)
+	if err == nil {
+		s.open[column] = &pageCursor{pages: p, values: s.columns[column].values}
+	}
+	return err
+}
+
+// listCursor is cursor for a field of File.ReadLists or File.ShowTypes.
 func (s *parquetSource) listCursor(column int) (*columnCursor, error) {
 	if s.lists[column] == nil {
-		field, node, open := s.f.schema.Fields[column], s.columns[column].schemaNode, s.openList
-		if field.List == SparkVectors {
+		field, open := s.f.schema.Fields[column], s.openList
+		if !s.f.isList(column) {
+			open = s.openTypes
+		} else if field.List == SparkVectors {
 			open = s.openVectors
 		}
-		next, err := open(field.Name, node, field.List)
+		next, err := open(field, s.columns[column].schemaNode)
 		if err != nil {
 			return nil, err
 		}
@@ -187,31 +198,8 @@ func (s *parquetSource) listCursor(column int) (*columnCursor, error) {
 	return s.lists[column].seek(s.f, s.row, s.rows)
 }
 
-// cursor returns the cursor of a column at the current row.
-func (s *parquetSource) cursor(column int) (*pageCursor, error) {
-	if s.open[column] == nil {
-		field, of := s.f.schema.Fields[column], s.columns[column]
-		leaf, cells := of.schemaNode, of.values
-		for !leaf.isLeaf() && len(leaf.children) > 0 {
-			leaf = leaf.children[0]
-		}
-		if field.Unsupported {
-			cells = func(parquetValues) valueAccessors { return typeAlone(field.Type) }
-		}
-		p, err := s.pages(field.Name, leaf)
-		if err != nil {
-			return nil, err
-		}
-		s.open[column] = &pageCursor{pages: p, values: cells, typed: field.Unsupported, define: of.schemaNode.define}
-		if of.schemaNode.repeated() { // a repeated field without elements is an empty list, not null
-			s.open[column].define--
-		}
-	}
-	c := s.open[column]
-	return c, c.seek(s.row, s.rows)
-}
-
-// pages returns a reader of a leaf's pages in the current row group. column names the top-level column, for errors.
+// pages returns a reader of a leaf's pages in the current row group, with which it is closed. column names the top-level
+// column, for errors.
 func (s *parquetSource) pages(column string, leaf *schemaNode) (*pageReader, error) {
 	name := table.Quote(column)
 	chunks := s.meta.RowGroups[s.group].Columns
@@ -225,24 +213,23 @@ func (s *parquetSource) pages(column string, leaf *schemaNode) (*pageReader, err
 	if codecs[chunk.Meta.Codec] == nil {
 		return nil, param.Errorf(param.Invalid, "%s: column %s: cannot read %s compression: write the file with zstd, snappy or gzip", s.f.name, name, chunk.Meta.Codec)
 	}
-	return newPageReader(s.f.in, &chunk.Meta, leaf)
+	p, err := newPageReader(s.f.in, &chunk.Meta, leaf)
+	if err == nil {
+		s.readers = append(s.readers, p)
+	}
+	return p, err
 }
 
 func (s *parquetSource) advance(rows int) { s.row += int64(rows) }
 
 // close releases the columns of the current group.
 func (s *parquetSource) close() error {
-	for _, c := range s.open {
-		if c != nil {
-			c.pages.close()
-		}
-	}
 	clear(s.open)
-	for _, p := range s.listPages {
+	for _, p := range s.readers {
 		p.close()
 	}
 	clear(s.lists)
-	s.listPages = nil
+	s.readers = nil
 	return nil
 }
 
@@ -255,10 +242,6 @@ type pageCursor struct {
 	// dictionary is the dictionary from which vector.values was built, so that further pages can reuse it. It is nil if
 	// the last page had none.
 	dictionary *parquetValues
-	// typed says that the column's type is unsupported, so that non-null cells only show the type's name (see
-	// File.ShowTypes). A cell is non-null if its definition level is at least define.
-	typed  bool
-	define byte
 }
 
 // seek moves forward to a row of the row group. rows is the group's row count.
@@ -266,25 +249,17 @@ func (c *pageCursor) seek(row, rows int64) error {
 	for row >= c.start+int64(c.vector.rows) {
 		c.start += int64(c.vector.rows)
 		page, err := c.pages.next()
-		switch {
-		// The column's values are not needed, so a page that cannot be decoded is no error.
-		case err != nil && c.typed && c.pages.in.err == nil:
-			c.vector = cellVector{rows: int(min(rows-c.start, maxRows)), values: c.values(parquetValues{})}
-		case err != nil:
+		if err != nil {
 			return unexpected(err)
-		case c.typed:
-			c.vector = cellVector{index: page.given(c.define), values: c.values(page.values)}
-			c.vector.rows = len(c.vector.index)
-		default:
-			if page.places == nil || c.dictionary != c.pages.dictionary {
-				c.vector.values = c.values(page.values)
-			}
-			if c.dictionary = nil; page.places != nil {
-				c.dictionary = c.pages.dictionary
-			}
-			c.vector.rows, c.vector.index = page.cells, page.index(&c.pages.index, 1)
-			c.vector.dictionary = page.places != nil
 		}
+		if page.places == nil || c.dictionary != c.pages.dictionary {
+			c.vector.values = c.values(page.values)
+		}
+		if c.dictionary = nil; page.places != nil {
+			c.dictionary = c.pages.dictionary
+		}
+		c.vector.rows, c.vector.index = page.cells, page.index(&c.pages.index, 1)
+		c.vector.dictionary = page.places != nil
 		if c.start+int64(c.vector.rows) > rows {
 			return corruptf("a column has more than the %d values of its row group", rows)
 		}

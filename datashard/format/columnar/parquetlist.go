@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 
+	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/format"
 
 	"parley/internal/rows/table"
@@ -48,23 +49,34 @@ func parquetListKind(c *schemaNode) ListKind {
 // listReader reads a list column of a row group, one list per row. A list may continue on the next page.
 type listReader struct {
 	pages    *pageReader
-	kind     ListKind
+	kind     ListKind // 0 if the elements are not needed
 	values   func(parquetValues) valueAccessors
-	some     byte         // the lowest definition level of a non-empty list
+	some     int          // the lowest definition level of a non-empty list
 	elements columnCursor // over the current page, with a cell for each of its levels
 }
 
-// openList returns a reader of a list node, which is closed with the row group. An optional value that is no list is
-// read as a list of at most one element. column names the top-level column, for errors.
-func (s *parquetSource) openList(column string, list *schemaNode, kind ListKind) (listFunc, error) {
+// openList returns a reader of a list node. An optional value that is no list is read as a list of at most one element.
+func (s *parquetSource) openList(field Field, list *schemaNode) (listFunc, error) {
 	repeated, element := listLevels(list)
-	p, err := s.pages(column, element)
-	if err != nil {
-		return nil, err
-	}
-	s.listPages = append(s.listPages, p)
+	p, err := s.pages(field.Name, element)
 	_, values := leafType(element.SchemaElement)
-	return (&listReader{pages: p, kind: kind, values: values, some: repeated.define}).next, nil
+	return (&listReader{pages: p, kind: field.List, values: values, some: int(repeated.define)}).next, err
+}
+
+// openTypes is openList for File.ShowTypes. The levels of any leaf tell in which rows a column is null. Since its values
+// are not needed, a page that cannot be decoded is no error.
+func (s *parquetSource) openTypes(field Field, c *schemaNode) (listFunc, error) {
+	leaf := c
+	for len(leaf.children) > 0 {
+		leaf = leaf.children[0]
+	}
+	p, err := s.pages(field.Name, leaf)
+	none := func(parquetValues) valueAccessors { return valueAccessors{} }
+	l := &listReader{pages: p, values: none, some: int(c.define) + 1 - int(c.repeat)} // a repeated field is never null
+	return func(dst []byte) ([]byte, bool, error) {
+		_, null, _ := l.next(nil)
+		return append(dst, field.Type...), null, s.f.in.err
+	}, err
 }
 
 // next is a listFunc.
@@ -85,9 +97,9 @@ func (l *listReader) next(dst []byte) (cell []byte, null bool, err error) {
 		if n == 0 {
 			n = c.left()
 		}
-		if level := page.define[c.first]; level < l.some {
+		if level := int(page.define[c.first]); level < l.some {
 			null = level < l.some-1 // the level some-1 means an empty list
-		} else {
+		} else if l.kind != 0 {
 			dst = c.appendElements(dst, n, l.kind)
 		}
 		c.first += n
@@ -113,4 +125,24 @@ func (l *listReader) load() error {
 		l.elements = columnCursor{vector: cellVector{rows: page.cells, index: index, values: l.values(page.values)}}
 	}
 	return nil
+}
+
+// parquetSparseType classifies a column's type as one of those that a sparse file has, or as otherType.
+func parquetSparseType(c *schemaNode) int {
+	switch {
+	case c.isLeaf() && !c.repeated() && plain(c.SchemaElement) && c.Type.V == format.Float:
+		return float32Type
+	case isListOf(c, format.Float) && plain(c.children[0].children[0].SchemaElement):
+		return float32ListType
+	case isListOf(c, format.Int32) && typeIsUint32(c.children[0].children[0].SchemaElement):
+		return uint32ListType
+	}
+	return otherType
+}
+
+func typeIsUint32(e *format.SchemaElement) bool {
+	if t, ok := e.LogicalType.Value.(*format.IntType); ok {
+		return t.BitWidth == 32 && !t.IsSigned
+	}
+	return e.LogicalType.Value == nil && e.ConvertedType.Valid && e.ConvertedType.V == deprecated.Uint32
 }

@@ -79,13 +79,13 @@ func (s *parquetSource) firstLength(c *schemaNode) (length int, err error) {
 func (s *parquetSource) newVectorReader(c *schemaNode) (r *vectorReader, err error) {
 	r = new(vectorReader)
 	for i := 0; i < len(r.lists) && err == nil; i++ {
-		r.lists[i], err = s.openList(c.Name, c.children[1+i], NumberLists)
+		r.lists[i], err = s.openList(Field{Name: c.Name, List: NumberLists}, c.children[1+i])
 	}
 	return r, err
 }
 
 // openVectors is openList for a column of Spark's vectors.
-func (s *parquetSource) openVectors(_ string, c *schemaNode, _ ListKind) (listFunc, error) {
+func (s *parquetSource) openVectors(_ Field, c *schemaNode) (listFunc, error) {
 	r, err := s.newVectorReader(c)
 	return r.next, err
 }

@@ -43,7 +43,7 @@ func EachRecord(r io.ReaderAt, size int64, name string, paths []string, do func(
 				return err
 			}
 		}
-		group.close()
+		_ = s.close() // it never fails
 	}
 	return nil
 }
@@ -93,15 +93,6 @@ func (s *parquetSource) part(n *schemaNode, path string, paths []string) (*recor
 		p.first = p.parts[0].first
 	}
 	return p, nil
-}
-
-func (p *recordField) close() {
-	if p.leaf != nil {
-		p.leaf.pages.close()
-	}
-	for _, below := range p.parts {
-		below.close()
-	}
 }
 
 // fields reads the next value of each requested field of a group.

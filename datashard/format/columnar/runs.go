@@ -55,7 +55,7 @@ func (s *runSource) cursors(want []int) ([]*columnCursor, error) {
 	return s.rowSource.cursors(want)
 }
 
-// skipPages moves columns to the pages that have the current row. Nested columns are left to pageCursor.seek, since the
+// skipPages moves columns to the pages that have the current row. Nested columns are left to listCursor.seek, since the
 // headers of their pages do not count rows.
 func (s *parquetSource) skipPages(want []int) error {
 	const concurrent = 16 // on a remote file, each page costs the latency of a request
@@ -84,12 +84,10 @@ func (s *parquetSource) skipPages(want []int) error {
 
 // openAtDictionary opens a column, and reads its dictionary, if it has one, but no data page.
 func (s *parquetSource) openAtDictionary(column int) error {
-	before := *s // the copy shares the open columns
-	before.row = -1
-	c, err := before.cursor(column)
-	if err != nil {
+	if err := s.openColumn(column); err != nil {
 		return err
 	}
+	c := s.open[column]
 	c.pages.skips = true
 	header, _, err := c.pages.header()
 	if err != nil || header.Type != format.DictionaryPage {

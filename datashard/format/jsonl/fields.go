@@ -27,7 +27,7 @@ func Fields(text []byte) (names []string) {
 	slices.SortFunc(f.keys, func(a, b schemaField) int { return a.place - b.place })
 	for _, k := range f.keys {
 		if k.isColumn() && len(names) < maxFields {
-			names = append(names, k.name)
+			names = append(names, k.Name)
 		}
 	}
 	return names

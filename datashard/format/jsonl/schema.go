@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,17 +48,17 @@ type Schema struct {
 // schemaField is a field name, with the shape of its values so far. The zero shape means that all
 // were null.
 type schemaField struct {
-	name string
+	Name string
 	valueShape
-	lengths table.ListLengths // of its arrays
+	Lengths table.ListLengths `json:",omitempty"` // of its arrays
 	place   int               // its rank, from 1, in the order in which Add has first seen the fields as a scalar or null
 }
 
 // valueShape records which kinds of values a field has had.
 type valueShape struct {
-	scalar, object, array bool
-	length                int // the length of its non-empty arrays
-	unread                SkipReason
+	Scalar, Object, Array bool       `json:",omitempty"`
+	Length                int        `json:",omitempty"` // the length of its non-empty arrays
+	Unread                SkipReason `json:",omitempty"`
 }
 
 // fieldOccurrence is one occurrence of a field in the current line.
@@ -69,14 +68,14 @@ type fieldOccurrence struct {
 }
 
 func (s *valueShape) merge(t valueShape) {
-	s.scalar, s.object, s.array = s.scalar || t.scalar, s.object || t.object, s.array || t.array
-	if s.unread == 0 || t.unread == OtherArray {
-		s.unread = t.unread
+	s.Scalar, s.Object, s.Array = s.Scalar || t.Scalar, s.Object || t.Object, s.Array || t.Array
+	if s.Unread == 0 || t.Unread == OtherArray {
+		s.Unread = t.Unread
 	}
-	if s.unread == 0 && s.length > 0 && t.length > 0 && s.length != t.length {
-		s.unread = UnevenArray
+	if s.Unread == 0 && s.Length > 0 && t.Length > 0 && s.Length != t.Length {
+		s.Unread = UnevenArray
 	}
-	s.length = max(s.length, t.length)
+	s.Length = max(s.Length, t.Length)
 }
 
 // Add adds the fields of text, which consists of whole lines. Lines that are not JSON objects are ignored.
@@ -89,8 +88,8 @@ func (f *Schema) Add(text []byte) {
 		if s := (scanner{text: text, i: skipBlanks(text, i)}); (valid || utf8.Valid(text[i:end])) && s.line(f) {
 			start := 0
 			for n, seen := range f.line {
-				if k := f.note(f.names[start:seen.end], seen.valueShape, n); seen.length > 0 {
-					k.lengths[seen.length]++
+				if k := f.note(f.names[start:seen.end], seen.valueShape, n); seen.Length > 0 {
+					k.Lengths[seen.Length]++
 				} else if k.place == 0 && k.isColumn() {
 					f.placed++
 					k.place = f.placed
@@ -105,8 +104,8 @@ func (f *Schema) Add(text []byte) {
 // Merge adds the schema of the lines that follow.
 func (f *Schema) Merge(g *Schema) {
 	for i, k := range g.keys {
-		lengths := f.note([]byte(k.name), k.valueShape, i).lengths
-		for length, arrays := range k.lengths {
+		lengths := f.note([]byte(k.Name), k.valueShape, i).Lengths
+		for length, arrays := range k.Lengths {
 			lengths[length] += arrays
 		}
 	}
@@ -115,42 +114,28 @@ func (f *Schema) Merge(g *Schema) {
 
 // encodedSchema is the JSON of a Schema.
 type encodedSchema struct {
-	Fields []encodedField
+	Fields []schemaField
 	Beyond string `json:",omitempty"`
-}
-
-type encodedField struct {
-	Name                  string
-	Scalar, Object, Array bool              `json:",omitempty"`
-	Length                int               `json:",omitempty"`
-	Unread                SkipReason        `json:",omitempty"`
-	Lengths               table.ListLengths `json:",omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.
 func (f *Schema) MarshalJSON() ([]byte, error) {
-	e := encodedSchema{Beyond: f.beyond}
-	for _, k := range f.keys {
-		e.Fields = append(e.Fields, encodedField{k.name, k.scalar, k.object, k.array, k.length, k.unread, k.lengths})
-	}
-	return json.Marshal(e)
+	return json.Marshal(encodedSchema{f.keys, f.beyond})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (f *Schema) UnmarshalJSON(text []byte) error {
 	var e encodedSchema
 	err := json.Unmarshal(text, &e)
-	*f = Schema{beyond: e.Beyond}
-	for i, k := range e.Fields {
-		maps.Copy(f.note([]byte(k.Name), valueShape{k.Scalar, k.Object, k.Array, k.Length, k.Unread}, i).lengths, k.Lengths)
-	}
+	*f = Schema{}
+	f.Merge(&Schema{keys: e.Fields, beyond: e.Beyond})
 	return err
 }
 
 // note merges the shape s into the field with the given name. It looks at index likely first, since most lines have
 // their keys in the same order. It returns the field, or a scratch one if it is not remembered.
 func (f *Schema) note(name []byte, s valueShape, likely int) *schemaField {
-	i, known := likely, likely < len(f.keys) && f.keys[likely].name == string(name)
+	i, known := likely, likely < len(f.keys) && f.keys[likely].Name == string(name)
 	if !known {
 		i, known = f.index[string(name)]
 	}
@@ -162,13 +147,13 @@ func (f *Schema) note(name []byte, s valueShape, likely int) *schemaField {
 		if f.index == nil {
 			f.index = map[string]int{}
 		}
-		k := schemaField{name: string(name), valueShape: s, lengths: table.ListLengths{}}
-		f.index[k.name], f.keys = len(f.keys), append(f.keys, k)
+		k := schemaField{Name: string(name), valueShape: s, Lengths: table.ListLengths{}}
+		f.index[k.Name], f.keys = len(f.keys), append(f.keys, k)
 		return &f.keys[len(f.keys)-1]
 	case f.beyond == "":
 		f.beyond = string(name)
 	}
-	return &schemaField{lengths: table.ListLengths{}}
+	return &schemaField{Lengths: table.ListLengths{}}
 }
 
 func (f *Schema) member(s *scanner, start, end int, escaped bool, depth int) bool {
@@ -180,9 +165,9 @@ func (f *Schema) member(s *scanner, start, end int, escaped bool, depth int) boo
 	own, first := f.prefix[before:], s.text[s.i]
 	switch {
 	case len(own) == 0 || len(f.prefix) > maxName || bytes.IndexByte(own, '.') >= 0 && (depth > 1 || first == '{' || first == '['):
-		f.observe(placeholderName(f.prefix), valueShape{unread: Nameless})
+		f.observe(placeholderName(f.prefix), valueShape{Unread: Nameless})
 	case first == '{':
-		f.observe(f.prefix, valueShape{object: true})
+		f.observe(f.prefix, valueShape{Object: true})
 		f.prefix = append(f.prefix, '.')
 		return s.value(depth, f)
 	case first == '[':
@@ -190,7 +175,7 @@ func (f *Schema) member(s *scanner, start, end int, escaped bool, depth int) boo
 		f.observe(f.prefix, array)
 		return ok
 	default:
-		f.observe(f.prefix, valueShape{scalar: first != 'n' && first != 'N'})
+		f.observe(f.prefix, valueShape{Scalar: first != 'n' && first != 'N'})
 	}
 	return s.value(depth, nil)
 }
@@ -212,12 +197,12 @@ func placeholderName(name []byte) []byte {
 
 // shapeOfArray consumes an array, and returns its shape.
 func (s *scanner) shapeOfArray(depth int) (a valueShape, ok bool) {
-	a.array = true
+	a.Array = true
 	ok = s.elements(depth, func(int) bool {
 		if c := s.text[s.i]; c != '-' && c-'0' > 9 && c != 'n' && c != 'N' && c != 'I' {
-			a.unread = OtherArray
+			a.Unread = OtherArray
 		}
-		a.length++
+		a.Length++
 		return s.value(depth, nil)
 	})
 	return a, ok
@@ -227,11 +212,11 @@ func (s *scanner) shapeOfArray(depth int) (a valueShape, ok bool) {
 // unless all values of the field are arrays of numbers.
 func (f *Schema) SetVectors(lengthOf func(name string, lengths table.ListLengths) int) {
 	for i, k := range f.keys {
-		if k.scalar || k.object || k.unread == OtherArray {
-			k.lengths = nil
+		if k.Scalar || k.Object || k.Unread == OtherArray {
+			k.Lengths = nil
 		}
-		if length := lengthOf(k.name, k.lengths); length > 0 {
-			f.keys[i].valueShape = valueShape{array: true, length: length}
+		if length := lengthOf(k.Name, k.Lengths); length > 0 {
+			f.keys[i].valueShape = valueShape{Array: true, Length: length}
 		}
 	}
 }
@@ -251,20 +236,20 @@ func (f *Schema) Columns(whole func(name string) bool) (names []string, unread m
 	for _, k := range f.keys {
 		switch {
 		case k.isColumn() && scalars < maxFields:
-			names, scalars = append(names, k.name), scalars+1
+			names, scalars = append(names, k.Name), scalars+1
 		case k.isColumn():
-			beyond = cmp.Or(beyond, k.name)
-		case k.array && whole(k.name):
-			names = append(names, k.name)
-		case k.unread != 0:
-			unread[k.name] = k.unread
-		case !k.array:
-		case k.length == 0 || k.object:
-			unread[k.name] = OtherArray
-		case k.length > min(maxElements, room):
-			unread[k.name] = LongArray
+			beyond = cmp.Or(beyond, k.Name)
+		case k.Array && whole(k.Name):
+			names = append(names, k.Name)
+		case k.Unread != 0:
+			unread[k.Name] = k.Unread
+		case !k.Array:
+		case k.Length == 0 || k.Object:
+			unread[k.Name] = OtherArray
+		case k.Length > min(maxElements, room):
+			unread[k.Name] = LongArray
 		default:
-			names, room = f.appendElements(names, k), room-k.length
+			names, room = f.appendElements(names, k), room-k.Length
 		}
 	}
 	beyond = cmp.Or(beyond, f.beyond)
@@ -275,11 +260,11 @@ func (f *Schema) Columns(whole func(name string) bool) (names []string, unread m
 }
 
 // isColumn reports whether a key has a string, number or boolean somewhere, or is always null.
-func (s *valueShape) isColumn() bool { return s.scalar || !s.object && !s.array && s.unread == 0 }
+func (s *valueShape) isColumn() bool { return s.Scalar || !s.Object && !s.Array && s.Unread == 0 }
 
 func (f *Schema) appendElements(names []string, k schemaField) []string {
-	for i := range k.length {
-		name := k.name + "." + strconv.Itoa(i)
+	for i := range k.Length {
+		name := k.Name + "." + strconv.Itoa(i)
 		if _, taken := f.index[name]; !taken {
 			names = append(names, name)
 		}

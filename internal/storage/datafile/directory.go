@@ -117,6 +117,10 @@ func list(folder string, lenient bool) (files, others []string, err error) {
 			continue
 		}
 		name := filepath.Join(folder, e.Name())
+		if e.Type().IsRegular() { // which spares a system call for each of thousands of files
+			files = append(files, name)
+			continue
+		}
 		info, err := os.Stat(name)
 		switch {
 		case lenient && os.IsNotExist(err) && e.Type()&os.ModeSymlink != 0:
