@@ -53,11 +53,10 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 
 // openTable decodes the needed columns of a table. size is that of its file.
 func (d *decoder) openTable(ctx context.Context, c columnSource, id plan.SplitID, size int64) (*openSplit, error) {
-	path := d.listing.files[id.File].path
 	if d.source.ShowTypes {
 		c.ShowTypes()
 	}
-	chosen, err := d.columnsOf(c.Schema(), path)
+	chosen, err := d.columnsOf(c.Schema(), d.listing.files[id.File].path)
 	if err != nil {
 		return nil, err
 	}

@@ -68,7 +68,7 @@ func (l *Listing) WorthSharing() bool {
 }
 
 // partsOf returns into how many of the wanted parts a file can be divided. One that cannot be opened has a single part:
-// the scan reports its error. The row groups of Parquet are only divided, byRows, if the file exceeds a decoder's share.
+// the scan reports its error. Parquet's row groups are only divided, byRows, if the file exceeds a decoder's share.
 func (l *Listing) partsOf(p *fileLocation, wanted int, exceedsShare bool) (parts int, byRows bool) {
 	f, codec, err := openPacked(*p, &l.options)
 	if err != nil {

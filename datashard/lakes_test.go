@@ -254,7 +254,8 @@ func TestSelect(t *testing.T) {
 		}
 		refused(t, Source{Path: path, Select: []string{"a", "nix"}}, `the selected column "`)
 	}
-	_, rows := lakeCells(t, openAs(t, Source{Path: lakes + "/delta-id/data", Select: []string{"tags"}, Fitted: &FittedInput{}}, Options{}))
+	_, rows := lakeCells(t, openAs(t, Source{Path: lakes + "/delta-id/data", Select: []string{"tags"},
+		Fitted: &FittedInput{}}, Options{}))
 	if !strings.HasSuffix(*rows[0][0], "|") {
 		t.Errorf("the first list of tags is %q", *rows[0][0])
 	}

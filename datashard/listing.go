@@ -123,17 +123,17 @@ func (l *Listing) selectKeys() {
 	l.keyNames = l.files[0].keys
 }
 
-// checkFiles checks that this node sees the files of a listing or a manifest.
-func (l *Listing) checkFiles(m *plan.Manifest) error {
+// checkFiles checks that this node sees the files of some splits of a listing or a manifest.
+func (l *Listing) checkFiles(m *plan.Manifest, splits []plan.Split) error {
 	if len(m.Files) != len(l.files) {
 		return param.Errorf(param.Corrupt, "%s: there are %d files, but %d where it was scanned: give all nodes the same files", l.source.Path, len(l.files), len(m.Files))
 	}
-	if !m.ValidSplits() {
-		return param.Errorf(param.Invalid, "%s: the manifest has a split outside the files", l.source.Path)
-	}
-	for i := range l.files {
-		if f, want := &l.files[i], &m.Files[i]; want.Stored != f.stored ||
-			want.Path != f.path && filepath.Base(want.Path) != filepath.Base(f.path) {
+	for _, s := range splits {
+		if !s.Valid(len(m.Files)) || s.Rows < 0 {
+			return param.Errorf(param.Invalid, "%s: the manifest has a split outside the files", l.source.Path)
+		}
+		f, want := &l.files[s.File], &m.Files[s.File]
+		if want.Stored != f.stored || filepath.Base(want.Path) != filepath.Base(f.path) {
 			return otherFile(f.path, f.stored, want.Path, want.Stored)
 		}
 	}

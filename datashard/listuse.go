@@ -30,7 +30,7 @@ func (d *decoder) withLists(ctx context.Context, c columnSource) (columnSource, 
 			return listUse{length: length}, nil
 		}
 		named := f.List == columnar.SparkVectors || d.listing.asksFor(f.Name)
-		if !named && !d.source.ShowTypes {
+		if !named && !d.source.explores(f.Name) {
 			return listUse{}, nil
 		}
 		if f.List == columnar.StringLists {
@@ -47,10 +47,15 @@ func (d *decoder) withLists(ctx context.Context, c columnSource) (columnSource, 
 // vectorLength decides the same for a field of jsonl whose arrays have some lengths. 0 leaves the field as it is.
 func (l *Listing) vectorLength(name string, lengths table.ListLengths) int {
 	length, even := lengths.Usual()
-	if length > 0 && !(even && l.source.ShowTypes) && !l.asksFor(name) {
+	if length > 0 && !(even && l.source.explores(name)) && !l.asksFor(name) {
 		length = 0
 	}
 	return cmp.Or(l.model().VectorLength(name), length)
+}
+
+// explores reports whether a profile reads a list that nothing names. One that is ignored must not make rows bad.
+func (s *Source) explores(list string) bool {
+	return s.ShowTypes && s.GivenRead[list] != string(cell.AsIgnored)
 }
 
 // asksFor reports whether the job or the model names a list, or some of its elements.

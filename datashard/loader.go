@@ -68,7 +68,7 @@ func (sc *Scanner) Loader(ctx context.Context, m *plan.Manifest, t *DecodedTrans
 
 // checkManifest checks that a manifest describes the files that this process sees.
 func (sc *Scanner) checkManifest(ctx context.Context, m *plan.Manifest) error {
-	if err := sc.listing.checkFiles(m); err != nil {
+	if err := sc.listing.checkFiles(m, m.Splits); err != nil {
 		return err
 	}
 	if sc.listed == nil {

@@ -78,7 +78,7 @@ func (sc *Scanner) Scan(ctx context.Context) (*ScanResult, error) {
 // ScanUnit scans one unit of a listing, and returns its result for Assemble. holder is the address at
 // which other trainers can ask this process for the rows.
 func (sc *Scanner) ScanUnit(ctx context.Context, listing *plan.Manifest, number int, holder string) ([]byte, error) {
-	if err := sc.listing.checkFiles(listing); err != nil {
+	if err := sc.listing.checkFiles(listing, listing.ScanUnit(number)); err != nil {
 		return nil, err
 	}
 	u, err := sc.scanSplits(ctx, listing.ScanUnit(number))
@@ -92,7 +92,7 @@ func (sc *Scanner) ScanUnit(ctx context.Context, listing *plan.Manifest, number 
 // Assemble returns the manifest that Scan would, given the results of all units of a listing. If a file
 // has to be scanned again, this process does that, and holder is its address.
 func (sc *Scanner) Assemble(ctx context.Context, listing *plan.Manifest, results [][]byte, holder string) (*ScanResult, error) {
-	if err := sc.listing.checkFiles(listing); err != nil {
+	if err := sc.listing.checkFiles(listing, listing.Splits); err != nil {
 		return nil, err
 	}
 	all := new(unitScan)

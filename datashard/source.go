@@ -61,6 +61,8 @@ type Source struct {
 	LocalHash bool `json:"-"`
 	// ShowTypes includes all vectors and tags, and the columns of unsupported types, whose cells hold the type's name.
 	ShowTypes bool
+	// GivenRead is the user's data.read for a profile, which has no Spec. ShowTypes skips the lists that it ignores.
+	GivenRead map[string]string `json:",omitempty"`
 }
 
 // FittedInput describes the input that a model was trained on, so that new data is read the same way.

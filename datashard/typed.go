@@ -86,22 +86,8 @@ func (w *tableWriter) decode(ctx context.Context, c columnSource, want []int, to
 	for range n {
 		free <- &table.Batch{Float32: w.lines.numbers != asShortestText}
 	}
-	both := panics.NewGroup()
-	both.Go(func() error {
-		defer close(decoded)
-		for b := range free {
-			err := c.NextTable(b, want)
-			if errors.Is(err, io.EOF) || ctx.Err() != nil {
-				break
-			}
-			if err != nil {
-				return err
-			}
-			decoded <- b
-		}
-		return nil
-	})
-	both.Go(func() error {
+	writing := panics.NewGroup()
+	writing.Go(func() error {
 		defer close(free)
 		for b := range decoded {
 			if err := w.add(b, to); err != nil {
@@ -111,12 +97,26 @@ func (w *tableWriter) decode(ctx context.Context, c columnSource, want []int, to
 		}
 		return nil
 	})
-	err := cmp.Or(both.Wait(), context.Cause(ctx))
+	err := cmp.Or(readBatches(ctx, c, want, free, decoded), writing.Wait(), context.Cause(ctx))
 	w.Hash = w.hash.sum
 	if t, ok := c.(*filteredTable); ok {
 		w.Filter = t.filter.filterCounts
 	}
 	return err
+}
+
+// readBatches fills free batches and passes them on, until the rows or the free batches end. It then closes decoded.
+func readBatches(ctx context.Context, c columnSource, want []int, free, decoded chan *table.Batch) error {
+	defer close(decoded)
+	for b := range free {
+		if err := c.NextTable(b, want); errors.Is(err, io.EOF) || ctx.Err() != nil {
+			break
+		} else if err != nil {
+			return err
+		}
+		decoded <- b
+	}
+	return nil
 }
 
 // batchesInFlight returns how many decoded batches of so many cells may be in use at once. It is 1 for all

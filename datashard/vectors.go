@@ -49,7 +49,7 @@ func withLists(c columnSource, useOf func(columnar.Field) (listUse, error)) (col
 			t.schema.Fields, t.origins = append(t.schema.Fields, e), append(t.origins, elementOrigin{i, k, use.length})
 		}
 	}
-	if !used {
+	if !used { // see batchesInFlight
 		return c, nil
 	}
 	return t, nil

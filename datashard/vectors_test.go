@@ -14,6 +14,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/parse/cell"
+	"parley/internal/plan"
 	"parley/internal/rows/table"
 )
 
@@ -67,7 +68,8 @@ func TestListsGiveTheRowsOfPlainColumns(t *testing.T) {
 	for _, format := range []string{"parquet", "jsonl"} {
 		for _, each := range []int{1, 30} {
 			d := openAs(t, Source{Path: listFiles(t, format, rows, each), Spec: spec}, Options{})
-			if diff := cmp.Diff(namesOf(t, want), namesOf(t, manifestOf(t, d))) + cmp.Diff(all(t, plain), all(t, d)); diff != "" {
+			diff := cmp.Diff(namesOf(t, want), namesOf(t, manifestOf(t, d))) + cmp.Diff(all(t, plain), all(t, d))
+			if diff != "" {
 				t.Errorf("%s, %d rows a file: %s", format, each, diff)
 			}
 		}
@@ -116,5 +118,25 @@ func TestListsAreLeftOutUnlessNamed(t *testing.T) {
 		if got := fmt.Sprint(slices.Contains(namesOf(t, m), "e.2"), warningCodes(m)); got != want {
 			t.Errorf("data.read %q: the use of the vector and the warnings are %s, want %s", reading, got, want)
 		}
+	}
+}
+
+// TestFilesShareTheirHeader: a header for each of thousands of small files would take more memory than their rows.
+func TestFilesShareTheirHeader(t *testing.T) {
+	d, err := Start(t.Context(), Source{Path: listFiles(t, "parquet", listRows(4), 2), Spec: listSpec()}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	var headers [2]*fileHeader
+	for i := range headers {
+		s, err := d.splits.open(t.Context(), plan.SplitID{File: i, Parts: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		headers[i] = s.header
+	}
+	if headers[0] != headers[1] {
+		t.Error("two files with one schema have a header each")
 	}
 }

@@ -279,7 +279,9 @@ func (f draftFlags) profile(ctx context.Context, given *job.Job, watch *draftPro
 	if given.Model.Kind != "" { // only the choice of the model needs so many cells
 		profiler.Limit.WideCells = profiler.Limit.Cells / 4
 	}
-	s, err := profiler.Profile(ctx, sourceOf(&given.Data.Train), options)
+	train := sourceOf(&given.Data.Train)
+	train.GivenRead = given.Data.Read
+	s, err := profiler.Profile(ctx, train, options)
 	if test := given.Data.Test; err == nil && test != nil && checkRereadable(test.Path) == nil {
 		source := sourceOf(test)
 		if source.Path, err = job.AtHome(source.Path); err != nil {

@@ -33,19 +33,28 @@ func TestVectorsAndTags(t *testing.T) {
 	rows := make([]listedRow, 300)
 	for i := range rows {
 		photo := []float32{r.Float32(), r.Float32(), r.Float32()}
-		rows[i] = listedRow{Y: photo[2]+float32(i%3)/4 > 2*r.Float32(), Photo: photo, Tags: []string{"sea view", "pool"}[:i%3]}
+		rows[i] = listedRow{Y: photo[2]+float32(i%3)/4 > 2*r.Float32(), Photo: photo,
+			Tags: []string{"sea view", "pool"}[:i%3]}
 	}
 	rows[5].Photo = nil
 	p.write("a.parquet", listedFile(t, rows...))
 	p.ok(strings.Fields("train a.parquet --label y --model logistic --ignore owner output=linear")...)
 	p.ok(strings.Fields("train a.parquet --label y --model gbdt model.trees=3 output=trees")...)
+	p.ok(strings.Fields("train a.parquet --label y model.init=linear output=later")...)
 	for _, line := range []string{"data profile a.parquet", "data profile a.parquet --label y --job", "model show linear",
 		"model show trees", "evaluate linear a.parquet --importance --json", "predict linear a.parquet --explain 3",
-		"predict trees a.parquet --explain 3"} {
+		"predict trees a.parquet --explain 3", "predict later a.parquet --explain 3"} {
 		if out := p.ok(strings.Fields(line)...); !strings.Contains(out, "photo") || strings.Contains(out, "photo.2") {
 			t.Errorf("%s does not show the vector as one feature:\n%.2000s", line, out)
 		}
 	}
+
+	for i := range 100 {
+		rows[i].Photo = make([]float32, 5)
+	}
+	p.write("mixed.parquet", listedFile(t, rows...))
+	p.says(t, 2, "has length 5 instead of 3", "train mixed.parquet --label y --model logistic")
+	p.ok(strings.Fields("train mixed.parquet --label y --model logistic --ignore photo")...)
 
 	server := p.serve("linear")
 	m, err := model.Open(p.path("linear"))
@@ -54,7 +63,8 @@ func TestVectorsAndTags(t *testing.T) {
 	}
 	for text, photo := range map[string][]float32{"[0.5,0.25,1]": {0.5, 0.25, 1}, "null": nil, "[1,2,3,4]": {1, 2, 3, 4}} {
 		tags := []string{"sea view", "pool"}
-		line, file := `{"tags":["sea view","p\u006fol"],"photo":`+text+"}\n", listedFile(t, listedRow{Photo: photo, Tags: tags})
+		line := `{"tags":["sea view","p\u006fol"],"photo":` + text + "}\n"
+		file := listedFile(t, listedRow{Photo: photo, Tags: tags})
 		p.write("p.jsonl", line)
 		p.write("p.parquet", file)
 		got, err := m.Predict(model.Fields{"photo": photo, "tags": tags})

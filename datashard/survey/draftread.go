@@ -6,7 +6,6 @@ import (
 
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
-	"parley/internal/rows/table"
 )
 
 // readings writes data.read for the columns that training might read otherwise than the profile has. listed says that
@@ -26,14 +25,14 @@ func (d *jobDraft) readings(listed bool) {
 		} else if !listed && !isLabel && slices.Contains(d.inputs, c) {
 			r = c.unlistedAs
 		}
-		if !listed && d.isWhole(c) && c.Name == table.Element(c.vector, 0) {
+		if !listed && d.isWhole(c) {
 			entries = append(entries, scalar(c.vector)+": number")
-		} else if r != cell.Undecided {
+		} else if r != cell.Undecided && d.survey.continued == nil {
 			entries = append(entries, scalar(c.Name)+": "+scalar(string(r)))
 		}
 	}
 	if entries != nil {
-		d.line("  read: {%s}   # how these numbers and times are written", strings.Join(entries, ", "))
+		d.line("  read: {%s}   # how these numbers and times are written", strings.Join(slices.Compact(entries), ", "))
 	}
 }
 

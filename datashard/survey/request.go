@@ -206,9 +206,8 @@ func (c *Column) isClassCode() bool {
 // inferredFeatures writes a data.features that only lists the ignored columns. The others keep their inferred types,
 // which data.read can only override for columns that are not listed.
 func (d *jobDraft) inferredFeatures() {
-	if d.survey.continued == nil {
-		d.readings(false)
-	} else {
+	d.readings(false)
+	if d.survey.continued != nil {
 		d.line("  # The columns keep the notations and the features that they have in the model of model.init.")
 	}
 	d.line("  features:   # all other columns are features")

@@ -233,7 +233,7 @@ func open(source datashard.Source,
 	bare := datashard.Source{Path: source.Path, Format: source.Format, Version: source.Version, AsOf: source.AsOf,
 		Where: source.Where, Select: source.Select, Columns: source.Columns, Labels: source.Labels, Vocab: source.Vocab, SkipsQueries: true}
 	asTable := bare
-	asTable.Fitted, asTable.ShowTypes = &datashard.FittedInput{}, true
+	asTable.Fitted, asTable.ShowTypes, asTable.GivenRead = &datashard.FittedInput{}, true, source.GivenRead
 	switch source.Format {
 	case "libsvm", "vw", "uci-bow", "idx":
 		return with(bare)

@@ -22,7 +22,8 @@ func TestTypedFiles(t *testing.T) {
 		tags Column
 	}{
 		{nil, Column{Name: "tags", Type: Empty}},
-		{[]row{{1, []bool{true}}, {2, nil}, {3, []bool{false, true}}}, Column{Name: "tags", Type: Unread, Values: 2, Missing: 1}},
+		{[]row{{1, []bool{true}}, {2, nil}, {3, []bool{false, true}}},
+			Column{Name: "tags", Type: Unread, Values: 2, Missing: 1}},
 	} {
 		if err := parquet.WriteFile(path, c.rows); err != nil {
 			t.Fatal(err)

@@ -34,7 +34,7 @@ func (d *jobDraft) isWhole(c *Column) bool {
 	if l := d.survey.Label; l != nil {
 		named = append(named, l.Column)
 	}
-	return c.vector != "" && !slices.ContainsFunc(named, func(name string) bool { return table.VectorOf(name) == c.vector })
+	return c.vector != "" && !slices.ContainsFunc(named, func(n string) bool { return table.VectorOf(n) == c.vector })
 }
 
 // vector drafts the feature of a whole vector, which all its elements share.
@@ -51,13 +51,14 @@ func (d *jobDraft) vector(c *Column) (made, note string) {
 // WithWholeVectors returns the survey for display, in which each vector is one column. It cannot draft a job.
 func (s Survey) WithWholeVectors() *Survey {
 	vectors := map[string]string{}
-	folded := table.FoldVectors(s.Columns, func(c Column) string { return c.vector }, func(sum *Column, c Column, name string) {
+	vectorOf := func(c Column) string { return c.vector }
+	s.Columns = table.FoldVectors(s.Columns, vectorOf, func(sum *Column, c Column, name string) {
 		vectors[c.Name] = name
 		if c.Values >= sum.Values { // a vector is missing only where all its elements are
 			*sum = Column{Name: name, Type: Vector, Length: c.Length, Values: c.Values, Missing: c.Missing,
 				Distinct: max(sum.Distinct, c.Distinct), About: true, Top: []ValueCount{}}
 		}
 	})
-	s.Columns, s.Decisions = folded, feature.FoldDecisions(s.Decisions, func(column string) string { return vectors[column] })
+	s.Decisions = feature.FoldDecisions(s.Decisions, func(column string) string { return vectors[column] })
 	return &s
 }

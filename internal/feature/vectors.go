@@ -74,7 +74,7 @@ func (c *planCompiler) readsVector(name string, reading cell.Reading) bool {
 	return true
 }
 
-// checkVectors returns an error if the data lacks one of a model's whole vectors, or its columns give it another length.
+// checkVectors returns an error if the data lacks one of a model's whole vectors, or has it with another length.
 // It may lack the elements that are no features.
 func (c *planCompiler) checkVectors(r *featureConfig) error {
 	for _, name := range sortedKeys(r.Vectors) {

@@ -117,10 +117,10 @@ func (m *Model) Summarize() *Summary {
 		s.Importances[n.Feature].Share += float64(n.Gain) / cmp.Or(total, 1)
 		s.Importances[n.Feature].Splits++
 	}
-	s.Importances = table.FoldVectors(s.Importances, func(i Importance) string { return m.Transform.WholeVector(i.Feature) },
-		func(sum *Importance, i Importance, name string) {
-			*sum = Importance{name, sum.Share + i.Share, sum.Splits + i.Splits}
-		})
+	vectorOf := func(i Importance) string { return m.Transform.WholeVector(i.Feature) }
+	s.Importances = table.FoldVectors(s.Importances, vectorOf, func(sum *Importance, i Importance, name string) {
+		*sum = Importance{name, sum.Share + i.Share, sum.Splits + i.Splits}
+	})
 	slices.SortStableFunc(s.Importances, func(a, b Importance) int { return cmp.Compare(b.Share, a.Share) })
 	return s
 }

@@ -194,7 +194,8 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         for name, now in zip(names, map(content_of_type, types), strict=True):
             before = self._contents.get(name) or now
             # Pickles of earlier releases have the unit too, as in duration[s], and the type of a list's elements.
-            if now != before and content_of(table[name]) and not before.startswith("duration[") and "list<" not in before:
+            outdated = before.startswith("duration[") or "list<" in before
+            if now != before and content_of(table[name]) and not outdated:
                 raise InputError(f"column {name!r} has {now}, but it had {before} in fit: convert it")
 
     def _in_order(self, table: pa.Table) -> pa.Table:

@@ -30,5 +30,6 @@ def _is_even(column: pa.ChunkedArray) -> bool:
 
     lengths = pc.list_value_length(column).drop_null().to_numpy()
     lengths = lengths[lengths > 0][:MEASURED_LISTS]
-    others = len(lengths) - np.bincount(lengths, minlength=1).max()
-    return bool(len(lengths) and others <= max(1, len(lengths) // 20) and 4 * others <= len(lengths))
+    counts = np.bincount(lengths, minlength=1)
+    mixed = np.count_nonzero(counts) == 2 and counts[3:].max(initial=0) == counts.max()  # as from two models
+    return bool(mixed or 0 < 19 * len(lengths) <= 20 * counts.max())

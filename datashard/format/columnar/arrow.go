@@ -144,10 +144,7 @@ func (s *arrowSource) cursors(want []int) (_ []*columnCursor, err error) {
 
 func (s *arrowSource) advance(rows int) { s.at += rows }
 
-func (s *arrowSource) close() error {
-	s.reader.Release()
-	return nil
-}
+func (s *arrowSource) close() { s.reader.Release() }
 
 // arrowSparseType classifies a type as one of those that the columns of a sparse file have, or as otherType.
 func arrowSparseType(t arrow.DataType) int {

@@ -92,7 +92,7 @@ type rowSource interface {
 	cursors(want []int) ([]*columnCursor, error)
 	// advance moves past the given number of rows, which is at most the last result of left.
 	advance(rows int)
-	close() error
+	close()
 }
 
 // File is an open file. Its rows are read once, in order.
@@ -257,7 +257,7 @@ func (f *File) fill(dst *table.Column, c *columnCursor, rows int, kind table.Kin
 		if dst.Codes != nil {
 			row = slices.Index(dst.Codes, uint16(row))
 		}
-		return f.errValueRange(*field, f.next+int64(row), misfitText)
+		return f.invalid(f.next+int64(row), "column %s: the %s value %s", table.Quote(field.Name), field.Type, misfitText)
 	}
 	if dst.Kind = cells.Kind; field.Bytes {
 		inHex(cells)
@@ -292,12 +292,11 @@ func (f *File) NextSparse(dst *batch.CSR) error {
 
 // Close releases the memory of the file; what it was opened on stays open.
 func (f *File) Close() error {
-	if f.src == nil {
-		return nil
+	if f.src != nil {
+		f.src.close()
 	}
-	src := f.src
 	f.src = closedSource{}
-	return f.guard(src.close)
+	return nil
 }
 
 // closedSource is the source of a closed file.
@@ -306,4 +305,4 @@ type closedSource struct{}
 func (closedSource) left() (int, error)                     { return 0, io.EOF }
 func (closedSource) cursors([]int) ([]*columnCursor, error) { return nil, io.EOF }
 func (closedSource) advance(int)                            {}
-func (closedSource) close() error                           { return nil }
+func (closedSource) close()                                 {}

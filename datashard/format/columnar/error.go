@@ -6,7 +6,6 @@ import (
 	"io"
 
 	"parley/internal/param"
-	"parley/internal/rows/table"
 )
 
 // inputFile is what a file is read from. It keeps the first I/O error, so that a failing disk is
@@ -96,13 +95,7 @@ func (f *File) explain(err error) error {
 	return param.Errorf(param.Corrupt, "%s: the file is corrupt: copy or write it again (%w)", f.name, err)
 }
 
-// errValueRange is the error of a value that its kind cannot hold. Rows are counted
-// from 1 in messages.
-func (f *File) errValueRange(field Field, row int64, reason string) error {
-	return param.Errorf(param.Invalid, "%s: row %d: column %s: the %s value %s", f.name, row+1, table.Quote(field.Name), field.Type, reason)
-}
-
-// invalid is the error of a row of a sparse file.
+// invalid is the error of a row. Rows are counted from 1 in messages.
 func (f *File) invalid(row int64, format string, args ...any) error {
 	return param.Errorf(param.Invalid, "%s: row %d: %s", f.name, row+1, fmt.Sprintf(format, args...))
 }

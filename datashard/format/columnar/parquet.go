@@ -139,9 +139,7 @@ func (s *parquetSource) left() (int, error) {
 // load makes sure that the group has a row left.
 func (s *parquetSource) load() error {
 	for s.row >= s.rows {
-		if err := s.close(); err != nil {
-			return err
-		}
+		s.close()
 		if s.group+1 >= s.endGroup {
 			return io.EOF
 		}
@@ -198,8 +196,8 @@ func (s *parquetSource) listCursor(column int) (*columnCursor, error) {
 	return s.lists[column].seek(s.f, s.row, s.rows)
 }
 
-// pages returns a reader of a leaf's pages in the current row group, with which it is closed. column names the top-level
-// column, for errors.
+// pages returns a reader of a leaf's pages in the current row group, with which it is closed. column names the
+// top-level column, for errors.
 func (s *parquetSource) pages(column string, leaf *schemaNode) (*pageReader, error) {
 	name := table.Quote(column)
 	chunks := s.meta.RowGroups[s.group].Columns
@@ -223,14 +221,13 @@ func (s *parquetSource) pages(column string, leaf *schemaNode) (*pageReader, err
 func (s *parquetSource) advance(rows int) { s.row += int64(rows) }
 
 // close releases the columns of the current group.
-func (s *parquetSource) close() error {
+func (s *parquetSource) close() {
 	clear(s.open)
 	for _, p := range s.readers {
 		p.close()
 	}
 	clear(s.lists)
 	s.readers = nil
-	return nil
 }
 
 // pageCursor is a cursor over the pages of a column that is not nested.

@@ -63,8 +63,8 @@ func (s *parquetSource) openList(field Field, list *schemaNode) (listFunc, error
 	return (&listReader{pages: p, kind: field.List, values: values, some: int(repeated.define)}).next, err
 }
 
-// openTypes is openList for File.ShowTypes. The levels of any leaf tell in which rows a column is null. Since its values
-// are not needed, a page that cannot be decoded is no error.
+// openTypes is openList for File.ShowTypes. The levels of any leaf tell in which rows a column is null. Since its
+// values are not needed, a page that cannot be decoded is no error.
 func (s *parquetSource) openTypes(field Field, c *schemaNode) (listFunc, error) {
 	leaf := c
 	for len(leaf.children) > 0 {

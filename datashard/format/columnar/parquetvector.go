@@ -108,7 +108,7 @@ func (r *vectorReader) next(dst []byte) (cell []byte, null bool, err error) {
 		return append(dst, r.cells[2]...), r.null[2], err
 	}
 	indices, values := Numbers(r.cells[1]), Numbers(r.cells[2])
-	if len(indices) != len(values) || length > maxValues { // a sparse vector can claim any length
+	if len(indices) != len(values) || length > 4*maxVectorElements { // a sparse vector can claim any length
 		return nil, false, corruptf("a vector of length %d has %d indices and %d values", length, len(indices), len(values))
 	}
 	dst, numbers := growNumbers(dst, length)

@@ -43,7 +43,7 @@ func EachRecord(r io.ReaderAt, size int64, name string, paths []string, do func(
 				return err
 			}
 		}
-		_ = s.close() // it never fails
+		s.close()
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ type schemaField struct {
 // valueShape records which kinds of values a field has had.
 type valueShape struct {
 	Scalar, Object, Array bool       `json:",omitempty"`
-	Length                int        `json:",omitempty"` // the length of its non-empty arrays
+	Length                int        `json:",omitempty"` // that of its longest array
 	Unread                SkipReason `json:",omitempty"`
 }
 
@@ -71,9 +71,6 @@ func (s *valueShape) merge(t valueShape) {
 	s.Scalar, s.Object, s.Array = s.Scalar || t.Scalar, s.Object || t.Object, s.Array || t.Array
 	if s.Unread == 0 || t.Unread == OtherArray {
 		s.Unread = t.Unread
-	}
-	if s.Unread == 0 && s.Length > 0 && t.Length > 0 && s.Length != t.Length {
-		s.Unread = UnevenArray
 	}
 	s.Length = max(s.Length, t.Length)
 }
@@ -216,7 +213,7 @@ func (f *Schema) SetVectors(lengthOf func(name string, lengths table.ListLengths
 			k.Lengths = nil
 		}
 		if length := lengthOf(k.Name, k.Lengths); length > 0 {
-			f.keys[i].valueShape = valueShape{Array: true, Length: length}
+			f.keys[i].valueShape, f.keys[i].Lengths = valueShape{Array: true, Length: length}, table.ListLengths{}
 		}
 	}
 }
@@ -243,6 +240,8 @@ func (f *Schema) Columns(whole func(name string) bool) (names []string, unread m
 			names = append(names, k.Name)
 		case k.Unread != 0:
 			unread[k.Name] = k.Unread
+		case len(k.Lengths) > 1:
+			unread[k.Name] = UnevenArray
 		case !k.Array:
 		case k.Length == 0 || k.Object:
 			unread[k.Name] = OtherArray

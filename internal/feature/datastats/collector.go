@@ -42,8 +42,8 @@ func SpecOf(d *job.Data) feature.Spec {
 	if d.Weight != nil {
 		weight, weightMap = &job.Column{Column: d.Weight.Column}, d.Weight.Map
 	}
-	return feature.Spec{Label: d.Label, Weight: weight, WeightMap: weightMap, MinCount: d.MinCount, Selects: len(d.Train.Select) > 0,
-		Exposure: d.Exposure, Offset: d.Offset, Features: d.Features,
+	return feature.Spec{Label: d.Label, Weight: weight, WeightMap: weightMap, MinCount: d.MinCount,
+		Exposure: d.Exposure, Offset: d.Offset, Features: d.Features, Selects: len(d.Train.Select) > 0,
 		Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality, User: d.User, Item: d.Item, Group: d.Group,
 		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.RowFormat() == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
 }

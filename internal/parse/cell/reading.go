@@ -110,7 +110,7 @@ func (r Reading) WhyUnsupported() string {
 	case OfLists:
 		return "its type is unsupported, so it is ignored"
 	case OfNumberLists:
-		return "lists of numbers are read only if they have one length, and data.features has {numeric: COLUMN}"
+		return "a vector needs lists of one length, and {numeric: COLUMN} in data.features or data.read.COLUMN=number"
 	case OfStringLists:
 		return "lists of strings are read only with data.text: {field: COLUMN, analyzer: tags}"
 	case OfArrays:

@@ -49,7 +49,8 @@ func Heaviest(m *artifact.Model, top int) ([]OutputWeights, error) {
 	defer l.Close()
 	outputs, vectors := make([]OutputWeights, len(l.Bias)), t.VectorColumns()
 	for k, bias := range l.Bias {
-		outputs[k] = OutputWeights{Bias: float32(bias), Positive: []Weight{}, Negative: []Weight{}}
+		outputs[k] = OutputWeights{Bias: float32(bias), Positive: []Weight{}, Negative: []Weight{},
+			Vectors: map[string]float64{}}
 		if len(l.Bias) > 1 {
 			outputs[k].Class = m.Class(k, len(l.Bias))
 		}
@@ -81,8 +82,6 @@ func Heaviest(m *artifact.Model, top int) ([]OutputWeights, error) {
 // add considers a weight, which has a Feature only if it belongs to that vector.
 func (o *OutputWeights) add(w Weight, top int) {
 	switch {
-	case w.Feature != "" && o.Vectors == nil:
-		o.Vectors = map[string]float64{w.Feature: float64(abs(w.Weight))}
 	case w.Feature != "":
 		o.Vectors[w.Feature] = math.Hypot(o.Vectors[w.Feature], float64(w.Weight))
 	case w.Weight > cutoff(o.Positive, top):

@@ -56,6 +56,9 @@ func TestHeaviest(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
+		for k := range c.want {
+			c.want[k].Vectors = map[string]float64{}
+		}
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s: -want +got\n%s", name, diff)
 		}

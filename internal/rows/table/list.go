@@ -41,8 +41,9 @@ func WhyBadLength(vector string, length, want int) string {
 // ListLengths counts the lists of a column by their length. Empty lists are missing values, and do not count.
 type ListLengths map[int]int64
 
-// Usual returns the most frequent length, the greatest of several, or 0 if there are no lists. even says that the
-// lists of other lengths are so few that they look like faulty vectors, and not like sequences.
+// Usual returns the most frequent length, the greatest of several, or 0 if there are no lists. even says that they
+// look like vectors and not like sequences: few have another length, or there are just two lengths, as when the
+// embeddings of two models are mixed.
 func (l ListLengths) Usual() (usual int, even bool) {
 	var all int64
 	for length, lists := range l {
@@ -52,7 +53,7 @@ func (l ListLengths) Usual() (usual int, even bool) {
 		}
 	}
 	others := all - l[usual]
-	return usual, others <= max(1, all/20) && 4*others <= all
+	return usual, 20*others <= all || len(l) == 2 && usual > 2
 }
 
 // FoldVectors returns the entries of a report, with a single one in place of those of each vector's elements. vectorOf

@@ -12,7 +12,8 @@ import (
 func nestedFields(m *artifact.Model, t *feature.Transform) (names []string) {
 	j, err := m.MadeBy()
 	for _, in := range t.Inputs() {
-		if err == nil && j.Data.Train.RowFormat() == "jsonl" && strings.Contains(in.Name, ".") || t.WholeVector(in.Name) != "" {
+		if err == nil && j.Data.Train.RowFormat() == "jsonl" && strings.Contains(in.Name, ".") ||
+			t.WholeVector(in.Name) != "" {
 			names = append(names, in.Name)
 		}
 	}
