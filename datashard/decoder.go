@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"sync"
 	"sync/atomic"
 
@@ -74,6 +75,10 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 		return d.openWithQueries(ctx, f, id)
 	}
 	if d.listing.stored.unpack == nil && d.listing.stored.columnar == nil {
+		if disk, ok := f.at.(*os.File); ok && id.File >= maxOpenSplits {
+			f.at, f.end = reopenedFile(func() (*os.File, error) { return d.listing.options.open(p.path) }), nil
+			_ = disk.Close() // read only
+		}
 		s, err := d.openText(ctx, f, unpackedInfo{}, id.Separator)
 		if err != nil || d.listing.where == nil {
 			return s, err

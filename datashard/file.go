@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"slices"
 
 	"parley/internal/param"
@@ -144,6 +145,18 @@ func (f *textFile) openLocal(options *Options) error {
 	}
 	f.size, f.at, f.end = info.Size(), disk, disk
 	return nil
+}
+
+// reopenedFile reads a local file without keeping it open. If it is replaced meanwhile, the CRCs of its rows differ.
+type reopenedFile func() (*os.File, error)
+
+func (open reopenedFile) ReadAt(p []byte, offset int64) (int, error) {
+	f, err := open()
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close() // read only
+	return f.ReadAt(p, offset)
 }
 
 // reader returns the whole text of a file in order.

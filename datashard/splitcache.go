@@ -18,8 +18,8 @@ type fileCache interface {
 }
 
 const (
-	// maxCachedSplits bounds the splits of a dataset that are read from the cache, since each keeps a file open.
-	maxCachedSplits = 512
+	// maxOpenSplits bounds the splits of a dataset that keep a file open: one of the cache, or their own text.
+	maxOpenSplits = 512
 	// cachedPerStored is about how many bytes of decoded and parsed rows a byte of Parquet gives.
 	cachedPerStored = 8
 	// indexSizeBytes is the length of the field at the end of a cached split, which holds the size of the index before
@@ -43,7 +43,7 @@ type conversion struct {
 func (d *decoder) convertOnce(c conversion) (*textFile, error) {
 	l, p := d.listing, &d.listing.files[c.id.File]
 	cache, ok := l.options.Blocks.(fileCache)
-	if !ok || !l.isCacheable(p) || d.cacheFailed.Load() || d.cachedSplits.Add(1) > maxCachedSplits {
+	if !ok || !l.isCacheable(p) || d.cacheFailed.Load() || d.cachedSplits.Add(1) > maxOpenSplits {
 		return d.spooler.spool(p.path, c.size, c.write)
 	}
 	key, _ := keyOf([]any{generation, p.path, p.stamp, c.id.Part, c.id.Parts, c.id.ByRows, c.settings,

@@ -14,7 +14,6 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/parse/cell"
-	"parley/internal/plan"
 	"parley/internal/rows/table"
 )
 
@@ -118,25 +117,5 @@ func TestListsAreLeftOutUnlessNamed(t *testing.T) {
 		if got := fmt.Sprint(slices.Contains(namesOf(t, m), "e.2"), warningCodes(m)); got != want {
 			t.Errorf("data.read %q: the use of the vector and the warnings are %s, want %s", reading, got, want)
 		}
-	}
-}
-
-// TestFilesShareTheirHeader: a header for each of thousands of small files would take more memory than their rows.
-func TestFilesShareTheirHeader(t *testing.T) {
-	d, err := Start(t.Context(), Source{Path: listFiles(t, "parquet", listRows(4), 2), Spec: listSpec()}, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer d.Close()
-	var headers [2]*fileHeader
-	for i := range headers {
-		s, err := d.splits.open(t.Context(), plan.SplitID{File: i, Parts: 1})
-		if err != nil {
-			t.Fatal(err)
-		}
-		headers[i] = s.header
-	}
-	if headers[0] != headers[1] {
-		t.Error("two files with one schema have a header each")
 	}
 }

@@ -75,8 +75,12 @@ func TestVectorsAndTags(t *testing.T) {
 		if (err != nil) != (code != 0) || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", text, err)
 		}
-		p.says(t, code, want, "predict linear p.jsonl")
-		p.says(t, code, want, "predict linear p.parquet")
+		for _, name := range []string{"p.jsonl", "p.parquet"} {
+			o := p.run("predict", "linear", name)
+			if o.code != code || !strings.Contains(o.stdout+o.stderr, want) || strings.Contains(o.stderr, "photo.") {
+				t.Errorf("%s in %s: %+v, want %s", text, name, o, want)
+			}
+		}
 		for contentType, body := range map[string]string{"application/jsonlines": line, "application/x-parquet": file} {
 			if answer := invoke(t, server, status, body, "Content-Type", contentType); !strings.Contains(answer, want) {
 				t.Errorf("%s as %s: %s, want %s", text, contentType, answer, want)

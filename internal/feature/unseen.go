@@ -1,10 +1,12 @@
 package feature
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
@@ -19,7 +21,7 @@ type UnseenCounter struct {
 
 // CountedColumn is a column of the data that an UnseenCounter watches.
 type CountedColumn struct {
-	Name       string
+	Name       string // the elements of a vector share its name
 	Numeric    bool
 	first, end uint32  // the model's columns of the number, or of the known categories
 	low, high  float32 // values at or beyond these bounds are counted
@@ -39,7 +41,8 @@ func (t *Transform) NewUnseen() *UnseenCounter {
 		} else if b.Range != nil && t.config.HashBits == 0 {
 			const far = 0.2
 			low, high := b.bounds(f, far)
-			c := CountedColumn{Name: f.Column, Numeric: true, first: b.base, end: b.base + 1, low: low, high: high}
+			c := CountedColumn{Name: cmp.Or(t.WholeVector(f.Column), f.Column), Numeric: true,
+				first: b.base, end: b.base + 1, low: low, high: high}
 			for _, x := range b.Infinities {
 				c.infinite = append(c.infinite, float32(b.value(f, x)))
 			}
@@ -70,12 +73,14 @@ func (u *UnseenCounter) Add(rows *batch.CSR, row int) {
 // List returns the counts of the numeric or of the other columns that are not 0, as in "12 of city, 1 of shop".
 func (u *UnseenCounter) List(numeric bool) string {
 	var parts []string
+	sums := map[string]int64{}
 	for i, n := range u.Counts {
-		if n > 0 && u.Columns[i].Numeric == numeric {
-			parts = append(parts, fmt.Sprintf("%d of %s", n, u.Columns[i].Name))
+		if name := u.Columns[i].Name; n > 0 && u.Columns[i].Numeric == numeric {
+			sums[name] += n
+			parts = append(parts, name)
 		}
 	}
-	return listOf(parts)
+	return listOf(buffer.Map(slices.Compact(parts), func(s string) string { return fmt.Sprint(sums[s], " of ", s) }))
 }
 
 // dictionaries returns the counts of the values of the categorical columns, by name.

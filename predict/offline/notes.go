@@ -154,10 +154,10 @@ func (d *Dataset) emptyInputs(n Notes) (names []string) {
 	for _, in := range d.set.Transform().Inputs() {
 		if n.Lacking[in.Name] == d.Rows && !in.Optional && !in.Rare &&
 			float64(d.Rows)*linalg.Log(missing[in.Name]) < linalg.Log(unlikely) {
-			names = append(names, in.Name)
+			names = append(names, cmp.Or(d.set.Transform().WholeVector(in.Name), in.Name))
 		}
 	}
-	return names
+	return slices.Compact(names)
 }
 
 // ValueWarnings returns the warnings about values that a model, with its transform t, has not been trained on.

@@ -123,8 +123,8 @@ def test_several_columns_of_documents():
 
 def test_a_column_that_is_left_out_is_named(homes):
     X, y = homes
-    with pytest.warns(ParleyWarning, match="column tags"):
-        Regressor().fit(X.assign(tags=[[1]] * len(X)), y)
+    with pytest.warns(ParleyWarning, match='column "?tags'):
+        Regressor().fit(X.assign(tags=[{"a": 1}] * len(X)), y)
 
 
 def test_numbers_that_spoil_a_model_are_told(matrix):

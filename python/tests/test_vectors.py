@@ -18,7 +18,7 @@ def rows() -> tuple[pd.DataFrame, np.ndarray]:
     return frame, vectors[:, 4] + 2 * pool + random.normal(0, 0.1, 400) > 1
 
 
-@pytest.mark.filterwarnings("ignore:.*history")
+@pytest.mark.filterwarnings("ignore:.*history", "ignore:these columns are empty")
 def test_frames_with_vectors_and_tags(rows: tuple[pd.DataFrame, np.ndarray]) -> None:
     frame, y = rows
     model = parley.Classifier("logistic").fit(frame, y)

@@ -94,7 +94,7 @@ func arrowVector(a arrow.Array) cellVector {
 // arrowTypes returns placeholder cells for an array of an unsupported type: each cell that is not null has the type's
 // name as its text.
 func arrowTypes(a arrow.Array, name string) cellVector {
-	v := cellVector{rows: a.Len(), index: make([]int32, a.Len()), values: typeAlone(name)}
+	v := cellVector{rows: a.Len(), index: make([]int32, a.Len()), values: texts(func(int) string { return name })}
 	for i := range v.index {
 		if a.IsNull(i) {
 			v.index[i] = -1

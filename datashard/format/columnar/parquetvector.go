@@ -2,6 +2,7 @@ package columnar
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/parquet-go/parquet-go/format"
 
@@ -23,24 +24,15 @@ type vectorReader struct {
 
 // isVector reports whether a column is one of Spark's vectors.
 func isVector(c *schemaNode) bool {
-	if c.isLeaf() || c.repeated() || len(c.children) != 4 {
-		return false
-	}
-	for i, name := range []string{"type", "size", "indices", "values"} {
-		if c.children[i].Name != name {
-			return false
-		}
-	}
-	return isListOf(c.children[2], format.Int32) && isListOf(c.children[3], format.Double)
+	isNamed := func(child *schemaNode, name string) bool { return child.Name == name }
+	return !c.repeated() && slices.EqualFunc(c.children, []string{"type", "size", "indices", "values"}, isNamed) &&
+		isListOf(c.children[2], format.Int32) && isListOf(c.children[3], format.Double)
 }
 
 // isListOf reports whether a column is a standard three-level list whose elements have the given physical type.
 func isListOf(c *schemaNode, kind format.Type) bool {
-	if c.isLeaf() || c.repeated() || len(c.children) != 1 || !c.children[0].repeated() || len(c.children[0].children) != 1 {
-		return false
-	}
-	e := c.children[0].children[0]
-	return e.isLeaf() && !e.repeated() && e.Type.V == kind
+	repeated, e := listLevels(c)
+	return e != repeated && repeated.repeated() && e.isLeaf() && !e.repeated() && e.Type.V == kind
 }
 
 // describeVectors completes the field of a column of Spark's vectors.
@@ -123,14 +115,8 @@ func (r *vectorReader) next(dst []byte) (cell []byte, null bool, err error) {
 // maxVectorElements elements.
 func (s *parquetSource) finishWide() {
 	fields := s.f.schema.Fields
-	if len(s.wide) != 1 || len(fields) != 2 {
-		return
-	}
-	label := 0
-	if fields[0].Unsupported {
-		label = 1
-	}
-	if fields[label].Kind != table.Number {
+	label := slices.IndexFunc(fields, func(f Field) bool { return f.Kind == table.Number })
+	if len(s.wide) != 1 || len(fields) != 2 || label < 0 {
 		return
 	}
 	for _, list := range s.columns[1-label].children[2:] {

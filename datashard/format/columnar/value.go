@@ -109,9 +109,6 @@ func packedTexts(bytes []byte, offsets []uint32) valueAccessors {
 	return v
 }
 
-// typeAlone returns accessors that give the name of a type in place of each value.
-func typeAlone(name string) valueAccessors { return texts(func(int) string { return name }) }
-
 // decimals returns the accessors of decimals, whose value i is at(i) * 10^-scale. They are read as numbers if a float64
 // holds every value of the type exactly, and otherwise as text, which keeps all digits.
 func decimals(precision, scale int, at func(i int) *big.Int) valueAccessors {

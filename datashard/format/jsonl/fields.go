@@ -18,12 +18,7 @@ const (
 // Jobs with data rules before version 4 use these fields as their columns. Later jobs use Schema.Columns.
 func Fields(text []byte) (names []string) {
 	var f Schema
-	text = bytes.TrimPrefix(text, byteOrderMark)
-	whole := bytes.LastIndexByte(text, '\n') + 1
-	f.Add(text[:whole])
-	if whole < len(text) {
-		f.Add(append(bytes.Clone(text[whole:]), '\n'))
-	}
+	f.Add(append(slices.Clip(bytes.TrimPrefix(text, byteOrderMark)), '\n'))
 	slices.SortFunc(f.keys, func(a, b schemaField) int { return a.place - b.place })
 	for _, k := range f.keys {
 		if k.isColumn() && len(names) < maxFields {

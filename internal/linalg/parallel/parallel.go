@@ -62,14 +62,12 @@ func TryAtOnce(ctx context.Context, n, calls int, do func(ctx context.Context, i
 	g.SetLimit(calls)
 	for i := range n {
 		g.Go(func() error {
-			errs[i] = context.Cause(contexts[i])
-			if errs[i] == nil {
-				errs[i] = do(contexts[i], i)
+			if errs[i] = context.Cause(contexts[i]); errs[i] != nil {
+				return nil // the later calls are cancelled too, and doing that again for each would take quadratic time
 			}
-			if errs[i] != nil {
-				for _, cancel := range cancels[i+1:] {
-					cancel()
-				}
+			errs[i] = do(contexts[i], i)
+			for later := i + 1; errs[i] != nil && later < n; later++ {
+				cancels[later]()
 			}
 			return nil
 		})
