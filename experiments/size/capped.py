@@ -1,5 +1,6 @@
 """Runs a command on one core, with limited memory and empty caches, and measures what it costs."""
 
+import argparse
 import os
 import signal
 import subprocess
@@ -22,6 +23,21 @@ class Cost:
     scratch: int = 0
     read: int = 0
     written: int = 0
+
+
+def absolute(text: str) -> Path:
+    return Path(text).resolve()
+
+
+def add_options(parser: argparse.ArgumentParser, memory: float, timeout: float) -> None:
+    """Adds the options that all scripts of the experiment have, with defaults for two of them."""
+    add, here = parser.add_argument, Path(__file__).resolve().parent
+    add("--parley", type=absolute, default=here.parents[1] / "bin/parley", help="the binary (default: bin/parley)")
+    add("--work", type=absolute, default=here / "runs", help="where data and scratch files go")
+    add("--memory", type=float, default=memory, help="the memory limit in GiB (default: %(default)s)")
+    add("--core", type=int, default=max(os.sched_getaffinity(0)), help="the core to run on (default: the last)")
+    add("--timeout", type=float, default=timeout, help="seconds after which a job is killed (default: %(default)s)")
+    add("--verbose", action="store_true", help="print the output of each job when it ends")
 
 
 @contextmanager

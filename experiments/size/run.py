@@ -2,7 +2,6 @@
 
 import argparse
 import json
-import os
 import subprocess
 import sys
 import tempfile
@@ -18,7 +17,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "sharding"))
 import capped
 import tables
 from cluster import Cluster, Job, train_command
-from data import ROOT, Dataset
+from data import Dataset
 
 CASES = ["logistic", "trees", "draft", "tsv", "nodes"]
 LOGISTIC, TREES = {"kind": "logistic"}, {"kind": "gbdt", "trees": 30}
@@ -132,24 +131,16 @@ class Experiment:
 
 
 def parse_options() -> argparse.Namespace:
-    def path(text: str) -> Path:
-        return Path(text).resolve()
-
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
     add("cases", nargs="*", default=CASES[:3], help=f"any of {', '.join(CASES)} (default: the first three)")
-    add("--parley", type=path, default=ROOT / "bin/parley", help="the binary (default: bin/parley)")
-    add("--against", type=path, help="another binary, which runs each job too")
+    add("--against", type=capped.absolute, help="another binary, which runs each job too")
     add("--table", choices=list(tables.TEST_FROM), default="clicks", help="the table to generate")
     add("--rows", type=float, default=4e6, help="its training rows (default: 4e6)")
-    add("--train", type=path, help="a folder of Parquet files with a column 'label' of 0 and 1, in place of --table")
-    add("--test", type=path, help="the Parquet file of its test rows")
-    add("--work", type=path, default=ROOT / "experiments/size/runs", help="where data and scratch files go")
-    add("--memory", type=float, default=8, help="the memory limit in GiB (default: 8)")
-    add("--core", type=int, default=max(os.sched_getaffinity(0)), help="the core to run on (default: the last)")
-    add("--timeout", type=float, default=7200, help="seconds after which a job is killed (default: 7200)")
+    add("--train", type=capped.absolute, help="a folder of Parquet files with a column 'label' of 0 and 1, in place of --table")
+    add("--test", type=capped.absolute, help="the Parquet file of its test rows")
     add("--set", action="append", default=[], metavar="KEY=VALUE", help="overrides a key of each job")
-    add("--verbose", action="store_true", help="print the output of each job when it ends")
+    capped.add_options(parser, memory=8, timeout=7200)
     options = parser.parse_args()
     if set(options.cases) - set(CASES):
         parser.error(f"the cases are {', '.join(CASES)}")
