@@ -78,6 +78,18 @@ func (c *codedRows) blockOf(id param.ShardID) int {
 	return sort.Search(len(c.shards), func(i int) bool { return c.shards[i][0].ID > id }) - 1
 }
 
+// areWholeBlocks reports whether some shards are exactly those of one block after another.
+func (c *codedRows) areWholeBlocks(shards []plan.Shard) bool {
+	for len(shards) > 0 {
+		block := c.shards[c.blockOf(shards[0].ID)]
+		if len(block) > len(shards) || !slices.Equal(block, shards[:len(block)]) {
+			return false
+		}
+		shards = shards[len(block):]
+	}
+	return true
+}
+
 // with calls use with a reader that has block n.
 func (c *codedRows) with(ctx context.Context, n int, use func(*blockReader)) (err error) {
 	r := c.takeReader(n)

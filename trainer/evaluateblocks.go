@@ -20,8 +20,9 @@ func (h *Host) evaluatesBlocks(u plan.Unit, model evaluationModel) bool {
 		_, hasBlocks := h.config.Test.(BlockLoader)
 		return hasBlocks && !h.unseen && h.config.Plan.Job.Run.Stop == nil
 	}
-	measuresAll := h.config.Plan.Job.Model.About().MeasuredRows == 0 // a sample of the shards has no whole blocks
-	return u.Set == plan.SetTrain && measuresAll || u.Set == plan.SetHoldout
+	// A unit of small data crosses the workers' blocks, and a sample of the shards has no whole ones.
+	p := h.config.Plan
+	return (u.Set == plan.SetTrain || u.Set == plan.SetHoldout) && h.coded.areWholeBlocks(p.Measured(u, p.Train))
 }
 
 // evaluateBlocks is evaluate for a model that takes coded blocks.
