@@ -127,7 +127,8 @@ func (m *Model) SHAPValues(columns []uint32, values []float32, output int) []flo
 
 // Evaluate implements trainer.Model.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
-	kept := batch.CSR{Offsets: []uint32{0}}
+	kept := batch.CSR{Offsets: []uint32{0}, Columns: make([]uint32, 0, len(rows.Columns)),
+		Values: make([]float32, 0, len(rows.Columns))}
 	for i := range rows.Rows() {
 		if keep(i) {
 			columns, values, unknown := rows.Known(i, int(m.Columns))

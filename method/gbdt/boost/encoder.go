@@ -1,6 +1,7 @@
 package boost
 
 import (
+	"cmp"
 	"math"
 	"math/bits"
 	"slices"
@@ -65,7 +66,7 @@ func newEncoder(s *setup, columns int64) *encoder {
 		if f.hasDefault() {
 			e.targets[f.End-1] = target{int32(i), missingCell}
 		}
-		e.edges[i] = newEdgeIndex(f.Edges)
+		e.edges[i] = newEdgeIndex(f.Edges, len(features))
 	}
 	return e
 }
@@ -98,6 +99,17 @@ func (e *encoder) newMappings(features []binning) []coded.Mapping[uint32] {
 		mappings[i] = coded.Mapping[uint32]{First: features[i].First, End: features[i].End, Of: of, Absent: absent}
 	}
 	return mappings
+}
+
+// beginMappings shows each mapping only its own fields of a block, so that the time is not quadratic in the features.
+func beginMappings(mappings []coded.Mapping[uint32], b *coded.Block) {
+	compare := func(f coded.Field, column uint32) int { return cmp.Compare(f.Columns[0], column) }
+	slices.SortStableFunc(b.Fields, func(f, g coded.Field) int { return compare(f, g.Columns[0]) })
+	for i := range mappings {
+		first, _ := slices.BinarySearchFunc(b.Fields, mappings[i].First, compare)
+		end, _ := slices.BinarySearchFunc(b.Fields, mappings[i].End, compare)
+		mappings[i].Begin(&coded.Block{Fields: b.Fields[first:end]})
+	}
 }
 
 // sourceRows are rows that are being loaded. If mappings is not nil, it gives their features in place of the CSR, and
@@ -177,8 +189,10 @@ type edgeIndex struct {
 	step         uint32   // the first step size of the binary search, enough for the fullest interval
 }
 
-func newEdgeIndex(edges []float32) *edgeIndex {
-	const intervalsPerEdge = 64 // an upper bound; a larger table saves search steps but takes more cache
+// newEdgeIndex returns the index for one of so many features. A larger table saves search steps, but those of all
+// features share the cache.
+func newEdgeIndex(edges []float32, features int) *edgeIndex {
+	intervalsPerEdge := max(8, min(64, 4096/features)) // an upper bound
 	x := new(edgeIndex)
 	for _, edge := range edges {
 		x.edges = append(x.edges, sortKey(edge))

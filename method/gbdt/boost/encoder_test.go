@@ -24,7 +24,7 @@ func TestEdgeIndex(t *testing.T) {
 				bin, _ := slices.BinarySearch(edges, x)
 				keys, want = append(keys, sortKey(x)), append(want, uint32(bin))
 			}
-			if got := newEdgeIndex(edges).locate(make([]uint32, len(keys)), keys); !slices.Equal(got, want) {
+			if got := newEdgeIndex(edges, 1+len(edges)).locate(make([]uint32, len(keys)), keys); !slices.Equal(got, want) {
 				t.Errorf("wrong bins for %d edges of %d binary orders", n, orders)
 			}
 		}

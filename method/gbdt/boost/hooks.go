@@ -55,7 +55,10 @@ func (Hooks) Prepare(_ context.Context, sample *choice.Sample, found *plan.Sampl
 	}
 	for !s.schedule() {
 		if len(s.Folds) <= 2 {
-			return param.Errorf(param.Invalid, "its %d features have %d bins, which is too many for model.kind gbdt: lower model.bins, or use fewer features", len(spans), s.layout().size())
+			// A quarter of what fits into a round also keeps the histograms of all leaves affordable.
+			bins := roundBytes / 4 / (8 * binWords(s.Long) * len(s.Folds) * len(spans))
+			return param.Errorf(param.Invalid, "its %d features have %d bins, which is too many for model.kind gbdt: "+
+				"lower model.bins to %d, or use fewer features or a linear model", len(spans), s.layout().size(), max(2, bins))
 		}
 		s.Folds = s.Folds[:2]
 	}

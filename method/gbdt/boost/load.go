@@ -130,7 +130,8 @@ func (l *loader) newReader(a trainer.Assignment, set plan.Set) shardReader {
 	var spare batch.RowBuffer
 	p := l.host.Plan()
 	// The trees of a warm start need sparse rows.
-	if p.Train.Rows < codedRows || l.host.BlockRows() == 0 || set == plan.SetTest || l.setup.Warm != nil {
+	isSmall := p.Train.Rows < codedRows && !p.Train.Statistics.Dense
+	if isSmall || l.host.BlockRows() == 0 || set == plan.SetTest || l.setup.Warm != nil {
 		return func(shards []plan.Shard) (sourceRows, func(int) bool, error) {
 			rows, belongs, err := l.host.LoadSet(a, set, shards[0].ID, &spare)
 			return sourceRows{CSR: rows}, belongs, err
@@ -146,9 +147,7 @@ func (l *loader) newReader(a trainer.Assignment, set plan.Set) shardReader {
 				return sourceRows{}, nil, err
 			}
 			targets.CSR = b.CSR
-			for i := range mappings {
-				mappings[i].Begin(b)
-			}
+			beginMappings(mappings, b)
 		}
 		rows := sourceRows{&spare.Rows, mappings, int(shards[0].FirstRow - targets.FirstRow)}
 		expander.Expand(rows.CSR, &targets, rows.first, rows.first+int(shards[0].Rows))

@@ -241,7 +241,8 @@ func (t *statistics) binTables(fit int) [][]uint8 {
 		sums := &t.sums[i]
 		own, indexes := tables[i*sums.width:], make([]*edgeIndex, sums.width)
 		for j := range indexes {
-			own[j], indexes[j] = make([]uint8, sums.categories()*categoryCells), newEdgeIndex(t.edges[i*sums.width+j])
+			own[j] = make([]uint8, sums.categories()*categoryCells)
+			indexes[j] = newEdgeIndex(t.edges[i*sums.width+j], sums.width)
 		}
 		var keys, bins [tileCategories * categoryCells]uint32
 		sums.eachTile(t.views[fit][:], func(first, n int, values []tile) {
