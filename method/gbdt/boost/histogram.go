@@ -18,8 +18,9 @@ import (
 const chunkRows = 1024
 
 // Wide rows are added in strips of stripWords words, each for all rows of a node, so that the bins and the chunk of a
-// strip stay in the L2 cache. The last strip also has the bundles and the two-byte columns.
-const stripWords = 16
+// strip stay in the L2 cache. The last strip also has the bundles and the two-byte columns. The rows of a strip
+// are far apart, and are gathered stripRows at a time, so that their pages stay in the TLB.
+const stripWords, stripRows = 16, 32
 
 // scratch is the working memory of one goroutine.
 type scratch struct {
@@ -98,6 +99,9 @@ func (s *scratch) addStrip(l *layout, r *request, blocks []*block) {
 		}
 		for rows := t.rows(r.nodes[0].node, inBag); len(rows) > 0; {
 			n := min(len(rows), chunkRows-s.gathered)
+			if len(s.words) < l.words() {
+				n = min(n, stripRows)
+			}
 			s.gather(t, rows[:n], l.words())
 			rows = rows[n:]
 			if s.gathered < chunkRows {

@@ -112,10 +112,13 @@ func (s *searcher) search(columns []column, histogram []sums, sample featureSamp
 			if hash > sample.cutoff || s.random && !s.draws(d) {
 				continue
 			}
-			s.monotone, s.l2, s.score = d.monotone, s.L2, least
+			// Most features are far from the best one, and so need no exact gain. The wide margin keeps rounding from
+			// making the result depend on which features a range has.
+			floor := max(least, own+best.gain/2)
+			s.monotone, s.l2, s.score = d.monotone, s.L2, floor
 			x := candidate{split: s.searchFeature(d, s.binsOf(d, histogram[:c.size()]))}
 			x.feature, x.gain, x.sides = int32(d.feature), s.score-own, [2]sums{s.left, s.total.minus(s.left)}
-			if s.score > least && x.beats(&best) {
+			if s.score > floor && x.beats(&best) {
 				best = x
 			}
 		}
@@ -171,22 +174,11 @@ func (s *searcher) searchFeature(d digit, bins []sums) (best split) {
 // searchOrdered finds the best threshold of an ordered feature, given the sums that are on the left in any case. It
 // returns the number of leading bins that go left, or 0 if no threshold improves s.score.
 func (s *searcher) searchOrdered(bins []sums, left sums) uint16 {
-	f, below := s.scale, 0
-	g, h := f.gradient(s.total), f.hessian(s.total)+s.l2+s.l2
 	cutoff, last := s.thresholdCutoff(bins)
-	for i, bin := range bins {
-		if bin.packed == 0 {
-			continue
-		}
-		left = left.plus(bin)
-		if i < last && linalg.Mix(s.seed+uint64(i)) > cutoff {
-			continue
-		}
-		gl, hl := f.gradient(left), f.hessian(left)+s.l2
-		gr, hr := g-gl, h-hl
-		// This tests gl²/hl + gr²/hr > score with the denominators multiplied out. Clamping a leaf's value only lowers
-		// its gain, so the test safely rejects most splits without a division.
-		if float64(gl*gl*hr)+float64(gr*gr*hl) > s.score*hl*hr && s.improves(left, s.MinRows) {
+	below := 0
+	for i := 0; i < len(bins); i++ {
+		i, left = s.nextPromising(bins, i, left, cutoff, last)
+		if i < len(bins) && s.improves(left, s.MinRows) {
 			below = i + 1
 		}
 	}
@@ -199,6 +191,29 @@ func (s *searcher) searchOrdered(bins []sums, left sums) uint16 {
 		return uint16(next)
 	}
 	return uint16((below + next) / 2)
+}
+
+// nextPromising adds the bins from first on to left, until a threshold may improve s.score. It returns that bin, or
+// else len(bins). cutoff and last are those of thresholdCutoff. The loop has no call, and tests for an empty bin last,
+// since that branch is often mispredicted in small nodes.
+func (s *searcher) nextPromising(bins []sums, first int, left sums, cutoff uint64, last int) (int, sums) {
+	mask := uint64(1)<<(s.shift&63) - 1
+	g, h := s.gradient(s.total), s.hessian(s.total)+s.l2+s.l2
+	gradientUnit, hessianUnit, l2, score := s.gradientUnit, s.hessianUnit, s.l2, s.score
+	for i := first; i < len(bins); i++ {
+		left = left.plus(bins[i])
+		if i < last && linalg.Mix(s.seed+uint64(i)) > cutoff {
+			continue
+		}
+		gl, hl := float64(float64(left.gradient)*gradientUnit), float64(float64(int64(left.packed&mask))*hessianUnit)+l2
+		gr, hr := g-gl, h-hl
+		// This tests gl²/hl + gr²/hr > score with the denominators multiplied out. Clamping a leaf's value only lowers
+		// its gain, so the test safely rejects most splits without a division.
+		if float64(gl*gl*hr)+float64(gr*gr*hl) > score*hl*hr && bins[i].packed != 0 {
+			return i, left
+		}
+	}
+	return len(bins), left
 }
 
 // thresholdCutoff returns the hash up to which the thresholds before the bin last are tried. last is the highest bin
