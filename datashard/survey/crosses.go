@@ -57,6 +57,8 @@ func (d *jobDraft) propose(space *selection.Space, all *trialSample, crosses boo
 	t := &trialSample{survey: d.survey, rows: pick(all.rows, shuffled(len(all.rows))[:min(len(all.rows), screenedRows)])}
 	s := d.newScreening(t.column(d.survey.Label.Column))
 	var singles []*grouping
+	isQuantity := func(c *Column) bool { return c.isNumeric() && !c.mayBeCodes() && d.given.Data.Read[c.Name] == "" }
+	crosses = crosses && len(slices.DeleteFunc(slices.Clone(d.inputs), isQuantity)) > 1
 	onlyCodes := !crosses && d.titles() == nil // whether a column holds codes does not depend on the others
 	for _, c := range d.inputs {
 		if !d.isFeature(c) || onlyCodes && !c.mayBeCodes() {

@@ -21,8 +21,9 @@ const (
 	oldAutoCategories = 100_000
 	// AutoMinCount is the min_count of a column whose type is inferred.
 	AutoMinCount = 2
-	// A column that begins with more than numericRun numbers seems to be numeric.
-	numericRun = 128
+	// A column that begins with more than numericRun numbers seems to be numeric. Beyond manyColumns any number
+	// is enough, since a unit of the fit then has so few rows that most cells would be counted as categories.
+	numericRun, manyColumns = 128, 1000
 )
 
 func newAutoDictionary(rules compat.DataRules) categoryCounts {
@@ -94,7 +95,9 @@ func (a *inferredColumnStats) add(in *batchParser, column int, categories, squar
 		a.values.addColumn(in, column, exceptNumbers)
 	}
 	a.dropIfNumeric()
-	if a.numbers != nil && numbers {
+	if a.numbers != nil && numbers && !a.nonNumeric && len(in.b.Columns) > manyColumns {
+		a.numbers.forget()
+	} else if a.numbers != nil && numbers {
 		a.numbers.addColumn(in, column, onlyNumbers)
 	}
 }

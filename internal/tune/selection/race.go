@@ -126,9 +126,9 @@ func (s *search) better(incumbent, challenger *entry) *entry {
 }
 
 // betterOnAllRows is better for a richer model that needs many rows to pay off. If the sample has only a part of the
-// rows, that model is the incumbent.
+// rows, that model is the incumbent, unless the table is wide and both need many rows.
 func (s *search) betterOnAllRows(simpler, richer *entry) *entry {
-	if s.Doublings > 0 {
+	if s.Doublings > 0 && !s.IsWide() {
 		return s.better(richer, simpler)
 	}
 	return s.better(simpler, richer)

@@ -33,7 +33,7 @@ func (s Space) IsTooWideForTrees() bool {
 	return s.IsWide() && (s.trialTrees() < leastTrees || s.Columns > mostColumns || cells > mostCells)
 }
 
-// linearCredit returns the share of its loss that a model without trees is expected to lose on all rows, in ways that
+// linearCredit returns the share of its loss that a model without trees is expected to save on all rows, in ways that
 // trees cannot. It is 0 for trees.
 //
 // Trees select their columns, but a linear model has to estimate a weight for each. The errors of these estimates raise
@@ -46,5 +46,6 @@ func (s *search) linearCredit(e *entry) float64 {
 		return s.IDGain
 	}
 	gap := max(0, 1-e.fits[0].TrainingLoss/s.compare(e, e).loss)
-	return s.IDGain + float64(gap/2*(1-math.Ldexp(1, -s.Doublings)))
+	doublings := s.Doublings + min(1, s.Doublings) // they are rounded down, and a trial lacks a fold
+	return s.IDGain + float64(gap/2*(1-math.Ldexp(1, -doublings)))
 }

@@ -344,3 +344,22 @@ func TestWarnings(t *testing.T) {
 		}
 	}
 }
+
+// noMemory refuses whatever is required.
+type noMemory struct{ scarceMemory }
+
+func (noMemory) Require(bytes int64, purpose, _ string) error {
+	return fmt.Errorf("%d MB for %s", bytes/1e6, purpose)
+}
+
+func TestTreesOfManyClassesAreRefusedEarly(t *testing.T) {
+	p := newProblem(t, recipe{loss: "softmax", features: "x", rows: 100}).newCluster(t).plan
+	w := &workers{host: trainer.NewHost(trainer.Config{Plan: p, Memory: noMemory{}})}
+	for classes, want := range map[int]string{3: "<nil>", 1000: "2560 MB for the scores and about 200000 trees of 1000 classes"} {
+		s := &setup{Bias: make([]float32, classes), Rows: 1e6, Trees: maxAutoTrees, Leaves: 100, Folds: []int{0, 1},
+			Stop: stopRule{Patience: 20}}
+		if got := fmt.Sprint(w.requireForTrees(s)); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

@@ -63,6 +63,9 @@ func (w *workers) start(ctx context.Context) error {
 		return nil
 	}
 	s := setupOf(w.Plan.Train)
+	if err := w.requireForTrees(s); err != nil {
+		return err
+	}
 	l := &loader{host: w.host, setup: s, null: w.host.Model().(*gbdt.Model), encoder: newEncoder(s, w.Plan.Train.Columns)}
 	var h history
 	var err error
@@ -76,6 +79,23 @@ func (w *workers) start(ctx context.Context) error {
 	}
 	w.loader = l
 	return nil
+}
+
+// requireForTrees refuses a job with many classes whose trees and margins exceed the memory. The trees might take
+// hours to fill it, and margins on disk would all be rewritten in each iteration.
+func (w *workers) requireForTrees(s *setup) error {
+	const splitBytes, usualIterations = 128, 100 // a split is in a tree, in the log and in the model
+	memory, iterations := w.host.Config().Memory, s.Trees
+	if memory == nil || len(s.Bias) <= param.FewLabels {
+		return nil
+	}
+	if s.Stop.Patience > 0 {
+		iterations = min(iterations, usualIterations)
+	}
+	trees, leaves := int64(iterations*len(s.Bias)*len(s.Folds)), min(int64(s.Leaves), s.Rows/max(1, s.MinRows))
+	margins := 8 * w.host.HostedRows() * int64(len(s.Bias)*len(s.Folds))
+	purpose := fmt.Sprintf("the scores and about %d trees of %d classes", trees, len(s.Bias))
+	return memory.Require(margins+splitBytes*trees*leaves, purpose, "use model.kind softmax, or fewer rows and trees")
 }
 
 func (w *workers) history(ctx context.Context) (history, error) {
