@@ -14,12 +14,9 @@ import (
 const ExcerptRuns = 32
 
 // ExcerptLimit is the size up to which a dataset is read whole. An excerpt has about a quarter of it.
-type ExcerptLimit struct {
-	Rows, Cells, Bytes int64
-	// WideCells, unless it is 0, takes the place of Cells for a table of over 100 columns, as far as that leaves an
-	// excerpt of 1,000 rows.
-	WideCells int64
-}
+// WideCells, unless it is 0, takes the place of Cells for a table of over 100 columns, as far as that leaves an
+// excerpt of 1,000 rows.
+type ExcerptLimit struct{ Rows, Cells, WideCells, Bytes int64 }
 
 // rows returns the limit for rows of some width.
 func (l ExcerptLimit) rows(columns, rowBytes int64) int64 {

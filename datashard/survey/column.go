@@ -132,9 +132,10 @@ type columnAccumulator struct {
 	overflow       cellStats       // the cells that did not fit into counter
 	profile        coltype.Profile // of the overflow, until decide adds the counted values
 	reading        cell.Reading
-	spelledMissing int64 // cells in overflow such as NA
-	infinite       int64 // cells in overflow such as inf
-	summarizes     bool  // further numbers only count towards the range and the type: see wide.go
+	spelledMissing int64      // cells in overflow such as NA
+	infinite       int64      // cells in overflow such as inf
+	summarizes     bool       // further numbers only count towards the range and the type: see wide.go
+	wide           *wideTable // nil unless the column is an input of a wide table
 	isLabel        bool
 }
 
@@ -153,9 +154,15 @@ func (c *columnAccumulator) addCells(cells *table.Column, skip []bool) {
 		case s:
 		case cells.IsMissing(i):
 			c.missing++
-		default:
+		case c.summarizes && c.collectNumber(cells, i, c.wide):
+		case cells.Kind != table.Number:
 			c.add(cell.LocalTime(cells.Cell(i), cells.Zone))
+		case !c.counter.count(cellHash(cells, i)):
+			c.addNew(cellHash(cells, i), cells.AppendText(nil, i))
 		}
+	}
+	if c.summarizes {
+		c.summarize(c.wide, cells.Kind == table.Number)
 	}
 }
 
@@ -178,6 +185,8 @@ func (c *columnAccumulator) addNew(hash uint64, cell []byte) {
 	if !c.counter.insert(hash, cell, a) {
 		c.overflow.add(&a, 1)
 		c.addToProfile(cell, &a, 1)
+	} else if c.wide != nil && len(c.counter.entries) == leastEntries {
+		c.summarizes = c.isQuantity(c.wide)
 	}
 }
 

@@ -55,7 +55,7 @@ func (p Profiler) profileExcerpt(ctx context.Context, source datashard.Source,
 	if err != nil || !s.IsSample() || s.BadRows > s.Rows/20 || s.lacksClasses(p.Label) {
 		return nil, context.Cause(ctx)
 	}
-	if err := p.setLabel(s); err != nil {
+	if err := p.setLabel(ctx, s, options); err != nil {
 		return nil, err
 	}
 	if s.mayHideClass(p.Given) && !p.confirmsTwoClasses(ctx, s, options) {

@@ -64,7 +64,7 @@ func (p Profiler) testIDs(ctx context.Context, s *Survey, options datashard.Opti
 	for _, name := range source.Select[1:] {
 		c, other := s.column(name), larger.column(name)
 		c.idLabels = related.GroupBy(ids[name]).Relate(labels, !label.isQuantity(), 1)
-		if s.IsSample() && other.Type == Category {
+		if s.IsSample() && other != nil && other.Type == Category {
 			c.Type, c.Distinct = Category, other.Distinct
 		}
 	}

@@ -132,17 +132,6 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 	if p.Progress == nil {
 		p.Progress = func(string, float64) {}
 	}
-	if s, err = p.read(ctx, source, options); err != nil {
-		return nil, err
-	}
-	if (p.Given != nil || p.Limit.Rows > 0) && p.Label != "" && s.hasGivenLabel() {
-		err = p.testIDs(ctx, s, options)
-	}
-	return s, err
-}
-
-// read surveys an excerpt of the data, or else all of it.
-func (p Profiler) read(ctx context.Context, source datashard.Source, options datashard.Options) (s *Survey, err error) {
 	if p.Limit.Rows > 0 {
 		if s, err = p.profileExcerpt(ctx, source, options); s != nil || err != nil {
 			return s, err
@@ -170,7 +159,7 @@ func (p Profiler) read(ctx context.Context, source datashard.Source, options dat
 	if s, err = p.profileRows(ctx, source, d, scan.Manifest); err != nil {
 		return nil, err
 	}
-	return s, p.setLabel(s)
+	return s, p.setLabel(ctx, s, options)
 }
 
 // checkLabel rejects a label that is not a column.
@@ -208,12 +197,16 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 	return s, nil
 }
 
-func (p Profiler) setLabel(s *Survey) error {
-	if p.Label != "" {
-		return s.SetLabel(p.Label)
+// setLabel sets or guesses the label. For a draft with a given label, it also tests the large ids against that.
+func (p Profiler) setLabel(ctx context.Context, s *Survey, options datashard.Options) error {
+	if p.Label == "" {
+		s.guessLabel()
+		return nil
 	}
-	s.guessLabel()
-	return nil
+	if err := s.SetLabel(p.Label); err != nil || p.Given == nil && p.Limit.Rows == 0 {
+		return err
+	}
+	return p.testIDs(ctx, s, options)
 }
 
 // withoutRows is the survey of a file that has no rows, and says which columns they would have.
@@ -252,6 +245,8 @@ func open(source datashard.Source,
 func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale coltype.Locale, p Profiler) error {
 	names, kinds := d.Schema().Columns(), d.Schema().KindsWithLevels()
 	want, columns, room := make([]int, len(names)), make([]*columnAccumulator, len(names)), newBudget()
+	var wide wideTable
+	isWide := p.Given != nil && p.Label != "" && len(names) > wideColumns && s.Rows*int64(len(names)) > wideCells
 	s.positions = map[string]int{}
 	for i, name := range names {
 		s.positions[name] = i
@@ -261,16 +256,16 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 		columns[i].scale, columns[i].counter.runGap = s.scale, uint32(s.Rows/datashard.ExcerptRuns)
 		if p.Label != "" && name == p.Label { // the other columns must not take the room for its classes
 			columns[i].isLabel, columns[i].counter.room = true, newBudget()
+		} else if isWide {
+			columns[i].wide = &wide
 		}
 	}
 	bad := badRows{reasons: map[string]int64{}}
 	var skip []bool
 	sampled := newSampler(len(names))
 	s.trials, s.hashed = s.newTrialSampler(len(names)), newHashSampler(len(names))
-	var wide wideTable
-	isWide := p.Given != nil && p.Label != "" && len(names) > wideColumns && s.Rows*int64(len(names)) > wideCells
-	isWideInput := func(i int) bool { return isWide && !columns[i].isLabel }
-	err := d.CellsWithNumbers(ctx, want, isWideInput, func(b *table.Batch, first int64) error {
+	keepsNumbers := func(i int) bool { return columns[i].wide != nil }
+	err := d.CellsWithNumbers(ctx, want, keepsNumbers, func(b *table.Batch, first int64) error {
 		skip = slices.Grow(skip[:0], b.Rows)[:b.Rows]
 		clear(skip)
 		for _, r := range b.Bad {
@@ -278,11 +273,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 			bad.add(plan.BadRow{Row: first + int64(r.Row), Code: r.Code, Reason: r.Reason})
 		}
 		for i, c := range columns {
-			if cells := &b.Columns[i]; isWideInput(i) && cells.Zone == "" {
-				c.addWideCells(cells, skip, &wide)
-			} else {
-				c.addCells(cells, skip)
-			}
+			c.addCells(&b.Columns[i], skip)
 			if p.observe != nil {
 				p.observe(c.name, &b.Columns[i], first, skip)
 			}

@@ -1,10 +1,5 @@
 package survey
 
-import (
-	"slices"
-	"strings"
-)
-
 // treeModel writes the model section of boosted trees.
 func (d *jobDraft) treeModel() {
 	loss := d.goal.kind
@@ -16,8 +11,7 @@ func (d *jobDraft) treeModel() {
 	case loss == "linear":
 		loss = "mse"
 	}
-	setsTrees := func(setting string) bool { return strings.HasPrefix(setting, "model.trees=") }
-	if d.variant != nil && slices.ContainsFunc(d.variant.Settings, setsTrees) {
+	if d.variant != nil && len(d.variant.Settings) > 2 { // more than the bins and the kind of splits
 		d.line("# Gradient-boosted trees. Validation has chosen their number: if you change the job or the data, set it to auto.")
 	} else {
 		d.line("# Gradient-boosted trees. Validation chooses their number.")

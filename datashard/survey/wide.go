@@ -21,28 +21,10 @@ const wideColumns, wideCells = 100, 1 << 20
 type wideTable struct {
 	countedIntegers int                // the columns of many integers whose values are all counted
 	numbers         []stats.ValueCount // the numbers of one column and batch that are yet to be summarized
-	text            []byte
 }
 
-// addWideCells is addCells for a column of a wide table, which may be of the kind table.Number.
-func (c *columnAccumulator) addWideCells(cells *table.Column, skip []bool, w *wideTable) {
-	typed := cells.Kind == table.Number
-	w.numbers = w.numbers[:0]
-	for row, skipped := range skip {
-		c.counter.cells++
-		switch {
-		case skipped:
-		case cells.IsMissing(row):
-			c.missing++
-		case c.summarizes && c.collectNumber(cells, row, w):
-		case !c.counter.count(cellHash(cells, row)):
-			w.text = cells.AppendText(w.text[:0], row)
-			c.addNew(cellHash(cells, row), w.text)
-			if len(c.counter.entries) == leastEntries && c.overflow.rows == 0 {
-				c.summarizes = c.isQuantity(w)
-			}
-		}
-	}
+// summarize adds the numbers that collectNumber has kept. typed says that they had no text.
+func (c *columnAccumulator) summarize(w *wideTable, typed bool) {
 	c.profile.AddNumbers(w.numbers, typed)
 	for _, v := range w.numbers {
 		if m := &c.overflow.moments; m.Present == 0 || v.Value < m.Min() || v.Value > m.Max() {
@@ -51,6 +33,7 @@ func (c *columnAccumulator) addWideCells(cells *table.Column, skip []bool, w *wi
 	}
 	c.overflow.rows += int64(len(w.numbers))
 	c.overflow.numbers += int64(len(w.numbers))
+	w.numbers = w.numbers[:0]
 }
 
 // collectNumber appends a cell to w.numbers if it is a finite number, and reports whether it is.
