@@ -25,6 +25,7 @@ import (
 	"parley/method/lsi/lanczos"
 	"parley/method/neural/mlp"
 	"parley/method/nmf/hals"
+	"parley/method/softmax"
 	"parley/ps"
 	"parley/trainer"
 )
@@ -75,6 +76,7 @@ func New(s Settings) (Method, error) { return constructors[s.Job.Method().Name](
 var hooks = map[string]kind.Hooks{
 	"logistic":  linear.Hooks{},
 	"linear":    linear.Hooks{},
+	"softmax":   softmax.Hooks{},
 	"fm":        fm.Hooks{},
 	"mlp":       mlp.Hooks{},
 	"wide_deep": mlp.Hooks{},

@@ -58,7 +58,12 @@ func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all 
 		return all
 	}
 	if open.Rate {
-		all = append(all, x.chooseRate(j, p.Train)...)
+		chosen := x.chooseRate(j, p.Train)
+		for range rateCuts(p) {
+			j.Optimizer.Rate *= rateCut
+			chosen = []Decision{{"optimizer.rate", j.Optimizer.Rate, "larger steps overfit a sample of the rows"}}
+		}
+		all = append(all, chosen...)
 	}
 	if l2 := x.overfitPenalty(j); open.L2 && l2 > 0 && j.Run.Epochs > 1 && (p.Keys <= MaxPenalizedKeys || p.Wide() && j.Run.Consistency == "bsp") {
 		j.Model.L2 = l2
@@ -69,7 +74,7 @@ func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all 
 
 // chooseRounds chooses the unset workers and batch size.
 func (x *Problem) chooseRounds(j *job.Job, open *job.AutoSettings, p *plan.Plan) (all []Decision) {
-	if open.Workers && j.Run.Consistency == "bsp" && x.tooManyClasses(j, p) != "" {
+	if open.Workers && j.Run.Consistency == "bsp" && x.tooManyClasses(p) != "" {
 		return x.classRounds(j, open, p)
 	}
 	if open.Workers && open.Batch && j.Run.Consistency == "bsp" {

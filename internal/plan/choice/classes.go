@@ -14,9 +14,9 @@ import (
 const (
 	// pathKeyBytes is about the memory that quasi_newton needs for a parameter, on a server and a trainer together.
 	pathKeyBytes = 170
-	// Beyond maxPathBytes such a model is trained by adagrad. On documents in many classes one worker of adagrad is as
-	// accurate as the optimum, so there the limit is maxDocumentPathBytes.
-	maxPathBytes, maxDocumentPathBytes = pathKeyBytes << 24, pathKeyBytes << 21
+	// Beyond maxPathBytes such a model is trained by adagrad. On documents that nearly determine their classes,
+	// quasi_newton takes the most passes and adagrad is as accurate, so there the limit is maxDocumentPathBytes.
+	maxPathBytes, maxDocumentPathBytes = pathKeyBytes << 24, pathKeyBytes << 20
 	// classWorkerRows is the number of rows for each worker. A worker sees few rows of most classes, so the mean of the
 	// steps of more workers learns much less from an epoch.
 	classWorkerRows = 1 << 19
@@ -29,15 +29,23 @@ const (
 	minBatchKeys, maxBatchKeys = 7 << 23, 1 << 27
 )
 
+// pathLimit returns the bytes up to which quasi_newton trains a job whose labels have little noise. Adagrad is tuned for
+// one worker of plain softmax, and a job with its own penalty expects the optimum.
+func (x *Problem) pathLimit(j *job.Job) int64 {
+	onlyText := x.documents(j) && len(j.Data.Features) == 0
+	plain := j.Open.L2 && j.Model.ClassWeight == "" && !x.Weighted && !j.Model.OneAgainstRest()
+	if onlyText && plain && x.width > manyClasses && j.AutoWorkers && x.TrainRows <= classWorkerRows {
+		return maxDocumentPathBytes
+	}
+	return maxPathBytes
+}
+
 // tooManyClasses says why a multiclass model is too large for quasi_newton, or returns "".
-func (x *Problem) tooManyClasses(j *job.Job, p *plan.Plan) string {
+func (x *Problem) tooManyClasses(p *plan.Plan) string {
 	_, keys := p.UsedKeys()
 	limit := int64(maxPathBytes)
-	onlyText := x.documents(j) && len(j.Data.Features) == 0
-	// Adagrad's rate is tuned for plain softmax, and a job with its own penalty or an earlier model expects the optimum.
-	plain := p.Job.Open.L2 && j.Model.Init == "" && j.Model.ClassWeight == "" && !x.Weighted && !j.Model.OneAgainstRest()
-	if onlyText && plain && x.width > manyClasses && p.Job.AutoWorkers && x.TrainRows <= classWorkerRows {
-		limit = maxDocumentPathBytes
+	if rateCuts(p) == 0 {
+		limit = x.pathLimit(p.Job)
 	}
 	if x.loss.Labels != objective.Classes || !x.sparse() || keys*pathKeyBytes <= limit {
 		return ""
@@ -53,6 +61,9 @@ func (x *Problem) rowSteps() float64 { return (x.Nonzeros + 1) * x.width }
 func (x *Problem) classAdaGrad(j *job.Job, p *plan.Plan, why string) []Decision {
 	j.Optimizer, j.Run.Tolerance = job.Optimizer{Kind: "adagrad", Rate: j.Optimizer.Rate}, 0
 	j.Run.Epochs = int(max(minClassEpochs, min(maxClassEpochs, classWork/(x.TrainRows*x.rowSteps()))))
+	if rateCuts(p) > 0 { // more epochs would fit the noise
+		j.Run.Epochs = minClassEpochs
+	}
 	all := []Decision{{"optimizer.kind", "adagrad", why}, {"run.epochs", j.Run.Epochs, "further passes gain little"}}
 	open := &job.AutoSettings{Batch: true, Rate: true, Workers: p.Job.AutoWorkers, L2: p.Job.Open.L2}
 	return append(all, adagrad(j, open, x, p)...)

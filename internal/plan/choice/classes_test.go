@@ -1,12 +1,14 @@
 package choice
 
 import (
+	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
+	"parley/internal/rows/batch"
 )
 
 // classPlan returns the plan of softmax on documents.
@@ -16,7 +18,7 @@ func classPlan(t *testing.T, rows, columns, nonzeros int64, classes int, keys st
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &plan.Manifest{Rows: rows, Columns: columns, Shards: plan.Shards{{Rows: rows}}}
+	m := &plan.Manifest{Rows: rows, Columns: columns, Shards: plan.Shards{{Rows: rows}}, Prepared: []byte{0}}
 	m.Statistics = &scaling.Statistics{Rows: min(rows, 1<<17), Effective: 1, MeanWeight: 1, Rest: 1,
 		Classes: make([]float64, classes), Used: columns, Nonzeros: float64(nonzeros)}
 	for k := range classes {
@@ -31,7 +33,7 @@ func TestManyClasses(t *testing.T) {
 		classes                 int
 		keys, want              string
 	}{
-		{300_000, 50_000, 10, 30, "", "quasi_newton, 1 folds"},
+		{300_000, 50_000, 10, 20, "", "quasi_newton, 1 folds"},
 		{300_000, 50_000, 10, 100, "", "adagrad, 5 epochs, 1 workers, batch 60000, l2 0"},
 		{300_000, 50_000, 10, 100, "model.l2=0.001", "quasi_newton, l2 0.001"},
 		{300_000, 50_000, 10, 100, "run.workers=8", "quasi_newton, 1 folds"},
@@ -47,6 +49,34 @@ func TestManyClasses(t *testing.T) {
 		j, _ := Of(nil, classPlan(t, c.rows, c.columns, c.nonzeros, c.classes, c.keys))
 		if got := method(j); got != c.want {
 			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+// TestClassPilot: noisy labels keep quasi_newton while it is affordable, and get a lower learning rate beyond.
+func TestClassPilot(t *testing.T) {
+	for _, c := range []struct {
+		noise   float64
+		columns int64
+		want    string
+		lowered bool
+	}{{0, 100_000, "adagrad", false}, {0.6, 100_000, "quasi_newton", true}, {0.6, 1_000_000, "adagrad", true}} {
+		const classes, rows = 30, 3000
+		p, r := classPlan(t, rows, c.columns, 2, classes, ""), rand.New(rand.NewPCG(1, 2))
+		csr := &batch.CSR{Offsets: []uint32{0}}
+		for i := range uint32(rows) {
+			class := i % classes
+			csr.Columns = append(csr.Columns, 10*class+r.Uint32N(10), 1000+r.Uint32N(1000))
+			if r.Float64() < c.noise {
+				class = r.Uint32N(classes)
+			}
+			csr.Values, csr.Labels = append(csr.Values, 0.7, 0.7), append(csr.Labels, float32(class))
+			csr.Offsets = append(csr.Offsets, 2*i+2)
+		}
+		drawn := &scaling.Sample{Rows: csr, Columns: c.columns, Labels: p.Train.LabelValues()}
+		p.Train.Prepared = (&Sample{Sample: drawn, Job: p.Job, Train: p.Train}).ClassPilot(p.Train.Statistics)
+		if j, _ := Of(nil, p); j.Optimizer.Kind != c.want || (j.Optimizer.Rate < 10) != c.lowered {
+			t.Errorf("%+v: %s at the rate %g", c, j.Optimizer.Kind, j.Optimizer.Rate)
 		}
 	}
 }

@@ -130,7 +130,7 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	if solver.Exact {
 		x.damp(solver, float64(p.Keys), open.L2)
 	}
-	if why := x.tooManyClasses(j, p); why != "" && !open.Given && !named {
+	if why := x.tooManyClasses(p); why != "" && !open.Given && !named {
 		return j, x.classAdaGrad(j, p, why)
 	}
 	if why := TooWideForFullBatch(p); why != "" && !open.Given && !named {

@@ -1,13 +1,10 @@
 package choice
 
 import (
-	"cmp"
 	"math"
-	"slices"
 
 	"parley/internal/job"
 	"parley/internal/linalg"
-	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
@@ -90,8 +87,7 @@ func newPilot(c Pilot, j *job.Job, sample *scaling.Sample, stats *scaling.Statis
 	p.counts = make([]float64, len(index.Number())+1) // one is for columns beyond the model's
 	p.places = index.Of(nil, p.rows.Columns)
 
-	order := buffer.Sequence[int](p.rows.Rows())
-	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(linalg.Mix(uint64(a)), linalg.Mix(uint64(b))) })
+	order := shuffled(p.rows.Rows())
 	p.validation, p.train = order[:len(order)/param.Parts], order[len(order)/param.Parts:]
 	for _, i := range p.train {
 		for _, place := range p.places[p.rows.Offsets[i]:p.rows.Offsets[i+1]] {
