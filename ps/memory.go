@@ -68,12 +68,12 @@ func (r *Range) PendingKeyBytes() int64 {
 }
 
 // FreezeBytes returns the memory that Freeze allocates. Large sparse ranges share their rows with the FrozenRange, so
-// these are not counted here: FrozenRange.Bytes is the memory for copying them later.
+// only those count that the next round is expected to change. FrozenRange.Bytes is the memory for copying all later.
 func (r *Range) FreezeBytes() int64 {
 	switch t := r.parameters.(type) {
 	case *sparseParameters:
 		if rows, ok := t.rowStore.(listedRows); ok {
-			return rows.freezeBytes()
+			return rows.freezeBytes() + 4*int64(len(t.last.offsets)*t.layout.width*t.rule.Slots())
 		}
 	case *asyncParameters:
 		return 4 * int64(t.size())

@@ -1,6 +1,8 @@
 package ps
 
 import (
+	"math"
+
 	"parley/internal/linalg"
 	"parley/ps/optim"
 )
@@ -50,6 +52,9 @@ func newRoundParameters(spec Spec) roundParameters {
 		return t
 	}
 	t := newSparseParameters(spec.layout(), newRowStore(spec, rule.Slots()), rule)
+	if spec.Workers <= FewWorkers {
+		t.limit = math.MaxInt
+	}
 	t.admission = newAdmissionTracker(spec)
 	t.factors = spec.factors()
 	return t

@@ -1,6 +1,7 @@
 package ps
 
 import (
+	"math"
 	"slices"
 
 	"parley/internal/param"
@@ -37,6 +38,10 @@ type sparseParameters struct {
 // pendingKeys bounds the keys of contributions that wait to be added up: 12 MB of
 // them for a rule that pushes two floats.
 const pendingKeys = 1 << 20
+
+// FewWorkers is the number of workers up to which all contributions wait for the end of their round, since partial sums
+// would take more memory than they do.
+const FewWorkers = 8
 
 func newSparseParameters(l columnLayout, r rowStore, rule optim.Rule) *sparseParameters {
 	t := &sparseParameters{rowStore: r, layout: l, rule: rule, adder: newSparseAdder(rule.Pushed(), l.width), limit: pendingKeys,
@@ -76,11 +81,11 @@ func (l *columnList) append(offsets, counts []uint32, values []float32, width in
 }
 
 // add defers the addition, since adding many contributions at once is faster. It waits until they are as large as the
-// sum so far, which amortizes the cost of merging with that. Adding up a single one would only copy it.
+// sum so far, which amortizes the cost of merging with that.
 func (t *sparseParameters) add(p *Push) {
 	t.pending = append(t.pending, p)
 	t.keys += len(p.Offsets) * t.layout.width
-	if len(t.pending) > 1 && t.keys > max(t.limit, len(t.now.offsets)*t.layout.width) {
+	if t.keys > max(t.limit, len(t.now.offsets)*t.layout.width) {
 		t.sumPending()
 	}
 }
@@ -89,10 +94,23 @@ func (t *sparseParameters) sumPending() {
 	if len(t.now.offsets) == 0 { // one list is enough
 		t.now, t.spare = t.spare, t.now
 	}
+	t.reserveSum(&t.spare)
 	t.adder.each(t.sumSources(), func(p *sumChunk) { t.spare.append(p.offsets, p.counts, p.values, t.layout.width) })
 	t.now, t.spare = t.spare, t.now
 	t.spare.reset()
 	t.releasePending()
+}
+
+// reserveSum gives an empty list room for the expected columns of the sum, if it has far less. Growing a large
+// list by append would leave several times its size as garbage.
+func (t *sparseParameters) reserveSum(l *columnList) {
+	distinct := float64(t.keys) / math.Sqrt(float64(max(1, len(t.pending)))) // batches share their frequent columns
+	expected := min(t.layout.n, int(distinct)+len(t.now.offsets)*t.layout.width)
+	for s, values := range l.values {
+		if 2*cap(values) < expected {
+			l.values[s] = make([]float32, 0, min(t.layout.n, expected+expected/4))
+		}
+	}
 }
 
 // sumSources returns the addends in order.
@@ -120,11 +138,7 @@ func (t *sparseParameters) releasePending() {
 
 func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 	t.last.reset()
-	if n := len(t.pending); n > 0 { // growing by append would copy a large record many times
-		for s, values := range t.last.values {
-			t.last.values[s] = slices.Grow(values, t.keys/n)
-		}
-	}
+	t.reserveSum(&t.last)
 	if t.deferred != nil {
 		if round.Number > 0 && round.Number%optim.ClockRounds == 0 {
 			t.restartClock()

@@ -23,7 +23,7 @@ func (b *BufferPool[T]) Get(n int) []T {
 		}
 	}
 	if last := len(b.free) - 1; last >= 0 {
-		b.free = b.free[:last] // requests have outgrown it
+		b.free = slices.Delete(b.free, last, last+1) // requests have outgrown it
 	}
 	return make([]T, n, n+n/16) // the next request is often slightly larger
 }
@@ -33,6 +33,13 @@ func (b *BufferPool[T]) Put(x []T) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.free = append(b.free, x)
+}
+
+// Clear leaves the free buffers to the garbage collector.
+func (b *BufferPool[T]) Clear() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.free = nil
 }
 
 // sizedPool is a pool of slices of very different lengths. It keeps them apart by their size, so that a short request

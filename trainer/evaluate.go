@@ -3,7 +3,6 @@ package trainer
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 
 	"parley/internal/numeric/metric"
@@ -22,6 +21,7 @@ func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
 	if model, ok := h.config.Model.(WorkerModel); ok {
 		return h.evaluateWorkers(ctx, model, units)
 	}
+	h.states.Clear() // the evaluation and the saved model need the memory of the batches
 	model, err := h.readModel(ctx, h.readsPerShard(), units[0].Number)
 	if err != nil {
 		return err
@@ -30,7 +30,7 @@ func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
 		return h.evaluateGroups(ctx, model, units)
 	}
 	group, ctx := panics.WithContext(ctx)
-	group.SetLimit(runtime.GOMAXPROCS(0))
+	group.SetLimit(h.evaluationsAtOnce())
 	for _, u := range units {
 		group.Go(func() error {
 			sum, err := h.evaluate(ctx, u, model)
@@ -55,6 +55,12 @@ func (h *Host) readsPerShard() bool {
 
 // Small shards are collected up to readBatchNonzeros before their parameters are read, to save round trips.
 const readBatchNonzeros = 1 << 16
+
+// readColumns returns how many columns an evaluation reads at a time, which is fewer if each has many parameters.
+func (h *Host) readColumns() int {
+	const mostKeys = 1 << 25
+	return max(1, min(readBatchNonzeros, mostKeys/h.config.Plan.Width))
+}
 
 // evaluate computes the metrics of one unit, shard by shard in order.
 func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
@@ -85,7 +91,7 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 		}
 		if model.weights == nil || runs {
 			collectRows(&own, rows, s, keep)
-			if own.Rows() == 0 || len(own.Columns) < readBatchNonzeros && i+1 < len(measured) {
+			if own.Rows() == 0 || len(own.Columns) < h.readColumns() && i+1 < len(measured) {
 				continue
 			}
 			rows, keep = &own, func(int) bool { return true }

@@ -34,9 +34,10 @@ type Config struct {
 	TempDir string
 	// OwnState turns what a worker has pulled into the state that Model learns from, and returns its floats per
 	// parameter. It is nil if they are the same.
-	OwnState func(pulled []float32) ([]float32, int)
-	Servers  ServerClient
-	Memory   MemoryGuard // nil: there is no limit
+	OwnState  func(pulled []float32) ([]float32, int)
+	Servers   ServerClient
+	Memory    MemoryGuard // nil: there is no limit
+	Footprint Footprint   // nil: the host is alone in its process
 	// FullBatch returns the worker half of a full-batch method. Only such jobs need it.
 	FullBatch func(*Host) FullBatch
 	// Slow, if not nil, wraps every computation. Experiments use it to simulate a slow trainer.
@@ -139,6 +140,10 @@ func newHost(config Config, store *rowstore.Store) *Host {
 	h.memory.guard = config.Memory
 	if config.Memory != nil {
 		h.memory.limit = config.Memory.Limit()
+	}
+	h.memory.room = h.memory.limit
+	if config.Footprint != nil {
+		h.memory.room = config.Footprint.Room()
 	}
 	// Assume the largest possible batch until admitBatch has seen a real one.
 	h.blocks = &blockPool{limit: h.blockLimit(h.batchBytes(h.maxBatchKeys()))}

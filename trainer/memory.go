@@ -2,6 +2,7 @@ package trainer
 
 import (
 	"fmt"
+	"math/bits"
 	"runtime"
 	"sync"
 )
@@ -13,6 +14,15 @@ type MemoryGuard interface {
 	// Require checks that the given number of additional bytes is free. If not, it fails the job and returns an error,
 	// whose message includes purpose and advice.
 	Require(bytes int64, purpose, advice string) error
+}
+
+// Footprint knows what else a job keeps in the host's process: ranges, other hosts, and the model while it is saved.
+type Footprint interface {
+	// Room returns the bytes that these leave for the host's rounds.
+	Room() int64
+	// Admit checks that they fit together with a round of so many bytes and keys, and with an evaluation of so many
+	// bytes. Otherwise it acts like MemoryGuard.Require. advice says how to shrink a round.
+	Admit(round, keys, evaluation int64, advice string) error
 }
 
 // MemoryEstimator is a FullBatch that estimates its own memory, because that cannot be derived from the number of keys
@@ -29,14 +39,37 @@ type WorkerSizer interface {
 	WorkerBytes() int64
 }
 
-// concurrency returns how many of some members compute at a time: one on each core, unless they would take more than a
-// quarter of the node's memory.
+// concurrency returns how many of some members compute at a time.
 func (t *fullBatchDriver) concurrency(members int) int {
-	n := min(members, runtime.GOMAXPROCS(0))
-	if method, ok := t.method().(WorkerSizer); ok && t.host.memory.limit > 0 {
-		return int(max(1, min(int64(n), t.host.memory.limit/4/max(1, method.WorkerBytes()))))
+	return min(members, t.host.atOnce(t.workerBytes()))
+}
+
+// workerBytes returns the memory that a worker needs while it computes, or 0 if that is little.
+func (t *fullBatchDriver) workerBytes() int64 {
+	if method, ok := t.method().(WorkerSizer); ok {
+		return method.WorkerBytes()
 	}
-	return n
+	return 0
+}
+
+// atOnce returns how many tasks of so many bytes run at a time: one on each core, unless they would take more than a
+// quarter of the host's memory.
+func (h *Host) atOnce(bytes int64) int {
+	if h.memory.limit == 0 || bytes == 0 {
+		return runtime.GOMAXPROCS(0)
+	}
+	return int(max(1, min(int64(runtime.GOMAXPROCS(0)), h.memory.room/4/bytes)))
+}
+
+// readKeyBytes is the memory for reading a parameter: it is in a response, and in the joined result.
+const readKeyBytes = 2 * 4
+
+// evaluationsAtOnce returns how many units are evaluated at a time.
+func (h *Host) evaluationsAtOnce() int {
+	if !h.readsPerShard() {
+		return h.atOnce(0)
+	}
+	return h.atOnce(readKeyBytes * int64(h.readColumns()*h.config.Plan.Width))
 }
 
 // memoryBudget asks a host's MemoryGuard before the large allocations of its rounds. Their buffers are reused,
@@ -44,6 +77,7 @@ func (t *fullBatchDriver) concurrency(members int) int {
 type memoryBudget struct {
 	guard MemoryGuard // nil: there is no limit
 	limit int64       // of the guard when the job began, or 0
+	room  int64       // how much of the limit is left for rounds
 	mu    sync.Mutex
 	round int64 // bytes of the largest round
 	err   error // of a round that did not fit
@@ -58,9 +92,13 @@ func (b *memoryBudget) require(bytes int64, purpose, advice string) error {
 
 // requireRound checks the memory for a round that needs the given bytes, and returns the bytes of the largest round so
 // far. purpose is a format for the error message, with a verb for keys.
-func (b *memoryBudget) requireRound(bytes, keys int64, purpose, advice string) (largest int64, err error) {
+func (h *Host) requireRound(bytes, keys int64, purpose, advice string) (largest int64, err error) {
+	b := &h.memory
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if f := h.config.Footprint; f != nil && b.err == nil && bytes > b.round {
+		b.err = f.Admit(bytes, keys, h.evaluationBytes(), advice)
+	}
 	if b.err == nil && bytes > b.round {
 		b.err = b.require(bytes-b.round, fmt.Sprintf(purpose, keys), advice)
 		b.round = bytes
@@ -76,8 +114,9 @@ func (b *memoryBudget) failure() error {
 }
 
 const (
-	// batchCopies counts the copies of a batch's parameters: the responses, the model's state and the pushes.
-	batchCopies = 3
+	// batchCopies counts the copies of a batch's parameters: the responses, the model's state before and after its
+	// steps, and the pushes.
+	batchCopies = 4
 	// batchBytesPerCore is what the batches of a core may take together.
 	batchBytesPerCore = 96 << 20
 )
@@ -85,12 +124,12 @@ const (
 func (h *Host) batchBytes(keys int64) int64 { return batchCopies * 4 * keys * int64(h.config.Pulled) }
 
 // blockLimit returns how many batches of a size the host works on at a time. That is at least one for each core, unless
-// they would take more than a third of the node's memory.
+// they would take more than a third of the host's memory.
 func (h *Host) blockLimit(batchBytes int64) int {
 	cores := cap(h.builders)
 	room := int64(cores) * max(batchBytes, batchBytesPerCore)
 	if h.memory.limit > 0 {
-		room = min(room, h.memory.limit/3)
+		room = min(room, h.memory.room/3)
 	}
 	return int(max(1, min(int64(blocksFor(h.config.Plan.Job.Run.Batch, cores)), room/max(1, batchBytes))))
 }
@@ -103,30 +142,40 @@ func (h *Host) maxBatchKeys() int64 {
 
 // admitBatch checks the memory for a batch with so many parameters, and adapts the number of batches at a time to it.
 func (h *Host) admitBatch(bytes int64, keys int) error {
-	largest, err := h.memory.requireRound(bytes, int64(keys), "the %d parameters of a batch", "lower run.batch")
+	largest, err := h.requireRound(bytes, int64(keys), "the %d parameters of a batch", "lower run.batch")
 	if err == nil && largest > 0 {
 		h.blocks.setLimit(h.blockLimit(largest))
 	}
 	return err
 }
 
+// PartialSums returns how many contributions a host has at most, if concurrent of its workers compute at a time: theirs,
+// and one that waits on each level of the reduction tree.
+func PartialSums(workers, concurrent int) int64 {
+	return int64(min(workers, concurrent+bits.Len(uint(max(1, workers)-1))))
+}
+
 // admitFullBatch checks the memory for a round of a full-batch method that pulls the given number of keys. Each key
-// needs its offset, two copies of its pulled floats (the response and the state), a float64 sum and a pushed float32.
-func (h *Host) admitFullBatch(keys int64) error {
-	_, err := h.memory.requireRound(keys*(4+2*4*int64(h.config.Pulled)+8+4), keys, "the %d parameters that a full-batch method has on each trainer",
+// needs its offset, two copies of its pulled floats (the response and the state), and up to three pushed floats. A sum
+// that waits has been rounded, which leaves about a third of workerBytes.
+func (h *Host) admitFullBatch(keys int64, workers int, workerBytes int64) error {
+	concurrent := min(workers, h.atOnce(workerBytes))
+	waiting := PartialSums(workers, concurrent) - int64(concurrent)
+	bytes := keys*int64(4+2*4*h.config.Pulled+3*4) + int64(concurrent)*workerBytes + waiting*workerBytes/3
+	_, err := h.requireRound(bytes, keys, "the %d parameters that a full-batch method has on each trainer",
 		"use a mini-batch optimizer such as adagrad where the model has one")
 	return err
 }
 
 // admitRound checks the memory for a round that pulls so many parameters by key.
 func (t *fullBatchDriver) admitRound(keys int) error {
+	present, _ := t.group.Present()
 	method, ok := t.method().(MemoryEstimator)
 	if !ok {
-		return t.host.admitFullBatch(int64(keys))
+		return t.host.admitFullBatch(int64(keys), len(present), t.workerBytes())
 	}
-	present, _ := t.group.Present()
 	bytes := method.RoundBytes(len(present), t.concurrency(len(present)))
-	_, err := t.host.memory.requireRound(bytes, int64(t.host.config.Plan.Keys), "its copies and sums of the %d parameters",
-		"lower run.workers, or make the model smaller (fewer topics or terms)")
+	_, err := t.host.requireRound(bytes, int64(t.host.config.Plan.Keys), "its copies and sums of the %d parameters",
+		"make the model smaller (model.topics, model.rank)")
 	return err
 }

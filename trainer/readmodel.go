@@ -53,11 +53,18 @@ func (h *Host) readModel(ctx context.Context, perShard bool, reader int) (e eval
 	return e, nil
 }
 
+// evaluationBytes returns the memory that it takes to read the whole model, or 0 if evaluations do not.
+func (h *Host) evaluationBytes() int64 {
+	const keysInTransit = 1 << 24
+	if h.readsPerShard() {
+		return 0
+	}
+	return 4 * int64(h.config.Plan.Keys+min(h.config.Plan.Keys, keysInTransit))
+}
+
 // readWeights reads all parameters, and converts them to those of the saved model.
 func (h *Host) readWeights(ctx context.Context, e *evaluationModel, reader int) (err error) {
-	p := h.config.Plan
-	const keysInTransit = 1 << 24
-	if err := h.memory.require(4*int64(p.Keys+min(p.Keys, keysInTransit)), "the model that it evaluates", "make the model smaller"); err != nil {
+	if err := h.memory.require(h.evaluationBytes(), "the model that it evaluates", "make the model smaller"); err != nil {
 		return err
 	}
 	if e.weights, err = h.config.ReadWeights(ctx, reader); err != nil {
@@ -117,9 +124,10 @@ func (h *Host) observe(ctx context.Context, c *scaling.Conversion) error {
 	if c == nil {
 		return nil
 	}
+	most := uint32(h.readColumns())
 	for _, span := range c.Needs() {
-		for first := span.First; first < span.End; first += min(readBatchNonzeros, span.End-first) {
-			columns := make([]uint32, min(readBatchNonzeros, span.End-first))
+		for first := span.First; first < span.End; first += min(most, span.End-first) {
+			columns := make([]uint32, min(most, span.End-first))
 			for i := range columns {
 				columns[i] = first + uint32(i)
 			}
@@ -144,6 +152,10 @@ func (h *Host) values(ctx context.Context, columns []uint32) ([]float32, error) 
 		needed = h.ranges.Keys(columns, p.Width)
 	} else {
 		needed = h.ranges.Partition(columns)
+	}
+	const purpose = "the parameters of the rows that it evaluates"
+	if err := h.memory.require(readKeyBytes*int64(needed.keys()), purpose, "make the model smaller"); err != nil {
+		return nil, err
 	}
 	weights, err := h.config.Servers.Values(ctx, needed.offsets)
 	switch {

@@ -112,9 +112,6 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 			pulled = len(a.pulled)
 		}
 	}
-	if a.host.admitFullBatch(int64(pulled)*int64(p.Width)) != nil { // the driver ends the workers
-		return a.host.ranges.None(), true
-	}
 	parallel.Do(len(workers), len(workers)*pulled, func(i int) {
 		o := workers[i]
 		o.selections = nil
@@ -127,6 +124,9 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 	a.widest = 0
 	for _, o := range workers {
 		a.widest = max(a.widest, o.within.count())
+	}
+	if a.host.admitFullBatch(int64(pulled)*int64(p.Width), len(workers), a.workerBytes()) != nil {
+		return a.host.ranges.None(), true // the driver ends the workers
 	}
 	if a.places == nil {
 		return a.host.ranges.All(), true
@@ -153,4 +153,10 @@ func (a *hostRowCache) keysOf(set columnSet, pulled *ColumnPartition) *ColumnPar
 		columns[i] = a.pulled[columns[i]]
 	}
 	return a.host.ranges.Keys(columns, width)
+}
+
+// workerBytes returns the most memory that a worker needs in a pass. It has the pulled values of its keys, and typically
+// up to three sums for each, as float64s and rounded.
+func (a *hostRowCache) workerBytes() int64 {
+	return int64(a.widest) * int64(a.host.config.Plan.Width) * (4 + 3*(8+4))
 }

@@ -58,11 +58,8 @@ func (w *SparseWorkers) Partition(pass bool) *ColumnPartition {
 	return w.current
 }
 
-// WorkerBytes implements WorkerSizer. A worker has the pulled values of its keys, and typically up to three sums for
-// each, as float64s and rounded.
-func (w *SparseWorkers) WorkerBytes() int64 {
-	return int64(w.rows.widest) * int64(w.Plan.Width) * (4 + 3*(8+4))
-}
+// WorkerBytes implements WorkerSizer.
+func (w *SparseWorkers) WorkerBytes() int64 { return w.rows.workerBytes() }
 
 // Relay returns the contribution that carries totals to every range. All workers know them, so only the first pushes them.
 func (w *SparseWorkers) Relay(a Assignment, totals []float64) *Contribution {

@@ -146,8 +146,8 @@ func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 	p := r.machine.Plan()
 	c := &parleyv1.Create{Job: string(r.id), Spec: r.machine.Job().Canonical(), Era: uint64(o.Era),
 		Floor: uint64(o.Floor), PerTally: uint64(p.PerEpoch), Penalized: uint64(p.Penalized()), Pass: r.pass, Wide: p.Wide(), Keys: uint64(p.Keys)}
-	if p.Hashed() || len(o.Ranges) == len(p.Ranges) { // else the server cannot tell its share
-		used, _ := p.UsedKeys()
+	used, _ := p.UsedKeys()
+	if p.Hashed() || !p.Train.Sparse || len(o.Ranges) == len(p.Ranges) { // else the server cannot tell its share
 		c.Used = uint64(used)
 	}
 	c.Layers = numbers[uint64](p.Layers)

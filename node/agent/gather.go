@@ -22,6 +22,7 @@ type parameterWriter struct {
 	job       *job.Job
 	described artifact.ModelDescription
 	progress  *saveProgress
+	require   func(bytes int64) error // checks that the node has so much memory left
 
 	client   *psclient.Client
 	ranges   int
@@ -172,10 +173,18 @@ func writeTransposed(to *artifact.Writer, columns []float32, width int) error {
 	return nil
 }
 
+// isTransposed reports whether a model's file has its parameters in another order than the servers.
+func isTransposed(layout *kind.Layout) bool {
+	return slices.ContainsFunc(layout.Tensors, func(t kind.Tensor) bool { return t.Across })
+}
+
 // read reads the tail, and the columns if all of them are needed at a time.
 func (g *parameterWriter) read(ctx context.Context) error {
-	if !g.described.Linear && !slices.ContainsFunc(g.layout.Tensors, func(t kind.Tensor) bool { return t.Across }) {
+	if !g.described.Linear && !isTransposed(g.layout) {
 		return g.readTail(ctx)
+	}
+	if err := g.require(4 * int64(g.layout.Keys())); err != nil {
+		return err
 	}
 	all, err := g.client.Weights(ctx, make([]float32, 0, g.layout.Keys()))
 	if err != nil {

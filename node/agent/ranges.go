@@ -334,15 +334,23 @@ func (w *jobRanges) ensureMemory(bytes int64) error {
 // reserveNew reserves memory for ranges that start without a checkpoint. used is the fraction of all keys that the data
 // is known to use. It also fails if there would be no memory for the ranges to grow to that fraction.
 func (w *jobRanges) reserveNew(specs []ps.Spec, used float64) (release func(), err error) {
-	bytes, grown := int64(0), int64(0)
-	for _, spec := range specs {
-		bytes += spec.Bytes()
-		if spec.Admission.MinCount <= 1 && spec.Admission.TTL == 0 {
-			grown += int64(used * float64(spec.FullBytes()))
-		}
+	if w.agent.config.Embedded { // the trainers check the footprint of the whole process, and can say what it needs
+		used = 0
 	}
-	if err := w.ensureMemory(max(bytes, grown)); err != nil {
+	if err := w.ensureMemory(grownBytes(specs, used)); err != nil {
 		return nil, err
 	}
-	return w.agent.config.Ranges.Reserve(w.ctx, w.id, bytes)
+	return w.agent.config.Ranges.Reserve(w.ctx, w.id, grownBytes(specs, 0))
+}
+
+// grownBytes returns the memory of some ranges once the data has used a fraction of their keys.
+func grownBytes(specs []ps.Spec, used float64) (bytes int64) {
+	for _, spec := range specs {
+		grown := int64(0)
+		if spec.Admission.MinCount <= 1 && spec.Admission.TTL == 0 {
+			grown = int64(used * float64(spec.FullBytes()))
+		}
+		bytes += max(spec.Bytes(), grown)
+	}
+	return bytes
 }

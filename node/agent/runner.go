@@ -152,6 +152,9 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	if err != nil {
 		return err
 	}
+	if config.Footprint, err = newFootprint(w.memory, config.Plan, m); err != nil {
+		return err
+	}
 	config.Pulled, config.OwnState, config.FullBatch = training.Pulled(), method.OwnState(training), training.Worker
 	if config.Model, err = modelOf(config.Plan, method.Rule(training)); err != nil {
 		return err

@@ -199,6 +199,13 @@ func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save) (*parameterWriter
 	}
 	g := &parameterWriter{job: j, described: described, client: client, ranges: len(m.GetRanges()), layout: model.Layout(),
 		scaling: described.Scaling, finisher: conversionOf(j), correction: plan.Correction(j)}
+	g.require = func(bytes int64) error {
+		if u := a.config.Ranges.UsageFor(bytes); bytes > max(u.Free(), negligibleBytes) {
+			return param.Errorf(param.Full, "node %s needs %d MB more to save the model, and %v: "+
+				"give it more memory, and resume the job", a.config.Node, bytes/1e6, u)
+		}
+		return nil
+	}
 	// Leave the penalty out of the objective where it cannot be computed here: that of ftrl is not on the scale of a
 	// mean loss, and a prior is no longer on the servers. Some methods already include it in their loss.
 	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && !j.Method().LossHasPenalty && (solver == nil || !solver.Prior) {

@@ -32,6 +32,8 @@ const (
 	freeingTime = 3 * time.Second
 )
 
+const moreMemory = "give the node more memory, or "
+
 // Limit implements trainer.MemoryGuard.
 func (m *trainerMemory) Limit() (limit int64) {
 	if measure := m.agent.config.Memory; measure != nil {
@@ -47,7 +49,7 @@ func (m *trainerMemory) Require(bytes int64, purpose, advice string) error {
 	}
 	m.required.Store(max(m.required.Load(), bytes))
 	if u := m.agent.config.Ranges.UsageFor(bytes); u.Free() < bytes {
-		return m.outOfMemory(fmt.Sprintf("it needs %.0f MB more for %s, and %v", float64(bytes)/1e6, purpose, u), advice)
+		return m.outOfMemory(fmt.Sprintf("it needs %.0f MB more for %s, and %v", float64(bytes)/1e6, purpose, u), moreMemory+advice)
 	}
 	return nil
 }
@@ -75,7 +77,7 @@ func (m *trainerMemory) check() time.Duration {
 	}
 	u := a.config.Ranges.UsageFor(0)
 	if u.Free() < 0 && a.largestJob(u) == m.id {
-		m.outOfMemory(u.String(), "lower run.batch, or make the model smaller (data.hash.bits, model.rank, model.dim, model.min_count, fewer categories and terms)")
+		m.outOfMemory(u.String(), moreMemory+"lower run.batch, or make the model smaller "+psserver.SizeKeys)
 	}
 	return min(max(time.Duration(min(u.Free(), fillRate))*time.Second/fillRate, minWatchInterval), maxWatchInterval)
 }
@@ -100,7 +102,7 @@ func (m *trainerMemory) outOfMemory(what, advice string) error {
 	if a.config.Embedded { // whose servers use the same memory
 		where = "in this process"
 	}
-	err := param.Errorf(param.Full, "job %s is out of memory %s: %s: give the node more memory, or %s", m.id, where, what, advice)
+	err := param.Errorf(param.Full, "job %s is out of memory %s: %s: %s", m.id, where, what, advice)
 	a.freedBy.Store(time.Now().Add(freeingTime).UnixNano())
 	m.fail(err)
 	return err

@@ -37,6 +37,10 @@ const (
 	minGrowth, maxGrowth = 1 << 20, 256 << 20
 )
 
+// SizeKeys lists the job keys that determine the size of a model, for errors that know nothing of the job.
+const SizeKeys = "(data.text.max_terms, data.min_count, data.hash.bits, " +
+	"model.topics, model.rank, model.dim, model.min_count)"
+
 // memoryGuard keeps the server below its memory limit.
 type memoryGuard struct {
 	node    param.NodeID
@@ -124,7 +128,7 @@ func (s *Server) outOfMemory(u MemoryUsage, job param.JobID, more int64) error {
 		has += fmt.Sprintf(" and it needs %s more", megabytes(more))
 	}
 	return param.Errorf(param.Full, "job %s is out of memory on parameter server %s: %s; those of other jobs take %s, and %v: "+
-		"add parameter servers or give them more memory, or make the model smaller (data.hash.bits, model.rank, model.dim, model.min_count)",
+		"add parameter servers or give them more memory, or make the model smaller "+SizeKeys,
 		job, s.memory.node, has, megabytes(u.parameters()-u.Jobs[job]), u)
 }
 

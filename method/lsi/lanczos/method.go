@@ -48,11 +48,15 @@ func (l *Lanczos) Check(spec ps.Spec) error {
 	return nil
 }
 
-// Bytes implements ps.FullBatch.
+// widestPanel returns the most columns that a panel has in any stage.
+func (l *Lanczos) widestPanel() int { return max(l.Block, min(l.Together, l.Topics)) }
+
+// Bytes implements ps.FullBatch. Beside its slots, a range has the panels of two versions.
 func (l *Lanczos) Bytes(spec ps.Spec) int64 {
+	bytes := spec.FullBytes() + 2*4*int64(spec.Span.Len()/l.stride()*l.widestPanel())
 	if spec.Span.Lo > 0 {
-		return spec.FullBytes()
+		return bytes
 	}
 	// The first range also has the matrices T and H of workerState.
-	return spec.FullBytes() + 8*int64(l.Basis*(l.Basis+l.Block))
+	return bytes + 8*int64(l.Basis*(l.Basis+l.Block))
 }

@@ -91,7 +91,14 @@ const sumsAtOnce = 2 << 20
 
 // WorkerBytes implements trainer.WorkerSizer: a worker has float64 sums for a stripe, and its product with the panel.
 func (p *hostWorkers) WorkerBytes() int64 {
-	return 8*int64(max(sumsAtOnce, p.rows()*p.solver.Block)) + 4*int64(len(p.panel))
+	return 8*int64(max(sumsAtOnce, p.rows()*p.solver.Block)) + 4*int64(p.rows()*p.solver.widestPanel())
+}
+
+// RoundBytes implements trainer.MemoryEstimator for the widest panel, so that a job is refused at its start and not in
+// its last passes. The panel is in the responses, split by range, joined, and in each contribution.
+func (p *hostWorkers) RoundBytes(workers, concurrent int) int64 {
+	panel := 4 * int64(p.rows()*p.solver.widestPanel())
+	return panel*(3+trainer.PartialSums(workers, concurrent)) + 8*int64(concurrent*p.rows()*p.solver.Block)
 }
 
 // rows returns the number of rows in a panel.

@@ -2,7 +2,6 @@ package hals
 
 import (
 	"math"
-	"math/bits"
 	"slices"
 
 	"parley/internal/linalg"
@@ -30,8 +29,8 @@ type workers struct {
 // joined. Each running worker also has a table and a contribution of that size, and one partial sum may wait on each
 // level of the reduction tree.
 func (w *workers) RoundBytes(workers, concurrent int) int64 {
-	sums := min(workers, concurrent+bits.Len(uint(workers-1)))
-	return 4 * int64(w.Plan.Keys) * (3*w.pulledWords() + int64(concurrent+sums))
+	sums := trainer.PartialSums(workers, concurrent)
+	return 4 * int64(w.Plan.Keys) * (3*w.pulledWords() + int64(concurrent) + sums)
 }
 
 // WorkerBytes implements trainer.WorkerSizer: a worker has a table and a contribution.

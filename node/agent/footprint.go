@@ -1,0 +1,122 @@
+package agent
+
+import (
+	"fmt"
+	"math"
+
+	"parley/internal/linalg/buffer"
+	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
+	"parley/ps"
+	"parley/ps/psserver"
+)
+
+// footprint estimates the memory that a job needs in a trainer's process, in all roles that the process has. Checks of
+// single allocations cannot replace it: the system counts memory only once it is written, so a server and a trainer
+// would both find room for their parts, and fill it together. It implements trainer.Footprint.
+type footprint struct {
+	memory *trainerMemory
+	plan   *plan.Plan
+	usable int64 // the bytes that the process has for the job
+	ranges int64 // the bytes of the process's ranges, once they have all columns of the data
+	saving int64 // the bytes of the copy from which the process saves the model
+	hosts  int64 // how many trainers of the process have workers
+}
+
+// otherBytes is a generous allowance for the program, and for the dictionaries and buffered rows of a typical job.
+const otherBytes = 200e6
+
+// newFootprint returns the footprint of the job that an order prepares.
+func newFootprint(memory *trainerMemory, p *plan.Plan, m *parleyv1.Prepare) (*footprint, error) {
+	node := &memory.agent.config
+	f := &footprint{memory: memory, plan: p, usable: psserver.MemoryUsage{Limit: memory.Limit()}.Free(), hosts: 1}
+	if node.Embedded {
+		f.hosts = int64(max(1, min(len(m.GetTrainers()), p.Job.Run.Workers)))
+	}
+	used, _ := p.UsedKeys()
+	dense := !p.MaySaveSparse() || !p.Wide() && 2*used > int64(p.Keys)
+	if (node.Embedded || node.ModelFiles != nil) && dense && isTransposed(p.Layout) {
+		f.saving = 4 * int64(p.Keys)
+	}
+	own := &parleyv1.Create{Spec: m.GetSpec(), PerTally: uint64(p.PerEpoch), Penalized: uint64(p.Penalized()),
+		Wide: p.Wide(), Keys: uint64(p.Keys), Layers: buffer.Map(p.Layers, func(n int) uint64 { return uint64(n) })}
+	for i, r := range p.Ranges {
+		if node.Embedded || m.GetRanges()[i] == node.Bind {
+			own.Ranges = append(own.Ranges, &parleyv1.Range{Range: uint32(i), Lo: uint64(r.Lo), Hi: uint64(r.Hi),
+				Dense: r.Dense, Width: uint32(r.Width)})
+		}
+	}
+	specs, err := specsOf(own)
+	f.ranges = grownBytes(specs, float64(used)/float64(p.Keys))
+	return f, err
+}
+
+// Room implements trainer.Footprint.
+func (f *footprint) Room() int64 { return (f.usable - f.ranges) / f.hosts }
+
+// Admit implements trainer.Footprint.
+func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
+	kept := f.roundOnServers(keys) // its buffers outlast the training
+	round = round*f.hosts + kept
+	ending := evaluation*f.hosts + f.saving + kept
+	need := f.ranges + max(round, ending)
+	if need <= max(f.usable, negligibleBytes) {
+		return nil
+	}
+	// Fewer columns shrink everything in proportion, except a round that has only some of them. So either the rest must
+	// fit beside today's round, or a round with all remaining columns must fit.
+	used, _ := f.plan.UsedKeys()
+	wholeRound := float64(round) * max(1, float64(used)/float64(max(1, keys)))
+	share := max(float64(f.usable-round)/float64(max(1, f.ranges+ending)),
+		float64(f.usable)/(float64(f.ranges)+max(wholeRound, float64(ending))))
+	what := fmt.Sprintf("%d columns with %d parameters each need about %d MB there (%d for the parameters and the "+
+		"optimizer's state, and either %d for a round or %d to evaluate and save), but only %d MB are usable",
+		f.plan.Train.Columns, f.plan.Width, need/1e6, f.ranges/1e6, round/1e6, ending/1e6, f.usable/1e6)
+	enough := (need + need/3 + otherBytes) / 1e6 // with the headroom, and a margin for the errors of the estimate
+	remedies := fmt.Sprintf("give the node %d MB, or %s", enough, f.smallerModel(share))
+	if f.ranges+ending-kept <= f.usable {
+		remedies += ", or " + advice
+	}
+	if max(round, ending) <= f.usable {
+		remedies += ", or divide the parameters among more machines"
+	}
+	return f.memory.outOfMemory(what, remedies)
+}
+
+// roundOnServers returns the memory that the process's ranges need for a round of batches with so many keys each: the
+// previous values of those keys, and the contributions that wait, or
+// their partial sums. Other ranges include this in their size.
+func (f *footprint) roundOnServers(keys int64) int64 {
+	used, _ := f.plan.UsedKeys()
+	if used == 0 || f.plan.Job.SparseCounts() || f.plan.Job.Method().FullBatch() || f.plan.Whole {
+		return 0
+	}
+	workers := float64(f.plan.Job.Run.Workers)
+	touched := min(1, math.Sqrt(workers)*float64(keys)/float64(used)) // the workers share the frequent columns
+	waiting := 5 * touched                                            // two partial sums, as much again that is not added yet, and garbage from their growth
+	if workers <= ps.FewWorkers {
+		waiting = (workers - 1) * min(1, float64(keys)/float64(used))
+	}
+	return int64((float64(waiting) + touched) * float64(f.ranges))
+}
+
+// smallerModel says which keys shrink the model to a share of its size.
+func (f *footprint) smallerModel(share float64) string {
+	const margin = 0.8 // for the rows and dictionaries, which do not shrink
+	p, key := f.plan, "data.min_count"
+	columns := p.Train.Columns
+	if used, _ := p.UsedKeys(); used > 0 {
+		columns = used / int64(p.Width)
+	}
+	switch {
+	case p.Job.Model.About().IDsOnly:
+		return fmt.Sprintf("lower model.rank to %.0f", max(1, margin*share*float64(p.Width)))
+	case p.Hashed() || p.Train.Sparse && p.Job.Data.Text == nil:
+		key = "data.hash.bits"
+	case p.Train.Sparse:
+		key = "data.text.min_df"
+	case p.Job.Data.Text != nil:
+		key = "data.text.max_terms"
+	}
+	return fmt.Sprintf("keep at most %.0f columns (%s)", margin*share*float64(columns), key)
+}
