@@ -2,8 +2,11 @@ package node
 
 import (
 	"fmt"
+	"math/bits"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -33,12 +36,12 @@ func TestTrainerOutOfMemory(t *testing.T) {
 	wide := distinctRows(t)
 	c := &testCluster{t: t, network: &gatedNetwork{Network: rpc.NewInProcess()}}
 	c.start("coordinator", "ps")
-	c.memory = func() (used, limit int64) { return 1e6, 12e6 }
+	c.memory = func() (used, limit int64) { return 890e6, 1000e6 }
 	c.add("small", "trainer")
 	const fm = "model={kind: fm, loss: logistic, rank: 15, l2: 0}"
 	for want, overrides := range map[string][]string{
-		"it needs 46 MB more for the 1920016 parameters of a batch, and the node uses 1 MB of 12 MB": {fm, "optimizer=adagrad", "run.batch=4000", "run.epochs=1"},
-		"that a full-batch method has on each trainer, and the node uses 1 MB of 12 MB":              {"model={kind: fm, loss: logistic, rank: 15}", "optimizer=stagewise", "run={}"},
+		"it needs 61 MB more for the 1920016 parameters of a batch, and the node uses 890 MB of 1000 MB": {fm, "optimizer=adagrad", "run.batch=4000", "run.epochs=1"},
+		"that a full-batch method has on each trainer, and the node uses 890 MB of 1000 MB":              {"model={kind: fm, loss: logistic, rank: 15}", "optimizer=stagewise", "run={}"},
 		"for its copies and sums of the":                      {"model={kind: nmf, topics: 8}", "optimizer=null", "run={}"},
 		"it needs 15 MB more for the model that it evaluates": {fm, "optimizer=sgd", "run.batch=500", "run.epochs=1"},
 	} {
@@ -48,6 +51,25 @@ func TestTrainerOutOfMemory(t *testing.T) {
 		}
 	}
 	c.report(jobOf(t, wide, "model={kind: logistic}", "optimizer=adagrad", "run.batch=500", "run.epochs=1"), nil)
+}
+
+// TestFootprint: a job is refused if its ranges and its batch fit into a process only one at a time. It runs with the
+// number of columns that the error names.
+func TestFootprint(t *testing.T) {
+	wide := distinctRows(t)
+	c := &testCluster{t: t, network: &gatedNetwork{Network: rpc.NewInProcess()}}
+	c.memory = func() (used, limit int64) { return 1e6, 80e6 }
+	c.start("coordinator", "ps", "trainer")
+	keys := []string{"model={kind: fm, loss: logistic, rank: 15, l2: 0}", "optimizer=adagrad",
+		"run={batch: 4000, epochs: 1, workers: 1}"}
+	o, _ := c.follow(jobOf(t, wide, keys...), nil)
+	advice := regexp.MustCompile(`need about 92 MB .* only 72 MB .* at most (\d+) columns \(data.hash.bits\)`)
+	found := advice.FindStringSubmatch(o.GetFault().GetMessage())
+	if found == nil {
+		t.Fatalf("the job ends with %v", o.GetFault())
+	}
+	columns, _ := strconv.Atoi(found[1])
+	c.report(jobOf(t, wide, append(keys, fmt.Sprint("data.hash=", bits.Len(uint(columns))-1))...), nil)
 }
 
 func TestTreesOnAnyWorkersAndOnDisk(t *testing.T) {
@@ -82,7 +104,7 @@ func TestOutOfMemory(t *testing.T) {
 			o, _ := c.follow(large, nil)
 			fault = rpc.FromFault(o.GetFault())
 		})
-		if param.KindOf(fault) != param.Full || !strings.Contains(fault.Error(), "job "+name+"-") || !strings.Contains(fault.Error(), "of 12 MB") {
+		if param.KindOf(fault) != param.Full || !strings.Contains(fault.Error(), "job "+name+"-") || !strings.Contains(fault.Error(), "is out of memory") {
 			t.Errorf("the %s job ends with %v", name, fault)
 		}
 		if small.Restarts > 0 {

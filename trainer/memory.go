@@ -149,8 +149,8 @@ func (h *Host) admitBatch(bytes int64, keys int) error {
 	return err
 }
 
-// PartialSums returns how many contributions a host has at most, if concurrent of its workers compute at a time: theirs,
-// and one that waits on each level of the reduction tree.
+// PartialSums returns how many contributions a host has at most, if concurrent of its workers compute at a time:
+// theirs, and one that waits on each level of the reduction tree.
 func PartialSums(workers, concurrent int) int64 {
 	return int64(min(workers, concurrent+bits.Len(uint(max(1, workers)-1))))
 }

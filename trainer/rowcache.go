@@ -155,8 +155,8 @@ func (a *hostRowCache) keysOf(set columnSet, pulled *ColumnPartition) *ColumnPar
 	return a.host.ranges.Keys(columns, width)
 }
 
-// workerBytes returns the most memory that a worker needs in a pass. It has the pulled values of its keys, and typically
-// up to three sums for each, as float64s and rounded.
+// workerBytes returns the most memory that a worker needs in a pass. It has the pulled values of its keys, and
+// typically up to three sums for each, as float64s and rounded.
 func (a *hostRowCache) workerBytes() int64 {
 	return int64(a.widest) * int64(a.host.config.Plan.Width) * (4 + 3*(8+4))
 }

@@ -56,3 +56,20 @@ func TestTranspose(t *testing.T) {
 		t.Errorf("%v, want %v", dst, want)
 	}
 }
+
+// TestScatterRowsAdaGradByClass: many classes at once get the bits of one class at a time, which no SIMD kernel takes.
+func TestScatterRowsAdaGradByClass(t *testing.T) {
+	const classes = 21
+	weights, squares, gradients := make([]float32, classes), make([]float32, classes), make([]float32, classes)
+	for k := range classes {
+		weights[k], squares[k], gradients[k] = float32(k-9)/7, float32(k%3)/11, float32(k-4)/13
+	}
+	w, s := slices.Clone(weights), slices.Clone(squares)
+	ScatterRowsAdaGrad(w, s, []uint32{0}, []float32{-0.3}, gradients, 1.7, 3)
+	for k := range classes {
+		ScatterRowsAdaGrad(weights[k:k+1], squares[k:k+1], []uint32{0}, []float32{-0.3}, gradients[k:k+1], 1.7, 3)
+	}
+	if !slices.Equal(w, weights) || !slices.Equal(s, squares) {
+		t.Errorf("got %v and %v, want %v and %v", w, s, weights, squares)
+	}
+}

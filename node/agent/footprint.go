@@ -58,7 +58,8 @@ func (f *footprint) Room() int64 { return (f.usable - f.ranges) / f.hosts }
 func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
 	kept := f.roundOnServers(keys) // its buffers outlast the training
 	round = round*f.hosts + kept
-	ending := evaluation*f.hosts + f.saving + kept
+	// Up to half of an evaluation is for parameters in transit, which the hosts do not all have at once.
+	ending := evaluation*(f.hosts+1)/2 + f.saving + kept
 	need := f.ranges + max(round, ending)
 	if need <= max(f.usable, negligibleBytes) {
 		return nil
@@ -69,7 +70,7 @@ func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
 	wholeRound := float64(round) * max(1, float64(used)/float64(max(1, keys)))
 	share := max(float64(f.usable-round)/float64(max(1, f.ranges+ending)),
 		float64(f.usable)/(float64(f.ranges)+max(wholeRound, float64(ending))))
-	what := fmt.Sprintf("%d columns with %d parameters each need about %d MB there (%d for the parameters and the "+
+	what := fmt.Sprintf("%d columns with %d parameters each need about %d MB (%d for the parameters and the "+
 		"optimizer's state, and either %d for a round or %d to evaluate and save), but only %d MB are usable",
 		f.plan.Train.Columns, f.plan.Width, need/1e6, f.ranges/1e6, round/1e6, ending/1e6, f.usable/1e6)
 	enough := (need + need/3 + otherBytes) / 1e6 // with the headroom, and a margin for the errors of the estimate
@@ -83,21 +84,23 @@ func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
 	return f.memory.outOfMemory(what, remedies)
 }
 
-// roundOnServers returns the memory that the process's ranges need for a round of batches with so many keys each: the
-// previous values of those keys, and the contributions that wait, or
-// their partial sums. Other ranges include this in their size.
+// roundOnServers returns the memory that the process's ranges need for a synchronous round of sparse batches with so
+// many keys each: the previous values of those keys, and the contributions that wait or their partial sums. The ranges
+// of other jobs include this in their size.
 func (f *footprint) roundOnServers(keys int64) int64 {
+	const keyBytes = 2 * 4 // no update rule pulls or pushes more than two floats
+	j := f.plan.Job
 	used, _ := f.plan.UsedKeys()
-	if used == 0 || f.plan.Job.SparseCounts() || f.plan.Job.Method().FullBatch() || f.plan.Whole {
+	if used == 0 || j.SparseCounts() || j.Method().FullBatch() || j.Run.Consistency != "bsp" || f.plan.Whole {
 		return 0
 	}
-	workers := float64(f.plan.Job.Run.Workers)
-	touched := min(1, math.Sqrt(workers)*float64(keys)/float64(used)) // the workers share the frequent columns
-	waiting := 5 * touched                                            // two partial sums, as much again that is not added yet, and garbage from their growth
-	if workers <= ps.FewWorkers {
-		waiting = (workers - 1) * min(1, float64(keys)/float64(used))
+	touched := min(used, int64(math.Sqrt(float64(j.Run.Workers))*float64(keys))) // batches share the frequent columns
+	// There are two partial sums, as much again that is not added yet, and the garbage from their growth.
+	waiting := 5 * touched
+	if j.Run.Workers <= ps.FewWorkers {
+		waiting = (int64(j.Run.Workers) - f.hosts) * keys // each host has counted one
 	}
-	return int64((float64(waiting) + touched) * float64(f.ranges))
+	return int64(float64(touched+waiting) * min(keyBytes, float64(f.ranges)/float64(used)))
 }
 
 // smallerModel says which keys shrink the model to a share of its size.

@@ -49,7 +49,8 @@ func (m *trainerMemory) Require(bytes int64, purpose, advice string) error {
 	}
 	m.required.Store(max(m.required.Load(), bytes))
 	if u := m.agent.config.Ranges.UsageFor(bytes); u.Free() < bytes {
-		return m.outOfMemory(fmt.Sprintf("it needs %.0f MB more for %s, and %v", float64(bytes)/1e6, purpose, u), moreMemory+advice)
+		what := fmt.Sprintf("it needs %.0f MB more for %s, and %v", float64(bytes)/1e6, purpose, u)
+		return m.outOfMemory(what, moreMemory+advice)
 	}
 	return nil
 }

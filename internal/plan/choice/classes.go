@@ -29,8 +29,8 @@ const (
 	minBatchKeys, maxBatchKeys = 7 << 23, 1 << 27
 )
 
-// pathLimit returns the bytes up to which quasi_newton trains a job whose labels have little noise. Adagrad is tuned for
-// one worker of plain softmax, and a job with its own penalty expects the optimum.
+// pathLimit returns the bytes up to which quasi_newton trains a job whose labels have little noise. Adagrad is tuned
+// for one worker of plain softmax, and a job with its own penalty expects the optimum.
 func (x *Problem) pathLimit(j *job.Job) int64 {
 	onlyText := x.documents(j) && len(j.Data.Features) == 0
 	plain := j.Open.L2 && j.Model.ClassWeight == "" && !x.Weighted && !j.Model.OneAgainstRest()

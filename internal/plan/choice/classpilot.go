@@ -27,7 +27,8 @@ const (
 // noisy labels. It returns nil for a job that does not need it.
 func (s *Sample) ClassPilot(stats *scaling.Statistics) []byte {
 	j := *s.Job
-	x := &Problem{Statistics: stats, loss: j.Model.RowLoss(), TrainRows: float64(s.Train.Rows), width: float64(len(s.Labels))}
+	x := &Problem{Statistics: stats, loss: j.Model.RowLoss(), TrainRows: float64(s.Train.Rows)}
+	x.width = float64(len(s.Labels))
 	x.keys = float64(stats.Used+1) * x.width
 	if j.Open == nil || j.Open.Given && !j.Open.Rate || j.IsStream() || j.Model.Init != "" || !x.sparse() ||
 		x.width <= 2 || s.Columns*int64(x.width)*pathKeyBytes <= x.pathLimit(&j) {
