@@ -39,7 +39,7 @@ const (
 
 // SizeKeys lists the job keys that determine the size of a model, for errors that know nothing of the job.
 const SizeKeys = "(data.text.max_terms, data.min_count, data.hash.bits, " +
-	"model.topics, model.rank, model.dim, model.min_count)"
+	"model.topics, model.rank, model.dim, model.min_count, model.leaves, model.bins)"
 
 // memoryGuard keeps the server below its memory limit.
 type memoryGuard struct {
