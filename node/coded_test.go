@@ -76,3 +76,46 @@ func TestCodedBlocksGiveOneModel(t *testing.T) {
 		t.Errorf("the model %s has %v, want %s with %v", got.ModelSHA256, got.Metrics, want.ModelSHA256, want.Metrics)
 	}
 }
+
+// A short table of vectors has blocks too, which its evaluation units may cross. It gives the model of the same numbers
+// as csv, and the metrics of Newton's method, which reads sparse rows.
+func TestDenseBlocks(t *testing.T) {
+	skipIfShort(t)
+	type row struct {
+		Label  int64     `parquet:"label"`
+		Vector []float64 `parquet:"v,list"`
+	}
+	const width = 200
+	g, rows, dir, text := rand.New(rand.NewPCG(1, 2)), make([]row, 5500), t.TempDir(), []byte("label")
+	for j := range width {
+		text = fmt.Appendf(text, ",v.%d", j)
+	}
+	for i := range rows {
+		r := &rows[i]
+		r.Label = g.Int64N(6)
+		text = fmt.Appendf(text, "\n%d", r.Label)
+		for j := range int64(width) {
+			r.Vector = append(r.Vector, g.NormFloat64()+math.Sin(float64(j*r.Label))/9)
+			text = fmt.Appendf(text, ",%v", r.Vector[j])
+		}
+	}
+	if err := errors.Join(os.WriteFile(dir+"/a.csv", text, 0o644), parquet.WriteFile(dir+"/a.parquet", rows)); err != nil {
+		t.Fatal(err)
+	}
+	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps", "trainer", "trainer")
+	for kind, metric := range map[string]string{"linear": "rmse", "softmax": "logloss"} {
+		train := func(file, features, optimizer string) *artifact.Report {
+			const layout = "{data: {train: %s, holdout: 0.2, features: [{numeric: '%s'}]}, model: {kind: %s, l2: 0.01}, " +
+				"optimizer: {kind: %s}, run: {epochs: 100}, output: %s}"
+			spec := fmt.Appendf(nil, layout, filepath.Join(dir, file), features, kind, optimizer, t.TempDir())
+			r, _ := c.report(panics.Must(job.Parse("job.yaml", spec, nil)), nil)
+			return r
+		}
+		got, same := train("a.parquet", "v", "quasi_newton").Metrics, train("a.csv", "v.*", "quasi_newton").Metrics
+		want := train("a.parquet", "v", "newton").Metrics
+		off := math.Abs(got.Train[metric]-want.Train[metric]) + math.Abs(got.Holdout[metric]-want.Holdout[metric])
+		if !reflect.DeepEqual(got, same) || !(off < 2e-3*want.Train[metric]) {
+			t.Errorf("%s has %v, from csv %v, and with sparse rows %v", kind, got, same, want)
+		}
+	}
+}

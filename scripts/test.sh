@@ -28,7 +28,7 @@ cpu_bound+=(./method/linear/quasinewton)
 # The same holds for these tests of the other packages. Shorter tests take their concurrent code through the race detector.
 cpu_bound_tests='Test(ClassesOptimum|ManyClasses|LinearBaseline|ManySubmissions'
 cpu_bound_tests+='|Jobs|Simulated|Optimum|Search|Naive|Huge|HugeInputCostsLittle|Where|FaultAtEachOperation|Marks|HashParts|ReplicasOfAllKinds'
-cpu_bound_tests+='|(Planted|Rare)TopicsAreFound|TopicsAreMergedAndSplit|CodedBlocksGiveOneModel|ReducedTermsGiveTheSameManifest|Stream(Forever|Kinds|OutgrowsHead))'
+cpu_bound_tests+='|(Planted|Rare)TopicsAreFound|TopicsAreMergedAndSplit|CodedBlocksGiveOneModel|DenseBlocks|ReducedTermsGiveTheSameManifest|Stream(Forever|Kinds|OutgrowsHead))'
 
 work=$(mktemp -d) || exit
 background=()

@@ -19,16 +19,24 @@ func (s *Survey) CompareTest(ctx context.Context, test datashard.Source, options
 	if s.Sparse != nil || s.Format == job.Documents || !s.hasGivenLabel() {
 		return nil
 	}
+	label := s.Label.Column
 	// If the test data cannot be opened here, the nodes of a cluster may still see it, and otherwise the job says so.
 	d, err := open(test, func(s datashard.Source) (*datashard.Scanner, error) {
+		// Opening decodes the first split, so the other columns are only read if the label is not found alone.
+		s.LocalHash = true
+		only := s
+		only.Select = []string{label}
+		if d, err := datashard.Open(ctx, only, options); err == nil {
+			return d, nil
+		}
 		return datashard.Open(ctx, s, options)
 	})
 	if err == nil {
 		defer d.Close() // it was only read
-		if names := d.Schema().Columns(); !d.Schema().Sparse() && !slices.Contains(names, s.Label.Column) {
+		if names := d.Schema().Columns(); !d.Schema().Sparse() && !slices.Contains(names, label) {
 			return param.Errorf(param.Invalid, "%s: the test data has no column %s, which is the label. If its rows "+
 				"have no labels, train without it, and then run: parley predict OUTPUT %[1]s",
-				job.Shown(test.Path), quoted(s.Label.Column))
+				job.Shown(test.Path), quoted(label))
 		}
 	}
 	if !dates || !slices.ContainsFunc(s.Columns, func(c Column) bool { return c.datesRows() }) {

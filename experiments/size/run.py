@@ -137,7 +137,11 @@ def parse_options() -> argparse.Namespace:
     add("--against", type=capped.absolute, help="another binary, which runs each job too")
     add("--table", choices=list(tables.TEST_FROM), default="clicks", help="the table to generate")
     add("--rows", type=float, default=4e6, help="its training rows (default: 4e6)")
-    add("--train", type=capped.absolute, help="a folder of Parquet files with a column 'label' of 0 and 1, in place of --table")
+    add(
+        "--train",
+        type=capped.absolute,
+        help="a folder of Parquet files with a column 'label' of 0 and 1, in place of --table",
+    )
     add("--test", type=capped.absolute, help="the Parquet file of its test rows")
     add("--set", action="append", default=[], metavar="KEY=VALUE", help="overrides a key of each job")
     capped.add_options(parser, memory=8, timeout=7200)

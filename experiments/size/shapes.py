@@ -44,9 +44,20 @@ def generate(shape: str, folder: Path) -> None:
 def measure(case: str, folder: Path, log: Path, o: argparse.Namespace) -> list[str]:
     memory = int(o.memory * 2**30)
     if case in PEERS:  # some would be killed in the same memory
-        command, memory = [sys.executable, str(Path(__file__).resolve().with_name("peers.py")), case, str(folder)], 3 * memory
+        command, memory = (
+            [sys.executable, str(Path(__file__).resolve().with_name("peers.py")), case, str(folder)],
+            3 * memory,
+        )
     else:
-        command = [str(o.parley), "train", str(folder / "train"), "--label", "y", "--test", str(folder / "test.parquet")]
+        command = [
+            str(o.parley),
+            "train",
+            str(folder / "train"),
+            "--label",
+            "y",
+            "--test",
+            str(folder / "test.parquet"),
+        ]
         command += [*FLAGS.get(case, ["--model", case]), "output=out"]
     capped.forget(folder.glob("train/*"))
     cost = capped.run(command, log, memory, o.core, o.timeout)

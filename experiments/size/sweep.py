@@ -30,8 +30,8 @@ class Series:
 
 
 SERIES = [
-    Series("rows", 10_000, TABULAR, table),
-    Series("columns", 100, TABULAR, table, 2000),
+    Series("rows", 3000, TABULAR, table),
+    Series("columns", 50, TABULAR, table, 2000),
     Series("vector", 40, "logistic", table, 10_000),
     Series("classes", 10, MULTICLASS, table, 10_000),
     Series("categories", 10_000, TABULAR, table, 300_000),
@@ -54,7 +54,7 @@ def job_of(series: Series, kind: str, size: int, folder: Path) -> dict[str, Any]
     elif kind not in TOPICS.split():
         data["label"] = "y"
     if series.generate is documents:
-        data["text"] = {"column": "text"}
+        data["text"] = {"field": "text"}
     if series.dimension == "vector":
         data["features"] = [{"numeric": "embedding"}]
     model = MODELS.get(kind, {"kind": kind})
