@@ -34,7 +34,7 @@ type codedRows struct {
 	shards  [][]plan.Shard // of each block, in the order of the rows
 	first   []int          // worker w has the blocks from first[w] up to first[w+1]
 	items   []atomic.Pointer[rowstore.Item]
-	targets []atomic.Pointer[rowstore.Item] // see Host.targetsOf
+	targets []atomic.Pointer[rowstore.Item] // see Host.targetsOf and Host.withStandardized
 	mu      struct {
 		sync.Mutex
 		idle []*blockReader // the least recently used first
@@ -160,15 +160,39 @@ func (h *Host) HasBlocks() bool { return h.coded != nil }
 func (h *Host) EachBlock(a Assignment, visit func(i int, b *coded.Block)) error {
 	c, worker := h.coded, a.(*activeWorker)
 	first := c.first[a.Worker()]
+	var buffer rowstore.Buffer[coded.Block]
 	for n := first; n < c.first[a.Worker()+1]; n++ {
-		err := c.with(a.Context(), n, func(r *blockReader) {
-			worker.noteLoaded(r.block.Rows())
-			visit(n-first, &coded.Block{CSR: h.targetsOf(r), Fields: h.scaler.ApplyToFields(r.block)})
+		err := h.withStandardized(a.Context(), n, &buffer, func(b *coded.Block) {
+			worker.noteLoaded(b.Rows())
+			visit(n-first, b)
 		})
 		if err != nil {
 			return fmt.Errorf("load data shard %d: %w", c.shards[n][0].ID, err)
 		}
 	}
+	return nil
+}
+
+// withStandardized calls use with block n as EachBlock gives it. To scale many columns takes far longer than a pass over
+// them, so such blocks are stored with the result, and in their original units only if the evaluation needs them.
+func (h *Host) withStandardized(ctx context.Context, n int, buffer *rowstore.Buffer[coded.Block], use func(*coded.Block)) error {
+	const manyColumns = 16
+	c := h.coded
+	if s := h.config.Plan.Train.Statistics; s == nil || !s.Dense || len(s.Columns) < manyColumns {
+		return c.with(ctx, n, func(r *blockReader) {
+			use(&coded.Block{CSR: h.targetsOf(r), Fields: h.scaler.ApplyToFields(r.block)})
+		})
+	}
+	b := rowstore.Get(c.targets[n].Load(), buffer)
+	if b == nil {
+		raw, err := c.loader.LoadBlock(ctx, c.shards[n])
+		if err != nil {
+			return err
+		}
+		b = &coded.Block{CSR: h.scaler.ApplyToTargets(&h.weighClasses(raw).CSR), Fields: h.scaler.ApplyToFields(raw)}
+		c.targets[n].Swap(h.store.Put(b)).Free()
+	}
+	use(b)
 	return nil
 }
 

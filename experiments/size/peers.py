@@ -38,7 +38,8 @@ def fasttext_probabilities(train: pd.DataFrame, test: pd.DataFrame) -> list[floa
     Path("train.txt").write_text("\n".join("__label__" + train["y"] + " " + train[text]))
     model = fasttext.train_supervised("train.txt", lr=0.5, thread=1, verbose=0)
     predicted = (model.f.predict(line + "\n", -1, 1e-5, "strict") for line in test[text])
-    return [sum(p for p, name in row if name == f"__label__{y}") or 1e-5 for row, y in zip(predicted, test["y"])]
+    rows = zip(predicted, test["y"], strict=True)
+    return [sum(p for p, name in row if name == f"__label__{y}") or 1e-5 for row, y in rows]
 
 
 def main(tool: str, folder: str) -> None:

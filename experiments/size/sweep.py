@@ -1,4 +1,4 @@
-"""Grows one dimension of the data or the model at a time by factors of ten, to find where a default job's cost jumps."""
+"""Grows one dimension of the data or the model at a time by factors of ten, to find where a job's cost jumps."""
 
 import argparse
 import json
