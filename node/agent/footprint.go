@@ -48,6 +48,11 @@ func newFootprint(memory *trainerMemory, p *plan.Plan, m *parleyv1.Prepare) (*fo
 	}
 	specs, err := specsOf(own)
 	f.ranges = grownBytes(specs, float64(used)/float64(p.Keys))
+	if err == nil && node.Embedded && f.ranges > f.usable {
+		// Such a job is refused before it begins, like one whose ranges a server refuses. The size of a round is not
+		// known yet, so the remedies assume that it takes as much as the ranges, and a quarter of the parameters.
+		err = f.Admit(f.ranges, used/4, 4*used, "")
+	}
 	return f, err
 }
 
