@@ -130,7 +130,7 @@ func (l *loader) newReader(a trainer.Assignment, set plan.Set) shardReader {
 	var spare batch.RowBuffer
 	p := l.host.Plan()
 	// The trees of a warm start need sparse rows.
-	isSmall := p.Train.Rows < codedRows && !p.Train.Statistics.Dense
+	isSmall := p.Train.Rows < codedRows && (p.Train.Statistics == nil || !p.Train.Statistics.Dense)
 	if isSmall || l.host.BlockRows() == 0 || set == plan.SetTest || l.setup.Warm != nil {
 		return func(shards []plan.Shard) (sourceRows, func(int) bool, error) {
 			rows, belongs, err := l.host.LoadSet(a, set, shards[0].ID, &spare)

@@ -81,8 +81,7 @@ func (w *workers) start(ctx context.Context) error {
 	return nil
 }
 
-// requireForTrees refuses a job with many classes whose trees and margins exceed the memory. The trees might take
-// hours to fill it, and margins on disk would all be rewritten in each iteration.
+// requireForTrees refuses a job with many classes whose trees exceed the memory, which they might take hours to fill.
 func (w *workers) requireForTrees(s *setup) error {
 	const splitBytes, usualIterations = 128, 100 // a split is in a tree, in the log and in the model
 	memory, iterations := w.host.Config().Memory, s.Trees
@@ -93,9 +92,8 @@ func (w *workers) requireForTrees(s *setup) error {
 		iterations = min(iterations, usualIterations)
 	}
 	trees, leaves := int64(iterations*len(s.Bias)*len(s.Folds)), min(int64(s.Leaves), s.Rows/max(1, s.MinRows))
-	margins := 8 * w.host.HostedRows() * int64(len(s.Bias)*len(s.Folds))
-	purpose := fmt.Sprintf("the scores and about %d trees of %d classes", trees, len(s.Bias))
-	return memory.Require(margins+splitBytes*trees*leaves, purpose, "use model.kind softmax, or fewer rows and trees")
+	purpose := fmt.Sprintf("about %d trees of %d classes", trees, len(s.Bias))
+	return memory.Require(splitBytes*trees*leaves, purpose, "use model.kind softmax, or lower model.trees or model.leaves")
 }
 
 func (w *workers) history(ctx context.Context) (history, error) {
