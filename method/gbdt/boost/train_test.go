@@ -355,7 +355,7 @@ func (noMemory) Require(bytes int64, purpose, _ string) error {
 func TestTreesOfManyClassesAreRefusedEarly(t *testing.T) {
 	p := newProblem(t, recipe{loss: "softmax", features: "x", rows: 100}).newCluster(t).plan
 	w := &workers{host: trainer.NewHost(trainer.Config{Plan: p, Memory: noMemory{}})}
-	for classes, want := range map[int]string{3: "<nil>", 1000: "2560 MB for the scores and about 200000 trees of 1000 classes"} {
+	for classes, want := range map[int]string{3: "<nil>", 1000: "2560 MB for about 200000 trees of 1000 classes"} {
 		s := &setup{Bias: make([]float32, classes), Rows: 1e6, Trees: maxAutoTrees, Leaves: 100, Folds: []int{0, 1},
 			Stop: stopRule{Patience: 20}}
 		if got := fmt.Sprint(w.requireForTrees(s)); got != want {
