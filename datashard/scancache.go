@@ -28,10 +28,8 @@ func (sc *Scanner) scanOnce(ctx context.Context, id plan.SplitID) (*unitScan, er
 	if err != nil || keep == nil || !sc.listing.files[id.File].isUnchanged() {
 		return u, err
 	}
-	if h := u.Splits[0].header; h != nil && len(h.Unpacked.Vectors) > 0 { // their lengths depend on other files
-		return u, nil
-	}
-	if text, err := json.Marshal(u); err == nil {
+	hasVectors := len(u.Headers) > 0 && len(u.Headers[0].Unpacked.Vectors) > 0 // their lengths depend on other files
+	if text, err := json.Marshal(u); err == nil && !hasVectors {
 		keep(text)
 	}
 	return u, nil
