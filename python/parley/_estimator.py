@@ -15,7 +15,6 @@ from sklearn.utils.validation import check_is_fitted, validate_data
 
 from ._errors import InputError, warn
 from ._job import Draft, flatten, nest
-from ._lists import tag_columns
 from ._matrix import Matrix, plain_row, reject_masked
 from ._model import Model
 from ._scratch import StrPath
@@ -141,7 +140,7 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         return keys
 
     def _detect_text(self, keys: dict[str, Any]) -> None:
-        """Use a table's columns of documents or tags as text, unless the job says what its features are."""
+        """Use a table's columns of documents as text, unless the job says what its features are."""
         chosen = ("data.text", "data.text.field", "data.features", "model.inference", "model.init")
         if self.text is not None or not self._contents or any(keys.get(key) for key in chosen):
             return
@@ -149,12 +148,8 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
             return
         split = nest(keys)["data"].get("split")
         taken = {*keys.get("data.read", ()), *(split.values() if isinstance(split, Mapping) else ())}
-        names = [name for name in self._contents if name not in taken]
-        documents, tags = text_columns(keys["data.train"], names), tag_columns(keys["data.train"], names)
-        if documents or tags:
-            keys["data.text.field"] = documents + tags
-        if tags and not documents and not any(key.startswith("data.text.") for key in keys.keys() - chosen):
-            keys.update({"data.text.analyzer": "tags", "data.text.weight": "binary"})
+        if found := text_columns(keys["data.train"], [name for name in self._contents if name not in taken]):
+            keys["data.text.field"] = found
 
     def _train(self, keys: Mapping[str, Any], task: str | None = None) -> None:
         """Run the job with these keys or, with a `task`, the one that the command drafts from them."""

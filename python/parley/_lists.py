@@ -1,4 +1,4 @@
-"""Finds the columns of a table that hold vectors or tags."""
+"""Finds the columns of a table that hold vectors."""
 
 from collections.abc import Iterable
 
@@ -9,11 +9,6 @@ from ._table import content_of_type
 
 # The command takes the length of a vector from as many lists.
 MEASURED_LISTS = 1000
-
-
-def tag_columns(table: pa.Table, names: Iterable[str]) -> list[str]:
-    """Return those of the named columns that have lists of strings."""
-    return [name for name in names if _elements(table[name].type) == "text"]
 
 
 def vector_columns(table: pa.Table, names: Iterable[str]) -> list[str]:

@@ -21,18 +21,25 @@ def rows() -> tuple[pd.DataFrame, np.ndarray]:
 @pytest.mark.filterwarnings("ignore:.*history", "ignore:these columns are empty")
 def test_frames_with_vectors_and_tags(rows: tuple[pd.DataFrame, np.ndarray]) -> None:
     frame, y = rows
-    model = parley.Classifier("logistic").fit(frame, y)
+    tags = {"text": {"field": "tags", "analyzer": "tags", "weight": "binary"}}
+    model = parley.Classifier("logistic", data=tags).fit(frame, y)
     assert model.score(frame, y) > 0.95
     assert list(model.feature_importances_ > 0.1) == [True, True, False]
     fixed = pl.from_pandas(frame).with_columns(pl.col("e").list.to_array(5))
     expected = model.predict_proba(frame)
-    assert (parley.Classifier("logistic").fit(fixed, y).predict_proba(frame) == expected).all()
+    assert (parley.Classifier("logistic", data=tags).fit(fixed, y).predict_proba(frame) == expected).all()
     assert (model.predict_proba(frame[:1]) == expected[:1]).all()
 
     row = {"tags": [], "history": None}
     assert (model.predict_proba(row | {"e": None}) == model.predict_proba(row | {"e": [np.nan] * 5})).all()
     with pytest.raises(parley.ParleyError, match='vector "e" has length 6 instead of 5'):
         model.predict(row | {"e": [0.5] * 6})
+
+
+def test_a_named_kind_leaves_tags_out_and_so_exports(rows: tuple[pd.DataFrame, np.ndarray]) -> None:
+    with pytest.warns(parley.ParleyWarning, match="tags"):
+        model = parley.Classifier("logistic").fit(rows[0][["e", "tags"]], rows[1])
+    assert [x.name for x in onnxruntime.InferenceSession(model.model_.to_onnx()).get_inputs()] == ["e"]
 
 
 @pytest.mark.parametrize("kind", ["logistic", "gbdt"])
