@@ -111,10 +111,14 @@ func (f *Fit) finishFeatures(t *Transform) error {
 			}
 		}
 	}
-	if err := f.finishAuto(t); err != nil || !f.plan.spec.Trees {
+	if err := f.finishAuto(t); err != nil {
 		return err
 	}
-	return f.finishForTrees(t)
+	if f.plan.spec.Trees {
+		return f.finishForTrees(t)
+	}
+	f.shareIndicators(t)
+	return nil
 }
 
 // withoutNumbers returns a numeric or binned feature that has the same value for all numbers.

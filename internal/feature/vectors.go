@@ -74,6 +74,27 @@ func (c *planCompiler) readsVector(name string, reading cell.Reading) bool {
 	return true
 }
 
+// shareIndicators leaves only the first missing indicator of a vector whose elements are all missing equally often, as
+// when it is missing as a whole. With n equal indicators, their joint effect would have only 1/n of the penalty, and
+// would fit the labels of a few rows.
+func (f *Fit) shareIndicators(t *Transform) {
+	elements := map[string][]int{}
+	for i := range t.fitted {
+		if spec := &t.config.Features[i]; spec.Kind == numeric && !f.plan.warm.continues(i) {
+			vector := t.WholeVector(spec.Column)
+			elements[vector] = append(elements[vector], i)
+		}
+	}
+	missing := func(i int) int64 { return f.missing(f.plan.index.Of(t.config.Features[i].Column)) }
+	for vector, all := range elements {
+		if vector != "" && !slices.ContainsFunc(all, func(i int) bool { return missing(i) != missing(all[0]) }) {
+			for _, i := range all[1:] {
+				t.fitted[i].Indicator = false
+			}
+		}
+	}
+}
+
 // checkVectors returns an error if the data lacks one of a model's whole vectors, or has it with another length.
 // It may lack the elements that are no features.
 func (c *planCompiler) checkVectors(r *featureConfig) error {
