@@ -137,3 +137,34 @@ func FactorsGradient(sum, parameters []float32, index []uint32, values, sums []f
 		}
 	}
 }
+
+// FactorDerivatives has the full-batch sums of a factorization machine. Both are laid out as Parameters.
+type FactorDerivatives struct {
+	Gradient   []float64
+	Diagonal   []float64 // the diagonal of the Hessian, or nil if that is not wanted
+	Parameters []float32
+	Width      int // the number of parameters per column
+}
+
+// Add adds a sparse row to the sums of len(sums) factors of each column, which begin at its parameter first. sums are
+// from FactorSums, and slope and curvature are the first two derivatives of the row's loss with respect to its margin:
+//
+//	d         = values[j] * (sums[k] - values[j] * factor k of index[j]), the margin's derivative, in float32
+//	gradient += slope * d
+//	diagonal += curvature * d²
+func (f *FactorDerivatives) Add(first int, index []uint32, values, sums []float32, slope, curvature float64) {
+	checkLength(len(index), len(values))
+	done := wideFactorDerivatives(f, first, index, values, sums, slope, curvature)
+	first, sums = first+done, sums[done:]
+	for j := 0; j < len(index) && len(sums) > 0; j++ {
+		x, at := values[j], int(index[j])*f.Width+first
+		factors, gradient, diagonal := f.Parameters[at:][:len(sums)], f.Gradient[at:][:len(sums)], f.Diagonal
+		for k, sum := range sums {
+			d := float64(float32(x * (sum - float32(x*factors[k]))))
+			gradient[k] += float64(slope * d)
+			if diagonal != nil {
+				diagonal[at+k] += float64(curvature * float64(d*d))
+			}
+		}
+	}
+}

@@ -120,3 +120,39 @@ func BenchmarkFactors(b *testing.B) {
 		}
 	})
 }
+
+// The derivatives are those of the double sum over pairs, and the kernel gives the bits of the portable code.
+func TestFactorDerivatives(t *testing.T) {
+	rng := rand.New(rand.NewPCG(6, 6))
+	for rank := 1; rank < 20; rank++ {
+		r := drawFactorRow(rng, rank, rank%7)
+		FactorSums(r.sums, r.factorSquares, r.index, r.values, r.parameters)
+		n, width := len(r.parameters), 1+rank
+		derive := func() []float64 {
+			sums := make([]float64, 2*n)
+			for _, diagonal := range [][]float64{sums[n:], nil, sums[n:]} {
+				f := FactorDerivatives{sums[:n], diagonal, r.parameters, width}
+				f.Add(1, r.index, r.values, r.sums, 0.3, 0.7)
+			}
+			return sums
+		}
+		got, want := derive(), make([]float64, n)
+		portably(func() {
+			if !slices.Equal(got, derive()) {
+				t.Errorf("rank %d: other bits", rank)
+			}
+		})
+		for a, i := range r.index {
+			for b, j := range r.index {
+				for k := 1; k <= rank && a != b; k++ {
+					want[int(i)*width+k] += float64(r.values[a] * r.values[b] * r.parameters[int(j)*width+k])
+				}
+			}
+		}
+		for i, d := range want {
+			if math.Abs(got[i]-3*0.3*d) > 1e-4 || math.Abs(got[n+i]-2*0.7*d*d) > 1e-3 {
+				t.Fatalf("rank %d, parameter %d: sums %v and %v for the derivative %v", rank, i, got[i], got[n+i], d)
+			}
+		}
+	}
+}

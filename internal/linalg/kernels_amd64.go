@@ -297,6 +297,11 @@ func factorsAdaGradAVX2(parameters *float32, squares *float32, sums *float32, c 
 //go:noescape
 func addCurvatureAVX2(sums *float64, stride int, h *float64, scales *[3]float64, n int)
 
+// factorDerivativesAVX2 is FactorDerivatives.Add for 8 factors and n nonzeros. diagonal may be nil.
+//
+//go:noescape
+func factorDerivativesAVX2(gradient *float64, diagonal *float64, factors *float32, sums *float32, slope float64, curvature float64, index *uint32, values *float32, stride int, n int)
+
 // addScaledAVX2 is AddScaled.
 //
 //go:noescape

@@ -3425,6 +3425,60 @@ loop:
 	VZEROUPPER
 	RET
 
+// func factorDerivativesAVX2(gradient *float64, diagonal *float64, factors *float32, sums *float32, slope float64, curvature float64, index *uint32, values *float32, stride int, n int)
+// Requires: AVX, AVX2, SSE2
+TEXT ·factorDerivativesAVX2(SB), NOSPLIT, $0-80
+	MOVQ         n+72(FP), CX
+	MOVQ         index+48(FP), DX
+	MOVQ         values+56(FP), BX
+	MOVQ         stride+64(FP), SI
+	SHLQ         $0x02, SI
+	MOVQ         gradient+0(FP), DI
+	MOVQ         diagonal+8(FP), R8
+	MOVQ         factors+16(FP), R9
+	MOVSD        slope+32(FP), X0
+	VBROADCASTSD X0, Y0
+	MOVSD        curvature+40(FP), X1
+	VBROADCASTSD X1, Y1
+	MOVQ         sums+24(FP), AX
+	VMOVUPS      (AX), Y2
+	XORQ         AX, AX
+
+loop:
+	VBROADCASTSS (BX)(AX*4), Y3
+	MOVL         (DX)(AX*4), R10
+	IMULQ        SI, R10
+	VMOVUPS      (R9)(R10*1), Y4
+	VMULPS       Y3, Y4, Y4
+	VSUBPS       Y4, Y2, Y4
+	VMULPS       Y4, Y3, Y4
+	VEXTRACTF128 $0x01, Y4, X3
+	VCVTPS2PD    X4, Y4
+	VCVTPS2PD    X3, Y3
+	VMULPD       Y4, Y0, Y5
+	VADDPD       (DI)(R10*2), Y5, Y5
+	VMOVUPD      Y5, (DI)(R10*2)
+	VMULPD       Y3, Y0, Y5
+	VADDPD       32(DI)(R10*2), Y5, Y5
+	VMOVUPD      Y5, 32(DI)(R10*2)
+	TESTQ        R8, R8
+	JZ           next
+	VMULPD       Y4, Y4, Y4
+	VMULPD       Y3, Y3, Y3
+	VMULPD       Y4, Y1, Y4
+	VADDPD       (R8)(R10*2), Y4, Y4
+	VMOVUPD      Y4, (R8)(R10*2)
+	VMULPD       Y3, Y1, Y3
+	VADDPD       32(R8)(R10*2), Y3, Y3
+	VMOVUPD      Y3, 32(R8)(R10*2)
+
+next:
+	ADDQ $0x01, AX
+	CMPQ AX, CX
+	JLT  loop
+	VZEROUPPER
+	RET
+
 // func addScaledAVX2(dst *float64, x *float64, scale float64, n int)
 // Requires: AVX, AVX2, SSE2
 TEXT ·addScaledAVX2(SB), NOSPLIT, $0-32

@@ -1,5 +1,7 @@
 package linalg
 
+import "slices"
+
 // The functions below return the number of leading factors of each column that they
 // have done.
 
@@ -47,6 +49,24 @@ func wideAddCurvature(sums []float64, stride int, twice []float64, gradient, acr
 	scales := [3]float64{gradient, across, hessian}
 	for f := 0; f < done; f += 8 {
 		addCurvatureAVX2(&sums[f], stride, &twice[f], &scales, n/2+1)
+	}
+	return done
+}
+
+func wideFactorDerivatives(f *FactorDerivatives, first int, index []uint32, values, sums []float32, slope, curvature float64) int {
+	done := whole(len(sums))
+	if done == 0 || len(index) == 0 {
+		return 0
+	}
+	last := int(slices.Max(index))*f.Width + first + done - 1
+	_, _ = f.Parameters[last], f.Gradient[last] // the kernel checks no bounds
+	for k := 0; k < done; k += 8 {
+		var diagonal *float64
+		if f.Diagonal != nil {
+			diagonal, _ = &f.Diagonal[first+k], f.Diagonal[last]
+		}
+		factorDerivativesAVX2(&f.Gradient[first+k], diagonal, &f.Parameters[first+k], &sums[k], slope, curvature,
+			&index[0], &values[0], f.Width, len(index))
 	}
 	return done
 }

@@ -47,6 +47,7 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, point []float
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
 	bias := len(point) - m.width
+	ofFactors := linalg.FactorDerivatives{Gradient: gradient, Diagonal: diagonal, Parameters: point, Width: m.width}
 	for i, label := range rows.Labels {
 		if !keep(i) {
 			continue
@@ -65,8 +66,11 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, point []float
 			}
 			m.scatterAdd(diagonal, index, s.values, bias, s.hessians)
 		}
-		if slices.Max(s.squares[m.outputs-1:]) > 0 { // if all of the row's factors are 0, so are their derivatives
-			m.accumulateFactors(s, index, values, point, gradient, diagonal)
+		if !slices.ContainsFunc(s.squares[m.outputs-1:], func(x float32) bool { return x > 0 }) {
+			continue // all of the row's factors are 0, and so are their derivatives
+		}
+		for c, g := range s.gradients {
+			ofFactors.Add(m.outputs+c*m.settings.Rank, index, values, m.ofOutput(s.sums, c), g, s.hessians[c])
 		}
 	}
 	return n, loss
@@ -78,34 +82,7 @@ func (m *Model) scatterAdd(sums []float64, index []uint32, values []float32, bia
 	for c, y := range byOutput {
 		sums[bias+c] += y
 	}
-	for j, column := range index {
-		x, to := float64(values[j]), sums[int(column)*m.width:][:len(byOutput)]
-		for c, y := range byOutput {
-			to[c] += float64(x * y)
-		}
-	}
-}
-
-func (m *Model) accumulateFactors(s *scratch, index []uint32, values, point []float32, gradient, diagonal []float64) {
-	for j, column := range index {
-		x := values[j]
-		for c, g := range s.gradients {
-			sums, at := m.ofOutput(s.sums, c), int(column)*m.width+m.outputs+c*m.settings.Rank
-			factors, first := point[at:][:len(sums)], gradient[at:][:len(sums)]
-			if diagonal == nil {
-				for f, sum := range sums {
-					first[f] += float64(g * float64(float32(x*(sum-float32(x*factors[f])))))
-				}
-				continue
-			}
-			second, hessian := diagonal[at:][:len(sums)], s.hessians[c]
-			for f, sum := range sums {
-				h := float64(float32(x * (sum - float32(x*factors[f]))))
-				first[f] += float64(g * h)
-				second[f] += float64(hessian * float64(h*h))
-			}
-		}
-	}
+	addOuter(sums, m.width, index, values, byOutput, 1)
 }
 
 // RowHessianSize implements trainer.HessianMultiplier.
@@ -134,13 +111,11 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []fl
 		n++
 		index, values, _ := rows.Known(i, bias/m.width)
 		for c := range q {
-			q[c] = float64(direction[bias+c])
-		}
-		for j, column := range index {
-			x := float64(values[j])
-			for c, d := range direction[int(column)*m.width:][:len(q)] {
-				q[c] += float64(x * float64(d))
+			sum := float64(direction[bias+c])
+			for j, column := range index {
+				sum += float64(float64(values[j]) * float64(direction[int(column)*m.width+c]))
 			}
+			q[c] = sum
 		}
 		p := rowHessians[i*m.outputs:][:len(q)]
 		mean, weight := 0.0, batch.Weight(rows.Weights, i)
@@ -182,17 +157,24 @@ func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32,
 			for c, g := range s.gradients {
 				key, x := int(column)*outputs+c, float64(s.values[a])
 				gradient[key] += float64(g * x)
-				addOuter(hessian[key*size:][:size], s.keys[a:], s.values[a:], byMargins[c*outputs:][:outputs], x)
+				addOuter(hessian[key*size:][:size], outputs, s.keys[a:], s.values[a:], byMargins[c*outputs:][:outputs], x)
 			}
 		}
 	}
 	return n, loss
 }
 
-// addOuter adds x · values[j] · byOutput[c] to element index[j]·len(byOutput) + c of dst.
-func addOuter(dst []float64, index []uint32, values []float32, byOutput []float64, x float64) {
+// addOuter adds x · values[j] · byOutput[c] to element index[j]·width + c of dst.
+func addOuter(dst []float64, width int, index []uint32, values []float32, byOutput []float64, x float64) {
+	values = values[:len(index)]
+	if h := byOutput[0]; len(byOutput) == 1 {
+		for j, column := range index {
+			dst[int(column)*width] += float64(float64(x*float64(values[j])) * h)
+		}
+		return
+	}
 	for j, column := range index {
-		y, to := float64(x*float64(values[j])), dst[int(column)*len(byOutput):][:len(byOutput)]
+		y, to := float64(x*float64(values[j])), dst[int(column)*width:][:len(byOutput)]
 		for c, h := range byOutput {
 			to[c] += float64(y * h)
 		}

@@ -13,6 +13,7 @@ func factors(c *build.Context) {
 	factorsSGD(c)
 	factorsAdaGrad(c)
 	addCurvature(c)
+	factorDerivatives(c)
 }
 
 // addCurvature is for 8 factors of a column, which two registers hold as float64.
@@ -108,5 +109,30 @@ func factorsAdaGrad(c *build.Context) {
 		k.div(g, g, s)
 		k.sub(v, v, g)
 		k.VMOVUPS(v, operand.Mem{Base: at})
+	}, nil)
+}
+
+func factorDerivatives(c *build.Context) {
+	k := beginRow(c, "factorDerivativesAVX2", "gradient, diagonal *float64, factors, sums *float32, slope, curvature float64",
+		4, false, "factorDerivativesAVX2 is FactorDerivatives.Add for 8 factors and n nonzeros. diagonal may be nil.")
+	gradient, diagonal, factors := k.pointer("gradient"), k.pointer("diagonal"), k.pointer("factors")
+	slope, curvature := k.scalar("slope", false), k.scalar("curvature", false)
+	sum := k.loadSingles(operand.Mem{Base: k.pointer("sums")})
+	k.loop(1, func() {
+		x, at, d, upper := k.broadcastSingle(k.at(k.values, 4)), k.offset(k.columns), k.YMM(), k.XMM()
+		k.slope(d, x, sum, k.loadSingles(operand.Mem{Base: factors, Index: at, Scale: 1}), x)
+		k.VEXTRACTF128(operand.U8(1), d, upper)
+		low, high := k.unary(k.VCVTPS2PD, d.AsX()), k.unary(k.VCVTPS2PD, upper)
+		add := func(sums reg.Register, scale reg.VecVirtual, halves ...reg.VecVirtual) {
+			for i, half := range halves {
+				to := operand.Mem{Base: sums, Index: at, Scale: 2, Disp: 32 * i}
+				k.VMOVUPD(k.op(k.VADDPD, k.op(k.VMULPD, scale, half), to), to)
+			}
+		}
+		add(gradient, slope, low, high)
+		k.TESTQ(diagonal, diagonal)
+		k.JZ(operand.LabelRef("next"))
+		add(diagonal, curvature, k.op(k.VMULPD, low, low), k.op(k.VMULPD, high, high))
+		k.Label("next")
 	}, nil)
 }
