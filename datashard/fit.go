@@ -49,32 +49,26 @@ const maxCachedUnits = 1024
 // maxCachedStatistics bounds the bytes of these entries. With many categories they are half as large as the files.
 const maxCachedStatistics = 64 << 20
 
-// MergedUnits returns how many units one call of FitPass.Fit may merge. It bounds their total size, since a dictionary
-// of categories can be as large as the data. The result is 1 with data.split, whose statistics are per unit, and if
-// values do not recur across units, so that merging would save nothing. The statistics of numbers do not grow with the
-// rows, and for many columns, a unit's cost as much to begin and to send as to compute.
+// MergedUnits returns how many units one call of FitPass.Fit may merge. Merging pays if values recur across units, and
+// for hundreds of numeric columns, whose statistics take as long to create and send as to compute. The total size is
+// bounded, since a dictionary can be as large as the data. With data.split, each unit needs its own statistics.
 func (f *Fitter) MergedUnits() int {
-	const mostUnits, mostBytes = 16, 128 << 20
+	const mostUnits, mostBytes, mostCategories = 16, 128 << 20, 1 << 20
 	m := f.rows.manifest
-	if m.Folds == nil && f.hasManyNumbers() {
-		return mostUnits
-	}
-	if m.Folds != nil || !f.rows.source.Spec.ValuesRecur() {
-		return 1
-	}
-	fitting := mostBytes * int64(m.FitUnits()) / max(1, f.rows.textBytes())
-	return int(min(max(1, fitting), mostUnits))
-}
-
-// hasManyNumbers reports whether the files have hundreds of columns, and declare nearly all of them numeric.
-func (f *Fitter) hasManyNumbers() bool {
-	kinds, others := f.rows.manifest.Kinds, 0
-	for _, kind := range kinds {
+	var others, fitting int64 // the columns that the files do not declare numeric, and the units within the bound
+	for _, kind := range m.Kinds {
 		if kind != string(cell.AsNumber) {
 			others++
 		}
 	}
-	return len(kinds) > 100*max(1, others)
+	switch {
+	case m.Folds != nil:
+	case f.rows.source.Spec.ValuesRecur():
+		fitting = mostBytes * int64(m.FitUnits()) / max(1, f.rows.textBytes())
+	case int64(len(m.Kinds)) > 100*max(1, others):
+		fitting = mostCategories * int64(m.FitUnits()) / max(1, m.Rows*others)
+	}
+	return int(min(max(1, fitting), mostUnits))
 }
 
 // fitEncoded returns the merged and encoded statistics of some units, and up to limit bad rows of each. Those of Parquet
@@ -107,7 +101,8 @@ func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detac
 
 func (f *Fitter) fitMerged(ctx context.Context, units []int, limit int64) (sum *datastats.UnitStats, err error) {
 	for _, number := range units {
-		if sum != nil && f.hasManyNumbers() { // dictionaries are faster to fill while they are small, and then to merge
+		// Large dictionaries are faster to fill for each unit, and then to merge. Other statistics are added in place.
+		if sum != nil && !f.rows.source.Spec.ValuesRecur() {
 			if err := f.addUnit(ctx, sum, plan.Unit{Number: number}, limit); err != nil {
 				return nil, err
 			}

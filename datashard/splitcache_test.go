@@ -18,6 +18,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
+	"parley/internal/parse/cell"
 	"parley/internal/plan"
 )
 
@@ -117,6 +118,19 @@ func TestFitMergedUnits(t *testing.T) {
 	if n := fitter.MergedUnits(); n != 1 {
 		t.Errorf("%d units without text are merged", n)
 	}
+	wide := fitter.rows.manifest
+	for i := range 2000 {
+		wide.Kinds[fmt.Sprint(i)] = string(cell.AsNumber)
+	}
+	if n := fitter.MergedUnits(); n < 2 {
+		t.Errorf("%d units of many numbers are merged", n)
+	}
+	rows := wide.Rows
+	wide.Rows = 1 << 20 * int64(wide.FitUnits())
+	if n := fitter.MergedUnits(); n != 1 {
+		t.Errorf("%d units are merged, although each may have a million categories", n)
+	}
+	wide.Rows = rows
 	sc.source.Spec.Text = new(job.Text)
 	if n := fitter.MergedUnits(); n < 2 {
 		t.Errorf("%d small units are merged", n)
