@@ -61,7 +61,10 @@ func (d *decoder) openTable(ctx context.Context, c columnSource, id plan.SplitID
 		return nil, err
 	}
 	s, want := &openSplit{header: chosen.header}, chosen.want
-	t := &tableWriter{header: s.header, rows: d.rowsPerBlock(c, size, len(want))}
+	t := tableWriters.Get().(*tableWriter)
+	defer tableWriters.Put(t)
+	*t = tableWriter{header: s.header, rows: d.rowsPerBlock(c, size, len(want)), lines: t.lines, block: t.block}
+	t.lines.numbers = asShortestText
 	if d.source.LocalHash || d.source.Spec.Rules.Has(compat.BinaryNumbers) {
 		t.lines.numbers = longAsBits
 		if d.source.LocalHash || slices.ContainsFunc(want, func(i int) bool { return chosen.schema.Fields[i].Vector }) {

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 	"runtime"
+	"sync"
 
 	"github.com/zeebo/xxh3"
 
@@ -76,6 +77,9 @@ type tableWriter struct {
 	lines   csvLines
 	block   []byte
 }
+
+// tableWriters keeps the buffers of lines and blocks, which each small file would otherwise grow anew.
+var tableWriters = sync.Pool{New: func() any { return new(tableWriter) }}
 
 // decode reads the columns want of all rows, which must be the first columns of the header, and writes them as blocks.
 // Decoding and writing run in separate goroutines, so that even a file with a single split uses two cores.

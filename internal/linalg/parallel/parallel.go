@@ -59,15 +59,17 @@ func TryAtOnce(ctx context.Context, n, calls int, do func(ctx context.Context, i
 	}
 	errs := make([]error, n)
 	g := panics.NewGroup()
-	g.SetLimit(calls)
-	for i := range n {
+	var next atomic.Int64
+	for range min(n, max(1, calls)) { // a goroutine for each of many short calls would spend its time growing a stack
 		g.Go(func() error {
-			if errs[i] = context.Cause(contexts[i]); errs[i] != nil {
-				return nil // the later calls are cancelled too, and doing that again for each would take quadratic time
-			}
-			errs[i] = do(contexts[i], i)
-			for later := i + 1; errs[i] != nil && later < n; later++ {
-				cancels[later]()
+			for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
+				if errs[i] = context.Cause(contexts[i]); errs[i] != nil {
+					break // the later calls are cancelled too
+				}
+				errs[i] = do(contexts[i], i)
+				for later := i + 1; errs[i] != nil && later < n; later++ {
+					cancels[later]()
+				}
 			}
 			return nil
 		})
