@@ -29,13 +29,15 @@ type BlockLoader interface {
 // (docs/adr/0059-coded-blocks.md). A block is built when it is first needed, and again if the store has lost it. For
 // methods without kernels for blocks, codedRows is a ShardLoader that expands them. It is safe for concurrent use.
 type codedRows struct {
-	loader  BlockLoader
-	store   *rowstore.Store
-	shards  [][]plan.Shard // of each block, in the order of the rows
-	first   []int          // worker w has the blocks from first[w] up to first[w+1]
-	items   []atomic.Pointer[rowstore.Item]
-	targets []atomic.Pointer[rowstore.Item] // see Host.targetsOf and Host.withStandardized
-	mu      struct {
+	loader BlockLoader
+	store  *rowstore.Store
+	shards [][]plan.Shard // of each block, in the order of the rows
+	first  []int          // worker w has the blocks from first[w] up to first[w+1]
+	items  []atomic.Pointer[rowstore.Item]
+	// scaled has what is stored of each block in standardized units: its targets, or all of it if it has many dense
+	// columns. See Host.withStandardized.
+	scaled []atomic.Pointer[rowstore.Item]
+	mu     struct {
 		sync.Mutex
 		idle []*blockReader // the least recently used first
 	}
@@ -69,7 +71,7 @@ func newCodedRows(p *plan.Plan, shards ShardLoader, store *rowstore.Store) *code
 		c.first = append(c.first, len(c.shards))
 	}
 	c.items = make([]atomic.Pointer[rowstore.Item], len(c.shards))
-	c.targets = make([]atomic.Pointer[rowstore.Item], len(c.shards))
+	c.scaled = make([]atomic.Pointer[rowstore.Item], len(c.shards))
 	return c
 }
 
@@ -147,7 +149,7 @@ func (c *codedRows) release(w param.Worker) {
 	}
 	for n := c.first[w]; n < c.first[w+1]; n++ {
 		c.items[n].Swap(nil).Free()
-		c.targets[n].Swap(nil).Free()
+		c.scaled[n].Swap(nil).Free()
 	}
 }
 
@@ -183,14 +185,17 @@ func (h *Host) withStandardized(ctx context.Context, n int, buffer *rowstore.Buf
 			use(&coded.Block{CSR: h.targetsOf(r), Fields: h.scaler.ApplyToFields(r.block)})
 		})
 	}
-	b := rowstore.Get(c.targets[n].Load(), buffer)
+	b := rowstore.Get(c.scaled[n].Load(), buffer)
+	if n+1 < len(c.scaled) {
+		c.scaled[n+1].Load().Prefetch()
+	}
 	if b == nil {
 		raw, err := c.loader.LoadBlock(ctx, c.shards[n])
 		if err != nil {
 			return err
 		}
 		b = &coded.Block{CSR: h.scaler.ApplyToTargets(&h.weighClasses(raw).CSR), Fields: h.scaler.ApplyToFields(raw)}
-		c.targets[n].Swap(h.store.Put(b)).Free()
+		c.scaled[n].Swap(h.store.Put(b)).Free()
 	}
 	use(b)
 	return nil
@@ -221,7 +226,7 @@ func (h *Host) LoadSetBlock(a Assignment, set plan.Set, shards []plan.Shard) (*c
 // targetsOf returns the standardized labels, weights and exposures of a reader's block. They are stored if computing them
 // would take a good part of each pass.
 func (h *Host) targetsOf(r *blockReader) batch.CSR {
-	item := &h.coded.targets[r.number]
+	item := &h.coded.scaled[r.number]
 	if stored := rowstore.Get(item.Load(), &r.targets); stored != nil {
 		return stored.CSR
 	}
