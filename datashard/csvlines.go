@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/datashard/format/csv"
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/rows/table"
 )
@@ -34,7 +35,7 @@ type csvLines struct {
 	prefetched uint64 // keeps the compiler from removing the reads of prefetch
 }
 
-const tileRows = 32
+const tileRows, tileColumns = 32, 8
 
 // csvColumn says that row i has cells[first+codes[i]].
 type csvColumn struct {
@@ -107,11 +108,9 @@ func (w *csvLines) directLine(row int) []byte {
 		for i := range lines {
 			lines[i] = lines[i][:0]
 		}
-		for columns := range slices.Chunk(w.direct.Columns, 8) {
+		for columns := range slices.Chunk(w.direct.Columns, tileColumns) {
 			w.prefetch(columns, start)
-			for i := range columns {
-				w.appendColumn(lines, &columns[i], start)
-			}
+			w.appendColumns(lines, columns, start)
 		}
 	}
 	return w.lines[row-w.tileStart]
@@ -126,13 +125,28 @@ func (w *csvLines) prefetch(columns []table.Column, start int) {
 	}
 }
 
+// appendColumns appends the cells of up to tileColumns columns to the line of each row from start on.
+func (w *csvLines) appendColumns(lines [][]byte, columns []table.Column, start int) {
+	run := make([][]float64, 0, tileColumns) // consecutive columns whose numbers are all written as bits
+	for i := range columns {
+		c := &columns[i]
+		if c.Kind == table.Number && c.Codes == nil && c.Missing == nil && w.numbers >= longAsBits {
+			numbers := c.Numbers[start:][:len(lines)]
+			if w.numbers == allAsBits || linalg.LeadingWithMoreDecimals(numbers, 1e6) == len(numbers) {
+				run = append(run, numbers)
+				continue
+			}
+		}
+		appendBits(lines, run)
+		run = run[:0]
+		w.appendColumn(lines, c, start)
+	}
+	appendBits(lines, run)
+}
+
 // appendColumn appends a cell and a comma to the line of each row from start on.
 func (w *csvLines) appendColumn(lines [][]byte, c *table.Column, start int) {
-	i := 0
-	if c.Kind == table.Number && c.Codes == nil && c.Missing == nil && w.numbers >= longAsBits {
-		i = appendBits(lines, c.Numbers[start:], w.numbers == allAsBits)
-	}
-	for ; i < len(lines); i++ {
+	for i := range lines {
 		values, at := c, start+i
 		if c.Codes != nil {
 			values, at = c.Values, int(c.Codes[at])
@@ -141,21 +155,19 @@ func (w *csvLines) appendColumn(lines [][]byte, c *table.Column, start int) {
 	}
 }
 
-// appendBits is a faster appendColumn for the first numbers, as long as they are certainly written as bits and their
-// lines have room. It returns how many it has done.
-func appendBits(lines [][]byte, numbers []float64, all bool) int {
-	for i, x := range numbers[:len(lines)] {
-		line := &lines[i]
-		n := len(*line)
-		if n+9 > cap(*line) || !all && !table.HasMoreDecimals(x, 1e6) {
-			return i
+// appendBits appends to each line the bits of its number in each column, and a comma after each.
+func appendBits(lines [][]byte, columns [][]float64) {
+	const size = 8 + 1
+	for i := 0; i < len(lines) && len(columns) > 0; i++ {
+		n := len(lines[i])
+		lines[i] = slices.Grow(lines[i], size*tileColumns)[:n+size*len(columns)]
+		cells := (*[size * tileColumns]byte)(lines[i][n:cap(lines[i])])
+		for j, numbers := range columns {
+			cell := (*[size]byte)(cells[j%tileColumns*size:])
+			binary.LittleEndian.PutUint64(cell[:], math.Float64bits(numbers[i]))
+			cell[8] = ','
 		}
-		*line = (*line)[:n+9]
-		cell := (*[9]byte)((*line)[n:])
-		binary.LittleEndian.PutUint64(cell[:], math.Float64bits(x))
-		cell[8] = ','
 	}
-	return len(lines)
 }
 
 // addCells appends to w.cells, and returns the room that any of these cells needs in a line.

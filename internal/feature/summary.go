@@ -41,10 +41,6 @@ type Label struct {
 type ColumnSummary struct {
 	Name    string
 	Missing int64
-	// Numbers counts the cells that were read as numbers; Least, Most and Mean are
-	// theirs, and 0 if there are none.
-	Numbers           int64
-	Least, Most, Mean float64
 }
 
 // QualityFault is a failed check of data.quality.
@@ -62,7 +58,7 @@ func (f *Fit) Summary() Summary {
 	s.Labels, s.MoreLabels = f.classLabels().list()
 	s.Least, s.Largest = f.labels.smallest(), f.largestValue.largest()
 	for i := range f.columns {
-		s.Columns = append(s.Columns, f.columns[i].summary(f.plan.names[i], f.missing(i)))
+		s.Columns = append(s.Columns, ColumnSummary{f.plan.names[i], f.missing(i)})
 	}
 	s.Faults = f.faults()
 	return s
@@ -86,15 +82,6 @@ func (c *columnStats) counts() bool {
 		return false
 	}
 	return c.total.Over(c.numbers) == (c.least+c.most)/2
-}
-
-func (c *columnStats) summary(name string, missing int64) ColumnSummary {
-	out := ColumnSummary{Name: name, Missing: missing, Numbers: c.numbers}
-	if c.numbers > 0 {
-		out.Least, out.Most = c.least, c.most
-		out.Mean = c.total.Over(c.numbers)
-	}
-	return out
 }
 
 func (f *Fit) faults() []QualityFault {

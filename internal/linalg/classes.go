@@ -112,18 +112,21 @@ func Softmax(p, margins []float64) (logSum float64) {
 	if len(p) != len(margins) {
 		panic(badWidth)
 	}
-	top := math.Inf(-1)
-	for _, m := range margins {
+	top, done := math.Inf(-1), 0
+	if len(margins) >= 32 { // for fewer, combining the lanes would cost more than they save
+		done = wideBounds(new(float64), &top, margins)
+	}
+	for _, m := range margins[done:] {
 		if m > top { // a NaN spreads through the sum
 			top = m
 		}
 	}
-	for k, m := range margins {
-		p[k] = m - top
+	for k := wideSubtractScalar(p, margins, top); k < len(p); k++ {
+		p[k] = margins[k] - top
 	}
 	ExpAll(p)
 	sum := Sum(p)
-	for k := range p {
+	for k := wideDivideScalar(p, sum); k < len(p); k++ {
 		p[k] /= sum
 	}
 	return top + Log(sum)

@@ -22,6 +22,26 @@ func splitSquaresAVX2(high *float64, low *float64, x *float64, n int)
 //go:noescape
 func standardizeAVX2(dst *float32, x *float64, center float64, scale float64, n int)
 
+// leadingBetweenAVX2 is LeadingBetween, rounded down to a multiple of 8.
+//
+//go:noescape
+func leadingBetweenAVX2(x *float64, low float64, high float64, n int) int
+
+// leadingWithMoreDecimalsAVX2 is LeadingWithMoreDecimals, rounded down to a multiple of 8.
+//
+//go:noescape
+func leadingWithMoreDecimalsAVX2(x *float64, power float64, rounding float64, noise float64, n int) int
+
+// subtractScalarAVX2 subtracts y from each x, and stores the results in dst.
+//
+//go:noescape
+func subtractScalarAVX2(dst *float64, x *float64, y float64, n int)
+
+// divideScalarAVX2 divides each x by y, and stores the results in dst.
+//
+//go:noescape
+func divideScalarAVX2(dst *float64, x *float64, y float64, n int)
+
 // addColumnsAVX2 is AddColumns for four columns.
 //
 //go:noescape

@@ -116,8 +116,126 @@ loop:
 	VZEROUPPER
 	RET
 
+// func leadingBetweenAVX2(x *float64, low float64, high float64, n int) int
+// Requires: AVX, AVX2, SSE2
+TEXT ·leadingBetweenAVX2(SB), NOSPLIT, $0-40
+	MOVQ         n+24(FP), CX
+	MOVSD        low+8(FP), X0
+	VBROADCASTSD X0, Y0
+	MOVSD        high+16(FP), X1
+	VBROADCASTSD X1, Y1
+	MOVQ         x+0(FP), DX
+	XORQ         AX, AX
+
+loop:
+	VMOVUPD   (DX)(AX*8), Y2
+	VCMPPD    $0x1e, Y0, Y2, Y3
+	VCMPPD    $0x1e, Y2, Y1, Y2
+	VPAND     Y2, Y3, Y2
+	VMOVUPD   32(DX)(AX*8), Y3
+	VCMPPD    $0x1e, Y0, Y3, Y4
+	VPAND     Y4, Y2, Y2
+	VCMPPD    $0x1e, Y3, Y1, Y3
+	VPAND     Y3, Y2, Y2
+	VMOVMSKPD Y2, BX
+	CMPL      BX, $0x0f
+	JNE       done
+	ADDQ      $0x08, AX
+	CMPQ      AX, CX
+	JLT       loop
+
+done:
+	MOVQ AX, ret+32(FP)
+	VZEROUPPER
+	RET
+
+// func leadingWithMoreDecimalsAVX2(x *float64, power float64, rounding float64, noise float64, n int) int
+// Requires: AVX, AVX2, SSE2
+TEXT ·leadingWithMoreDecimalsAVX2(SB), NOSPLIT, $0-48
+	MOVQ         n+32(FP), CX
+	MOVSD        power+8(FP), X0
+	VBROADCASTSD X0, Y0
+	MOVSD        rounding+16(FP), X1
+	VBROADCASTSD X1, Y1
+	MOVSD        noise+24(FP), X2
+	VBROADCASTSD X2, Y2
+	MOVQ         x+0(FP), DX
+	XORQ         AX, AX
+
+loop:
+	VMOVUPD   (DX)(AX*8), Y3
+	VMULPD    Y0, Y3, Y3
+	VADDPD    Y1, Y3, Y4
+	VSUBPD    Y1, Y4, Y4
+	VSUBPD    Y4, Y3, Y4
+	VMULPD    Y4, Y4, Y4
+	VMULPD    Y3, Y3, Y3
+	VMULPD    Y2, Y3, Y3
+	VCMPPD    $0x1e, Y3, Y4, Y3
+	VMOVUPD   32(DX)(AX*8), Y4
+	VMULPD    Y0, Y4, Y4
+	VADDPD    Y1, Y4, Y5
+	VSUBPD    Y1, Y5, Y5
+	VSUBPD    Y5, Y4, Y5
+	VMULPD    Y5, Y5, Y5
+	VMULPD    Y4, Y4, Y4
+	VMULPD    Y2, Y4, Y4
+	VCMPPD    $0x1e, Y4, Y5, Y4
+	VPAND     Y4, Y3, Y3
+	VMOVMSKPD Y3, BX
+	CMPL      BX, $0x0f
+	JNE       done
+	ADDQ      $0x08, AX
+	CMPQ      AX, CX
+	JLT       loop
+
+done:
+	MOVQ AX, ret+40(FP)
+	VZEROUPPER
+	RET
+
+// func subtractScalarAVX2(dst *float64, x *float64, y float64, n int)
+// Requires: AVX, AVX2, SSE2
+TEXT ·subtractScalarAVX2(SB), NOSPLIT, $0-32
+	MOVQ         n+24(FP), CX
+	MOVQ         dst+0(FP), DX
+	MOVQ         x+8(FP), BX
+	MOVSD        y+16(FP), X0
+	VBROADCASTSD X0, Y0
+	XORQ         AX, AX
+
+loop:
+	VMOVUPD (BX)(AX*8), Y1
+	VSUBPD  Y0, Y1, Y1
+	VMOVUPD Y1, (DX)(AX*8)
+	ADDQ    $0x04, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+// func divideScalarAVX2(dst *float64, x *float64, y float64, n int)
+// Requires: AVX, AVX2, SSE2
+TEXT ·divideScalarAVX2(SB), NOSPLIT, $0-32
+	MOVQ         n+24(FP), CX
+	MOVQ         dst+0(FP), DX
+	MOVQ         x+8(FP), BX
+	MOVSD        y+16(FP), X0
+	VBROADCASTSD X0, Y0
+	XORQ         AX, AX
+
+loop:
+	VMOVUPD (BX)(AX*8), Y1
+	VDIVPD  Y0, Y1, Y1
+	VMOVUPD Y1, (DX)(AX*8)
+	ADDQ    $0x04, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
 // func addColumnsAVX2(dst *float64, columns *[4]*float32, weights *[4]float64, n int)
-// Requires: AVX
+// Requires: AVX, MMX+
 TEXT ·addColumnsAVX2(SB), NOSPLIT, $0-32
 	MOVQ         n+24(FP), CX
 	MOVQ         dst+0(FP), DX
@@ -134,28 +252,46 @@ TEXT ·addColumnsAVX2(SB), NOSPLIT, $0-32
 	XORQ         AX, AX
 
 loop:
-	VMOVUPD   (DX)(AX*8), Y4
-	VCVTPS2PD (BX)(AX*4), Y5
-	VMULPD    Y0, Y5, Y5
-	VADDPD    Y5, Y4, Y4
-	VCVTPS2PD (SI)(AX*4), Y5
-	VMULPD    Y1, Y5, Y5
-	VADDPD    Y5, Y4, Y4
-	VCVTPS2PD (DI)(AX*4), Y5
-	VMULPD    Y2, Y5, Y5
-	VADDPD    Y5, Y4, Y4
-	VCVTPS2PD (R8)(AX*4), Y5
-	VMULPD    Y3, Y5, Y5
-	VADDPD    Y5, Y4, Y4
-	VMOVUPD   Y4, (DX)(AX*8)
-	ADDQ      $0x04, AX
-	CMPQ      AX, CX
-	JLT       loop
+	PREFETCHT0 512(BX)(AX*4)
+	PREFETCHT0 512(SI)(AX*4)
+	PREFETCHT0 512(DI)(AX*4)
+	PREFETCHT0 512(R8)(AX*4)
+	VMOVUPD    (DX)(AX*8), Y4
+	VCVTPS2PD  (BX)(AX*4), Y5
+	VMULPD     Y0, Y5, Y5
+	VADDPD     Y5, Y4, Y4
+	VCVTPS2PD  (SI)(AX*4), Y5
+	VMULPD     Y1, Y5, Y5
+	VADDPD     Y5, Y4, Y4
+	VCVTPS2PD  (DI)(AX*4), Y5
+	VMULPD     Y2, Y5, Y5
+	VADDPD     Y5, Y4, Y4
+	VCVTPS2PD  (R8)(AX*4), Y5
+	VMULPD     Y3, Y5, Y5
+	VADDPD     Y5, Y4, Y4
+	VMOVUPD    Y4, (DX)(AX*8)
+	VMOVUPD    32(DX)(AX*8), Y4
+	VCVTPS2PD  16(BX)(AX*4), Y5
+	VMULPD     Y0, Y5, Y5
+	VADDPD     Y5, Y4, Y4
+	VCVTPS2PD  16(SI)(AX*4), Y5
+	VMULPD     Y1, Y5, Y5
+	VADDPD     Y5, Y4, Y4
+	VCVTPS2PD  16(DI)(AX*4), Y5
+	VMULPD     Y2, Y5, Y5
+	VADDPD     Y5, Y4, Y4
+	VCVTPS2PD  16(R8)(AX*4), Y5
+	VMULPD     Y3, Y5, Y5
+	VADDPD     Y5, Y4, Y4
+	VMOVUPD    Y4, 32(DX)(AX*8)
+	ADDQ       $0x08, AX
+	CMPQ       AX, CX
+	JLT        loop
 	VZEROUPPER
 	RET
 
 // func dotColumnsAVX2(lanes *[4][4]float64, factors *float64, columns *[4]*float32, n int)
-// Requires: AVX
+// Requires: AVX, MMX+
 TEXT ·dotColumnsAVX2(SB), NOSPLIT, $0-32
 	MOVQ   n+24(FP), CX
 	MOVQ   factors+8(FP), DX
@@ -171,32 +307,49 @@ TEXT ·dotColumnsAVX2(SB), NOSPLIT, $0-32
 	XORQ   AX, AX
 
 loop:
-	VMOVUPD   (DX)(AX*8), Y4
-	VCVTPS2PD (BX)(AX*4), Y5
-	VMULPD    Y5, Y4, Y5
-	VADDPD    Y5, Y0, Y0
-	VCVTPS2PD (SI)(AX*4), Y5
-	VMULPD    Y5, Y4, Y5
-	VADDPD    Y5, Y1, Y1
-	VCVTPS2PD (DI)(AX*4), Y5
-	VMULPD    Y5, Y4, Y5
-	VADDPD    Y5, Y2, Y2
-	VCVTPS2PD (R8)(AX*4), Y5
-	VMULPD    Y5, Y4, Y4
-	VADDPD    Y4, Y3, Y3
-	ADDQ      $0x04, AX
-	CMPQ      AX, CX
-	JLT       loop
-	MOVQ      lanes+0(FP), AX
-	VMOVUPD   Y0, (AX)
-	VMOVUPD   Y1, 32(AX)
-	VMOVUPD   Y2, 64(AX)
-	VMOVUPD   Y3, 96(AX)
+	PREFETCHT0 512(BX)(AX*4)
+	PREFETCHT0 512(SI)(AX*4)
+	PREFETCHT0 512(DI)(AX*4)
+	PREFETCHT0 512(R8)(AX*4)
+	VMOVUPD    (DX)(AX*8), Y4
+	VCVTPS2PD  (BX)(AX*4), Y5
+	VMULPD     Y5, Y4, Y5
+	VADDPD     Y5, Y0, Y0
+	VCVTPS2PD  (SI)(AX*4), Y5
+	VMULPD     Y5, Y4, Y5
+	VADDPD     Y5, Y1, Y1
+	VCVTPS2PD  (DI)(AX*4), Y5
+	VMULPD     Y5, Y4, Y5
+	VADDPD     Y5, Y2, Y2
+	VCVTPS2PD  (R8)(AX*4), Y5
+	VMULPD     Y5, Y4, Y4
+	VADDPD     Y4, Y3, Y3
+	VMOVUPD    32(DX)(AX*8), Y4
+	VCVTPS2PD  16(BX)(AX*4), Y5
+	VMULPD     Y5, Y4, Y5
+	VADDPD     Y5, Y0, Y0
+	VCVTPS2PD  16(SI)(AX*4), Y5
+	VMULPD     Y5, Y4, Y5
+	VADDPD     Y5, Y1, Y1
+	VCVTPS2PD  16(DI)(AX*4), Y5
+	VMULPD     Y5, Y4, Y5
+	VADDPD     Y5, Y2, Y2
+	VCVTPS2PD  16(R8)(AX*4), Y5
+	VMULPD     Y5, Y4, Y4
+	VADDPD     Y4, Y3, Y3
+	ADDQ       $0x08, AX
+	CMPQ       AX, CX
+	JLT        loop
+	MOVQ       lanes+0(FP), AX
+	VMOVUPD    Y0, (AX)
+	VMOVUPD    Y1, 32(AX)
+	VMOVUPD    Y2, 64(AX)
+	VMOVUPD    Y3, 96(AX)
 	VZEROUPPER
 	RET
 
 // func dotSquaresAVX2(lanes *[4][4]float64, factors *float64, columns *[4]*float32, n int)
-// Requires: AVX
+// Requires: AVX, MMX+
 TEXT ·dotSquaresAVX2(SB), NOSPLIT, $0-32
 	MOVQ   n+24(FP), CX
 	MOVQ   factors+8(FP), DX
@@ -212,30 +365,51 @@ TEXT ·dotSquaresAVX2(SB), NOSPLIT, $0-32
 	XORQ   AX, AX
 
 loop:
-	VMOVUPD   (DX)(AX*8), Y4
-	VCVTPS2PD (BX)(AX*4), Y5
-	VMULPD    Y5, Y4, Y6
-	VMULPD    Y5, Y6, Y5
-	VADDPD    Y5, Y0, Y0
-	VCVTPS2PD (SI)(AX*4), Y5
-	VMULPD    Y5, Y4, Y6
-	VMULPD    Y5, Y6, Y5
-	VADDPD    Y5, Y1, Y1
-	VCVTPS2PD (DI)(AX*4), Y5
-	VMULPD    Y5, Y4, Y6
-	VMULPD    Y5, Y6, Y5
-	VADDPD    Y5, Y2, Y2
-	VCVTPS2PD (R8)(AX*4), Y5
-	VMULPD    Y5, Y4, Y4
-	VMULPD    Y5, Y4, Y4
-	VADDPD    Y4, Y3, Y3
-	ADDQ      $0x04, AX
-	CMPQ      AX, CX
-	JLT       loop
-	MOVQ      lanes+0(FP), AX
-	VMOVUPD   Y0, (AX)
-	VMOVUPD   Y1, 32(AX)
-	VMOVUPD   Y2, 64(AX)
-	VMOVUPD   Y3, 96(AX)
+	PREFETCHT0 512(BX)(AX*4)
+	PREFETCHT0 512(SI)(AX*4)
+	PREFETCHT0 512(DI)(AX*4)
+	PREFETCHT0 512(R8)(AX*4)
+	VMOVUPD    (DX)(AX*8), Y4
+	VCVTPS2PD  (BX)(AX*4), Y5
+	VMULPD     Y5, Y4, Y6
+	VMULPD     Y5, Y6, Y5
+	VADDPD     Y5, Y0, Y0
+	VCVTPS2PD  (SI)(AX*4), Y5
+	VMULPD     Y5, Y4, Y6
+	VMULPD     Y5, Y6, Y5
+	VADDPD     Y5, Y1, Y1
+	VCVTPS2PD  (DI)(AX*4), Y5
+	VMULPD     Y5, Y4, Y6
+	VMULPD     Y5, Y6, Y5
+	VADDPD     Y5, Y2, Y2
+	VCVTPS2PD  (R8)(AX*4), Y5
+	VMULPD     Y5, Y4, Y4
+	VMULPD     Y5, Y4, Y4
+	VADDPD     Y4, Y3, Y3
+	VMOVUPD    32(DX)(AX*8), Y4
+	VCVTPS2PD  16(BX)(AX*4), Y5
+	VMULPD     Y5, Y4, Y6
+	VMULPD     Y5, Y6, Y5
+	VADDPD     Y5, Y0, Y0
+	VCVTPS2PD  16(SI)(AX*4), Y5
+	VMULPD     Y5, Y4, Y6
+	VMULPD     Y5, Y6, Y5
+	VADDPD     Y5, Y1, Y1
+	VCVTPS2PD  16(DI)(AX*4), Y5
+	VMULPD     Y5, Y4, Y6
+	VMULPD     Y5, Y6, Y5
+	VADDPD     Y5, Y2, Y2
+	VCVTPS2PD  16(R8)(AX*4), Y5
+	VMULPD     Y5, Y4, Y4
+	VMULPD     Y5, Y4, Y4
+	VADDPD     Y4, Y3, Y3
+	ADDQ       $0x08, AX
+	CMPQ       AX, CX
+	JLT        loop
+	MOVQ       lanes+0(FP), AX
+	VMOVUPD    Y0, (AX)
+	VMOVUPD    Y1, 32(AX)
+	VMOVUPD    Y2, 64(AX)
+	VMOVUPD    Y3, 96(AX)
 	VZEROUPPER
 	RET

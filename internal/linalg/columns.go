@@ -13,6 +13,33 @@ func Bounds(x []float64) (least, most float64) {
 	return least + 0, most + 0
 }
 
+// LeadingBetween returns how many numbers at the start of x lie strictly between low and high.
+func LeadingBetween(x []float64, low, high float64) int {
+	n := wideLeadingBetween(x, low, high)
+	for n < len(x) && low < x[n] && x[n] < high {
+		n++
+	}
+	return n
+}
+
+const (
+	roundToInteger = 0x1.8p52 // a sum with this has no bits left for a fraction
+	decimalNoise   = 1e-30    // a squared relative error; rounding a decimal and scaling it explain a fifth of that error
+)
+
+// LeadingWithMoreDecimals returns how many numbers at the start of x certainly have more decimals than a power of ten has
+// zeros. It also stops at a few numbers that do, and at all beyond 10¹⁵/power, but needs no division.
+func LeadingWithMoreDecimals(x []float64, power float64) int {
+	n := wideLeadingWithMoreDecimals(x, power)
+	for ; n < len(x); n++ {
+		scaled := float64(x[n] * power)
+		if fraction := scaled - (scaled + roundToInteger - roundToInteger); !(fraction*fraction > scaled*scaled*decimalNoise) {
+			break
+		}
+	}
+	return n
+}
+
 // CutHigh splits each number exactly into a high part, which is a multiple of 2⁻⁵³·pivot, and a remainder of at most
 // that size. It stores the remainders in rest, which may be x, and reports whether any is nonzero. The pivot must be a
 // power of two, and at least twice the sum of all magnitudes. The returned sum of the high parts is then exact, in any

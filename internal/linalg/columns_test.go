@@ -28,7 +28,8 @@ func TestColumnKernels(t *testing.T) {
 			SplitSquares(high, low, x)
 			Standardize(singles, x, float64(n%2)/3, 1.7)
 			AddColumns(high, columns, []float32{0.1, -3, 7.7, 0.3})
-			return fmt.Sprint(least, most, sum, remains, rest, high, low, singles,
+			p := make([]float64, n)
+			return fmt.Sprint(Softmax(p, x), p, least, most, sum, remains, rest, high, low, singles,
 				DotColumns(x, columns, false), DotColumns(x, columns, true))
 		}
 		got := results()
@@ -37,5 +38,28 @@ func TestColumnKernels(t *testing.T) {
 				t.Fatalf("%d rows give\n%s, want\n%s", n, got, want)
 			}
 		})
+	}
+}
+
+// Both counts end at the first number that fails their test, wherever it is.
+func TestLeadingCounts(t *testing.T) {
+	r := rand.New(rand.NewPCG(5, 6))
+	for n := range 40 {
+		for at := range n + 1 {
+			for _, stop := range []float64{1, 2, 0.125, 2.001, 1e300, math.NaN()} {
+				x := make([]float64, n+1)
+				for i := range x {
+					x[i] = 1 + r.Float64()
+				}
+				x[at] = stop
+				check := func() {
+					if a, b := LeadingBetween(x[:n], 1, 2), LeadingWithMoreDecimals(x[:n], 1e3); a != at || b != at {
+						t.Fatalf("%v at %d of %d numbers: the counts are %d and %d", stop, at, n, a, b)
+					}
+				}
+				check()
+				portably(check)
+			}
+		}
 	}
 }

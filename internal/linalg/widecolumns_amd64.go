@@ -73,3 +73,33 @@ func wideDotColumns(lanes *[ColumnGroup][4]float64, factors []float64, columns [
 	}
 	return k
 }
+
+func wideLeadingBetween(x []float64, low, high float64) int {
+	if k := whole(len(x)); k > 0 {
+		return leadingBetweenAVX2(&x[0], low, high, k)
+	}
+	return 0
+}
+
+func wideLeadingWithMoreDecimals(x []float64, power float64) int {
+	if k := whole(len(x)); k > 0 {
+		return leadingWithMoreDecimalsAVX2(&x[0], power, roundToInteger, decimalNoise, k)
+	}
+	return 0
+}
+
+func wideSubtractScalar(dst, x []float64, y float64) int {
+	k := whole(len(x))
+	if k > 0 {
+		subtractScalarAVX2(&dst[0], &x[0], y, k)
+	}
+	return k
+}
+
+func wideDivideScalar(x []float64, y float64) int {
+	k := whole(len(x))
+	if k > 0 {
+		divideScalarAVX2(&x[0], &x[0], y, k)
+	}
+	return k
+}

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"slices"
+
 	"github.com/mmcloughlin/avo/build"
 	"github.com/mmcloughlin/avo/operand"
 	"github.com/mmcloughlin/avo/reg"
@@ -12,6 +14,10 @@ func denseColumns(c *build.Context) {
 	cutHighParts(c)
 	splitSquares(c)
 	standardizeColumn(c)
+	leadingBetween(c)
+	leadingWithMoreDecimals(c)
+	withScalar(c, "subtractScalarAVX2", "subtracts y from each x", c.VSUBPD)
+	withScalar(c, "divideScalarAVX2", "divides each x by y", c.VDIVPD)
 	addColumns(c)
 	dotColumns(c, "dotColumnsAVX2", 1)
 	dotColumns(c, "dotSquaresAVX2", 2)
@@ -86,16 +92,79 @@ func standardizeColumn(c *build.Context) {
 	}, nil)
 }
 
+// countLeading ends a kernel that tests the numbers of x, eight at a time. The kernel returns the start of the first
+// eight that do not all pass, or n. test returns a > b as the pair a, b, or several such pairs that must all hold.
+func (k *kernel) countLeading(test func(x reg.VecVirtual) []reg.VecVirtual) {
+	const greater = 0x1e // false for NaN
+	x, mask := k.pointer("x"), k.GP32()
+	k.loop(8, func() {
+		var all reg.VecVirtual
+		for half := range 2 {
+			for pair := range slices.Chunk(test(k.unary(k.VMOVUPD, k.at(x, 8).Offset(32*half))), 2) {
+				passed := k.YMM()
+				k.VCMPPD(operand.U8(greater), pair[1], pair[0], passed)
+				if all != nil {
+					passed = k.and(all, passed)
+				}
+				all = passed
+			}
+		}
+		k.VMOVMSKPD(all, mask)
+		k.CMPL(mask, operand.U8(0b1111))
+		k.JNE(operand.LabelRef("done"))
+	}, func() {
+		k.Label("done")
+		k.Store(k.index, k.ReturnIndex(0))
+	})
+}
+
+func leadingBetween(c *build.Context) {
+	k := begin(c, "leadingBetweenAVX2", "func(x *float64, low, high float64, n int) int",
+		"leadingBetweenAVX2 is LeadingBetween, rounded down to a multiple of 8.")
+	low, high := k.scalar("low", false), k.scalar("high", false)
+	k.countLeading(func(x reg.VecVirtual) []reg.VecVirtual { return []reg.VecVirtual{x, low, high, x} })
+}
+
+func leadingWithMoreDecimals(c *build.Context) {
+	k := begin(c, "leadingWithMoreDecimalsAVX2", "func(x *float64, power, rounding, noise float64, n int) int",
+		"leadingWithMoreDecimalsAVX2 is LeadingWithMoreDecimals, rounded down to a multiple of 8.")
+	power, rounding, noise := k.scalar("power", false), k.scalar("rounding", false), k.scalar("noise", false)
+	k.countLeading(func(x reg.VecVirtual) []reg.VecVirtual {
+		scaled := k.op(k.VMULPD, x, power)
+		fraction := k.op(k.VSUBPD, scaled, k.op(k.VSUBPD, k.op(k.VADDPD, scaled, rounding), rounding))
+		return []reg.VecVirtual{k.op(k.VMULPD, fraction, fraction), k.op(k.VMULPD, k.op(k.VMULPD, scaled, scaled), noise)}
+	})
+}
+
+func withScalar(c *build.Context, name, what string, instruction func(...operand.Op)) {
+	k := begin(c, name, "func(dst, x *float64, y float64, n int)", name+" "+what+", and stores the results in dst.")
+	dst, x, y := k.pointer("dst"), k.pointer("x"), k.scalar("y", false)
+	k.loop(4, func() { k.VMOVUPD(k.op(instruction, k.unary(k.VMOVUPD, k.at(x, 8)), y), k.at(dst, 8)) }, nil)
+}
+
+// eachFourRows ends a kernel with a loop over columns of float32. body gets the offset of its rows from the index. The
+// columns are prefetched, since the processor's own prefetching starts anew on each of their few pages.
+func (k *kernel) eachFourRows(columns []reg.Register, body func(row int), end func()) {
+	const aheadBytes = 512
+	k.loop(8, func() {
+		for _, column := range columns {
+			k.PREFETCHT0(k.at(column, 4).Offset(aheadBytes))
+		}
+		body(0)
+		body(4)
+	}, end)
+}
+
 func addColumns(c *build.Context) {
 	k := begin(c, "addColumnsAVX2", "func(dst *float64, columns *[4]*float32, weights *[4]float64, n int)",
 		"addColumnsAVX2 is AddColumns for four columns.")
 	dst, columns, weights := k.pointer("dst"), k.slots("columns", 4), k.doubleConstants("weights", 4)
-	k.loop(4, func() {
-		sum := k.unary(k.VMOVUPD, k.at(dst, 8))
+	k.eachFourRows(columns, func(row int) {
+		sum := k.unary(k.VMOVUPD, k.at(dst, 8).Offset(8*row))
 		for i, column := range columns {
-			k.VADDPD(k.op(k.VMULPD, k.unary(k.VCVTPS2PD, k.at(column, 4)), weights[i]), sum, sum)
+			k.VADDPD(k.op(k.VMULPD, k.unary(k.VCVTPS2PD, k.at(column, 4).Offset(4*row)), weights[i]), sum, sum)
 		}
-		k.VMOVUPD(sum, k.at(dst, 8))
+		k.VMOVUPD(sum, k.at(dst, 8).Offset(8*row))
 	}, nil)
 }
 
@@ -103,10 +172,10 @@ func dotColumns(c *build.Context, name string, power int) {
 	k := begin(c, name, "func(lanes *[4][4]float64, factors *float64, columns *[4]*float32, n int)",
 		name+" computes the lanes of DotColumns for four columns.")
 	factors, columns, sums := k.pointer("factors"), k.slots("columns", 4), k.zeros(4, k.YMM)
-	k.loop(4, func() {
-		factor := k.unary(k.VMOVUPD, k.at(factors, 8))
+	k.eachFourRows(columns, func(row int) {
+		factor := k.unary(k.VMOVUPD, k.at(factors, 8).Offset(8*row))
 		for i, column := range columns {
-			product, x := factor, k.unary(k.VCVTPS2PD, k.at(column, 4))
+			product, x := factor, k.unary(k.VCVTPS2PD, k.at(column, 4).Offset(4*row))
 			for range power {
 				product = k.op(k.VMULPD, product, x)
 			}

@@ -126,7 +126,16 @@ func (e *Tails) Add(x float64, rows int64) {
 
 // Between reports whether x lies between the tails, so that Add would ignore it.
 func (e *Tails) Between(x float64) bool {
-	return len(e[0]) == TailSize && x > e[0][TailSize-1].Value && -x > e[1][TailSize-1].Value
+	low, high := e.inner()
+	return low < x && x < high
+}
+
+// inner returns the range between the tails, which is empty until they are full.
+func (e *Tails) inner() (low, high float64) {
+	if len(e[0]) < TailSize {
+		return 0, 0
+	}
+	return e[0][TailSize-1].Value, -e[1][TailSize-1].Value
 }
 
 // Merge adds the counts of f.

@@ -63,8 +63,8 @@ func (m *ExactMoments) AddDense(d *Dense, squares bool) {
 func (d *Dense) eachOutside(inner func() (low, high float64), add func(x float64, rows int64)) {
 	low, high := inner()
 	for rest := d.Values; d.Least <= low || d.Most >= high; low, high = inner() {
-		at := firstOutside(rest, low, high)
-		if at < 0 {
+		at := linalg.LeadingBetween(rest, low, high)
+		if at == len(rest) {
 			return
 		}
 		add(rest[at], 1)
@@ -72,24 +72,8 @@ func (d *Dense) eachOutside(inner func() (low, high float64), add func(x float64
 	}
 }
 
-func firstOutside(values []float64, low, high float64) int {
-	for i, x := range values {
-		if x <= low || x >= high {
-			return i
-		}
-	}
-	return -1
-}
-
 // AddDense is Add for each value.
-func (e *Tails) AddDense(d *Dense) {
-	d.eachOutside(func() (low, high float64) {
-		if len(e[0]) < TailSize {
-			return math.Inf(1), math.Inf(-1)
-		}
-		return e[0][TailSize-1].Value, -e[1][TailSize-1].Value
-	}, e.Add)
-}
+func (e *Tails) AddDense(d *Dense) { d.eachOutside(e.inner, e.Add) }
 
 // inner returns the range of the numbers that Add would ignore, which may be empty.
 func (e *Extremes) inner() (low, high float64) {

@@ -129,14 +129,18 @@ func (p *Profile) AddDense(d *stats.Dense) {
 	p.Numbers += int64(len(d.Values))
 	p.Magnitudes.AddDense(d)
 	p.Tails.AddDense(d)
-	long := int64(len(d.Values)) // the numbers with more than three decimals
-	for _, x := range d.Values {
-		if !table.HasMoreDecimals(x, 1e3) {
-			long--
+	var long int64 // the numbers with more than three decimals
+	for rest := d.Values; len(rest) > 0; {
+		n := linalg.LeadingWithMoreDecimals(rest, 1e3)
+		long += int64(n)
+		// One short number suggests more, for which the search would not pay.
+		end := min(n+32, len(rest))
+		for _, x := range rest[n:end] {
 			if x != math.Trunc(x) {
 				p.addFraction(x, 1)
 			}
 		}
+		rest = rest[end:]
 	}
 	p.Fractions += long
 	p.Unambiguous += long

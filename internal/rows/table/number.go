@@ -26,12 +26,3 @@ func ExplainNumber(what, token, advice string) string {
 	}
 	return ""
 }
-
-// HasMoreDecimals reports whether x certainly has more decimals than a power of ten has zeros. It is false for a few
-// numbers that do, and for all beyond 10¹⁵/power, but needs no division.
-func HasMoreDecimals(x, power float64) bool {
-	const rounding = 0x1.8p52 // a sum with this has no bits left for a fraction
-	scaled := float64(x * power)
-	fraction := scaled - (scaled + rounding - rounding)
-	return fraction*fraction > scaled*scaled*1e-30 // rounding x and the product explains a fifth of this
-}

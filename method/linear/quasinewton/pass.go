@@ -122,6 +122,11 @@ func (p *pass) addWeighted(rows *batch.CSR, trained []int) {
 		p.trainedWeights[p.classOf(at)] += weight
 		p.squaredGradients += float64(weight * gradient[0] * gradient[0])
 		hessians := p.hessians[at*outputs:][:outputs]
+		if weight == 1 && outputs >= 16 { // fewer outputs do not repay the calls
+			linalg.AddScaled(p.biasGradient, gradient, 1)
+			linalg.AddScaled(p.biasCurvature, hessians, 1)
+			continue
+		}
 		for k := range gradient {
 			gradient[k], hessians[k] = float64(weight*gradient[k]), float64(weight*hessians[k])
 			p.biasGradient[k] += gradient[k]

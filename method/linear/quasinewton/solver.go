@@ -86,7 +86,7 @@ func (s *solver) task() task {
 	t := s.path.task
 	volatile := s.backtracks > 0 || s.Outputs > 1 && s.BoundSteps // a few rows can carry all of a class's curvature
 	stale := volatile && s.age > 0 || s.age >= min(8, 2+s.path.passes/3)
-	if s.Dense { // no column is rare, and measuring costs several passes
+	if s.Dense { // measuring costs several passes, and the curvature of a dense column changes slowly
 		stale = s.backtracks > 0 && s.age > 1 || s.age >= min(8, 3+s.path.passes/2)
 	}
 	t.refresh = s.stepLength == 0 || stale && s.Dispersion != 0 // the squared loss has a constant curvature
