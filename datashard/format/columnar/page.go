@@ -20,11 +20,13 @@ type pageReader struct {
 	column  *schemaNode
 	skips   bool // most pages are not needed, so nothing is read ahead
 
-	*pageBuffers
-	windowAt   int64          // where window begins
-	dictionary *parquetValues // nil before there is one
-	entries    int            // of the dictionary
-	page       dataPage
+	pageAt, dictionaryAt int64 // the offsets of the last page and of the dictionary, which is 0 if there is none
+
+	*pageBuffers                // nil while nothing is decoded
+	windowAt     int64          // where window begins
+	dictionary   *parquetValues // nil unless it is decoded
+	entries      int            // of the dictionary
+	page         dataPage
 }
 
 // pageBuffers are the buffers that are reused from page to page.
@@ -37,6 +39,15 @@ type pageBuffers struct {
 	// The dictionary has buffers of its own, since it must outlive each data page.
 	dictionaryPage    []byte
 	dictionaryDecoder pageDecoder
+}
+
+// size returns the bytes of the buffers that can get large.
+func (b *pageBuffers) size() int {
+	n := cap(b.window) + cap(b.plain) + cap(b.dictionaryPage) + 4*cap(b.index)
+	for _, d := range []*pageDecoder{&b.decoder, &b.dictionaryDecoder} {
+		n += cap(d.define) + cap(d.values) + 4*(cap(d.offsets)+cap(d.places)+cap(d.ints)) + 8*cap(d.longs)
+	}
+	return n
 }
 
 var pageBufferPool = sync.Pool{New: func() any { return new(pageBuffers) }}
@@ -54,27 +65,29 @@ func newPageReader(in *inputFile, chunk *parquetChunkMeta, column *schemaNode) (
 	if start < 4 || size < 0 || start > in.size || size > in.size-start {
 		return nil, corruptf("a column of %d bytes at %d, but the file has %d", size, start, in.size)
 	}
-	p := &pageReader{in: in, at: start, end: start + size, codec: chunk.Codec, column: column, pageBuffers: pageBufferPool.Get().(*pageBuffers)}
-	p.window = p.window[:0]
-	return p, nil
+	return &pageReader{in: in, at: start, end: start + size, codec: chunk.Codec, column: column}, nil
 }
 
-// close releases the memory: the last page is not valid any more.
-func (p *pageReader) close() {
-	pageBufferPool.Put(p.pageBuffers)
-	p.pageBuffers, p.page = nil, dataPage{}
+// release gives up the memory, so the last page is not valid any more. Reading may continue afterwards.
+func (p *pageReader) release() {
+	if p.pageBuffers != nil {
+		pageBufferPool.Put(p.pageBuffers)
+	}
+	p.pageBuffers, p.dictionary, p.page = nil, nil, dataPage{}
 }
 
 // next returns the next page of values, io.EOF after the last. It is valid until
 // the next call.
 func (p *pageReader) next() (*dataPage, error) {
 	for p.at < p.end {
+		p.pageAt = p.at
 		header, data, err := p.read()
 		if err != nil {
 			return nil, err
 		}
 		switch header.Type {
 		case format.DictionaryPage:
+			p.dictionaryAt = p.pageAt
 			err = p.readDictionary(header, data)
 		case format.DataPage:
 			return &p.page, p.readDataPageV1(header, data)
@@ -144,6 +157,10 @@ func (p *pageReader) header() (*format.PageHeader, int64, error) {
 // fetch returns n bytes at a position of the chunk, and reads ahead. They are valid until the
 // next call that reads.
 func (p *pageReader) fetch(at, n int64) ([]byte, error) {
+	if p.pageBuffers == nil {
+		p.pageBuffers = pageBufferPool.Get().(*pageBuffers)
+		p.window = p.window[:0]
+	}
 	if from := at - p.windowAt; from >= 0 && from+n <= int64(len(p.window)) {
 		return p.window[from:][:n:n], nil
 	}
@@ -171,6 +188,20 @@ func (p *pageReader) readDictionary(header *format.PageHeader, data []byte) erro
 	values, err := p.dictionaryDecoder.decode(p.in, format.Plain, p.column, p.dictionaryPage, p.entries)
 	p.dictionary = &values
 	return err
+}
+
+// fetchDictionary reads a dictionary that was skipped or released.
+func (p *pageReader) fetchDictionary() error {
+	if p.dictionaryAt == 0 {
+		return corruptf("a page refers to a missing dictionary")
+	}
+	next := p.at
+	p.at = p.dictionaryAt
+	header, data, err := p.read()
+	if p.at = next; err != nil {
+		return err
+	}
+	return p.readDictionary(header, data)
 }
 
 // readDataPageV1 reads a version 1 data page, in which the levels are compressed together with the values, and are
@@ -240,7 +271,9 @@ func (p *pageReader) readValues(encoding format.Encoding, data []byte) (err erro
 		return err
 	}
 	if p.dictionary == nil {
-		return corruptf("a page refers to a missing dictionary")
+		if err := p.fetchDictionary(); err != nil {
+			return err
+		}
 	}
 	p.page.values = *p.dictionary
 	p.page.places, err = p.decoder.dictionaryIndices(data, there, p.entries)

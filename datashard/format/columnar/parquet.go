@@ -28,6 +28,8 @@ type parquetSource struct {
 	lists     map[int]*listCursor // the same for unsupported fields
 	readers   []*pageReader       // all that are open
 	wide      []int               // the lengths of Spark's vectors with more than maxVectorElements elements
+
+	pageBytes, columnBytes int // maxPageBytes, and the share of each requested column
 }
 
 // parquetColumn is a top-level column.
@@ -44,7 +46,7 @@ func openParquet(f *File) error {
 	if err := f.in.charge(16 * int64(len(footer))); err != nil { // the decoded footer is larger than its bytes
 		return err
 	}
-	s := &parquetSource{f: f, group: -1, lists: map[int]*listCursor{}}
+	s := &parquetSource{f: f, group: -1, lists: map[int]*listCursor{}, pageBytes: maxPageBytes}
 	f.src, f.rows = s, 0
 	if err := decodeThrift(footer, &s.meta); err != nil {
 		return err
@@ -151,6 +153,7 @@ func (s *parquetSource) load() error {
 
 func (s *parquetSource) cursors(want []int) (_ []*columnCursor, err error) {
 	cursors := make([]*columnCursor, len(want))
+	s.columnBytes = s.pageBytes / max(1, len(want))
 	for i := 0; i < len(want) && err == nil; i++ {
 		cursors[i], err = s.cursor(want[i])
 	}
@@ -167,7 +170,7 @@ func (s *parquetSource) cursor(column int) (*columnCursor, error) {
 			return nil, err
 		}
 	}
-	return &s.open[column].columnCursor, s.open[column].seek(s.row, s.rows)
+	return &s.open[column].columnCursor, s.open[column].seek(s)
 }
 
 func (s *parquetSource) openColumn(column int) error {
@@ -224,43 +227,8 @@ func (s *parquetSource) advance(rows int) { s.row += int64(rows) }
 func (s *parquetSource) close() {
 	clear(s.open)
 	for _, p := range s.readers {
-		p.close()
+		p.release()
 	}
 	clear(s.lists)
 	s.readers = nil
-}
-
-// pageCursor is a cursor over the pages of a column that is not nested.
-type pageCursor struct {
-	columnCursor
-	pages  *pageReader
-	values func(parquetValues) valueAccessors
-	start  int64 // row of the page's first cell
-	// dictionary is the dictionary from which vector.values was built, so that further pages can reuse it. It is nil if
-	// the last page had none.
-	dictionary *parquetValues
-}
-
-// seek moves forward to a row of the row group. rows is the group's row count.
-func (c *pageCursor) seek(row, rows int64) error {
-	for row >= c.start+int64(c.vector.rows) {
-		c.start += int64(c.vector.rows)
-		page, err := c.pages.next()
-		if err != nil {
-			return unexpected(err)
-		}
-		if page.places == nil || c.dictionary != c.pages.dictionary {
-			c.vector.values = c.values(page.values)
-		}
-		if c.dictionary = nil; page.places != nil {
-			c.dictionary = c.pages.dictionary
-		}
-		c.vector.rows, c.vector.index = page.cells, page.index(&c.pages.index, 1)
-		c.vector.dictionary = page.places != nil
-		if c.start+int64(c.vector.rows) > rows {
-			return corruptf("a column has more than the %d values of its row group", rows)
-		}
-	}
-	c.first = int(row - c.start)
-	return nil
 }

@@ -65,9 +65,10 @@ func (s *parquetSource) skipPages(want []int) error {
 			continue
 		}
 		if s.open[i] == nil {
-			if err := s.openAtDictionary(i); err != nil {
+			if err := s.openColumn(i); err != nil {
 				return err
 			}
+			s.open[i].pages.skips = true
 		}
 		flat = append(flat, s.open[i])
 	}
@@ -82,30 +83,12 @@ func (s *parquetSource) skipPages(want []int) error {
 	return group.Wait()
 }
 
-// openAtDictionary opens a column, and reads its dictionary, if it has one, but no data page.
-func (s *parquetSource) openAtDictionary(column int) error {
-	if err := s.openColumn(column); err != nil {
-		return err
-	}
-	c := s.open[column]
-	c.pages.skips = true
-	header, _, err := c.pages.header()
-	if err != nil || header.Type != format.DictionaryPage {
-		return err
-	}
-	header, data, err := c.pages.read()
-	if err != nil {
-		return err
-	}
-	return c.pages.readDictionary(header, data)
-}
-
-// skipPages passes the data pages that end before a row, and reads only their headers. It stops at anything unusual,
-// which seek then decodes or reports.
+// skipPages passes the dictionary and the data pages that end before a row, and reads only their headers. It stops at
+// anything unusual, which seek then decodes or reports.
 func (c *pageCursor) skipPages(row int64) {
 	p := c.pages
 	buffer := make([]byte, 256)
-	for next := c.start + int64(c.vector.rows); next < row && p.at < p.end; {
+	for c.pageEnd < row && p.at < p.end {
 		n, _ := p.in.r.ReadAt(buffer[:min(int64(len(buffer)), p.end-p.at)], p.at)
 		var h format.PageHeader
 		size := skipStruct(buffer[:n], 0, 0)
@@ -117,11 +100,14 @@ func (c *pageCursor) skipPages(row int64) {
 			return
 		}
 		rows := int64(cmp.Or(h.DataPageHeader.V.NumValues, h.DataPageHeaderV2.V.NumValues))
-		if rows <= 0 || next+rows > row || h.CompressedPageSize < 0 {
+		isDictionary := h.Type == format.DictionaryPage && p.dictionaryAt == 0 && rows == 0
+		if rows <= 0 && !isDictionary || c.pageEnd+rows > row || h.CompressedPageSize < 0 {
 			return
 		}
+		if isDictionary {
+			p.dictionaryAt = p.at
+		}
 		p.at += int64(size) + int64(h.CompressedPageSize)
-		next += rows
-		c.start, c.vector.rows = next, 0
+		c.pageEnd += rows
 	}
 }
