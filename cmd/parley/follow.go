@@ -110,6 +110,8 @@ func (o trainOptions) resumeCommandLine(j *job.Job) string {
 func failure(id string, outcome *parleyv1.Outcome) error {
 	err := errors.New(outcome.GetFault().GetMessage())
 	switch {
+	case outcome.GetEarly() && outcome.GetFault().GetKind() == int32(param.Full): // no other draft would fit either
+		return exit(exitUsage, err)
 	case outcome.GetEarly():
 		return exit(exitUsage, rejectedInput{err})
 	case outcome.GetStopped():
