@@ -126,6 +126,9 @@ func (l *Loader) RowWidth(ctx context.Context) (int64, error) {
 // rows. Each of its pieces reads a whole block, and so takes at least baselinePieceRows from it.
 const baselineValues, baselineLeastRows, baselineMostRows, baselinePieceRows = 1 << 20, 1 << 10, 1 << 16, 16
 
+// baselineMostValues lets very wide tables have down to a quarter of baselineLeastRows, since a value takes some 30 bytes.
+const baselineMostValues = 1 << 23
+
 // Baseline returns the histograms of the training data, as the JSON of a drift.Baseline. It is nil for hashed sparse
 // rows, whose features have no names.
 func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
@@ -142,6 +145,7 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	rows := min(max(baselineValues/width, baselineLeastRows), baselineMostRows)
+	rows = min(rows, max(baselineMostValues/width, baselineLeastRows/4))
 	share, err := l.singleRowShare(ctx, rows)
 	if err != nil {
 		return nil, err

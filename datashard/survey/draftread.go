@@ -22,7 +22,7 @@ func (d *jobDraft) readings(listed bool) {
 		r := cell.Undecided
 		if _, limits := c.reading.CutLimits(); limits && c.unit == "" || c.reading == cell.Duration {
 			r = c.reading
-		} else if !listed && !isLabel && slices.Contains(d.inputs, c) {
+		} else if !listed && !isLabel && c.unlistedAs != r && slices.Contains(d.inputs, c) {
 			r = c.unlistedAs
 		}
 		if !listed && d.isWhole(c) {
