@@ -70,6 +70,8 @@ type PathSettings struct {
 	// Head has the columns whose correlations precondition the steps, ascending. These are measured on SampleRate of the rows.
 	Head       []uint32 `json:"head,omitempty"`
 	SampleRate float64  `json:"sample_rate,omitempty"`
+	// HeadAfter is the number of passes that go without those correlations, in the hope that the fit ends by then.
+	HeadAfter int `json:"head_after,omitempty"`
 	// MaxExcess bounds by how much the loss of a validation row exceeds that of the null model, unless it is 0.
 	MaxExcess float64 `json:"max_excess,omitempty"`
 	// Means is NewtonSettings.Mean for each output, or empty.

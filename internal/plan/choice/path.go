@@ -125,10 +125,16 @@ func (x *Problem) setHead(s *param.PathSettings) {
 		n--
 	}
 	// If a part of the dense columns is decorrelated, the rest still has the same strong directions, and the fit takes
-	// more passes than without a head. A longer history learns these directions instead.
+	// more passes than without a head. So it begins without one, and with a longer history that learns a few such
+	// directions. Embeddings can have too many, and take thousands of passes that way. The whole head is therefore used
+	// after all, once the passes have cost about as much as it does.
 	if s.Dense && n < 0.9*x.Nonzeros {
+		const leastWait, mostWait = 30, 80
 		s.History *= 3
-		return
+		if n = min(float64(len(x.Frequent)), math.Floor(x.Nonzeros)+64); n < 0.9*x.Nonzeros || x.TrainRows < 3*n {
+			return // with few rows, the penalty has to be so strong that it hides the correlations
+		}
+		s.HeadAfter = int(min(leastWait+n*n*n/x.PassWork(), mostWait))
 	}
 	s.Head = slices.Sorted(slices.Values(x.Frequent[:int(n)]))
 	rowWork := max(1, min(x.Squares/2, n*n/32))

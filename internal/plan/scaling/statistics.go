@@ -112,10 +112,14 @@ func (s *Sample) Places() []uint32 {
 	return s.places
 }
 
-// Frequent returns up to 1,024 columns that the most rows have, the most frequent first.
+// Frequent returns up to 1,024 columns that the most rows have, the most frequent first. Of a dense table it returns
+// as many as a row has, and a few more, unless that exceeds the length of the longest usual embeddings.
 func (s *Sample) Frequent() []uint32 {
-	const most, leastRows = 1024, 8
-	used := s.Used()
+	const leastRows, mostDense = 8, 4300
+	used, most := s.Used(), 1024
+	if n := len(s.Rows.Columns)/max(1, s.Rows.Rows()) + 64; s.Dense && n <= mostDense {
+		most = max(most, n)
+	}
 	counts := make([]uint32, len(used)+1)
 	var places []uint32
 	for some := range slices.Chunk(s.Rows.Columns, 1<<12) { // Places would allocate half the size of the sample

@@ -48,6 +48,11 @@ func (h *headSolver) setGram(words []float32) {
 // for the head's correlations.
 func (h *headSolver) solve(norm float64, entries []float64) {
 	shares, solved := entries[:h.n], h.solution[1:]
+	copy(solved, entries[h.n:])
+	if sampled := h.gram.row(h.n + 1)[h.n]; sampled == 0 { // no correlations are known, so the matrix is the identity
+		h.solution[0] = norm
+		return
+	}
 	if !slices.EqualFunc(shares, h.shares, similarShares) {
 		copy(h.shares, shares)
 		h.factor = nil
@@ -55,7 +60,6 @@ func (h *headSolver) solve(norm float64, entries []float64) {
 	if h.factor == nil {
 		h.factorize()
 	}
-	copy(solved, entries[h.n:])
 	for at := 0; at < len(solved); at += h.n {
 		vector, change := solved[at:][:h.n], entries[h.n+len(solved)+at:][:h.n]
 		h.factor.Forward(vector)

@@ -46,7 +46,7 @@ func (p *pass) measure(rows *batch.CSR, c chunk, columns int) {
 	if p.matrix != nil {
 		p.matrix.AddSums(second, p.hessians, c.trained)
 	}
-	if len(m.Head) > 0 {
+	if len(m.Head) > 0 && p.task.measuresGram() {
 		p.sampleHead(rows, c.trained, columns, mean/m.SampleRate)
 	}
 }

@@ -43,7 +43,7 @@ func (w *workers) newPass(worker param.Worker, weights []float32, places func(co
 	p := &pass{workers: w, passSums: newPassSums(m.Outputs), weights: weights, sums: w.Sums(len(weights) * w.task.pushed())}
 	p.classes = w.Plan.Train.LabelValues()
 	p.sampler = samplers.Get().(*gramSampler)
-	if w.task.refresh {
+	if w.task.measuresGram() {
 		p.sampler.gram, p.sampler.n = w.Sums(packedGramSize(len(m.Head))), len(m.Head)
 		p.sampler.places = make([]int16, len(weights)/m.Outputs)
 		for i, at := range places(m.Head) {

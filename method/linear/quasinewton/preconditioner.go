@@ -34,7 +34,7 @@ func (s *solver) refresh(sums, gram []float32) {
 			variances[i] = max(0, variances[i]-float32((1-leastVariance)*mean*mean))
 		}
 	})
-	if s.Dense {
+	if s.Dense && s.path.passes > s.HeadAfter {
 		s.eachHeadColumn(func(_ int, b block) { roundToRegular(b.slot(slotVariance)) })
 	}
 	if b, has := s.biases(); has {

@@ -81,9 +81,14 @@ type task struct {
 	fold    int  // the held-out validation fold, counted from 1; 0 in the final fit
 	stage   int  // how often the smoothing of the pinball loss has been narrowed
 	refresh bool // the pass also measures the moments of the columns, and the Gram matrix of the head
+	// postponed says that the Gram matrix is not measured yet. It follows from the number of passes, and is not stored.
+	postponed bool
 }
 
 func (t *task) fields() record.Fields { return record.Fields{&t.over, &t.fold, &t.stage, &t.refresh} }
+
+// measuresGram reports whether the pass measures the Gram matrix of the head.
+func (t task) measuresGram() bool { return t.refresh && !t.postponed }
 
 // pushed returns the number of floats that a pass pushes per key: the gradient, and with refresh two moments.
 func (t task) pushed() int {
@@ -141,13 +146,14 @@ type share struct {
 }
 
 func (s share) encode() []float32 {
-	words := record.Fields{s.fields(), &s.terms, new(len(s.entries)), new(len(s.partialSums)), s.entries, s.partialSums}.Append(nil)
+	words := record.Fields{s.fields(), &s.postponed, &s.terms, new(len(s.entries)), new(len(s.partialSums)),
+		s.entries, s.partialSums}.Append(nil)
 	return append(words, s.gram...)
 }
 
 func decodeShare(words []float32) (s share, err error) {
 	var entries, sums int
-	if words, err = (record.Fields{s.fields(), &s.terms, &entries, &sums}).Cut(words); err != nil {
+	if words, err = (record.Fields{s.fields(), &s.postponed, &s.terms, &entries, &sums}).Cut(words); err != nil {
 		return s, err
 	}
 	if len(words)%2 != 0 || entries < 0 || s.terms < 0 || sums < s.terms || entries+sums > len(words)/2 {

@@ -90,6 +90,10 @@ func (s *solver) task() task {
 		stale = s.backtracks > 0 && s.age > 1 || s.age >= min(8, 3+s.path.passes/2)
 	}
 	t.refresh = s.stepLength == 0 || stale && s.Dispersion != 0 // the squared loss has a constant curvature
+	t.postponed = s.path.passes < s.HeadAfter
+	if s.HeadAfter > 0 && !t.postponed && s.path.passes-s.backtracks <= s.HeadAfter { // no pass was accepted since then
+		t.refresh = true
+	}
 	return t
 }
 
@@ -117,7 +121,7 @@ func (s *solver) Sums(round param.Round) ps.SumLayout {
 		return ps.SumLayout{Scalars: terms + entries + s.awaitedGram()}
 	}
 	layout := ps.SumLayout{PerKey: s.task().pushed(), Scalars: newPassSums(s.Outputs).fields().Len()}
-	if s.task().refresh {
+	if s.task().measuresGram() {
 		from, to := trainer.ExtraPart(packedGramSize(len(s.Head)), s.span, param.Key(s.Columns+1)*param.Key(s.Outputs))
 		layout.Scalars += to - from
 	}

@@ -218,15 +218,23 @@ func TestCollinearDenseColumns(t *testing.T) {
 		}
 		rows.Labels[i] = float32(linalg.Largest(utilities))
 	}
-	train := func(dense bool) (objective float64, passes int) {
+	train := func(dense bool, headAfter int, restores bool) (objective float64, passes int) {
 		f := newFit(t, rows, "model.kind=softmax", "optimizer.kind=quasi_newton", fmt.Sprint("model.l2=", l2))
-		f.method.Dense = dense
+		f.method.Dense, f.method.HeadAfter, f.restore = dense, headAfter, restores
 		_, passes = f.run()
 		return f.solvers[0].path.objective, passes
 	}
-	objective, passes := train(true)
-	if damped, more := train(false); objective > damped+1e-4 || 2*passes > more {
+	objective, passes := train(true, 0, false)
+	if damped, more := train(false, 0, false); objective > damped+1e-4 || 2*passes > more {
 		t.Errorf("%d passes reach %.5f, and with damped correlations %d reach %.5f", passes, objective, more, damped)
+	}
+	const wait = 25
+	late, more := train(true, wait, false)
+	if late > objective+1e-4 || more <= wait || more > wait+2*passes {
+		t.Errorf("%d passes reach %.5f, and with a postponed head %d reach %.5f", passes, objective, more, late)
+	}
+	if restored, _ := train(true, wait, true); restored != late {
+		t.Errorf("with a postponed head, restoring the solvers changes the objective from %v to %v", late, restored)
 	}
 }
 
