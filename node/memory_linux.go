@@ -136,3 +136,13 @@ func memoryUsed() int64 {
 	}
 	return (resident - files) * int64(os.Getpagesize())
 }
+
+// FatalMemoryLimit returns the bytes that this process uses, and those at which its cgroup would stop it. The limit is 0
+// if no cgroup sets it, or if the process could go on by swapping.
+func FatalMemoryLimit() (used, limit int64) {
+	limit, group := recentGroup()
+	if _, swap, _ := availableIn(readKernelFile("/proc/meminfo")); group == "" || swap > 0 {
+		limit = 0
+	}
+	return memoryUsed(), limit
+}

@@ -132,6 +132,7 @@ which parley resume continues.`,
 			return exit(exitUsage, err)
 		}
 		o.resume = o.resume || o.cluster == schedulerCluster && !f.Changed("resume")
+		go exitBeforeKill()
 		return train(c.Context(), o, args[0], append(o.flagOverrides(), args[1:]...))
 	}
 	o.addMonitor(c)

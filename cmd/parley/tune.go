@@ -69,6 +69,7 @@ the best job so far.`,
 	f.BoolVar(&o.train.json, "json", false, "print only the result, as JSON")
 	o.train.data.addFlags(c, dataDirUsage)
 	c.RunE = func(c *cobra.Command, args []string) error {
+		go exitBeforeKill()
 		if err := o.findJob(c.Context(), args[0], append(o.train.flagOverrides(), args[1:]...)); err != nil {
 			return err
 		}
