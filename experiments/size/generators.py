@@ -30,8 +30,10 @@ def table(rows: int, columns: int = 10, classes: int = 2, categories: int = 10, 
     for column in numbers:
         column += random.normal(0, np.sqrt(2 * np.log(classes) / width), classes)[label] + random.normal() * shared
     cells = {"y": named("c", label), "kind": named("k", category)} | {f"x{j}": numbers[j] for j in range(columns)}
-    if vector:
-        cells["embedding"] = pa.FixedSizeListArray.from_arrays(numbers[columns:].T.ravel(), vector)
+    if vector:  # as in a real embedding, its variance falls by a power law from one direction to the next
+        mixing = random.standard_normal((vector, vector)) / np.arange(1, vector + 1)[:, None] ** 0.6
+        mixed = numbers[columns:].T @ mixing.astype(np.float32)
+        cells["embedding"] = pa.FixedSizeListArray.from_arrays(mixed.ravel(), vector)
     return pa.table(cells)
 
 

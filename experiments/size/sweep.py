@@ -17,7 +17,7 @@ from generators import documents, events, table, write
 
 MOST_GROWTH = 13  # of the time and the memory, for ten times the size
 MODELS: dict[str, dict[str, Any]] = {"gam": {"kind": "logistic", "gam": True}}
-TABULAR, MULTICLASS, TOPICS = "logistic gam gbdt fm mlp", "softmax gbdt mlp", "lsi lda nmf"
+TABULAR, TOPICS = "logistic gam gbdt fm mlp", "lsi lda nmf"
 
 
 @dataclass(frozen=True)
@@ -27,20 +27,24 @@ class Series:
     kinds: str
     generate: Callable[..., pa.Table]
     rows: int = 0  # unless the rows are what grows
+    fewer_steps: int = 0  # for a series whose third size would take about an hour
 
 
 SERIES = [
     Series("rows", 3000, TABULAR, table),
     Series("columns", 50, TABULAR, table, 2000),
-    Series("vector", 40, "logistic", table, 10_000),
-    Series("classes", 10, MULTICLASS, table, 10_000),
+    Series("columns", 20, "logistic", table, 200_000),  # in one row group, with a large dictionary for each column
+    Series("vector", 30, "logistic", table, 20_000),
+    Series("classes", 10, "softmax mlp", table, 10_000),
+    Series("classes", 10, "gbdt", table, 10_000, fewer_steps=1),
     Series("categories", 10_000, TABULAR, table, 300_000),
     Series("files", 100, "logistic gbdt", table, 50_000),
     Series("rows", 1000, f"softmax {TOPICS}", documents),
     Series("classes", 10, "softmax", documents, 30_000),
     Series("terms", 10_000, f"softmax {TOPICS}", documents, 50_000),
     Series("length", 1000, f"softmax {TOPICS}", documents, 200),
-    Series("topics", 10, TOPICS, documents, 3000),
+    Series("topics", 10, "lsi lda", documents, 3000),
+    Series("topics", 3, "nmf", documents, 3000),
     Series("rows", 20_000, "als", events),
     Series("users", 10_000, "als", events, 500_000),
     Series("items", 10_000, "als", events, 500_000),
@@ -82,7 +86,7 @@ def measure(series: Series, kind: str, size: int, work: Path, o: argparse.Namesp
 def run(series: Series, kind: str, work: Path, o: argparse.Namespace) -> None:
     """Prints one row. A cost that has grown too much is bold, and a failure ends the series."""
     cells, before = [], None
-    for size in (series.first * 10**step for step in range(o.steps)):
+    for size in (series.first * 10**step for step in range(o.steps - series.fewer_steps)):
         cost = measure(series, kind, size, work, o)
         cell = f"{size:,}: {cost.processor:.1f} s, {cost.memory / 1e9:.2f} GB"
         if cost.failure:
