@@ -18,7 +18,7 @@ type pageReader struct {
 	at, end int64 // the offsets of the next page header and of the chunk's end
 	codec   format.CompressionCodec
 	column  *schemaNode
-	skips   bool // most pages are not needed, so nothing is read ahead
+	skips   bool // nothing is read ahead, since most pages are not needed or memory is short
 
 	pageAt, dictionaryAt int64 // the offsets of the last page and of the dictionary, which is 0 if there is none
 

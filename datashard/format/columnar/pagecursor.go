@@ -2,16 +2,25 @@ package columnar
 
 import (
 	"bytes"
+	"math"
+	"runtime"
+	"runtime/metrics"
 	"slices"
 
 	"github.com/parquet-go/parquet-go/encoding"
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// maxPageBytes is the memory that the open columns of a Parquet file share. Writers give each column a dictionary and
+// pageBudget returns the memory that the open columns of a Parquet file share. Writers give each column a dictionary and
 // pages of up to a megabyte each, so thousands of columns would need many gigabytes. A column that exceeds its share
-// keeps only a copy of its next rows, and decodes its page again for the rows after them.
-const maxPageBytes = 256 << 20
+// keeps only a copy of its next rows, and reads its page again for the rows after them. That is slow with remote files,
+// so the budget is generous: with a file open on each core, it is a third of the process's limit.
+func pageBudget() int {
+	const least = 256 << 20
+	limit := []metrics.Sample{{Name: "/gc/gomemlimit:bytes"}}
+	metrics.Read(limit)
+	return max(least, int(min(limit[0].Value.Uint64(), math.MaxInt))/3/runtime.GOMAXPROCS(0))
+}
 
 // pageCursor is a cursor over the pages of a column that is not nested.
 type pageCursor struct {
@@ -49,11 +58,16 @@ func (c *pageCursor) seek(s *parquetSource) error {
 	}
 	c.first = int(s.row - c.start)
 	// OpenBounded has a limit of its own, against which a page must count only once.
-	if decodes && s.f.in.bound == 0 && c.pages.size() > s.columnBytes {
-		const mostDecodes = 8 // some writers put millions of rows into one page
-		return c.keepNext(max(window, c.vector.rows/mostDecodes), s.columnBytes)
+	if !decodes || s.f.in.bound > 0 || c.pages.size() <= s.columnBytes {
+		return nil
 	}
-	return nil
+	c.pages.skips = true
+	if p := c.pages; p.size()-cap(p.window) <= s.columnBytes { // it is enough to drop the compressed bytes
+		p.window = nil
+		return nil
+	}
+	const mostDecodes = 8 // some writers put millions of rows into one page
+	return c.keepNext(max(window, c.vector.rows/mostDecodes), s.columnBytes)
 }
 
 func (c *pageCursor) nextPage() error {
@@ -109,7 +123,6 @@ func (c *pageCursor) keepNext(leastRows, room int) (err error) {
 	v.rows, v.values, c.dictionary = rows, c.values(values), nil
 	c.start, c.first = c.start+int64(c.first), 0
 	p.release()
-	p.skips = true
 	return nil
 }
 

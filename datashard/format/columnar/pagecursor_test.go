@@ -63,7 +63,7 @@ func TestColumnsBeyondTheirMemory(t *testing.T) {
 		"codes":    func(f *File) { f.KeepCodes(3000) },
 		"runs":     func(f *File) { f.Only([]Run{{5, 9}, {8000, 8400}, {20_000, 20_001}, {40_000, 46_000}}) },
 	} {
-		want, _ := read(maxPageBytes, setUp)
+		want, _ := read(pageBudget(), setUp)
 		for _, share := range []int{1000, 110_000} {
 			if got, held := read(9*share, setUp); !slices.Equal(got, want) || held > share {
 				t.Errorf("%s in %d bytes: the same cells: %v; a column held %d bytes", name, share, slices.Equal(got, want), held)

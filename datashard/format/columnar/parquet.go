@@ -29,7 +29,7 @@ type parquetSource struct {
 	readers   []*pageReader       // all that are open
 	wide      []int               // the lengths of Spark's vectors with more than maxVectorElements elements
 
-	pageBytes, columnBytes int // maxPageBytes, and the share of each requested column
+	pageBytes, columnBytes int // the pageBudget, and the share of each requested column
 }
 
 // parquetColumn is a top-level column.
@@ -46,7 +46,7 @@ func openParquet(f *File) error {
 	if err := f.in.charge(16 * int64(len(footer))); err != nil { // the decoded footer is larger than its bytes
 		return err
 	}
-	s := &parquetSource{f: f, group: -1, lists: map[int]*listCursor{}, pageBytes: maxPageBytes}
+	s := &parquetSource{f: f, group: -1, lists: map[int]*listCursor{}, pageBytes: pageBudget()}
 	f.src, f.rows = s, 0
 	if err := decodeThrift(footer, &s.meta); err != nil {
 		return err
