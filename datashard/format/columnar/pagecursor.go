@@ -2,14 +2,18 @@ package columnar
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"runtime"
-	"runtime/metrics"
 	"slices"
 
 	"github.com/parquet-go/parquet-go/encoding"
 	"github.com/parquet-go/parquet-go/format"
 )
+
+// MemoryLimit returns the bytes that the process may use, or 0 if that is unknown. A program may replace it before it
+// opens its first file.
+var MemoryLimit = func() int64 { return 0 }
 
 // pageBudget returns the memory that the open columns of a Parquet file share. Writers give each column a dictionary and
 // pages of up to a megabyte each, so thousands of columns would need many gigabytes. A column that exceeds its share
@@ -17,9 +21,7 @@ import (
 // so the budget is generous: with a file open on each core, it is a third of the process's limit.
 func pageBudget() int {
 	const least = 256 << 20
-	limit := []metrics.Sample{{Name: "/gc/gomemlimit:bytes"}}
-	metrics.Read(limit)
-	return max(least, int(min(limit[0].Value.Uint64(), math.MaxInt))/3/runtime.GOMAXPROCS(0))
+	return int(max(least, min(cmp.Or(MemoryLimit(), math.MaxInt)/3/int64(runtime.GOMAXPROCS(0)), math.MaxInt)))
 }
 
 // pageCursor is a cursor over the pages of a column that is not nested.
