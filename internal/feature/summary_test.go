@@ -18,7 +18,7 @@ func TestSummaryOfColumnsAndFaults(t *testing.T) {
 	want := Summary{
 		Rows: 5, Bad: []BadRowCount{{"number", 1}}, LargestColumn: -1,
 		Labels:  []Label{{Value: 0, Name: "cat", Rows: 1, FirstRow: 1, Line: 3}, {Value: 1, Name: "dog", Rows: 3, FirstRow: 0, Line: 2}},
-		Columns: []ColumnSummary{{Name: "id"}, {Name: "x", Missing: 1, Numbers: 3, Least: 1, Most: 4, Mean: 7. / 3}, {Name: "c", Missing: 2}, {Name: "y"}},
+		Columns: []ColumnSummary{{Name: "id"}, {Name: "x", Missing: 1}, {Name: "c", Missing: 2}, {Name: "y"}},
 		Faults: []QualityFault{
 			{"data.quality.min_rows", "4 rows are usable, but at least 5 are required"},
 			{"data.quality.max_missing.c", "2 of 5 rows (40%) have no c, but at most 30% are allowed"},
