@@ -62,8 +62,8 @@ func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int
 	counts, nonzeros := countColumns(s.Rows, int(s.Columns), spans)
 	count := func(column uint32) int { return int(counts[column]) }
 	rows := weighing(s.Rows)
-	least := minCategoryRows
-	if int64(s.Rows.Rows()) < trainRows {
+	least, sampled := minCategoryRows, int64(s.Rows.Rows()) < trainRows
+	if sampled {
 		least = 0 // a category that is rare in the sample may be frequent enough in the full data
 	}
 	features := make([]binning, len(spans))
@@ -79,7 +79,11 @@ func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int
 			if b.hasDefault() {
 				distinct = without(distinct, span.Imputed(), count(b.First+1))
 			}
-			b.Edges = edgesOf(distinct, bins)
+			if sampled && len(distinct) > bins && bins >= leastBinsForOutliers {
+				b.Edges = withOutlierBins(edgesOf(distinct, bins-2), distinct)
+			} else {
+				b.Edges = edgesOf(distinct, bins)
+			}
 		case span.Order != nil && len(span.Order) < maxBins:
 			b.Categories, b.Ordered = span.Order, true
 		default:
@@ -201,6 +205,44 @@ func edgesOf(distinct []valueCount, bins int) (edges []float32) {
 		}
 	}
 	return edges
+}
+
+// leastBinsForOutliers is the number of bins from which a feature can spare two for its outliers.
+const leastBinsForOutliers = 32
+
+// withOutlierBins adds an edge at each end that separates outliers from the other values. In large data a bin has
+// thousands of rows, so no tree could otherwise isolate a few rows that lie far out, such as those of a rare class.
+func withOutlierBins(edges []float32, distinct []valueCount) []float32 {
+	if len(edges) == 0 {
+		return edges
+	}
+	lowest, highest := edges[0], edges[len(edges)-1]
+	var below, above []float64 // the distances of the outermost bins' values from their edges
+	for _, v := range distinct {
+		if v.value <= lowest {
+			below = append(below, float64(lowest)-float64(v.value))
+		} else if v.value > highest {
+			above = append(above, float64(v.value)-float64(highest))
+		}
+	}
+	slices.Reverse(below)
+	if x := float32(max(-math.MaxFloat32, float64(lowest)-outlierDistance(below))); x < lowest {
+		edges = slices.Insert(edges, 0, x)
+	}
+	if x := float32(min(math.MaxFloat32, float64(highest)+outlierDistance(above))); x > highest {
+		edges = append(edges, x)
+	}
+	return edges
+}
+
+// outlierDistance returns where the outliers among ascending distances begin: in the first gap that is wider than a
+// quarter of their range. Without such a gap they begin beyond the last distance, since the sample may have missed them.
+func outlierDistance(distances []float64) float64 {
+	gap, i := distances[len(distances)-1]/4, 0
+	for i+1 < len(distances) && distances[i+1]-distances[i] <= gap {
+		i++
+	}
+	return distances[i] + float64(min(gap, distances[i])/2)
 }
 
 // binSize returns the target number of rows per bin, and the total of the values' row counts when each is capped at

@@ -96,3 +96,20 @@ func TestBinsHaveSimilarSizes(t *testing.T) {
 		t.Errorf("the bins have %v values besides the zeros, which should have bin %d to themselves", sizes, zero)
 	}
 }
+
+// Values that lie far out share no bin with ordinary ones, whether or not the sample has any of them.
+func TestOutliersHaveTheirOwnBins(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for name, draw := range map[string]func() float64{"normal": r.NormFloat64, "uniform": r.Float64} {
+		for _, sampled := range [][]float32{nil, {9}, {-10, -8, 8, 9, 11}} {
+			values := generate(20_000, func() float32 { return float32(draw()) })
+			distinct := countValues(slices.Concat(values, sampled), len(values)+len(sampled))
+			edges := withOutlierBins(edgesOf(distinct, 61), distinct)
+			low, high := edges[0], edges[len(edges)-1]
+			outside := len(slices.DeleteFunc(values, func(x float32) bool { return x > low && x <= high }))
+			if len(edges) != 62 || !slices.IsSorted(edges) || low < -7 || high > 7 || outside > 4 {
+				t.Errorf("%s with %v: %d ordinary values are outside of %v", name, sampled, outside, edges)
+			}
+		}
+	}
+}
