@@ -2,7 +2,7 @@ package coordinator
 
 import "time"
 
-// Limits bound the waits of a job. docs/waits.md lists them with all others.
+// Limits bound the waits of a job. docs/reference/waits.md lists them with all others.
 type Limits struct {
 	Start      time.Duration // how long a job waits for its first server and trainer
 	Trainer    time.Duration // how long a job waits for a trainer, or a server, when the last one is gone

@@ -1,5 +1,5 @@
 // Package datashard reads datasets and splits them into shards. A dataset is a file, a directory, a
-// glob or a URL, plain or compressed, in one of the formats of docs/data.md.
+// glob or a URL, plain or compressed, in one of the formats of docs/guides/data.md.
 //
 // Each step has a type, which is made from that of the step before (docs/adr/0009-splits.md):
 //

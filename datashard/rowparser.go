@@ -189,7 +189,8 @@ func constantCells(value string, rows int) table.Column {
 	return table.Constant(value, rows)
 }
 
-// documents makes a column with one cell per line. Invalid UTF-8 is allowed (docs/text.md), but NUL makes a row bad.
+// documents makes a column with one cell per line. Invalid UTF-8 is allowed (docs/guides/text.md), but NUL makes a row
+// bad.
 func documents(dst *table.Batch, at *table.RowOffsets, text []byte) {
 	if len(dst.Columns) != 1 {
 		dst.Columns = make([]table.Column, 1)

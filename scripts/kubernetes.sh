@@ -126,8 +126,8 @@ prepare() {
 	[[ -n $expected && -n $expected_short ]] || fail "the runs in one process have no hash"
 }
 
-# configure edits a copy of the manifests as docs/kubernetes.md says. Low requests make the pods fit a small cluster,
-# and a CPU limit keeps a fast one from finishing a job before its pods are deleted.
+# configure edits a copy of the manifests as docs/operations/kubernetes.md says. Low requests make the pods fit a small
+# cluster, and a CPU limit keeps a fast one from finishing a job before its pods are deleted.
 configure() {
 	local file
 	cp -R deploy/kubernetes "$manifests"

@@ -10,7 +10,7 @@ import (
 	"parley/internal/feature"
 )
 
-// metrics are those of a Server. docs/serving.md lists them.
+// metrics are those of a Server. docs/guides/serving.md lists them.
 type metrics struct {
 	registry                                 *prometheus.Registry
 	connections                              prometheus.Gauge

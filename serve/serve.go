@@ -1,5 +1,5 @@
 // Package serve is the HTTP inference server. It implements three APIs: TensorFlow Serving (tfserving.go), MLflow
-// and SageMaker (invocations.go), and the Open Inference Protocol (inference.go). docs/serving.md is the manual.
+// and SageMaker (invocations.go), and the Open Inference Protocol (inference.go). docs/guides/serving.md is the manual.
 //
 // The main type is Server, which parley serve runs. Each prediction request is a call: its body is read (body.go),
 // its API locates the rows, package decode parses them, and package predict scores them. A call runs on the

@@ -42,7 +42,7 @@ func evaluateCommand() *cobra.Command {
 lift and calibration tables, and the drift of each input column from the training data. The metrics
 are those of report.json, plus pr_auc, mean_prediction and mean_label. Topic models need no labels.
 An als model is measured on later events, by ranking metrics beside those of popularity.
-If PATH is -, rows are read from standard input. docs/evaluation.md explains the results.
+If PATH is -, rows are read from standard input. docs/guides/evaluation.md explains the results.
 
 --require makes it a gate for pipelines. A requirement compares a number with a metric, with rows or
 bad_rows, with psi (the largest drift) or psi.COLUMN, or with --against with difference.METRIC and

@@ -36,8 +36,11 @@ func TestExamples(t *testing.T) {
 func TestDocumented(t *testing.T) {
 	t.Parallel()
 	p, n := newPlace(t), 0
-	for _, pattern := range []string{"../../README.md", "../../docs/*.md", "../../experiments/*/README.md"} {
-		files, err := filepath.Glob(pattern)
+	for _, pattern := range []string{
+		"README.md", "docs/*.md", "docs/guides/*.md", "docs/operations/*.md", "docs/reference/*.md",
+		"experiments/*/*.md",
+	} {
+		files, err := filepath.Glob("../../" + pattern)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -34,7 +34,7 @@ led to this.
 Exit codes: 0 success; 2 usage error, or unknown job; 3 cluster unreachable.`, anyPhase, statusOf(whyJob)),
 		jobSubcommand("profile ID", "Show a job's time breakdown per worker, and any straggler", `Profile prints each worker's average time per round, split by activity, and the straggler: the
 worker that the others wait for most. It then prints how busy the nodes were in each phase, and what
-limited the job. It works on running and finished jobs. docs/metrics.md explains the columns.
+limited the job. It works on running and finished jobs. docs/reference/metrics.md explains the columns.
 
 Exit codes: 0 success; 2 usage error, or unknown job; 3 cluster unreachable.`, anyPhase, profileJob),
 		jobSubcommand("stop ID", "Stop a job after a final checkpoint, from which parley resume continues", `Stop stops a job after a final checkpoint, and waits until the job has ended. Running it a second
@@ -52,7 +52,7 @@ Exit codes: 0 the job has ended; 1 it did not end within 20 s (up to 5 min more 
 func schemaCommand() *cobra.Command {
 	c := &cobra.Command{Use: "schema", Short: "Print the JSON Schema of the job file",
 		Long: `Schema prints the JSON Schema of the job file, which editors use for completion and validation.
-docs/job.md describes all job keys.
+docs/reference/job.md describes all job keys.
 
 Exit codes: 0 success; 2 usage error.`,
 		Example: "  parley job schema > job.schema.json"}

@@ -50,7 +50,7 @@ func (s *sharedClient) close() {
 // clusterHelp ends the help of the commands that have clusterOptions.
 const clusterHelp = `--hosts starts a cluster for this command by ssh, and removes it afterwards. With --cluster env://,
 a scheduler such as Slurm starts the command several times, and the processes form a cluster. See
-docs/machines.md.`
+docs/operations/machines.md.`
 
 // addFlags adds the flags. does is what the command does on a cluster.
 func (o *clusterOptions) addFlags(c *cobra.Command, does string) {

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-var update = flag.Bool("update", false, "write docs/cli.md and testdata/golden anew")
+var update = flag.Bool("update", false, "write docs/reference/cli.md and testdata/golden anew")
 
 // matches compares a text with that of a file, or writes it there with -update.
 func matches(t *testing.T, file, text string) {
@@ -28,10 +28,10 @@ func matches(t *testing.T, file, text string) {
 	}
 }
 
-// TestManual: docs/cli.md says what the commands say of themselves.
+// TestManual: docs/reference/cli.md says what the commands say of themselves.
 func TestManual(t *testing.T) {
 	t.Parallel()
-	matches(t, "../../docs/cli.md", manual(rootCommand()))
+	matches(t, "../../docs/reference/cli.md", manual(rootCommand()))
 }
 
 // manual writes the manual of the commands as Markdown.
@@ -75,14 +75,14 @@ func unindented(text string) string {
 	return strings.TrimPrefix(strings.ReplaceAll(text, "\n  ", "\n"), "  ")
 }
 
-// pages are what a help says of other pages beside docs/cli.md.
-var pages = regexp.MustCompile(`\bdocs/(\w+\.md)`)
+// pages are what a help says of other pages beside docs/reference/cli.md.
+var pages = regexp.MustCompile(`\bdocs/(\w+/)?([\w-]+\.md)`)
 
 // helpOf returns what a command does, as Markdown, and what its exit codes mean.
 func helpOf(c *cobra.Command) (text string, codes []exitMeaning) {
 	text, codes = splitHelp(c)
 	text = fenced(strings.NewReplacer("*", `\*`, "<", `\<`).Replace(text))
-	return pages.ReplaceAllString(text, "[$1]($1)"), codes
+	return pages.ReplaceAllString(text, "[$2](../$1$2)"), codes
 }
 
 var indented = regexp.MustCompile(`(?m)\n*(^  .*\n?)+\n*`)

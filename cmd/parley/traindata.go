@@ -164,7 +164,7 @@ func checkRereadable(path string) error {
 	info, err := os.Stat(path)
 	switch {
 	case command || job.IsStore(path) || job.IsBroker(path):
-		return usageErrorf("%s needs a job file, as all databases, streams and commands do: see docs/job.md", job.Shown(path))
+		return usageErrorf("%s needs a job file, as all databases, streams and commands do: see docs/reference/job.md", job.Shown(path))
 	case path == "-" || err == nil && !info.IsDir() && !info.Mode().IsRegular():
 		return usageErrorf("a pipe can be read only once, but a job reads its data several times: copy it to a file and use that")
 	}

@@ -35,7 +35,7 @@ cd ~/clone
 // runPage runs the bash blocks of a page of the manual in order.
 func runPage(t *testing.T, page string, leastSteps int) {
 	longTest(t)
-	steps := pageSteps(t, readFile(t, "../../docs/"+page), leastSteps)
+	steps := pageSteps(t, readFile(t, "../../docs/guides/"+page), leastSteps)
 	newTutorialShell(t).runSteps(steps)
 }
 

@@ -1,5 +1,5 @@
 // Package stream reads data that keeps growing: a Kafka topic, a Kinesis stream, a Delta table or a
-// directory (docs/stream-sources.md).
+// directory (docs/guides/stream-sources.md).
 //
 // A [Source] is cut into segments. A [Segment] names its rows by offsets, so any process can read it, at
 // any time, and gets the same rows in the same order. A [Position] says how much has been cut:

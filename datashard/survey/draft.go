@@ -142,7 +142,7 @@ func (d *jobDraft) write() {
 	if d.direct {
 		name, again = nameOf(Stem(s.Path)), " --force"
 	}
-	d.line("# Train with: parley train job.yaml%s (docs/job.md explains all keys)", again)
+	d.line("# Train with: parley train job.yaml%s (docs/reference/job.md explains all keys)", again)
 	d.line("name: %s", scalar(name))
 	d.line("data:")
 	d.line("  # A relative path is resolved from the directory of this file.")

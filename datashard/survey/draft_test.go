@@ -60,7 +60,7 @@ func TestDraftOfFlights(t *testing.T) {
 	s.Path = "flights.csv.gz"
 	_, text := jobOf(t, s)
 	want := `# A starter job, drafted from 25,000 rows of flights.csv.gz.
-# Train with: parley train job.yaml (docs/job.md explains all keys)
+# Train with: parley train job.yaml (docs/reference/job.md explains all keys)
 name: flights
 data:
   # A relative path is resolved from the directory of this file.

@@ -1,4 +1,4 @@
-# A Parley cluster: kubectl apply -k deploy/kubernetes. See docs/kubernetes.md.
+# A Parley cluster: kubectl apply -k deploy/kubernetes. See docs/operations/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,4 +1,4 @@
-# Alert rules for a Parley cluster. docs/operations.md explains each one, and alerts_test.yml
+# Alert rules for a Parley cluster. docs/operations/operations.md explains each one, and alerts_test.yml
 # shows each firing. Only the leading coordinator reports cluster and job metrics.
 groups:
   - name: nodes

@@ -1,4 +1,4 @@
-"""Writes customers.csv and new.csv, the synthetic data of docs/tutorial.md, beside this script."""
+"""Writes customers.csv and new.csv, the synthetic data of docs/guides/tutorial.md, beside this script."""
 
 import csv
 import math

@@ -1,4 +1,4 @@
-# An inference container for Amazon SageMaker. See docs/serving.md.
+# An inference container for Amazon SageMaker. See docs/guides/serving.md.
 FROM parley:latest
 # SageMaker mounts the model for root.
 USER 0:0

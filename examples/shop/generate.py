@@ -1,4 +1,4 @@
-"""Writes orders.csv, the synthetic data of docs/recommendations.md, beside this script."""
+"""Writes orders.csv, the synthetic data of docs/guides/recommendations.md, beside this script."""
 
 import datetime
 import random

@@ -79,7 +79,7 @@ def matrix(path):
 
 
 def objective(name, x, y, e, w, b, l2):
-    """The mean row loss and the penalty, as docs/job.md defines them."""
+    """The mean row loss and the penalty, as docs/reference/job.md defines them."""
     m = x @ w + b
     if name == "diabetes":
         loss = (m - y) ** 2 / 2

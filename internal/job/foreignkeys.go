@@ -20,7 +20,7 @@ type foreignKey struct {
 var foreignKeys = []foreignKey{
 	// Regularization. The penalties are l2/2·‖w‖² and l1·‖w‖₁, added to the mean loss.
 	{"C", "model.l2", "C is an inverse strength: l2 = 1/(C·n) for n training rows"},
-	{"alpha", "model.l2", "l2 = alpha of SGDClassifier and PoissonRegressor, or alpha/n of Ridge on n training rows; alpha of Lasso is model.l1; see docs/migrating.md"},
+	{"alpha", "model.l2", "l2 = alpha of SGDClassifier and PoissonRegressor, or alpha/n of Ridge on n training rows; alpha of Lasso is model.l1; see docs/guides/migrating.md"},
 	{"lambda reg_lambda lambda_l2", "model.l2", "l2 is relative to the mean loss, so divide a strength for the summed loss by the number of training rows"},
 	{"reg_alpha lambda_l1", "model.l1", "l1 is relative to the mean loss, so divide a strength for the summed loss by the number of training rows"},
 	{"regParam", "model.l2", "l2 = regParam·(1 - elasticNetParam), and model.l1 = regParam·elasticNetParam; for LinearRegression divide l2 by the standard deviation of the label"},

@@ -6,7 +6,7 @@
 // applied, and is not modified after loading. Load makes its paths absolute.
 //
 // The struct tags are the only definition of keys, bounds, allowed values and defaults. The decoder,
-// Validate and Schema all read them (see keyspec.go). docs/job.md is the reference for the keys.
+// Validate and Schema all read them (see keyspec.go). docs/reference/job.md is the reference for the keys.
 // Fields with the tag jsonschema:"-" are not keys, but derived settings (see Resolved). Model says how to add keys
 // for a model kind.
 package job

@@ -142,7 +142,7 @@ func TestSchemaHasTheKeysOfTheDecoder(t *testing.T) {
 
 // TestEveryKeyIsDocumented wants a row "| `key` | ..." with the default.
 func TestEveryKeyIsDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/job.md")
+	text, err := os.ReadFile("../../docs/reference/job.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +153,7 @@ func TestEveryKeyIsDocumented(t *testing.T) {
 		}
 		_, row, ok := strings.Cut(string(text), "\n| `"+path+"` |")
 		if !ok {
-			t.Errorf("docs/job.md has no row for %s", path)
+			t.Errorf("docs/reference/job.md has no row for %s", path)
 			continue
 		}
 		row, _, _ = strings.Cut(row, "\n")
@@ -162,13 +162,13 @@ func TestEveryKeyIsDocumented(t *testing.T) {
 			d = "[" + strings.ReplaceAll(d, " ", ", ") + "]"
 		}
 		if d != "" && !strings.HasPrefix(row, " "+d+" |") && !strings.HasPrefix(row, " "+d+", if not ") {
-			t.Errorf("docs/job.md: the row of %s does not give its default %s", path, d)
+			t.Errorf("docs/reference/job.md: the row of %s does not give its default %s", path, d)
 		}
 	}
 	_, refused, _ := strings.Cut(string(text), "## Not yet supported")
 	for _, kind := range ruleAt("model.kind").enum {
 		if strings.Contains(refused, kind) {
-			t.Errorf("docs/job.md says that the model %s is not supported, which it is", kind)
+			t.Errorf("docs/reference/job.md says that the model %s is not supported, which it is", kind)
 		}
 	}
 }
@@ -182,19 +182,19 @@ func ruleAt(path string) valueConstraints {
 	return f.rule
 }
 
-// TestDocumentedJobsParse parses the YAML of docs/job.md.
+// TestDocumentedJobsParse parses the YAML of docs/reference/job.md.
 func TestDocumentedJobsParse(t *testing.T) {
-	text, err := os.ReadFile("../../docs/job.md")
+	text, err := os.ReadFile("../../docs/reference/job.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	blocks := strings.Split(string(text), "```yaml\n")[1:]
 	if len(blocks) == 0 {
-		t.Error("docs/job.md has no example")
+		t.Error("docs/reference/job.md has no example")
 	}
 	for _, block := range blocks {
 		block, _, _ = strings.Cut(block, "```")
-		if _, err := Parse("docs/job.md", []byte(block), nil); err != nil {
+		if _, err := Parse("docs/reference/job.md", []byte(block), nil); err != nil {
 			t.Error(err)
 		}
 	}

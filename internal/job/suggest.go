@@ -34,7 +34,7 @@ func enumFault(value string, allowed []string) string {
 		}
 	}
 	if best == "" && slices.Contains(allowed, "pinball") { // only model.loss has that value
-		use += ", or write any other loss as model.loss.expression (docs/losses.md)"
+		use += ", or write any other loss as model.loss.expression (docs/guides/losses.md)"
 	}
 	if best == "" {
 		return fmt.Sprintf("unknown value %q; use %s", shorten(value), use)

@@ -3,7 +3,7 @@ package param
 import "fmt"
 
 // Warning says why a model may not be what the user meant. It does not fail the job. report.json
-// lists the warnings of a job, and docs/warnings.md their codes.
+// lists the warnings of a job, and docs/reference/warnings.md their codes.
 type Warning struct {
 	// Code is a stable name in snake case, for programs.
 	Code string `json:"code"`

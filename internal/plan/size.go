@@ -7,7 +7,7 @@ import (
 	"parley/internal/param"
 )
 
-// The sizes of models. See docs/large-models.md.
+// The sizes of models. See docs/guides/large-models.md.
 const (
 	// MaxColumns bounds the dimension of a row: the columns and the bias behind them are 32-bit numbers.
 	MaxColumns = param.MaxColumns

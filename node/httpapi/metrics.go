@@ -16,7 +16,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// metrics are the endpoint's Prometheus metrics; see docs/metrics.md.
+// metrics are the endpoint's Prometheus metrics; see docs/reference/metrics.md.
 type metrics struct {
 	config   Config
 	registry *prometheus.Registry

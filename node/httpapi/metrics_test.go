@@ -74,9 +74,9 @@ var (
 	label  = regexp.MustCompile(`(\w+)="`)
 )
 
-// TestMetricsAreListed compares docs/metrics.md with what a node tells.
+// TestMetricsAreListed compares docs/reference/metrics.md with what a node tells.
 func TestMetricsAreListed(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/metrics.md")
+	doc, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,12 +103,12 @@ func TestMetricsAreListed(t *testing.T) {
 	}
 	for name, labels := range told {
 		if l, ok := listed[name]; !ok || l != labels {
-			t.Errorf("the node tells %s with labels %q; in docs/metrics.md: %t, with %q", name, labels, ok, l)
+			t.Errorf("the node tells %s with labels %q; in docs/reference/metrics.md: %t, with %q", name, labels, ok, l)
 		}
 	}
 	for name := range listed {
 		if _, ok := told[name]; !ok {
-			t.Errorf("docs/metrics.md lists %s, which no node tells", name)
+			t.Errorf("docs/reference/metrics.md lists %s, which no node tells", name)
 		}
 	}
 }

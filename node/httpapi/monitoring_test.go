@@ -18,7 +18,7 @@ import (
 const (
 	monitoring = "../../deploy/prometheus/"
 	dashboard  = "../../deploy/grafana/parley.json"
-	operations = "../../docs/operations.md"
+	operations = "../../docs/operations/operations.md"
 )
 
 // alertRules is a file of alert rules, or of their tests.
@@ -139,7 +139,7 @@ func TestMetricsOf(t *testing.T) {
 }
 
 // TestMonitoringKnowsTheMetrics: what alerts and dashboard ask for is told by a node,
-// and so listed in docs/metrics.md.
+// and so listed in docs/reference/metrics.md.
 func TestMonitoringKnowsTheMetrics(t *testing.T) {
 	told := []string{"up", "ALERTS"} // Prometheus says these itself
 	for line := range strings.Lines(scrape(t, cluster())) {
@@ -161,13 +161,13 @@ func TestMonitoringKnowsTheMetrics(t *testing.T) {
 		}
 		for _, name := range names {
 			if !slices.Contains(told, name) && !strings.HasPrefix(name, "parley_serve_") { // package serve checks its own
-				t.Errorf("%s asks for %s, which is not in docs/metrics.md and no node tells: %s", where, name, query)
+				t.Errorf("%s asks for %s, which is not in docs/reference/metrics.md and no node tells: %s", where, name, query)
 			}
 		}
 	}
 }
 
-// TestAlertsAreExplained: each alert has a section of docs/operations.md, a summary
+// TestAlertsAreExplained: each alert has a section of docs/operations/operations.md, a summary
 // and a severity, and a test that sees it fire and one that sees it silent.
 func TestAlertsAreExplained(t *testing.T) {
 	doc, err := os.ReadFile(operations)
@@ -196,7 +196,7 @@ func TestAlertsAreExplained(t *testing.T) {
 		}
 	}
 	if !slices.Equal(names, sections) {
-		t.Errorf("alerts     %q\nsections of docs/operations.md %q", names, sections)
+		t.Errorf("alerts     %q\nsections of docs/operations/operations.md %q", names, sections)
 	}
 }
 

@@ -10,7 +10,7 @@ func streamDesc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("parley_stream_"+name, help, append([]string{"parley_job"}, labels...), nil)
 }
 
-// The metrics of stream jobs. docs/streams.md lists them.
+// The metrics of stream jobs. docs/guides/streams.md lists them.
 var (
 	lagDesc          = streamDesc("lag", "Consumer lag: what the source has beyond the segments that are cut.", "unit")
 	pendingDesc      = streamDesc("pending_rows", "Rows of segments that are cut but not yet learned from.")

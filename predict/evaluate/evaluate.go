@@ -1,5 +1,5 @@
 // Package evaluate measures a trained model on a dataset: metrics, segments, lift and calibration, drift, permutation
-// importance, and a paired comparison with another model. docs/evaluation.md defines the results.
+// importance, and a paired comparison with another model. docs/guides/evaluation.md defines the results.
 //
 // [Run] does it all in one process. Its steps are those of an [Evaluator]: each part of the rows gives an [Accumulator], the
 // accumulators are merged in the order of the parts, and their sum gives a [Result]. So the result does not depend on the

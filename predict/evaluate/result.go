@@ -15,8 +15,8 @@ import (
 	"parley/internal/parse/decimal"
 )
 
-// Result is the evaluation of a model. Its JSON is the output of parley evaluate --json, which docs/evaluation.md
-// describes.
+// Result is the evaluation of a model. Its JSON is the output of parley evaluate --json, which
+// docs/guides/evaluation.md describes.
 type Result struct {
 	Kind        string             `json:"kind"`
 	ModelSHA256 string             `json:"model_sha256"`

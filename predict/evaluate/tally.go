@@ -86,7 +86,7 @@ func (t *Tally) merge(o *Tally) error {
 	return nil
 }
 
-// metrics returns the metrics of docs/evaluation.md that are defined on the rows. The ranking must be sorted.
+// metrics returns the metrics of docs/guides/evaluation.md that are defined on the rows. The ranking must be sorted.
 func (t *Tally) metrics(labelOffset float64) map[string]float64 {
 	s := &t.Summary
 	m := s.Metrics()

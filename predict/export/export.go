@@ -1,5 +1,5 @@
 // Package export writes trained models in formats that other tools load. Each format is one
-// function in its own file or package. parley model export calls Find, and then Write. docs/models.md says
+// function in its own file or package. parley model export calls Find, and then Write. docs/guides/models.md says
 // what each format holds and how other tools read it.
 //
 // Models are streamed with internal/artifact, so memory depends only on the column names, except

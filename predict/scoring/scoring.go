@@ -1,6 +1,6 @@
 // Package scoring writes a model's predictions for a dataset: as bare lines, or as a table with kept columns of the input,
 // explanations and the reasons for bad rows. parley predict and parley transform use it, and
-// parley recommend writes its table in the same way. docs/scoring.md describes the output.
+// parley recommend writes its table in the same way. docs/guides/scoring.md describes the output.
 //
 // The rows are cut into chunks, which are encoded independently and then joined in order. So the bytes do not depend
 // on the cores or nodes that did the work. [Write] makes one file in this process. [NewTask] makes a directory of parts, or

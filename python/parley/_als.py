@@ -27,7 +27,7 @@ class ALS(Estimator):
     """Recommends items from implicit feedback, by alternating least squares.
 
     `rank`, `l2` and `alpha` are chosen from the data by default. `user`, `item` and `weight` name the columns of a
-    table. docs/python.md describes the other parameters.
+    table. docs/guides/python.md describes the other parameters.
     """
 
     rank: int | None = None

@@ -30,7 +30,7 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
 
     `kind` is logistic, softmax, hinge, or one with any loss, such as gbdt or fm. logistic becomes softmax if `y` has
     more than two classes. hinge is binary only. gam is an additive model, and auto is the model that
-    `parley train DATA --label COLUMN` chooses. docs/python.md describes the other parameters.
+    `parley train DATA --label COLUMN` chooses. docs/guides/python.md describes the other parameters.
     """
 
     kind: str = "logistic"

@@ -19,7 +19,7 @@ class ClusterError(ParleyError, ConnectionError):
 class ParleyWarning(UserWarning):
     """The operation succeeded, but its result may not be what you intended."""
 
-    #: The code of a warning of report.json, which docs/warnings.md explains. Other warnings have None.
+    #: The code of a warning of report.json, which docs/reference/warnings.md explains. Other warnings have None.
     code: str | None = None
 
 

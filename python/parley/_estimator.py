@@ -51,7 +51,7 @@ UNSURPRISING = (
 # A dataclass has the __init__ that scikit-learn asks for: one that only stores its arguments.
 @dataclass(repr=False, eq=False, kw_only=True)
 class Estimator(BaseEstimator):  # type: ignore[misc]
-    """The parameters common to all estimators. docs/python.md describes them."""
+    """The parameters common to all estimators. docs/guides/python.md describes them."""
 
     text: str | Sequence[str] | None = None
     data: Mapping[str, Any] | None = None

@@ -17,7 +17,7 @@ from ._table import column_of, is_table, table_of, with_column
 class Ranker(Supervised):
     """Boosted trees that order the rows of each group, such as the results of a query (LambdaMART).
 
-    docs/python.md describes the parameters, and docs/ranking.md the model.
+    docs/guides/python.md describes the parameters, and docs/guides/ranking.md the model.
     """
 
     kind = "gbdt"

@@ -21,7 +21,7 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
 
     `kind` is linear, poisson, gamma, tweedie, quantile, or one with any loss, such as gbdt or fm. gam is an
     additive model, and auto is the model that `parley train DATA --label COLUMN` chooses.
-    docs/python.md describes the other parameters.
+    docs/guides/python.md describes the other parameters.
     """
 
     kind: str = "linear"

@@ -25,7 +25,7 @@ from ._table import collected, column_of, with_column
 
 @dataclass(repr=False, eq=False, kw_only=True)
 class Supervised(Estimator):
-    """The parameters of the supervised estimators. docs/python.md describes them."""
+    """The parameters of the supervised estimators. docs/guides/python.md describes them."""
 
     l2: float | None = None
     l1: float | None = None
@@ -58,7 +58,7 @@ class Supervised(Estimator):
 
     @property
     def feature_importances_(self) -> NDArray[np.float64]:
-        """The share of each column of X in what the model has learned. docs/python.md says how it is measured."""
+        """The share of each column of X in what the model has learned. docs/guides/python.md defines the measure."""
         model = self.model_
         if not hasattr(self, "_importances"):
             raise AttributeError("feature_importances_ needs X in memory: use model_.evaluate(path, importance=True)")

@@ -90,7 +90,7 @@ class LSI(TopicModel):
     """Finds `n_components` topics by an exact truncated singular value decomposition.
 
     A matrix or a numeric table is decomposed as it is, like TruncatedSVD. Documents get tf-idf weights
-    first. With `center` it is a PCA, also of a sparse matrix. docs/python.md describes the other parameters.
+    first. With `center` it is a PCA, also of a sparse matrix. docs/guides/python.md describes the other parameters.
     """
 
     center: bool = False
@@ -120,7 +120,7 @@ class LDA(TopicModel):
 
     `alpha` and `eta` are the Dirichlet priors that scikit-learn calls `doc_topic_prior` and `topic_word_prior`.
     They are learned by default. `transform` returns the shares of the topics, which sum to 1 in each row.
-    docs/python.md describes the other parameters.
+    docs/guides/python.md describes the other parameters.
     """
 
     n_components: int = 10
@@ -175,7 +175,8 @@ class NMF(TopicModel):
     """Factorizes X ≈ W·H into non-negative matrices, with `n_components` topics and the Frobenius loss.
 
     `transform` returns W, and `components_` is H. Documents get tf-idf weights first. In scikit-learn's terms,
-    `l1` is alpha_W · l1_ratio, and `l2` is alpha_W · (1 - l1_ratio). docs/python.md describes the other parameters.
+    `l1` is alpha_W · l1_ratio, and `l2` is alpha_W · (1 - l1_ratio).
+    docs/guides/python.md describes the other parameters.
     """
 
     l1: float | None = None

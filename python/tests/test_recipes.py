@@ -1,4 +1,4 @@
-"""The Python recipes of docs/models.md, as they are printed, score the training file as parley predict does."""
+"""The Python recipes of docs/guides/models.md, as they are printed, score the training file as parley predict does."""
 
 import json
 import re
@@ -47,7 +47,7 @@ def test_recipe(command, pytestconfig, heading, model, file):
     if heading == "LightGBM":
         assert re.findall(r'pandas reads the category "(\w+)" of (\w+)', notes) == [("NA", "marker"), ("02138", "zip")]
 
-    section = (pytestconfig.rootpath / "docs/models.md").read_text().split(f"## Scoring with {heading}\n")[1]
+    section = (pytestconfig.rootpath / "docs/guides/models.md").read_text().split(f"## Scoring with {heading}\n")[1]
     found = {}
     exec(re.search(r"```python\n(.*?)```", section, re.S)[1], found)
     expected = np.array(command("predict", "out", "customers.csv").stdout.split(), float)

@@ -1,5 +1,5 @@
-# A job file: docs/job.md lists all keys. Trainers read the data directly, and all servers write checkpoints, so
-# every path must be reachable from all pods: in an object store, or under /shared.
+# A job file: docs/reference/job.md lists all keys. Trainers read the data directly, and all servers write checkpoints,
+# so every path must be reachable from all pods: in an object store, or under /shared.
 name: clicks
 data:
   train: {path: "s3://my-bucket/clicks/train/*.parquet", label: clicked}

@@ -1,5 +1,5 @@
 # Trains without a standing cluster: the pods of this Job are the cluster, and end with it. Pod 0 also coordinates and
-# prints the progress. Needs Kubernetes 1.31 or later. See docs/kubernetes.md.
+# prints the progress. Needs Kubernetes 1.31 or later. See docs/operations/kubernetes.md.
 apiVersion: batch/v1
 kind: Job
 metadata:

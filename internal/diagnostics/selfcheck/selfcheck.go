@@ -1,5 +1,5 @@
 // Package selfcheck checks a job's result, and warns where the model is likely to be poor: not
-// converged, worse than the null model, or miscalibrated. docs/warnings.md lists the codes.
+// converged, worse than the null model, or miscalibrated. docs/reference/warnings.md lists the codes.
 //
 // A trainer calls OfSample and Optimum before training, for what the rows alone show. The coordinator
 // calls OfResult after the last evaluation. All functions are pure.

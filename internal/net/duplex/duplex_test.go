@@ -187,7 +187,7 @@ func TestForeignServer(t *testing.T) {
 	}
 }
 
-// TestSilence: a peer that vanishes is given up in the time that docs/waits.md
+// TestSilence: a peer that vanishes is given up in the time that docs/reference/waits.md
 // says; one that answers pings is not.
 func TestSilence(t *testing.T) {
 	for name, alive := range map[string]bool{"vanished": false, "alive": true} {

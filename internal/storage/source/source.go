@@ -74,7 +74,7 @@ type Options struct {
 	// one, up to the Timeout, and is shortened at random by up to half so that
 	// many nodes do not come back at once. Default 500 ms.
 	Backoff time.Duration
-	// Getenv reads the environment, which says how to reach S3 (see docs/sources.md).
+	// Getenv reads the environment, which says how to reach S3 (see docs/guides/sources.md).
 	// Default os.Getenv.
 	Getenv func(string) string
 }

@@ -1,4 +1,4 @@
-// Package outlier bounds the influence of a single row of a stream (docs/streams.md#outliers).
+// Package outlier bounds the influence of a single row of a stream (docs/guides/streams.md#outliers).
 //
 // [Fit] finds a [Limit] for the label, the weight, the exposure and each feature column from the stream's head, its
 // first rows. A [Clipper] applies the limits to the rows that one worker has in a step. Where these rows and the

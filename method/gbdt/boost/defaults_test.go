@@ -9,7 +9,7 @@ import (
 	"parley/trainer"
 )
 
-// The defaults are those of docs/gbdt.md.
+// The defaults are those of docs/guides/gbdt.md.
 func TestDefaults(t *testing.T) {
 	type settings struct {
 		leaves, minRows, bins, fits, patience int

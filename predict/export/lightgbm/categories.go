@@ -103,7 +103,7 @@ func (e *exporter) categoryInput(name string, f feature.Fitted, rules *feature.C
 	}
 	if i := slices.IndexFunc(f.Values, misreadByPandas.MatchString); i >= 0 {
 		e.note("by default, pandas reads the category %q of %s as a missing value or a number: read the column "+
-			"with dtype=str and keep_default_na=False, as in docs/models.md", f.Values[i], name)
+			"with dtype=str and keep_default_na=False, as in docs/guides/models.md", f.Values[i], name)
 	}
 	return e.levelsInput(l, name, missing)
 }
