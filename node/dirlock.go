@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"parley/internal/param"
+	"parley/internal/storage/filelock"
 )
 
 // LockFile is the file in a data directory that the node which uses the directory keeps locked.
@@ -24,7 +25,7 @@ func LockDataDir(dir string) (release func(), err error) {
 	if err != nil {
 		return nil, param.Errorf(param.Invalid, "data directory: %w", err)
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
+	if errors.Is(filelock.Exclusive(f), filelock.ErrHeld) {
 		f.Close()
 		holder, _ := os.ReadFile(f.Name())
 		return nil, param.Errorf(param.Invalid, "the data directory %s is in use by another agent (%s): give each agent its own --data-dir",

@@ -3,13 +3,11 @@ package trainer
 import (
 	"math/bits"
 
-	"golang.org/x/sys/cpu"
-
-	"parley/internal/linalg"
+	"parley/internal/process/simd"
 )
 
 // wide says that the AVX2 kernels are used.
-var wide = linalg.Kernels() != "portable" && cpu.X86.HasAVX2 && cpu.X86.HasBMI2 && cpu.X86.HasPOPCNT
+var wide = simd.AVX2Bits
 
 // For each byte of a set, spreading has the rank of each member among the members, and -1 for the others. packing lists
 // the members. The kernels move 8 values at a time by these permutations.

@@ -6,17 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
+
+	"parley/internal/storage/filelock"
 )
 
 // unfinished ends the names of directories under construction. The process that writes one has it locked. So
 // a directory without a lock was left by a process that was killed.
 const unfinished = ".unfinished"
-
-// lock locks a directory until the file is closed, or its process ends.
-func lock(folder *os.File) error {
-	return syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-}
 
 // newUnfinished makes a directory beside a place, and locks it until the file is closed.
 func newUnfinished(to string) (folder string, locked *os.File, err error) {
@@ -37,7 +33,7 @@ func hold(folder string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !errors.Is(lock(f), syscall.EWOULDBLOCK) {
+	if !errors.Is(filelock.Exclusive(f), filelock.ErrHeld) {
 		if _, err := os.Stat(folder); err == nil {
 			return f, nil
 		}
@@ -62,7 +58,7 @@ func Sweep(dir string) (removed []string) {
 		if err != nil {
 			continue
 		}
-		if lock(f) == nil && os.RemoveAll(path) == nil {
+		if filelock.Exclusive(f) == nil && os.RemoveAll(path) == nil {
 			removed = append(removed, e.Name())
 		}
 		f.Close()

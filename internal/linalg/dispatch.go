@@ -2,11 +2,12 @@ package linalg
 
 import (
 	"fmt"
-	"os"
+
+	"parley/internal/process/simd"
 )
 
 // wide says that the SIMD kernels are used. It is set at start and by tests.
-var wide = haveSIMD && os.Getenv("PARLEY_KERNELS") != "portable"
+var wide = simd.AVX2Floats || simd.NEON
 
 // Kernels names the path that the kernels take in this process: "avx2", "neon" or
 // "portable". All give the same bits.
@@ -21,7 +22,7 @@ func Kernels() string {
 // for kernels that this process does not have. It may be "portable", "avx2", "neon", or
 // empty for the best that there is.
 func CheckKernels() error {
-	switch k := os.Getenv("PARLEY_KERNELS"); k {
+	switch k := simd.Requested(); k {
 	case "", Kernels():
 		return nil
 	case "avx2":

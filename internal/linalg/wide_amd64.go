@@ -1,15 +1,8 @@
 package linalg
 
-import (
-	"math"
-
-	"golang.org/x/sys/cpu"
-)
+import "math"
 
 const simdName = "avx2"
-
-// FMA is not used by what is here, but comes with every processor that has AVX2.
-var haveSIMD = cpu.X86.HasAVX2 && cpu.X86.HasFMA && cpu.X86.HasF16C
 
 // The functions below do the work of a kernel on as many leading elements as its
 // AVX2 twin takes, and return their number. The lengths have been checked.

@@ -1,7 +1,7 @@
 package linalg
 
 // Every arm64 processor has NEON.
-const simdName, haveSIMD = "neon", true
+const simdName = "neon"
 
 // The functions below have the contracts of those for amd64. Only the kernels that take most of the time of default
 // jobs have a NEON version. The files *_other.go stand in for the rest.

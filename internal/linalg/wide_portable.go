@@ -2,7 +2,7 @@
 
 package linalg
 
-const simdName, haveSIMD = "", false
+const simdName = ""
 
 // These kernels exist for amd64 and arm64. Elsewhere each takes none of the elements.
 

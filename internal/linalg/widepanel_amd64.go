@@ -1,10 +1,6 @@
 package linalg
 
-import (
-	"os"
-
-	"golang.org/x/sys/cpu"
-)
+import "parley/internal/process/simd"
 
 // The functions below return the number of leading columns of a panel or matrix that
 // they have done.
@@ -13,7 +9,7 @@ import (
 const panelStrip = 8
 
 // wider says that the AVX-512 kernels are used. It is set at start and by tests.
-var wider = wide && cpu.X86.HasAVX512F && cpu.X86.HasAVX512DQ && os.Getenv("PARLEY_KERNELS") == ""
+var wider = simd.AVX512
 
 func wideMulTransposed[T float32 | float64](sum []float64, a []T, stride, m int, b []float64, n, rows int) int {
 	if !wide || rows == 0 {

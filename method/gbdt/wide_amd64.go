@@ -1,14 +1,10 @@
 package gbdt
 
-import (
-	"os"
-
-	"golang.org/x/sys/cpu"
-)
+import "parley/internal/process/simd"
 
 // wide says whether the AVX2 kernels are used. It is set at startup and by tests. Each wideX function below returns
 // true if it has done the work of the portable function x, and false if the caller must do it.
-var wide = cpu.X86.HasAVX2 && os.Getenv("PARLEY_KERNELS") != "portable"
+var wide = simd.AVX2
 
 func wideRunSplits(sets, byCode []rowSet, program []uint32) bool {
 	if wide && len(program) > 0 {

@@ -14,6 +14,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/storage/diskspace"
+	"parley/internal/storage/filelock"
 	"parley/node"
 )
 
@@ -114,7 +115,7 @@ func removeAbandoned(parent, prefix string) {
 		// A member writes into the file once it has locked it, so an empty file may be about to be locked.
 		info, err := lock.Stat()
 		abandoned := err == nil && (info.Size() > 0 || time.Since(info.ModTime()) > time.Minute) &&
-			syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil
+			filelock.Exclusive(lock) == nil
 		lock.Close()
 		if abandoned {
 			os.RemoveAll(dir)

@@ -2,20 +2,14 @@ package libsvm
 
 import (
 	"bytes"
-	"os"
 	"slices"
 
-	"golang.org/x/sys/cpu"
-
+	"parley/internal/process/simd"
 	"parley/internal/rows/batch"
 )
 
 // wide and wider say that the kernels for AVX2 and for AVX-512 are used. They are set at start and by tests.
-var (
-	wide  = cpu.X86.HasAVX2 && cpu.X86.HasBMI1 && cpu.X86.HasBMI2 && os.Getenv("PARLEY_KERNELS") != "portable"
-	wider = wide && cpu.X86.HasAVX512F && cpu.X86.HasAVX512BW && cpu.X86.HasAVX512CD && cpu.X86.HasAVX512DQ && cpu.X86.HasAVX512VL &&
-		os.Getenv("PARLEY_KERNELS") == ""
-)
+var wide, wider = simd.AVX2Bits, simd.AVX512
 
 var powers = [9]float64{1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8}
 

@@ -1,27 +1,21 @@
 package gemm
 
-import (
-	"os"
-
-	"golang.org/x/sys/cpu"
-
-	"parley/internal/linalg"
-)
+import "parley/internal/process/simd"
 
 // single is the kernel of this process. PARLEY_KERNELS=portable selects the one in Go, and
 // avx2 the one of 256 bits.
-var single = choose(os.Getenv("PARLEY_KERNELS"))
+var single = choose()
 
 var (
 	avx2Single   = vectorKernel(8, tiles1AVX2, tiles2AVX2)
 	avx512Single = vectorKernel(16, tiles1AVX512, tiles2AVX512, tiles3AVX512, tiles4AVX512)
 )
 
-func choose(asked string) *kernel {
+func choose() *kernel {
 	switch {
-	case linalg.Kernels() == "portable":
+	case !simd.AVX2Floats:
 		return portableSingle
-	case asked == "" && cpu.X86.HasAVX512F:
+	case simd.AVX512:
 		return avx512Single
 	}
 	return avx2Single

@@ -1,6 +1,6 @@
 package gemm
 
-import "parley/internal/linalg"
+import "parley/internal/process/simd"
 
 // single is the kernel of this process. PARLEY_KERNELS=portable selects the one in Go.
 var single = choose()
@@ -13,7 +13,7 @@ var neonSingle = &kernel{transpose: transpose, multiply: func(b block, add bool)
 }}
 
 func choose() *kernel {
-	if linalg.Kernels() == "portable" {
+	if !simd.NEON {
 		return portableSingle
 	}
 	return neonSingle

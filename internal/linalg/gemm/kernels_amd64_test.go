@@ -1,14 +1,14 @@
 package gemm
 
-import "golang.org/x/sys/cpu"
+import "parley/internal/process/simd"
 
-// singleKernels are those that this processor has.
+// singleKernels are those that this process may use.
 func singleKernels() map[string]*kernel {
 	k := map[string]*kernel{"portable": portableSingle}
-	if cpu.X86.HasAVX2 {
+	if simd.AVX2 {
 		k["avx2"] = avx2Single
 	}
-	if cpu.X86.HasAVX512F {
+	if simd.AVX512 {
 		k["avx512"] = avx512Single
 	}
 	return k

@@ -1,13 +1,9 @@
 package radix
 
-import (
-	"os"
-
-	"golang.org/x/sys/cpu"
-)
+import "parley/internal/process/simd"
 
 // wide says that the AVX2 kernel is used. It is set at start and by tests.
-var wide = cpu.X86.HasAVX2 && os.Getenv("PARLEY_KERNELS") != "portable"
+var wide = simd.AVX2
 
 // rank compares keys as non-negative int32s: the leading rankBits of the key, followed by indexBits with its position,
 // which makes all of them distinct and the sort stable.

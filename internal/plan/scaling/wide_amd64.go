@@ -1,13 +1,9 @@
 package scaling
 
-import (
-	"os"
-
-	"golang.org/x/sys/cpu"
-)
+import "parley/internal/process/simd"
 
 // wide says that the AVX2 kernel is used. It is set at start and by tests.
-var wide = cpu.X86.HasAVX2 && os.Getenv("PARLEY_KERNELS") != "portable"
+var wide = simd.AVX2
 
 // wideScale does scaleAll for the leading values, and returns their number. It does nothing unless all columns beyond
 // the table have the scale 1, since the kernel maps them to the table's last entry.

@@ -2,14 +2,13 @@ package batch
 
 import (
 	"math"
-	"os"
 	"unsafe"
 
-	"golang.org/x/sys/cpu"
+	"parley/internal/process/simd"
 )
 
 // wide says that the AVX2 kernels are used. It is set at start and by tests.
-var wide = cpu.X86.HasAVX2 && cpu.X86.HasBMI1 && cpu.X86.HasBMI2 && cpu.X86.HasPOPCNT && os.Getenv("PARLEY_KERNELS") != "portable"
+var wide = simd.AVX2Bits
 
 // lastColumn returns the last column that a bitmap covers.
 func (m bitmap) lastColumn() uint32 { return uint32(min(math.MaxUint32, 64*len(m)-1)) }

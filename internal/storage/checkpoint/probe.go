@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/storage/filelock"
 )
 
 // tokens matches valid probe names.
@@ -81,7 +82,7 @@ func Hold(s Store, id param.JobID) (release func()) {
 		return func() {}
 	}
 	for range holdTries {
-		if busy, _ := tryLock(f, false); !busy {
+		if !errors.Is(filelock.Shared(f), filelock.ErrHeld) {
 			break
 		}
 		time.Sleep(time.Millisecond)
@@ -100,7 +101,10 @@ func probeHeld(s Store, id param.JobID) (bool, error) {
 		return false, err
 	}
 	defer f.Close() // nothing was written
-	return tryLock(f, true)
+	if err := filelock.Exclusive(f); !errors.Is(err, filelock.ErrHeld) {
+		return false, err
+	}
+	return true, nil
 }
 
 func openProbe(s Store, id param.JobID, flag int) (*os.File, error) {

@@ -3,13 +3,12 @@ package checksum
 import (
 	"encoding/binary"
 	"hash/crc32"
-	"os"
 	"sync"
 
-	"golang.org/x/sys/cpu"
+	"parley/internal/process/simd"
 )
 
-var wide = cpu.X86.HasAVX512F && cpu.X86.HasAVX512VPCLMULQDQ && os.Getenv("PARLEY_KERNELS") == ""
+var wide = simd.AVX512Carryless
 
 const (
 	foldBytes = 256 // the distance over which data is folded

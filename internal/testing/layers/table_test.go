@@ -25,6 +25,7 @@ var order = [][]string{
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
+	{"internal/process/simd", "internal/storage/filelock"},
 	{"internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/parse/zone", "internal/tune/search", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
 	{"internal/storage/datafile", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
 	{"internal/linalg"},
@@ -199,7 +200,7 @@ var dependencies = []dependency{
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/net/duplex"), "http2/hpack, the heads of a gRPC call"},
 	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/process/panics"))), "groups of goroutines that end together"},
-	{"golang.org/x/sys", below("trainer", "node/launch", "internal/storage/rowstore", "internal/artifact", "internal/rows/batch", "internal/storage/checksum", "internal/linalg", "internal/numeric/radix", "internal/plan/scaling", "datashard/format/libsvm", "method/gbdt", "method/als"), "renames that exchange, early writeback, passing open files, and what the processor can do"},
+	{"golang.org/x/sys", below("node/launch", "internal/storage/rowstore", "internal/artifact", "internal/process/simd"), "renames that exchange, early writeback, passing open files, and what the processor can do"},
 }
 
 // testDependencies may be imported by tests of any package, beside what the

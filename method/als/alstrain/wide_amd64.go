@@ -1,19 +1,14 @@
 package alstrain
 
 import (
-	"os"
 	"unsafe"
 
-	"golang.org/x/sys/cpu"
-
-	"parley/internal/linalg"
+	"parley/internal/process/simd"
 )
 
-var hasAVX512 = cpu.X86.HasAVX512F && cpu.X86.HasAVX512DQ && os.Getenv("PARLEY_KERNELS") == ""
-
 func init() {
-	if linalg.Kernels() == "avx2" {
-		useSIMD(hasAVX512)
+	if simd.AVX2Floats {
+		useSIMD(simd.AVX512)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"parley/internal/linalg"
+	"parley/internal/process/simd"
 )
 
 func TestKernelsEqualTheirTwins(t *testing.T) {
@@ -19,7 +20,7 @@ func TestKernelsEqualTheirTwins(t *testing.T) {
 		}
 		return x
 	}
-	for _, avx512 := range []bool{false, hasAVX512} {
+	for _, avx512 := range []bool{false, simd.AVX512} {
 		useSIMD(avx512)
 		for n := range 40 {
 			width := lanes * (1 + n%5)

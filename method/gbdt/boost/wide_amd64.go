@@ -1,15 +1,11 @@
 package boost
 
-import (
-	"os"
-
-	"golang.org/x/sys/cpu"
-)
+import "parley/internal/process/simd"
 
 // wide says whether the AVX2 kernels are used. It is set at startup and by tests. Each wideX function below does the
 // work of the portable function x for as many leading elements as fill whole vectors, and returns their number. The
 // portable code does the rest.
-var wide = cpu.X86.HasAVX2 && cpu.X86.HasBMI2 && os.Getenv("PARLEY_KERNELS") != "portable"
+var wide = simd.AVX2Bits
 
 // leading returns n rounded down to a multiple of step, which is a power of two, or 0 if the kernels are off.
 func leading(n, step int) int {
