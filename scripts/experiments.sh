@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs an experiment on a local cluster of containers, and writes results.json, results.tsv and figures to its directory.
+# Runs an experiment on a local cluster of containers, and writes NAME.json, NAME.tsv and figures beside its script.
 # Exit code 1 if a hash differs or a threshold in its README.md is missed. Always removes its containers, networks,
 # volumes and images. Needs Go, docker with docker-compose (1.29 or 2), and python3. Takes one to five minutes.
 #
@@ -9,7 +9,9 @@ cd "$(dirname "$0")/.."
 
 name=${1:-}
 case $name in
-scaling | faults | elasticity | slownet) ;;
+scaling) folder=cluster ;;
+faults | elasticity) folder=faults ;;
+slownet) folder=staleness ;;
 *)
 	echo "usage: scripts/experiments.sh scaling|faults|elasticity|slownet" >&2
 	exit 2
@@ -58,7 +60,7 @@ if [ "$name" = slownet ]; then
 	printf 'FROM scratch\nCOPY slowlink /slowlink\nUSER 65532:65532\nENTRYPOINT ["/slowlink"]\n' |
 		docker build --quiet --network none --tag "$PARLEY_LINK_IMAGE" --file - "$PARLEY_WORK/link" >/dev/null
 fi
-PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=experiments/cluster python3 "experiments/$name/run.py" &
+PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=experiments/cluster python3 "experiments/$folder/$name.py" &
 pid=$!
 code=0
 wait "$pid" || code=$?

@@ -44,16 +44,19 @@ if [ -n "$checks" ]; then
 	"$venv/bin/mypy" || failed=1
 	"$venv/bin/mypy" examples/machines || failed=1
 	# One at a time, because their scripts have the same names.
-	for experiment in text/compare.py mnist/wide_deep.py dated evaluation gam glm holdout intervals losses pipeline readers sharding splits sql streams tracking; do
+	for experiment in text/compare.py networks/wide_deep.py evaluation gam glm pipeline sharding streams tracking \
+		validation; do
 		"$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
-	for experiment in als large lda passes ranking scoring size; do
+	for experiment in als losses scoring size; do
 		MYPYPATH=experiments/sharding "$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
 	MYPYPATH=experiments/sharding:experiments/als "$venv/bin/mypy" experiments/speedup || failed=1
 	MYPYPATH=experiments/sharding:experiments/gam "$venv/bin/mypy" experiments/gbdt || failed=1
 	MYPYPATH=experiments/sharding:experiments/gam:experiments/gbdt "$venv/bin/mypy" experiments/choice || failed=1
-	MYPYPATH=experiments/sharding:experiments/lda "$venv/bin/mypy" experiments/lsi/large.py || failed=1
+	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/linear/passes*.py || failed=1
+	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/topics --exclude '/(exact|lsi|other_tools)\.py$' || failed=1
+	"$venv/bin/mypy" experiments/readers --exclude '/lakes\.py$' || failed=1
 	"$venv/bin/pip" install --quiet --no-build-isolation --no-deps --force-reinstall .
 	"$venv/bin/pip" check || failed=1
 fi

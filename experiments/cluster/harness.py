@@ -209,12 +209,12 @@ def write(folder, name, text):
         f.write(text)
 
 
-def write_results(folder, results, columns, rows):
-    """Writes all results to results.json, and the table to results.tsv."""
+def write_results(folder, name, results, columns, rows):
+    """Writes all results to NAME.json, and the table to NAME.tsv."""
     machine = {"cores": os.cpu_count(), "load": round(os.getloadavg()[0], 1)}
-    write(folder, "results.json", json.dumps(dict(machine=machine, **results), separators=(",", ":")) + "\n")
+    write(folder, name + ".json", json.dumps(dict(machine=machine, **results), separators=(",", ":")) + "\n")
     table = "\t".join(columns) + "\n" + "".join("\t".join(str(x) for x in r) + "\n" for r in rows)
-    write(folder, "results.tsv", table)
+    write(folder, name + ".tsv", table)
     print(table, end="")
 
 

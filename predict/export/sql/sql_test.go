@@ -17,7 +17,7 @@ import (
 	"parley/internal/rows/table"
 )
 
-var update = flag.Bool("update", false, "rewrite the statements in testdata; check them with experiments/sql")
+var update = flag.Bool("update", false, "rewrite the statements in testdata; check them with experiments/scoring")
 
 // fitted saves a logistic model whose features are fitted to rows, the first of which has the names. Weight
 // j is j/4, and the bias -1.
