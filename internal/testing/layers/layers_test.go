@@ -3,6 +3,7 @@
 // and no clocks, and every third-party module has its users and its reason.
 // table_test.go is the table; check_test.go compares the module with it.
 // kinds_test.go keeps the code of each model kind in that kind's packages.
+// links_test.go checks the links of the documentation.
 //
 // The test reads source files rather than asking the go command, so that it
 // sees the files of every platform at once.
