@@ -15,11 +15,11 @@ if ! [[ $runs =~ ^[1-9][0-9]*$ ]]; then
 fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-go test -c -o "$work/bench" ./cmd/parley
+go test -c -o "$work/bench" ./test/process
 
 # rate NAME appends the rows a second of one run to $work/NAME.
 rate() {
-	(cd cmd/parley && "$work/bench" -test.run '^$' -test.bench "^BenchmarkTrain\$/^$1\$" -test.benchtime 1x) >"$work/out" || {
+	(cd test/process && "$work/bench" -test.run '^$' -test.bench "^BenchmarkTrain\$/^$1\$" -test.benchtime 1x) >"$work/out" || {
 		cat "$work/out" >&2
 		exit 1
 	}

@@ -47,7 +47,7 @@ trap 'exit 130' INT
 trap 'exit 143' TERM
 
 mkdir "$work/kept" "$work/tmp"
-go test -c -o "$work/test" ./cmd/parley
+go test -c -o "$work/test" ./test/process
 tests='^TestFaultLoop$'
 if [ "$runs" = each ]; then
 	tests='^Test(Group|TrainerStandsStill|(First)?ServerKilled|BothServersKilled|ServerAndTrainerKilled|ServerStopped|CoordinatorKilled|CoordinatorStopped|AllKilled|ServerDrained|ServerAdded|DiskFull|DamagedPart)$'
@@ -63,7 +63,7 @@ else
 	export PARLEY_FAULT_RUNS=$runs PARLEY_FAULT_SEED=$seed PARLEY_FAULT_KEEP=$work/kept
 fi
 export TMPDIR=$work/tmp
-cd cmd/parley
+cd test/process
 "$work/test" -test.run "$tests" -test.timeout 24h -test.parallel "${PARLEY_FAULT_PARALLEL:-1}" &
 pid=$!
 code=0

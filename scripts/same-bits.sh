@@ -40,7 +40,7 @@ for build in "$@"; do
 		exit 2
 		;;
 	esac
-	go test -vet=off -timeout 1h ./cmd/parley -run "^TestConformance\$/(${CASES:-.})" -build "$runner $work/parley" || failed+=("$build")
+	go test -vet=off -timeout 1h ./test/process -run "^TestConformance\$/(${CASES:-.})" -build "$runner $work/parley" || failed+=("$build")
 done
 if [ ${#failed[@]} != 0 ]; then
 	echo "FAILED: ${failed[*]}"

@@ -125,7 +125,7 @@ run_staticcheck() {
 # if its code or its tests start goroutines or synchronize.
 other_packages() {
 	local dir kind covered
-	covered=$(go list -f '{{.Dir}}' "${real_time[@]}" "${cpu_bound[@]}" ./cmd/parley ./internal/testing/layers) || return
+	covered=$(go list -f '{{.Dir}}' "${real_time[@]}" "${cpu_bound[@]}" ./test/process ./internal/testing/layers) || return
 	go list -f '{{.Dir}}' ./... | grep -vxF "$covered" | while read -r dir; do
 		kind=sequential
 		if grep -qE '^\s*go [a-z]|"sync(/atomic)?"|/errgroup"|/linalg/parallel"' "$dir"/*.go; then
@@ -172,7 +172,7 @@ test_binary() {
 	local names
 	names=$(find "$PARLEY_SHORTENED" -type f -exec basename {} \; | sort | paste -sd '|' -)
 	[ -n "$names" ]
-	go_test -parallel $(($(getconf _NPROCESSORS_ONLN) + 1)) -run "^($names)\$" ./cmd/parley
+	go_test -parallel $(($(getconf _NPROCESSORS_ONLN) + 1)) -run "^($names)\$" ./test/process
 }
 
 test_portable_kernels() {
@@ -249,7 +249,7 @@ step "real-time packages, race detector" race_test -p 1 -skip "^$cpu_bound_tests
 step "CPU-bound tests of concurrent packages" test_cpu_bound
 step "the binary" test_binary
 # The processes of the other tests run code that the steps above had under the race detector.
-step "the binary, race detector" race_test -run '^Test(JSON|JobCommands)$' ./cmd/parley
+step "the binary, race detector" race_test -run '^Test(JSON|JobCommands)$' ./test/process
 wait_for_background
 start_background 0 other_modules
 step "Python tests" scripts/python.sh --or-skip --only-tests

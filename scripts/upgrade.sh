@@ -18,4 +18,4 @@ if [ ! -f "$from" ]; then
 	go -C "$scratch" build -buildvcs=false -o parley ./cmd/parley
 	from=$scratch/parley
 fi
-go test ./cmd/parley -count 1 -v -run 'TestRollingUpgrade$' -upgrade-from "$from"
+go test ./test/process -count 1 -v -run 'TestRollingUpgrade$' -upgrade-from "$from"

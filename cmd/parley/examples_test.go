@@ -17,12 +17,12 @@ import (
 // there are command lines that parley takes.
 func TestExamples(t *testing.T) {
 	t.Parallel()
-	p := newPlace(t)
+	jobFile := exampleJob(t)
 	for _, c := range commandsOf(t) {
 		own := false
 		for line := range strings.Lines(c.Example) {
 			for _, words := range commandLines(line) {
-				of := checkExample(t, p, c.CommandPath(), words)
+				of := checkExample(t, jobFile, c.CommandPath(), words)
 				own = own || strings.HasPrefix(of+" ", c.CommandPath()+" ")
 			}
 		}
@@ -35,7 +35,7 @@ func TestExamples(t *testing.T) {
 // TestDocumented: parley takes the command lines that the documentation shows.
 func TestDocumented(t *testing.T) {
 	t.Parallel()
-	p, n := newPlace(t), 0
+	jobFile, n := exampleJob(t), 0
 	for _, pattern := range []string{
 		"README.md", "docs/*.md", "docs/guides/*.md", "docs/operations/*.md", "docs/reference/*.md",
 		"experiments/*/*.md",
@@ -51,7 +51,7 @@ func TestDocumented(t *testing.T) {
 			for line := range strings.Lines(strings.ReplaceAll(readFile(t, file), "\\\n", "")) {
 				line, _, _ = strings.Cut(strings.TrimPrefix(strings.TrimSpace(line), "$ "), " #")
 				for _, words := range commandLines(line) {
-					checkExample(t, p, file, words)
+					checkExample(t, jobFile, file, words)
 					n++
 				}
 			}
@@ -84,7 +84,7 @@ func commandsOf(t *testing.T) []*cobra.Command {
 }
 
 // checkExample checks a command line of a help or a file, and returns the command.
-func checkExample(t *testing.T, p *place, from string, words []string) string {
+func checkExample(t *testing.T, jobFile, from string, words []string) string {
 	t.Helper()
 	root := rootCommand() // flags of an example do not stay for the next one
 	root.InitDefaultHelpCmd()
@@ -99,7 +99,7 @@ func checkExample(t *testing.T, p *place, from string, words []string) string {
 		t.Errorf("%s: %q names no command", from, words)
 	}
 	if args = c.Flags().Args(); err == nil && slices.Contains([]string{"parley train", "parley data check"}, c.CommandPath()) {
-		_, err = job.Load(p.path("job.yaml"), args[1:])
+		_, err = job.Load(jobFile, args[1:])
 		if c.Flags().Changed("label") || c.Flags().Changed("model") {
 			_, err = job.Given(args[1:])
 		}
@@ -136,4 +136,15 @@ func commandLines(line string) (all [][]string) {
 	}
 	end()
 	return all
+}
+
+// exampleJob writes the job file to which the job keys of examples are applied.
+func exampleJob(t *testing.T) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "job.yaml")
+	const text = "{data: {train: {path: train.svm}}, model: {kind: logistic}, run: {epochs: 2, batch: 8}, output: out}"
+	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return file
 }

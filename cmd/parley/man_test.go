@@ -15,8 +15,8 @@ var manRequest = regexp.MustCompile(`^\.(nh|TH|SH|PP|TP|RS|RE|EX|EE)\b`)
 func TestManPages(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if o := runParley(t, "man", dir); o.code != 0 {
-		t.Fatalf("exit code %d: %s", o.code, o.stderr)
+	if err := run(t.Context(), []string{"man", dir}); err != nil {
+		t.Fatal(err)
 	}
 	for _, c := range commandsOf(t) {
 		page := readFile(t, filepath.Join(dir, manName(c)+".1"))

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-var update = flag.Bool("update", false, "write docs/reference/cli.md and testdata/golden anew")
+var update = flag.Bool("update", false, "write docs/reference/cli.md anew")
 
 // matches compares a text with that of a file, or writes it there with -update.
 func matches(t *testing.T, file, text string) {

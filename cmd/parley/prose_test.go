@@ -6,7 +6,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -43,26 +42,6 @@ func TestDecisionSentences(t *testing.T) {
 		"Each of the columns a2, b2 and 2 more is categorical (it is unique). Exclude it with {ignore: COLUMN}"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
-	}
-}
-
-func TestModelOverview(t *testing.T) {
-	t.Parallel()
-	p := placeWithTable(t)
-	p.trainReport("rows.csv", "--label", "bought", "--model", "hinge")
-	m, err := artifact.Open(p.path("runs/rows"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	j, err := m.MadeBy()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var out strings.Builder
-	err = shownModel{Model: m}.printOverview(&out, j, 0, 80)
-	const want = "This is a binary classifier (hinge) that predicts bought, ...\n...positive class is yes. A random 20% ...\ntrain holdout"
-	if line := missingLine(out.String(), want); line != "" || err != nil {
-		t.Errorf("%v: no line %q in\n%s", err, line, &out)
 	}
 }
 

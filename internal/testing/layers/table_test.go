@@ -14,7 +14,7 @@ var floors = [][]string{
 	{"method"},
 	{"predict"},
 	{"node", "sim", "serve", "model"},
-	{"cmd"},
+	{"cmd", "test"},
 }
 
 // order has every package of the module, the lowest rows first. A package imports
@@ -80,7 +80,7 @@ var order = [][]string{
 	{"node/rafthost"},
 	{"node"},
 	{"node/backup", "node/rollback", "node/launch"},
-	{"cmd/parley"},
+	{"cmd/parley", "test/process"},
 }
 
 // drivers own time, network and goroutines. All other packages are cores: they are

@@ -1,0 +1,23 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestDraftProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		watch := (&progress{out: &out}).watchDraft("sampling", firstDraftLine)
+		time.Sleep(3 * time.Second)
+		watch.report("sampling", 0.25)
+		time.Sleep(27 * time.Second)
+		watch.stop()
+		want := "drafting the job: sampling\ndrafting the job: sampling, 25%, about 1m6s left\n"
+		if out.String() != want {
+			t.Errorf("got %q, want %q", out.String(), want)
+		}
+	})
+}

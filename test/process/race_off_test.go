@@ -1,0 +1,7 @@
+//go:build !race
+
+package process
+
+const raceDetector = false
+
+const slower = 1
