@@ -109,7 +109,7 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 		}
 	}
 	for _, d := range t.model.threshold.Decisions {
-		t.emit(Event{Kind: "decision", Message: d.String()})
+		t.emit(settingEvent(d))
 	}
 	_, chooses := t.hooks.(EpochChooser)
 	switch {

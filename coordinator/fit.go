@@ -14,10 +14,8 @@ import (
 // each run by trainers if the job needs it: finding the boundaries of data.split, reading all rows to fit the
 // preprocessing, and computing statistics on a sample.
 type fitter struct {
-	*jobContext
-	units     *workUnitSet
-	placement *Placement
-	fitting   *featureFit // the current pass; nil in other phases than Fitting
+	jobParts
+	fitting *featureFit // the current pass; nil in other phases than Fitting
 	// done is called with the final manifests. like is nil, or a plan over train whose row counts can be reused.
 	done func(train, test *plan.Manifest, like *plan.Plan)
 }

@@ -32,11 +32,12 @@ type Machine struct {
 func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time) *Machine {
 	d := &jobContext{id: id, job: j, submitted: j, hooks: hooks, limits: limits, otherLoad: noLoad, now: now, reportedWorkers: map[param.NodeID]string{}}
 	d.lifecycle = lifecycle{started: now, times: map[Phase]time.Time{}}
-	m := &Machine{jobParts: newJobParts(d), wait: waitReason{since: now}, processes: map[uint64]*processUse{}, created: now}
+	parts := jobParts{jobContext: d, fitState: newFitState(d), reopen: &reopenRetry{jobContext: d}}
+	m := &Machine{jobParts: parts, wait: waitReason{since: now}, processes: map[uint64]*processUse{}, created: now}
 	m.flow = newWorkflow(m.jobParts)
 	m.idler, _ = m.flow.(idler)
 	m.recovery.flow = m.flow
-	m.timeline = timelineRecorder{jobContext: d, workers: m.workers, units: m.units, scan: m.scan}
+	m.timeline = timelineRecorder{jobParts: parts}
 	m.placement.bounds = NodeLimits{j.Run.MaxServers, j.Run.MaxTrainers}
 	if j.Run.Checkpoint.Interval() == 0 {
 		m.checkpoints.off = "run.checkpoint is off"

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"parley/internal/artifact"
 	"parley/internal/param"
 )
 
@@ -133,7 +134,8 @@ func (r *rangeSet) finish(v *rangeMove, err error) {
 // moved ends a move, and reroutes the workers.
 func (r *rangeSet) moved(v *rangeMove) {
 	r.moving = nil
-	r.emit(Event{Kind: "assignment", Node: v.to, Round: param.Round(r.version()), Message: fmt.Sprintf("range %d moved from node %s to node %s in %.0f ms",
-		v.id, v.from, v.to, float64(r.now.Sub(v.began).Microseconds())/1000)})
+	r.emit(Event{Kind: "assignment", Code: artifact.CodeRangeMoved, Node: v.to, Round: param.Round(r.version()),
+		Message: fmt.Sprintf("range %d moved from node %s to node %s in %.0f ms",
+			v.id, v.from, v.to, float64(r.now.Sub(v.began).Microseconds())/1000)})
 	r.route()
 }

@@ -14,6 +14,7 @@
 package coordinator
 
 import (
+	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/stream/streamjob"
@@ -205,6 +206,7 @@ type EndJobOrder struct {
 // Event is an entry in the job's log, events.jsonl.
 type Event struct {
 	Kind    string // as in artifact.EventKind
+	Code    artifact.EventCode
 	Message string
 	Node    param.NodeID
 	Workers []param.Worker
@@ -215,4 +217,7 @@ type Event struct {
 	Rows    []plan.BadRow      // the quarantined rows
 	Tables  plan.TableVersions // the versions of the tables that are read
 	Routine bool               // there is such an event in each epoch
+
+	ModelSHA256 string
+	Decision    artifact.Decision
 }

@@ -2,10 +2,10 @@ package coordinator
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
+	"parley/internal/artifact"
 	"parley/internal/param"
 )
 
@@ -73,9 +73,14 @@ func (d *jobContext) fail(err error) {
 	d.end(Failed, err.Error(), "")
 }
 
+// StopError is the cause of the end of a job that was stopped on request.
+type StopError struct{ Reason string }
+
+func (e StopError) Error() string { return "stopped: " + e.Reason }
+
 // stop ends the job on request.
 func (d *jobContext) stop(reason string) {
-	d.cause = fmt.Errorf("stopped: %s", reason)
+	d.cause = StopError{reason}
 	d.end(Stopped, d.cause.Error(), "")
 }
 
@@ -90,7 +95,7 @@ func (d *jobContext) end(p Phase, reason string, marker param.NodeID) {
 		}
 		d.send(x.Node, Order{End: end})
 	}
-	d.emit(Event{Kind: "end", Message: reason})
+	d.emit(Event{Kind: "end", Code: artifact.EventCode(p), Message: reason})
 }
 
 func (d *jobContext) over() bool { return d.phase == Done || d.phase == Failed || d.phase == Stopped }

@@ -3,8 +3,10 @@ package coordinator
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
 
+	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
@@ -97,16 +99,16 @@ func (x *planner) planFor(train, test *plan.Manifest, like *plan.Plan, profile E
 	x.data = jobData{train: train, test: test, plan: x.complete(made)}
 	x.emit(profile)
 	if test != nil && test.Filtered > 0 {
-		x.logf("decision", "", "data.test.where excludes %d rows, and keeps %d", test.Filtered, test.Rows)
+		x.remark("data.test.where excludes %d rows, and keeps %d", test.Filtered, test.Rows)
 	}
 	x.emitDecisions(train.Decisions)
 	for _, set := range []*plan.Manifest{train, test} {
 		if set != nil && set.Absurd() != "" {
-			x.emit(Event{Kind: "decision", Message: set.Absurd()})
+			x.remark("%s", set.Absurd())
 		}
 	}
 	for _, d := range x.chosen {
-		x.emit(Event{Kind: "decision", Message: d.String()})
+		x.emit(settingEvent(d))
 	}
 	return true
 }
@@ -159,7 +161,7 @@ func (x *planner) recordL2() {
 	j.Model.L2, j.Run.Parts = x.ranges.status[0].L2, 0
 	found := choice.Penalty(x.job, j.Model.L2)
 	x.job, x.chosen = &j, append(slices.Clip(x.chosen), found)
-	x.emit(Event{Kind: "decision", Message: found.String()})
+	x.emit(settingEvent(found))
 }
 
 // maxDecisionEvents bounds the events about columns.
@@ -173,12 +175,33 @@ func (x *planner) emitDecisions(all []json.RawMessage) {
 	}
 	for _, group := range [][]coltype.Decision{used, ignored} {
 		for _, d := range group[:min(len(group), maxDecisionEvents)] {
-			x.emit(Event{Kind: "decision", Message: d.String()})
+			x.emit(columnEvent(d))
 		}
 		if more := len(group) - maxDecisionEvents; more > 0 {
-			x.logf("decision", "", "and %d more column decisions: report.json lists all of them", more)
+			x.remark("and %d more column decisions: report.json lists all of them", more)
 		}
 	}
+}
+
+// remark logs a decision that is neither a column's type nor a setting.
+func (x *planner) remark(format string, args ...any) {
+	x.emit(Event{Kind: "decision", Code: artifact.CodeRemark, Message: fmt.Sprintf(format, args...)})
+}
+
+func settingEvent(d choice.Decision) Event {
+	parts := artifact.Decision{Subject: d.Key, Value: d.ValueText(), Why: d.Why}
+	return Event{Kind: "decision", Code: artifact.CodeSetting, Message: d.String(), Decision: parts}
+}
+
+func columnEvent(d coltype.Decision) Event {
+	parts := artifact.Decision{Subject: d.Column, Value: string(d.As)}
+	if d.Missing > 0 {
+		parts.Missing = d.DescribeMissing()
+	}
+	if d.Why != coltype.WhyPlain {
+		parts.Why = d.Why
+	}
+	return Event{Kind: "decision", Code: artifact.CodeColumn, Message: d.String(), Decision: parts}
 }
 
 // profileEvent describes the data that a node has scanned.

@@ -78,11 +78,9 @@ func (t *trainingWorkflow) resumeSecondFit(found []FoundCheckpoint) bool {
 	return false
 }
 
-// beginSecondFit has all nodes drop the job, and starts it over without its holdout. The era and the terms go on rising,
-// so that late messages of the first fit are ignored.
+// beginSecondFit has all nodes drop the job, and starts it over without its holdout.
 func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
-	b := t.checkpoints
-	if b.stopReason != "" { // the job ends with the checkpoint that is being written
+	if t.checkpoints.stopReason != "" { // the job ends with the checkpoint that is being written
 		return
 	}
 	t.orders = nil
@@ -99,18 +97,24 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 		}
 	}
 	t.emit(Event{Kind: "refit", Message: "the holdout is measured: the model is trained again on all rows (data.refit)"})
-	t.ranges.newEra(t.workers.restart())
-	t.ranges.resize(0)
-	t.workers.resize(0)
-	t.units.reset()
-	t.recovery.recoveryStats = recoveryStats{restarts: t.recovery.restarts, repeated: t.recovery.repeated}
-	t.scan.scanner, t.placement.speeds = "", speedMeter{}
-	*b = checkpointer{jobContext: t.jobContext, ranges: t.ranges, off: b.off, resume: b.resume}
-	*t.planner = planner{jobContext: t.jobContext, ranges: t.ranges, workers: t.workers}
-	*t.model = modelSaver{jobContext: t.jobContext, ranges: t.ranges}
-	t.data, t.stopping, t.trials, t.restartJob = jobData{}, earlyStopping{data: &t.data}, trialSearch{}, nil
+	*t.fitState = *t.nextFit()
+	t.reset(t.jobParts)
+	t.data, t.restartJob = jobData{}, nil
 	t.job, t.firstFit = t.submitted.SecondFit(first.Refitted), first
 	t.enter(Scanning)
+}
+
+// nextFit returns the state of a new fit. It keeps only what is listed here.
+func (t *trainingWorkflow) nextFit() *fitState {
+	f := newFitState(t.jobContext)
+	// The era, the terms and the views go on rising, so that late messages of the first fit are ignored.
+	f.ranges.era, f.ranges.floor, f.ranges.view = t.ranges.era+1, t.workers.restart(), t.ranges.view
+	f.workers.minTerm = t.workers.minTerm
+	// These belong to the job as a whole.
+	f.checkpoints.off, f.checkpoints.resume = t.checkpoints.off, t.checkpoints.resume
+	f.placement.bounds, f.placement.idleReported = t.placement.bounds, t.placement.idleReported
+	f.recovery.flow, f.recovery.restarts, f.recovery.repeated = t, t.recovery.restarts, t.recovery.repeated
+	return f
 }
 
 // holdout returns the summary of the held-out rows.

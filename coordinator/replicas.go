@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/artifact"
 	"parley/internal/param"
 )
 
@@ -148,7 +149,8 @@ func (r *rangeSet) abandonReplica(id param.RangeID, why string) {
 	r.stopReplication(id)
 	r.status[id].Waited = 0
 	r.pausedUntil = r.now.Add(moveBackoff)
-	r.logf("failure", r.servers[id], "range %d continues without a replica for now: %s", id, why)
+	r.emit(Event{Kind: "failure", Code: artifact.CodeReplicaLost, Node: r.servers[id],
+		Message: fmt.Sprintf("range %d continues without a replica for now: %s", id, why)})
 }
 
 func (c ReplicateResponse) apply(m *Machine, from *member) {
@@ -174,7 +176,8 @@ func (c ReplicateResponse) apply(m *Machine, from *member) {
 	}
 	x.ready = true
 	if !slices.ContainsFunc(r.replicas, func(c replica) bool { return !c.ready }) {
-		m.emit(Event{Kind: "assignment", Round: param.Round(r.version()), Message: "each range has a replica on another server"})
+		m.emit(Event{Kind: "assignment", Code: artifact.CodeReplicated, Round: param.Round(r.version()),
+			Message: "each range has a replica on another server"})
 	}
 }
 

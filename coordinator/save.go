@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/artifact"
 	"parley/internal/numeric/conformal"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
@@ -58,7 +59,8 @@ func (o *modelSaver) save(epochs int) {
 		// A recommender's rankings exclude the items that a user has in the training data. So the training set has no
 		// metrics, and other sets may have none.
 		if metrics[set] != nil && (len(metrics[set]) > 0 || !o.job.Model.About().Recommends) {
-			o.emit(Event{Kind: "evaluation", Epoch: epochs, Set: set, Metrics: metrics[set], Message: describeMetrics(set, metrics[set])})
+			o.emit(Event{Kind: "evaluation", Code: artifact.CodeFinal, Epoch: epochs, Set: set, Metrics: metrics[set],
+				Message: describeMetrics(set, metrics[set])})
 		}
 	}
 	o.askToSave()
@@ -117,7 +119,7 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 		m.flow.handle(from, s)
 	default:
 		m.model.saved = s
-		m.emit(Event{Kind: "saved", Node: from.Node, Message: "model " + s.SHA256})
+		m.emit(Event{Kind: "saved", Node: from.Node, ModelSHA256: s.SHA256, Message: "model " + s.SHA256})
 		var marker param.NodeID
 		if m.checkpoints.off == "" {
 			marker = m.ranges.servers[0]

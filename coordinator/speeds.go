@@ -1,10 +1,12 @@
 package coordinator
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"time"
 
+	"parley/internal/artifact"
 	"parley/internal/linalg"
 	"parley/internal/param"
 )
@@ -209,9 +211,11 @@ func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]flo
 		s.members.find(node).speed = capacities[i].speed
 	}
 	if suspect != slowest {
-		s.logf("balance", suspect, "node %s is faster than it was: moving workers to it", suspect)
+		s.emit(Event{Kind: "balance", Code: artifact.CodeWorkersMoved, Node: suspect,
+			Message: fmt.Sprintf("node %s is faster than it was: moving workers to it", suspect)})
 		return
 	}
-	s.logf("balance", slowest, "node %s takes %.2g s for a pass, and the others wait for it: moving workers, which should shorten a pass to %.2g s",
-		slowest, seconds[slowest], after*unit)
+	s.emit(Event{Kind: "balance", Code: artifact.CodeWorkersMoved, Node: slowest, Message: fmt.Sprintf(
+		"node %s takes %.2g s for a pass, and the others wait for it: moving workers, which should shorten a pass to %.2g s",
+		slowest, seconds[slowest], after*unit)})
 }

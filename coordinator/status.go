@@ -16,6 +16,8 @@ type Status struct {
 	Phase    Phase
 	Owner    string // the node or nodes that are waited for
 	Why      string
+	Store    string `json:",omitempty"` // why the owner is blocked on a data store, if it is
+	InRound  bool   `json:",omitempty"` // the job only waits for its nodes to train or restore a round
 	Since    time.Duration
 	Version  param.Version
 	Rounds   param.Round
@@ -46,8 +48,15 @@ func (m *Machine) Status(now time.Time) Status {
 		now = m.times[m.phase]
 	}
 	m.updateWaitReason() // heartbeats of an idle job do not update it
-	s := Status{Phase: m.phase, Owner: m.wait.owner, Why: m.wait.why + m.members.busyStore(m.wait.owner), Since: elapsed(m.wait.since, now),
+	s := Status{Phase: m.phase, Owner: m.wait.owner, Why: m.wait.why, Since: elapsed(m.wait.since, now),
 		Epochs: m.job.Run.Epochs, Elapsed: elapsed(m.begun(), now), Restarts: m.recovery.restarts, Warning: m.warning(), Interval: m.checkpoints.interval()}
+	if s.Store = m.members.busyStore(s.Owner); s.Store != "" {
+		s.Why += ", and waits for the store: " + s.Store
+	}
+	if (m.phase == Training || m.phase == Recovering) && m.takeover == nil && s.Owner != cluster {
+		_, why := m.flow.waitsFor()
+		s.InRound = why == "" && m.ranges.moving == nil
+	}
 	if m.cause != nil {
 		s.Cause = m.cause.Error()
 	}

@@ -66,10 +66,7 @@ const (
 
 // timelineRecorder cuts the running time of a job into slices.
 type timelineRecorder struct {
-	*jobContext
-	workers *workerSet
-	units   *workUnitSet
-	scan    *dataScan
+	jobParts
 
 	slices  []TimeSlice
 	merges  int

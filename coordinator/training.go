@@ -21,9 +21,9 @@ type trainingWorkflow struct {
 	seed *plan.Seed // initial weights from a checkpoint of a retired solver, or nil
 }
 
-func newTrainingWorkflow(p jobParts) *trainingWorkflow {
-	t := &trainingWorkflow{jobParts: p, stopping: earlyStopping{data: &p.data}}
-	t.fitter = fitter{jobContext: p.jobContext, units: p.units, placement: p.placement, done: t.prepare}
+// reset gives the workflow the state with which a fit begins, and returns it.
+func (t *trainingWorkflow) reset(p jobParts) *trainingWorkflow {
+	*t = trainingWorkflow{jobParts: p, stopping: earlyStopping{data: &p.data}, fitter: fitter{jobParts: p, done: t.prepare}}
 	return t
 }
 
@@ -182,6 +182,9 @@ func (t *trainingWorkflow) probed(from *member, p ProbeStorageResponse) {
 	}
 }
 
+// ErrNoCheckpoint fails a job that is to resume, if it finds checkpoints but can use none of them.
+var ErrNoCheckpoint = param.Errorf(param.Invalid, "no checkpoint to resume from")
+
 // chooseCheckpoints takes the checkpoints that a job is resumed from: those of the same plan, or else
 // those that an earlier release has written for the job.
 func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
@@ -216,10 +219,12 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 			return
 		}
 	case others > 0:
-		t.fail(param.Errorf(param.Invalid, "no checkpoint to resume from in %s: the %d found belong to a different plan, because the data or settings have changed; use parley train to start from scratch", t.job.Run.Checkpoint.To, others))
+		t.fail(fmt.Errorf("%w in %s: the %d found belong to a different plan, because the data or settings have "+
+			"changed; use parley train to start from scratch", ErrNoCheckpoint, t.job.Run.Checkpoint.To, others))
 		return
 	case len(p.Damaged) > 0:
-		t.fail(param.Errorf(param.Invalid, "no checkpoint to resume from in %s: all are corrupt; use parley train to start from scratch", t.job.Run.Checkpoint.To))
+		t.fail(fmt.Errorf("%w in %s: all are corrupt; use parley train to start from scratch",
+			ErrNoCheckpoint, t.job.Run.Checkpoint.To))
 		return
 	default:
 		t.emit(Event{Kind: "resume", Message: "there is no checkpoint yet: the job starts from scratch"})

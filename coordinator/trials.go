@@ -3,6 +3,7 @@ package coordinator
 import (
 	"slices"
 
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/numeric/metric"
 	"parley/internal/plan"
@@ -59,10 +60,10 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	t.ranges.resize(len(t.data.plan.Ranges))
 	t.workers.resize(t.job.Run.Workers)
 	for _, text := range step.Tried[search.logged:] {
-		news = append(news, Event{Kind: "decision", Message: "tried " + text})
+		news = append(news, Event{Kind: "decision", Code: artifact.CodeTrial, Message: "tried " + text})
 	}
 	for _, d := range step.Decisions {
-		news = append(news, Event{Kind: "decision", Message: d.String()})
+		news = append(news, settingEvent(d))
 	}
 	search.scores, search.logged = scores, len(step.Tried)
 	t.planner.chosen = append(slices.Clip(t.planner.chosen), step.Decisions...)

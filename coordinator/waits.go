@@ -118,7 +118,7 @@ func joined[T any](list []T) string {
 func (ms memberList) busyStore(owner string) string {
 	for _, x := range ms {
 		if x.store != "" && slices.Contains(strings.Split(owner, ", "), string(x.Node)) {
-			return ", and waits for the store: " + x.store
+			return x.store
 		}
 	}
 	return ""

@@ -57,6 +57,13 @@ type progress struct {
 // jobParts are the components that the Machine and its workflow both work with. Each owns its state.
 type jobParts struct {
 	*jobContext
+	*fitState
+	reopen *reopenRetry
+}
+
+// fitState are the components whose state belongs to one fit. A job with data.refit has two fits, and beginSecondFit
+// replaces the whole struct between them. So nothing outside it may keep a pointer to one of the components.
+type fitState struct {
 	ranges      *rangeSet
 	workers     *workerSet
 	units       *workUnitSet
@@ -66,22 +73,20 @@ type jobParts struct {
 	planner     *planner
 	model       *modelSaver
 	recovery    *recovery
-	reopen      *reopenRetry
 }
 
-func newJobParts(d *jobContext) jobParts {
+func newFitState(d *jobContext) *fitState {
 	ranges := newRangeSet(d, 0)
 	workers := newWorkerSet(d, ranges, 0, 0)
 	units := &workUnitSet{jobContext: d}
 	checkpoints := &checkpointer{jobContext: d, ranges: ranges}
 	scan := &dataScan{jobContext: d, units: units}
-	return jobParts{
-		jobContext: d, ranges: ranges, workers: workers, units: units, checkpoints: checkpoints, scan: scan,
+	return &fitState{
+		ranges: ranges, workers: workers, units: units, checkpoints: checkpoints, scan: scan,
 		placement: &Placement{jobContext: d, ranges: ranges, workers: workers, units: units, checkpoints: checkpoints, scan: scan},
 		planner:   &planner{jobContext: d, ranges: ranges, workers: workers},
 		model:     &modelSaver{jobContext: d, ranges: ranges},
 		recovery:  &recovery{jobContext: d, ranges: ranges, workers: workers, units: units, checkpoints: checkpoints},
-		reopen:    &reopenRetry{jobContext: d},
 	}
 }
 
@@ -92,5 +97,5 @@ func newWorkflow(p jobParts) workflow {
 	case p.job.Task != nil:
 		return &scoringWorkflow{jobParts: p}
 	}
-	return newTrainingWorkflow(p)
+	return new(trainingWorkflow).reset(p)
 }

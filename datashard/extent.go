@@ -20,7 +20,7 @@ type ExtentRequest struct {
 	Line     int64 // as in plan.Split, for messages
 
 	// ShardKey, unless empty, asks for the parsed rows of Shard instead, if the holder has the same cache key for them.
-	// The Extent then has only Data, which is the shard's cache file. Earlier releases ignore both fields.
+	// The Extent then has only Data, which is the shard's cache file. It is empty if the holder declines.
 	ShardKey string
 	Shard    param.ShardID
 	// Wanted, unless empty, asks for these rows of the run that begins with Shard. ShardKey is then its Loader.runKey.

@@ -1,6 +1,7 @@
 package datashard
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -26,8 +27,7 @@ func (l *Loader) parseOnPeer(ctx context.Context, s plan.Shard, dst *batch.RowBu
 	}
 	buffer := shardFiles.Get().(*[]byte)
 	defer shardFiles.Put(buffer)
-	// A holder that cannot parse the shard sends the requested rows, which are not used. So only one is requested.
-	r := ExtentRequest{Split: split.SplitID, From: from, To: from + 1, Line: split.Line, Shard: s.ID, ShardKey: l.shardKey(s)}
+	r := ExtentRequest{Split: split.SplitID, Shard: s.ID, ShardKey: l.shardKey(s)}
 	e, err := l.options.Peers(ctx, split.Holder, r, buffer)
 	if e == nil || err != nil {
 		return nil, err
@@ -42,8 +42,8 @@ func (l *Loader) shardKey(s plan.Shard) string {
 
 // Extent answers another trainer's request for rows of a split that this process has decoded. They may be in *buffer.
 func (sc *Scanner) Extent(ctx context.Context, r ExtentRequest, buffer *[]byte) (*Extent, error) {
-	if e := sc.parseForPeer(ctx, r, buffer); e != nil {
-		return e, nil
+	if r.ShardKey != "" {
+		return cmp.Or(sc.parseForPeer(ctx, r, buffer), new(Extent)), nil
 	}
 	return sc.splits.Extent(r, buffer)
 }
@@ -56,7 +56,7 @@ func (sc *Scanner) parseForPeer(ctx context.Context, r ExtentRequest, buffer *[]
 	sc.mu.Lock()
 	l := sc.last
 	sc.mu.Unlock()
-	if key == "" || l == nil || int64(id) >= int64(len(l.manifest.Shards)) {
+	if l == nil || int64(id) >= int64(len(l.manifest.Shards)) {
 		return nil
 	}
 	if r.Wanted != "" {

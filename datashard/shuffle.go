@@ -86,8 +86,8 @@ func (l *Loader) loadSelection(ctx context.Context, run plan.Shard, wanted batch
 		defer shardFiles.Put(buffer)
 		var e *Extent
 		key := l.runKey(run)
-		split, from := l.locator.splitOf(run.FirstRow)
-		r := ExtentRequest{Split: split.SplitID, From: from, To: from + 1, Line: split.Line, Shard: run.ID, ShardKey: key, Wanted: wanted}
+		split, _ := l.locator.splitOf(run.FirstRow)
+		r := ExtentRequest{Split: split.SplitID, Shard: run.ID, ShardKey: key, Wanted: wanted}
 		if l.locator.store.Decoded(split.SplitID) {
 			e = l.serveSelection(ctx, r, buffer)
 		} else if e, err = l.options.Peers(ctx, split.Holder, r, buffer); err != nil {

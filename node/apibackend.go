@@ -187,6 +187,7 @@ func (r *apiBackend) Job(ctx context.Context, id string) (*httpapi.Job, error) {
 // which makes a retry on the next leader idempotent.
 func (r *apiBackend) Submit(ctx context.Context, j *job.Job, resume bool, run string) (id string, known bool, err error) {
 	q := &parleyv1.SubmitRequest{Spec: j.Canonical(), Resume: resume, Run: cmp.Or(run, rand.Text()), Confined: !resume, Stays: true}
+	q.File = j.Origin.Public()
 	err = r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) error {
 		reply, err := c.Submit(ctx, q)
 		id, known = reply.GetJob(), reply.GetKnown() && run != ""

@@ -54,7 +54,7 @@ func (n *Node) serveHTTP(ctx context.Context) error {
 
 func (n *Node) httpConfig(r *apiBackend) httpapi.Config {
 	config := httpapi.Config{Reporter: r, Controller: r, Follower: r, Models: r, TempDir: n.config.DataDir, Node: string(n.name), Version: n.config.Version, Pprof: n.config.Pprof,
-		Leads: func() bool { _, self := n.members.Coordinator(); return self }}
+		Leads: func() bool { _, self := n.members.Coordinator(); return self }, Fallbacks: n.agent.Fallbacks}
 	if _, _, err := n.disk(); !errors.Is(err, errors.ErrUnsupported) {
 		config.Disk = n.disk
 	}

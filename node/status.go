@@ -52,6 +52,7 @@ func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
 		Epoch: int(m.GetEpoch()), Epochs: int(m.GetEpochs()), Rows: m.GetRows(), Seconds: m.GetSeconds(), Pushed: m.GetPushed(), Pulled: m.GetPulled(),
 		Restarts: int(m.GetRestarts()), Cause: m.GetCause(), Warning: m.GetWarning(), Undelivered: m.GetUndelivered(),
 		Unsaved: m.GetUnsaved(), Interval: m.GetInterval(), Quarantined: m.GetQuarantined(), User: m.GetUser(), Submitted: time.UnixMilli(m.GetSubmitted()).UTC(), Events: rawMessages(m.GetEvents()), Spec: m.GetSpec(), Report: m.GetReport(), Stream: m.GetStream(),
+		File: m.GetFile(),
 		Left: m.GetLeft(), LeftAtMost: m.GetLeftAtMost(), Converges: m.GetConverges(), Stage: m.GetStage(),
 		Kind: m.GetKind(), Method: m.GetMethod(), Data: m.GetData(), History: m.GetHistory()}
 	if m != nil {

@@ -22,7 +22,8 @@ func TestStatusArrives(t *testing.T) {
 		Renamed: renamed,
 		Left: map[string]string{"Jobs.Timing": "parley job profile tells it, with what follows from it", "Jobs.Submitted": "it arrives as a time, see below",
 			"Jobs.KeptUntil": "it arrives as a time, see below", "Jobs.Delivering": "parley wait alone asks for it",
-			"Jobs.Activity":       "only commands that follow a job show it",
+			"Jobs.Activity": "only commands that follow a job show it",
+			"Jobs.Store":    "the same", "Jobs.InRound": "the same",
 			"Jobs.DeliveryFailed": "the same", "Members.Resources.DiskFree": "see below", "Lost.Resources.DiskFree": "the same"},
 		Other: map[string]string{"Jobs.Submitted": "milliseconds since 1970", "Jobs.KeptUntil": "milliseconds since 1970", "Members.Disk.Used": "see below", "Lost.Disk.Used": "the same"},
 	}.Check(t, m, StatusOf(m))

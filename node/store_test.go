@@ -24,7 +24,7 @@ type storeWaitWatcher struct {
 }
 
 func (w *storeWaitWatcher) Status(s *parleyv1.JobStatus) {
-	if strings.Contains(s.GetWhy(), "waits for the store") {
+	if s.GetStore() != "" {
 		w.why = s.GetWhy()
 	}
 	w.recordingWatcher.Status(s)

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
-	"strings"
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/process/panics"
@@ -235,13 +235,13 @@ func (w *World) countEvent(e coordinator.Event) {
 		w.Faults.Rewinds++
 	case e.Kind == "checkpoint":
 		w.Faults.Checkpoints++
-	case strings.Contains(e.Message, "moving workers"):
+	case e.Code == artifact.CodeWorkersMoved:
 		w.Faults.Reshared++
-	case strings.Contains(e.Message, "moved from node"):
+	case e.Code == artifact.CodeRangeMoved:
 		w.Faults.Moves++
-	case strings.Contains(e.Message, "continues without a replica"):
+	case e.Code == artifact.CodeReplicaLost:
 		w.copied = horizon
-	case strings.Contains(e.Message, "each range has a replica"):
+	case e.Code == artifact.CodeReplicated:
 		w.copied = min(w.copied, w.Now()+100*time.Millisecond)
 		if w.config.KillCopied { // after 100 ms the coordinator has stored that the replicas exist
 			w.After(100*time.Millisecond+w.UpTo(3*time.Second), w.killReplicated)

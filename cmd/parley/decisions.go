@@ -3,37 +3,38 @@ package main
 import (
 	"regexp"
 	"strings"
+
+	"parley/internal/artifact"
 )
 
-// The messages of coltype.Decision and choice.Decision.
-var (
-	columnDecision  = regexp.MustCompile(`^(.+?): (number|category|time|ignore)(, \d+ of \d+ missing[^:]*)?(?:: (.*))?$`)
-	settingDecision = regexp.MustCompile(`^((?:data|model|optimizer|run)(?:\.\S+)?): ([^:]+): (.*)$`)
-	// routineSetting matches the keys whose automatic values do not change what a model means.
-	routineSetting = regexp.MustCompile(`^(optimizer\.|run\.|data\.text\.[^s]|model\.(l2|alpha|eta|passes)$)`)
-)
+// routineSetting matches the keys whose automatic values do not change what a model means.
+var routineSetting = regexp.MustCompile(`^(optimizer\.|run\.|data\.text\.[^s]|model\.(l2|alpha|eta|passes)$)`)
+
+// userSetting matches the settings that a user could give, unlike trend.
+var userSetting = regexp.MustCompile(`^(data|model|optimizer|run)(\.\S+)?$`)
 
 var typeNames = map[string]string{"number": "numeric", "category": "categorical", "time": "datetime", "ignore": "ignored"}
 
-// decisionSentence words the message of a decision event for a terminal. It returns "" for routine settings and
+// decisionSentence words a decision event for a terminal. It returns "" for routine settings and
 // their trials, which report.json has.
-func decisionSentence(message string) string {
-	var text, why string
-	if m := columnDecision.FindStringSubmatch(message); m != nil {
-		why = strings.NewReplacer(", so ignored", "", ", so it is ignored", "").Replace(m[4])
-		subject := "Column " + m[1] + " is "
-		if several := strings.Contains(m[1], ", "); several && strings.Contains(" "+why, " it") {
-			subject = "Each of the columns " + m[1] + " is "
-		} else if several {
-			subject = "Columns " + m[1] + " are "
-		}
-		text = subject + typeNames[m[2]] + m[3]
-	} else if m := settingDecision.FindStringSubmatch(message); m != nil && !routineSetting.MatchString(m[1]) {
-		text, why = "Using "+m[1]+"="+m[2], m[3]
-	} else if m != nil || strings.HasPrefix(message, "tried ") {
+func decisionSentence(e artifact.Event) string {
+	d := e.Decision
+	text, why := "Using "+d.Subject+"="+d.Value, d.Why
+	switch {
+	case e.Code == artifact.CodeTrial, e.Code == artifact.CodeSetting && routineSetting.MatchString(d.Subject):
 		return ""
-	} else {
-		return message
+	case e.Code == artifact.CodeColumn && typeNames[d.Value] != "":
+		why = strings.NewReplacer(", so ignored", "", ", so it is ignored", "").Replace(why)
+		subject := "Column " + d.Subject + " is "
+		// The subject agrees in number with the pronoun of the reason that follows it.
+		if several := strings.Contains(d.Subject, ", "); several && strings.Contains(" "+why, " it") {
+			subject = "Each of the columns " + d.Subject + " is "
+		} else if several {
+			subject = "Columns " + d.Subject + " are "
+		}
+		text = strings.TrimSuffix(subject+typeNames[d.Value]+", "+d.Missing, ", ")
+	case e.Code != artifact.CodeSetting || !userSetting.MatchString(d.Subject):
+		return e.Message
 	}
 	if why == "" {
 		return text + "."

@@ -79,7 +79,7 @@ func (p *progress) Event(e artifact.Event) {
 			p.line("data: %s", e.Message)
 		} else if e.Kind == artifact.EventProfile {
 			p.line("The data has %s.", strings.Replace(e.Message, " columns", " encoded features", 1))
-		} else if text := decisionSentence(e.Message); text != "" {
+		} else if text := decisionSentence(e); text != "" {
 			p.line("%s", text)
 		}
 	case artifact.EventEpoch:
@@ -204,16 +204,16 @@ func phaseOf(s *parleyv1.JobStatus) string {
 // waitOf describes a long wait of a job that is not at work, or returns "". The nodes of a local job are not named,
 // since users do not know them.
 func (p *progress) waitOf(s *parleyv1.JobStatus) string {
-	_, store, blocked := strings.Cut(s.GetWhy(), "waits for the store: ")
+	blocked := s.GetStore() != ""
 	switch {
 	case s.GetSince() <= longWait || s.GetOwner() == "" || s.GetPhase() == "done":
 		return ""
 	case s.GetActivity() != nil && !blocked:
 		return ""
-	case !p.embedded || s.GetOwner() == "cluster" || p.stream && !strings.Contains(s.GetWhy(), " round"):
+	case !p.embedded || s.GetOwner() == "cluster" || p.stream && !s.GetInRound():
 		return fmt.Sprintf("waits for %s: %s", s.GetOwner(), s.GetWhy())
 	case blocked:
-		return "waits for the store: " + store
+		return "waits for the store: " + s.GetStore()
 	}
 	return ""
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -33,10 +34,17 @@ func TestDecisionSentences(t *testing.T) {
 			coltype.Decision{Column: name + "2", As: cell.AsCategory, Why: "it is unique: exclude it with {ignore: " + name + "2}"})
 	}
 	folded, _ := feature.Folded(all)
-	got := []string{decisionSentence(choice.Decide("model.loss", "mse", "of numbers").String()),
-		decisionSentence(choice.Decide("run.batch", 8, "few rows").String())}
+	sentence := func(message string) string { // reading an event of an earlier release splits its message
+		e := artifact.Event{Kind: artifact.EventDecision, Message: message}
+		if err := e.UnmarshalJSON([]byte("{}")); err != nil {
+			t.Fatal(err)
+		}
+		return decisionSentence(e)
+	}
+	got := []string{sentence(choice.Decide("model.loss", "mse", "of numbers").String()),
+		sentence(choice.Decide("run.batch", 8, "few rows").String())}
 	for _, d := range folded {
-		got = append(got, decisionSentence(d.String()))
+		got = append(got, sentence(d.String()))
 	}
 	want := []string{"Using model.loss=mse (of numbers).", "", "Columns a, b and 2 more are numeric, 4 of 20 missing.",
 		"Each of the columns a2, b2 and 2 more is categorical (it is unique). Exclude it with {ignore: COLUMN}"}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/process/panics"
@@ -64,8 +65,8 @@ func (s *Server) abortLocked(r *jobRecord, cause error) {
 			s.undeliveredLocked(r, cause.Error())
 		}
 	} else {
-		r.end(&parleyv1.Outcome{Fault: &parleyv1.Fault{Message: cause.Error()}})
-		r.appendEvents([]coordinator.Event{{Kind: "end", Message: cause.Error()}})
+		r.end(&parleyv1.Outcome{Fault: &parleyv1.Fault{Message: cause.Error()}, NoCheckpoint: new(false)})
+		r.appendEvents([]coordinator.Event{{Kind: "end", Code: artifact.CodeFailed, Message: cause.Error()}})
 		s.config.Logger.Error("job ended", "job", r.id, "phase", coordinator.Failed, "cause", cause)
 	}
 	r.machine = r.endedMachine(last)

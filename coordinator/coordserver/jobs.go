@@ -24,6 +24,9 @@ func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (reply *
 	if err != nil {
 		return nil, err
 	}
+	if len(r.GetFile()) <= 1<<20 { // it is stored with each change of the job's state, and is not essential
+		j.Origin.Text = r.GetFile()
+	}
 	err = s.commitChange(ctx, func() (err error) {
 		reply, err = s.submitLocked(r, j, pki.CallerOf(ctx))
 		return err

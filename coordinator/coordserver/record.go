@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/job/kind"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
 	parleyv1 "parley/proto/parley/v1"
@@ -151,6 +153,7 @@ func lineOf(now time.Time, e coordinator.Event) artifact.Event {
 		line.Round = &e.Round
 	}
 	line.Metrics, line.Rows, line.Tables = artifact.MetricValues(e.Metrics), e.Rows, e.Tables
+	line.Code, line.ModelSHA256, line.Decision = e.Code, e.ModelSHA256, e.Decision
 	return line
 }
 
@@ -173,8 +176,9 @@ func (r *jobRecord) finish(config Config) {
 			outcome.Scores = mustMarshal(scores)
 		}
 	default:
-		outcome.Fault = &parleyv1.Fault{Kind: int32(param.KindOf(cause)), Message: cause.Error()}
-		outcome.Stopped = phase == coordinator.Stopped
+		stop, _ := errors.AsType[coordinator.StopError](cause)
+		outcome.Fault, outcome.NoCheckpoint = rpc.Fault(cause), new(errors.Is(cause, coordinator.ErrNoCheckpoint))
+		outcome.Stopped, outcome.StopReason = phase == coordinator.Stopped, stop.Reason
 		outcome.Early = r.machine.FailedOnInput()
 	}
 	r.end(outcome)

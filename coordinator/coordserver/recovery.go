@@ -138,7 +138,7 @@ func (r *jobRecord) loadState(dir string) (x jobStateFile, err error) {
 	j, err := job.Decode(x.Spec)
 	if err == nil {
 		r.job, r.spec, r.unpinned = j, x.Spec, x.Unpinned
-		r.delivery = x.Delivery
+		r.delivery, j.Origin.Text = x.Delivery, x.File
 	}
 	return x, err
 }

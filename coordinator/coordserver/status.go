@@ -128,7 +128,8 @@ func (r *jobRecord) describe(config *Config, now time.Time, events bool) *parley
 		Seconds: x.Elapsed.Seconds(), Restarts: uint32(x.Restarts), Cause: x.Cause, Warning: x.Warning, Pushed: x.Pushed, Pulled: x.Pulled,
 		Unsaved: x.Unsaved.Seconds(), Interval: x.Interval.Seconds(), Quarantined: x.Quarantined, User: r.user, Submitted: r.submitted.UnixMilli(),
 		Left: x.Left.Seconds(), LeftAtMost: x.LeftAtMost.Seconds(), Progress: x.Progress, Converges: x.Converges, Stage: x.Stage,
-		Kind: r.job.Model.Kind, Method: x.Method, Data: dataOf(r.job), Score: r.score}
+		Kind: r.job.Model.Kind, Method: x.Method, Data: dataOf(r.job), Score: r.score,
+		Store: x.Store, InRound: x.InRound}
 	if r.job.Task != nil {
 		m.Task, m.Kind = r.job.Task.Kind, ""
 	}
@@ -153,7 +154,7 @@ func (r *jobRecord) describe(config *Config, now time.Time, events bool) *parley
 	}
 	if events {
 		m.Events = r.recent
-		m.Spec = r.job.Public().Canonical()
+		m.Spec, m.File = r.job.Public().Canonical(), r.job.Origin.Text
 		m.Timing = encodeTiming(r.machine.Timing())
 		m.Report = r.outcome.GetReport()
 	}

@@ -31,7 +31,8 @@ type jobStateFile struct {
 	Owner     string `json:",omitempty"` // the token that has submitted it
 	Pass      string `json:",omitempty"` // versions up to 0.1.0 have none
 	Spec      json.RawMessage
-	SpecLost  bool `json:",omitempty"` // the job file was lost with a stored state that could not be loaded
+	File      string `json:",omitempty"` // the job as the user gave it
+	SpecLost  bool   `json:",omitempty"` // the job file was lost with a stored state that could not be loaded
 	Submitted time.Time
 	Ended     time.Time `json:",omitzero"`
 	Bytes     int64     `json:",omitempty"` // of the model
@@ -210,7 +211,8 @@ func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 		now.Copies = nil
 	}
 	state := mustMarshal(jobStateFile{ID: r.id, Run: r.run, User: r.user, Owner: r.owner, Pass: r.pass, Spec: r.spec, SpecLost: r.spec == nil,
-		Unpinned: r.unpinned, Submitted: r.submitted, Ended: r.ended, Bytes: r.bytes, State: now, Delivery: r.delivery})
+		Unpinned: r.unpinned, Submitted: r.submitted, Ended: r.ended, Bytes: r.bytes, State: now, Delivery: r.delivery,
+		File: r.job.Origin.Text})
 	if !bytes.Equal(state, r.written.state) {
 		p.state, r.written.state = state, state
 	}

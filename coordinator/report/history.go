@@ -70,9 +70,7 @@ func (d *Digest) Add(e artifact.Event, routine bool) {
 }
 
 // Replay is Add for an event that was stored, which does not say whether it is routine.
-func (d *Digest) Replay(e artifact.Event) {
-	d.Add(e, e.Kind == artifact.EventEpoch || e.Kind == artifact.EventEvaluation && strings.HasPrefix(e.Message, "epoch "))
-}
+func (d *Digest) Replay(e artifact.Event) { d.Add(e, e.OfEpoch()) }
 
 func (d *Digest) curve(name string) *Curve {
 	if d.Curves == nil {

@@ -51,7 +51,7 @@ func newTemporary(temp string) (folder string, locked *os.File, err error) {
 	temp = cmp.Or(temp, os.TempDir())
 	Sweep(temp)
 	if folder, locked, err = newUnfinished(filepath.Join(temp, "parley-stage")); err != nil {
-		return "", nil, param.Errorf(param.Invalid, "cannot write to %s, where rows are kept before they are uploaded: %v", temp, err)
+		return "", nil, param.Errorf(param.Invalid, "cannot write to %s, where rows are kept before they are uploaded: %w", temp, err)
 	}
 	return folder, locked, nil
 }

@@ -150,11 +150,11 @@ func NewOutputDir(to string, force bool) (*OutputDir, error) {
 		}
 	}
 	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
-		return nil, param.Errorf(param.Invalid, "%s: cannot be created: %v", to, err)
+		return nil, param.Errorf(param.Invalid, "%s: cannot be created: %w", to, err)
 	}
 	temporary, locked, err := newUnfinished(to)
 	if err != nil {
-		return nil, param.Errorf(param.Invalid, "%s: cannot write to its parent directory: %v", to, err)
+		return nil, param.Errorf(param.Invalid, "%s: cannot write to its parent directory: %w", to, err)
 	}
 	return &OutputDir{to: to, Temporary: temporary, locked: locked, force: force}, os.Chmod(temporary, 0o755)
 }

@@ -45,10 +45,42 @@ const (
 	EventOutput     EventKind = "output"     // a node has written the results to the output, or could not
 )
 
+// EventCode tells programs which event of a kind it is. Messages are for people, and their wording may change.
+type EventCode string
+
+// The codes of events. Every end, evaluation and decision has one. Those of an end are the job's last phase.
+const (
+	CodeDone    EventCode = "done"
+	CodeFailed  EventCode = "failed"
+	CodeStopped EventCode = "stopped"
+
+	CodeEpoch EventCode = "epoch" // an evaluation for early stopping
+	CodeFinal EventCode = "final" // the evaluation of the trained model
+
+	CodeColumn  EventCode = "column"  // a decision on the type of columns
+	CodeSetting EventCode = "setting" // a decision on the value of a job key
+	CodeTrial   EventCode = "trial"   // the result of a trial, which leads to a decision
+	CodeRemark  EventCode = "remark"  // any other decision
+
+	CodeWorkersMoved EventCode = "workers_moved" // a balance event: workers move to faster trainers
+	CodeRangeMoved   EventCode = "range_moved"   // an assignment: a range has moved to another server
+	CodeReplicated   EventCode = "replicated"    // an assignment: each range has a replica
+	CodeReplicaLost  EventCode = "replica_lost"  // a failure: a range continues without a replica
+)
+
+// Decision has the parts of the message of an event with CodeColumn or CodeSetting.
+type Decision struct {
+	Subject string `json:"subject"`           // a job key, a column, or a list of columns with commas
+	Value   string `json:"value"`             // the value of the key, or the type of the columns
+	Missing string `json:"missing,omitempty"` // such as "3 of 80 missing"
+	Why     string `json:"why,omitempty"`
+}
+
 // Event is a line of events.jsonl. Numbers that do not apply to its kind are nil, and are omitted from the JSON.
 type Event struct {
 	Time    time.Time      `json:"time"`
 	Kind    EventKind      `json:"kind"`
+	Code    EventCode      `json:"code,omitempty"`
 	Message string         `json:"message,omitempty"` // for people
 	Node    param.NodeID   `json:"node,omitempty"`
 	Workers []param.Worker `json:"workers,omitempty"`
@@ -56,12 +88,18 @@ type Event struct {
 	Epoch   *int           `json:"epoch,omitempty"`
 	Set     string         `json:"set,omitempty"` // the rows that an evaluation measured: train, test or holdout
 	Metrics MetricValues   `json:"metrics,omitempty"`
+	// ModelSHA256 is the hash of the model of a saved event.
+	ModelSHA256 string   `json:"model_sha256,omitempty"`
+	Decision    Decision `json:"decision,omitzero"`
 	// Tables are the versions of tables that are read.
 	Tables plan.TableVersions `json:"tables,omitempty"`
 	// Rows are the bad rows of a quarantine event. EventLog writes them to quarantine.jsonl, one per line, instead of
 	// events.jsonl.
 	Rows []plan.BadRow `json:"rows,omitempty"`
 }
+
+// OfEpoch reports whether the event has the metrics of an epoch, as opposed to those of the trained model.
+func (e *Event) OfEpoch() bool { return e.Kind == EventEpoch || e.Code == CodeEpoch }
 
 // EventLog writes events.jsonl. Each line is one write, so a killed process tears the last line at most, and the
 // lines of several goroutines do not interleave.

@@ -57,7 +57,7 @@ func (c *planCompiler) events() {
 	c.has("data.user", c.spec.User)
 	c.has("data.item", c.spec.Item)
 	c.plan.config.User, c.plan.config.Item = c.spec.User, c.spec.Item
-	c.plan.whyRest = "an event has only a user, an item and a weight (data.weight)"
+	c.plan.whyRest = whyNotOfEvent
 }
 
 // setIDs gives t the dictionaries of its events.

@@ -21,9 +21,14 @@ const (
 	whyUnnamed    = "a column without a name is ignored: name it in the header to use it"
 	whyUnselected = "not selected, so ignored"
 	whyGroup      = "it is the column of data.split.group, so held-out rows have none of its training values: list it in data.features to use it"
+	whyNotOfEvent = "an event has only a user, an item and a weight (data.weight)"
 	whyNoFeature  = "its values vary too little to make a feature"
 	whyConstant   = "constant in the training data, apart from rounding, so its values are ignored"
 )
+
+// expectedReasons are those of the decisions that are coltype.Decision.Expected.
+var expectedReasons = []string{coltype.WhyPlain, whyIgnored, whyUnlisted, whyUnselected, whyGroup, whyNotOfEvent,
+	whyConstant}
 
 const whyProduct = "the cross multiplies by its continuous columns, whose values are too rare to be categories: give them bins to cross their ranges"
 
@@ -60,7 +65,11 @@ func (p *Plan) Account(t *Transform, decisions []coltype.Decision, columns []str
 			decisions = append(decisions, d)
 		}
 	}
-	return FoldDecisions(decisions, t.WholeVector)
+	decisions = FoldDecisions(decisions, t.WholeVector)
+	for i, d := range decisions {
+		decisions[i].Expected = slices.Contains(expectedReasons, d.Why)
+	}
+	return decisions
 }
 
 func (p *Plan) whyUnused(name string, ignored, auto bool) string {

@@ -94,7 +94,7 @@ func (j *Job) withoutCurves() string {
 func (c *checker) additive(j *Job) {
 	m, key := &j.Model, j.additiveKey()
 	if m.Interactions != nil && !m.GAM && !c.isBad("model.gam") {
-		c.faultOr(setting("model.gam", "true"), "model.interactions", "does nothing without model.gam; remove it, or set model.gam to true")
+		c.idleOr(setting("model.gam", "true"), "model.interactions", "does nothing without model.gam; remove it, or set model.gam to true")
 	}
 	if m.Basis != nil {
 		if err := m.Basis.Check(); err != nil {
@@ -105,7 +105,7 @@ func (c *checker) additive(j *Job) {
 	case key == "":
 		return
 	case !m.About().IsConvex():
-		c.fault(key, "is only for linear models, and model.kind is %s; %s", m.Kind, j.withoutCurves())
+		c.idle(key, "is only for linear models, and model.kind is %s; %s", m.Kind, j.withoutCurves())
 		return
 	case j.IsStream():
 		c.fault(key, "is not for streams, since curves are fitted in several passes; %s, and use bins and crosses", j.withoutCurves())

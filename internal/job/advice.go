@@ -24,10 +24,22 @@ func setting(key string, values ...string) (overrides []string) {
 
 // faultOr is fault for a text that ends with an alternative.
 func (c *checker) faultOr(overrides []string, path, format string, args ...any) {
-	if !c.isBad(path) && !c.full() {
+	if overrides != nil && !c.isBad(path) && !c.full() {
 		c.alternatives = append(c.alternatives, alternative{len(c.faults), path, overrides})
 	}
 	c.fault(path, format, args...)
+}
+
+// idle is fault for a key that has no effect in the job, which is valid without it: see Idle.
+func (c *checker) idle(path, format string, args ...any) { c.idleOr(nil, path, format, args...) }
+
+// idleOr is idle for a text that ends with an alternative.
+func (c *checker) idleOr(overrides []string, path, format string, args ...any) {
+	n := len(c.faults)
+	c.faultOr(overrides, path, format, args...)
+	if len(c.faults) > n {
+		c.faults[n].fault.IdleKey = path
+	}
 }
 
 // pruneAdvice cuts an alternative from its fault's text if following it would not fix the fault, or would cause a new

@@ -48,14 +48,14 @@ func (c *checker) events(j *Job) {
 		switch path, column := join("data", key), fieldOf(reflect.ValueOf(j.Data), key).String(); {
 		case !wanted && column != "":
 			kinds := kind.Names(func(k *kind.Kind) bool { return k.IDsOnly })
-			c.faultOr(setting("model.kind", kinds...), path, "does nothing for model.kind %s, only for %s; remove it, or set the kind", name, orList(kinds))
+			c.idleOr(setting("model.kind", kinds...), path, "does nothing for model.kind %s, only for %s; remove it, or set the kind", name, orList(kinds))
 		case !wanted:
 		case column == "":
 			c.fault(path, "is required for model.kind %s; name the column with the %s ids", name, key)
 		case j.Data.Weight != nil && j.Data.Weight.Column == column:
 			c.fault("data.weight", "is the column of %s; name another one, or remove it", path)
 		case j.Data.Read[column] != "":
-			c.fault(join("data.read", printable(column)), "does nothing for %s, whose ids are taken as they are written; remove it", path)
+			c.idle(join("data.read", printable(column)), "does nothing for %s, whose ids are taken as they are written; remove it", path)
 		}
 	}
 	if wanted {
@@ -77,10 +77,10 @@ func (c *checker) eventData(d *Data, name string) {
 		}
 	}
 	if d.Weight != nil && d.Weight.Counts != nil {
-		c.fault("data.weight.counts", "does nothing for model.kind %s, whose repeated events always add up; remove it", name)
+		c.idle("data.weight.counts", "does nothing for model.kind %s, whose repeated events always add up; remove it", name)
 	}
 	if d.Quality != nil && len(d.Quality.Labels) > 0 {
-		c.fault("data.quality.labels", "does nothing for model.kind %s, which has no labels; remove it", name)
+		c.idle("data.quality.labels", "does nothing for model.kind %s, which has no labels; remove it", name)
 	}
 	if d.Split != nil && (d.Split.Group != "" || d.Split.Copies != nil) {
 		c.fault(d.Split.Key(), "is not for model.kind %s, which is validated on other events of its users; use data.split.time, or data.holdout alone", name)

@@ -102,7 +102,7 @@ func (c *checker) catalog(path string, s *Source) {
 	}
 	for _, key := range []string{"query", "order"} {
 		if !fieldOf(reflect.ValueOf(s).Elem(), key).IsZero() {
-			c.fault(join(path, key), "does nothing for a catalog table, only for databases such as postgres://; remove it")
+			c.idle(join(path, key), "does nothing for a catalog table, only for databases such as postgres://; remove it")
 		}
 	}
 }
@@ -116,7 +116,7 @@ func (c *checker) store(path string, s *Source) {
 	if !IsStore(s.Path) {
 		for _, key := range []string{"table", "query", "order"} {
 			if !fieldOf(v, key).IsZero() {
-				c.fault(join(path, key), "does nothing for files, only for databases such as postgres://; remove it")
+				c.idle(join(path, key), "does nothing for files, only for databases such as postgres://; remove it")
 			}
 		}
 		return
@@ -125,7 +125,7 @@ func (c *checker) store(path string, s *Source) {
 		c.fault(join(path, "table"), "is required for a database, or else %s; add one of them", join(path, "query"))
 	}
 	if s.Version != "" || s.AsOf != "" {
-		c.fault(join(path, "version"), "does nothing for databases, whose current rows are read; remove it")
+		c.idle(join(path, "version"), "does nothing for databases, whose current rows are read; remove it")
 	}
 }
 
@@ -178,7 +178,7 @@ func (c *checker) labelKeys(d *Data, format string) {
 func (c *checker) formatRules(path string, v reflect.Value, rules []formatRule, format string) {
 	for _, r := range rules {
 		if format != "" && c.uses(path, v, r.key) && !slices.Contains(r.formats, format) {
-			c.fault(join(path, r.key), "does nothing for format %s, only for %s; remove it, or set the format", format, orList(r.formats))
+			c.idle(join(path, r.key), "does nothing for format %s, only for %s; remove it, or set the format", format, orList(r.formats))
 		}
 	}
 }

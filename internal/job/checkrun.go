@@ -58,7 +58,7 @@ func (c *checker) l1(j *Job) {
 	switch m, rule := &j.Model, j.Optimizer.Kind; {
 	case m.L1 == 0 || m.About().Method != "" || c.isBad("model.kind"):
 	case !m.About().IsConvex():
-		c.fault("model.l1", "is only for linear models and nmf, and model.kind is %s; use model.l2 instead", m.Kind)
+		c.idle("model.l1", "is only for linear models and nmf, and model.kind is %s; use model.l2 instead", m.Kind)
 	case rule != "ftrl" && rule != "lbfgs" && rule != "quasi_newton":
 		c.fault("model.l1", "is not supported by the optimizer %s; remove optimizer.kind, so that lbfgs or ftrl is chosen", printable(rule))
 	}
@@ -88,9 +88,9 @@ func (c *checker) modelKeys(j *Job) {
 		switch fallback, has := m.About().Key(f.key); {
 		case f.typ == lossType && m.Loss.Formula() != nil: // more kinds take a formula than a name
 		case !has && c.uses("model", v, f.key) && f.key == "min_count":
-			c.fault(path, "does nothing for model.kind %s, only for %s; to merge rare categories, set data.min_count instead", m.Kind, orList(kinds))
+			c.idle(path, "does nothing for model.kind %s, only for %s; to merge rare categories, set data.min_count instead", m.Kind, orList(kinds))
 		case !has && c.uses("model", v, f.key):
-			c.faultOr(setting("model.kind", kinds...), path, "does nothing for model.kind %s, only for %s; remove it, or set the kind", m.Kind, orList(kinds))
+			c.idleOr(setting("model.kind", kinds...), path, "does nothing for model.kind %s, only for %s; remove it, or set the kind", m.Kind, orList(kinds))
 		case has && fallback != kind.Optional && isEmpty(v.FieldByIndex(f.index)):
 			c.fault(path, "is required for model.kind %s; add it", m.Kind)
 		}
@@ -100,7 +100,7 @@ func (c *checker) modelKeys(j *Job) {
 // classWeight rejects balanced classes where the loss is of numbers.
 func (c *checker) classWeight(m *Model) {
 	if m.ClassWeight != "" && m.OpenLoss == nil && (m.RowLoss().Labels == objective.Numbers || m.RowLoss().Labels == objective.Counts) {
-		c.faultOr(setting("model.loss", "logistic"), "model.class_weight", "does nothing for model.loss %s, which has no classes; remove it, or set the loss", m.Loss)
+		c.idleOr(setting("model.loss", "logistic"), "model.class_weight", "does nothing for model.loss %s, which has no classes; remove it, or set the loss", m.Loss)
 	}
 }
 
@@ -113,16 +113,16 @@ func (c *checker) ownMethod(j *Job) {
 	lacks := func(path string) bool { return !slices.Contains(m.About().TrainingKeys, path) }
 	for _, path := range []string{"optimizer.kind", "optimizer.rate", "run.batch", "run.tolerance", "model.penalize_bias"} {
 		if c.given(path) && lacks(path) {
-			c.fault(path, "does nothing for model.kind %s; remove it", m.Kind)
+			c.idle(path, "does nothing for model.kind %s; remove it", m.Kind)
 		}
 	}
 	_, hasPasses := m.About().Key("passes")
 	if c.given("run.epochs") && hasPasses && j.Run.Epochs != m.Passes {
-		c.fault("run.epochs", "does nothing for model.kind %s; set model.passes", m.Kind)
+		c.idle("run.epochs", "does nothing for model.kind %s; set model.passes", m.Kind)
 	}
 	for _, path := range []string{"model.l1", "model.l2"} {
 		if fieldOf(reflect.ValueOf(m).Elem(), lastOf(path)).Float() != 0 && lacks(path) {
-			c.fault(path, "does nothing for model.kind %s; remove it", m.Kind)
+			c.idle(path, "does nothing for model.kind %s; remove it", m.Kind)
 		}
 	}
 	if m.About().Values != kind.AnyValues && j.Data.Hash != nil && j.Data.Text != nil {
@@ -191,7 +191,7 @@ func (c *checker) staleness(r *Run) {
 	case r.Consistency == "ssp" && r.Staleness == 0:
 		c.fault("run.staleness", "must be at least 1 for run.consistency ssp, not 0; a staleness of 0 is bsp")
 	case r.Consistency != "ssp" && r.Staleness != 0:
-		c.faultOr(setting("run.consistency", "ssp"), "run.staleness",
+		c.idleOr(setting("run.consistency", "ssp"), "run.staleness",
 			"does nothing for run.consistency %s, only for ssp; remove it, or set the consistency", r.Consistency)
 	}
 }
@@ -206,7 +206,7 @@ func (c *checker) checkpoint(p *Checkpoint) {
 	}
 	for _, path := range []string{"run.checkpoint.keep", "run.checkpoint.to"} {
 		if c.given(path) && p.Every == off {
-			c.fault(path, "does nothing when run.checkpoint.every is off; remove it, or set an interval")
+			c.idle(path, "does nothing when run.checkpoint.every is off; remove it, or set an interval")
 		}
 	}
 }

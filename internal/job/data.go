@@ -28,8 +28,8 @@ type Data struct {
 	Read     map[string]string `json:"read,omitempty" jsonschema:"enum=number,enum=category,enum=time,enum=ignore,enum=point,enum=comma,enum=point%,enum=comma%,enum=d/m/y,enum=m/d/y,enum=period,enum=m:s,enum=point+limit,enum=comma+limit,enum=point%+limit,enum=comma%+limit" jsonschema_description:"Column types and formats by column name; overrides type inference."`
 	ResolvedData
 	Scale   float64  `json:"scale" jsonschema:"exclusiveMinimum=0,default=1" jsonschema_description:"Factor applied to all feature values."`
-	Cache   string   `json:"cache" jsonschema:"enum=on,enum=off,default=on" jsonschema_description:"Whether parsed rows are cached on disk."`
-	Stage   string   `json:"stage,omitempty" jsonschema:"minLength=1" jsonschema_description:"Staging directory or s3:// URL, shared by all trainers, for rows read from databases; defaults to stage in the output."`
+	Cache   string   `json:"cache" affects:"placement" jsonschema:"enum=on,enum=off,default=on" jsonschema_description:"Whether parsed rows are cached on disk."`
+	Stage   string   `json:"stage,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Staging directory or s3:// URL, shared by all trainers, for rows read from databases; defaults to stage in the output."`
 	Quality *Quality `json:"quality,omitempty" jsonschema_description:"Data quality checks."`
 }
 

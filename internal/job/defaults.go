@@ -153,7 +153,7 @@ func (d *decoder) defaultRun(j *Job) {
 	}
 }
 
-// defaultPaths applies the default checkpoint and staging paths. The job must be valid.
+// defaultPaths applies the default checkpoint and staging paths.
 func defaultPaths(j *Job) {
 	if c := j.Run.Checkpoint; c.To == "" {
 		c.To = DefaultCheckpoints(j.Output)

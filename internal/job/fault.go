@@ -23,17 +23,14 @@ type Fault struct {
 	Key string
 	// Text says what is wrong and what to do.
 	Text string
+	// IdleKey is the path of the key if the fault is that it has no effect in this job, and is empty otherwise.
+	IdleKey string
 }
 
 // String returns the location, job key and text on one line, omitting those that are empty.
 func (f Fault) String() string {
 	parts := slices.DeleteFunc([]string{f.Where, f.Key, f.Text}, func(s string) bool { return s == "" })
 	return strings.Join(parts, ": ")
-}
-
-// IsIdle reports whether the fault is that its key has no effect in this job.
-func (f Fault) IsIdle() bool {
-	return strings.HasPrefix(f.Text, "does nothing") || strings.HasPrefix(f.Text, "is only for")
 }
 
 // Idle returns the keys that have no effect in a job, or nil if it has other errors too. err is the
@@ -44,14 +41,10 @@ func Idle(err error) (keys []string) {
 		return nil
 	}
 	for _, f := range faults {
-		key := f.Key
-		if text, given := strings.CutPrefix(f.Where, "override "); given && key == "" {
-			key, _, _ = strings.Cut(text, "=")
-		}
-		if !f.IsIdle() || key == "" {
+		if f.IdleKey == "" {
 			return nil
 		}
-		keys = append(keys, key)
+		keys = append(keys, f.IdleKey)
 	}
 	return keys
 }

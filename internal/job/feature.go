@@ -104,8 +104,8 @@ func (c *checker) minCount(j *Job) {
 	switch {
 	case j.Data.MinCount == 0:
 	case j.Model.About().IDsOnly:
-		c.fault("data.min_count", "does nothing for model.kind %s, which keeps all ids; remove it", j.Model.Kind)
+		c.idle("data.min_count", "does nothing for model.kind %s, which keeps all ids; remove it", j.Model.Kind)
 	case j.Data.Hash != nil:
-		c.fault("data.min_count", "does nothing with data.hash, which has no dictionary of categories; remove it")
+		c.idle("data.min_count", "does nothing with data.hash, which has no dictionary of categories; remove it")
 	}
 }

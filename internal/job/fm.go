@@ -112,12 +112,12 @@ func (c *checker) selfTuningMethod(j *Job) {
 	}
 	for _, path := range regularizationKeys {
 		if c.given(path) {
-			c.faultOr(setting("optimizer.kind", "adagrad"), path, "does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
+			c.idleOr(setting("optimizer.kind", "adagrad"), path, "does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
 		}
 	}
 	if j.Stagewise() {
 		if c.given("run.epochs") {
-			c.faultOr(setting("optimizer.kind", "adagrad"), "run.epochs",
+			c.idleOr(setting("optimizer.kind", "adagrad"), "run.epochs",
 				"does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
 		}
 		return

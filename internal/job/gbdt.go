@@ -47,7 +47,7 @@ func (j *Job) ValidatedTrees() bool {
 
 func (o *TreeOptions) check(c *checker, j *Job) {
 	if c.given("run.epochs") {
-		c.fault("run.epochs", "does nothing for model.kind gbdt; set model.trees")
+		c.idle("run.epochs", "does nothing for model.kind gbdt; set model.trees")
 	}
 	if j.Optimizer.Rate > 1 {
 		c.fault("optimizer.rate", "must be at most 1 for model.kind gbdt, not %v", j.Optimizer.Rate)
@@ -72,7 +72,7 @@ func (c *checker) treeFeatures(j *Job) {
 	for i, f := range j.Data.Features {
 		path := itemOf("data.features", i)
 		if f.Spline != 0 {
-			c.fault(join(path, "spline"), "does nothing for model.kind gbdt, whose trees find curves themselves; remove it")
+			c.idle(join(path, "spline"), "does nothing for model.kind gbdt, whose trees find curves themselves; remove it")
 		}
 		if f.Slope {
 			c.fault(join(path, "slope"), "is not for model.kind gbdt, whose trees find interactions themselves; remove the cross")

@@ -82,7 +82,7 @@ func (c *checker) lossParameters(m *Model) {
 		case key == own.Key && m.lossParameter(key).IsZero():
 			c.fault(path, "is required for the loss %s; add it", own.Name)
 		case key != own.Key && !m.lossParameter(key).IsZero():
-			c.faultOr(setting("model.loss", name), path, "does nothing for model.loss %s, only for %s; remove it, or set the loss", m.Loss, name)
+			c.idleOr(setting("model.loss", name), path, "does nothing for model.loss %s, only for %s; remove it, or set the loss", m.Loss, name)
 		}
 	}
 }
@@ -97,14 +97,14 @@ func (c *checker) exposureAndOffset(j *Job) {
 	d := &j.Data
 	if d.Exposure != nil && j.Model.RowLoss().Labels != objective.Counts {
 		counting := kind.Names(func(k *kind.Kind) bool { return k.Loss("").Labels == objective.Counts })
-		c.faultOr(setting("model.kind", counting...), "data.exposure", "is only for model.kind %s, and for these values of model.loss; remove it, or set the kind", orList(counting))
+		c.idleOr(setting("model.kind", counting...), "data.exposure", "is only for model.kind %s, and for these values of model.loss; remove it, or set the kind", orList(counting))
 	}
 	switch {
 	case d.Offset == nil || c.isBad("model.kind"):
 	case !takesOffset(j.Model.About()):
-		c.faultOr(setting("model.kind", kind.Names(takesOffset)...), "data.offset", "is only for model.kind %s, which have one margin; remove it, or set the kind", orList(kind.Names(takesOffset)))
+		c.idleOr(setting("model.kind", kind.Names(takesOffset)...), "data.offset", "is only for model.kind %s, which have one margin; remove it, or set the kind", orList(kind.Names(takesOffset)))
 	case j.AutoLoss == "" && j.Model.RowLoss().Labels == objective.Classes:
-		c.fault("data.offset", "is only for losses with one margin, and would change no probability of softmax; remove it, or set model.loss")
+		c.idle("data.offset", "is only for losses with one margin, and would change no probability of softmax; remove it, or set model.loss")
 	case d.Label != nil && d.Label.Column == d.Offset.Column:
 		c.fault("data.offset", "is the label column; choose another column")
 	case d.Exposure != nil && d.Exposure.Column == d.Offset.Column:
@@ -117,7 +117,7 @@ func (c *checker) inference(j *Job) {
 	m := &j.Model
 	for i, f := range j.Data.Features {
 		if f.Reference != "" && !m.Inference {
-			c.faultOr(setting("model.inference", "true"), join(itemOf("data.features", i), "reference"), "does nothing without model.inference; remove it, or set model.inference to true")
+			c.idleOr(setting("model.inference", "true"), join(itemOf("data.features", i), "reference"), "does nothing without model.inference; remove it, or set model.inference to true")
 		}
 	}
 	if !m.Inference || c.isBad("model.inference") {

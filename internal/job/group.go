@@ -30,7 +30,7 @@ func (c *checker) group(j *Job) {
 	switch {
 	case c.isBad("model.kind") || c.isBad("model.loss") || c.isBad("data.group") || !ranks && d.Group == "":
 	case !ranks:
-		c.fault("data.group", "is only for ranking, with model.kind gbdt and model.loss lambdarank; set them, or use data.split.group to hold out whole groups")
+		c.idle("data.group", "is only for ranking, with model.kind gbdt and model.loss lambdarank; set them, or use data.split.group to hold out whole groups")
 	case d.Group == "":
 		c.fault("data.group", "is required for model.loss %s; name the column whose rows are ranked together, such as the query", j.Model.Loss)
 	case d.Train.Format == "libsvm" && d.Group != QueryColumn:

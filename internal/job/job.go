@@ -8,16 +8,18 @@
 // The struct tags are the only definition of keys, bounds, allowed values and defaults. The decoder,
 // Validate and Schema all read them (see keyspec.go). docs/reference/job.md is the reference for the keys.
 // Fields with the tag jsonschema:"-" are not keys, but derived settings (see Resolved). Model says how to add keys
-// for a model kind.
+// for a model kind. The tag affects defines when two jobs are the same (see same.go).
 package job
 
 // Job is one training run: data, model, optimizer and run settings.
 type Job struct {
-	Name      string    `json:"name" jsonschema:"minLength=1,maxLength=64,pattern=^[A-Za-z0-9][A-Za-z0-9._-]*$" jsonschema_description:"Name of the job in status, logs and metrics; defaults to the file name, or to the directory name for job.yaml."`
+	Name      string    `json:"name" affects:"placement" jsonschema:"minLength=1,maxLength=64,pattern=^[A-Za-z0-9][A-Za-z0-9._-]*$" jsonschema_description:"Name of the job in status, logs and metrics; defaults to the file name, or to the directory name for job.yaml."`
 	Data      Data      `json:"data" jsonschema:"required" jsonschema_description:"Training and test data, and how features are built from them."`
 	Model     Model     `json:"model" jsonschema:"required" jsonschema_description:"Model kind, architecture and regularization."`
 	Optimizer Optimizer `json:"optimizer" jsonschema_description:"Optimizer and learning rate."`
 	Run       Run       `json:"run" jsonschema_description:"Epochs, batch size, parallelism, checkpoints and early stopping."`
-	Output    string    `json:"output" jsonschema:"required,minLength=1" jsonschema_description:"Directory for the model and the report, relative to the job file, or an s3:// URL."`
+	Output    string    `json:"output" affects:"placement" jsonschema:"required,minLength=1" jsonschema_description:"Directory for the model and the report, relative to the job file, or an s3:// URL."`
 	Resolved
+	// Origin is empty in a decoded job, since it is no part of the canonical JSON.
+	Origin Origin `json:"-" affects:"placement" jsonschema:"-"`
 }

@@ -17,6 +17,7 @@ func parsed(t *testing.T, text string, overrides ...string) *Job {
 	if err != nil {
 		t.Fatal(err)
 	}
+	j.Origin = Origin{} // so that jobs from different texts can be compared
 	return j
 }
 
@@ -255,6 +256,7 @@ func FuzzParse(f *testing.F) {
 		if err := j.Validate(); err != nil {
 			t.Errorf("parsed but invalid: %v", err)
 		}
+		j.Origin = Origin{}
 		if again, err := Decode(j.Canonical()); err != nil || !cmp.Equal(j, again) {
 			t.Errorf("round trip of %s: %v", j.Canonical(), err)
 		}

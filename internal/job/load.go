@@ -89,6 +89,7 @@ func parse(file, name string, text []byte, overrides []string, detect ...func(ur
 		return nil, err
 	}
 	defaultPaths(j)
+	j.Origin = Origin{string(text), slices.Clone(overrides)}
 	return j, nil
 }
 

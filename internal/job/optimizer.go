@@ -139,7 +139,7 @@ func (c *checker) optimizerKeys(j *Job) {
 		path := join("optimizer", k.key)
 		switch used := c.uses("optimizer", v, k.key); {
 		case used && k.kind != o.Kind:
-			c.faultOr(setting("optimizer.kind", k.kind), path, "does nothing for %s, only for %s; remove it, or set the kind", c.optimizerName(j), k.kind)
+			c.idleOr(setting("optimizer.kind", k.kind), path, "does nothing for %s, only for %s; remove it, or set the kind", c.optimizerName(j), k.kind)
 		case k.positive && k.kind == o.Kind && fieldOf(v, k.key).IsZero():
 			c.fault(path, "must be more than 0, not 0")
 		}
@@ -157,7 +157,7 @@ func (c *checker) schedule(j *Job) {
 	}{{"schedule", changes, "whose learning rate is constant"}, {"warmup", o.Warmup != 0, "whose learning rate is constant"},
 		{"clip_norm", o.ClipNorm != 0, "whose updates are not plain gradient steps"}} {
 		if k.used && !j.TakesGradients() {
-			c.faultOr(setting("optimizer.kind", "adam"), join("optimizer", k.key),
+			c.idleOr(setting("optimizer.kind", "adam"), join("optimizer", k.key),
 				"does nothing for %s, %s; remove it, or use momentum or adam", c.optimizerName(j), k.why)
 		}
 	}
@@ -165,7 +165,7 @@ func (c *checker) schedule(j *Job) {
 	for _, key := range []string{"step_every", "step_factor"} {
 		switch path := join("optimizer", key); {
 		case o.Schedule != "step" && c.uses("optimizer", v, key):
-			c.faultOr(setting("optimizer.schedule", "step"), path, "does nothing without optimizer.schedule step; remove it, or set the schedule")
+			c.idleOr(setting("optimizer.schedule", "step"), path, "does nothing without optimizer.schedule step; remove it, or set the schedule")
 		case o.Schedule == "step" && fieldOf(v, key).IsZero():
 			c.fault(path, "is required for optimizer.schedule step; add it")
 		}
@@ -180,7 +180,7 @@ func (c *checker) fullBatch(j *Job) {
 	about := j.Method()
 	if !about.Optimizer {
 		if j.Run.Tolerance != 0 {
-			c.faultOr(setting("optimizer.kind", "lbfgs"), "run.tolerance",
+			c.idleOr(setting("optimizer.kind", "lbfgs"), "run.tolerance",
 				"does nothing for %s, only for newton, quasi_newton and lbfgs; remove it, or set the kind", c.optimizerName(j))
 		}
 		return
@@ -190,10 +190,10 @@ func (c *checker) fullBatch(j *Job) {
 		c.selfTuningMethod(j)
 	}
 	if j.Optimizer.Rate != 1 {
-		c.fault("optimizer.rate", "does nothing for %s, which chooses its own step size; remove it", method)
+		c.idle("optimizer.rate", "does nothing for %s, which chooses its own step size; remove it", method)
 	}
 	if c.given("run.batch") {
-		c.fault("run.batch", "does nothing for %s, which is a full-batch method; remove it", method)
+		c.idle("run.batch", "does nothing for %s, which is a full-batch method; remove it", method)
 	}
 	if j.Run.Tolerance == 0 && about.Tolerance > 0 {
 		c.fault("run.tolerance", "must be more than 0, not 0")

@@ -29,13 +29,13 @@ type Resolved struct {
 	// AutoHash says that data.hash is the default of a stream. It is dropped if all features are numeric.
 	AutoHash bool    `json:"auto_hash,omitempty" jsonschema:"-"`
 	Search   *Search `json:"search,omitempty" jsonschema:"-"`
-	Uploads  Uploads `json:"uploads,omitzero" jsonschema:"-"`
+	Uploads  Uploads `json:"uploads,omitzero" affects:"placement" jsonschema:"-"`
 	// Refitted is nil except in the second fit of data.refit, and so in the job of the model that it saves.
 	Refitted *Refitted `json:"refitted,omitempty" jsonschema:"-"`
 	// Selection is nil unless validation has chosen the job among several drafts.
-	Selection *Selection `json:"selection,omitempty" jsonschema:"-"`
+	Selection *Selection `json:"selection,omitempty" affects:"placement" jsonschema:"-"`
 	// IgnoredKeys are the derived settings to which the job file gives another value than they have.
-	IgnoredKeys []string `json:"ignored_keys,omitempty" jsonschema:"-"`
+	IgnoredKeys []string `json:"ignored_keys,omitempty" affects:"placement" jsonschema:"-"`
 }
 
 // ResolvedData holds the derived settings of Data.

@@ -21,6 +21,15 @@ func IsWhole(path string) bool {
 // Rewrite applies overrides, each key.path=value, to the text of a job file, and keeps its comments. The value null
 // removes a key. Load must accept the job with these overrides.
 func Rewrite(text []byte, overrides []string) ([]byte, error) {
+	doc, err := rewritten(text, overrides)
+	if err != nil {
+		return nil, err
+	}
+	return yaml.Dump(doc, yaml.WithV4Defaults(), yaml.WithLineWidth(-1))
+}
+
+// rewritten returns the YAML document of a job file with overrides.
+func rewritten(text []byte, overrides []string) (*yaml.Node, error) {
 	var doc yaml.Node
 	if err := yaml.Load(text, &doc); err != nil {
 		return nil, err
@@ -41,7 +50,7 @@ func Rewrite(text []byte, overrides []string) ([]byte, error) {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 	}
-	return yaml.Dump(&doc, yaml.WithV4Defaults(), yaml.WithLineWidth(-1))
+	return &doc, nil
 }
 
 // setIn sets the value at a path below n, and creates missing mappings.

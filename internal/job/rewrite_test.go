@@ -41,7 +41,7 @@ output: '2024'
 		t.Fatal(err)
 	}
 	rewritten, err := Parse("j.yaml", got, []string{"data.holdout=0.1"})
-	if diff := cmp.Diff(overridden, rewritten); diff != "" || err != nil {
+	if diff := cmp.Diff(overridden.Public(), rewritten.Public()); diff != "" || err != nil {
 		t.Errorf("%v: the rewritten job is another one (-overridden +rewritten)\n%s", err, diff)
 	}
 }

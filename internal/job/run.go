@@ -16,17 +16,17 @@ type Run struct {
 	Batch       int    `json:"batch" jsonschema:"minimum=1,maximum=1048576,default=1024" jsonschema_description:"Batch size: rows per worker and round. The default is 8192 for adagrad with linear models and binary fm, 32 for mlp and 128 for wide_deep; for lda it follows the data."`
 	Workers     int    `json:"workers" jsonschema:"minimum=1,maximum=4096,default=8" jsonschema_description:"Number of workers, which the trainers share; it limits parallelism and affects the trained model. The default is 4 for adagrad with linear models and binary fm, for newton, quasi_newton and lbfgs, and for networks and topic models. It grows with the size of the data: up to 64, and for full-batch methods, whose model it changes only by rounding, up to 256."`
 	Ranges      int    `json:"ranges" jsonschema:"minimum=1,maximum=65536,default=4" jsonschema_description:"Number of parameter ranges, which limits the number of parameter servers; does not affect the trained model. For large models of full-batch methods and lda the default grows with the servers, up to 32."`
-	MaxServers  int    `json:"max_servers,omitempty" jsonschema:"minimum=0,maximum=65536,default=0" jsonschema_description:"Maximum number of parameter servers that the job uses; 0 is all."`
-	MaxTrainers int    `json:"max_trainers,omitempty" jsonschema:"minimum=0,maximum=65536,default=0" jsonschema_description:"Maximum number of trainers that the job uses; 0 is all."`
-	Priority    int    `json:"priority,omitempty" jsonschema:"minimum=-1000,maximum=1000,default=0" jsonschema_description:"Queue priority among the jobs of one token; higher starts first. Does not affect the trained model."`
+	MaxServers  int    `json:"max_servers,omitempty" affects:"placement" jsonschema:"minimum=0,maximum=65536,default=0" jsonschema_description:"Maximum number of parameter servers that the job uses; 0 is all."`
+	MaxTrainers int    `json:"max_trainers,omitempty" affects:"placement" jsonschema:"minimum=0,maximum=65536,default=0" jsonschema_description:"Maximum number of trainers that the job uses; 0 is all."`
+	Priority    int    `json:"priority,omitempty" affects:"placement" jsonschema:"minimum=-1000,maximum=1000,default=0" jsonschema_description:"Queue priority among the jobs of one token; higher starts first. Does not affect the trained model."`
 	Seed        uint64 `json:"seed" jsonschema:"minimum=0,maximum=18446744073709551615,default=1" jsonschema_description:"Random seed."`
 	Consistency string `json:"consistency" jsonschema:"enum=bsp,enum=ssp,enum=asp,default=bsp" jsonschema_description:"Consistency model: bsp is synchronous, ssp allows parameters up to staleness rounds old, asp is asynchronous."`
 	Staleness   int    `json:"staleness" jsonschema:"minimum=0,maximum=1000000,default=0" jsonschema_description:"Number of rounds that a worker may run ahead of the slowest, for ssp, where the default is 4."`
-	Replicas    int    `json:"replicas" jsonschema:"minimum=1,maximum=2,default=1" jsonschema_description:"Number of servers that hold each range; with 2, a server failure causes no rollback to a checkpoint."`
-	Resume      string `json:"resume,omitempty" jsonschema:"enum=auto,enum=never" jsonschema_description:"Behavior after a restart of the whole cluster: auto (the default) resumes from the last checkpoint, never waits for parley job resume."`
+	Replicas    int    `json:"replicas" affects:"placement" jsonschema:"minimum=1,maximum=2,default=1" jsonschema_description:"Number of servers that hold each range; with 2, a server failure causes no rollback to a checkpoint."`
+	Resume      string `json:"resume,omitempty" affects:"placement" jsonschema:"enum=auto,enum=never" jsonschema_description:"Behavior after a restart of the whole cluster: auto (the default) resumes from the last checkpoint, never waits for parley job resume."`
 	Wire        string `json:"wire" jsonschema:"enum=f32,enum=f16,enum=bf16,enum=int8,default=f32" jsonschema_description:"Precision of the values sent between trainers and servers; affects the trained model."`
 	// Parse always sets Checkpoint. nil means no checkpoints.
-	Checkpoint *Checkpoint    `json:"checkpoint,omitempty" jsonschema_description:"Checkpoint interval and location, or off."`
+	Checkpoint *Checkpoint    `json:"checkpoint,omitempty" affects:"placement" jsonschema_description:"Checkpoint interval and location, or off."`
 	Stop       *EarlyStopping `json:"stop,omitempty" jsonschema_description:"Early stopping."`
 	Until      string         `json:"until,omitempty" jsonschema:"enum=forever,enum=now" jsonschema_description:"Trains on a stream: forever has no end, now ends at the offsets that the stream has at the start."`
 	// Publish is set exactly if Until is.

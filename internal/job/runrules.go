@@ -5,7 +5,7 @@ import "parley/internal/job/kind"
 // RunRules is the version of this release's training rules: its arithmetic, its division of the work, and the messages
 // of a job. Raise it when any of these changes, and keep no code for the earlier version. Nodes of different versions
 // then never work on the same job, and interrupted jobs are migrated (docs/adr/0050-one-implementation.md).
-const RunRules = 6
+const RunRules = 7
 
 // Run.Rules never selects an algorithm. The methods below say only what the checkpoints of earlier versions mean: which
 // rows and features their parameters belong to, and in which units and layout they are stored. Version 1 is written as 0.
@@ -65,12 +65,11 @@ func (j *Job) HasRetiredSolver() bool {
 }
 
 // Continuing returns the job with which j resumes from a checkpoint. It has the settings of completed, the checkpoint's
-// job with all automatic choices made, but the name, data, paths and node limits of j.
+// job with all automatic choices made, but the data and the placement of j.
 func (j *Job) Continuing(completed *Job) *Job {
-	next := *completed
-	next.Name, next.Output, next.Data, next.Uploads, next.Model.Init = j.Name, j.Output, j.Data, j.Uploads, j.Model.Init
-	next.Run.Checkpoint, next.Run.MaxServers, next.Run.MaxTrainers = j.Run.Checkpoint, j.Run.MaxServers, j.Run.MaxTrainers
-	return &next
+	next := completed.placedLike(j)
+	next.Data = j.Data
+	return next
 }
 
 // MayComplete reports whether completed, a job with all automatic choices made, can have resulted from j. It compares

@@ -85,11 +85,11 @@ func (j *Job) addresses() []pathSetting {
 	return all
 }
 
-// Public returns a copy of the job with all addresses redacted by Shown, and without its uploads. It can be
-// decoded, but cannot run if anything was redacted.
+// Public returns a copy of the job with all addresses redacted by Shown, and without its uploads and origin. It
+// can be decoded, but cannot run if anything was redacted.
 func (j *Job) Public() *Job {
 	public := *j
-	public.Uploads = Uploads{}
+	public.Uploads, public.Origin = Uploads{}, Origin{}
 	if j.Data.Test != nil {
 		public.Data.Test = new(*j.Data.Test)
 	}

@@ -74,12 +74,12 @@ func (s *Start) UnmarshalJSON(text []byte) error {
 
 func (c *checker) streamStart(j *Job) {
 	if t := j.Data.Test; t != nil && t.Start != "" {
-		c.fault("data.test.start", "is only for data.train; remove it")
+		c.idle("data.test.start", "is only for data.train; remove it")
 	}
 	_, err := j.Data.Train.Start.Parse()
 	switch {
 	case j.Data.Train.Start != "" && !j.IsStream() && !c.isBad("run.until"):
-		c.fault("data.train.start", "is only for streams; set run.until to forever or now, or remove it")
+		c.idle("data.train.start", "is only for streams; set run.until to forever or now, or remove it")
 	case err != nil:
 		c.fault("data.train.start", "%v", err)
 	}

@@ -116,17 +116,17 @@ func (c *checker) stream(j *Job) {
 	r := &j.Run
 	c.streamStart(j)
 	if t := j.Data.Test; t != nil && t.OnGap != "" {
-		c.fault("data.test.on_gap", "is only for data.train; remove it")
+		c.idle("data.test.on_gap", "is only for data.train; remove it")
 	}
 	if !j.IsStream() {
 		if r.Publish != nil && !c.isBad("run.until") {
-			c.fault("run.publish", "is only for streams; set run.until to forever or now, or remove it")
+			c.idle("run.publish", "is only for streams; set run.until to forever or now, or remove it")
 		}
 		if IsBroker(j.Data.Train.Path) && !c.isBad("run.until") {
 			c.fault("run.until", "is required for a Kafka topic or a Kinesis stream; set it to forever or now")
 		}
 		if j.Data.Train.OnGap != "" && !c.isBad("run.until") {
-			c.fault("data.train.on_gap", "is only for streams; set run.until to forever or now, or remove it")
+			c.idle("data.train.on_gap", "is only for streams; set run.until to forever or now, or remove it")
 		}
 		return
 	}

@@ -51,10 +51,10 @@ func (c *checker) text(d *Data) {
 	}
 	c.frequencies(t)
 	if t.Weight != "tfidf" && !c.isBad(path+".weight") && (c.given(path+".idf") || t.IDF != "smooth") {
-		c.fault(path+".idf", "does nothing for weight %s, only for tfidf; remove it", t.Weight)
+		c.idle(path+".idf", "does nothing for weight %s, only for tfidf; remove it", t.Weight)
 	}
 	if t.Sublinear && t.Weight == "binary" {
-		c.fault(path+".sublinear", "does nothing for weight binary; remove it")
+		c.idle(path+".sublinear", "does nothing for weight binary; remove it")
 	}
 	if t.WordsOnly && (d.Hash != nil || len(t.Field) == 0 && d.Train.Format != "text") {
 		c.fault(path+".words_only", "applies only to a vocabulary that is built from text, not to data.hash or a bag of words; remove it")
@@ -69,14 +69,14 @@ func (c *checker) wordKeys(t *Text) {
 	used := map[string]bool{"stop": !t.Stop.Is("none"), "numbers": t.DropsNumbers(), "stem": t.Stem, "phrases": t.Phrases}
 	for _, key := range slices.Sorted(maps.Keys(used)) {
 		if used[key] && (t.Analyzer == "char" || t.Analyzer == "tags") {
-			c.fault(join("data.text", key), "does nothing for analyzer %s, only for word; remove it", t.Analyzer)
+			c.idle(join("data.text", key), "does nothing for analyzer %s, only for word; remove it", t.Analyzer)
 		}
 	}
 	if t.Analyzer == "tags" && !slices.Equal(t.NGrams, []int{1, 1}) {
-		c.fault("data.text.ngrams", "does nothing for analyzer tags, whose order means nothing; remove it")
+		c.idle("data.text.ngrams", "does nothing for analyzer tags, whose order means nothing; remove it")
 	}
 	if s := t.Stop; s.Keep != nil && s.Language == "none" && s.Words == nil && s.File == "" {
-		c.fault("data.text.stop.keep", "does nothing without stop words; add data.text.stop.language")
+		c.idle("data.text.stop.keep", "does nothing without stop words; add data.text.stop.language")
 	}
 }
 

@@ -32,7 +32,7 @@ func (c *checker) threshold(j *Job) {
 	given := slices.DeleteFunc([]bool{t.Value != nil, t.Maximize != "", t.Precision != 0, t.Recall != 0}, func(is bool) bool { return !is })
 	switch {
 	case !j.mayBeBinary():
-		c.fault(path, "is only for binary classifiers (logistic, hinge, and fm, networks and gbdt with the logistic loss); remove it")
+		c.idle(path, "is only for binary classifiers (logistic, hinge, and fm, networks and gbdt with the logistic loss); remove it")
 	case len(given) != 1:
 		c.fault(path, "must be a number, f1, {precision: P} or {recall: R}")
 	case t.Value != nil && !m.RowLoss().Margins && !(0 < *t.Value && *t.Value < 1):
@@ -45,7 +45,7 @@ func (c *checker) negativeRate(j *Job) {
 	switch m := &j.Model; {
 	case j.Data.NegativeRate == 0:
 	case !j.mayBeBinary() || m.RowLoss().Margins:
-		c.fault(path, "is only for models that predict the probability of one of two classes (logistic, and fm, networks and gbdt with the logistic loss); remove it")
+		c.idle(path, "is only for models that predict the probability of one of two classes (logistic, and fm, networks and gbdt with the logistic loss); remove it")
 	case m.ClassWeight != "":
 		c.fault(path, "cannot be used together with model.class_weight, whose probabilities are those of reweighted classes; keep one of them")
 	}

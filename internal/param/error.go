@@ -3,6 +3,8 @@ package param
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"syscall"
 )
 
 // ErrorKind tells the receiver of an error what it can do about it. Package rpc sends it with the error, as
@@ -49,6 +51,8 @@ func (k ErrorKind) String() string {
 type Error struct {
 	Kind ErrorKind
 	Err  error
+	// System says that IsSystemFault held on the node that has sent the error, of which only the text has arrived.
+	System bool
 }
 
 // Error returns the message of the wrapped error, without the kind.
@@ -78,4 +82,17 @@ func KindOf(err error) ErrorKind {
 func IsUnavailable(err error) bool {
 	kind := KindOf(err)
 	return kind == Retryable || kind == NotOwner
+}
+
+// systemErrors are the errors of the operating system that another machine, or a later attempt, may not have.
+var systemErrors = []syscall.Errno{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EIO, syscall.ENOSPC,
+	syscall.EDQUOT, syscall.EFBIG, syscall.ENOENT, syscall.EACCES, syscall.ESTALE}
+
+// IsSystemFault reports whether an error of the operating system, such as a full disk, has caused err. The kind does
+// not tell, since any input that cannot be read is Invalid.
+func IsSystemFault(err error) bool {
+	if e, ok := errors.AsType[*Error](err); ok && (e.System || IsSystemFault(e.Err)) {
+		return true
+	}
+	return slices.ContainsFunc(systemErrors, func(e syscall.Errno) bool { return errors.Is(err, e) })
 }

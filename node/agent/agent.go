@@ -118,7 +118,8 @@ type Agent struct {
 	freedBy    atomic.Int64 // Unix time in ns by which the last out-of-memory job should be freed
 	inSession  atomic.Bool  // a coordinator has welcomed this node and is there
 
-	drainDelayed atomic.Bool // as in the last parleyv1.HeartbeatAck
+	fallbacks    atomic.Int64 // see Fallbacks
+	drainDelayed atomic.Bool  // as in the last parleyv1.HeartbeatAck
 
 	ctx   context.Context  // of Run
 	group panics.WaitGroup // of cleanups and deliveries

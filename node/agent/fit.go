@@ -123,8 +123,10 @@ func (w *jobData) mergeCategories(ctx context.Context, pass *datashard.FitPass, 
 // fetchCategories returns a partition of the categories of a source. If their holder is lost, another trainer reads the
 // units again, or else this one.
 func (w *jobData) fetchCategories(ctx context.Context, pass *datashard.FitPass, key string, source datastats.CategorySource, partition int, buffer *[]byte) ([]byte, error) {
-	request := &parleyv1.GetRowsRequest{Categories: string(panics.Must(json.Marshal(source))), ShardKey: key, Part: uint32(partition)}
-	if reply, err := w.fetch(ctx, request.Categories, source.Holder, request, buffer); reply != nil || err != nil {
+	item := string(panics.Must(json.Marshal(source)))
+	want := &parleyv1.CategoryPartition{FitPass: key, Source: item, Partition: uint32(partition)}
+	request := &parleyv1.GetRowsRequest{Want: &parleyv1.GetRowsRequest_Categories{Categories: want}}
+	if reply, err := w.fetch(ctx, item, source.Holder, request, buffer); reply != nil || err != nil {
 		return reply.GetData(), err
 	}
 	if err := pass.Hold(ctx, source); err != nil {
@@ -134,16 +136,16 @@ func (w *jobData) fetchCategories(ctx context.Context, pass *datashard.FitPass, 
 }
 
 // serveCategories responds to a request of fetchCategories.
-func (w *jobData) serveCategories(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
+func (w *jobData) serveCategories(ctx context.Context, m *parleyv1.CategoryPartition, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
 	var source datastats.CategorySource
-	found, known := w.fitPasses.Load(m.GetShardKey())
-	if !known || json.Unmarshal([]byte(m.GetCategories()), &source) != nil {
+	found, known := w.fitPasses.Load(m.GetFitPass())
+	if !known || json.Unmarshal([]byte(m.GetSource()), &source) != nil {
 		return nil, param.Errorf(param.NotOwner, "this node has no part in that pass of job %s", w.id)
 	}
 	pass := found.(*datashard.FitPass)
-	if done, err := w.await(ctx, m.GetShardKey()+m.GetCategories(), func() error { return pass.Hold(w.ctx, source) }); !done {
+	if done, err := w.await(ctx, m.GetFitPass()+m.GetSource(), func() error { return pass.Hold(w.ctx, source) }); !done {
 		return &parleyv1.GetRowsReply{Decoding: true}, err
 	}
-	data, err := pass.Partition(source, int(m.GetPart()), buffer)
+	data, err := pass.Partition(source, int(m.GetPartition()), buffer)
 	return &parleyv1.GetRowsReply{Data: data}, err
 }

@@ -37,8 +37,9 @@ func (p *remotePart) Read(dst []byte) (int, error) {
 	address := p.order.GetTrainers()[p.worker]
 	conn, err := p.agent.dialer.dial(address, rpc.Data)
 	if err == nil {
+		want := &parleyv1.ModelBytes{Worker: uint32(p.worker), From: p.offset, To: p.offset + int64(len(dst))}
 		reply, err = rpc.GetPart(ctx, conn, &parleyv1.GetRowsRequest{Job: p.order.GetJob(), Pass: p.order.GetPass(),
-			Part: uint32(p.worker), From: p.offset, To: p.offset + int64(len(dst))}, &p.buffer)
+			Want: &parleyv1.GetRowsRequest_Model{Model: want}}, &p.buffer)
 	}
 	if err != nil {
 		return 0, param.Errorf(param.NotOwner, "read the part of worker %d from the trainer at %s: %v", p.worker, address, err)
@@ -64,11 +65,12 @@ func (a *Agent) ModelPart(_ context.Context, m *parleyv1.GetRowsRequest, buffer 
 		return nil, w.unprepared()
 	}
 	model, ok := h.Model().(trainer.WorkerModel)
-	if !ok || m.GetFrom() < 0 || m.GetTo() < m.GetFrom() {
+	want := m.GetModel()
+	if !ok || want == nil || want.GetFrom() < 0 || want.GetTo() < want.GetFrom() {
 		return nil, param.Errorf(param.Invalid, "the model of job %s has no such part", w.id)
 	}
-	size := int(min(m.GetTo()-m.GetFrom(), fetchPiece))
+	size := int(min(want.GetTo()-want.GetFrom(), fetchPiece))
 	*buffer = slices.Grow((*buffer)[:0], size)[:size]
-	n, err := model.ReadPart(*buffer, param.Worker(m.GetPart()), m.GetFrom())
+	n, err := model.ReadPart(*buffer, param.Worker(want.GetWorker()), want.GetFrom())
 	return &parleyv1.GetRowsReply{Data: (*buffer)[:n]}, err
 }

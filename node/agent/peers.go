@@ -109,16 +109,30 @@ func (p *peerSet) fail(address string, now time.Time) bool {
 // fetchRows returns the datashard.PeerFunc of one of the job's datasets.
 func (w *jobData) fetchRows(test bool) datashard.PeerFunc {
 	return func(ctx context.Context, holder string, r datashard.ExtentRequest, buffer *[]byte) (*datashard.Extent, error) {
-		reply, err := w.fetch(ctx, setSplit{test, r.Split}, holder, &parleyv1.GetRowsRequest{Test: test, From: r.From, To: r.To, Line: r.Line,
-			File: uint32(r.Split.File), Part: uint32(r.Split.Part), Parts: uint32(r.Split.Parts),
-			Separator: uint32(r.Split.Separator), ByRows: r.Split.ByRows,
-			Shard: uint32(r.Shard), ShardKey: r.ShardKey, Wanted: string(r.Wanted)}, buffer)
+		reply, err := w.fetch(ctx, setSplit{test, r.Split}, holder, encodeExtentRequest(test, r), buffer)
 		if reply == nil {
 			return nil, err
+		}
+		if len(reply.GetData()) == 0 { // the holder has declined to parse the rows
+			w.agent.fallbacks.Add(1)
 		}
 		return &datashard.Extent{Data: reply.GetData(), Rows: reply.GetRows(), Skip: reply.GetSkip(),
 			Line: reply.GetLine(), Offset: reply.GetOffset(), Digest: reply.GetDigest()}, err
 	}
+}
+
+func encodeExtentRequest(test bool, r datashard.ExtentRequest) *parleyv1.GetRowsRequest {
+	split := &parleyv1.RowSplit{Test: test, File: uint32(r.Split.File), Part: uint32(r.Split.Part),
+		Parts: uint32(r.Split.Parts), Separator: uint32(r.Split.Separator), ByRows: r.Split.ByRows}
+	if r.ShardKey == "" {
+		raw := &parleyv1.RawRows{Split: split, From: r.From, To: r.To, Line: r.Line}
+		return &parleyv1.GetRowsRequest{Want: &parleyv1.GetRowsRequest_Raw{Raw: raw}}
+	}
+	parsed := &parleyv1.ParsedRows{Split: split, Shard: uint32(r.Shard), Key: r.ShardKey, Wanted: string(r.Wanted)}
+	if r.Wanted == "" {
+		return &parleyv1.GetRowsRequest{Want: &parleyv1.GetRowsRequest_Shard{Shard: parsed}}
+	}
+	return &parleyv1.GetRowsRequest{Want: &parleyv1.GetRowsRequest_Run{Run: parsed}}
 }
 
 // fetch sends a request to the holder of an item (see peerSet.choose). After any error from a trainer it tries a
@@ -134,12 +148,17 @@ func (w *jobData) fetch(ctx context.Context, item any, holder string, request *p
 		if err == nil || ctx.Err() != nil {
 			return reply, context.Cause(ctx)
 		}
+		w.agent.fallbacks.Add(1)
 		if w.peers.fail(address, time.Now()) {
 			w.agent.config.Logger.Warn("a trainer did not deliver its rows: other trainers decode them again", "job", w.id, "address", address, "error", err)
 		}
 	}
 	return nil, nil
 }
+
+// Fallbacks returns how many of this node's requests for rows or categories another trainer has declined or failed to
+// answer. The work is then done again elsewhere, which costs time but does not change the model.
+func (a *Agent) Fallbacks() int64 { return a.fallbacks.Load() }
 
 // askPeer sends a request to a trainer. It waits as long as that one says that it is working on it.
 func (w *jobData) askPeer(ctx context.Context, address string, request *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
@@ -183,9 +202,24 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 	}
 	defer w.group.Done()
 	defer a.recoverCall(w.ctx, m.GetJob(), &err)
-	if m.GetCategories() != "" {
-		return w.data.serveCategories(ctx, m, buffer)
+	switch want := m.GetWant().(type) {
+	case *parleyv1.GetRowsRequest_Raw:
+		r := datashard.ExtentRequest{From: want.Raw.GetFrom(), To: want.Raw.GetTo(), Line: want.Raw.GetLine()}
+		return w.serveRows(ctx, want.Raw.GetSplit(), r, buffer)
+	case *parleyv1.GetRowsRequest_Shard, *parleyv1.GetRowsRequest_Run:
+		p := cmp.Or(m.GetShard(), m.GetRun())
+		r := datashard.ExtentRequest{Shard: param.ShardID(p.GetShard()), ShardKey: p.GetKey()}
+		r.Wanted = batch.KeySet(m.GetRun().GetWanted())
+		return w.serveRows(ctx, p.GetSplit(), r, buffer)
+	case *parleyv1.GetRowsRequest_Categories:
+		return w.data.serveCategories(ctx, want.Categories, buffer)
 	}
+	return nil, param.Errorf(param.Invalid, "unknown request for rows: install the same version on all nodes")
+}
+
+// serveRows responds to a request of fetchRows for the split m, which it decodes first if necessary.
+func (w *jobRunner) serveRows(ctx context.Context, m *parleyv1.RowSplit, r datashard.ExtentRequest,
+	buffer *[]byte) (*parleyv1.GetRowsReply, error) {
 	data := w.data.dataset(m.GetTest())
 	if data == nil {
 		return nil, w.unprepared()
@@ -197,8 +231,8 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 			return &parleyv1.GetRowsReply{Decoding: true}, err
 		}
 	}
-	e, err := data.Extent(ctx, datashard.ExtentRequest{Split: split, From: m.GetFrom(), To: m.GetTo(), Line: m.GetLine(),
-		Shard: param.ShardID(m.GetShard()), ShardKey: m.GetShardKey(), Wanted: batch.KeySet(m.GetWanted())}, buffer)
+	r.Split = split
+	e, err := data.Extent(ctx, r, buffer)
 	if err != nil {
 		return nil, err
 	}

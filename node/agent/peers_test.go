@@ -45,7 +45,8 @@ func TestRowsNeedThePass(t *testing.T) {
 	a.ctx = t.Context()
 	a.runner("j").data.peers.update(nil, "secret")
 	for pass, want := range map[string]string{"": "job j does not run on this node", "other": "job j does not run on this node", "secret": "job j was not prepared on this node"} {
-		if _, err := a.Rows(t.Context(), &parleyv1.GetRowsRequest{Job: "j", Pass: pass}, new([]byte)); param.KindOf(err) != param.NotOwner || fmt.Sprint(err) != want {
+		request := &parleyv1.GetRowsRequest{Job: "j", Pass: pass, Want: &parleyv1.GetRowsRequest_Raw{}}
+		if _, err := a.Rows(t.Context(), request, new([]byte)); param.KindOf(err) != param.NotOwner || fmt.Sprint(err) != want {
 			t.Errorf("pass %q: %v", pass, err)
 		}
 	}

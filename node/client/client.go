@@ -94,6 +94,7 @@ func (c *Client) Submit(ctx context.Context, j *job.Job, resume bool) (string, e
 // SubmitAs is Submit with the full request and reply. It retries while the coordinator is unavailable, and is idempotent.
 func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitRequest) (*parleyv1.SubmitReply, error) {
 	r.Spec, r.User, r.Run = j.Canonical(), userName(), cmp.Or(r.GetRun(), rand.Text())
+	r.File = j.Origin.Public()
 	var reply *parleyv1.SubmitReply
 	submit := func(ctx context.Context) (err error) {
 		if err := c.checkRules(ctx, j); err != nil {

@@ -6,12 +6,15 @@ import (
 	"parley/datashard/shardcache"
 )
 
-// diskCollector exports the metrics of the data directory and the cache of parsed rows.
+// diskCollector exports the metrics of the data directory, the cache of parsed rows, and the rows from other trainers.
 type diskCollector struct{ Config }
 
 var (
 	diskDesc = prometheus.NewDesc("parley_node_disk_bytes", "Size of the file system that holds the data directory.", nil, nil)
 	freeDesc = prometheus.NewDesc("parley_node_disk_free_bytes", "Free space available to the node on the file system of the data directory.", nil, nil)
+
+	fallbacksDesc = prometheus.NewDesc("parley_node_row_fallbacks_total",
+		"Requests for rows or categories that another trainer has declined or failed to answer.", nil, nil)
 )
 
 type cacheMetric struct {
@@ -36,6 +39,7 @@ var cacheMetrics = []cacheMetric{
 func (c diskCollector) Describe(out chan<- *prometheus.Desc) {
 	out <- diskDesc
 	out <- freeDesc
+	out <- fallbacksDesc
 	for _, m := range cacheMetrics {
 		out <- m.desc
 	}
@@ -45,6 +49,9 @@ func (c diskCollector) Describe(out chan<- *prometheus.Desc) {
 func (c diskCollector) Collect(out chan<- prometheus.Metric) {
 	if c.Disk != nil {
 		c.collectDisk(out)
+	}
+	if c.Fallbacks != nil {
+		out <- prometheus.MustNewConstMetric(fallbacksDesc, prometheus.CounterValue, float64(c.Fallbacks()))
 	}
 	if c.Cache == nil {
 		return

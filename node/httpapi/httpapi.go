@@ -85,6 +85,8 @@ type Config struct {
 	Disk func() (size, free int64, err error)
 	// Cache returns the statistics of the cache of parsed rows; nil without one.
 	Cache func() shardcache.Stats
+	// Fallbacks is agent.Agent.Fallbacks; nil without an agent.
+	Fallbacks func() int64
 	// Holder authenticates a token. It is nil in a cluster without TLS.
 	Holder func(ctx context.Context, token string) (*pki.Caller, error)
 	// Ends returns when the node's certificate expires; nil without one.

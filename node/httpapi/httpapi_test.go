@@ -105,8 +105,9 @@ func (f *fakeNode) FetchModel(_ context.Context, _ string, write func(string, in
 // handler is the endpoint of the node.
 func (f *fakeNode) handler() http.Handler {
 	return New(Config{Reporter: f, Controller: f, Follower: f, Models: f, Leads: func() bool { return true }, Node: "n1", Version: "1", Hosts: []string{"node1"},
-		Ends: func() time.Time { return time.Unix(1_800_000_000, 0) },
-		Disk: func() (size, free int64, err error) { return 1 << 30, 1 << 28, nil },
+		Ends:      func() time.Time { return time.Unix(1_800_000_000, 0) },
+		Disk:      func() (size, free int64, err error) { return 1 << 30, 1 << 28, nil },
+		Fallbacks: func() int64 { return 2 },
 		Cache: func() shardcache.Stats {
 			return shardcache.Stats{Hits: 5, Misses: 3, Evicted: 2, Damaged: 1, Bytes: 1 << 20}
 		}})

@@ -24,10 +24,11 @@ type jobView struct {
 	History report.History
 	Result  *jobResult // of a training job that is done
 
-	Nodes []jobNode
-	Model *modelView
-	File  *jobFile
-	Run   string // the Idempotency-Key of a clone
+	Nodes       []jobNode
+	Model       *modelView
+	File        string
+	FileIsExact bool
+	Run         string // the Idempotency-Key of a clone
 }
 
 func (a *api) jobPageOf(q *http.Request, tab string) (*jobView, error) {
@@ -72,11 +73,12 @@ func (a *api) showFile(w http.ResponseWriter, q *http.Request, tab string) {
 		return
 	}
 	if j, err := job.Decode(p.Job.Spec); err == nil && j.Task == nil {
-		p.File = newJobFile(j.WithoutEarlier().Canonical())
+		j.Origin.Text = p.Job.File
 		if tab == "clone" {
 			p.Run = rand.Text()
-			p.File.redirect(j.Name + "-" + strings.ToLower(p.Run[:6]))
+			j = j.WithOutput(j.Name + "-" + strings.ToLower(p.Run[:6]))
 		}
+		p.File, p.FileIsExact = j.File()
 	}
 	show(w, http.StatusOK, "job.html", p)
 }

@@ -114,6 +114,8 @@ type Job struct {
 	Method string `json:"method,omitempty"` // the optimizer or training method, once it is chosen
 	Data   string `json:"data,omitempty"`   // where its rows are
 	Score  *Score `json:"score,omitempty"`  // of a job that is done
+	// File is the job as the user gave it, where one job is asked for and the coordinator has it.
+	File string `json:"-"`
 	// History is report.History as JSON, where one job is asked for and the coordinator's release has it.
 	History   json.RawMessage `json:"-"`
 	Submitted time.Time       `json:"submitted"`

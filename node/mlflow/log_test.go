@@ -41,7 +41,7 @@ func newRecord(t *testing.T, spec string, losses ...float64) *Record {
 	for i, loss := range losses {
 		run.History.Add(epochEvent(i+1, loss))
 	}
-	run.History.Add(artifact.Event{Time: start.Add(time.Hour), Kind: artifact.EventEnd, Message: "done"})
+	run.History.Add(artifact.Event{Time: start.Add(time.Hour), Kind: artifact.EventEnd, Code: artifact.CodeDone})
 	return &Record{Run: run, Start: start}
 }
 

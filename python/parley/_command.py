@@ -45,7 +45,7 @@ def run(
     """Run the binary until it exits, and return its standard output.
 
     Its error becomes an exception, and its warnings go to `on_warning`. `scratch` is removed from both.
-    The exit code `accept` counts as success.
+    The exit code `accept` counts as success, and its error is dropped.
     """
     output = Progress(progress)
     command = [binary(), *arguments]
@@ -70,7 +70,7 @@ def run(
             raise ParleyError("\n".join([f"the parley process ended {how}", *output.lines]))
         if code not in (0, accept):
             raise error_of(code, strip_scratch(output.error(), scratch))
-        for text in output.warnings():
+        for text in output.warnings()[: -1 if code else None]:  # the last message of a failure is its error
             on_warning(strip_scratch(text, scratch))
         stdout.seek(0)
         return stdout.read()

@@ -36,16 +36,6 @@ Self = TypeVar("Self", bound="Estimator")
 
 # The parameters that are dicts of job keys.
 SECTIONS = ("data", "model", "optimizer", "run")
-# Remarks on a column that begin like this only repeat its type or the job, or lose no information.
-UNSURPRISING = (
-    "all other cells are numbers",
-    "data.features says so",
-    "not in data.features",
-    "not selected",
-    "it is the column of data.split.group",
-    "an event has only",
-    "constant in the training data",
-)
 
 
 # A dataclass has the __init__ that scikit-learn asks for: one that only stores its arguments.
@@ -249,6 +239,6 @@ def _is_surprising(decision: Mapping[str, Any], keys: Mapping[str, Any]) -> bool
     name, table = decision.get("column"), keys.get("data.train")
     if name is None or decision["as"] == "time" or name in keys.get("data.read", {}):
         return False
-    if decision["why"].startswith(UNSURPRISING):
+    if decision.get("expected"):
         return False
     return not (isinstance(table, pa.Table) and name in table.column_names and pa.types.is_dictionary(table[name].type))

@@ -69,7 +69,7 @@ def evaluation_of(arguments: Sequence[StrPath], scratch: Path) -> Evaluation:
         warning["message"] = _command.strip_scratch(warning["message"], scratch)
         warn(warning["message"], warning["code"])
     for text in printed:
-        if "requirement not met" not in text and not any(w["message"] in text for w in result["warnings"]):
+        if not any(w["message"] in text for w in result["warnings"]):
             warn(text)
     failed = [_describe(r) for r in result.get("requirements", []) if not r["passed"]]
     if failed:

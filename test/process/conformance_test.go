@@ -106,7 +106,7 @@ func TestConformanceHasAllKindsAndMethods(t *testing.T) {
 // conformanceResult has a value for each of resultColumns.
 type conformanceResult map[string]string
 
-var resultColumns = []string{"kind", "method", "model", "files", "predictions", "figures", "report"}
+var resultColumns = []string{"kind", "method", "model", "files", "predictions", "figures", "report", "rules"}
 
 // storedResults are the lines of results.tsv, by the name of their case.
 type storedResults map[string]conformanceResult
@@ -124,6 +124,9 @@ func readStoredResults(t *testing.T) storedResults {
 }
 
 func (s storedResults) check(t *testing.T, name string, got conformanceResult) {
+	if err := checkStoredHash(got["model"], s[name]["model"], s[name]["rules"], *update); s[name] != nil && err != nil {
+		t.Fatal(err)
+	}
 	if *update {
 		s[name] = got
 	}
@@ -221,6 +224,7 @@ func (r *conformanceRun) result() conformanceResult {
 		"predictions": shortDigest([]byte(r.predictions)),
 		"figures":     r.figuresDigest(report),
 		"report":      reportSummary(report),
+		"rules":       currentRules,
 	}
 }
 

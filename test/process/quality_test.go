@@ -17,13 +17,13 @@ import (
 var releases = flag.String("releases", "", "comma-separated binaries named parley-RELEASE, whose best losses TestQuality records")
 
 // qualityTable has a line for each job: dataset, the job's other sections, metric, best test loss, its release,
-// and the beginning of today's model hash.
+// the beginning of today's model hash, and the job.RunRules of that hash, which are 0 in a new line.
 const qualityTable = "testdata/quality.tsv"
 
 var reportedHash = regexp.MustCompile(`"model_sha256": ?"(\w{12})`)
 
 // TestQuality fails if the test loss of a job is more than 1% above the best of the released versions, or if
-// its model has changed. After an intended change of training, -update records the new hashes.
+// its model has changed. After an intended change of training, raise job.RunRules, and run it with -update.
 func TestQuality(t *testing.T) {
 	if isShort(t) {
 		t.Skip("trains dozens of models")
@@ -50,10 +50,10 @@ func TestQuality(t *testing.T) {
 			t.Errorf("%s, %s: the loss (%s) is %.6g, and was %.6g in %s", set, sections, metric, loss, best, cells[4])
 		}
 		hash := reportedHash.FindStringSubmatch(report)[1]
-		if *update {
-			cells[5] = hash
-		} else if hash != cells[5] {
-			t.Errorf("%s, %s: the model hash is %s, want %s", set, sections, hash, cells[5])
+		if err := checkStoredHash(hash, cells[5], cells[6], *update); err != nil {
+			t.Errorf("%s, %s: %v", set, sections, err)
+		} else {
+			cells[5], cells[6] = hash, currentRules
 		}
 		lines[i+1] = strings.Join(cells, "\t")
 	}

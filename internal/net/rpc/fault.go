@@ -1,6 +1,8 @@
 package rpc
 
 import (
+	"errors"
+
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -10,7 +12,7 @@ func Fault(err error) *parleyv1.Fault {
 	if err == nil {
 		return nil
 	}
-	return &parleyv1.Fault{Kind: int32(param.KindOf(err)), Message: err.Error()}
+	return &parleyv1.Fault{Kind: int32(param.KindOf(err)), Message: err.Error(), System: param.IsSystemFault(err)}
 }
 
 // FromFault is the inverse of Fault.
@@ -18,5 +20,5 @@ func FromFault(f *parleyv1.Fault) error {
 	if f == nil {
 		return nil
 	}
-	return param.Errorf(param.ErrorKind(f.GetKind()), "%s", f.GetMessage())
+	return &param.Error{Kind: param.ErrorKind(f.GetKind()), Err: errors.New(f.GetMessage()), System: f.GetSystem()}
 }

@@ -17,10 +17,11 @@ import (
 // TestRows: concurrent calls get their own rows although buffers are reused, and the generated client reads the same.
 func TestRows(t *testing.T) {
 	replyTo := func(r *parleyv1.GetRowsRequest) *parleyv1.GetRowsReply {
-		return &parleyv1.GetRowsReply{Data: bytes.Repeat([]byte{byte(r.From)}, int(r.To)), Rows: r.To, Skip: r.From, Digest: 7}
+		return &parleyv1.GetRowsReply{Data: bytes.Repeat([]byte{byte(r.GetRaw().From)}, int(r.GetRaw().To)),
+			Rows: r.GetRaw().To, Skip: r.GetRaw().From, Digest: 7}
 	}
 	get := func(_ context.Context, r *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
-		if r.To < 0 {
+		if r.GetRaw().To < 0 {
 			return nil, param.Errorf(param.NotOwner, "not here")
 		}
 		reply := replyTo(r)
@@ -45,7 +46,7 @@ func TestRows(t *testing.T) {
 			calling.Go(func() {
 				var buffer []byte
 				for _, size := range []int64{0, 300_000, 1, 100_000, 1000, 300_001, 0} {
-					request := &parleyv1.GetRowsRequest{From: caller, To: size}
+					request := rawRequest(caller, size)
 					if got, err := GetRows(ctx, conn, request, &buffer); err != nil || !proto.Equal(got, replyTo(request)) {
 						t.Errorf("%d bytes: got %d, %v", size, len(got.GetData()), err)
 					}
@@ -56,8 +57,12 @@ func TestRows(t *testing.T) {
 			})
 		}
 		calling.Wait()
-		if _, err := GetRows(ctx, conn, &parleyv1.GetRowsRequest{To: -1}, new([]byte)); param.KindOf(err) != param.NotOwner {
+		if _, err := GetRows(ctx, conn, rawRequest(0, -1), new([]byte)); param.KindOf(err) != param.NotOwner {
 			t.Errorf("the error is %v", err)
 		}
 	})
+}
+
+func rawRequest(from, to int64) *parleyv1.GetRowsRequest {
+	return &parleyv1.GetRowsRequest{Want: &parleyv1.GetRowsRequest_Raw{Raw: &parleyv1.RawRows{From: from, To: to}}}
 }

@@ -22,6 +22,8 @@ type Decision struct {
 	Rows    int64        `json:"rows"`
 	Spelled []string     `json:"spelled,omitempty"` // how missing values are written
 	Why     string       `json:"why"`
+	// Expected says that Why only repeats the column's type or the job, or that no information is lost.
+	Expected bool `json:"expected,omitempty"`
 
 	// Doubt says that some cells do not match the inferred type, which the job may want to override.
 	Doubt bool `json:"-"`
@@ -134,19 +136,23 @@ func inflect(n int64, singular, plural string) string {
 func (d *Decision) String() string {
 	text := fmt.Sprintf("%s: %s", d.Column, d.As)
 	if d.Missing > 0 {
-		text += fmt.Sprintf(", %d of %d missing", d.Missing, d.Rows)
-		if len(d.Spelled) > 0 {
-			quoted := slices.Clone(d.Spelled)
-			if quoted[0] == "" {
-				quoted[0] = `""`
-			}
-			text += " (" + strings.Join(quoted, ", ") + ")"
-		}
+		text += ", " + d.DescribeMissing()
 	}
 	if d.Why != "" && d.Why != WhyPlain {
 		text += ": " + d.Why
 	}
 	return text
+}
+
+// DescribeMissing says how many values are missing, and how they are written.
+func (d *Decision) DescribeMissing() string {
+	text := fmt.Sprintf("%d of %d missing", d.Missing, d.Rows)
+	if len(d.Spelled) == 0 {
+		return text
+	}
+	quoted := slices.Clone(d.Spelled)
+	quoted[0] = cmp.Or(quoted[0], `""`)
+	return text + " (" + strings.Join(quoted, ", ") + ")"
 }
 
 // Plain reports whether the decision only notes empty cells in a numeric column.

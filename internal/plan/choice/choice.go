@@ -28,11 +28,14 @@ type Decision struct {
 func Decide(key string, value any, why string) Decision { return Decision{key, value, why} }
 
 // String formats the decision as one line.
-func (d Decision) String() string {
+func (d Decision) String() string { return d.Key + ": " + d.ValueText() + ": " + d.Why }
+
+// ValueText formats the value for a message.
+func (d Decision) ValueText() string {
 	if x, ok := d.Value.(float64); ok {
-		return fmt.Sprintf("%s: %.3g: %s", d.Key, x, d.Why)
+		return fmt.Sprintf("%.3g", x)
 	}
-	return fmt.Sprintf("%s: %v: %s", d.Key, d.Value, d.Why)
+	return fmt.Sprint(d.Value)
 }
 
 // JSON is the decision as reports have it.

@@ -3,7 +3,6 @@ package comparison
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"parley/internal/artifact"
@@ -59,14 +58,14 @@ func (h *History) Add(e artifact.Event) {
 	case artifact.EventProfile, artifact.EventResume:
 		h.Began = e.Time
 	case artifact.EventEpoch, artifact.EventEvaluation:
-		if e.Epoch != nil && strings.HasPrefix(e.Message, "epoch ") { // the final evaluation is in the report
+		if e.Epoch != nil && e.OfEpoch() { // the final evaluation is in the report
 			h.extend(e.Set, int64(*e.Epoch), e.Time, e.Metrics)
 		}
 	case artifact.EventEnd:
 		h.End, h.Outcome, h.Cause = e.Time, Failed, e.Message
-		if e.Message == "done" {
+		if e.Code == artifact.CodeDone {
 			h.Outcome, h.Cause = Done, ""
-		} else if strings.HasPrefix(e.Message, "stopped: ") {
+		} else if e.Code == artifact.CodeStopped {
 			h.Outcome = Stopped
 		}
 	}

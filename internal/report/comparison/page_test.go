@@ -154,22 +154,23 @@ func TestEffectiveSettings(t *testing.T) {
 func TestHistoryOfResumedJob(t *testing.T) {
 	var h History
 	second := int64(0)
-	add := func(kind artifact.EventKind, message, set string, epoch int, x float64) {
+	add := func(kind artifact.EventKind, code artifact.EventCode, set string, epoch int, x float64) {
 		second++
-		h.Add(artifact.Event{Time: time.Unix(second, 0), Kind: kind, Message: message, Set: set, Epoch: &epoch, Metrics: values{"x": x, "rows": 1}})
+		h.Add(artifact.Event{Time: time.Unix(second, 0), Kind: kind, Code: code, Message: "by hand",
+			Set: set, Epoch: &epoch, Metrics: values{"x": x, "rows": 1}})
 	}
 	add(artifact.EventProfile, "", "", 0, 0)
-	add(artifact.EventEpoch, "epoch 1", "", 1, 9)
-	add(artifact.EventEvaluation, "epoch 1, test data", "test", 1, 8)
-	add(artifact.EventEpoch, "epoch 2", "", 2, 7)
-	if add(artifact.EventEnd, "stopped: by hand", "", 0, 0); h.Outcome != Stopped || h.Cause != "stopped: by hand" {
+	add(artifact.EventEpoch, "", "", 1, 9)
+	add(artifact.EventEvaluation, artifact.CodeEpoch, "test", 1, 8)
+	add(artifact.EventEpoch, "", "", 2, 7)
+	if add(artifact.EventEnd, artifact.CodeStopped, "", 0, 0); h.Outcome != Stopped || h.Cause != "by hand" {
 		t.Errorf("%+v", h)
 	}
 	add(artifact.EventProfile, "", "", 0, 0)
 	add(artifact.EventResume, "", "", 0, 0)
-	add(artifact.EventEpoch, "epoch 1", "", 1, 6)
-	add(artifact.EventEvaluation, "test data", "test", 1, 5)
-	add(artifact.EventEnd, "done", "", 0, 0)
+	add(artifact.EventEpoch, "", "", 1, 6)
+	add(artifact.EventEvaluation, artifact.CodeFinal, "test", 1, 5)
+	add(artifact.EventEnd, artifact.CodeDone, "", 0, 0)
 	add(artifact.EventOutput, "", "", 0, 0)
 	want := History{Start: time.Unix(6, 0), Began: time.Unix(7, 0), End: time.Unix(10, 0), Outcome: Done,
 		Curves: map[CurveID][]Point{{"", "x"}: {{1, 6, time.Unix(8, 0)}}, {"test", "x"}: {{1, 8, time.Unix(3, 0)}}}}

@@ -502,6 +502,7 @@ type SubmitRequest struct {
 	Restart       bool   `protobuf:"varint,20,opt,name=restart,proto3" json:"restart,omitempty"` // a stream job starts from scratch, and does not continue from the checkpoints of its output
 	Copies        bool   `protobuf:"varint,21,opt,name=copies,proto3" json:"copies,omitempty"`   // the client writes the results to the output, and calls Copying meanwhile
 	Stays         bool   `protobuf:"varint,22,opt,name=stays,proto3" json:"stays,omitempty"`     // nobody writes them: they stay on the cluster
+	File          string `protobuf:"bytes,23,opt,name=file,proto3" json:"file,omitempty"`        // the job as the user gave it, without secrets (job.Origin.Public); it may be empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -597,6 +598,13 @@ func (x *SubmitRequest) GetStays() bool {
 		return x.Stays
 	}
 	return false
+}
+
+func (x *SubmitRequest) GetFile() string {
+	if x != nil {
+		return x.File
+	}
+	return ""
 }
 
 type SubmitReply struct {
@@ -804,8 +812,11 @@ type Outcome struct {
 	Early         bool                   `protobuf:"varint,5,opt,name=early,proto3" json:"early,omitempty"`           // the fault is of job or data and was found before training
 	Checkpoint    uint64                 `protobuf:"varint,6,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // round of the last complete one, where has_checkpoint
 	HasCheckpoint bool                   `protobuf:"varint,7,opt,name=has_checkpoint,json=hasCheckpoint,proto3" json:"has_checkpoint,omitempty"`
-	Task          bool                   `protobuf:"varint,8,opt,name=task,proto3" json:"task,omitempty"`     // the job has no model, and report is the result of its task
-	Scores        []byte                 `protobuf:"bytes,50,opt,name=scores,proto3" json:"scores,omitempty"` // JSON of a coarse metric.Histogram of a binary classifier's scores, for charts
+	Task          bool                   `protobuf:"varint,8,opt,name=task,proto3" json:"task,omitempty"`                               // the job has no model, and report is the result of its task
+	Scores        []byte                 `protobuf:"bytes,50,opt,name=scores,proto3" json:"scores,omitempty"`                           // JSON of a coarse metric.Histogram of a binary classifier's scores, for charts
+	StopReason    string                 `protobuf:"bytes,51,opt,name=stop_reason,json=stopReason,proto3" json:"stop_reason,omitempty"` // StopRequest.reason, where stopped
+	// The job was to resume, but none of the checkpoints that it found is of use. Unset in releases up to 0.4.0.
+	NoCheckpoint  *bool `protobuf:"varint,52,opt,name=no_checkpoint,json=noCheckpoint,proto3,oneof" json:"no_checkpoint,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -901,6 +912,20 @@ func (x *Outcome) GetScores() []byte {
 		return x.Scores
 	}
 	return nil
+}
+
+func (x *Outcome) GetStopReason() string {
+	if x != nil {
+		return x.StopReason
+	}
+	return ""
+}
+
+func (x *Outcome) GetNoCheckpoint() bool {
+	if x != nil && x.NoCheckpoint != nil {
+		return *x.NoCheckpoint
+	}
+	return false
 }
 
 type StatusRequest struct {
@@ -1246,12 +1271,15 @@ type JobStatus struct {
 	Progress      *float64  `protobuf:"fixed64,52,opt,name=progress,proto3,oneof" json:"progress,omitempty"`
 	Converges     bool      `protobuf:"varint,53,opt,name=converges,proto3" json:"converges,omitempty"`
 	Stage         string    `protobuf:"bytes,54,opt,name=stage,proto3" json:"stage,omitempty"`
-	Kind          string    `protobuf:"bytes,55,opt,name=kind,proto3" json:"kind,omitempty"`         // of the model
-	Method        string    `protobuf:"bytes,56,opt,name=method,proto3" json:"method,omitempty"`     // the optimizer or training method; empty until it is chosen
-	Data          string    `protobuf:"bytes,57,opt,name=data,proto3" json:"data,omitempty"`         // where its rows are, without secrets
-	Score         *JobScore `protobuf:"bytes,58,opt,name=score,proto3" json:"score,omitempty"`       // of a job that is done
-	History       []byte    `protobuf:"bytes,59,opt,name=history,proto3" json:"history,omitempty"`   // JSON of report.History, if it was asked for
-	Activity      *Activity `protobuf:"bytes,60,opt,name=activity,proto3" json:"activity,omitempty"` // unset if the job stands still, for streams, and in releases up to 0.4.0
+	Kind          string    `protobuf:"bytes,55,opt,name=kind,proto3" json:"kind,omitempty"`                       // of the model
+	Method        string    `protobuf:"bytes,56,opt,name=method,proto3" json:"method,omitempty"`                   // the optimizer or training method; empty until it is chosen
+	Data          string    `protobuf:"bytes,57,opt,name=data,proto3" json:"data,omitempty"`                       // where its rows are, without secrets
+	Score         *JobScore `protobuf:"bytes,58,opt,name=score,proto3" json:"score,omitempty"`                     // of a job that is done
+	History       []byte    `protobuf:"bytes,59,opt,name=history,proto3" json:"history,omitempty"`                 // JSON of report.History, if it was asked for
+	Activity      *Activity `protobuf:"bytes,60,opt,name=activity,proto3" json:"activity,omitempty"`               // unset if the job stands still, for streams, and in releases up to 0.4.0
+	Store         string    `protobuf:"bytes,61,opt,name=store,proto3" json:"store,omitempty"`                     // why the owner is blocked on a data store; empty if it is not
+	InRound       bool      `protobuf:"varint,62,opt,name=in_round,json=inRound,proto3" json:"in_round,omitempty"` // it only waits for its nodes to train or restore a round
+	File          string    `protobuf:"bytes,63,opt,name=file,proto3" json:"file,omitempty"`                       // as in SubmitRequest, where one job is asked for
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1599,6 +1627,27 @@ func (x *JobStatus) GetActivity() *Activity {
 		return x.Activity
 	}
 	return nil
+}
+
+func (x *JobStatus) GetStore() string {
+	if x != nil {
+		return x.Store
+	}
+	return ""
+}
+
+func (x *JobStatus) GetInRound() bool {
+	if x != nil {
+		return x.InRound
+	}
+	return false
+}
+
+func (x *JobStatus) GetFile() string {
+	if x != nil {
+		return x.File
+	}
+	return ""
 }
 
 // Activity is coordinator.JobActivity.
@@ -2858,7 +2907,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x05error\x18\x03 \x01(\tR\x05error\"\x0e\n" +
 	"\fCopyingReply\"1\n" +
 	"\rBackupRequest\x12 \n" +
-	"\vcredentials\x18\x01 \x01(\bR\vcredentials\"\xed\x01\n" +
+	"\vcredentials\x18\x01 \x01(\bR\vcredentials\"\x81\x02\n" +
 	"\rSubmitRequest\x12\x12\n" +
 	"\x04spec\x18\x01 \x01(\fR\x04spec\x12\x16\n" +
 	"\x06resume\x18\x02 \x01(\bR\x06resume\x12\x10\n" +
@@ -2868,7 +2917,8 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x05claim\x18\x06 \x01(\v2\x10.parley.v1.ClaimR\x05claim\x12\x18\n" +
 	"\arestart\x18\x14 \x01(\bR\arestart\x12\x16\n" +
 	"\x06copies\x18\x15 \x01(\bR\x06copies\x12\x14\n" +
-	"\x05stays\x18\x16 \x01(\bR\x05stays\"\x85\x01\n" +
+	"\x05stays\x18\x16 \x01(\bR\x05stays\x12\x12\n" +
+	"\x04file\x18\x17 \x01(\tR\x04file\"\x85\x01\n" +
 	"\vSubmitReply\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05known\x18\x02 \x01(\bR\x05known\x12\x16\n" +
@@ -2885,7 +2935,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06events\x18\x01 \x03(\fR\x06events\x12,\n" +
 	"\x06status\x18\x02 \x01(\v2\x14.parley.v1.JobStatusR\x06status\x12,\n" +
 	"\aoutcome\x18\x03 \x01(\v2\x12.parley.v1.OutcomeR\aoutcome\x12\x14\n" +
-	"\x05group\x18\x04 \x03(\tR\x05group\"\x82\x02\n" +
+	"\x05group\x18\x04 \x03(\tR\x05group\"\xdf\x02\n" +
 	"\aOutcome\x12&\n" +
 	"\x05fault\x18\x01 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x18\n" +
 	"\astopped\x18\x02 \x01(\bR\astopped\x12\x16\n" +
@@ -2897,7 +2947,11 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"checkpoint\x12%\n" +
 	"\x0ehas_checkpoint\x18\a \x01(\bR\rhasCheckpoint\x12\x12\n" +
 	"\x04task\x18\b \x01(\bR\x04task\x12\x16\n" +
-	"\x06scores\x182 \x01(\fR\x06scores\";\n" +
+	"\x06scores\x182 \x01(\fR\x06scores\x12\x1f\n" +
+	"\vstop_reason\x183 \x01(\tR\n" +
+	"stopReason\x12(\n" +
+	"\rno_checkpoint\x184 \x01(\bH\x00R\fnoCheckpoint\x88\x01\x01B\x10\n" +
+	"\x0e_no_checkpoint\";\n" +
 	"\rStatusRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x18\n" +
 	"\ahistory\x182 \x01(\bR\ahistory\"\xe1\x02\n" +
@@ -2924,7 +2978,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\fmemory_limit\x184 \x01(\x03R\vmemoryLimit\x122\n" +
 	"\tresources\x185 \x01(\v2\x14.parley.v1.ResourcesR\tresources\x12\x14\n" +
 	"\x05cause\x186 \x01(\tR\x05cause\x12\x18\n" +
-	"\adrained\x187 \x01(\bR\adrained\"\xb2\t\n" +
+	"\adrained\x187 \x01(\bR\adrained\"\xf7\t\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -2975,7 +3029,10 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x04data\x189 \x01(\tR\x04data\x12)\n" +
 	"\x05score\x18: \x01(\v2\x13.parley.v1.JobScoreR\x05score\x12\x18\n" +
 	"\ahistory\x18; \x01(\fR\ahistory\x12/\n" +
-	"\bactivity\x18< \x01(\v2\x13.parley.v1.ActivityR\bactivityB\v\n" +
+	"\bactivity\x18< \x01(\v2\x13.parley.v1.ActivityR\bactivity\x12\x14\n" +
+	"\x05store\x18= \x01(\tR\x05store\x12\x19\n" +
+	"\bin_round\x18> \x01(\bR\ainRound\x12\x12\n" +
+	"\x04file\x18? \x01(\tR\x04fileB\v\n" +
 	"\t_progress\"z\n" +
 	"\bActivity\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
@@ -3198,6 +3255,7 @@ func file_parley_v1_cluster_proto_init() {
 	}
 	file_parley_v1_control_proto_init()
 	file_parley_v1_data_proto_init()
+	file_parley_v1_cluster_proto_msgTypes[12].OneofWrappers = []any{}
 	file_parley_v1_cluster_proto_msgTypes[16].OneofWrappers = []any{}
 	file_parley_v1_cluster_proto_msgTypes[17].OneofWrappers = []any{}
 	type x struct{}

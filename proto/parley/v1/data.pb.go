@@ -29,6 +29,7 @@ type Fault struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          int32                  `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Message       string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	System        bool                   `protobuf:"varint,3,opt,name=system,proto3" json:"system,omitempty"` // param.IsSystemFault
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -75,6 +76,13 @@ func (x *Fault) GetMessage() string {
 		return x.Message
 	}
 	return ""
+}
+
+func (x *Fault) GetSystem() bool {
+	if x != nil {
+		return x.System
+	}
+	return false
 }
 
 // Spent is internal/param.WorkerTime, in nanoseconds.
@@ -392,10 +400,11 @@ var File_parley_v1_data_proto protoreflect.FileDescriptor
 
 const file_parley_v1_data_proto_rawDesc = "" +
 	"\n" +
-	"\x14parley/v1/data.proto\x12\tparley.v1\"5\n" +
+	"\x14parley/v1/data.proto\x12\tparley.v1\"M\n" +
 	"\x05Fault\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\x05R\x04kind\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage\"\x89\x01\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
+	"\x06system\x18\x03 \x01(\bR\x06system\"\x89\x01\n" +
 	"\x05Spent\x12\x16\n" +
 	"\x06rounds\x18\x01 \x01(\x04R\x06rounds\x12\x12\n" +
 	"\x04read\x18\x02 \x01(\x03R\x04read\x12\x18\n" +

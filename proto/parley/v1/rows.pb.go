@@ -23,26 +23,18 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// GetRowsRequest is datashard.ExtentRequest.
 type GetRowsRequest struct {
-	state     protoimpl.MessageState `protogen:"open.v1"`
-	Job       string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Pass      string                 `protobuf:"bytes,2,opt,name=pass,proto3" json:"pass,omitempty"`  // of the job
-	Test      bool                   `protobuf:"varint,3,opt,name=test,proto3" json:"test,omitempty"` // the rows are of the test data
-	File      uint32                 `protobuf:"varint,4,opt,name=file,proto3" json:"file,omitempty"`
-	Part      uint32                 `protobuf:"varint,5,opt,name=part,proto3" json:"part,omitempty"`
-	Parts     uint32                 `protobuf:"varint,6,opt,name=parts,proto3" json:"parts,omitempty"`
-	Separator uint32                 `protobuf:"varint,7,opt,name=separator,proto3" json:"separator,omitempty"`
-	From      int64                  `protobuf:"varint,8,opt,name=from,proto3" json:"from,omitempty"`
-	To        int64                  `protobuf:"varint,9,opt,name=to,proto3" json:"to,omitempty"`
-	Line      int64                  `protobuf:"varint,10,opt,name=line,proto3" json:"line,omitempty"`
-	Shard     uint32                 `protobuf:"varint,11,opt,name=shard,proto3" json:"shard,omitempty"`
-	ShardKey  string                 `protobuf:"bytes,12,opt,name=shard_key,json=shardKey,proto3" json:"shard_key,omitempty"`
-	// The JSON of a datastats.CategorySource asks for the partition `part` of its categories, instead of rows. shard_key
-	// then identifies the pass of fitting.
-	Categories    string `protobuf:"bytes,13,opt,name=categories,proto3" json:"categories,omitempty"`
-	Wanted        string `protobuf:"bytes,14,opt,name=wanted,proto3" json:"wanted,omitempty"`
-	ByRows        bool   `protobuf:"varint,15,opt,name=by_rows,json=byRows,proto3" json:"by_rows,omitempty"` // as in plan.SplitID
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Pass  string                 `protobuf:"bytes,2,opt,name=pass,proto3" json:"pass,omitempty"` // of the job
+	// Types that are valid to be assigned to Want:
+	//
+	//	*GetRowsRequest_Raw
+	//	*GetRowsRequest_Shard
+	//	*GetRowsRequest_Run
+	//	*GetRowsRequest_Categories
+	//	*GetRowsRequest_Model
+	Want          isGetRowsRequest_Want `protobuf_oneof:"want"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -91,95 +83,435 @@ func (x *GetRowsRequest) GetPass() string {
 	return ""
 }
 
-func (x *GetRowsRequest) GetTest() bool {
+func (x *GetRowsRequest) GetWant() isGetRowsRequest_Want {
+	if x != nil {
+		return x.Want
+	}
+	return nil
+}
+
+func (x *GetRowsRequest) GetRaw() *RawRows {
+	if x != nil {
+		if x, ok := x.Want.(*GetRowsRequest_Raw); ok {
+			return x.Raw
+		}
+	}
+	return nil
+}
+
+func (x *GetRowsRequest) GetShard() *ParsedRows {
+	if x != nil {
+		if x, ok := x.Want.(*GetRowsRequest_Shard); ok {
+			return x.Shard
+		}
+	}
+	return nil
+}
+
+func (x *GetRowsRequest) GetRun() *ParsedRows {
+	if x != nil {
+		if x, ok := x.Want.(*GetRowsRequest_Run); ok {
+			return x.Run
+		}
+	}
+	return nil
+}
+
+func (x *GetRowsRequest) GetCategories() *CategoryPartition {
+	if x != nil {
+		if x, ok := x.Want.(*GetRowsRequest_Categories); ok {
+			return x.Categories
+		}
+	}
+	return nil
+}
+
+func (x *GetRowsRequest) GetModel() *ModelBytes {
+	if x != nil {
+		if x, ok := x.Want.(*GetRowsRequest_Model); ok {
+			return x.Model
+		}
+	}
+	return nil
+}
+
+type isGetRowsRequest_Want interface {
+	isGetRowsRequest_Want()
+}
+
+type GetRowsRequest_Raw struct {
+	Raw *RawRows `protobuf:"bytes,16,opt,name=raw,proto3,oneof"`
+}
+
+type GetRowsRequest_Shard struct {
+	Shard *ParsedRows `protobuf:"bytes,17,opt,name=shard,proto3,oneof"` // a whole shard, for the sample
+}
+
+type GetRowsRequest_Run struct {
+	Run *ParsedRows `protobuf:"bytes,18,opt,name=run,proto3,oneof"` // some rows of the run that begins with a shard, for a shuffle
+}
+
+type GetRowsRequest_Categories struct {
+	Categories *CategoryPartition `protobuf:"bytes,19,opt,name=categories,proto3,oneof"`
+}
+
+type GetRowsRequest_Model struct {
+	Model *ModelBytes `protobuf:"bytes,20,opt,name=model,proto3,oneof"` // only for GetPart
+}
+
+func (*GetRowsRequest_Raw) isGetRowsRequest_Want() {}
+
+func (*GetRowsRequest_Shard) isGetRowsRequest_Want() {}
+
+func (*GetRowsRequest_Run) isGetRowsRequest_Want() {}
+
+func (*GetRowsRequest_Categories) isGetRowsRequest_Want() {}
+
+func (*GetRowsRequest_Model) isGetRowsRequest_Want() {}
+
+// RowSplit is a plan.SplitID in one of the job's datasets.
+type RowSplit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Test          bool                   `protobuf:"varint,1,opt,name=test,proto3" json:"test,omitempty"`
+	File          uint32                 `protobuf:"varint,2,opt,name=file,proto3" json:"file,omitempty"`
+	Part          uint32                 `protobuf:"varint,3,opt,name=part,proto3" json:"part,omitempty"`
+	Parts         uint32                 `protobuf:"varint,4,opt,name=parts,proto3" json:"parts,omitempty"`
+	Separator     uint32                 `protobuf:"varint,5,opt,name=separator,proto3" json:"separator,omitempty"`
+	ByRows        bool                   `protobuf:"varint,6,opt,name=by_rows,json=byRows,proto3" json:"by_rows,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RowSplit) Reset() {
+	*x = RowSplit{}
+	mi := &file_parley_v1_rows_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RowSplit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RowSplit) ProtoMessage() {}
+
+func (x *RowSplit) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_rows_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RowSplit.ProtoReflect.Descriptor instead.
+func (*RowSplit) Descriptor() ([]byte, []int) {
+	return file_parley_v1_rows_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RowSplit) GetTest() bool {
 	if x != nil {
 		return x.Test
 	}
 	return false
 }
 
-func (x *GetRowsRequest) GetFile() uint32 {
+func (x *RowSplit) GetFile() uint32 {
 	if x != nil {
 		return x.File
 	}
 	return 0
 }
 
-func (x *GetRowsRequest) GetPart() uint32 {
+func (x *RowSplit) GetPart() uint32 {
 	if x != nil {
 		return x.Part
 	}
 	return 0
 }
 
-func (x *GetRowsRequest) GetParts() uint32 {
+func (x *RowSplit) GetParts() uint32 {
 	if x != nil {
 		return x.Parts
 	}
 	return 0
 }
 
-func (x *GetRowsRequest) GetSeparator() uint32 {
+func (x *RowSplit) GetSeparator() uint32 {
 	if x != nil {
 		return x.Separator
 	}
 	return 0
 }
 
-func (x *GetRowsRequest) GetFrom() int64 {
+func (x *RowSplit) GetByRows() bool {
+	if x != nil {
+		return x.ByRows
+	}
+	return false
+}
+
+// RawRows asks for rows that are decoded, but not parsed. See datashard.ExtentRequest.
+type RawRows struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Split         *RowSplit              `protobuf:"bytes,1,opt,name=split,proto3" json:"split,omitempty"`
+	From          int64                  `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
+	To            int64                  `protobuf:"varint,3,opt,name=to,proto3" json:"to,omitempty"`
+	Line          int64                  `protobuf:"varint,4,opt,name=line,proto3" json:"line,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RawRows) Reset() {
+	*x = RawRows{}
+	mi := &file_parley_v1_rows_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RawRows) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RawRows) ProtoMessage() {}
+
+func (x *RawRows) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_rows_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RawRows.ProtoReflect.Descriptor instead.
+func (*RawRows) Descriptor() ([]byte, []int) {
+	return file_parley_v1_rows_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *RawRows) GetSplit() *RowSplit {
+	if x != nil {
+		return x.Split
+	}
+	return nil
+}
+
+func (x *RawRows) GetFrom() int64 {
 	if x != nil {
 		return x.From
 	}
 	return 0
 }
 
-func (x *GetRowsRequest) GetTo() int64 {
+func (x *RawRows) GetTo() int64 {
 	if x != nil {
 		return x.To
 	}
 	return 0
 }
 
-func (x *GetRowsRequest) GetLine() int64 {
+func (x *RawRows) GetLine() int64 {
 	if x != nil {
 		return x.Line
 	}
 	return 0
 }
 
-func (x *GetRowsRequest) GetShard() uint32 {
+// ParsedRows asks for rows as features. The holder may decline with an empty reply. See datashard.ExtentRequest.
+type ParsedRows struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Split         *RowSplit              `protobuf:"bytes,1,opt,name=split,proto3" json:"split,omitempty"`
+	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
+	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	Wanted        string                 `protobuf:"bytes,4,opt,name=wanted,proto3" json:"wanted,omitempty"` // of a run
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ParsedRows) Reset() {
+	*x = ParsedRows{}
+	mi := &file_parley_v1_rows_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ParsedRows) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ParsedRows) ProtoMessage() {}
+
+func (x *ParsedRows) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_rows_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ParsedRows.ProtoReflect.Descriptor instead.
+func (*ParsedRows) Descriptor() ([]byte, []int) {
+	return file_parley_v1_rows_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ParsedRows) GetSplit() *RowSplit {
+	if x != nil {
+		return x.Split
+	}
+	return nil
+}
+
+func (x *ParsedRows) GetShard() uint32 {
 	if x != nil {
 		return x.Shard
 	}
 	return 0
 }
 
-func (x *GetRowsRequest) GetShardKey() string {
+func (x *ParsedRows) GetKey() string {
 	if x != nil {
-		return x.ShardKey
+		return x.Key
 	}
 	return ""
 }
 
-func (x *GetRowsRequest) GetCategories() string {
-	if x != nil {
-		return x.Categories
-	}
-	return ""
-}
-
-func (x *GetRowsRequest) GetWanted() string {
+func (x *ParsedRows) GetWanted() string {
 	if x != nil {
 		return x.Wanted
 	}
 	return ""
 }
 
-func (x *GetRowsRequest) GetByRows() bool {
+// CategoryPartition asks for a partition of the categories that a trainer has counted.
+type CategoryPartition struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	FitPass       string                 `protobuf:"bytes,1,opt,name=fit_pass,json=fitPass,proto3" json:"fit_pass,omitempty"` // identifies the pass of fitting
+	Source        string                 `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`                  // JSON of a datastats.CategorySource
+	Partition     uint32                 `protobuf:"varint,3,opt,name=partition,proto3" json:"partition,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CategoryPartition) Reset() {
+	*x = CategoryPartition{}
+	mi := &file_parley_v1_rows_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CategoryPartition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CategoryPartition) ProtoMessage() {}
+
+func (x *CategoryPartition) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_rows_proto_msgTypes[4]
 	if x != nil {
-		return x.ByRows
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
 	}
-	return false
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CategoryPartition.ProtoReflect.Descriptor instead.
+func (*CategoryPartition) Descriptor() ([]byte, []int) {
+	return file_parley_v1_rows_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *CategoryPartition) GetFitPass() string {
+	if x != nil {
+		return x.FitPass
+	}
+	return ""
+}
+
+func (x *CategoryPartition) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *CategoryPartition) GetPartition() uint32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+// ModelBytes asks for the bytes [from, to) of a worker's part of a model.
+type ModelBytes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Worker        uint32                 `protobuf:"varint,1,opt,name=worker,proto3" json:"worker,omitempty"`
+	From          int64                  `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
+	To            int64                  `protobuf:"varint,3,opt,name=to,proto3" json:"to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ModelBytes) Reset() {
+	*x = ModelBytes{}
+	mi := &file_parley_v1_rows_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ModelBytes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ModelBytes) ProtoMessage() {}
+
+func (x *ModelBytes) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_rows_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ModelBytes.ProtoReflect.Descriptor instead.
+func (*ModelBytes) Descriptor() ([]byte, []int) {
+	return file_parley_v1_rows_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ModelBytes) GetWorker() uint32 {
+	if x != nil {
+		return x.Worker
+	}
+	return 0
+}
+
+func (x *ModelBytes) GetFrom() int64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *ModelBytes) GetTo() int64 {
+	if x != nil {
+		return x.To
+	}
+	return 0
 }
 
 // GetRowsReply is datashard.Extent.
@@ -198,7 +530,7 @@ type GetRowsReply struct {
 
 func (x *GetRowsReply) Reset() {
 	*x = GetRowsReply{}
-	mi := &file_parley_v1_rows_proto_msgTypes[1]
+	mi := &file_parley_v1_rows_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -210,7 +542,7 @@ func (x *GetRowsReply) String() string {
 func (*GetRowsReply) ProtoMessage() {}
 
 func (x *GetRowsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_rows_proto_msgTypes[1]
+	mi := &file_parley_v1_rows_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -223,7 +555,7 @@ func (x *GetRowsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRowsReply.ProtoReflect.Descriptor instead.
 func (*GetRowsReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_rows_proto_rawDescGZIP(), []int{1}
+	return file_parley_v1_rows_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetRowsReply) GetDecoding() bool {
@@ -279,26 +611,45 @@ var File_parley_v1_rows_proto protoreflect.FileDescriptor
 
 const file_parley_v1_rows_proto_rawDesc = "" +
 	"\n" +
-	"\x14parley/v1/rows.proto\x12\tparley.v1\"\xe2\x02\n" +
+	"\x14parley/v1/rows.proto\x12\tparley.v1\"\xb5\x02\n" +
 	"\x0eGetRowsRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
-	"\x04pass\x18\x02 \x01(\tR\x04pass\x12\x12\n" +
-	"\x04test\x18\x03 \x01(\bR\x04test\x12\x12\n" +
-	"\x04file\x18\x04 \x01(\rR\x04file\x12\x12\n" +
-	"\x04part\x18\x05 \x01(\rR\x04part\x12\x14\n" +
-	"\x05parts\x18\x06 \x01(\rR\x05parts\x12\x1c\n" +
-	"\tseparator\x18\a \x01(\rR\tseparator\x12\x12\n" +
-	"\x04from\x18\b \x01(\x03R\x04from\x12\x0e\n" +
-	"\x02to\x18\t \x01(\x03R\x02to\x12\x12\n" +
-	"\x04line\x18\n" +
-	" \x01(\x03R\x04line\x12\x14\n" +
-	"\x05shard\x18\v \x01(\rR\x05shard\x12\x1b\n" +
-	"\tshard_key\x18\f \x01(\tR\bshardKey\x12\x1e\n" +
+	"\x04pass\x18\x02 \x01(\tR\x04pass\x12&\n" +
+	"\x03raw\x18\x10 \x01(\v2\x12.parley.v1.RawRowsH\x00R\x03raw\x12-\n" +
+	"\x05shard\x18\x11 \x01(\v2\x15.parley.v1.ParsedRowsH\x00R\x05shard\x12)\n" +
+	"\x03run\x18\x12 \x01(\v2\x15.parley.v1.ParsedRowsH\x00R\x03run\x12>\n" +
 	"\n" +
-	"categories\x18\r \x01(\tR\n" +
-	"categories\x12\x16\n" +
-	"\x06wanted\x18\x0e \x01(\tR\x06wanted\x12\x17\n" +
-	"\aby_rows\x18\x0f \x01(\bR\x06byRows\"\xaa\x01\n" +
+	"categories\x18\x13 \x01(\v2\x1c.parley.v1.CategoryPartitionH\x00R\n" +
+	"categories\x12-\n" +
+	"\x05model\x18\x14 \x01(\v2\x15.parley.v1.ModelBytesH\x00R\x05modelB\x06\n" +
+	"\x04wantJ\x04\b\x03\x10\x10\"\x93\x01\n" +
+	"\bRowSplit\x12\x12\n" +
+	"\x04test\x18\x01 \x01(\bR\x04test\x12\x12\n" +
+	"\x04file\x18\x02 \x01(\rR\x04file\x12\x12\n" +
+	"\x04part\x18\x03 \x01(\rR\x04part\x12\x14\n" +
+	"\x05parts\x18\x04 \x01(\rR\x05parts\x12\x1c\n" +
+	"\tseparator\x18\x05 \x01(\rR\tseparator\x12\x17\n" +
+	"\aby_rows\x18\x06 \x01(\bR\x06byRows\"l\n" +
+	"\aRawRows\x12)\n" +
+	"\x05split\x18\x01 \x01(\v2\x13.parley.v1.RowSplitR\x05split\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\x03R\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\x03R\x02to\x12\x12\n" +
+	"\x04line\x18\x04 \x01(\x03R\x04line\"w\n" +
+	"\n" +
+	"ParsedRows\x12)\n" +
+	"\x05split\x18\x01 \x01(\v2\x13.parley.v1.RowSplitR\x05split\x12\x14\n" +
+	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x16\n" +
+	"\x06wanted\x18\x04 \x01(\tR\x06wanted\"d\n" +
+	"\x11CategoryPartition\x12\x19\n" +
+	"\bfit_pass\x18\x01 \x01(\tR\afitPass\x12\x16\n" +
+	"\x06source\x18\x02 \x01(\tR\x06source\x12\x1c\n" +
+	"\tpartition\x18\x03 \x01(\rR\tpartition\"H\n" +
+	"\n" +
+	"ModelBytes\x12\x16\n" +
+	"\x06worker\x18\x01 \x01(\rR\x06worker\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\x03R\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\x03R\x02to\"\xaa\x01\n" +
 	"\fGetRowsReply\x12\x1a\n" +
 	"\bdecoding\x18\x01 \x01(\bR\bdecoding\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x12\n" +
@@ -323,21 +674,33 @@ func file_parley_v1_rows_proto_rawDescGZIP() []byte {
 	return file_parley_v1_rows_proto_rawDescData
 }
 
-var file_parley_v1_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_parley_v1_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_parley_v1_rows_proto_goTypes = []any{
-	(*GetRowsRequest)(nil), // 0: parley.v1.GetRowsRequest
-	(*GetRowsReply)(nil),   // 1: parley.v1.GetRowsReply
+	(*GetRowsRequest)(nil),    // 0: parley.v1.GetRowsRequest
+	(*RowSplit)(nil),          // 1: parley.v1.RowSplit
+	(*RawRows)(nil),           // 2: parley.v1.RawRows
+	(*ParsedRows)(nil),        // 3: parley.v1.ParsedRows
+	(*CategoryPartition)(nil), // 4: parley.v1.CategoryPartition
+	(*ModelBytes)(nil),        // 5: parley.v1.ModelBytes
+	(*GetRowsReply)(nil),      // 6: parley.v1.GetRowsReply
 }
 var file_parley_v1_rows_proto_depIdxs = []int32{
-	0, // 0: parley.v1.Rows.Get:input_type -> parley.v1.GetRowsRequest
-	0, // 1: parley.v1.Rows.GetPart:input_type -> parley.v1.GetRowsRequest
-	1, // 2: parley.v1.Rows.Get:output_type -> parley.v1.GetRowsReply
-	1, // 3: parley.v1.Rows.GetPart:output_type -> parley.v1.GetRowsReply
-	2, // [2:4] is the sub-list for method output_type
-	0, // [0:2] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	2, // 0: parley.v1.GetRowsRequest.raw:type_name -> parley.v1.RawRows
+	3, // 1: parley.v1.GetRowsRequest.shard:type_name -> parley.v1.ParsedRows
+	3, // 2: parley.v1.GetRowsRequest.run:type_name -> parley.v1.ParsedRows
+	4, // 3: parley.v1.GetRowsRequest.categories:type_name -> parley.v1.CategoryPartition
+	5, // 4: parley.v1.GetRowsRequest.model:type_name -> parley.v1.ModelBytes
+	1, // 5: parley.v1.RawRows.split:type_name -> parley.v1.RowSplit
+	1, // 6: parley.v1.ParsedRows.split:type_name -> parley.v1.RowSplit
+	0, // 7: parley.v1.Rows.Get:input_type -> parley.v1.GetRowsRequest
+	0, // 8: parley.v1.Rows.GetPart:input_type -> parley.v1.GetRowsRequest
+	6, // 9: parley.v1.Rows.Get:output_type -> parley.v1.GetRowsReply
+	6, // 10: parley.v1.Rows.GetPart:output_type -> parley.v1.GetRowsReply
+	9, // [9:11] is the sub-list for method output_type
+	7, // [7:9] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_rows_proto_init() }
@@ -345,13 +708,20 @@ func file_parley_v1_rows_proto_init() {
 	if File_parley_v1_rows_proto != nil {
 		return
 	}
+	file_parley_v1_rows_proto_msgTypes[0].OneofWrappers = []any{
+		(*GetRowsRequest_Raw)(nil),
+		(*GetRowsRequest_Shard)(nil),
+		(*GetRowsRequest_Run)(nil),
+		(*GetRowsRequest_Categories)(nil),
+		(*GetRowsRequest_Model)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_rows_proto_rawDesc), len(file_parley_v1_rows_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -31,9 +31,9 @@ const (
 //
 // Rows is served by trainers.
 type RowsClient interface {
-	// Get returns rows of a split. A trainer that has not decoded the split begins to.
+	// Get returns rows of a split, or categories. A trainer that has not decoded or counted them begins to.
 	Get(ctx context.Context, in *GetRowsRequest, opts ...grpc.CallOption) (*GetRowsReply, error)
-	// GetPart returns bytes of the part of a model that the worker `part` has, for the node that writes the model.
+	// GetPart returns bytes of the part of a model that a worker has, for the node that writes the model.
 	GetPart(ctx context.Context, in *GetRowsRequest, opts ...grpc.CallOption) (*GetRowsReply, error)
 }
 
@@ -71,9 +71,9 @@ func (c *rowsClient) GetPart(ctx context.Context, in *GetRowsRequest, opts ...gr
 //
 // Rows is served by trainers.
 type RowsServer interface {
-	// Get returns rows of a split. A trainer that has not decoded the split begins to.
+	// Get returns rows of a split, or categories. A trainer that has not decoded or counted them begins to.
 	Get(context.Context, *GetRowsRequest) (*GetRowsReply, error)
-	// GetPart returns bytes of the part of a model that the worker `part` has, for the node that writes the model.
+	// GetPart returns bytes of the part of a model that a worker has, for the node that writes the model.
 	GetPart(context.Context, *GetRowsRequest) (*GetRowsReply, error)
 	mustEmbedUnimplementedRowsServer()
 }

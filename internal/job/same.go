@@ -1,0 +1,38 @@
+package job
+
+import (
+	"bytes"
+	"reflect"
+)
+
+// This file defines when two jobs are the same. A field with the tag affects:"placement" says only where, when and
+// under which name a job runs, or where it has come from. Every other field affects the model, so a new key makes two
+// jobs differ unless it is tagged. The tag is read in Job and in its sections, such as Run, but not behind pointers.
+//
+// Plan.Hash and StreamSettings cannot be derived from the tags, because checkpoints store their results.
+// TestFieldsAffectWhatTheirTagsSay in package plan checks them against the tags instead.
+
+// SameSettings reports whether two jobs train the same model from the same addresses. They may differ in their
+// placement, in the secrets of their addresses, and in the release that has begun them.
+func (j *Job) SameSettings(other *Job) bool {
+	placed := j.placedLike(other)
+	placed.Run.Rules = other.Run.Rules
+	return bytes.Equal(placed.Public().Canonical(), other.Public().Canonical())
+}
+
+// placedLike returns a copy of j that has the placement of another job.
+func (j *Job) placedLike(other *Job) *Job {
+	placed := *j
+	copyPlacement(reflect.ValueOf(&placed).Elem(), reflect.ValueOf(other).Elem())
+	return &placed
+}
+
+func copyPlacement(dst, src reflect.Value) {
+	for i := range dst.NumField() {
+		if f := dst.Type().Field(i); f.Tag.Get("affects") == "placement" {
+			dst.Field(i).Set(src.Field(i))
+		} else if f.Type.Kind() == reflect.Struct {
+			copyPlacement(dst.Field(i), src.Field(i))
+		}
+	}
+}

@@ -1,0 +1,21 @@
+package rpc
+
+import (
+	"errors"
+	"syscall"
+	"testing"
+
+	"parley/internal/param"
+)
+
+// TestSystemFault: the flag gets from a node through the coordinator to a client, and does not depend on the text.
+func TestSystemFault(t *testing.T) {
+	for err, want := range map[error]bool{syscall.ENOSPC: true, errors.New(syscall.ENOSPC.Error()): false} {
+		for range 2 {
+			err = FromFault(Fault(param.Errorf(param.Invalid, "data.train: %w", err)))
+		}
+		if param.IsSystemFault(err) != want || param.KindOf(err) != param.Invalid {
+			t.Errorf("%v: want %t", err, want)
+		}
+	}
+}
