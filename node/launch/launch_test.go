@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"parley/node"
 )
@@ -34,6 +35,10 @@ func TestRankOf(t *testing.T) {
 		{env: batch + "AWS_BATCH_JOB_NODE_INDEX=0 AWS_BATCH_JOB_MAIN_NODE_PRIVATE_IPV4_ADDRESS=10.0.0.1",
 			want: Rank{1, 3, "10.0.0.1", "7700", "", false}},
 		{env: "SLURM_JOB_ID=42 SLURM_PROCID=0 SLURM_NTASKS=3", fault: "start it with srun"},
+		{env: "RANK=0 WORLD_SIZE=1 MASTER_ADDR=a MASTER_PORT=65535", want: Rank{0, 1, "a", "65535", "", true}},
+		{env: batch + "AWS_BATCH_JOB_NODE_INDEX=0 RANK=2", want: Rank{2, 3, "", "7700", "", false}},
+		{env: mpi + "MASTER_PORT=65536", fault: "from 1 to 65535"},
+		{env: "RANK=0 WORLD_SIZE=0", fault: "WORLD_SIZE=0 is not a number from 1 to 65536"},
 		{env: "", fault: "WORLD_SIZE is not set"},
 		{env: "WORLD_SIZE=2 MASTER_ADDR=a", fault: "RANK is not set"},
 		{env: "RANK=0 WORLD_SIZE=2", fault: "MASTER_ADDR is not set"},
@@ -112,4 +117,57 @@ func TestScratch(t *testing.T) {
 	if left, _ := filepath.Glob(parent + "/*"); len(left) > 0 {
 		t.Errorf("%q are left", left)
 	}
+}
+
+func TestOnlyAbandonedDirectoriesAreRemoved(t *testing.T) {
+	parent := t.TempDir()
+	for name, age := range map[string]time.Duration{"own-old": 61 * time.Second, "own-new": 0, "other-old": time.Hour} {
+		lock := filepath.Join(parent, name, node.LockFile)
+		must(t, os.Mkdir(filepath.Dir(lock), 0o755))
+		must(t, os.WriteFile(lock, nil, 0o644))
+		must(t, os.Chtimes(lock, time.Time{}, time.Now().Add(-age)))
+	}
+	must(t, os.Mkdir(filepath.Join(parent, "own-without-lock"), 0o755))
+	removeAbandoned(parent, "own-")
+	same(t, "what is left", entries(parent), []string{"other-old", "own-new", "own-without-lock"})
+	startWatchdog(filepath.Join(parent, "own-new"))()
+	same(t, "after a watchdog", entries(parent), []string{"other-old", "own-without-lock"})
+}
+
+func TestSpareDirectoriesAreMadeOnDemand(t *testing.T) {
+	parent := t.TempDir()
+	t.Setenv("TMPDIR", parent)
+	t.Setenv("HOME", filepath.Join(parent, "missing"))
+	same(t, "the user's temporary directory", tempDir(), parent)
+	dirs, remove := spareDirs()
+	_, err := dirs[2]()
+	wantError(t, err, "missing")
+	dirs[0]()
+	dir, err := dirs[0]()
+	must(t, err)
+	same(t, "after two calls", entries(parent), []string{filepath.Base(dir)})
+	remove()
+	same(t, "what is left", entries(parent), nil)
+}
+
+func TestLimitsOfPortsAndRanks(t *testing.T) {
+	for text, want := range map[string]Ports{"": {}, "1-2": {1, 2}, "65534-65535": {65534, 65535}} {
+		got, err := ParsePorts(text)
+		must(t, err)
+		same(t, text, got, want)
+	}
+	for port, want := range map[string]int{"99": 16, "100": 1, "199": 1, "200": 16} {
+		same(t, "the choices for port "+port, len(Rank{Port: port, givenPort: true}.ports(Ports{100, 199})), want)
+	}
+	must(t, Rank{Size: 3}.checkPeer(2, 3))
+	wantInvalid(t, Rank{Size: 3}.checkPeer(3, 3), "WORLD_SIZE")
+	wantInvalid(t, Rank{Size: 3}.checkPeer(1, 2), "WORLD_SIZE")
+	same(t, "the longest list of hosts", len(expand("a[1-65536]")), 65536)
+	same(t, "a longer one", len(expand("a[0,1-65536]")), 0)
+	file := filepath.Join(t.TempDir(), "hosts")
+	_, err := ParseHosts("@"+file, nil)
+	wantInvalid(t, err, file)
+	must(t, os.WriteFile(file, []byte("a\n"), 0o644))
+	_, err = ParseHosts("@"+file, func(warning string) { t.Error(warning) })
+	must(t, err)
 }

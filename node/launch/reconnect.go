@@ -69,7 +69,7 @@ func (c *hostCluster) reconnect(h *host) error {
 	ctx, giveUp := context.WithCancelCause(c.life)
 	defer giveUp(nil)
 	defer time.AfterFunc(outageTimeout, func() { giveUp(fmt.Errorf("it was out of reach for %v", outageTimeout)) }).Stop()
-	go c.askWitnesses(ctx, h, giveUp)
+	go c.askWitnesses(ctx, h, witnessInterval, giveUp)
 	// OpenSSH has one exit code for all its failures, so only its messages tell a host that has shut down.
 	closed := strings.Contains(h.shell.lastWords(), "closed by remote host")
 	began, warned := time.Now(), false
@@ -113,8 +113,8 @@ func (c *hostCluster) attach(ctx context.Context, h *host) error {
 }
 
 // askWitnesses tells a lost host from an outage of this machine, in which no other host can be asked about it.
-func (c *hostCluster) askWitnesses(ctx context.Context, h *host, lost func(error)) {
-	for misses := 0; clock.Sleep(ctx, witnessInterval); {
+func (c *hostCluster) askWitnesses(ctx context.Context, h *host, interval time.Duration, lost func(error)) {
+	for misses := 0; clock.Sleep(ctx, interval); {
 		i := slices.IndexFunc(c.hosts, func(other *host) bool { return other != h && !other.link.Load().IsClosed() })
 		if i < 0 {
 			continue

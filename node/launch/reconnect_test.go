@@ -53,6 +53,9 @@ const dataDir = `it's $data`
 
 // onSite runs a test with a connected launch. timeouts sets those of the hosts: see TestMain.
 func onSite(t *testing.T, timeouts string, test func(*site)) {
+	if testing.Short() {
+		t.Skip("waits for the timeouts of real outages")
+	}
 	if _, err := os.Stat("/usr/sbin/sshd"); err != nil {
 		t.Skip("needs sshd (Debian's openssh-server)")
 	}
@@ -151,7 +154,9 @@ func TestReconnect(t *testing.T) {
 
 // TestOutageTooLong: both sides give up.
 func TestOutageTooLong(t *testing.T) {
-	outageTimeout = time.Second // each test that reads it has a process of its own
+	if os.Getenv(isolatedVariable) != "" { // this process runs no other test
+		outageTimeout = time.Second
+	}
 	onSite(t, "OUTAGE=1s CLOSED=1h", func(s *site) {
 		s.goOffline()
 		s.awaitLoss("out of reach for 1s")

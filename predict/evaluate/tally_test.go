@@ -162,3 +162,45 @@ func TestCoverage(t *testing.T) {
 		}
 	}
 }
+
+func TestCurve(t *testing.T) {
+	// The first point is too close to the origin to matter, but a large tie begins there.
+	r := Ranking{{Rows: 1}, {Rows: 999}, {Rows: 1999, Positives: 999}, {Rows: 1, Positives: 1}}
+	same(t, "the curve", r.curve(), []CurvePoint{{0, 0.001, 1}, {0.5, 1, 0.5}, {0.9995, 1, 1000.0 / 2999},
+		{1, 1, 1.0 / 3}})
+	same(t, "one class", append(r[:2].curve(), r[3:].curve()...), nil)
+}
+
+func TestEdgesOfRankings(t *testing.T) {
+	same(t, "the key of -0", keyOf(math.Copysign(0, -1)), keyOf(0))
+	r := Ranking{{Rows: 2}, {Rows: 1, Weight: 1, Label: -1}}
+	same(t, "weightless rows and a negative mean", liftOf(r, 10, 0), []LiftGroup{{Rows: 3, MeanLabel: -1, Share: 1}})
+
+	var p, sum Partition
+	unseen := logisticRow(0, true, 2)
+	unseen.Unseen = true
+	p.add(nil, unseen, true)
+	same(t, "an unseen class", []any{p.Levels, p.Groups[""].Label, p.Groups[""].Prediction}, []any{0, 0.0, 1.0})
+	p.Dropped = 3
+	same(t, "merging", sum.merge(&p, maxLevels, new(sorter)), nil)
+	same(t, "the dropped bits of a sum", sum.Dropped, 3)
+
+	var expected, all Tally
+	expected.add(new(newRow(&metric.Outcome{Kind: metric.Multiclass, Expected: true, Weight: 2, Prediction: 3, Label: 4})))
+	same(t, "merging", all.merge(&expected), nil)
+	same(t, "expected labels", []float64{all.metrics(0)["mean_prediction"], all.metrics(0)["mean_label"]}, []float64{3, 4})
+}
+
+func TestRandomChoicesAreUniform(t *testing.T) {
+	orders, folds := map[[3]int32]int{}, map[byte]bool{}
+	for i, order := range permutations(3, 6000) {
+		orders[[3]int32(order)]++
+		folds[foldOf(int64(i))] = true
+	}
+	same(t, "distinct orders and folds", []int{len(orders), len(folds)}, []int{6, 256})
+	for order, n := range orders {
+		if n < 900 || n > 1100 {
+			t.Errorf("%v occurs %d times in 6000", order, n)
+		}
+	}
+}
