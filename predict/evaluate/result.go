@@ -16,7 +16,7 @@ import (
 )
 
 // Result is the evaluation of a model. Its JSON is the output of parley evaluate --json, which
-// docs/guides/evaluation.md describes.
+// docs/formats/results.md describes.
 type Result struct {
 	Kind        string             `json:"kind"`
 	ModelSHA256 string             `json:"model_sha256"`

@@ -20,7 +20,7 @@ TABLES = ("segments", "drift", "lift", "calibration", "importance", "against", "
 
 
 class Evaluation(dict[str, Any]):
-    """What `parley evaluate --json` prints, as a dict. docs/guides/evaluation.md describes its keys."""
+    """What `parley evaluate --json` prints, as a dict. docs/formats/results.md describes its keys."""
 
     @property
     def rows(self) -> int:
