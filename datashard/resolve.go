@@ -208,9 +208,9 @@ func openError(path string, err error) error {
 	case param.KindOf(err) != param.Unknown:
 		return err
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
-		return param.Errorf(param.Invalid, "%s: no such file or directory: correct the path", path)
+		return param.Errorf(param.Invalid, "%s: %w: correct the path", path, syscall.ENOENT)
 	case errors.Is(err, fs.ErrPermission):
-		return param.Errorf(param.Invalid, "%s: permission denied", path)
+		return param.Errorf(param.Invalid, "%s: %w", path, syscall.EACCES)
 	}
 	if pathError, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathError.Err

@@ -11,6 +11,7 @@ import (
 
 	"parley/internal/net/rpc"
 	"parley/node"
+	"parley/node/access"
 )
 
 const (
@@ -55,7 +56,7 @@ func (o *memberOptions) completeAddresses(ctx context.Context, bindGiven bool) {
 	}
 	everywhere := host == "" || net.ParseIP(host).IsUnspecified()
 	// Without a token the node would have no TLS, so it never leaves loopback unasked.
-	elsewhere := !bindGiven && !o.insecure && cmp.Or(o.token, os.Getenv(tokenVariable)) != ""
+	elsewhere := !bindGiven && !o.insecure && cmp.Or(o.token, os.Getenv(access.TokenVariable)) != ""
 	if !everywhere && !elsewhere {
 		return
 	}

@@ -21,8 +21,11 @@ import (
 	"parley/coordinator/coordserver"
 	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
+	"parley/internal/process/garbage"
 	"parley/internal/report/display"
 	"parley/node"
+	"parley/node/access"
+	"parley/node/exit"
 	"parley/node/upload"
 )
 
@@ -146,32 +149,32 @@ func (o *agentOptions) check() error {
 func runAgent(ctx context.Context, o agentOptions) error {
 	logger := newLogger(o.log)
 	if err := o.check(); err != nil {
-		return exit(exitUsage, err)
+		return exit.With(exit.Usage, err)
 	}
 	tracker, err := o.tracker(logger)
 	if err != nil {
 		return err
 	}
-	if o.data.dir == "" {
+	if o.data.DataDir == "" {
 		dir, end, err := defaultDataDir(o.bind)
 		if err != nil {
-			return usageErrorf("%w: give --data-dir", err)
+			return exit.Usagef("%w: give --data-dir", err)
 		}
 		defer end()
-		o.data.dir = dir
+		o.data.DataDir = dir
 	}
-	release, err := node.LockDataDir(o.data.dir)
+	release, err := node.LockDataDir(o.data.DataDir)
 	if err != nil {
 		return err
 	}
 	defer release()
 	if !slices.Contains(o.roles, "trainer") {
-		maxGarbage.Store(serverGarbage)
+		garbage.Allow(garbage.ForServers)
 	}
 	node.AwaitName(ctx, o.advertise, nil, logger)
 	secrets := o.secretFiles()
 	m, err := o.credentials(ctx, logger)
-	os.Unsetenv(tokenVariable) // exec: commands of jobs must not inherit it
+	os.Unsetenv(access.TokenVariable) // exec: commands of jobs must not inherit it
 	if ctx.Err() != nil {
 		return nil // signalled while waiting to join
 	}
@@ -184,8 +187,8 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	}
 	n, err := node.New(node.Config{
 		Network: rpc.TCP{}, Keys: identity, Bind: o.bind, Roles: o.roles, Label: o.label,
-		DataDir: o.data.dir, JobsDir: filepath.Join(o.data.dir, node.CoordinatorDir), Coordinators: o.coordinators,
-		Version: version, Blocks: o.data.blocks(true), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
+		DataDir: o.data.DataDir, JobsDir: filepath.Join(o.data.DataDir, node.CoordinatorDir), Coordinators: o.coordinators,
+		Version: version, Blocks: o.data.Blocks(true, printWarning), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
 		Limits: coordinator.DefaultLimits, Room: o.queue, MaxUploads: int64(o.maxUploads),
 		Keep:     coordserver.RetentionPolicy{Models: int64(o.keepModels), For: time.Duration(o.keepFor)},
 		Insecure: o.insecure, HTTP: o.http, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Secrets: secrets,
@@ -199,7 +202,7 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	}
 	if err := slowDownAgent(n, o.chaos); err != nil {
 		n.Close()
-		return exit(exitUsage, err)
+		return exit.With(exit.Usage, err)
 	}
 	if err := n.CheckSeeds(ctx); err != nil {
 		n.Close()

@@ -8,6 +8,7 @@ import (
 
 	"parley/node/backup"
 	"parley/node/client"
+	"parley/node/exit"
 )
 
 func backupCommand() *cobra.Command {
@@ -40,7 +41,7 @@ already exists; 3 cluster unreachable.`,
 		}
 		defer d.end()
 		if err := d.write("", func(w io.Writer) error { return backup.Write(ctx, cl, ownerOnly(w), o) }); err != nil {
-			return exit(exitFailed, err)
+			return exit.With(exit.Failed, err)
 		}
 		return d.finish(nil)
 	})

@@ -21,6 +21,7 @@ import (
 	"parley/internal/parse/coltype"
 	"parley/internal/plan"
 	"parley/internal/report/display"
+	"parley/node/exit"
 )
 
 // checkOptions are the flags of parley data check.
@@ -49,7 +50,7 @@ Exit codes: 0 the data passes; 2 usage error, or the data fails validation or ca
 	c.Flags().BoolVar(&o.json, "json", false, "print only the report, as JSON")
 	c.Flags().StringVar(&o.quarantine, "quarantine", "", "write all bad rows to this file as JSON Lines, with set, row, file, line, offset, code, reason and excerpt")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		j, err := job.Load(args[0], args[1:], formatDetector(c.Context()))
+		j, err := job.Load(args[0], args[1:], storage.FormatDetector(c.Context()))
 		if err != nil {
 			return err
 		}
@@ -60,7 +61,7 @@ Exit codes: 0 the data passes; 2 usage error, or the data fails validation or ca
 
 // checkData validates the data of a job, prints the report, and writes the bad rows to the quarantine file.
 func checkData(ctx context.Context, o checkOptions, path string, j *job.Job) error {
-	remote := newRemote()
+	remote := storage.Remote()
 	defer remote.Close()
 	c := &dataCheck{data: j.Data, remote: remote}
 	if c.data.Quality == nil {
@@ -74,7 +75,7 @@ func checkData(ctx context.Context, o checkOptions, path string, j *job.Job) err
 		return err
 	}
 	if err == nil && !c.passed() {
-		err = usageErrorf("%s: the data failed validation", path)
+		err = exit.Usagef("%s: the data failed validation", path)
 	}
 	return err
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/coordinator"
+	"parley/node/access"
+	"parley/node/runner"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -66,17 +68,16 @@ func completeJobs(wanted func(phase string) bool) cobra.CompletionFunc {
 	}
 }
 
-func anyPhase(string) bool          { return true }
-func isRunning(phase string) bool   { return !hasEnded(phase) }
-func isDone(phase string) bool      { return phase == string(coordinator.Done) }
-func isResumable(phase string) bool { return hasEnded(phase) && !isDone(phase) }
+func anyPhase(string) bool        { return true }
+func isRunning(phase string) bool { return !hasEnded(phase) }
+func isDone(phase string) bool    { return phase == string(coordinator.Done) }
 
 // completeOutputs completes directories or, with --cluster, the IDs of resumable jobs.
 func completeOutputs(c *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	if c.Flag("cluster").Value.String() == "" {
 		return directories(c, args, typed)
 	}
-	ids, directive := completeJobs(isResumable)(c, args, typed)
+	ids, directive := completeJobs(runner.IsResumable)(c, args, typed)
 	if !slices.ContainsFunc(ids, func(id string) bool { return strings.HasPrefix(id, typed) }) {
 		return directories(c, args, typed)
 	}
@@ -98,7 +99,7 @@ const completionTimeout = time.Second
 func quickStatus(c *cobra.Command, address string) *parleyv1.StatusReply {
 	ctx, cancel := context.WithTimeout(c.Context(), completionTimeout)
 	defer cancel()
-	cl, err := connect(ctx, address)
+	cl, err := access.Connect(ctx, address)
 	if err != nil {
 		return nil
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"parley/node/exit"
 )
 
 // shells maps each supported shell to the generator of its script.
@@ -38,7 +40,7 @@ Exit codes: 0 success; 2 usage error.`,
 	c.RunE = func(c *cobra.Command, args []string) error {
 		write := shells[args[0]]
 		if write == nil {
-			return usageErrorf("unknown shell %q: choose one of %s", args[0], strings.Join(names, ", "))
+			return exit.Usagef("unknown shell %q: choose one of %s", args[0], strings.Join(names, ", "))
 		}
 		return write(c.Root(), c.OutOrStdout())
 	}

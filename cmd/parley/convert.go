@@ -19,6 +19,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/numeric/objective"
 	"parley/internal/report/display"
+	"parley/node/exit"
 	"parley/predict/offline"
 )
 
@@ -106,7 +107,7 @@ func (o *convertOptions) addFlags(c *cobra.Command) {
 
 func (o convertOptions) run(c *cobra.Command, from, to string) error {
 	if err := o.check(); err != nil {
-		return exit(exitUsage, err)
+		return exit.With(exit.Usage, err)
 	}
 	if o.parts > 0 {
 		removeLeftovers(to)
@@ -159,7 +160,7 @@ func convertData(ctx context.Context, o convertOptions, from, to string) error {
 		return err
 	}
 	defer out.end()
-	remote := newRemote()
+	remote := storage.Remote()
 	defer remote.Close()
 	set, err := datashard.Open(ctx, source, datashard.Options{Remote: remote, CacheBytes: 64 << 20})
 	if err != nil {
@@ -213,7 +214,7 @@ func (o convertOptions) source(path string) (s datashard.Source, labels objectiv
 		s.Spec.Hash = &job.Hash{Bits: o.bits}
 	}
 	if model.About().IDsOnly {
-		return s, labels, usageErrorf("model.kind %s has no features: convert the events without --job and --model, or get the vectors with parley model export --to npz", model.Kind)
+		return s, labels, exit.Usagef("model.kind %s has no features: convert the events without --job and --model, or get the vectors with parley model export --to npz", model.Kind)
 	}
 	labels = model.RowLoss().Labels
 	s.Path, s.Unlabeled = path, o.unlabeled
@@ -224,7 +225,7 @@ func (o convertOptions) source(path string) (s datashard.Source, labels objectiv
 	}
 	s.Format = cmp.Or(o.format, detected, s.Format)
 	if o.bits != 0 && s.Format != "vw" {
-		return s, labels, usageErrorf("--bits applies only to vw data")
+		return s, labels, exit.Usagef("--bits applies only to vw data")
 	}
 	s.Labels = cmp.Or(o.labels, s.Labels)
 	s.Vocab = cmp.Or(o.vocab, s.Vocab)

@@ -27,7 +27,7 @@ func (o *convertOptions) stage(ctx context.Context, from, to string) error {
 	began := time.Now()
 	r := o.store.Request
 	r.URL, r.Parts = from, o.parts
-	remote := newRemote()
+	remote := storage.Remote()
 	defer remote.Close()
 	f, err := o.createDirectory(ctx, remote, to)
 	if err != nil {
@@ -63,7 +63,7 @@ func (o *convertOptions) splitFiles(ctx context.Context, from, to string) error 
 	if err != nil {
 		return err
 	}
-	remote := newRemote()
+	remote := storage.Remote()
 	defer remote.Close()
 	d, err := datashard.Open(ctx, source, datashard.Options{Remote: remote, CacheBytes: 64 << 20})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"parley/internal/report/display"
 	"parley/node/client"
+	"parley/node/exit"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -43,7 +44,7 @@ removal would lose the quorum, or the cluster has a single coordinator; 3 cluste
 	c.Flags().BoolVar(&check, "check", false, "exit with code 1 if a coordinator is missing from the group")
 	c.PreRunE = func(*cobra.Command, []string) error {
 		if check && remove != "" {
-			return usageErrorf("--check and --remove are mutually exclusive: run --check after the new coordinator has joined")
+			return exit.Usagef("--check and --remove are mutually exclusive: run --check after the new coordinator has joined")
 		}
 		return nil
 	}
@@ -74,9 +75,9 @@ func listCoordinators(ctx context.Context, cl *client.Client, asJSON, check bool
 	case err != nil:
 		return err
 	case check && s.GetCoordinatorsExpected() == 0:
-		return failuref("the leader runs a version of Parley that does not report the size of its group: upgrade it")
+		return exit.Failuref("the leader runs a version of Parley that does not report the size of its group: upgrade it")
 	case check && missing != nil:
-		return exit(exitFailed, missing)
+		return exit.With(exit.Failed, missing)
 	case missing != nil:
 		warnf("%v", missing)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // abortOnCrash makes a panic or a fatal error end the process with SIGABRT. Go would exit with 2,
-// which supervisors take for exitUsage and so do not restart.
+// which supervisors take for exit.Usage and so do not restart.
 func abortOnCrash() {
 	debug.SetTraceback("crash")
 	// A core dump contains credentials and data, and may fill the disk. GOTRACEBACK=crash enables it.

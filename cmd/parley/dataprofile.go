@@ -13,6 +13,9 @@ import (
 	"parley/datashard/survey"
 	"parley/internal/job"
 	"parley/internal/report/display"
+	"parley/node/access"
+	"parley/node/exit"
+	"parley/node/runner"
 )
 
 // profileOptions are the flags of parley data profile.
@@ -62,27 +65,27 @@ Exit codes: 0 success, regardless of data quality; 2 usage error, or PATH cannot
 	f.StringVar(&o.page, "html", "", "also write an HTML report with charts to this file")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if o.job && o.json {
-			return usageErrorf("--job and --json are mutually exclusive: both write to standard output")
+			return exit.Usagef("--job and --json are mutually exclusive: both write to standard output")
 		}
-		in, err := openInput(c.Context(), args[0], c.InOrStdin(), &o.store)
+		in, err := storage.OpenInput(c.Context(), args[0], c.InOrStdin(), &o.store)
 		if err != nil {
 			return err
 		}
-		defer in.close()
-		if o.job && in.dir != "" {
-			return usageErrorf("--job: %s can be read only once, but a job reads its data several times: copy it to a file and use that", in.name)
+		defer in.Close()
+		if o.job && in.Dir != "" {
+			return exit.Usagef("--job: %s can be read only once, but a job reads its data several times: copy it to a file and use that", in.Name)
 		}
-		return in.explain(o.run(c.Context(), in))
+		return in.Explain(o.run(c.Context(), in))
 	}
 	return c
 }
 
 // run profiles the data. The file of --html is created first, so that an unwritable path fails early.
-func (o *profileOptions) run(ctx context.Context, in *input) (err error) {
+func (o *profileOptions) run(ctx context.Context, in *access.Input) (err error) {
 	var page pending
 	if o.page != "" {
 		if info, err := os.Stat(o.page); err == nil && info.IsDir() {
-			return usageErrorf("--html %s: is a directory: give a file name", o.page)
+			return exit.Usagef("--html %s: is a directory: give a file name", o.page)
 		}
 		if page, err = pendingPage(o.page); err != nil {
 			return err
@@ -93,7 +96,7 @@ func (o *profileOptions) run(ctx context.Context, in *input) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := o.print(os.Stdout, s, in.dir == ""); err != nil {
+	if err := o.print(os.Stdout, s, in.Dir == ""); err != nil {
 		return err
 	}
 	if name := o.suspectName(s); name != "" {
@@ -108,19 +111,19 @@ func (o *profileOptions) run(ctx context.Context, in *input) (err error) {
 	return page.commit()
 }
 
-func (o *profileOptions) profile(ctx context.Context, in *input) (*survey.Survey, error) {
-	source := datashard.Source{Path: in.path, Format: o.format, Columns: o.columns, Labels: o.labels, Vocab: o.vocab}
+func (o *profileOptions) profile(ctx context.Context, in *access.Input) (*survey.Survey, error) {
+	source := datashard.Source{Path: in.Path, Format: o.format, Columns: o.columns, Labels: o.labels, Vocab: o.vocab}
 	o.tableSelection.applyTo(&source)
 	if source.Format == "" {
-		source.Format = job.GuessAt(in.path)
+		source.Format = job.GuessAt(in.Path)
 	}
-	remote := newRemote()
+	remote := storage.Remote()
 	defer remote.Close()
 	var profiler survey.Profiler
 	if o.job {
-		watch := newProgress(os.Stderr).watchDraft("sampling", firstDraftLine)
-		defer watch.stop()
-		profiler.Label, profiler.Progress = o.label, watch.report
+		report, stop := newProgress(os.Stderr).Drafting("sampling", runner.FirstDraftLine)
+		defer stop()
+		profiler.Label, profiler.Progress = o.label, report
 		if !o.allRows && o.page == "" {
 			profiler.Limit = survey.DraftLimit
 		}
@@ -129,13 +132,13 @@ func (o *profileOptions) profile(ctx context.Context, in *input) (*survey.Survey
 	if err != nil {
 		return nil, err
 	}
-	s.Catalog = o.store.catalog
-	if s.Catalog != "" || in.dir != "" {
-		s.Path = in.name
+	s.Catalog = o.store.Catalog
+	if s.Catalog != "" || in.Dir != "" {
+		s.Path = in.Name
 	}
-	if in.dir != "" {
+	if in.Dir != "" {
 		for i := range s.Places {
-			s.Places[i].File = in.name
+			s.Places[i].File = in.Name
 		}
 	}
 	if o.label != "" && (!o.job || s.Rows == 0) {
@@ -185,14 +188,14 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 
 // commandLine returns the arguments that repeat this command, for a hint.
 func (o *profileOptions) commandLine(path string) []string {
-	args := []string{quoted(path)}
+	args := []string{access.Quoted(path)}
 	for _, flag := range []struct{ name, value string }{
 		{"format", o.format}, {"columns", strings.Join(o.columns, ",")}, {"label", o.label}, {"labels", o.labels}, {"vocab", o.vocab},
-		{"select", strings.Join(o.store.Select, ",")}, {"version", o.version}, {"as-of", o.asOf}, {"catalog", o.store.catalog},
+		{"select", strings.Join(o.store.Select, ",")}, {"version", o.version}, {"as-of", o.asOf}, {"catalog", o.store.Catalog},
 		{"table", o.store.Table}, {"query", o.store.Query}, {"where", o.store.Where}, {"order", o.store.Order},
 	} {
 		if flag.value != "" {
-			args = append(args, "--"+flag.name, quoted(flag.value))
+			args = append(args, "--"+flag.name, access.Quoted(flag.value))
 		}
 	}
 	return args

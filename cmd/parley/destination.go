@@ -16,6 +16,8 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/report/chart"
 	"parley/internal/storage/source"
+	"parley/node/access"
+	"parley/node/exit"
 	"parley/predict/scoring"
 )
 
@@ -42,7 +44,7 @@ type pending interface {
 func newDestination(ctx context.Context, name string, force bool) (*destination, error) {
 	d := &destination{ctx: ctx, name: name}
 	if strings.Contains(name, "://") {
-		d.remote = source.New(source.Options{Waits: printBackoff})
+		d.remote = source.New(source.Options{Waits: storage.ReportBackoff})
 		if _, err := d.remote.Create(ctx, name); err != nil { // only validates the URL
 			return nil, err
 		}
@@ -53,7 +55,7 @@ func newDestination(ctx context.Context, name string, force bool) (*destination,
 			return nil, err
 		}
 		if exists && !force {
-			return nil, usageErrorf("%s already exists: choose another name, or overwrite it with --force", name+suffix)
+			return nil, exit.Usagef("%s already exists: choose another name, or overwrite it with --force", name+suffix)
 		}
 	}
 	return d, nil
@@ -70,7 +72,7 @@ func (d *destination) exists(suffix string) (bool, error) {
 	case err != nil:
 		return false, cannotWrite(d.name, err)
 	case !info.Mode().IsRegular():
-		return false, usageErrorf("%s is not a regular file: choose another name", d.name+suffix)
+		return false, exit.Usagef("%s is not a regular file: choose another name", d.name+suffix)
 	}
 	return true, nil
 }
@@ -103,7 +105,7 @@ func pendingFile(name string) (pending, error) {
 }
 
 func cannotWrite(name string, err error) error {
-	return usageErrorf("%s: cannot write there: %w: choose another location", name, withoutPath(err))
+	return exit.Usagef("%s: cannot write there: %w: choose another location", name, withoutPath(err))
 }
 
 // withoutPath strips the path from an error about a temporary file, whose name means nothing to the user.
@@ -168,9 +170,9 @@ func (f remoteFile) abort()        { _ = f.Abort() } // its error would hide a b
 // createPage begins the file of --html, which appears when finishPage has written it.
 func createPage(name string) (pending, error) {
 	if info, err := os.Stat(name); name == "" || err == nil && !info.Mode().IsRegular() {
-		return nil, usageErrorf("--html %s: not a regular file: choose another file", name)
+		return nil, exit.Usagef("--html %s: not a regular file: choose another file", name)
 	}
-	if err := scoring.CheckFile(sharedPath(name)); err != nil {
+	if err := scoring.CheckFile(access.SharedPath(name)); err != nil {
 		return nil, fmt.Errorf("--html %w", err)
 	}
 	return pendingPage(name)
@@ -180,7 +182,7 @@ func createPage(name string) (pending, error) {
 func pendingPage(name string) (pending, error) {
 	f, err := renameio.NewPendingFile(name, renameio.WithTempDir(filepath.Dir(name)), renameio.WithPermissions(0o644))
 	if err != nil {
-		return nil, usageErrorf("--html %s: cannot write there: %w: choose another file", name, withoutPath(err))
+		return nil, exit.Usagef("--html %s: cannot write there: %w: choose another file", name, withoutPath(err))
 	}
 	return localFile{f}, nil
 }

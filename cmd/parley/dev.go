@@ -22,7 +22,9 @@ import (
 	"parley/internal/process/clock"
 	"parley/internal/report/display"
 	"parley/node"
+	"parley/node/access"
 	"parley/node/client"
+	"parley/node/exit"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -57,19 +59,19 @@ to start.`,
 	c.Flags().BoolVar(&o.secure, "secure", false, "enable TLS and authentication, as on a cluster of several machines")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if o.nodes < 1 || o.nodes > 64 {
-			return usageErrorf("--nodes must be between 1 and 64")
+			return exit.Usagef("--nodes must be between 1 and 64")
 		}
 		if err := checkCoordinators(o.coordinators); err != nil {
-			return exit(exitUsage, err)
+			return exit.With(exit.Usage, err)
 		}
 		if o.coordinators > o.nodes {
-			return usageErrorf("%d coordinators need at least as many nodes: --nodes is %d", o.coordinators, o.nodes)
+			return exit.Usagef("%d coordinators need at least as many nodes: --nodes is %d", o.coordinators, o.nodes)
 		}
 		if host, _, err := net.SplitHostPort(o.bind); err == nil && !rpc.IsLoopback(host) {
-			return usageErrorf("--bind %s is not a loopback address, and parley dev runs all nodes on this machine: for a real cluster, start parley agent on each machine", o.bind)
+			return exit.Usagef("--bind %s is not a loopback address, and parley dev runs all nodes on this machine: for a real cluster, start parley agent on each machine", o.bind)
 		}
 		if host, _, err := net.SplitHostPort(o.http); err != nil || !rpc.IsLoopback(host) {
-			return usageErrorf("--http %q is not a loopback address with a port, such as 127.0.0.1:7780: to serve other machines, start parley agent", o.http)
+			return exit.Usagef("--http %q is not a loopback address with a port, such as 127.0.0.1:7780: to serve other machines, start parley agent", o.http)
 		}
 		return dev(c.Context(), o)
 	}
@@ -141,7 +143,7 @@ func dev(ctx context.Context, o devOptions) error {
 	if err := awaitGroup(ctx, first, admin, o.coordinators); ctx.Err() != nil {
 		return nil
 	} else if err != nil {
-		return usageErrorf("the %d coordinators failed to form a Raft group: %w", o.coordinators, err)
+		return exit.Usagef("the %d coordinators failed to form a Raft group: %w", o.coordinators, err)
 	}
 	display.Printf("\n%d nodes; Ctrl-C stops them. In another terminal:\n  parley train JOB.yaml %s\n  parley status %s\nIn a browser:\n  http://%s/\n",
 		o.nodes, flags, flags, agents[0].http)
@@ -156,7 +158,7 @@ func dev(ctx context.Context, o devOptions) error {
 			display.Printf("node %s ended: %v\n", a.bind, a.err)
 		}
 	}
-	return failuref("all nodes have exited")
+	return exit.Failuref("all nodes have exited")
 }
 
 // awaitGroup waits until the cluster's Raft group has the given size. Only then can any member be killed safely.
@@ -185,7 +187,7 @@ func coordinatorsAt(ctx context.Context, address, token string) (list []*parleyv
 	if token == "" {
 		cl, err = client.Connect(ctx, rpc.TCP{}, address)
 	} else {
-		cl, err = connect(context.WithValue(ctx, tokenKey{}, token), address)
+		cl, err = access.Connect(access.WithToken(ctx, token), address)
 	}
 	if err != nil {
 		return nil, err
@@ -245,7 +247,7 @@ func startAgent(args []string, ended chan<- *devAgent) (*devAgent, error) {
 	if rerr != nil {
 		io.Copy(io.Discard, out)
 		werr := a.process.Wait()
-		return nil, usageErrorf("an agent failed to start (%v): see its output above", werr)
+		return nil, exit.Usagef("an agent failed to start (%v): see its output above", werr)
 	}
 	a.bind, a.http = ready.Bind, ready.HTTP
 	go func() {

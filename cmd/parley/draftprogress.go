@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"parley/internal/process/panics"
+	"parley/node/runner"
 	parleyv1 "parley/proto/parley/v1"
 )
 
 // draftProgress shows what a draft is doing. It follows a clock of its own, since a single step may take minutes.
 type draftProgress struct {
 	step atomic.Pointer[draftStep]
-	stop func() // ends the output; nothing else may use the progress before that
 }
 
 // draftStep is a step of a draft, of which a share is done. The share is 0 if it is not known.
@@ -22,22 +22,19 @@ type draftStep struct {
 	began time.Time
 }
 
-// A draft that is done before firstDraftLine prints no plain line.
-const firstDraftLine, nextDraftLine = 2 * time.Second, 20 * time.Second
-
-// watchDraft starts to show steps, beginning with the named one. The first plain line comes after wait.
-func (p *progress) watchDraft(name string, wait time.Duration) *draftProgress {
+// Drafting starts to show steps, beginning with the named one. The first plain line comes after wait.
+func (p *progress) Drafting(name string, wait time.Duration) (report func(string, float64), stop func()) {
 	d, done := new(draftProgress), make(chan struct{})
 	d.step.Store(&draftStep{name: name, began: time.Now()})
 	var group panics.WaitGroup
 	group.Go(func() {
-		defer p.erase()
+		defer p.Idle()
 		for due := time.Now().Add(wait); ; {
 			step := d.step.Load()
 			p.show(progressBar(&parleyv1.JobStatus{Progress: &step.share}) + step.String())
 			if !p.live && !time.Now().Before(due) {
 				p.line("%s", step.String())
-				due = time.Now().Add(nextDraftLine)
+				due = time.Now().Add(runner.NextDraftLine)
 			}
 			select {
 			case <-done:
@@ -46,8 +43,7 @@ func (p *progress) watchDraft(name string, wait time.Duration) *draftProgress {
 			}
 		}
 	})
-	d.stop = func() { close(done); group.Wait() }
-	return d
+	return d.report, func() { close(done); group.Wait() }
 }
 
 // report sets the current step. Any goroutine may call it.

@@ -5,16 +5,18 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"parley/node/runner"
 )
 
 func TestDraftProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
-		watch := (&progress{out: &out}).watchDraft("sampling", firstDraftLine)
+		report, stop := (&progress{out: &out}).Drafting("sampling", runner.FirstDraftLine)
 		time.Sleep(3 * time.Second)
-		watch.report("sampling", 0.25)
+		report("sampling", 0.25)
 		time.Sleep(27 * time.Second)
-		watch.stop()
+		stop()
 		want := "drafting the job: sampling\ndrafting the job: sampling, 25%, about 1m6s left\n"
 		if out.String() != want {
 			t.Errorf("got %q, want %q", out.String(), want)

@@ -16,6 +16,8 @@ import (
 	"parley/internal/diagnostics/require"
 	"parley/internal/job"
 	"parley/internal/report/display"
+	"parley/node/access"
+	"parley/node/exit"
 	"parley/predict"
 	"parley/predict/evaluate"
 	"parley/predict/offline"
@@ -64,14 +66,14 @@ read; 3 cluster unreachable; 4 a requirement is not met.`,
 		}
 		for _, r := range f.Require {
 			if strings.HasPrefix(r.Metric, "difference.") && f.against == "" {
-				return usageErrorf("--require %s compares two models: give the other one with --against", r)
+				return exit.Usagef("--require %s compares two models: give the other one with --against", r)
 			}
 		}
-		if err := checkNotInput("--html", f.html, args[1]); err != nil {
-			return exit(exitUsage, err)
+		if err := access.CheckNotInput("--html", f.html, args[1]); err != nil {
+			return exit.With(exit.Usage, err)
 		}
 		if f.task.cluster == "" && f.task.stage != "" {
-			return usageErrorf("--stage requires --cluster")
+			return exit.Usagef("--stage requires --cluster")
 		}
 		if c.Flags().Changed("threshold") {
 			f.Threshold = &f.threshold
@@ -118,7 +120,7 @@ func (f *evaluateFlags) run(c *cobra.Command, model string) error {
 	if page != nil {
 		data := job.Shown(f.rows.Path)
 		if data == "-" {
-			data = stdinName
+			data = access.StdinName
 		}
 		if err := finishPage(page, f.html, result.Page(job.Shown(model), data)); err != nil {
 			return err
@@ -143,14 +145,14 @@ func (f *evaluateFlags) evaluate(c *cobra.Command, path string) (result *evaluat
 	defer release()
 	f.against, release = f.task.pin(c.Context(), f.against)
 	defer release()
-	model, done, err := openScorer(c.Context(), path)
+	model, done, err := storage.OpenScorer(c.Context(), path)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
 	warnTrainingData(model, path, f.rows.Path)
 	if c.Flags().Changed("against") {
-		if f.Against, done, err = openScorer(c.Context(), f.against); err != nil {
+		if f.Against, done, err = storage.OpenScorer(c.Context(), f.against); err != nil {
 			return nil, fmt.Errorf("--against: %w", err)
 		}
 		defer done()
@@ -173,7 +175,7 @@ func warnTrainingData(model *predict.Scorer, modelPath, dataPath string) {
 	full, _ := filepath.Abs(dataPath)
 	if err == nil && widthOf(os.Stderr) > 0 && j.Data.Train.Path == full && j.Data.Train.Where == "" {
 		warnf("the model was trained on this data, so these metrics are too optimistic: for those of held-out rows, run parley model show %s",
-			quoted(modelPath))
+			access.Quoted(modelPath))
 	}
 }
 
@@ -193,7 +195,7 @@ func (f *evaluateFlags) evaluateOnCluster(ctx context.Context, path string, mode
 	if err != nil {
 		return nil, err
 	}
-	text, err := f.task.run(ctx, j, models, nil, "")
+	text, err := f.task.runner().RunTask(ctx, j, models, nil, "")
 	if err != nil {
 		return nil, err
 	}

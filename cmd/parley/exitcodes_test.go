@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"parley/node/exit"
 )
 
 // TestUsageCodes: whatever cobra finds wrong is usage, and the message names the
@@ -19,8 +21,8 @@ func TestUsageCodes(t *testing.T) {
 			}
 		}
 		for _, line := range lines {
-			if err := run(t.Context(), line); codeOf(err) != exitUsage || !strings.Contains(err.Error(), "see parley") {
-				t.Errorf("%q: exit code %d, %v", line, codeOf(err), err)
+			if err := run(t.Context(), line); exit.Code(err) != exit.Usage || !strings.Contains(err.Error(), "see parley") {
+				t.Errorf("%q: exit code %d, %v", line, exit.Code(err), err)
 			}
 		}
 	}

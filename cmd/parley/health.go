@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/report/display"
+	"parley/node/exit"
 )
 
 // healthTimeout is the timeout of parley health.
@@ -39,7 +40,7 @@ Exit codes: 0 healthy; 1 not healthy; 2 usage error; 3 no response.`,
 	c.Flags().BoolVar(&live, "live", false, "check liveness instead of readiness")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if _, _, err := net.SplitHostPort(address); err != nil {
-			return usageErrorf("--http %q is not host:port: give the --http address of the agent", address)
+			return exit.Usagef("--http %q is not host:port: give the --http address of the agent", address)
 		}
 		path := "/readyz"
 		if live {
@@ -58,16 +59,16 @@ func health(ctx context.Context, out io.Writer, address, path string) error {
 		reply, err = getHealth(ctx, url.URL{Scheme: "http", Host: address, Path: path})
 	}
 	if err != nil {
-		return exit(exitUnreachable, fmt.Errorf("no response from %s: is an agent running there with --http? (%w)", address, errors.Unwrap(err)))
+		return exit.With(exit.Unreachable, fmt.Errorf("no response from %s: is an agent running there with --http? (%w)", address, errors.Unwrap(err)))
 	}
 	defer reply.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(reply.Body, 4096))
 	if err != nil {
-		return exit(exitFailed, err)
+		return exit.With(exit.Failed, err)
 	}
 	body := strings.TrimSpace(string(text))
 	if reply.StatusCode != http.StatusOK {
-		return exit(exitFailed, errors.New(body))
+		return exit.With(exit.Failed, errors.New(body))
 	}
 	display.Fprintln(out, display.Block(body))
 	return nil

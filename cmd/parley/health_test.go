@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"parley/node/exit"
 )
 
 // TestHealth asks an agent that speaks plain HTTP, as on loopback, and one that speaks HTTPS.
@@ -28,11 +30,11 @@ func TestHealth(t *testing.T) {
 		if out, err := ask("/healthz"); err != nil || out != "ok\n" {
 			t.Errorf("healthz of %s: %q, %v", s.URL, out, err)
 		}
-		if _, err := ask("/readyz"); codeOf(err) != exitFailed || !strings.Contains(err.Error(), "no coordinator yet") {
+		if _, err := ask("/readyz"); exit.Code(err) != exit.Failed || !strings.Contains(err.Error(), "no coordinator yet") {
 			t.Errorf("readyz of %s: %v", s.URL, err)
 		}
 		s.Close()
-		if _, err := ask("/readyz"); codeOf(err) != exitUnreachable || !strings.Contains(err.Error(), host) {
+		if _, err := ask("/readyz"); exit.Code(err) != exit.Unreachable || !strings.Contains(err.Error(), host) {
 			t.Errorf("where nobody listens: %v", err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/report/display"
+	"parley/node/exit"
 )
 
 func helpCommand() *cobra.Command {
@@ -24,7 +25,7 @@ Exit codes: 0 success; 2 unknown command.`,
 	c.RunE = func(c *cobra.Command, args []string) error {
 		about, rest, err := c.Root().Find(args)
 		if err != nil {
-			return exit(exitUsage, err)
+			return exit.With(exit.Usage, err)
 		}
 		if len(rest) > 0 {
 			return unknownCommand(about, rest[0])

@@ -15,7 +15,9 @@ import (
 	"parley/internal/job"
 	"parley/internal/report/display"
 	"parley/node"
+	"parley/node/access"
 	"parley/node/client"
+	"parley/node/exit"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -145,7 +147,7 @@ func stopJob(ctx context.Context, cl *client.Client, s *parleyv1.StatusReply, id
 	j, err := waitForEnd(ctx, cl, id)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return failuref("job %s did not end within %v: run parley job stop again to stop it immediately", id, timeout)
+		return exit.Failuref("job %s did not end within %v: run parley job stop again to stop it immediately", id, timeout)
 	case err != nil:
 		return err
 	case asJSON:
@@ -185,9 +187,9 @@ error, unknown job, or DIR already contains a model; 3 cluster unreachable.`,
 func fetch(ctx context.Context, cl *client.Client, id, dir string, force, asJSON bool) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
-		return exit(exitUsage, err)
+		return exit.With(exit.Usage, err)
 	}
-	to, err := openOutput(ctx, dir, force)
+	to, err := storage.OpenOutput(ctx, dir, force)
 	if err != nil {
 		return err
 	}
@@ -200,30 +202,30 @@ func fetch(ctx context.Context, cl *client.Client, id, dir string, force, asJSON
 	if found.GetStream() != nil && found.GetReport() == nil {
 		report, err := fetchNewestVersion(ctx, cl, s, dir, force)
 		if err != nil {
-			return exit(exitFailed, err)
+			return exit.With(exit.Failed, err)
 		}
 		return printFetched(report, dir, asJSON)
 	}
 	// A job that is still writing its results is not done, but already has a report and a model.
 	if !isDone(found.GetPhase()) && found.GetReport() == nil {
-		return failuref("job %s is %s: only a job that has completed successfully has a model", id, found.GetPhase())
+		return exit.Failuref("job %s is %s: only a job that has completed successfully has a model", id, found.GetPhase())
 	}
 	j, err := job.Decode(found.GetSpec())
 	if err == nil {
 		err = j.CheckTrains()
 	}
 	if err != nil {
-		return exit(exitFailed, err)
+		return exit.With(exit.Failed, err)
 	}
 	log := client.NewEventWriter(to, j, false)
 	defer log.Close()
 	outcome, err := cl.Follow(ctx, id, log)
 	if err != nil {
-		return exit(exitFailed, err)
+		return exit.With(exit.Failed, err)
 	}
 	report, err := cl.Save(to, id, outcome, log, force)
 	if err != nil {
-		return exit(exitFailed, err)
+		return exit.With(exit.Failed, err)
 	}
 	return printFetched(report, dir, asJSON)
 }
@@ -251,6 +253,6 @@ func printFetched(report *artifact.Report, dir string, asJSON bool) error {
 		return printJSON(os.Stdout, report)
 	}
 	display.Printf("model   %s  (SHA-256 %s)\nreport  %s\n",
-		filepath.Join(shortPath(dir), artifact.ModelDir), report.ModelSHA256, filepath.Join(shortPath(dir), artifact.ReportFile))
+		filepath.Join(access.ShortPath(dir), artifact.ModelDir), report.ModelSHA256, filepath.Join(access.ShortPath(dir), artifact.ReportFile))
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"parley/internal/report/display"
 	"parley/node"
 	"parley/node/client"
+	"parley/node/exit"
 	"parley/node/httpapi"
 )
 
@@ -48,7 +49,7 @@ Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 			filter.Limit = 0
 		}
 		if err := filter.Check(); err != nil {
-			return usageErrorf("--%w", err)
+			return exit.Usagef("--%w", err)
 		}
 		return nil
 	}

@@ -15,8 +15,11 @@ import (
 
 	"parley/datashard"
 	"parley/internal/job"
+	"parley/node/access"
 	"parley/node/client"
+	"parley/node/exit"
 	"parley/node/launch"
+	"parley/node/runner"
 )
 
 // schedulerCluster is the value of --cluster for a command that a scheduler starts several times.
@@ -35,16 +38,6 @@ type clusterOptions struct {
 	ports   string
 	within  time.Duration  // how long to wait for the cluster; 0 for the default
 	own     launch.Cluster // nil unless the cluster is started for this command
-	shared  *sharedClient  // nil unless the command connects several times
-}
-
-// sharedClient keeps a connection open for all jobs of a command, because a cluster of its own can be started only once.
-type sharedClient struct{ client *client.Client }
-
-func (s *sharedClient) close() {
-	if s.client != nil {
-		s.client.Close()
-	}
 }
 
 // clusterHelp ends the help of the commands that have clusterOptions.
@@ -72,7 +65,7 @@ func (o *clusterOptions) wrap(c *cobra.Command, data *dataOptions, output func(c
 	c.Long = strings.Replace(c.Long, "\nExit codes:", "\n"+clusterHelp+"\n\nExit codes:", 1)
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if err := o.check(c); err != nil {
-			return exit(exitUsage, err)
+			return exit.With(exit.Usage, err)
 		}
 		if data != nil && o.hosts+o.cluster == "" {
 			warnOfOtherRanks()
@@ -83,17 +76,17 @@ func (o *clusterOptions) wrap(c *cobra.Command, data *dataOptions, output func(c
 		if o.hosts == "" && o.cluster != schedulerCluster {
 			return run(c, args)
 		}
-		settings := launch.Settings{Within: o.within, CacheLimit: defaultCacheLimit, Network: os.Getenv(launch.NetworkVariable)}
+		settings := launch.Settings{Within: o.within, CacheLimit: access.DefaultCacheLimit, Network: os.Getenv(launch.NetworkVariable)}
 		settings.Program = os.Getenv(launch.ProgramVariable)
 		if settings.Ports, err = launch.ParsePorts(cmp.Or(o.ports, os.Getenv(launch.PortsVariable))); err != nil {
-			return usageErrorf("--ports or $%s: %w", launch.PortsVariable, err)
+			return exit.Usagef("--ports or $%s: %w", launch.PortsVariable, err)
 		}
 		settings.Chaos, _ = c.Flags().GetStringArray("chaos") // only parley train has it
 		if data != nil {
 			if err := data.check(); err != nil {
-				return exit(exitUsage, err)
+				return exit.With(exit.Usage, err)
 			}
-			settings.DataDir, settings.CacheLimit = data.dir, data.limit
+			settings.DataDir, settings.CacheLimit = data.DataDir, data.Limit
 		}
 		ctx, lose := context.WithCancelCause(untilHangup(c.Context()))
 		defer lose(nil)
@@ -106,16 +99,16 @@ func (o *clusterOptions) wrap(c *cobra.Command, data *dataOptions, output func(c
 		if o.own == nil {
 			return err
 		}
-		err = orInterrupted(ctx, run(c, args))
+		err = exit.OrInterrupted(ctx, run(c, args))
 		if lost := context.Cause(ctx); err != nil && errors.Is(lost, client.ErrUnreachable) {
-			err = exit(exitUnreachable, lost) // it has cancelled the command
+			err = exit.With(exit.Unreachable, lost) // it has cancelled the command
 			if c.Flag("resume") != nil {
 				err = fmt.Errorf("%w. Repeat the command with --resume, on hosts that work", err)
 			} else if c.Name() == "resume" {
 				err = fmt.Errorf("%w. Repeat the command on hosts that work", err)
 			}
 		}
-		end := launch.Ending{Code: codeOf(err)}
+		end := launch.Ending{Code: exit.Code(err)}
 		if err != nil {
 			end.Message, _, _ = strings.Cut(err.Error(), "\n")
 		}
@@ -200,9 +193,9 @@ func (o *clusterOptions) useRanks(ctx context.Context, s launch.Settings, output
 	end, err := launch.Follow(ctx, rank, secret, memberProcess(), s)
 	switch {
 	case errors.Is(err, context.Canceled):
-		return exit(exitInterrupted, fmt.Errorf("%v was interrupted", rank))
+		return exit.With(exit.Interrupted, fmt.Errorf("%v was interrupted", rank))
 	case end.Code != 0: // a scheduler may keep the log of any rank
-		return exit(end.Code, fmt.Errorf("%v ends with rank 0: %s", rank, end.Message))
+		return exit.With(end.Code, fmt.Errorf("%v ends with rank 0: %s", rank, end.Message))
 	}
 	return err
 }
@@ -225,44 +218,36 @@ func (o *clusterOptions) open(ctx context.Context) (*client.Client, error) {
 		}
 		return cl, err
 	}
-	if err := checkCluster(o.cluster); err != nil {
-		return nil, err
-	}
-	return connectWithin(ctx, o.cluster, o.within)
+	return access.ConnectWithin(ctx, o.cluster, o.within, printWarning)
 }
 
-// describe names the cluster in a message.
-func (o *clusterOptions) describe() string {
-	if o.cluster == schedulerCluster {
-		return "the scheduler's ranks"
+// target describes the cluster to a runner.
+func (o *clusterOptions) target() (c runner.Cluster) {
+	if o.cluster == "" {
+		return c
 	}
-	return o.cluster
+	c = runner.Cluster{Connect: o.open, Name: o.cluster, Flags: " --cluster " + o.cluster, Launched: o.own != nil,
+		Skippable: untilNextSignal}
+	if o.hosts != "" {
+		c.Flags = " --hosts " + access.Quoted(o.hosts)
+	} else if o.cluster == schedulerCluster {
+		c.Name = "the scheduler's ranks"
+	}
+	if o.ports != "" {
+		c.Flags += " --ports " + o.ports
+	}
+	return c
 }
 
 // standing reports whether the cluster outlives the command.
 func (o *clusterOptions) standing() bool { return o.cluster != "" && o.own == nil }
-
-// arguments returns the flags that select the same cluster in another command, after a space, or "" if none do.
-func (o *clusterOptions) arguments() string {
-	var ports string
-	if o.ports != "" {
-		ports = " --ports " + o.ports
-	}
-	switch {
-	case o.hosts != "":
-		return " --hosts " + quoted(o.hosts) + ports
-	case o.cluster != "":
-		return " --cluster " + o.cluster + ports
-	}
-	return ""
-}
 
 // memberProcess returns what a member of a launched cluster needs from this process. It logs only errors, since the
 // command reports what happens to its job.
 func memberProcess() launch.Process {
 	return launch.Process{Version: version, Logger: newLogger(slog.LevelError), Warn: printWarning, Inject: slowDownAgent,
 		Cache: func(s launch.Settings) datashard.BlockCache {
-			return (&dataOptions{dir: s.DataDir, limit: s.CacheLimit}).blocks(false)
+			return access.Cache{DataDir: s.DataDir, Limit: s.CacheLimit}.Blocks(false, printWarning)
 		}}
 }
 

@@ -20,6 +20,8 @@ import (
 	"parley/internal/process/clock"
 	"parley/internal/report/display"
 	"parley/node"
+	"parley/node/access"
+	"parley/node/exit"
 )
 
 // joinRetryInterval is the retry interval for joining a cluster that does not respond yet.
@@ -38,7 +40,7 @@ type memberOptions struct {
 // membershipFlags adds the flags for TLS and authentication. risk describes what --insecure allows anyone to do.
 func (o *memberOptions) membershipFlags(c *cobra.Command, risk string) {
 	f := c.Flags()
-	f.StringVar(&o.token, "token", "", "join token of the cluster, or @FILE to read it from a file (default: $"+tokenVariable+"). Command lines are visible to all users of this machine, so prefer a file or the variable")
+	f.StringVar(&o.token, "token", "", "join token of the cluster, or @FILE to read it from a file (default: $"+access.TokenVariable+"). Command lines are visible to all users of this machine, so prefer a file or the variable")
 	f.BoolVar(&o.secure, "secure", false, "enable TLS and authentication on loopback too")
 	f.BoolVar(&o.insecure, "insecure", false, "disable TLS and authentication, even on a non-loopback address. Anyone who can reach the process "+risk)
 	f.StringVar(&o.own.Certificate, "tls-cert", "", "certificate file for this node from your own CA, instead of one issued by the cluster; reloaded when the file changes")
@@ -52,7 +54,7 @@ func (o *memberOptions) ownCertificate() (*pki.ExternalCert, error) {
 	case *own == pki.ExternalCert{}:
 		return nil, nil
 	case own.Certificate == "" || own.Key == "" || own.Authority == "":
-		return nil, usageErrorf("--tls-cert, --tls-key and --tls-ca must be used together: give all three")
+		return nil, exit.Usagef("--tls-cert, --tls-key and --tls-ca must be used together: give all three")
 	default:
 		return own, nil
 	}
@@ -109,12 +111,12 @@ func (o *memberOptions) usesTLS() bool { return o.secure || !o.insecure && !rpc.
 // loopback without --secure, and with --insecure.
 func (o *memberOptions) credentials(ctx context.Context, logger *slog.Logger) (*membership, error) {
 	if o.secure && o.insecure {
-		return nil, usageErrorf("--secure and --insecure are mutually exclusive")
+		return nil, exit.Usagef("--secure and --insecure are mutually exclusive")
 	}
 	_, port, err := net.SplitHostPort(o.bind)
 	if err != nil || !o.usesTLS() { // node.New rejects invalid addresses
 		if o.token != "" || o.own != (pki.ExternalCert{}) {
-			return nil, usageErrorf("--token and --tls-cert require TLS and authentication, which are off with --insecure and on a loopback address such as %s: "+
+			return nil, exit.Usagef("--token and --tls-cert require TLS and authentication, which are off with --insecure and on a loopback address such as %s: "+
 				"give --bind an address that other machines reach, or add --secure", o.bind)
 		}
 		return nil, nil
@@ -130,7 +132,7 @@ func (o *memberOptions) credentials(ctx context.Context, logger *slog.Logger) (*
 		self.Node = a.String()
 	}
 	if len(o.join) > 0 {
-		t, given, err := readToken(o.token)
+		t, given, err := access.ReadToken(o.token)
 		if err != nil {
 			return nil, err
 		}
@@ -138,7 +140,7 @@ func (o *memberOptions) credentials(ctx context.Context, logger *slog.Logger) (*
 			return o.joinWithToken(ctx, t, self, own, logger)
 		}
 	} else if o.token != "" {
-		return nil, usageErrorf("--token requires --join: without --join the node starts a new cluster and creates its credentials")
+		return nil, exit.Usagef("--token requires --join: without --join the node starts a new cluster and creates its credentials")
 	}
 	return o.loadOrCreateCA(ctx, self, own)
 }
@@ -164,7 +166,7 @@ func (o *memberOptions) joinWithToken(ctx context.Context, t pki.Token, self pki
 
 // loadOrCreateCA loads the CA from the data directory. The first node of a cluster creates it.
 func (o *memberOptions) loadOrCreateCA(ctx context.Context, self pki.Subject, own *pki.ExternalCert) (*membership, error) {
-	dir, err := filepath.Abs(filepath.Join(o.data.dir, node.KeysDir)) // printJoinInstructions shows it
+	dir, err := filepath.Abs(filepath.Join(o.data.DataDir, node.KeysDir)) // printJoinInstructions shows it
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +174,7 @@ func (o *memberOptions) loadOrCreateCA(ctx context.Context, self pki.Subject, ow
 	m.ca, err = pki.Open(m.dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		if len(o.join) > 0 {
-			return nil, usageErrorf("this node has no token to join the cluster: start it with the command that the cluster's first node printed, or with --insecure if the cluster does not use TLS and authentication")
+			return nil, exit.Usagef("this node has no token to join the cluster: start it with the command that the cluster's first node printed, or with --insecure if the cluster does not use TLS and authentication")
 		}
 		m.ca, err = pki.Create(m.dir, pki.DefaultLife)
 		m.created = true
@@ -205,7 +207,7 @@ That node has all roles. Add --roles trainer unless the cluster needs more param
 Commands need the admin token:
   %s=@%s parley status --cluster %s
 
-`, where, tokenVariable, token, bind, address, more, tokenVariable, filepath.Join(m.dir, pki.TokenFile(pki.Admin)), address)
+`, where, access.TokenVariable, token, bind, address, more, access.TokenVariable, filepath.Join(m.dir, pki.TokenFile(pki.Admin)), address)
 	if coordinators > 1 {
 		display.Fprintf(out, "The other coordinators need no token. Copy the directory %s into the --data-dir of each, so that the cluster survives the loss of any one of them.\n\n", m.dir)
 	}

@@ -31,12 +31,12 @@ func TestMember(t *testing.T) {
 		{memberOptions{bind: "0.0.0.0:7700", advertise: "first"}, true},
 		{memberOptions{bind: "10.0.0.1:7700", insecure: true}, false},
 	} {
-		c.o.data.dir, c.o.label = t.TempDir(), "new label"
+		c.o.data.DataDir, c.o.label = t.TempDir(), "new label"
 		m, err := c.o.credentials(t.Context(), slog.New(slog.DiscardHandler))
 		if err != nil || (m != nil) != c.keys {
 			t.Errorf("%s, secure %v, insecure %v: %v, %v", c.o.bind, c.o.secure, c.o.insecure, m, err)
 		}
-		if _, err := os.Stat(filepath.Join(c.o.data.dir, node.KeysDir)); (err == nil) != c.keys {
+		if _, err := os.Stat(filepath.Join(c.o.data.DataDir, node.KeysDir)); (err == nil) != c.keys {
 			t.Errorf("%s: the folder of keys: %v", c.o.bind, err)
 		}
 		if m == nil {
@@ -62,8 +62,8 @@ func TestMember(t *testing.T) {
 func TestServiceName(t *testing.T) {
 	t.Parallel()
 	o := memberOptions{bind: "127.0.0.1:7700", secure: true, join: []string{"10.0.0.1:7700", "parley:7700"}}
-	o.data.dir = t.TempDir()
-	if _, err := pki.Create(filepath.Join(o.data.dir, node.KeysDir), pki.DefaultLife); err != nil {
+	o.data.DataDir = t.TempDir()
+	if _, err := pki.Create(filepath.Join(o.data.DataDir, node.KeysDir), pki.DefaultLife); err != nil {
 		t.Fatal(err)
 	}
 	m, err := o.credentials(t.Context(), slog.New(slog.DiscardHandler))

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"parley/node"
+	"parley/node/exit"
 )
 
 // exitBeforeKill ends the process with an error just before the system would kill it for its memory, which says nothing.
@@ -16,7 +17,7 @@ func exitBeforeKill() {
 }
 
 // awaitFullMemory returns an error once the memory is nearly at its limit, and nil if there is no limit. It collects no
-// garbage first: the runtime does so from nine tenths of the limit on (see tuneCollector), and there is no time left.
+// garbage first: the runtime does so from nine tenths of the limit on (see garbage.Tune), and there is no time left.
 func awaitFullMemory(measure func() (used, limit int64)) error {
 	const (
 		marginShare, mostMargin = 25, 200e6 // less than half of what trainers and servers keep free
@@ -31,7 +32,7 @@ func awaitFullMemory(measure func() (used, limit int64)) error {
 		case room > 0:
 			time.Sleep(time.Millisecond + time.Duration(min(room, fillRate))*time.Second/fillRate)
 		default:
-			return failuref("out of memory: this process uses %d of the %d MB that it may have: give it more, "+
+			return exit.Failuref("out of memory: this process uses %d of the %d MB that it may have: give it more, "+
 				"or train on fewer columns, of which each takes up to 0.1 MB", used/1e6, limit/1e6)
 		}
 	}

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"parley/node/exit"
 )
 
 func TestAwaitFullMemory(t *testing.T) {
@@ -15,7 +17,7 @@ func TestAwaitFullMemory(t *testing.T) {
 			used += 20e6
 			return used, limit
 		})
-		if codeOf(err) != exitFailed || !strings.Contains(err.Error(), want) {
+		if exit.Code(err) != exit.Failed || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"parley/internal/report/comparison"
 	"parley/internal/report/display"
 	"parley/node"
+	"parley/node/exit"
 	"parley/node/mlflow"
 )
 
@@ -34,7 +35,7 @@ func newMLflowClient(address string) (*mlflow.Client, error) {
 		Workspace: strings.TrimSpace(os.Getenv("MLFLOW_WORKSPACE")),
 		Token:     take("MLFLOW_TRACKING_TOKEN"), Username: take("MLFLOW_TRACKING_USERNAME"), Password: take("MLFLOW_TRACKING_PASSWORD")})
 	if err != nil {
-		return nil, usageErrorf("--mlflow: %w", err)
+		return nil, exit.Usagef("--mlflow: %w", err)
 	}
 	return c, nil
 }

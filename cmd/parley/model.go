@@ -9,6 +9,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/report/display"
+	"parley/node/exit"
 )
 
 // verifyResult is what parley model verify --json prints.
@@ -30,7 +31,7 @@ Exit codes: 0 the model is intact; 1 it is corrupt; 2 usage error, or model not 
 		Example: "  parley model verify runs/a9a"}
 	verify.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
 	verify.RunE = func(c *cobra.Command, args []string) error {
-		dir, done, err := localModel(c.Context(), args[0])
+		dir, done, err := storage.LocalModel(c.Context(), args[0])
 		if err != nil {
 			return err
 		}
@@ -40,7 +41,7 @@ Exit codes: 0 the model is intact; 1 it is corrupt; 2 usage error, or model not 
 			if asJSON {
 				err = errors.Join(err, printJSON(os.Stdout, verifyResult{Model: args[0], Cause: err.Error()}))
 			}
-			return exit(exitFailed, err)
+			return exit.With(exit.Failed, err)
 		}
 		switch {
 		case err != nil:

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/plan"
+	"parley/node/exit"
 	"parley/predict/export"
 	"parley/predict/export/onnx"
 	"parley/predict/export/sql"
@@ -49,7 +50,7 @@ not support this kind of model.`,
 	c.Flags().BoolVar(&asJSON, "json", false, "print format, file and size in bytes as JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if to == "" || out == "" && (to != "sql" || asJSON) {
-			return usageErrorf("give --to FORMAT (%s) and --out FILE", formats)
+			return exit.Usagef("give --to FORMAT (%s) and --out FILE", formats)
 		}
 		format, err := exportFormat(to, options)
 		if err != nil {
@@ -80,7 +81,7 @@ func exportFormat(name string, options sql.Options) (export.Format, error) {
 		format = export.LightGBM(func(note string) { warnf("%s", note) })
 	}
 	if err == nil && options != (sql.Options{}) {
-		err = usageErrorf("--table and --dialect are only for --to sql: remove them")
+		err = exit.Usagef("--table and --dialect are only for --to sql: remove them")
 	}
 	return format, err
 }
@@ -88,14 +89,14 @@ func exportFormat(name string, options sql.Options) (export.Format, error) {
 // exportModel writes the exported file atomically, or to standard output if out is empty.
 func exportModel(ctx context.Context, model string, format export.Format, out string) error {
 	if strings.Contains(out, "://") {
-		return usageErrorf("--out %s: export writes only local files: give a local path", out)
+		return exit.Usagef("--out %s: export writes only local files: give a local path", out)
 	}
 	if out != "" {
 		if _, err := (&destination{name: out}).exists(""); err != nil { // also rejects what is not a regular file
 			return err
 		}
 	}
-	dir, done, err := localModel(ctx, model)
+	dir, done, err := storage.LocalModel(ctx, model)
 	if err != nil {
 		return err
 	}

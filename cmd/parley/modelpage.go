@@ -17,6 +17,8 @@ import (
 	"parley/internal/report/chart"
 	"parley/internal/report/comparison"
 	"parley/internal/rows/batch"
+	"parley/node/access"
+	"parley/node/exit"
 	"parley/predict/offline"
 )
 
@@ -28,8 +30,8 @@ func (m *shownModel) writePage(c *cobra.Command, file, data string) error {
 	}
 	parts := []chart.HTML{chart.Section("Metrics", chart.Text(m.describe(j)), metricsCard(&m.Metrics))}
 	if m.Explainer != nil {
-		if err := checkNotInput("--html", file, cmp.Or(data, j.Data.Train.Path)); err != nil {
-			return exit(exitUsage, err)
+		if err := access.CheckNotInput("--html", file, cmp.Or(data, j.Data.Train.Path)); err != nil {
+			return exit.With(exit.Usage, err)
 		}
 		shap, err := m.shapParts(c, j, data)
 		if err != nil {
@@ -37,7 +39,7 @@ func (m *shownModel) writePage(c *cobra.Command, file, data string) error {
 		}
 		parts = append(parts, chart.Section("SHAP values", shap...))
 	} else if data != "" {
-		return usageErrorf("--data is for the SHAP values of boosted trees, and the page of this model needs no rows: remove it")
+		return exit.Usagef("--data is for the SHAP values of boosted trees, and the page of this model needs no rows: remove it")
 	}
 	return writePage(file, chart.Page(m.Subject+" of "+j.Name, append(parts, m.Page...)...))
 }
@@ -128,7 +130,7 @@ func (m *shownModel) sample(c *cobra.Command, from predictRows) (*batch.CSR, err
 		all.Add(&pieces[i], func(int) bool { return true })
 	}
 	if err == nil && all.Rows() == 0 {
-		err = usageErrorf("%s has no rows that the model can read: parley predict says why", job.Shown(from.Path))
+		err = exit.Usagef("%s has no rows that the model can read: parley predict says why", job.Shown(from.Path))
 	}
 	return all, err
 }

@@ -8,6 +8,8 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/report/display"
+	"parley/node/access"
+	"parley/node/exit"
 	"parley/node/rollback"
 )
 
@@ -43,12 +45,12 @@ error, no such version, or the job is still running.`,
 		start, _ := r.Start.Parse()
 		switch {
 		case r.To < 1:
-			return usageErrorf("--to must be the number of a directory in OUTPUT/versions")
+			return exit.Usagef("--to must be the number of a directory in OUTPUT/versions")
 		case f.Changed("start") && !start.Latest && start.Time.IsZero():
-			return usageErrorf("--start must be latest or a time such as 2024-01-31T07:05:00Z, not %q", r.Start)
+			return exit.Usagef("--start must be latest or a time such as 2024-01-31T07:05:00Z, not %q", r.Start)
 		}
-		r.Output = strings.TrimRight(sharedPath(args[0]), "/")
-		r.Remote = newRemote()
+		r.Output = strings.TrimRight(access.SharedPath(args[0]), "/")
+		r.Remote = storage.Remote()
 		defer r.Remote.Close()
 		done, err := rollback.Run(c.Context(), r)
 		switch {

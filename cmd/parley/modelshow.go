@@ -13,6 +13,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/report/display"
+	"parley/node/exit"
 	"parley/predict/view"
 )
 
@@ -43,13 +44,13 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 	c.Flags().StringVar(&data, "data", "", "for --html of boosted trees: the rows whose SHAP values are drawn (default: the job's data)")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if top < 0 {
-			return usageErrorf("--top must be at least 0")
+			return exit.Usagef("--top must be at least 0")
 		}
 		draw := c.Flags().Changed("html")
 		if data != "" && !draw {
-			return usageErrorf("--data is only for the page: add --html FILE")
+			return exit.Usagef("--data is only for the page: add --html FILE")
 		}
-		m, done, err := openModel(c.Context(), args[0])
+		m, done, err := storage.OpenModel(c.Context(), args[0])
 		if err != nil {
 			return err
 		}

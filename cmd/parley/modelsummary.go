@@ -12,6 +12,7 @@ import (
 	"parley/internal/artifact/inference"
 	"parley/internal/param"
 	"parley/internal/report/display"
+	"parley/node/exit"
 )
 
 func modelSummaryCommand() *cobra.Command {
@@ -35,16 +36,16 @@ model.inference.`,
 	c.Flags().Float64Var(&confidence, "confidence", 0.95, "confidence level of the intervals")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if !(confidence > 0 && confidence < 1) {
-			return usageErrorf("--confidence must be between 0 and 1, such as 0.95")
+			return exit.Usagef("--confidence must be between 0 and 1, such as 0.95")
 		}
-		m, done, err := openModel(c.Context(), args[0])
+		m, done, err := storage.OpenModel(c.Context(), args[0])
 		if err != nil {
 			return err
 		}
 		defer done()
 		table, err := inference.Read(m)
 		if param.KindOf(err) == param.Corrupt {
-			return exit(exitFailed, err)
+			return exit.With(exit.Failed, err)
 		} else if err != nil {
 			return err
 		}

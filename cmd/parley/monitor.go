@@ -14,6 +14,7 @@ import (
 	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
 	"parley/node"
+	"parley/node/exit"
 )
 
 // addMonitor adds --http to a command whose RunE is set. It is called before clusterOptions.wrap, so that only rank 0
@@ -24,14 +25,14 @@ func (o *trainOptions) addMonitor(c *cobra.Command) {
 	completeFlag(c, "http", cobra.NoFileCompletions)
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
-		if *address == "" || o.dryRun {
+		if *address == "" || o.DryRun {
 			return run(c, args)
 		}
 		if o.standing() {
-			return usageErrorf("--http is for a cluster that ends with the command: pass it to parley agent instead")
+			return exit.Usagef("--http is for a cluster that ends with the command: pass it to parley agent instead")
 		}
 		if o.monitor, err = node.NewMonitor(*address); err != nil {
-			return usageErrorf("--http: %w", err)
+			return exit.Usagef("--http: %w", err)
 		}
 		defer o.monitor.Close()
 		// The endpoint outlasts Ctrl-C, to show the job while it writes its final checkpoint.
@@ -53,7 +54,7 @@ func startMonitor(ctx context.Context, group *sync.WaitGroup, m *node.Monitor, a
 	if !rpc.IsLoopback(m.Address()) {
 		var dir string
 		if keys, dir, err = monitorKeys(ctx, address); err != nil {
-			return usageErrorf("--http %s needs credentials: %w. Use a loopback address, or a writable home or "+
+			return exit.Usagef("--http %s needs credentials: %w. Use a loopback address, or a writable home or "+
 				"XDG_CONFIG_HOME", address, err)
 		}
 		keys.Connect(pki.Hooks{Logger: logger})

@@ -21,6 +21,8 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/node"
+	"parley/node/access"
+	"parley/node/exit"
 	"parley/predict"
 	"parley/predict/offline"
 	"parley/predict/scoring"
@@ -60,13 +62,13 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 	if c.Flags().Changed("max-bad-rows") {
 		f.MaxBadRows = &f.maxBadRows
 	}
-	if err := cmp.Or(f.chooseFormat(), f.check(), checkNotInput("--out", f.out, data)); err != nil {
-		return exit(exitUsage, err)
+	if err := cmp.Or(f.chooseFormat(), f.check(), access.CheckNotInput("--out", f.out, data)); err != nil {
+		return exit.With(exit.Usage, err)
 	}
 	f.ForPeople = f.out == "" && terminalWidth() > 0 && !f.JSON && f.Format != "jsonl"
 	model, release := f.task.pin(c.Context(), model)
 	defer release()
-	scorer, done, err := openScorer(c.Context(), model)
+	scorer, done, err := storage.OpenScorer(c.Context(), model)
 	if err != nil {
 		return err
 	}
@@ -78,7 +80,7 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 	if err != nil {
 		return err
 	}
-	remote := newRemote()
+	remote := storage.Remote()
 	defer remote.Close()
 	result, err := f.score(c, remote, model, scorer)
 	if err != nil {
@@ -145,7 +147,7 @@ func (f *scoreFlags) check() error {
 		return errors.New("--cluster requires --out: a file, directory or s3:// URL")
 	case f.task.cluster == "" && f.task.stage != "":
 		return errors.New("--stage requires --cluster")
-	case f.Directory && strings.TrimRight(sharedPath(f.out), "/") == strings.TrimRight(sharedPath(f.rows.Path), "/"):
+	case f.Directory && strings.TrimRight(access.SharedPath(f.out), "/") == strings.TrimRight(access.SharedPath(f.rows.Path), "/"):
 		return fmt.Errorf("--out %s is the input: choose another directory", f.out)
 	case f.writesToPipe() || f.Directory || strings.Contains(f.out, "://") || f.task.cluster != "":
 		return nil
@@ -157,25 +159,10 @@ func (f *scoreFlags) check() error {
 	return errors.Join(probe.Close(), os.Remove(probe.Name()))
 }
 
-// checkNotInput rejects an output file that is the input, or one that its pattern matches.
-func checkNotInput(flag, out, input string) error {
-	written, err := os.Stat(out)
-	if err != nil || !written.Mode().IsRegular() {
-		return nil
-	}
-	matches, _ := filepath.Glob(input)
-	for _, name := range append(matches, input) {
-		if read, err := os.Stat(name); err == nil && os.SameFile(read, written) {
-			return fmt.Errorf("%s %s is the input, which would be lost: choose another file", flag, out)
-		}
-	}
-	return nil
-}
-
 // score writes the output, and removes what it has begun if that fails.
 func (f *scoreFlags) score(c *cobra.Command, remote *node.Remote, model string, scorer *predict.Scorer) (result *scoring.Result, err error) {
 	ctx := c.Context()
-	out, err := scoring.NewOutput(sharedPath(f.out), f.Directory, remote.Checkpoints)
+	out, err := scoring.NewOutput(access.SharedPath(f.out), f.Directory, remote.Checkpoints)
 	if err != nil {
 		return nil, fmt.Errorf("--out: %w", err)
 	}
@@ -183,14 +170,14 @@ func (f *scoreFlags) score(c *cobra.Command, remote *node.Remote, model string, 
 	if f.task.cluster != "" {
 		result, err = f.scoreOnCluster(ctx, remote, c.Name(), model, scorer, out)
 		if err == nil && f.Claim.Dir != "" && !wasWritten(f.out, before) {
-			printWarning("the trainers wrote " + sharedPath(f.out) + " on their file system, but this machine does not see it: " +
+			printWarning("the trainers wrote " + access.SharedPath(f.out) + " on their file system, but this machine does not see it: " +
 				"read it there, or write to shared storage")
 		}
 	} else {
 		result, err = f.scoreHere(c, scorer, out)
 	}
 	if err != nil && (f.Directory || f.task.cluster != "") {
-		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), access.CleanupTimeout)
 		defer cancel()
 		_ = out.Abort(cleanup, f.Run) // the next run removes what is left
 		if f.Directory && errors.Is(missing, fs.ErrNotExist) {
@@ -271,7 +258,7 @@ func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, co
 	scorer *predict.Scorer, out *scoring.Output) (*scoring.Result, error) {
 	download := out
 	if _, runs := job.Command(f.rows.Path); f.task.stage == "" && (runs || job.IsStore(f.rows.Path)) {
-		dir, name := path.Split(strings.TrimRight(sharedPath(f.out), "/"))
+		dir, name := path.Split(strings.TrimRight(access.SharedPath(f.out), "/"))
 		f.task.stage = dir + "." + name + ".stage"
 		// The rows are staged beside the output, so the trainers must share its directory and nothing is downloaded.
 		download = nil
@@ -286,12 +273,12 @@ func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, co
 	if err != nil {
 		return nil, err
 	}
-	return decodeResult(f.task.run(ctx, j, []*artifact.Model{scorer.Stored}, download, f.Run))
+	return decodeResult(f.task.runner().RunTask(ctx, j, []*artifact.Model{scorer.Stored}, download, f.Run))
 }
 
 // removeStaged removes the rows that a job has staged, as far as this machine can.
 func removeStaged(ctx context.Context, remote *node.Remote, dir string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), access.CleanupTimeout)
 	defer cancel()
 	if !strings.Contains(dir, "://") {
 		os.RemoveAll(dir)

@@ -9,13 +9,12 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/job"
-	"parley/internal/report/comparison"
 	"parley/internal/report/display"
-	"parley/predict/view"
+	"parley/node/access"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -26,10 +25,10 @@ type progress struct {
 	embedded bool // the nodes are in this process, so joins are not reported
 	stream   bool // the job trains on a stream
 	resumes  bool // say whether the job continues from a checkpoint
-	resumed  bool // the job has continued from a checkpoint
 	width    int
-	drawn    string    // the text of the last line, which is redrawn
-	epoch    time.Time // when the last epoch line was printed
+	drawing  sync.Mutex // guards drawn, since notes and warnings come from any goroutine
+	drawn    string     // the text of the last line, which is redrawn
+	epoch    time.Time  // when the last epoch line was printed
 	rows     int64
 	at       time.Time
 	rate     float64
@@ -46,7 +45,7 @@ func newProgress(f *os.File) *progress {
 
 // line prints a line of its own.
 func (p *progress) line(format string, args ...any) {
-	p.erase()
+	p.Idle()
 	if p.width > 0 {
 		display.Fprintln(p.out, prose("", display.Escape(fmt.Sprintf(format, args...)), p.width))
 		return
@@ -54,7 +53,10 @@ func (p *progress) line(format string, args ...any) {
 	display.Fprintf(p.out, format+"\n", args...)
 }
 
-func (p *progress) erase() {
+// Idle erases the line that is redrawn.
+func (p *progress) Idle() {
+	p.drawing.Lock()
+	defer p.drawing.Unlock()
 	if p.drawn != "" {
 		display.Fprintf(p.out, "\r\x1b[K")
 		p.drawn = ""
@@ -96,12 +98,11 @@ func (p *progress) Event(e artifact.Event) {
 	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop, artifact.EventRefit, artifact.EventPublish:
 		p.line("%s", e.Message)
 	case artifact.EventResume, artifact.EventQuarantine:
-		p.resumed = p.resumed || e.Kind == artifact.EventResume && e.Round != nil
 		if p.stream || p.resumes && e.Kind == artifact.EventResume {
 			p.line("%s", e.Message)
 		} else if len(e.Rows) > 0 {
 			first := e.Rows[0]
-			p.line("%s (see %s); the first is %s:%d: %s", e.Message, artifact.QuarantineFile, shortPath(first.File), first.Line, first.Reason)
+			p.line("%s (see %s); the first is %s:%d: %s", e.Message, artifact.QuarantineFile, access.ShortPath(first.File), first.Line, first.Reason)
 		}
 	case artifact.EventCheckpoint:
 		if e.Round == nil && !p.embedded { // checkpoints are disabled, which does not matter in one process
@@ -252,6 +253,8 @@ func (p *progress) show(text string) {
 	if p.width > 1 {
 		text = fitWidth(text, p.width-1)
 	}
+	p.drawing.Lock()
+	defer p.drawing.Unlock()
 	if p.live && text != p.drawn {
 		display.Fprintf(p.out, "\r\x1b[K%s", text)
 		p.drawn = text
@@ -281,164 +284,4 @@ func timeLeft(seconds float64) string {
 		return fmt.Sprintf("%v left", time.Duration(math.Ceil(seconds))*time.Second)
 	}
 	return ""
-}
-
-// printResult prints the metrics, the location of the model, and suggested next commands.
-func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool, jobFile string) error {
-	columns, hashOn, words := terminalWidth(), "  ", view.Of(j.Model.Kind).Words(j, r)
-	if columns > 0 {
-		if m, err := artifact.Open(j.Output); err == nil { // only the saved job says whether training has found curves
-			if trained, err := m.MadeBy(); err == nil {
-				words.Model = view.Of(j.Model.Kind).Words(trained, r).Model
-			}
-		}
-		hashOn = "\n  "
-		text := fmt.Sprintf("Trained %s, on %d rows in %.1f s.%s", words.Model, r.Rows, r.Seconds.Total, describeHoldout(j, words))
-		text += words.SizeSentence
-		if rows, sampled := r.Metrics.Train["rows"]; sampled {
-			text += fmt.Sprintf(" The training metrics are of a sample of %.0f rows.", rows)
-		}
-		display.Fprintf(out, "\n%s\n\n", display.Raw(wrap(display.Escape(text), "", columns)))
-	} else {
-		printThroughput(out, j, r, words, resumed)
-	}
-	if err := printMetrics(out, &r.Metrics); err != nil {
-		return err
-	}
-	if r.Refit != nil && columns == 0 {
-		display.Fprintf(out, "\n%s\n", refitSentence)
-	}
-	if r.PositiveClass != "" {
-		display.Fprintf(out, "\nThe positive class is %s.\n", r.PositiveClass)
-	}
-	if text := describeRareClass(r); text != "" {
-		display.Fprintln(out, display.Raw(wrap(text, "", cmp.Or(columns, math.MaxInt))))
-	}
-	if err := printFolds(out, r.Folds); err != nil {
-		return err
-	}
-	for _, w := range r.Warnings {
-		text := display.Raw(display.Escape(w.Message))
-		if columns > 0 {
-			text = prose("  ", w.Message, columns)
-		}
-		display.Fprintf(out, "\nwarning (%s):\n%s\n", w.Code, text)
-	}
-	output := j.Output
-	if !strings.Contains(output, "://") {
-		output = shortPath(output)
-	}
-	if j.Method().LossIsResidual {
-		printAccuracy(out, j, r)
-	}
-	display.Fprintf(out, "\nmodel   %s/%s%s(SHA-256 %s)\n", output, artifact.ModelDir, display.Raw(hashOn), r.ModelSHA256)
-	display.Fprintf(out, "report  %s/%s\n", output, artifact.ReportFile)
-	if _, err := os.Stat(j.Output + "/" + artifact.FoldsFile); err == nil && r.Folds != nil {
-		display.Fprintf(out, "folds   %s/%s\n", output, artifact.FoldsFile)
-	}
-	if jobFile != "" {
-		display.Fprintf(out, "job     %s\n", jobFile)
-	}
-	model, arguments := quoted(output), cmp.Or(words.Arguments, quoted(shortPath(job.Shown(testPath(j)))))
-	display.Fprintf(out, "\nnext: parley %s %s %s\n      parley %s %s\n", words.Use, model, arguments, words.Show, model)
-	return nil
-}
-
-// rareShare is the share of the rows below which a class is rare: accuracy and the default threshold then mislead.
-const rareShare = 0.15
-
-// describeRareClass says how to read the metrics of a binary classifier if a class is rare, and is empty otherwise.
-func describeRareClass(r *artifact.Report) string {
-	set, e := "training", r.Evaluation.Train
-	if r.Evaluation.Test != nil {
-		set, e = "test", r.Evaluation.Test
-	} else if r.Evaluation.Holdout != nil {
-		set, e = "holdout", r.Evaluation.Holdout
-	}
-	if e == nil || e.PositiveShare == 0 || min(e.PositiveShare, 1-e.PositiveShare) >= rareShare {
-		return ""
-	}
-	text := fmt.Sprintf("It has %.3g%% of the %s rows, so the baseline of always predicting the common class has the accuracy %.4f.",
-		100*e.PositiveShare, set, max(e.PositiveShare, 1-e.PositiveShare))
-	if e.PositiveShare > 0.5 {
-		return text + " For the precision and recall of the rare class, make it the positive one with data.label.map."
-	}
-	text += fmt.Sprintf(" The PR AUC is %.4f, against %.4f for random scores.", e.PRAUC, e.PositiveShare)
-	if r.Threshold == nil {
-		text += " Precision and recall are those at the default threshold: to find more positive rows, " +
-			"train with model.threshold=f1, or predict with a lower --threshold."
-	}
-	return text
-}
-
-func printThroughput(out io.Writer, j *job.Job, r *artifact.Report, words view.Words, resumed bool) {
-	epochs := fmt.Sprintf("%d epochs", r.Epochs)
-	if resumed { // the time covers only the resumed epochs
-		epochs = fmt.Sprintf("on to epoch %d", r.Epochs)
-	}
-	epochs = words.SizePhrase + epochs
-	if r.Stream != nil {
-		epochs = fmt.Sprintf("%d new rows", r.Stream.NewRows)
-	}
-	display.Fprintf(out, "%s: %s on %d rows, %d %s: %s in %.2f s (%s rows/s), %sB pushed, %sB pulled\n\n", r.Job, j.Model.Kind, r.Rows, r.Columns, words.Columns,
-		epochs, r.Seconds.Train, formatCount(r.RowsPerSecond), formatCount(float64(r.Bytes.Pushed)), formatCount(float64(r.Bytes.Pulled)))
-}
-
-// printAccuracy prints the largest residual of the singular triplets.
-func printAccuracy(out io.Writer, j *job.Job, r *artifact.Report) {
-	largest := 0.0
-	for _, t := range r.Topics {
-		largest = max(largest, t.Residual)
-	}
-	display.Fprintf(out, "\nlargest residual ‖Aᵀu - σv‖/σ₁: %.2g, tolerance %.2g\n", largest, j.Model.Tolerance)
-	for _, warning := range topicWarnings(j, r) {
-		display.Fprintln(out, warning)
-	}
-}
-
-// topicWarnings returns a warning if the passes ran out before convergence.
-func topicWarnings(j *job.Job, r *artifact.Report) []string {
-	above := 0
-	for _, t := range r.Topics {
-		if t.Triplet != nil && t.Residual > j.Model.Tolerance {
-			above++
-		}
-	}
-	if above == 0 || r.Epochs < j.Model.Passes {
-		return nil
-	}
-	return []string{fmt.Sprintf("%d of %d singular triplets have not converged to the tolerance after %d passes: raise model.passes or model.tolerance",
-		above, len(r.Topics), r.Epochs)}
-}
-
-// printMetrics prints a table with a column for each set of rows.
-func printMetrics(out io.Writer, m *artifact.Metrics) error {
-	w := newNumberTable(out, 3)
-	sets, rows := comparison.Metrics(m)
-	if len(rows) == 0 {
-		return nil
-	}
-	values := map[string]artifact.MetricValues{"train": m.Train, "test": m.Test, "holdout": m.Holdout}
-	display.Fprintf(w, "\t%s\t\n", display.Raw(strings.Join(sets, "\t")))
-	for _, row := range rows {
-		display.Fprintf(w, "%s\t", row.Title)
-		for i, cell := range row.Cells {
-			if x := values[sets[i]][row.Title]; terminalWidth() > 0 && strings.Contains(cell.Text, "e+") && math.Abs(x) < maxPlainNumber {
-				cell.Text = fmt.Sprintf("%.4f", x) // like the others in its column
-			}
-			display.Fprintf(w, "%s\t", cell.Text)
-		}
-		display.Fprintln(w)
-	}
-	return w.Flush()
-}
-
-func testPath(j *job.Job) string {
-	if j.Data.Test != nil {
-		return j.Data.Test.Path
-	}
-	if job.IsBroker(j.Data.Train.Path) { // only training can read from a message broker
-		return "FILE"
-	}
-	return j.Data.Train.Path
 }

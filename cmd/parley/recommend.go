@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/rows/dictionary"
+	"parley/node/access"
+	"parley/node/exit"
 	"parley/predict"
 	"parley/predict/offline"
 	"parley/predict/recommend"
@@ -83,27 +85,27 @@ func (f *recommendFlags) checkFlags(c *cobra.Command) error {
 	flags := c.Flags()
 	for _, name := range []string{"users", "history", "items"} {
 		if flags.Changed(name) && flags.Lookup(name).Value.String() == "" {
-			return usageErrorf("--%s is empty: give a value, or omit the flag", name)
+			return exit.Usagef("--%s is empty: give a value, or omit the flag", name)
 		}
 	}
 	hasRows := f.users != "" || f.history != ""
 	for _, name := range []string{"format", "columns", "version", "as-of", "catalog", "table", "query", "where", "order", "stage"} {
 		if flags.Changed(name) && !hasRows {
-			return usageErrorf("--%s applies to the rows of --users or --history: give one of them, or omit the flag", name)
+			return exit.Usagef("--%s applies to the rows of --users or --history: give one of them, or omit the flag", name)
 		}
 	}
 	switch {
 	case len(f.like) > 1 || slices.Contains(f.like, ""):
-		return usageErrorf("--like takes one item: for several, give them as the events of a user in --history")
+		return exit.Usagef("--like takes one item: for several, give them as the events of a user in --history")
 	case f.users != "" && f.history != "", hasRows && f.like != nil:
-		return usageErrorf("--users, --history and --like exclude each other: give one of them")
+		return exit.Usagef("--users, --history and --like exclude each other: give one of them")
 	case f.Recommend.IncludeSeen && f.like != nil:
-		return usageErrorf("--include-seen applies to users, and --like has none: omit the flag")
+		return exit.Usagef("--include-seen applies to users, and --like has none: omit the flag")
 	case flags.Changed("max-bad-rows") && f.history == "":
-		return usageErrorf("--max-bad-rows applies only to --history: omit the flag")
+		return exit.Usagef("--max-bad-rows applies only to --history: omit the flag")
 	}
-	if err := checkNotInput("--out", f.out, f.items); err != nil {
-		return exit(exitUsage, err)
+	if err := access.CheckNotInput("--out", f.out, f.items); err != nil {
+		return exit.With(exit.Usage, err)
 	}
 	return nil
 }
@@ -125,7 +127,7 @@ func listedIDs(flag, value string, m *recommend.Model, known *dictionary.Diction
 	case strings.ContainsAny(value, "./:*?["): // a path, a pattern or a URL
 		return nil, nil
 	default:
-		return nil, usageErrorf("%s %s: is no file, and the model has no id %q: write ids as in the training data, like %q, "+
+		return nil, exit.Usagef("%s %s: is no file, and the model has no id %q: write ids as in the training data, like %q, "+
 			"or list them in a .txt file, one per line, which may have unknown ones too", flag, value, ids[i], known.Key(0))
 	}
 }
@@ -160,7 +162,7 @@ func (f *recommendFlags) prepareInputs(c *cobra.Command, s *predict.Scorer) (err
 		}
 		known := f.Recommend.SetCandidates(s.Recommender, ids)
 		if known == 0 {
-			return usageErrorf("the model knows none of the %d items: write them as in the training data", ids.Len())
+			return exit.Usagef("the model knows none of the %d items: write them as in the training data", ids.Len())
 		}
 		if known < ids.Len() {
 			warnf("--items: %d of %d items are unknown, and cannot be recommended", ids.Len()-known, ids.Len())

@@ -4,7 +4,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/report/display"
+	"parley/node/access"
 	"parley/node/backup"
+	"parley/node/exit"
 )
 
 func restoreCommand() *cobra.Command {
@@ -32,13 +34,13 @@ is not a backup, or the directory already contains jobs or credentials.`,
 	completeFlag(c, "data-dir", directories)
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		if dir == "" {
-			return usageErrorf("--data-dir is required: give the agent's data directory")
+			return exit.Usagef("--data-dir is required: give the agent's data directory")
 		}
 		jobs, err := backup.Restore(args[0], dir)
 		if err != nil {
 			return err
 		}
-		_, err = display.Printf("%d jobs are in %s: start the agent with --data-dir %s\n", jobs, dir, quoted(dir))
+		_, err = display.Printf("%d jobs are in %s: start the agent with --data-dir %s\n", jobs, dir, access.Quoted(dir))
 		return err
 	}
 	return c

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/linalg"
+	"parley/node/exit"
 )
 
 // rootCommand returns the tree of all commands.
@@ -41,7 +42,7 @@ or invalid data detected before training; 3 cluster unreachable; 4 a model fails
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
 			c.Annotations = map[string]string{argsAccepted: "yes"}
 			if err := linalg.CheckKernels(); err != nil {
-				return exit(exitUsage, err)
+				return exit.With(exit.Usage, err)
 			}
 			if cluster := c.Flag("cluster"); cluster != nil {
 				_ = cluster.Value.Set(clusterOf(c)) // a string takes any value
@@ -54,7 +55,7 @@ or invalid data detected before training; 3 cluster unreachable; 4 a model fails
 		if c.HasSubCommands() && c.Flags().NArg() > 0 {
 			return unknownCommand(c, c.Flags().Arg(0))
 		}
-		return usageErrorf("%w%s (see %s --help)", err, jobKeyHint(c, err), c.CommandPath())
+		return exit.Usagef("%w%s (see %s --help)", err, jobKeyHint(c, err), c.CommandPath())
 	})
 	addCommands(root)
 	defaultToNoArgs(root)
@@ -99,7 +100,7 @@ func commandGroup(use, short, example string, commands ...*cobra.Command) *cobra
 	c := &cobra.Command{Use: use, Short: short, Example: example, Args: cobra.ArbitraryArgs}
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			return usageErrorf("%s requires a subcommand: see %s --help", c.CommandPath(), c.CommandPath())
+			return exit.Usagef("%s requires a subcommand: see %s --help", c.CommandPath(), c.CommandPath())
 		}
 		return unknownCommand(c, args[0])
 	}
@@ -131,7 +132,7 @@ func unknownCommand(c *cobra.Command, name string) error {
 	if meant := cmp.Or(commandSynonyms[name], strings.Join(elsewhere, " or ")); meant != "" {
 		hint = "did you mean " + meant + "? "
 	}
-	return usageErrorf("unknown command %q: %ssee %s --help", name, hint, c.CommandPath())
+	return exit.Usagef("unknown command %q: %ssee %s --help", name, hint, c.CommandPath())
 }
 
 // exactArgs requires exactly the named positional arguments.

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/report/display"
 	"parley/node/client"
+	"parley/node/exit"
 )
 
 // maxScale is the largest value of --servers and --trainers.
@@ -36,9 +37,9 @@ Exit codes: 0 success; 2 usage error, or the job is unknown or has ended; 3 clus
 	c.PreRunE = func(*cobra.Command, []string) error {
 		switch {
 		case servers < 0 || trainers < 0 || servers > maxScale || trainers > maxScale:
-			return usageErrorf("--servers and --trainers must be 0 to %d", maxScale)
+			return exit.Usagef("--servers and --trainers must be 0 to %d", maxScale)
 		case servers == 0 && trainers == 0:
-			return usageErrorf("nothing to change: give --servers, --trainers or both")
+			return exit.Usagef("nothing to change: give --servers, --trainers or both")
 		}
 		return nil
 	}

@@ -4,9 +4,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
-	"parley/datashard/store"
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/node/access"
 	"parley/predict/offline"
 )
 
@@ -14,21 +14,15 @@ import (
 type tableSelection struct {
 	version string
 	asOf    string
-	store   storeRequest
-}
-
-// storeRequest selects the rows to read from a database, or names the Iceberg catalog of a table.
-type storeRequest struct {
-	store.Request
-	catalog string
+	store   access.StoreRequest
 }
 
 // storeFlags adds the flags of a request and of a table version, which are named after the keys of data.train.
-func storeFlags(c *cobra.Command, r *storeRequest, version, asOf *string) {
+func storeFlags(c *cobra.Command, r *access.StoreRequest, version, asOf *string) {
 	f := c.Flags()
 	f.StringVar(version, "version", "", "version of a Delta table, or snapshot ID, branch or tag of an Iceberg table (default: the latest)")
 	f.StringVar(asOf, "as-of", "", "timestamp: read the table version that was current at that time")
-	f.StringVar(&r.catalog, "catalog", "", "URL of an Iceberg catalog; the path is then a table name, such as shop.orders")
+	f.StringVar(&r.Catalog, "catalog", "", "URL of an Iceberg catalog; the path is then a table name, such as shop.orders")
 	f.StringVar(&r.Table, "table", "", "for a database such as postgres://: the table to read")
 	f.StringVar(&r.Query, "query", "", "for a database: a query in its own language, instead of --table")
 	f.StringVar(&r.Where, "where", "", "row filter, such as \"price > 10 and city = 'Oslo'\"; for a database, in its own language")
@@ -54,7 +48,7 @@ func (o *tableSelection) applyTo(s *datashard.Source) {
 // predictRows are the flags that describe the input rows.
 type predictRows struct {
 	offline.Input
-	store storeRequest
+	store access.StoreRequest
 }
 
 // rowFlags adds the flags that describe how to read raw rows.
@@ -100,8 +94,21 @@ func (p *predictRows) open(c *cobra.Command, m *artifact.Model, f func(*offline.
 
 // read calls f with a reader and the input that the flags describe.
 func (p predictRows) read(f func(offline.Reader, offline.Input) error) error {
-	remote := newRemote()
+	remote := storage.Remote()
 	defer remote.Close()
 	p.Where = p.store.Where
 	return f(offline.Reader{Remote: remote, Warn: printWarning}, p.Input)
+}
+
+// withInput calls do with *path set to a seekable copy of the input, if one is needed. It modifies r as storage.OpenInput
+// does.
+func withInput(c *cobra.Command, path *string, r *access.StoreRequest, do func() error) error {
+	in, err := storage.OpenInput(c.Context(), *path, c.InOrStdin(), r)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	defer func(before string) { *path = before }(*path)
+	*path = in.Path
+	return in.Explain(do())
 }

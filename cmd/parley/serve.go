@@ -18,6 +18,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/report/display"
 	"parley/node"
+	"parley/node/exit"
 	"parley/serve"
 )
 
@@ -79,7 +80,7 @@ already in use; 4 a model fails --require at the start.`,
 	f.Float64Var(&o.limits.Rate, "max-rate", 0, "rate limit in prediction requests per second, across all clients (default: no limit)")
 	f.IntVar(&o.limits.Connections, "max-connections", defaults.Connections, "maximum number of open connections; at the limit, a new connection evicts the longest-idle one")
 	f.DurationVar(&o.limits.Time, "timeout", defaults.Time, "timeout for receiving and processing a request")
-	f.StringVar(&o.data.dir, "data-dir", "", "data directory; the TLS credentials are in its security subdirectory, and are created if missing (default: parley-data/PORT in the user's cache directory)")
+	f.StringVar(&o.data.DataDir, "data-dir", "", "data directory; the TLS credentials are in its security subdirectory, and are created if missing (default: parley-data/PORT in the user's cache directory)")
 	completeFlag(c, "data-dir", directories)
 	f.StringSliceVar(&o.join, "join", nil, "addresses of cluster nodes; the server then uses that cluster's CA and tokens instead of its own")
 	f.StringVar(&o.advertise, "advertise", "", "additional host name for the TLS certificate")
@@ -87,7 +88,7 @@ already in use; 4 a model fails --require at the start.`,
 	logFlag(c, &o.log)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := o.check(); err != nil {
-			return exit(exitUsage, err)
+			return exit.With(exit.Usage, err)
 		}
 		if err := o.run(c.Context(), slices.Concat(o.models, args)); c.Context().Err() == nil {
 			return err
@@ -117,19 +118,19 @@ func (o *serveOptions) check() error {
 }
 
 func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
-	remote := newRemote()
+	remote := storage.Remote()
 	defer remote.Close()
 	config := serve.Config{Watch: o.watch, Limits: o.limits, Release: version, Logger: newLogger(o.log)}
 	if config.Models, err = o.entries(args, remote); err != nil {
-		return exit(exitUsage, err)
+		return exit.With(exit.Usage, err)
 	}
 	if _, _, err := net.SplitHostPort(o.bind); err != nil {
-		return usageErrorf("--http: %w: give HOST:PORT, such as 127.0.0.1:8080", err)
+		return exit.Usagef("--http: %w: give HOST:PORT, such as 127.0.0.1:8080", err)
 	}
-	if o.usesTLS() && o.data.dir == "" {
+	if o.usesTLS() && o.data.DataDir == "" {
 		var end func()
-		if o.data.dir, end, err = defaultDataDir(o.bind); err != nil {
-			return usageErrorf("%w: give --data-dir", err)
+		if o.data.DataDir, end, err = defaultDataDir(o.bind); err != nil {
+			return exit.Usagef("%w: give --data-dir", err)
 		}
 		defer end()
 	}
@@ -142,7 +143,7 @@ func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 	}
 	l, err := net.Listen("tcp", o.bind)
 	if err != nil {
-		return usageErrorf("%w: choose another address with --http", err)
+		return exit.Usagef("%w: choose another address with --http", err)
 	}
 	defer l.Close()
 	if err := json.NewEncoder(escapedOnTerminal(os.Stdout, true)).Encode(serveReady{true, l.Addr().String(), server.Names()}); err != nil {

@@ -10,6 +10,7 @@ import (
 	"parley/internal/diagnostics/require"
 	"parley/internal/job"
 	"parley/node"
+	"parley/node/exit"
 	"parley/serve"
 	"parley/serve/loader"
 )
@@ -37,11 +38,11 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 		return nil, err
 	}
 	if err := o.data.check(); err != nil {
-		return nil, usageErrorf("%v", err)
+		return nil, exit.Usagef("%v", err)
 	}
 	var cache *shardcache.Cache
 	if len(o.corpora) > 0 {
-		cache = o.data.cache(false)
+		cache = o.data.Open(false, printWarning)
 	}
 	entries := make([]serve.Entry, len(args))
 	for i := range entries {

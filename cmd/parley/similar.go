@@ -14,6 +14,7 @@ import (
 
 	"parley/internal/report/display"
 	"parley/internal/report/explain"
+	"parley/node/exit"
 	"parley/predict"
 	"parley/predict/corpus"
 	"parley/predict/offline"
@@ -60,13 +61,13 @@ query cannot be read.`,
 
 func (o *similarOptions) run(c *cobra.Command, args []string) error {
 	if o.top < 1 {
-		return usageErrorf("--top must be at least 1")
+		return exit.Usagef("--top must be at least 1")
 	}
 	if o.asJSON && (slices.Contains(o.rows.Keep, "row") || slices.Contains(o.rows.Keep, "cosine")) {
-		return usageErrorf("--keep: the JSON objects have the fields row and cosine already: rename that column in the data, or omit --json")
+		return exit.Usagef("--keep: the JSON objects have the fields row and cosine already: rename that column in the data, or omit --json")
 	}
 	if err := o.data.check(); err != nil {
-		return usageErrorf("%v", err)
+		return exit.Usagef("%v", err)
 	}
 	o.rows.setPath(c, args[1])
 	text, err := queryText(args[2], c.InOrStdin())
@@ -109,19 +110,19 @@ func queryText(query string, in io.Reader) (string, error) {
 			return "", err
 		}
 	} else if fileName.MatchString(query) {
-		return "", usageErrorf("%s: no such file: correct the name, or pass the text on standard input (-) to search for these words", query)
+		return "", exit.Usagef("%s: no such file: correct the name, or pass the text on standard input (-) to search for these words", query)
 	} else if !strings.ContainsAny(query, " \t\n") && strings.ContainsAny(query, "./") {
 		printWarning(query + " is not a file, so it is searched for as a text")
 	}
 	line := strings.Join(strings.Fields(string(text)), " ")
 	if line == "" {
-		return "", usageErrorf("the query is empty: give a text, a file or - for standard input")
+		return "", exit.Usagef("the query is empty: give a text, a file or - for standard input")
 	}
 	return line, nil
 }
 
 func (o *similarOptions) search(ctx context.Context, model, query string) error {
-	stored, done, err := openModel(ctx, model)
+	stored, done, err := storage.OpenModel(ctx, model)
 	if err != nil {
 		return err
 	}
@@ -138,7 +139,7 @@ func (o *similarOptions) search(ctx context.Context, model, query string) error 
 		return err
 	}
 	return o.rows.read(func(r offline.Reader, in offline.Input) error {
-		documents := &corpus.Corpus{Reader: r, Input: in, Model: m.Scorer, Cache: o.data.cache(false)}
+		documents := &corpus.Corpus{Reader: r, Input: in, Model: m.Scorer, Cache: o.data.Open(false, printWarning)}
 		defer documents.Close()
 		found, err := documents.Search(ctx, vector, o.top)
 		if err != nil {
@@ -213,7 +214,7 @@ func showSimilar(out io.Writer, width int, found []predict.Neighbour, names []st
 // queryVector returns the vector of a text.
 func queryVector(m *predict.Model, query string) ([]float64, error) {
 	if m.Document() == "" {
-		return nil, usageErrorf("%s has no vocabulary, so it cannot vectorize a query: train on text, or on a bag of words with its vocabulary", m.Stored.Dir())
+		return nil, exit.Usagef("%s has no vocabulary, so it cannot vectorize a query: train on text, or on a bag of words with its vocabulary", m.Stored.Dir())
 	}
 	rows := m.Rows()
 	defer rows.Release()
@@ -225,7 +226,7 @@ func queryVector(m *predict.Model, query string) ([]float64, error) {
 	var scores predict.Scores
 	m.Score(&scores, features, false)
 	if len(features.Columns) == 0 || !slices.ContainsFunc(scores.Vectors, func(x float64) bool { return x != 0 }) {
-		return nil, usageErrorf("the query has no terms in the model's vocabulary: use other words")
+		return nil, exit.Usagef("the query has no terms in the model's vocabulary: use other words")
 	}
 	return scores.Vectors, nil
 }

@@ -15,6 +15,7 @@ import (
 	"parley/internal/report/display"
 	"parley/node"
 	"parley/node/client"
+	"parley/node/runner"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -116,7 +117,7 @@ func joinOrDash(items []string) string { return cmp.Or(strings.Join(items, " "),
 
 // waitReason describes what a job is waiting for, or why it ended.
 func waitReason(j *parleyv1.JobStatus) string {
-	return formatWaitReason(causeOf(j), j.GetOwner(), j.GetWhy(), j.GetSince(), timeLeft(j.GetLeft()))
+	return formatWaitReason(runner.CauseOf(j), j.GetOwner(), j.GetWhy(), j.GetSince(), timeLeft(j.GetLeft()))
 }
 
 func formatWaitReason(cause, owner, why string, since float64, left string) string {

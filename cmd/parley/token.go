@@ -11,6 +11,8 @@ import (
 	"parley/internal/net/pki"
 	"parley/internal/report/display"
 	"parley/node"
+	"parley/node/access"
+	"parley/node/exit"
 )
 
 func tokenCommand() *cobra.Command {
@@ -35,20 +37,20 @@ func (k *credentialsTarget) change(ctx context.Context, what *pki.Change) (*pki.
 	if k.dir != "" {
 		a, err := pki.Open(k.dir)
 		if err != nil {
-			return nil, exit(exitUsage, err)
+			return nil, exit.With(exit.Usage, err)
 		}
 		return a.Apply(what)
 	}
-	t, given, err := tokenAt(ctx, k.cluster)
+	t, given, err := access.TokenAt(ctx, k.cluster)
 	if err != nil {
 		return nil, err
 	}
 	if !given {
-		return nil, usageErrorf("this command requires an admin token: give it with --token @FILE or %s, or save it with parley login. "+
-			"The first node has one in the file security/%s of its --data-dir", tokenVariable, pki.TokenFile(pki.Admin))
+		return nil, exit.Usagef("this command requires an admin token: give it with --token @FILE or %s, or save it with parley login. "+
+			"The first node has one in the file security/%s of its --data-dir", access.TokenVariable, pki.TokenFile(pki.Admin))
 	}
 	changed, err := pki.Ask(ctx, k.cluster, t, what)
-	return changed, unreachable(err)
+	return changed, access.Unreachable(err)
 }
 
 func tokenCreateCommand() *cobra.Command {
@@ -81,10 +83,10 @@ unreachable.`,
 	f.Var(&expires, "expires", "lifetime of the token, such as 90d or 12h (default: no expiry)")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if role == "" {
-			return usageErrorf("give --role read, submit, admin or join")
+			return exit.Usagef("give --role read, submit, admin or join")
 		}
 		if c.Flags().Changed("expires") && expires <= 0 {
-			return usageErrorf("--expires %v: give a duration such as 90d or 12h", &expires)
+			return exit.Usagef("--expires %v: give a duration such as 90d or 12h", &expires)
 		}
 		made, err := k.change(c.Context(), &pki.Change{Do: pki.CreateToken, Role: pki.Kind(role), Name: name, Time: time.Duration(expires), Nodes: nodeRoles})
 		if err != nil {

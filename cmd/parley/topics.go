@@ -12,6 +12,7 @@ import (
 	"parley/internal/report/display"
 	"parley/internal/report/explain"
 	"parley/internal/rows/batch"
+	"parley/node/exit"
 	"parley/predict/offline"
 	"parley/predict/scoring"
 )
@@ -88,10 +89,10 @@ cannot be read.`,
 
 func (f *topicsFlags) run(c *cobra.Command, path string) error {
 	if f.top < 1 {
-		return usageErrorf("--top must be at least 1")
+		return exit.Usagef("--top must be at least 1")
 	}
 	f.corpus.HasColumns = c.Flags().Changed("columns")
-	m, done, err := openModel(c.Context(), path)
+	m, done, err := storage.OpenModel(c.Context(), path)
 	if err != nil {
 		return err
 	}

@@ -3,32 +3,24 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
-	"strings"
-	"time"
 
-	"github.com/google/renameio/v2"
 	"github.com/spf13/cobra"
 
-	"parley/internal/artifact"
-	"parley/internal/feature/datastats"
-	"parley/internal/job"
 	"parley/internal/tune"
+	"parley/node/exit"
+	"parley/node/runner"
 )
 
 // tuneOptions are the flags of parley tune.
 type tuneOptions struct {
 	train  trainOptions
-	search tune.Config
-	out    string
+	search runner.Search
 }
 
 func tuneCommand() *cobra.Command {
-	o := tuneOptions{train: trainOptions{servers: 1}, search: tune.Config{Now: time.Now}}
+	var o tuneOptions
 	c := &cobra.Command{
 		Use:   "tune {JOB.yaml | OUTPUT | DATA} [key=FROM..TO|key=A,B,C ...]",
 		Short: "Tune the hyperparameters of a job",
@@ -60,115 +52,49 @@ the best job so far.`,
 	f := c.Flags()
 	o.train.clusterOptions.addFlags(c, "train")
 	o.train.addDraftFlags(c)
+	f.StringVar(&o.train.Test, "test", "",
+		"have the best job measure its model on this `file`, which no trial sees; short for data.test=FILE")
 	f.IntVar(&o.search.Trials, "trials", 20, "number of trials besides the unmodified job")
 	f.IntVar(&o.search.Folds, "folds", 0, "number of cross-validation folds; 1 for a single validation split (default: 5 below 10,000 rows, else 1)")
 	f.StringVar(&o.search.Metric, "metric", "", "validation metric to optimize (default: that of the loss, such as logloss or rmse)")
-	f.StringVar(&o.out, "out", "", "output file for the best job, in the directory of the job file (default: JOB.best.yaml)")
+	f.StringVar(&o.search.Out, "out", "", "output file for the best job, in the directory of the job file (default: JOB.best.yaml)")
 	f.Uint64Var(&o.search.Seed, "seed", 1, "random seed of the search")
-	f.BoolVar(&o.train.force, "force", false, "overwrite the output file if it exists")
+	f.BoolVar(&o.train.Force, "force", false, "overwrite the output file if it exists")
 	f.BoolVar(&o.train.json, "json", false, "print only the result, as JSON")
-	o.train.data.addFlags(c, dataDirUsage)
+	o.train.addNodeFlags(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
+		if err := o.check(c); err != nil {
+			return exit.With(exit.Usage, err)
+		}
 		go exitBeforeKill()
-		if err := o.findJob(c.Context(), args[0], append(o.train.flagOverrides(), args[1:]...)); err != nil {
-			return err
-		}
-		o.search.DetectFormat = formatDetector(c.Context())
-		t, err := o.newTuner()
-		if err != nil {
-			return exit(exitUsage, err)
-		}
-		return o.run(c.Context(), t)
+		return o.run(c.Context(), args)
 	}
+	o.train.addMonitor(c)
 	o.train.wrap(c, &o.train.data, directoryOf)
 	return c
 }
 
-// newTuner validates the flags, the job and the search space.
-func (o *tuneOptions) newTuner() (*tune.Tuner, error) {
+func (o *tuneOptions) check(c *cobra.Command) error {
 	switch {
 	case o.search.Trials < 1 || o.search.Trials > 10_000:
-		return nil, errors.New("--trials must be between 1 and 10000")
+		return errors.New("--trials must be between 1 and 10000")
 	case o.search.Folds < 0 || o.search.Folds > 100:
-		return nil, errors.New("--folds must be between 1 and 100")
+		return errors.New("--folds must be between 1 and 100")
 	}
-	t, err := tune.New(o.search)
-	if err != nil {
-		return nil, err
-	}
-	return t, o.checkOut()
+	return o.train.checkNodes(c)
 }
 
-// checkOut completes and validates --out. The best job must be in the directory of the job file, because the
-// paths in a job are relative to that.
-func (o *tuneOptions) checkOut() error {
-	path := o.search.Path
-	if o.out == "" {
-		ext := filepath.Ext(path)
-		o.out = strings.TrimSuffix(path, ext) + ".best" + ext
-	}
-	if dir := filepath.Dir(sharedPath(path)); filepath.Dir(sharedPath(o.out)) != dir {
-		return fmt.Errorf("--out %s: paths in a job are relative to its directory: name a file in %s", o.out, shortPath(dir))
-	}
-	if _, err := os.Stat(o.out); !errors.Is(err, fs.ErrNotExist) && !o.train.force {
-		return fmt.Errorf("%s already exists: overwrite it with --force, or name another file with --out", o.out)
-	}
-	return nil
-}
-
-func (o *tuneOptions) run(ctx context.Context, t *tune.Tuner) error {
-	runner, end, err := o.train.startTrials(ctx, t.Job())
-	if err != nil {
-		return err
-	}
-	defer end()
-	table := &tuneTable{out: os.Stdout, tuner: t, columns: terminalWidth()}
+func (o *tuneOptions) run(ctx context.Context, args []string) error {
+	table := &tuneTable{out: os.Stdout, columns: terminalWidth()}
 	if o.train.json {
 		table.out = io.Discard
 	}
-	train := func(ctx context.Context, j *job.Job) (*artifact.Report, error) {
-		report, err := runner.train(ctx, j)
-		if err == nil {
-			printWarnings(o.train.seen.Warnings(j, datastats.DecisionsOf(report.Decisions)))
-			o.train.seen = nil // once is enough
-		}
-		return report, err
-	}
-	err = t.Run(ctx, train, table.row)
-	if errors.As(err, new(rejectedInput)) {
-		return fmt.Errorf("%w%s", err, sampleHint(o.search.Path))
-	} else if err != nil {
-		return o.endedEarly(ctx, t, err)
-	}
-	return o.finish(t, table)
-}
-
-// endedEarly writes the best job so far, if there is one, after an interrupt or a fault has ended the search.
-func (o *tuneOptions) endedEarly(ctx context.Context, t *tune.Tuner, cause error) error {
-	if t.Best() == nil {
-		return cause
-	}
-	if err := o.writeBest(t); err != nil {
-		return errors.Join(cause, err)
-	}
-	if ctx.Err() == nil {
-		return failuref("the search has ended after %d trials, and the best job so far is in %s: %w",
-			len(t.Trials()), o.out, cause)
-	}
-	return exit(exitInterrupted, fmt.Errorf("interrupted after %d trials: the best job so far is in %s", len(t.Trials()), o.out))
-}
-
-// finish writes the best job and prints the result.
-func (o *tuneOptions) finish(t *tune.Tuner, table *tuneTable) error {
-	trials := t.Trials()
-	if t.Best() == nil {
-		return failuref("all trials failed; the last one: %s", trials[len(trials)-1].Error)
-	}
-	if err := o.writeBest(t); err != nil {
-		return exit(exitFailed, err)
-	}
-	if !o.train.json {
-		return table.end(o.out, o.trainCommandLine(t.Job()))
+	o.search.OnTrial = table.row
+	t, err := o.train.runner().Tune(ctx, o.train.request(args), o.search)
+	if err != nil {
+		return err
+	} else if !o.train.json {
+		return table.end(t.JobFile, t.Command)
 	}
 	folds, _ := t.Validation()
 	return printJSON(os.Stdout, struct {
@@ -177,13 +103,5 @@ func (o *tuneOptions) finish(t *tune.Tuner, table *tuneTable) error {
 		Trials []*tune.Trial `json:"trials"`
 		Best   *tune.Trial   `json:"best"`
 		Job    string        `json:"job"`
-	}{t.Metric(), folds, trials, t.Best(), o.out})
-}
-
-func (o *tuneOptions) writeBest(t *tune.Tuner) error {
-	text, err := t.BestJob()
-	if err != nil {
-		return err
-	}
-	return renameio.WriteFile(o.out, text, 0o644)
+	}{t.Metric(), folds, t.Trials(), t.Best(), t.JobFile})
 }

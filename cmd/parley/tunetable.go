@@ -60,8 +60,9 @@ func (t *tuneTable) print(line string) {
 }
 
 // row prints a trial. A + marks one that is better than all before it.
-func (t *tuneTable) row(trial *tune.Trial) {
+func (t *tuneTable) row(tuner *tune.Tuner, trial *tune.Trial) {
 	if t.widths == nil {
+		t.tuner = tuner
 		t.head()
 	}
 	value, settings := "failed  ", slices.Clone(trial.Values)

@@ -15,6 +15,8 @@ import (
 	"parley/internal/process/clock"
 	"parley/internal/report/display"
 	"parley/node/client"
+	"parley/node/exit"
+	"parley/node/runner"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -43,7 +45,7 @@ interrupted.`,
 	c.Flags().BoolVar(&asJSON, "json", false, "print a JSON array with an object for each finished job")
 	c.PreRunE = func(*cobra.Command, []string) error {
 		if timeout < 0 {
-			return usageErrorf("--timeout %v is negative: give a duration such as 90s, or omit it", timeout)
+			return exit.Usagef("--timeout %v is negative: give a duration such as 90s, or omit it", timeout)
 		}
 		return nil
 	}
@@ -58,7 +60,7 @@ interrupted.`,
 		}
 		all := []jobOutcome{}
 		err := waitAll(ctx, cl, ids, timeout, func(e jobOutcome) { all = append(all, e) })
-		if codeOf(err) != exitDone && codeOf(err) != exitFailed { // there is no such job
+		if exit.Code(err) != exit.Done && exit.Code(err) != exit.Failed { // there is no such job
 			return err
 		}
 		return errors.Join(err, printJSON(os.Stdout, all))
@@ -75,7 +77,7 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 		j, err := waitForEnd(ctx, cl, id)
 		switch {
 		case errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil:
-			return failuref("job %s has not ended after %v: %s", id, timeout, waitReason(j))
+			return exit.Failuref("job %s has not ended after %v: %s", id, timeout, waitReason(j))
 		case err != nil:
 			return err
 		}
@@ -93,9 +95,9 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 	}
 	switch {
 	case bad > 0:
-		return failuref("%d of %d jobs did not succeed", bad, len(ids))
+		return exit.Failuref("%d of %d jobs did not succeed", bad, len(ids))
 	case unwritten > 0:
-		return failuref("the results of %d of %d jobs were not written to their outputs", unwritten, len(ids))
+		return exit.Failuref("the results of %d of %d jobs were not written to their outputs", unwritten, len(ids))
 	}
 	return nil
 }
@@ -142,7 +144,7 @@ type jobOutcome struct {
 }
 
 func outcomeOf(j *parleyv1.JobStatus) jobOutcome {
-	return jobOutcome{Job: j.GetJob(), Phase: j.GetPhase(), Cause: causeOf(j), Undelivered: undelivered(j)}
+	return jobOutcome{Job: j.GetJob(), Phase: j.GetPhase(), Cause: runner.CauseOf(j), Undelivered: undelivered(j)}
 }
 
 func (e jobOutcome) String() string {

@@ -3,12 +3,11 @@ package tune
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"os"
 	"slices"
-	"strings"
-	"syscall"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -16,8 +15,17 @@ import (
 	"parley/internal/tune/search"
 )
 
-// TrainFunc trains one fold of a trial and returns its report. It may modify the job.
-type TrainFunc func(context.Context, *job.Job) (*artifact.Report, error)
+// Fit is the job of one fold of a trial, with its result once it is trained.
+type Fit struct {
+	Job     *job.Job
+	Report  *artifact.Report
+	Err     error
+	Seconds float64
+}
+
+// TrainFunc trains those fits that have no error yet, perhaps several at a time, and may change the outputs of their
+// jobs. It calls done for every fit in their order, and stops at the first error of done.
+type TrainFunc func(ctx context.Context, fits []*Fit, done func(i int) error) error
 
 // run is the state of one call of Tuner.Run.
 type run struct {
@@ -25,6 +33,9 @@ type run struct {
 	train   TrainFunc
 	onTrial func(*Trial)
 	output  string // temporary output directory of all trials
+
+	fits   []*Fit   // the folds that are trained next
+	owners []*Trial // the trial of each of them
 }
 
 // IsRepeatable reports whether a job has failed because of its settings or its data, as it would on any machine. Only
@@ -32,14 +43,8 @@ type run struct {
 // remaining trials would depend on the machine.
 func IsRepeatable(err error) bool {
 	kind := param.KindOf(err)
-	mentions := func(e syscall.Errno) bool { return strings.Contains(err.Error(), e.Error()) }
-	return kind == param.Diverged || kind == param.Invalid && !slices.ContainsFunc(machineFaults, mentions)
+	return kind == param.Diverged || kind == param.Invalid && !param.IsSystemFault(err)
 }
-
-// machineFaults are the errors of the system for which a job calls its input invalid, as it does for any file that it
-// cannot read. Only their texts reach the client.
-var machineFaults = []syscall.Errno{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EIO, syscall.ENOSPC,
-	syscall.EDQUOT, syscall.EFBIG, syscall.ENOENT, syscall.EACCES, syscall.ESTALE}
 
 // Run trains the baseline and then the trials, and calls onTrial after each. A trial whose failure IsRepeatable is
 // recorded, and the search continues. Run returns an error after any other failure, if the baseline fails, or if ctx is
@@ -50,68 +55,99 @@ func (t *Tuner) Run(ctx context.Context, train TrainFunc, onTrial func(*Trial)) 
 		return err
 	}
 	defer os.RemoveAll(output)
-	r := &run{t, train, onTrial, output}
-	if _, err := r.evaluate(ctx, nil); err != nil {
+	r := &run{Tuner: t, train: train, onTrial: onTrial, output: output}
+	if err := r.evaluateBaseline(ctx); err != nil {
 		return err
 	}
+	const mostAhead = 16 // bounds the jobs that are loaded at one time
 	s := search.New(t.dimensions, t.config.Trials, t.config.Seed)
-	for range t.config.Trials {
-		x, more := s.Next()
-		if !more {
+	for left := t.config.Trials; left > 0; {
+		batch := s.NextBatch(min(left, mostAhead))
+		if batch == nil {
 			break
 		}
-		trial, err := r.evaluate(ctx, x.Values)
-		if err != nil {
+		trials := make([]*Trial, len(batch))
+		for i, x := range batch {
+			trials[i] = r.plan(x.Values)
+		}
+		if err := r.trainPlanned(ctx); err != nil {
 			return err
 		}
-		s.Observe(x, t.loss(trial))
+		for i, x := range batch {
+			s.Observe(x, t.loss(trials[i]))
+		}
+		left -= len(batch)
 	}
 	return nil
 }
 
-// evaluate runs and records the trial with the given values, or the baseline for nil. If an earlier trial
-// differs only in keys that have no effect, it returns that one. An error ends the search.
-func (r *run) evaluate(ctx context.Context, values []string) (*Trial, error) {
-	trial, began, sum := &Trial{Values: slices.Clone(values)}, r.config.Now(), 0.0
-	for fold := 0; fold < max(1, r.folds) && !math.IsNaN(sum); fold++ {
-		j, err := r.foldJob(trial, fold)
-		if earlier := r.duplicateOf(trial); earlier != nil {
-			return earlier, nil
-		}
-		var report *artifact.Report
-		if err == nil {
-			report, err = r.train(ctx, j)
-		}
-		switch {
-		case ctx.Err() != nil || err != nil && (values == nil || !IsRepeatable(err)):
-			return nil, cmp.Or(err, ctx.Err())
-		case err != nil:
-			trial.Error, sum = err.Error(), math.NaN()
-		default:
-			r.completeDefaults(report)
-			sum += r.score(j, report)
+// evaluateBaseline runs the trial of the job as it is. Its first fold may decide the number of folds.
+func (r *run) evaluateBaseline(ctx context.Context) error {
+	baseline := new(Trial)
+	r.planFolds(baseline, 0, 1)
+	if err := r.trainPlanned(ctx); err != nil {
+		return err
+	}
+	r.planFolds(baseline, 1, r.folds)
+	return r.trainPlanned(ctx)
+}
+
+// plan adds the folds of a trial with the given values to those that are trained next. If an earlier trial differs
+// only in keys that have no effect, it returns that one instead.
+func (r *run) plan(values []string) *Trial {
+	trial, before := &Trial{Values: slices.Clone(values)}, len(r.fits)
+	r.planFolds(trial, 0, r.folds) // loading its jobs drops those keys
+	for _, earlier := range slices.Concat(r.trials, r.owners[:before]) {
+		if slices.Equal(earlier.Values, trial.Values) {
+			r.fits, r.owners = r.fits[:before], r.owners[:before]
+			return earlier
 		}
 	}
-	trial.Seconds = r.config.Now().Sub(began).Seconds()
-	r.record(trial, sum/float64(max(1, r.folds)))
-	r.onTrial(trial)
-	return trial, nil
+	return trial
+}
+
+func (r *run) planFolds(trial *Trial, from, to int) {
+	for fold := from; fold < to; fold++ {
+		j, err := r.foldJob(trial, fold)
+		r.fits, r.owners = append(r.fits, &Fit{Job: j, Err: err}), append(r.owners, trial)
+	}
+}
+
+// errNeedless marks the remaining folds of a trial that has failed, so that they are not trained.
+var errNeedless = errors.New("an earlier fold has failed")
+
+// trainPlanned trains the planned folds, and records each trial after its last one. An error ends the search.
+func (r *run) trainPlanned(ctx context.Context) error {
+	fits, owners := r.fits, r.owners
+	r.fits, r.owners = nil, nil
+	return r.train(ctx, fits, func(i int) error {
+		fit, trial := fits[i], owners[i]
+		switch {
+		case math.IsNaN(trial.sum):
+		case ctx.Err() != nil || fit.Err != nil && (trial.Values == nil || !IsRepeatable(fit.Err)):
+			return cmp.Or(fit.Err, ctx.Err())
+		case fit.Err != nil:
+			trial.Error, trial.sum = fit.Err.Error(), math.NaN()
+		default:
+			r.completeDefaults(fit.Report)
+			trial.sum += r.score(fit.Job, fit.Report)
+		}
+		for later := i + 1; math.IsNaN(trial.sum) && later < len(fits) && owners[later] == trial; later++ {
+			fits[later].Err = errNeedless
+		}
+		trial.Seconds += fit.Seconds
+		if trial.folds++; trial.folds == r.folds {
+			r.record(trial, trial.sum/float64(r.folds))
+			r.onTrial(trial)
+		}
+		return nil
+	})
 }
 
 // foldJob returns the job that trains a trial and validates it on one fold.
 func (r *run) foldJob(trial *Trial, fold int) (*job.Job, error) {
 	return r.loadTrial(trial, "data.test=null", "data.refit=false", fmt.Sprintf("data.holdout=%v", r.fraction),
 		fmt.Sprintf("data.fold=%d", fold), "run.checkpoint=off", "output="+r.output)
-}
-
-// duplicateOf returns the earlier trial with the same values, or nil.
-func (t *Tuner) duplicateOf(trial *Trial) *Trial {
-	for _, earlier := range t.trials {
-		if slices.Equal(earlier.Values, trial.Values) {
-			return earlier
-		}
-	}
-	return nil
 }
 
 // minSplitRows is the number of rows below which a single validation split is too noisy to compare trials by.

@@ -14,6 +14,8 @@ type Trial struct {
 	Values []string `json:"-"`
 
 	unset []string // keys of the job file that have no effect given the settings
+	folds int      // how many are done
+	sum   float64  // of their metrics; NaN once one has failed
 }
 
 // overrides returns the trial's settings as overrides of the job file.

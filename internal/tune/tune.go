@@ -11,7 +11,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"parley/internal/job"
 	"parley/internal/tune/search"
@@ -28,7 +27,6 @@ type Config struct {
 	Seed   uint64
 
 	DetectFormat func(url string) string // as for job.Load; may be nil
-	Now          func() time.Time        // the clock for Trial.Seconds
 }
 
 // Tuner is one hyperparameter search.

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -20,16 +19,31 @@ import (
 
 func newTuner(t *testing.T, config Config) (*Tuner, error) {
 	t.Helper()
-	config.Path, config.Trials, config.Now = filepath.Join(t.TempDir(), "job.yaml"), 20, time.Now
+	config.Path, config.Trials = filepath.Join(t.TempDir(), "job.yaml"), 20
 	if err := os.WriteFile(config.Path, []byte("# mine\ndata: train.svm\nmodel:\n  kind: logistic\n  l2: 8\noutput: out\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	return New(config)
 }
 
+// inTurn returns a TrainFunc that trains one job after the other.
+func inTurn(train func(context.Context, *job.Job) (*artifact.Report, error)) TrainFunc {
+	return func(ctx context.Context, fits []*Fit, done func(int) error) error {
+		for i, f := range fits {
+			if f.Err == nil {
+				f.Report, f.Err = train(ctx, f.Job)
+			}
+			if err := done(i); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
 // scored returns a TrainFunc whose validation metrics are the job's L2 strength plus its fold.
 func scored(rows int64) TrainFunc {
-	return func(_ context.Context, j *job.Job) (*artifact.Report, error) {
+	return inTurn(func(_ context.Context, j *job.Job) (*artifact.Report, error) {
 		if j.Model.L2 == 4 {
 			return nil, param.Errorf(param.Diverged, "diverged")
 		} else if j.Model.L2 == 5 {
@@ -38,7 +52,7 @@ func scored(rows int64) TrainFunc {
 		r, value := &artifact.Report{Rows: rows}, j.Model.L2+float64(j.Data.Fold)
 		r.Metrics.Holdout = map[string]float64{"logloss": value, "auc": value}
 		return r, nil
-	}
+	})
 }
 
 func TestRun(t *testing.T) {
@@ -131,7 +145,7 @@ func TestFaultOfTheMachineEndsTheSearch(t *testing.T) {
 func TestIsRepeatable(t *testing.T) {
 	for err, want := range map[error]bool{
 		param.Errorf(param.Invalid, "the label is negative"):        true,
-		param.Errorf(param.Invalid, "rows.csv: %v", syscall.EMFILE): false,
+		param.Errorf(param.Invalid, "rows.csv: %w", syscall.EMFILE): false,
 		errors.New("the node is lost"):                              false,
 		nil:                                                         false,
 	} {
@@ -146,9 +160,9 @@ func TestUndefinedMetric(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = tuner.Run(t.Context(), func(context.Context, *job.Job) (*artifact.Report, error) {
+	err = tuner.Run(t.Context(), inTurn(func(context.Context, *job.Job) (*artifact.Report, error) {
 		return &artifact.Report{Metrics: artifact.Metrics{Holdout: map[string]float64{"logloss": math.NaN()}}}, nil
-	}, func(*Trial) {})
+	}), func(*Trial) {})
 	if all := tuner.Trials(); err != nil || tuner.Best() != nil || len(all) != 3 || !strings.Contains(all[2].Error, "logloss is undefined") {
 		t.Errorf("error %v, trials %+v", err, all)
 	}
@@ -193,7 +207,7 @@ func TestTrialsShareTheirMetric(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = tuner.Run(t.Context(), train, func(*Trial) {})
+		err = tuner.Run(t.Context(), inTurn(train), func(*Trial) {})
 		if err != nil || tuner.Metric() != want || *tuner.Best().Value != 1 {
 			t.Errorf("%s: the best %s is %v: %v", args, tuner.Metric(), *tuner.Best().Value, err)
 		}

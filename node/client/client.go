@@ -64,6 +64,13 @@ type Client struct {
 // Close ends the connection.
 func (c *Client) Close() error { return c.conn.Close() }
 
+// Clone returns a client of the same cluster with a connection of its own, for another goroutine.
+func (c *Client) Clone() (clone *Client, err error) {
+	clone = new(*c)
+	clone.conn, err = c.network.Dial(c.coordinator, rpc.Control)
+	return clone, err
+}
+
 // Uploads returns a client of the cluster's uploads, which follows the coordinator. It must not be used at the same time
 // as c, except in a launched cluster, whose coordinator never moves.
 func (c *Client) Uploads() *upload.Client {

@@ -14,7 +14,7 @@ var floors = [][]string{
 	{"method"},
 	{"predict"},
 	{"node", "sim", "serve", "model"},
-	{"cmd", "test"},
+	{"cmd", "test", "."},
 }
 
 // order has every package of the module, the lowest rows first. A package imports
@@ -24,7 +24,7 @@ var order = [][]string{
 	{"proto/parley/v1"},
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
-	{"internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
+	{"internal/process/garbage", "internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
 	{"internal/process/simd", "internal/storage/filelock"},
 	{"internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/parse/zone", "internal/tune/search", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
 	{"internal/storage/datafile", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
@@ -79,8 +79,10 @@ var order = [][]string{
 	{"node/gossip", "node/raftgroup", "node/client", "node/agent", "node/httpapi", "node/mlflow", "sim"},
 	{"node/rafthost"},
 	{"node"},
-	{"node/backup", "node/rollback", "node/launch"},
-	{"cmd/parley", "test/process"},
+	{"node/backup", "node/rollback", "node/launch", "node/exit"},
+{"node/access"},
+{"node/runner"},
+	{".", "cmd/parley", "test/process"},
 }
 
 // drivers own time, network and goroutines. All other packages are cores: they are
@@ -89,7 +91,7 @@ var drivers = below("internal/process/clock", "internal/net/duplex", "internal/n
 	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/stream", "datashard/lake/catalog", "node", "serve", "cmd")
 
 // wired are the packages that may know gRPC and its messages.
-var wired = but(below("proto", "internal/net/rpc", "ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "node", "cmd"),
+var wired = but(below("proto", "internal/net/rpc", "ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "node", "cmd", "."),
 	below("node/gossip", "node/httpapi"))
 
 // messaged are the packages that may use the module of protobuf. datashard/store/protobuf takes its
@@ -171,7 +173,7 @@ var dependencies = []dependency{
 	{"go.yaml.in/yaml", below("internal/job", "cmd/parley"), "the job file with line numbers"},
 	{"github.com/invopop/jsonschema", below("internal/job"), "the schema of the job file from its types"},
 	{"github.com/klauspost/compress", below("datashard", "internal/net/rpc", "internal/storage/checkpoint", "internal/storage/source"), "zstd, and a faster gzip"},
-	{"github.com/google/renameio", below("internal/artifact", "internal/storage/checkpoint", "coordinator/coordserver", "node/launch", "cmd/parley"), "files that are replaced in one step"},
+	{"github.com/google/renameio", below("node/access", "node/runner", "internal/artifact", "internal/storage/checkpoint", "coordinator/coordserver", "node/launch", "cmd/parley"), "files that are replaced in one step"},
 	{"github.com/zeebo/xxh3", below("datashard", "internal/net/wire", "internal/feature", "internal/feature/datastats", "node/agent", "node/upload", "node/launch"), "hashes rows, key lists, orders and uploads at memory speed"},
 	{"golang.org/x/text", below("internal/text", "internal/feature", "internal/feature/datastats", "datashard", "cmd/parley"), "Unicode normalization, Windows-1252 and display widths"},
 	{"github.com/blevesearch/snowballstem", below("internal/text"), "stemmers"},

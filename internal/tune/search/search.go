@@ -40,7 +40,7 @@ func (s *Search) Observe(x Settings, loss float64) { s.tried = append(s.tried, t
 // Next returns settings that it has not returned before. ok is false if the space is exhausted.
 func (s *Search) Next() (x Settings, ok bool) {
 	switch {
-	case s.gridSize() > 0 && s.gridSize() <= s.trials:
+	case s.coversGrid():
 		return s.nextOnGrid()
 	case len(s.tried) >= s.initialTrials():
 		if x, ok = s.bestCandidate(); ok && s.isNew(x) {
@@ -49,6 +49,23 @@ func (s *Search) Next() (x Settings, ok bool) {
 	}
 	return s.nextQuasiRandom()
 }
+
+// NextBatch returns as many of the next settings as do not depend on each other's losses, up to a limit. So they can
+// be tried side by side, and are the same as if each were observed before the next is asked for.
+func (s *Search) NextBatch(limit int) (batch []Settings) {
+	if !s.coversGrid() {
+		limit = min(limit, max(1, s.initialTrials()-len(s.tried)))
+	}
+	for range limit {
+		if x, ok := s.Next(); ok {
+			batch = append(batch, x)
+		}
+	}
+	return batch
+}
+
+// coversGrid reports whether the trials suffice for all settings.
+func (s *Search) coversGrid() bool { return s.gridSize() > 0 && s.gridSize() <= s.trials }
 
 // gridSize returns the number of distinct settings, or 0 if there are too many to enumerate.
 func (s *Search) gridSize() int {

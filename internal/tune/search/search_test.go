@@ -172,3 +172,28 @@ func TestParseDimension(t *testing.T) {
 		}
 	}
 }
+
+// Batches must not change which settings a search tries, or its result would depend on the number of cores.
+func TestBatchesHaveTheSettingsOfSingleSteps(t *testing.T) {
+	for text, firstBatch := range map[string]int{"x=0.1..0.9": 4, "x=1,2,3,4,5,6,7": 7} {
+		d, err := ParseDimension(text, func(string) bool { return false })
+		if err != nil {
+			t.Fatal(err)
+		}
+		single, batched := New([]Dimension{d}, 12, 1), New([]Dimension{d}, 12, 1)
+		for tried := 0; tried < 7; {
+			batch := batched.NextBatch(12)
+			if len(batch) == 0 || tried == 0 && len(batch) != firstBatch {
+				t.Fatalf("%s: a batch of %d after %d trials", text, len(batch), tried)
+			}
+			for _, x := range batch {
+				if want, _ := single.Next(); want.name() != x.name() {
+					t.Fatalf("%s: trial %d has %v, want %v", text, tried, x.Values, want.Values)
+				}
+				single.Observe(x, x.at[0]*(x.at[0]-0.6))
+				batched.Observe(x, x.at[0]*(x.at[0]-0.6))
+				tried++
+			}
+		}
+	}
+}

@@ -15,6 +15,7 @@ import (
 type entry struct {
 	job.Variant
 	fits    []Fit
+	ahead   []Fit // those of the next folds, which extend has yet to accept
 	failure string
 }
 
@@ -43,17 +44,35 @@ func (s *search) challenge(e *entry, change func(*job.Variant)) *entry {
 	return s.better(e, s.vary(e, change))
 }
 
+// trainAhead trains all folds that some entries lack of the given number together.
+func (s *search) trainAhead(folds int, entries ...*entry) {
+	var trials []Trial
+	var owners []*entry
+	for _, e := range entries {
+		for fold := len(e.fits) + len(e.ahead); fold < folds; fold++ {
+			trials, owners = append(trials, Trial{e.Variant, fold}), append(owners, e)
+		}
+	}
+	if trials == nil || s.err != nil {
+		return
+	}
+	var fits []Fit
+	fits, s.err = s.train(trials)
+	for i, fit := range fits {
+		owners[i].ahead = append(owners[i].ahead, fit)
+	}
+}
+
 // extend trains an entry until it has the given number of folds. If it cannot, it returns the reason.
 func (s *search) extend(e *entry, folds int) (failure string) {
+	s.trainAhead(folds, e)
 	for fold := len(e.fits); fold < folds; fold++ {
-		var fit Fit
-		if s.err == nil {
-			fit, s.err = s.train(e.Variant, fold)
+		if s.err != nil {
+			return s.err.Error()
 		}
+		fit := e.ahead[0]
 		differs := func(other *entry) bool { return fold < len(other.fits) && len(other.fits[fold].Rows) != len(fit.Rows) }
 		switch {
-		case s.err != nil:
-			return s.err.Error()
 		case fit.Error != "":
 			return fit.Error
 		case len(fit.Rows) == 0 || slices.ContainsFunc(s.entries, differs):
@@ -61,7 +80,7 @@ func (s *search) extend(e *entry, folds int) (failure string) {
 		case slices.ContainsFunc(fit.Rows, func(o metric.Outcome) bool { return !(lossOf(&o) < math.Inf(1)) }):
 			return "its validation loss is not finite"
 		}
-		e.fits, s.work = append(e.fits, fit), s.work+s.workOf(fit)
+		e.fits, e.ahead, s.work = append(e.fits, fit), e.ahead[1:], s.work+s.workOf(fit)
 	}
 	return ""
 }
@@ -105,6 +124,7 @@ func (s *search) better(incumbent, challenger *entry) *entry {
 		limit /= 4
 	}
 	for d.isOpen() && d.folds < Folds && !s.ByTime && s.work < limit {
+		s.trainAhead(d.folds+1, incumbent, challenger)
 		if s.extend(incumbent, d.folds+1) != "" || s.extend(challenger, d.folds+1) != "" {
 			break
 		}

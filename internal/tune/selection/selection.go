@@ -43,7 +43,13 @@ type Space struct {
 	IDGain float64
 }
 
-// Fit is the result of training a variant without one fold.
+// Trial is a variant that is trained without one fold.
+type Trial struct {
+	Variant job.Variant
+	Fold    int
+}
+
+// Fit is the result of a Trial.
 type Fit struct {
 	Rows  []metric.Outcome // those of the fold, in the same order for all variants; with Space.ByTime, by time
 	Job   *job.Job         // with the defaults that were chosen from the data
@@ -57,14 +63,14 @@ type Fit struct {
 type Trainer interface {
 	// Accepts reports whether a variant is a valid job with the user's overrides.
 	Accepts(ctx context.Context, v job.Variant) bool
-	// Train trains a variant without one fold. An error ends the search.
-	Train(ctx context.Context, v job.Variant, fold int) (Fit, error)
+	// Train returns a fit for each trial, and may run them side by side. An error ends the search.
+	Train(ctx context.Context, trials []Trial) ([]Fit, error)
 }
 
 // search is the state of one call of Choose.
 type search struct {
 	Space
-	train   func(v job.Variant, fold int) (Fit, error)
+	train   func(trials []Trial) ([]Fit, error)
 	accepts func(job.Variant) bool
 	entries []*entry
 	work    int   // the work of all fits so far: see workOf
@@ -74,7 +80,7 @@ type search struct {
 func newSearch(ctx context.Context, space Space, t Trainer) *search {
 	s := &search{Space: space}
 	s.accepts = func(v job.Variant) bool { return t.Accepts(ctx, v) }
-	s.train = func(v job.Variant, fold int) (Fit, error) { return t.Train(ctx, v, fold) }
+	s.train = func(trials []Trial) ([]Fit, error) { return t.Train(ctx, trials) }
 	return s
 }
 

@@ -28,7 +28,18 @@ type simulated struct {
 
 func (s *simulated) Accepts(_ context.Context, v job.Variant) bool { return v.Family != s.refuse }
 
-func (s *simulated) Train(_ context.Context, v job.Variant, fold int) (Fit, error) {
+func (s *simulated) Train(_ context.Context, trials []Trial) (fits []Fit, err error) {
+	for _, trial := range trials {
+		fit, err := s.fit(trial.Variant, trial.Fold)
+		if err != nil {
+			return nil, err
+		}
+		fits = append(fits, fit)
+	}
+	return fits, nil
+}
+
+func (s *simulated) fit(v job.Variant, fold int) (Fit, error) {
 	size, listed := s.errors[Name(v)]
 	if !listed {
 		size = 1
@@ -108,8 +119,8 @@ func TestErrorEndsTheSearch(t *testing.T) {
 
 func TestCompareIsThePairedTest(t *testing.T) {
 	trainer := &simulated{rows: 500, signal: 2, errors: map[string]float64{"gbdt": 0.5}}
-	a, _ := trainer.Train(t.Context(), job.Variant{Family: job.AdditiveFamily}, 0)
-	b, _ := trainer.Train(t.Context(), job.Variant{Family: job.TreeFamily}, 0)
+	a, _ := trainer.fit(job.Variant{Family: job.AdditiveFamily}, 0)
+	b, _ := trainer.fit(job.Variant{Family: job.TreeFamily}, 0)
 	var gains []float64
 	for i, row := range a.Rows {
 		first, second := row.Prediction-row.Label, b.Rows[i].Prediction-row.Label

@@ -1,4 +1,4 @@
-package main
+package garbage
 
 import "testing"
 
@@ -14,7 +14,7 @@ func TestGarbagePercent(t *testing.T) {
 		"dictionaries": {600 * mb, 300 * mb, 100},
 		"both":         {4000 * mb, 432 * mb, 30},
 	} {
-		if got := garbagePercent(defaultGarbage, c.live, c.pointers); got != c.want {
+		if got := garbagePercent(byDefault, c.live, c.pointers); got != c.want {
 			t.Errorf("%s: %d percent, want %d", name, got, c.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package main
+package runner
 
 import (
 	"bytes"
@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 
 	"github.com/google/renameio/v2"
+
+	"parley/node/exit"
 )
 
 // draftFile is the name of a drafted job in its output.
@@ -24,28 +26,28 @@ func withChecksum(text []byte) []byte {
 }
 
 // saveDraft writes a drafted job. It replaces an unchanged draft, and renames any other file.
-func saveDraft(file string, text []byte) error {
+func (r *run) saveDraft(file string, text []byte) error {
 	old, err := os.ReadFile(file)
 	body, _, _ := bytes.Cut(old, []byte(draftMark))
 	if errors.Is(err, fs.ErrNotExist) {
 		err = os.MkdirAll(filepath.Dir(file), 0o755)
 	} else if err == nil && !bytes.Equal(old, withChecksum(body)) {
-		err = setAside(file)
+		err = r.setAside(file)
 	}
 	if err == nil {
 		err = renameio.WriteFile(file, withChecksum(text), 0o644, renameio.WithTempDir(filepath.Dir(file)))
 	}
 	if err != nil {
-		return usageErrorf("cannot save the job (%w): choose another directory with output=DIRECTORY", err)
+		return exit.Usagef("cannot save the job (%w): choose another directory with output=DIRECTORY", err)
 	}
 	return nil
 }
 
-func setAside(file string) error {
+func (r *run) setAside(file string) error {
 	for i := 1; ; i++ {
 		kept := filepath.Join(filepath.Dir(file), fmt.Sprintf("job.edited-%d.yaml", i))
 		if _, err := os.Lstat(kept); err != nil {
-			warnf("your edits of %s are not part of this run; they are kept in %s", file, kept)
+			r.warnf("your edits of %s are not part of this run; they are kept in %s", file, kept)
 			return os.Rename(file, kept)
 		}
 	}

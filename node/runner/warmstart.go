@@ -1,4 +1,4 @@
-package main
+package runner
 
 import (
 	"context"
@@ -6,8 +6,37 @@ import (
 	"reflect"
 
 	"parley/datashard/survey"
+	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
+	"parley/node/exit"
 )
+
+// applyWarmStart opens the model of model.init and applies it to the job. It returns nil for a job without one.
+func (r *run) applyWarmStart(ctx context.Context, j *job.Job) (m *warmstart.Model, err error) {
+	if j.Model.Init == "" {
+		return nil, nil
+	}
+	dir, end, err := r.storage.LocalModel(ctx, j.Model.Init)
+	if err == nil {
+		defer end()
+		m, err = warmstart.Open(dir)
+	}
+	if err != nil {
+		return nil, exit.Usagef("model.init: %w", err)
+	}
+	return m, m.Apply(j)
+}
+
+// continueWarmStart is the fallback for a stream job whose model.init cannot be used, for example because that version
+// has been pruned. It applies the job's own published model instead, and reports whether that worked. That model has
+// the same features, and the weights come from the checkpoints.
+func (r *run) continueWarmStart(ctx context.Context, j *job.Job) bool {
+	initial := j.Model.Init
+	j.Model.Init = j.Output
+	_, err := r.applyWarmStart(ctx, j)
+	j.Model.Init = initial
+	return err == nil
+}
 
 // inheritance is what the draft of a warm start takes from the model of model.init, and so does not guess from the new
 // rows. They may be too few to show it, and the parameters of the model depend on it.
@@ -18,7 +47,7 @@ type inheritance struct {
 
 // inherit returns the inheritance of a command line. It is empty unless model.init is a model with labels, of the kind
 // that the user expects.
-func inherit(ctx context.Context, given *job.Job, task survey.Task) (in inheritance, err error) {
+func (r *run) inherit(ctx context.Context, given *job.Job, task survey.Task) (in inheritance, err error) {
 	if given.Model.Init == "" {
 		return in, nil
 	}
@@ -26,9 +55,9 @@ func inherit(ctx context.Context, given *job.Job, task survey.Task) (in inherita
 	if err != nil {
 		return in, err
 	}
-	m, done, err := openModel(ctx, path)
+	m, done, err := r.storage.OpenModel(ctx, path)
 	if err != nil {
-		return in, usageErrorf("model.init: %w", err)
+		return in, exit.Usagef("model.init: %w", err)
 	}
 	defer done()
 	earlier, err := m.MadeBy()
@@ -36,7 +65,7 @@ func inherit(ctx context.Context, given *job.Job, task survey.Task) (in inherita
 		return in, err // the job reports another kind
 	}
 	if task != "" && earlier.Model.RowLoss().Labels.AreClasses() != (task == survey.Classification) {
-		return in, usageErrorf("model.init: %s is not a model for %s: use another model, or another task",
+		return in, exit.Usagef("model.init: %s is not a model for %s: use another model, or another task",
 			job.Shown(given.Model.Init), task)
 	}
 	in.addModel(&earlier.Model)

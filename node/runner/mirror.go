@@ -1,18 +1,14 @@
-package main
+package runner
 
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/signal"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/job"
 	"parley/internal/param"
-	"parley/node/client"
+	"parley/node/access"
 	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -24,7 +20,7 @@ const lagReportInterval, ageReportInterval = 15 * time.Second, 10 * time.Minute
 // mirrorWatcher watches a launched job whose machines do not share its checkpoint directory. It has the checkpoints
 // copied there, and says how old the copy is.
 type mirrorWatcher struct {
-	watcher
+	*watcher
 	mirror   *upload.Mirror
 	dir      string
 	idle     time.Time // when the mirror last had nothing to do
@@ -33,25 +29,27 @@ type mirrorWatcher struct {
 
 // followAndMirror is followOrStop, with a mirrorWatcher if the job needs one. The checkpoint in the outcome is then the
 // one on this machine, since the others end with the command.
-func (o trainOptions) followAndMirror(ctx context.Context, cl *client.Client, j *job.Job, id string,
-	inner watcher) (*parleyv1.Outcome, error) {
+func (s *submission) followAndMirror(ctx context.Context, id string, inner *watcher) (*parleyv1.Outcome, error) {
+	cl, j := s.cluster.Client, s.job
 	var interrupted atomic.Int64 // in Unix nanoseconds
 	stopping := func() {
 		interrupted.Store(time.Now().UnixNano())
-		inner.line("stopping the job ...")
+		inner.Note("stopping the job ...")
 	}
-	if o.own == nil || j.Uploads.Checkpoints == "" {
+	if !s.Cluster.Launched || j.Uploads.Checkpoints == "" {
 		return followOrStop(ctx, cl, id, inner, stopping)
 	}
-	w := &mirrorWatcher{watcher: inner, mirror: upload.NewMirror(cl.Uploads(), j, param.JobID(id), o.sent),
-		dir: shortPath(j.Run.Checkpoint.To), idle: time.Now()}
+	w := &mirrorWatcher{watcher: inner, mirror: upload.NewMirror(cl.Uploads(), j, param.JobID(id), s.sent),
+		dir: access.ShortPath(j.Run.Checkpoint.To), idle: time.Now()}
 	copying, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	copied := inBackground(func() { w.mirror.Run(copying) })
 	outcome, err := followOrStop(ctx, cl, id, w, stopping)
 	cancel()
 	<-copied
 	if outcome.GetFault() != nil && outcome.GetHasCheckpoint() {
-		w.fetchLast(ctx, time.Unix(0, interrupted.Load()))
+		fetching, cancel := s.Cluster.Skippable(context.WithoutCancel(ctx), time.Unix(0, interrupted.Load()))
+		w.fetchLast(fetching)
+		cancel()
 	}
 	w.mirror.Sweep(ctx)
 	if outcome == nil || outcome.GetFault() != nil && outcome.GetHasCheckpoint() {
@@ -76,23 +74,14 @@ func inBackground(do func()) <-chan struct{} {
 	return done
 }
 
-// fetchLast fetches the last checkpoint of a job that has failed or was stopped, unless another signal arrives.
-func (w *mirrorWatcher) fetchLast(ctx context.Context, interrupted time.Time) {
-	w.line("fetching the last checkpoint; Ctrl-C skips this")
-	ctx, skip := context.WithCancel(context.WithoutCancel(ctx))
-	defer skip()
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	defer signal.Stop(signals)
+// fetchLast fetches the last checkpoint of a job that has failed or was stopped.
+func (w *mirrorWatcher) fetchLast(ctx context.Context) {
+	w.Note("fetching the last checkpoint; Ctrl-C skips this")
 	fetched := inBackground(func() { w.mirror.FetchLast(ctx) })
 	for pause := time.Second; ; pause = lagReportInterval {
 		select {
 		case <-fetched:
 			return
-		case <-signals:
-			if time.Since(interrupted) > signalDebounce { // otherwise it is an echo of the one that has stopped the job
-				skip()
-			}
 		case <-time.After(pause):
 			w.report()
 		}
@@ -131,5 +120,5 @@ func (w *mirrorWatcher) report() {
 		text += fmt.Sprintf("; copying round %d, %v of %v", s.Next.Version, s.Done, s.Total)
 	}
 	w.reported = time.Now()
-	w.line("%s", text)
+	w.Note(text)
 }

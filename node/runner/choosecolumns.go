@@ -1,4 +1,4 @@
-package main
+package runner
 
 import (
 	"bytes"
@@ -25,7 +25,7 @@ func (c *chooser) chooseColumns(ctx context.Context, named *draftedJob) (_ *draf
 	if codes == nil && bytes.Equal(draft.Text, named.draft.Text) { // thousands of features take long to load
 		return named, nil
 	}
-	return loadDraft(ctx, draft, c.overrides)
+	return c.loadDraft(ctx, draft, c.overrides)
 }
 
 // tryColumns runs the trials with which the same command would begin without its model. So a column gets the same type
@@ -42,7 +42,7 @@ func (c *chooser) tryColumns(ctx context.Context, named *job.Job) (codes, titles
 	} else if named.Model.RowLoss().Labels.AreClasses() || c.survey.Label.Values.Numbers == nil {
 		task = survey.Classification
 	}
-	j, err := draftFlags{task: string(task)}.firstValid(ctx, c.survey, open.given, open.overrides)
+	j, err := c.firstValid(ctx, c.survey, task, open.given, open.overrides)
 	if err != nil { // some keys of data suit only the named model
 		return nil, nil, nil
 	} else if !j.draft.HasVariants() {
@@ -56,7 +56,7 @@ func (c *chooser) tryColumns(ctx context.Context, named *job.Job) (codes, titles
 	if sample == nil || space.Codes == nil && space.Titles == nil {
 		return nil, nil, nil
 	}
-	c.progress.line("Choosing the types of %s by validation. data.read skips this.",
+	c.notef("Choosing the types of %s by validation. data.read skips this.",
 		strings.Join(slices.Concat(space.Codes, space.Titles), ", "))
 	err = open.onSample(ctx, sample, func() (err error) {
 		codes, titles, err = selection.ChooseColumns(ctx, space, &open)

@@ -1,4 +1,4 @@
-package main
+package runner
 
 import (
 	"os"
@@ -35,7 +35,7 @@ func TestOldCheckpointsGiveWayToTheModel(t *testing.T) {
 	if os.WriteFile(filepath.Join(small, "filler"), make([]byte, 256<<10), 0o644) == nil {
 		t.Fatal("the disk is not full")
 	}
-	offerCheckpoints(j, "j-1")
+	(&submission{run: Runner{Observer: new(fixture)}.begin(Request{})}).offerCheckpoints(j, "j-1")
 	err := diskspace.Retry(small, func() error { return os.WriteFile(filepath.Join(small, "model"), []byte{1}, 0o644) })
 	if left, _ := filepath.Glob(filepath.Join(small, "*", "manifest.json")); err != nil || len(left) != 1 {
 		t.Errorf("error %v, with the checkpoints %v", err, left)

@@ -1,4 +1,4 @@
-package main
+package runner
 
 import (
 	"encoding/json"
@@ -26,8 +26,8 @@ func sampleHint(file string) string {
 	return ""
 }
 
-// causeOf returns why a job on a cluster has ended, with the sampleHint of its output if it has failed before training.
-func causeOf(s *parleyv1.JobStatus) string {
+// CauseOf returns why a job on a cluster has ended, with the sampleHint of its output if it has failed before training.
+func CauseOf(s *parleyv1.JobStatus) string {
 	if s.GetPhase() != "failed" || s.GetRound() > 0 {
 		return s.GetCause()
 	}
@@ -38,15 +38,16 @@ func causeOf(s *parleyv1.JobStatus) string {
 	return s.GetCause() + sampleHint(filepath.Join(j.Output, draftFile))
 }
 
-// addDraftWarnings adds the warnings of a draft to the report of its job, unless that has one with the same code.
-func (o trainOptions) addDraftWarnings(j *job.Job, outcome *parleyv1.Outcome) {
+// addWarnings adds the warnings of a draft to the report of its job, unless that has one with the same code.
+// d may be nil.
+func (d *draftedJob) addWarnings(j *job.Job, outcome *parleyv1.Outcome) {
 	var report artifact.Report
-	isSilent := o.seen == nil && o.draftWarnings == nil
+	isSilent := d == nil || d.seen == nil && d.warnings == nil
 	if isSilent || json.Unmarshal(outcome.GetReport(), &report) != nil { // saving reports a damaged one
 		return
 	}
-	unsampled := o.seen.Warnings(j, datastats.DecisionsOf(report.Decisions))
-	report.Warnings = withNewWarnings(report.Warnings, slices.Concat(unsampled, o.draftWarnings))
+	unsampled := d.seen.Warnings(j, datastats.DecisionsOf(report.Decisions))
+	report.Warnings = withNewWarnings(report.Warnings, slices.Concat(unsampled, d.warnings))
 	if text, err := json.Marshal(&report); err == nil {
 		outcome.Report = text
 	}

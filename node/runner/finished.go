@@ -1,7 +1,6 @@
-package main
+package runner
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -18,26 +17,42 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/plan"
+	"parley/node/access"
 	"parley/node/client"
+	"parley/node/exit"
 )
 
-// planResume decides what --resume does. It returns the report if the job has finished in its output, and otherwise
-// whether to look for checkpoints.
-func (o *trainOptions) planResume(ctx context.Context, j *job.Job) (finished *artifact.Report, resume bool, err error) {
-	if client.Replaces(j.Output) { // the model there is that of an earlier job
-		return nil, true, nil
+// planResume decides what Request.Resume does. It returns a result if the job has finished in its output.
+func (s *submission) planResume(ctx context.Context) (_ *Result, err error) {
+	var finished *artifact.Report
+	output := s.job.Output
+	s.continues = true
+	switch {
+	case client.Replaces(output): // the model there is that of an earlier job
+	case s.Force:
+		_, none := artifact.Open(output)
+		s.continues = none != nil
+	default:
+		finished, s.replaces, err = s.finishedReport(ctx, s.job)
 	}
-	if o.force {
-		_, none := artifact.Open(j.Output)
-		return nil, none != nil, nil
+	switch {
+	case err != nil:
+		return nil, err
+	case finished != nil && s.Folds > 0 && (finished.Folds == nil || len(finished.Folds.Metrics) != s.Folds):
+		return nil, exit.Usagef("the job has finished in %s, but without --folds %d: train it again with --force",
+			job.Shown(output), s.Folds)
+	case finished != nil:
+		s.warnf("the job has already finished in %s; --force trains it again", access.ShortPath(job.Shown(output)))
+		return &Result{Job: s.job, Report: finished, Trained: trainedJob(output)}, nil
+	case s.continues:
+		s.keepEarlierRules(ctx, s.job)
 	}
-	finished, o.force, err = finishedReport(ctx, j)
-	return finished, true, err
+	return nil, nil
 }
 
 // ofEarlierRelease returns the job in an output if a release with other training rules has begun it, and otherwise nil.
-func ofEarlierRelease(ctx context.Context, output string) *job.Job {
-	if j, err := jobOf(ctx, output); err == nil && j.Run.Rules < job.RunRules {
+func (r *run) ofEarlierRelease(ctx context.Context, output string) *job.Job {
+	if j, err := r.jobOf(ctx, output); err == nil && j.Run.Rules < job.RunRules {
 		return j
 	}
 	return nil
@@ -45,24 +60,24 @@ func ofEarlierRelease(ctx context.Context, output string) *job.Job {
 
 // keepEarlierRules gives j the training rules with which an earlier release has begun the same job. Only then does the
 // coordinator migrate its checkpoints.
-func keepEarlierRules(ctx context.Context, j *job.Job) {
-	earlier, pinned := ofEarlierRelease(ctx, j.Output), j
+func (r *run) keepEarlierRules(ctx context.Context, j *job.Job) {
+	earlier, pinned := r.ofEarlierRelease(ctx, j.Output), j
 	if earlier == nil {
 		return
 	}
 	_ = artifact.EachEvent(j.Output, func(e artifact.Event) { pinned = e.Tables.Pin(pinned) }) // there may be none
-	if sameSettings(earlier, pinned) {
+	if pinned.SameSettings(earlier) {
 		j.Run.Rules = earlier.Run.Rules
 	}
 }
 
-// finishedReport returns the report in a job's output if this job has finished there, and nil if it has yet to. It is an
-// error if the output has the model of another job or of other data. unsaved says that the job was killed between
+// finishedReport returns the report in a job's output if this job has finished there, and nil if it has yet to. It is
+// an error if the output has the model of another job or of other data. unsaved says that the job was killed between
 // writing its model and its report.
-func finishedReport(ctx context.Context, j *job.Job) (report *artifact.Report, unsaved bool, err error) {
-	dir, remove, err := localResults(ctx, j.Output)
+func (r *run) finishedReport(ctx context.Context, j *job.Job) (report *artifact.Report, unsaved bool, err error) {
+	dir, remove, err := r.localResults(ctx, j.Output)
 	if err != nil {
-		return nil, false, usageErrorf("output: %w", err)
+		return nil, false, exit.Usagef("output: %w", err)
 	}
 	defer remove()
 	model, err := artifact.Open(dir)
@@ -70,7 +85,8 @@ func finishedReport(ctx context.Context, j *job.Job) (report *artifact.Report, u
 		return nil, false, nil // opening the output reports a model that is damaged
 	}
 	another := func(what string) error {
-		return usageErrorf("%s already holds a finished model of %s: choose another output, or replace it with --force", job.Shown(j.Output), what)
+		return exit.Usagef("%s already holds a finished model of %s: choose another output, "+
+			"or replace it with --force", job.Shown(j.Output), what)
 	}
 	var began time.Time
 	var saved string
@@ -83,7 +99,7 @@ func finishedReport(ctx context.Context, j *job.Job) (report *artifact.Report, u
 			tables = e.Tables
 		}
 		if e.Kind == artifact.EventSaved {
-			saved = e.Message
+			saved = e.ModelSHA256
 		}
 	})
 	text, _ := artifact.ReadJob(dir)
@@ -92,43 +108,44 @@ func finishedReport(ctx context.Context, j *job.Job) (report *artifact.Report, u
 		return nil, false, another("another job")
 	}
 	trainMoved, testMoved := followMove(&earlier.Data.Train, &j.Data.Train), followMove(earlier.Data.Test, j.Data.Test)
-	if !sameSettings(earlier, tables.Pin(j)) || !strings.Contains(saved, model.SHA256()) {
+	if !tables.Pin(j).SameSettings(earlier) || saved != model.SHA256() {
 		return nil, false, another("another job")
 	}
-	if changed, err := dataChanged(ctx, j, j.Data.Train, model.DataSHA256, began, trainMoved); err != nil || changed {
+	if changed, err := r.dataChanged(ctx, j, j.Data.Train, model.DataSHA256, began, trainMoved); err != nil || changed {
 		return nil, false, cmp.Or(err, another("other data"))
 	}
 	if report, err = artifact.ReadReport(dir); err != nil || report.ModelSHA256 != model.SHA256() {
 		return nil, true, nil
 	}
 	if j.Data.Test != nil && report.TestSHA256 != "" {
-		if changed, err := dataChanged(ctx, j, *j.Data.Test, report.TestSHA256, began, testMoved); err != nil || changed {
+		if changed, err := r.dataChanged(ctx, j, *j.Data.Test, report.TestSHA256, began, testMoved); err != nil ||
+			changed {
 			return nil, false, cmp.Or(err, another("other test data"))
 		}
 	}
-	return report, false, verifyFinished(ctx, j.Output)
+	return report, false, r.verifyFinished(ctx, j.Output)
 }
 
 // verifyFinished checks all files of the model in an output against their hashes. It downloads a remote model.
-func verifyFinished(ctx context.Context, output string) error {
-	dir, end, err := localModel(ctx, output)
+func (r *run) verifyFinished(ctx context.Context, output string) error {
+	dir, end, err := r.storage.LocalModel(ctx, output)
 	if err != nil {
-		return failuref("cannot verify the finished model in %s: %w", job.Shown(output), err)
+		return exit.Failuref("cannot verify the finished model in %s: %w", job.Shown(output), err)
 	}
 	defer end()
 	if _, err := artifact.Verify(dir); err != nil {
-		return failuref("the job has finished in %s, but its model is damaged, so train it again with --force: %s",
+		return exit.Failuref("the job has finished in %s, but its model is damaged, so train it again with --force: %s",
 			job.Shown(output), strings.ReplaceAll(err.Error(), dir+string(filepath.Separator), ""))
 	}
 	return nil
 }
 
 // localResults returns a directory with the results in an output. Of an output at a URL it has only the descriptions.
-func localResults(ctx context.Context, output string) (dir string, remove func(), err error) {
+func (r *run) localResults(ctx context.Context, output string) (dir string, remove func(), err error) {
 	if !strings.Contains(output, "://") {
 		return output, func() {}, nil
 	}
-	remote := newRemote()
+	remote := r.storage.Remote()
 	defer remote.Close()
 	store, err := remote.Checkpoints(output)
 	if err == nil {
@@ -139,7 +156,8 @@ func localResults(ctx context.Context, output string) (dir string, remove func()
 	}
 	remove = func() { os.RemoveAll(dir) }
 	err = os.Mkdir(filepath.Join(dir, artifact.ModelDir), 0o700)
-	for _, name := range []string{path.Join(artifact.ModelDir, artifact.ModelFile), artifact.JobFile, artifact.EventsFile, artifact.ReportFile} {
+	for _, name := range []string{path.Join(artifact.ModelDir, artifact.ModelFile), artifact.JobFile,
+		artifact.EventsFile, artifact.ReportFile} {
 		var file io.ReadCloser
 		var text []byte
 		if err == nil {
@@ -158,7 +176,8 @@ func localResults(ctx context.Context, output string) (dir string, remove func()
 }
 
 // followMove gives an earlier source the path of the present one, if that is another local file, and reports whether it
-// did. Only the rows can then tell whether the data is the same. Python, for one, writes a table to a new file each time.
+// did. Only the rows can then tell whether the data is the same. Python, for one, writes a table to a new file each
+// time.
 func followMove(earlier, now *job.Source) bool {
 	if earlier == nil || now == nil || earlier.Path == now.Path {
 		return false
@@ -170,29 +189,22 @@ func followMove(earlier, now *job.Source) bool {
 	return true
 }
 
-// sameSettings reports whether two jobs differ at most in where and on how many nodes they run.
-func sameSettings(earlier, j *job.Job) bool {
-	now := j.Public()
-	now.Output, now.Run.Checkpoint, now.Data.Cache, now.Model.Init = earlier.Output, earlier.Run.Checkpoint, earlier.Data.Cache, earlier.Model.Init
-	now.Run.MaxServers, now.Run.MaxTrainers, now.Run.Rules = earlier.Run.MaxServers, earlier.Run.MaxTrainers, earlier.Run.Rules
-	now.Selection = earlier.Selection
-	return bytes.Equal(earlier.Canonical(), now.Canonical())
-}
-
 // rereadLimit is the size up to which data is read again to compare it with that of a finished job.
 const rereadLimit = 256 << 20
 
 // dataChanged reports whether the rows of a source no longer have the hash that a job found when it began. Large data
 // is read only if its files have changed or moved since. If data that has not moved cannot be compared, it warns and
 // returns false.
-func dataChanged(ctx context.Context, j *job.Job, s job.Source, hash string, began time.Time, moved bool) (bool, error) {
-	remote := newRemote()
+func (r *run) dataChanged(ctx context.Context, j *job.Job, s job.Source, hash string, began time.Time,
+	moved bool) (bool, error) {
+	remote := r.storage.Remote()
 	defer remote.Close()
 	source := stage.DatasetSource(s, &j.Data)
 	scanner, err := datashard.Start(ctx, source, datashard.Options{Remote: remote, CacheBytes: -1})
 	if err == nil {
 		defer scanner.Close()
-		if _, changed := datashard.Stamp(ctx, source); moved || scanner.Listing().StoredBytes() <= rereadLimit || changed.After(began) {
+		if _, changed := datashard.Stamp(ctx, source); moved || scanner.Listing().StoredBytes() <= rereadLimit ||
+			changed.After(began) {
 			found, err := scanner.Scan(ctx)
 			return err == nil && found.Manifest.SHA256 != hash, err
 		}
@@ -200,6 +212,7 @@ func dataChanged(ctx context.Context, j *job.Job, s job.Source, hash string, beg
 	if moved {
 		return false, err
 	}
-	warnf("%s was not read again: if its rows have changed since the job ran, train again with --force", job.Shown(s.Path))
+	r.warnf("%s was not read again: if its rows have changed since the job ran, train again with --force",
+		job.Shown(s.Path))
 	return false, ctx.Err()
 }

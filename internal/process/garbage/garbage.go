@@ -1,43 +1,50 @@
-package main
+// Package garbage paces the garbage collector of a process that Parley has to itself.
+package garbage
 
 import (
+	"cmp"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
-
-	"parley/node"
 )
 
 // Most allocations live either for a whole job or very briefly. By default Go collects whenever the garbage equals
 // the live heap, which happens many times in a short job. Parley instead allows a fixed amount of garbage,
 // regardless of the size of the live heap.
 const (
-	defaultGarbage = 32 << 20  // bytes of garbage allowed between collections
-	serverGarbage  = 16 << 20  // the same for a node without a trainer, which allocates little
-	trialGarbage   = 192 << 20 // the same while a model is chosen for large data, whose training will need far more
-	minGCPercent   = 10        // minimum GOGC
+	byDefault    = 32 << 20  // bytes of garbage allowed between collections
+	ForServers   = 16 << 20  // the same for a node without a trainer, which allocates little
+	ForTrials    = 192 << 20 // the same while a model is chosen for large data, whose training will need far more
+	minGCPercent = 10        // minimum GOGC
 )
 
-var maxGarbage atomic.Int64
+var maxGarbage atomic.Int64 // 0 for byDefault
 
-// tuneCollector recomputes the GC target after every collection. GOGC overrides it. No command may save and restore
-// the target itself: it could save the one with which useLargePages, in the background, briefly turns the collector off.
-func tuneCollector() {
-	if limit := node.MemoryLimit(); os.Getenv("GOMEMLIMIT") == "" && limit > 0 {
+// Allow sets the bytes of garbage until restore is called. It has an effect only in a process that has called Tune.
+func Allow(bytes int64) (restore func()) {
+	before := maxGarbage.Swap(bytes)
+	return func() { maxGarbage.Store(before) }
+}
+
+// Tune recomputes the GC target after every collection, in a process that may use limit bytes, or any memory for 0.
+// GOGC overrides it. Nothing else may save and restore the target: it could save the one with which the command line
+// briefly turns the collector off while it sets up large pages.
+func Tune(limit int64) {
+	if os.Getenv("GOMEMLIMIT") == "" && limit > 0 {
 		debug.SetMemoryLimit(limit / 10 * 9) // leave room for memory that Go does not count, such as mapped files
 	}
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	maxGarbage.CompareAndSwap(0, defaultGarbage) // unless the command has set it already
 	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 	percent := 0
 	var tune func(*sentinel)
 	tune = func(s *sentinel) {
 		metrics.Read(heap)
-		want := garbagePercent(maxGarbage.Load(), int64(heap[0].Value.Uint64()), int64(heap[1].Value.Uint64()))
+		allowed := cmp.Or(maxGarbage.Load(), byDefault)
+		want := garbagePercent(allowed, int64(heap[0].Value.Uint64()), int64(heap[1].Value.Uint64()))
 		if want != percent {
 			percent = want
 			debug.SetGCPercent(want)

@@ -1,0 +1,152 @@
+package runner
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/datashard/survey"
+	"parley/internal/job"
+	"parley/internal/storage/datafile"
+	"parley/node/access"
+	"parley/node/exit"
+)
+
+// Request says what to train. Its fields are the arguments and flags of parley train, which messages refer to.
+type Request struct {
+	Path      string   // of a job file, or of data for which a job is drafted
+	Overrides []string // keys of the job, as key=value
+	Draft     Draft
+	Output    string   // replaces that of the job
+	Test      string   // data on which the model is measured in place of a holdout
+	Ignore    []string // columns that are no features
+
+	Folds  int    // also cross-validate the job on so many folds
+	Resume bool   // continue from the output's checkpoint if it has one, and do nothing if the job has finished there
+	Force  bool   // replace a finished model
+	Once   string // a name that makes the submission idempotent
+	Detach bool   // return once the job is submitted
+	DryRun bool   // return the job instead of training it
+
+	// HowToResume ends the sentence "continue with ..." in messages. The default is a command line.
+	HowToResume string
+}
+
+// Draft fixes some choices of the job that is drafted for data.
+type Draft struct {
+	Label, Model, Task string
+	AllRows            bool // draft from all rows, even of large data
+}
+
+// allOverrides returns the overrides that Output, Test and Ignore stand for, followed by the others.
+func (r Request) allOverrides() (overrides []string) {
+	if r.Output != "" {
+		overrides = append(overrides, pathOverride("output", r.Output))
+	}
+	if r.Test != "" {
+		overrides = append(overrides, "data.holdout=null", "data.fold=null", pathOverride("data.test.path", r.Test))
+	}
+	for _, column := range r.Ignore {
+		overrides = append(overrides, job.ReadOverride(column, "ignore"))
+	}
+	return append(overrides, r.Overrides...)
+}
+
+// pathOverride returns the override of a key with a path that is relative to the working directory. That of an override
+// would be relative to the job file.
+func pathOverride(key, path string) string {
+	if _, command := job.Command(path); !command && !strings.HasPrefix(path, "~") {
+		path = access.SharedPath(path)
+	}
+	return key + "=" + strconv.Quote(path)
+}
+
+// jobLine matches a line that begins a section of a job file, and libsvmLine one that begins with a label and a pair.
+var (
+	jobLine    = regexp.MustCompile(`(?m)^(data|model|output):`)
+	libsvmLine = regexp.MustCompile(`(?m)^[-+]?[0-9.]+[ \t]+(qid|[0-9]+):`)
+)
+
+// looksLikeRows reports whether the first bytes of a file are those of data. JSON does not count, since a job file may
+// be written in it.
+func looksLikeRows(head []byte) bool {
+	format := datafile.Guess(head)
+	return (format != "" && format != "jsonl" || libsvmLine.Match(head)) && !jobLine.Match(head)
+}
+
+// isData reports whether the argument of parley train names data. A valid job file is never data, whatever its name.
+func (d Draft) isData(path string, overrides []string) bool {
+	extension := strings.ToLower(filepath.Ext(path))
+	if extension == ".yaml" || extension == ".yml" {
+		return false
+	}
+	likely := d != Draft{} || job.FormatOf(path) != "" && extension != ".json" ||
+		slices.Contains([]string{".gz", ".zst", ".bz2", ".dat"}, extension)
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a pipe must not be read twice
+		return likely || err == nil && info.IsDir()
+	}
+	_, err := job.Load(path, overrides)
+	return err != nil && (likely || looksLikeRows(datafile.Head(path)))
+}
+
+// expand turns the values of flags that stand for keys into overrides: gam is an option of the linear kinds, and
+// ranking is a loss of trees.
+func (d *Draft) expand(overrides []string) []string {
+	switch d.Model {
+	case "gam":
+		d.Model, overrides = "", append(overrides, "model.gam=true")
+	case "lambdarank":
+		d.Model, d.Task = "gbdt", "ranking"
+	}
+	if d.Task == "ranking" {
+		d.Task, overrides = "", append(overrides, "model.loss=lambdarank")
+	}
+	return overrides
+}
+
+// given returns the settings of the command line, with the data's format and the output.
+func (d Draft) given(path string, overrides []string) (*job.Job, error) {
+	for _, arg := range overrides {
+		if _, err := os.Stat(arg); err == nil && !strings.Contains(filepath.Base(arg), "=") {
+			return nil, exit.Usagef("%s is a second dataset: give one directory or a glob in quotes, such as "+
+				"'days/*.csv', or test on it with data.test=%s", arg, access.Quoted(arg))
+		}
+	}
+	if !slices.Contains([]survey.Task{"", survey.Classification, survey.Regression}, survey.Task(d.Task)) {
+		return nil, exit.Usagef("--task must be classification, regression or ranking, not %s", access.Quoted(d.Task))
+	}
+	flags := []string{"data.train.path=" + strconv.Quote(path)}
+	if d.Model != "" {
+		flags = append(flags, "model.kind="+d.Model)
+	}
+	j, err := job.Given(slices.Concat(flags, overrides))
+	if err != nil {
+		return nil, exit.Reword(err, "override model.kind="+d.Model+":", "--model:")
+	}
+	j.Data.Label = cmp.Or(j.Data.Label, new(job.Label))
+	j.Data.Label.Column = cmp.Or(j.Data.Label.Column, d.Label)
+	if d.Task != "" && j.Model.Kind != "" && !j.Model.About().OrderOnly {
+		return nil, exit.Usagef("--task is for gam, gbdt or a model that Parley chooses: omit it, since the kind %s "+
+			"and its loss decide the task", j.Model.Kind)
+	}
+	if d.Label != "" && j.Model.Kind != "" && !j.Model.About().Supervised() {
+		return nil, exit.Usagef("%s does not learn from labels: remove --label", j.Model.Kind)
+	}
+	train := &j.Data.Train
+	train.Format = cmp.Or(train.Format, job.GuessAt(train.Path))
+	if train.Format == "" && findsTopics(j) && datafile.IsProse(datafile.Head(train.Path)) {
+		train.Format = "text"
+	}
+	j.Output, err = job.AtHome(cmp.Or(j.Output, filepath.Join("runs", cmp.Or(j.Name, survey.Stem(path)))))
+	return j, err
+}
+
+// findsTopics reports whether the user has named a kind that learns from documents without labels.
+func findsTopics(given *job.Job) bool {
+	k := given.Model.About()
+	return given.Model.Kind != "" && !k.Supervised() && !k.IDsOnly
+}

@@ -1,0 +1,116 @@
+// Package runner takes a request to train from a file name to a saved model. It drafts a job for data, runs the trials
+// of a choice, of cross-validation and of tuning, applies warm starts and the rules of resuming, and follows the job on
+// a cluster or in this process. The command line and the package parley are thin layers over [Runner].
+//
+// It prints nothing and handles no signals: progress goes to an [Observer], and errors carry their code of package
+// exit.
+package runner
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/node/access"
+	"parley/node/client"
+	"parley/node/exit"
+	"parley/node/upload"
+)
+
+// Runner says where jobs run, and who is told of their progress. Each call starts or connects to its own cluster.
+type Runner struct {
+	Cluster  Cluster  // the zero value stands for this process
+	Embedded Embedded // the nodes in this process, which also run the trials that a cluster cannot
+	Observer Observer
+	// Connected, unless it is nil, is called with the client of a cluster before jobs are submitted there.
+	Connected func(*client.Client)
+}
+
+// Observer shows what a Runner does. Note and Warn may be called from any goroutine.
+type Observer interface {
+	upload.Observer
+	// Drafting announces a step of a draft, which is not worth a line of a log unless it takes longer than quiet. Any
+	// goroutine may then report further steps, with the share that is done or 0, until stop is called.
+	Drafting(step string, quiet time.Duration) (report func(step string, share float64), stop func())
+	// Chosen receives the candidates among which validation has chosen the model.
+	Chosen(candidates []job.Candidate)
+	// Submitted precedes the events and statuses of a job. Those of trials are not shown.
+	Submitted(j *job.Job)
+	client.Watcher
+	// Idle follows the last status of a job, and the last progress of an upload.
+	Idle()
+}
+
+// run is the state of one call of a Runner.
+type run struct {
+	Runner
+	Request
+	storage *access.Storage
+	remote  *client.Client // it is kept for all jobs, because a launched cluster can be started only once
+}
+
+func (r Runner) begin(request Request) *run {
+	return &run{Runner: r, Request: request, storage: &access.Storage{Warn: r.Observer.Warn}}
+}
+
+func (r *run) end() {
+	if r.remote != nil {
+		r.remote.Close()
+	}
+}
+
+func (r *run) notef(format string, args ...any) { r.Observer.Note(fmt.Sprintf(format, args...)) }
+func (r *run) warnf(format string, args ...any) { r.Observer.Warn(fmt.Sprintf(format, args...)) }
+
+// Result describes the job of a request.
+type Result struct {
+	Job     *job.Job         // as it was submitted; a database is replaced by its staged files
+	ID      string           // empty if nothing was submitted
+	Report  *artifact.Report // nil with Request.DryRun or Request.Detach
+	Trained *job.Job         // Job with the settings that were chosen from the data; nil if the model is not at hand
+	Resumed bool             // the times of the report cover only the part after a checkpoint
+	JobFile string           // where a drafted job was saved
+	Advice  string           // what the user should know before using the model
+}
+
+// Train trains the job of a request, and writes its results to its output. Cancelling ctx stops the job after a final
+// checkpoint.
+func (r Runner) Train(ctx context.Context, request Request) (*Result, error) {
+	run := r.begin(request)
+	defer run.end()
+	overrides := request.allOverrides()
+	if request.Draft.isData(request.Path, overrides) {
+		return run.trainOnData(ctx, request.Path, overrides)
+	}
+	if request.Draft != (Draft{}) {
+		return nil, exit.Usagef("%s is taken for a job file, but --all-rows, --label, "+
+			"--task and --model are for data: "+
+			"use data.label=COLUMN and model.kind=KIND", request.Path)
+	}
+	j, err := job.Load(request.Path, overrides, run.storage.FormatDetector(ctx))
+	if err != nil {
+		return nil, err
+	}
+	if request.DryRun {
+		return &Result{Job: j}, nil
+	}
+	return (&submission{run: run, job: j}).train(ctx)
+}
+
+// Output returns the output that Train would write to, without reading the data.
+func (r Runner) Output(ctx context.Context, request Request) (output string, err error) {
+	var j *job.Job
+	overrides := request.allOverrides()
+	if draft := request.Draft; draft.isData(request.Path, overrides) {
+		overrides = draft.expand(overrides)
+		j, err = draft.given(request.Path, overrides)
+	} else {
+		j, err = job.Load(request.Path, overrides, r.begin(request).storage.FormatDetector(ctx))
+	}
+	if err != nil {
+		return "", err
+	}
+	return j.Output, nil
+}

@@ -1,0 +1,137 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/storage/checkpoint"
+	"parley/node/access"
+	"parley/node/client"
+)
+
+// submission is one job of a request, from the checks of its output to its saved model.
+type submission struct {
+	*run
+	job     *job.Job
+	drafted *draftedJob // nil unless this request has drafted the job
+	// continues says that the job looks for a checkpoint. It is set from the start if the job was read from its output.
+	continues bool
+
+	replaces bool // the job may replace the model in its output
+	restarts bool // the job is a stream that starts from scratch
+	cluster  *connection
+	output   *client.Output
+	folds    *crossValidation     // nil without Request.Folds
+	sent     *checkpoint.Manifest // of the checkpoint that was uploaded to resume from, or nil
+}
+
+// train runs the job, unless it has finished already.
+func (s *submission) train(ctx context.Context) (*Result, error) {
+	_, err := os.Stat(s.job.Output)
+	fresh := errors.Is(err, fs.ErrNotExist)
+	if finished, err := s.plan(ctx); finished != nil || err != nil {
+		return finished, err
+	}
+	if !s.Detach {
+		if s.output, err = s.storage.OpenOutput(ctx, s.job.Output, s.replaces); err != nil {
+			return nil, err
+		}
+		defer s.output.Close()
+	}
+	if !s.Detach && s.Once == "" {
+		s.warnResumable()
+	}
+	if s.cluster, err = s.connect(ctx, s.job, false); err != nil {
+		return nil, err
+	}
+	defer s.cluster.close()
+	if s.Folds > 0 {
+		s.folds = new(crossValidation)
+		defer s.folds.remove()
+		if err := s.crossValidate(ctx); err != nil {
+			return nil, err
+		}
+	}
+	switch err := s.upload(ctx); {
+	case err != nil:
+		return nil, err
+	case s.Detach:
+		return s.submitDetached(ctx)
+	case s.Once != "":
+		return s.submitOnce(ctx)
+	}
+	return s.submit(ctx, fresh)
+}
+
+// resumes reports whether Request.Resume applies. It does not to a stream, which always continues.
+func (s *submission) resumes() bool { return s.Resume && !s.job.IsStream() }
+
+// plan decides where the job begins, and whether it may replace a model. It returns a result if nothing is left to do.
+func (s *submission) plan(ctx context.Context) (*Result, error) {
+	j := s.job
+	if err := s.checkFolds(j); err != nil {
+		return nil, err
+	}
+	if j.IsStream() && s.Force && s.continues {
+		s.warnf("the stream continues despite --force: parley train --force starts it from scratch")
+	}
+	s.replaces, s.restarts = s.Force, j.IsStream() && s.Force && !s.continues
+	if !s.continues { // a resumed job gets its parameters from the checkpoint
+		_, err := s.applyWarmStart(ctx, j)
+		if err != nil && (!j.IsStream() || s.restarts || !s.continueWarmStart(ctx, j)) {
+			return nil, err
+		}
+	}
+	if s.resumes() {
+		if finished, err := s.planResume(ctx); finished != nil || err != nil {
+			return finished, err
+		}
+	}
+	// A resumed job keeps the --force of its first run. A stream replaces its own models, and rejects those of others.
+	s.replaces = s.replaces || s.continues && client.Replaces(j.Output) || j.IsStream()
+	return nil, nil
+}
+
+// upload sends the cluster the job's files, and the checkpoints that it may resume from.
+func (s *submission) upload(ctx context.Context) error {
+	err := s.cluster.prepare(ctx, s.job)
+	if err != nil || !s.continues || s.job.Uploads.Checkpoints == "" || s.cluster.uploads == nil {
+		return err
+	}
+	s.sent, err = s.cluster.uploads.SendCheckpoints(ctx, s.job)
+	s.Observer.Idle()
+	if s.Cluster.standing() && param.KindOf(err) == param.Full {
+		s.warnf("the job resumes from the cluster's own checkpoint, or else starts over: %v", err)
+		return nil
+	}
+	return access.Unreachable(err)
+}
+
+// withCheckpoints runs a cleanup on the checkpoint store of a finished job. Errors are ignored: they only leave
+// files behind.
+func (s *submission) withCheckpoints(j *job.Job, cleanup func(context.Context, checkpoint.Store) error) {
+	if j.Run.Checkpoint.Interval() == 0 {
+		return
+	}
+	remote := s.storage.Remote()
+	defer remote.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), access.CleanupTimeout)
+	defer cancel()
+	if store, err := remote.Checkpoints(j.Run.Checkpoint.To); err == nil {
+		_ = cleanup(ctx, store)
+	}
+}
+
+// removeEmpty removes the job's directories if they are empty.
+func removeEmpty(j *job.Job, fresh bool) {
+	if to := j.Run.Checkpoint.To; to == job.DefaultCheckpoints(j.Output) {
+		os.Remove(to) // fails if it is not empty, or is a URL
+	}
+	if fresh {
+		os.Remove(j.Output)
+	}
+}

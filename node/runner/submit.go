@@ -1,0 +1,125 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/storage/checkpoint"
+	"parley/internal/storage/source"
+	"parley/node/access"
+	"parley/node/client"
+	"parley/node/exit"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// submit submits the job and follows it. fresh says that its output did not exist before this request.
+func (s *submission) submit(ctx context.Context, fresh bool) (*Result, error) {
+	request := &parleyv1.SubmitRequest{Resume: s.continues, Restart: s.restarts, Copies: s.Cluster.exists()}
+	reply, err := s.cluster.SubmitAs(ctx, s.job, request)
+	if err != nil {
+		return nil, err
+	}
+	s.warnSharedOutput(reply)
+	result, err := s.follow(ctx, reply.GetJob())
+	if !s.Cluster.standing() || exit.Code(err) == exit.Usage { // the nodes also clean up, but later
+		s.withCheckpoints(s.job, func(ctx context.Context, store checkpoint.Store) error {
+			return checkpoint.EndProbe(ctx, store, reply.GetJob())
+		})
+		removeEmpty(s.job, fresh)
+	}
+	return result, err
+}
+
+// submitDetached submits a job that nobody follows. A node with access to the output writes the results there.
+func (s *submission) submitDetached(ctx context.Context) (*Result, error) {
+	j, options := s.job, source.Options{Waits: s.storage.ReportBackoff}
+	claim, err := client.Claim(ctx, j.Output, s.replaces, options)
+	if err != nil {
+		s.warnf("the results will stay on the cluster; download them with parley job fetch: output: %v", err)
+		claim = &parleyv1.Claim{} // matches no node
+	}
+	request := &parleyv1.SubmitRequest{Resume: s.continues, Restart: s.restarts, Claim: claim}
+	reply, err := s.cluster.SubmitAs(ctx, j, request)
+	if err != nil {
+		if claim.GetFile() != "" {
+			client.Unclaim(ctx, j.Output, claim, options)
+		}
+		return nil, err
+	}
+	s.warnSharedOutput(reply)
+	s.warnUnseen(reply)
+	if why := reply.GetUnwritable(); why != "" {
+		s.warnf("%s. Unless another node can write there, the results stay on the cluster; "+
+			"download them with parley job fetch %s DIR", why, reply.GetJob())
+	}
+	if _, err := artifact.Open(j.Output); err == nil && !s.replaces {
+		s.warnf("%s already contains a finished model, which is kept: download the new one with parley job fetch %s "+
+			"DIR when the job is done, or use --force to overwrite it", j.Output, reply.GetJob())
+	}
+	return &Result{Job: j, ID: reply.GetJob()}, nil
+}
+
+// submitOnce runs a job idempotently: if the cluster already has a run with the name Request.Once, it follows that job.
+// If that job failed or was stopped, a new job resumes from its last checkpoint under the name with the attempt number
+// appended.
+func (s *submission) submitOnce(ctx context.Context) (*Result, error) {
+	for try, name := 1, s.Once; ; try, name, s.continues = try+1, fmt.Sprintf("%s.%d", s.Once, try+1), true {
+		reply, err := s.cluster.SubmitAs(ctx, s.job,
+			&parleyv1.SubmitRequest{Run: name, Resume: s.continues, Restart: s.restarts && !s.continues, Copies: true})
+		if err != nil {
+			return nil, err
+		}
+		if !reply.GetKnown() {
+			s.warnResumable()
+		} else if status, err := s.cluster.Status(ctx, reply.GetJob()); err != nil {
+			return nil, err
+		} else if IsResumable(status.GetJobs()[0].GetPhase()) {
+			continue
+		}
+		s.warnSharedOutput(reply)
+		result, err := s.follow(ctx, reply.GetJob())
+		// An earlier command was interrupted, and its job was still stopping when this one began to follow it.
+		if !reply.GetKnown() || !errors.Is(err, errInterruptedElsewhere) {
+			return result, err
+		}
+	}
+}
+
+// warnSharedOutput warns if another job of the cluster writes to the same output.
+func (s *submission) warnSharedOutput(reply *parleyv1.SubmitReply) {
+	if other := reply.GetBeside(); other != "" {
+		s.warnf("job %s also writes to %s: the model of the job that finishes first is kept, "+
+			"unless the other job uses --force", other, s.job.Output)
+	}
+}
+
+// warnUnseen warns of the paths of a detached job that the coordinator does not see.
+func (s *submission) warnUnseen(reply *parleyv1.SubmitReply) {
+	for _, path := range reply.GetUnseen() {
+		effect := "the job fails: it was not uploaded, so check the path, or use shared storage or a URL"
+		if path == s.job.Output && s.job.IsStream() {
+			effect = "models are published on a server's own disk: stop the job, and use shared storage or an s3:// URL"
+		} else if path == s.job.Output {
+			effect = "the results stay on the cluster: download them with parley job fetch " + reply.GetJob() + " DIR"
+		}
+		s.Observer.Warn("the coordinator does not see " + path + " of this machine. Unless the other nodes do, " +
+			"" + effect)
+	}
+}
+
+// warnResumable warns if a job that starts over could be resumed instead.
+func (s *submission) warnResumable() {
+	if _, err := artifact.Open(s.job.Output); err == nil || s.continues || s.job.IsStream() {
+		return
+	}
+	if found, _ := filepath.Glob(filepath.Join(job.DefaultCheckpoints(s.job.Output), "*",
+		"manifest.json")); len(found) > 0 {
+		s.warnf("%s has checkpoints of an earlier run, but this run starts over: "+
+			"use parley resume %s to continue the earlier one",
+			access.ShortPath(s.job.Output), access.Quoted(access.ShortPath(s.job.Output)))
+	}
+}

@@ -1,0 +1,142 @@
+// Package parley trains models from a Go program, in its own process or on a cluster. It never prints, handles signals
+// or ends the process. The much smaller package parley/model predicts with the result.
+package parley
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"parley/internal/artifact"
+	"parley/node/access"
+	"parley/node/client"
+	"parley/node/exit"
+	"parley/node/runner"
+)
+
+// Request says what to train. It needs either JobFile or Data. Its other fields are optional, and mean the same as the
+// flags of parley train, which messages refer to.
+type Request struct {
+	JobFile string // the path of a job file
+	Data    string // a file, directory, glob or URL, for which a job is drafted
+
+	Label   string   // with Data: the column to predict
+	Model   string   // with Data: the kind of model, such as "gbdt"; by default validation chooses it
+	Task    string   // with Data: "classification", "regression" or "ranking"; by default the labels decide
+	AllRows bool     // with Data: draft the job from all rows, instead of a sample of large data
+	Ignore  []string // columns that are no features
+	Test    string   // data on which the model is measured in place of a holdout
+
+	Output    string   // the directory or URL of the results; by default that of the job, or runs/NAME for Data
+	Overrides []string // keys of the job, such as "run.epochs=10"; their paths are relative to the job file
+	Folds     int      // also cross-validate the job on so many folds, from 2 to 100
+
+	// Resume continues from the checkpoint in the output, succeeds at once if this job has finished there, and
+	// otherwise starts it.
+	Resume bool
+	Force  bool // replace a finished model in the output
+
+	Cluster string // the host:port of any agent of a cluster; by default the job runs in this process
+	Token   string // for Cluster, or @FILE; by default $PARLEY_TOKEN, or the token of parley login
+
+	// Progress receives what the command would show. Its calls do not overlap, and it should return quickly.
+	Progress func(Progress)
+}
+
+// Result describes a trained model.
+type Result struct {
+	Output   string // the directory or URL that has the model, report.json and events.jsonl
+	ModelDir string // for model.Open, unless it is a URL
+	SHA256   string // the hash of the model, as the command prints it
+	Metrics  Metrics
+	Warnings []Warning // about the data or the model
+}
+
+// Metrics has the metrics of each set of rows by their names, such as "logloss". A set that the job lacks is nil.
+type Metrics struct {
+	Train, Holdout, Test map[string]float64
+	Folds                map[string]float64 // the means over Request.Folds
+}
+
+// Warning is a warning of a job's report. Its code is stable, but its message may change.
+type Warning struct{ Code, Message string }
+
+// These errors classify those of Train, for errors.Is. Any other means that the job has failed, or that the context
+// has ended.
+var (
+	// ErrInvalid says that the request, the job, the data or the token was rejected before training.
+	ErrInvalid = errors.New("invalid request")
+	// ErrUnreachable says that the cluster does not respond.
+	ErrUnreachable = client.ErrUnreachable
+)
+
+// Train trains a model, and writes it to the output. The model is the same, bit for bit, as that of parley train.
+//
+// When ctx ends, the job writes a final checkpoint, and Train returns an error that wraps ctx.Err(). The same request
+// with Resume continues from there. Calls with different outputs may run at the same time.
+func Train(ctx context.Context, request Request) (*Result, error) {
+	if err := request.check(); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+	} else if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	ctx, cancel := context.WithCancel(access.WithToken(ctx, request.Token))
+	defer cancel() // ends the renewal of the client's certificate
+	o := &observer{progress: request.Progress}
+	defer o.close()
+	r := runner.Runner{Observer: o, Embedded: runner.Embedded{Cache: access.Cache{Limit: access.DefaultCacheLimit}}}
+	if address := request.Cluster; address != "" {
+		connect := func(ctx context.Context) (*client.Client, error) { return access.Connect(ctx, address) }
+		r.Cluster = runner.Cluster{Connect: connect, Name: address, Flags: " --cluster " + address}
+	}
+	trained, err := r.Train(ctx, request.forRunner())
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return nil, fmt.Errorf("%w: %w", ctx.Err(), exit.OrInterrupted(ctx, err))
+	case exit.Code(err) == exit.Usage:
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+	case err != nil:
+		return nil, err
+	case trained.Advice != "":
+		o.Warn(trained.Advice)
+	}
+	return resultOf(trained.Job.Output, trained.Report), nil
+}
+
+func (r Request) check() error {
+	switch {
+	case (r.JobFile == "") == (r.Data == ""):
+		return errors.New("set either JobFile or Data")
+	case r.JobFile != "" && (r.Label+r.Model+r.Task != "" || r.AllRows):
+		return errors.New("only Data takes Label, Model, Task and AllRows: override data.label or model.kind instead")
+	case r.Folds != 0 && (r.Folds < 2 || r.Folds > 100):
+		return fmt.Errorf("the number of Folds must be between 2 and 100, not %d", r.Folds)
+	case r.Cluster != "":
+		return access.CheckAddress(r.Cluster)
+	case r.Token != "":
+		return errors.New("a Token requires a Cluster")
+	}
+	return nil
+}
+
+func (r Request) forRunner() runner.Request {
+	return runner.Request{
+		Path: cmp.Or(r.JobFile, r.Data), Overrides: r.Overrides, Output: r.Output, Test: r.Test, Ignore: r.Ignore,
+		Draft: runner.Draft{Label: r.Label, Model: r.Model, Task: r.Task, AllRows: r.AllRows},
+		Folds: r.Folds, Resume: r.Resume, Force: r.Force, HowToResume: "the same request and Resume",
+	}
+}
+
+func resultOf(output string, report *artifact.Report) *Result {
+	m := report.Metrics
+	r := &Result{Output: output, ModelDir: output + "/" + artifact.ModelDir, SHA256: report.ModelSHA256,
+		Metrics: Metrics{Train: m.Train, Holdout: m.Holdout, Test: m.Test}}
+	if report.Folds != nil {
+		r.Metrics.Folds = report.Folds.Mean
+	}
+	for _, w := range report.Warnings {
+		r.Warnings = append(r.Warnings, Warning{w.Code, w.Message})
+	}
+	return r
+}
