@@ -99,7 +99,7 @@ func TestLastTrainerDies(t *testing.T) {
 				f.leave("t2")
 				f.settle()
 				f.pass(25 * time.Second)
-				if s := f.Status(f.now); s.Owner != "cluster" || !strings.Contains(s.Why, "trainer") {
+				if s := f.Status(f.now); s.Owner != "cluster" || s.InRound || !strings.Contains(s.Why, "trainer") {
 					t.Errorf("waits for %q: %q", s.Owner, s.Why)
 				}
 				if comes {
@@ -707,7 +707,7 @@ func TestWaitsSinceTheVersion(t *testing.T) {
 	}
 	for version := range param.Version(5) {
 		tell(version + 1)
-		if s := f.Status(f.now); s.Since != 0 || !strings.Contains(s.Why, "worker 0") {
+		if s := f.Status(f.now); s.Since != 0 || !s.InRound || !strings.Contains(s.Why, "worker 0") {
 			t.Fatalf("waits %v for %q", s.Since, s.Why)
 		}
 	}

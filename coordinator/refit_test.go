@@ -64,6 +64,17 @@ func TestRefitIgnoresTheFirstFit(t *testing.T) {
 	}
 }
 
+// TestRefitKeepsOnlyTheStateOfTheJob: limits and counts of the whole job outlast the first fit, and its timers do not.
+func TestRefitKeepsOnlyTheStateOfTheJob(t *testing.T) {
+	f := refitting(t, "run.max_servers=1")
+	f.to(Evaluating)
+	f.recovery.restarts, f.ranges.pausedUntil = 3, f.now.Add(time.Hour)
+	f.run(Scanning)
+	if f.placement.bounds != (NodeLimits{1, 0}) || f.Status(f.now).Restarts != 3 || !f.ranges.pausedUntil.IsZero() {
+		t.Errorf("limits %v, %d restarts, paused until %v", f.placement.bounds, f.recovery.restarts, f.ranges.pausedUntil)
+	}
+}
+
 // TestRefitResumes: a checkpoint of the second fit saves the first, but only for the job that has written it.
 func TestRefitResumes(t *testing.T) {
 	f := refitting(t)

@@ -455,6 +455,9 @@ func TestResume(t *testing.T) {
 	g.join("t1", true, false)
 	g.settle()
 	g.failed("no checkpoint to resume from", "1 found belong to a different plan")
+	if _, cause := g.Ended(); !errors.Is(cause, ErrNoCheckpoint) {
+		t.Errorf("the cause is %v", cause)
+	}
 }
 
 // TestStopWithCheckpoint: a job that is stopped leaves a checkpoint of where it is,

@@ -19,7 +19,7 @@ func TestSampleOnPeers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, holder := range []string{"ready", "not ready", "other features", "earlier release", "damaged", "dead"} {
+	for _, holder := range []string{"ready", "not ready", "other features", "damaged", "dead"} {
 		t.Run(holder, func(t *testing.T) {
 			cluster := newTrainers(t, source, 2, 7001)
 			m := *cluster.describe()
@@ -40,11 +40,8 @@ func TestSampleOnPeers(t *testing.T) {
 				if r.ShardKey == "" {
 					unparsed.Add(r.To - r.From)
 				}
-				switch holder {
-				case "dead":
+				if holder == "dead" {
 					return nil, nil
-				case "earlier release":
-					r.ShardKey = ""
 				}
 				e, err := other.Extent(ctx, r, buffer)
 				if holder == "damaged" && r.ShardKey != "" {

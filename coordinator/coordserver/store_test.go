@@ -11,6 +11,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -66,5 +67,19 @@ func TestRecoveredJobHasItsHooks(t *testing.T) {
 	r := newRecord(id, placeholderJob(id), config, time.Time{}, time.Time{})
 	if _, err := New(config).loadJob(filepath.Join(config.Dir, string(id)), r); err != nil || r.hooks != j.Model.Kind {
 		t.Errorf("the hooks are those of %q, error %v", r.hooks, err)
+	}
+}
+
+func TestFileAndStopReasonAreStored(t *testing.T) {
+	config := Config{Node: "c", Leader: func() (string, bool) { return "", true }, Limits: coordinator.DefaultLimits,
+		Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)}
+	s, j := New(config), testJob(t)
+	id := panics.Must(s.Submit(t.Context(), &parleyv1.SubmitRequest{Spec: j.Canonical(), File: j.Origin.Text})).GetJob()
+	panics.Must(s.Stop(t.Context(), &parleyv1.StopRequest{Job: id, Reason: "enough"}))
+	s.writeAll(true)
+	status := panics.Must(New(config).Status(t.Context(), &parleyv1.StatusRequest{Job: id})).GetJobs()[0]
+	outcome := panics.Must(loadOutcome(filepath.Join(config.Dir, id)))
+	if status.GetFile() != j.Origin.Text || outcome.GetStopReason() != "enough" || outcome.NoCheckpoint == nil {
+		t.Errorf("file %q, outcome %v", status.GetFile(), outcome)
 	}
 }

@@ -53,7 +53,7 @@ func (p Area) Run(ctx context.Context, command string) (file string, err error) 
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)
 	case err != nil:
-		return "", param.Errorf(param.Invalid, "exec:%s: %v: %s", job.Program(command), err, lastLine(said.String()))
+		return "", param.Errorf(param.Invalid, "exec:%s: %w: %s", job.Program(command), err, lastLine(said.String()))
 	}
 	p.trim(folder)
 	return file, nil

@@ -73,7 +73,8 @@ func (j *Job) File() (text string, exact bool) {
 	for _, key := range Idle(f.err) {
 		f.set(key, nil)
 	}
-	return f.text, f.err == nil && f.job.SameSettings(j) && j.Run.Rules == RunRules
+	sameRules := f.job.Run.Rules == j.Run.Rules && f.job.Data.Rules == j.Data.Rules
+	return f.text, f.err == nil && sameRules && f.job.SameSettings(j)
 }
 
 // evidentKeys returns the main keys of which the derived settings show that the user has given them. Such a key matters

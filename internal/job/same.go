@@ -16,7 +16,7 @@ import (
 // placement, in the secrets of their addresses, and in the release that has begun them.
 func (j *Job) SameSettings(other *Job) bool {
 	placed := j.placedLike(other)
-	placed.Run.Rules = other.Run.Rules
+	placed.Run.Rules, placed.Data.Rules = other.Run.Rules, other.Data.Rules
 	return bytes.Equal(placed.Public().Canonical(), other.Public().Canonical())
 }
 

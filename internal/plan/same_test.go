@@ -73,7 +73,7 @@ func TestFieldsAffectWhatTheirTagsSay(t *testing.T) {
 		if same := p.Hash() == hash; same != (placement || slices.Contains(exempt, name)) {
 			t.Errorf("%s: same hash: %t; a field is tagged as placement, hashed, or listed in unhashed", name, same)
 		}
-		if same := other.SameSettings(j); same != (placement || name == "Run.Rules") {
+		if same := other.SameSettings(j); same != (placement || name == "Run.Rules" || name == "Data.Rules") {
 			t.Errorf("%s: SameSettings is %t", name, same)
 		}
 		if kept := reflect.DeepEqual(other.Continuing(j), other); kept != (placement || strings.HasPrefix(name, "Data.")) {

@@ -1,12 +1,20 @@
 package agent
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
+	"sync"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
+	"parley/datashard"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -48,6 +56,37 @@ func TestRowsNeedThePass(t *testing.T) {
 		request := &parleyv1.GetRowsRequest{Job: "j", Pass: pass, Want: &parleyv1.GetRowsRequest_Raw{}}
 		if _, err := a.Rows(t.Context(), request, new([]byte)); param.KindOf(err) != param.NotOwner || fmt.Sprint(err) != want {
 			t.Errorf("pass %q: %v", pass, err)
+		}
+	}
+}
+
+// TestFallbacksAreCounted: a request counts if its holder declines it or fails, and not if it is answered.
+func TestFallbacksAreCounted(t *testing.T) {
+	get := func(_ context.Context, m *parleyv1.GetRowsRequest, _ *[]byte) (*parleyv1.GetRowsReply, error) {
+		switch {
+		case m.GetRaw().GetTo() == 3:
+			return &parleyv1.GetRowsReply{Data: []byte("rows")}, nil
+		case m.GetShard().GetKey() == "key":
+			return &parleyv1.GetRowsReply{}, nil
+		case m.GetRun().GetWanted() != "1":
+			t.Errorf("the request is %v", m)
+		}
+		return nil, param.Errorf(param.NotOwner, "not here")
+	}
+	network, logger := rpc.NewInProcess(), slog.New(slog.DiscardHandler)
+	server := rpc.NewServer(rpc.ServerConfig{Listener: panics.Must(network.Listen("holder:1")), Logger: logger,
+		Services: []func(grpc.ServiceRegistrar){func(r grpc.ServiceRegistrar) { rpc.RegisterRows(r, get, get) }}})
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Run(t.Context()) })
+	t.Cleanup(serving.Wait)
+	a := New(Config{Bind: "self:1", Network: network, Logger: logger})
+	a.ctx = t.Context()
+	w := a.runner("j")
+	w.data.peers.update(nil, "secret")
+	for want, r := range []datashard.ExtentRequest{{To: 3}, {ShardKey: "key"}, {ShardKey: "key", Wanted: "1"}} {
+		_, err := w.data.fetchRows(false)(t.Context(), "holder:1", r, new([]byte))
+		if err != nil || a.Fallbacks() != int64(want) {
+			t.Errorf("%+v: %d fallbacks so far: %v", r, a.Fallbacks(), err)
 		}
 	}
 }

@@ -116,7 +116,7 @@ func (s *Session) RedirectResults(ctx context.Context, j *job.Job, dir string) e
 		return err
 	}
 	if _, err := place(trainers); err != nil {
-		return param.Errorf(param.Invalid, "--out %s: the cluster does not share this directory, and %v", j.Output, err)
+		return param.Errorf(param.Invalid, "--out %s: the cluster does not share this directory, and %w", j.Output, err)
 	}
 	j.Uploads.Results = s.namespace + digest(rand.Text())
 	s.temporary = append(s.temporary, j.Uploads.Results)
@@ -209,7 +209,7 @@ func (s *Session) explain(err error, in input, without []*parleyv1.NodeReport) e
 	switch {
 	case len(without) == 0 && (full || errors.Is(err, fs.ErrPermission)):
 		s.observer.Warn(fmt.Sprintf("the job reads the nodes' own %s, which may differ from that of this machine. "+
-			"That cannot be uploaded, because %v", path, err))
+			"That cannot be uploaded, because %w", path, err))
 		return nil
 	case !full:
 		return fmt.Errorf("cannot upload %s: %w", path, err)

@@ -52,7 +52,7 @@ func dial(ctx context.Context, server string, who credentials) (*conn, error) {
 	dialer := net.Dialer{Timeout: connectTimeout}
 	raw, err := dialer.DialContext(ctx, "tcp", server)
 	if err != nil {
-		return nil, param.Errorf(param.Invalid, "cannot connect to %s: correct the host and port, or start the server (%v)", server, store.CauseOf(err))
+		return nil, param.Errorf(param.Invalid, "cannot connect to %s: correct the host and port, or start the server (%w)", server, store.CauseOf(err))
 	}
 	c := &conn{Conn: raw, server: server, r: bufio.NewReaderSize(raw, 64<<10)}
 	c.stop = context.AfterFunc(ctx, func() { raw.Close() })

@@ -92,7 +92,7 @@ func (t *Table) refused(err error) error {
 	var server *pgconn.PgError
 	switch {
 	case !errors.As(err, &server):
-		return param.Errorf(param.Invalid, "%s: cannot connect: correct the host and port, or start the server (%v)", t.address, store.CauseOf(err))
+		return param.Errorf(param.Invalid, "%s: cannot connect: correct the host and port, or start the server (%w)", t.address, store.CauseOf(err))
 	case strings.HasPrefix(server.Code, "28"):
 		return param.Errorf(param.Invalid, "%s: authentication failed for the user %s: give the password in PGPASSWORD or ~/.pgpass (%s)", t.address, t.config.User, server.Message)
 	}

@@ -64,7 +64,7 @@ func Error(err error) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &kinded):
-		return withKind(kinded.Kind, err.Error())
+		return withKind(kinded.Kind, err)
 	case errors.Is(err, context.Canceled):
 		return status.Error(codes.Canceled, err.Error())
 	case errors.Is(err, context.DeadlineExceeded):
@@ -73,17 +73,21 @@ func Error(err error) error {
 	if _, ok := status.FromError(err); ok {
 		return err
 	}
-	return withKind(param.Unknown, err.Error())
+	return withKind(param.Unknown, err)
 }
 
-func withKind(k param.ErrorKind, message string) error {
+func withKind(k param.ErrorKind, cause error) error {
 	w, ok := kinds[k]
 	if !ok {
 		w = kinds[param.Unknown]
 	}
-	st, err := status.New(w.code, message).WithDetails(&errdetails.ErrorInfo{Domain: domain, Reason: w.reason})
+	info := &errdetails.ErrorInfo{Domain: domain, Reason: w.reason}
+	if param.IsSystemFault(cause) {
+		info.Metadata = map[string]string{"system": "true"}
+	}
+	st, err := status.New(w.code, cause.Error()).WithDetails(info)
 	if err != nil { // cannot be: the details marshal and the code is not OK
-		return status.Error(w.code, message)
+		return status.Error(w.code, cause.Error())
 	}
 	return st.Err()
 }
@@ -105,11 +109,11 @@ func FromError(err error) error {
 	if _, ok := status.FromError(err); !ok {
 		st = status.FromContextError(err)
 	}
-	return &param.Error{Kind: kindOf(st), Err: &callError{st}}
+	return errorOf(st)
 }
 
-// kindOf reads the kind from the details of st, or guesses it from the code.
-func kindOf(st *status.Status) param.ErrorKind {
+// errorOf converts a status. It reads the kind from the details, or guesses it from the code.
+func errorOf(st *status.Status) error {
 	for _, d := range st.Details() {
 		info, ok := d.(*errdetails.ErrorInfo)
 		if !ok || info.Domain != domain {
@@ -117,11 +121,11 @@ func kindOf(st *status.Status) param.ErrorKind {
 		}
 		for k, w := range kinds {
 			if w.reason == info.Reason {
-				return k
+				return &param.Error{Kind: k, Err: &callError{st}, System: info.Metadata["system"] != ""}
 			}
 		}
 	}
-	return byCode[st.Code()]
+	return &param.Error{Kind: byCode[st.Code()], Err: &callError{st}}
 }
 
 // callError is the error below the param.Error that FromError returns. Its text

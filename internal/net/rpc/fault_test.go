@@ -8,9 +8,10 @@ import (
 	"parley/internal/param"
 )
 
-// TestSystemFault: the flag gets from a node through the coordinator to a client, and does not depend on the text.
+// TestSystemFault: the flag gets through a call between nodes and the coordinator to a client, whatever the text.
 func TestSystemFault(t *testing.T) {
 	for err, want := range map[error]bool{syscall.ENOSPC: true, errors.New(syscall.ENOSPC.Error()): false} {
+		err = FromError(Error(err))
 		for range 2 {
 			err = FromFault(Fault(param.Errorf(param.Invalid, "data.train: %w", err)))
 		}
