@@ -57,7 +57,7 @@ func TestMLflow(t *testing.T) {
 	}
 
 	events := p.read("out/events.jsonl")
-	p.write("out/events.jsonl", strings.Replace(events, `"message":"done"`, `"message":"it diverged"`, 1))
+	p.write("out/events.jsonl", strings.Replace(events, `"code":"done"`, `"code":"failed"`, 1))
 	if out, sent := p.ok("runs", "out", "--mlflow", url), take(); out != "" || !strings.Contains(sent, `"status":"FAILED"`) || strings.Contains(sent, "train_auc") {
 		t.Errorf("a failed job beside an earlier report: %s\n%s", out, sent)
 	}

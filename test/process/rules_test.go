@@ -79,6 +79,10 @@ func TestDecisions(t *testing.T) {
 		if err := json.Unmarshal(text, &d); err != nil {
 			t.Fatal(err)
 		}
+		if d.Expected != (d.Column == "horsepower") {
+			t.Errorf("only the remark on missing numbers is expected: %+v", d)
+		}
+		d.Expected = false  // a profile has no job, and so lacks this field
 		if d.Column != "" { // else it is about the job
 			trained = append(trained, d)
 		}
