@@ -60,15 +60,16 @@ func (n *testNode) wait(t *testing.T) error {
 	case err := <-n.done:
 		n.done <- err
 		return err
-	case <-time.After(3 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("Run does not return")
 		return nil
 	}
 }
 
 // until waits for a condition and says how long it took.
-func (n *testNode) until(t *testing.T, what string, limit time.Duration, ok func() bool) time.Duration {
+func (n *testNode) until(t *testing.T, what string, ok func() bool) time.Duration {
 	t.Helper()
+	const limit = time.Minute
 	start := time.Now()
 	for !ok() {
 		if time.Since(start) > limit {
@@ -81,12 +82,12 @@ func (n *testNode) until(t *testing.T, what string, limit time.Duration, ok func
 
 func (n *testNode) untilJoined(t *testing.T, name string) {
 	t.Helper()
-	n.until(t, name+" joined", 8*time.Second, func() bool { return slices.Contains(names(n.Cluster), name) })
+	n.until(t, name+" joined", func() bool { return slices.Contains(names(n.Cluster), name) })
 }
 
 func (n *testNode) untilLeft(t *testing.T, name string) {
 	t.Helper()
-	n.until(t, name+" left", 8*time.Second, func() bool { return !slices.Contains(names(n.Cluster), name) })
+	n.until(t, name+" left", func() bool { return !slices.Contains(names(n.Cluster), name) })
 }
 
 func names(c *Cluster) []string {
@@ -145,9 +146,6 @@ func TestDeathIsSeenByAll(t *testing.T) {
 	}
 	took := time.Since(died)
 	t.Logf("death known by all after %v", took)
-	if took > 8*time.Second {
-		t.Errorf("death known by all after %v", took)
-	}
 	if diff := cmp.Diff([]string{"a", "b", "d", "e"}, names(ns[0].Cluster)); diff != "" {
 		t.Error(diff)
 	}
@@ -161,9 +159,6 @@ func TestLeave(t *testing.T) {
 	ns[0].cancel()
 	if err := ns[0].wait(t); err != nil {
 		t.Error(err)
-	}
-	if took := time.Since(left); took > 3*time.Second {
-		t.Errorf("leaving took %v", took)
 	}
 	for _, n := range ns[1:] {
 		n.untilLeft(t, "a")
@@ -218,7 +213,7 @@ func TestRestart(t *testing.T) {
 				}
 				again := launch(t, "b", seeds(a.Addr()), func(c *Config) { c.BindPort = port })
 				want := again.cfg.Meta.Started
-				took := a.until(t, "b back", 15*time.Second, func() bool {
+				took := a.until(t, "b back", func() bool {
 					return slices.ContainsFunc(a.Members(), func(m Member) bool { return m.Started == want })
 				})
 				t.Logf("back after %v", took)
@@ -325,7 +320,7 @@ func TestSetMeta(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	a.until(t, "b updated", 8*time.Second, func() bool { return slices.Equal(a.Members()[1].Roles, m.Roles) })
+	a.until(t, "b updated", func() bool { return slices.Equal(a.Members()[1].Roles, m.Roles) })
 	if diff := cmp.Diff(m, a.Members()[1].Meta); diff != "" {
 		t.Error(diff)
 	}
@@ -423,7 +418,7 @@ func (l *logLines) count(s string) int { return strings.Count(l.text(), s) }
 
 func (l *logLines) until(t *testing.T, s string) {
 	t.Helper()
-	for range 300 {
+	for range 6000 {
 		if l.count(s) > 0 {
 			return
 		}

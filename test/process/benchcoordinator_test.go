@@ -51,17 +51,13 @@ func benchmarkCoordinator(b *testing.B, nodes, jobs int, share share) {
 			b.Fatal(err)
 		}
 	}
-	for began := time.Now(); f.training() < jobs; time.Sleep(100 * time.Millisecond) {
-		if time.Since(began) > time.Minute {
-			b.Fatalf("%d of %d jobs train", f.training(), jobs)
-		}
-	}
-	time.Sleep(5 * time.Second) // what was begun ends
+	eventually(b, "all jobs train", func() bool { return f.training() >= jobs })
+	time.Sleep(5 * time.Second) // the next measurement is of the steady state
 	leader := leaderAmong(b, heads)
 	sent, received, sessions, before := f.sent.Load(), f.received.Load(), f.sessions.Load(), leader.used(b)
 	f.slowest.Store(0)
 	for b.Loop() {
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // the time of the measurement
 	}
 	after, seconds := leader.used(b), b.Elapsed().Seconds()
 	if n := f.sessions.Load() - sessions; n > 0 {
@@ -105,13 +101,13 @@ func loseRack(b *testing.B, f *fleet, nodes int) {
 	sessions := f.sessions.Load()
 	f.slowest.Store(0)
 	f.cut.Store(true)
-	time.Sleep(10 * time.Second)
+	time.Sleep(10 * time.Second) // the time of the measurement
 	b.ReportMetric(float64(f.sessions.Load()-sessions), "others-lost-with-rack")
 	b.ReportMetric(float64(f.slowest.Load())/1e6, "slowest-ack-ms-with-rack")
 	sessions = f.sessions.Load()
 	f.cut.Store(false)
 	awaitSessions(b, f, sessions, nodes/10)
-	time.Sleep(5 * time.Second) // what was begun ends
+	time.Sleep(5 * time.Second) // the next measurement is of the steady state
 }
 
 // awaitSessions returns how long it took until so many more nodes had registered than before.

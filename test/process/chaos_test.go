@@ -1,9 +1,6 @@
 package process
 
-import (
-	"testing"
-	"time"
-)
+import "testing"
 
 // TestSlowTrainer: it changes no result and takes its time: half of the rows of two
 // epochs, a hundred times as slowly.
@@ -24,7 +21,7 @@ func TestChaosRefuses(t *testing.T) {
 		if args[0] == "train" {
 			args = append([]string{"train", jobFile(t), "output=" + t.TempDir()}, args[2:]...)
 		}
-		o := waitFor(t, startParley(t, args...), 20*time.Second)
+		o := waitFor(t, startParley(t, args...), patience)
 		if o.code != 2 {
 			t.Errorf("%q: exit code %d: %s", args, o.code, o.stderr)
 		}

@@ -54,13 +54,13 @@ func startFaultTest(t *testing.T) *faultTest {
 	t.Helper()
 	c := startThrottledCluster(t, newThrottle(t), "coordinator,ps", "trainer", "trainer", "trainer", "trainer")
 	f := &faultTest{c, startTraining(t, "--cluster", c.address(), faultEpochs(), faultBatch())}
-	c.poll(t, 20*time.Second*slack, "round 2", reached(2))
+	c.poll(t, "round 2", reached(2))
 	return f
 }
 
 // check waits for the end and compares with the undisturbed run. restarts is how
 // many there have to be at least; within bounds the time from the loss to the
-// next round, if it is not 0.
+// next round, if it is not 0. That needs an idle machine, so only scripts/faults.sh checks it, with a margin.
 func (f *faultTest) check(t *testing.T, restarts int, within time.Duration) {
 	t.Helper()
 	f.throttle.release()
@@ -71,12 +71,13 @@ func (f *faultTest) check(t *testing.T, restarts int, within time.Duration) {
 	if r.Restarts < restarts {
 		t.Errorf("%d restarts, want %d or more", r.Restarts, restarts)
 	}
+	timed := within > 0 && os.Getenv("PARLEY_FAULT_EPOCHS") != ""
 	kinds := map[artifact.EventKind]int{}
 	for _, e := range f.job.events(t) {
 		if kinds[e.Kind]++; e.Kind == artifact.EventFailure || e.Kind == artifact.EventRecovery || e.Kind == artifact.EventFenced {
 			t.Logf("%s: %s", e.Kind, e.Message)
 		}
-		if e.Kind == artifact.EventRecovery && within > 0 && e.Metrics["seconds"] > within.Seconds()*slack {
+		if e.Kind == artifact.EventRecovery && timed && e.Metrics["seconds"] > 3*slower*within.Seconds() {
 			t.Errorf("rounds advance again after %.2f s, more than %v", e.Metrics["seconds"], within)
 		}
 	}
@@ -92,7 +93,7 @@ func (f *faultTest) check(t *testing.T, restarts int, within time.Duration) {
 
 func (f *faultTest) jobID(t *testing.T) string {
 	t.Helper()
-	return f.poll(t, 5*time.Second, "the job", reached0).GetJob()
+	return f.poll(t, "the job", reached0).GetJob()
 }
 
 // undisturbedHash caches the result of undisturbed.
@@ -122,13 +123,10 @@ func TestTrainerKilled(t *testing.T) {
 func TestTrainerStopped(t *testing.T) {
 	longTest(t)
 	f := startFaultTest(t)
-	at := time.Now()
 	f.nodes[2].signal(t, syscall.SIGSTOP)
-	stopped := 3 * time.Second
-	if os.Getenv("PARLEY_FAULT_EPOCHS") != "" {
-		stopped = 20 * time.Second
-	}
-	time.Sleep(time.Until(at.Add(stopped))) // the process sleeps, so does the test
+	f.job.awaitMessage(t, f.nodes[2].Node, "was lost")
+	f.awaitRounds(t, 1)
+	prolongFault()
 	f.nodes[2].signal(t, syscall.SIGCONT)
 	f.job.awaitEvent(t, "the resumed trainer was fenced", func(e artifact.Event) bool {
 		return e.Kind == artifact.EventFenced && string(e.Node) == f.nodes[2].Node
@@ -162,14 +160,10 @@ func TestLastTrainerKilled(t *testing.T) {
 	longTest(t)
 	c := startThrottledCluster(t, newThrottle(t), "coordinator,ps", "trainer")
 	f := &faultTest{c, startTraining(t, "--cluster", c.address(), faultEpochs(), faultBatch())}
-	c.poll(t, 20*time.Second*slack, "round 2", reached(2))
+	c.poll(t, "round 2", reached(2))
 	c.nodes[1].kill(t)
-	c.poll(t, 5*time.Second, "that a trainer is waited for", waitsForTrainer)
-	pause := 2 * time.Second
-	if os.Getenv("PARLEY_FAULT_EPOCHS") != "" {
-		pause = 15 * time.Second
-	}
-	time.Sleep(pause)
+	c.poll(t, "that a trainer is waited for", waitsForTrainer)
+	prolongFault()
 	c.add(t, "trainer")
 	f.check(t, 1, 0)
 }
@@ -180,17 +174,21 @@ func TestCoordinatorLost(t *testing.T) {
 	longTest(t)
 	c := startThrottledCluster(t, newThrottle(t), "trainer", "coordinator", "ps", "trainer")
 	job := startTraining(t, "--cluster", c.address(), faultEpochs(), faultBatch())
-	c.poll(t, 20*time.Second*slack, "round 2", reached(2))
+	c.poll(t, "round 2", reached(2))
 	victim := c.nodes[1]
 	victim.kill(t)
 	c.add(t, "coordinator")
-	o := waitFor(t, job.background, 45*time.Second*slack)
+	o := waitFor(t, job.background, patience)
 	if o.code != 1 || !strings.Contains(o.stderr, "parley resume") {
 		t.Errorf("exit code %d:\n%s", o.code, o.stderr)
 	}
 	c.nodes[1] = c.nodes[len(c.nodes)-1] // it has no work
 	c.nodes = c.nodes[:len(c.nodes)-1]
-	c.awaitSaid(t, c.nodes[1], 10*time.Second)
+	for _, n := range c.nodes {
+		if n != c.nodes[1] {
+			says(t, n.background, "job ended")
+		}
+	}
 	c.throttle.release()
 	if got, want := trainReport(t, "--cluster", c.address()).ModelSHA256, trainReport(t).ModelSHA256; got != want {
 		t.Errorf("the next job has the hash %s, want %s", got, want)

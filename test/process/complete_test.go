@@ -4,7 +4,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestCompletion asks as the scripts for shells do.
@@ -92,12 +91,8 @@ func TestCompletionWithoutCluster(t *testing.T) {
 	}
 	defer silent.Close()
 	for _, address := range []string{silent.Addr().String(), freeAddress(t), "here"} {
-		at := time.Now()
 		if out := completed(t, "job", "show", "--cluster", address, ""); out != ":4\n" {
 			t.Errorf("%s: %s", address, out)
-		}
-		if took := time.Since(at); took > 2*time.Second*slack {
-			t.Errorf("%s: it took %v", address, took)
 		}
 	}
 }

@@ -183,7 +183,7 @@ func (c *caseCluster) awaitGate() {
 	c.t.Helper()
 	select {
 	case <-c.gate.reached():
-		time.Sleep(300 * time.Millisecond)
+		time.Sleep(300 * time.Millisecond) // virtual time
 	case <-time.After(time.Minute):
 		c.t.Fatalf("training has not reached the next fault: %v\n%s", c.follow().GetFault(), c.log())
 	}

@@ -62,14 +62,15 @@ func (c *coordinating) folder(i int) string { return c.path(strconv.Itoa(i)) }
 // list waits until there are so many coordinators, of which one leads.
 func (c *coordinating) list(n int) (list []coordinatorInfo) {
 	c.t.Helper()
-	for began := time.Now(); time.Since(began) < 30*time.Second; time.Sleep(50 * time.Millisecond) {
-		o := c.ask("coordinators", "--json")
-		if o.code == 0 && json.Unmarshal([]byte(o.stdout), &list) == nil && len(list) == n && strings.Contains(o.stdout, `"leader": true`) {
-			return list
-		}
+	var o outcome
+	if !becomes(func() bool {
+		o = c.ask("coordinators", "--json")
+		hasLeader := o.code == 0 && strings.Contains(o.stdout, `"leader": true`)
+		return hasLeader && json.Unmarshal([]byte(o.stdout), &list) == nil && len(list) == n
+	}) {
+		c.t.Fatalf("there are not %d coordinators: %+v", n, o)
 	}
-	c.t.Fatalf("there are not %d coordinators: %+v", n, c.ask("coordinators"))
-	return nil
+	return list
 }
 
 // command starts a command on the cluster, where the last node is.
@@ -82,7 +83,7 @@ func (c *coordinating) command(args ...string) *background {
 // ask runs such a command to its end.
 func (c *coordinating) ask(args ...string) outcome {
 	c.t.Helper()
-	return waitFor(c.t, c.command(args...), time.Minute)
+	return waitFor(c.t, c.command(args...), patience)
 }
 
 // leader returns the one that leads.
@@ -111,12 +112,8 @@ func TestLeaderKilled(t *testing.T) {
 	says(t, job, "epoch")
 	first := c.leader()
 	for i := range c.heads { // each keeps the model, so that any of them may be lost
-		for n := 0; !c.exists(fmt.Sprintf("%d/jobs/%s/model/model.json", i, done)); n++ {
-			if n > 300 {
-				t.Fatalf("coordinator %d has no copy of the model", i)
-			}
-			time.Sleep(100 * time.Millisecond)
-		}
+		model := fmt.Sprintf("%d/jobs/%s/model/model.json", i, done)
+		eventually(t, model, func() bool { return c.exists(model) })
 	}
 	first.kill(t)
 	second := c.leader()
@@ -165,7 +162,7 @@ func TestLeaderDrained(t *testing.T) {
 	says(t, job, "epoch")
 	first := c.leader()
 	first.signal(t, syscall.SIGTERM)
-	if o := waitFor(t, first.background, 30*time.Second*slack); o.code != 0 {
+	if o := waitFor(t, first.background, patience); o.code != 0 {
 		t.Errorf("the coordinator: exit code %d\n%s", o.code, first.errOut.String())
 	}
 	c.throttle.release()
@@ -186,7 +183,7 @@ func TestGroupFromFolder(t *testing.T) {
 	done := strings.TrimSpace(p.ok("train", "job.yaml", "--detach", "--cluster", alone.Bind))
 	p.ok("wait", done, "--cluster", alone.Bind)
 	running := strings.TrimSpace(p.ok("train", jobFile(t), "output="+p.path("a9a"), "--detach", "--cluster", alone.Bind, faultEpochs(), faultBatch(), "run.checkpoint.every=1s"))
-	time.Sleep(time.Second)
+	(&testCluster{nodes: []*agentProcess{alone}}).awaitRounds(t, 1)
 	alone.kill(t)
 	first := startNode(t, "--data-dir", p.path("0"), "--coordinators", "3")
 	c := &coordinating{place: p, heads: []*agentProcess{first}, others: []*agentProcess{first}}
@@ -199,11 +196,8 @@ func TestGroupFromFolder(t *testing.T) {
 	if !strings.Contains(jobs, done) || !strings.Contains(jobs, running) {
 		t.Errorf("jobs are missing:\n%s", jobs)
 	}
-	for n := 0; !p.exists("a9a/report.json"); n++ {
-		if n > 200 {
-			t.Fatalf("no results:\n%s", p.ok("job", "why", running, "--cluster", first.Bind))
-		}
-		time.Sleep(100 * time.Millisecond)
+	if !becomes(func() bool { return p.exists("a9a/report.json") }) {
+		t.Fatalf("no results:\n%s", p.ok("job", "why", running, "--cluster", first.Bind))
 	}
 	if got, want := p.report("a9a").ModelSHA256, undisturbed(t); got != want {
 		t.Errorf("the model is %s, and undisturbed %s", got, want)
@@ -239,7 +233,8 @@ func TestGroupGrowsAndShrinks(t *testing.T) {
 
 	c.heads = append(c.heads, c.head(1), c.head(2))
 	members := c.list(3)
-	time.Sleep(time.Second) // the command hears of the group twice a second
+	// The command is told the members twice a second and shows nothing of it, so there is no condition to wait for.
+	time.Sleep(3 * time.Second)
 	first.signal(t, syscall.SIGSTOP)
 	c.ok("coordinators", "--cluster", c.others[0].Bind, "--remove", members[slices.IndexFunc(members, func(m coordinatorInfo) bool { return m.Address == first.Bind })].ID)
 	members = c.list(2)
@@ -296,11 +291,7 @@ func TestGroupRestarted(t *testing.T) {
 		t.Fatal("the leader has never had the model")
 	}
 	startNode(t, "--roles", "coordinator", "--data-dir", c.folder(last))
-	for began := time.Now(); c.exists(model); time.Sleep(100 * time.Millisecond) {
-		if time.Since(began) > 30*time.Second {
-			t.Fatal("the model of a job that was removed stays")
-		}
-	}
+	eventually(t, "the model of the removed job is deleted", func() bool { return !c.exists(model) })
 }
 
 // TestBesideOneAlone: coordinators that are started for a group do not disturb one that has jobs and works alone. They say
@@ -337,11 +328,9 @@ func TestGroupWithKeys(t *testing.T) {
 	member := []string{"--secure", "--token", "@" + c.path("keys/join.token")}
 	server := startNode(t, append(member, "--roles", "ps", "--join", c.heads[0].Bind)...)
 	admin := []string{"--cluster", server.Bind, "--token", "@" + c.path("keys/admin.token")}
-	for began := time.Now(); strings.Count(c.run(append([]string{"coordinators"}, admin...)...).stdout, "\n") < 4; time.Sleep(100 * time.Millisecond) {
-		if time.Since(began) > 30*time.Second {
-			t.Fatal("there are not three coordinators")
-		}
-	}
+	eventually(t, "three coordinators", func() bool {
+		return strings.Count(c.run(append([]string{"coordinators"}, admin...)...).stdout, "\n") >= 4
+	})
 	c.heads[0].kill(t)
 	startNode(t, append(member, "--roles", "trainer", "--join", server.Bind)...)
 	c.ok(append([]string{"train", "job.yaml"}, admin...)...)

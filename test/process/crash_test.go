@@ -5,7 +5,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 )
 
 // TestCrashIsNoUsageError: supervisors do not restart after exit code 2, which is Go's for a crash.
@@ -34,7 +33,7 @@ func TestCrashIsNoUsageError(t *testing.T) {
 			}
 			a := startAgentCommand(t, agent)
 			agent.Process.Signal(c.signal)
-			o := waitFor(t, a.background, time.Minute)
+			o := waitFor(t, a.background, patience)
 			if got := agent.ProcessState.String(); got != c.want || c.signal == syscall.SIGSEGV && !strings.Contains(o.stderr, "SIGSEGV") {
 				t.Errorf("%s, want %s:\n%.2000s", got, c.want, o.stderr)
 			}

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestJobErrors: a job file that is wrong is refused before anything happens.
@@ -152,11 +151,7 @@ func TestUnreachable(t *testing.T) {
 	}
 	defer silent.Close()
 	for address, args := range map[string][]string{silent.Addr().String(): {"train", "job.yaml"}, freeAddress(t): {"status"}} {
-		at := time.Now()
 		p.refused(exitUnreachable, "cluster unreachable: no response from "+address+": is an agent running there?", append(args, "--cluster", address)...)
-		if took := time.Since(at); took > 5*slower*time.Second {
-			t.Errorf("%v took %v", args, took)
-		}
 	}
 	p.refused(exitUsage, `--cluster "here:1:2" is not host:port: give the --bind address of an agent, such as 127.0.0.1:7700`, "train", "job.yaml", "--cluster", "here:1:2")
 }

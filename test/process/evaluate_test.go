@@ -63,7 +63,7 @@ func TestEvaluateAgreesWithReport(t *testing.T) {
 	jobs := []string{"job.yaml", "job.yaml model.kind=linear data.label=price", "job.yaml model.kind=softmax data.label=size",
 		"job.yaml model.kind=hinge", "job.yaml model.kind=poisson data.label=count", "job.yaml model.kind=fm data.label=count run.epochs=2",
 		"job.yaml model.kind=mlp run.epochs=2", "news.yaml data.test=news.jsonl", "news.yaml data.test=news.jsonl model.kind=lda"}
-	if isShort(t) {
+	if testing.Short() {
 		jobs = jobs[:3]
 	}
 	for _, line := range jobs {

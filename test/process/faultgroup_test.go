@@ -39,7 +39,7 @@ func startGuarded(t *testing.T, needs groupFault, settings ...string) *guarded {
 	g.traffic = watchTraffic(t, g.trainers)
 	g.saved(1)
 	g.run.awaitMessage(t, "each range has a replica on another server")
-	time.Sleep(500 * time.Millisecond) // of rounds to compare with
+	time.Sleep(500 * time.Millisecond) // the time over which the traffic before the fault is measured
 	return g
 }
 
@@ -145,7 +145,7 @@ func TestTrainerStandsStill(t *testing.T) {
 	g := startGuarded(t, groupFault{})
 	g.strike("SIGSTOP of a trainer, and then kill -9 of a server")
 	mend := g.stop(g.trainers[0])
-	time.Sleep(1400 * time.Millisecond)
+	time.Sleep(1400 * time.Millisecond) // the time between the two faults is the subject
 	g.kill(g.servers[0])
 	mend()
 	g.sameWithoutRewind()
@@ -171,7 +171,7 @@ func TestGroup(t *testing.T) {
 				for _, n := range nodes {
 					mend = append(mend, fault.strike(g, n))
 				}
-				time.Sleep(stopFor() / 2)
+				time.Sleep(stopFor() / 2) // the length of the fault is the subject
 				if victim.majority {
 					says(t, g.run.background, "waits for a coordinator")
 				}

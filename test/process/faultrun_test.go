@@ -208,10 +208,8 @@ func (r *loopRun) startCluster(servers, trainers int) {
 		several = []string{"--coordinators", strconv.Itoa(r.plan.coordinators)}
 	}
 	c := r.start(roleCoordinator, append(several, "--bind", r.address)...)
-	for deadline := time.Now().Add(20 * time.Second); !c.ready(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("the coordinator is not ready:\n%s", c.errOut.String())
-		}
+	if !becomes(c.ready) {
+		r.t.Fatalf("the coordinator is not ready:\n%s", c.errOut.String())
 	}
 	for range r.plan.coordinators - 1 {
 		r.start(roleCoordinator, append(several, "--bind", freeAddress(r.t), "--join", r.address)...)

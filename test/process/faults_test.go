@@ -52,9 +52,8 @@ func startFaulty(t *testing.T, settings ...string) *faulty {
 // middle waits until the job has a checkpoint and has gone on from it.
 func (f *faulty) middle() {
 	f.t.Helper()
-	f.poll(f.t, 60*time.Second*slack, "training began", reached(1))
 	f.saved(1)
-	time.Sleep(200 * time.Millisecond)
+	f.awaitRounds(f.t, 1)
 }
 
 // strike says what is about to happen to the job.
@@ -63,17 +62,12 @@ func (f *faulty) strike(fault string) { f.fault, f.struck = fault, time.Now() }
 // saved waits until there are so many checkpoints, and returns their manifests.
 func (f *faulty) saved(n int) []string {
 	f.t.Helper()
-	deadline := time.Now().Add(60 * time.Second * slack)
-	for {
-		found, _ := filepath.Glob(filepath.Join(f.checkpoints, "*", "manifest.json"))
-		if len(found) >= n {
-			return found
-		}
-		if time.Now().After(deadline) {
-			f.t.Fatalf("%d checkpoints in %s, not %d", len(found), f.checkpoints, n)
-		}
-		time.Sleep(20 * time.Millisecond) // another process writes it
-	}
+	var found []string
+	eventually(f.t, fmt.Sprintf("%d checkpoints in %s", n, f.checkpoints), func() bool {
+		found, _ = filepath.Glob(filepath.Join(f.checkpoints, "*", "manifest.json"))
+		return len(found) >= n
+	})
+	return found
 }
 
 // same waits for the end, which has to be the undisturbed run's, and returns the
@@ -169,7 +163,7 @@ func TestServerStopped(t *testing.T) {
 	f.middle()
 	f.strike(fmt.Sprintf("SIGSTOP of a server for %v", stopFor()))
 	f.servers[0].signal(t, syscall.SIGSTOP)
-	time.Sleep(stopFor())
+	time.Sleep(stopFor()) // the length of the fault is the subject
 	f.servers[0].signal(t, syscall.SIGCONT)
 	f.same()
 }
@@ -190,7 +184,7 @@ func TestCoordinatorKilled(t *testing.T) {
 	f.middle()
 	f.strike(fmt.Sprintf("kill -9 of the coordinator, back after %v", stopFor()/4))
 	f.coordinator.kill(t)
-	time.Sleep(stopFor() / 4)
+	time.Sleep(stopFor() / 4) // the length of the fault is the subject
 	again := startAgentCommand(t, parley(t, "agent", "--bind", f.coordinator.Bind, "--roles", "coordinator", "--data-dir", f.data))
 	f.nodes[0] = again
 	f.sameWithoutRewind()
@@ -204,7 +198,7 @@ func TestCoordinatorStopped(t *testing.T) {
 	f.middle()
 	f.strike(fmt.Sprintf("SIGSTOP of the coordinator for %v", stopFor()))
 	f.coordinator.signal(t, syscall.SIGSTOP)
-	time.Sleep(stopFor())
+	time.Sleep(stopFor()) // the length of the fault is the subject
 	f.coordinator.signal(t, syscall.SIGCONT)
 	f.sameWithoutRewind()
 }
@@ -322,7 +316,7 @@ func TestServerDrained(t *testing.T) {
 	f.middle()
 	f.strike("SIGTERM of a server")
 	f.servers[0].signal(t, syscall.SIGTERM)
-	if o := waitFor(t, f.servers[0].background, 30*time.Second*slack); o.code != 0 {
+	if o := waitFor(t, f.servers[0].background, patience); o.code != 0 {
 		t.Errorf("the server that drained: exit code %d\n%s", o.code, f.servers[0].errOut.String())
 	}
 	if r := f.same(); r.Restarts != 0 {

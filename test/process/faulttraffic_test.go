@@ -36,7 +36,7 @@ func watchTraffic(t *testing.T, trainers []*agentProcess) *traffic {
 			w.mu.Lock()
 			w.samples = append(w.samples, s)
 			w.mu.Unlock()
-			time.Sleep(20 * time.Millisecond) // real processes: there is nothing to wait on but the time
+			time.Sleep(20 * time.Millisecond) // the interval between samples
 		}
 	}()
 	return w

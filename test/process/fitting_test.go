@@ -78,7 +78,7 @@ func (c *testCluster) submitStopped(t *testing.T, victim *agentProcess, j *job.J
 			case until(s):
 				return
 			}
-			time.Sleep(5 * time.Millisecond) // real processes: there is nothing to wait on but the time
+			time.Sleep(5 * time.Millisecond) // polls faster than becomes, to catch a short phase
 		}
 	}
 	await(func(s *parleyv1.StatusReply) bool {

@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"parley/internal/artifact"
 )
@@ -73,7 +72,7 @@ func TestJobCommands(t *testing.T) {
 	}
 
 	id = strings.TrimSpace(p.ok(at("train", "job.yaml", "--detach", "run.epochs=1000000")...))
-	c.poll(t, 20*time.Second, "training", reached(3))
+	c.poll(t, "training", reached(3))
 	if runtime.GOOS == "linux" { // a heartbeat has reported these rounds, and with them the processor time
 		var running jobProfile
 		json.Unmarshal([]byte(p.ok(at("job", "profile", id, "--json")...)), &running)

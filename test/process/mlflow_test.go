@@ -41,7 +41,7 @@ func TestMLflow(t *testing.T) {
 	agent.Env = append(agent.Env, "MLFLOW_EXPERIMENT_NAME=shop", "MLFLOW_TRACKING_TOKEN=sesame", "MLFLOW_WORKSPACE=team")
 	p.ok("train", "job.yaml", "--cluster", startAgentCommand(t, agent).Bind)
 	var live string
-	p.await("the end of the run", func() bool { live += take(); return strings.Contains(live, `"status":"FINISHED"`) })
+	eventually(p.t, "the end of the run", func() bool { live += take(); return strings.Contains(live, `"status":"FINISHED"`) })
 	if !strings.Contains(live, "experiment_name=shop Bearer sesame team") {
 		t.Errorf("the environment is ignored:\n%s", live)
 	}

@@ -32,11 +32,11 @@ func askMonitor(t *testing.T, method, url, token string) (int, string) {
 func checkMonitor(t *testing.T, command *background, members int) {
 	t.Helper()
 	var url, id string
-	eventually(t, time.Minute, "the command prints its URL", func() bool {
+	eventually(t, "the command prints its URL", func() bool {
 		url = regexp.MustCompile(`http://127[0-9.:]+`).FindString(command.errOut.String())
 		return url != ""
 	})
-	eventually(t, time.Minute, "the metrics have the job and all members", func() bool {
+	eventually(t, "the metrics have the job and all members", func() bool {
 		_, text := askMonitor(t, "GET", url+"/metrics", "")
 		if m := regexp.MustCompile(`parley_job_rounds{parley_job="(.*)"} [1-9]`).FindStringSubmatch(text); m != nil {
 			id = m[1]
@@ -58,7 +58,7 @@ func checkMonitor(t *testing.T, command *background, members int) {
 		t.Errorf("a second command on the same port: %+v", taken)
 	}
 	command.cmd.Process.Signal(os.Interrupt)
-	if o := waitFor(t, command, time.Minute); o.code != exitInterrupted {
+	if o := waitFor(t, command, patience); o.code != exitInterrupted {
 		t.Errorf("%+v", o)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"parley/internal/net/rpc"
 	"parley/node/client"
@@ -24,16 +23,16 @@ func TestTrainOnce(t *testing.T) {
 	args := []string{"--cluster", address, "--connect-within", "1m", "--once", "nightly", "--force", output, faultEpochs(), faultBatch(), "run.checkpoint.every=1s"}
 
 	first := startTraining(t, args...)
-	time.Sleep(2 * time.Second) // nobody answers yet
+	says(t, first.background, "waiting up to 1m0s for the cluster")
 	c := &testCluster{nodes: []*agentProcess{startNode(t, th.flags("--bind", address)...)}}
-	c.poll(t, time.Minute, "training", reached(2))
+	c.poll(t, "training", reached(2))
 	first.cmd.Process.Kill()
 	<-first.done
 
 	second := startTraining(t, args...)
 	awaitFollowing(t, second, 1)
 	second.cmd.Process.Signal(syscall.SIGTERM)
-	if o := waitFor(t, second.background, time.Minute); o.code != exitInterrupted {
+	if o := waitFor(t, second.background, patience); o.code != exitInterrupted {
 		t.Fatalf("exit code %d:\n%s", o.code, o.stderr)
 	}
 	if jobs := jobsOf(t, address); len(jobs) != 1 || jobs[0].GetPhase() != "stopped" {
@@ -71,7 +70,7 @@ func TestOnceFindsAStoppingJob(t *testing.T) {
 	args := []string{"--cluster", address, "--once", "nightly", "output=" + output, faultEpochs(), faultBatch()}
 	c := &testCluster{nodes: []*agentProcess{startNode(t, th.flags("--bind", address)...)}}
 	first := startTraining(t, args...)
-	c.poll(t, time.Minute, "training", reached(2))
+	c.poll(t, "training", reached(2))
 	awaitFollowing(t, first, 1)
 	first.cmd.Process.Kill()
 	<-first.done
@@ -97,10 +96,8 @@ func TestOnceFindsAStoppingJob(t *testing.T) {
 // awaitFollowing waits until a command has begun to follow a number of jobs.
 func awaitFollowing(t *testing.T, command *training, jobs int) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); strings.Count(command.errOut.String(), "on the cluster of") < jobs; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the command follows fewer than %d jobs: %s", jobs, command.errOut.String())
-		}
+	if !becomes(func() bool { return strings.Count(command.errOut.String(), "on the cluster of") >= jobs }) {
+		t.Fatalf("the command follows fewer than %d jobs: %s", jobs, command.errOut.String())
 	}
 }
 

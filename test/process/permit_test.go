@@ -6,7 +6,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestPermitted: jobs on a node read below --data-roots and write below --outputs, and what is
@@ -111,11 +110,5 @@ func TestPostedOutput(t *testing.T) {
 			t.Errorf("%s: %s: %s", output, reply.Status, text)
 		}
 	}
-	for range 100 {
-		if p.exists("node/outputs/small/checkpoints") {
-			return
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	t.Errorf("there are no checkpoints in\n%s", p.list(p.path("node")))
+	eventually(t, "the job has checkpoints", func() bool { return p.exists("node/outputs/small/checkpoints") })
 }

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -93,7 +92,7 @@ func (p *place) run(args ...string) outcome {
 // file stays.
 func (p *place) end(b *background) outcome {
 	p.t.Helper()
-	o := waitFor(p.t, b, time.Minute)
+	o := waitFor(p.t, b, patience)
 	o.stdout, o.stderr = strings.ReplaceAll(o.stdout, p.dir+"/", ""), strings.ReplaceAll(o.stderr, p.dir+"/", "")
 	for _, word := range []string{"goroutine", "panic"} {
 		if strings.Contains(o.stdout+o.stderr, word) {

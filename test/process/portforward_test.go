@@ -116,11 +116,7 @@ func TestTokenOfPendingRotation(t *testing.T) {
 
 	command := p.start("train", jobFile(t), "run.epochs=1", "output="+p.path("model"),
 		"--cluster", agent.Bind, "--token", "@rotated/admin.token", "--connect-within", "1m")
-	for deadline := time.Now().Add(time.Minute); !strings.Contains(command.errOut.String(), "different cluster"); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the command does not say what it waits for: %s", command.errOut.String())
-		}
-	}
+	says(t, command, "different cluster")
 	if err := os.Rename(p.path("rotated/authority.json"), p.path("first/security/authority.json")); err != nil {
 		t.Fatal(err)
 	}

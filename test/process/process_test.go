@@ -46,21 +46,9 @@ func longTest(t *testing.T) {
 
 func skipIfShort(t *testing.T) {
 	t.Helper()
-	if isShort(t) {
+	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-}
-
-// isShort stands for testing.Short in this package. It also records the test as a file in the directory
-// PARLEY_SHORTENED, so that scripts/test.sh --all repeats only the tests that -short has shortened or skipped.
-func isShort(t *testing.T) bool {
-	if dir := os.Getenv("PARLEY_SHORTENED"); dir != "" && testing.Short() {
-		name, _, _ := strings.Cut(t.Name(), "/")
-		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return testing.Short()
 }
 
 // parley is a command of ours, not started yet. What it starts ends with the test.
@@ -82,7 +70,7 @@ type outcome struct {
 // run runs a command to its end, which must come soon.
 func runParley(t testing.TB, args ...string) outcome {
 	t.Helper()
-	return waitFor(t, startParley(t, args...), 2*time.Minute)
+	return waitFor(t, startParley(t, args...), patience)
 }
 
 // background is a command that runs.
@@ -288,17 +276,15 @@ func (r *training) events(t testing.TB) (events []artifact.Event) {
 // awaitEvent waits until the running job has written an event that matches.
 func (r *training) awaitEvent(t testing.TB, what string, match func(artifact.Event) bool) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second * slack); ; time.Sleep(20 * time.Millisecond) {
-		text, _ := os.ReadFile(filepath.Join(r.output, artifact.EventsFile))
-		for line := range bytes.Lines(text) {
+	var text []byte
+	if !becomes(func() bool {
+		text, _ = os.ReadFile(filepath.Join(r.output, artifact.EventsFile))
+		return slices.ContainsFunc(bytes.Split(text, []byte("\n")), func(line []byte) bool {
 			var e artifact.Event
-			if json.Unmarshal(line, &e) == nil && match(e) { // the last line may be incomplete
-				return
-			}
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("no event for %q:\n%s", what, text)
-		}
+			return json.Unmarshal(line, &e) == nil && match(e) // the last line may be incomplete
+		})
+	}) {
+		t.Fatalf("no event for %q:\n%s", what, text)
 	}
 }
 
@@ -310,30 +296,41 @@ func (r *training) awaitMessage(t testing.TB, parts ...string) {
 	})
 }
 
-// poll asks for the status of the one job of a cluster until the condition
-// holds.
-func (c *testCluster) poll(t testing.TB, within time.Duration, what string, until func(*parleyv1.JobStatus) bool) *parleyv1.JobStatus {
+// awaitStatus asks for the members and jobs of a cluster until the condition holds.
+func (c *testCluster) awaitStatus(t testing.TB, what string, until func(*parleyv1.StatusReply) bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), within)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
 	cl, err := client.Connect(ctx, rpc.TCP{}, c.address())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	var last *parleyv1.JobStatus
-	for ctx.Err() == nil {
-		s, err := cl.Status(ctx, "")
-		if err == nil && len(s.GetJobs()) > 0 {
-			last = s.GetJobs()[len(s.GetJobs())-1]
-			if until(last) {
-				return last
-			}
-		}
-		time.Sleep(20 * time.Millisecond) // real processes: there is nothing to wait on but the time
+	var status *parleyv1.StatusReply
+	if !becomes(func() bool {
+		status, err = cl.Status(ctx, "")
+		return err == nil && until(status)
+	}) {
+		t.Fatalf("not within %v: %s; the last status: %v, error %v", patience, what, status, err)
 	}
-	t.Fatalf("not within %v: %s; the last status: %v", within, what, last)
-	return nil
+}
+
+// poll waits until the condition holds for the latest job of a cluster.
+func (c *testCluster) poll(t testing.TB, what string, until func(*parleyv1.JobStatus) bool) (last *parleyv1.JobStatus) {
+	t.Helper()
+	c.awaitStatus(t, what, func(s *parleyv1.StatusReply) bool {
+		if jobs := s.GetJobs(); len(jobs) > 0 {
+			last = jobs[len(jobs)-1]
+		}
+		return last != nil && until(last)
+	})
+	return last
+}
+
+// awaitRounds waits until the latest job has trained n more rounds.
+func (c *testCluster) awaitRounds(t testing.TB, n uint64) {
+	t.Helper()
+	c.poll(t, "further rounds", reached(c.poll(t, "training", reached(1)).GetRound()+n))
 }
 
 // reached is the condition that training has come to a round.
@@ -344,25 +341,3 @@ func reached(round uint64) func(*parleyv1.JobStatus) bool {
 func reached0(*parleyv1.JobStatus) bool { return true }
 
 func waitsForTrainer(s *parleyv1.JobStatus) bool { return strings.Contains(s.GetWhy(), "role trainer") }
-
-// slack widens bounds on time in tests: the race detector and busy machines are
-// slow. The figures that are logged are what counts.
-const slack = 3 * slower
-
-// awaitSaid waits until every other agent has logged the end of the job.
-func (c *testCluster) awaitSaid(t testing.TB, victim *agentProcess, within time.Duration) {
-	t.Helper()
-	deadline := time.Now().Add(within * slack)
-	for _, n := range c.nodes {
-		if n == victim {
-			continue
-		}
-		for !strings.Contains(n.errOut.String(), "job ended") {
-			if time.Now().After(deadline) {
-				t.Errorf("node %s has not said that the job ended:\n%s", n.Bind, n.errOut.String())
-				return
-			}
-			time.Sleep(20 * time.Millisecond)
-		}
-	}
-}

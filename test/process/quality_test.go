@@ -25,7 +25,7 @@ var reportedHash = regexp.MustCompile(`"model_sha256": ?"(\w{12})`)
 // TestQuality fails if the test loss of a job is more than 1% above the best of the released versions, or if
 // its model has changed. After an intended change of training, raise job.RunRules, and run it with -update.
 func TestQuality(t *testing.T) {
-	if isShort(t) {
+	if testing.Short() {
 		t.Skip("trains dozens of models")
 	}
 	t.Parallel()

@@ -79,16 +79,6 @@ func (s *scheduler) runAll(code int, says string, args ...string) outcome {
 	return o
 }
 
-// eventually waits until a condition holds.
-func eventually(t testing.TB, within time.Duration, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(within); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", within, what)
-		}
-	}
-}
-
 func isEmpty(dir string) bool {
 	entries, err := os.ReadDir(dir)
 	return err == nil && len(entries) == 0
@@ -97,7 +87,7 @@ func isEmpty(dir string) bool {
 // kill kills a rank, whose temporary files must vanish all the same.
 func (r rankProcess) kill() {
 	r.send(r.place.t, syscall.SIGKILL)
-	eventually(r.place.t, 10*time.Second, "the files of a killed rank are removed", func() bool { return isEmpty(r.place.tmp) })
+	eventually(r.place.t, "the files of a killed rank are removed", func() bool { return isEmpty(r.place.tmp) })
 }
 
 func (p *place) sameModel(output, reference string) {
@@ -131,7 +121,7 @@ func TestRanks(t *testing.T) {
 	alone := s.rank(0, nil, "train", "job.yaml", "output=killed")
 	says(t, alone.background, "did not join")
 	alone.kill()
-	eventually(t, 10*time.Second, "the secret of a killed rank 0 is removed", func() bool { return isEmpty(s.path("killed")) })
+	eventually(t, "the secret of a killed rank 0 is removed", func() bool { return isEmpty(s.path("killed")) })
 	if left := s.list(s.dir); strings.Contains(left, "secret") || s.exists("new") {
 		t.Errorf("these files are left:\n%s", left)
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -121,7 +120,7 @@ func TestRefitSurvives(t *testing.T) {
 		if err := f.run.cmd.Process.Signal(syscall.SIGINT); err != nil {
 			t.Fatal(err)
 		}
-		if o := waitFor(t, f.run.background, time.Minute); o.code != exitInterrupted {
+		if o := waitFor(t, f.run.background, patience); o.code != exitInterrupted {
 			t.Fatalf("exit code %d:\n%s", o.code, o.stderr)
 		}
 	}
@@ -130,13 +129,13 @@ func TestRefitSurvives(t *testing.T) {
 	interrupt()
 	f.run.background = startParley(t, "resume", f.run.output, "--cluster", f.address(), "--json")
 	f.run.awaitMessage(t, "trained again on all rows")
-	f.poll(t, time.Minute*slack, "the second fit trains", reached(2))
+	f.poll(t, "the second fit trains", reached(2))
 	f.coordinator.kill(t)
 	f.nodes[0] = startAgentCommand(t, parley(t, "agent", "--bind", f.coordinator.Bind, "--roles", "coordinator", "--data-dir", f.data))
 	f.run.awaitMessage(t, "has taken the job over")
 	f.servers[0].kill(t)
 	f.run.awaitMessage(t, "the ranges are restored")
-	f.poll(t, time.Minute*slack, "the second fit goes on", reached(3))
+	f.poll(t, "the second fit goes on", reached(3))
 	interrupt()
 
 	// Without job.json, the job is read from the checkpoint.

@@ -51,7 +51,7 @@ func TestRestoreGroup(t *testing.T) {
 		group = append(group, start(dir))
 	}
 	check := func() outcome { return p.run(as("ann", group[1], "coordinators", "--check")...) }
-	p.await("the group", func() bool { return check().code == exitDone && p.exists("1/jobs/"+id+"/model/model.json") })
+	eventually(p.t, "the group", func() bool { return check().code == exitDone && p.exists("1/jobs/"+id+"/model/model.json") })
 	if o := p.run("restore", "all.tar", "--data-dir", "lost"); o.code != exitUsage {
 		t.Errorf("a folder in use is overwritten: %+v", o)
 	}
@@ -60,7 +60,7 @@ func TestRestoreGroup(t *testing.T) {
 	gone := group[0].Bind
 	group = slices.Delete(group, 0, 1)
 	replacement := start("3")
-	p.await("a leader", func() bool { return strings.Contains(check().stderr, "only 2 of 3 coordinators") })
+	eventually(p.t, "a leader", func() bool { return strings.Contains(check().stderr, "only 2 of 3 coordinators") })
 	p.ok(as("ann", group[0], "job", "fetch", id, "fetched")...)
 	if got, want := p.report("fetched").ModelSHA256, p.report("out").ModelSHA256; got != want {
 		t.Errorf("the model has the hash %s, want %s", got, want)
@@ -69,11 +69,11 @@ func TestRestoreGroup(t *testing.T) {
 		t.Errorf("the group looks healthy: %+v\n%s", o, s)
 	}
 	health := func() outcome { return p.run("health", "--http", replacement.HTTP) }
-	p.await("the new coordinator to say that it is outside", func() bool { return strings.Contains(health().stderr, "a vacancy in the Raft group") })
+	eventually(p.t, "the new coordinator to say that it is outside", func() bool { return strings.Contains(health().stderr, "a vacancy in the Raft group") })
 	for line := range strings.Lines(p.ok(as("ann", group[0], "coordinators")...)) {
 		if strings.Contains(line, gone) {
 			p.ok(as("admin", group[0], "coordinators", "--remove", strings.Fields(line)[0])...)
 		}
 	}
-	p.await("the replacement", func() bool { return check().code == exitDone && health().code == exitDone })
+	eventually(p.t, "the replacement", func() bool { return check().code == exitDone && health().code == exitDone })
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"testing"
-	"time"
 
 	"parley/internal/artifact"
 	"parley/node/client"
@@ -23,9 +22,7 @@ func TestResumeWithoutCheckpoint(t *testing.T) {
 	unfinished := func() bool { return client.Replaces(p.path("out")) }
 	for tries := 0; !unfinished() && tries < 20; tries++ { // on a busy machine it can end before it is killed
 		b := p.start(append([]string{"train", "job.yaml", "--force", "--chaos", "slow=trainer-0:1000x"}, long...)...)
-		for tries := 0; !unfinished() && tries < 200; tries++ {
-			time.Sleep(10 * time.Millisecond)
-		}
+		eventually(t, "the job begins", func() bool { return unfinished() || b.hasEnded() })
 		if err := b.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 			t.Fatal(err)
 		}

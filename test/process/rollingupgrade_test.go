@@ -114,7 +114,7 @@ func (u *upgrade) agent(earlier bool, args ...string) *agentProcess {
 
 func (u *upgrade) runEarlier(args ...string) string {
 	u.t.Helper()
-	o := waitFor(u.t, startCommand(u.t, u.command(true, args...)), time.Minute*slack)
+	o := waitFor(u.t, startCommand(u.t, u.command(true, args...)), patience)
 	if o.code != exitDone {
 		u.t.Fatalf("%v: exit code %d\n%s", args, o.code, o.stderr)
 	}
@@ -125,19 +125,17 @@ func (u *upgrade) runEarlier(args ...string) string {
 func (u *upgrade) submit(name string) string {
 	u.t.Helper()
 	id := strings.TrimSpace(u.runEarlier("train", name+".yaml", "--detach", "--cluster", u.address))
-	for deadline := time.Now().Add(time.Minute * slack); ; time.Sleep(50 * time.Millisecond) { // another process writes it
-		if found, _ := filepath.Glob(u.path(name + "/checkpoints/*/manifest.json")); len(found) > 0 {
-			return id
-		} else if time.Now().After(deadline) {
-			u.t.Fatalf("job %s has no checkpoint", id)
-		}
-	}
+	eventually(u.t, "a checkpoint", func() bool {
+		found, _ := filepath.Glob(u.path(name + "/checkpoints/*/manifest.json"))
+		return len(found) > 0
+	})
+	return id
 }
 
 func (u *upgrade) leave(a *agentProcess) {
 	u.t.Helper()
 	a.signal(u.t, syscall.SIGTERM)
-	waitFor(u.t, a.background, time.Minute*slack)
+	waitFor(u.t, a.background, patience)
 }
 
 // replaceCoordinators restarts each with the flags that it had.
@@ -145,13 +143,9 @@ func (u *upgrade) replaceCoordinators() {
 	for i, a := range u.coordinators {
 		u.leave(a)
 		u.coordinators[i] = startAgentCommand(u.t, u.command(false, a.cmd.Args[1:]...))
-		for deadline := time.Now().Add(time.Minute); len(u.coordinators) > 1; time.Sleep(100 * time.Millisecond) {
-			if o := u.run("coordinators", "--check", "--cluster", u.address); o.code == exitDone {
-				break
-			} else if time.Now().After(deadline) {
-				u.t.Fatalf("the group is incomplete: %s%s", o.stdout, o.stderr)
-			}
-		}
+		eventually(u.t, "the group is complete", func() bool {
+			return len(u.coordinators) == 1 || u.run("coordinators", "--check", "--cluster", u.address).code == exitDone
+		})
 	}
 }
 
@@ -159,7 +153,7 @@ func (u *upgrade) replaceCoordinators() {
 func (u *upgrade) await(what string, until func(*parleyv1.JobStatus) bool) {
 	u.t.Helper()
 	cluster := testCluster{nodes: u.coordinators}
-	cluster.poll(u.t, time.Minute*slack, what, until)
+	cluster.poll(u.t, what, until)
 }
 
 // finish gives the stream a second file, lets both jobs end, and checks them.

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // says runs a command line, and checks its exit code and a part of its standard error.
@@ -58,7 +57,7 @@ func TestScoringPinsTheVersionOfAStream(t *testing.T) {
 	want := p.ok("predict", "live", "data/new.csv")
 	node := startNode(t, "--roles", "coordinator")
 	waiting := p.start("predict", "live", "data/new.csv", "--out", "p.txt", "--cluster", node.Bind)
-	p.await("the job", func() bool { return strings.Contains(p.ok("jobs", "--cluster", node.Bind), "predict-") })
+	eventually(p.t, "the job", func() bool { return strings.Contains(p.ok("jobs", "--cluster", node.Bind), "predict-") })
 	publish("2")
 	startNode(t, "--roles", "trainer", "--join", node.Bind)
 	if o := p.end(waiting); o.code != exitDone || p.read("p.txt") != want {
@@ -101,10 +100,8 @@ func TestPathsThatOnlyTheClientSees(t *testing.T) {
 	id := p.says(t, exitDone, "a server's own disk", stream+"in run.publish.every=1s --detach"+at).stdout
 	p.says(t, exitDone, "", "job stop "+id+at)
 	id = p.says(t, exitDone, "continues despite --force", "job resume --force --detach "+id+at).stdout
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		if strings.Contains(p.says(t, exitDone, "", "job show --json "+id+at).stdout, `"versions"`) {
-			break
-		}
-	}
+	eventually(t, "a version is published", func() bool {
+		return strings.Contains(p.says(t, exitDone, "", "job show --json "+id+at).stdout, `"versions"`)
+	})
 	p.says(t, exitDone, "version 1", "job fetch "+id+" c"+at)
 }

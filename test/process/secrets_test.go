@@ -240,7 +240,7 @@ func TestResumeWithSecrets(t *testing.T) {
 	trains := func(at *agentProcess, id string) string { // and is stopped
 		t.Helper()
 		id = strings.TrimSpace(id)
-		(&testCluster{nodes: []*agentProcess{at}}).poll(t, 20*time.Second, "a round of "+id, func(s *parleyv1.JobStatus) bool { return s.GetJob() == id && reached(1)(s) })
+		(&testCluster{nodes: []*agentProcess{at}}).poll(t, "a round of "+id, func(s *parleyv1.JobStatus) bool { return s.GetJob() == id && reached(1)(s) })
 		p.ok("job", "stop", id, "--cluster", at.Bind)
 		p.run("wait", id, "--cluster", at.Bind)
 		return id

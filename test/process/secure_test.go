@@ -6,7 +6,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 )
 
 // invitation is the line that the first node of a cluster with keys prints for the next one.
@@ -15,16 +14,13 @@ var invitation = regexp.MustCompile(`PARLEY_TOKEN=(\S+) parley (agent .*)`)
 // startInvited starts a node by the line that another one has printed.
 func startInvited(t *testing.T, first *agentProcess, flags ...string) *agentProcess {
 	t.Helper()
-	for range 100 { // it may be printed after the node is ready
-		if line := invitation.FindStringSubmatch(first.errOut.String()); line != nil {
-			c := parley(t, slices.Concat(strings.Fields(line[2]), []string{"--data-dir", t.TempDir()}, flags)...)
-			c.Env = append(c.Env, tokenVariable+"="+line[1])
-			return startAgentCommand(t, c)
-		}
-		time.Sleep(50 * time.Millisecond)
+	if !becomes(func() bool { return invitation.MatchString(first.errOut.String()) }) {
+		t.Fatalf("the node invites nobody:\n%s", first.errOut.String())
 	}
-	t.Fatalf("the node invites nobody:\n%s", first.errOut.String())
-	return nil
+	line := invitation.FindStringSubmatch(first.errOut.String())
+	c := parley(t, slices.Concat(strings.Fields(line[2]), []string{"--data-dir", t.TempDir()}, flags)...)
+	c.Env = append(c.Env, tokenVariable+"="+line[1])
+	return startAgentCommand(t, c)
 }
 
 // TestSecureCluster: the printed line is all that a second and a third node need. A job has the
@@ -70,12 +66,7 @@ func TestSecureRoles(t *testing.T) {
 	}
 	id := strings.TrimSpace(p.ok("train", "job.yaml", "--detach", "--cluster", first.Bind, "--token", "@"+p.path("first/security/admin.token")))
 	p.ok("wait", id, "--cluster", first.Bind, "--token", "@"+p.path("first/security/admin.token"))
-	for n := 0; !p.exists("out/report.json"); n++ {
-		if n > 100 {
-			t.Fatalf("no node has written the results: %s", p.ok("jobs", "--cluster", first.Bind, "--token", "@"+p.path("first/security/admin.token")))
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+	eventually(t, "a node writes the results", func() bool { return p.exists("out/report.json") })
 }
 
 // TestDevSecure: the commands that parley dev prints reach its cluster, and others do not.
@@ -97,7 +88,7 @@ func TestDevSecure(t *testing.T) {
 		t.Errorf("without the token the exit code is %d:\n%s%s", o.code, o.stdout, o.stderr)
 	}
 	b.send(t, syscall.SIGINT)
-	waitFor(t, b, 20*time.Second)
+	waitFor(t, b, patience)
 }
 
 // TestSecureErrors: whoever has no right token is told what to do.

@@ -6,18 +6,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 )
-
-// await waits until something holds.
-func (p *place) await(what string, holds func() bool) {
-	p.t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Since(began) > time.Minute {
-			p.t.Fatalf("still waiting for %s", what)
-		}
-	}
-}
 
 // manifests returns those of the checkpoints in team that jobs of a name have written.
 func (p *place) manifests(name string) []string {
@@ -31,7 +20,7 @@ func TestSharedCheckpoints(t *testing.T) {
 	longTest(t)
 	p := newPlace(t)
 	trains := func(b *background, output string) *background {
-		p.await("an epoch", func() bool {
+		eventually(p.t, "an epoch", func() bool {
 			return p.exists(output+"/job.json") && strings.Contains(p.read(output+"/events.jsonl"), `"kind":"epoch"`)
 		})
 		return b
@@ -40,7 +29,7 @@ func TestSharedCheckpoints(t *testing.T) {
 		if err := b.cmd.Process.Signal(syscall.SIGINT); err != nil {
 			t.Fatal(err)
 		}
-		if o := waitFor(t, b, time.Minute); o.code != exitInterrupted {
+		if o := waitFor(t, b, patience); o.code != exitInterrupted {
 			t.Fatalf("%+v", o)
 		}
 	}
@@ -54,11 +43,11 @@ func TestSharedCheckpoints(t *testing.T) {
 
 	resumed := p.start("resume", "first")
 	t.Cleanup(func() { _ = resumed.cmd.Process.Kill() }) // it may have ended
-	p.await("the resume", func() bool { return strings.Contains(p.read("first/events.jsonl"), "resumes from the checkpoint") })
+	eventually(p.t, "the resume", func() bool { return strings.Contains(p.read("first/events.jsonl"), "resumes from the checkpoint") })
 	if err := resumed.cmd.Process.Signal(syscall.SIGSTOP); err != nil { // it keeps its lock, and leaves the cores to others
 		t.Fatal(err)
 	}
-	if o := waitFor(t, p.start("resume", "first"), time.Minute); o.code != exitUsage || !strings.Contains(o.stderr, "is still running with the same output") {
+	if o := waitFor(t, p.start("resume", "first"), patience); o.code != exitUsage || !strings.Contains(o.stderr, "is still running with the same output") {
 		t.Errorf("a second resume: %+v", o)
 	}
 }

@@ -75,7 +75,7 @@ func TestSharedData(t *testing.T) {
 	t.Run("killed while training", func(t *testing.T) {
 		c := startThrottledCluster(t, newThrottle(t), "coordinator,ps", "trainer", "trainer", "trainer")
 		job := p.start("train", "job.yaml", "output=killed", "--cluster", c.address())
-		c.poll(t, 20*time.Second*slack, "round 1", reached(1))
+		c.poll(t, "round 1", reached(1))
 		c.nodes[2].kill(t)
 		c.throttle.release()
 		check(t, job, "killed")
@@ -103,7 +103,7 @@ func TestSharedData(t *testing.T) {
 		case <-job.done:
 			t.Fatalf("%+v", p.end(job))
 		}
-		why := c.poll(t, 20*time.Second*slack, "the scan", func(s *parleyv1.JobStatus) bool { return strings.Contains(s.GetWhy(), "reads the data") })
+		why := c.poll(t, "the scan", func(s *parleyv1.JobStatus) bool { return strings.Contains(s.GetWhy(), "reads the data") })
 		c.nodes[slices.IndexFunc(c.nodes, func(n *agentProcess) bool { return strings.Contains(why.String(), n.Node) && n != c.nodes[0] })].kill(t)
 		check(t, job, "decoding")
 		if n := downloads.Load(); n != 2 {

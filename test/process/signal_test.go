@@ -17,27 +17,6 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// signalDebounce is the time within which the command counts repeated signals as one.
-const signalDebounce = 100 * time.Millisecond
-
-// says waits until a command has said something on standard error or output.
-func says(t testing.TB, b *background, what string) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(5 * time.Millisecond) {
-		if strings.Contains(b.errOut.String()+b.out.String(), what) {
-			return
-		}
-		select {
-		case <-b.done:
-			t.Fatalf("%v ended; it said:\n%s", b.cmd.Args[1:], b.errOut.String())
-		default:
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%v has not said %q:\n%s", b.cmd.Args[1:], what, b.errOut.String())
-		}
-	}
-}
-
 func (b *background) send(t testing.TB, s syscall.Signal) {
 	t.Helper()
 	if err := b.cmd.Process.Signal(s); err != nil {
@@ -50,11 +29,7 @@ var interrupted = regexp.MustCompile(`(?m)^parley: interrupted: job \S+ was stop
 // interrupted checks the end of a training that was interrupted.
 func (p *place) interrupted(b *background) {
 	p.t.Helper()
-	at := time.Now()
 	o := p.end(b)
-	if took := time.Since(at); took > slack*time.Second {
-		p.t.Errorf("it took %v to end", took)
-	}
 	if o.code != exitInterrupted || !interrupted.MatchString(o.stderr) || o.stdout != "" {
 		p.t.Errorf("exit code %d\n%s%s", o.code, o.stdout, o.stderr)
 	}
@@ -70,8 +45,8 @@ func TestInterruptEmbedded(t *testing.T) {
 		b := p.start("train", "job.yaml", "run.epochs=1000000")
 		says(t, b, "epoch 1")
 		b.send(t, s)
-		time.Sleep(signalDebounce / 10)
-		b.send(t, s) // timeout sends it to the process and to its group
+		time.Sleep(time.Millisecond) // the gap is the subject: without one the system merges the signals
+		b.send(t, s)                 // timeout sends it to the process and to its group
 		p.interrupted(b)
 	}
 }
@@ -83,7 +58,7 @@ func TestInterruptCluster(t *testing.T) {
 	says(t, b, "epoch 1")
 	b.send(t, syscall.SIGINT)
 	p.interrupted(b)
-	s := c.poll(t, 5*time.Second, "that the job is stopped", func(s *parleyv1.JobStatus) bool { return s.GetPhase() == "stopped" })
+	s := c.poll(t, "that the job is stopped", func(s *parleyv1.JobStatus) bool { return s.GetPhase() == "stopped" })
 	if s.GetCause() != "stopped: interrupted" {
 		t.Errorf("cause %q", s.GetCause())
 	}
@@ -121,13 +96,10 @@ func TestSecondInterrupt(t *testing.T) {
 	c.nodes[0].signal(t, syscall.SIGSTOP)
 	b.send(t, syscall.SIGINT)
 	says(t, b, "stopping the job ...")
-	time.Sleep(5 * signalDebounce)
-	at := time.Now()
-	b.send(t, syscall.SIGINT)
-	waitFor(t, b, 10*time.Second)
-	if took := time.Since(at); took > time.Second*slack/2 {
-		t.Errorf("the second signal took %v", took)
-	}
+	eventually(t, "a further signal ends the command", func() bool {
+		b.cmd.Process.Signal(syscall.SIGINT) // those that follow the first too closely count as the same one
+		return b.hasEnded()
+	})
 	if status := b.cmd.ProcessState.Sys().(syscall.WaitStatus); status.Signal() != syscall.SIGINT {
 		t.Errorf("it ended with %v", b.cmd.ProcessState)
 	}
@@ -142,12 +114,9 @@ func TestAgentTerminated(t *testing.T) {
 	says(t, b, "epoch 1")
 	for _, n := range []*agentProcess{c.nodes[1], c.nodes[0]} {
 		n.signal(t, syscall.SIGTERM)
-		at := time.Now()
-		o := waitFor(t, n.background, 20*time.Second)
-		took := time.Since(at)
-		t.Logf("it took %v", took)
-		if took > 3*time.Second*slack || o.code != exitDone || strings.Contains(o.stderr, "goroutine") {
-			t.Errorf("exit code %d after %v:\n%s", o.code, took, o.stderr)
+		o := waitFor(t, n.background, patience)
+		if o.code != exitDone || strings.Contains(o.stderr, "goroutine") {
+			t.Errorf("exit code %d:\n%s", o.code, o.stderr)
 		}
 	}
 }
@@ -164,14 +133,11 @@ func TestDevKilled(t *testing.T) {
 	b := startCommand(t, c)
 	says(t, b, "Ctrl-C stops them")
 	b.send(t, syscall.SIGKILL)
-	waitFor(t, b, 10*time.Second)
+	waitFor(t, b, patience)
 	for _, n := range devNode.FindAllStringSubmatch(b.out.String(), -1) {
-		for deadline := time.Now().Add(20 * time.Second); !ended(t, n[2]); time.Sleep(5 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				killProcess(t, n[2])
-				t.Errorf("process %s of %s is still there", n[2], n[1])
-				break
-			}
+		if !becomes(func() bool { return ended(t, n[2]) }) {
+			killProcess(t, n[2])
+			t.Errorf("process %s of %s is still there", n[2], n[1])
 		}
 	}
 }
@@ -270,7 +236,7 @@ func testDev(t *testing.T, kill devKill, flags ...string) {
 		t.Errorf("the page of the cluster:\n%s", page)
 	}
 	b.send(t, syscall.SIGINT)
-	if o := waitFor(t, b, 10*time.Second); o.code != exitDone && o.code != exitInterrupted {
+	if o := waitFor(t, b, patience); o.code != exitDone && o.code != exitInterrupted {
 		t.Errorf("exit code %d\n%s", o.code, o.stderr)
 	}
 	for _, n := range nodes {

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 )
 
 // sshHosts is a real OpenSSH server on loopback, which the commands of a place reach under several names. Each name
@@ -149,7 +148,7 @@ func (h *sshHosts) clean() bool {
 func (h *sshHosts) ends(b *background, code int, says ...string) outcome {
 	h.t.Helper()
 	o := rankProcess{b, h.place}.ends(code, says...)
-	eventually(h.t, 10*time.Second, "the hosts are clean", h.clean)
+	eventually(h.t, "the hosts are clean", h.clean)
 	return o
 }
 
@@ -175,7 +174,7 @@ func TestSSH(t *testing.T) {
 		h.ok("train", "job.yaml", "output=alone")
 		other := h.start("train", "job.yaml", "--hosts", "blind2,blind1", "--resume") // two jobs on the same hosts
 		b := h.start("train", "job.yaml", "data.train.path="+strconv.Quote(data), "output="+strconv.Quote(output), "--hosts", "@hosts")
-		waitFor(t, other, time.Minute)
+		waitFor(t, other, patience)
 		if o := h.ends(b, exitDone, "uploaded"); strings.Contains(o.stderr, "copying") {
 			t.Errorf("the hosts have the build already:\n%s", o.stderr)
 		}
@@ -216,7 +215,7 @@ func TestSSH(t *testing.T) {
 		h.ends(b, exitInterrupted, "its last checkpoint is at round", "--hosts host1,host2")
 		b = start("host1,host2", "resumes from the checkpoint")
 		b.send(t, syscall.SIGKILL)
-		eventually(t, 30*time.Second, "the hosts are clean after the command was killed", h.clean)
+		eventually(t, "the hosts are clean after the command was killed", h.clean)
 		b = start("host1,host2", "resumes from the checkpoint")
 		h.signalNode("host1", syscall.SIGKILL)
 		h.ends(b, exitUnreachable, "the connection to host1 has ended", "--resume")

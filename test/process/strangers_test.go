@@ -88,6 +88,7 @@ func TestStrangers(t *testing.T) {
 	if d, err := time.ParseDuration(os.Getenv("PARLEY_STRANGERS")); err == nil {
 		long = d
 	}
+	_, idleFiles := memoryOf(t, n.cmd.Process.Pid)
 	visit := func(long time.Duration) {
 		var group sync.WaitGroup
 		for i := range 16 {
@@ -99,7 +100,10 @@ func TestStrangers(t *testing.T) {
 			})
 		}
 		group.Wait()
-		time.Sleep(3 * time.Second) // connections that say nothing are closed
+		eventually(t, "the node closes the connections of strangers", func() bool {
+			_, open := memoryOf(t, n.cmd.Process.Pid)
+			return open <= idleFiles+4
+		})
 	}
 	visit(long / 3)
 	before, files := memoryOf(t, n.cmd.Process.Pid)

@@ -39,7 +39,7 @@ func TestSupervisor(t *testing.T) {
 	hears("READY=1")
 	agent.send(t, syscall.SIGTERM)
 	hears("STOPPING=1")
-	if o := waitFor(t, agent, 20*time.Second); o.code != 0 {
+	if o := waitFor(t, agent, patience); o.code != 0 {
 		t.Errorf("exit code %d: %s", o.code, o.stderr)
 	}
 }

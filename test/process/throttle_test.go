@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 )
 
 // faultEpochs is the length of a job in a fault test. With faultBatch it has 160 rounds, which take at least 16 s on any
@@ -50,3 +51,11 @@ func (th throttle) flags(args ...string) []string {
 
 // release lets the job run at full speed. It may be called again.
 func (th throttle) release() { os.Remove(th.file) }
+
+// prolongFault keeps up a fault that the cluster has already noticed, if PARLEY_FAULT_EPOCHS asks for long tests.
+// The length of the fault is then itself the subject.
+func prolongFault() {
+	if os.Getenv("PARLEY_FAULT_EPOCHS") != "" {
+		time.Sleep(18 * time.Second)
+	}
+}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestJobsTogether: jobs that share servers and trainers have the hashes that they have alone, one that is
@@ -21,10 +20,7 @@ func TestJobsTogether(t *testing.T) {
 	await := func(want ...string) {
 		t.Helper()
 		var phases []string
-		for end := time.Now().Add(20 * time.Second * slack); !slices.Equal(phases, want); time.Sleep(50 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("the jobs are %v, want %v", phases, want)
-			}
+		if !becomes(func() bool {
 			var answer struct{ Jobs []struct{ Phase string } }
 			if err := json.Unmarshal([]byte(at("jobs", "--json").stdout), &answer); err != nil {
 				t.Fatal(err)
@@ -33,6 +29,9 @@ func TestJobsTogether(t *testing.T) {
 			for _, j := range answer.Jobs {
 				phases = append(phases, j.Phase)
 			}
+			return slices.Equal(phases, want)
+		}) {
+			t.Fatalf("the jobs are %v, want %v", phases, want)
 		}
 	}
 

@@ -87,23 +87,16 @@ func TestRotateDuringJob(t *testing.T) {
 	says(t, job, "epoch")
 	away.signal(t, syscall.SIGSTOP)
 	rotated := strings.Fields(p.ok("keys", "rotate", "--cluster", first.Bind, "--token", old, "--keep", "1h"))
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // the length of the absence is the subject
 	away.signal(t, syscall.SIGCONT)
 	if len(rotated) != 2 || rotated[1] != strings.TrimSpace(p.read("first/security/admin.token")) || "@"+rotated[1] == old {
 		t.Errorf("it prints %q", rotated)
 	}
 	late := startInvited(t, first, th.flags()...) // by the token of before
 	for _, token := range []string{old, rotated[1]} {
-		for n := 0; ; n++ {
-			s := p.ok("status", "--cluster", late.Bind, "--token", token)
-			if strings.Count(s, "coordinator,ps,trainer") == 4 {
-				break
-			}
-			if n > 20 {
-				t.Fatalf("not four nodes:\n%s", s)
-			}
-			time.Sleep(500 * time.Millisecond)
-		}
+		eventually(t, "four nodes", func() bool {
+			return strings.Count(p.ok("status", "--cluster", late.Bind, "--token", token), "coordinator,ps,trainer") == 4
+		})
 	}
 	th.release()
 	if o := p.end(job); o.code != 0 {

@@ -146,7 +146,7 @@ func (s *tutorialShell) start(script string) *background {
 
 // run runs a script that must succeed, and returns its standard output.
 func (s *tutorialShell) run(script string) string {
-	o := waitFor(s.t, s.start(s.withRealAddresses(script)+`printf %s "$PWD" > ~/pwd`), 2*time.Minute)
+	o := waitFor(s.t, s.start(s.withRealAddresses(script)+`printf %s "$PWD" > ~/pwd`), patience)
 	if o.code != 0 {
 		s.t.Fatalf("exit code %d of\n%s%s", o.code, script, o.stderr)
 	}
@@ -201,7 +201,7 @@ func (s *tutorialShell) stopServers() {
 		if err := b.cmd.Process.Signal(os.Interrupt); err != nil {
 			s.t.Error(err)
 		}
-		if o := waitFor(s.t, b, time.Minute); o.code != 0 {
+		if o := waitFor(s.t, b, patience); o.code != 0 {
 			s.t.Errorf("exit code %d after Ctrl-C:\n%s", o.code, o.stderr)
 		}
 	}

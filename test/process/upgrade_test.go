@@ -8,7 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"parley/internal/net/protocol"
 )
@@ -51,7 +50,7 @@ func TestUpgrade(t *testing.T) {
 	leave := func(a *agentProcess) {
 		t.Helper()
 		a.signal(t, syscall.SIGTERM)
-		if o := waitFor(t, a.background, 30*time.Second*slack); o.code != 0 {
+		if o := waitFor(t, a.background, patience); o.code != 0 {
 			t.Errorf("a node that leaves: exit code %d\n%s", o.code, a.errOut.String())
 		}
 	}

@@ -103,19 +103,16 @@ func TestCrowd(t *testing.T) {
 	node := startNode(t, "--http", "127.0.0.1:0")
 	run := startTraining(t, "run.epochs=1000000", "run.workers=1", "run.batch=16384", "--cluster", node.Bind)
 	c := &testCluster{nodes: []*agentProcess{node}}
-	job := c.poll(t, time.Minute, "a round", reached(1)).GetJob()
+	job := c.poll(t, "a round", reached(1)).GetJob()
 	before := metricOf(t, metricsOf(t, node.HTTP), "process_resident_memory_bytes")
 	stop := crowd(t, node.HTTP, job)
 	defer stop()
 	begin := time.Now()
 	var text string
-	for dropped := 0.0; dropped == 0; dropped = metricOf(t, text, "parley_http_dropped_streams_total") {
-		if time.Since(begin) > time.Minute*slack {
-			t.Fatal("nobody was dropped")
-		}
-		time.Sleep(100 * time.Millisecond) // a real process: there is nothing to wait on but the time
+	eventually(t, "a watcher is dropped", func() bool {
 		text = metricsOf(t, node.HTTP)
-	}
+		return metricOf(t, text, "parley_http_dropped_streams_total") > 0
+	})
 	grown := metricOf(t, text, "process_resident_memory_bytes") - before
 	t.Logf("dropped after %.1f s, %.1f MB more", time.Since(begin).Seconds(), grown/1e6)
 	if open := metricOf(t, text, "parley_http_event_streams"); open != crowdStreams-1 {
@@ -127,7 +124,7 @@ func TestCrowd(t *testing.T) {
 	if err := run.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	if o := waitFor(t, run.background, time.Minute); o.code != exitInterrupted {
+	if o := waitFor(t, run.background, patience); o.code != exitInterrupted {
 		t.Errorf("exit code %d:\n%s", o.code, o.stderr)
 	}
 }
@@ -138,7 +135,7 @@ func BenchmarkWatched(b *testing.B) {
 	node := startNode(b, "--http", "127.0.0.1:0")
 	startTraining(b, "run.epochs=1000000", "--cluster", node.Bind)
 	c := &testCluster{nodes: []*agentProcess{node}}
-	job := c.poll(b, time.Minute, "a round", reached(1)).GetJob()
+	job := c.poll(b, "a round", reached(1)).GetJob()
 	cl, err := client.Connect(b.Context(), rpc.TCP{}, node.Bind)
 	if err != nil {
 		b.Fatal(err)

@@ -92,7 +92,7 @@ func TestCloseAtOnce(t *testing.T) {
 		t.Fatalf("the peer does not read, and Write returns %v", err)
 	}
 	began := time.Now()
-	if err := from.Close(); err != nil || time.Since(began) > 2*time.Second {
+	if err := from.Close(); err != nil || time.Since(began) >= 5*time.Second { // how long crypto/tls would wait
 		t.Errorf("Close returns %v after %v", err, time.Since(began))
 	}
 }

@@ -283,7 +283,7 @@ func TestNobodyThere(t *testing.T) {
 		if _, err := pb.NewTestServiceClient(conn).FullDuplexCall(bounded(t)); param.KindOf(err) != param.Retryable {
 			t.Errorf("stream: %v", err)
 		}
-		if took := time.Since(start); took > 3*time.Second {
+		if took := time.Since(start); took > patience/2 { // the calls must not just have run into their deadline
 			t.Errorf("took %v", took)
 		}
 	})

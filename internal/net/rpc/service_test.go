@@ -75,6 +75,11 @@ type runningServer struct {
 // serve runs s on addr of net until the test ends.
 func serve(t testing.TB, net Network, addr string, s *testService) *runningServer {
 	t.Helper()
+	return serveWithGrace(t, net, addr, s, 300*time.Millisecond)
+}
+
+func serveWithGrace(t testing.TB, net Network, addr string, s *testService, grace time.Duration) *runningServer {
+	t.Helper()
 	lis, err := net.Listen(addr)
 	if err != nil {
 		t.Fatal(err)
@@ -84,7 +89,7 @@ func serve(t testing.TB, net Network, addr string, s *testService) *runningServe
 		Listener: lis,
 		Services: []func(grpc.ServiceRegistrar){func(r grpc.ServiceRegistrar) { pb.RegisterTestServiceServer(r, s) }},
 		Logger:   slog.New(slog.NewTextHandler(v.log, nil)),
-		Grace:    300 * time.Millisecond,
+		Grace:    grace,
 	})
 	var ctx context.Context
 	ctx, v.stop = context.WithCancel(context.Background())
@@ -100,7 +105,7 @@ func (v *runningServer) wait(t testing.TB) error {
 	case err := <-v.done:
 		v.done <- err
 		return err
-	case <-time.After(5 * time.Second):
+	case <-time.After(patience):
 		t.Fatal("Run does not return")
 		return nil
 	}
@@ -121,9 +126,12 @@ func dial(t testing.TB, net Network, addr string, class Class) Conn {
 	return c
 }
 
+// patience ends a test that hangs. It is far more than a busy machine needs.
+const patience = time.Minute
+
 // bounded is a context for one test: nothing hangs for longer.
 func bounded(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -134,8 +142,8 @@ func receive[T any](t testing.TB, what string, c <-chan T) T {
 	select {
 	case v := <-c:
 		return v
-	case <-time.After(6 * time.Second): // longer than the contexts of bounded
-		t.Fatalf("%s: not within 6 s", what)
+	case <-time.After(2 * patience): // longer than the contexts of bounded
+		t.Fatalf("%s: not within %v", what, 2*patience)
 		panic("unreachable")
 	}
 }

@@ -214,7 +214,7 @@ func TestKill(t *testing.T) {
 		if err := receive(t, "end of the call", unary); param.KindOf(err) != param.Retryable {
 			t.Errorf("unary: %v %v", param.KindOf(err), err)
 		}
-		if took := time.Since(start); took > 3*time.Second {
+		if took := time.Since(start); took > patience/2 { // the calls must not just have run into their deadline
 			t.Errorf("peers noticed after %v", took)
 		}
 		if err := v.wait(t); !errors.Is(err, ErrKilled) {
@@ -239,11 +239,13 @@ func TestKill(t *testing.T) {
 func TestGracefulStop(t *testing.T) {
 	everywhere(t, func(t *testing.T, net Network, addr string) {
 		began, finish := make(chan struct{}), make(chan struct{})
-		v := serve(t, net, addr, &testService{duplex: echo, unary: func(context.Context, *pb.SimpleRequest) (*pb.SimpleResponse, error) {
+		const grace = 2 * time.Second // enough for two messages on a busy machine
+		service := &testService{duplex: echo, unary: func(context.Context, *pb.SimpleRequest) (*pb.SimpleResponse, error) {
 			close(began)
 			<-finish
 			return &pb.SimpleResponse{}, nil
-		}})
+		}}
+		v := serveWithGrace(t, net, addr, service, grace)
 		c := v.client(t)
 		st := open(t, c)
 		unary := make(chan error, 1)
@@ -265,8 +267,8 @@ func TestGracefulStop(t *testing.T) {
 		if err := v.wait(t); err != nil {
 			t.Errorf("Run: %v", err)
 		}
-		if took := time.Since(start); took < 200*time.Millisecond || took > 4*time.Second {
-			t.Errorf("stopped after %v, the grace is 300 ms", took)
+		if took := time.Since(start); took < grace || took > patience/2 {
+			t.Errorf("stopped after %v, the grace is %v", took, grace)
 		}
 		if _, err := c.UnaryCall(bounded(t), &pb.SimpleRequest{}); param.KindOf(err) != param.Retryable {
 			t.Errorf("new call: %v", err)

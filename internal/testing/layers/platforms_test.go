@@ -17,13 +17,14 @@ import (
 
 // TestOtherPlatforms type-checks the code as the builds for other platforms see it. That finds missing files and system
 // calls in seconds, where a build with an empty cache takes minutes. scripts/cross.sh has the builds.
+// For macOS it checks all tests too.
 func TestOtherPlatforms(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it reads the sources of all dependencies")
 	}
 	c := &typeChecker{t: t, positions: token.NewFileSet(), files: map[string]*ast.File{}}
-	c.check("darwin", "arm64", module+"/cmd/parley")
-	c.check("darwin", "amd64", module+"/cmd/parley")
+	c.check("darwin", "arm64", "-test", module+"/...")
+	c.check("darwin", "amd64", "-test", module+"/...")
 	c.check("linux", "arm64", module+"/cmd/parley")
 	c.check("windows", "amd64", "-test", module+"/model")
 }
@@ -31,6 +32,7 @@ func TestOtherPlatforms(t *testing.T) {
 // listedPackage is what go list prints of a package.
 type listedPackage struct {
 	ImportPath, Dir string
+	ForTest         string // the package for whose tests this variant is built
 	GoFiles         []string
 	ImportMap       map[string]string // from the path in the source, where that is not the ImportPath
 }
@@ -48,7 +50,8 @@ func (f importerFunc) Import(path string) (*types.Package, error) { return f(pat
 
 // check checks the packages that go list finds for some arguments, and the declarations of their dependencies.
 func (c *typeChecker) check(system, arch string, arguments ...string) {
-	list := exec.Command("go", append([]string{"list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap"}, arguments...)...)
+	const fields = "-json=ImportPath,Dir,ForTest,GoFiles,ImportMap"
+	list := exec.Command("go", append([]string{"list", "-deps", fields}, arguments...)...)
 	list.Env, list.Stderr = append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0"), os.Stderr
 	text, err := list.Output()
 	if err != nil {
@@ -64,8 +67,10 @@ func (c *typeChecker) check(system, arch string, arguments ...string) {
 			continue
 		}
 		path, _, _ := strings.Cut(p.ImportPath, " ") // a variant for tests has the name of the test after its path
+		// A dependency that is compiled again for the tests of another package has no new code.
+		repeated := p.ForTest != "" && p.ForTest != strings.TrimSuffix(path, "_test")
 		config := types.Config{
-			IgnoreFuncBodies: !within(path, module),
+			IgnoreFuncBodies: repeated || !within(strings.TrimSuffix(path, "_test"), module),
 			Sizes:            types.SizesFor("gc", arch),
 			Importer:         importerFunc(func(path string) *types.Package { return checked[cmp.Or(p.ImportMap[path], path)] }),
 			Error:            func(err error) { c.t.Errorf("%s/%s: %v", system, arch, err) },
