@@ -63,6 +63,8 @@ fi
 if [ -n "$tests" ]; then
 	# Each process takes seconds to import the libraries, so there are only two.
 	# Each has one thread, since idle BLAS and OpenMP threads spin.
-	OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 "$venv/bin/pytest" --quiet --numprocesses 2 --dist worksteal "$@" || failed=1
+	OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 "$venv/bin/pytest" --quiet -rfEs --numprocesses 2 --dist worksteal "$@" ||
+		failed=1
+	[ $# != 0 ] || echo "skipped: the tests that are marked as slow, which scripts/python.sh -m slow runs"
 fi
 exit $failed

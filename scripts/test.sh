@@ -7,7 +7,8 @@
 #                           the nested modules, the NEON kernels, and the types of the builds for other platforms.
 #
 # --all skips what the machine cannot run: the race detector without a C compiler, Python without python3, the browser
-# tests without Chromium, and a nested module whose dependencies cannot be downloaded.
+# tests without Chromium, and a nested module whose dependencies cannot be downloaded. It ends with a list of the steps
+# and tests that were skipped. If PARLEY_SKIPPED names a file, the list is appended to that instead.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 
@@ -20,16 +21,16 @@ fi
 has_cgo=$(go env CGO_ENABLED) || exit
 export CGO_ENABLED=0
 
+# --all runs each test once. The packages that are not named here have the race detector if they are concurrent.
 # The tests of these packages depend on real time. They run one package at a time, so that they always find a free core.
-real_time=(./node/... ./serve/... ./ps/ps... ./internal/net/duplex ./internal/net/pki ./internal/net/rpc)
+real_time=(. ./node/... ./serve/... ./ps/ps... ./internal/net/{duplex,pki,rpc})
 # These are CPU-bound and many times slower under the race detector, which sees their code in their callers' tests.
-cpu_bound=(./sim ./ps ./internal/linalg ./internal/plan ./internal/text ./internal/net/wire ./datashard/format/columnar ./datashard/survey)
-cpu_bound+=(./method/linear/quasinewton)
-# The same holds for these tests of the other packages. Shorter tests take their concurrent code through the race detector.
-cpu_bound_tests='Test(ClassesOptimum|ManyClasses|LinearBaseline|ManySubmissions'
-cpu_bound_tests+='|Jobs|Simulated|Optimum|Search|Naive|Huge|HugeInputCostsLittle|Where|FaultAtEachOperation|Marks|HashParts|ReplicasOfAllKinds'
-cpu_bound_tests+='|(Planted|Rare)TopicsAreFound|TopicsAreMergedAndSplit|CodedBlocksGiveOneModel|DenseBlocks|ReducedTermsGiveTheSameManifest|Stream(Forever|Kinds|OutgrowsHead))'
+# They have no timeouts, so they run in the background.
+cpu_bound=(./sim ./ps ./internal/{linalg,plan,text,net/wire,testing/...,numeric/expression/symbolic}
+	./datashard/{convert,format/columnar,format/csv,survey} ./method/linear/quasinewton)
+cpu_bound_tests=$(grep ^Test scripts/cpu-bound-tests.txt | paste -sd '|' -)
 
+root=$PWD
 work=$(mktemp -d) || exit
 background=()
 cleanup() {
@@ -43,16 +44,18 @@ trap cleanup EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-# step NAME COMMAND... runs the command up to its first error, and records the result.
+# step NAME COMMAND... runs the command up to its first error, and records the result. A command that leaves
+# something out says so in a line that begins with "skipped".
 step() {
 	local TIMEFORMAT="-- $1: %0R s (CPU: %0U s user, %0S s system)"
 	echo "== $1"
 	(time (
 		set -e
 		"${@:2}"
-	)) 2>&1
+	)) 2>&1 | tee "$work/$1.out"
 	# Not "|| echo", which would disable set -e above.
 	[ $? = 0 ] || echo "$1" >>"$work/failed"
+	sed -nE "s/^(skipped|SKIPPED):? /$1: /p" "$work/$1.out" >>"$work/skipped"
 }
 
 # start_background NICENESS FUNCTION runs steps beside the following ones. At niceness 19 they run only in the time that
@@ -68,14 +71,24 @@ start_background() {
 	background+=($!)
 }
 
+# wait_for_background FUNCTION waits for the latest of the functions that still run, and prints its output.
 wait_for_background() {
-	local pid
-	for pid in "${background[@]}"; do
-		wait "$pid" || echo "background steps" >>"$work/failed"
-	done
-	background=()
-	cat "$work"/*.log
-	rm "$work"/*.log
+	local latest=$((${#background[@]} - 1))
+	wait "${background[latest]}" || echo "$1" >>"$work/failed"
+	unset "background[latest]"
+	cat "$work/$1.log"
+}
+
+# list_skipped prints what the steps have left out, and the Go tests that no step has run, a line for each reason.
+list_skipped() {
+	cat "$work/skipped"
+	sort -u "$work/results" | awk -F '\t' '
+		$1 != "SKIP" { ran[$2, $3] } # these lines are sorted first
+		$1 == "SKIP" && !(($2, $3) in ran) {
+			key = $2 ": " ($4 == "" ? "no reason given" : $4)
+			tests[key] = tests[key] ", " $3
+		}
+		END { for (key in tests) print key " (" substr(tests[key], 3) ")" }' | sort
 }
 
 finish() {
@@ -89,14 +102,16 @@ finish() {
 }
 
 # go vet has a step of its own. go test would analyze all dependencies again for its subset of the checks.
-go_test() { go test -vet=off -timeout 25m "$@"; }
+go_test() {
+	go test -v -vet=off -timeout 25m "$@" | awk -v results="$work/results" -f "$root/scripts/test-results.awk"
+}
 
 race_test() {
 	if [ "$has_cgo" = 1 ]; then
 		# By default each process sleeps for a second before it exits.
-		GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 go_test -race -gcflags=all=-dwarf=false "$@"
+		GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 go_test -race "$@"
 	else
-		echo "no C compiler: running without the race detector"
+		echo "skipped: the race detector, which needs a C compiler. The tests run without it."
 		go_test "$@"
 	fi
 }
@@ -121,58 +136,34 @@ run_staticcheck() {
 	fi
 }
 
-# other_packages concurrent|sequential prints the packages that no other step tests in full. A package is concurrent
-# if its code or its tests start goroutines or synchronize.
-other_packages() {
-	local dir kind covered
-	covered=$(go list -f '{{.Dir}}' "${real_time[@]}" "${cpu_bound[@]}" ./test/process ./internal/testing/layers) || return
-	go list -f '{{.Dir}}' ./... | grep -vxF "$covered" | while read -r dir; do
-		kind=sequential
-		if grep -qE '^\s*go [a-z]|"sync(/atomic)?"|/errgroup"|/linalg/parallel"' "$dir"/*.go; then
-			kind=concurrent
-		elif ! grep -qE 'testing\.Short\(|/eventqueue"|/postgrestest"' "$dir"/*.go; then
-			continue # -short leaves out none of its tests
-		fi
-		if [ "$kind" = "$1" ]; then echo ".${dir#"$PWD"}"; fi
-	done
-}
+directories() { go list -e -f '{{.Dir}}' "$@"; }
 
-# test_others concurrent|sequential COMMAND...
-test_others() {
-	local packages
-	packages=$(other_packages "$1")
-	# shellcheck disable=SC2086
-	"${@:2}" $packages
-}
-
-# test_short_only runs the short tests of the packages that no other step of --all tests in full. In those others, a test
-# that skips cases under the race detector must be in cpu_bound_tests.
-test_short_only() {
-	local full packages
-	full=$(other_packages concurrent && other_packages sequential)
-	full=$(go list -f '{{.Dir}}' "${real_time[@]}" "${cpu_bound[@]}" ./internal/testing/layers && sed "s|^\.|$PWD|" <<<"$full")
-	packages=$(go list -f '{{.Dir}}' ./... | grep -vxF "$full")
-	# shellcheck disable=SC2086
-	go_test -short $packages
-}
-
-# test_cpu_bound runs the tests that the race detector has skipped. Only the packages that have one are linked.
-test_cpu_bound() {
-	local dir dirs packages=()
-	dirs=$(other_packages concurrent && go list -f '{{.Dir}}' "${real_time[@]}")
+# sort_packages divides the packages without a step of their own into the arrays concurrent and sequential. A package
+# is concurrent if its code or its tests start goroutines or synchronize.
+sort_packages() {
+	local dir named others
+	named=$(directories "${real_time[@]}" "${cpu_bound[@]}" ./cmd/parley ./test/process) || return
+	others=$(directories ./... | grep -vxF "$named") || return
+	concurrent=() sequential=(./cmd/parley) # the command has the race detector as a whole process
 	while read -r dir; do
-		if grep -qsE "^func $cpu_bound_tests\(" "$dir"/*_test.go; then packages+=("$dir"); fi
-	done <<<"$dirs"
-	go_test -p 1 -run "^$cpu_bound_tests\$" "${packages[@]}"
+		if grep -qE '^\s*go [a-z]|"sync(/atomic)?"|/errgroup"|/linalg/parallel"' "$dir"/*.go; then
+			concurrent+=("$dir")
+		else
+			sequential+=("$dir")
+		fi
+	done <<<"$others"
 }
 
-# test_binary runs the tests of the command that -short has skipped or shortened. They mostly wait for timeouts,
-# so one more of them runs than there are cores.
-test_binary() {
-	local names
-	names=$(find "$PARLEY_SHORTENED" -type f -exec basename {} \; | sort | paste -sd '|' -)
-	[ -n "$names" ]
-	go_test -parallel $(($(getconf _NPROCESSORS_ONLN) + 1)) -run "^($names)\$" ./test/process
+# test_concurrent AT-ONCE PACKAGE... runs tests under the race detector, and then the CPU-bound ones without it.
+# For those, only the packages that have one are linked.
+test_concurrent() {
+	local dir again=() code=0
+	race_test -p "$1" -skip "^($cpu_bound_tests)\$" "${@:2}" || code=1
+	while read -r dir; do
+		if grep -qsE "^func ($cpu_bound_tests)\(" "$dir"/*_test.go; then again+=("$dir"); fi
+	done < <(directories "${@:2}")
+	go_test -p "$1" -run "^($cpu_bound_tests)\$" "${again[@]}" || code=1
+	return $code
 }
 
 test_portable_kernels() {
@@ -193,7 +184,7 @@ nested() {
 			echo "$output"
 			return 1
 		}
-		printf 'skipped, because its dependencies cannot be downloaded:\n%s\n' "$(tail -n 3 <<<"$output")"
+		printf 'skipped: its dependencies cannot be downloaded\n%s\n' "$(tail -n 3 <<<"$output")"
 		return
 	fi
 	go vet "${flags[@]}" ./...
@@ -203,55 +194,61 @@ nested() {
 test_tools() {
 	cd tools
 	go vet -buildvcs=false ./...
-	go_test -buildvcs=false "$@" ./...
+	go_test -buildvcs=false ./...
 }
 
-go_background() {
-	step "sequential packages" test_others sequential go_test
-	step "CPU-bound tests" go_test "${cpu_bound[@]}"
+long_checks() {
+	step "CPU-bound packages" go_test "${cpu_bound[@]}"
 	step "portable kernels" test_portable_kernels
+	step "NEON kernels" scripts/cross.sh neon
+	step "go vet" go vet ./...
 	step "staticcheck" run_staticcheck
-	step "generated code" scripts/generate.sh --check
 	step "Kubernetes manifests" nested deploy/kubernetes/test
-	step "Go example" nested examples/go
-	step "build the tools' tests" test_tools -list '^$'
+}
+
+# prepare downloads and builds what the last steps need.
+prepare() {
+	step "Python lint, types and wheel" scripts/python.sh --or-skip --no-tests
+	step "generated code" scripts/generate.sh --check
 	step "build the S3 tests" nested internal/storage/source/s3test -list '^$'
 	step "build the browser tests" nested node/httpapi/browsertest -list '^$'
 }
 
-build_background() {
-	step "Python lint, types and wheel" scripts/python.sh --or-skip --no-tests
-	step "layers and other platforms" go_test ./internal/testing/layers
-	step "NEON kernels" scripts/cross.sh neon
-}
-
 other_modules() {
 	step "tools" test_tools
+	step "Go example" nested examples/go
 	step "S3" nested internal/storage/source/s3test
 	step "browser" nested node/httpapi/browsertest
 }
 
 step "gofmt" check_format
-step "go vet" go vet ./...
 if [ $# = 0 ]; then
-	step "go test -short" go_test -short ./...
+	step "go vet" go vet ./...
+	step "go test -short" go test -vet=off -timeout 25m -short ./...
 	finish
 fi
 
-export PARLEY_SHORTENED=$work/shortened
-mkdir "$PARLEY_SHORTENED"
-step "short tests of the command and of the simple packages" test_short_only
-
-start_background 19 go_background
-start_background 19 build_background
-step "concurrent packages, race detector" test_others concurrent race_test -skip "^$cpu_bound_tests\$"
-step "real-time packages, race detector" race_test -p 1 -skip "^$cpu_bound_tests\$" "${real_time[@]}"
-step "CPU-bound tests of concurrent packages" test_cpu_bound
-step "the binary" test_binary
+cores=$(getconf _NPROCESSORS_ONLN)
+sort_packages || exit
+start_background 19 long_checks
+start_background 19 prepare
+step "sequential packages" go_test "${sequential[@]}"
+step "concurrent packages" test_concurrent "$cores" "${concurrent[@]}"
+step "real-time packages" test_concurrent 1 "${real_time[@]}"
+# Many of these tests wait for timeouts, so one more of them runs than there are cores.
+step "processes" go_test -parallel $((cores + 1)) ./test/process
 # The processes of the other tests run code that the steps above had under the race detector.
-step "the binary, race detector" race_test -run '^Test(JSON|JobCommands)$' ./test/process
-wait_for_background
+step "processes, race detector" race_test -run '^Test(JSON|JobCommands)$' ./test/process
+wait_for_background prepare
 start_background 0 other_modules
 step "Python tests" scripts/python.sh --or-skip --only-tests
-wait_for_background
+wait_for_background other_modules
+wait_for_background long_checks
+
+if [ -n "${PARLEY_SKIPPED:-}" ]; then
+	list_skipped >>"$PARLEY_SKIPPED"
+else
+	echo "== skipped"
+	list_skipped
+fi
 finish

@@ -1,7 +1,6 @@
 package process
 
 import (
-	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -60,7 +59,7 @@ func startFaultTest(t *testing.T) *faultTest {
 
 // check waits for the end and compares with the undisturbed run. restarts is how
 // many there have to be at least; within bounds the time from the loss to the
-// next round, if it is not 0. That needs an idle machine, so only scripts/faults.sh checks it, with a margin.
+// next round, if it is not 0. A busy machine is allowed ten times as long.
 func (f *faultTest) check(t *testing.T, restarts int, within time.Duration) {
 	t.Helper()
 	f.throttle.release()
@@ -71,13 +70,12 @@ func (f *faultTest) check(t *testing.T, restarts int, within time.Duration) {
 	if r.Restarts < restarts {
 		t.Errorf("%d restarts, want %d or more", r.Restarts, restarts)
 	}
-	timed := within > 0 && os.Getenv("PARLEY_FAULT_EPOCHS") != ""
 	kinds := map[artifact.EventKind]int{}
 	for _, e := range f.job.events(t) {
 		if kinds[e.Kind]++; e.Kind == artifact.EventFailure || e.Kind == artifact.EventRecovery || e.Kind == artifact.EventFenced {
 			t.Logf("%s: %s", e.Kind, e.Message)
 		}
-		if e.Kind == artifact.EventRecovery && timed && e.Metrics["seconds"] > 3*slower*within.Seconds() {
+		if e.Kind == artifact.EventRecovery && within > 0 && e.Metrics["seconds"] > 10*slower*within.Seconds() {
 			t.Errorf("rounds advance again after %.2f s, more than %v", e.Metrics["seconds"], within)
 		}
 	}

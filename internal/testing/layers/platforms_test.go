@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"testing"
 )
@@ -22,6 +23,7 @@ func TestOtherPlatforms(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it reads the sources of all dependencies")
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(300)) // nearly all that is allocated stays in use
 	c := &typeChecker{t: t, positions: token.NewFileSet(), files: map[string]*ast.File{}}
 	c.check("darwin", "arm64", "-test", module+"/...")
 	c.check("darwin", "amd64", "-test", module+"/...")
