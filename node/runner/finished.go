@@ -58,7 +58,7 @@ func (r *run) ofEarlierRelease(ctx context.Context, output string) *job.Job {
 	return nil
 }
 
-// keepEarlierRules gives j the training rules with which an earlier release has begun the same job. Only then does the
+// keepEarlierRules gives j the rules with which an earlier release has begun the same job. Only then does the
 // coordinator migrate its checkpoints.
 func (r *run) keepEarlierRules(ctx context.Context, j *job.Job) {
 	earlier, pinned := r.ofEarlierRelease(ctx, j.Output), j
@@ -67,7 +67,7 @@ func (r *run) keepEarlierRules(ctx context.Context, j *job.Job) {
 	}
 	_ = artifact.EachEvent(j.Output, func(e artifact.Event) { pinned = e.Tables.Pin(pinned) }) // there may be none
 	if pinned.SameSettings(earlier) {
-		j.Run.Rules = earlier.Run.Rules
+		j.Run.Rules, j.Data.Rules = earlier.Run.Rules, earlier.Data.Rules
 	}
 }
 
@@ -111,6 +111,8 @@ func (r *run) finishedReport(ctx context.Context, j *job.Job) (report *artifact.
 	if !tables.Pin(j).SameSettings(earlier) || saved != model.SHA256() {
 		return nil, false, another("another job")
 	}
+	j = new(*j)
+	j.Data.Rules = earlier.Data.Rules // its hashes are those of the rows as its release has read them
 	if changed, err := r.dataChanged(ctx, j, j.Data.Train, model.DataSHA256, began, trainMoved); err != nil || changed {
 		return nil, false, cmp.Or(err, another("other data"))
 	}

@@ -136,9 +136,11 @@ func TestJobOfAnEarlierRelease(t *testing.T) {
 	}
 	f.equal("a draft of this release is kept", keeps(ofData("").resuming()), false)
 	earlier := j.Public()
-	earlier.Run.Rules = 5
+	earlier.Run.Rules, earlier.Data.Rules = 5, 6
 	f.must(artifact.WriteJob(j.Output, earlier.Canonical()))
 	f.equal("the draft is kept", keeps(ofData("").resuming()), true)
+	f.train(ofData("").resuming())
+	f.says("has already finished", true)
 	for _, r := range []Request{ofData(""), ofData("").resuming().forced(), ofData("gbdt").resuming(),
 		ofData("", "run.seed=9").resuming(), {Path: "rows.csv", Draft: Draft{Label: "w"}, Resume: true},
 		{Path: "rows.csv", Draft: Draft{Task: "regression"}, Resume: true}} {
@@ -151,7 +153,7 @@ func TestJobOfAnEarlierRelease(t *testing.T) {
 	other.Run.Seed++
 	f.begin(Request{}).keepEarlierRules(t.Context(), j)
 	f.begin(Request{}).keepEarlierRules(t.Context(), &other)
-	f.equal("the rules", []int{j.Run.Rules, other.Run.Rules}, []int{5, job.RunRules})
+	f.equal("the rules", []int{j.Run.Rules, int(j.Data.Rules), other.Run.Rules}, []int{5, 6, job.RunRules})
 }
 
 func TestStreamsContinueUnlessForced(t *testing.T) {
