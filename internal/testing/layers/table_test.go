@@ -80,8 +80,8 @@ var order = [][]string{
 	{"node/rafthost"},
 	{"node"},
 	{"node/backup", "node/rollback", "node/launch", "node/exit"},
-{"node/access"},
-{"node/runner"},
+	{"node/access"},
+	{"node/runner"},
 	{".", "cmd/parley", "test/process"},
 }
 
